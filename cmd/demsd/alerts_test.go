@@ -50,7 +50,7 @@ func TestAlertsHaveTestsAndDocumentation(t *testing.T) {
 	}
 }
 
-// An alert on a metric or a label's value that no server has would never fire.
+// An alert would never fire if it used a metric or a label value that no server exports.
 func TestAlertRulesUseMetricsThatExist(t *testing.T) {
 	var served string
 	synctest.Test(t, func(t *testing.T) { served = metricsOfAllServers(t) })

@@ -12,13 +12,13 @@ import (
 	"dems/access"
 )
 
-// newVerifier returns the verifier of clients' tokens. Cities returns the cities, and waits for
-// them until its context ends.
+// newVerifier returns the verifier for clients' tokens. The function cities returns the cluster's cities, and waits for
+// them until its context is done if they are not known yet.
 func (f *frontEndFlags) newVerifier(
 	cities func(context.Context) (dems.Cities, bool), logger *slog.Logger,
 ) (*access.Verifier, error) {
 	now, cancel := context.WithCancel(context.Background())
-	cancel() // a token does not wait for the cities
+	cancel() // with a cancelled context, cities returns immediately, so verifying a token never blocks
 	return access.NewVerifier(access.VerifierConfig{
 		Dir: f.pkiDir, IssuersFile: f.issuers, IssuersCAFile: f.issuersCAFile, Logger: logger,
 		Cities: func() (dems.Cities, bool) { return cities(now) },
@@ -34,8 +34,8 @@ func loadOperatorSigner(pkiDir string) (*access.Signer, error) {
 	return signer, nil
 }
 
-// asOperator makes a front end without authentication call the nodes with an operator's token,
-// which they always demand.
+// asOperator attaches an operator's token to every connection of server. A front end with --no-authentication needs
+// this, because the nodes require a token even if its clients do not send one.
 func asOperator(server *http.Server, pkiDir string) error {
 	signer, err := loadOperatorSigner(pkiDir)
 	if err != nil {
@@ -48,7 +48,7 @@ func asOperator(server *http.Server, pkiDir string) error {
 		return err
 	}
 	server.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
-		token, _ := sign() // it has just succeeded
+		token, _ := sign() // the same call succeeded above
 		return access.WithBearer(ctx, token)
 	}
 	return nil

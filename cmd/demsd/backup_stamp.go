@@ -2,8 +2,9 @@ package main
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// backupStamp returns the metric with the time of a file that the job of backups touches. Only that job knows
-// whether a backup has reached the disk and the other machine.
+// backupStamp returns a metric with the modification time of the file at path, which the backup job touches after each
+// success. The front end relies on that file because only the job knows whether a backup was written to disk and copied
+// to another machine.
 func backupStamp(path string) prometheus.Collector {
 	options := prometheus.GaugeOpts{
 		Name: "dems_backup_success_timestamp_seconds",

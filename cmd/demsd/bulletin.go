@@ -14,22 +14,25 @@ import (
 )
 
 const (
-	// backupOverdueAfter is the hour between two backups, and time for one.
+	// backupOverdueAfter is the hour between two backups, plus half an hour for taking one.
 	backupOverdueAfter = 90 * time.Minute
-	// failedSuffix makes of --backup-stamp the file that is touched after a failure.
+	// failedSuffix is appended to --backup-stamp to get the file that the backup job touches after a failure.
 	failedSuffix = ".failed"
-	// expiryNotice is how long before its end a certificate is a problem. Any renewal should have come earlier.
+	// expiryNotice is how long before its expiry a certificate for clients is reported as a problem. A regular renewal
+	// happens earlier.
 	expiryNotice = 21 * 24 * time.Hour
 )
 
-// serverWatch finds the problems that only the front end on a server can see.
+// serverWatch finds the problems of this server that the nodes cannot see: failing backups, expiring certificates and
+// tokens, and files that would prevent a restart. The front end sends them to the nodes in a cluster.Bulletin, so that
+// they appear in the cluster status.
 type serverWatch struct {
-	backupStamp  string // "" if the server makes no backups
-	domain       string // of certificates.managed
+	backupStamp  string // --backup-stamp; "" if the server takes no backups
+	domain       string // the first name in --acme-domain, or ""
 	started      time.Time
 	certificates *certificates
 	verifier     *access.Verifier // nil without authentication
-	tokens       *endingTokens    // likewise
+	tokens       *endingTokens    // nil without authentication
 	restart      *startcheck.Watch
 }
 
@@ -61,7 +64,9 @@ func (w *serverWatch) backupProblems() []cluster.Problem {
 	if succeeded.IsZero() {
 		since, last = w.started, "None has ever succeeded"
 		if tried := modTime(filepath.Dir(w.backupStamp)); !tried.IsZero() && tried.Before(since) {
-			since = tried // a restart of the front end must not hide it
+			// The stamp's directory is created when the backup job first runs. Counting from its modification time
+			// keeps a restart of the front end from hiding that backups are overdue.
+			since = tried
 		}
 	}
 
@@ -85,7 +90,7 @@ func (w *serverWatch) backupSpaceProblems() []cluster.Problem {
 		"from before a restore elsewhere. demsctl event archive and demsctl history trim make backups smaller.", sentence)}
 }
 
-// modTime returns when a file was last changed, or the zero time.
+// modTime returns the modification time of the file at path, or the zero time if it is not available.
 func modTime(path string) time.Time {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -108,7 +113,8 @@ func (w *serverWatch) certificateProblems() (problems []cluster.Problem) {
 		const advice = "Replace the files of --tls-cert and --tls-key"
 		ends, notice := each.NotAfter(), expiryNotice
 		if web, ok := each.certificate.(*webCertificate); ok {
-			notice = min(notice, ends.Sub(web.current.Load().Leaf.NotBefore)/4) // some last only days
+			// Some certificates are valid for only a few days, and would always be within expiryNotice.
+			notice = min(notice, ends.Sub(web.current.Load().Leaf.NotBefore)/4)
 		}
 
 		switch left, at := time.Until(ends), ends.UTC().Format(time.RFC3339); {
@@ -125,8 +131,9 @@ func (w *serverWatch) certificateProblems() (problems []cluster.Problem) {
 	return problems
 }
 
-// renewalProblems returns the problems of a certificate that renews automatically. failure is why its last renewal has
-// failed, or nil. A failure alone raises no alarm, because the next attempt usually succeeds.
+// renewalProblems returns the problems of a certificate that is renewed automatically. failure is the error of the last
+// attempt to renew it, or nil. A failure is reported as RenewalFailing, which raises no alarm, because the next attempt
+// usually succeeds.
 func renewalProblems(failure error, expires time.Time, lifetime time.Duration) (problems []cluster.Problem) {
 	add := func(code cluster.ProblemCode, format string, arguments ...any) {
 		problems = append(problems, cluster.Problemf(code, format, arguments...))

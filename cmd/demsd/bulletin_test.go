@@ -52,7 +52,7 @@ func TestProblemOfShortBackups(t *testing.T) {
 		wantProblem(t, w, step[1])
 	}
 
-	// The disk was too full for the sentence.
+	// The file is empty if the disk was too full for the backup job to write its message.
 	if err := os.WriteFile(w.backupStamp+".short", nil, 0o600); err != nil {
 		t.Fatal(err)
 	}

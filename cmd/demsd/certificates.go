@@ -21,36 +21,37 @@ import (
 )
 
 const (
-	// reloadInterval is how soon a changed certificate counts. SIGHUP makes it count at once.
+	// reloadInterval is how often the certificate files are checked for changes. SIGHUP triggers a check immediately.
 	reloadInterval = time.Second
-	// reminderInterval is how often the log repeats that a certificate ends soon, or that its files
-	// cannot be read.
+	// reminderInterval is how often the log repeats that a certificate expires soon, has expired, or cannot be
+	// reloaded.
 	reminderInterval = 24 * time.Hour
 )
 
-// certificate proves to others who a server is. *transport.Credentials is one.
+// certificate is a certificate that can be reloaded from its files. *transport.Credentials and *webCertificate
+// implement it.
 type certificate interface {
-	Reload() (changed bool, err error) // if it fails, nothing changes
+	Reload() (changed bool, err error) // after an error, the previous certificate stays in use
 	NotAfter() time.Time
 }
 
-// watchedCertificate is a certificate that is read again when it changes.
+// watchedCertificate is a certificate that is reloaded periodically, with a record of what has been logged about it.
 type watchedCertificate struct {
 	certificate
 	towards      string
 	logger       *slog.Logger
-	problem      string    // why it could not be read the last time
-	reminded     time.Time // when the problem, or the coming end, was last logged
+	problem      string    // the error of the last reload, or ""
+	reminded     time.Time // when the problem or the expiry was last logged
 	failingSince time.Time // when problem began
 }
 
-// certificates are all certificates of a server. From newCertificates on, SIGHUP does not end the
-// process.
+// certificates holds all certificates of a node or front end. It reloads them, and reports when they expire. Once
+// newCertificates has been called, SIGHUP triggers a reload instead of terminating the process.
 type certificates struct {
 	logger   *slog.Logger
 	registry prometheus.Registerer
 	all      []*watchedCertificate
-	managed  *acme.Manager // renews itself; may be nil
+	managed  *acme.Manager // obtains the certificate for clients through ACME; nil without --acme-domain
 	hangups  chan os.Signal
 }
 
@@ -60,18 +61,20 @@ func newCertificates(logger *slog.Logger, registry prometheus.Registerer) *certi
 	return c
 }
 
-// add follows another certificate. Towards names the peers to which it is shown.
+// add starts watching the certificate one. towards is "servers" or "clients", and says to whom it is presented.
 func (c *certificates) add(towards string, one certificate) {
 	c.measure(towards, one.NotAfter)
 	c.all = append(c.all, &watchedCertificate{certificate: one, towards: towards, logger: c.logger.With("towards", towards)})
 }
 
-// addManaged reports on a certificate for clients that needs no reloading and no reminders.
+// addManaged adds the certificate for clients that manager obtains. It appears in the metrics and checks, but manager
+// renews it and logs its problems.
 func (c *certificates) addManaged(manager *acme.Manager) {
 	c.measure("clients", manager.NotAfter)
 	c.managed = manager
 }
 
+// measure registers the metric with a certificate's expiry time.
 func (c *certificates) measure(towards string, notAfter func() time.Time) {
 	c.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "dems_certificate_expiry_timestamp_seconds", Help: "When a certificate expires, in Unix time.",
@@ -79,9 +82,9 @@ func (c *certificates) measure(towards string, notAfter func() time.Time) {
 	}, func() float64 { return float64(notAfter().Unix()) }))
 }
 
-// checks returns the lines of /readyz that say when the certificates end. One that has expired is only
-// a warning: open connections outlive it, and writes go on over them. A front end that waits for an authority
-// without a valid certificate is not ready.
+// checks returns the checks for /readyz that show when the certificates expire. An expired certificate from a file is
+// only a warning, because open connections stay usable, and writes continue over them. With ACME, however, a front end
+// is not ready while it has no valid certificate for clients.
 func (c *certificates) checks(now time.Time) (checks []frontend.Check) {
 	for _, each := range c.all {
 		name, ends := "certificate", each.NotAfter().UTC()
@@ -112,7 +115,7 @@ func (c *certificates) checks(now time.Time) (checks []frontend.Check) {
 	return checks
 }
 
-// run reads the certificates again until ctx ends.
+// run reloads the certificates every reloadInterval and after SIGHUP, until ctx is done.
 func (c *certificates) run(ctx context.Context) {
 	defer signal.Stop(c.hangups)
 	ticker := time.NewTicker(reloadInterval)
@@ -159,7 +162,9 @@ func (f *watchedCertificate) check(now time.Time) {
 	f.problem = problem
 }
 
-// logRecovery logs that a failure is over. expires is from before the last reload, and problem is the error of that reload.
+// logRecovery logs that the certificate can be loaded again, or that an expired one was replaced. It also records when
+// a failure begins. expires is the expiry time from before the latest reload, and problem is that reload's error, or
+// "".
 func (f *watchedCertificate) logRecovery(now, expires time.Time, problem string) {
 	switch {
 	case problem != "" && f.problem == "":
@@ -177,7 +182,7 @@ func (f *watchedCertificate) logRecovery(now, expires time.Time, problem string)
 // webCertificate is the certificate that a front end shows to clients.
 type webCertificate struct {
 	certFile, keyFile string
-	files             []byte // as they were read; only Reload uses it
+	files             []byte // the contents of both files at the last successful Reload, which alone uses it
 	current           atomic.Pointer[tls.Certificate]
 }
 
@@ -207,7 +212,7 @@ func (w *webCertificate) Reload() (changed bool, err error) {
 // NotAfter implements certificate.
 func (w *webCertificate) NotAfter() time.Time { return w.current.Load().Leaf.NotAfter }
 
-// tlsConfig shows the current certificate.
+// tlsConfig returns a configuration that always presents the current certificate.
 func (w *webCertificate) tlsConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion:     tls.VersionTLS12,

@@ -22,7 +22,7 @@ import (
 	"dems/transport"
 )
 
-// plannedCertificate is a certificate with a given result of Reload.
+// plannedCertificate is a fake certificate whose Reload and NotAfter return preset results.
 type plannedCertificate struct {
 	changed bool
 	err     error
@@ -32,8 +32,8 @@ type plannedCertificate struct {
 func (p *plannedCertificate) Reload() (bool, error) { return p.changed, p.err }
 func (p *plannedCertificate) NotAfter() time.Time   { return p.expires }
 
-// TestCertificateLog shows that changes and problems of a certificate are logged at once, and that
-// problems are logged again once a day.
+// TestCertificateLog shows that a certificate's changes and problems are logged immediately, and that problems are
+// logged again once a day.
 func TestCertificateLog(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	day := 24 * time.Hour
@@ -114,8 +114,8 @@ func TestMetricOfCertificates(t *testing.T) {
 	}
 }
 
-// TestCertificateForClients shows that the certificate is read again when its files change, and
-// stays while they do not match.
+// TestCertificateForClients shows that the certificate is reloaded when its files change, and that the previous one
+// stays in use while the certificate and the key do not match.
 func TestCertificateForClients(t *testing.T) {
 	_, dir := pkiFolders(t)
 	for _, id := range []string{"n1", "n2"} { // any pair of certificate and key will do

@@ -13,7 +13,8 @@ import (
 	"dems/node/storage"
 )
 
-// fixedOffsetZones are names that people use for a place's time all year, and that the tz database takes literally.
+// fixedOffsetZones maps names that people often use for their local time to the zone that they probably mean. In the tz
+// database, these names are fixed offsets without summer time.
 var fixedOffsetZones = map[string]string{"GMT": "Europe/London", "EST": "America/New_York", "MST": "America/Denver"}
 
 // parseCityAndZone parses the values of --city and --zone. It returns the zone as the tz database spells it.
@@ -44,15 +45,17 @@ func parseCities(text string) (dems.Cities, error) {
 		return cities, nil
 	}
 
-	// Cities without commas make one name, which is soon too long.
+	// If the commas are missing, everything after the first = is parsed as one name, which is often too long. Report
+	// the missing comma instead of the length.
 	if cause := checkCommas(text); cause != nil {
 		return nil, cause
 	}
 	return nil, err
 }
 
-// checkCommas refuses a list of NAME=VALUE in which one value has swallowed the next item. Such a value
-// is a valid name of a city, and a cluster that has one keeps it. So only new folders are checked.
+// checkCommas rejects a list of NAME=VALUE items in which an item contains a second =, which usually means that a comma
+// is missing. Such a value is still a valid city name, and an existing cluster may have one. Callers therefore reject
+// such cities only for a new data directory.
 func checkCommas(list string) error {
 	for _, item := range input.List(list) {
 		if strings.Count(item, "=") > 1 {
@@ -62,10 +65,10 @@ func checkCommas(list string) error {
 	return nil
 }
 
-// checkNewCities checks the cities of a node whose folder has none yet.
+// checkNewCities checks --cities for missing commas, if the node's data directory is new.
 func (f *nodeFlags) checkNewCities() error {
 	stored, err := storage.StoredCities(f.DataDir)
-	if f.literalCities || stored != "" || err != nil { // opening the folder reports the error
+	if f.literalCities || stored != "" || err != nil { // node.Open reports err later
 		return nil
 	}
 
@@ -75,12 +78,13 @@ func (f *nodeFlags) checkNewCities() error {
 	return nil
 }
 
-// storedCities returns the cities of the data folder, "" if it is new. Marked are those of dev.json.
-// Nodes that were restored from a backup overrule it, unless one node agrees with it.
+// storedCities returns the cities that the data directory was created or restored with, or "" if it is new. marked is
+// the list of cities in dev.json. If the nodes' directories have cities and none of them agrees with marked, a backup
+// with other cities was restored, and the nodes' cities are returned.
 func (d *dev) storedCities(marked string) string {
 	var found []string
 	for i := range d.nodes {
-		// A node reports its damaged folder itself, and the others serve without it.
+		// Ignore a damaged directory. Its node reports the damage when it starts, and the others can serve without it.
 		cities, err := storage.StoredCities(filepath.Join(d.dataDir, d.nodeID(i)))
 		if err == nil && cities != "" {
 			found = append(found, cities)

@@ -24,7 +24,7 @@ func (f *cityLogFlags) add(command *cobra.Command) {
 		"do not write city log files or logs of read requests; demsctl log still shows every write operation")
 }
 
-// check refuses flags that contradict the level at which a cluster would be founded.
+// check rejects flags that cannot be used at level, the feature level of a new cluster.
 func (f *cityLogFlags) check(level int) error {
 	if f.off && !feature.Has(cluster.Level(level), feature.History) {
 		return errors.New("--no-city-logs cannot be combined with --level 1, because the city logs are replicated " +

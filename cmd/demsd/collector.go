@@ -8,19 +8,21 @@ import (
 	"sync"
 )
 
-// A node lets less garbage pile up than Go would, with which half of its memory would be garbage. A
-// collection takes time for the memory that has pointers, and bookings and keys have none. So these get
-// less room for garbage.
+// By default, Go lets the heap double between collections, so half of a node's memory would be garbage. These constants
+// allow less. The time for a collection depends mainly on the memory that contains pointers. Bookings and idempotency
+// keys contain none, so collecting more often is cheap, and such memory gets a smaller allowance.
 const (
-	// garbagePercent is the room in percent of the live memory that has pointers, and the most for all.
+	// garbagePercent is the garbage allowed, as a percentage of the live memory that contains pointers. It is also the
+	// highest GOGC that a node uses.
 	garbagePercent = 50
-	// plainGarbagePercent is the room in percent of the rest.
+	// plainGarbagePercent is the garbage allowed, as a percentage of the live memory without pointers.
 	plainGarbagePercent = 10
-	// minGarbage is how many bytes of room are not worth saving.
+	// minGarbage is the smallest allowance in bytes, as long as it is within garbagePercent of the heap. Saving less
+	// memory is not worth more frequent collections.
 	minGarbage = 48 << 20
 )
 
-// collectorPercent returns the GOGC for some live bytes, of which the collector has to scan some.
+// collectorPercent returns a node's GOGC for a heap with live bytes, of which scanned bytes contain pointers.
 func collectorPercent(live, scanned uint64) int {
 	scanned = min(scanned, live)
 	room := max(minGarbage, (scanned*garbagePercent+(live-scanned)*plainGarbagePercent)/100)
@@ -29,8 +31,9 @@ func collectorPercent(live, scanned uint64) int {
 
 func nodePercent(m heapSizes) int { return collectorPercent(m.live, m.scanned) }
 
-// A front end collects as Go would, until a crowd's connections take most of frontEndBytes. Unlike GOMEMLIMIT, that
-// bound gives way, so a front end that needs more does not spend all its time collecting.
+// A front end uses Go's default GOGC of 100 until its heap could outgrow frontEndBytes, as it can with very many
+// connections. It then lowers GOGC, but never below minFrontEndPercent. Unlike with GOMEMLIMIT, a front end that needs
+// more memory therefore exceeds the bound, instead of spending all its time collecting.
 const (
 	frontEndBytes      = 640 << 20
 	minFrontEndPercent = 15
@@ -43,19 +46,22 @@ func frontEndPercent(m heapSizes) int {
 	return int(min(max(100*room/used, minFrontEndPercent), 100))
 }
 
-// heapSizes is what a collection has left, in bytes.
+// heapSizes holds the sizes in bytes after a collection: the live heap, the part of the heap that the collector has to
+// scan for pointers, and the goroutines' stacks.
 type heapSizes struct{ live, scanned, stacks uint64 }
 
 var tuning sync.Once
 
-// tuneCollector has choose set GOGC after each collection from now on, unless the environment sets it.
+// tuneCollector sets GOGC to the result of choose, now and after every collection. It does nothing if GOGC is set in
+// the environment.
 func tuneCollector(choose func(heapSizes) int) {
 	if os.Getenv("GOGC") == "" {
 		tuning.Do(func() { adjustCollector(choose, 0) })
 	}
 }
 
-// adjustCollector replaces the present GOGC, and has itself called after the next collection.
+// adjustCollector sets GOGC to the result of choose, and arranges to be called again after the next collection. present
+// is the value that the previous call chose, or 0.
 func adjustCollector(choose func(heapSizes) int, present int) {
 	heap := []metrics.Sample{
 		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"},
@@ -67,6 +73,7 @@ func adjustCollector(choose func(heapSizes) int, present int) {
 		debug.SetGCPercent(percent)
 	}
 
-	// The object is garbage at once. It has a pointer, so that it shares its memory with no other.
+	// The new object is unreachable immediately, so its cleanup runs after the next collection. It contains a pointer
+	// because the runtime packs tiny objects without pointers together, and a live neighbour would delay the cleanup.
 	runtime.AddCleanup(new(*byte), func(percent int) { adjustCollector(choose, percent) }, percent)
 }

@@ -11,8 +11,9 @@ import (
 	"dems/internal/stored/memberfile"
 )
 
-// contacts returns the nodes that a front end asks at its start. If --nodes names only the node of its machine, the
-// members that this one has recorded count, too: that node may be down, or wrong.
+// contacts returns the addresses of the nodes that a front end connects to when it starts. If --nodes lists only one
+// node, which is the local one, it adds the other members from --members-file, because the local node may be down or
+// wrong.
 func (f *frontEndFlags) contacts() []string {
 	if len(f.nodes) != 1 {
 		return f.nodes
@@ -23,7 +24,8 @@ func (f *frontEndFlags) contacts() []string {
 	return slices.Compact(all)
 }
 
-// countFrontEnds returns how many front ends the cluster has. If it does not say in time, each node is taken to have one.
+// countFrontEnds returns the number of front ends in the cluster's registry, including this one. If the nodes do not
+// respond in time, it assumes one front end for each node.
 func (f *frontEndFlags) countFrontEnds(ctx context.Context, core *frontend.Core) int {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
@@ -32,7 +34,7 @@ func (f *frontEndFlags) countFrontEnds(ctx context.Context, core *frontend.Core)
 		return len(f.contacts())
 	}
 	isOwn := func(frontEnd cluster.Registration) bool { return frontEnd.ID == f.id }
-	if !slices.ContainsFunc(registry.FrontEnds, isOwn) { // it has only just started
+	if !slices.ContainsFunc(registry.FrontEnds, isOwn) { // this front end has not registered yet
 		return len(registry.FrontEnds) + 1
 	}
 	return len(registry.FrontEnds)

@@ -28,7 +28,8 @@ func TestCrashIsNoUsageError(t *testing.T) {
 	})
 }
 
-// TestUnitsRestartAfterASignal reads what systemd would: it restarts unless the status or the signal is listed.
+// TestUnitsRestartAfterASignal checks the systemd units. systemd restarts a service unless the unit lists its exit
+// status or signal as an exception.
 func TestUnitsRestartAfterASignal(t *testing.T) {
 	onlyStatuses := regexp.MustCompile(`(?m)^RestartPreventExitStatus=(\d ?)+$`)
 	for _, name := range []string{"node", "frontend", "relay"} {

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// crowd opens more idle connections than a server has file descriptors, and shows that it serves a new
-// client without having run out of them.
+// crowd opens more idle connections than the server has file descriptors. It checks that the server still serves a new
+// client, and has not run out of descriptors.
 func (s *lonelyServer) crowd(t *testing.T) {
 	t.Helper()
 	for range 300 {

@@ -36,16 +36,16 @@ import (
 
 const defaultListen = "127.0.0.1:8080"
 
-// dev is a development cluster. Its nodes and front ends are processes of this program.
+// dev is a development cluster, as run by demsd dev. Its nodes and front ends are child processes that run this binary.
 type dev struct {
 	listen, dataDir, cities string
 	nodes, frontEnds        int
 	auth                    bool   // clients need tokens
-	citiesGiven             bool   // else the cities of an existing folder replace the default
-	level, format           string // of the logs
+	citiesGiven             bool   // --cities was passed; otherwise an existing directory's cities are used
+	level, format           string // --log-level and --log-format
 	initialLevel            int
 	cityLogs                cityLogFlags
-	admission               frontEndFlags // only those of addAdmissionFlags
+	admission               frontEndFlags // only the fields of addAdmissionFlags are used
 	stdout, stderr          io.Writer
 
 	cityGiven bool           // --city or --zone was passed
@@ -121,7 +121,7 @@ that you have removed.`,
 	return command
 }
 
-// devMarker is the file dev.json, which keeps the settings of a data folder.
+// devMarker is the content of dev.json, which records the flags that the data directory was created with.
 type devMarker struct {
 	Version int    `json:"version"`
 	Nodes   int    `json:"nodes"`
@@ -130,7 +130,7 @@ type devMarker struct {
 	// City and Zone are set if the directory was created with --city and --zone.
 	City dems.City `json:"city,omitzero"`
 	Zone string    `json:"zone,omitzero"`
-	// IsPending is set from then until the cluster has the settings of demsd setup.
+	// IsPending is true from the creation of such a directory until the cluster has the settings of demsd setup.
 	IsPending bool `json:"pending,omitzero"`
 }
 
@@ -142,7 +142,7 @@ func (d *dev) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = lock.Close() }() // releases the folder: no other process holds it any more
+	defer func() { _ = lock.Close() }() // the children, which inherit the lock, have exited by then
 	frontEnds, err := freeAddresses(ctx, d.listen, d.frontEnds)
 	if err != nil {
 		return err
@@ -162,8 +162,8 @@ func (d *dev) run(ctx context.Context) error {
 	return d.supervise(ctx, &supervisor{executable, []*os.File{lock}, threads}, frontEnds, l)
 }
 
-// listNodes writes the file dev.nodes, from which drills learn which nodes dev restarts. It names the
-// other nodes on standard error.
+// listNodes writes the file dev.nodes, which lists the nodes that dev runs. Drills read it to learn which nodes dev
+// restarts. For every other member, it prints a message on standard error.
 func (d *dev) listNodes(l *layout) error {
 	var own []byte
 	for _, id := range slices.Sorted(maps.Keys(l.addresses)) {
@@ -185,8 +185,9 @@ func (d *dev) listNodes(l *layout) error {
 	return nil
 }
 
-// supervise starts every process, prints the ready line, and ends everything in order: front ends
-// first, then nodes. It returns why the cluster could not start, or nil when the context has ended.
+// supervise starts all processes, prints the "ready:" line, and keeps the processes running until ctx is done or the
+// start fails. It then stops the front ends first, and the nodes last. It returns the reason why the cluster could not
+// start, or nil if ctx is done.
 func (d *dev) supervise(ctx context.Context, s *supervisor, frontEnds []string, l *layout) error {
 	running, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -256,12 +257,12 @@ func (d *dev) check() error {
 		return err
 	}
 	if d.admission.issuers != "" {
-		d.auth = true // without tokens, issuers would mean nothing
+		d.auth = true // identity providers are useful only if tokens are required
 	}
 	if d.dataDir == "" {
 		return errors.New("--data-dir is required")
 	}
-	folder, err := filepath.Abs(d.dataDir) // by which drills know the processes
+	folder, err := filepath.Abs(d.dataDir) // drills recognise the processes by this path in their arguments
 	if err != nil {
 		return err
 	}
@@ -283,8 +284,8 @@ func (d *dev) check() error {
 	return err
 }
 
-// prepare makes the data folder and its files, or checks the existing ones. The folder is this
-// cluster's until the lock is closed.
+// prepare creates the data directory, dev.json and the certificates, or checks the existing ones. No other cluster can
+// use the directory until the caller closes lock.
 func (d *dev) prepare(ctx context.Context) (lock *os.File, err error) {
 	if err := os.MkdirAll(d.dataDir, 0o700); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
@@ -301,8 +302,8 @@ func (d *dev) prepare(ctx context.Context) (lock *os.File, err error) {
 	return lock, nil
 }
 
-// checkMarker compares the flags with the data folder, takes the folder's cities unless others were
-// given, and writes dev.json.
+// checkMarker returns an error if the flags contradict the existing data directory. Where a flag for the cities was
+// omitted, it takes the value from the directory. It writes dev.json if the file is missing or out of date.
 func (d *dev) checkMarker() error {
 	marked, err := d.readMarker(d.markerFile())
 	if err != nil {
@@ -324,6 +325,8 @@ func (d *dev) checkMarker() error {
 		}
 		have.Cities = d.cities
 	case !d.citiesGiven || d.cities == d.storedTopology().Cities:
+		// The nodes get the cities that their directories were created with. That also applies if --cities lists the
+		// cluster's current cities, which differ from those after demsctl city add.
 		d.cities = have.Cities
 	}
 
@@ -357,15 +360,15 @@ func (d *dev) writeMarker() error {
 	return nil
 }
 
-// checkRestored refuses a first start with too few restored folders for a majority. It would fail, and
-// leave the wrong number of nodes in dev.json.
+// checkRestored rejects a first start if a backup was restored for some nodes, but not for a majority of --nodes. Such
+// a start would fail, and would leave the wrong number of nodes in dev.json.
 func (d *dev) checkRestored() error {
 	var restored, missing []string
 	for i := range d.nodes {
 		id := d.nodeID(i)
 		dir := filepath.Join(d.dataDir, id)
 		if _, err := os.Stat(filepath.Join(dir, "node.json")); err == nil {
-			return nil // it has run, so it knows its cluster
+			return nil // this node has run before, so the directory is not freshly restored
 		}
 
 		if hasData(dir) {
@@ -379,14 +382,15 @@ func (d *dev) checkRestored() error {
 	}
 
 	advice := "run demsd restore with the same backup for " + strings.Join(missing, ", ")
-	if last := len(restored) - 1; restored[last] == d.nodeID(last) { // --nodes counts from n1, without gaps
+	if last := len(restored) - 1; restored[last] == d.nodeID(last) { // --nodes N always means n1 to nN
 		advice = fmt.Sprintf("start with --nodes %d, or %s", len(restored), advice)
 	}
 	return fmt.Errorf("%s holds a restored backup only for %s of %d nodes; nothing was changed: %s",
 		d.dataDir, strings.Join(restored, ", "), d.nodes, advice)
 }
 
-// mismatch returns the error that names the flags in which the data folder differs.
+// mismatch returns an error that lists the flags for which have, the settings of the data directory, differs from the
+// command line.
 func (d *dev) mismatch(have devMarker) error {
 	var flags, commands []string
 	if have.Nodes != d.nodes {
@@ -426,7 +430,7 @@ func (d *dev) readMarker(file string) (devMarker, error) {
 		err = errors.New("no cities")
 	}
 	if err != nil {
-		expected, _ := json.Marshal(d.marker()) // its fields have been checked
+		expected, _ := json.Marshal(d.marker()) // cannot fail, because check has validated the flags
 		return devMarker{}, fmt.Errorf("%s is damaged (%w); start with another --data-dir, or restore the file: "+
 			"for the current flags, it would contain %s", file, err, expected)
 	}
@@ -442,7 +446,7 @@ func (d *dev) tokenKey() string { return filepath.Join(d.pkiDir(), defaultTokenK
 func (d *dev) nodeID(i int) string     { return "n" + strconv.Itoa(i+1) }
 func (d *dev) frontEndID(i int) string { return "fe" + strconv.Itoa(i+1) }
 
-// makeCertificates makes the authority and all certificates, or whichever of them are missing.
+// makeCertificates creates the CA and the certificates of all nodes and front ends, unless they exist already.
 func (d *dev) makeCertificates() error {
 	var wanted []identity
 	for i := range d.frontEnds {
@@ -455,8 +459,9 @@ func (d *dev) makeCertificates() error {
 	return certificateStore{authorityDir: d.pkiDir(), dir: d.pkiDir()}.complete(io.Discard, wanted)
 }
 
-// freeAddresses returns an address and those with the next ports, or with free ports for port 0. It
-// fails early if a port is in use, but first gives a cluster that was just killed time to end.
+// freeAddresses returns count TCP addresses with consecutive ports, beginning at listen. If the port of listen is 0, it
+// picks any free ports. It fails if a port stays in use for two seconds, which gives the processes of a cluster that
+// was just killed time to exit.
 func freeAddresses(ctx context.Context, listen string, count int) ([]string, error) {
 	addresses := make([]string, 0, count)
 	host, port, err := net.SplitHostPort(listen)
@@ -470,7 +475,7 @@ func freeAddresses(ctx context.Context, listen string, count int) ([]string, err
 		if err != nil {
 			break
 		}
-		defer listener.Close() // after the loop: every port is a different one
+		defer listener.Close() // held until the function returns, so that port 0 yields different ports
 		addresses = append(addresses, listener.Addr().String())
 		if port != "0" {
 			port = strconv.Itoa(listener.Addr().(*net.TCPAddr).Port + 1)
@@ -482,7 +487,8 @@ func freeAddresses(ctx context.Context, listen string, count int) ([]string, err
 	return addresses, nil
 }
 
-// nodeProcess returns the process of a node. After a move, its next start has the new address.
+// nodeProcess describes the process of node id. The arguments are computed at each start, so a node whose address was
+// changed in the cluster uses the new address after its next restart.
 func (d *dev) nodeProcess(id cluster.NodeID, l *layout) process {
 	args := func() []string {
 		now := d.storedTopology()
@@ -492,7 +498,7 @@ func (d *dev) nodeProcess(id cluster.NodeID, l *layout) process {
 		}
 
 		listen := l.addressIn(&now, id)
-		if isLocal, _ := isLoopback(listen); !isLocal { // a development cluster is for this machine
+		if isLocal, _ := isLoopback(listen); !isLocal { // never listen where other machines can connect
 			listen = l.addresses[id]
 		}
 		return []string{
@@ -501,13 +507,14 @@ func (d *dev) nodeProcess(id cluster.NodeID, l *layout) process {
 			"--city-log-max-size", strconv.FormatInt(int64(d.cityLogs.maxSize), 10),
 			"--no-city-logs=" + strconv.FormatBool(d.cityLogs.off),
 			"--level", strconv.Itoa(d.initialLevel), "--log-level", d.level, "--log-format", d.format, "--enable-faults",
-			"--literal-cities", // checkMarker has checked them
+			"--literal-cities", // checkMarker has already checked the cities for missing commas
 		}
 	}
 	return process{name: string(id), dir: d.nodeDir(id), args: args}
 }
 
-// frontEndProcess returns the process of a front end. Each start has the nodes of that moment.
+// frontEndProcess describes the process of the front end with index i. The arguments are computed at each start, so
+// they list the nodes that are members at that time.
 func (d *dev) frontEndProcess(i int, listen string, l *layout) process {
 	dir := filepath.Join(d.dataDir, d.frontEndID(i))
 	args := func() []string {
@@ -525,7 +532,8 @@ func (d *dev) frontEndProcess(i int, listen string, l *layout) process {
 		return append(args, d.admission.admissionArgs()...)
 	}
 
-	// A crowd's polls are work for the front end alone, so one thread would leave the other processor idle.
+	// When many visitors poll for events, the front end does nearly all the work. With only one thread, it would leave
+	// the second processor of a small machine idle.
 	p := process{name: d.frontEndID(i), dir: dir, args: args, minThreads: min(2, runtime.GOMAXPROCS(0))}
 	if d.isPending {
 		p.environment = []string{pendingMarkerVariable + "=" + d.markerFile()}

@@ -16,7 +16,7 @@ import (
 	"dems/internal/feature"
 )
 
-// This file has what demsd dev does for --city and --zone.
+// This file implements the flags --city and --zone of demsd dev.
 
 var errLevelLacksZones = fmt.Errorf("--city and --zone need --level %d or higher", feature.Catalogue.Level())
 
@@ -42,12 +42,14 @@ func (d *dev) checkCity() (err error) {
 	return err
 }
 
-// reconcileCity checks --city and --zone against the data directory. marked is the content of dev.json, and cities are
-// those that the data has now.
+// reconcileCity checks --city and --zone against the data directory. marked is the content of dev.json, and cities
+// lists the cities that the nodes' data was created or restored with.
 //
-// Without the flags, it takes their values from marked, so that any restart completes an interrupted first start.
+// If the flags were omitted, it takes their values from marked, so that any restart completes an interrupted first
+// start.
 func (d *dev) reconcileCity(marked devMarker, cities string) error {
-	// dev.json describes the data, unless the directory is new or a backup with other cities was restored into it.
+	// dev.json describes the nodes' data, unless the directory is new or a backup with other cities was restored into
+	// it.
 	isDescribed := marked.Cities == cities
 
 	if !d.cityGiven {
@@ -80,20 +82,21 @@ func (d *dev) decidePending(marked devMarker) error {
 	}
 
 	d.isPending = d.zone != "" && production.IsPending(marked.IsPending, dirs...)
-	if d.isPending && !d.levelHasZones() { // the zone comes from dev.json, so checkCity has not seen it
+	if d.isPending && !d.levelHasZones() { // checkCity has not checked this if the zone came from dev.json
 		return usageError{errLevelLacksZones}
 	}
 	return nil
 }
 
-// pendingMarkerVariable passes the path of dev.json to the front ends of a cluster that still needs its settings.
+// pendingMarkerVariable is the environment variable in which dev passes the path of dev.json to its front ends. It is
+// set only if the cluster still needs the settings of demsd setup.
 const pendingMarkerVariable = "DEMSD_PENDING_MARKER"
 
 // pendingMarker is the value of pendingMarkerVariable, or "".
 type pendingMarker string
 
-// checks returns a failed check of /readyz until dev has applied the settings. A client that waits for /readyz would
-// otherwise make its first requests under other booking rules.
+// checks returns a failing check for /readyz until dev has applied the settings. A client that waits for /readyz would
+// otherwise send its first requests while the default booking rules still apply.
 func (path pendingMarker) checks() []frontend.Check {
 	if path == "" {
 		return nil
@@ -108,8 +111,8 @@ func (path pendingMarker) checks() []frontend.Check {
 	return []frontend.Check{{Name: "settings", Err: errors.New("demsd dev has not applied the settings for --city and --zone yet")}}
 }
 
-// prepareCity gives the cluster the settings of demsd setup, if it was created with --city and --zone and does not have
-// them yet. It prints where an existing cluster differs from these flags.
+// prepareCity applies the settings of demsd setup, if the cluster was created with --city and --zone and does not have
+// them yet. If an existing cluster differs from these flags, it prints a note on each difference.
 func (s *startup) prepareCity(ctx context.Context) error {
 	d := s.dev
 	if d.zone == "" {

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// startWith prepares dataDir as a start with these flags does. An empty city stands for a start without them.
+// startWith prepares dataDir as demsd dev does when it is started with --city city and --zone zone. If city is "", both
+// flags are omitted.
 func startWith(t *testing.T, dataDir, city, zone string) (*dev, error) {
 	t.Helper()
 	d := newTestDev(t)

@@ -21,23 +21,25 @@ import (
 const (
 	// newsInterval is how often dev looks for new lines in the logs of its nodes.
 	newsInterval = 250 * time.Millisecond
-	// duplicatePeriod is the time within which all nodes log the same news.
+	// duplicatePeriod is how long further lines about the same news are suppressed. Every node logs most kinds of news,
+	// and the terminal should show each only once.
 	duplicatePeriod = 5 * time.Second
 )
 
-// newsLine matches a log line, as text or JSON, that has the key "topic". Nodes add that key to the lines about
-// elections, convictions, replacements and the majority. The groups identify the news: its level, topic and subject.
+// newsLine matches a log line, as text or JSON, that has the key "topic". Nodes add that key to their lines about
+// elections, convictions, replacements and the majority. The three groups are the log level, the topic, and the
+// optional key "of", which says what the line is about. Lines with equal groups report the same news.
 var newsLine = regexp.MustCompile(`\blevel(?:=|":")(\w+).*[ "]topic(?:=|":")(\w+)(?:(?: of=|","of":")([^ "\n]+))?`)
 
-// news copies the important lines from the logs of dev's nodes to the terminal. It reads files instead of asking the
-// cluster, so it works without a majority, and adds no requests to a drill or a benchmark.
+// news copies the important lines, those that match newsLine, from the logs of dev's nodes to the terminal. It reads
+// files instead of asking the cluster, so it works without a majority, and adds no requests to a drill or a benchmark.
 type news struct {
 	dev     *dev
 	offsets map[cluster.NodeID]int64 // how much of each log has been read
-	shown   map[string]time.Time     // when each piece of news was shown
+	shown   map[string]time.Time     // when a line was last shown, by the groups of newsLine
 }
 
-// newNews returns news that begin at the current end of the logs of nodes.
+// newNews returns a news that follows the logs of nodes, and skips what they already contain.
 func newNews(d *dev, nodes []cluster.NodeID) *news {
 	n := &news{dev: d, offsets: map[cluster.NodeID]int64{}, shown: map[string]time.Time{}}
 	for _, id := range nodes {
@@ -51,14 +53,14 @@ func newNews(d *dev, nodes []cluster.NodeID) *news {
 
 func (n *news) path(id cluster.NodeID) string { return filepath.Join(n.dev.nodeDir(id), "log") }
 
-// follow shows the news until ctx ends.
+// follow prints new important lines until ctx is done.
 func (n *news) follow(ctx context.Context) {
 	for wait.For(ctx, newsInterval) {
 		n.poll()
 	}
 }
 
-// poll shows the news that have been logged since the last look.
+// poll prints the important lines that were logged since the previous call, ordered by time.
 func (n *news) poll() {
 	type item struct {
 		from cluster.NodeID
@@ -85,7 +87,7 @@ func timeOfLine(line string) time.Time {
 	return at
 }
 
-// read returns the news among the new, complete lines in the log of the node id.
+// read returns the complete lines that match newsLine and were added to the log of node id since the previous call.
 func (n *news) read(id cluster.NodeID) (found []string) {
 	file, err := os.Open(n.path(id))
 	if err != nil {
@@ -93,7 +95,7 @@ func (n *news) read(id cluster.NodeID) (found []string) {
 	}
 	defer file.Close()
 
-	if info, err := file.Stat(); err == nil && info.Size() < n.offsets[id] { // it was truncated, or moved aside
+	if info, err := file.Stat(); err == nil && info.Size() < n.offsets[id] { // the log was truncated or replaced
 		n.offsets[id] = 0
 	}
 	lines := bufio.NewReader(io.NewSectionReader(file, n.offsets[id], math.MaxInt64-n.offsets[id]))
@@ -109,11 +111,12 @@ func (n *news) read(id cluster.NodeID) (found []string) {
 	}
 }
 
-// show prints line with the name of its process, unless another node has just logged the same news.
+// show prints line with the ID of the node that logged it, unless the same news was shown within duplicatePeriod.
 func (n *news) show(from cluster.NodeID, line string) {
 	groups := newsLine.FindStringSubmatch(line)
 	key := strings.Join(groups[1:], " ")
-	if isDuplicate := !n.shown[key].IsZero(); isDuplicate && groups[2] != "election" { // only its winner logs an election
+	if isDuplicate := !n.shown[key].IsZero(); isDuplicate && groups[2] != "election" {
+		// Elections are exempt: only the winner logs one, so a second line is about a second election.
 		return
 	}
 	n.shown[key] = time.Now()

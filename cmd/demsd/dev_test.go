@@ -55,8 +55,7 @@ func prepare(t *testing.T, d *dev) {
 	}
 }
 
-// TestKilledFirstStart shows that a start succeeds after one that was killed while it prepared the
-// folder.
+// TestKilledFirstStart shows that dev starts even if an earlier run was killed while it prepared the data directory.
 func TestKilledFirstStart(t *testing.T) {
 	for name, leave := range map[string]func(d *dev) error{
 		"half of the marker": func(d *dev) error {
@@ -82,8 +81,8 @@ func TestKilledFirstStart(t *testing.T) {
 	}
 }
 
-// TestSecondStartKeepsCertificates shows that a folder keeps its authority, and gets back a
-// certificate that was removed.
+// TestSecondStartKeepsCertificates shows that a second start keeps the CA, and recreates a certificate that was
+// deleted.
 func TestSecondStartKeepsCertificates(t *testing.T) {
 	d := newTestDev(t)
 	prepare(t, d)
@@ -103,8 +102,8 @@ func TestSecondStartKeepsCertificates(t *testing.T) {
 	}
 }
 
-// TestFolderInUse shows that two clusters never share a folder, and that a folder is free as soon
-// as nobody holds it.
+// TestFolderInUse shows that two clusters never share a data directory, and that the directory can be used again as
+// soon as its lock is released.
 func TestFolderInUse(t *testing.T) {
 	d := newTestDev(t)
 	lock, err := d.prepare(t.Context())
@@ -130,15 +129,15 @@ func TestFolderInUse(t *testing.T) {
 	}
 }
 
-// TestFolderHeldByAChild shows that a folder stays locked while a process runs that inherited the
-// lock, and that the next start waits for the end of that process.
+// TestFolderHeldByAChild shows that a data directory stays locked while a child that inherited the lock is running, and
+// that the next start waits for that child to exit.
 func TestFolderHeldByAChild(t *testing.T) {
 	d := newTestDev(t)
 	lock, err := d.prepare(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	child := exec.Command("sh", "-c", "read -r line || true") // ends with its input
+	child := exec.Command("sh", "-c", "read -r line || true") // exits when its standard input is closed
 	child.ExtraFiles = []*os.File{lock}
 	input, err := child.StdinPipe()
 	if err != nil {

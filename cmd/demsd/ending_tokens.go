@@ -14,47 +14,54 @@ import (
 )
 
 var (
-	// programRoles are the roles that only programs have. No person sees that their tokens expire.
+	// programRoles are the roles that only applications use. Nobody notices when their tokens are about to expire, so
+	// the cluster status reports it.
 	programRoles = []access.Role{access.Shop, access.Monitor}
-	// staffRoles are those of people, and of programs that declare themselves unattended, such as the webhook relay.
+	// staffRoles are roles that people normally use. Their tokens are tracked only for requests with the header
+	// Dems-Unattended, which applications such as the webhook relay send.
 	staffRoles = []access.Role{access.Manager, access.Auditor, access.Operator}
 )
 
 const (
-	// A token is announced in its last tokenNotice, while it has been used within tokenInUse. One that was issued for
-	// at most shortTokenLife is taken to be renewed by a program.
+	// A token is reported if it expires within tokenNotice or has expired, and was used within the last tokenInUse.
+	// Tokens with a lifetime of at most shortTokenLife are never reported, on the assumption that the application
+	// renews them automatically.
 	tokenNotice    = 14 * 24 * time.Hour
 	tokenInUse     = 24 * time.Hour
 	shortTokenLife = 30 * 24 * time.Hour
 
-	// maxEndingTokens is how many are remembered, and maxNamedTokens how many the status names. A problem has 1 KiB.
+	// maxEndingTokens limits the size of the maps used and newest in endingTokens. maxNamedTokens limits how many
+	// tokens one problem lists, because its text must fit into 1 KiB.
 	maxEndingTokens = 1000
 	maxNamedTokens  = 6
 )
 
-// endingTokens notes the long-lived tokens that programs use shortly before they expire, or afterwards. It is safe for
-// concurrent use.
+// endingTokens tracks the long-lived tokens that applications still use shortly before or after their expiry, so that
+// the cluster status can warn about them. Such a token is called ending, as in the problem code token_ending. The type
+// is safe for concurrent use.
 type endingTokens struct {
-	check func(token string, at time.Time) (access.Identity, error) // as access.Verifier.VerifyAt
+	check func(token string, at time.Time) (access.Identity, error) // access.Verifier.VerifyAt, except in tests
 
-	// noted has the tokens that are not ending, and that note has recorded since the last call of inUse. Further requests with
-	// them need no lock. The front end calls inUse every few seconds, for its bulletin.
+	// noted is the set of tokens that are not ending, and that note has recorded since the last call of inUse. It lets
+	// further requests with those tokens skip mu. The front end calls inUse every few seconds for its bulletin, so
+	// their records in newest stay up to date.
 	noted sync.Map
 
 	mu     sync.Mutex
-	used   map[string]tokenUse // by token
-	newest map[string]tokenUse // by subject: the accepted token that was issued last, whenever it expires
+	used   map[string]tokenUse // the ending tokens, by their text
+	newest map[string]tokenUse // by subject: the most recently issued token that was accepted, ending or not
 }
 
 // tokenUse is what this front end has seen of one token.
 type tokenUse struct {
 	subject         string
 	issued, expires time.Time
-	first, last     time.Time // requests with the token, accepted or not
-	accepted        time.Time // the last one that was accepted; zero if there was none
+	first, last     time.Time // the first and last request with the token, accepted or not
+	accepted        time.Time // the last accepted request; zero if there was none
 }
 
-// with returns u after one more request by who.
+// with returns u updated for a request at the time now, with the token of who. If u describes a token that was issued
+// at a different time, the record starts afresh.
 func (u tokenUse) with(who access.Identity, now time.Time) tokenUse {
 	if !u.issued.Equal(who.Issued) {
 		u = tokenUse{subject: who.Subject(), issued: who.Issued, expires: who.Expires, first: now}
@@ -70,7 +77,7 @@ func newEndingTokens(check func(token string, at time.Time) (access.Identity, er
 	return &endingTokens{check: check, used: map[string]tokenUse{}, newest: map[string]tokenUse{}}
 }
 
-// verify checks a token, and notes its use if its role is that of a program.
+// verify verifies token, and records its use if it has one of programRoles.
 func (e *endingTokens) verify(token string) (access.Identity, error) {
 	now := time.Now()
 	who, err := e.check(token, now)
@@ -80,7 +87,8 @@ func (e *endingTokens) verify(token string) (access.Identity, error) {
 	return who, err
 }
 
-// verifyUnattended is verify for a request that says it comes from a program.
+// verifyUnattended is like verify, but also records tokens with one of staffRoles. It is for requests with the header
+// Dems-Unattended.
 func (e *endingTokens) verifyUnattended(token string) (access.Identity, error) {
 	who, err := e.verify(token)
 	if slices.Contains(staffRoles, who.Role) {
@@ -89,13 +97,15 @@ func (e *endingTokens) verifyUnattended(token string) (access.Identity, error) {
 	return who, err
 }
 
-// note records a request with a correctly signed token. Any other token has no role.
+// note records a request with token, whose identity is who. The signature is known to be valid: for a forged token,
+// check returns no role, so the callers do not get here.
 func (e *endingTokens) note(token string, who access.Identity, isAccepted bool, now time.Time) {
-	if !isAccepted && now.Before(who.Expires) { // it was rejected for another reason
+	if !isAccepted && now.Before(who.Expires) { // rejected, but not because it has expired
 		return
 	}
 
-	// The record begins a day early, so that a token that is used daily is announced from the start of its notice.
+	// Recording starts tokenInUse before the notice period. A token that is used only once a day is then reported from
+	// the beginning of that period.
 	isEnding := who.Expires.Sub(who.Issued) > shortTokenLife && who.Expires.Sub(now) < tokenNotice+tokenInUse
 	if _, isNoted := e.noted.Load(token); isNoted && !isEnding {
 		return
@@ -115,11 +125,12 @@ func (e *endingTokens) note(token string, who access.Identity, isAccepted bool, 
 		return
 	}
 	if use, isKnown := e.used[token]; isKnown || len(e.used) < maxEndingTokens {
-		e.used[strings.Clone(token)] = use.with(who, now) // it is part of a header
+		e.used[strings.Clone(token)] = use.with(who, now) // cloned, because token points into the request's header
 	}
 }
 
-// inUse returns the uses to announce, the earliest expiry first. It forgets tokens that are no longer used or were revoked.
+// inUse returns the tokens to report, ordered by expiry. It also forgets the tokens that are no longer used or were
+// revoked.
 func (e *endingTokens) inUse(now time.Time) (uses []tokenUse) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -127,7 +138,8 @@ func (e *endingTokens) inUse(now time.Time) (uses []tokenUse) {
 	e.noted.Clear()
 	maps.DeleteFunc(e.newest, func(_ string, use tokenUse) bool { return now.Sub(use.last) > tokenInUse })
 	maps.DeleteFunc(e.used, func(token string, use tokenUse) bool {
-		// In the token's last valid moment, only a revocation or a removed key can be the reason for an error.
+		// Verify the token as of just before its expiry. An error then means that it was revoked, or that its signing
+		// key was removed. At a later time, the expiry would hide both.
 		_, err := e.check(token, use.expires.Add(-time.Millisecond))
 		return err != nil || now.Sub(use.last) > tokenInUse
 	})
@@ -143,7 +155,7 @@ func (e *endingTokens) inUse(now time.Time) (uses []tokenUse) {
 	return uses
 }
 
-// isReplacedLocked reports whether the user of old has changed to a newer token.
+// isReplacedLocked reports whether the application that used old has switched to a newer token for the same subject.
 func (e *endingTokens) isReplacedLocked(old tokenUse, now time.Time) bool {
 	newer := e.newest[old.subject]
 	switch {
@@ -154,11 +166,13 @@ func (e *endingTokens) isReplacedLocked(old tokenUse, now time.Time) bool {
 	case now.Before(old.expires):
 		return false // both are in use, so one instance of the program still depends on the old one
 	}
+	// old has expired, but is still being sent. It is not reported while a valid newer token is in use.
 	return now.Before(newer.expires)
 }
 
-// problems returns TokenEnding, which raises the alarm, for the tokens that were accepted within a day. Other tokens get
-// TokenExpired, which does not. Otherwise anybody who finds an old token could raise the alarm.
+// problems returns the problems for the cluster status. Tokens that were accepted within the last day are reported as
+// TokenEnding, which raises the alarm. The others are reported as TokenExpired, which does not, because otherwise
+// anybody who found an old token could raise the alarm.
 func (e *endingTokens) problems() (problems []cluster.Problem) {
 	now := time.Now()
 	var working, dead []tokenUse

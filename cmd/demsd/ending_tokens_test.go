@@ -14,7 +14,7 @@ import (
 
 const oneDay = 24 * time.Hour
 
-// issuedTokens stands in for a verifier. A token is its user's ID, and any text after a space.
+// issuedTokens is a fake verifier. A token is a user ID, optionally followed by a space and any text.
 type issuedTokens map[string]access.Identity
 
 func (all issuedTokens) issue(token string, life, left time.Duration) {
@@ -73,7 +73,7 @@ func TestATokenIsAnnouncedWhileItIsInUse(t *testing.T) {
 			{true, 2 * time.Hour, "token_ending"},
 			{false, 23 * time.Hour, ""},
 			{false, 13*oneDay - time.Hour, ""},
-			{true, 2 * time.Hour, "token_ending"}, // it has just ended
+			{true, 2 * time.Hour, "token_ending"}, // the token has just expired
 			{true, 21 * time.Hour, "token_ending"},
 			{true, 2 * time.Hour, "token_expired"}, // it was last accepted over a day ago
 			{false, 23 * time.Hour, ""},

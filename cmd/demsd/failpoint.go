@@ -7,17 +7,20 @@ import (
 )
 
 const (
-	// failpointsVariable names the folder of failpoints. It is read only with --enable-faults.
+	// failpointsVariable is the environment variable with the directory in which tests create failpoint files. It is
+	// read only with --enable-faults.
 	failpointsVariable = "DEMSD_FAILPOINTS"
-	// failpointTimeout bounds how long a step is held up.
+	// failpointTimeout is the longest that a node pauses at a failpoint.
 	failpointTimeout = 10 * time.Second
-	// failpointInterval is how often a held up step looks whether it may go on.
+	// failpointInterval is how often a paused node checks whether it can continue.
 	failpointInterval = time.Millisecond
 )
 
-// failpoint returns what stops a node at a step of a replacement: where the folder has a file of
-// the step's name, the node writes that it is there, into STEP.reached-ID, and waits until the
-// step's file is gone, or is killed meanwhile.
+// failpoint returns the function for node.Config.Failpoint, or nil if dir is "". With it, a test can pause node id at a
+// step of a replacement, for example to kill it there.
+//
+// If dir contains a file that is named after the step, the function creates STEP.reached-ID beside it. It then waits
+// until the test deletes the step's file, or failpointTimeout has passed.
 func failpoint(dir, id string) func(step string) {
 	if dir == "" {
 		return nil
@@ -28,7 +31,7 @@ func failpoint(dir, id string) func(step string) {
 			return
 		}
 		if err := os.WriteFile(file+".reached-"+id, nil, 0o644); err != nil {
-			return // the test that waits for it fails
+			return // the test will fail, because it waits for this file
 		}
 		for deadline := time.Now().Add(failpointTimeout); time.Now().Before(deadline); time.Sleep(failpointInterval) {
 			if _, err := os.Stat(file); err != nil {

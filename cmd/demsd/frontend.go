@@ -36,7 +36,7 @@ type frontEndFlags struct {
 	backupStamp, membersFile    string
 	redirectListen, socket      string
 	nodes, proxyProtocol        []string
-	balancers                   balancer.Networks // checkHTTPS parses proxyProtocol
+	balancers                   balancer.Networks // parsed from proxyProtocol by checkHTTPS
 	plainHTTP, noAuthentication bool
 	serving                     rest.Config
 }
@@ -46,7 +46,7 @@ func newFrontEndCommand() *cobra.Command {
 	return command
 }
 
-// frontEndCommand returns the command, and the flags that it fills.
+// frontEndCommand returns the command demsd frontend, and the struct into which it parses its flags.
 func frontEndCommand() (*cobra.Command, *frontEndFlags) {
 	var flags frontEndFlags
 	command := &cobra.Command{
@@ -106,7 +106,8 @@ and --tls-key to use your own certificate, or --plain-http if a reverse proxy ha
 const proxyProtocolHelp = "comma-separated CIDR ranges of load balancers that are trusted to report the client's " +
 	"address in a PROXY protocol header (default: none)"
 
-// addAdmissionFlags adds the flags that say whom a front end serves, and what it logs of them. dev has them, too.
+// addAdmissionFlags adds the flags that demsd frontend shares with demsd dev. They control which clients are admitted,
+// whether their requests are logged, and what the console shows to visitors.
 func (f *frontEndFlags) addAdmissionFlags(command *cobra.Command) {
 	set := command.Flags()
 	set.StringVar(&f.issuers, "issuers", "",
@@ -121,7 +122,7 @@ func (f *frontEndFlags) addAdmissionFlags(command *cobra.Command) {
 		"tell visitors how to buy tickets for paid events: text, an https:// URL, or both (default: none)")
 }
 
-// admissionArgs returns those flags as the arguments of another process.
+// admissionArgs converts the flags of addAdmissionFlags back into arguments, which demsd dev passes to its front ends.
 func (f *frontEndFlags) admissionArgs() (args []string) {
 	if f.issuers != "" {
 		args = append(args, "--issuers", f.issuers)
@@ -146,7 +147,7 @@ func (f *frontEndFlags) admissionArgs() (args []string) {
 
 func (f *frontEndFlags) checkOrigins() error {
 	for i, origin := range f.serving.Origins {
-		f.serving.Origins[i] = strings.TrimSuffix(origin, "/") // as a browser's address bar has it
+		f.serving.Origins[i] = strings.TrimSuffix(origin, "/") // a URL copied from a browser's address bar ends with a slash
 	}
 	if err := f.serving.Validate(); err != nil {
 		return fmt.Errorf("--cors-origins: %w", err)
@@ -196,7 +197,7 @@ func (f *frontEndFlags) check() error {
 	return nil
 }
 
-// isLoopback reports whether only this machine can reach an address.
+// isLoopback reports whether the address listen can be reached only from this machine.
 func isLoopback(listen string) (bool, error) {
 	host, _, err := net.SplitHostPort(listen)
 	if err != nil {
@@ -275,14 +276,16 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	return flags.serveClients(ctx, checked, listener, ports.tls, append(background, core.Run, watchdog(checked.isAlive)))
 }
 
-// serveClients serves REST until ctx ends and the last request in progress has its answer. The
-// background tasks run meanwhile. They start last, so a front end that cannot serve does not
-// register.
+// serveClients serves the REST API on listener until ctx is done and the requests in progress have finished. It uses
+// TLS unless secure is nil.
+//
+// The tasks in background run for the same time. They start only after every step that can fail, because one of them
+// registers the front end with the cluster, and a front end that cannot serve must not register.
 func (f *frontEndFlags) serveClients(
 	ctx context.Context, core frontend.Cluster, listener net.Listener, secure *tls.Config,
 	background []func(context.Context),
 ) error {
-	f.serving.SharedAddress = f.plainHTTP && len(f.balancers) == 0 // that of a proxy
+	f.serving.SharedAddress = f.plainHTTP && len(f.balancers) == 0 // all clients have the reverse proxy's address
 	handler := rest.NewHandler(core, f.serving)
 	defer handler.Flush()
 	server := rest.NewServer(handler, f.serving)
@@ -305,7 +308,8 @@ func (f *frontEndFlags) serveClients(
 	return serveUntil(ctx, server, listener, f.serving.Deadline+time.Second)
 }
 
-// serveSocket serves --socket. A failure does not close the box office, because its clients also know the URL.
+// serveSocket serves the Unix socket of --socket. A failure is only logged, and does not stop the front end, because
+// clients of the socket can also use its URL.
 func (f *frontEndFlags) serveSocket(ctx context.Context, server *http.Server) {
 	listener, err := socket.Listen(f.socket)
 	if err == nil {
@@ -316,7 +320,7 @@ func (f *frontEndFlags) serveSocket(ctx context.Context, server *http.Server) {
 	}
 }
 
-// openEndpoint opens an endpoint on a free port.
+// openEndpoint opens an endpoint on a free UDP port, for connections to nodes.
 func openEndpoint(config transport.Config) (_ *transport.Endpoint, err error) {
 	if config.PacketConn, err = net.ListenPacket("udp", ":0"); err != nil {
 		return nil, fmt.Errorf("open a UDP socket: %w", err)
@@ -336,8 +340,8 @@ func (f *frontEndFlags) address(listener net.Listener) string {
 	return cmp.Or(input.URL(f.url), scheme+listener.Addr().String())
 }
 
-// checkedCore is a cluster whose checks tell when the front end's certificates end, and whether demsd dev is still
-// preparing it.
+// checkedCore adds two kinds of check to those of frontend.Core for /readyz: when the front end's certificates expire,
+// and whether demsd dev still has to apply the cluster's settings.
 type checkedCore struct {
 	*frontend.Core
 	certificates *certificates
@@ -349,7 +353,7 @@ func (c checkedCore) Checks(ctx context.Context) []frontend.Check {
 	return slices.Concat(c.Core.Checks(ctx), c.certificates.checks(time.Now()), c.pending.checks())
 }
 
-// startAll runs each task in a goroutine. The returned function ends them and waits.
+// startAll runs each of tasks in a goroutine. stop cancels their context, and waits for them to return.
 func startAll(tasks []func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup

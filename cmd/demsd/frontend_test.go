@@ -16,8 +16,8 @@ import (
 	"dems/internal/wait"
 )
 
-// TestFrontEndFlags shows, among others, that a front end that other machines can reach needs TLS
-// and tokens.
+// TestFrontEndFlags checks the validation of flags, including that a front end that other machines can reach requires
+// TLS and tokens.
 func TestFrontEndFlags(t *testing.T) {
 	for arguments, said := range map[string]string{
 		"":                                 "--nodes is required",
@@ -58,8 +58,7 @@ func TestFrontEndFlags(t *testing.T) {
 	}
 }
 
-// startFrontEnd runs a front end that reaches no node, and returns its address. It ends with the
-// test.
+// startFrontEnd runs a front end that cannot reach any node, and returns its address. It stops when the test finishes.
 func startFrontEnd(t *testing.T, arguments ...string) (address string) {
 	t.Helper()
 	free, err := freeAddresses(t.Context(), "127.0.0.1:0", 1)
@@ -112,8 +111,7 @@ func ask(t *testing.T, url, token string) (status int, body, shown string) {
 	return response.StatusCode, string(text), shown
 }
 
-// TestFrontEndWithTLS shows that such a front end requires tokens, and reads its certificate again
-// after SIGHUP.
+// TestFrontEndWithTLS shows that a front end with --tls-cert requires tokens, and reloads its certificate after SIGHUP.
 func TestFrontEndWithTLS(t *testing.T) {
 	authority, dir := pkiFolders(t)
 	makeAll(t, authority, dir)

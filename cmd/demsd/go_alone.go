@@ -56,8 +56,9 @@ sell the same seats until you stop the old one. The cluster status reports this 
 	return command
 }
 
-// rebuildFolder fills the empty folder dir with a new cluster that has the data of former. The backup between them has
-// no name, so nothing is left of it.
+// rebuildFolder fills the empty directory dir with a new cluster that has the data of the data directory former. It
+// recovers former into a backup, and restores that. The temporary backup file is unlinked as soon as it is created, so
+// it is not left behind even if the process is killed.
 func rebuildFolder(ctx context.Context, former, dir string) (node.Recovered, error) {
 	file, err := os.CreateTemp(dir, "")
 	if err != nil {
@@ -98,7 +99,8 @@ func describeAlone(restored *host.Restored, recovered *node.Recovered) string {
 	return text.String() + describeOthers(restored)
 }
 
-// describeOthers says what to do about the servers that a new cluster has left behind.
+// describeOthers returns advice on the servers that were members before the restore, and are not part of the new
+// cluster.
 func describeOthers(restored *host.Restored) string {
 	if len(restored.Others) == 0 {
 		return ""

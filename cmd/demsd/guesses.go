@@ -1,7 +1,8 @@
 package main
 
-// guesses has what people mean by commands that demsd lacks; see commandline.Suggest. Mistyped names, the commands of
-// another group and usual synonyms, such as create for issue, need no entry.
+// guesses lists suggestions for commands that do not exist; see commandline.Suggest. Each key is the suggestion, and
+// its value lists the words that users might type instead. commandline handles typing errors, subcommands of another
+// command, and common synonyms (such as create for issue) without an entry here.
 var guesses = map[string][]string{
 	"dev, node or frontend":            {"start", "run", "serve", "server", "up"},
 	"setup or dev":                     {"init", "install", "configure", "config", "create", "new"},

@@ -19,15 +19,15 @@ import (
 )
 
 const (
-	// healthTimeout is how long one look at a server may take.
+	// healthTimeout is how long one health check may take.
 	healthTimeout = 2 * time.Second
-	// healthInterval is the pause between two looks while it is waited for.
+	// healthInterval is the pause between two attempts with --wait.
 	healthInterval = 100 * time.Millisecond
-	// maxHealthReport is how much of a front end's report is read, in bytes.
+	// maxHealthReport is the maximum number of bytes that are read from a front end's response.
 	maxHealthReport = 4 << 10
 )
 
-// healthFlags are the address of a server and how long to wait until it is well.
+// healthFlags are the flags that demsd health node and demsd health frontend share.
 type healthFlags struct {
 	listen string
 	wait   time.Duration
@@ -115,7 +115,8 @@ instead, which does not depend on any node.`,
 	return command
 }
 
-// report asks until the server is well or --wait has passed, at least once, and prints its report.
+// report calls ask until it succeeds or --wait has passed, but at least once. If ask succeeds, report prints its
+// result.
 func (f *healthFlags) report(
 	command *cobra.Command, ask func(ctx context.Context, address string) (string, error),
 ) error {
@@ -144,7 +145,8 @@ func (f *healthFlags) report(
 	}
 }
 
-// reachable returns the address by which this machine reaches a server that listens on an address.
+// reachable returns the address at which this machine can reach a local server that listens on listen. It replaces a
+// wildcard host with the loopback address.
 func reachable(listen string) (string, error) {
 	host, port, err := net.SplitHostPort(listen)
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
@@ -159,7 +161,7 @@ func reachable(listen string) (string, error) {
 	return address, nil
 }
 
-// askNode returns a description of a node that is well. Otherwise the error says why it is not.
+// askNode returns a one-line description of node id if it is healthy, and otherwise an error with the reason.
 func askNode(ctx context.Context, pkiDir string, id cluster.NodeID, address string) (string, error) {
 	status, err := nodeStatus(ctx, pkiDir, id, address)
 	switch {
@@ -174,8 +176,8 @@ func askNode(ctx context.Context, pkiDir string, id cluster.NodeID, address stri
 	return fmt.Sprintf("%s is healthy: incarnation %d, applied %d", id, status.Incarnation, status.Applied), nil
 }
 
-// askNodeLive returns a description of a node that runs and does not hang. Its status needs the lock of
-// the state, so the answer shows more than that the network code runs.
+// askNodeLive returns a one-line description of node id if it is running and does not hang. A node needs the lock on
+// its state to report its status, so a response shows that more than its network code works.
 func askNodeLive(ctx context.Context, pkiDir string, id cluster.NodeID, address string) (string, error) {
 	status, err := nodeStatus(ctx, pkiDir, id, address)
 	switch {
@@ -187,8 +189,8 @@ func askNodeLive(ctx context.Context, pkiDir string, id cluster.NodeID, address 
 	return fmt.Sprintf("%s is live: incarnation %d, applied %d", id, status.Incarnation, status.Applied), nil
 }
 
-// isStarting reports whether a node has answered that it opens its folder, at its start or for its next
-// incarnation. The reason of a node arrives as text.
+// isStarting reports whether err is a node's response that it is opening its data directory, which it does when it
+// starts and after a replacement. It compares messages, because the cause of an error crosses the network as text.
 func isStarting(err error) bool {
 	answer, ok := errors.AsType[*cluster.ReplicaError](err)
 	return ok && answer.Kind == cluster.NotReady && answer.Err != nil && answer.Err.Error() == cluster.ErrStarting.Error()
@@ -220,20 +222,22 @@ func nodeStatus(
 	return status, nil
 }
 
-// askFrontEnd is askNode for a front end.
+// askFrontEnd is like askNode for the front end at url.
 func askFrontEnd(ctx context.Context, url string) (string, error) {
 	return askPath(ctx, url+"/readyz", "ready")
 }
 
-// askPath asks a front end for a URL, which answers 200 if the front end is in the named state.
+// askPath requests url from a front end, and succeeds if the response has status 200. state is "ready" or "live", and
+// is used only in the result and the error.
 func askPath(ctx context.Context, url, state string) (string, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return "", err
 	}
-	client := &http.Client{Transport: &http.Transport{ // no proxy of the environment
+	client := &http.Client{Transport: &http.Transport{ // unlike the default transport, this ignores HTTP_PROXY
 		DisableKeepAlives: true,
-		// The certificate is for the name that clients use. Nothing secret is sent.
+		// The certificate is for the public domain, so it would not match this local address. Skipping the verification
+		// is safe, because the request contains no secret.
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 	}}
 	response, err := client.Do(request)

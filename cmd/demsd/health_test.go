@@ -16,7 +16,7 @@ import (
 	"dems/transport"
 )
 
-// statusOnly is a replica that answers nothing but Status.
+// statusOnly is a replica that implements only Status.
 type statusOnly struct {
 	cluster.Replica
 	status func() (cluster.NodeStatus, error)
@@ -24,8 +24,8 @@ type statusOnly struct {
 
 func (s statusOnly) Status(context.Context) (cluster.NodeStatus, error) { return s.status() }
 
-// serveStatus runs an endpoint of node n1 that answers with status, and returns its address and its
-// certificates' folder.
+// serveStatus runs a fake node n1 that responds with the result of status. It returns the node's address, and the
+// directory with its certificates.
 func serveStatus(t *testing.T, status func() (cluster.NodeStatus, error)) (address, pkiDir string) {
 	t.Helper()
 	authority, pkiDir := pkiFolders(t)
@@ -90,7 +90,7 @@ func TestLivenessOfNode(t *testing.T) {
 	}
 }
 
-// TestHealthOfAnotherNode shows that another node of the cluster at the address does not count.
+// TestHealthOfAnotherNode shows that the check fails if a different node of the same cluster responds at the address.
 func TestHealthOfAnotherNode(t *testing.T) {
 	address, pkiDir := serveStatus(t, func() (cluster.NodeStatus, error) { return cluster.NodeStatus{ID: "n1", Ready: true}, nil })
 	if status, _, stderr := runDemsd(t, "health", "node", "--id", "n2", "--listen", address, "--pki-dir", pkiDir); status != statusFailed ||
@@ -109,7 +109,7 @@ func TestHealthTakesTheServersEnvironment(t *testing.T) {
 	}
 }
 
-// TestHealthWaits shows that --wait asks until the server is well or the time is over.
+// TestHealthWaits shows that --wait retries until the server is healthy or the time is up.
 func TestHealthWaits(t *testing.T) {
 	var asked atomic.Int64
 	address, pkiDir := serveStatus(t, func() (cluster.NodeStatus, error) {
@@ -143,7 +143,7 @@ func TestHealthOfFrontEnd(t *testing.T) {
 					t.Errorf("asked for %s", r.URL)
 				}
 				w.WriteHeader(test.code)
-				_, _ = w.Write([]byte(test.body)) // a reader that left notices
+				_, _ = w.Write([]byte(test.body)) // fails only if the client has disconnected
 			}))
 			defer server.Close()
 			status, stdout, stderr := runDemsd(t, "health", "frontend", "--listen", server.Listener.Addr().String())

@@ -24,21 +24,22 @@ import (
 )
 
 const (
-	redirectTimeout     = 5 * time.Second // for a request to --redirect-listen, and for its answer
+	redirectTimeout     = 5 * time.Second // for reading a request to --redirect-listen, and for the response
 	redirectConnections = 4096
 )
 
-// redirectLimit returns how many connections --redirect-listen keeps. It leaves most of the descriptors free that
-// HTTPS cannot take.
+// redirectLimit returns the connection limit for --redirect-listen, in a process that may open descriptors files. The
+// HTTPS port accepts up to httpsConnections. Redirects get a quarter of the remaining descriptors, so that most of
+// those stay free for the front end's own files and connections.
 func redirectLimit(descriptors int) int {
 	const fewest, httpsConnections = 16, 16384
 	return min(max((descriptors-httpsConnections)/4, fewest), redirectConnections)
 }
 
-// acmeFlags ask an authority for the certificate that a front end shows to clients.
+// acmeFlags are the flags for obtaining the HTTPS certificate from an ACME certificate authority.
 type acmeFlags struct {
 	acme.Config
-	Domain      string // as typed; check leaves the first name here, and all in Domains
+	Domain      string // --acme-domain; check moves the list to Domains, and leaves only the first name here
 	caFile      string
 	acceptTerms bool
 }
@@ -139,7 +140,8 @@ func (f *frontEndFlags) checkHTTPS() (err error) {
 	return f.acme.check()
 }
 
-// clientPorts is where clients reach a front end.
+// clientPorts holds the listeners on which a front end serves clients, and the background tasks that they need:
+// renewing the certificate and serving redirects.
 type clientPorts struct {
 	main     net.Listener
 	redirect net.Listener // nil without --redirect-listen
@@ -155,7 +157,8 @@ func (p *clientPorts) close() {
 	}
 }
 
-// open listens, and adds the certificate for clients to certificates. Call close even if it fails.
+// open opens the ports that f specifies, and adds the HTTPS certificate to certificates. The caller must call close,
+// even if open fails.
 func (p *clientPorts) open(f *frontEndFlags, certificates *certificates) (err error) {
 	if p.main, err = listenForClients(f.listen); err != nil {
 		return err
@@ -208,7 +211,8 @@ func listenForClients(address string) (net.Listener, error) {
 	return listener, nil
 }
 
-// redirectTo sends requests to the same path over HTTPS.
+// redirectTo returns a handler that redirects each request to the same path over HTTPS. The target is --url if that is
+// an HTTPS URL, and otherwise the port of the listener secure.
 func (f *frontEndFlags) redirectTo(secure net.Listener) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		origin := strings.TrimSuffix(input.URL(f.url), "/")
@@ -221,9 +225,9 @@ func (f *frontEndFlags) redirectTo(secure net.Listener) http.Handler {
 	})
 }
 
-// httpsOrigin returns the URL of a host at the port of a listener.
+// httpsOrigin returns https://HOST:PORT with the port of listener. It omits port 443.
 func httpsOrigin(host string, listener net.Listener) string {
-	_, port, _ := net.SplitHostPort(listener.Addr().String()) // a TCP address has one
+	_, port, _ := net.SplitHostPort(listener.Addr().String()) // cannot fail for a TCP address
 	return "https://" + strings.TrimSuffix(net.JoinHostPort(host, port), ":443")
 }
 

@@ -21,7 +21,7 @@ import (
 
 const testDomain = "tickets.example.test"
 
-// startWithACME runs a front end that asks an authority for its certificate.
+// startWithACME runs a front end that obtains its certificate from the test CA authority.
 func startWithACME(t *testing.T, authority *pebble.Authority, listen string, more ...string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -32,7 +32,7 @@ func startWithACME(t *testing.T, authority *pebble.Authority, listen string, mor
 	}, more...)...)
 }
 
-// awaitCheck waits until /readyz has a text.
+// awaitCheck waits until the response to /readyz contains text.
 func awaitCheck(t *testing.T, address, text string) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
@@ -46,7 +46,8 @@ func awaitCheck(t *testing.T, address, text string) {
 	}
 }
 
-// certificateEnd sends a request over a new connection that checks the certificate, and returns when that ends.
+// certificateEnd sends a request over a new connection, verifying the certificate, and returns when that certificate
+// expires.
 func certificateEnd(t *testing.T, authority *pebble.Authority, address string) time.Time {
 	t.Helper()
 	client := &http.Client{Transport: &http.Transport{
@@ -124,7 +125,7 @@ func TestACMEWithADomainThatPointsElsewhere(t *testing.T) {
 	startWithACME(t, authority, secure, "--redirect-listen", plain, "--socket", path)
 	awaitCheck(t, secure, "[-]certificate for clients failed: the certificate authority cannot reach this server at "+testDomain)
 
-	// Without a certificate, it still serves challenges and its socket.
+	// Without a certificate, the front end still responds to challenges, and serves its Unix socket.
 	token := strings.Repeat("a", 43)
 	if _, proof, _ := ask(t, "http://"+plain+"/.well-known/acme-challenge/"+token, ""); !strings.HasPrefix(proof, token+".") {
 		t.Errorf("a challenge gets %q", proof)
@@ -195,7 +196,7 @@ func TestRedirectsLeaveDescriptorsFree(t *testing.T) {
 	}
 }
 
-// The log shows that idle connections gave way, and that the redirect did not wait for their timeout.
+// The log shows that idle connections were closed to make room, so the redirect did not have to wait for their timeout.
 func TestRedirectBesideIdleConnections(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

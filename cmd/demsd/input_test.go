@@ -16,7 +16,7 @@ import (
 
 const oddCity = "MTL=Montreal TOR=Toronto"
 
-// writeSettings writes a file and the folders above it.
+// writeSettings writes text to the file at path, and creates its parent directories.
 func writeSettings(t *testing.T, path, text string) {
 	t.Helper()
 
@@ -45,8 +45,8 @@ func TestNewClusterRefusesCitiesWithoutCommas(t *testing.T) {
 	}
 }
 
-// TestOddFolderStillOpens starts a cluster that has a CR in the name of its folder, the one odd city,
-// and a node without data.
+// TestOddFolderStillOpens starts an existing cluster with values that look like typing errors: its directory's name
+// ends with a carriage return, and its only city has = in its name. Its node has no data yet.
 func TestOddFolderStillOpens(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeSettings(t, "data\r/dev.json", `{"version":1,"nodes":1,"cities":"`+oddCity+`"}`)

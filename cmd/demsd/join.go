@@ -134,11 +134,12 @@ func isTerminal(stream any) bool {
 	return isFile && term.IsTerminal(int(file.Fd()))
 }
 
-// interruptible returns a reader of input that fails when ctx ends, also while input blocks.
+// interruptible returns a reader that reads from input, but fails as soon as ctx is done, even while a read of input is
+// blocked.
 func interruptible(ctx context.Context, input io.Reader) io.Reader {
 	reader, writer := io.Pipe()
 	context.AfterFunc(ctx, func() { writer.CloseWithError(errors.New("interrupted")) })
-	go func() { // if input still blocks when ctx ends, this ends with the process
+	go func() { // if input stays blocked, this goroutine lasts until the process exits
 		_, err := io.Copy(writer, input)
 		writer.CloseWithError(err)
 	}()

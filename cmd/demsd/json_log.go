@@ -10,11 +10,12 @@ import (
 	"strconv"
 )
 
-// jsonLog is slog's JSON handler for lines that were written with text in mind. A collector keeps only one of two equal
-// keys, or refuses the line. So a key that is repeated, such as a cluster's level beside the line's, gets a number.
+// jsonLog wraps slog's JSON handler, and makes the keys of each line unique. Duplicate keys are harmless in text, but a
+// log collector keeps only one of them, or rejects the line. A repeated key therefore gets a number. For example, a
+// cluster's feature level is logged as "level2", because "level" is the line's severity.
 type jsonLog struct {
 	slog.Handler
-	keys []string // that every line has
+	keys []string // the keys that every line of this handler already has
 }
 
 func newJSONLog(to io.Writer, options *slog.HandlerOptions) slog.Handler {
@@ -35,7 +36,7 @@ func (l *jsonLog) WithGroup(name string) slog.Handler {
 }
 
 func (l *jsonLog) Handle(ctx context.Context, record slog.Record) error {
-	const usual = 16 // so many need no allocation
+	const usual = 16 // up to this many attributes fit on the stack
 	keys, attributes := append(make([]string, 0, usual), l.keys...), make([]slog.Attr, 0, usual)
 	record.Attrs(func(attribute slog.Attr) bool {
 		attribute = forJSON(attribute, keys)
@@ -48,8 +49,8 @@ func (l *jsonLog) Handle(ctx context.Context, record slog.Record) error {
 	return l.Handler.Handle(ctx, line)
 }
 
-// forJSON returns attribute with a key that is not taken. Addresses, IDs and the like become the text that people know,
-// and not the fields of their Go type.
+// forJSON returns attribute with a key that is not in taken. It also converts values such as addresses and IDs to their
+// usual text form, because JSON would otherwise show the fields of their Go types.
 func forJSON(attribute slog.Attr, taken []string) slog.Attr {
 	for key, number := attribute.Key, 2; slices.Contains(taken, attribute.Key); number++ {
 		attribute.Key = key + strconv.Itoa(number)

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The decoder refuses a repeated key and invalid UTF-8.
+// The test's JSON decoder rejects duplicate keys and invalid UTF-8, so decoding a line checks for both.
 func TestJSONLines(t *testing.T) {
 	var line strings.Builder
 	logger := slog.New(newJSONLog(&line, nil)).With("node", "n1")

@@ -18,14 +18,14 @@ import (
 	"dems/node/storage"
 )
 
-// layout says where the nodes of a development cluster are, and which of them dev runs.
+// layout holds the addresses of a development cluster's nodes, and which of the nodes dev runs.
 type layout struct {
-	topology  cluster.Topology          // as stored at the start; without a cluster ID, the founders
+	topology  cluster.Topology          // the result of storedTopology when dev started
 	addresses map[cluster.NodeID]string // of all nodes
-	own       []cluster.NodeID          // in order; people run the others
+	own       []cluster.NodeID          // the nodes that dev runs, sorted; the user runs the others
 }
 
-// initialTopology returns the nodes that --nodes stands for.
+// initialTopology returns the topology of a new cluster: as many nodes as --nodes says, from n1 on, without addresses.
 func (d *dev) initialTopology() cluster.Topology {
 	var topology cluster.Topology
 	for i := range d.nodes {
@@ -34,14 +34,15 @@ func (d *dev) initialTopology() cluster.Topology {
 	return topology
 }
 
-// storedTopology returns the newest topology in the nodes' folders, or else the founders. It goes
-// by the cluster that most folders belong to, because a restore may leave folders of the former one.
+// storedTopology returns the newest topology that is stored in the nodes' data directories, or initialTopology if there
+// is none. It considers only the cluster that most directories belong to, because a restore can leave directories of
+// the previous cluster behind.
 func (d *dev) storedTopology() cluster.Topology {
 	newest := map[cluster.ID]cluster.Topology{{}: d.initialTopology()}
 	folders := make(map[cluster.ID]int)
 	var most cluster.ID
 
-	entries, _ := os.ReadDir(d.dataDir) // nodes report their damaged folders themselves
+	entries, _ := os.ReadDir(d.dataDir) // an unusable directory is reported when the nodes start
 	for _, entry := range entries {
 		dir := filepath.Join(d.dataDir, entry.Name())
 		topology, err := storage.StoredTopology(dir)
@@ -61,7 +62,7 @@ func (d *dev) storedTopology() cluster.Topology {
 	return newest[most]
 }
 
-// hasData reports whether a folder is that of a node, or was restored for one.
+// hasData reports whether a node has used dir as its data directory, or a backup was restored into it.
 func hasData(dir string) bool {
 	cities, _ := storage.StoredCities(dir)
 	return cities != ""
@@ -91,17 +92,19 @@ func (d *dev) planLayout(ctx context.Context) (*layout, error) {
 	return l, nil
 }
 
-// isOwn reports whether dev runs a node: its folder is in dev's, and no other process uses it. A
-// founder needs no folder, unless it has moved.
+// isOwn reports whether dev runs the node of site. It does if the node's data directory is inside dev's, and no other
+// process has locked it. If the directory is missing, dev still runs one of the initial nodes, unless that node has
+// been moved to another address.
 func (d *dev) isOwn(ctx context.Context, site cluster.Site) bool {
 	if site.Address == "" {
+		// No address has been recorded yet, so site comes from initialTopology.
 		return site.Phase != cluster.Removed
 	}
 
 	lock, err := storage.Lock(ctx, d.nodeDir(site.Node))
 	switch {
 	case err == nil:
-		_ = lock.Close() // nothing was written
+		_ = lock.Close() // no error check: the lock was only tested
 	case errors.Is(err, os.ErrNotExist):
 		initial := d.initialTopology()
 		return initial.Site(site.Node).Phase != "" && site.Address == site.First
@@ -109,16 +112,18 @@ func (d *dev) isOwn(ctx context.Context, site cluster.Site) bool {
 	return !errors.Is(err, storage.ErrInUse)
 }
 
-// chooseAddress returns the address for a node: the one that the cluster knows if that is free, or another.
+// chooseAddress returns the address on which the node of site will listen. That is its recorded address if it is a
+// loopback address and free, and otherwise a new one that is not in taken.
 func (d *dev) chooseAddress(ctx context.Context, site cluster.Site, taken []string) (string, error) {
 	if isLocal, _ := isLoopback(site.Address); isLocal {
-		// The socket of a node that was just killed may outlast the lock of its folder.
+		// A node that was just killed may release the lock on its data directory slightly before its socket.
 		err := wait.While(ctx, syscall.EADDRINUSE, 200*time.Millisecond, func() error { return tryUDP(site.Address) })
 		if err == nil {
 			return site.Address, nil
 		}
 
-		// Copies of a folder have one cluster ID and one authority, so their nodes would mix.
+		// The port is in use. If the same node responds there, dev's data directory is a copy of a running cluster's.
+		// Both would have the same cluster ID and CA, so their nodes would accept each other as members.
 		asking, cancel := context.WithTimeout(ctx, healthTimeout)
 		defer cancel()
 		if _, err := nodeStatus(asking, d.pkiDir(), site.Node, site.Address); err == nil {
@@ -130,8 +135,8 @@ func (d *dev) chooseAddress(ctx context.Context, site cluster.Site, taken []stri
 	return freeNodeAddress(taken)
 }
 
-// freeNodeAddress returns a free UDP port. It is below those that the kernel gives to clients, so
-// that it stays free while its node is down.
+// freeNodeAddress returns a loopback address with a free UDP port that is not in taken. The port is below the kernel's
+// range of ephemeral ports, so that no client socket takes it while the node is down.
 func freeNodeAddress(taken []string) (address string, err error) {
 	for range 1000 {
 		address = fmt.Sprint("127.0.0.1:", 20_000+rand.N(12_000))
@@ -151,7 +156,8 @@ func tryUDP(address string) error {
 	return socket.Close()
 }
 
-// addressIn returns where a node is under a topology, which may be newer than the layout.
+// addressIn returns the address of node id according to now, a topology that may be newer than l.topology. Unless the
+// node was moved in between, that is the address that dev chose when it started.
 func (l *layout) addressIn(now *cluster.Topology, id cluster.NodeID) string {
 	address := now.Site(id).Address
 	if address == "" || address == l.topology.Site(id).Address {

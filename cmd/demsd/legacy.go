@@ -18,11 +18,12 @@ import (
 	"dems/node/storage"
 )
 
-// maxLegacyNodes is how many nodes a development cluster of 0efb4f2 could have.
+// maxLegacyNodes is the maximum number of nodes in a development cluster of the prototype.
 const maxLegacyNodes = 9
 
-// supportLegacy gives the commands the flags of commit 0efb4f2, and makes them refuse its data folders
-// before they read certificates or write anything.
+// supportLegacy keeps the commands compatible with the prototype (commit 0efb4f2, before version 0.1.0). It adds the
+// prototype's flags as deprecated ones. It also makes the commands reject the prototype's data directories before they
+// read certificates or write anything.
 func supportLegacy(root *cobra.Command) {
 	for _, command := range root.Commands() {
 		switch command.Name() {
@@ -43,7 +44,7 @@ func supportLegacy(root *cobra.Command) {
 
 func flagText(command *cobra.Command, name string) string { return command.Flag(name).Value.String() }
 
-// refuseLegacyDev is storage.RefuseLegacy for the folder of a development cluster.
+// refuseLegacyDev is like storage.RefuseLegacy for dir, the data directory of a development cluster.
 func refuseLegacyDev(dir string) error {
 	var nodes []string
 	old := ""
@@ -61,7 +62,7 @@ func refuseLegacyDev(dir string) error {
 		return storage.RefuseLegacy(dir)
 	}
 
-	dir, err := filepath.Abs(dir) // "." has no name to put an ending on
+	dir, err := filepath.Abs(dir) // the advice appends "-new" to dir, which would not work for "."
 	if err != nil {
 		return err
 	}
@@ -100,7 +101,8 @@ func acceptBatchesInFlight(command *cobra.Command) {
 	})
 }
 
-// acceptInsecure keeps what --insecure asked for: plain HTTP on any address. Authentication stays on.
+// acceptInsecure treats the deprecated --insecure as --plain-http, which allows plain HTTP on any address. It does not
+// turn off authentication.
 func acceptInsecure(command *cobra.Command) {
 	flags := command.Flags()
 	insecure := flags.Bool("insecure", false, "")
@@ -122,7 +124,8 @@ func acceptRestoreDev(command *cobra.Command) {
 	commandline.Deprecate(command, "dev",
 		"instead of this flag and --nodes, run demsd restore for each node, with --data-dir DIR/n1, DIR/n2 and so on")
 
-	// It is a text, because an environment that front ends share has their addresses in DEMSD_NODES.
+	// The flag is a string instead of a number, because it is also filled from DEMSD_NODES. In an environment that is
+	// shared with a front end, that variable holds the nodes' addresses.
 	nodes := flags.String("nodes", "3", "")
 	flags.Lookup("nodes").Hidden = true
 
@@ -141,10 +144,11 @@ func acceptRestoreDev(command *cobra.Command) {
 	}
 }
 
-// restoreDev makes the folders of all nodes of a development cluster. After an error it leaves none.
+// restoreDev restores the backup into a subdirectory of --data-dir for each node of a development cluster. After an
+// error, it removes the subdirectories that it has created.
 func restoreDev(command *cobra.Command, nodes int) error {
 	from, dir := flagText(command, "from"), flagText(command, "data-dir")
-	entries, _ := os.ReadDir(dir) // restoring reports a folder that cannot be used
+	entries, _ := os.ReadDir(dir) // restoreFolder reports a directory that cannot be used
 	for _, entry := range entries {
 		if entry.Name() != "lost+found" {
 			return fmt.Errorf("data directory %s is not empty (it contains %s): a backup can only be restored "+
@@ -158,7 +162,7 @@ func restoreDev(command *cobra.Command, nodes int) error {
 	for i := range nodes {
 		restored, err = restoreFolder(command.Context(), from, folder(i), flagText(command, "cities"), checkWhole)
 		if err != nil {
-			_ = os.Remove(folder(i)) // it is empty, or was never made
+			_ = os.Remove(folder(i)) // it is empty, or was never created
 			for made := range i {
 				err = errors.Join(err, os.RemoveAll(folder(made)))
 			}
@@ -173,14 +177,14 @@ Next:
 	return err
 }
 
-// conversionNote returns a further line with the digest by which the operator knows a backup of 0efb4f2
-// that was just restored. It returns "" for any other backup.
+// conversionNote returns an additional line of output if path is a backup from the prototype, and otherwise "". The
+// line shows the digest from before the conversion, by which the operator knows that backup.
 func conversionNote(path string) string {
 	file, err := os.Open(path)
 	if err != nil {
 		return ""
 	}
-	defer file.Close() // only read
+	defer file.Close() // no error check: the file was only read
 
 	old, err := legacy.OpenBackup(file)
 	if err != nil {

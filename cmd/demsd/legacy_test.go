@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// enterLegacyFixtures changes to a folder with the backups and data folders of 0efb4f2.
+// enterLegacyFixtures changes to a directory with backups and data directories from the prototype (commit 0efb4f2).
 func enterLegacyFixtures(t *testing.T) {
 	t.Helper()
 	fixtures, err := zip.OpenReader("../../internal/stored/legacy/testdata/fixtures.zip")
@@ -28,12 +28,12 @@ func enterLegacyFixtures(t *testing.T) {
 	}
 }
 
-// fingerprintTree returns the names, times and contents of a folder and all in it.
+// fingerprintTree returns the names, modification times and content hashes of dir and everything in it.
 func fingerprintTree(t *testing.T, dir string) string {
 	t.Helper()
 	var all strings.Builder
 	err := filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
-		data, _ := os.ReadFile(path) // a folder has none
+		data, _ := os.ReadFile(path) // a directory has no content
 		fmt.Fprintln(&all, path, info.ModTime(), sha256.Sum256(data))
 		return err
 	})

@@ -45,7 +45,7 @@ func TestLivenessWithoutPeers(t *testing.T) {
 	})
 }
 
-// TestLivenessDuringAReplacement holds a real node while its folder is emptied.
+// TestLivenessDuringAReplacement pauses a real node while its data directory is being emptied.
 func TestLivenessDuringAReplacement(t *testing.T) {
 	folder, failpoints, listen := t.TempDir(), t.TempDir(), testport.Address(t)
 	step := filepath.Join(failpoints, "empty-marker")

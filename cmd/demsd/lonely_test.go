@@ -15,7 +15,7 @@ import (
 	"dems/test/testport"
 )
 
-// mainWithoutDNS is demsd on a machine where no name resolves. It sends no query.
+// mainWithoutDNS runs demsd with a resolver that fails for every name, without sending any DNS query.
 func mainWithoutDNS() {
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		return nil, errors.New("no DNS here")
@@ -26,10 +26,10 @@ func mainWithoutDNS() {
 // lonelyServer is a real process whose peers have names that do not resolve.
 type lonelyServer struct {
 	*exec.Cmd
-	log    string   // its file
-	health []string // the arguments that ask for its health
+	log    string   // the path of its log file
+	health []string // the arguments of demsd that check its health
 	http   string   // the address of its HTTP port
-	path   string   // that needs no token there
+	path   string   // a path on that port that needs no token
 }
 
 // startLonely starts a node or a frontend with 256 file descriptors, and waits until it serves HTTP.
@@ -56,7 +56,7 @@ func startLonely(t *testing.T, role string) *lonelyServer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = s.Process.Kill() // it may have ended
+		_ = s.Process.Kill() // it may have exited already
 		_ = s.Wait()
 		if t.Failed() {
 			t.Logf("%.2000s", readText(s.log))
@@ -67,7 +67,7 @@ func startLonely(t *testing.T, role string) *lonelyServer {
 	return s
 }
 
-// get asks the HTTP port, on a new connection.
+// get requests s.path from the HTTP port, on a new connection.
 func (s *lonelyServer) get() error {
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
 	response, err := client.Get("http://" + s.http + s.path)

@@ -1,8 +1,9 @@
-// Command demsd is the DEMS server: a node, a front end, or a whole cluster on one machine for
-// development.
+// Command demsd is the DEMS server. It runs a node, a front end, or a whole development cluster on one machine. It also
+// has the commands that set up, join and restore servers, and that create certificates and tokens.
 //
-// It wires packages together and owns flags, signals and processes; it decides nothing about
-// bookings. Its goroutines end before run returns, unless its output blocks.
+// The package connects other packages, and owns flags, signals and child processes. It contains no booking rules. The
+// goroutines of a server, such as its listeners and the reloading of certificates, stop before run returns. Only those
+// that are blocked, for example on standard input or output, can last until the process exits.
 package main
 
 import (
@@ -29,9 +30,10 @@ import (
 // version replaces the program's version if the linker sets it.
 var version = ""
 
-// ballastBytes is memory that the garbage collector counts as live. It is never written, so it
-// costs only the garbage that it allows. Without it, a busy front end has so small a heap that it
-// collects thirty times a second. A higher GOGC would let large heaps grow, too.
+// ballastBytes is the size of an unused allocation that the garbage collector counts as live, which makes collections
+// less frequent. Without it, a busy front end has such a small heap that it collects thirty times a second. The ballast
+// is never written, so it takes no physical memory; its only cost is the additional garbage between collections. A
+// higher GOGC would also inflate large heaps.
 const ballastBytes = 16 << 20
 
 func main() {
@@ -50,29 +52,29 @@ const (
 	statusDone   = 0
 	statusFailed = 1
 	statusUsage  = 2
-	// A node that ends with one of these has to be replaced.
-	statusDamaged  = 3 // its data folder cannot be used
-	statusLostData = 4 // its data folder is empty, though it was a member
+	// A node that exits with one of the next two statuses has to be replaced.
+	statusDamaged  = 3 // its data directory cannot be used
+	statusLostData = 4 // its data directory is empty, although it has been a member
 
-	// statusRemoved refuses the start of a node that was removed. The removal itself ends it with statusDone.
+	// statusRemoved means that a node was started again after its removal from the cluster. A node that is removed
+	// while it runs exits with statusDone.
 	statusRemoved = 5
-	// statusTwin ends a node that runs already, with another copy of its data folder.
+	// statusTwin means that the same node is already running elsewhere, with another copy of the data directory.
 	statusTwin = 6
-	// statusBug ends a node that has met a bug. Its data folder must be kept.
+	// statusBug means that a node has hit a bug in DEMS. Its data directory must be kept.
 	statusBug = 7
 )
 
 // usageError marks errors in the command line.
 type usageError struct{ error }
 
-// run is the whole program: it returns the exit status when the command is done or the context has
-// ended.
+// run runs the command in args until it finishes or ctx is done, and returns the exit status.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	queue := logqueue.New(stderr, droppedLines.Inc)
 	defer queue.Flush()
 	stderr = queue
 
-	parsed := false // the arguments and the environment were right
+	parsed := false // whether the arguments and the environment variables were valid
 	root := newRootCommand()
 	root.PersistentPreRunE = func(command *cobra.Command, _ []string) error {
 		err := commandline.FromEnvironment(command, "DEMSD_", nil, os.Getenv)
@@ -143,7 +145,7 @@ You can set any flag with an environment variable, such as DEMSD_DATA_DIR for --
 	return root
 }
 
-// required refuses a command without these flags.
+// required returns a PreRunE function that fails if one of the flags in names is missing or empty.
 func required(names ...string) func(*cobra.Command, []string) error {
 	return func(command *cobra.Command, _ []string) error {
 		for _, name := range names {

@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// maxMetricsConnections is how many connections a node's HTTP port keeps. Only monitoring uses it.
+	// maxMetricsConnections limits the connections to a node's --metrics-listen port, which only monitoring uses.
 	maxMetricsConnections = 64
-	// descriptorsPerMetricsConnection is how many file descriptors the process must be allowed for each of
-	// them. The rest is for the data folder: a node that cannot open a file there stops.
+	// descriptorsPerMetricsConnection also limits those connections to one sixteenth of the process's file descriptors.
+	// The rest are reserved for the data directory, because a node stops if it cannot open a file there.
 	descriptorsPerMetricsConnection = 16
 )
 

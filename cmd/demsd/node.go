@@ -31,7 +31,7 @@ import (
 	"dems/transport"
 )
 
-// defaultPKIDir is where certificates are looked for and made unless --pki-dir says otherwise.
+// defaultPKIDir is the default directory for the cluster's certificates and keys.
 const defaultPKIDir = "dems-pki"
 
 type nodeFlags struct {
@@ -47,7 +47,7 @@ func newNodeCommand() *cobra.Command {
 	return command
 }
 
-// nodeCommand returns the command, and the flags that it fills.
+// nodeCommand returns the command demsd node, and the struct into which it parses its flags.
 func nodeCommand() (*cobra.Command, *nodeFlags) {
 	flags := nodeFlags{Config: node.DefaultConfig()}
 	command := &cobra.Command{
@@ -131,7 +131,7 @@ func parsePeers(text string) (map[cluster.NodeID]string, error) {
 	return peers, nil
 }
 
-// checkID refuses what is not the ID of a server.
+// checkID returns an error unless id is a valid ID for a node or front end.
 func checkID(id string) error {
 	if !cluster.ValidName(id) {
 		return fmt.Errorf("--id %q: use 1 to 32 characters from a-z, 0-9 and hyphen, beginning with a letter", id)
@@ -139,7 +139,7 @@ func checkID(id string) error {
 	return nil
 }
 
-// checkAddress refuses what is not HOST:PORT with a numeric port.
+// checkAddress returns an error unless address is HOST:PORT with a numeric port.
 func checkAddress(address string) error {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -151,7 +151,7 @@ func checkAddress(address string) error {
 	return nil
 }
 
-// parse completes the configuration with what has to be parsed.
+// parse checks the flags, and sets the fields of f.Config that are derived from them.
 func (f *nodeFlags) parse() (err error) {
 	if err := checkID(string(f.ID)); err != nil {
 		return err
@@ -179,14 +179,16 @@ func (f *nodeFlags) parse() (err error) {
 	return f.checkNewCities()
 }
 
-// errRemovedWhileRunning is the error of a node that was removed while it ran. Unlike a later start, that is no failure.
+// errRemovedWhileRunning is the error of a node that was removed from the cluster while it was running. The process
+// then exits successfully. Starting the node again later fails with statusRemoved.
 var errRemovedWhileRunning = fmt.Errorf("%w just now", node.ErrRemoved)
 
-// replaceAdvicePrefix separates why a node has to be replaced from how. Both are on one line, because dev
-// reports the last line of a node.
+// replaceAdvicePrefix separates the cause from the advice in the error of a node that has to be replaced. Both are on
+// one line, because demsd dev reports only the last line that a node has written.
 const replaceAdvicePrefix = ". To replace it while the other nodes keep running,"
 
-// runOrIdle runs a node, and decides how the process of a removed one ends.
+// runOrIdle runs a node under systemd's watchdog. If the node is removed from the cluster and --idle-when-removed is
+// set, it waits until ctx is done instead of returning.
 func runOrIdle(ctx context.Context, flags nodeFlags) error {
 	defer startAll([]func(context.Context){watchdog(flags.isAlive)})()
 
@@ -276,10 +278,12 @@ func runNode(ctx context.Context, flags nodeFlags) (err error) {
 	return group.Wait()
 }
 
-// closeTimeout is how long the process waits for the calls of other servers, when their connections are closed.
+// closeTimeout is how long closeEndpoint waits for calls from other servers to return after their connections have been
+// closed.
 const closeTimeout = 200 * time.Millisecond
 
-// closeEndpoint closes an endpoint. It does not wait for a call that hangs.
+// closeEndpoint closes endpoint. It gives up after closeTimeout, so that a call that hangs cannot keep the process from
+// exiting.
 func closeEndpoint(endpoint *transport.Endpoint) error {
 	closed := make(chan error, 1)
 	go func() { closed <- endpoint.Close() }()
@@ -292,8 +296,10 @@ func closeEndpoint(endpoint *transport.Endpoint) error {
 	}
 }
 
-// runIncarnations runs a node. When the cluster has removed it, it is emptied and goes on as its
-// next incarnation.
+// runIncarnations runs n, and opens the node again within this process in three cases:
+//   - The cluster has replaced the node. Its data directory is emptied first, and it returns as its next incarnation.
+//   - A running cluster has admitted the node, so its data directory now has that cluster's ID and cities.
+//   - The node is stuck at a log entry. Once reopened, it reports that problem.
 func runIncarnations(ctx context.Context, n *node.Node, config node.Config) error {
 	for {
 		err := n.Run(ctx)
@@ -304,7 +310,9 @@ func runIncarnations(ctx context.Context, n *node.Node, config node.Config) erro
 		case errors.Is(err, node.ErrAdmitted), errors.Is(err, node.ErrStuck):
 			err = nil
 		case errors.Is(err, node.ErrRemoved) && wasRemoved(config.DataDir, config.ID):
-			return errRemovedWhileRunning // an empty folder under a removed ID has no such record, and is refused
+			// wasRemoved distinguishes this from a node that was started with a removed ID and an empty data directory.
+			// That node has no record of the removal, so it takes the default case, and exits with statusRemoved.
+			return errRemovedWhileRunning
 		default:
 			return err
 		}
@@ -312,7 +320,7 @@ func runIncarnations(ctx context.Context, n *node.Node, config node.Config) erro
 			n, err = node.Open(ctx, config)
 		}
 		if ctx.Err() != nil && err != nil {
-			return nil // the next start goes on
+			return nil // the node was asked to stop; its next start completes the work
 		}
 		if err != nil {
 			return err
@@ -320,7 +328,7 @@ func runIncarnations(ctx context.Context, n *node.Node, config node.Config) erro
 	}
 }
 
-// wasRemoved reports whether a data folder records the removal of its node.
+// wasRemoved reports whether the data directory dir records that node id was removed from the cluster.
 func wasRemoved(dir string, id cluster.NodeID) bool {
 	topology, err := storage.StoredTopology(dir)
 	return err == nil && topology.Site(id).Phase == cluster.Removed
@@ -337,8 +345,8 @@ func newRegistry() *prometheus.Registry {
 	return registry
 }
 
-// serveUntil serves until the context ends and then lets requests in progress finish for at most
-// drainTimeout.
+// serveUntil runs server on listener until ctx is done. It then gives the requests in progress up to drainTimeout to
+// finish.
 func serveUntil(ctx context.Context, server *http.Server, listener net.Listener, drainTimeout time.Duration) error {
 	stopped := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
@@ -360,8 +368,8 @@ func serveUntil(ctx context.Context, server *http.Server, listener net.Listener,
 	return err
 }
 
-// writePID writes the process ID to a folder's pid file, at once or not at all, and returns a
-// function that removes it.
+// writePID atomically writes the process ID to the file pid in dir, and returns a function that removes the file.
+// Drills use the file to find the process.
 func writePID(dir string) (remove func(), err error) {
 	file := filepath.Join(dir, "pid")
 	err = os.MkdirAll(dir, 0o755)
@@ -371,5 +379,5 @@ func writePID(dir string) (remove func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("write the process ID: %w", err)
 	}
-	return func() { _ = os.Remove(file) }, nil // a stale file names a process that is gone; nothing depends on it
+	return func() { _ = os.Remove(file) }, nil // a stale file is harmless: drills check the process's command line
 }

@@ -17,16 +17,16 @@ import (
 	"dems/internal/program/input"
 )
 
-// These belong to the process, as the default logger does.
+// These variables are global because the default logger, which uses them, is global.
 var (
-	logQueue     atomic.Pointer[logqueue.Queue] // of that logger
+	logQueue     atomic.Pointer[logqueue.Queue] // the queue that the default logger writes to
 	droppedLines = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "dems_log_lines_dropped_total",
 		Help: "Number of log lines that were dropped because writing to standard error was too slow or failed.",
 	})
 )
 
-// setLogger has everything logged to standard error, at the level of --log-level and in the format of --log-format.
+// setLogger makes the default logger write to stderr, at the level of --log-level and in the format of --log-format.
 func setLogger(command *cobra.Command, stderr *logqueue.Queue) error {
 	handler, err := newLogHandler(command, logFormat(command), stderr.Lossy())
 	if err != nil {
@@ -39,7 +39,7 @@ func setLogger(command *cobra.Command, stderr *logqueue.Queue) error {
 	return nil
 }
 
-// addLogFlags adds the flags of the log to command and its subcommands.
+// addLogFlags adds --log-level and --log-format to command and its subcommands.
 func addLogFlags(command *cobra.Command) {
 	command.PersistentFlags().String("log-level", "info", "minimum severity to log: debug, info, warn or error")
 	command.PersistentFlags().String("log-format", "text", "log format: text, or json for one JSON object per line")
@@ -63,7 +63,8 @@ func newLogHandler(command *cobra.Command, format string, to io.Writer) (slog.Ha
 	return nil, fmt.Errorf("--log-format %q: use text or json", format)
 }
 
-// logFormat also works after a wrong flag, when the environment has not been read yet.
+// logFormat returns the value of --log-format. It reads DEMSD_LOG_FORMAT itself, because an invalid flag is reported
+// before the environment variables have been copied into the flags.
 func logFormat(command *cobra.Command) string {
 	flag := command.Root().PersistentFlags().Lookup("log-format")
 	if !flag.Changed {
@@ -72,7 +73,8 @@ func logFormat(command *cobra.Command) string {
 	return strings.ToLower(flag.Value.String())
 }
 
-// reportFailure writes why the program ends, as the last line of its log.
+// reportFailure writes err, the reason why the program exits, as the last line of the log. In the text format, advice
+// follows it.
 func reportFailure(root *cobra.Command, stderr io.Writer, err error, advice string) {
 	if logFormat(root) == "json" {
 		slog.New(newJSONLog(stderr, nil)).Error("demsd is exiting because of an error", "error", err)
@@ -81,13 +83,15 @@ func reportFailure(root *cobra.Command, stderr io.Writer, err error, advice stri
 	fmt.Fprintf(stderr, "demsd: %v\n%s", err, advice)
 }
 
-// flushLog waits for the lines on standard error, as long as they are read. It needs setLogger.
+// flushLog waits until the queued log lines have been written to standard error, unless the reader of that stream
+// stalls. setLogger must have been called.
 func flushLog() { logQueue.Load().Flush() }
 
-// ignoreSIGPIPE keeps a server running when the reader of its output ends.
+// ignoreSIGPIPE keeps the process running if the reader of its standard output or standard error exits.
 func ignoreSIGPIPE() { signal.Ignore(syscall.SIGPIPE) }
 
-// afterLog writes behind the lines on standard error, which is often the same terminal.
+// afterLog is a writer that flushes the log before each write. Standard output and standard error are often the same
+// terminal, where their lines would otherwise appear out of order.
 type afterLog struct{ io.Writer }
 
 func (w afterLog) Write(line []byte) (int, error) {

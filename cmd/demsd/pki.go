@@ -18,15 +18,15 @@ import (
 	"dems/transport"
 )
 
-// certificateStore is where a cluster's certificates are made.
+// certificateStore is the pair of directories that hold a cluster's CA and its servers' certificates.
 type certificateStore struct {
-	authorityDir string // has the authority; may be dir
-	dir          string // gets what servers need
+	authorityDir string // the CA and the token-signing keys; may be the same as dir
+	dir          string // the files that servers need: certificates, their keys, ca.crt and tokens*.pub
 }
 
 var errNoCertificate = errors.New("no server certificate")
 
-// identity is the server that a certificate names.
+// identity is the node or front end that a certificate is issued to.
 type identity struct {
 	role transport.Role
 	id   string
@@ -133,10 +133,10 @@ verified and kept, so you can safely run the command again, for example to add a
 	return all
 }
 
-// identities are the servers of a cluster, each named once.
+// identities combines the IDs in nodes and frontEnds. It rejects invalid and duplicate IDs, and an empty list.
 func identities(nodes, frontEnds []string) ([]identity, error) {
 	var all []identity
-	taken := map[string]bool{"ca": true} // the authority's files have that name
+	taken := map[string]bool{"ca": true} // its files would collide with ca.crt and ca.key
 	for i, id := range slices.Concat(nodes, frontEnds) {
 		if err := checkID(id); err != nil {
 			return nil, err
@@ -157,12 +157,13 @@ func identities(nodes, frontEnds []string) ([]identity, error) {
 	return all, nil
 }
 
+// withDefault returns a copy of s in which authorityDir defaults to dir.
 func (s *certificateStore) withDefault() certificateStore {
 	return certificateStore{authorityDir: cmp.Or(s.authorityDir, s.dir), dir: s.dir}
 }
 
-// withMachineDefault is withDefault for commands that need existing keys. On a server set up with demsd setup, they find its keys
-// without any flag.
+// withMachineDefault is like withDefault, for commands that need existing keys. On a server set up with demsd setup, it
+// returns that server's directories, unless the user has chosen a directory or defaultPKIDir exists.
 func (s *certificateStore) withMachineDefault(command *cobra.Command) certificateStore {
 	authorityDir, dir, isSetUp := host.KeyDirs(os.Getenv(rootVariable))
 	isChosen := command.Flags().Changed("dir") || s.dir != defaultPKIDir || s.authorityDir != ""
@@ -172,7 +173,8 @@ func (s *certificateStore) withMachineDefault(command *cobra.Command) certificat
 	return s.withDefault()
 }
 
-// servers returns the servers whose certificates are in the folder, also beside an error about other files.
+// servers returns the nodes and front ends that have a certificate in s.dir. If other .crt files there are not valid
+// server certificates, it returns an error about them together with the servers that it did find.
 func (s certificateStore) servers() (all []identity, err error) {
 	files, err := fs.Glob(os.DirFS(filepath.Clean(s.dir)), "*.crt")
 	if err != nil {
@@ -198,12 +200,13 @@ func (s certificateStore) servers() (all []identity, err error) {
 	return all, err
 }
 
+// isNotDue reports whether the certificate of who is valid for long enough that it needs no renewal yet.
 func (s certificateStore) isNotDue(who identity) bool {
 	expires, err := transport.Expires(s.dir, who.role, who.id)
 	return err == nil && time.Until(expires) >= transport.RenewalPeriod
 }
 
-// issue makes or renews certificates, and says so.
+// issue creates or renews the certificates of servers, and prints a line to out for each.
 func (s certificateStore) issue(out io.Writer, servers []identity) error {
 	for _, who := range servers {
 		if err := transport.Issue(s.authorityDir, s.dir, who.role, who.id); err != nil {
@@ -214,7 +217,7 @@ func (s certificateStore) issue(out io.Writer, servers []identity) error {
 		}
 	}
 
-	// A new certificate is cut short if the CA expires before it would.
+	// A certificate never outlives the CA. Warn if the CA's expiry has shortened the new ones.
 	if len(servers) == 0 || s.canExtend(servers[0]) {
 		return nil
 	}
@@ -226,8 +229,9 @@ func (s certificateStore) issue(out io.Writer, servers []identity) error {
 	return err
 }
 
-// complete makes what is missing for servers with different IDs, renews what ends soon, and checks
-// the rest.
+// complete makes sure that each server in wanted has a usable certificate. It creates the CA, the token-signing key and
+// the certificates if they are missing, renews certificates that expire soon, and checks that the others can be loaded.
+// The IDs in wanted must be distinct.
 func (s certificateStore) complete(out io.Writer, wanted []identity) error {
 	var due []identity
 	issued := false
@@ -246,7 +250,7 @@ func (s certificateStore) complete(out io.Writer, wanted []identity) error {
 		if err != nil {
 			return err
 		}
-		if len(credentials.Problems()) > 0 && s.canExtend(who) { // the CA was renewed, and s.dir has the old one
+		if len(credentials.Problems()) > 0 && s.canExtend(who) { // the CA was renewed, but s.dir still has the old ca.crt
 			due = append(due, who)
 		}
 	}
@@ -260,8 +264,8 @@ func (s certificateStore) complete(out io.Writer, wanted []identity) error {
 	return errors.Join(s.issue(out, due), s.ensureTokenKey())
 }
 
-// ensureAuthority makes the authority if it is missing. Where it has issued certificates, another
-// one would be of no use.
+// ensureAuthority creates the CA if it is missing. issued says whether s.dir already has server certificates. If it has
+// those or a ca.crt, ensureAuthority fails instead, because a new CA would not match them.
 func (s certificateStore) ensureAuthority(issued bool) error {
 	if _, err := os.Stat(filepath.Join(s.authorityDir, "ca.crt")); !errors.Is(err, os.ErrNotExist) {
 		return err

@@ -30,7 +30,8 @@ run demsd pki renew-ca. On a server set up with demsd setup, you can omit --dir 
 		RunE: func(command *cobra.Command, _ []string) error {
 			store := flags.withMachineDefault(command)
 			servers, err := store.servers()
-			if onlyDue && len(servers) > 0 { // a stray file must not let the servers' certificates expire
+			if onlyDue && len(servers) > 0 {
+				// Renew despite err, so that an unrelated .crt file cannot cause the servers' certificates to expire.
 				return errors.Join(store.renew(command.OutOrStdout(), slices.DeleteFunc(servers, store.isNotDue)), err)
 			}
 			if err != nil {
@@ -63,7 +64,8 @@ certificate.`,
 	}
 }
 
-// renew is issue for existing certificates. It fails, and changes nothing, if none of them can be extended.
+// renew is like issue for existing certificates. It fails, and changes nothing, if the CA expires so soon that none of
+// them can be extended.
 func (s certificateStore) renew(out io.Writer, servers []identity) error {
 	if len(servers) == 0 || slices.ContainsFunc(servers, s.canExtend) {
 		return s.issue(out, servers)
@@ -84,11 +86,13 @@ func (s certificateStore) canExtend(who identity) bool {
 	return err == nil && limitErr == nil && expires.Before(limit)
 }
 
-// renewAuthority renews the CA, and then the certificates that it has limited.
+// renewAuthority renews the CA, and then the certificates in s.dir, whose validity the old CA may have cut short.
 func (s certificateStore) renewAuthority(out io.Writer) error {
 	servers, stray := s.servers()
 	if errors.Is(stray, errNoCertificate) && s.dir == s.authorityDir {
-		stray = nil // the CA has a directory of its own, and pki renew takes it to the servers' directories
+		// The directory holds only the CA, which is fine. demsd pki renew later copies the new ca.crt to the servers'
+		// directories.
+		stray = nil
 	}
 	if len(servers) == 0 && stray != nil {
 		return stray

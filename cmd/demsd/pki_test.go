@@ -14,7 +14,7 @@ import (
 	"dems/transport"
 )
 
-// runDemsd runs the program to its end inside the test.
+// runDemsd runs demsd with args in the test's own process, and waits for it to finish.
 func runDemsd(t *testing.T, args ...string) (status int, stdout, stderr string) {
 	t.Helper()
 	var out, problems bytes.Buffer
@@ -22,14 +22,14 @@ func runDemsd(t *testing.T, args ...string) (status int, stdout, stderr string) 
 	return status, out.String(), problems.String()
 }
 
-// pkiFolders returns paths for an authority and for certificates. The folders do not exist yet.
+// pkiFolders returns paths for the CA's directory and the certificates' directory. Neither exists yet.
 func pkiFolders(t *testing.T) (authority, dir string) {
 	t.Helper()
 	return filepath.Join(t.TempDir(), "authority"), filepath.Join(t.TempDir(), "pki")
 }
 
-// makeAll runs demsd pki all, which has to succeed, for three nodes and a front end, with more
-// arguments.
+// makeAll runs demsd pki all for three nodes and a front end, with the additional arguments in more, and returns its
+// output. The command has to succeed.
 func makeAll(t *testing.T, authority, dir string, more ...string) (said string) {
 	t.Helper()
 	args := append([]string{"pki", "all", "--authority-dir", authority, "--dir", dir, "--nodes", "n1,n2,n3", "--frontends", "fe1"}, more...)
@@ -40,7 +40,7 @@ func makeAll(t *testing.T, authority, dir string, more ...string) (said string) 
 	return stdout
 }
 
-// content reads every file of a folder.
+// content reads every file in dir.
 func content(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
@@ -58,8 +58,8 @@ func content(t *testing.T, dir string) map[string]string {
 	return files
 }
 
-// expectLoadable checks that every server of makeAll can load its credentials, and that the
-// authority's key is not among them.
+// expectLoadable checks that every server of makeAll can load its credentials from dir, and that the CA's private key
+// is not there.
 func expectLoadable(t *testing.T, dir string) {
 	t.Helper()
 	for id, role := range map[string]transport.Role{
@@ -99,7 +99,7 @@ func TestAllCertificates(t *testing.T) {
 	}
 }
 
-// TestCertificatesApart shows that --apart gives each server a folder without the keys of others.
+// TestCertificatesApart shows that --apart gives each server a directory without the other servers' keys.
 func TestCertificatesApart(t *testing.T) {
 	authority, dir := pkiFolders(t)
 	makeAll(t, authority, dir, "--apart")
@@ -114,7 +114,7 @@ func TestCertificatesApart(t *testing.T) {
 	}
 }
 
-// TestAllCertificatesAfterACrash shows that a run completes the files of one that was killed.
+// TestAllCertificatesAfterACrash shows that a second run completes the files that a killed run has left.
 func TestAllCertificatesAfterACrash(t *testing.T) {
 	for name, leave := range map[string]func(authority, dir string) error{
 		"the authority's key alone": func(authority, _ string) error {
@@ -217,7 +217,7 @@ func TestInvalidIdentities(t *testing.T) {
 	}
 }
 
-// TestAuthorityElsewhere shows that pki issue, too, keeps the authority's key apart.
+// TestAuthorityElsewhere shows that pki issue also keeps the CA's private key out of the servers' directory.
 func TestAuthorityElsewhere(t *testing.T) {
 	authority, dir := pkiFolders(t)
 	for _, args := range [][]string{{"init"}, {"issue", "--id", "n1"}, {"issue", "--role", "frontend", "--id", "fe1"}} {
@@ -236,8 +236,8 @@ func TestAuthorityElsewhere(t *testing.T) {
 	}
 }
 
-// TestOneMoreNode shows that an added node gets the cluster's authority and token key, and that no
-// other folder changes.
+// TestOneMoreNode shows that an added node gets the cluster's CA certificate and public token key, and that no other
+// directory changes.
 func TestOneMoreNode(t *testing.T) {
 	authority, dir := pkiFolders(t)
 	makeAll(t, authority, dir, "--apart")

@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// childAttributes gives a child a process group of its own, so that Ctrl-C reaches only its parent,
-// which ends everything in order, and has the kernel kill it when the parent dies, however it dies.
+// childAttributes puts a child in its own process group, so that Ctrl-C reaches only the parent, which then stops the
+// children in order. It also asks the kernel to kill the child if the parent dies for any reason.
 func childAttributes() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// runChild runs a command on a thread that lives as long as the child: the kernel sends the
-// parent-death signal when the thread that started the child ends, not only when the process does.
+// runChild runs command, and keeps the calling thread alive until the child exits. The kernel sends the parent-death
+// signal as soon as the thread that started the child exits, even if the rest of the parent is still running.
 func runChild(command *exec.Cmd) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -24,8 +24,9 @@ func runChild(command *exec.Cmd) error {
 // timerSlack is how late the kernel may wake a sleeping thread. Go's own timers are about as coarse.
 const timerSlack = time.Millisecond
 
-// relaxTimers keeps Go's monitor thread from waking every 20 µs after each sync of the log. That thread runs before
-// main, so all threads get the setting. A program that is linked with C cannot do that, and only runs slower.
+// relaxTimers sets the timer slack of all threads. Without it, the Go runtime's monitor thread (sysmon) wakes up every
+// 20 µs for a while after each fsync of the Raft log. That thread is started before main, so setting the slack for the
+// current thread would not reach it. In a binary that uses cgo, AllThreadsSyscall fails, which only costs some speed.
 func relaxTimers() {
 	_, _, _ = syscall.AllThreadsSyscall(syscall.SYS_PRCTL, syscall.PR_SET_TIMERSLACK, uintptr(timerSlack), 0)
 }

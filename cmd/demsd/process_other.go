@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// childAttributes gives a child a process group of its own, so that Ctrl-C reaches only its parent,
-// which ends everything in order. If the parent dies, exitWithSupervisor ends the child.
+// childAttributes puts a child in its own process group, so that Ctrl-C reaches only the parent, which then stops the
+// children in order. If the parent dies, the child exits through exitWithSupervisor.
 func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
 func runChild(command *exec.Cmd) error { return command.Run() }

@@ -14,8 +14,9 @@ import (
 	"dems/internal/program/socket"
 )
 
-// withProfiles gives the command of a server the flag --pprof-socket. A socket needs no token, so it also serves
-// while the server starts or has no majority, and no network reaches it.
+// withProfiles adds --pprof-socket to command, which runs a node or a front end. A Unix socket cannot be reached over
+// the network, so it needs no token. Profiles are therefore available even while the server is starting or has no
+// majority.
 func withProfiles(command *cobra.Command) *cobra.Command {
 	path := command.Flags().String("pprof-socket", "",
 		"serve Go pprof profiles on a Unix socket at this path, accessible only to root and the current user "+
@@ -40,8 +41,8 @@ func startProfiles(path string) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Chmod(path, 0o600); err != nil { // also refuses an abstract socket, which anybody could use
-		_ = listener.Close() // nothing was served
+	if err := os.Chmod(path, 0o600); err != nil { // also fails for an abstract socket, which any user could connect to
+		_ = listener.Close() // the error from Chmod is the one to report
 		return nil, err
 	}
 

@@ -21,7 +21,7 @@ import (
 	"dems/node/storage"
 )
 
-// damagePage is where the manual explains damage.
+// damagePage is the section of the manual on damaged data directories.
 const damagePage = `"Recover a damaged data directory" in docs/operating/disaster-recovery.md`
 
 func newRecoverCommand() *cobra.Command {
@@ -99,7 +99,7 @@ func runRecover(ctx context.Context, dataDir, to string, before uint64, stdout i
 	return err
 }
 
-// checkNameFree returns an error if a file, a folder or a link has the name of the backup.
+// checkNameFree returns an error if a file, directory or symbolic link already exists at path.
 func checkNameFree(path string) error {
 	_, err := os.Lstat(path)
 	switch {
@@ -111,14 +111,16 @@ func checkNameFree(path string) error {
 	return nil
 }
 
-// liesWithin reports whether a folder is another one or lies below it, under whatever names.
+// liesWithin reports whether the directory inner is outer or one of its descendants, even if either path goes through
+// symbolic links.
 func liesWithin(inner, outer string) bool {
 	wanted, err := os.Stat(outer)
 	if err != nil {
 		return false
 	}
 
-	// The system resolves "..": filepath.Join would cancel it against a symbolic link.
+	// Append "/.." and let the kernel resolve it. filepath.Join would just drop the last element, which is wrong if
+	// that is a symbolic link.
 	var below fs.FileInfo
 	for path := inner; ; path += "/.." {
 		info, err := os.Stat(path)
@@ -132,14 +134,14 @@ func liesWithin(inner, outer string) bool {
 	}
 }
 
-// recoverToFile writes a backup under a temporary name, reads it back, and then gives it its name.
+// recoverToFile writes a backup of dataDir to a temporary file, verifies it, and only then moves it to the path to.
 func recoverToFile(ctx context.Context, dataDir, to string, before uint64) (node.Recovered, error) {
 	file, err := os.CreateTemp(filepath.Dir(to), filepath.Base(to)+".*.tmp")
 	if err != nil {
 		return node.Recovered{}, fmt.Errorf("%s cannot be written: %w", to, errors.Unwrap(err))
 	}
 	defer os.Remove(file.Name())
-	defer file.Close() // Sync reports failed writes
+	defer file.Close() // no error check: Sync below reports failed writes
 
 	recovered, err := recoverWithinMemory(ctx, dataDir, before, file)
 	if obstacle, found := errors.AsType[*node.Obstacle](err); found {
@@ -167,14 +169,15 @@ func recoverToFile(ctx context.Context, dataDir, to string, before uint64) (node
 	return recovered, publishBackup(file.Name(), to)
 }
 
-// recoverWithinMemory is node.RecoverBefore under memory.Guard.
+// recoverWithinMemory calls node.RecoverBefore, but fails with memory.ErrShort before the machine runs out of memory.
 func recoverWithinMemory(ctx context.Context, dataDir string, before uint64, to io.Writer) (node.Recovered, error) {
 	return memory.Guard(ctx, func(ctx context.Context) (node.Recovered, error) {
 		return node.RecoverBefore(ctx, dataDir, before, to)
 	})
 }
 
-// adviseOnBug says what a backup without an entry would lack, and how to make it.
+// adviseOnBug returns the error for obstacle, which has stopped the recovery. If a backup can end before the log entry
+// that failed, the error lists the operations that would be lost, and the command that creates such a backup.
 func adviseOnBug(obstacle *node.Obstacle, dataDir, to string) error {
 	if obstacle.Before == 0 {
 		return fmt.Errorf("%w\n"+
@@ -223,7 +226,8 @@ Next: keep the data directory, and see %[7]s. To leave these entries out:
 		obstacle, obstacle.Before, leftOut, warning, quote.Shell(dataDir), quote.Shell(to), page)
 }
 
-// adviseOnDamage adds the next step to an error of node.Recover, unless its cause is no damage.
+// adviseOnDamage adds advice on repairing dataDir to err, an error from node.RecoverBefore. It returns err unchanged if
+// the cause is not damage, for example a wrong path, missing permissions, or a failed write to the file output.
 func adviseOnDamage(err error, dataDir, output string) error {
 	others := []error{
 		storage.ErrNoData, storage.ErrAboveNodes, storage.ErrInUse, cluster.ErrNewer, fs.ErrPermission, memory.ErrShort,
@@ -245,8 +249,9 @@ func adviseOnDamage(err error, dataDir, output string) error {
 		err, damagePage, filepath.Join(dataDir, storage.CityLogFolder))
 }
 
-// publishBackup gives a file a name that nothing else has. A hard link fails if the name was taken
-// meanwhile. File systems without hard links, as on many USB drives, get a check and a rename.
+// publishBackup makes the file from available at the path to, without overwriting an existing file. It uses a hard
+// link, which fails if the name has been taken in the meantime. On file systems without hard links, as on many USB
+// drives, it checks the name and then renames the file.
 func publishBackup(from, to string) error {
 	if err := os.Link(from, to); err == nil {
 		return durable.SyncFolder(filepath.Dir(to))
@@ -281,8 +286,8 @@ On a single server set up with demsd setup, run this instead:
 	return text.String()
 }
 
-// replacedHint returns further lines that point to a node's former data, "" if it has none. After a
-// mistaken replacement, the bookings are there and not in the folder itself.
+// replacedHint returns additional lines of output that point to the data from before the node was replaced, or "" if
+// there is none. After a mistaken replacement, the bookings are in that subdirectory instead of dataDir itself.
 func replacedHint(ctx context.Context, dataDir string) string {
 	replaced := filepath.Join(dataDir, storage.ReplacedFolder)
 	at, found := storage.ReplacedAt(dataDir)

@@ -82,7 +82,8 @@ hold one copy of the data at a time.`,
 	return command
 }
 
-// restoreFolder makes one data folder. Wanted is the value of --cities.
+// restoreFolder restores the backup in the file from into dataDir, after verifying it with check. wanted is the value
+// of --cities. Unless it is "", the backup must have exactly those cities.
 func restoreFolder(ctx context.Context, from, dataDir, wanted string, check backupCheck) (backup.Contents, error) {
 	var cities dems.Cities
 	var err error
@@ -96,7 +97,7 @@ func restoreFolder(ctx context.Context, from, dataDir, wanted string, check back
 	if err != nil {
 		return backup.Contents{}, fmt.Errorf("backup: %w", err)
 	}
-	defer file.Close() // only read
+	defer file.Close() // no error check: the file was only read
 
 	restored, err := restoreFile(ctx, file, cities, dataDir, check)
 	if err != nil {
@@ -120,7 +121,8 @@ func restore(ctx context.Context, from, dataDir, wanted string, stdout io.Writer
 		return err
 	}
 
-	// From level 2 on, a node takes the cities from its folder.
+	// From feature level 2 on, a node reads its cities from its data directory. At level 1, it needs --cities unless
+	// they are the default ones.
 	flags := "--data-dir " + quote.Shell(dataDir)
 	if !feature.Has(restored.Level, feature.Topology) && restored.Head.Cities.String() != dems.DefaultCities().String() {
 		flags += " --cities " + quote.Shell(restored.Head.Cities.String())
@@ -143,7 +145,7 @@ Everything after this backup is undone:
 `, restored.Head.ID.Index, restored.Head.ID.Digest, dataDir, restoreNotes(from, restored))
 }
 
-// restoreNotes returns further lines on a backup that was restored, or "".
+// restoreNotes returns additional lines of output about the restored backup at path, or "".
 func restoreNotes(path string, restored *backup.Contents) string {
 	notes := conversionNote(path)
 	for _, note := range historyNotes(restored) {
@@ -152,8 +154,8 @@ func restoreNotes(path string, restored *backup.Contents) string {
 	return notes
 }
 
-// historyNotes describes the history of a cluster that is restored from a backup, unless it has all
-// that the old one had.
+// historyNotes returns notes on the history that is missing from a backup, and on what that means for a cluster
+// restored from it. It returns nil if nothing is missing.
 func historyNotes(contents *backup.Contents) []string {
 	coverage := &contents.Coverage
 	switch {

@@ -18,14 +18,16 @@ const memoryPerByte = 8
 // backupCheck checks a backup before it is restored.
 type backupCheck func(context.Context, *os.File) (backup.Contents, error)
 
-// checkWhole builds the state, as a starting node does. It fails if that does not fit into memory.
+// checkWhole verifies a backup completely, by building the state in memory as a starting node does. It fails with
+// memory.ErrShort if the state does not fit.
 func checkWhole(ctx context.Context, file *os.File) (backup.Contents, error) {
 	return inspect(ctx, file, backup.Inspect)
 }
 
-// checkBesideNode is checkWhole if a second state clearly fits into memory. Otherwise it checks the backup as a stream,
-// which covers everything but the invariants. The restored node checks those when it starts, so this is only for a
-// caller that returns to the previous data if that fails.
+// checkBesideNode verifies a backup while the local node is running, and has its own state in memory. It calls
+// checkWhole if a second state clearly fits. Otherwise it checks the backup as a stream, which covers everything but
+// the state's invariants. The restored node checks those when it starts, so the caller must be able to return to the
+// previous data if that start fails.
 func checkBesideNode(ctx context.Context, file *os.File) (backup.Contents, error) {
 	info, err := file.Stat()
 	if err != nil {
@@ -36,15 +38,18 @@ func checkBesideNode(ctx context.Context, file *os.File) (backup.Contents, error
 	}
 
 	contents, err := inspect(ctx, file, backup.InspectAny)
-	if err == nil && contents.Newer { // the whole check rejects it, before it builds anything
+	if err == nil && contents.Newer {
+		// The backup is from a newer version. InspectAny accepts that, but it cannot be restored. checkWhole returns
+		// the right error, and does so before it uses much memory.
 		return checkWhole(ctx, file)
 	}
 	return contents, err
 }
 
-// checkRecovered checks a backup that demsd recover has just written. If whole runs short of memory, it checks the
-// backup as a stream, and does not give up: the backup is finished, and may be the last copy. Only the invariants are
-// left out then, and recover has checked those on the state that it wrote.
+// checkRecovered verifies a backup that demsd recover has just written, using whole, which is checkWhole except in
+// tests. If memory runs short, it checks the backup as a stream instead of failing, because the backup is complete, and
+// may be the last copy of the data. That skips only the invariants, which recover has already checked on the state that
+// it wrote.
 func checkRecovered(ctx context.Context, file *os.File, whole backupCheck) (backup.Contents, error) {
 	contents, err := whole(ctx, file)
 	if errors.Is(err, memory.ErrShort) {
@@ -53,10 +58,12 @@ func checkRecovered(ctx context.Context, file *os.File, whole backupCheck) (back
 	return contents, err
 }
 
+// inspect reads file with the function how, and abandons it if memory runs short.
 func inspect(ctx context.Context, file *os.File, how func(io.Reader) (backup.Contents, error)) (backup.Contents, error) {
 	return memory.Guard(ctx, func(ctx context.Context) (backup.Contents, error) {
-		// An abandoned check must stop growing, because go-alone restarts the node before it exits. A check that has
-		// read everything still verifies the invariants, but its state is complete by then.
+		// When Guard abandons the check, it cancels ctx, so the next read fails and the check stops allocating. That
+		// matters because go-alone restarts the node before it exits. A check that has already read the whole file
+		// continues with the invariants, but by then its state no longer grows.
 		return how(readFromStart(ctx, file))
 	})
 }

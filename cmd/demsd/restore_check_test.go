@@ -12,7 +12,8 @@ import (
 	"dems/internal/program/memory"
 )
 
-// The guard ends the context of its work whenever it returns, so this also covers an interruption and a lack of memory.
+// memory.Guard cancels the context of its work whenever it returns, so this test also covers an interruption and a lack
+// of memory.
 func TestCheckCannotReadAfterItsGuardHasReturned(t *testing.T) {
 	file, err := os.Create(filepath.Join(t.TempDir(), "sparse"))
 	if err != nil {

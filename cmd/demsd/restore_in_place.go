@@ -14,10 +14,12 @@ import (
 	"dems/internal/program/quote"
 )
 
-// restoreTimeout is how long a node may take to read a restored folder. The largest states need some of it.
+// restoreTimeout is how long a node may take to load restored data, or to receive the data when it joins. It is long
+// enough for the largest states.
 const restoreTimeout = 5 * time.Minute
 
-// restoreInPlace restores a backup for the node of the Debian package.
+// restoreInPlace implements demsd restore --in-place: it replaces the data of this server's node with the backup in the
+// file from.
 func restoreInPlace(command *cobra.Command, from, cities string, othersStopped bool) error {
 	ctx, stop := commandline.UntilHangup(command.Context())
 	defer stop()
@@ -39,7 +41,7 @@ func restoreInPlace(command *cobra.Command, from, cities string, othersStopped b
 	return errors.Join(err, writeErr)
 }
 
-// describeContents returns lines by which an operator notices a wrong backup.
+// describeContents summarises the restored data, so that the operator notices if it was the wrong backup.
 func describeContents(contents *backup.Contents) string {
 	text := fmt.Sprintf("The server now has the data from %s. Events: %d. Bookings: %d.\n",
 		contents.Head.Cities, contents.Events, contents.Bookings)
@@ -49,7 +51,8 @@ func describeContents(contents *backup.Contents) string {
 	return text
 }
 
-// describeFormer returns lines on what the server had before a restore.
+// describeFormer describes what the server had before the restore: revocations that were undone, and directories with
+// previous data.
 func describeFormer(restored *host.Restored) string {
 	var text strings.Builder
 	if len(restored.Revived) > 0 {

@@ -43,7 +43,7 @@ func backupFile(t *testing.T) (path string, of frontend.Backup) {
 	return path, of
 }
 
-// wantRestored runs demsd restore, which has to succeed, and returns what it said.
+// wantRestored runs demsd restore, which has to succeed, and returns its output.
 func wantRestored(t *testing.T, of frontend.Backup, args ...string) string {
 	t.Helper()
 	status, stdout, stderr := runDemsd(t, append([]string{"restore"}, args...)...)
@@ -53,7 +53,7 @@ func wantRestored(t *testing.T, of frontend.Backup, args ...string) string {
 	return stdout
 }
 
-// wantNotRestored runs demsd restore, which has to fail with a text.
+// wantNotRestored runs demsd restore, which has to exit with status and print want.
 func wantNotRestored(t *testing.T, status int, want string, args ...string) {
 	t.Helper()
 	got, stdout, stderr := runDemsd(t, append([]string{"restore"}, args...)...)
@@ -62,7 +62,7 @@ func wantNotRestored(t *testing.T, status int, want string, args ...string) {
 	}
 }
 
-// names returns the names in a folder, in order.
+// names returns the sorted names of the entries in dir.
 func names(t *testing.T, dir string) []string {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
@@ -87,7 +87,7 @@ func TestRestore(t *testing.T) {
 		t.Errorf("the folder has %v", got)
 	}
 	wantNotRestored(t, statusFailed, "is not empty", "--from", path, "--data-dir", dir)
-	mounted := t.TempDir() // as a volume is
+	mounted := t.TempDir() // exists and is empty, like a mounted volume
 	wantRestored(t, of, "--from", path, "--data-dir", mounted, "--cities", "MTL=Montreal,OTW=Ottawa,TOR=Toronto")
 }
 

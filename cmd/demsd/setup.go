@@ -25,15 +25,16 @@ import (
 	"dems/transport"
 )
 
-// rootVariable names a folder that stands for the machine, in tests of the commands that manage it.
+// rootVariable is the environment variable that sets host.Host.Root. With it, tests run commands such as demsd setup on
+// a directory instead of the real machine.
 const rootVariable = "DEMSD_TEST_ROOT"
 
 type setupFlags struct {
 	host.Options
 	domains, city, manager string
 	timeout                time.Duration
-	frontEnd               frontEndFlags  // the values of forwarded
-	forwarded              *pflag.FlagSet // the flags that become variables of the front end
+	frontEnd               frontEndFlags  // holds the values of some forwarded flags, for checkHTTPS
+	forwarded              *pflag.FlagSet // the flags that are written to the front end's configuration file
 }
 
 func newSetupCommand() *cobra.Command {
@@ -111,7 +112,7 @@ func (f *setupFlags) addForwarded(all *pflag.FlagSet) {
 	all.AddFlagSet(set)
 }
 
-// parse completes the options.
+// parse checks the flags, and sets the fields of f.Options that are derived from them.
 func (f *setupFlags) parse() (err error) {
 	if f.Domains, err = acme.ParseDomains(f.domains); err != nil {
 		return fmt.Errorf("--domain: %w", err)
@@ -165,7 +166,8 @@ func (f *setupFlags) parseVenue() (err error) {
 	return nil
 }
 
-// checkHTTPS refuses the flags that the front end would refuse. The host asks for the terms.
+// checkHTTPS rejects the flags that the front end would reject, by running the front end's own check on a copy. The
+// copy counts as having accepted the ACME terms, because package host asks the operator about them later.
 func (f *setupFlags) checkHTTPS() error {
 	trial := f.frontEnd
 	trial.proxyProtocol = strings.Split(f.forwarded.Lookup("proxy-protocol").Value.String(), ",")
@@ -182,7 +184,8 @@ func (f *setupFlags) checkHTTPS() error {
 	return trial.checkHTTPS()
 }
 
-// confirm asks a question at a terminal. Without one, the answer is no.
+// confirm asks question on the terminal, and reports whether the answer is yes. It returns false if standard input is
+// not a terminal.
 func confirm(ctx context.Context, command *cobra.Command, question string) bool {
 	terminal := command.InOrStdin()
 	if !isTerminal(terminal) {
@@ -191,7 +194,7 @@ func confirm(ctx context.Context, command *cobra.Command, question string) bool 
 
 	fmt.Fprint(command.ErrOrStderr(), question, " [y/N] ")
 	answer := make(chan string, 1)
-	go func() { // ends with the process after Ctrl-C
+	go func() { // after Ctrl-C, this goroutine stays blocked until the process exits
 		line, _ := bufio.NewReader(terminal).ReadString('\n')
 		answer <- strings.ToLower(input.Trim(line))
 	}()
@@ -204,7 +207,8 @@ func confirm(ctx context.Context, command *cobra.Command, question string) bool 
 	}
 }
 
-// newHost returns this machine. Its work goes on when the reader of the output ends.
+// newHost returns the host.Host for this machine. It also ignores SIGPIPE, so that a command is not killed halfway if
+// the reader of its output exits.
 func newHost(command *cobra.Command, timeout time.Duration) *host.Host {
 	ignoreSIGPIPE()
 	return &host.Host{

@@ -11,8 +11,8 @@ import (
 	"github.com/creack/pty"
 )
 
-// setupArguments returns those of a setup on a machine without systemd's programs, whose node's port is taken.
-// The test fails if anything is written there.
+// setupArguments returns the arguments for demsd setup on a fake machine that lacks systemd's programs, and where the
+// node's port is in use. The test fails if setup writes anything to that machine's /etc/dems.
 func setupArguments(t *testing.T, more ...string) []string {
 	root := t.TempDir()
 	t.Setenv(rootVariable, root)

@@ -11,7 +11,7 @@ import (
 	"dems/node"
 )
 
-// byteSize is a flag's number of bytes, as people write it: 500MB, 1.5 GiB, 64k.
+// byteSize is the value of --city-log-max-size. It accepts sizes such as 500MB, 1.5 GiB and 64k.
 type byteSize int64
 
 func (s *byteSize) Type() string { return "size" }

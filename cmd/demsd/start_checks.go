@@ -20,10 +20,12 @@ import (
 	"dems/transport"
 )
 
-// environmentFileVariable has the path of the file from which systemd takes the server's variables.
+// environmentFileVariable is the environment variable in which the systemd units pass the path of their
+// EnvironmentFile, the server's configuration file.
 const environmentFileVariable = "DEMSD_ENVIRONMENT_FILE"
 
-// unitVariables are the defaults that the packaged units set. A process cannot see one that its file has overridden.
+// unitVariables repeats the defaults that the systemd units in packaging/ set. If the configuration file overrides one,
+// the process never sees the default, but nextEnvironment needs it once the override is deleted.
 var unitVariables = map[string]string{
 	"DEMSD_DATA_DIR":     "/var/lib/dems",
 	"DEMSD_PKI_DIR":      "/etc/dems/pki",
@@ -33,15 +35,18 @@ var unitVariables = map[string]string{
 	"DEMSD_SOCKET":       "/run/dems-frontend/socket",
 }
 
-// serverFlags are the flags of a node or a front end. F is their own type.
+// serverFlags is implemented by *nodeFlags and *frontEndFlags. F is the implementing type.
 type serverFlags[F any] interface {
-	// validate rejects the flags with which the server would not start in place of the one that has the flags running.
+	// validate returns an error if the server could not be restarted with these flags. running holds the flags that it
+	// currently runs with.
 	validate(running F) error
 	// fileChecks returns a check for everything that the server loads when it starts, apart from its data.
 	fileChecks() []startcheck.Check
 }
 
-// startChecks returns the checks of a server that runs with flags. newCommand returns its command, with new flags.
+// startChecks returns the checks with which a running server finds out whether it could start again; see package
+// startcheck. flags are its current flags. newCommand returns a fresh command and flags struct, for parsing a changed
+// configuration file.
 func startChecks[F serverFlags[F]](flags F, newCommand func() (*cobra.Command, F)) []startcheck.Check {
 	if path := os.Getenv(environmentFileVariable); path != "" {
 		return environmentChecks(path, os.Args[1:], flags, newCommand)
@@ -53,13 +58,13 @@ func (f *nodeFlags) validate(running *nodeFlags) error {
 	if err := f.parse(); err != nil {
 		return err
 	}
-	f.Endpoint = running.Endpoint // a check opens no socket
+	f.Endpoint = running.Endpoint // Validate requires an endpoint, and a check must not open a second one
 	if err := f.Validate(); err != nil {
 		return err
 	}
 
 	switch {
-	case !isSameDirectory(f.DataDir, running.DataDir): // even a copy lacks the sales since it was made
+	case !isSameDirectory(f.DataDir, running.DataDir): // even a copy would lack the writes since it was taken
 		return fmt.Errorf("--data-dir is %s, but the node's data is in %s: change it back, or move the data while the "+
 			"node is stopped", f.DataDir, running.DataDir)
 	case f.ID != running.ID:
@@ -69,7 +74,7 @@ func (f *nodeFlags) validate(running *nodeFlags) error {
 }
 
 func isSameDirectory(a, b string) bool {
-	first, _ := os.Stat(a) // a missing directory is the same as no other
+	first, _ := os.Stat(a) // after an error, os.SameFile returns false
 	second, _ := os.Stat(b)
 	return filepath.Clean(a) == filepath.Clean(b) || os.SameFile(first, second)
 }
@@ -136,12 +141,13 @@ func credentialsCheck(pkiDir string, role transport.Role, id string) startcheck.
 	}}
 }
 
-// environmentChecks returns the checks of a server that has got the flags running from the file at path, and from the
-// arguments of its command line. Once that file has changed, they check the new flags and their files instead.
+// environmentChecks is like startChecks for a server that systemd started with the configuration file at path and the
+// command line arguments. While the file is unchanged, the checks load the files that the flags in running specify.
+// Once it has changed, they validate the new flags, and load the files that those specify instead.
 func environmentChecks[F serverFlags[F]](
 	path string, arguments []string, running F, newCommand func() (*cobra.Command, F),
 ) (checks []startcheck.Check) {
-	atStart, _ := envfile.Read(path) // the last check reports the error
+	atStart, _ := envfile.Read(path) // the check of the file itself, below, reports an error
 
 	for _, check := range running.fileChecks() {
 		checks = append(checks, startcheck.Check{Files: check.Files, Load: func() error {
@@ -155,11 +161,11 @@ func environmentChecks[F serverFlags[F]](
 	return append(checks, startcheck.Check{Files: "its configuration file, or a file that is specified there", Load: func() error {
 		text, err := input.ReadFile(path)
 		switch {
-		case errors.Is(err, fs.ErrPermission): // systemd reads it as root
+		case errors.Is(err, fs.ErrPermission): // not a problem, because systemd reads the file as root
 			return nil
 		case err != nil:
 			return err
-		case envfile.File(text) == atStart: // the server has started with it, and has checks for its files
+		case envfile.File(text) == atStart: // unchanged, so the checks above cover it
 			return nil
 		}
 
@@ -171,24 +177,27 @@ func environmentChecks[F serverFlags[F]](
 	}})
 }
 
-// nextEnvironment returns the os.Getenv of the next start, if the configuration file has changed from atStart to current.
+// nextEnvironment returns a function that works as os.Getenv will at the next start, given that the configuration file
+// has changed from atStart to current.
 func nextEnvironment(atStart, current envfile.File) func(string) string {
 	before, now := atStart.Values(), current.Values()
 	return func(name string) string {
 		if value, isSet := now[name]; isSet {
 			return value
 		}
-		if _, wasSet := before[name]; wasSet { // the environment of this process still has the old value
+		if _, wasSet := before[name]; wasSet {
+			// The variable was deleted from the file, but os.Getenv would still return its old value.
 			return unitVariables[name]
 		}
 		return os.Getenv(name)
 	}
 }
 
-// checkFlags fills flags as a start of command would, and loads the files that they specify.
+// checkFlags parses arguments and the variables of getenv into flags, as a start of command would. It then validates
+// the flags, and loads the files that they specify.
 func checkFlags[F serverFlags[F]](command *cobra.Command, flags, running F, arguments []string, getenv func(string) string) error {
 	addLogFlags(command)
-	command.FParseErrWhitelist.UnknownFlags = true // those that the root command adds
+	command.FParseErrWhitelist.UnknownFlags = true // command has no parent here, so it lacks the root command's flags
 	if err := command.ParseFlags(input.Arguments(arguments)); err != nil {
 		return err
 	}

@@ -23,48 +23,51 @@ import (
 )
 
 const (
-	// readyTimeout is how long a development cluster may take until a majority answers. Loading a snapshot and replaying
-	// the log do not count, because they take the longer the larger the state is.
+	// readyTimeout is how long dev waits for a majority of the nodes to become healthy. Time spent loading a snapshot
+	// or replaying the log does not count, because it grows with the size of the state.
 	readyTimeout = time.Minute
-	// loadingInterval is how often dev asks its nodes whether they still load their folders, while no majority answers.
+	// loadingInterval is how often dev, while it waits for a majority, asks its nodes whether they are still loading
+	// their data directories.
 	loadingInterval = 10 * time.Second
-	// lateTimeout is how much longer than a majority the other nodes may take to be healthy.
+	// lateTimeout is how long dev waits for the remaining nodes once a majority is healthy.
 	lateTimeout = 10 * time.Second
-	// readyInterval is how often the cluster is looked at.
+	// readyInterval is how often dev polls the cluster status during the start.
 	readyInterval = 20 * time.Millisecond
-	// persistentFailures is how many failures in a row mean that a node does not start. Some failures are gone
-	// at the next start.
+	// persistentFailures is the number of consecutive failures after which dev reports that a node does not start. A
+	// single failure is often gone at the next start.
 	persistentFailures = 2
-	// crashAdvice is for nodes that have ended without an exit status.
+	// crashAdvice is printed for a node that failed without an exit status, which usually means that it crashed.
 	crashAdvice = "If a node crashes, see docs/operating/bugs.md."
 )
 
-// startup is the start of a development cluster. It prints the ready line when every node is
-// healthy, or when a majority is and the others have failed. It prints why those failed and how to
-// mend them, also later, while the cluster runs.
+// startup tracks the start of a development cluster. It prints the "ready:" line once every node is healthy, or once a
+// majority is healthy and the other nodes have failed. For each node that keeps failing, it prints the cause and how to
+// repair the node, and it continues to do so after the cluster is ready.
 type startup struct {
 	dev    *dev
 	layout *layout
 	urls   []string // of the front ends
-	token  string   // an operator's, "" if clients need none
+	token  string   // an operator's token, or "" if clients need none
 
-	// isLoading reports whether a node answers that it opens its data folder. The status of the cluster does not tell.
+	// isLoading reports whether node id responds that it is still opening its data directory. The cluster status does
+	// not show that. Tests replace the function.
 	isLoading func(ctx context.Context, id cluster.NodeID) bool
 
 	mu      sync.Mutex
 	ready   bool
-	left    map[cluster.NodeID]bool // removed since the start
-	fails   map[string]outage       // why nodes do not start, by name
-	advised map[string]string       // the last advice for each of them
+	left    map[cluster.NodeID]bool // the nodes that were removed from the cluster since dev started
+	fails   map[string]outage       // the nodes that keep failing, by ID
+	advised map[string]string       // the advice that was last printed for each node in fails
 }
 
-// outage is the last failure of a node that does not start.
+// outage is the most recent failure of a node that keeps failing.
 type outage struct {
 	failure
-	at time.Time // when the node ended; zero if it runs, but is late
+	at time.Time // when the node exited; zero if it is running, but was not healthy within lateTimeout
 }
 
-// isOver reports whether the node has stayed up since its restart.
+// isOver reports whether the node has recovered: it has been restarted since the failure, and has had enough time to
+// fail again.
 func (o outage) isOver() bool {
 	return !o.at.IsZero() && time.Since(o.at) >= maxRestartPause+minUptimeAfterFailure
 }
@@ -86,7 +89,8 @@ func newStartup(d *dev, l *layout, frontEnds []string) *startup {
 	return s
 }
 
-// frontEndFailed returns an error, which ends the cluster, unless the cluster is ready.
+// frontEndFailed handles the failure of a front end. Before the cluster is ready, it returns an error, which stops the
+// cluster. Afterwards it returns nil, so the front end is restarted.
 func (s *startup) frontEndFailed(f failure) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -96,8 +100,10 @@ func (s *startup) frontEndFailed(f failure) error {
 	return fmt.Errorf("%s could not start: %s", f.process, f.reason)
 }
 
-// nodeFailed records why a node does not start. It returns an error, which ends the cluster, when
-// too few nodes are left for a majority. It returns errCopy for a node whose original answers.
+// nodeFailed handles the failure of a node. If it returns nil, the node is restarted.
+//
+// It returns errCopy if the same node is running elsewhere. Before the cluster is ready, it also returns an error,
+// which stops the cluster, if too few nodes are left for a majority.
 func (s *startup) nodeFailed(f failure) error {
 	if f.status == statusTwin {
 		return fmt.Errorf("%s %w: %s", f.process, errCopy, f.reason)
@@ -105,7 +111,9 @@ func (s *startup) nodeFailed(f failure) error {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if f.times < persistentFailures || f.status == statusBug && f.times == persistentFailures { // after two, such a node stays up
+	if f.times < persistentFailures || f.status == statusBug && f.times == persistentFailures {
+		// The next start may still succeed. A node that has hit a bug gets one more attempt: after two failures at the
+		// same log entry, it stops trying that entry, stays up, and reports that it is stuck.
 		delete(s.fails, f.process)
 		delete(s.advised, f.process)
 		return nil
@@ -121,11 +129,13 @@ func (s *startup) nodeFailed(f failure) error {
 	return nil
 }
 
-// errCopy is the error of a node that has ended with statusTwin.
+// errCopy marks the failure of a node that exited with statusTwin: its data directory is a copy, and the original node
+// is running elsewhere.
 var errCopy = errors.New("is not started again")
 
-// nodeIsCopy returns an errCopy, which ends the cluster, unless the cluster is ready. Then the node has
-// moved out of it, and the error is only printed.
+// nodeIsCopy handles reason, which wraps errCopy. Before the cluster is ready, it returns reason, which stops the
+// cluster. Afterwards it only prints reason, because the node has moved to a process outside dev, and the cluster can
+// continue.
 func (s *startup) nodeIsCopy(reason error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -137,7 +147,7 @@ func (s *startup) nodeIsCopy(reason error) error {
 	return err
 }
 
-// nodeLeft records and says that a node was removed from the cluster.
+// nodeLeft records and prints that node id was removed from the cluster.
 func (s *startup) nodeLeft(id cluster.NodeID) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -149,7 +159,8 @@ func (s *startup) nodeLeft(id cluster.NodeID) error {
 	return err
 }
 
-// noMajorityLocked returns the error that there is no cluster, with the reasons and what to do.
+// noMajorityLocked returns the error for a cluster that cannot start. Its text is what, followed by the cause of each
+// node's failure, and by advice.
 func (s *startup) noMajorityLocked(what string) error {
 	text := &strings.Builder{}
 	text.WriteString(what)
@@ -162,7 +173,7 @@ func (s *startup) noMajorityLocked(what string) error {
 		statuses[o.status] = true
 	}
 	switch {
-	case statuses[statusBug]: // the nodes have said what to do
+	case statuses[statusBug]: // the nodes' own messages already include the advice
 	case statuses[-1]:
 		fmt.Fprintf(text, "\n"+
 			"Keep all data directories. The logs are in %s\n"+
@@ -182,7 +193,8 @@ func (s *startup) clientConfig(timeout time.Duration) client.Config {
 	return config
 }
 
-// awaitReady waits until the cluster is ready. It returns an error if no majority is healthy in time.
+// awaitReady waits until the cluster is ready, and prints the "ready:" line. It returns an error if no majority becomes
+// healthy in time.
 func (s *startup) awaitReady(ctx context.Context) error {
 	api, err := client.New(s.clientConfig(healthTimeout))
 	if err != nil {
@@ -198,11 +210,12 @@ func (s *startup) awaitReady(ctx context.Context) error {
 	})
 }
 
-// await is announce, with a function that returns the status of the cluster and reports whether it serves.
+// await implements awaitReady. poll returns the cluster status, and reports whether the cluster serves requests.
+// Setting timeoutStart below gives the cluster another readyTimeout.
 func (s *startup) await(ctx context.Context, poll func() (cluster.Status, bool)) error {
-	var servingSince time.Time     // since when there is one
-	isStuck := false               // a majority is, and that has been reported
-	lastLoadingCheck := time.Now() // whether nodes load their folders
+	var servingSince time.Time     // zero while the cluster does not serve requests
+	isStuck := false               // a majority of the nodes is stuck, and that has been printed
+	lastLoadingCheck := time.Now() // when reportLoading last ran
 	isPrepared := false            // prepareCity has run
 	loading := map[cluster.NodeID]bool{}
 	for timeoutStart := time.Now(); ; {
@@ -214,7 +227,9 @@ func (s *startup) await(ctx context.Context, poll func() (cluster.Status, bool))
 		}
 		isStuck = !serves && (isStuck || s.reportStuck(status))
 		switch {
-		case isStuck: // the servers stay up, so that the status can be read, and slow nodes may still get through
+		case isStuck:
+			// Keep the servers running, so that the user can read the cluster status. Nodes that were only slow may
+			// also still get past the log entry.
 			timeoutStart = time.Now()
 		case servingSince.IsZero() && slices.ContainsFunc(status.Nodes, isReplaying):
 			timeoutStart = time.Now()
@@ -232,7 +247,7 @@ func (s *startup) await(ctx context.Context, poll func() (cluster.Status, bool))
 				return err
 			}
 			isPrepared = true
-			timeoutStart = time.Now() // the front ends need a moment to become ready now
+			timeoutStart = time.Now() // the front ends were waiting for the settings, and become ready only now
 			continue
 		case !servingSince.IsZero():
 			if ready, err := s.tryPrintReady(status, time.Since(servingSince) > lateTimeout); ready || err != nil {
@@ -245,8 +260,8 @@ func (s *startup) await(ctx context.Context, poll func() (cluster.Status, bool))
 	}
 }
 
-// reportLoading reports whether one of dev's nodes still loads its folder. It prints that once for each node, and
-// notes those nodes in printed.
+// reportLoading reports whether one of dev's nodes is still loading its data directory. It prints a message about the
+// first such node, unless that node is in printed, and adds the node to printed.
 func (s *startup) reportLoading(ctx context.Context, printed map[cluster.NodeID]bool) bool {
 	at := slices.IndexFunc(s.layout.own, func(id cluster.NodeID) bool { return s.isLoading(ctx, id) })
 	if at < 0 {
@@ -266,7 +281,7 @@ func isReplaying(n cluster.NodeView) bool {
 	return n.Problems.Has(cluster.CatchingUp) && !n.Problems.Has(cluster.NoLeader)
 }
 
-// reportStuck prints the problem of a cluster of which a majority is stuck, and reports whether it has that problem.
+// reportStuck reports whether a majority of the nodes is stuck because of a bug. If so, it prints their problems.
 func (s *startup) reportStuck(status cluster.Status) bool {
 	var lines []string
 	for _, n := range status.Nodes {
@@ -284,8 +299,8 @@ func (s *startup) reportStuck(status cluster.Status) bool {
 	return true
 }
 
-// isSettled reports whether every front end is ready, the level is known, and the cluster has the addresses of dev's
-// nodes.
+// isSettled reports whether every front end is ready, the feature level is known, and the cluster has recorded the
+// current addresses of dev's nodes. It asks the cluster to record any address that has changed.
 func (s *startup) isSettled(ctx context.Context, api *client.Client, status cluster.Status) bool {
 	if !s.dev.isPending { // otherwise the front ends are waiting for prepareCity
 		for _, url := range s.urls {
@@ -305,7 +320,8 @@ func (s *startup) isSettled(ctx context.Context, api *client.Client, status clus
 			continue
 		}
 
-		// Its port was taken. Nodes that dev does not run learn the new one only from the cluster.
+		// The node's recorded port was in use, so dev chose another. Nodes that dev does not run can learn the new
+		// address only from the cluster.
 		if _, err := api.PutNode(ctx, n.ID, address); err != nil {
 			slog.Warn("could not record the new address of a node yet; retrying", "node", n.ID, "error", err)
 			return false
@@ -329,8 +345,8 @@ func hasHealthyMajority(status cluster.Status) bool {
 	return healthy >= quorum.Majority(voters)
 }
 
-// tryPrintReady prints the ready line if every node is healthy or has failed. If late, the missing nodes
-// have failed.
+// tryPrintReady prints the "ready:" line and returns true if each of dev's nodes is healthy, has failed or was removed.
+// If late is true, lateTimeout has passed, and a node that is still not healthy counts as failed.
 func (s *startup) tryPrintReady(status cluster.Status, late bool) (ready bool, err error) {
 	states := map[string]cluster.NodeState{}
 	for _, n := range status.Nodes {
@@ -358,7 +374,7 @@ func (s *startup) tryPrintReady(status cluster.Status, late bool) (ready bool, e
 		}
 	}
 	s.ready = true
-	settings := "" // that demsctl does not have by itself
+	settings := "" // the variables for which demsctl's defaults do not fit this cluster
 	if urls := strings.Join(s.urls, ","); urls != "http://"+defaultListen {
 		settings += " DEMS_ENDPOINTS=" + urls
 	}
@@ -377,17 +393,20 @@ func (s *startup) tryPrintReady(status cluster.Status, late bool) (ready bool, e
 	return true, err
 }
 
-// adviseLocked says on standard error why a node does not start and how to mend it. It does not
-// repeat the last advice.
+// adviseLocked prints on standard error why a node does not start, and how to repair it. Except after a bug, it prints
+// nothing if the advice is the same as the last time.
 func (s *startup) adviseLocked(f failure) error {
-	if f.status == statusBug { // the other nodes may have it, too
+	if f.status == statusBug {
+		// Do not suggest replacing the node, because the other nodes may hit the same bug.
 		_, err := fmt.Fprintf(s.dev.stderr, "%s has failed: %s\n", f.process, f.reason)
 		return err
 	}
 
 	remedy := s.remedy(f)
 	switch {
-	case f.status == -1: // the other nodes may crash next, and no folder is to blame
+	case f.status == -1:
+		// The node crashed. Do not promise that the other nodes continue, because they may crash next, and do not
+		// suggest a recovery, because nothing points to the data directory.
 	case s.hasMajorityLocked():
 		remedy = "The other nodes continue without it. " + remedy
 	default:
@@ -401,14 +420,15 @@ func (s *startup) adviseLocked(f failure) error {
 	return err
 }
 
-// cause returns what a node has said, without the command to replace it. Only dev knows whether that can work, and with
-// which endpoint.
+// cause returns the node's error message without its advice on replacing the node. dev prints its own advice, because
+// only dev knows whether a majority is left for a replacement, and which endpoint to use.
 func (f failure) cause() string {
 	cause, _, _ := strings.Cut(f.reason, replaceAdvicePrefix)
 	return strings.TrimSuffix(cause, ": "+storage.ErrReplace.Error())
 }
 
-// hasMajorityLocked reports whether the present members that do not keep failing are a majority.
+// hasMajorityLocked reports whether a majority of the current members is running, which means that they do not keep
+// failing.
 func (s *startup) hasMajorityLocked() bool {
 	topology := s.dev.storedTopology()
 	members := topology.Nodes(cluster.Joined, cluster.Leaving)
@@ -421,7 +441,8 @@ func (s *startup) hasMajorityLocked() bool {
 	return len(running) >= needed
 }
 
-// withoutMajority returns what to do if too many nodes do not start. Each folder may be the last copy then.
+// withoutMajority returns the advice for a cluster in which too many nodes fail. It tells the user to keep all data
+// directories, because any of them may hold the last copy of the data.
 func (s *startup) withoutMajority() string {
 	return fmt.Sprintf("Without a majority, no node can be replaced, so keep all data directories. Fix the cause "+
 		"(the logs are in %s),\n"+
@@ -430,7 +451,8 @@ func (s *startup) withoutMajority() string {
 		filepath.Join(s.dev.dataDir, "*", "log"))
 }
 
-// remedy returns what to do about a node that does not start. Except after a crash, that needs a majority.
+// remedy returns the advice for a node that does not start. Except after a crash, the advice is to replace the node,
+// which works only while a majority is running.
 func (s *startup) remedy(f failure) string {
 	folder := filepath.Join(s.dev.dataDir, f.process)
 	replace := fmt.Sprintf("  demsctl --endpoint %s cluster replace %s\n", s.urls[0], f.process)

@@ -14,7 +14,7 @@ import (
 	"dems/cluster"
 )
 
-// newTestStartup returns the start of a cluster of three nodes, and its output.
+// newTestStartup returns a startup for a cluster of three nodes, and the buffers that it prints to.
 func newTestStartup(t *testing.T) (s *startup, stdout, stderr *bytes.Buffer) {
 	t.Helper()
 	d := newTestDev(t)
@@ -74,8 +74,7 @@ func TestReadyWaitsForTheWholeCluster(t *testing.T) {
 	}
 }
 
-// TestNoMajorityStarts shows that the start ends when two of three nodes fail, with an error that
-// has their reasons.
+// TestNoMajorityStarts shows that the start fails if two of three nodes fail, with an error that includes both causes.
 func TestNoMajorityStarts(t *testing.T) {
 	s, _, _ := newTestStartup(t)
 	if err := s.fail("n1", "no space left", 5); err != nil {
@@ -89,7 +88,7 @@ func TestNoMajorityStarts(t *testing.T) {
 	}
 }
 
-// TestAdvice shows that the advice how to repair a node is printed once, until it changes.
+// TestAdvice shows that the advice on repairing a node is printed only once, unless it changes.
 func TestAdvice(t *testing.T) {
 	s, _, stderr := newTestStartup(t)
 	s.ready = true
@@ -116,7 +115,7 @@ func TestAdvice(t *testing.T) {
 	}
 }
 
-// TestAdviceWithoutAMajority damages the folders of a cluster that has served, one after the other.
+// TestAdviceWithoutAMajority damages the data directories of a running cluster, one after the other.
 func TestAdviceWithoutAMajority(t *testing.T) {
 	const reason = "raft.db is corrupt: replace this node" + replaceAdvicePrefix + " start it with an empty data directory"
 	for nodes, spare := range map[int]int{1: 0, 2: 0, 3: 1, 4: 1, 5: 2} {
@@ -198,8 +197,8 @@ func TestAdviceAfterCrashesBlamesNoFolder(t *testing.T) {
 	}
 }
 
-// TestReplayDoesNotTimeOut shows that dev waits for a node that needs long to load its snapshot or to notice a hang, but
-// not for a leader.
+// TestReplayDoesNotTimeOut shows that dev waits beyond readyTimeout for nodes that are loading a snapshot or replaying
+// their logs, but not for nodes that have no leader or do not respond.
 func TestReplayDoesNotTimeOut(t *testing.T) {
 	const replay = 10 * readyTimeout
 	catchingUp, noLeader := cluster.Problem{Code: cluster.CatchingUp}, cluster.Problem{Code: cluster.NoLeader}
@@ -234,7 +233,8 @@ func TestReplayDoesNotTimeOut(t *testing.T) {
 	}
 }
 
-// TestCopyIsNotRestarted shows that a copy ends a cluster that starts, and only itself in one that serves.
+// TestCopyIsNotRestarted shows that a node that exits with statusTwin stops a cluster that is still starting. In a
+// cluster that is ready, only that node stays down.
 func TestCopyIsNotRestarted(t *testing.T) {
 	d := newTestDev(t)
 	stderr := &bytes.Buffer{}
@@ -252,8 +252,8 @@ func TestCopyIsNotRestarted(t *testing.T) {
 	}
 }
 
-// TestRestarts shows that the pause before a start grows while the process fails or ends early, and
-// that a process that ran for a while starts again at once.
+// TestRestarts shows that the pause before a restart grows while the process fails or exits early, and that a process
+// that ran for a while is restarted immediately.
 func TestRestarts(t *testing.T) {
 	var r restarts
 	for i, test := range []struct {

@@ -25,57 +25,62 @@ import (
 )
 
 const (
-	// stopTimeout is how long a process may take to end after SIGTERM before it is killed.
+	// stopTimeout is how long a process may take to exit after SIGTERM before it is killed.
 	stopTimeout = 15 * time.Second
-	// minUptime is how long a process has to run for its next start not to be delayed.
+	// minUptime is how long a process must have run to be restarted without a pause.
 	minUptime = time.Second
-	// minUptimeAfterFailure is the same for a process that fails, which may take a while to do so.
+	// minUptimeAfterFailure replaces minUptime if the process has failed (see isFailure). It is longer because a
+	// process may run for a while before it hits the same failure again.
 	minUptimeAfterFailure = 30 * time.Second
-	// minRestartPause and maxRestartPause bound the pause before a process that ended too early is
-	// started again. The pause doubles each time.
+	// minRestartPause and maxRestartPause bound the pause before restarting a process that exited too early. The pause
+	// doubles each time.
 	minRestartPause = 100 * time.Millisecond
 	maxRestartPause = 5 * time.Second
 )
 
-// lifelineVariable is set in the environment of supervised processes.
+// lifelineVariable is set in the environment of supervised processes. It tells them that standard input is a lifeline:
+// a pipe that closes when the supervisor dies.
 const lifelineVariable = "DEMSD_LIFELINE"
 
 // process is a process that a supervisor keeps running.
 type process struct {
 	name string
-	dir  string          // gets its log, as a file named log
-	args func() []string // for the next start
+	dir  string          // its output is appended to the file named log in this directory
+	args func() []string // returns the arguments; called at each start
 
-	minThreads  int      // it gets so many, even if its share is less
+	minThreads  int      // a lower bound for supervisor.threads
 	environment []string // in addition to the supervisor's
 }
 
-// supervisor starts processes of this program again when they die.
+// supervisor runs child processes of this binary, and restarts them when they exit.
 type supervisor struct {
 	executable string
-	inherited  []*os.File // open in every process
-	threads    int        // GOMAXPROCS of every process, unless the environment has one; 0: Go's default
+	inherited  []*os.File // passed to every child, which thereby also holds dev's lock on the data directory
+	threads    int        // GOMAXPROCS of every child, unless the environment sets it; 0 for Go's default
 }
 
-// threadsEach returns how many threads each of some servers runs at once if they share the processors.
-// Idle threads look for work, and so take the processors from the other servers. At most half of
-// the servers are busy at the same moment.
+// threadsEach returns the GOMAXPROCS for each of servers processes that share processors CPUs. With Go's default, each
+// process would have idle threads that spin looking for work, and take CPU time from the others. Each gets twice its
+// even share, because at most half of the servers are busy at the same moment.
 func threadsEach(servers, processors int) int {
 	return min(max(2*processors/servers, 1), processors)
 }
 
-// failure is the end of a process that exited by itself with an error, crashed, or could not be
-// started. A restart may not mend what it found: a damaged file, a port in use.
+// failure describes a process that exited with an error status, crashed, or could not be started. A restart may not fix
+// the cause, such as a damaged file or a port that is in use.
 type failure struct {
 	process string
-	reason  string // its last line, or the cause of its crash
-	status  int    // with which it exited, -1 if it did not
+	reason  string // its last line of output, or the cause of its crash
+	status  int    // its exit status, or -1 if it has none
 	times   int    // how often it has failed in a row
 }
 
-// keepRunning runs a process until ctx ends, and then ends it: SIGTERM first. A process that dies is
-// started again until starting ends. After a failure keep calls failed, and returns its error.
-// It returns errRemovedWhileRunning for a node that was removed from its cluster.
+// keepRunning runs p, and restarts it whenever it exits, until starting is done. When ctx is done, it stops the process
+// with SIGTERM, and kills it after stopTimeout. The contexts are separate so that, during a shutdown, nodes are no
+// longer restarted, but keep running until the front ends have stopped.
+//
+// After each failure, keepRunning calls failed. If that returns an error, keepRunning returns it. It returns
+// errRemovedWhileRunning if p is a node that was removed from its cluster.
 func (s *supervisor) keepRunning(ctx, starting context.Context, p process, failed func(failure) error) error {
 	var r restarts
 	for starting.Err() == nil {
@@ -95,7 +100,7 @@ func (s *supervisor) keepRunning(ctx, starting context.Context, p process, faile
 				return err
 			}
 		}
-		if now.times < 2 { // the same again and again is no news
+		if now.times < 2 { // log only the first of several consecutive failures
 			slog.Warn("process ended; starting it again",
 				"process", p.name, "status", fmt.Sprint(err), "said", now.reason)
 		}
@@ -104,14 +109,15 @@ func (s *supervisor) keepRunning(ctx, starting context.Context, p process, faile
 	return nil
 }
 
-// isFailure reports whether the error of a process is a failure. A crash is one, and a signal that
-// killed it is none.
+// isFailure reports whether err, the result of running a process, means that the process exited with an error status,
+// crashed, or could not be started. Being killed by a signal from outside, as in a drill, is not a failure.
 func isFailure(err error) bool {
 	exit, ended := errors.AsType[*exec.ExitError](err)
 	return err != nil && (!ended || exit.Exited() || isCrash(err))
 }
 
-// isCrash reports whether a process with this error has crashed.
+// isCrash reports whether err, the result of running a process, means that it crashed. demsd terminates with
+// crash.Signal after a panic or a fatal error.
 func isCrash(err error) bool {
 	exit, ended := errors.AsType[*exec.ExitError](err)
 	if !ended {
@@ -122,7 +128,7 @@ func isCrash(err error) bool {
 	return ok && status.Signal() == crash.Signal
 }
 
-// exitStatus returns the status that a process with this error exited with, -1 if it did not.
+// exitStatus returns the exit status in err, the result of running a process. It returns -1 if err has none.
 func exitStatus(err error) int {
 	if exit, ended := errors.AsType[*exec.ExitError](err); ended {
 		return exit.ExitCode()
@@ -133,10 +139,10 @@ func exitStatus(err error) int {
 // restarts decides when a process is started again.
 type restarts struct {
 	pause    time.Duration // before the next start
-	failures int           // in a row
+	failures int           // consecutive failures
 }
 
-// ended records the end of a process.
+// ended records that the process exited after running for uptime, and computes the pause before its next start.
 func (r *restarts) ended(uptime time.Duration, failed bool) {
 	enough := minUptime
 	if failed {
@@ -154,8 +160,7 @@ func (r *restarts) ended(uptime time.Duration, failed bool) {
 	}
 }
 
-// runOnce runs a process until it ends, and returns the last line that it wrote to standard error,
-// or the cause of its crash.
+// runOnce runs p until it exits. reason is its last line of output, or the cause if it crashed.
 func (s *supervisor) runOnce(ctx context.Context, p process) (reason string, err error) {
 	if err := os.MkdirAll(p.dir, 0o700); err != nil {
 		return "", fmt.Errorf("directory of %s: %w", p.name, err)
@@ -181,9 +186,9 @@ func (s *supervisor) runOnce(ctx context.Context, p process) (reason string, err
 	return lastLine(log, before.Size()), err
 }
 
-// command returns the command of a process, and its lifeline: a pipe to its standard input that only
-// the supervisor holds open. The kernel closes it however the supervisor dies. Waiting for the command
-// closes it, too.
+// command returns the command that runs p, and the write end of its lifeline. The lifeline is a pipe to the child's
+// standard input that only the supervisor holds open, so the kernel closes it if the supervisor dies for any reason.
+// Waiting for the command also closes it.
 func (s *supervisor) command(ctx context.Context, p process) (command *exec.Cmd, lifeline io.Closer, err error) {
 	command = exec.CommandContext(ctx, s.executable, p.args()...)
 	command.Cancel = func() error { return command.Process.Signal(syscall.SIGTERM) }
@@ -200,24 +205,24 @@ func (s *supervisor) command(ctx context.Context, p process) (command *exec.Cmd,
 	return command, lifeline, err
 }
 
-// exitWithSupervisor ends a supervised process when its lifeline closes. Only Linux has a signal for
-// the death of a parent. The process ends at once, as by that signal, because the next demsd dev waits
-// for the data folder.
+// exitWithSupervisor makes a supervised process exit when its lifeline closes. That replaces the parent-death signal on
+// systems other than Linux. As with that signal, there is no orderly shutdown, because the next demsd dev may already
+// be waiting for the lock on the data directory.
 func exitWithSupervisor() {
 	if os.Getenv(lifelineVariable) == "" {
 		return
 	}
 
-	go func() { // ends with the process
-		_, _ = io.Copy(io.Discard, os.Stdin) // a broken lifeline counts as closed
+	go func() { // runs until the process exits
+		_, _ = io.Copy(io.Discard, os.Stdin) // a read error counts as a closed lifeline
 		slog.Error("demsd dev has exited, so this process is exiting too")
 		flushLog()
 		os.Exit(statusFailed)
 	}()
 }
 
-// lastLine returns the last line of what was written to a file after an offset, at most 4 KiB of
-// it.
+// lastLine returns the last line that was written to file after offset, without the prefix "demsd: ". It reads at most
+// the last 4 KiB.
 func lastLine(file *os.File, offset int64) string {
 	const most = 4096
 	info, err := file.Stat()
@@ -235,7 +240,7 @@ func lastLine(file *os.File, offset int64) string {
 // crashCause matches the line with which Go begins the report of a crash.
 var crashCause = regexp.MustCompile(`^(panic|fatal error|SIG[A-Z]+): `)
 
-// crashLine returns the cause of a crash that was reported in a file after an offset, or "".
+// crashLine returns the first line in file after offset that matches crashCause, or "".
 func crashLine(file *os.File, offset int64) string {
 	lines := bufio.NewReader(io.NewSectionReader(file, offset, math.MaxInt64-offset))
 	for {

@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"demsd": main, "demsd-without-dns": mainWithoutDNS})
 }
 
-// processContext ends processes that a failing test would wait for forever.
+// processContext returns a context that kills child processes which a failing test would otherwise wait for forever.
 func processContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
@@ -92,7 +92,8 @@ func startDev(t *testing.T, arguments ...string) *exec.Cmd {
 }
 
 func TestClosedTerminalEndsDevInOrder(t *testing.T) {
-	// If the tests run under nohup, dev must not inherit that.
+	// Under nohup, SIGHUP is ignored, and dev would inherit that. Handling the signal here restores the default for
+	// children.
 	_, stop := signal.NotifyContext(t.Context(), syscall.SIGHUP)
 	defer stop()
 

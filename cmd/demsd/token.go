@@ -17,8 +17,8 @@ import (
 
 const defaultTokenKey = "tokens"
 
-// ensureTokenKey puts the public keys of tokens where servers look for them, unless there are some,
-// and makes a key if the authority has none.
+// ensureTokenKey makes sure that s.dir has a public key for verifying tokens. If it has none, ensureTokenKey writes the
+// public key of each token-signing key in s.authorityDir there, and creates a signing key first if necessary.
 func (s certificateStore) ensureTokenKey() error {
 	published, err := fs.Glob(os.DirFS(s.dir), "tokens*.pub")
 	if err != nil || len(published) > 0 {
@@ -84,7 +84,7 @@ not put it on a command line.`,
 			if err != nil {
 				return usageError{err}
 			}
-			if monitor != "" && !command.Flags().Changed("for") { // nobody renews it twice a day
+			if monitor != "" && !command.Flags().Changed("for") { // a monitoring tool cannot renew its token every 12 hours
 				lifetime = dems.MaxTokenLifetime
 			}
 			if key == "" {
@@ -117,7 +117,8 @@ not put it on a command line.`,
 	return token
 }
 
-// tokenIdentity returns the identity that the flags name.
+// tokenIdentity returns the identity for a new token. user is the value of --user, and names holds the values of
+// --operator, --auditor and --monitor. Exactly one of them must be set.
 func tokenIdentity(user string, names map[access.Role]string) (access.Identity, error) {
 	var given []access.Identity
 	for role, name := range names {

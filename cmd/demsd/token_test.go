@@ -60,7 +60,7 @@ func TestTokens(t *testing.T) {
 	}
 }
 
-// TestTokenKeys makes a second key, and shows that a new folder gets both public keys.
+// TestTokenKeys creates a second token-signing key, and shows that a new certificate directory gets both public keys.
 func TestTokenKeys(t *testing.T) {
 	authority, dir := pkiFolders(t)
 	makeAll(t, authority, dir)

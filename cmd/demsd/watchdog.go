@@ -10,9 +10,11 @@ import (
 	"dems/internal/wait"
 )
 
-// watchdog returns a task that tells systemd's watchdog that the server is alive, as long as a probe says so.
-// A probe passes whatever the server answers: a restart cures a hang, but neither overload nor the loss of peers.
-// Without a watchdog, the task ends at once.
+// watchdog returns a task that notifies systemd's watchdog for as long as isAlive returns true. If the watchdog is not
+// enabled, the task returns immediately.
+//
+// isAlive should accept any response from the server, even an error. systemd restarts a server that stops notifying it,
+// and a restart cures a hang, but not overload or the loss of other nodes.
 func watchdog(isAlive func(context.Context) bool) func(context.Context) {
 	return func(ctx context.Context) {
 		period, err := daemon.SdWatchdogEnabled(false)
@@ -22,7 +24,7 @@ func watchdog(isAlive func(context.Context) bool) func(context.Context) {
 
 		var unreachable condition.Condition
 
-		// One probe may time out, and the next one still comes in time.
+		// Two pauses and two probes take less than period, so a single probe that times out does not cause a restart.
 		for wait.For(ctx, period/8) {
 			probe, cancel := context.WithTimeout(ctx, period/3)
 			alive := isAlive(probe)
@@ -41,7 +43,8 @@ func watchdog(isAlive func(context.Context) bool) func(context.Context) {
 	}
 }
 
-// isAlive reports whether a call for the node's status ends in time. A removed node idles without a port.
+// isAlive reports whether a request for the node's status returns before ctx is done, with or without an error. A
+// removed node also counts as alive, because with --idle-when-removed it keeps running without listening.
 func (f *nodeFlags) isAlive(ctx context.Context) bool {
 	if address, err := reachable(f.listen); err == nil {
 		_, _ = nodeStatus(ctx, f.pkiDir, f.ID, address)
@@ -49,8 +52,8 @@ func (f *nodeFlags) isAlive(ctx context.Context) bool {
 	return ctx.Err() == nil || wasRemoved(f.DataDir, f.ID)
 }
 
-// isAlive returns unless the front end hangs: its checks need the locks that requests need. It does not use the port,
-// which may be busy with a rush or wait for a certificate.
+// isAlive returns true, or blocks if the front end hangs, because Checks takes the same locks as requests do. It does
+// not connect to the front end's port, which may be overloaded or still waiting for a certificate.
 func (c checkedCore) isAlive(ctx context.Context) bool {
 	c.Checks(ctx)
 	return true

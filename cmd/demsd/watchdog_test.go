@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// listenAsSystemd turns the watchdog on. The result reports whether a sign of life comes within some time.
+// listenAsSystemd enables the watchdog with a period of microseconds, and listens as systemd would. The returned
+// function reports whether a notification arrives within the given time.
 func listenAsSystemd(t *testing.T, microseconds string) func(time.Duration) bool {
 	path := filepath.Join(t.TempDir(), "s")
 	socket, err := net.ListenPacket("unixgram", path)
@@ -37,7 +38,7 @@ func TestWatchdogAlone(t *testing.T) {
 	}
 }
 
-// TestWatchdogOfAHang has a call for the status that outlasts each probe.
+// TestWatchdogOfAHang shows that the watchdog is not notified if the node never responds to the request for its status.
 func TestWatchdogOfAHang(t *testing.T) {
 	hears := listenAsSystemd(t, "300000")
 	silent, err := net.ListenPacket("udp", "127.0.0.1:0")

@@ -15,16 +15,17 @@ import (
 	protocol "github.com/mholt/acmez/v3/acme"
 )
 
-// AccountFile is the file in Config.Dir with the account's key. Front ends under one name need the same.
+// AccountFile is the name of the file in Config.Dir with the account key. All front ends that serve the same domain
+// need the same key.
 const AccountFile = "account.key"
 
-// account is the key by which the authority knows the front ends.
+// account is the key pair that identifies the front ends to the CA, with its thumbprint.
 type account struct {
 	key        *ecdsa.PrivateKey
 	thumbprint string
 }
 
-// Thumbprint returns the public digest of the account's key, or "" while there is none.
+// Thumbprint returns the JWK thumbprint of the account key, which is not secret, or "" if no key has been loaded.
 func (m *Manager) Thumbprint() string {
 	if current := m.account.Load(); current != nil {
 		return current.thumbprint
@@ -32,7 +33,8 @@ func (m *Manager) Thumbprint() string {
 	return ""
 }
 
-// loadAccount reads the account's key, and stores one if the file is missing or damaged.
+// loadAccount reads the account key. If the file is missing or damaged, it writes the result of formerKey there, or a
+// new key if there is none.
 func (m *Manager) loadAccount() error {
 	file := filepath.Join(m.config.Dir, AccountFile)
 	stored, err := os.ReadFile(file)
@@ -72,8 +74,9 @@ func (m *Manager) storeAccountKey(file string, former *ecdsa.PrivateKey) (key *e
 	return key, m.write(file, encoded)
 }
 
-// formerKey returns the key in use, or the one in the folders of 0.5.0, or nil. Other front ends, or a CAA record,
-// may depend on it.
+// formerKey returns a key to reuse when AccountFile is missing or damaged: the key in memory, or else the one that
+// version 0.5.0 stored in a subdirectory, or else nil. Reusing it is better than creating a new account, because other
+// front ends or a CAA record in DNS may depend on the existing one.
 func (m *Manager) formerKey() *ecdsa.PrivateKey {
 	if current := m.account.Load(); current != nil {
 		return current.key
@@ -82,7 +85,7 @@ func (m *Manager) formerKey() *ecdsa.PrivateKey {
 	dir := os.DirFS(m.config.Dir)
 	names, _ := fs.Glob(dir, path.Join("acme", m.authority, "users", "*", "*.key")) // the pattern is valid
 	for _, name := range names {
-		stored, _ := fs.ReadFile(dir, name) // one that cannot be read has no key
+		stored, _ := fs.ReadFile(dir, name) // decodeKey returns nil for an unreadable file
 		if key := decodeKey(stored); key != nil {
 			return key
 		}
@@ -104,7 +107,8 @@ func decodeKey(stored []byte) *ecdsa.PrivateKey {
 	return nil
 }
 
-// liveAccount is register, but replaces the key of a deactivated account, which would never get a certificate again.
+// liveAccount is like register, but if the account was deactivated, it creates a new key and registers that. A
+// deactivated account can never get a certificate again.
 func (m *Manager) liveAccount(ctx context.Context) (protocol.Account, error) {
 	registered, err := m.register(ctx)
 	if !isDeactivated(err) {
@@ -123,7 +127,8 @@ func (m *Manager) liveAccount(ctx context.Context) (protocol.Account, error) {
 	return m.register(ctx)
 }
 
-// register returns the account of the key. The authority creates it if there is none (RFC 8555, section 7.3.1).
+// register returns the CA's account for the current key. The CA creates the account if there is none (RFC 8555, section
+// 7.3.1).
 func (m *Manager) register(ctx context.Context) (protocol.Account, error) {
 	wanted := protocol.Account{PrivateKey: m.account.Load().key, TermsOfServiceAgreed: true}
 	if m.config.Email != "" {

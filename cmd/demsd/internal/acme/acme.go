@@ -1,7 +1,12 @@
-// Package acme gets and renews the certificate of a front end from an authority such as Let's Encrypt.
+// Package acme obtains and renews a front end's HTTPS certificate from an ACME certificate authority (CA), such as
+// Let's Encrypt.
 //
-// acmez speaks the protocol. This package decides when to ask: only Run does, so no visitor can cause an order, and
-// every failure has a cause that can be shown. Front ends under one name share the account's key, and nothing else.
+// The library acmez implements the protocol, and this package decides when to order a certificate. Only Manager.Run
+// does so, never a TLS handshake. A visitor therefore cannot cause an order, and the cause of every failure is
+// available from Manager.Problem. Front ends that serve the same domain share the account key, but each orders its own
+// certificate.
+//
+// The package owns the files in Config.Dir. It starts no goroutine of its own: the caller runs Manager.Run.
 package acme
 
 import (
@@ -26,22 +31,24 @@ import (
 	protocol "github.com/mholt/acmez/v3/acme"
 )
 
-// LetsEncrypt is the directory of the usual authority.
+// LetsEncrypt is the directory URL of Let's Encrypt, the default CA.
 const LetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
 
-// requestTimeout bounds one request to the authority.
+// requestTimeout bounds one request to the CA.
 const requestTimeout = 30 * time.Second
 
-// Config says what to ask for, and where. Using it accepts the authority's terms.
+// Config specifies which certificate to order, and from which CA. A Manager accepts the CA's terms of service, so the
+// caller must have the operator's consent.
 type Config struct {
 	Domains   []string       // as ParseDomains returns them
-	Email     string         // for the authority's notices; optional
-	Directory string         // the authority's URL
+	Email     string         // for notices from the CA; optional
+	Directory string         // the CA's directory URL
 	Roots     *x509.CertPool // trusted for Directory; nil for the system's
-	Dir       string         // keeps the account and the certificate
-	HasHTTP   bool           // Challenges is served, too, and not only TLSConfig
+	Dir       string         // the local directory for the account key and the certificate
+	HasHTTP   bool           // the caller serves Challenges on port 80, in addition to TLSConfig on port 443
 	Logger    *slog.Logger
-	// FrontEnds returns how many front ends may share the account, and so its limits. Nil: only this one.
+	// FrontEnds returns how many front ends may share the account, and therefore its rate limits. If it is nil, this
+	// front end is the only one.
 	FrontEnds func(ctx context.Context) int
 }
 
@@ -50,13 +57,14 @@ type Manager struct {
 	config    Config
 	client    *protocol.Client
 	transport *transport // of client
-	authority string     // its name in files
-	file      string     // holds key and chain, so that a crash cannot part them
-	jitter    float64    // from 0 to 1; keeps front ends with the same certificate from ordering together
+	authority string     // the CA's name in file names; see fileName
+	file      string     // one file for the private key and the chain, so that they match even after a crash
+	jitter    float64    // random, from 0 to 1; keeps front ends with the same certificate from renewing together
 
 	recountAfter time.Duration // registrationTime, except in tests
 
-	// placeholder is shown until there is a certificate. Nobody trusts it, but health checks get an answer.
+	// placeholder is a self-signed, expired certificate that is presented until there is a real one. No client trusts
+	// it, but health checks that skip verification can complete the handshake.
 	placeholder *tls.Certificate
 	current     atomic.Pointer[tls.Certificate]
 	account     atomic.Pointer[account]
@@ -64,14 +72,14 @@ type Manager struct {
 	solver      tlsSolver
 
 	// Only Run uses these.
-	unsaved       []byte    // the current certificate, until it is in the file
-	noOrderBefore time.Time // no regular order before then, even if a wrong clock makes a new certificate look old
+	unsaved       []byte    // the current key and chain as PEM, until they have been written to file
+	noOrderBefore time.Time // no regular renewal before this time, even if a wrong clock makes a new certificate look old
 	isForced      bool      // an operator has asked for a new certificate
-	failures      int       // of challenges in a row, while other front ends share the account
+	failures      int       // consecutive failed challenges on port 80, while other front ends share the account
 	advice        advice
 }
 
-// New loads the account's key and the stored certificate, if there is one. It does not contact the authority.
+// New loads or creates the account key, and loads the stored certificate if there is one. It does not contact the CA.
 func New(config Config) (*Manager, error) {
 	placeholder, err := selfSigned(config.Domains)
 	if err != nil {
@@ -88,7 +96,7 @@ func New(config Config) (*Manager, error) {
 	m.client, m.transport = newClient(config)
 	_ = m.loadAccount() // Run tries again, and reports the failure
 
-	// Each authority has its own file, so a certificate from a trial does not outlast the trial.
+	// Each CA has its own file, so a certificate from a test CA is not used after a switch to the real one.
 	m.file = filepath.Join(config.Dir, config.Domains[0]+"_"+m.authority+".pem")
 	stored, err := tls.LoadX509KeyPair(m.file, m.file)
 	switch {
@@ -111,14 +119,16 @@ func newClient(config Config) (*protocol.Client, *transport) {
 
 var unsafeInNames = regexp.MustCompile(`[^\w@.-]`)
 
-// fileName returns the name of an authority in files. It is part of the stored format.
+// fileName converts a CA's directory URL into a part of a file name. Existing files depend on the result, so it must
+// not change.
 func fileName(directory *url.URL) string {
 	name := strings.TrimRight(strings.ToLower(directory.Host+directory.Path), "/-")
 	name = strings.NewReplacer("/", "-", ":", "-", " ", "_", "+", "_plus_", "..", "").Replace(name)
 	return unsafeInNames.ReplaceAllString(name, "")
 }
 
-// TLSConfig shows the current certificate, and answers the authority's challenges on port 443.
+// TLSConfig returns a configuration that presents the current certificate, and responds to the CA's TLS-ALPN-01
+// challenges on port 443.
 func (m *Manager) TLSConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,
@@ -132,10 +142,10 @@ func (m *Manager) TLSConfig() *tls.Config {
 	}
 }
 
-// NotAfter returns when the certificate ends. Before the first one, that is in the past.
+// NotAfter returns when the certificate expires. Until there is a certificate, it returns a time in the past.
 func (m *Manager) NotAfter() time.Time { return m.shown().Leaf.NotAfter }
 
-// Lifetime returns for how long the certificate was issued.
+// Lifetime returns the length of the certificate's validity period.
 func (m *Manager) Lifetime() time.Duration { return lifetime(m.shown().Leaf) }
 
 // Problem returns why the certificate is missing, overdue or not stored, or nil.
@@ -152,6 +162,7 @@ func (m *Manager) Problem() error {
 	return nil
 }
 
+// shown returns the certificate that is presented to clients.
 func (m *Manager) shown() *tls.Certificate {
 	if current := m.current.Load(); current != nil {
 		return current

@@ -15,25 +15,25 @@ import (
 const (
 	firstAdviceAfter = 5 * time.Second // so that a front end that keeps restarting does not keep asking
 	minAdvicePause   = time.Minute
-	maxAdvicePause   = 6 * time.Hour // an authority may have to revoke within a day
+	maxAdvicePause   = 6 * time.Hour // a CA may have to revoke a certificate within a day
 	maxAdviceBytes   = 16 << 10
 )
 
-// advice is when the authority wants the current certificate renewed (RFC 9773).
+// advice is the CA's recommendation of when to renew the current certificate (ACME Renewal Information, RFC 9773).
 type advice struct {
-	protocol.RenewalInfo // zero if the authority has given none
+	protocol.RenewalInfo // zero if the CA has given no advice
 
 	askAt         time.Time
-	noOrderBefore time.Time // it causes no order before then, even if the authority always asks for one
+	noOrderBefore time.Time // the advice is not followed before this time, in case the CA always asks for a renewal
 }
 
-// due returns when the advice calls for an order, and false if there is none.
+// due returns the time at which the advice calls for a renewal. The second result is false if there is no advice.
 func (a *advice) due() (time.Time, bool) {
 	return later(a.SelectedTime, a.noOrderBefore), a.HasWindow()
 }
 
-// askAdvice asks the authority about the current certificate, if that is due. Without an answer, the regular
-// renewal still takes place.
+// askAdvice fetches new advice for the current certificate, if m.advice.askAt has passed. A failure is harmless,
+// because the regular renewal does not depend on advice.
 func (m *Manager) askAdvice(ctx context.Context) {
 	current := m.current.Load()
 	if current == nil || time.Now().Before(m.advice.askAt) {
@@ -55,8 +55,9 @@ func (m *Manager) askAdvice(ctx context.Context) {
 	m.advice.askAt = time.Now().Add(m.withinLifetime(min(max(pause, minAdvicePause), maxAdvicePause)))
 }
 
-// fetchAdvice also returns when to ask again. GetRenewalInfo of acmez would refuse a window of one second, which is
-// how Pebble says "at once".
+// fetchAdvice requests the advice for leaf. pause is how long to wait before asking again. It does not use acmez's
+// GetRenewalInfo, which rejects a window of one second. Pebble, the CA in the tests, uses such a window to ask for an
+// immediate renewal.
 func (m *Manager) fetchAdvice(
 	ctx context.Context, leaf *x509.Certificate,
 ) (info protocol.RenewalInfo, pause time.Duration, err error) {

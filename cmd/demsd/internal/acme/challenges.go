@@ -19,10 +19,12 @@ const challengePath = "/.well-known/acme-challenge/"
 // wellFormedToken matches at least 128 bits in base64url (RFC 8555, section 8.3).
 var wellFormedToken = regexp.MustCompile(`^[A-Za-z0-9_-]{22,128}$`)
 
-// Challenges answers the authority's challenges on port 80, and passes other requests on.
+// Challenges returns a handler for port 80 that responds to the CA's HTTP-01 challenges, and passes other requests to
+// next.
 //
-// The answer follows from the token and the account, so it is also right for the order of another front end with that
-// account. It proves nothing for any other account.
+// The response depends only on the token in the URL and on the account key. Any front end that shares the key can
+// therefore respond, whichever of them placed the order. Responding to every token is safe, because the response is
+// valid only for this account.
 func (m *Manager) Challenges(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		token, isChallenge := strings.CutPrefix(r.URL.Path, challengePath)
@@ -35,20 +37,22 @@ func (m *Manager) Challenges(next http.Handler) http.Handler {
 		default:
 			w.Header().Set("Content-Type", "text/plain")
 			w.Header().Set("X-Content-Type-Options", "nosniff")
-			_, _ = io.WriteString(w, token+"."+thumbprint) // the authority reports a missing answer
+			_, _ = io.WriteString(w, token+"."+thumbprint) // if this fails, the CA reports a failed challenge
 		}
 	})
 }
 
-// httpSolver is the acmez.Solver for port 80, where Challenges needs no preparation.
+// httpSolver is the acmez.Solver for HTTP-01 challenges on port 80. It does nothing, because Challenges needs no
+// preparation.
 type httpSolver struct{}
 
 func (httpSolver) Present(context.Context, protocol.Challenge) error { return nil }
 func (httpSolver) CleanUp(context.Context, protocol.Challenge) error { return nil }
 
-// tlsSolver is the acmez.Solver for port 443. A handshake has no token, so only the front end that orders can answer.
+// tlsSolver is the acmez.Solver for TLS-ALPN-01 challenges on port 443. The CA's handshake does not include the token,
+// so only the front end that placed the order can respond.
 type tlsSolver struct {
-	byDomain sync.Map // of *tls.Certificate
+	byDomain sync.Map // maps a domain to the *tls.Certificate for its current challenge
 }
 
 func (p *tlsSolver) Present(_ context.Context, challenge protocol.Challenge) error {

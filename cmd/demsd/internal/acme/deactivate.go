@@ -13,8 +13,8 @@ import (
 	protocol "github.com/mholt/acmez/v3/acme"
 )
 
-// StoredAccountKey returns the key that a front end with the folder dir uses at the authority directory, as PEM. It is
-// nil if there is none.
+// StoredAccountKey returns the account key, as PEM, that a front end with the Config.Dir dir uses for the CA at the URL
+// directory. It returns nil if there is none.
 func StoredAccountKey(dir, directory string) ([]byte, error) {
 	stored, err := os.ReadFile(filepath.Join(dir, AccountFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -31,8 +31,8 @@ func StoredAccountKey(dir, directory string) ([]byte, error) {
 	return encodeKey(key)
 }
 
-// Deactivate ends the account of the PEM key at the authority directory, for good (RFC 8555, section 7.3.6). An account
-// that is deactivated already is no error.
+// Deactivate permanently deactivates an account at the CA with the URL directory (RFC 8555, section 7.3.6). key is the
+// account key, as PEM. It is not an error if the account is already deactivated.
 func Deactivate(ctx context.Context, directory string, roots *x509.CertPool, key []byte) error {
 	decoded := decodeKey(key)
 	if decoded == nil {
@@ -56,7 +56,8 @@ func Deactivate(ctx context.Context, directory string, roots *x509.CertPool, key
 	return shortError{err}
 }
 
-// isDeactivated reports whether err says that the account has been deactivated. ACME has no type for that.
+// isDeactivated reports whether err says that the account has been deactivated. It has to search the text, because ACME
+// has no problem type for that.
 func isDeactivated(err error) bool {
 	problem, _ := errors.AsType[protocol.Problem](err)
 	return problem.Type == protocol.ProblemTypeUnauthorized && strings.Contains(problem.Detail, "deactivated")

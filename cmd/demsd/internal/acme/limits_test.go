@@ -82,7 +82,7 @@ func TestPort443GetsItsRound(t *testing.T) {
 	must(t, m.maintain(t.Context()))
 }
 
-// refusing returns a manager whose authority refuses everything.
+// refusing returns a manager whose CA rejects every request with status 429, the header retryAfter and the body page.
 func refusing(t *testing.T, retryAfter, page string) *Manager {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Retry-After", retryAfter)

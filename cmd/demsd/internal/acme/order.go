@@ -17,15 +17,16 @@ import (
 
 const (
 	orderTimeout = 5 * time.Minute
-	// Among several front ends, one round in tlsRound tries port 443. The others may be gone for good.
+	// With several front ends, every tlsRound-th attempt uses port 443 instead of port 80. The other front ends in the
+	// count may no longer exist, and this one may be alone behind a firewall that blocks port 80.
 	tlsRound = 4
-	// maxFrontEnds bounds their count, which includes such former ones.
+	// maxFrontEnds caps the result of Config.FrontEnds, which can include front ends that no longer exist.
 	maxFrontEnds = 5
-	// registrationTime is how long front ends that start together may take to appear in that count.
+	// registrationTime is how long front ends that start together may take to be counted by Config.FrontEnds.
 	registrationTime = 5 * time.Second
 )
 
-// order gets a certificate for a new key. It also returns both as PEM.
+// order obtains a certificate for a new private key. It also returns the key and the chain as PEM, for storing.
 func (m *Manager) order(ctx context.Context) (*tls.Certificate, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
@@ -44,8 +45,10 @@ func (m *Manager) order(ctx context.Context) (*tls.Certificate, []byte, error) {
 		return nil, nil, err
 	}
 
-	// Let's Encrypt exempts an advised renewal from its limits. But an authority refuses to replace a certificate
-	// that it has forgotten, or issued to another account.
+	// Tell the CA which certificate this order replaces, because Let's Encrypt exempts a renewal that follows its
+	// advice from the rate limits. However, a CA rejects such an order if it no longer knows the old certificate, or
+	// issued it to another account. So if the order is rejected, and neither a failed challenge nor a rate limit is the
+	// reason, try again without that field.
 	if m.advice.HasWindow() {
 		wanted.Replaces = m.current.Load().Leaf
 	}
@@ -66,8 +69,11 @@ func (m *Manager) order(ctx context.Context) (*tls.Certificate, []byte, error) {
 	return &issued, append(key, chains[0].ChainPEM...), err
 }
 
-// obtain tries port 80 first, because there any front end can answer. Port 443 is for a sole one behind a firewall.
-// Several front ends share a limit on failed challenges, so each of them tries only one port in a round.
+// obtain places the order, and chooses the type of challenge. It prefers port 80, because there any front end can
+// respond. Port 443 is the fallback for a single front end whose port 80 is blocked.
+//
+// A single front end tries both ports in one call. Several front ends share the account's limit on failed challenges,
+// so each of them tries only one port per call; see tlsRound.
 func (m *Manager) obtain(ctx context.Context, wanted acmez.OrderParameters) ([]protocol.Certificate, error) {
 	try := func(challenge string, solver acmez.Solver) ([]protocol.Certificate, error) {
 		client := acmez.Client{Client: m.client, ChallengeSolvers: map[string]acmez.Solver{challenge: solver}}
@@ -82,7 +88,7 @@ func (m *Manager) obtain(ctx context.Context, wanted acmez.OrderParameters) ([]p
 	}
 
 	chains, err := try(protocol.ChallengeTypeHTTP01, httpSolver{})
-	isNotOffered := err != nil && strings.Contains(err.Error(), "no solvers available") // acmez has no type for it
+	isNotOffered := err != nil && strings.Contains(err.Error(), "no solvers available") // acmez has no error type for this
 	if isNotOffered {
 		return try(protocol.ChallengeTypeTLSALPN01, &m.solver)
 	}
@@ -122,7 +128,7 @@ func failedDomain(err error) string {
 	return authorization.Identifier.Value
 }
 
-// explain puts the likely cause before the error of an order.
+// explain prefixes err, the error of an order, with its likely cause, if that is known.
 func (m *Manager) explain(err error) error {
 	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
 		return fmt.Errorf("%s is not trusted; a private certificate "+

@@ -17,23 +17,25 @@ import (
 )
 
 const (
-	renewBefore = 30 * 24 * time.Hour // earlier than the alert, which fires 21 days before the end
-	probeBytes  = 32 << 10            // enough for a certificate
+	renewBefore = 30 * 24 * time.Hour // earlier than the alert, which fires 21 days before the expiry
+	probeBytes  = 32 << 10            // enough for a key and its chain; see renew
 
-	// The pauses after a failure of the network or the disk.
+	// The first and the longest pause after a network or disk failure. The pause doubles each time.
 	firstPause   = 5 * time.Second
 	longestPause = time.Hour
-	// The pauses after a refusal; the first is that for each front end. Let's Encrypt allows an account five failed
-	// challenges an hour, and suspends it after about 1,150 in a row. Three front ends need six months for that many.
+	// The same for a request that the CA has rejected. firstRefusalPause is multiplied by the number of front ends.
+	// Let's Encrypt allows an account five failed challenges an hour, and suspends it after about 1,150 in a row. With
+	// these pauses, three front ends take six months to fail that often.
 	firstRefusalPause   = 20 * time.Minute
 	longestRefusalPause = 12 * time.Hour
 
-	// renewFile is the file in Config.Dir by which an operator asks for a new certificate at once.
+	// renewFile is the name of a file that an operator creates in Config.Dir to request a new certificate immediately.
 	renewFile         = "renew"
-	renewFileInterval = time.Second // for that file
+	renewFileInterval = time.Second // how often sleep checks for renewFile
 )
 
-// Run gets the certificate and renews it, until ctx ends. After a failure the former certificate stays.
+// Run obtains the certificate and keeps renewing it, until ctx is done. After a failure, the previous certificate stays
+// in use.
 func (m *Manager) Run(ctx context.Context) {
 	defer m.client.HTTPClient.CloseIdleConnections()
 
@@ -44,14 +46,16 @@ func (m *Manager) Run(ctx context.Context) {
 		case err == nil:
 			pause = 0
 			m.problem.Store(nil)
-			m.sleep(ctx, min(m.untilDue(), time.Until(m.advice.askAt), longestPause)) // the clock may be set meanwhile
+			// Wake up after longestPause at the latest, in case the system clock is changed in the meantime.
+			m.sleep(ctx, min(m.untilDue(), time.Until(m.advice.askAt), longestPause))
 		case ctx.Err() == nil:
 			pause = m.backOff(ctx, pause, err)
 		}
 	}
 }
 
-// backOff reports the failure err, and waits until the next attempt. It takes the previous pause, and returns this one.
+// backOff logs and records the failure err, and waits until the next attempt is due. last is the pause after the
+// previous failure, or 0. It returns the length of this pause.
 func (m *Manager) backOff(ctx context.Context, last time.Duration, err error) time.Duration {
 	pause := m.nextPause(ctx, last, err)
 	var shown error = shortError{err}
@@ -62,13 +66,15 @@ func (m *Manager) backOff(ctx context.Context, last time.Duration, err error) ti
 		return pause
 	}
 
-	// Front ends that have started meanwhile use up the same limit, so the pause grows with their number.
+	// Front ends that have started during the pause share the same rate limit. Compute the pause again with their
+	// current number, and wait for the difference.
 	longer := max(pause, m.nextPause(ctx, last, err))
 	m.sleep(ctx, longer-pause)
 	return longer
 }
 
-// sleep waits until pause has passed, or an operator asks for a certificate. It reports whether one has asked.
+// sleep waits until pause has passed, ctx is done, or an operator creates renewFile. In the last case, it deletes the
+// file, makes a renewal due, and returns true.
 func (m *Manager) sleep(ctx context.Context, pause time.Duration) bool {
 	for end := time.Now().Add(pause); time.Now().Before(end) && wait.For(ctx, min(time.Until(end), renewFileInterval)); {
 		if os.Remove(filepath.Join(m.config.Dir, renewFile)) == nil {
@@ -79,11 +85,13 @@ func (m *Manager) sleep(ctx context.Context, pause time.Duration) bool {
 	return false
 }
 
-// nextPause returns how long to wait after one more failure.
+// nextPause returns how long to wait after the failure err. last is the previous pause. The result is never shorter
+// than the CA's Retry-After.
 func (m *Manager) nextPause(ctx context.Context, last time.Duration, err error) time.Duration {
 	pause := min(max(2*last, firstPause), longestPause)
 
-	// Let's Encrypt gives front ends that order together the same order, and only the first can finish it.
+	// "Order not ready" does not count as a rejection. Let's Encrypt returns the same order to front ends that order
+	// simultaneously. Only the first can finalize it, and the others get this error, so they should retry soon.
 	problem, refused := errors.AsType[protocol.Problem](err)
 	if refused && problem.Type != protocol.ProblemTypeOrderNotReady {
 		pause = min(max(2*last, time.Duration(m.frontEnds(ctx))*firstRefusalPause), longestRefusalPause)
@@ -91,7 +99,8 @@ func (m *Manager) nextPause(ctx context.Context, last time.Duration, err error) 
 	return max(m.withinLifetime(pause), time.Duration(m.transport.retryAfter.Swap(0)))
 }
 
-// withinLifetime shortens pause, so that a short-lived certificate gets several attempts before it ends.
+// withinLifetime limits pause to a twelfth of the current certificate's lifetime, so that there are several attempts to
+// renew a short-lived certificate before it expires.
 func (m *Manager) withinLifetime(pause time.Duration) time.Duration {
 	if current := m.current.Load(); current != nil {
 		return min(pause, max(lifetime(current.Leaf)/12, firstPause))
@@ -107,7 +116,7 @@ func (m *Manager) untilDue() time.Duration {
 	}
 
 	before := min(renewBefore, lifetime(current.Leaf)/2)
-	due := current.Leaf.NotAfter.Add(-before - time.Duration(m.jitter*float64(before/2000))) // by up to 22 minutes
+	due := current.Leaf.NotAfter.Add(-before - time.Duration(m.jitter*float64(before/2000))) // the jitter is at most 22 minutes
 	if slices.ContainsFunc(m.config.Domains, func(domain string) bool { return current.Leaf.VerifyHostname(domain) != nil }) {
 		due = time.Now()
 	}
@@ -150,14 +159,15 @@ func (m *Manager) maintain(ctx context.Context) error {
 	return nil
 }
 
-// renew orders a certificate, and shows it from then on.
+// renew orders a certificate, and makes it the current one. maintain then writes it to disk.
 func (m *Manager) renew(ctx context.Context) error {
-	// Authorities issue few certificates a week, and one that is not stored is lost at a restart.
+	// Check first that the disk has room. A certificate that cannot be stored is lost at the next restart, and a CA
+	// issues only a few per week for the same domain.
 	probe := m.file + ".room"
 	if err := m.write(probe, make([]byte, probeBytes)); err != nil {
 		return err
 	}
-	_ = os.Remove(probe) // harmless if it stays
+	_ = os.Remove(probe) // a leftover file is harmless
 
 	next, encoded, err := m.order(ctx)
 	if err != nil {
@@ -172,6 +182,8 @@ func (m *Manager) renew(ctx context.Context) error {
 	advised, hasAdvice := m.advice.due()
 	m.advice = advice{askAt: now.Add(firstAdviceAfter)}
 	if hasAdvice && advised.Before(now) {
+		// This renewal followed the CA's advice. Ignore further advice for a while, so that a CA that always asks for a
+		// renewal cannot cause an endless series of orders.
 		m.advice.noOrderBefore = now.Add(m.withinLifetime(longestRefusalPause))
 	}
 	return nil

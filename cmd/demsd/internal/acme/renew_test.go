@@ -15,7 +15,7 @@ import (
 	"dems/test/testport"
 )
 
-// renews reports whether a round of maintenance, with fresh advice, brings another certificate.
+// renews reports whether one call of maintain, with newly fetched advice, obtains a new certificate.
 func renews(t *testing.T, m *Manager) bool {
 	t.Helper()
 	before := m.shown()
@@ -76,7 +76,7 @@ func TestOnlyWellFormedTokensAreEchoed(t *testing.T) {
 }
 
 func TestReasonsForAnEarlyRenewal(t *testing.T) {
-	m, authority := newManager(t, func(c *Config) { c.HasHTTP = true }) // port 80 is closed all the same
+	m, authority := newManager(t, func(c *Config) { c.HasHTTP = true }) // HasHTTP is set, but nothing listens on port 80
 	if !renews(t, m) {
 		t.Fatal("no first certificate")
 	}
@@ -84,7 +84,7 @@ func TestReasonsForAnEarlyRenewal(t *testing.T) {
 		t.Error("renewed without a reason")
 	}
 
-	for _, want := range []bool{true, false} { // an authority that keeps asking causes no flood
+	for _, want := range []bool{true, false} { // a CA that keeps asking for a renewal gets only one
 		authority.AskForRenewal(t, m.shown().Leaf)
 		if got := renews(t, m); got != want {
 			t.Errorf("on the authority's advice: %v, want %v", got, want)
@@ -126,7 +126,7 @@ func TestFolderOfAnEarlierVersion(t *testing.T) {
 	must(t, m.maintain(t.Context()))
 
 	config := configFor(t, authority)
-	config.Directory = "https://acme-v02.example.test:8443/acme/directory" // New does not ask it
+	config.Directory = "https://acme-v02.example.test:8443/acme/directory" // New does not contact this URL
 	const name = "acme-v02.example.test-8443-acme-directory"
 	users := filepath.Join(config.Dir, "acme", name, "users", "default")
 	must(t, os.MkdirAll(users, 0o700))

@@ -18,7 +18,8 @@ import (
 	"golang.org/x/net/idna"
 )
 
-// ParseDomain returns a domain as certificates have it. It also takes one copied from a browser's address bar.
+// ParseDomain converts typed to the form that certificates use: lowercase ASCII, without a final dot. It also accepts a
+// URL without a path, as copied from a browser's address bar.
 func ParseDomain(typed string) (string, error) {
 	name := strings.ToLower(strings.TrimSpace(typed))
 	name = strings.TrimPrefix(strings.TrimPrefix(name, "https://"), "http://")
@@ -29,7 +30,7 @@ func ParseDomain(typed string) (string, error) {
 	return name, nil
 }
 
-// ParseDomains is ParseDomain for names with commas between them. It keeps their order, and drops repetitions.
+// ParseDomains is like ParseDomain for a comma-separated list. It keeps the order, and drops duplicates.
 func ParseDomains(typed string) (domains []string, err error) {
 	for each := range strings.SplitSeq(typed, ",") {
 		domain, err := ParseDomain(each)
@@ -50,7 +51,7 @@ func encodeKey(key *ecdsa.PrivateKey) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: encoded}), err
 }
 
-// newRequest returns a request for a certificate, and its new key as PEM.
+// newRequest generates a private key, and returns a certificate signing request for domains, and the key as PEM.
 func newRequest(domains []string) (*x509.CertificateRequest, []byte, error) {
 	key, err := newKey()
 	if err != nil {
@@ -64,7 +65,7 @@ func newRequest(domains []string) (*x509.CertificateRequest, []byte, error) {
 	return request, encoded, err
 }
 
-// selfSigned returns a certificate that has just expired.
+// selfSigned returns a self-signed certificate for domains that expires immediately, for use as Manager.placeholder.
 func selfSigned(domains []string) (*tls.Certificate, error) {
 	key, err := newKey()
 	if err != nil {

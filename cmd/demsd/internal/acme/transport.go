@@ -12,16 +12,18 @@ import (
 
 const (
 	maxAnswerBytes = 1 << 20
-	// maxErrorBytes leaves room for the rest of a problem in the status.
+	// maxErrorBytes limits the text of a shortError, so that it fits into a problem in the cluster status together with
+	// the surrounding sentence.
 	maxErrorBytes = 800
-	// longestRetryAfter is that of Let's Encrypt's weekly limits.
+	// longestRetryAfter caps the Retry-After header. It is a week because Let's Encrypt has weekly rate limits.
 	longestRetryAfter = 7 * 24 * time.Hour
 )
 
-// transport bounds the authority's answers, and notes its Retry-After, which acmez drops with a refusal.
+// transport limits the size of the CA's responses. It also records the Retry-After header of error responses, which
+// acmez does not pass on.
 type transport struct {
 	*http.Transport
-	retryAfter atomic.Int64 // a time.Duration, of the last refusal that had one
+	retryAfter atomic.Int64 // a time.Duration, from the last error response that had the header
 }
 
 func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
@@ -50,7 +52,8 @@ func retryAfter(header http.Header) (time.Duration, bool) {
 	return min(max(time.Until(date), 0), longestRetryAfter), err == nil
 }
 
-// shortError is an error that may quote a whole page of the authority or of a proxy. Its text is one short line.
+// shortError shortens the message of an error to one line of at most maxErrorBytes. The original may quote a whole
+// error page from the CA or a proxy.
 type shortError struct{ error }
 
 func (e shortError) Error() string { return oneline.Of(e.error.Error(), maxErrorBytes) }

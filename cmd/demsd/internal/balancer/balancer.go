@@ -1,7 +1,9 @@
-// Package balancer takes a client's address from the PROXY header that a load balancer sends before the client's bytes.
+// Package balancer implements the PROXY protocol, in which a load balancer sends the client's address in a header at
+// the start of each connection.
 //
-// go-proxyproto parses the header. This package decides whose header counts. It starts no goroutine: a connection reads
-// its header when it is first used, so a silent one never holds up the listener.
+// go-proxyproto parses the header, and this package decides which peers are trusted to send one. It starts no
+// goroutine. A connection reads its header when it is first used instead of in Accept, so a peer that sends nothing
+// never blocks the listener.
 package balancer
 
 import (
@@ -24,14 +26,15 @@ import (
 )
 
 const (
-	// headerTimeout is how long RemoteAddr waits for the header. The specification asks for at least 3 s.
+	// headerTimeout is how long RemoteAddr waits for the header. The PROXY protocol's specification asks for at least 3
+	// s.
 	headerTimeout = 5 * time.Second
-	// bufferBytes holds a header of version 1, which the library needs in one piece.
+	// bufferBytes is large enough for a version 1 header, which go-proxyproto needs to find in the buffer in one piece.
 	bufferBytes   = 128
 	warningPeriod = time.Minute
 )
 
-// Networks are the addresses of the balancers.
+// Networks are the address ranges of the trusted load balancers.
 type Networks []netip.Prefix
 
 // ParseNetworks parses networks in CIDR notation, and single addresses.
@@ -54,11 +57,11 @@ func ParseNetworks(typed []string) (networks Networks, err error) {
 	return networks, nil
 }
 
-// Listen returns a listener whose connections from the balancers have the address of their client. Others stay as they
-// are, so a header from elsewhere is a malformed request.
+// Listen wraps inner so that connections from the networks in n report the client's address as their RemoteAddr. Other
+// connections are not changed, so a header from an untrusted peer is treated as a malformed request.
 //
-// A balancer has to send the header, unless isOptional is set for a port that does not use the address. Programs on the
-// server's own machine, such as demsd health, never need one.
+// A balancer must send the header unless isOptional is true, which is meant for a port that does not use the client's
+// address. Connections from this machine, such as those of demsd health, never need a header.
 func (n Networks) Listen(inner net.Listener, isOptional bool, logger *slog.Logger) net.Listener {
 	if len(n) == 0 {
 		return inner
@@ -101,15 +104,16 @@ type conn struct {
 	reader      *bufio.Reader
 	needsHeader bool
 	warnings    *connlimit.Warnings
-	tell        func(net.Addr) // nil: nobody has asked
+	tell        func(net.Addr) // set by OnAddress, and called once the header has been read; may be nil
 
-	header  sync.Once // sets the rest
+	header  sync.Once // runs readHeader, which sets the following fields
 	client  net.Addr
 	isCheck bool
 	failure error
 }
 
-// IsCheck reports whether the balancer has opened the connection for itself. It is false before the first read.
+// IsCheck reports whether the connection is the balancer's own, such as a health check, and not relayed for a client.
+// It returns false until the header has been read.
 func (c *conn) IsCheck() bool { return c.isCheck }
 
 // OnAddress implements connlimit.Relayed.
@@ -124,17 +128,19 @@ func (c *conn) Read(data []byte) (int, error) {
 	return c.reader.Read(data)
 }
 
-// RemoteAddr waits for the header. Package net/http calls it before it sets a deadline.
+// RemoteAddr waits for the header, and returns the client's address. It needs its own timeout, because net/http calls
+// it before setting any deadline.
 func (c *conn) RemoteAddr() net.Addr {
 	c.header.Do(func() {
-		_ = c.SetReadDeadline(time.Now().Add(headerTimeout)) // the read notices if it is closed
+		_ = c.SetReadDeadline(time.Now().Add(headerTimeout)) // if the connection is closed, the read fails too
 		c.readHeader()
 		_ = c.SetReadDeadline(time.Time{})
 	})
 	return c.client
 }
 
-// CloseWrite lets net/http end an answer before it closes, so that the client gets it.
+// CloseWrite passes the call on to the TCP connection. net/http shuts down the sending side before it closes a
+// connection, so that the client receives the whole response.
 func (c *conn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
@@ -142,7 +148,8 @@ func (c *conn) CloseWrite() error {
 	return nil
 }
 
-// awaitLine waits for the end of a header of version 1. The library refuses one that arrives in pieces.
+// awaitLine waits until a version 1 header, which is one line of text, is completely in the buffer. go-proxyproto
+// rejects a header that arrives in pieces. awaitLine returns immediately if the data begins with anything else.
 func (c *conn) awaitLine() {
 	for {
 		got, _ := c.reader.Peek(c.reader.Buffered())
@@ -151,13 +158,13 @@ func (c *conn) awaitLine() {
 			return
 		}
 		if _, err := c.reader.Peek(len(got) + 1); err != nil {
-			return // the library says what is wrong
+			return // proxyproto.Read reports the error
 		}
 	}
 }
 
 func (c *conn) readHeader() {
-	if _, c.failure = c.reader.Peek(1); c.failure != nil { // a check of the port sends nothing
+	if _, c.failure = c.reader.Peek(1); c.failure != nil { // a TCP health check closes without sending anything
 		return
 	}
 
@@ -168,12 +175,12 @@ func (c *conn) readHeader() {
 	case err != nil:
 		c.warnings.Log(warningPeriod, "a connection from an address in --proxy-protocol has no valid PROXY header, and is "+
 			"closed; have the balancer send one, also in its health checks", "address", c.client, "error", err)
-		c.failure = io.EOF // net/http then closes it without an answer
+		c.failure = io.EOF // net/http then closes the connection without a response
 		return
 	case header.Command.IsLocal():
 		c.isCheck = true
 	default:
-		// A header may name no TCP client, and then the balancer's address stays.
+		// If the header has no TCP source address, keep the balancer's address.
 		if client, isTCP := header.SourceAddr.(*net.TCPAddr); isTCP {
 			c.client = client
 		}

@@ -30,12 +30,12 @@ func (l listener) Accept() (net.Conn, error) {
 
 	raw, err := tcp.SyscallConn()
 	if err != nil {
-		return accepted, nil // it works without
+		return accepted, nil // fall back to the ordinary connection
 	}
 	return &conn{TCPConn: tcp, raw: raw}, nil
 }
 
-// conn is a direct connection. Waiting, deadlines and the locks for concurrent use are those of its RawConn.
+// conn is a direct connection. It leaves waiting for the socket, deadlines and locking to raw.
 type conn struct {
 	*net.TCPConn
 	raw syscall.RawConn
@@ -66,8 +66,8 @@ func (c *conn) Write(data []byte) (int, error) {
 	return t.done, nil
 }
 
-// describe returns the error of a RawConn, or else the failure of a system call, as package net does. Package
-// net/http looks into it.
+// describe builds the same *net.OpError that package net would return, because net/http inspects it. The cause is err,
+// an error from the RawConn, or failure, the system call's error number, if err is nil.
 func (c *conn) describe(operation string, err error, failure syscall.Errno) error {
 	if err == nil {
 		err = os.NewSyscallError(operation, failure)
@@ -77,7 +77,8 @@ func (c *conn) describe(operation string, err error, failure syscall.Errno) erro
 	return &net.OpError{Op: operation, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: err}
 }
 
-// transfer is one Read or Write. Its methods report false if they have to wait for the socket.
+// transfer is the state of one Read or Write. Its methods read and write are callbacks for syscall.RawConn: they return
+// false to be called again when the socket is ready.
 type transfer struct {
 	rest    []byte
 	done    int
@@ -95,7 +96,8 @@ func (t *transfer) write(socket uintptr) bool {
 	return true
 }
 
-// call reads or writes once.
+// call makes the system call number, SYS_READ or SYS_WRITE, on socket, and records the result in t. It retries after
+// EINTR, and returns false if the socket is not ready.
 func (t *transfer) call(number, socket uintptr) bool {
 	for {
 		count, _, failure := unix.RawSyscall(number, socket, uintptr(unsafe.Pointer(&t.rest[0])),

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// pair returns both ends of a connection. The server's was accepted by a listener that wrap has returned.
+// pair returns both ends of a TCP connection. The server's end was accepted through the listener that wrap returns.
 func pair(t *testing.T, wrap func(net.Listener) net.Listener) (server net.Conn, client *net.TCPConn) {
 	t.Helper()
 	inner, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})

@@ -1,8 +1,9 @@
-// Package directtcp has TCP connections whose reads and writes bypass Go's scheduler, as the UDP socket of package
-// transport does. That is safe because those system calls never block.
+// Package directtcp provides "direct" TCP connections, which read and write with raw system calls that bypass Go's
+// scheduler. The UDP socket in package transport does the same. That is safe because the sockets are non-blocking.
 //
-// A call through the scheduler wakes the runtime's monitor thread, which then polls every 20 µs while the process
-// works. A front end pauses for every batch, so it would wake the monitor every time.
+// An ordinary system call wakes the runtime's monitor thread (sysmon) if it is asleep, and that thread then polls every
+// 20 µs while the process is busy. A front end goes idle whenever it waits for the nodes to execute a batch, so it
+// would wake the monitor once for every batch.
 //
-// Only 64-bit Linux has such connections. The package starts no goroutine.
+// Direct connections exist only on Linux for amd64 and arm64. The package starts no goroutine.
 package directtcp

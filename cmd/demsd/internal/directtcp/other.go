@@ -4,5 +4,5 @@ package directtcp
 
 import "net"
 
-// Listener returns the listener itself.
+// Listener returns inner unchanged, because this platform has no direct connections.
 func Listener(inner net.Listener) net.Listener { return inner }

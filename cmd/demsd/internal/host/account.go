@@ -18,16 +18,18 @@ import (
 	"dems/internal/stored/keyfile"
 )
 
-// retiredAccount is an ACME account whose key may be in other hands. Its file stays until the authority has deactivated
-// it, so every later setup tries again.
+// retiredAccount is an ACME account that has to be deactivated, because its key may have been stolen. It is stored as a
+// JSON file until the CA has confirmed the deactivation, so that every later setup can try again.
 type retiredAccount struct {
 	Directory string `json:"directory"`
 	CAFile    string `json:"caFile"`
 	Key       string `json:"key"` // PEM
 }
 
-// retireAccount notes the ACME account of the stopped front end for deactivation, if there is one. A server that
-// gets another domain may be a clone, whose original still needs the account.
+// retireAccount stores the front end's ACME account, if it has one, as a retiredAccount. The front end must be stopped.
+//
+// If the server keeps none of its previous domains, the account stays active, and the operator gets a warning. Such a
+// server may be a clone, and the original still needs the account.
 func (s *setup) retireAccount() error {
 	account := retiredAccount{
 		Directory: cmp.Or(s.found.frontEnd.Get("DEMSD_ACME_DIRECTORY"), acme.LetsEncrypt), CAFile: s.found.frontEnd.Get("DEMSD_ACME_CA"),
@@ -58,8 +60,9 @@ func (s *setup) retiredAccounts() []string {
 	return paths
 }
 
-// deactivateAccounts ends the retired accounts. An authority remembers for weeks that an account has proved the domain,
-// and gives its key new certificates without a challenge. A failure is only a warning, because the box office has to open.
+// deactivateAccounts deactivates the retired accounts. That is necessary because a CA remembers for weeks that an
+// account has proved control of the domain, and issues new certificates to it without a challenge. A failure is only a
+// warning, so that it does not keep the server from starting.
 func (s *setup) deactivateAccounts(ctx context.Context) error {
 	for _, path := range s.retiredAccounts() {
 		if err := deactivate(ctx, path); err != nil {

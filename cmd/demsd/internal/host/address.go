@@ -12,10 +12,11 @@ import (
 	"strings"
 )
 
-// nodePort is the UDP port of a node, unless --address names another.
+// nodePort is the UDP port of a node, unless --address specifies another.
 const nodePort = "7000"
 
-// CheckAddress returns an error unless text is HOST or HOST:PORT, and can name one machine.
+// CheckAddress returns an error unless text is HOST or HOST:PORT. It rejects wildcard and multicast addresses, which do
+// not identify a single machine.
 func CheckAddress(text string) error {
 	host, port, _ := net.SplitHostPort(withPort(text, nodePort))
 	number, _ := strconv.Atoi(port)
@@ -64,7 +65,8 @@ func localAddress(listen string) string {
 	return listen
 }
 
-// listenAddress returns where a node listens that the others dial at address. That may be a router's.
+// listenAddress returns the address to listen on for a node that the other nodes reach at address. Unless address is a
+// loopback address, the node listens on all interfaces, because address may belong to a router that forwards the port.
 func listenAddress(address string) string {
 	if isLoopback(address) {
 		return address
@@ -72,7 +74,8 @@ func listenAddress(address string) string {
 	return ":" + portOf(address)
 }
 
-// checkNotSharedDomain refuses an address with a name that all servers share.
+// checkNotSharedDomain rejects a node address whose host is one of the front end's domains. Those will point to all
+// servers, so they cannot identify one node.
 func checkNotSharedDomain(address string, c *config) error {
 	if !isLoopback(address) && slices.Contains(c.domains(), strings.ToLower(hostOf(address))) {
 		return fmt.Errorf("%s will point to all servers: pass this server's IP address with --address", hostOf(address))
@@ -80,7 +83,8 @@ func checkNotSharedDomain(address string, c *config) error {
 	return nil
 }
 
-// onlyAddress returns the machine's only IPv4 address among all or, if it has none, its only IPv6 address.
+// onlyAddress returns the only IPv4 address in all, the addresses of the machine's interfaces, or the only IPv6 address
+// if there is no IPv4 address. It ignores loopback and link-local addresses, and fails if the choice is not unique.
 func onlyAddress(all []net.Addr) (string, error) {
 	var candidates, ipv6 []string
 	for _, address := range all {

@@ -16,10 +16,11 @@ import (
 	"dems/transport"
 )
 
-// membership returns what the machine knows of its cluster: the record or, if that names nobody, the data folder's.
+// membership returns what this machine knows about its cluster. That is normally the members file. It uses the topology
+// in the data directory instead if the file lists no members, or is older than that topology.
 func (h *Host) membership(c *config) memberfile.Record {
 	record := h.members()
-	topology, _ := storage.StoredTopology(h.dataFolder(c)) // a damaged folder knows nothing
+	topology, _ := storage.StoredTopology(h.dataFolder(c)) // a damaged directory yields the zero topology
 	isNewer := topology.Cluster == record.Cluster && topology.Index > record.Index
 	if topology.HasID() && (len(record.Members) == 0 || isNewer) {
 		return memberfile.Of(cmp.Or(c.nodeID(), record.Node, firstNode), &topology)
@@ -27,7 +28,7 @@ func (h *Host) membership(c *config) memberfile.Record {
 	return record
 }
 
-// lostFolderError says what to do for one of several servers whose data is not in dir.
+// lostFolderError returns the error, with advice, for one of several servers whose data is missing from dir.
 func lostFolderError(record memberfile.Record, dir string) error {
 	advice := fmt.Sprintf("run demsctl cluster replace %s", record.Node)
 	if len(record.Others()) == 1 {
@@ -38,8 +39,10 @@ func lostFolderError(record memberfile.Record, dir string) error {
 		"If the data is lost, %s", dir, advice)
 }
 
-// checkOthersStopped returns nil if the node may become a cluster by itself. Silence does not prove that the other
-// servers are stopped, so it takes the operator's word, isConfirmed, as well.
+// checkOthersStopped returns nil if this server may become a cluster of its own: either it is the only server, or the
+// others are stopped. A server that does not respond may still be running, so the operator must also confirm it with
+// --others-stopped, which is isConfirmed. A node that responds but has no Raft log (Fresh) is not part of a running
+// cluster, and does not count.
 func (h *Host) checkOthersStopped(ctx context.Context, c *config, isConfirmed bool) error {
 	if c.node == "" {
 		return errors.New("this server is not set up: run demsd setup first")
@@ -78,9 +81,10 @@ func (h *Host) checkOthersStopped(ctx context.Context, c *config, isConfirmed bo
 	return ctx.Err()
 }
 
-// dropOtherNodes takes other nodes out of flags that were edited by hand: a restored node would wait for them. The node
-// gets its recorded address, because it may have moved. Should the restore fail, the node and the front end find the
-// members in the record.
+// dropOtherNodes removes other nodes from DEMSD_PEERS and DEMSD_NODES, where an operator may have added them manually.
+// The restored node would otherwise wait for them to bootstrap the new cluster. The node's own entry gets its recorded
+// address, because it may have moved. The change is harmless if the restore fails, because the node and the front end
+// then find the other members in the members file.
 func (h *Host) dropOtherNodes(c *config) error {
 	recorded := h.membership(c).Members[c.nodeID()]
 	for _, peer := range input.List(c.node.Get("DEMSD_PEERS")) {
@@ -97,8 +101,9 @@ func (h *Host) dropOtherNodes(c *config) error {
 	return h.edit(frontEndConf, &c.frontEnd, "DEMSD_NODES", localAddress(c.node.Get("DEMSD_LISTEN")))
 }
 
-// publishedWithOthers returns the addresses of the domain if some of them seem to be those of other servers. DNS may have
-// public ones where others has private ones, so a second address of one kind counts, too.
+// publishedWithOthers returns the IP addresses that DNS has for the front end's domain, if some of them seem to belong
+// to the servers in others. Otherwise it returns nil. DNS may list public addresses while others has private ones, so
+// more than one IPv4 address, or more than one IPv6 address, also counts as a sign of other servers.
 func publishedWithOthers(ctx context.Context, c *config, others map[cluster.NodeID]string) []string {
 	domains := c.domains()
 	if len(domains) == 0 || len(others) == 0 || c.isBehindBalancer() { // a balancer may have several addresses
@@ -106,7 +111,8 @@ func publishedWithOthers(ctx context.Context, c *config, others map[cluster.Node
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	published, _ := net.DefaultResolver.LookupHost(ctx, domains[0]) // without an answer, the general advice has to do
+	// If the lookup fails, the operator still gets the general advice to remove the other servers from DNS.
+	published, _ := net.DefaultResolver.LookupHost(ctx, domains[0])
 
 	ipv6, hasOther := 0, false
 	for _, ip := range published {
@@ -123,8 +129,8 @@ func publishedWithOthers(ctx context.Context, c *config, others map[cluster.Node
 	return nil
 }
 
-// GoAlone makes one of several servers a sole one, with the data that it has. rebuild makes the new data folder dir
-// from the stopped node's. The nodes that are left behind are in Restored.Others.
+// GoAlone turns one of several servers into a single-server cluster with the data that it has. It stops the services,
+// and calls rebuild to fill the new data directory dir from the current one, former. The results are as for Restore.
 func (h *Host) GoAlone(ctx context.Context, othersStopped bool, rebuild func(former, dir string) error) (*Restored, error) {
 	lock, err := h.lockMachine(ctx)
 	if err != nil {
@@ -147,11 +153,14 @@ func (h *Host) GoAlone(ctx context.Context, othersStopped bool, rebuild func(for
 	dir := h.dataFolder(c)
 	topology, err := storage.StoredTopology(dir)
 	voters := topology.Nodes(cluster.Joined, cluster.Leaving)
-	if othersStopped { // a newcomer may have been lost just when it got its vote
+	if othersStopped {
+		// Count joining nodes too. Such a node may have become a voter in Raft, and have been lost before the topology
+		// recorded that. This node would then have no majority alone.
 		voters = append(voters, topology.Nodes(cluster.Joining)...)
 	}
 
-	// A run that was killed may have done everything but start the services.
+	// If the node is already the only voter, there is nothing to rebuild. Still start the services, because an earlier
+	// run may have been killed just before that step.
 	if err == nil && holdsCluster(dir) && len(voters) <= 1 {
 		if err := h.startNode(ctx, c); err != nil {
 			return nil, err

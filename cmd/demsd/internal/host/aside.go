@@ -15,23 +15,26 @@ import (
 	"dems/node/storage"
 )
 
-// holdsCluster reports whether dir has a cluster's data, or is damaged. A node that has only waited leaves files, too.
+// holdsCluster reports whether dir has the data of a cluster at feature level 2 or higher, or is damaged. It is not
+// enough that dir contains files, because a node that has only waited to join creates some too.
 func holdsCluster(dir string) bool {
 	level, err := storage.StoredLevel(dir)
 	return err != nil || feature.Has(level, feature.Topology)
 }
 
-// holdsData is holdsCluster that also finds the operations of a cluster at level 1, and of a folder without node.json.
+// holdsData is like holdsCluster, but also returns true if the Raft log in dir contains operations. That covers a
+// cluster at level 1, and a directory that has lost its node.json.
 func holdsData(ctx context.Context, dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, "raft.db"))
 	return holdsCluster(dir) || err == nil && storage.HoldsOperations(ctx, dir)
 }
 
-// setDataAside leaves a stopped node with a folder that any ID and any cities can have. It returns where the former
-// data is, or "".
+// setDataAside resets the data directory dir, so that a node with any ID and any cities can use it. If dir holds data,
+// it stops the services, moves the data aside, and returns the new path as former. Otherwise former is "".
 func (h *Host) setDataAside(ctx context.Context, dir string) (former string, err error) {
 	if !holdsData(ctx, dir) {
-		// The front ends that the node remembers would be reported as dead in its next cluster.
+		// There is nothing to keep. node.json ties the directory to a node ID and cities, and the front ends listed in
+		// frontends.json would be reported as down in the node's next cluster.
 		return "", errors.Join(os.RemoveAll(filepath.Join(dir, "frontends.json")), os.RemoveAll(filepath.Join(dir, "node.json")))
 	}
 
@@ -47,8 +50,9 @@ func (h *Host) setDataAside(ctx context.Context, dir string) (former string, err
 	return former, durable.SyncFolder(filepath.Dir(dir))
 }
 
-// makeSpare returns the real path of dir, and a new folder beside it. A restore that was killed may have left the
-// former data under a like name.
+// makeSpare creates spare, an empty directory beside dir that can later be swapped with it. target is dir with symbolic
+// links resolved. Each spare has a new random name, because a restore that was killed after the swap leaves the
+// previous data in its spare.
 func makeSpare(dir string) (target, spare string, err error) {
 	if isMountPoint(dir) {
 		return "", "", mountPointError(dir)
@@ -72,7 +76,7 @@ func mountPointError(dir string) error {
 		"/usr/share/doc/dems/docs/operating/restore.md", dir)
 }
 
-// asideName returns a new name for what path has held until now.
+// asideName returns an unused path of the form PATH.before-TIME, for moving the content of path aside.
 func asideName(path string) string {
 	first := path + ".before-" + time.Now().UTC().Format("2006-01-02T150405Z")
 	name := first
@@ -82,24 +86,27 @@ func asideName(path string) string {
 	return name
 }
 
-// keepFormer names the folder with the former data by the time, and returns its path. It removes an empty one.
+// keepFormer is called after dir and spare were swapped, so spare holds the previous data. It renames spare to
+// asideName(dir), and returns the resulting path. If spare is empty, it removes it and returns "".
 func keepFormer(dir, spare string) string {
 	if os.Remove(spare) == nil {
 		return ""
 	}
 
-	// The front end has the node's user, and its unit hides only the node's folder.
-	_ = os.Chown(spare, os.Geteuid(), -1) // no reason to fail a restore that is done
+	// Make root the owner, so that the front end cannot read the previous data. The front end runs as the same user as
+	// the node, and its systemd unit hides only the current data directory.
+	_ = os.Chown(spare, os.Geteuid(), -1) // an error here is no reason to fail a completed restore
 
 	former := asideName(dir)
 	if os.Rename(spare, former) != nil {
-		return spare // the data is as safe there
+		return spare // the data is just as safe under its temporary name
 	}
 	return former
 }
 
-// setKeysAside moves the ACME account, all certificates and all keys of stopped services into folders for root alone.
-// The authority goes last, so a repetition still finds that the keys are the former ones.
+// setKeysAside moves the ACME account, all certificates and all keys into new directories that only root can read. The
+// services must be stopped. The CA is moved last, so that after an interruption, the next run still detects the
+// previous keys and finishes moving them.
 func (h *Host) setKeysAside(c *config) error {
 	for _, dir := range []string{h.acmeFolder(c), h.Root + pkiDir, h.Root + authorityDir} {
 		entries, err := os.ReadDir(dir)
@@ -123,9 +130,9 @@ func (h *Host) setKeysAside(c *config) error {
 	return nil
 }
 
-// describeLeftovers returns a line for each folder that an earlier restore or join has left beside dir.
+// describeLeftovers returns a sentence about each directory that an earlier restore or join has left beside dir.
 func describeLeftovers(dir string) (lines []string) {
-	entries, _ := os.ReadDir(filepath.Dir(dir)) // the restore itself reports that
+	entries, _ := os.ReadDir(filepath.Dir(dir)) // if this fails, the restore fails too, and reports it
 	for _, entry := range entries {
 		path := filepath.Join(filepath.Dir(dir), entry.Name())
 		if !strings.HasPrefix(path, dir+".restore-") && !strings.HasPrefix(path, dir+".before-") {

@@ -11,11 +11,13 @@ import (
 	"dems/internal/stored/durable"
 )
 
-// certbotCopies are the front end's copies of certbot's files, which only root can read.
+// certbotCopies maps the front end's variables to the paths of its copies of certbot's certificate and key. It needs
+// copies because only root can read certbot's own files.
 var certbotCopies = map[string]string{"DEMSD_TLS_CERT": configDir + "/certbot.crt", "DEMSD_TLS_KEY": configDir + "/certbot.key"}
 
-// certbotHook returns the path of a deploy hook if the operator names a certificate of certbot, and otherwise "".
-// certbot keeps those in live/NAME, beside its folder renewal-hooks.
+// certbotHook returns the path for a certbot deploy hook if --tls-cert is a file that certbot manages, and otherwise
+// "". certbot keeps its certificates in DIR/live/NAME and its hooks in DIR/renewal-hooks, where DIR is usually
+// /etc/letsencrypt.
 func (s *setup) certbotHook() string {
 	live := filepath.Dir(filepath.Dir(s.FrontEnd["DEMSD_TLS_CERT"]))
 	home := filepath.Dir(live)
@@ -26,7 +28,7 @@ func (s *setup) certbotHook() string {
 	return filepath.Join(home, "renewal-hooks", "deploy", "dems")
 }
 
-// installHook has certbot copy its files after every renewal, and copies them now.
+// installHook writes the deploy hook, which copies the certificate and its key after every renewal, and runs it once.
 func (s *setup) installHook(ctx context.Context) error {
 	script := "#!/bin/sh\n# demsd setup has written this deploy hook. The front end notices new files by itself.\nset -e\n" +
 		fmt.Sprintf("group=$(stat --format %%g %s)\n", quote.Shell(s.Root+pkiDir))

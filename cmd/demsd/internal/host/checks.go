@@ -22,10 +22,11 @@ import (
 	"dems/internal/stored/keyfile"
 )
 
-// minFreeMiB is the room that a new server needs: a node refuses sales long before its disk is full.
+// minFreeMiB is the free disk space that a new server needs. A node keeps a reserve, and rejects bookings long before
+// its disk is full.
 const minFreeMiB = 512
 
-// check finds what would make the setup fail, before anything is changed.
+// check looks for anything that would make the setup fail, before anything is changed.
 func (s *setup) check(ctx context.Context) error {
 	if err := s.wanted.checkPort80(); err != nil && s.isOneOfSeveral() {
 		return err
@@ -33,7 +34,8 @@ func (s *setup) check(ctx context.Context) error {
 	return firstFailure(ctx, s.checkTerms, s.checkFiles, s.checkNode, s.checkFrontEnd)
 }
 
-// checkTerms makes sure that the operator has accepted the terms of this very authority, now or before.
+// checkTerms makes sure that the operator has accepted the terms of the ACME CA, and asks if necessary. Consent from an
+// earlier setup counts only if it was for the same CA.
 func (s *setup) checkTerms(ctx context.Context) error {
 	const terms, directory = "DEMSD_ACME_ACCEPT_TERMS", "DEMSD_ACME_DIRECTORY"
 	found, wanted := s.found.frontEnd, s.wanted.frontEnd
@@ -50,7 +52,8 @@ func (s *setup) checkTerms(ctx context.Context) error {
 		"supply your own certificate with --tls-cert and --tls-key", authority)
 }
 
-// checkFiles checks the certificates that the operator brings.
+// checkFiles checks the certificate files that the operator has passed, and that the front end will be able to read
+// them.
 func (s *setup) checkFiles(ctx context.Context) error {
 	wanted := s.wanted.frontEnd
 	if wanted.Get("DEMSD_TLS_CERT") != "" && wanted.Get("DEMSD_ACME_EMAIL")+wanted.Get("DEMSD_ACME_CA") != "" {
@@ -70,7 +73,7 @@ func (s *setup) checkFiles(ctx context.Context) error {
 
 	for _, name := range []string{"DEMSD_TLS_CERT", "DEMSD_TLS_KEY", "DEMSD_ACME_CA"} {
 		path := s.FrontEnd[name]
-		if path == "" || path != wanted.Get(name) { // certbot's hook makes a copy
+		if path == "" || path != wanted.Get(name) { // not passed, or the front end will read a copy from certbot's hook
 			continue
 		}
 
@@ -141,8 +144,9 @@ func checkDisk(dir string) error {
 	return nil
 }
 
-// checkFrontEnd checks the ports and the domain. A front end that runs has the ports, so it may only get
-// changes that need no check: a slip must not close a box office.
+// checkFrontEnd checks that the front end's ports are free, and that its domains lead to this machine. A running front
+// end occupies the ports, so these checks are impossible. In that case, checkFrontEnd rejects any change to the ports,
+// the domains or the ACME CA, because an unchecked mistake there would take a working site offline.
 func (s *setup) checkFrontEnd(ctx context.Context) error {
 	found, wanted := s.found.frontEnd, s.wanted.frontEnd
 	if s.isActive(ctx, frontEndUnit) {
@@ -163,7 +167,7 @@ func (s *setup) checkFrontEnd(ctx context.Context) error {
 	}
 	for _, domain := range s.Domains {
 		if s.isOneOfSeveral() && slices.Contains(s.found.domains(), domain) {
-			continue // this server may be out of DNS for a while
+			continue // one of several servers may have been taken out of DNS temporarily
 		}
 		if err := checkDomain(ctx, domain, wanted.Get("DEMSD_LISTEN")); err != nil {
 			return err
@@ -194,8 +198,9 @@ func explainPort(err error) error {
 	return err
 }
 
-// checkDomain listens on an address, and calls itself by the domain. Comparing addresses would not do, because many
-// servers do not know their public one.
+// checkDomain checks that domain leads to this machine. It listens on address, connects to that port through domain,
+// and expects to receive its own random greeting. Comparing IP addresses would not work, because a server behind NAT
+// does not know its public address.
 func checkDomain(ctx context.Context, domain, address string) error {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
@@ -227,14 +232,14 @@ func checkDomain(ctx context.Context, domain, address string) error {
 		"add the line \"127.0.0.1 %[1]s\" to /etc/hosts", domain, strings.Join(addresses, " and "), port, err)
 }
 
-// greet sends a text to every caller, until the listener is closed.
+// greet writes greeting to every connection that listener accepts, until listener is closed.
 func greet(listener net.Listener, greeting string) {
 	for {
 		conn, err := listener.Accept()
 		if err != nil {
 			return
 		}
-		_, _ = io.WriteString(conn, greeting) // the caller notices a failure
+		_, _ = io.WriteString(conn, greeting) // expectGreeting reports a failure
 		_ = conn.Close()
 	}
 }

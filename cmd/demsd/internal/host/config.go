@@ -21,13 +21,13 @@ import (
 )
 
 const (
-	// firstNode is the node of a setup.
+	// firstNode is the ID of the node that demsd setup creates.
 	firstNode cluster.NodeID = "n1"
-	// innerFolder has the data where dataDir is a mount point.
+	// innerFolder is the subdirectory of dataDir that a joining server uses for its data if dataDir is a mount point.
 	innerFolder = "data"
 )
 
-// The variables that the package's files have until somebody edits them.
+// The variables in node.conf and frontend.conf as the Debian package installs them.
 var (
 	packagedNode = map[string]string{
 		"DEMSD_ID": "n1", "DEMSD_LISTEN": ":7000", "DEMSD_PEERS": "n1=10.0.0.1:7000,n2=10.0.0.2:7000,n3=10.0.0.3:7000",
@@ -37,7 +37,8 @@ var (
 	}
 )
 
-// config is the content of the files in /etc/dems. A file that nobody has edited is empty here.
+// config is the content of node.conf, frontend.conf and demsctl.conf. A file that is missing, or still has the
+// variables that the package installed, is represented as "".
 type config struct{ node, frontEnd, client envfile.File }
 
 func (h *Host) readConfig() (*config, error) {
@@ -69,14 +70,14 @@ func (c *config) frontEndID() string {
 	return cmp.Or(c.frontEnd.Get("DEMSD_ID"), frontEndOf(firstNode))
 }
 
-// setURL gives the front end and demsctl the URL of domain, at the front end's port.
+// setURL sets the URL in frontend.conf and demsctl.conf to that of domain, with the front end's port.
 func (c *config) setURL(domain string) {
 	address := "https://" + strings.TrimSuffix(net.JoinHostPort(domain, portOf(c.frontEnd.Get("DEMSD_LISTEN"))), ":443")
 	c.frontEnd = c.frontEnd.With(map[string]string{"DEMSD_URL": address})
 	c.client = c.client.With(map[string]string{"DEMS_ENDPOINTS": address})
 }
 
-// domains returns the names of the box office.
+// domains returns the domains that the front end serves: those of its ACME certificate, or else the host of its URL.
 func (c *config) domains() []string {
 	if parsed, err := url.Parse(c.url()); err == nil && !c.usesACME() {
 		return []string{parsed.Hostname()}
@@ -84,7 +85,9 @@ func (c *config) domains() []string {
 	return input.List(c.frontEnd.Get("DEMSD_ACME_DOMAIN"))
 }
 
-// checkPort80 refuses settings with which several servers cannot renew their certificates.
+// checkPort80 returns an error if the front end uses ACME but does not serve port 80. A cluster of several servers
+// needs that port, because the CA's challenge may reach any of them, and on port 443 only the server that placed the
+// order can respond.
 func (c *config) checkPort80() error {
 	if c.usesACME() && c.frontEnd.Get("DEMSD_REDIRECT_LISTEN") == "" {
 		return errors.New("a cluster of several servers needs port 80 to renew its certificates: run demsd setup " +
@@ -93,7 +96,7 @@ func (c *config) checkPort80() error {
 	return nil
 }
 
-// roots returns the authorities that demsctl trusts, nil for those of the system.
+// roots returns the root certificates that demsctl trusts, or nil if it uses the system's.
 func (c *config) roots() (*x509.CertPool, error) {
 	path := c.client.Get("DEMS_CA_FILE")
 	if path == "" {
@@ -114,7 +117,7 @@ func poolOf(certificates []*x509.Certificate) *x509.CertPool {
 
 func (h *Host) dataFolder(c *config) string {
 	if inner := filepath.Join(h.Root+dataDir, innerFolder); c.node == "" && exists(inner) {
-		return inner // a purge of the package has removed the variable
+		return inner // a purge of the package has removed node.conf, and DEMSD_DATA_DIR with it
 	}
 	return cmp.Or(c.node.Get("DEMSD_DATA_DIR"), h.Root+dataDir)
 }
@@ -135,10 +138,10 @@ func newFile(command string) envfile.File {
 	return envfile.File(fmt.Sprintf("# The flags of %[1]s as variables; %[1]s --help has them all.\n", command))
 }
 
-// nodeVariables returns the variables of the node id, which has its data in dir. They name no other node: those are
-// in the record.
+// nodeVariables returns the variables for node.conf. Node id listens on listen, is reached by the other nodes at
+// address, and has its data in dir. DEMSD_PEERS lists only this node, because it finds the others in the members file.
 func (h *Host) nodeVariables(id cluster.NodeID, address, listen, dir string) map[string]string {
-	if dir == h.Root+dataDir { // the unit has it
+	if dir == h.Root+dataDir { // the systemd unit already sets this default
 		dir = ""
 	}
 	return map[string]string{
@@ -148,7 +151,7 @@ func (h *Host) nodeVariables(id cluster.NodeID, address, listen, dir string) map
 
 func peerOf(id cluster.NodeID, address string) string { return string(id) + "=" + address }
 
-// frontEndVariables returns the variables that tie a front end to the node of its machine.
+// frontEndVariables returns the variables that give a front end its ID, and connect it to the local node.
 func (c *config) frontEndVariables() map[string]string {
 	return map[string]string{"DEMSD_ID": frontEndOf(c.nodeID()), "DEMSD_NODES": localAddress(c.node.Get("DEMSD_LISTEN"))}
 }
@@ -163,7 +166,7 @@ func (h *Host) write(path string, mode fs.FileMode, found, wanted envfile.File) 
 	return durable.Write(h.Root+path, mode, []byte(wanted))
 }
 
-// edit changes one variable of a server, in file and at path.
+// edit sets the variable name to value, both in *file and in the configuration file at path.
 func (h *Host) edit(path string, file *envfile.File, name, value string) error {
 	found := *file
 	*file = found.With(map[string]string{name: value})

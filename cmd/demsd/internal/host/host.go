@@ -1,7 +1,9 @@
-// Package host sets up, joins and restores a server that runs one node and one front end from the Debian package.
+// Package host manages a server that runs one node and one front end from the Debian package. It implements demsd
+// setup, invite, join, move, go-alone and restore --in-place.
 //
-// It owns the package's paths and the calls of systemd. It never overwrites an authority, and never deletes a data folder
-// that has served. Its goroutines end before its functions return.
+// It owns the Debian package's paths and all calls to systemd. It never overwrites a certificate authority (CA), and
+// never deletes a data directory that a cluster has used: it moves them aside instead. Its goroutines exit before its
+// functions return.
 package host
 
 import (
@@ -26,7 +28,7 @@ import (
 	"dems/internal/wait"
 )
 
-// The paths and units of packaging/.
+// The paths and systemd units of the Debian package; see the directory packaging.
 const (
 	configDir    = "/etc/dems"
 	authorityDir = configDir + "/authority"
@@ -39,8 +41,8 @@ const (
 	backupConf   = configDir + "/backup.conf"
 	pendingFile  = configDir + "/new-cluster" // exists until a new cluster has the production settings
 	membersFile  = configDir + "/members/members.json"
-	copiesDir    = configDir + "/copies"       // of files that the inviting server has elsewhere
-	accountFiles = configDir + "/acme-account" // begins the names of the files of retired accounts
+	copiesDir    = configDir + "/copies"       // for files that the inviting server keeps outside configDir
+	accountFiles = configDir + "/acme-account" // prefix of the files that each hold a retiredAccount
 	dataDir      = "/var/lib/dems"
 	acmeDir      = "/var/lib/dems-frontend"
 	backupDir    = "/var/backups/dems"
@@ -56,32 +58,34 @@ const (
 )
 
 const (
-	// askTimeout bounds one question to a server.
+	// askTimeout bounds one request to a node or front end.
 	askTimeout = 10 * time.Second
-	// askInterval is the pause between two questions to a server that is starting.
+	// askInterval is the pause between two attempts while waiting for a node or front end.
 	askInterval = 250 * time.Millisecond
-	// lookupTimeout bounds a question to DNS that only gives advice.
+	// lookupTimeout bounds a DNS lookup whose result is only used for a warning.
 	lookupTimeout = 3 * time.Second
-	// maxRestarts is how often a server may crash while it is waited for. systemd would restart it for ever.
+	// maxRestarts is how often systemd may restart a service before await gives up. systemd itself never stops
+	// restarting it.
 	maxRestarts = 3
 )
 
 var errInterrupted = errors.New("interrupted")
 
-// Host is this machine.
+// Host is the machine that this process runs on.
 type Host struct {
-	Root    string        // stands before every path, also those of systemd's programs; "" but in tests
-	Out     io.Writer     // gets the progress
+	Root    string        // prefix for every path, including systemd's programs; "" except in tests
+	Out     io.Writer     // for progress messages
 	Timeout time.Duration // how long a service may take to start
-	Version string        // of this program
+	Version string        // of this demsd binary
 
-	// MakeKeys makes the keys and certificates of a node and a front end that are missing.
+	// MakeKeys creates any missing keys and certificates for the CA, the node and the front end.
 	MakeKeys func(authorityDir, pkiDir, node, frontEnd string) error
-	// AskNode returns nil if a node answers and has caught up.
+	// AskNode returns nil if the local node id, which listens on listen, responds and has caught up.
 	AskNode func(ctx context.Context, pkiDir, id, listen string) error
 }
 
-// lockMachine checks that the package can be managed, and keeps other commands out until the result is closed.
+// lockMachine checks that this process runs as root on a machine with the Debian package and systemd. It then locks
+// configDir, so that no other command of this package can run until the caller closes the returned file.
 func (h *Host) lockMachine(ctx context.Context) (*os.File, error) {
 	if h.Root == "" && os.Geteuid() != 0 {
 		return nil, errors.New("only root can do this: put sudo before the command")
@@ -131,7 +135,8 @@ func (h *Host) isActive(ctx context.Context, unit string) bool {
 	return h.systemctl(ctx, "is-active", unit) == nil
 }
 
-// pause stops the node and the front end. resume starts those that ran, also after an interruption.
+// pause stops the node and the front end. resume starts those that were running, and works even after ctx is done.
+// resume is also valid if pause returns an error.
 func (h *Host) pause(ctx context.Context) (resume func() error, err error) {
 	ctx = context.WithoutCancel(ctx)
 	running := slices.DeleteFunc([]string{nodeUnit, frontEndUnit}, func(unit string) bool { return !h.isActive(ctx, unit) })
@@ -144,14 +149,15 @@ func (h *Host) pause(ctx context.Context) (resume func() error, err error) {
 	return resume, h.systemctl(ctx, "stop", frontEndUnit, nodeUnit)
 }
 
-// restarts returns how often systemd has restarted a unit, or 0 if it does not say.
+// restarts returns how often systemd has restarted unit, or 0 if that is unknown.
 func (h *Host) restarts(ctx context.Context, unit string) int {
 	text, _ := h.run(ctx, "systemctl", "show", "--value", "--property=NRestarts", unit)
 	count, _ := strconv.Atoi(text)
 	return count
 }
 
-// withLog adds the end of a unit's log to an error, because the cause is usually there.
+// withLog appends the last lines of unit's log to cause, because they usually explain the failure. It omits lines at
+// level INFO.
 func (h *Host) withLog(ctx context.Context, unit string, cause error) error {
 	log, err := h.run(ctx, "journalctl", "--unit", unit, "--lines", "20", "--output", "cat")
 	if err != nil {
@@ -164,7 +170,8 @@ func (h *Host) withLog(ctx context.Context, unit string, cause error) error {
 	return fmt.Errorf("%w\nThe log of %s says:\n  %s", cause, unit, strings.Join(lines, "\n  "))
 }
 
-// await asks a unit's server until it answers, or until waiting is of no use.
+// await calls ask until it succeeds. It gives up after h.Timeout, when unit has failed or keeps crashing, or when the
+// front end's certificate is from an untrusted CA.
 func (h *Host) await(ctx context.Context, unit string, ask func(context.Context) error) error {
 	earlier := h.restarts(ctx, unit)
 	hasFailed := func() bool {
@@ -176,7 +183,8 @@ func (h *Host) await(ctx context.Context, unit string, ask func(context.Context)
 		err := ask(attempt)
 		cancel()
 
-		// Until a front end has its first certificate, it shows an expired one.
+		// Until a front end has its first certificate, it presents an expired placeholder. An error about the expiry
+		// would be misleading.
 		if invalid, is := errors.AsType[x509.CertificateInvalidError](err); is && invalid.Reason == x509.Expired {
 			err = errors.New("it has no valid certificate")
 		}
@@ -207,16 +215,16 @@ func (h *Host) startNode(ctx context.Context, c *config) error {
 	})
 }
 
-// route is a way to the front end.
+// route selects how connect reaches the front end. The first two use HTTPS, and verify the certificate.
 type route int
 
 const (
-	byDomain  route = iota // as guests come, with a checked certificate
-	byOwnPort              // likewise, but to this one of several servers
-	bySocket               // works while DNS or the certificate does not
+	byDomain  route = iota // through DNS, as visitors do
+	byOwnPort              // to the local port, because DNS may lead to another server of the cluster
+	bySocket               // through the Unix socket, which works without DNS or a valid certificate
 )
 
-// connect returns an operator's client.
+// connect returns a client for the front end that authenticates as the operator "root".
 func (h *Host) connect(c *config, way route) (*client.Client, error) {
 	roots, err := c.roots()
 	if err != nil {

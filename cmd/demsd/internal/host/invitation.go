@@ -20,25 +20,31 @@ import (
 
 const (
 	invitationLabel = "DEMS INVITATION"
-	// maxInvitationBytes bounds an invitation, packed and unpacked. It leaves room for several bundles of roots.
+	// maxInvitationBytes limits the size of an invitation, before and after decompression. It leaves room for several
+	// bundles of root certificates.
 	maxInvitationBytes = 16 << 20
 )
 
-// invitation is all that a further server needs. It is as secret as the keys, so no error quotes it.
+// invitation is what demsd invite passes to demsd join: the keys, members and settings that a new server needs. It
+// contains private keys, so errors must never quote it.
+//
+// Inviter is the process of the inviting server's node, with which checkClaim recognises a clone of that server. Former
+// lists the servers that a restore has left behind, and is copied into the new server's members file.
 type invitation struct {
-	Version   string                       `json:"version"` // of the program; only that one reads the rest
+	Version   string                       `json:"version"` // of demsd; only the same version accepts the invitation
 	Made      time.Time                    `json:"made"`
 	Cluster   cluster.ID                   `json:"cluster"`
 	Members   map[cluster.NodeID]string    `json:"members"`
 	Inviter   transport.Process            `json:"inviter"`
 	Former    memberfile.Former            `json:"former,omitzero"`
-	FrontEnds []string                     `json:"frontEnds"` // the IDs that are taken
+	FrontEnds []string                     `json:"frontEnds"` // the IDs of the registered front ends
 	Settings  map[string]map[string]string `json:"settings"`  // the variables of each .conf file
 	Files     map[string][]byte            `json:"files"`     // by their paths on the new server
-	Notes     []string                     `json:"notes"`     // on what cannot travel
+	Notes     []string                     `json:"notes"`     // messages for the operator, printed after the join
 }
 
-// write writes the invitation as PEM, which can be found among other output. gzip adds a checksum.
+// write writes the invitation as gzipped JSON in a PEM block. PEM can be found among other output of a shell, and
+// gzip's checksum detects damage.
 func (i *invitation) write(to io.Writer) error {
 	var packed bytes.Buffer
 	packer := gzip.NewWriter(&packed)
@@ -48,14 +54,15 @@ func (i *invitation) write(to io.Writer) error {
 	return pem.Encode(to, &pem.Block{Type: invitationLabel, Bytes: packed.Bytes()})
 }
 
-// readInvitation reads an invitation that a program of this version has written.
+// readInvitation reads an invitation, and rejects it unless it was written by the given version of demsd.
 func readInvitation(from io.Reader, version string) (*invitation, error) {
 	text, err := io.ReadAll(io.LimitReader(from, maxInvitationBytes))
 	if err != nil {
 		return nil, fmt.Errorf("read the invitation: %w", err)
 	}
 
-	// A shell's greeting may come first, also without a line feed. So may the password that was meant for sudo.
+	// Skip any text before the PEM block, such as a login banner or a password that was meant for sudo. pem.Decode
+	// alone would miss the block if that text does not end with a line feed.
 	start := bytes.Index(text, []byte("-----BEGIN "+invitationLabel))
 	if start < 0 {
 		return nil, errors.New("no invitation was received: if demsd invite failed, see its error message")
@@ -76,7 +83,7 @@ func readInvitation(from io.Reader, version string) (*invitation, error) {
 	}
 
 	var read invitation
-	err = json.Unmarshal(data, &read) // the version comes first
+	err = json.Unmarshal(data, &read) // Version is the first field, so it is set even if a later one fails
 	if read.Version != "" && read.Version != version {
 		return nil, fmt.Errorf("the inviting server has version %.64q, and this one has %q: install the same package on both",
 			read.Version, version)
@@ -87,7 +94,8 @@ func readInvitation(from io.Reader, version string) (*invitation, error) {
 	return &read, nil
 }
 
-// isWhole reports whether the invitation names members, and only files in the package's folders.
+// isWhole reports whether the invitation lists at least one member, and all its files are in configDir or acmeDir. That
+// keeps it from overwriting other files on the machine.
 func (i *invitation) isWhole() bool {
 	for name := range i.Files {
 		isOurs := strings.HasPrefix(name, configDir+"/") || path.Dir(name) == acmeDir

@@ -17,8 +17,8 @@ import (
 	"dems/transport"
 )
 
-// Invite writes an invitation for a further server. A sole server first opens its node at address, or at the
-// machine's own address if that is "".
+// Invite writes an invitation for an additional server to the writer to. The node of a single server initially listens
+// only on a loopback address, so Invite first makes it reachable at address. If address is "", Invite chooses one.
 func (h *Host) Invite(ctx context.Context, address string, to io.Writer) error {
 	lock, err := h.lockMachine(ctx)
 	if err != nil {
@@ -77,6 +77,7 @@ func (h *Host) Invite(ctx context.Context, address string, to io.Writer) error {
 	}
 
 	made.Former = h.members().Former
+	// Own is the previous address of this server's node, so it does not apply to the new server.
 	made.Former.Own = ""
 	made.Made, made.Members[record.Node] = time.Now(), address
 	return made.write(to)
@@ -94,7 +95,7 @@ func (h *Host) checkMayInvite(ctx context.Context, c *config) error {
 	return c.checkPort80()
 }
 
-// registry waits for the front end, and returns what has registered with the cluster.
+// registry waits until the front end responds, and returns the cluster's registry of nodes and front ends.
 func (h *Host) registry(ctx context.Context, c *config) (registry *client.RegistryView, err error) {
 	api, err := h.connect(c, bySocket)
 	if err != nil {
@@ -109,7 +110,9 @@ func (h *Host) registry(ctx context.Context, c *config) (registry *client.Regist
 	return registry, err
 }
 
-// chooseAddress returns the address at which other servers shall dial this node. given is that of the operator, or "".
+// chooseAddress returns the address at which other servers will reach this node. given is the value of --address, or
+// "". reachesOwnNode reports whether this node responds at an address. Only a single server can change its address
+// here.
 func chooseAddress(given string, c *config, record memberfile.Record, reachesOwnNode func(string) bool) (string, error) {
 	present, isSole := record.Members[record.Node], len(record.Others()) == 0
 	if present == "" {
@@ -138,8 +141,12 @@ func chooseAddress(given string, c *config, record memberfile.Record, reachesOwn
 	return address, checkNotSharedDomain(address, c)
 }
 
-// soleAddress returns the address of a sole node at present, if the operator names none. One that does not lead here may
-// have been mistyped, and gives way to the plain one among all of the machine.
+// soleAddress chooses the address for a single server's node if the operator has not passed --address. present is the
+// node's recorded address, and all lists the addresses of the machine's interfaces.
+//
+// It keeps present, with two exceptions, in which it uses the machine's only address instead: present is a loopback
+// address, or it is some other address at which the node does not respond. The latter may have been mistyped in an
+// earlier invite.
 func soleAddress(present string, all []net.Addr, reachesOwnNode func(string) bool) (string, error) {
 	plain, err := onlyAddress(all)
 	if !isLoopback(present) && (err != nil || plain == hostOf(present) || reachesOwnNode(present)) {
@@ -148,8 +155,9 @@ func soleAddress(present string, all []net.Addr, reachesOwnNode func(string) boo
 	return plain, err
 }
 
-// restartOutdated restarts the services that still run the program of a former package. One of several servers is
-// left to the operator, who has to watch the others meanwhile.
+// restartOutdated restarts the node and the front end if the package was upgraded but they still run the previous
+// version, because demsd join requires the same version everywhere. On one of several servers, it returns an error
+// instead: the operator must restart those one at a time, and check the others in between.
 func (h *Host) restartOutdated(ctx context.Context, c *config, registry *client.RegistryView, isSole bool) error {
 	isOutdated := func(r cluster.Registration) bool {
 		isHere := r.ID == string(c.nodeID()) || r.ID == c.frontEndID()
@@ -171,14 +179,16 @@ func (h *Host) restartOutdated(ctx context.Context, c *config, registry *client.
 	return err
 }
 
-// openNode moves a sole node to address. It listens on all addresses, so the front end keeps its way there.
+// openNode changes the recorded address of a single server's node to address, so that other servers can reach it. The
+// node then listens on all interfaces, so the front end can still reach it over loopback.
 func (h *Host) openNode(ctx context.Context, c *config, own *nodes, record memberfile.Record, address string) (err error) {
 	present := record.Members[record.Node]
 	if address == present {
 		return nil
 	}
 
-	// While the node has a loopback address, an earlier invite may have been killed before the restart.
+	// Restart the node if its listening address changes. Also do so while its recorded address is a loopback address,
+	// because an earlier invite may have been killed after editing node.conf, but before the restart.
 	listen := ":" + portOf(c.node.Get("DEMSD_LISTEN"))
 	fmt.Fprintf(h.Out, "- open %s to other servers at %s (UDP)\n", record.Node, address)
 	if listen != c.node.Get("DEMSD_LISTEN") || isLoopback(present) {
@@ -187,8 +197,10 @@ func (h *Host) openNode(ctx context.Context, c *config, own *nodes, record membe
 		}
 	}
 
-	// A router may forward only from outside, so silence proves nothing. The node then takes the address from its flags,
-	// and the check of the joining server decides.
+	// If something else responds at address, the address is wrong. But no response proves nothing, because a router may
+	// forward the port only for connections from outside. In that case, put the address into DEMSD_PEERS first: a
+	// single node accepts an unreachable address for itself only if its flags list it. demsd join tests the address
+	// later.
 	if got := own.status(ctx, record.Node, address); got.err != nil {
 		if got.ID != "" || transport.IsRejection(got.err) || isLoopback(address) || ctx.Err() != nil {
 			return fmt.Errorf("the address %s does not reach this server (%w).\n"+
@@ -211,7 +223,8 @@ func (h *Host) openNode(ctx context.Context, c *config, own *nodes, record membe
 	return h.edit(nodeConf, &c.node, "DEMSD_PEERS", peerOf(record.Node, address))
 }
 
-// restartWith changes a variable of the node, and restarts it. Requests wait meanwhile.
+// restartWith sets the variable name in node.conf to value, restarts the node, and waits until it has caught up.
+// Clients' requests are delayed meanwhile.
 func (h *Host) restartWith(ctx context.Context, c *config, name, value string) error {
 	if err := h.edit(nodeConf, &c.node, name, value); err != nil {
 		return err

@@ -22,14 +22,17 @@ import (
 	"dems/transport"
 )
 
-// JoinOptions are what the operator asks of a join.
+// JoinOptions are the operator's choices for Join.
 type JoinOptions struct {
-	Address  string            // of the node, as CheckAddress takes it; "" finds it
-	FrontEnd map[string]string // variables in which this server differs from the inviting one
-	SetAside bool              // the machine's former data and keys may be set aside
+	Address  string            // the node's HOST or HOST:PORT; "" to detect it
+	FrontEnd map[string]string // variables for frontend.conf that override those of the inviting server
+	SetAside bool              // the machine's previous data and keys may be moved aside
 }
 
-// join is one run of Join.
+// join is the state of one run of Join. found is the machine's configuration before the run, and wanted is the one to
+// write.
+//
+// A newcomer is a server that has begun to join, but whose node is not yet a voting member.
 type join struct {
 	*Host
 	JoinOptions
@@ -37,11 +40,11 @@ type join struct {
 	nodes         *nodes
 	topology      cluster.Topology // as the leader has last reported it
 	found, wanted *config
-	record        memberfile.Record // as it was found
+	record        memberfile.Record // the members file before the run
 	claim         claim
 }
 
-// Join reads an invitation, and makes this machine a further server of that cluster.
+// Join reads an invitation, and adds this machine to the invitation's cluster as another server.
 func (h *Host) Join(ctx context.Context, from io.Reader, options JoinOptions) error {
 	invitation, err := readInvitation(from, h.Version)
 	if err != nil {
@@ -65,7 +68,9 @@ func (h *Host) Join(ctx context.Context, from io.Reader, options JoinOptions) er
 
 	fmt.Fprintln(h.Out, "- check the version, the clock, the disk, the ports, and UDP in both directions")
 	steps, err := j.plan(ctx)
-	if errors.Is(err, errInviterBehind) { // this machine has to go on selling
+	if errors.Is(err, errInviterBehind) {
+		// This machine has newer data than the inviting server, so it must keep running. Leave out the advice below,
+		// which could tell the operator to stop it.
 		return unchanged(err)
 	}
 	if err == nil {
@@ -78,8 +83,9 @@ func (h *Host) Join(ctx context.Context, from io.Reader, options JoinOptions) er
 	return j.printSummary()
 }
 
-// dial connects to the cluster under a passing name, because the ID is not chosen yet. The keys for that lie in
-// memory-backed /run for a moment.
+// dial sets j.nodes to a client for the invitation's cluster. The node's ID has not been chosen yet, so the client uses
+// a certificate with a temporary random name. Issuing it requires the invitation's keys as files, so dial briefly
+// writes them to scratchDir, which is in memory.
 func (j *join) dial() error {
 	if err := checkClock("the inviting server", j.invitation.Made, time.Time{}, time.Now()); err != nil {
 		return err
@@ -113,7 +119,9 @@ func (j *join) dial() error {
 
 // plan checks the machine and the cluster, and returns the steps that remain.
 func (j *join) plan(ctx context.Context) ([]step, error) {
-	known := j.membership(j.found) // before the look, so that it is not newer
+	// Read the local record before the leader's topology. In the other order, a server that joins in between would be
+	// missing from the topology, and checkInviter would wrongly report a rollback.
+	known := j.membership(j.found)
 	if _, err := j.refreshTopology(ctx); err != nil {
 		return nil, err
 	}
@@ -123,7 +131,9 @@ func (j *join) plan(ctx context.Context) ([]step, error) {
 	if err := j.checkClaim(ctx); err != nil {
 		return nil, err
 	}
-	if j.claim != confirmed { // the node of an unfinished join may get its vote while the cluster settles
+	if j.claim != confirmed {
+		// checkClaim runs again, because the node from this machine's unfinished join may become a voting member during
+		// awaitPendingChanges.
 		if err := firstFailure(ctx, j.checkUnused, j.checkMembers, j.awaitPendingChanges, j.checkClaim); err != nil {
 			return nil, err
 		}
@@ -133,7 +143,7 @@ func (j *join) plan(ctx context.Context) ([]step, error) {
 		{"start the front end, now and at every boot", j.startFrontEnd},
 		{"save a backup into " + backupDir + ", now and every hour", j.startBackups},
 	}
-	if j.claim == confirmed { // an earlier join has come this far
+	if j.claim == confirmed { // an earlier run has already made this machine a voting member
 		j.Address = j.topology.Site(j.record.Node).Address
 		j.wanted = j.wantedConfig(j.record.Node)
 		return append([]step{{fmt.Sprintf("%s is already a member, and keeps its settings", j.record.Node), j.resume}}, finish...), nil
@@ -159,7 +169,7 @@ func (j *join) plan(ctx context.Context) ([]step, error) {
 	}, finish), nil
 }
 
-// refreshTopology updates the topology, and returns the leader's address.
+// refreshTopology sets j.topology to the leader's topology, and returns the leader's address.
 func (j *join) refreshTopology(ctx context.Context) (string, error) {
 	leader, err := j.nodes.leader(ctx)
 	if err != nil {
@@ -169,11 +179,12 @@ func (j *join) refreshTopology(ctx context.Context) (string, error) {
 	return j.topology.Site(leader.ID).Address, nil
 }
 
-// freeID returns an ID whose number is above that of every node, and that no front end has.
+// freeID returns the ID for the new node: "n" and a number that is higher than that of any node in topology. It skips
+// numbers for which the matching front end ID, such as fe4 for n4, is in frontEnds.
 func freeID(topology *cluster.Topology, frontEnds []string) cluster.NodeID {
 	number := 1
 	for _, site := range topology.Sites {
-		taken, _ := strconv.Atoi(strings.TrimPrefix(string(site.Node), "n")) // 0 for other names
+		taken, _ := strconv.Atoi(strings.TrimPrefix(string(site.Node), "n")) // 0 for an ID that is not of the form nNUMBER
 		number = max(number, taken+1)
 	}
 	for slices.Contains(frontEnds, fmt.Sprint("fe", number)) {
@@ -182,6 +193,8 @@ func freeID(topology *cluster.Topology, frontEnds []string) cluster.NodeID {
 	return cluster.NodeID(fmt.Sprint("n", number))
 }
 
+// findAddress completes j.Address. The host defaults to the local address from which this machine reaches a member, and
+// the port to nodePort.
 func (j *join) findAddress(ctx context.Context) (err error) {
 	if j.Address == "" {
 		if j.Address, err = addressTowards(ctx, j.nodes.addresses[j.nodes.ids()[0]]); err != nil {
@@ -193,7 +206,8 @@ func (j *join) findAddress(ctx context.Context) (err error) {
 }
 
 func (j *join) startFrontEnd(ctx context.Context) error {
-	// The node records its vote a moment after the leader.
+	// The node learns that it is a voting member slightly later than the leader. Wait until it has written that to the
+	// members file.
 	err := j.await(ctx, nodeUnit, func(context.Context) error {
 		if j.members().IsNewcomer() {
 			return fmt.Errorf("it has not recorded its voting membership in %s", membersFile)
@@ -220,8 +234,8 @@ func (j *join) startFrontEnd(ctx context.Context) error {
 	})
 }
 
-// revokeFormerIdentity revokes the IDs under which this machine was a member before. Otherwise the status would go on
-// missing its former front end.
+// revokeFormerIdentity revokes the node and the front end that this machine replaces, or that it ran as a previous
+// member. Otherwise the cluster status would keep reporting the previous front end as unreachable.
 func (j *join) revokeFormerIdentity(ctx context.Context, api *client.Client) error {
 	node, frontEnd := j.nodes.vacated, frontEndOf(j.nodes.vacated)
 	wasMember := j.record.Cluster == j.topology.Cluster && !j.record.IsNewcomer()
@@ -239,7 +253,9 @@ func (j *join) revokeFormerIdentity(ctx context.Context, api *client.Client) err
 	return err
 }
 
-// startBackups expects the first copy to fail, because its key has not travelled.
+// startBackups starts the backup and renewal timers, and takes the first backup. If backups are copied to another
+// machine, a failure is only noted. It is expected then, because the invitation does not include the SSH key for
+// copying.
 func (j *join) startBackups(ctx context.Context) error {
 	err := j.startTimers(ctx)
 	if errors.Is(err, errBackup) && j.invitation.Settings[backupConf]["DEMSCTL_COPY"] != "" {
@@ -249,7 +265,7 @@ func (j *join) startBackups(ctx context.Context) error {
 	return err
 }
 
-// routingAdvice says how to get visitors to the server whose node has address.
+// routingAdvice tells the operator how to direct visitors to the server whose node is at address.
 func (c *config) routingAdvice(address string) string {
 	if c.isBehindBalancer() {
 		return "add this server to your load balancer, with the PROXY protocol turned on."
@@ -262,7 +278,7 @@ func (c *config) routingAdvice(address string) string {
 	return fmt.Sprintf("add %s to the DNS records of %s.", public, strings.Join(c.domains(), " and "))
 }
 
-// printSummary says what remains to do.
+// printSummary prints the result of the join and the next steps.
 func (j *join) printSummary() error {
 	servers := len(j.nodes.addresses)
 

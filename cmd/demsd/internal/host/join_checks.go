@@ -14,10 +14,12 @@ import (
 	"dems/transport"
 )
 
-// clockTolerance is how far the clocks of two servers may differ. Beyond it, the status shows a problem.
+// clockTolerance is how far the clocks of two servers may differ. The cluster status reports a larger difference as a
+// problem.
 const clockTolerance = 2 * time.Second
 
-// checkClock compares this machine's clock with that of another server, which showed theirs between from and until.
+// checkClock returns an error if this machine's clock differs too much from that of the server named other. theirs is a
+// reading of that server's clock, taken at some moment between the local times from and until.
 func checkClock(other string, theirs, from, until time.Time) error {
 	const wrong = "this server's clock is %v %s that of %s: turn on time synchronisation on both, with " +
 		"timedatectl set-ntp true"
@@ -30,10 +32,11 @@ func checkClock(other string, theirs, from, until time.Time) error {
 	return nil
 }
 
-// checkUnused refuses a machine with a past, unless that is an unfinished join or may be set aside.
+// checkUnused returns an error if the machine has data, settings or keys from an earlier use. It accepts those that an
+// unfinished join has left, and any that the operator allows to be moved aside with --set-aside.
 func (j *join) checkUnused(ctx context.Context) error {
 	dir := j.dataFolder(j.found)
-	stored, _ := storage.StoredTopology(dir) // a damaged folder is nobody's
+	stored, _ := storage.StoredTopology(dir) // a damaged directory yields the zero topology, which matches no cluster
 	hasData := holdsData(ctx, dir)
 	isUnfinished := j.record.IsNewcomer() && (!holdsCluster(dir) || stored.Cluster == j.record.Cluster)
 
@@ -53,7 +56,7 @@ func (j *join) checkUnused(ctx context.Context) error {
 	return nil
 }
 
-// hasOtherKeys reports whether the invitation would replace a key or an authority of this machine.
+// hasOtherKeys reports whether this machine has a CA or a token-signing key that differs from the invitation's.
 func (j *join) hasOtherKeys() bool {
 	// Each server renews the CA certificate independently, so the certificate is compared only if the key is missing.
 	authority := authorityKey
@@ -68,8 +71,9 @@ func (j *join) hasOtherKeys() bool {
 	return false
 }
 
-// checkMembers demands that every member answers, with this version and this time. Beside a dead member, one more
-// voter would make the cluster no safer.
+// checkMembers checks that every member responds, runs this version, and has a clock that agrees with this machine's. A
+// member that is down has to be repaired or removed first, because it still counts as a voter when the majority of the
+// enlarged cluster is computed.
 func (j *join) checkMembers(ctx context.Context) error {
 	for id, got := range j.nodes.statuses(ctx) {
 		if got.err != nil {
@@ -86,8 +90,8 @@ func (j *join) checkMembers(ctx context.Context) error {
 	return nil
 }
 
-// checkMachine checks the disk and the ports. It stops the machine's former services for that, and starts them again
-// if a check fails.
+// checkMachine checks the node's address, the disk and the ports. To free the ports, it stops any services that the
+// machine already runs. It starts them again if a check fails.
 func (j *join) checkMachine(ctx context.Context) error {
 	if err := cmp.Or(checkNotSharedDomain(j.Address, j.wanted), j.wanted.checkPort80(), checkDisk(j.dataFolder(j.wanted))); err != nil {
 		return err
@@ -111,8 +115,9 @@ func (j *join) checkMachine(ctx context.Context) error {
 
 func (j *join) checkWebPorts(context.Context) error { return checkPorts(j.wanted) }
 
-// checkCalledBack has every member dial the node's port. The request comes from another port, because a firewall
-// lets replies pass.
+// checkCalledBack listens on the new node's port, and asks every member to connect to it. The request is sent from a
+// different port. Otherwise a firewall would treat the member's packets as replies, and let them pass even if the port
+// is closed.
 func (j *join) checkCalledBack(ctx context.Context) error {
 	listener, err := j.nodes.listen(j.wanted.node.Get("DEMSD_LISTEN"))
 	if err != nil {

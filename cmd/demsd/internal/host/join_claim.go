@@ -14,15 +14,16 @@ import (
 	"dems/transport"
 )
 
-// claim is what the living cluster makes of a machine whose files or address are those of a voter. Clouds clone
-// machines and put them back to snapshots, so neither proves anything.
+// claim is the result of checking a machine that appears to be a voting member already, because it has a member's files
+// or address. Neither proves anything, because cloud machines are cloned and rolled back to disk snapshots. checkClaim
+// therefore asks the running cluster which process it reaches as that member.
 type claim int
 
 const (
-	noClaim   claim = iota // it has neither
-	confirmed              // the cluster reaches this very machine as that voter
-	copied                 // it reaches another machine, so this one joins as a new server
-	vacated                // it reaches none with its data, so that voter is removed, and this machine joins in its place
+	noClaim   claim = iota // the machine has neither the files nor the address of a member
+	confirmed              // the cluster reaches this machine as that member
+	copied                 // the cluster reaches another machine, so this one joins as a new server
+	vacated                // no reachable machine has the member's data, so it is removed, and this one joins instead
 )
 
 const (
@@ -33,8 +34,9 @@ const (
 var errInviterBehind = errors.New("the inviting server was rolled back to before a join, for example from a disk " +
 	"snapshot or clone")
 
-// checkInviter refuses a cluster that has never heard of members that this machine knows. A topology keeps the site of
-// a removed voter, so the inviter has lost that part of its past, and the orders since.
+// checkInviter returns errInviterBehind if known, this machine's record of the same cluster, lists members that are
+// missing from theirs, the topology of the inviting cluster. A topology lists even removed members, so the inviting
+// server must have been rolled back to before they joined, and lacks all writes since then.
 func checkInviter(known memberfile.Record, theirs *cluster.Topology) error {
 	lacking := slices.DeleteFunc(slices.Sorted(maps.Keys(known.Members)), func(id cluster.NodeID) bool { return theirs.Site(id).Phase != "" })
 	if known.Cluster != theirs.Cluster || len(lacking) == 0 {
@@ -46,7 +48,11 @@ func checkInviter(known memberfile.Record, theirs *cluster.Topology) error {
 		"If there were only two servers, first stop the services there, and run demsd go-alone here", errInviterBehind, lacking)
 }
 
-// claimsVote reports whether this machine's files name a voter of the cluster. Another machine may have got a newcomer's ID.
+// claimsVote reports whether this machine's files say that it is a node that is a voting member of the cluster.
+//
+// Two more conditions apply if the files are from an unfinished join. The address must match, because another machine
+// may have joined with the same ID since. And the phase must not be Leaving, because such a node may be leaving without
+// ever having been a voter.
 func (j *join) claimsVote() bool {
 	site := j.topology.Site(j.record.Node)
 	isHere := !j.record.IsNewcomer() || j.found.node.Get("DEMSD_PEERS") == peerOf(site.Node, site.Address)
@@ -54,7 +60,8 @@ func (j *join) claimsVote() bool {
 	return j.record.Cluster == j.topology.Cluster && votes && isHere
 }
 
-// claimedSite returns the voter that this machine's files name, or else the one whose address it has, or the zero Site.
+// claimedSite returns the voting member that this machine appears to be: the one in its files, or else the one that has
+// its address. It returns the zero Site if there is none.
 func (j *join) claimedSite(ctx context.Context) (cluster.Site, error) {
 	if j.claimsVote() {
 		return j.topology.Site(j.record.Node), nil
@@ -68,7 +75,8 @@ func (j *join) claimedSite(ctx context.Context) (cluster.Site, error) {
 	return cluster.Site{}, err
 }
 
-// checkClaim decides the claim once there is one. It refuses a false one, unless the machine's data may be set aside.
+// checkClaim sets j.claim if this machine appears to be a voting member. It does nothing if j.claim is already set. For
+// the claims copied and vacated, it returns an error unless the operator has passed --set-aside.
 func (j *join) checkClaim(ctx context.Context) error {
 	if j.claim != noClaim {
 		return nil
@@ -84,8 +92,10 @@ func (j *join) checkClaim(ctx context.Context) error {
 
 	var cause string
 	isElsewhere, isAnswered := reached != own && reached.Node == site.Node, reached != transport.Process{}
-	switch stored, _ := storage.StoredTopology(j.dataFolder(j.found)); { // a damaged folder knows nothing
+	switch stored, _ := storage.StoredTopology(j.dataFolder(j.found)); { // a damaged directory yields the zero topology
 	case !j.claimsVote() && (isElsewhere || stored.Cluster == j.topology.Cluster && reached.Node == site.Node):
+		// Only the address matches, and the member is alive: on another machine, or on this one with the cluster's
+		// data. The operator has passed the wrong --address, or is on the wrong machine.
 		return fmt.Errorf("%s is the address of the member %s: run demsd join on the new server, with that "+
 			"server's own --address", site.Address, site.Node)
 	case !j.claimsVote():
@@ -97,6 +107,8 @@ func (j *join) checkClaim(ctx context.Context) error {
 			"%[2]s.\n"+
 			"To join it as a new server"
 	case len(j.nodes.addresses) == 1 && own != j.invitation.Inviter:
+		// This machine appears to be the only member, so its node must be the process that wrote the invitation. It is
+		// not: either the node has restarted since, or this is a clone with the original's address.
 		return fmt.Errorf("%s does not reach the process that created the invitation. Create a new invitation.\n"+
 			"If this machine is a copy of that server, first give it an address of its own", site.Address)
 	case len(j.nodes.addresses) > 1 && isAlone(&stored, site.Node):
@@ -121,15 +133,16 @@ func (j *join) checkClaim(ctx context.Context) error {
 	return nil
 }
 
-// isAlone reports whether id is the only voter of topology, and so sells without asking anybody.
+// isAlone reports whether id is the only voting member in topology. Such a node accepts writes without any other node.
 func isAlone(topology *cluster.Topology, id cluster.NodeID) bool {
 	return slices.Equal(topology.Nodes(cluster.Joined, cluster.Leaving), []cluster.NodeID{id})
 }
 
 var errUnreached = errors.New("nobody answers")
 
-// findProcesses returns the process on this machine's node port, and the one that the cluster reaches at site. Each is
-// zero if there is none.
+// findProcesses identifies two processes: own listens on this machine's node port, and reached is the one that the
+// leader reaches at the address of site. Each is zero if there is no such process. If they are equal and not zero, the
+// cluster reaches this machine at that address.
 func (j *join) findProcesses(ctx context.Context, site cluster.Site) (own, reached transport.Process, err error) {
 	listen := cmp.Or(j.found.node.Get("DEMSD_LISTEN"), listenAddress(site.Address))
 	err = retry(ctx, silenceTimeout, func() error {
@@ -138,7 +151,8 @@ func (j *join) findProcesses(ctx context.Context, site cluster.Site) (own, reach
 			return err
 		}
 
-		// A stopped node is not started, because it might sell. A listener stands in for it.
+		// If the local node is stopped, do not start it, because it might accept writes as a separate cluster. Listen
+		// on its port instead, which is enough to see whether the leader's call arrives here.
 		hasPort := j.isActive(ctx, nodeUnit)
 		if !hasPort {
 			if placeholder, err := j.nodes.listen(listen); err == nil {
@@ -151,7 +165,9 @@ func (j *join) findProcesses(ctx context.Context, site cluster.Site) (own, reach
 				return transport.Process{}, nil
 			}
 			process, err := j.nodes.identify(ctx, localAddress(listen))
-			if cluster.KindOf(err) == cluster.BadRequest { // of a former version, so not the one that the cluster has reached
+			if cluster.KindOf(err) == cluster.BadRequest {
+				// The local node runs an older version that cannot identify itself, so it is not a process that the
+				// leader can have identified.
 				return transport.Process{}, nil
 			}
 			return process, err
@@ -166,7 +182,8 @@ func (j *join) findProcesses(ctx context.Context, site cluster.Site) (own, reach
 		if later, err := identifyOwn(); err != nil || later != own {
 			return fmt.Errorf("this machine's node keeps restarting: first run systemctl stop %s", nodeUnit)
 		}
-		if reached == (transport.Process{}) { // the original may be restarting
+		if reached == (transport.Process{}) {
+			// The member may only be restarting, so keep trying until silenceTimeout.
 			return errUnreached
 		}
 		return nil
@@ -177,7 +194,8 @@ func (j *join) findProcesses(ctx context.Context, site cluster.Site) (own, reach
 	return own, reached, err
 }
 
-// identifyThrough returns the process that the leader reaches at address. This machine may be unable to reach its own.
+// identifyThrough returns the process that the leader, which is at the address leader, reaches at address. It asks the
+// leader because this machine may be unable to reach its own public address, for example behind NAT.
 func (j *join) identifyThrough(ctx context.Context, leader, address string) (process transport.Process, err error) {
 	if leader == address {
 		process, err = j.nodes.identify(ctx, address)
@@ -193,7 +211,7 @@ func (j *join) identifyThrough(ctx context.Context, leader, address string) (pro
 	return process, err
 }
 
-// vacate removes the voter that this machine has been, or is a copy of.
+// vacate removes the member j.nodes.vacated, which this machine replaces, and waits until the removal is complete.
 func (j *join) vacate(ctx context.Context) error {
 	site := j.topology.Site(j.nodes.vacated)
 	err := retry(ctx, silenceTimeout, func() error {
@@ -215,7 +233,9 @@ func (j *join) vacate(ctx context.Context) error {
 	})
 }
 
-// describeIndependentSales returns lines that say whether a refused machine sells by itself, or "" if it has no past to sell.
+// describeIndependentSales returns text for the error of a failed join. It says whether this machine is running as a
+// separate cluster, which could sell the same seats as the inviting one, and how to stop it. It returns "" if the
+// machine is a confirmed member or has no cluster's data, or if ctx is done.
 func (j *join) describeIndependentSales(ctx context.Context) string {
 	if j.claim == confirmed || ctx.Err() != nil || !holdsCluster(j.dataFolder(j.found)) {
 		return ""
@@ -240,7 +260,8 @@ func (j *join) describeIndependentSales(ctx context.Context) string {
 		"Its sales are not in that cluster. They remain in its data directory, which --set-aside keeps.\n"
 }
 
-// ownStatus asks this machine's node, which may have another authority than the invitation.
+// ownStatus returns the status of this machine's node. It uses the machine's own certificates instead of j.nodes,
+// because the node may trust a different CA than the invitation's.
 func (j *join) ownStatus(ctx context.Context) (cluster.NodeStatus, error) {
 	own, err := dialNodes(j.pkiFolder(j.found), j.found.nodeID(), cluster.ID{}, nil)
 	if err != nil {

@@ -27,7 +27,8 @@ func (j *join) settings(conf string) map[string]string {
 	return values
 }
 
-// wantedConfig returns the files of the node id: the inviting server's settings, with this machine's own.
+// wantedConfig returns the configuration for this machine as node id: the inviting server's settings, plus the
+// variables that are specific to this machine.
 func (j *join) wantedConfig(id cluster.NodeID) *config {
 	c := &config{
 		node:     newFile("demsd node").With(j.settings(nodeConf)),
@@ -37,7 +38,7 @@ func (j *join) wantedConfig(id cluster.NodeID) *config {
 
 	dir := j.dataFolder(j.found)
 	if isMountPoint(dir) && !holdsCluster(dir) {
-		dir = filepath.Join(dir, innerFolder) // a mount point could never be set aside
+		dir = filepath.Join(dir, innerFolder) // a mount point cannot be renamed, which a later restore requires
 	}
 	c.node = c.node.With(j.nodeVariables(id, j.Address, listenAddress(j.Address), dir))
 	c.frontEnd = c.frontEnd.With(c.frontEndVariables())
@@ -48,10 +49,15 @@ func (j *join) wantedConfig(id cluster.NodeID) *config {
 	return c
 }
 
-// install makes the machine a newcomer. The record comes before keys and settings: with it, the node founds nothing,
-// and the next join knows that these are left from an unfinished one.
+// install moves any previous data and keys aside, and writes the members file, the keys and the configuration for the
+// new node.
+//
+// The members file is written before the other two. It keeps the node from bootstrapping a cluster of its own. And if
+// this run is interrupted, it shows the next run that the keys and the configuration are from an unfinished join.
 func (j *join) install(ctx context.Context) error {
-	if j.found.frontEnd != "" { // until the node votes, another machine may get its IDs
+	if j.found.frontEnd != "" {
+		// Keep the front end from starting at boot. Until the node is a voting member, another joining machine may take
+		// the same node and front end IDs.
 		if err := j.systemctl(ctx, "disable", frontEndUnit); err != nil {
 			return err
 		}
@@ -89,8 +95,8 @@ func (j *join) install(ctx context.Context) error {
 	return j.writeConfig()
 }
 
-// removeFormerIdentity deletes the machine's former certificates and public token keys.
-// The certificates would otherwise be renewed for ever. The cluster may no longer trust the keys.
+// removeFormerIdentity deletes the certificates of the machine's previous node and front end, which the renewal timer
+// would otherwise renew forever. It also deletes the public token keys, because the cluster may no longer trust them.
 func (j *join) removeFormerIdentity() error {
 	names, err := fs.Glob(os.DirFS(j.Root+pkiDir), "tokens*.pub")
 	for _, id := range []string{string(j.record.Node), frontEndOf(j.record.Node)} {
@@ -102,7 +108,8 @@ func (j *join) removeFormerIdentity() error {
 	return err
 }
 
-// unpack writes a file of the invitation, for those who need it and nobody else.
+// unpack writes one of the invitation's files, with the narrowest access that works. The CA's directory is only for
+// root, the ACME files belong to the services' user, and the services' group can read everything else.
 func (j *join) unpack(name string, content []byte) error {
 	path := j.Root + name
 	if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
@@ -126,7 +133,8 @@ func (j *join) unpack(name string, content []byte) error {
 	return nil
 }
 
-// writeConfig writes the .conf files. The machine keeps its own settings for backups.
+// writeConfig writes the .conf files. In backup.conf, the machine's existing variables take precedence over the
+// invitation's.
 func (j *join) writeConfig() error {
 	backups, err := envfile.Read(j.Root + backupConf)
 	if err != nil {
@@ -139,7 +147,8 @@ func (j *join) writeConfig() error {
 		j.write(backupConf, 0o600, backups, backups.With(j.settings(backupConf)).With(backups.Values())))
 }
 
-// resume starts the node of a member. It writes only the files that a purge of the package has removed.
+// resume starts the node of a machine that is already a member. It keeps the existing configuration, and writes only
+// the files that are missing, as they are after a purge of the package.
 func (j *join) resume(ctx context.Context) error {
 	j.wanted = &config{
 		cmp.Or(j.found.node, j.wanted.node), cmp.Or(j.found.frontEnd, j.wanted.frontEnd), cmp.Or(j.found.client, j.wanted.client),

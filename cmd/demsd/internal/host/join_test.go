@@ -13,7 +13,7 @@ import (
 	"dems/transport"
 )
 
-// member answers only for its status.
+// member is a fake node that implements only Status.
 type member struct {
 	cluster.Replica
 	version string
@@ -24,7 +24,7 @@ func (m member) Status(context.Context) (cluster.NodeStatus, error) {
 	return cluster.NodeStatus{ID: "n1", Version: m.version, Time: time.Now().Add(m.ahead)}, nil
 }
 
-// startNode returns a client and a listener with a new certificate of the authority in dir.
+// startNode returns a client and a listening endpoint for node id, with a new certificate from the CA in dir.
 func startNode(t *testing.T, dir string, id cluster.NodeID) (*nodes, *transport.Endpoint) {
 	if err := transport.Issue(dir, dir, transport.RoleNode, string(id)); err != nil {
 		t.Fatal(err)

@@ -11,11 +11,12 @@ import (
 	"dems/internal/wait"
 )
 
-// withdrawalTimeout is how long the leader may take to let a newcomer go.
+// withdrawalTimeout is how long the leader may take to remove a node that has not finished joining.
 const withdrawalTimeout = 30 * time.Second
 
-// awaitPendingChanges waits until no other change is under way. A node that was added and runs gets its vote without its command.
-// One that is silent, or does not catch up, is left from a join that has failed, and is withdrawn.
+// awaitPendingChanges waits until no node is joining or leaving. A node that was added and is running becomes a voting
+// member even if its demsd join was interrupted. A joining node that does not respond or does not catch up is left over
+// from a failed join, and is removed.
 func (j *join) awaitPendingChanges(ctx context.Context) error {
 	for _, id := range j.topology.Nodes(cluster.Joining) {
 		site := j.topology.Site(id)
@@ -47,8 +48,9 @@ func leavingError(id cluster.NodeID) error {
 	return fmt.Errorf("%s is being removed: wait until demsctl cluster status no longer shows it", id)
 }
 
-// startNewcomer starts the node before it is added. The cluster then gives its ID to no other machine, and a reboot
-// cannot leave the cluster with a voter that does not start.
+// startNewcomer enables and starts the new node, and waits until it responds. There are two reasons to do this before
+// the node is added to the cluster. A reboot cannot leave the cluster with a voting member that does not start. And the
+// leader rejects another machine's request for the same ID only while the node that has the ID responds.
 func (j *join) startNewcomer(ctx context.Context) error {
 	if err := j.systemctl(ctx, "enable", "--now", nodeUnit); err != nil {
 		return err
@@ -66,7 +68,9 @@ func (j *join) disableNode(ctx context.Context) error {
 	return j.systemctl(context.WithoutCancel(ctx), "disable", "--now", nodeUnit)
 }
 
-// add makes the node a voter, or withdraws it. The node stops only once it is out: it may get its vote at any moment.
+// add asks the cluster to add the new node, and waits until it is a voting member. If that fails, add withdraws the
+// request. It stops the node only after the withdrawal, because until then the node may become a voting member at any
+// moment, and the majority may depend on it.
 func (j *join) add(ctx context.Context) error {
 	own := cluster.Site{Node: j.wanted.nodeID(), Address: j.Address}
 	err := retry(ctx, silenceTimeout, func() error { return j.propose(ctx, own) })
@@ -96,22 +100,26 @@ func (j *join) phaseOf(site cluster.Site) cluster.Phase {
 	return ""
 }
 
-// propose asks for the addition of own, unless the cluster has it already.
+// propose asks the leader to add the node own, unless the topology already lists it.
 func (j *join) propose(ctx context.Context, own cluster.Site) error {
 	leader, err := j.refreshTopology(ctx)
 	switch {
 	case err != nil || j.phaseOf(own) != "":
 		return err
-	case j.topology.Site(own.Node).Phase != "": // the same change would move that node
+	case j.topology.Site(own.Node).Phase != "":
+		// Another machine has taken the ID. PutNode would now move that node to this machine's address.
 		return fmt.Errorf("another server was joining at the same time, and has become %s", own.Node)
 	}
 	return j.nodes.change(ctx, leader, cluster.Change{Kind: cluster.PutNode, Node: own.Node, Address: own.Address})
 }
 
-// awaitVote waits until the node at site votes, for as long as it answers.
+// awaitVote waits until the node of site is a voting member. It fails if the node stops responding or is removed, or
+// after j.Timeout.
 func (j *join) awaitVote(ctx context.Context, site cluster.Site) error {
 	address := site.Address
-	if address == j.Address && j.wanted != nil { // a router may forward only from outside
+	if address == j.Address && j.wanted != nil {
+		// This is the local node. Ask it directly, because a router may forward its public address only for connections
+		// from outside.
 		address = localAddress(j.wanted.node.Get("DEMSD_LISTEN"))
 	}
 
@@ -136,7 +144,8 @@ func (j *join) awaitVote(ctx context.Context, site cluster.Site) error {
 	return errInterrupted
 }
 
-// withdraw returns nil once the node at site is out of the cluster, or has got its vote after all.
+// withdraw removes the node of site, which has not finished joining. It returns nil once the node has left the cluster,
+// or has become a voting member after all.
 func (j *join) withdraw(ctx context.Context, site cluster.Site) error {
 	return retry(ctx, withdrawalTimeout, func() error {
 		leader, err := j.refreshTopology(ctx)

@@ -8,7 +8,8 @@ import (
 	"syscall"
 )
 
-// makeKeys makes the missing keys of this machine's node and front end, and lets those read them.
+// makeKeys creates any missing keys for this machine's node and front end, and makes the files readable for both
+// services.
 func (h *Host) makeKeys(c *config) error {
 	dir := h.Root + pkiDir
 	if err := h.MakeKeys(h.Root+authorityDir, dir, string(c.nodeID()), c.frontEndID()); err != nil {
@@ -24,7 +25,8 @@ func (h *Host) makeKeys(c *config) error {
 	return err
 }
 
-// allowServiceGroup lets the servers' group read a file or a folder. The package has given pkiDir to that group.
+// allowServiceGroup makes the file or directory at path readable for the group that the services run as. It takes the
+// group from pkiDir, whose ownership the Debian package sets.
 func (h *Host) allowServiceGroup(path string) error {
 	var model syscall.Stat_t
 	info, err := os.Stat(path)
@@ -39,7 +41,8 @@ func (h *Host) allowServiceGroup(path string) error {
 	return errors.Join(os.Chown(path, -1, int(model.Gid)), os.Chmod(path, mode))
 }
 
-// chownToServiceUser gives files to the servers' user. The package has given the folder of membersFile to that user.
+// chownToServiceUser changes the owner of paths to the user that the services run as. It takes the user from the
+// directory of membersFile, whose ownership the Debian package sets.
 func (h *Host) chownToServiceUser(paths ...string) error {
 	var model syscall.Stat_t
 	err := syscall.Stat(filepath.Dir(h.Root+membersFile), &model)
@@ -51,8 +54,8 @@ func (h *Host) chownToServiceUser(paths ...string) error {
 	return err
 }
 
-// KeyDirs returns the directories with the CA and with the servers' certificates, if the machine at root was set up or
-// has joined a cluster.
+// KeyDirs returns the directories with the CA and with the servers' certificates. root is as in Host.Root. ok reports
+// whether the machine was set up with demsd setup or demsd join.
 func KeyDirs(root string) (authority, pki string, ok bool) {
 	return root + authorityDir, root + pkiDir, exists(root + authorityDir)
 }

@@ -13,8 +13,8 @@ import (
 	"dems/transport"
 )
 
-// Move records the addresses that some servers have now, or all. It needs no leader: it first tells the nodes where to
-// find each other.
+// Move records in the cluster that servers have moved to addresses. It works even if the nodes can no longer reach each
+// other and have no leader, because it first tells each of them the others' new addresses.
 func (h *Host) Move(ctx context.Context, addresses []string) error {
 	lock, err := h.lockMachine(ctx)
 	if err != nil {
@@ -66,7 +66,8 @@ func (h *Host) Move(ctx context.Context, addresses []string) error {
 	return err
 }
 
-// findMoved returns the member that answers at address.
+// findMoved finds out which member responds at address. It fails if another process still responds as that member at
+// its recorded address, because one of the two is then a copy.
 func (n *nodes) findMoved(ctx context.Context, address string, c *config) (move transport.NodeAddress, err error) {
 	if err := checkNotSharedDomain(address, c); err != nil {
 		return move, err
@@ -97,7 +98,8 @@ func (n *nodes) findMoved(ctx context.Context, address string, c *config) (move 
 	return transport.NodeAddress{Node: found.Node, Address: address}, nil
 }
 
-// move tells all nodes each other's addresses, and asks the leader, if there is one yet, to record move.
+// move tells all nodes each other's addresses, and asks the leader to record the new address in move. It fails if the
+// nodes have not elected a leader yet, so the caller retries.
 func (n *nodes) move(ctx context.Context, move transport.NodeAddress) error {
 	var all []transport.NodeAddress
 	for _, id := range n.ids() {

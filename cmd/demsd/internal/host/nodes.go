@@ -20,21 +20,24 @@ import (
 	"dems/transport"
 )
 
-// silenceTimeout is how long a node may be silent until it counts as absent. That outlasts a restart and an election.
+// silenceTimeout is how long a node may fail to respond before it counts as absent. It is longer than a restart or an
+// election takes.
 const silenceTimeout = 6 * time.Second
 
-// nodes asks the nodes of one cluster over their own ports, so it needs no front end, DNS record or public certificate.
+// nodes is a client for the nodes of one cluster. It calls their UDP ports directly, so it needs no front end, DNS
+// record or HTTPS certificate.
 type nodes struct {
 	cluster     cluster.ID
-	addresses   map[cluster.NodeID]string // of the members; never changed in place
-	index       uint64                    // of the topology that has named them
+	addresses   map[cluster.NodeID]string // of the members; the map is replaced, never modified
+	index       uint64                    // of the topology that addresses was taken from, or 0
 	vacated     cluster.NodeID            // a member that is about to be removed, and is not asked
 	credentials *transport.Credentials
 	endpoint    *transport.Endpoint
-	signer      *access.Signer // only change needs it
+	signer      *access.Signer // signs the operator token for the method change; otherwise it may be nil
 }
 
-// dialNodes returns a client that shows the certificate of the node self in dir. The caller closes its endpoint.
+// dialNodes returns a client for the cluster id, whose members are at addresses. It authenticates with the certificate
+// of the node self in dir. The caller must close the client's endpoint.
 func dialNodes(dir string, self cluster.NodeID, id cluster.ID, addresses map[cluster.NodeID]string) (*nodes, error) {
 	credentials, err := transport.LoadCredentials(dir, transport.RoleNode, string(self))
 	if err != nil {
@@ -64,7 +67,8 @@ func (n *nodes) identify(ctx context.Context, address string) (transport.Process
 	return visited.Identify(ctx)
 }
 
-// call gives do a connection to the node at address. A node of another cluster refuses its calls.
+// call connects to the node at address, and passes the connection to do. If the node belongs to a cluster other than
+// n.cluster, it rejects the calls.
 func (n *nodes) call(address string, do func(*transport.Replica) error) error {
 	node := n.endpoint.Replica(address)
 	defer node.Close()
@@ -72,7 +76,7 @@ func (n *nodes) call(address string, do func(*transport.Replica) error) error {
 	return do(node)
 }
 
-// retry calls try until it succeeds, for about patience. It returns the last error.
+// retry calls try until it succeeds or timeout has passed, but at least once. It returns the last error.
 func retry(ctx context.Context, timeout time.Duration, try func() error) error {
 	for deadline := time.Now().Add(timeout); ; {
 		err := try()
@@ -85,19 +89,20 @@ func retry(ctx context.Context, timeout time.Duration, try func() error) error {
 	}
 }
 
-// answer is the status of a node, or why there is none.
+// answer is a node's status, or the error that prevented getting it. asked and answered are the local times before and
+// after the last request, for checkClock.
 type answer struct {
 	cluster.NodeStatus
 	asked, answered time.Time
 	err             error
 }
 
-// status asks the node id at address, until it answers or counts as absent.
+// status asks node id at address for its status, and retries for up to silenceTimeout.
 func (n *nodes) status(ctx context.Context, id cluster.NodeID, address string) answer {
 	return n.statusWithin(ctx, silenceTimeout, id, address)
 }
 
-// statusWithin is like status, but repeats the question only for patience.
+// statusWithin is like status, but retries for up to timeout.
 func (n *nodes) statusWithin(ctx context.Context, timeout time.Duration, id cluster.NodeID, address string) (got answer) {
 	got.err = n.call(address, func(node *transport.Replica) error {
 		return retry(ctx, timeout, func() (err error) {
@@ -113,19 +118,21 @@ func (n *nodes) statusWithin(ctx context.Context, timeout time.Duration, id clus
 	return got
 }
 
-// statuses asks all nodes side by side.
+// statuses asks all members for their status concurrently.
 func (n *nodes) statuses(ctx context.Context) iter.Seq2[cluster.NodeID, answer] {
 	addresses := n.addresses
 	return ask.All(ctx, n.ids(), func(ctx context.Context, id cluster.NodeID) answer { return n.status(ctx, id, addresses[id]) })
 }
 
-// leader returns the leader's status. It follows changes of the members, so an old invitation stays of use.
+// leader finds the leader, and returns its status. It updates n.addresses from the newest topology that it sees, so an
+// invitation still works after the members have changed.
 func (n *nodes) leader(ctx context.Context) (leader cluster.NodeStatus, err error) {
 	err = retry(ctx, silenceTimeout, func() error {
 		var failures error
 		asked := n.addresses
 
-		// A round asks each node once. Waiting for a dead leader would leave no time to hear of the next one.
+		// Ask each node only once per round. Retrying a dead leader would use up silenceTimeout before the other nodes
+		// could report its successor.
 		askOnce := func(ctx context.Context, id cluster.NodeID) answer { return n.statusWithin(ctx, 0, id, asked[id]) }
 		for id, got := range ask.All(ctx, n.ids(), askOnce) {
 			if got.err != nil {
@@ -133,7 +140,8 @@ func (n *nodes) leader(ctx context.Context) (leader cluster.NodeStatus, err erro
 				continue
 			}
 
-			// A server that has gone back to before a join leads a cluster with the same ID.
+			// Ignore a node whose topology lacks a known member. Its server was rolled back to before that member
+			// joined, and it may now lead a separate cluster with the same cluster ID.
 			if slices.ContainsFunc(n.ids(), func(id cluster.NodeID) bool { return got.Topology.Site(id).Phase == "" }) {
 				continue
 			}
@@ -150,7 +158,7 @@ func (n *nodes) leader(ctx context.Context) (leader cluster.NodeStatus, err erro
 	return leader, err
 }
 
-// explainSilence says why a member may not have answered.
+// explainSilence adds the likely causes and remedies to err, the error of a call to the member id at address.
 func explainSilence(id cluster.NodeID, address string, err error) error {
 	if why := transport.Stranger(err); why != "" {
 		return fmt.Errorf("%s at %s: %s (%w).\n"+
@@ -163,7 +171,8 @@ func explainSilence(id cluster.NodeID, address string, err error) error {
 		"If it is permanently lost, first run this on a member: demsctl cluster remove %[1]s --yes", id, address, err, portOf(address))
 }
 
-// change asks the leader at address for a change, as demsctl cluster add, move and remove do through a front end.
+// change asks the leader at address to change the membership, as demsctl cluster add, move and remove do through a
+// front end.
 func (n *nodes) change(ctx context.Context, address string, change cluster.Change) error {
 	token, err := n.signer.Sign(access.Identity{Role: access.Operator, Name: "root"}, time.Minute)
 	if err != nil {

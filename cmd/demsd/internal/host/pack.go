@@ -19,18 +19,19 @@ import (
 )
 
 var (
-	// machineVariables describe one machine, and do not travel.
+	// machineVariables are specific to one machine, and are left out of an invitation.
 	machineVariables = []string{
 		"DEMSD_ID", "DEMSD_PEERS", "DEMSD_NODES", "DEMSD_DATA_DIR", "DEMSD_PKI_DIR", "DEMSD_ACME_DIR", "DEMSD_PID_DIR",
 		"DEMSD_MEMBERS_FILE", "DEMSD_SOCKET", "DEMSD_BACKUP_STAMP", "DEMS_SOCKET", "DEMS_KEY", "DEMS_TOKEN", "DEMS_TOKEN_FILE",
 	}
-	// fileVariables name files, which travel with them.
+	// fileVariables are the variables whose values are paths. An invitation includes those files.
 	fileVariables = []string{
 		"DEMSD_TLS_CERT", "DEMSD_TLS_KEY", "DEMSD_ACME_CA", "DEMSD_ISSUERS", "DEMSD_ISSUERS_CA_FILE", "DEMS_CA_FILE",
 	}
 )
 
-// pack puts this server's keys, its settings and the files that these name into an invitation.
+// pack adds this server's keys, its settings, and the files that the settings refer to, to the invitation into. It also
+// adds a note on each thing that cannot be transferred.
 func (h *Host) pack(ctx context.Context, c *config, into *invitation) error {
 	into.Settings, into.Files = map[string]map[string]string{}, map[string][]byte{}
 	err := errors.Join(
@@ -68,8 +69,9 @@ func (i *invitation) note(format string, arguments ...any) {
 	i.Notes = append(i.Notes, fmt.Sprintf(format, arguments...))
 }
 
-// packFolder packs the files of dir that match patterns, for the folder target. Each pattern has to match. It follows
-// no link out of dir, which may belong to the servers' user.
+// packFolder adds the files in dir that match patterns, to be written to the directory target on the new server. Each
+// pattern must match at least one file. packFolder follows no symbolic link out of dir, because it runs as root, and
+// the services' user may be able to create links there.
 func (i *invitation) packFolder(dir, target string, patterns ...string) error {
 	folder, err := os.OpenRoot(dir)
 	if err != nil {
@@ -91,7 +93,8 @@ func (i *invitation) packFolder(dir, target string, patterns ...string) error {
 	return nil
 }
 
-// packFile packs the file name, and returns its path on the new server. That is always in /etc/dems.
+// packFile adds the file name to the invitation into, and returns its path on the new server. A file from outside
+// configDir goes below copiesDir.
 func (h *Host) packFile(name string, into *invitation) (target string, err error) {
 	target = path.Join("/", strings.TrimPrefix(name, h.Root+"/"))
 	if !strings.HasPrefix(target, configDir+"/") {
@@ -101,6 +104,8 @@ func (h *Host) packFile(name string, into *invitation) (target string, err error
 	return target, err
 }
 
+// packSettings adds the variables of the configuration file conf to the invitation into, with the files that they refer
+// to.
 func (h *Host) packSettings(conf string, into *invitation) error {
 	file, err := envfile.Read(h.Root + conf)
 	if err != nil {
@@ -113,10 +118,14 @@ func (h *Host) packSettings(conf string, into *invitation) error {
 
 	for name, value := range values {
 		switch {
-		case !strings.HasSuffix(name, "_LISTEN") || isLoopback(localAddress(value)): // as with :9100, it suits any machine
+		case !strings.HasSuffix(name, "_LISTEN") || isLoopback(localAddress(value)):
+			// Keep the variable. It is not a listening address, or it is one that works on any machine, such as :9100
+			// or 127.0.0.1:9100.
 		case name == "DEMSD_LISTEN" || name == "DEMSD_REDIRECT_LISTEN":
 			values[name] = ":" + portOf(value)
-		default: // without its host, it might be open to the world
+		default:
+			// The value specifies this server's own host, which the new server cannot listen on. Keeping only the port
+			// could expose a private service, such as the metrics, to the internet.
 			delete(values, name)
 			into.note("%s contains an address of the inviting server, so it is "+
 				"not transferred. Set it in %s.", name, conf)
@@ -135,7 +144,8 @@ func (h *Host) packSettings(conf string, into *invitation) error {
 	return nil
 }
 
-// packKeysOfIssuers packs the key sets that the file issuers names, and has the packed file name their copies.
+// packKeysOfIssuers adds the key files that the identity providers in the file issuers refer to. It rewrites the
+// invitation's copy of that file, so that it points to the key files' paths on the new server.
 func (h *Host) packKeysOfIssuers(issuers string, into *invitation) error {
 	target := into.Settings[frontEndConf]["DEMSD_ISSUERS"]
 	var entries []map[string]any
@@ -156,7 +166,7 @@ func (h *Host) packKeysOfIssuers(issuers string, into *invitation) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", issuers, err)
 		}
-		entry["keys"], _ = filepath.Rel(path.Dir(target), copied) // both are absolute
+		entry["keys"], _ = filepath.Rel(path.Dir(target), copied) // cannot fail, because both paths are absolute
 	}
 
 	var err error

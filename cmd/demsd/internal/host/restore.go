@@ -17,19 +17,22 @@ import (
 	"dems/node/storage"
 )
 
-// Restored describes a server that runs with the data of a backup.
+// Restored describes a server after Restore or GoAlone. Dir is its data directory.
 type Restored struct {
 	Dir     string
-	Former  string   // the folder with the data from before; "" if there was none
-	Revived []string // subjects whose revocation is undone, if the server could still name them
+	Former  string   // the directory with the previous data; "" if there was none
+	Revived []string // subjects whose revocation the restore has undone, if the previous cluster could list them
 
-	Leftovers []string         // a sentence on each folder that earlier runs have left
-	Others    []cluster.NodeID // that were members before
-	Published []string         // the domain's addresses, if those of the others still seem to be among them
+	Leftovers []string         // a sentence about each directory that earlier runs have left
+	Others    []cluster.NodeID // the other members of the previous cluster
+	Published []string         // the domain's addresses in DNS, if they still seem to include those of Others
 }
 
-// Restore gives the node a new data folder, which fill makes from a backup. The services run on until that folder
-// is complete. If the result is nil, the node has the data that it had. Otherwise an error is about the front end.
+// Restore replaces the node's data directory with a new one, into which fill restores a backup. The services keep
+// running until fill has returned.
+//
+// If the first result is nil, the restore has failed, and the node keeps its previous data. If both results are not
+// nil, the data was restored, and the error concerns the front end.
 func (h *Host) Restore(ctx context.Context, othersStopped bool, fill func(dir string) error) (*Restored, error) {
 	lock, err := h.lockMachine(ctx)
 	if err != nil {
@@ -47,7 +50,8 @@ func (h *Host) Restore(ctx context.Context, othersStopped bool, fill func(dir st
 	return h.replaceFolder(ctx, c, fill)
 }
 
-// replaceFolder is Restore after its checks.
+// replaceFolder implements Restore, once the caller has locked the machine and checked that the other servers are
+// stopped.
 func (h *Host) replaceFolder(ctx context.Context, c *config, fill func(dir string) error) (*Restored, error) {
 	others := h.membership(c).Others()
 	restored := &Restored{
@@ -66,7 +70,7 @@ func (h *Host) replaceFolder(ctx context.Context, c *config, fill func(dir strin
 	}
 
 	var revoked []cluster.Revocation
-	if len(restored.Others) == 0 { // otherwise no majority is left to ask
+	if len(restored.Others) == 0 { // with the other servers stopped, no majority could respond
 		revoked = h.formerRevocations(ctx, c)
 	}
 	if err := h.switchFolder(ctx, c, dir, spare); err != nil {
@@ -86,8 +90,9 @@ func (h *Host) replaceFolder(ctx context.Context, c *config, fill func(dir strin
 	return restored, err
 }
 
-// switchFolder restarts the node with the data of spare, which gets the former data. If that fails, it goes back.
-// The front end is stopped meanwhile, so going back loses no sale.
+// switchFolder swaps the directories dir and spare, and starts the node with the new data. If that fails, it swaps them
+// back, deletes the new data, and restarts the services. The front end stays stopped in between, so swapping back
+// cannot lose a write.
 func (h *Host) switchFolder(ctx context.Context, c *config, dir, spare string) error {
 	uninterruptible := context.WithoutCancel(ctx) // an interruption must not leave the services stopped
 	resume, err := h.pause(ctx)
@@ -106,15 +111,16 @@ func (h *Host) switchFolder(ctx context.Context, c *config, dir, spare string) e
 		}
 	}
 
-	// Until the names are on the disk, a power cut could give the node the folder that is being deleted.
+	// Delete spare only once the swap back is durable. Otherwise, after a power cut, dir could again be the directory
+	// that was being deleted.
 	if durable.SyncFolder(filepath.Dir(dir)) == nil {
 		err = errors.Join(err, os.RemoveAll(spare))
 	}
 	return unchanged(errors.Join(err, resume()))
 }
 
-// stopAndExchange stops the services, and swaps two folders or neither. With two renames, a power cut between them
-// would leave no folder.
+// stopAndExchange stops the services, and atomically swaps the directories dir and spare. With two renames instead, a
+// power cut between them would leave no data directory.
 func (h *Host) stopAndExchange(ctx context.Context, dir, spare string) error {
 	if err := h.systemctl(ctx, "stop", frontEndUnit, nodeUnit); err != nil {
 		return err
@@ -123,7 +129,7 @@ func (h *Host) stopAndExchange(ctx context.Context, dir, spare string) error {
 		return err
 	}
 
-	lock, err := storage.Lock(ctx, dir) // somebody may run a node by hand
+	lock, err := storage.Lock(ctx, dir) // fails if a node was started manually on dir
 	if err != nil {
 		return err
 	}
@@ -139,7 +145,8 @@ func (h *Host) stopAndExchange(ctx context.Context, dir, spare string) error {
 	return nil
 }
 
-// copyOwner gives a tree to the owner of a folder. If that is root, systemd passes it on when it starts the node.
+// copyOwner changes the owner of the directory to, and of everything in it, to the owner of the directory from. If that
+// is root, systemd changes it to the services' user when it starts the node (StateDirectory).
 func copyOwner(from, to string) error {
 	var owner syscall.Stat_t
 	if err := syscall.Stat(from, &owner); err != nil {
@@ -171,7 +178,8 @@ func (h *Host) formerRevocations(ctx context.Context, c *config) []cluster.Revoc
 	return list.Revocations
 }
 
-// undoneRevocations waits for the front end, and returns the subjects of the former revocations that the cluster lacks now.
+// undoneRevocations waits for the front end, and returns the subjects of the revocations in former that the restored
+// cluster does not have.
 func (h *Host) undoneRevocations(ctx context.Context, c *config, former []cluster.Revocation) (subjects []string, err error) {
 	api, err := h.connect(c, bySocket)
 	if err != nil {

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// The status advises this restore when data was deleted under the only node.
+// The cluster status recommends this restore if the data directory of the only node was deleted while the node was
+// running.
 func TestRestoreReplacesDeletedData(t *testing.T) {
 	for _, deleted := range []string{"raft.db", "."} {
 		s := newFakeServer(t)

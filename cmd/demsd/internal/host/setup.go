@@ -17,36 +17,38 @@ import (
 	"dems/internal/stored/memberfile"
 )
 
-// Options are what the operator asks of a setup.
+// Options are the operator's choices for Setup.
 type Options struct {
-	Domains      []string // the first one is that of links
+	Domains      []string // the first is used in the front end's URL and in the sign-in link
 	City         dems.NamedCity
 	Zone         string
-	Manager      dems.UserID       // gets the link
-	NodeListen   string            // of a new node
-	FrontEnd     map[string]string // variables that the operator has given; "" removes one
-	CAFile       string            // the roots of the front end's certificate; "" keeps them as they are
+	Manager      dems.UserID       // the manager for whom a sign-in link is printed
+	NodeListen   string            // the node's UDP address; ignored if the node is already configured
+	FrontEnd     map[string]string // variables to set in frontend.conf; the value "" removes one
+	CAFile       string            // root certificates for verifying the HTTPS certificate; "" keeps the current setting
 	AcceptsTerms bool
-	StartOver    bool // begin without data, although the server has had some
-	NewKeys      bool // replace the authority, the key of tokens, the ACME account and all certificates
+	StartOver    bool // start with an empty cluster, although the server has had data before
+	NewKeys      bool // replace the cluster CA, the token-signing key, the ACME account and all certificates
 	DryRun       bool
 
-	// Confirm asks the operator. It returns false if nobody can be asked.
+	// Confirm asks the operator a yes-or-no question. It returns false if there is no terminal.
 	Confirm func(ctx context.Context, question string) bool
 }
 
-// setup is one run of Setup.
+// setup is the state of one run of Setup. found is the configuration before the run, and wanted is the one to write.
+// record describes the cluster that the server already belongs to, if any.
 type setup struct {
 	*Host
 	Options
 	found, wanted *config
 	record        memberfile.Record
-	isEmpty       bool   // the data folder holds no cluster
-	startsOver    bool   // the recorded cluster is given up
-	warnings      string // lines for the end
+	isEmpty       bool   // the data directory holds no cluster
+	startsOver    bool   // the cluster in record is abandoned for a new one
+	warnings      string // printed at the end of the summary
 }
 
-// Setup makes this machine serve a box office, and prints a manager's link.
+// Setup configures and starts a node and a front end on this machine, turns on backups, and prints a sign-in link for a
+// manager. On a server that is already set up, it applies the changes in options.
 func (h *Host) Setup(ctx context.Context, options Options) error {
 	if !options.DryRun {
 		lock, err := h.lockMachine(ctx)
@@ -103,7 +105,7 @@ func (s *setup) steps() (steps []step) {
 	}...)
 }
 
-// describe is the dry run.
+// describe prints what a real run would do, for --dry-run.
 func (s *setup) describe() error {
 	var text strings.Builder
 	text.WriteString("This is a dry run, which changes nothing. Setup would:\n")
@@ -129,7 +131,7 @@ func (s *setup) describe() error {
 	return err
 }
 
-// retireKeys stops the services, and sets all their keys aside.
+// retireKeys stops the services, marks the ACME account for deactivation, and moves all keys aside.
 func (s *setup) retireKeys(ctx context.Context) error {
 	if err := s.systemctl(ctx, "stop", frontEndUnit, nodeUnit); err != nil {
 		return err
@@ -148,14 +150,16 @@ func (s *setup) configure(ctx context.Context) error {
 		return err
 	}
 
-	// The front end of an unfinished setup may be pausing after a refusal of its authority. A restart ends the pause.
+	// Restart the front end if its configuration has changed, and also after an unfinished setup. In that case, it may
+	// be in a long pause after the ACME CA rejected its order, and a restart makes it try again immediately.
 	if s.found.frontEnd == s.wanted.frontEnd && s.wasFinished() {
 		return nil
 	}
 	return s.systemctl(context.WithoutCancel(ctx), "try-restart", frontEndUnit)
 }
 
-// wasFinished reports whether an earlier setup has reached the front end. It writes demsctl's file after that.
+// wasFinished reports whether an earlier setup got as far as a working front end. Only then does prepareCluster write
+// demsctl.conf.
 func (s *setup) wasFinished() bool { return s.found.client != "" }
 
 func (s *setup) start(ctx context.Context) error {
@@ -173,10 +177,11 @@ func (s *setup) start(ctx context.Context) error {
 	return s.systemctl(ctx, "enable", "--now", nodeUnit, frontEndUnit)
 }
 
-// notePending records whether the cluster needs the production settings. It must run before the node starts, because
-// a new cluster then looks like any other.
+// notePending creates or removes pendingFile, depending on whether the cluster needs the production settings. It must
+// run before the node starts, because afterwards a new cluster cannot be distinguished from an existing one.
 func (s *setup) notePending() error {
-	// A server can join another cluster after an interrupted setup of its own.
+	// A server may have joined another cluster after its own setup was interrupted. The pendingFile from that setup
+	// must not change the other cluster's settings.
 	if !s.isOneOfSeveral() && production.IsPending(s.isEmpty || s.has(pendingFile), s.dataFolder(s.wanted)) {
 		return durable.Write(s.Root+pendingFile, 0o644, nil)
 	}
@@ -190,7 +195,8 @@ func (s *setup) clearPending() error {
 	return durable.SyncFolder(s.Root + configDir)
 }
 
-// startOver lets the node found a cluster once more. A front end that ran on would keep to the former one.
+// startOver moves the data aside and deletes the members file, so that the node bootstraps a new cluster. It also stops
+// the front end, which would otherwise accept only the previous cluster.
 func (s *setup) startOver(ctx context.Context) error {
 	if err := s.systemctl(ctx, "stop", frontEndUnit, nodeUnit); err != nil {
 		return err
@@ -201,7 +207,8 @@ func (s *setup) startOver(ctx context.Context) error {
 	return os.Remove(s.Root + membersFile)
 }
 
-// prepareCluster waits for HTTPS, changes the defaults that do not suit one venue, and lets root's demsctl in.
+// prepareCluster waits until the front end serves HTTPS, and applies the production settings if the cluster is new. It
+// then writes demsctl.conf, with which root can use demsctl.
 func (s *setup) prepareCluster(ctx context.Context) error {
 	way := byDomain
 	if s.isOneOfSeveral() {
@@ -231,7 +238,7 @@ func (s *setup) prepareCluster(ctx context.Context) error {
 	return s.write(clientConf, 0o600, s.found.client, s.wanted.client)
 }
 
-// printSummary prints the manager's link, and what to do next.
+// printSummary prints the manager's sign-in link and the next steps.
 func (s *setup) printSummary() error {
 	signer, err := access.LoadSigner(s.Root + tokenKey)
 	if err != nil {
@@ -253,7 +260,9 @@ Next: set up copying of backups to another machine (see %[4]s), and import your 
 
 func (s *setup) isOneOfSeveral() bool { return len(s.record.Others()) > 0 }
 
-// notes returns a line on the settings that a purge has removed, or that only this one of several servers has now.
+// notes returns a line for the summary in two cases, and otherwise "":
+//   - The server has data but had no configuration, as after a purge of the package, so its earlier settings are lost.
+//   - The server is one of several, and this run has changed settings that the operator must also change on the others.
 func (s *setup) notes() string {
 	if s.found.node == "" && !s.isEmpty {
 		return "note: this server is using its previous data and keys again. Its previous settings are gone, " +

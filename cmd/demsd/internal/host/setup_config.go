@@ -10,7 +10,9 @@ import (
 	"dems/node/storage"
 )
 
-// checkExisting refuses a machine that has another purpose, or the data of another city.
+// checkExisting returns an error if the machine's existing configuration, keys or data do not allow this setup, for
+// example because it belongs to a manually deployed cluster, or has the data of another city. It also sets s.isEmpty
+// and s.startsOver.
 func (s *setup) checkExisting() error {
 	stored, err := storage.StoredCities(s.dataFolder(s.found))
 	if err != nil {
@@ -59,20 +61,24 @@ func (s *setup) checkExisting() error {
 	return err
 }
 
-// usesOwnNode reports whether the front end names one node, which may be that of its machine.
+// usesOwnNode reports whether the front end's DEMSD_NODES is a single address that can be the local node's. If the node
+// listens on all interfaces, any host with the same port counts.
 func (c *config) usesOwnNode() bool {
 	named, listen := c.frontEnd.Get("DEMSD_NODES"), c.node.Get("DEMSD_LISTEN")
 	return named == listen || named == localAddress(listen) || listen == ":"+portOf(named)
 }
 
-// checkMayBootstrap refuses to open an empty box office in the place of one whose folder is missing. Other letters show
-// that the operator wants a new one.
+// checkMayBootstrap is called if the data directory holds no cluster. It returns an error if the server has had a
+// cluster before, because the cause may be a disk that is not mounted, and an empty cluster must not silently take the
+// place of the real one. The operator can ask for a new cluster with --start-over, or by passing a city with a
+// different three-letter prefix.
 func (s *setup) checkMayBootstrap() error {
 	former, err := dems.ParseCities(s.found.node.Get("DEMSD_CITIES"))
 	hasOtherPrefix := err == nil && !former.Has(s.City.City)
 	s.startsOver = s.record.Exists && (s.StartOver || hasOtherPrefix)
 
-	// The node of a setup that was killed may be founding its cluster just now.
+	// A record with a node but no members is not a lost cluster. An earlier setup was killed, and its node may still be
+	// bootstrapping.
 	isBootstrapping := s.record.Node != "" && len(s.record.Members) == 0
 	if !s.record.Exists || s.startsOver || isBootstrapping {
 		return nil
@@ -84,14 +90,15 @@ func (s *setup) checkMayBootstrap() error {
 		s.dataFolder(s.found))
 }
 
-// wantedConfig returns the files as they shall be. Defaults go only into new files, so a repetition keeps what
-// the operator has edited.
+// wantedConfig returns the configuration that this setup will write. Defaults are added only to new files, so running
+// setup again keeps the operator's edits.
 func (s *setup) wantedConfig() *config {
 	c := *s.found
 
 	if c.node == "" {
 		id, address, listen := firstNode, s.NodeListen, s.NodeListen
-		if former := s.record.Members[s.record.Node]; former != "" { // the package was purged
+		if former := s.record.Members[s.record.Node]; former != "" {
+			// A purge of the package has removed node.conf, but the node's ID and address are still recorded.
 			id, address, listen = s.record.Node, former, listenAddress(former)
 		}
 		c.node = newFile("demsd node").With(s.nodeVariables(id, address, listen, s.dataFolder(s.found)))
@@ -123,7 +130,8 @@ func (s *setup) wantedConfig() *config {
 	return &c
 }
 
-// certificateVariables returns the changes that choose between files and an authority.
+// certificateVariables returns the changes to frontend.conf that select where the HTTPS certificate comes from: the
+// operator's files, or ACME. The value "" removes a variable.
 func (s *setup) certificateVariables() map[string]string {
 	found, changes := s.found.frontEnd, map[string]string{}
 	switch {
@@ -135,7 +143,7 @@ func (s *setup) certificateVariables() map[string]string {
 		}
 	case s.AcceptsTerms || found.Get("DEMSD_TLS_CERT") == "":
 		changes["DEMSD_TLS_CERT"], changes["DEMSD_TLS_KEY"] = "", ""
-		changes["DEMSD_ACME_ACCEPT_TERMS"] = "true" // checkTerms comes before any file is written
+		changes["DEMSD_ACME_ACCEPT_TERMS"] = "true" // checkTerms gets the consent before any file is written
 		changes["DEMSD_ACME_DOMAIN"] = strings.Join(s.Domains, ",")
 	}
 	return changes

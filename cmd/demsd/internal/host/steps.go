@@ -6,7 +6,8 @@ import (
 	"fmt"
 )
 
-// step is a part of a setup or a join. Both can be repeated after an interruption at any point.
+// step is one part of a setup or a join, with the title that is printed for it. Both commands must be safe to run again
+// after an interruption at any point.
 type step struct {
 	title string
 	do    func(context.Context) error
@@ -31,6 +32,7 @@ func firstFailure(ctx context.Context, checks ...func(context.Context) error) er
 	return nil
 }
 
+// unchanged adds the assurance to cause that the command has not changed anything.
 func unchanged(cause error) error { return fmt.Errorf("%w\nNothing was changed", cause) }
 
 var errBackup = errors.New("DEMS is running, but the backup failed")

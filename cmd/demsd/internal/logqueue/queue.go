@@ -1,7 +1,7 @@
-// Package logqueue keeps a program from waiting for the reader of its output.
+// Package logqueue buffers a program's output, so that a slow or stalled reader never blocks the program.
 //
-// It owns the lines that are not written yet, and never changes or reorders them. One goroutine writes while lines
-// wait. Nothing can end a write that blocks, so that goroutine may last as long as the process.
+// It owns the lines that have not been written yet, and never changes or reorders them. One goroutine runs while lines
+// are queued, and writes them. A blocked write cannot be cancelled, so that goroutine may last as long as the process.
 package logqueue
 
 import (
@@ -17,34 +17,38 @@ import (
 const (
 	// maxWaiting is how many bytes may wait before lines are dropped.
 	maxWaiting = 1 << 20
-	// pieceBytes is how much of a long line is written at once, so that a slow reader shows progress. No line
-	// counts for more, so a dump of all stacks leaves room for the lines after it.
+	// pieceBytes is the largest single write. A longer line is written in pieces, so that Flush can see a slow reader
+	// make progress. It is also the most that one line counts towards maxWaiting, so that a dump of all goroutines'
+	// stacks does not cause the following lines to be dropped.
 	pieceBytes = 32 << 10
-	// groupBytes is how much of short lines is written at once. A pipe keeps so many bytes together, so the lines of
-	// several processes do not mix.
+	// groupBytes is the size up to which short lines are combined into one write. Writes of this size to a pipe are
+	// atomic (PIPE_BUF), so the lines of several processes do not mix.
 	groupBytes = 4096
-	// gatherPause is how long the writer waits for more lines before it ends. So a busy log needs few system calls.
+	// gatherPause is how long the goroutine waits for more lines when the queue is empty, before it exits. The lines
+	// that arrive meanwhile are written together, so a busy log needs few system calls.
 	gatherPause = 2 * time.Millisecond
-	// stallTimeout is how long Flush waits for a reader that takes nothing, and flushTimeout for a slow one.
+	// stallTimeout is how long Flush waits for a reader that makes no progress, and flushTimeout is how long it waits
+	// in total.
 	stallTimeout = 2 * time.Second
 	flushTimeout = 10 * time.Second
 )
 
 var errFull = errors.New("the log is not read fast enough")
 
-// Queue is a writer that never waits. Each write is one line. Its methods are safe for concurrent use.
+// Queue is a writer that never blocks. It treats each write as one line. Its methods are safe for concurrent use.
 type Queue struct {
 	to      io.Writer
 	dropped func()
-	pieces  atomic.Uint64 // that were written
+	pieces  atomic.Uint64 // the number of successful writes, by which Flush detects progress
 
 	mu      sync.Mutex
 	lines   [][]byte
-	waiting int           // the weight of the lines
-	drained chan struct{} // closed when the goroutine ends; nil while none runs
+	waiting int           // the sum of weight(line) over lines
+	drained chan struct{} // closed when drain returns; nil while drain is not running
 }
 
-// New returns a queue in front of a writer. It calls dropped for each line that finds no room, or whose write fails.
+// New returns a queue that writes its lines to the writer to. It calls dropped for each line that is lost because the
+// queue is full or a write fails.
 func New(to io.Writer, dropped func()) *Queue { return &Queue{to: to, dropped: dropped} }
 
 // Write adds a line even if the queue is full. It is for a few messages, such as the reason for an exit.
@@ -75,6 +79,7 @@ func (q *Queue) offer(line []byte) (int, error) {
 	return len(line), nil
 }
 
+// weight returns how many bytes line counts towards maxWaiting.
 func weight(line []byte) int { return min(len(line), pieceBytes) }
 
 func (q *Queue) addLocked(line []byte) {
@@ -115,7 +120,9 @@ func (q *Queue) write(group []byte) bool {
 	return true
 }
 
-// next takes the oldest line, and those after it that fit into groupBytes. If there is none, the goroutine has to end.
+// next removes the oldest line from the queue, and as many following lines as fit into groupBytes, and returns them as
+// group. isLast reports whether the queue is now empty. If it was empty already, next closes q.drained and returns no
+// lines, and drain must then return.
 func (q *Queue) next() (group []byte, lines int, isLast bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

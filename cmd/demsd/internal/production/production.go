@@ -1,7 +1,8 @@
-// Package production gives a new cluster the settings that suit a real box office. demsd setup and demsd dev --city
-// share it, so that a shop is developed under the rules that it will meet in production.
+// Package production applies the production settings to a new cluster: the city's time zone, no monthly limit, and
+// sales that stop when an event ends. demsd setup and demsd dev --city share it, so that an online shop is developed
+// under the same rules as in production.
 //
-// It changes nothing in any other cluster, and starts no goroutine.
+// It never changes the settings of an existing or restored cluster, and starts no goroutine.
 package production
 
 import (
@@ -16,16 +17,16 @@ import (
 )
 
 // IsPending reports whether the cluster with the data directories dirs is new, and still needs the production settings.
-// Call it before the nodes start, and store the result until Prepare has succeeded. wasPending is the stored result,
-// by which a later run completes an interrupted one.
+// Call it before the nodes start, and store the result until Prepare has succeeded. wasPending is the result that an
+// earlier run has stored, which lets this run complete an interrupted one.
 //
-// The cluster's own state cannot tell: the sample cities have a zone from the start, and an operator may have chosen
-// settings that equal the defaults.
+// The answer cannot be derived from the cluster's state. The sample cities have a time zone from the start, and an
+// operator may have deliberately chosen settings that equal the defaults.
 func IsPending(wasPending bool, dirs ...string) bool {
 	hasData := false
 	for _, dir := range dirs {
-		// The stored result may be about a cluster that a backup has replaced since. A node reports its damaged
-		// directory itself.
+		// A restored cluster keeps the settings of its backup, even if wasPending is left over from the cluster that it
+		// replaced. The error is ignored because a node reports a damaged directory when it starts.
 		if backup, _ := storage.StoredBackup(dir); backup != (cluster.BackupID{}) {
 			return false
 		}
@@ -84,7 +85,8 @@ func apply(ctx context.Context, api *client.Client, city dems.City, zone string)
 		}
 	}
 
-	// A sample city begins with another zone, by which no sales may close.
+	// Set the zone before turning on closeAtEnd. A sample city starts with its own default zone, and sales must not
+	// close according to that zone's time.
 	if _, err = api.PutCityZone(ctx, city, "", zone); err == nil && settings.CloseAtEnd != nil {
 		_, err = api.PutCloseAtEnd(ctx, true)
 	}
