@@ -149,8 +149,8 @@ func assemble(config Config) *Core {
 		},
 		checker: &health.Checker{
 			Members: tracker, Writes: writer, StrikesOf: strikes.StrikesOf, Cities: asker.FirstCities,
-			KnowsVoid: revocations.isInformed, Workers: group, Logger: logger,
-			FrontEnd: config.ID, Bulletin: config.Bulletin, Void: revocations.lastVoid,
+			KnowsRevocations: revocations.isInformed, Workers: group, Logger: logger,
+			FrontEnd: config.ID, Bulletin: config.Bulletin, RevokedBefore: revocations.lastKnown,
 			CannotWrite: condition.Condition{Grace: outageGrace},
 		},
 		rollbacks: &rollbackWatch{

@@ -16,16 +16,16 @@ type revocationWatch struct {
 	read    func(ctx context.Context) ([]cluster.Revocation, error)
 	revoked func(map[string]time.Time) // Config.Revoked; nil: nobody needs them
 
-	void atomic.Pointer[map[string]time.Time] // nil until a majority has said what is void
+	revokedBefore atomic.Pointer[map[string]time.Time] // nil until a majority has said what is void
 }
 
 // isInformed reports whether Config.Revoked has what it needs to check tokens.
-func (w *revocationWatch) isInformed() bool { return w.revoked == nil || w.void.Load() != nil }
+func (w *revocationWatch) isInformed() bool { return w.revoked == nil || w.revokedBefore.Load() != nil }
 
-// lastVoid returns the revocations as far as they are known.
-func (w *revocationWatch) lastVoid() map[string]time.Time {
-	if void := w.void.Load(); void != nil {
-		return *void
+// lastKnown returns the revocations as far as they are known.
+func (w *revocationWatch) lastKnown() map[string]time.Time {
+	if revokedBefore := w.revokedBefore.Load(); revokedBefore != nil {
+		return *revokedBefore
 	}
 	return nil
 }
@@ -48,7 +48,7 @@ func (w *revocationWatch) run(ctx context.Context) {
 			continue
 		}
 		w.revoked(cluster.VoidBefore(revocations))
-		w.void.Store(new(cluster.VoidBefore(revocations)))
+		w.revokedBefore.Store(new(cluster.VoidBefore(revocations)))
 		known = newest
 	}
 }

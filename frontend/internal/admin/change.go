@@ -69,7 +69,7 @@ func (o *Operator) askChange(
 	}
 
 	// A leader of version 0.2.0 raises to level 2 whatever it is asked for.
-	isRaise, present := change.Kind == cluster.Raise, max(status.Topology.Level, cluster.Level1)
+	isRaise, current := change.Kind == cluster.Raise, max(status.Topology.Level, cluster.Level1)
 	tooOld := func() cluster.Changed {
 		if isRaise {
 			return quorum.RaiseBlocked(change.Level, o.blockingNodes(ctx, &status, change.Level)...)
@@ -78,8 +78,8 @@ func (o *Operator) askChange(
 	}
 
 	switch {
-	case isRaise && change.Level < present:
-		return quorum.LevelNeverFalls(present, change.Level), nil
+	case isRaise && change.Level < current:
+		return quorum.LevelNeverFalls(current, change.Level), nil
 	case isRaise && !feature.Has(change.Level, feature.Topology): // the cluster has that level
 		return cluster.Changed{}, nil
 	case isRaise && status.MaxLevel < change.Level, !feature.Has(status.MaxLevel, feature.Topology):

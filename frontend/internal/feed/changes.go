@@ -128,7 +128,7 @@ func (f *Follower) reach(ctx context.Context, history *knownHistory, at dems.Pos
 	defer cancel()
 
 	for at.Index > max(history.end.Index, history.applied) {
-		if at.Index > history.ordered {
+		if at.Index > history.appliedAtMost {
 			return nil, dems.Errorf(dems.HistoryGone, "The position %s does not exist in this cluster, whose history ends at %s. "+
 				"If the cluster was restored or rolled back, start again from GET /v1/export.", at, history.end)
 		}
@@ -186,8 +186,8 @@ func (f *Follower) beforeRecent(
 
 // visit calls look with the changes of a sealed segment. If none can match filter, it returns their mentions instead.
 func (f *Follower) visit(
-	ctx context.Context, segment *cluster.Segment, filter *dems.ChangeFilter, look func([]dems.Change),
-) (passed *mentions, err error) {
+	ctx context.Context, segment *cluster.Segment, filter *dems.ChangeFilter, consume func([]dems.Change),
+) (skipped *mentions, err error) {
 	if !filter.IsZero() {
 		known, err := f.segments.mentionsOf(ctx, segment)
 		if err != nil || !known.mayMatch(filter) {
@@ -205,7 +205,7 @@ func (f *Follower) visit(
 	}
 	defer f.segments.release(cached)
 
-	look(cached.changes)
+	consume(cached.changes)
 	return nil, nil
 }
 
@@ -220,12 +220,12 @@ type scan struct {
 	moved   bool          // it has looked at a change
 	scanned uint64        // facts in sealed segments
 	count   int           // changes that match
-	first   []dems.Change // of them, up to atOnce; copies, so that a consumer keeps no segment in memory
+	first   []dems.Change // of them, up to maxHeld; copies, so that a consumer keeps no segment in memory
 }
 
 // scan goes on with a search, until it stops or reaches the end of a history.
 func (f *Follower) scan(ctx context.Context, history *knownHistory, s *scan) error {
-	if err := history.keeps(s.at); err != nil {
+	if err := history.checkKept(s.at); err != nil {
 		return err
 	}
 
@@ -235,18 +235,18 @@ func (f *Follower) scan(ctx context.Context, history *knownHistory, s *scan) err
 			return nil
 		}
 
-		passed, err := f.visit(ctx, &sealed[0], &s.filter, s.look)
+		skipped, err := f.visit(ctx, &sealed[0], &s.filter, s.consume)
 		if err != nil {
 			return f.whyMissing(ctx, s.at, err)
 		}
 
 		s.scanned += sealed[0].Records
-		if passed != nil {
-			s.at, s.atTime, s.moved = passed.last, passed.lastTime, true
+		if skipped != nil {
+			s.at, s.atTime, s.moved = skipped.last, skipped.lastTime, true
 		}
 	}
 
-	s.look(history.changes)
+	s.consume(history.changes)
 	return nil
 }
 
@@ -264,8 +264,8 @@ func (s *scan) isOver() bool { return s.count == s.limit || s.bounded && s.scann
 // stopsShort reports whether a history has changes at which the search has not looked.
 func (s *scan) stopsShort(history *knownHistory) bool { return s.at.Compare(history.end) < 0 }
 
-// atOnce returns how many changes the search holds.
-func (s *scan) atOnce() int {
+// maxHeld returns how many changes the search holds.
+func (s *scan) maxHeld() int {
 	if s.filter.IsZero() {
 		return unfilteredAtOnce
 	}
@@ -273,28 +273,28 @@ func (s *scan) atOnce() int {
 }
 
 // look takes the changes of one segment that are new and match, until the page is full.
-func (s *scan) look(changes []dems.Change) {
+func (s *scan) consume(changes []dems.Change) {
 	changes = changesAfter(changes, s.at)
-	atOnce, looked := s.atOnce(), 0
+	maxHeld, examined := s.maxHeld(), 0
 
 	if s.filter.IsZero() { // all match, so most need no look
-		looked = min(len(changes), s.limit-s.count)
-		s.count += looked
-		s.first = append(s.first, changes[:min(looked, atOnce-len(s.first))]...)
+		examined = min(len(changes), s.limit-s.count)
+		s.count += examined
+		s.first = append(s.first, changes[:min(examined, maxHeld-len(s.first))]...)
 	}
-	for ; looked < len(changes) && s.count < s.limit; looked++ {
-		if !s.filter.Matches(&changes[looked]) {
+	for ; examined < len(changes) && s.count < s.limit; examined++ {
+		if !s.filter.Matches(&changes[examined]) {
 			continue
 		}
 
 		s.count++
-		if len(s.first) < atOnce {
-			s.first = append(s.first, changes[looked])
+		if len(s.first) < maxHeld {
+			s.first = append(s.first, changes[examined])
 		}
 	}
 
-	if looked > 0 {
-		s.at, s.atTime, s.moved = changes[looked-1].ID, changes[looked-1].Time, true
+	if examined > 0 {
+		s.at, s.atTime, s.moved = changes[examined-1].ID, changes[examined-1].Time, true
 	}
 }
 
@@ -302,8 +302,8 @@ func (s *scan) look(changes []dems.Change) {
 // the failure.
 func (f *Follower) whyMissing(ctx context.Context, after dems.Position, failure error) error {
 	history, err := f.fresh(ctx)
-	if err == nil && history.keeps(after) != nil {
-		return history.keeps(after)
+	if err == nil && history.checkKept(after) != nil {
+		return history.checkKept(after)
 	}
 	return failure
 }
@@ -326,10 +326,10 @@ func (f *Follower) changesOf(ctx context.Context, found *scan) iter.Seq2[*dems.C
 			}
 
 			next := &scan{filter: found.filter, at: some[len(some)-1].ID, first: buffer[:0]}
-			next.limit = min(left, next.atOnce())
+			next.limit = min(left, next.maxHeld())
 			err := f.scan(ctx, f.known.Load(), next)
 			if err == nil && next.count < next.limit {
-				err = errWentBack(found.at)
+				err = errRolledBack(found.at)
 			}
 			if err != nil {
 				yield(nil, err)

@@ -24,7 +24,7 @@ func checkCluster(clusterID string, at dems.Position, check string) error {
 func (f *Follower) verify(
 	ctx context.Context, history *knownHistory, clusterID string, at dems.Position, check string,
 ) (string, error) {
-	if err := history.keeps(at); err != nil {
+	if err := history.checkKept(at); err != nil {
 		return "", err
 	}
 
@@ -59,12 +59,12 @@ func (f *Follower) verify(
 		actual = bookmark.OfChange(clusterID, at, changes[i].Time)
 	}
 	if check != "" && check != actual {
-		return "", errWentBack(at)
+		return "", errRolledBack(at)
 	}
 	return actual, nil
 }
 
-func errWentBack(at dems.Position) error {
+func errRolledBack(at dems.Position) error {
 	return dems.Errorf(dems.HistoryGone, "The history up to %s differs from the one that you have read, because the nodes were "+
 		"rolled back and are reusing positions. Start again from GET /v1/export.", at)
 }

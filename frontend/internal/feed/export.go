@@ -29,9 +29,9 @@ const (
 var exportLeads = [...]uint64{8, 32, 128, 512, 8, 32, 128, 2048}
 
 var (
-	errWrongPart = errors.New("its lines are not those of the majority")
-	errNoExport  = errors.New("no majority gave the same export")
-	errNoVoter   = errors.New("the voters have changed")
+	errWrongPart   = errors.New("its lines are not those of the majority")
+	errNoExport    = errors.New("no majority gave the same export")
+	errOtherVoters = errors.New("the voters have changed")
 )
 
 // Export is frontend.Feed.Export. All voters make the export of the same state, and send only the digests of its
@@ -78,14 +78,14 @@ type exportRun struct {
 
 // run returns errNoExport, and has not called begin, if no majority agrees.
 func (r *exportRun) run(ctx context.Context, begin func(Export) (io.Writer, error)) error {
-	var keepers sync.WaitGroup
-	defer keepers.Wait()
+	var requests sync.WaitGroup
+	defer requests.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
 	answers := make(chan *cluster.ExportSummary, len(r.view.Voters))
 	for _, n := range r.view.Voters {
-		keepers.Go(func() { r.keep(ctx, n, answers) })
+		requests.Go(func() { r.askSummary(ctx, n, answers) })
 	}
 
 	var summaries []*cluster.ExportSummary
@@ -105,7 +105,7 @@ func (r *exportRun) run(ctx context.Context, begin func(Export) (io.Writer, erro
 
 // keep has a node keep its export until ctx ends. It answers once: with the summary, or with nil if there is
 // none that counts.
-func (r *exportRun) keep(ctx context.Context, n *members.Node, answers chan<- *cluster.ExportSummary) {
+func (r *exportRun) askSummary(ctx context.Context, n *members.Node, answers chan<- *cluster.ExportSummary) {
 	var once sync.Once
 	defer once.Do(func() { answers <- nil })
 
@@ -124,7 +124,7 @@ func (r *exportRun) keep(ctx context.Context, n *members.Node, answers chan<- *c
 			slow.Reset(exportStepTimeout)
 			return nil
 		case !r.follower.counts(r.view, n, progress.Witness):
-			return errNoVoter
+			return errOtherVoters
 		}
 
 		slow.Stop()

@@ -27,8 +27,8 @@ const (
 	// firstPatience is how long the follower waits for more nodes when those of a majority are not equally
 	// far, or differ. It doubles with each round.
 	firstPatience = 5 * time.Millisecond
-	// followerRest is how long segments stay in the cache after the last consumer has left.
-	followerRest = time.Minute
+	// cacheIdleTimeout is how long segments stay in the cache after the last consumer has left.
+	cacheIdleTimeout = time.Minute
 )
 
 // Follower learns the history from a majority, for all consumers of a front end. It asks the nodes nothing
@@ -41,7 +41,7 @@ type Follower struct {
 	require      Require
 	segments     *segmentCache
 	known        atomic.Pointer[knownHistory] // never nil; the result of the last refresh that succeeded
-	learnt       *knownHistory                // of the last round; only run uses it
+	lastRound    *knownHistory                // of the last round; only run uses it
 	applied      atomic.Uint64                // the highest index that a majority has reported
 	wanted       wait.Signal                  // somebody waits for the next refresh
 	urgent       wait.Signal                  // and not merely for news
@@ -68,8 +68,8 @@ func NewFollower(
 		members: tracker, workers: group, logger: logger, acknowledged: acknowledged, require: require,
 		segments: newSegmentCache(tracker, group, logger), wanted: wait.NewSignal(), urgent: wait.NewSignal(),
 	}
-	f.learnt = new(knownHistory)
-	f.known.Store(f.learnt)
+	f.lastRound = new(knownHistory)
+	f.known.Store(f.lastRound)
 	return f
 }
 
@@ -124,14 +124,14 @@ func (f *Follower) Run(ctx context.Context) {
 
 // awaitConsumer waits until a refresh is wanted. It reports false if ctx ends first.
 func (f *Follower) awaitConsumer(ctx context.Context) bool {
-	rest := time.NewTimer(followerRest)
-	defer rest.Stop()
+	idle := time.NewTimer(cacheIdleTimeout)
+	defer idle.Stop()
 
 	for {
 		select {
 		case <-f.wanted:
 			return true
-		case <-rest.C:
+		case <-idle.C:
 			f.segments.clear()
 		case <-ctx.Done():
 			return false
@@ -147,10 +147,10 @@ func (f *Follower) refresh(ctx context.Context) error {
 	goal := cluster.HistoryMark{Segment: math.MaxUint64}
 	answered := false
 	for patience := firstPatience; ctx.Err() == nil; patience = min(2*patience, members.NodeTimeout/2) {
-		before := f.learnt
+		before := f.lastRound
 		known, replies := f.round(ctx, before, &goal, patience)
 		f.segments.open.Store(known.mark.Segment)
-		f.learnt = known
+		f.lastRound = known
 		if known.mark.Compare(goal) >= 0 {
 			f.known.Store(known)
 			return nil
@@ -227,7 +227,7 @@ func (f *Follower) round(
 
 	known = before.with(&news)
 	atLeast, atMost := replies.Applied(view.Majority())
-	known.applied, known.ordered = max(f.applied.Load(), atLeast), atMost
+	known.applied, known.appliedAtMost = max(f.applied.Load(), atLeast), atMost
 	f.applied.Store(known.applied)
 	return known, true
 }

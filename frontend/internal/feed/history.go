@@ -17,8 +17,8 @@ type knownHistory struct {
 	mark    cluster.HistoryMark // the end of the tail
 	end     dems.Position       // of the last change, or the floor
 
-	applied uint64 // a majority has applied this index
-	ordered uint64 // no majority had applied a later one when the nodes were last asked
+	applied       uint64 // a majority has applied this index
+	appliedAtMost uint64 // no majority had applied a later one when the nodes were last asked
 }
 
 // with returns the history with what follows its mark.
@@ -68,7 +68,7 @@ func (h *knownHistory) appendFacts(data []byte) {
 func (h *knownHistory) floor() dems.Position { return h.origin.Floor }
 
 // keeps returns HistoryGone unless all changes after a position are kept.
-func (h *knownHistory) keeps(after dems.Position) error {
+func (h *knownHistory) checkKept(after dems.Position) error {
 	if after.Compare(h.floor()) >= 0 {
 		return nil
 	}

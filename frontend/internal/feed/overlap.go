@@ -38,7 +38,7 @@ func (h *knownHistory) dropOverlap(news *cluster.HistoryNews) bool {
 		news.Sealed = news.Sealed[1:]
 		return repeated.Digest == h.sealed[len(h.sealed)-1].Digest
 	case len(news.Sealed) > 0:
-		return h.tailBegins(&news.Sealed[0])
+		return h.beginsLikeTail(&news.Sealed[0])
 	}
 
 	known := h.tail[from.Offset:]
@@ -47,9 +47,9 @@ func (h *knownHistory) dropOverlap(news *cluster.HistoryNews) bool {
 	return bytes.HasPrefix(known, repeated)
 }
 
-// tailBegins reports whether a sealed segment begins with the same fact as the tail. Then the earlier segments
+// beginsLikeTail reports whether a sealed segment begins with the same fact as the tail. Then the earlier segments
 // are the same, and the sealed one takes the tail's place.
-func (h *knownHistory) tailBegins(sealed *cluster.Segment) bool {
+func (h *knownHistory) beginsLikeTail(sealed *cluster.Segment) bool {
 	if len(h.tail) == 0 {
 		return true
 	}

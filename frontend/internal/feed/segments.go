@@ -75,8 +75,8 @@ const (
 
 // segmentPool is some loaded segments.
 type segmentPool struct {
-	used        list.List // of their numbers, the longest unused first
-	bytes, most int
+	used            list.List // of their numbers, the longest unused first
+	bytes, maxBytes int
 }
 
 // cachedSegment is a segment that has its contents, or an error, once ready is closed.
@@ -147,7 +147,7 @@ func newSegmentCache(tracker *members.Tracker, group *work.Group, logger *slog.L
 	return &segmentCache{
 		members: tracker, workers: group, logger: logger, loads: make(chan struct{}, maxSegmentLoads),
 		held: map[uint64]*cachedSegment{}, mentions: map[cluster.Digest]*mentions{},
-		pools: [...]segmentPool{visited: {most: visitedBytes}, streamed: {most: streamedBytes}},
+		pools: [...]segmentPool{visited: {maxBytes: visitedBytes}, streamed: {maxBytes: streamedBytes}},
 	}
 }
 
@@ -220,11 +220,11 @@ func (c *segmentCache) find(described *cluster.Segment, in pool) *cachedSegment 
 		cached.readers++
 		isLoaded := cached.use != nil
 		if isLoaded {
-			c.leaveLocked(cached)
+			c.removeFromPoolLocked(cached)
 		}
 		cached.pool = max(cached.pool, in)
 		if isLoaded {
-			c.enterLocked(described.Number, cached)
+			c.addToPoolLocked(described.Number, cached)
 		}
 		return cached
 	}
@@ -255,18 +255,18 @@ func (c *segmentCache) keep(number uint64, cached *cachedSegment) {
 		delete(c.held, number)
 		return
 	}
-	c.enterLocked(number, cached)
+	c.addToPoolLocked(number, cached)
 }
 
-// enterLocked makes a segment the newest of its pool, and drops others until it fits.
-func (c *segmentCache) enterLocked(number uint64, cached *cachedSegment) {
+// addToPoolLocked makes a segment the newest of its pool, and drops others until it fits.
+func (c *segmentCache) addToPoolLocked(number uint64, cached *cachedSegment) {
 	p := &c.pools[cached.pool]
-	c.shrinkLocked(p, p.most-cached.size)
+	c.shrinkLocked(p, p.maxBytes-cached.size)
 	cached.use = p.used.PushBack(number)
 	p.bytes += cached.size
 }
 
-func (c *segmentCache) leaveLocked(cached *cachedSegment) {
+func (c *segmentCache) removeFromPoolLocked(cached *cachedSegment) {
 	p := &c.pools[cached.pool]
 	p.used.Remove(cached.use)
 	p.bytes -= cached.size
@@ -290,7 +290,7 @@ func (c *segmentCache) shrinkLocked(p *segmentPool, bytes int) {
 
 func (c *segmentCache) dropLocked(number uint64) {
 	dropped := c.held[number]
-	c.leaveLocked(dropped)
+	c.removeFromPoolLocked(dropped)
 	delete(c.held, number)
 
 	if dropped.readers == 0 {

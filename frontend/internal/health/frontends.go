@@ -18,8 +18,8 @@ import (
 const (
 	// postInterval is how soon the problems of one front end reach the nodes, and from there another front end.
 	postInterval = 2 * time.Second
-	// missedAfter is how long a front end may be silent, as for a restart.
-	missedAfter = 15 * time.Second
+	// maxSilence is how long a front end may be silent, as for a restart.
+	maxSilence = 15 * time.Second
 )
 
 // ExchangeBulletins keeps this front end and the others informed of each other, and notices restarts, until ctx ends.
@@ -27,13 +27,13 @@ func (c *Checker) ExchangeBulletins(ctx context.Context) {
 	var known []cluster.Bulletin
 	var knownAt time.Time
 	for wait.For(ctx, postInterval) {
-		c.settleDoubt(ctx)
+		c.probeIfInDoubt(ctx)
 		c.restarts.note(c.askRegistrations(ctx))
 
 		view := c.Members.View()
 		boards := c.post(ctx, view)
 		if len(boards) < view.Majority() { // this front end may be the one that is cut off, so it misses nobody
-			c.heard.Store(new(stranded(boards, nil)))
+			c.heard.Store(new(cutOffFrontEnds(boards, nil)))
 			continue
 		}
 
@@ -41,7 +41,7 @@ func (c *Checker) ExchangeBulletins(ctx context.Context) {
 		now := time.Now()
 		known = remember(confirmed(boards, view.Majority()), known, now.Sub(knownAt))
 		knownAt = now
-		c.heard.Store(new(slices.Concat(known, stranded(boards, known))))
+		c.heard.Store(new(slices.Concat(known, cutOffFrontEnds(boards, known))))
 	}
 }
 
@@ -91,7 +91,7 @@ func confirms(theirs, b cluster.Bulletin) bool {
 	switch {
 	case theirs.Age > b.Age || theirs.IsPermanent != b.IsPermanent:
 		return false
-	case isMissed(b):
+	case isSilent(b):
 		return true // its content is not shown, and a node that has restarted since no longer has it
 	}
 	return slices.Equal(theirs.Problems, b.Problems) &&
@@ -100,11 +100,11 @@ func confirms(theirs, b cluster.Bulletin) bool {
 
 // stranded returns the front ends that tell some voter that they cannot write, and that are not running according to
 // known. A front end that reaches only a minority has no other way to say so. Nothing else is taken from a single node.
-func stranded(boards []board, known []cluster.Bulletin) (all []cluster.Bulletin) {
+func cutOffFrontEnds(boards []board, known []cluster.Bulletin) (all []cluster.Bulletin) {
 	byID := newestOfEach(known)
 	for _, own := range boards {
 		for id, b := range own {
-			if agreed, isKnown := byID[id]; isMissed(b) || isKnown && !isMissed(agreed) {
+			if agreed, isKnown := byID[id]; isSilent(b) || isKnown && !isSilent(agreed) {
 				continue
 			}
 			if at := slices.IndexFunc(b.Problems, func(p cluster.Problem) bool { return p.Code == cluster.CannotWrite }); at >= 0 {
@@ -170,21 +170,21 @@ func (c *Checker) frontEnds(own cluster.Bulletin) []cluster.FrontEndView {
 	if heard := c.heard.Load(); heard != nil {
 		all = append(all, *heard...)
 	}
-	return assessFrontEnds(all, c.Void())
+	return assessFrontEnds(all, c.RevokedBefore())
 }
 
 // assessFrontEnds judges each front end by its newest bulletin. Void has the revocations.
-func assessFrontEnds(all []cluster.Bulletin, void map[string]time.Time) (views []cluster.FrontEndView) {
+func assessFrontEnds(all []cluster.Bulletin, revokedBefore map[string]time.Time) (views []cluster.FrontEndView) {
 	newest := newestOfEach(all)
-	running := slices.DeleteFunc(slices.Collect(maps.Values(newest)), isMissed)
+	running := slices.DeleteFunc(slices.Collect(maps.Values(newest)), isSilent)
 
 	for _, id := range slices.Sorted(maps.Keys(newest)) {
 		b := newest[id]
-		isRetired := time.Since(void["frontend/"+id]) < b.Age+missedAfter // revoked since it was last heard
+		isRetired := time.Since(revokedBefore["frontend/"+id]) < b.Age+maxSilence // revoked since it was last heard
 
 		var problems []cluster.Problem
 		switch {
-		case !isMissed(b):
+		case !isSilent(b):
 			problems = slices.Concat(b.Problems, keyProblems(b, running))
 		case b.IsPermanent && !isRetired:
 			problems = append(problems, cluster.Problemf(cluster.Unreachable,
@@ -199,7 +199,7 @@ func assessFrontEnds(all []cluster.Bulletin, void map[string]time.Time) (views [
 	return views
 }
 
-func isMissed(b cluster.Bulletin) bool { return b.Age > missedAfter }
+func isSilent(b cluster.Bulletin) bool { return b.Age > maxSilence }
 
 // keyProblems compares the keys of own with those of all running front ends.
 func keyProblems(own cluster.Bulletin, running []cluster.Bulletin) (problems []cluster.Problem) {
@@ -211,11 +211,11 @@ func keyProblems(own cluster.Bulletin, running []cluster.Bulletin) (problems []c
 		}
 	}
 
-	if others := outvoting(own.TokenKeys, tokenKeys); others != "" {
+	if others := differingFrontEnds(own.TokenKeys, tokenKeys); others != "" {
 		problems = append(problems, cluster.Problemf(cluster.KeysDiffer, "Its token keys differ from those of %s, so a "+
 			"sign-in may work on only some servers. Copy the same tokens*.pub files to every server.", others))
 	}
-	if others := outvoting(own.Account, accounts); others != "" {
+	if others := differingFrontEnds(own.Account, accounts); others != "" {
 		problems = append(problems, cluster.Problemf(cluster.KeysDiffer, "Its ACME account differs from that of %s, so "+
 			"certificates may not renew. Copy account.key from there into its --acme-dir, and restart it.", others))
 	}
@@ -223,7 +223,7 @@ func keyProblems(own cluster.Bulletin, running []cluster.Bulletin) (problems []c
 }
 
 // outvoting lists the front ends whose key is not own, unless most have own. An empty key is not compared.
-func outvoting(own string, keys map[string]string) string {
+func differingFrontEnds(own string, keys map[string]string) string {
 	var others []string
 	same := 0
 	for _, id := range slices.Sorted(maps.Keys(keys)) {

@@ -13,7 +13,7 @@ import (
 func TestProblemsOfFrontEnds(t *testing.T) {
 	type b = cluster.Bulletin
 	failing := []cluster.Problem{{Code: cluster.BackupFailing}}
-	void := map[string]time.Time{"frontend/retired": time.Now(), "frontend/reissued": time.Now().AddDate(0, 0, -1)}
+	revokedBefore := map[string]time.Time{"frontend/retired": time.Now(), "frontend/reissued": time.Now().AddDate(0, 0, -1)}
 	for want, all := range map[string][]b{
 		"c keys_differ": {{FrontEnd: "a", TokenKeys: "1"}, {FrontEnd: "b", TokenKeys: "1"}, {FrontEnd: "c", TokenKeys: "2"}},
 		"a keys_differ, b keys_differ": {
@@ -31,7 +31,7 @@ func TestProblemsOfFrontEnds(t *testing.T) {
 		},
 	} {
 		var got []string
-		for _, view := range assessFrontEnds(all, void) {
+		for _, view := range assessFrontEnds(all, revokedBefore) {
 			for _, problem := range view.Problems.All() {
 				got = append(got, view.ID+" "+string(problem.Code))
 			}
@@ -79,7 +79,7 @@ func TestTwoServersNameTheWayOut(t *testing.T) {
 
 func TestOwnProblemsAreLines(t *testing.T) {
 	page := strings.Repeat("\xfcber\n", 7000)
-	c := &Checker{FrontEnd: "a", Void: func() map[string]time.Time { return nil }}
+	c := &Checker{FrontEnd: "a", RevokedBefore: func() map[string]time.Time { return nil }}
 	own := cluster.Bulletin{Problems: []cluster.Problem{{Code: cluster.RenewalFailing, Detail: page}}}
 	shown, err := c.frontEnds(own)[0].Problems.MarshalJSON()
 	if err != nil || len(shown) > 2*oneline.MaxDetailBytes || strings.Contains(string(shown), `\n`) {
@@ -109,7 +109,7 @@ func TestOneNodeCannotFalsifyFrontEnds(t *testing.T) {
 		boards := []board{newestOfEach(test.one), newestOfEach(test.two), newestOfEach(test.two)}
 		known := confirmed(boards, 2)
 		var got cluster.ProblemCode
-		for _, view := range assessFrontEnds(append(stranded(boards, known), known...), nil) {
+		for _, view := range assessFrontEnds(append(cutOffFrontEnds(boards, known), known...), nil) {
 			for _, problem := range view.Problems.All() {
 				got += problem.Code
 			}

@@ -85,7 +85,7 @@ func (c *Checker) readiness(ctx context.Context, ready int) []Check {
 		check("session", c.Writes.Session() != 0,
 			"the nodes have not opened a session for this front end yet"),
 		check("cities", c.Cities() != nil, "the registry has not been read yet"),
-		check("revocations", c.KnowsVoid(),
+		check("revocations", c.KnowsRevocations(),
 			"no majority has reported yet which tokens are revoked"),
 	}
 

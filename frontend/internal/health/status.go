@@ -27,14 +27,14 @@ type Checker struct {
 	StrikesOf func(id cluster.NodeID, incarnation uint64) int
 	// Cities returns the cities of the registry, or nil until it has been read.
 	Cities func() *dems.Cities
-	// KnowsVoid reports whether the front end knows which tokens are void, or need not.
-	KnowsVoid func() bool
-	Workers   *work.Group
-	Logger    *slog.Logger
+	// KnowsRevocations reports whether the front end knows which tokens are void, or need not.
+	KnowsRevocations func() bool
+	Workers          *work.Group
+	Logger           *slog.Logger
 
-	FrontEnd string // the ID of this one
-	Bulletin func() cluster.Bulletin
-	Void     func() map[string]time.Time // the revocations that are known
+	FrontEnd      string // the ID of this one
+	Bulletin      func() cluster.Bulletin
+	RevokedBefore func() map[string]time.Time // the revocations that are known
 
 	// CannotWrite logs the outages of this front end. Its Grace should outlast an election.
 	CannotWrite condition.Condition
@@ -99,8 +99,8 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 	}
 
 	if view.Configuration.Topology.HasID() {
-		isRumoured := func(n cluster.NodeView) bool { return n.Phase == "" || n.Phase == cluster.Removed }
-		status.Nodes = slices.DeleteFunc(status.Nodes, isRumoured)
+		isOutsideCluster := func(n cluster.NodeView) bool { return n.Phase == "" || n.Phase == cluster.Removed }
+		status.Nodes = slices.DeleteFunc(status.Nodes, isOutsideCluster)
 		slices.SortFunc(status.Nodes, func(a, b cluster.NodeView) int { return cmp.Compare(a.ID, b.ID) })
 	}
 
@@ -139,12 +139,12 @@ func whyNoAnswer(err error, hasLeader bool) cluster.Problem {
 		return cluster.Problemf(cluster.Unreachable, "It did not return its status: %.200q.", reason)
 	}
 
-	cure := `If servers have new addresses, see "demsd move --help".`
+	advice := `If servers have new addresses, see "demsd move --help".`
 	if hasLeader {
-		cure = `If it has a new address, record it with "demsctl cluster move ID HOST:PORT".`
+		advice = `If it has a new address, record it with "demsctl cluster move ID HOST:PORT".`
 	}
 	return cluster.Problemf(cluster.Unreachable, "It does not respond to this front end. "+
-		"Check its process, its log and its UDP port. %s", cure)
+		"Check its process, its log and its UDP port. %s", advice)
 }
 
 // nodeView describes a node by its last status.

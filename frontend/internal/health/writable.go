@@ -54,7 +54,7 @@ func (c *Checker) obstacle(view *members.View) string {
 		return fmt.Sprintf("its clock is more than %.0f minutes ahead of the nodes' clocks. Set the clocks", replica.MaxAhead.Minutes())
 	case c.Writes.Session() == 0:
 		return "the nodes have not opened a session for it yet"
-	case c.Cities() == nil || !c.KnowsVoid():
+	case c.Cities() == nil || !c.KnowsRevocations():
 		return "it has not been able to read the cities and the revocations from the nodes yet"
 	case view.LacksIntactMajority(): // a probe would succeed, because it only reads
 		return "a node's Raft log was deleted, and too few other nodes are intact. Follow the advice for data_deleted"
@@ -66,9 +66,9 @@ func (c *Checker) obstacle(view *members.View) string {
 	return ""
 }
 
-// settleDoubt tries a write if the last one has failed, or if the polls fail. Without it, an idle front end would learn
+// probeIfInDoubt tries a write if the last one has failed, or if the polls fail. Without it, an idle front end would learn
 // neither that a failure lasts, nor that it is over.
-func (c *Checker) settleDoubt(ctx context.Context) {
+func (c *Checker) probeIfInDoubt(ctx context.Context) {
 	view := c.Members.View()
 	c.noteAndProbe(ctx, view, view.Configuration.Ready(view.Peers()))
 }

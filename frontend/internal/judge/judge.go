@@ -39,7 +39,7 @@ type Judge struct {
 	turns    turns
 	warnings condition.Set[cluster.Incarnation]
 
-	struck atomic.Bool // a node has strikes; otherwise right answers cost nothing
+	anyStrikes atomic.Bool // a node has strikes; otherwise right answers cost nothing
 
 	mu         sync.Mutex
 	strikes    quorum.Strikes
@@ -82,14 +82,14 @@ func (j *Judge) WrongInTurn(voter cluster.Incarnation, evidence quorum.Evidence)
 
 // RightInTurn counts a right answer of a node after its earlier answers.
 func (j *Judge) RightInTurn(id cluster.NodeID, incarnation uint64) {
-	if j.turns.busy.Load() || j.struck.Load() { // in this order: a turn ends after its strike
+	if j.turns.busy.Load() || j.anyStrikes.Load() { // in this order: a turn ends after its strike
 		j.turns.take(id, func() { j.right(id, incarnation) })
 	}
 }
 
 // right counts a right answer of a node.
 func (j *Judge) right(id cluster.NodeID, incarnation uint64) {
-	if !j.struck.Load() {
+	if !j.anyStrikes.Load() {
 		return
 	}
 	j.mu.Lock()
@@ -97,7 +97,7 @@ func (j *Judge) right(id cluster.NodeID, incarnation uint64) {
 	if j.strikes.Right(id, incarnation) {
 		j.metrics.Strikes.WithLabelValues(string(id)).Set(0)
 	}
-	j.struck.Store(j.strikes.Any() > 0)
+	j.anyStrikes.Store(j.strikes.Any() > 0)
 }
 
 // wrong counts a wrong answer of a node and reports it. Both happen under one lock, so the nodes
@@ -108,7 +108,7 @@ func (j *Judge) wrong(id cluster.NodeID, incarnation uint64, evidence quorum.Evi
 	defer j.mu.Unlock()
 	report, due := j.strikes.Wrong(id, incarnation, evidence, time.Now())
 	j.metrics.Strikes.WithLabelValues(string(id)).Set(float64(j.strikes.Of(id, incarnation)))
-	j.struck.Store(true)
+	j.anyStrikes.Store(true)
 	if due {
 		j.warnings.Of(cluster.Incarnation{Node: id, Number: incarnation}).Occur(j.logger, slog.LevelWarn,
 			"a node's result differed from the majority's; clients get only the majority's result",

@@ -24,19 +24,19 @@ func (m *Tracker) Unavailable() error {
 	return dems.Errorf(dems.Unavailable, "%s %s", dems.Unavailable.Advice(), NodesHint)
 }
 
-// arrangeLocked brings the nodes of a new view in line with its topology. A node that answers is
+// updateNodesLocked brings the nodes of a new view in line with its topology. A node that answers is
 // kept at whatever address, for example one of Config.Nodes behind a translation.
-func (m *Tracker) arrangeLocked(next, before *View) {
+func (m *Tracker) updateNodesLocked(next, before *View) {
 	topology := &next.Configuration.Topology
-	rumoured := next.rumouredSites()
-	if !topology.HasID() && len(rumoured) == 0 {
+	unconfirmed := next.unconfirmedSites()
+	if !topology.HasID() && len(unconfirmed) == 0 {
 		return
 	}
 
 	if topology.HasID() {
 		var kept []*Node
 		for _, n := range next.Nodes {
-			if next.needs(n, &before.Configuration.Topology, rumoured) {
+			if next.needs(n, &before.Configuration.Topology, unconfirmed) {
 				kept = append(kept, n)
 			} else {
 				m.drop(n)
@@ -50,7 +50,7 @@ func (m *Tracker) arrangeLocked(next, before *View) {
 			m.contactLocked(next, site).Identify(site.Node)
 		}
 	}
-	for _, site := range rumoured {
+	for _, site := range unconfirmed {
 		if !next.reaches(site.Node) && len(next.Nodes) < maxContacts {
 			m.contactLocked(next, site)
 		}
@@ -62,9 +62,9 @@ func (m *Tracker) arrangeLocked(next, before *View) {
 	}
 }
 
-// rumouredSites returns the sites of the newer topologies that single nodes report. They are worth
+// unconfirmedSites returns the sites of the newer topologies that single nodes report. They are worth
 // asking, and nothing more. A removed node is not: its last report would keep it listed for ever.
-func (v *View) rumouredSites() (sites []cluster.Site) {
+func (v *View) unconfirmedSites() (sites []cluster.Site) {
 	for _, n := range v.Nodes {
 		reported := n.Peer().Status.Topology
 		if reported.Index <= v.Configuration.Index || !v.Configuration.MayBelongTo(v.Peers(), &reported) {
@@ -83,15 +83,15 @@ func (v *View) rumouredSites() (sites []cluster.Site) {
 }
 
 // needs reports whether a view of a cluster with an ID has a use for a node.
-func (v *View) needs(n *Node, before *cluster.Topology, rumoured []cluster.Site) bool {
+func (v *View) needs(n *Node, before *cluster.Topology, unconfirmed []cluster.Site) bool {
 	topology := &v.Configuration.Topology
 	site := topology.Site(n.Name())
-	isThere := func(s cluster.Site) bool { return n.mayBe(s) }
+	isAtSite := func(s cluster.Site) bool { return n.mayBe(s) }
 
 	switch {
 	case site.Phase == cluster.Removed:
 		return false
-	case slices.ContainsFunc(topology.Sites, isThere), slices.ContainsFunc(rumoured, isThere):
+	case slices.ContainsFunc(topology.Sites, isAtSite), slices.ContainsFunc(unconfirmed, isAtSite):
 		return true
 	case site.Phase == cluster.Joined && isLoopback(n.Address) && !isLoopback(site.Address):
 		return true // the node of this machine stays within reach if its address for other servers stops working

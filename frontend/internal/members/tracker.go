@@ -168,9 +168,9 @@ func (m *Tracker) Update(n *Node, status cluster.NodeStatus, err error) {
 	if err == nil && n.id.Load() == nil {
 		n.id.Store(&status.ID)
 	}
-	n.usurper = ""
+	n.answeredBy = ""
 	if err == nil {
-		err = m.checkAnswererLocked(n, &status)
+		err = m.checkResponderLocked(n, &status)
 	}
 	m.logPollLocked(n, err)
 	n.Learn(func(peer *quorum.Peer) {
@@ -178,7 +178,7 @@ func (m *Tracker) Update(n *Node, status cluster.NodeStatus, err error) {
 			peer.Status = status
 		}
 	})
-	m.reconsiderLocked()
+	m.updateViewLocked()
 }
 
 // Assess returns the health of each of the peers.
@@ -193,11 +193,11 @@ func (m *Tracker) Fail(n *Node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n.Learn(func(peer *quorum.Peer) { peer.Failed, peer.Proven = time.Now(), false })
-	m.reconsiderLocked()
+	m.updateViewLocked()
 }
 
-// reconsiderLocked derives a new view from what the nodes have reported.
-func (m *Tracker) reconsiderLocked() {
+// updateViewLocked derives a new view from what the nodes have reported.
+func (m *Tracker) updateViewLocked() {
 	current := m.View()
 	next := new(*current)
 	next.Replaced = make(chan struct{})
@@ -206,11 +206,11 @@ func (m *Tracker) reconsiderLocked() {
 		next.Cities, _ = dems.ParseCities(newer.Topology.Cities) // none at level 1
 		m.logMembers(&current.Configuration, &newer)
 		for _, member := range newer.Members {
-			m.metrics.Begin(member.ID)
+			m.metrics.InitNode(member.ID)
 		}
 	}
-	m.followUsurpersLocked(next)
-	m.arrangeLocked(next, current)
+	m.followReassignedAddressesLocked(next)
+	m.updateNodesLocked(next, current)
 	next.Voters = m.votersLocked(next)
 	peers := next.Peers()
 	leader, term := next.Configuration.Leader(peers, time.Now())
@@ -276,5 +276,5 @@ func (m *Tracker) ForgetConfiguration(index uint64) {
 	next.Configuration.Index, next.Configuration.Topology.Index = 0, 0
 	m.current.Store(next)
 	close(current.Replaced)
-	m.reconsiderLocked()
+	m.updateViewLocked()
 }

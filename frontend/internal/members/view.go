@@ -16,14 +16,14 @@ import (
 
 // Node is one node as this front end knows it.
 type Node struct {
-	Address string
-	Replica replica.Full
-	pollNow wait.Signal
-	dropped atomic.Bool    // no later view has it
-	usurper cluster.NodeID // answered the last poll in its place; Tracker.mu guards it
-	id      atomic.Pointer[cluster.NodeID]
-	health  atomic.Pointer[cluster.Health] // its last report; nil: none
-	silence condition.Condition            // it does not answer polls
+	Address    string
+	Replica    replica.Full
+	pollNow    wait.Signal
+	dropped    atomic.Bool    // no later view has it
+	answeredBy cluster.NodeID // answered the last poll in its place; Tracker.mu guards it
+	id         atomic.Pointer[cluster.NodeID]
+	health     atomic.Pointer[cluster.Health] // its last report; nil: none
+	silence    condition.Condition            // it does not answer polls
 
 	mu   sync.Mutex
 	last quorum.Peer // what polls and proposals have shown; its ID is not used

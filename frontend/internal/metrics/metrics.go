@@ -105,7 +105,7 @@ func (r renamed) Collect(to chan<- prometheus.Metric) { to <- r }
 
 // Begin has the metrics of a node exist before its first wrong answer. Prometheus cannot see the
 // increase of a counter that begins at 1.
-func (m *Set) Begin(id cluster.NodeID) {
+func (m *Set) InitNode(id cluster.NodeID) {
 	m.Wrong.WithLabelValues(string(id))
 	m.Strikes.WithLabelValues(string(id))
 }

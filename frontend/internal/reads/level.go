@@ -11,10 +11,10 @@ import (
 	"dems/internal/wait"
 )
 
-// foundingTimeout is how long a request waits for a new cluster to get its level.
-const foundingTimeout = time.Second
+// bootstrapTimeout is how long a request waits for a new cluster to get its level.
+const bootstrapTimeout = time.Second
 
-var errFounding = dems.Errorf(dems.Unavailable, "The cluster is bootstrapping and is waiting for all of its initial "+
+var errBootstrapping = dems.Errorf(dems.Unavailable, "The cluster is bootstrapping and is waiting for all of its initial "+
 	"nodes. Try again.")
 
 // Require returns upgrade_required unless the cluster has a feature, as RequireLevel does.
@@ -32,7 +32,7 @@ func (r *Reader) RequireLevel(ctx context.Context, level cluster.Level) error {
 		return nil
 	}
 
-	deadline := time.Now().Add(foundingTimeout)
+	deadline := time.Now().Add(bootstrapTimeout)
 	for {
 		// The view may be older than a raise. Nodes name their topology in every answer, so a read
 		// succeeds only once the view has it.
@@ -47,13 +47,13 @@ func (r *Reader) RequireLevel(ctx context.Context, level cluster.Level) error {
 		}
 
 		// A cluster that stays at level 1 gets no ID. Its founding ends when the first front end registers.
-		isFounded := view.Configuration.Topology.HasID() || len(registry.FrontEnds) > 0
-		if isFounded {
+		isBootstrapped := view.Configuration.Topology.HasID() || len(registry.FrontEnds) > 0
+		if isBootstrapped {
 			return dems.Errorf(dems.UpgradeRequired, "This request needs feature level %d, but the cluster is at level %d. "+
 				"An operator can raise the level with demsctl cluster upgrade --yes.", level, view.Level())
 		}
 		if time.Now().After(deadline) || !wait.For(ctx, members.RetryPause) {
-			return errFounding
+			return errBootstrapping
 		}
 	}
 }

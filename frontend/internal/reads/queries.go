@@ -175,7 +175,7 @@ func (r *Reader) Registry(ctx context.Context) (cluster.Registry, error) {
 // Catalogue returns the types, the zones and the settings.
 func (r *Reader) Catalogue(ctx context.Context) (dems.Catalogue, error) {
 	err := r.Require(ctx, feature.Catalogue)
-	if err == errFounding { // callers then use the defaults, so the registry can show which founder is missing
+	if err == errBootstrapping { // callers then use the defaults, so the registry can show which founder is missing
 		err = &dems.Error{Code: dems.UpgradeRequired}
 	}
 	if err != nil {

@@ -94,7 +94,7 @@ func (r *batchRun) answerStopped() {
 		return
 	}
 	for _, request := range r.batch.requests {
-		request.answer(answer{err: request.unproposed()})
+		request.answer(answer{err: request.notExecutedError()})
 	}
 }
 
@@ -144,7 +144,7 @@ func (r *batchRun) answer(request *request, replies Replies, v *members.View) {
 	switch {
 	case IsSkipped(&replies.Results[0]) && request.maybeApplied.Load():
 		// "Skipped" would tell the caller that nothing has happened, but an earlier session may have applied it.
-		request.answer(answer{err: request.unproposed()})
+		request.answer(answer{err: request.notExecutedError()})
 	case len(replies.Results) < len(request.commands):
 		// After a split vote, only the first commands of a stream have a majority.
 		request.answer(answer{replies, &dems.Error{Code: dems.NoMajority}})

@@ -80,7 +80,7 @@ func (r *request) answer(got answer) {
 }
 
 // unproposed returns the error for a request that is given up before it is proposed.
-func (r *request) unproposed() error {
+func (r *request) notExecutedError() error {
 	if r.maybeApplied.Load() {
 		return &dems.Error{Code: dems.Indeterminate}
 	}

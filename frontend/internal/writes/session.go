@@ -63,13 +63,13 @@ func (s *session) run(ctx context.Context) {
 	s.end = end
 
 	for number := uint64(1); ; number++ {
-		found := s.measure()
-		s.window.awaitRoom(open, found.depth())
+		measured := s.measure()
+		s.window.awaitRoom(open, measured.depth())
 		requests := s.collect(open)
 		if requests == nil {
 			break
 		}
-		s.launch(ctx, listening, s.begin(number, requests), found)
+		s.launch(ctx, listening, s.begin(number, requests), measured)
 	}
 
 	s.window.newest().await()
@@ -81,8 +81,8 @@ func (s *session) run(ctx context.Context) {
 func (s *session) measure() distance {
 	roundTrip := min(roundTripOf(s.proposer.members.View()), s.window.lastTook())
 	before := s.distanceMeter.distance
-	found := s.distanceMeter.observe(roundTrip, time.Now())
-	if found != before {
+	measured := s.distanceMeter.observe(roundTrip, time.Now())
+	if measured != before {
 		// A busy machine crosses the threshold many times a minute, and the metric shows each time.
 		level := slog.LevelInfo
 		if s.hasAdjusted {
@@ -90,11 +90,11 @@ func (s *session) measure() distance {
 		}
 		s.hasAdjusted = true
 		s.proposer.logger.Log(context.Background(), level, "tuning writes to the round-trip time to the nodes; no action is needed",
-			"depth", found.depth(), "roundTrip", roundTrip)
+			"depth", measured.depth(), "roundTrip", roundTrip)
 	}
 
-	s.proposer.metrics.Depth.Set(float64(found.depth()))
-	return found
+	s.proposer.metrics.Depth.Set(float64(measured.depth()))
+	return measured
 }
 
 // begin returns a new batch, which gets the votes on its number from now on.
