@@ -11,15 +11,15 @@ import (
 // Backup describes a backup.
 type Backup struct {
 	ID       cluster.BackupID
-	Node     cluster.NodeID // gives the backup
+	Node     cluster.NodeID // the node that provides the backup
 	Agreeing int            // voters that report the same state at the same index, including Node
 	Asked    int            // voters that were asked
 }
 
-// StateSaver is a Cluster that gives backups without history. Core implements it.
+// StateSaver is a Cluster that can provide backups without the history. Core implements it.
 type StateSaver interface {
-	// BackupState is Cluster.Backup without the sealed segments and the records of level 1. At level 1,
-	// where city logs are part of the state, the error is UpgradeRequired.
+	// BackupState is like Cluster.Backup, but omits the sealed history segments and the city log records that were
+	// written at feature level 1. At level 1, where the city logs are part of the state, it fails with UpgradeRequired.
 	BackupState(ctx context.Context, begin func(Backup) (io.Writer, error)) error
 }
 

@@ -6,11 +6,11 @@ import (
 	"dems"
 )
 
-// Cataloguer is a Cluster that can have own types, time zones and settings. Core implements it.
+// Cataloguer is a Cluster that supports custom event types, time zones and settings. Core implements it.
 type Cataloguer interface {
-	// Catalogue returns the types, the zones and the settings, with every change that was acknowledged
-	// before the call, through any front end. It leaves the cities out. It costs a read. Errors are
-	// UpgradeRequired below level 3, Unavailable and NoMajority.
+	// Catalogue returns the event types, the time zones and the settings, but not the cities. The result includes every
+	// change that any front end acknowledged before the call, so each call reads from the nodes. Errors are
+	// UpgradeRequired below feature level 3, Unavailable and NoMajority.
 	Catalogue(ctx context.Context) (dems.Catalogue, error)
 }
 

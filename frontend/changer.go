@@ -7,15 +7,16 @@ import (
 	"dems/cluster"
 )
 
-// Changer is a Cluster whose level, nodes, cities, settings and history can change. Core implements it.
+// Changer is a Cluster that operators can reconfigure: they can raise its feature level, change its nodes, cities and
+// settings, and trim its history. Core implements it.
 type Changer interface {
-	// Change has the leader order a change, and returns when a majority confirms it. A node joins or
-	// leaves afterwards, as Status shows. Repeating a change does no harm. Errors are MalformedRequest,
-	// UpgradeBlocked, UpgradeRequired, UnsafeChange, NotFound, Unauthenticated, Unavailable and
-	// Indeterminate.
+	// Change asks the leader to append change to the log, and returns when a majority confirms it. If change adds or
+	// removes a node, that node joins or leaves afterwards, and Status shows the progress. A change is safe to retry.
+	// Errors are MalformedRequest, UpgradeBlocked, UpgradeRequired, UnsafeChange, NotFound, Unauthenticated,
+	// Unavailable and Indeterminate.
 	Change(ctx context.Context, change cluster.Change) (cluster.Changed, error)
-	// FreshCities is Cities with every city that was added before the call, through any front end.
-	// It costs a read.
+	// FreshCities is like Cluster.Cities, but reads from the nodes. So the result includes every city that was added
+	// before the call, through any front end.
 	FreshCities(ctx context.Context) (dems.Cities, error)
 }
 
@@ -29,7 +30,8 @@ func (c *Core) FreshCities(ctx context.Context) (dems.Cities, error) {
 
 // Change implements Changer.
 func (c *Core) Change(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
-	if change.Kind == cluster.PutZone || change.Kind == cluster.PutSettings { // an older leader cannot decode them
+	// A leader that runs an older version could not even decode these kinds of change, so the level is checked here.
+	if change.Kind == cluster.PutZone || change.Kind == cluster.PutSettings {
 		if err := c.reader.RequireLevel(ctx, change.Needs()); err != nil {
 			return cluster.Changed{}, err
 		}

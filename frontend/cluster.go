@@ -9,48 +9,48 @@ import (
 )
 
 // Cluster is the cluster as the REST layer sees it. Core implements it. All methods are safe for
-// concurrent use and return when their context ends. Errors are *dems.Error unless stated
-// otherwise.
+// concurrent use and return when ctx is done. Errors are *dems.Error unless stated otherwise.
 type Cluster interface {
-	// Cities returns the cluster's cities. If the front end has just started, it waits until it has
-	// learned them. It reports false if the context or the front end ends first.
+	// Cities returns the cluster's cities. If the front end has just started, it waits until it has read them from the
+	// nodes. It reports false if ctx is done or the front end stops first.
 	Cities(ctx context.Context) (dems.Cities, bool)
-	// Do executes a command that changes something. The caller sets the command's Time. A refusal
-	// is a Reply whose result has a code. Errors are Unavailable, NoMajority and Indeterminate.
+	// Do executes a write. The caller sets command.Time. If the nodes reject the command, for example because the event
+	// is full, that is not an error: Reply.Result.Code has the reason. Errors are Unavailable, NoMajority and
+	// Indeterminate.
 	Do(ctx context.Context, command dems.Command) (Reply, error)
 	// Read executes a command that changes nothing. Errors are those of Do except Indeterminate.
 	Read(ctx context.Context, command dems.Command) (Reply, error)
-	// Browse returns a page of events as of less than a second ago and, if there are more, the
+	// Browse returns a page of events, which may be up to a second old. If more events follow, the result also has the
 	// first event of the next page. Errors are those of Read.
 	Browse(ctx context.Context, browse dems.Browse) (Reply, error)
 	// Registry returns the registered nodes, front ends and cities.
 	Registry(ctx context.Context) (cluster.Registry, error)
-	// Status returns the status of the nodes. It does not fail; a node that does not answer is
-	// down.
+	// Status returns the cluster status. It never fails: a node that does not respond is shown as down.
 	Status(ctx context.Context) cluster.Status
-	// Votes shows a sample of what the nodes answer, and all answers that differ, until the context
-	// or the front end ends or show fails, whose error it returns.
+	// Votes calls show with a sample of the nodes' results, and with the results that differ from the majority's. It
+	// returns when ctx is done or the front end stops. If show fails, Votes returns that error.
 	Votes(ctx context.Context, show func(Votes) error) error
-	// Transfer transfers leadership to a node, or with "" to any other node. Errors are NotFound
-	// for a node that is unknown or has no vote; UnsafeChange for one that cannot take over now;
-	// Unavailable and Indeterminate.
+	// Transfer transfers leadership to the node with the ID to, or to any other node if to is "". Errors are NotFound
+	// if the node is unknown or is not a voter; UnsafeChange if it cannot take over now; Unavailable and Indeterminate.
 	Transfer(ctx context.Context, to cluster.NodeID) error
 	// CityLog returns records of a city's log from record number first on, confirmed by a majority.
 	CityLog(ctx context.Context, city dems.City, first uint64) (cluster.CityLogPage, error)
-	// Incidents returns the incidents from a log index on, in log order.
+	// Incidents returns the incidents whose log index is at least from, in log order.
 	Incidents(ctx context.Context, from uint64) ([]cluster.Incident, error)
-	// Replace has a node removed, emptied and added again. Errors are NotFound for an unknown node;
-	// Unavailable, with the reason, if the node cannot be replaced now; and Indeterminate.
+	// Replace asks the cluster to remove the node id, and to add it again with an empty data directory. Errors are
+	// NotFound for an unknown node; Unavailable, with the reason, if the node cannot be replaced now; and
+	// Indeterminate.
 	Replace(ctx context.Context, id cluster.NodeID) error
-	// Revocations returns the revocations by subject.
+	// Revocations returns the revocations, sorted by subject.
 	Revocations(ctx context.Context) ([]cluster.Revocation, error)
-	// Revoke declares void what was issued to a subject before a moment. Errors are Unavailable,
-	// with the reason, and Indeterminate; for an own ID also UpgradeRequired.
+	// Revoke invalidates the credentials that were issued to revocation.Subject before revocation.Before, and returns
+	// the log index of the revocation. Errors are Unavailable, with the reason, and Indeterminate. If the subject is a
+	// custom ID, it fails with UpgradeRequired below feature level 3.
 	Revoke(ctx context.Context, revocation cluster.Revocation) (sequence uint64, err error)
 	// Inject makes a node misbehave for a drill. Errors are NotFound, for an unknown node or if the
 	// nodes were not started for drills; Unavailable; and Indeterminate.
 	Inject(ctx context.Context, id cluster.NodeID, fault cluster.Fault) error
-	// EndFaults ends all faults on all nodes that answer. Errors are those of Inject.
+	// EndFaults clears the injected faults on all nodes that respond. Errors are those of Inject.
 	EndFaults(ctx context.Context) error
 	// Backup writes a backup that contains every write that was acknowledged before the call. When
 	// a majority has confirmed the backup, it calls begin, which returns where to write it. The
@@ -62,11 +62,11 @@ type Cluster interface {
 	Checks(ctx context.Context) []Check
 }
 
-// Reply is the answer of a majority to a command.
+// Reply is the result that a majority of the nodes returned for a command.
 type Reply struct {
 	Result   dems.Result
-	Sequence uint64 // log index of the command; for a read, an index at which the answer holds
-	Agreeing int    // nodes that gave this answer
+	Sequence uint64 // log index of the command; for a read, an index at which Result was current
+	Agreeing int    // nodes that returned this result
 	Asked    int    // nodes that were asked
 }
 

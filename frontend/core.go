@@ -24,29 +24,32 @@ import (
 	"dems/internal/program/condition"
 )
 
-// outageGrace is how long the front end may be unable to write before it logs that. A start or an election is over sooner.
+// outageGrace is how long the front end may be unable to write before it logs an error. It is longer than a normal
+// start or election takes.
 const outageGrace = 5 * time.Second
 
 // Config configures a Core.
 type Config struct {
-	// ID names the front end in the registry. Required; see cluster.ValidName.
+	// ID identifies the front end in the registry. Required; see cluster.ValidName.
 	ID string
-	// Address is the URL for clients in the registry.
+	// Address is the URL at which clients reach the front end. It is published in the registry.
 	Address string
-	// Version is the program's version in the registry.
+	// Version is the version of the binary. It is published in the registry.
 	Version string
-	// Nodes are the addresses of the cluster's nodes, HOST:PORT. Required. Name all of them: the
-	// front end answers nothing until a majority has reported the cluster's configuration. It follows
-	// later changes by itself.
+	// Nodes are the addresses of the cluster's nodes, as HOST:PORT. Required. List all of them, because the front end
+	// serves no request until a majority has reported the cluster's configuration. It follows later membership changes
+	// automatically.
 	Nodes []string
-	// Dial returns the node at an address. It must not block. Required. The core closes replicas
-	// that are io.Closers when it stops.
+	// Dial returns a client for the node at address. It must not block. Required. If the client is an io.Closer, Core
+	// closes it when it is no longer needed.
 	Dial func(address string) cluster.Replica
-	// Revoked gets the revocations for access.Verifier.SetRevocations: nil at once, then those that
-	// a majority has, whenever they change. Default: none.
+	// Revoked receives the revocations, in the form that access.Verifier.SetRevocations takes. NewCore calls it with
+	// nil. Run calls it with the revocations that a majority reports, and again whenever they change. Optional.
 	Revoked func(map[string]time.Time)
-	// Bulletin describes this front end's server, for the status of all front ends. It is called concurrently.
-	// Default: the status shows nothing about other front ends, and about this one only whether it can write.
+	// Bulletin returns what the other front ends should know about this one and its server, such as its problems. Front
+	// ends exchange these bulletins through the nodes, so that each can show the status of all. It is called
+	// concurrently. If it is nil, the status shows nothing about other front ends, and about this one only whether it
+	// can write.
 	Bulletin func() cluster.Bulletin
 	// Logger is required.
 	Logger *slog.Logger
@@ -77,8 +80,8 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// Core connects the REST layer to the nodes. It implements Cluster. It assembles the parts of a front end,
-// starts and stops them, and otherwise only forwards. No part knows it.
+// Core connects the REST layer to the nodes. It implements Cluster. It only assembles the components of a front end,
+// starts and stops them, and forwards calls to them. No component refers back to Core.
 type Core struct {
 	workers  *work.Group
 	metrics  *metrics.Set
@@ -101,7 +104,7 @@ type Core struct {
 
 var _ Cluster = (*Core)(nil)
 
-// NewCore returns the core of a front end. It asks the nodes nothing before Run.
+// NewCore returns the core of a front end. It sends no request to the nodes until Run is called.
 func NewCore(config Config) (*Core, error) {
 	if err := config.validate(); err != nil {
 		return nil, err
@@ -117,12 +120,14 @@ func NewCore(config Config) (*Core, error) {
 	return c, nil
 }
 
-// assemble gives each part what it needs of the others.
+// assemble creates the components and connects them to each other.
 func assemble(config Config) *Core {
 	group, counts, logger := work.NewGroup(), metrics.New(config.Metrics), config.Logger
 	acknowledged := new(members.Acknowledged)
 
-	var strikes *judge.Judge // it needs the tracker, which calls it only once it polls
+	// The tracker and the judge need each other. The tracker calls lapsed only after Run has started it, and strikes is
+	// set by then. When a node's conviction lapses, counting one right result clears its strikes.
+	var strikes *judge.Judge
 	lapsed := func(id cluster.NodeID, incarnation uint64) { strikes.RightInTurn(id, incarnation) }
 	tracker := members.NewTracker(config.Nodes, config.Dial, lapsed, counts, logger)
 	strikes = judge.New(tracker, group, counts, logger)
@@ -160,8 +165,8 @@ func assemble(config Config) *Core {
 	}
 }
 
-// Run serves until ctx ends. Then it answers all requests and returns when all its goroutines have
-// ended.
+// Run serves requests until ctx is done. It then completes or fails the requests that are still waiting, and returns
+// when all its goroutines have exited.
 func (c *Core) Run(ctx context.Context) {
 	c.workers.Open()
 	c.members.Start()

@@ -1,32 +1,31 @@
-// Package frontend is the front end of DEMS. Clients talk to nothing else.
+// Package frontend is the core of the DEMS front end, the only service that clients talk to.
 //
-// It batches commands for the leader, compares the nodes' answers, and answers with what a majority
-// has. It never applies a command, and never decides between answers without a majority. It keeps
-// no state that matters, so clients can change to another front end at any time. It knows the nodes
-// only through its cluster.Replica interface. Package frontend/rest serves a Core to clients.
+// It proposes batches of commands to the leader, compares the nodes' results, and returns the result of a majority. It
+// never executes a command itself, and never chooses between results without a majority. It stores no data, so clients
+// can switch to another front end at any time. It talks to the nodes only through the cluster.Replica interface.
+// Package frontend/rest serves a Core over HTTP.
 //
-// # Parts
+// # Components
 //
 // Core (core.go) assembles these packages of frontend/internal, and forwards each call to one of them.
-// Each gets only what it needs of the others.
 //
-//   - members polls the nodes, and knows the voters and the leader. All others rely on it.
-//   - writes has commands ordered through the log, in batches.
-//   - reads asks the voters without the leader.
-//   - judge counts and reports the answers that differ from the majority's.
-//   - feed serves changes, exports and city logs.
+//   - members polls the nodes, and tracks the voters and the leader. All other components rely on it.
+//   - writes proposes commands in batches, and counts the votes on them.
+//   - reads sends queries to all voters, without using the log.
+//   - judge counts and reports the results that differ from the majority's.
+//   - feed serves the change feed, exports and city logs.
 //   - backups passes on a backup that a majority confirms.
-//   - admin carries out the commands of operators.
-//   - health has the status and the checks of readiness.
+//   - admin carries out the requests of operators.
+//   - health computes the cluster status and the readiness checks.
 //
-// Four small parts stand here. The guard (guard.go) checks a command against the cluster's level and the
-// nodes' space before it is written. The sampler (votes.go) shows people what the nodes answer. Two watches
-// follow the revocations (revocations.go) and a history that has gone back (rollback.go).
+// Four small components are in this package. The guard (guard.go) checks a write against the cluster's feature level
+// and the nodes' free space. The sampler (votes.go) provides a live view of the nodes' results. Two watches follow the
+// revocations (revocations.go), and detect that the cluster was rolled back (rollback.go).
 //
 // # Goroutines
 //
-// Core.Run starts goroutines, and returns when they have ended: one that polls each node, one that
-// forms batches and takes them to a majority, one that receives the votes of each node, one that
-// follows the history, one for each watch, and one for each proposal, query or segment. A method that asks
-// all nodes, such as Status, waits for its own.
+// Core.Run starts these goroutines, and waits for them before it returns: one that polls each node, one that forms and
+// proposes batches, one that receives the votes of each node, one that follows the history, one that exchanges
+// bulletins with other front ends, one for each watch, and one for each proposal, query or segment fetch. A method that
+// asks all nodes, such as Status, waits for the goroutines that it starts.
 package frontend

@@ -23,15 +23,16 @@ func (c *Core) Read(ctx context.Context, command dems.Command) (Reply, error) {
 	return asReply(c.reader.ReadPage(ctx, &command, dems.EventKey{}, 0))
 }
 
-// Peek is Read for the front end itself, to explain a refusal. No log records it, and it fails where it would cost the
-// nodes more than a short read. An event that changes all the time may be that of a moment ago.
+// Peek is like Read, but for the front end's own lookups, such as the details that explain why a command was rejected.
+// The read appears neither in the Raft log nor in the city logs, and it fails if it would be expensive for the nodes.
+// If an event changes constantly, Peek may return its state of a moment ago.
 func (c *Core) Peek(ctx context.Context, command dems.Command) (dems.Result, error) {
 	return c.reader.Peek(ctx, command)
 }
 
-// ReadSchedule is Read for a page of getBookingSchedule: the first events after a cursor, at most limit. If more
-// follow, the Cursor of the result's Event continues. While most nodes are older than 0.4.0, the error is
-// UpgradeRequired.
+// ReadSchedule is like Read for one page of a getBookingSchedule command. It returns up to limit events that follow the
+// cursor after. If there are more, Result.Event.Cursor of the reply returns the cursor for the next page. While most
+// nodes are older than 0.4.0, it fails with UpgradeRequired.
 func (c *Core) ReadSchedule(ctx context.Context, command dems.Command, after dems.EventKey, limit int) (Reply, error) {
 	return asReply(c.reader.ReadPage(ctx, &command, after, limit))
 }
@@ -60,8 +61,9 @@ func (c *Core) Status(ctx context.Context) cluster.Status {
 	return status
 }
 
-// Observe adds the problems that observer returns to the status, in place of those of an earlier call. The REST layer
-// uses it to report what clients receive. observer is called concurrently, and is told whether the front end can write.
+// Observe adds the problems that observer returns to the status. It replaces any earlier observer. The REST layer uses
+// it to report the errors that clients receive. observer is called concurrently, and is told whether the front end can
+// write.
 func (c *Core) Observe(observer func(canWrite bool) []cluster.Problem) {
 	c.checker.Observer.Store(&observer)
 }

@@ -11,17 +11,19 @@ import (
 	"dems/frontend/internal/writes"
 )
 
-// guard keeps commands from the log that the cluster's level or the nodes' space does not allow.
+// guard rejects writes before they are proposed if the cluster's feature level is too low for them, or if the nodes
+// cannot store them.
 type guard struct {
 	members *members.Tracker
 	reads   guardReads
 	writes  guardWrites
 
-	streamed atomic.Uint64 // commands
+	streamed atomic.Uint64 // counts the commands that DoSome has batched; see pollAfter
 }
 
-// pollAfter is after how many streamed commands the nodes are polled. Within the usual interval, a stream could use up
-// the reserve of a small machine.
+// pollAfter is the number of commands from batch streams after which the nodes are polled early. The polls show whether
+// the nodes are running out of space. Between two regular polls, a fast stream could use up the whole reserve of disk
+// or memory on a small server.
 const pollAfter = 4096
 
 type guardReads interface {
@@ -35,17 +37,20 @@ type guardWrites interface {
 	DoSome(ctx context.Context, commands []dems.Command) (writes.Replies, error)
 }
 
-// Do is Cluster.Do. While a majority of the nodes has nearly no disk or memory left, nothing
-// is added to the state, so everything else can go on. Every ordered command makes the city logs
-// longer, refused ones too. So when the disk for them runs short as well, only commands that remove
-// something are ordered.
+// Do implements Cluster.Do.
+//
+// While a majority of the nodes is nearly out of disk or memory, it rejects commands that would make the state grow, so
+// that all other requests continue to work. But every command in the log also makes the city logs longer, even if the
+// nodes reject it. So if the disk is too full even for that (cluster.LogDisk), Do allows only commands that remove
+// something.
 func (g *guard) Do(ctx context.Context, command dems.Command) (Reply, error) {
 	if err := g.reads.RequireLevel(ctx, cluster.LevelOfCommand(&command)); err != nil {
 		return Reply{}, err
 	}
 
-	// The nodes would not acknowledge the command. Until its deadline, it would hold up the ordered read that a backup
-	// needs, and a backup is the only way to save the data then.
+	// If too many nodes have had their Raft log deleted, they cannot acknowledge a write. It would be retried until its
+	// deadline, and block the batches behind it. One of those may be the read with which a backup starts, and a backup
+	// is the only way to save the data in this situation.
 	view := g.members.View()
 	if view.LacksIntactMajority() && command.Op.Mutates() {
 		return Reply{}, dems.Errorf(dems.Unavailable,
@@ -62,7 +67,7 @@ func (g *guard) Do(ctx context.Context, command dems.Command) (Reply, error) {
 	return Reply(reply), err
 }
 
-// adds reports whether a command can make the state grow. An effect that is not known counts as growth.
+// adds reports whether command can make the state grow. If in doubt, it reports true.
 func (g *guard) adds(ctx context.Context, command dems.Command) bool {
 	switch command.Op.Describe().Effect {
 	case dems.Reads, dems.Changes, dems.Removes:
@@ -72,10 +77,12 @@ func (g *guard) adds(ctx context.Context, command dems.Command) bool {
 			return true
 		}
 
-		// A user who may not look may not add either, and gets that refusal from the nodes.
+		// The command either creates something or updates it, and a read shows which. A user who may not read the
+		// record may not create it either. Such a command is let through, so that the user gets the nodes' permission
+		// error.
 		reply, err := g.Read(ctx, command.Lookup())
 		switch code := reply.Result.Code; {
-		case err != nil:
+		case err != nil: // it is unknown whether the record exists
 		case code == dems.ForbiddenRole, code == dems.ForbiddenCustomer:
 			return false
 		case code == dems.OK:
@@ -85,7 +92,8 @@ func (g *guard) adds(ctx context.Context, command dems.Command) bool {
 	return true
 }
 
-// enlarges reports whether some items have more seats than an order. The order is nil for other operations.
+// enlarges reports whether items, the new contents of order, have more seats than order has now. order is nil if the
+// command is not about an order.
 func enlarges(items []dems.Item, order *dems.Order) bool {
 	if order == nil {
 		return false
@@ -101,7 +109,8 @@ func enlarges(items []dems.Item, order *dems.Order) bool {
 	return more > 0
 }
 
-// removes reports whether a command takes something out of the state.
+// removes reports whether command would remove something from the state. It reads the state to find out, because a
+// removal that the nodes reject would only make the city logs longer.
 func (g *guard) removes(ctx context.Context, command dems.Command) bool {
 	if command.Op.Describe().Effect != dems.Removes {
 		return false
@@ -123,23 +132,26 @@ func (g *guard) removes(ctx context.Context, command dems.Command) bool {
 		return slices.ContainsFunc(result.Waits, func(w dems.Wait) bool { return w.Event == command.Event })
 	}
 
+	// The command cancels a booking or removes an event. With dems.Refuse, an event is removed only if it has neither
+	// bookings nor holds.
 	found := result.Code == dems.OK || result.Code == dems.AmbiguousEventType
 	return found && (command.Bookings != dems.Refuse || result.Event.Booked+result.Event.Held == 0)
 }
 
-// Read is Cluster.Read.
+// Read implements Cluster.Read.
 func (g *guard) Read(ctx context.Context, command dems.Command) (Reply, error) {
 	reply, err := g.reads.Read(ctx, command)
 	return Reply(reply), err
 }
 
-// DoSome is Streamer.DoSome.
+// DoSome implements Streamer.DoSome.
 func (g *guard) DoSome(ctx context.Context, commands []dems.Command) (Replies, error) {
 	if len(commands) == 0 {
 		return Replies{}, nil
 	}
 
-	// The gate and the low-space guard read the state that the earlier commands have left.
+	// A command that needs one of the checks in Do is executed alone, because those checks have to see the state that
+	// the earlier commands have left. So is a read that cannot go into a batch.
 	view := g.members.View()
 	count := writes.Batchable(commands, view.Level())
 	isRestricted := view.Short != "" || view.LacksIntactMajority()
@@ -150,7 +162,7 @@ func (g *guard) DoSome(ctx context.Context, commands []dems.Command) (Replies, e
 		return g.doAlone(ctx, commands[0])
 	}
 
-	if g.streamed.Add(uint64(count))%pollAfter < uint64(count) {
+	if g.streamed.Add(uint64(count))%pollAfter < uint64(count) { // the counter has passed a multiple of pollAfter
 		g.members.Refresh()
 	}
 
@@ -158,7 +170,7 @@ func (g *guard) DoSome(ctx context.Context, commands []dems.Command) (Replies, e
 	return Replies(replies), err
 }
 
-// doAlone executes one command of a stream like a single request.
+// doAlone executes one command of a batch stream as if it were a separate request.
 func (g *guard) doAlone(ctx context.Context, command dems.Command) (Replies, error) {
 	replies, err := doOne(ctx, g, command)
 	if err == nil && writes.IsSkipped(&replies.Results[0]) {

@@ -13,14 +13,16 @@ import (
 	"dems/internal/wait"
 )
 
-// A front end never goes back behind what it has seen: reads wait for the highest index that it has
-// acknowledged, the feed for the highest that it has followed, and it takes only newer configurations. If
-// the nodes' folders return from an earlier moment, it would wait for entries that no longer exist.
+// A front end assumes that the cluster only moves forward. Reads wait for the highest log index that it has
+// acknowledged, the change feed waits for the highest index that it has seen, and only newer configurations are
+// accepted. If the nodes' data directories are rolled back, for example to disk snapshots, the front end would
+// therefore wait for entries that no longer exist. rollbackWatch detects this, and lowers those indexes.
 
-// staleRounds is how many rounds of polls may be older than an answer.
+// staleRounds is by how many poll intervals a node's last status may lag behind. A status is compared with the index
+// that the front end knew so long ago, because the node may have been polled before it applied any later entry.
 const staleRounds = 2
 
-// rollbackWatch notices that the cluster's history has gone back.
+// rollbackWatch detects that the cluster was rolled back to an earlier state.
 type rollbackWatch struct {
 	members      *members.Tracker
 	acknowledged *members.Acknowledged
@@ -33,9 +35,9 @@ type rollbackWatch struct {
 	logger  *slog.Logger
 }
 
-// run has the front end follow a cluster whose history has gone back, until ctx ends.
+// run looks for signs of a rollback once per poll interval, until ctx is done.
 func (w *rollbackWatch) run(ctx context.Context) {
-	var seen [staleRounds]uint64 // at the last rounds, the oldest first
+	var seen [staleRounds]uint64 // the highest index known in each of the last rounds, oldest first
 	for wait.For(ctx, members.PollInterval) {
 		view := w.members.View()
 		known := view.Configuration.Index
@@ -44,8 +46,11 @@ func (w *rollbackWatch) run(ctx context.Context) {
 
 		switch {
 		case view.MostReport(lacksConfiguration):
+			// Most nodes have applied the index of the known configuration, but report an older one. So their log has
+			// another entry at that index.
 			w.members.ForgetConfiguration(known)
 		case view.MostReport(isBehind) && view.HasLeader():
+			// Most nodes have not applied an entry that this front end knew about some rounds ago.
 			w.check(ctx, known)
 			clear(seen[:])
 		}
@@ -55,8 +60,11 @@ func (w *rollbackWatch) run(ctx context.Context) {
 	}
 }
 
-// check orders a read through the log. Statuses prove nothing, because a wrong node and a lagging
-// one are a majority. But within one history, a new entry never gets an index that was in use before.
+// check finds out whether there was a rollback, and if so, makes the front end forget the indexes that no longer exist.
+// configuration is the index of the configuration that the front end knows.
+//
+// The nodes' statuses are no proof, because a wrong node and a lagging one together are a majority of three. So check
+// sends a read through the log. Only after a rollback can this new entry get an index that was already in use.
 func (w *rollbackWatch) check(ctx context.Context, configuration uint64) {
 	cities := w.cities()
 	if cities == nil {
@@ -75,7 +83,9 @@ func (w *rollbackWatch) check(ctx context.Context, configuration uint64) {
 	if reply.Sequence <= acknowledged && w.acknowledged.CompareAndSwap(acknowledged, reply.Sequence) {
 		w.logger.Error("the cluster has lost entries that this front end has acknowledged: data directories were "+
 			"rolled back to an earlier moment", "acknowledged", acknowledged, "index", reply.Sequence)
-		_, _ = w.recheck(ctx, reads.AnyRead(*cities)) // covers the answers that were given meanwhile
+		// Requests that were answered since the first read have not raised w.acknowledged, which was still too high. A
+		// second read raises it beyond their indexes, so that later reads see them.
+		_, _ = w.recheck(ctx, reads.AnyRead(*cities))
 	}
 	if reply.Sequence <= followed {
 		w.follower.ForgetApplied(followed)

@@ -8,10 +8,10 @@ import (
 // NodesHint says what to do if a front end cannot confirm who the cluster's nodes are.
 const NodesHint = members.NodesHint
 
-// Standing is what a front end knows of its cluster without asking any node.
+// Standing is a summary of the cluster's state according to the last polls. Getting it costs no request to a node.
 type Standing struct {
-	Level   cluster.Level // the cluster has at least this one
-	InTouch bool          // a majority of the present members answers
+	Level   cluster.Level // the cluster's feature level is at least this
+	InTouch bool          // a majority of the current voters responds
 }
 
 // Standing returns what the last polls have shown.
@@ -20,8 +20,8 @@ func (c *Core) Standing() Standing {
 	return Standing{Level: view.Level(), InTouch: view.IsInTouch()}
 }
 
-// LogIndex returns about how far the log has come, through any front end, without asking any node. No majority
-// confirms it.
+// LogIndex estimates the index of the newest log entry, including those of other front ends, without asking any node.
+// It relies on the leader's last status, which no majority has confirmed.
 func (c *Core) LogIndex() uint64 {
 	index := c.acknowledged.Load()
 	if leader := c.members.View().Leader; leader != nil {

@@ -14,33 +14,34 @@ import (
 	"dems/quorum"
 )
 
-// samplePeriod is the time between two samples of the nodes' answers.
+// samplePeriod is the time between two samples of the nodes' results.
 const samplePeriod = 250 * time.Millisecond
 
-// Votes are the nodes' answers to one command, for people who watch.
+// Votes describes each node's result for one command. It is for display, for example in the console.
 type Votes struct {
 	Sequence uint64                      `json:"sequence"`
 	Op       dems.Op                     `json:"op"`
 	By       dems.UserID                 `json:"by"`
-	Answer   string                      `json:"answer"` // that of a majority; "" if there is none
-	Nodes    map[cluster.NodeID]NodeVote `json:"nodes"`  // without those that do not answer
+	Answer   string                      `json:"answer"` // the majority's result in words; "" if there is none
+	Nodes    map[cluster.NodeID]NodeVote `json:"nodes"`  // omits nodes that do not respond
 }
 
-// NodeVote is one node's answer.
+// NodeVote is one node's result for a command.
 type NodeVote struct {
-	Answer  string         `json:"answer"`
-	Results cluster.Digest `json:"results"` // of all commands in the same log entry
-	State   cluster.Digest `json:"state"`   // after that entry
+	Answer  string         `json:"answer"`  // in words
+	Results cluster.Digest `json:"results"` // digest of the results of all commands in the log entry
+	State   cluster.Digest `json:"state"`   // digest of the state after that entry
 }
 
-// sampler shows people what the nodes answer.
+// sampler provides a live view of the nodes' results for the batches of this front end.
 type sampler struct {
 	watch   *writes.Watch
 	members *members.Tracker
 	workers *work.Group
 }
 
-// run is Cluster.Votes. It asks the nodes again for what they answered.
+// run implements Cluster.Votes. It shows the newest batch once per samplePeriod, and each batch on which a node was
+// wrong. A batch keeps only the majority's results, so each node is asked for its own again.
 func (s *sampler) run(ctx context.Context, show func(Votes) error) error {
 	ctx, cancel := s.workers.Bind(ctx)
 	defer cancel()
@@ -61,7 +62,7 @@ func (s *sampler) run(ctx context.Context, show func(Votes) error) error {
 			continue
 		}
 		last = next
-		wait.For(ctx, writes.VoteTimeout) // the last node votes a little later
+		wait.For(ctx, writes.VoteTimeout) // gives the slowest node time to apply the batch
 		for _, votes := range s.votesOn(ctx, next) {
 			if err := show(votes); err != nil {
 				return err
@@ -70,8 +71,8 @@ func (s *sampler) run(ctx context.Context, show func(Votes) error) error {
 	}
 }
 
-// votesOn returns the commands of a batch to which a node gave another answer than the majority, or
-// else the first one.
+// votesOn returns the Votes for those commands of b on which a node differs from the majority. If all nodes agree, it
+// returns the Votes for the first command only.
 func (s *sampler) votesOn(ctx context.Context, b *writes.Batch) []Votes {
 	asked := b.Asked()
 	if len(asked) == 0 {
@@ -114,7 +115,7 @@ func (s *sampler) votesOn(ctx context.Context, b *writes.Batch) []Votes {
 	return different
 }
 
-// inWords returns an answer in a few words.
+// inWords returns a short description of result, which belongs to a command with the operation op.
 func inWords(op dems.Op, result *dems.Result) string {
 	switch {
 	case result.Code != dems.OK:

@@ -1,27 +1,49 @@
-// Package console holds the sources of the page for people that every front end serves. The page is a client of the
-// REST interface and of nothing else. Front ends serve a bundle of these sources: run make bundle after each change.
+// Package console holds the sources of the console, the web interface that every front end serves. The console uses
+// only the REST API. Front ends serve a bundle of these sources, so run make bundle after each change.
 //
-// Modules and styles are in folders by reader: visitor, manager, door and operator. No such folder imports from
-// another. The parts that several need are in common, which imports from none of them. console.js, who.js and link.js
-// are the frame: console.js makes a Session and its views for each user. It loads staff.js, and with it the folders
-// manager, door and operator, only when they are needed. visitor.css, staff.css and element.css list the style sheets.
+// # Layout
 //
-// In common, a view reads through Load (load.js), writes through Action (action.js), and shows the states of both with
-// parts.js. Only the operator's stream of votes and sample bookings use the Api directly. Only ids.js takes an ID
-// apart; dates.js says when an event is; seats.js counts seats. Only passes.js shows the code of a ticket, and
-// search.js keeps a scanned one out of addresses. All addresses are relative, so a proxy may serve the page under any
-// path. make lint checks every module with tsc and ESLint, except markup.js and words.js.
+// Modules and styles are in one directory for each kind of user: visitor, manager, door and operator. None of these
+// imports from another. Shared modules are in common, which imports from none of them.
 //
-// Details, holds, waiting lists and changes need level 2, and are offered where Session.hasBoxOffice is true or an
-// event has a revision. Their deadlines go by the servers' time (clock.js). Own IDs and types, end dates, the target
-// of a removal, the terms of sale, orders, tickets and the door need level 3, and are offered where
-// Session.hasCatalogue is true. Halls, new codes, transfers and stepping out need level 4: see Session.hasPlaces.
-// There, hall.js reads a plan, hallmap.js draws it, zoom.js fits it to the screen, and choice.js holds picked places.
-// gestures.js pinches and drags it, and bearings.js says which part is seen. For a plan with a drawing, drawing.js
-// measures it, and drawnfloor.js puts the places on it. Wherever a category is named, halls.js has its label.
+// console.js, who.js (signing in) and link.js (sign-in links) form the frame around the views. console.js creates a
+// Session and its views for each user. It loads staff.js, and with it the directories manager, door and operator, only
+// when they are needed. visitor.css, staff.css and element.css list the style sheets.
 //
-// The hall.js beside console.js is the element <dems-hall> for the pages of shops. It shares those modules with
-// the console, so they know no Session and no Load.
+// # Conventions
+//
+// These modules are in common:
+//
+//   - A view reads through Load (load.js), writes through Action (action.js), and shows their progress and errors with
+//     parts.js. Only the operator's stream of votes and sample bookings use the Api class directly.
+//   - Only ids.js parses IDs. dates.js works out when an event takes place, and seats.js counts seats.
+//   - Only passes.js displays ticket codes. search.js keeps a code that is scanned into a search field out of URLs,
+//     which end up in logs.
+//   - Deadlines are measured by the servers' clock (clock.js), because the browser's may be wrong.
+//
+// All URLs are relative, so a proxy may serve the console under any path. make lint checks every module with tsc and
+// ESLint, except markup.js and words.js.
+//
+// # Feature levels
+//
+// The console offers a feature only if the cluster is known to have its level:
+//
+//   - Level 2 (Session.hasBoxOffice, or an event has a revision): event details, holds, waiting lists and the change
+//     feed.
+//   - Level 3 (Session.hasCatalogue): custom IDs and types, end dates, choosing where the bookings of a removed event
+//     go, the terms of sale, orders, tickets and ticket scanning.
+//   - Level 4 (Session.hasPlaces): seating plans, replacing and transferring tickets, and letting a guest leave and
+//     return.
+//
+// # Seat maps
+//
+// In common, hall.js reads a seating plan, hallmap.js draws it, zoom.js fits it to the screen, and choice.js holds the
+// selected seats. gestures.js handles pinching and dragging, and bearings.js shows which part of the map is visible. If
+// the plan has a drawing, drawing.js computes its geometry, and drawnfloor.js positions the seats on it. halls.js
+// provides the labels of seat categories.
+//
+// The hall.js next to console.js is the element <dems-hall>, which online shops embed in their pages. It shares the
+// seat map modules with the console, so those must not depend on Session or Load.
 package console
 
 import (
@@ -48,14 +70,14 @@ func Find(name string) (file File, found bool) {
 	return File{Type: asset.Type, Tag: asset.Tag, Data: asset.Plain()}, true
 }
 
-// Policy returns the content security policy of the page: it runs and shows what its own front end
-// serves, and speaks to that and to the named addresses only.
+// Policy returns the content security policy of the console. It allows scripts, styles and images only from the front
+// end that served the page, and connections only to that front end and to the origins of addresses.
 func Policy(addresses []string) string {
 	speaksTo := []string{"'self'"}
 	for _, address := range addresses {
 		parsed, err := url.Parse(address)
 		if err != nil || strings.ContainsAny(parsed.Host, "; ,'") {
-			continue // it cannot be reached either
+			continue // not a usable URL, and it could break the syntax of the policy
 		}
 		speaksTo = append(speaksTo, parsed.Scheme+"://"+parsed.Host)
 	}

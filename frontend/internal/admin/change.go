@@ -15,7 +15,7 @@ import (
 	"dems/quorum"
 )
 
-// Change is frontend.Changer.Change.
+// Change implements frontend.Changer.Change.
 func (o *Operator) Change(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
 	if err := change.Check(); err != nil {
 		return cluster.Changed{}, dems.Errorf(dems.MalformedRequest, "%v.", err)
@@ -36,7 +36,9 @@ func (o *Operator) Change(ctx context.Context, change cluster.Change) (cluster.C
 	err := o.askLeader(ctx, func(ctx context.Context, leader *members.Node) (final, retry error) {
 		to := writes.Target{Leader: leader, Node: leader}
 		if view := o.Members.View(); view.HasLeader() {
-			to = o.Targets.Choose(view) // the change may be the leader's own new address
+			// The request may have to go through a relay. If the leader has moved to another address, this front end
+			// cannot reach it, and this change may be the one that records the new address.
+			to = o.Targets.Choose(view)
 		}
 
 		changed, retry = o.askChange(ctx, to.Node, &change)
@@ -59,7 +61,8 @@ func (o *Operator) Change(ctx context.Context, change cluster.Change) (cluster.C
 	return cluster.Changed{}, dems.Errorf(dems.Indeterminate, "The change may or may not have been made. It is safe to retry.")
 }
 
-// askChange asks the leader for a change. A refusal is no error.
+// askChange sends change to leader, which may also be a relay. If the change is rejected, the result has the code, and
+// the error is nil.
 func (o *Operator) askChange(
 	ctx context.Context, leader *members.Node, change *cluster.Change,
 ) (cluster.Changed, error) {
@@ -68,7 +71,7 @@ func (o *Operator) askChange(
 		return cluster.Changed{}, cluster.NewReplicaError(cluster.NotApplied, err)
 	}
 
-	// A leader of version 0.2.0 raises to level 2 whatever it is asked for.
+	// The requested level is checked here, because a leader of version 0.2.0 ignores it, and always raises to level 2.
 	isRaise, current := change.Kind == cluster.Raise, max(status.Topology.Level, cluster.Level1)
 	tooOld := func() cluster.Changed {
 		if isRaise {
@@ -80,7 +83,7 @@ func (o *Operator) askChange(
 	switch {
 	case isRaise && change.Level < current:
 		return quorum.LevelNeverFalls(current, change.Level), nil
-	case isRaise && !feature.Has(change.Level, feature.Topology): // the cluster has that level
+	case isRaise && !feature.Has(change.Level, feature.Topology): // level 1 was requested, and the cluster is at level 1
 		return cluster.Changed{}, nil
 	case isRaise && status.MaxLevel < change.Level, !feature.Has(status.MaxLevel, feature.Topology):
 		return tooOld(), nil
@@ -97,7 +100,9 @@ func (o *Operator) askChange(
 	return changed, err
 }
 
-// blockingNodes returns why an old leader and other nodes block a raise. Such a leader cannot say it.
+// blockingNodes returns the reasons why the feature level cannot be raised to the level to: one for leader, whose
+// version is too old, and one for each other member that is too old or does not respond. The leader normally provides
+// this list, but an old one cannot.
 func (o *Operator) blockingNodes(ctx context.Context, leader *cluster.NodeStatus, to cluster.Level) []string {
 	const old = "node %s runs version %.64q"
 	reasons := []string{fmt.Sprintf(old, leader.ID, leader.Version)}
@@ -119,7 +124,8 @@ func (o *Operator) blockingNodes(ctx context.Context, leader *cluster.NodeStatus
 	return reasons
 }
 
-// awaitTopology reports whether a majority confirms the topology of an index, or a later one, in time.
+// awaitTopology waits until a majority reports the topology at index, or a later one. It reports false if ctx is done
+// or the front end stops first.
 func (o *Operator) awaitTopology(ctx context.Context, index uint64) bool {
 	ctx, cancel := o.Workers.Bind(ctx)
 	defer cancel()

@@ -1,6 +1,6 @@
-// Package admin carries out the commands of operators: changes of the cluster, transfers of leadership,
-// replacements, revocations and faults.
+// Package admin carries out the requests of operators: changing the cluster, transferring leadership, replacing a node,
+// revoking credentials, and injecting faults for drills.
 //
-// It owns the search for the leader that takes them, and the rule of when each may be repeated. It never checks
-// a token, and keeps no state. Its goroutines have ended when a call returns.
+// It finds the leader for each request, and decides whether a failed request may be retried. It never checks a token,
+// and keeps no state. Its goroutines have exited when a call returns.
 package admin

@@ -18,9 +18,9 @@ import (
 	"dems/internal/wait"
 )
 
-// Operator carries out the commands of operators. All its fields are required.
+// Operator carries out the requests of operators. All its fields are required.
 type Operator struct {
-	FrontEnd, Version string // the ID of this front end, and the version of its program
+	FrontEnd, Version string // the ID of this front end, and the version of its binary
 	Members           *members.Tracker
 	Targets           Router
 	// Revocations returns the revocations that a majority has.
@@ -29,22 +29,24 @@ type Operator struct {
 	Logger      *slog.Logger
 }
 
-// Router chooses the node through which the leader is reached.
+// Router chooses the node through which the leader is reached; see writes.Targets.
 type Router interface {
 	Choose(v *members.View) writes.Target
 	Avoid(to writes.Target)
 }
 
-// Replace is frontend.Cluster.Replace.
+// Replace implements frontend.Cluster.Replace.
 //
-// It does not repeat a request whose outcome is unknown: if the first one was carried out, another would
-// replace the node again.
+// It does not retry a request whose outcome is unknown: if the first one was carried out, a second would replace the
+// node again.
 func (o *Operator) Replace(ctx context.Context, id cluster.NodeID) error {
 	if _, err := o.awaitNode(ctx, id); err != nil {
 		return err
 	}
 	return o.askLeader(ctx, func(ctx context.Context, leader *members.Node) (final, err error) {
-		if _, err := members.AskStatus(ctx, leader); err != nil { // a leader that hangs would leave the outcome unknown
+		// The leader is checked first. A status request is safe to retry, while a Replace request to a leader that
+		// hangs would have an unknown outcome.
+		if _, err := members.AskStatus(ctx, leader); err != nil {
 			return nil, err
 		}
 
@@ -64,8 +66,8 @@ func (o *Operator) Replace(ctx context.Context, id cluster.NodeID) error {
 	})
 }
 
-// askLeader calls ask for the leader. If ask returns a retry error, another node may lead, and
-// askLeader calls ask again. Otherwise, it returns the final error.
+// askLeader calls ask with the current leader, and returns its final error, which is nil on success. If ask returns a
+// retry error instead, askLeader looks for the leader again, and repeats the call until ctx is done.
 func (o *Operator) askLeader(
 	ctx context.Context, ask func(ctx context.Context, leader *members.Node) (final, retry error),
 ) error {
@@ -94,8 +96,11 @@ func (o *Operator) askLeader(
 	}
 }
 
-// whileLeading returns a context that ends once another node has led for writes.LeaderTimeout. A leader that
-// hangs keeps a call waiting for longer than an operator does. One that has handed over still answers.
+// whileLeading returns a context that is cancelled once a node other than leader has been the leader for
+// writes.LeaderTimeout.
+//
+// Without that, a call to a leader that hangs would block until the operator's request times out. The delay is for a
+// leader that has just transferred leadership, and whose response is still to come.
 func (o *Operator) whileLeading(ctx context.Context, leader *members.Node) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 
@@ -112,7 +117,7 @@ func (o *Operator) whileLeading(ctx context.Context, leader *members.Node) (_ co
 	}
 }
 
-// Inject is frontend.Cluster.Inject.
+// Inject implements frontend.Cluster.Inject.
 func (o *Operator) Inject(ctx context.Context, id cluster.NodeID, fault cluster.Fault) error {
 	n, err := o.awaitNode(ctx, id)
 	if err != nil {
@@ -121,10 +126,10 @@ func (o *Operator) Inject(ctx context.Context, id cluster.NodeID, fault cluster.
 	return o.inject(ctx, []*members.Node{n}, fault)
 }
 
-// EndFaults is frontend.Cluster.EndFaults.
+// EndFaults implements frontend.Cluster.EndFaults.
 //
-// Nodes that cannot be reached do not matter if others answer: mostly their processes have ended, and the
-// faults with them.
+// It ignores nodes that cannot be reached, as long as others respond. Usually their processes have exited, which has
+// cleared their faults.
 func (o *Operator) EndFaults(ctx context.Context) error {
 	view, err := o.Members.AwaitVoters(ctx, o.Workers)
 	if err != nil {
@@ -133,8 +138,8 @@ func (o *Operator) EndFaults(ctx context.Context) error {
 	return o.inject(ctx, view.Distinct(), cluster.Fault{})
 }
 
-// inject gives nodes a fault. It succeeds if at least one of them takes it and no outcome is
-// unknown.
+// inject sends fault to nodes. The zero fault clears all faults. It succeeds if at least one node accepts it, and no
+// outcome is unknown.
 func (o *Operator) inject(ctx context.Context, nodes []*members.Node, fault cluster.Fault) error {
 	ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
 	defer cancel()
@@ -166,12 +171,12 @@ func (o *Operator) inject(ctx context.Context, nodes []*members.Node, fault clus
 		return unknown
 	}
 	slices.Sort(silent)
-	// A drill often aims at a node that it has just killed.
+	// The error must not raise the alarm, because a drill often targets a node that it has just killed.
 	return harmless.Mark(cmp.Or(unknown, refused,
 		dems.Errorf(dems.Unavailable, "No response from %s. Check GET /v1/cluster.", strings.Join(silent, ", "))))
 }
 
-// awaitNode returns the node with an ID. It waits until the nodes are known.
+// awaitNode returns the node id, or NotFound. It first waits until the members are known.
 func (o *Operator) awaitNode(ctx context.Context, id cluster.NodeID) (*members.Node, error) {
 	view, err := o.Members.AwaitVoters(ctx, o.Workers)
 	if err != nil {

@@ -13,10 +13,10 @@ import (
 	"dems/internal/wait"
 )
 
-// Revoke is frontend.Cluster.Revoke.
+// Revoke implements frontend.Cluster.Revoke.
 //
-// A request whose outcome is unknown is repeated, which changes nothing. It does not rely on the leader
-// alone, which may claim a revocation that is not in force.
+// It retries a request whose outcome is unknown, because storing a revocation twice does no harm. It also has a
+// majority confirm the revocation, because a wrong leader could report success without storing it.
 func (o *Operator) Revoke(ctx context.Context, revocation cluster.Revocation) (sequence uint64, err error) {
 	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RevocationEntry, Revocation: revocation})
 	mayBeApplied := false
@@ -41,7 +41,8 @@ func (o *Operator) Revoke(ctx context.Context, revocation cluster.Revocation) (s
 	return sequence, err
 }
 
-// confirmRevoked returns an error unless a majority soon says that a revocation is in force.
+// confirmRevoked returns an error unless a majority reports, within writes.LeaderTimeout, that wanted or a later
+// revocation of the same subject is in force.
 func (o *Operator) confirmRevoked(ctx context.Context, wanted cluster.Revocation) error {
 	ctx, cancel := context.WithTimeout(ctx, writes.LeaderTimeout)
 	defer cancel()

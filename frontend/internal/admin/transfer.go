@@ -9,9 +9,10 @@ import (
 	"dems/quorum"
 )
 
-// Transfer is frontend.Cluster.Transfer.
+// Transfer implements frontend.Cluster.Transfer.
 //
-// It asks a leader to hand over only once: each attempt pauses the writes.
+// It does not retry a transfer that the leader has rejected, or whose outcome is unknown, because each attempt pauses
+// writes.
 func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 	var successor *members.Node // nil: any
 	if to != "" {
@@ -22,7 +23,7 @@ func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 		successor = found
 	}
 
-	var asked *members.Node // the leader that may have handed over
+	var asked *members.Node // the leader that was last asked to transfer leadership
 	isDone := func(leader *members.Node) bool {
 		if to != "" {
 			return leader.Is(to)
@@ -61,8 +62,9 @@ func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 	return o.awaitLeader(ctx, isDone)
 }
 
-// checkSuccessor returns an error if a node certainly cannot take over from a leader. Leaders of
-// earlier versions do not check that it answers, and stop all writes for it.
+// checkSuccessor returns an error if successor certainly cannot take over from leader. A nil successor stands for any
+// node. The front end checks this because leaders of older versions do not: they pause all writes while they wait for a
+// successor that does not respond.
 func checkSuccessor(ctx context.Context, successor *members.Node, leader *cluster.NodeStatus) error {
 	if successor == nil {
 		return nil
@@ -90,7 +92,7 @@ func cannotLead(id cluster.NodeID, reason string) error {
 	return dems.Errorf(dems.UnsafeChange, "Node %s cannot become the leader now: %s. The leader has not changed.", id, reason)
 }
 
-// awaitLeader waits until this front end knows the leader that an operator has asked for.
+// awaitLeader waits until the view has a leader for which isWanted is true.
 func (o *Operator) awaitLeader(ctx context.Context, isWanted func(leader *members.Node) bool) error {
 	ctx, cancel := o.Workers.Bind(ctx)
 	defer cancel()

@@ -104,7 +104,7 @@ func tagOf(content []byte) string {
 func compress(plain []byte) []byte {
 	var packed bytes.Buffer
 	packer := gzip.NewWriter(&packed)
-	_, _ = packer.Write(plain) // a buffer takes everything
+	_, _ = packer.Write(plain) // writing to a bytes.Buffer cannot fail
 	_ = packer.Close()
 	return packed.Bytes()
 }

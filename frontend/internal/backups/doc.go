@@ -1,5 +1,5 @@
-// Package backups passes the backup of one node on to a client.
+// Package backups streams a backup from one node to a client.
 //
-// It owns the choice of that node, and the confirmation of its state by a majority. It never reads or keeps the
-// contents of a backup. Its goroutines have ended when a call returns.
+// It chooses that node, and has a majority confirm the node's state. It never inspects or stores the contents of a
+// backup. Its goroutines have exited when a call returns.
 package backups

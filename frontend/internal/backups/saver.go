@@ -23,10 +23,11 @@ import (
 )
 
 const (
-	// HeadTimeout is how long a node may take until it names the index and the state of its backup.
+	// HeadTimeout is how long a node may take to send the first part of its backup, which has only the log index and
+	// the digest of the state.
 	HeadTimeout = 2 * time.Second
-	// PartTimeout is how long a node may take for each part of a backup. Before the first, it
-	// computes the digest of its state again and syncs its city logs to disk.
+	// PartTimeout is how long a node may take for each later part. It is long because, before it sends any data, the
+	// node recomputes the digest of its state and syncs its city logs to disk.
 	PartTimeout = 30 * time.Second
 	// ConfirmTimeout is how long the voters may take to report their states.
 	ConfirmTimeout = 3 * time.Second
@@ -40,7 +41,7 @@ type Backup struct {
 	Asked    int
 }
 
-// Saver passes on backups. All its exported fields are required.
+// Saver streams backups from the nodes to clients. All its exported fields are required.
 type Saver struct {
 	Members *members.Tracker
 	// LatestIndex returns a log index beyond every write that was acknowledged before the call.
@@ -50,11 +51,11 @@ type Saver struct {
 	Workers   *work.Group
 	Logger    *slog.Logger
 
-	last atomic.Pointer[members.Node] // gave the last backup, or a part of it
+	last atomic.Pointer[members.Node] // the node that provided the last backup, even an incomplete one
 }
 
-// Save asks one node after another for a backup. It passes a backup on only if a majority of the voters
-// report that they had the same state at the same index.
+// Save asks one node after another for a backup, as frontend.Cluster.Backup describes. It passes a backup on only if a
+// majority of the voters report that they had the same state at the same index.
 func (s *Saver) Save(ctx context.Context, withHistory bool, begin func(Backup) (io.Writer, error)) error {
 	ctx, cancel := s.Workers.Bind(ctx)
 	defer cancel()
@@ -73,8 +74,8 @@ func (s *Saver) Save(ctx context.Context, withHistory bool, begin func(Backup) (
 	return err
 }
 
-// backupSince asks one node after another for a backup of an index or a later one, until one has
-// begun to give it.
+// backupSince asks one node after another for a backup of the state at index or later. Once a node has sent data, no
+// other node is tried, because the client has already received part of that backup.
 func (s *Saver) backupSince(ctx context.Context, index uint64, withHistory bool,
 	begin func(Backup) (io.Writer, error)) error {
 	view, code := s.Members.View(), dems.Unavailable
@@ -97,10 +98,10 @@ func (s *Saver) backupSince(ctx context.Context, index uint64, withHistory bool,
 	return dems.Errorf(code, "No node could provide a backup that a majority confirms (%s).", strings.Join(failures, "; "))
 }
 
-// bySuitability returns the voters in the order in which they are asked for a backup: first
-// followers without strikes, then the leader, then nodes with strikes or without all history, then
-// unreachable ones. Among equals, the node that gave the last backup comes last: a client whose backup
-// broke off asks again, and should get it from another node.
+// bySuitability returns the voters in the order in which they are asked for a backup: first followers without strikes,
+// then the leader, then nodes with strikes or with gaps in their history, then unreachable ones. Within each group, the
+// node that provided the last backup comes last. If that backup was interrupted, the client's retry then gets another
+// node.
 func (s *Saver) bySuitability(view *members.View) []*members.Node {
 	last := s.last.Load()
 	weight := func(n *members.Node) int {
@@ -124,16 +125,16 @@ func (s *Saver) bySuitability(view *members.View) []*members.Node {
 	return voters
 }
 
-// backupAttempt passes on the backup of one node.
+// backupAttempt is one attempt to stream a backup from one node.
 type backupAttempt struct {
 	view        *members.View
 	from        *members.Node
 	minIndex    uint64
 	withHistory bool
 	begin       func(Backup) (io.Writer, error)
-	backup      Backup // Asked is 0 before the first part
-	begun       bool   // begin was called
-	to          io.Writer
+	backup      Backup    // set from the first part; Asked is 0 until then
+	begun       bool      // begin was called
+	to          io.Writer // what begin has returned
 }
 
 var (
@@ -141,7 +142,7 @@ var (
 	errSlow     = errors.New("it takes too long")
 )
 
-// run asks the node.
+// run requests the backup from a.from, and passes its parts to take.
 func (a *backupAttempt) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -154,7 +155,7 @@ func (a *backupAttempt) run(ctx context.Context) error {
 	}
 
 	err := ask(ctx, a.minIndex, func(part cluster.BackupPart) error {
-		slow.Stop() // the node does not answer for the time that the client takes
+		slow.Stop() // time spent in take, such as waiting for a slow client, does not count against the node
 		defer slow.Reset(PartTimeout)
 		return a.take(ctx, part)
 	})
@@ -170,7 +171,8 @@ func (a *backupAttempt) run(ctx context.Context) error {
 	return err
 }
 
-// take takes a part. The first one names the index and the state of the backup.
+// take handles one part of the backup. The first part has only the index and the digest of the state, which a majority
+// must confirm. The data of all later parts is written to the client.
 func (a *backupAttempt) take(ctx context.Context, part cluster.BackupPart) error {
 	if err := ctx.Err(); err != nil {
 		return err

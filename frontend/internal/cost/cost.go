@@ -1,7 +1,9 @@
-// Package cost lets the caller of a read learn that the read is long before the nodes work on it.
+// Package cost lets the REST layer find out that a read is expensive before the nodes do the work.
 //
-// The REST layer tries each read briefly. Only one that ends with ErrLong waits for its caller's share of long work.
-// The package also counts the seats of a write. It starts no goroutine.
+// The REST layer first tries each read with a context from Briefly. If the read fails with ErrLong, the request waits
+// until its user may run another expensive request, and is then sent again without that restriction.
+//
+// The package also counts the seats of a write, as a measure of its cost. It starts no goroutine.
 package cost
 
 import (
@@ -11,18 +13,19 @@ import (
 	"dems"
 )
 
-// ErrLong ends a brief read whose answer would take long. Nothing was done or recorded.
+// ErrLong is the error of a read that has a context from Briefly, but would be expensive. The read was neither executed
+// nor recorded.
 var ErrLong = errors.New("the answer takes long")
 
 type briefKey struct{}
 
-// Briefly returns a context under which a read ends with ErrLong if its answer would take long.
+// Briefly returns a context with which an expensive read fails with ErrLong, instead of being executed.
 func Briefly(ctx context.Context) context.Context { return context.WithValue(ctx, briefKey{}, true) }
 
-// IsBrief reports whether a context comes from Briefly.
+// IsBrief reports whether ctx comes from Briefly.
 func IsBrief(ctx context.Context) bool { return ctx.Value(briefKey{}) != nil }
 
-// Seats returns how many seats a command names.
+// Seats returns how many seats command asks for, including those in the items of an order.
 func Seats(command *dems.Command) int {
 	seats := int(command.Seats)
 	for _, item := range command.OrderItems() {

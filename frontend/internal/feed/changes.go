@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	// maxScanned is how many facts a filtered request looks at, give or take a segment.
+	// maxScanned is about how many facts a filtered request scans at most. The limit is checked between segments.
 	maxScanned = 100_000
-	// ChangesAtOnce is how many changes a page holds in memory at most. A longer page is read twice: once to find
-	// its end, and once while its consumer takes it.
+	// ChangesAtOnce is the most changes that a page holds in memory. A longer page is read from the history twice: once
+	// to find its end, and again while the caller iterates over it.
 	ChangesAtOnce = 256
-	// unfilteredAtOnce takes its place in a page without a filter. To read that twice costs less than the memory for
-	// more changes.
+	// unfilteredAtOnce replaces ChangesAtOnce for a page without a filter. Such a page needs no search, so reading it
+	// twice is cheaper than holding more changes in memory.
 	unfilteredAtOnce = 16
 )
 
-// Changes is frontend.Feed.Changes.
+// Changes implements frontend.Feed.Changes.
 func (f *Follower) Changes(ctx context.Context, query Query) (Page, error) {
 	deadline := time.Now().Add(query.Wait)
 	id, err := f.clusterID(ctx)
@@ -50,7 +50,7 @@ func (f *Follower) Changes(ctx context.Context, query Query) (Page, error) {
 	for {
 		err = f.scan(ctx, history, found)
 		if dems.CodeOf(err) == dems.Unavailable && found.count > 0 {
-			break // the page ends before the segment that no node gives, and the next one gets the error
+			break // no node can provide a segment, so this page stops before it, and the next page gets the error
 		}
 		if err != nil {
 			return Page{Cluster: id}, err
@@ -59,8 +59,9 @@ func (f *Follower) Changes(ctx context.Context, query Query) (Page, error) {
 			break
 		}
 
+		// Nothing has matched yet, and the caller is willing to wait for new changes.
 		history, err = f.later(ctx)
-		if err == nil && found.at != history.end { // the history may have gone back meanwhile
+		if err == nil && found.at != history.end { // the cluster may have been rolled back meanwhile
 			_, err = f.verify(ctx, history, clusterID, found.at, found.check(clusterID, afterCheck))
 		}
 		if err != nil {
@@ -68,7 +69,7 @@ func (f *Follower) Changes(ctx context.Context, query Query) (Page, error) {
 		}
 	}
 
-	// A consumer that takes long pages is catching up, and soon needs the segment after the one in which it stands.
+	// A consumer that reads long pages is catching up, and will soon need the segment after its current one.
 	if ahead := history.sealedAfter(found.at); found.count > ChangesAtOnce && len(ahead) > 1 {
 		f.segments.prefetch(&ahead[0], &ahead[1])
 	}
@@ -100,7 +101,7 @@ func (f *Follower) clusterID(ctx context.Context) (cluster.ID, error) {
 	return view.Configuration.Topology.Cluster, nil
 }
 
-// begin returns the history for a query, and the position after which its page begins.
+// begin returns the history from which query is answered, and the position after which its page begins.
 func (f *Follower) begin(ctx context.Context, query *Query) (*knownHistory, dems.Position, error) {
 	if query.Continues {
 		return f.known.Load(), query.After, nil
@@ -121,8 +122,9 @@ func (f *Follower) begin(ctx context.Context, query *Query) (*knownHistory, dems
 	return history, query.After, err
 }
 
-// reach returns a history whose cluster has ordered a position, or HistoryGone if it has not. A position that
-// any front end has given out was confirmed by a majority, so a fresh history has it.
+// reach returns history, or a later one, that extends to the log index of at. It returns HistoryGone if the cluster has
+// not reached that index. history must come from fresh. Every position that any front end has returned was confirmed by
+// a majority, so a valid position cannot lie beyond history.appliedAtMost.
 func (f *Follower) reach(ctx context.Context, history *knownHistory, at dems.Position) (*knownHistory, error) {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
@@ -134,7 +136,7 @@ func (f *Follower) reach(ctx context.Context, history *knownHistory, at dems.Pos
 		}
 
 		var err error
-		history, err = f.later(ctx) // only some nodes say that they have applied it
+		history, err = f.later(ctx) // only a minority reports having applied the index, so wait and ask again
 		if err != nil {
 			return nil, err
 		}
@@ -142,8 +144,9 @@ func (f *Follower) reach(ctx context.Context, history *knownHistory, at dems.Pos
 	return history, nil
 }
 
-// beforeRecent returns the position after which the newest changes follow that match, so many if there are.
-// It goes back no further than a scan from there reaches.
+// beforeRecent returns the position that precedes the last wanted changes that match filter. If there are fewer, the
+// position precedes all of them. It searches back through at most about maxScanned facts, so that one scan from the
+// returned position reaches the end of history.
 func (f *Follower) beforeRecent(
 	ctx context.Context, history *knownHistory, filter *dems.ChangeFilter, wanted int,
 ) (dems.Position, error) {
@@ -151,7 +154,8 @@ func (f *Follower) beforeRecent(
 		return history.end, nil
 	}
 
-	// after returns the position before the wanted changes, if they begin after the first of changes.
+	// after goes through changes backwards, and decrements wanted for each match. Once wanted is 0, it returns the
+	// position of the next older change, if there is one in changes.
 	after := func(changes []dems.Change) (_ dems.Position, found bool) {
 		for i := range slices.Backward(changes) {
 			if wanted == 0 {
@@ -184,7 +188,8 @@ func (f *Follower) beforeRecent(
 	return at, nil
 }
 
-// visit calls look with the changes of a sealed segment. If none can match filter, it returns their mentions instead.
+// visit calls consume with the changes of segment, which is sealed. If none of them can match filter, it does not call
+// consume, and returns the segment's mentions as skipped, so that the caller can move past it.
 func (f *Follower) visit(
 	ctx context.Context, segment *cluster.Segment, filter *dems.ChangeFilter, consume func([]dems.Change),
 ) (skipped *mentions, err error) {
@@ -196,7 +201,9 @@ func (f *Follower) visit(
 	}
 
 	in := streamed
-	if filter.Customer != (dems.UserID{}) { // visitors are many, and each wants a few changes of other segments
+	// There are many customers, and each needs only a few changes from a segment. Their segments go into the small
+	// pool, so that they do not evict those of consumers that read the whole feed.
+	if filter.Customer != (dems.UserID{}) {
 		in = visited
 	}
 	cached, err := f.segments.get(ctx, segment, in)
@@ -209,27 +216,27 @@ func (f *Follower) visit(
 	return nil, nil
 }
 
-// scan is a search for the changes of a page.
+// scan is the state of a search for the changes of one page.
 type scan struct {
 	filter  dems.ChangeFilter
-	limit   int
+	limit   int  // the most changes that the page may have
 	bounded bool // it stops after maxScanned facts
 
-	at      dems.Position // it has looked at everything up to here
-	atTime  time.Time     // of the change there
-	moved   bool          // it has looked at a change
-	scanned uint64        // facts in sealed segments
-	count   int           // changes that match
-	first   []dems.Change // of them, up to maxHeld; copies, so that a consumer keeps no segment in memory
+	at      dems.Position // the search has examined everything up to this position
+	atTime  time.Time     // the time of the change at that position, if moved is set
+	moved   bool          // at has advanced from where the search began
+	scanned uint64        // facts in the sealed segments that it has passed
+	count   int           // changes that have matched
+	first   []dems.Change // the first of those, up to maxHeld; copies, so that a page keeps no segment in memory
 }
 
-// scan goes on with a search, until it stops or reaches the end of a history.
+// scan continues the search s until it is over, or reaches the end of history.
 func (f *Follower) scan(ctx context.Context, history *knownHistory, s *scan) error {
 	if err := history.checkKept(s.at); err != nil {
 		return err
 	}
 
-	// Each step passes the segments that have only refusals.
+	// sealedAfter also skips segments that have only rejected commands, and therefore no changes.
 	for sealed := history.sealedAfter(s.at); len(sealed) > 0; sealed = history.sealedAfter(s.at) {
 		if s.isOver() {
 			return nil
@@ -250,7 +257,7 @@ func (f *Follower) scan(ctx context.Context, history *knownHistory, s *scan) err
 	return nil
 }
 
-// check returns the check for the position that the search has reached, given that for its beginning.
+// check returns the check value for s.at. initial is the check value for the position at which the search began.
 func (s *scan) check(clusterID, initial string) string {
 	if !s.moved {
 		return initial
@@ -261,10 +268,10 @@ func (s *scan) check(clusterID, initial string) string {
 // isOver reports whether the page is full, or the search has done enough work for one request.
 func (s *scan) isOver() bool { return s.count == s.limit || s.bounded && s.scanned >= maxScanned }
 
-// stopsShort reports whether a history has changes at which the search has not looked.
+// stopsShort reports whether history has changes that the search has not examined.
 func (s *scan) stopsShort(history *knownHistory) bool { return s.at.Compare(history.end) < 0 }
 
-// maxHeld returns how many changes the search holds.
+// maxHeld returns the most changes that the search keeps in s.first.
 func (s *scan) maxHeld() int {
 	if s.filter.IsZero() {
 		return unfilteredAtOnce
@@ -272,12 +279,12 @@ func (s *scan) maxHeld() int {
 	return ChangesAtOnce
 }
 
-// look takes the changes of one segment that are new and match, until the page is full.
+// consume examines changes, which are those of one segment, from s.at on. It counts the matches until the page is full.
 func (s *scan) consume(changes []dems.Change) {
 	changes = changesAfter(changes, s.at)
 	maxHeld, examined := s.maxHeld(), 0
 
-	if s.filter.IsZero() { // all match, so most need no look
+	if s.filter.IsZero() { // all changes match, so they can be counted without examining each
 		examined = min(len(changes), s.limit-s.count)
 		s.count += examined
 		s.first = append(s.first, changes[:min(examined, maxHeld-len(s.first))]...)
@@ -298,8 +305,8 @@ func (s *scan) consume(changes []dems.Change) {
 	}
 }
 
-// whyMissing returns HistoryGone if a segment could not be fetched because it was trimmed meanwhile, and else
-// the failure.
+// whyMissing returns the error to report for failure, the error of fetching a segment. That is HistoryGone if changes
+// that follow the position after have been trimmed meanwhile, and otherwise failure itself.
 func (f *Follower) whyMissing(ctx context.Context, after dems.Position, failure error) error {
 	history, err := f.fresh(ctx)
 	if err == nil && history.checkKept(after) != nil {
@@ -308,7 +315,8 @@ func (f *Follower) whyMissing(ctx context.Context, after dems.Position, failure 
 	return failure
 }
 
-// changesOf yields the changes that a search has counted.
+// changesOf yields the changes that found has counted. It starts with those in found.first, and scans the history again
+// for the rest, a few at a time.
 func (f *Follower) changesOf(ctx context.Context, found *scan) iter.Seq2[*dems.Change, error] {
 	return func(yield func(*dems.Change, error) bool) {
 		some, left := found.first, found.count
@@ -328,7 +336,7 @@ func (f *Follower) changesOf(ctx context.Context, found *scan) iter.Seq2[*dems.C
 			next := &scan{filter: found.filter, at: some[len(some)-1].ID, first: buffer[:0]}
 			next.limit = min(left, next.maxHeld())
 			err := f.scan(ctx, f.known.Load(), next)
-			if err == nil && next.count < next.limit {
+			if err == nil && next.count < next.limit { // changes that were counted no longer exist
 				err = errRolledBack(found.at)
 			}
 			if err != nil {

@@ -10,7 +10,8 @@ import (
 	"dems/internal/stored/bookmark"
 )
 
-// checkCluster returns HistoryGone if a check was made by another cluster.
+// checkCluster returns HistoryGone if check, the check value of the position at, comes from a cluster other than
+// clusterID.
 func checkCluster(clusterID string, at dems.Position, check string) error {
 	if check == "" || strings.HasPrefix(check, bookmark.OfCluster(clusterID)) {
 		return nil
@@ -19,8 +20,11 @@ func checkCluster(clusterID string, at dems.Position, check string) error {
 		"If the cluster was restored from a backup, start again from GET /v1/export.", at, clusterID)
 }
 
-// verify returns HistoryGone if a consumer's check is not that of its position in a history. Otherwise it
-// returns the check with which the consumer goes on from there; one that has none gets one.
+// verify returns HistoryGone if a consumer cannot continue from the position at. Either later changes have been
+// trimmed, or check, the consumer's check value, does not match the change at that position, which means that the
+// cluster was rolled back. Otherwise, verify returns the check value for at. If check is "", it computes one.
+//
+// Package bookmark explains check values.
 func (f *Follower) verify(
 	ctx context.Context, history *knownHistory, clusterID string, at dems.Position, check string,
 ) (string, error) {
@@ -29,9 +33,9 @@ func (f *Follower) verify(
 	}
 
 	switch {
-	case check == bookmark.OfCluster(clusterID):
+	case check == bookmark.OfCluster(clusterID): // it identifies only the cluster; see checkCluster
 		return check, nil
-	case at == history.floor() && check != "": // the change to compare it with is trimmed
+	case at == history.floor() && check != "": // the change to compare it with has been trimmed
 		return check, nil
 	case at == history.floor():
 		return bookmark.OfFloor(clusterID, at), nil
@@ -44,9 +48,11 @@ func (f *Follower) verify(
 		case err == nil:
 			defer f.segments.release(cached)
 			changes = cached.changes
-		case at != segment.LastChange:
+		case at != segment.LastChange: // the consumer needs later changes from this segment
 			return "", f.whyMissing(ctx, at, err)
-		case check == "": // a lost segment must not hold up consumers that need nothing of it
+		// The segment cannot be fetched, but the consumer has already read all its changes. A lost segment must not
+		// block such a consumer, so this case and the next skip the comparison.
+		case check == "":
 			return bookmark.OfCluster(clusterID), nil
 		default:
 			return check, nil
@@ -69,7 +75,7 @@ func errRolledBack(at dems.Position) error {
 		"rolled back and are reusing positions. Start again from GET /v1/export.", at)
 }
 
-// segmentOf returns the sealed segment that would have the change at a position, or nil if the open one would.
+// segmentOf returns the sealed segment in whose range the position at lies, or nil if it lies beyond all of them.
 func (h *knownHistory) segmentOf(at dems.Position) *cluster.Segment {
 	compare := func(s cluster.Segment, at dems.Position) int { return s.LastChange.Compare(at) }
 	if i, _ := slices.BinarySearchFunc(h.sealed, at, compare); i < len(h.sealed) {

@@ -16,17 +16,19 @@ import (
 const (
 	// CityLogPageBytes is how much of a city log is read from each node at once.
 	CityLogPageBytes = 256 << 10
-	// cityLogPageSegments is how many sealed segments are fetched for one page of a quiet city.
+	// cityLogPageSegments is the most sealed segments that are fetched for one page. Without the limit, filling a page
+	// for a city with few records could take any number of segments.
 	cityLogPageSegments = 16
 	// PageTimeout is how long a page waits for more nodes after a majority has answered and
 	// disagrees.
 	PageTimeout = 250 * time.Millisecond
 )
 
-// CityLog returns a page of a city's log from a record on.
+// CityLog returns a page of the log of city, starting at record number first.
 //
-// From level 2 on, the records of level 1 are followed by those that the front end renders from the
-// history. If records from first on were trimmed or lost, the page begins with the next one that exists.
+// At feature level 1, the nodes store the records as text. From level 2, the front end renders new records from the
+// history, and they follow the stored ones. If the record first was trimmed or lost, the page begins with the next one
+// that exists.
 func (f *Follower) CityLog(ctx context.Context, city dems.City, first uint64) (cluster.CityLogPage, error) {
 	if !feature.Has(f.members.View().Level(), feature.History) {
 		page, _, err := f.storedRecords(ctx, city, first)
@@ -57,14 +59,14 @@ func (f *Follower) CityLog(ctx context.Context, city dems.City, first uint64) (c
 	return page, nil
 }
 
-// cityHistory is where a history has the records of one city's log.
+// cityHistory says where the records of one city's log are in a history.
 type cityHistory struct {
 	history *knownHistory
 	city    dems.City
-	level1  uint64 // records of level 1 that nodes should have
+	level1  uint64 // how many records the nodes stored at feature level 1; 0 if those were trimmed or lost
 	oldest  uint64 // number of the first record in the history
 	open    uint64 // number of the first record in the open segment
-	total   uint64
+	total   uint64 // the number that the next record will get
 }
 
 func (h *knownHistory) cityLog(city dems.City) *cityHistory {
@@ -95,7 +97,7 @@ func (h *knownHistory) cityLog(city dems.City) *cityHistory {
 	return log
 }
 
-// renderedRecords returns a page of the records that the history gives.
+// renderedRecords returns a page of records, starting at record number first, that are rendered from the history.
 func (f *Follower) renderedRecords(ctx context.Context, log *cityHistory, first uint64) (cluster.CityLogPage, error) {
 	page := cluster.CityLogPage{First: max(first, log.oldest), Total: log.total}
 	sealed := log.history.sealed
@@ -136,10 +138,11 @@ func (f *Follower) renderedRecords(ctx context.Context, log *cityHistory, first 
 	return page, nil
 }
 
-// render fills a page with the records of a segment's facts, of which the first has a number.
+// render appends to page the records for those of facts that concern the city, from record page.First on, until the
+// page is full. number is the record number of the first such fact.
 func (l *cityHistory) render(page *cluster.CityLogPage, facts []byte, number uint64) {
 	for fact, err := range cluster.Facts(facts) {
-		if err != nil || len(page.Records) >= CityLogPageBytes { // confirmed facts were decoded before
+		if err != nil || len(page.Records) >= CityLogPageBytes { // the facts have been decoded before, so err is not expected
 			return
 		}
 		if !fact.InCity(l.city) {
@@ -153,10 +156,14 @@ func (l *cityHistory) render(page *cluster.CityLogPage, facts []byte, number uin
 	}
 }
 
-// storedRecords returns a page of the records of level 1. All nodes append the same records in the same
-// order, so one correct node's page begins another's. The result is the longest run of records with which
-// the pages of a majority begin. It may lack the newest records if one node is lagging and another does not
-// answer. Lost says that a majority lacks the first record, and no node that answers has it.
+// storedRecords returns a page of the records that the nodes stored at feature level 1, starting at record number
+// first.
+//
+// All nodes append the same records in the same order, so of two correct pages, one is a prefix of the other. The
+// result is the longest prefix that the pages of a majority share. It may lack the newest records if one node is
+// lagging and another does not respond.
+//
+// lost is true if a majority lacks the record first, and no node that responded has it.
 func (f *Follower) storedRecords(
 	ctx context.Context, city dems.City, first uint64,
 ) (confirmed cluster.CityLogPage, lost bool, err error) {

@@ -1,14 +1,16 @@
-// Package feed serves what the nodes keep of the past: changes, exports and city logs.
+// Package feed serves the change feed, exports and city logs.
 //
-// It owns the history as far as a majority has confirmed it, and the cache of sealed segments. It never writes
-// to the cluster, and never returns data that a majority has not confirmed.
+// It owns a copy of the history, as far as a majority has confirmed it, and a cache of sealed segments. It never writes
+// to the cluster, and never returns data that a majority has not confirmed. A consumer is a client that reads any of
+// this data.
 //
-//   - Follower.Changes (changes.go) waits for the next refresh (follower.go), which asks the voters what
-//     follows the history that is known (history.go).
-//   - Sealed segments come from one node, and are checked by their confirmed digests (segments.go). A filter
-//     passes over those that do not mention what it asks for (mentions.go).
-//   - Follower.Export (export.go) does the same with the parts of an export.
+//   - Follower.Changes (changes.go) waits for the next refresh (follower.go), which asks the voters for the history
+//     that follows the known part (history.go).
+//   - A sealed segment is fetched from one node, and checked against the digest that a majority has confirmed
+//     (segments.go). A filtered request skips segments that do not mention the customer or event that it asks for
+//     (mentions.go).
+//   - Follower.Export (export.go) also fetches the parts of an export from one node, and checks their digests.
 //
-// Follower.Run follows the history. A goroutine of a work.Group fetches each segment, and an export waits for
-// its own.
+// Follower.Run performs the refreshes. Each segment is fetched by a goroutine of a work.Group. Export waits for the
+// goroutines that it starts.
 package feed

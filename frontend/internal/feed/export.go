@@ -17,15 +17,19 @@ import (
 )
 
 const (
-	// exportStepTimeout is how long a node may take for each message about an export. Before the first, it waits
-	// for the export's index.
+	// exportStepTimeout is how long a node may take for each message about an export. That includes waiting for the
+	// export's log index before the first message.
 	exportStepTimeout = 4 * time.Second
-	// maxExportParts bounds what a wrong node can describe: 64 GiB, far more than a state in memory gives.
+	// maxExportParts limits how many parts a wrong node can make the front end remember. It corresponds to an export of
+	// 64 GiB, far more than a state that fits into memory produces.
 	maxExportParts = 1 << 18
 )
 
-// exportLeads say, for each attempt, how many entries ahead of the nodes an export lies. Busy nodes pass a
-// near index before they are asked, and hardly busy ones give up on a far one at different moments.
+// exportLeads has, for each attempt, how many entries ahead of the known log index the export is requested.
+//
+// All nodes must export the same state, so they are asked for an index that they have not reached yet. If it is too
+// near, busy nodes pass it before the request arrives. If it is too far, the nodes stop waiting and export their
+// current states, which differ if a few writes are still arriving. So the attempts try various distances.
 var exportLeads = [...]uint64{8, 32, 128, 512, 8, 32, 128, 2048}
 
 var (
@@ -34,8 +38,8 @@ var (
 	errOtherVoters = errors.New("the voters have changed")
 )
 
-// Export is frontend.Feed.Export. All voters make the export of the same state, and send only the digests of its
-// parts. The parts come from one node of a majority that agrees.
+// Export implements frontend.Feed.Export. All voters compute the export of the same state, and send only the digests of
+// its parts. Once a majority agrees, each part is fetched from one node, and checked against its digest.
 func (f *Follower) Export(ctx context.Context, city dems.City, begin func(Export) (io.Writer, error)) error {
 	ctx, cancel := f.workers.Bind(ctx)
 	defer cancel()
@@ -47,9 +51,10 @@ func (f *Follower) Export(ctx context.Context, city dems.City, begin func(Export
 
 	deadline := time.Now().Add(refreshTimeout)
 	for attempt, lead := range exportLeads {
-		// An export has no deadline. Unless the follower hangs, it ends the running refresh and the next one sooner.
+		// The context of an export has no deadline, so this wait needs its own. fresh waits for at most two refreshes,
+		// the running one and the next, so the timeout expires only if Run is stuck.
 		waiting, stop := context.WithTimeout(ctx, 3*refreshTimeout)
-		_, err := f.fresh(waiting) // it raises the least index
+		_, err := f.fresh(waiting) // brings minIndex up to date
 		stop()
 		if err != nil {
 			return err
@@ -68,7 +73,7 @@ func (f *Follower) Export(ctx context.Context, city dems.City, begin func(Export
 	return dems.Errorf(dems.NoMajority, "The export cannot be confirmed by a majority of the nodes right now. Try again later.")
 }
 
-// exportRun is one attempt to have an export confirmed, and its transfer.
+// exportRun is one attempt to get an export confirmed by a majority, and to transfer it.
 type exportRun struct {
 	follower *Follower
 	cluster  cluster.ID
@@ -76,7 +81,8 @@ type exportRun struct {
 	request  cluster.ExportRequest
 }
 
-// run returns errNoExport, and has not called begin, if no majority agrees.
+// run requests the export from all voters, and transfers it as soon as a majority agrees. If no majority agrees, it
+// returns errNoExport without having called begin.
 func (r *exportRun) run(ctx context.Context, begin func(Export) (io.Writer, error)) error {
 	var requests sync.WaitGroup
 	defer requests.Wait()
@@ -103,8 +109,9 @@ func (r *exportRun) run(ctx context.Context, begin func(Export) (io.Writer, erro
 	return errNoExport
 }
 
-// keep has a node keep its export until ctx ends. It answers once: with the summary, or with nil if there is
-// none that counts.
+// askSummary requests the export from n, and sends exactly one value to answers: the node's summary, or nil if it
+// provides none that counts. The call stays open until ctx is done, because the node keeps the export, from which its
+// parts are fetched, only that long.
 func (r *exportRun) askSummary(ctx context.Context, n *members.Node, answers chan<- *cluster.ExportSummary) {
 	var once sync.Once
 	defer once.Do(func() { answers <- nil })
@@ -167,8 +174,9 @@ func (r *exportRun) transfer(
 	return nil
 }
 
-// check returns the check for the position of an export. An export is the way out for consumers whose changes
-// are missing, so it must not fail for want of them.
+// check returns the check value for at, the position of the export. If that cannot be computed, it returns one that
+// identifies only the cluster. An export is how consumers recover when part of the history is missing, so it must not
+// fail for that reason.
 func (r *exportRun) check(ctx context.Context, at dems.Position) string {
 	var check string
 	history, err := r.follower.fresh(ctx)
@@ -181,7 +189,7 @@ func (r *exportRun) check(ctx context.Context, at dems.Position) string {
 	return check
 }
 
-// askPart returns a node's lines of a part, if they are the confirmed ones.
+// askPart fetches the part with the given number from n. It fails unless the lines have the confirmed digest in part.
 func (r *exportRun) askPart(
 	ctx context.Context, n *members.Node, number uint64, part cluster.ExportPart,
 ) ([]byte, error) {

@@ -19,20 +19,21 @@ import (
 )
 
 const (
-	// followInterval is how often the nodes are asked for news while consumers wait for some. Each consumer
-	// wakes that often, however many changes are made.
+	// followInterval is how often the nodes are asked for new changes while consumers are waiting for some. Each
+	// waiting consumer wakes once per interval, however many changes there are.
 	followInterval = 100 * time.Millisecond
 	// refreshTimeout is how long the follower tries to have the history confirmed before consumers get an error.
 	refreshTimeout = 4 * time.Second
-	// firstPatience is how long the follower waits for more nodes when those of a majority are not equally
-	// far, or differ. It doubles with each round.
+	// firstPatience is how long the first round of a refresh waits for the remaining nodes, if a majority has responded
+	// but its histories differ in length or content. The time doubles with each round.
 	firstPatience = 5 * time.Millisecond
-	// cacheIdleTimeout is how long segments stay in the cache after the last consumer has left.
+	// cacheIdleTimeout is how long segments stay in the cache after the last refresh.
 	cacheIdleTimeout = time.Minute
 )
 
-// Follower learns the history from a majority, for all consumers of a front end. It asks the nodes nothing
-// unless a consumer waits, and it never waits for a consumer.
+// Follower keeps a copy of the history that a majority has confirmed, for all consumers of a front end. (It is
+// unrelated to a Raft follower.) It contacts the nodes only while a consumer is waiting, and it never waits for a
+// consumer.
 type Follower struct {
 	members      *members.Tracker
 	workers      *work.Group
@@ -41,13 +42,13 @@ type Follower struct {
 	require      Require
 	segments     *segmentCache
 	known        atomic.Pointer[knownHistory] // never nil; the result of the last refresh that succeeded
-	lastRound    *knownHistory                // of the last round; only run uses it
-	applied      atomic.Uint64                // the highest index that a majority has reported
-	wanted       wait.Signal                  // somebody waits for the next refresh
-	urgent       wait.Signal                  // and not merely for news
+	lastRound    *knownHistory                // the result of the last round, even of a failed refresh; belongs to Run
+	applied      atomic.Uint64                // the highest index that a majority is known to have applied
+	wanted       wait.Signal                  // a consumer is waiting for the next refresh
+	urgent       wait.Signal                  // that refresh should begin without waiting for followInterval
 
 	mu   sync.Mutex
-	next *refresh // has not begun; nil while nobody waits
+	next *refresh // the refresh that has not begun yet; nil while no consumer waits for one
 }
 
 // refresh is one attempt to learn the history up to every write that was acknowledged when it began.
@@ -56,7 +57,8 @@ type refresh struct {
 	err  error // set before done is closed
 }
 
-// Require returns UpgradeRequired unless the cluster has a feature, or an error if no majority says.
+// Require returns UpgradeRequired if the cluster's feature level is too low for needed, or another error if no majority
+// confirms the level.
 type Require func(ctx context.Context, needed feature.Feature) error
 
 // NewFollower returns a follower that knows no history yet. Consumers wait until Run is called.
@@ -80,9 +82,12 @@ func (f *Follower) fresh(ctx context.Context) (*knownHistory, error) {
 	return f.await(ctx, next)
 }
 
-// later is fresh for consumers that wait for news. It takes up to followInterval longer.
+// later is like fresh, but for consumers that are waiting for new changes. It lets the refresh wait for up to
+// followInterval, so that they do not poll the nodes in a tight loop.
 func (f *Follower) later(ctx context.Context) (*knownHistory, error) { return f.await(ctx, f.join()) }
 
+// join returns the next refresh, and requests one if necessary. A refresh that has already begun would not do, because
+// it may miss writes that were acknowledged since.
 func (f *Follower) join() *refresh {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -109,7 +114,7 @@ func errStopping() error {
 	return dems.Errorf(dems.Unavailable, "The front end is shutting down. Try another front end.")
 }
 
-// Run makes the refreshes that consumers wait for, until ctx ends.
+// Run performs the refreshes that consumers wait for, until ctx is done.
 func (f *Follower) Run(ctx context.Context) {
 	for f.awaitConsumer(ctx) && f.urgent.Wait(ctx, followInterval) {
 		f.mu.Lock()
@@ -122,7 +127,8 @@ func (f *Follower) Run(ctx context.Context) {
 	}
 }
 
-// awaitConsumer waits until a refresh is wanted. It reports false if ctx ends first.
+// awaitConsumer waits until a consumer wants a refresh. It empties the segment cache if that takes longer than
+// cacheIdleTimeout. It reports false if ctx is done first.
 func (f *Follower) awaitConsumer(ctx context.Context) bool {
 	idle := time.NewTimer(cacheIdleTimeout)
 	defer idle.Stop()
@@ -139,11 +145,13 @@ func (f *Follower) awaitConsumer(ctx context.Context) bool {
 	}
 }
 
-// refresh asks the voters, in rounds, until a majority has confirmed all that can have been acknowledged.
+// refresh asks the voters, in rounds, until a majority has confirmed a history that includes every write that was
+// acknowledged before the call. It then publishes that history in f.known.
 func (f *Follower) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 
+	// goal is the mark that the confirmed history has to reach. It is unknown at first, and the replies lower it.
 	goal := cluster.HistoryMark{Segment: math.MaxUint64}
 	answered := false
 	for patience := firstPatience; ctx.Err() == nil; patience = min(2*patience, members.NodeTimeout/2) {
@@ -156,7 +164,7 @@ func (f *Follower) refresh(ctx context.Context) error {
 			return nil
 		}
 
-		if ctx.Err() == nil {
+		if ctx.Err() == nil { // a round that was cut short says nothing about the nodes
 			answered = replies
 		}
 		if known.mark == before.mark {
@@ -171,8 +179,12 @@ func (f *Follower) refresh(ctx context.Context) error {
 	return f.members.Unavailable()
 }
 
-// round asks the voters of one view what follows the known history. It returns the history with what a
-// majority confirms, and whether a majority has answered. It lowers the goal to what they can have acknowledged.
+// round asks the voters once for the history that follows before. It returns before, extended by what a majority
+// confirms, and whether a majority has responded. After a majority has responded, it waits for the others for at most
+// patience.
+//
+// round lowers goal to the mark beyond which, according to the replies, no write can have been acknowledged. If it
+// finds that the cluster was rolled back, it resets goal and returns an empty history.
 func (f *Follower) round(
 	ctx context.Context, before *knownHistory, goal *cluster.HistoryMark, patience time.Duration,
 ) (known *knownHistory, answered bool) {
@@ -211,12 +223,14 @@ func (f *Follower) round(
 	}
 
 	if !confirmed {
-		// Nodes differ in what they have trimmed. Consumers must not take the old origin for the present one.
+		// Too few nodes have responded, or they disagree on where the history begins, because only some have applied a
+		// trim. The goal is reset so that the refresh cannot succeed with before, whose origin may be outdated.
 		*goal = cluster.HistoryMark{Segment: math.MaxUint64}
 		return before, len(replies) >= view.Majority()
 	}
 
-	// Every majority has a node that has all that was confirmed before.
+	// Every majority includes a node that has everything that was confirmed earlier. So if the histories of a whole
+	// majority end before the known mark, the cluster was rolled back.
 	isShorter := replies.Acknowledged(view.Majority()).Compare(before.mark) < 0
 	if isShorter || !before.dropOverlap(&news) {
 		f.logger.Warn("the nodes' history was rolled back; consumers that have read beyond its end get history_gone",
@@ -232,20 +246,22 @@ func (f *Follower) round(
 	return known, true
 }
 
-// minIndex returns the index that nodes have to apply before they answer. That of the topology covers what
-// former voters have acknowledged.
+// minIndex returns the log index that a node has to apply before it responds. It includes the index of the last
+// membership change, which covers the writes that the previous voters have acknowledged.
 func (f *Follower) minIndex(view *members.View) uint64 {
 	return max(f.acknowledged.Load(), view.Configuration.Topology.Index, f.applied.Load())
 }
 
-// Applied returns the index up to which the follower knows that the log was applied.
+// Applied returns the highest log index that a majority is known to have applied.
 func (f *Follower) Applied() uint64 { return f.applied.Load() }
 
-// ForgetApplied says that the cluster has lost the entry of that index, so that nobody waits for it.
-// The next round finds out which history is left.
+// ForgetApplied is called after a rollback has removed the entry at index, a result of Applied. It resets Applied, so
+// that the nodes are no longer asked to wait for that entry. The next round finds out how much of the history is left.
 func (f *Follower) ForgetApplied(index uint64) { f.applied.CompareAndSwap(index, 0) }
 
-// counts reports whether an answer of a node counts among those of a view's voters.
+// counts reports whether a response counts towards a majority of the voters of view. It came from n, and witness
+// identifies its sender. The sender must be a voter both in view and in the current view, and must not know a newer
+// topology.
 func (f *Follower) counts(view *members.View, n *members.Node, witness cluster.Witness) bool {
 	if quorum.Outdates(witness.Topology, view.Configuration.Index) {
 		f.members.Refresh()

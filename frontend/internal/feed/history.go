@@ -7,32 +7,32 @@ import (
 	"dems/cluster"
 )
 
-// knownHistory is the history as far as a majority has confirmed it. It never changes once the follower
-// has published it. Its successors append to its lists.
+// knownHistory is the history as far as a majority has confirmed it. It never changes once the follower has published
+// it. Later versions share the memory of its slices, but only append to them.
 type knownHistory struct {
-	origin  cluster.HistoryOrigin
-	sealed  []cluster.Segment   // those that are kept
-	tail    []byte              // whole facts of the open segment
-	changes []dems.Change       // among them
-	mark    cluster.HistoryMark // the end of the tail
-	end     dems.Position       // of the last change, or the floor
+	origin  cluster.HistoryOrigin // where the history begins, after any trims
+	sealed  []cluster.Segment     // the descriptions of the sealed segments that have not been trimmed
+	tail    []byte                // the encoded facts of the open segment; never ends within a fact
+	changes []dems.Change         // the changes among those facts
+	mark    cluster.HistoryMark   // where tail ends
+	end     dems.Position         // the position of the last change, or the floor if there is none
 
-	applied       uint64 // a majority has applied this index
-	appliedAtMost uint64 // no majority had applied a later one when the nodes were last asked
+	applied       uint64 // a majority has applied this log index
+	appliedAtMost uint64 // no majority had applied a later index when the nodes were last asked
 }
 
-// with returns the history with what follows its mark.
+// with returns a copy of h that is extended by news, the history that follows h.mark.
 func (h *knownHistory) with(news *cluster.HistoryNews) *knownHistory {
 	next := new(*h)
-	if open := news.End(h.mark).Segment; open != h.mark.Segment {
+	if open := news.End(h.mark).Segment; open != h.mark.Segment { // the tail has been sealed or trimmed
 		next.mark, next.tail, next.changes = cluster.HistoryMark{Segment: open}, nil, nil
 	}
 
 	next.origin, next.sealed = news.Origin, append(h.sealed, news.Sealed...)
-	next.sealed = next.sealed[len(next.sealed)-int(next.mark.Segment-news.Origin.Segment):]
+	next.sealed = next.sealed[len(next.sealed)-int(next.mark.Segment-news.Origin.Segment):] // drops the trimmed segments
 
 	switch {
-	case len(next.changes) > 0:
+	case len(next.changes) > 0: // the tail has a change, so end is still right
 	case len(next.sealed) > 0:
 		next.end = next.sealed[len(next.sealed)-1].LastChange
 	default:
@@ -43,7 +43,8 @@ func (h *knownHistory) with(news *cluster.HistoryNews) *knownHistory {
 	return next
 }
 
-// appendFacts adds the whole facts with which some data begins. Nodes can agree on half a fact.
+// appendFacts appends the complete facts at the start of data to the tail. data is the longest prefix that a majority
+// shares, so it can end in the middle of a fact. The next round fetches that fact again.
 func (h *knownHistory) appendFacts(data []byte) {
 	reader, whole := cluster.NewReader(data), 0
 	var fact cluster.Fact
@@ -64,10 +65,10 @@ func (h *knownHistory) appendFacts(data []byte) {
 	h.mark.Offset += uint64(whole)
 }
 
-// floor returns the position up to which changes are gone.
+// floor returns the position up to which changes are no longer available, for example because they were trimmed.
 func (h *knownHistory) floor() dems.Position { return h.origin.Floor }
 
-// keeps returns HistoryGone unless all changes after a position are kept.
+// checkKept returns HistoryGone unless all changes that follow the position after are still available.
 func (h *knownHistory) checkKept(after dems.Position) error {
 	if after.Compare(h.floor()) >= 0 {
 		return nil
@@ -76,17 +77,17 @@ func (h *knownHistory) checkKept(after dems.Position) error {
 		"Start again from GET /v1/export, or omit after to start with the oldest available change.", h.floor(), after)
 }
 
-// sealedAfter returns the sealed segments from the first that has a change after a position.
+// sealedAfter returns the sealed segments, starting with the first that has a change later than after.
 func (h *knownHistory) sealedAfter(after dems.Position) []cluster.Segment {
 	return listAfter(h.sealed, after, func(s *cluster.Segment) dems.Position { return s.LastChange })
 }
 
-// changesAfter returns the changes that follow a position.
+// changesAfter returns those of changes that are later than after.
 func changesAfter(changes []dems.Change, after dems.Position) []dems.Change {
 	return listAfter(changes, after, func(c *dems.Change) dems.Position { return c.ID })
 }
 
-// listAfter returns the elements of a sorted list that follow a position.
+// listAfter returns the elements of list, which is sorted by positionOf, that are later than after.
 func listAfter[T any](list []T, after dems.Position, positionOf func(*T) dems.Position) []T {
 	return list[sort.Search(len(list), func(i int) bool { return positionOf(&list[i]).Compare(after) > 0 }):]
 }

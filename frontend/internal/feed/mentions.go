@@ -9,16 +9,20 @@ import (
 	"dems"
 )
 
-// mentions says which customers and events the changes of a segment name, in about four bytes for each. A filtered
-// request passes over the segments that cannot match, without fetching or decoding them.
+// mentions is a compact index of the customers and events that appear in the changes of one segment. A filtered request
+// uses it to skip segments that cannot match, without fetching or decoding them.
+//
+// It consists of terms. A term is the 32-bit hash of a filter with a single condition, such as one customer or one
+// city. A hash collision only causes a segment to be scanned needlessly.
 type mentions struct {
-	terms []uint32 // sorted hashes of filters with one condition each
+	terms []uint32 // sorted, without duplicates
 
-	last     dems.Position // of the last change; zero if there is none
-	lastTime time.Time
+	last     dems.Position // of the segment's last change; zero if there is none
+	lastTime time.Time     // of that change
 }
 
-// everyCity is the term of changes that have no event, and match filters of a city all the same.
+// everyCity is a placeholder condition for changes that can match a filter by city although they have no event: new
+// event types and seating plans. A segment with its term is never skipped because of the city.
 var everyCity dems.ChangeFilter
 
 var termSeed = maphash.MakeSeed()
@@ -27,7 +31,8 @@ func termOf(condition dems.ChangeFilter) uint32 {
 	return uint32(maphash.Comparable(termSeed, condition))
 }
 
-// conditionsOf splits filter into filters with one condition each. Those that filter does not have are zero.
+// conditionsOf splits filter into four filters with one condition each. If filter lacks a condition, that element is
+// zero.
 func conditionsOf(filter dems.ChangeFilter) [4]dems.ChangeFilter {
 	return [...]dems.ChangeFilter{
 		{Customer: filter.Customer}, {ID: filter.ID}, {Type: filter.Type, TypeName: filter.TypeName}, {City: filter.City},
@@ -66,7 +71,8 @@ func mentionsOf(changes []dems.Change) *mentions {
 	return m
 }
 
-// termList collects terms. It leaves out a user or an event that it has just had.
+// termList collects terms. Consecutive values often have the same user or event, so it remembers the last of each, and
+// does not add it again.
 type termList struct {
 	terms []uint32
 	user  dems.UserID
@@ -93,14 +99,15 @@ func (l *termList) addEvent(event *dems.EventKey) {
 	}
 }
 
-// search adds all users and events in an addressable value to a list.
+// A search adds the terms for all users and events in a value, which must be addressable, to a termList.
 type search func(reflect.Value, *termList)
 
-// searchChange goes by the type, and not by a list of fields. A field that such a list forgot would hide changes from
-// their customers.
+// searchChange is the search for a dems.Change. It is derived by reflection, and not from a list of fields. If a new
+// field were missing from such a list, filtered requests would silently miss the changes that mention a customer only
+// there.
 var searchChange = searchFor(reflect.TypeFor[dems.Change]())
 
-// searchFor returns nil for a type that holds neither users nor events.
+// searchFor returns the search for values of type t, or nil if t holds neither users nor events.
 func searchFor(t reflect.Type) search {
 	switch {
 	case t == reflect.TypeFor[dems.UserID]():

@@ -6,13 +6,16 @@ import (
 	"dems/cluster"
 )
 
-// A front end can outlive its nodes' history: their folders may be put back from disk snapshots. It must not
-// join the new history to the old one. So it asks again for the end of what it knows, and compares.
+// The nodes' data directories may be rolled back to disk snapshots while a front end keeps running. The front end must
+// not append their new history to the old one that it knows. So each request overlaps the end of the known history, and
+// the overlapping part of the response is compared with it.
 
-// overlapBytes is how much of the open segment is asked for again: some facts, with their times.
+// overlapBytes is how much of the open segment is requested again. It is enough for a few facts, whose times would
+// differ after a rollback.
 const overlapBytes = 512
 
-// overlap returns the mark from which the nodes are asked.
+// overlap returns the mark from which the history is requested. It is up to overlapBytes before h.mark or, if the open
+// segment is still empty, the start of the last sealed segment.
 func (h *knownHistory) overlap() cluster.HistoryMark {
 	if len(h.tail) == 0 && len(h.sealed) > 0 {
 		return cluster.HistoryMark{Segment: h.mark.Segment - 1}
@@ -20,24 +23,27 @@ func (h *knownHistory) overlap() cluster.HistoryMark {
 	return cluster.HistoryMark{Segment: h.mark.Segment, Offset: h.mark.Offset - min(h.mark.Offset, overlapBytes)}
 }
 
-// dropOverlap turns the news after the overlap's mark into those after the history's own. It reports false if
-// they belong to another history.
+// dropOverlap removes the part that h already has from news, which begins at h.overlap(). It reports false if that part
+// differs from h, which means that the cluster was rolled back.
 func (h *knownHistory) dropOverlap(news *cluster.HistoryNews) bool {
 	from := h.overlap()
 
 	switch {
-	case news.Origin.Segment < h.origin.Segment: // every majority has a node that has made the trim
+	// A trim has been undone. Lagging nodes cannot cause that, because every majority has a node that has applied it.
+	case news.Origin.Segment < h.origin.Segment:
 		return false
-	case news.Origin.Segment > from.Segment: // all that is known is trimmed
+	case news.Origin.Segment > from.Segment: // the overlap has been trimmed, so there is nothing to compare
 		return true
-	case from.Segment < h.mark.Segment && len(news.Sealed) == 0: // a node has yet to seal the last segment
+	// The overlap is the last sealed segment, but a lagging node has not sealed it yet. So the tail is part of that
+	// segment, and is not new.
+	case from.Segment < h.mark.Segment && len(news.Sealed) == 0:
 		news.Tail = nil
 		return true
-	case from.Segment < h.mark.Segment:
+	case from.Segment < h.mark.Segment: // the overlap is the last sealed segment
 		repeated := news.Sealed[0]
 		news.Sealed = news.Sealed[1:]
 		return repeated.Digest == h.sealed[len(h.sealed)-1].Digest
-	case len(news.Sealed) > 0:
+	case len(news.Sealed) > 0: // the open segment has been sealed since
 		return h.beginsLikeTail(&news.Sealed[0])
 	}
 
@@ -47,8 +53,8 @@ func (h *knownHistory) dropOverlap(news *cluster.HistoryNews) bool {
 	return bytes.HasPrefix(known, repeated)
 }
 
-// beginsLikeTail reports whether a sealed segment begins with the same fact as the tail. Then the earlier segments
-// are the same, and the sealed one takes the tail's place.
+// beginsLikeTail reports whether sealed begins with the same fact as h.tail. If so, the earlier segments are the same,
+// too, and sealed can replace the tail.
 func (h *knownHistory) beginsLikeTail(sealed *cluster.Segment) bool {
 	if len(h.tail) == 0 {
 		return true

@@ -24,82 +24,85 @@ import (
 )
 
 const (
-	// streamedBytes bounds the sealed segments that a front end keeps, with their changes, for consumers that read on.
-	// Each needs two, and would fetch them again and again if they were dropped.
+	// streamedBytes limits the memory of the streamed pool. Each consumer that is catching up needs two segments, the
+	// current and the next, and would fetch them repeatedly if they were evicted.
 	streamedBytes = 64 << 20
-	// visitedBytes bounds those in which somebody has only looked something up, such as one customer's news.
+	// visitedBytes limits the memory of the visited pool.
 	visitedBytes = 6 << 20
-	// mentionsBytes bounds the mentions of segments. That is several times what one filtered request looks at.
+	// mentionsBytes limits the memory for the mentions of segments. It is enough for several times as many segments as
+	// one filtered request scans.
 	mentionsBytes = 4 << 20
-	// maxSegmentLoads is how many old segments are fetched at once. More wait, so consumers that catch up
-	// cannot take all processors or the connections to the nodes.
+	// maxSegmentLoads is how many old segments are fetched at the same time. Other fetches wait, so that consumers that
+	// are catching up cannot occupy all processors, or the connections to the nodes.
 	maxSegmentLoads = 4
 	// maxPrefetchBytes is the largest segment that is fetched before a consumer asks for it. Only an entry with very
 	// many facts makes a larger one.
 	maxPrefetchBytes = 2 * cluster.SegmentBytes
 	// fetchTimeout bounds fetching one segment, or one part of an export, from all nodes together.
 	fetchTimeout = 8 * time.Second
-	// fetchPatience is how long a node may take for it until the next one is asked, too.
+	// fetchPatience is how long one node may take for such a fetch before the next node is asked, too.
 	fetchPatience = 250 * time.Millisecond
 )
 
-// segmentCache fetches sealed segments and keeps those that were used last. Consumers share each fetch.
+// segmentCache fetches sealed segments, and keeps the most recently used ones. Consumers that need the same segment
+// share one fetch.
 type segmentCache struct {
 	members   *members.Tracker
 	workers   *work.Group
 	logger    *slog.Logger
 	sources   sources
-	loads     chan struct{}                 // holds one for each fetch, up to maxSegmentLoads
+	loads     chan struct{}                 // semaphore for maxSegmentLoads
 	open      atomic.Uint64                 // number of the open segment
-	failures  condition.Set[uint64]         // to fetch a segment, by its number
-	incorrect condition.Set[cluster.NodeID] // copies of segments
+	failures  condition.Set[uint64]         // logs segments that cannot be fetched, by number
+	incorrect condition.Set[cluster.NodeID] // logs nodes that return incorrect segments
 
 	mu           sync.Mutex
-	held         map[uint64]*cachedSegment // by number
+	held         map[uint64]*cachedSegment // by number; includes those that are being loaded
 	pools        [poolCount]segmentPool
-	mentions     map[cluster.Digest]*mentions // they outlast their segments
-	mentionBytes int
-	// spare is the memory for changes of a segment that was dropped. Fresh memory for each segment would take a quarter
-	// of the time of a consumer that catches up.
+	mentions     map[cluster.Digest]*mentions // by the segment's digest; kept after the segment is evicted
+	mentionBytes int                          // the approximate size of mentions
+	// spare is the changes slice of an evicted segment, which the next segment reuses. Allocating a new one for each
+	// segment would take a quarter of the time of a consumer that is catching up.
 	spare []dems.Change
 }
 
-// pool says why a segment is kept. Segments compete only with those of their pool.
+// pool says why a segment is cached. Each pool has its own memory limit, and a segment evicts only others of its pool.
 type pool uint8
 
 const (
-	visited pool = iota
-	streamed
+	visited  pool = iota // needed only for a lookup, such as one customer's changes
+	streamed             // read in sequence, by a consumer of the feed or of a city log
 	poolCount
 )
 
-// segmentPool is some loaded segments.
+// segmentPool is the LRU list of the loaded segments in one pool.
 type segmentPool struct {
-	used            list.List // of their numbers, the longest unused first
+	used            list.List // segment numbers, the least recently used first
 	bytes, maxBytes int
 }
 
-// cachedSegment is a segment that has its contents, or an error, once ready is closed.
+// cachedSegment is an entry of the cache. Its contents, or err, are set once ready is closed.
 type cachedSegment struct {
 	ready   chan struct{}
-	digest  cluster.Digest // after a history has gone back, a number can mean another segment
+	digest  cluster.Digest // after a rollback, the same number can belong to a different segment
 	facts   []byte
 	changes []dems.Change
-	// mentions searches the changes once, for all who have asked meanwhile.
+	// mentions computes the segment's mentions on the first call, and shares them with all later callers.
 	mentions func() *mentions
 	size     int // about how much memory facts and changes take
 	err      error
-	use      *list.Element // nil until it is loaded; the cache's lock guards it
-	pool     pool          // the last in their order for which somebody has asked; likewise
-	readers  int           // that have got it and not released it; likewise
+	use      *list.Element // its element in segmentPool.used; nil until it is loaded; segmentCache.mu guards it
+	pool     pool          // streamed once any caller has asked for that pool; segmentCache.mu guards it
+	readers  int           // callers of get that have not called release; segmentCache.mu guards it
 }
 
-// decode fills in the changes and the size. It reuses the memory of the changes if that fits. Keys, names and texts
-// take as much memory as their facts.
+// decode fills in s.changes and s.size from s.facts. records is the number of facts. It reuses the memory of s.changes
+// if that is neither too small nor much too large.
 func (s *cachedSegment) decode(records uint64) error {
 	if room := uint64(cap(s.changes)); room < records || room > 2*records {
 		s.changes = make([]dems.Change, 0, records+records/16) // the next segment may have a few more
 	}
+	// The facts count twice, because the strings in the decoded changes take about as much memory as the facts do.
 	s.size = 2*len(s.facts) + bytesOf(s.changes)
 
 	for fact, err := range cluster.Facts(s.facts) {
@@ -112,13 +115,13 @@ func (s *cachedSegment) decode(records uint64) error {
 		}
 	}
 
-	clear(s.changes[len(s.changes):cap(s.changes)]) // former changes would keep what they point to
+	clear(s.changes[len(s.changes):cap(s.changes)]) // leftovers in reused memory would keep their data from being freed
 	s.mentions = sync.OnceValue(func() *mentions { return mentionsOf(s.changes) })
 	return nil
 }
 
-// attachedBytes returns the memory to which a change points, apart from text. An element of a list takes
-// many times as much as its encoding.
+// attachedBytes estimates the memory that change points to, apart from strings. The size of the facts does not cover
+// it, because a decoded element of a list takes many times as much memory as its encoding.
 func attachedBytes(change *dems.Change) int {
 	size := bytesOf(change.Affected) + bytesOf(change.Effects) + bytesOf(change.Holders)
 	size += bytesOf(change.OrderItems()) + bytesOf(change.Orders) + bytesOf(change.Dropped) + bytesOf(change.Regrouped)
@@ -151,7 +154,8 @@ func newSegmentCache(tracker *members.Tracker, group *work.Group, logger *slog.L
 	}
 }
 
-// get returns the segment that a majority has described. Its changes stay valid until the caller releases it.
+// get returns the contents of the segment described, whose description a majority has confirmed, and caches it in the
+// pool in. Its changes stay valid until the caller calls release.
 func (c *segmentCache) get(ctx context.Context, described *cluster.Segment, in pool) (*cachedSegment, error) {
 	cached := c.find(described, in)
 	select {
@@ -164,9 +168,9 @@ func (c *segmentCache) get(ctx context.Context, described *cluster.Segment, in p
 	}
 }
 
-// mentionsOf returns the mentions of a segment. It gets the segment only if they are not known.
+// mentionsOf returns the mentions of the segment described. It loads the segment only if they are not cached.
 func (c *segmentCache) mentionsOf(ctx context.Context, described *cluster.Segment) (*mentions, error) {
-	const entryBytes = 128
+	const entryBytes = 128 // the approximate overhead of one entry in c.mentions
 
 	c.mu.Lock()
 	known := c.mentions[described.Digest]
@@ -186,7 +190,9 @@ func (c *segmentCache) mentionsOf(ctx context.Context, described *cluster.Segmen
 	defer c.mu.Unlock()
 	if c.mentions[described.Digest] == nil {
 		size := entryBytes + bytesOf(known.terms)
-		if c.mentionBytes += size; c.mentionBytes > mentionsBytes { // most are of segments that nobody looks at any more
+		// When the limit is reached, all mentions are dropped. Most of them belong to segments that are no longer
+		// requested.
+		if c.mentionBytes += size; c.mentionBytes > mentionsBytes {
 			c.mentions, c.mentionBytes = map[cluster.Digest]*mentions{}, size
 		}
 		c.mentions[described.Digest] = known
@@ -194,23 +200,24 @@ func (c *segmentCache) mentionsOf(ctx context.Context, described *cluster.Segmen
 	return known, nil
 }
 
-// prefetch begins to load the next segment while a consumer reads the current one. It does nothing if it sees that old
-// segments are being fetched, or if one of the two is so large that it could push the other out of the cache.
+// prefetch begins to load next while a consumer reads current. It does nothing while other old segments are being
+// fetched, or if one of the two is so large that it could evict the other.
 func (c *segmentCache) prefetch(current, next *cluster.Segment) {
 	if len(c.loads) == 0 && max(current.Bytes, next.Bytes) <= maxPrefetchBytes {
 		c.release(c.find(next, streamed))
 	}
 }
 
-// release says that the caller of get reads the changes no more. Copies of them stay valid. Without the call, their
-// memory is only not reused.
+// release tells the cache that a caller of get no longer reads cached.changes. Copies of the changes stay valid.
+// Omitting the call is harmless, except that the slice is then never reused as spare.
 func (c *segmentCache) release(cached *cachedSegment) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	cached.readers--
 }
 
-// find returns the entry of a segment. It has a new one loaded, also if the caller leaves.
+// find returns the cache entry for the segment described, and counts the caller as a reader. If there is no entry, it
+// adds one and starts to load it. The load continues even if the caller gives up.
 func (c *segmentCache) find(described *cluster.Segment, in pool) *cachedSegment {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -228,7 +235,7 @@ func (c *segmentCache) find(described *cluster.Segment, in pool) *cachedSegment 
 		}
 		return cached
 	}
-	if cached != nil && cached.use != nil {
+	if cached != nil && cached.use != nil { // the entry is from before a rollback
 		c.dropLocked(described.Number)
 	}
 
@@ -243,12 +250,13 @@ func (c *segmentCache) find(described *cluster.Segment, in pool) *cachedSegment 
 	return cached
 }
 
-// keep adds a segment that was loaded. A failure is not kept.
+// keep adds cached, whose load has finished, to its pool. If the load has failed, it removes the entry, so that the
+// next caller tries again.
 func (c *segmentCache) keep(number uint64, cached *cachedSegment) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if c.held[number] != cached { // another has taken its number meanwhile
+	if c.held[number] != cached { // a rollback has replaced the entry meanwhile
 		return
 	}
 	if cached.err != nil {
@@ -258,7 +266,7 @@ func (c *segmentCache) keep(number uint64, cached *cachedSegment) {
 	c.addToPoolLocked(number, cached)
 }
 
-// addToPoolLocked makes a segment the newest of its pool, and drops others until it fits.
+// addToPoolLocked makes cached the most recently used segment of its pool, and evicts others until it fits.
 func (c *segmentCache) addToPoolLocked(number uint64, cached *cachedSegment) {
 	p := &c.pools[cached.pool]
 	c.shrinkLocked(p, p.maxBytes-cached.size)
@@ -298,9 +306,11 @@ func (c *segmentCache) dropLocked(number uint64) {
 	}
 }
 
-// load takes a segment from any node whose copy has the confirmed digest.
+// load fetches the segment described from any node whose copy has the confirmed digest, and decodes it into the entry
+// into.
 func (c *segmentCache) load(ctx context.Context, described *cluster.Segment, into *cachedSegment) (err error) {
-	// Live consumers need the segments that were just sealed, and must not wait behind those that catch up.
+	// The limit applies only to old segments. Consumers that are up to date need the segments that were just sealed,
+	// and must not wait behind those that are catching up.
 	if described.Number+maxSegmentLoads < c.open.Load() {
 		select {
 		case c.loads <- struct{}{}:
@@ -329,7 +339,7 @@ func (c *segmentCache) load(ctx context.Context, described *cluster.Segment, int
 	return nil
 }
 
-// ask returns the facts of one node's copy of a segment, if they are the described ones.
+// ask fetches the segment described from n, and returns its facts. It fails if they do not match the description.
 func (c *segmentCache) ask(ctx context.Context, n *members.Node, described *cluster.Segment) ([]byte, error) {
 	packed, err := n.Replica.Segment(ctx, described.Number)
 	if err != nil {
@@ -344,13 +354,15 @@ func (c *segmentCache) ask(ctx context.Context, n *members.Node, described *clus
 	return facts, err
 }
 
-// sources fetches data that one node is enough for, because a majority has confirmed its digest.
+// sources chooses the node from which to fetch data whose digest a majority has confirmed. One node is enough for such
+// data.
 type sources struct {
-	last atomic.Pointer[members.Node] // has given the last data
+	last atomic.Pointer[members.Node] // the node that served the last successful fetch
 }
 
-// fetch returns the first data that a node gives without an error. It begins with the node that gave the last
-// data, and asks the next one when one fails or is slow.
+// fetch calls question for one of nodes after another, and returns the first successful result. It begins with the node
+// that served the last fetch. It asks the next node as soon as one fails, or after fetchPatience without cancelling the
+// slow one.
 func (s *sources) fetch(
 	ctx context.Context, nodes []*members.Node, question func(context.Context, *members.Node) ([]byte, error),
 ) ([]byte, error) {

@@ -8,12 +8,12 @@ import (
 	"dems/cluster"
 )
 
-// Package frontend has released types with these fields, and describes them.
+// These types mirror those in frontend/feed.go, which are part of the public API and document the fields.
 
 // Start says where a page of changes begins.
 type Start uint8
 
-// The starts.
+// The values of Start.
 const (
 	StartOldest Start = iota
 	StartAfter
@@ -32,7 +32,7 @@ type Query struct {
 	Continues bool
 }
 
-// Page is successive changes that match a filter. It converts to frontend.ChangePage.
+// Page is a sequence of consecutive changes that match a filter. It converts to frontend.ChangePage.
 type Page struct {
 	Cluster              cluster.ID
 	After                dems.Position

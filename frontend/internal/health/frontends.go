@@ -16,13 +16,15 @@ import (
 )
 
 const (
-	// postInterval is how soon the problems of one front end reach the nodes, and from there another front end.
+	// postInterval is how often a front end posts its bulletin to the nodes, and receives those of the others.
 	postInterval = 2 * time.Second
-	// maxSilence is how long a front end may be silent, as for a restart.
+	// maxSilence is how old a front end's last bulletin may be before that front end counts as down. It allows for a
+	// restart.
 	maxSilence = 15 * time.Second
 )
 
-// ExchangeBulletins keeps this front end and the others informed of each other, and notices restarts, until ctx ends.
+// ExchangeBulletins posts this front end's bulletin and collects those of the others, every postInterval until ctx is
+// done. In the same loop, it starts a probe if one is due, and looks for restarts.
 func (c *Checker) ExchangeBulletins(ctx context.Context) {
 	var known []cluster.Bulletin
 	var knownAt time.Time
@@ -32,12 +34,14 @@ func (c *Checker) ExchangeBulletins(ctx context.Context) {
 
 		view := c.Members.View()
 		boards := c.post(ctx, view)
-		if len(boards) < view.Majority() { // this front end may be the one that is cut off, so it misses nobody
+		// Without a majority, this front end may be the one that is cut off. So it reports no other front end as down.
+		if len(boards) < view.Majority() {
 			c.heard.Store(new(cutOffFrontEnds(boards, nil)))
 			continue
 		}
 
-		// One reading of the clock serves both lines. If an age fell behind, a revoked front end would count as down again.
+		// The same reading of the clock is used twice, so that the ages of remembered bulletins lose no time. Otherwise
+		// an age would gradually fall behind, and assessFrontEnds would report a revoked front end as down again.
 		now := time.Now()
 		known = remember(confirmed(boards, view.Majority()), known, now.Sub(knownAt))
 		knownAt = now
@@ -45,10 +49,10 @@ func (c *Checker) ExchangeBulletins(ctx context.Context) {
 	}
 }
 
-// board is the bulletins that one voter has of other front ends, by their IDs.
+// board holds the bulletins that one voter has received from other front ends, by front end ID.
 type board = map[string]cluster.Bulletin
 
-// post leaves this front end's bulletin with all nodes. It returns the boards of the voters that have answered.
+// post sends this front end's bulletin to all nodes. It returns the boards of the voters that have responded.
 func (c *Checker) post(ctx context.Context, view *members.View) (boards []board) {
 	own, _ := c.ownBulletin()
 	own.Problems = trouble.MostUrgent(own.Problems, replica.MaxBulletinProblems)
@@ -59,7 +63,7 @@ func (c *Checker) post(ctx context.Context, view *members.View) (boards []board)
 	}
 
 	for n, got := range members.All(ctx, c.Workers, view.Distinct(), post) {
-		// A node that is down has its own problem, and an older one keeps no bulletins.
+		// Errors are ignored: a node that is down is reported elsewhere, and older versions do not support bulletins.
 		if got.Err == nil && slices.Contains(view.Voters, n) {
 			boards = append(boards, newestOfEach(got.Value))
 		}
@@ -86,20 +90,25 @@ func confirmed(boards []board, majority int) (all []cluster.Bulletin) {
 	return slices.Collect(maps.Values(newestOfEach(all)))
 }
 
-// confirms reports whether a node that has theirs bears out b.
+// confirms reports whether theirs, one node's bulletin of a front end, supports b: it is at least as recent, and has
+// the same content.
 func confirms(theirs, b cluster.Bulletin) bool {
 	switch {
 	case theirs.Age > b.Age || theirs.IsPermanent != b.IsPermanent:
 		return false
 	case isSilent(b):
-		return true // its content is not shown, and a node that has restarted since no longer has it
+		// The content of such an old bulletin is not shown, and a node that has restarted since no longer has it.
+		return true
 	}
 	return slices.Equal(theirs.Problems, b.Problems) &&
 		theirs.TokenKeys == b.TokenKeys && theirs.Domain == b.Domain && theirs.Account == b.Account
 }
 
-// stranded returns the front ends that tell some voter that they cannot write, and that are not running according to
-// known. A front end that reaches only a minority has no other way to say so. Nothing else is taken from a single node.
+// cutOffFrontEnds returns a bulletin for each front end that has recently told some voter that it cannot write, and
+// that is not running according to known, the confirmed bulletins. Each has only the problem CannotWrite.
+//
+// A front end that reaches only a minority has no other way to report that. This is the only information that is
+// accepted from a single node.
 func cutOffFrontEnds(boards []board, known []cluster.Bulletin) (all []cluster.Bulletin) {
 	byID := newestOfEach(known)
 	for _, own := range boards {
@@ -115,8 +124,11 @@ func cutOffFrontEnds(boards []board, known []cluster.Bulletin) (all []cluster.Bu
 	return all
 }
 
-// remember returns the newest bulletin of each front end in heard. It adds the permanent front ends from known, which has
-// aged by elapsed. New nodes, and those before 0.9.0 after a restart, do not know them, and must not hide one that is down.
+// remember returns the newest bulletin of each front end in heard. It adds the permanent front ends that are only in
+// known, the result of the previous call, and increases their ages by elapsed.
+//
+// A permanent front end is one that is expected to keep running. New nodes have never heard from one that is down, and
+// nodes older than 0.9.0 forget it when they restart. It must still be reported.
 func remember(heard, known []cluster.Bulletin, elapsed time.Duration) []cluster.Bulletin {
 	newest := newestOfEach(heard)
 	for _, b := range known {
@@ -139,7 +151,8 @@ func newestOfEach(all []cluster.Bulletin) map[string]cluster.Bulletin {
 	return newest
 }
 
-// ownBulletin returns what this front end knows about itself and its server, and what it has observed of the cluster.
+// ownBulletin returns this front end's bulletin. ofCluster has the problems that it has observed, but that concern the
+// cluster as a whole.
 func (c *Checker) ownBulletin() (own cluster.Bulletin, ofCluster []cluster.Problem) {
 	if c.Bulletin != nil {
 		own = c.Bulletin()
@@ -149,7 +162,7 @@ func (c *Checker) ownBulletin() (own cluster.Bulletin, ofCluster []cluster.Probl
 
 	if observe := c.Observer.Load(); observe != nil {
 		for _, problem := range (*observe)(cannotWrite == nil) {
-			if problem.Code == cluster.RepeatedOutages { // every front end sees those for itself
+			if problem.Code == cluster.RepeatedOutages { // not posted, because each front end observes them itself
 				ofCluster = append(ofCluster, problem)
 			} else {
 				own.Problems = append(own.Problems, problem)
@@ -159,10 +172,12 @@ func (c *Checker) ownBulletin() (own cluster.Bulletin, ofCluster []cluster.Probl
 	return own, ofCluster
 }
 
-// frontEnds returns the front ends that have problems, given the bulletin of this one.
+// frontEnds returns the front ends that have problems. own is the bulletin of this one.
 func (c *Checker) frontEnds(own cluster.Bulletin) []cluster.FrontEndView {
 	own.FrontEnd = c.FrontEnd
-	for i, problem := range own.Problems { // it may quote another server, such as a certificate authority
+	// A detail may quote another server, such as a certificate authority, so it is reduced to one line of limited
+	// length.
+	for i, problem := range own.Problems {
 		own.Problems[i].Detail = oneline.Of(problem.Detail, oneline.MaxDetailBytes)
 	}
 
@@ -173,14 +188,18 @@ func (c *Checker) frontEnds(own cluster.Bulletin) []cluster.FrontEndView {
 	return assessFrontEnds(all, c.RevokedBefore())
 }
 
-// assessFrontEnds judges each front end by its newest bulletin. Void has the revocations.
+// assessFrontEnds returns the front ends that have problems, according to the newest bulletin of each in all.
+// revokedBefore has the revocations, by subject.
 func assessFrontEnds(all []cluster.Bulletin, revokedBefore map[string]time.Time) (views []cluster.FrontEndView) {
 	newest := newestOfEach(all)
 	running := slices.DeleteFunc(slices.Collect(maps.Values(newest)), isSilent)
 
 	for _, id := range slices.Sorted(maps.Keys(newest)) {
 		b := newest[id]
-		isRetired := time.Since(revokedBefore["frontend/"+id]) < b.Age+maxSilence // revoked since it was last heard
+		// An operator retires a front end by revoking it. That counts only if the revocation is later than the last
+		// bulletin, with a tolerance of maxSilence. A front end that has run since then must have got a new
+		// certificate.
+		isRetired := time.Since(revokedBefore["frontend/"+id]) < b.Age+maxSilence
 
 		var problems []cluster.Problem
 		switch {
@@ -199,9 +218,11 @@ func assessFrontEnds(all []cluster.Bulletin, revokedBefore map[string]time.Time)
 	return views
 }
 
+// isSilent reports whether b is so old that its front end counts as down.
 func isSilent(b cluster.Bulletin) bool { return b.Age > maxSilence }
 
-// keyProblems compares the keys of own with those of all running front ends.
+// keyProblems compares the token-signing keys in own with those of all running front ends, and its ACME account with
+// those of the running front ends for the same domain.
 func keyProblems(own cluster.Bulletin, running []cluster.Bulletin) (problems []cluster.Problem) {
 	tokenKeys, accounts := map[string]string{}, map[string]string{}
 	for _, b := range running {
@@ -222,7 +243,8 @@ func keyProblems(own cluster.Bulletin, running []cluster.Bulletin) (problems []c
 	return problems
 }
 
-// outvoting lists the front ends whose key is not own, unless most have own. An empty key is not compared.
+// differingFrontEnds lists the front ends whose entry in keys differs from own, separated by commas. It returns "" if
+// more than half of the keys equal own, because the problem is then reported for the others. Empty keys are ignored.
 func differingFrontEnds(own string, keys map[string]string) string {
 	var others []string
 	same := 0
@@ -241,7 +263,7 @@ func differingFrontEnds(own string, keys map[string]string) string {
 	return strings.Join(others, ", ")
 }
 
-// clusterProblems returns the problems that no single server has.
+// clusterProblems returns the problems that belong to the cluster as a whole, and not to one server.
 func clusterProblems(nodes []cluster.NodeView) cluster.Problems {
 	if trouble.Members(nodes) != 2 {
 		return cluster.Problems{}

@@ -26,7 +26,7 @@ var (
 // healthMetrics asks the nodes when the metrics are read. It implements prometheus.Collector.
 type healthMetrics struct{ checker *Checker }
 
-// Metrics returns the metrics of health.
+// Metrics returns a collector for the health metrics.
 func (c *Checker) Metrics() prometheus.Collector { return healthMetrics{c} }
 
 func (healthMetrics) Describe(to chan<- *prometheus.Desc) {
@@ -46,7 +46,7 @@ func (m healthMetrics) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(metric, prometheus.GaugeValue, value, labels...)
 	}
 
-	ctx := context.Background() // every question has a timeout of its own
+	ctx := context.Background() // every request to a node has its own timeout
 	status, voters := m.checker.Status(ctx)
 	for _, node := range status.Nodes {
 		if node.ID == "" {

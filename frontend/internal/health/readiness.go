@@ -16,9 +16,10 @@ import (
 )
 
 const (
-	// ProbeTimeout bounds a write by which the front end finds out whether it can write.
+	// ProbeTimeout limits a probe, the test write by which the front end finds out whether it can write.
 	ProbeTimeout = 5 * time.Second
-	// ProbeWait is how long after its start checks wait for a probe. Later checks get its outcome.
+	// ProbeWait is how long a readiness check waits for a probe, counted from the start of the probe. If the probe
+	// takes longer, only later checks see its outcome.
 	ProbeWait = time.Second
 )
 
@@ -31,15 +32,15 @@ type Check struct {
 
 // Checks returns the checks of /readyz.
 //
-// A convicted voter that answers counts as available: the others outvote it, and the service goes on. The
-// problems of nodes are warnings.
+// A convicted voter that responds counts as available, because the others outvote it, and the service continues. The
+// problems of individual nodes are only warnings.
 func (c *Checker) Checks(ctx context.Context) []Check {
 	status, ready := c.Status(ctx)
 	checks := c.readiness(ctx, ready)
 
 	unknown := 0
 	for _, node := range status.Nodes {
-		if node.ID == "" { // it has only an address, and anybody may read the checks
+		if node.ID == "" { // only its address could identify it, but /readyz is public and must not show addresses
 			unknown++
 			continue
 		}
@@ -57,7 +58,7 @@ func (c *Checker) Checks(ctx context.Context) []Check {
 	return checks
 }
 
-// readiness returns the checks that can fail, given how many voters are ready.
+// readiness returns the checks that can make /readyz fail. ready is the number of voters that respond and are ready.
 func (c *Checker) readiness(ctx context.Context, ready int) []Check {
 	view := c.Members.View()
 	writes := c.noteAndProbe(ctx, view, ready)
@@ -68,6 +69,7 @@ func (c *Checker) readiness(ctx context.Context, ready int) []Check {
 		}
 		return Check{Name: name, Err: errors.New(problem)}
 	}
+	// Polls can time out while writes succeed. A check that relies on polls is then only a warning.
 	polled := func(name string, passed bool, problem string) Check {
 		if !passed && writes.OutweighPolls(time.Now()) {
 			return Check{Name: name, Warning: problem + ", but writes succeed"}
@@ -89,7 +91,7 @@ func (c *Checker) readiness(ctx context.Context, ready int) []Check {
 			"no majority has reported yet which tokens are revoked"),
 	}
 
-	// Writes that nobody has tried have not failed, but they are not known to work either.
+	// If an earlier check fails, writes may not have failed only because none was tried. So the check gets a warning.
 	written := check("writes", !writes.KeepFailing(), "no majority has confirmed the last writes")
 	if written.Err == nil && slices.ContainsFunc(checks, func(other Check) bool { return other.Err != nil }) {
 		written.Warning = "not expected to succeed while a check above fails"
@@ -101,8 +103,9 @@ func isMajority(view *members.View, ready int) bool {
 	return view.HasVoters() && ready >= view.Majority()
 }
 
-// noteAndProbe notes what the polls have found, given how many voters are ready. If it is in doubt whether writes
-// succeed, it starts a probe. It returns what is known about writes then.
+// noteAndProbe records whether the polls have found a majority and a leader. ready is the number of voters that are
+// ready. If it is unclear whether writes succeed, it starts a probe, and waits briefly for it. It returns what is then
+// known about writes.
 func (c *Checker) noteAndProbe(ctx context.Context, view *members.View, ready int) quorum.Writes {
 	hasMajority := isMajority(view, ready)
 	writes := c.Writes.NotePolls(hasMajority && view.HasLeader())
@@ -116,18 +119,18 @@ func (c *Checker) noteAndProbe(ctx context.Context, view *members.View, ready in
 	return writes
 }
 
-// probe is a write of the front end itself.
+// probe is a test write that is in progress; see startProbe.
 type probe struct {
 	started time.Time
-	done    wait.Signal // closed when its outcome is noted
+	done    wait.Signal // closed when its outcome has been recorded
 }
 
-// startProbe returns the probe that is under way, and starts one if there is none. It returns nil if
-// the front end cannot write yet. A load balancer sends no writes to a front end that is not ready,
-// so without probes it would never be ready again.
+// startProbe returns the probe that is in progress, and starts one if there is none. It returns nil if the front end
+// cannot write yet. A load balancer sends no writes to a front end that is not ready, so without probes it would never
+// become ready again.
 //
-// A probe is a read that is ordered through the log. It takes the whole path of a write, on nodes of
-// every version, and changes no event and no city log. As a recheck it costs no node a strike.
+// A probe is really a read that goes through the log. It takes the whole path of a write, on nodes of every version,
+// but changes no event and no city log. It is sent as a recheck, so it does not affect any node's strikes.
 func (c *Checker) startProbe() *probe {
 	cities := c.Cities()
 	if cities == nil || c.Writes.Session() == 0 {

@@ -13,19 +13,20 @@ import (
 	"dems/frontend/internal/members"
 )
 
-// A server that crashes can be back before anybody has missed it. But every node and every front end registers when it
+// A server that crashes can be running again before a poll fails. But every node and every front end registers when it
 // starts, so the registry shows the restart.
 
 const (
-	// loopRestarts is how many restarts make a loop, unless a server runs for loopGap between two of them.
+	// loopRestarts is how many restarts in a row count as a restart loop. The count starts over when the server has run
+	// for loopGap.
 	loopRestarts = 6
 	loopGap      = time.Minute
-	// restartMemory is how long each restart in a loop counts as unhealthy. Ten restarts of one server therefore stay well
-	// below the delay of the alarm.
+	// restartMemory is how long a server in a loop has the problem Restarting after each restart. It is short enough
+	// that even ten restarts in a row add up to much less than the time after which a problem raises the alarm.
 	restartMemory = 30 * time.Second
 )
 
-// server names a node or a front end. The two can have the same ID.
+// server identifies a node or a front end. A node and a front end can have the same ID.
 type server struct {
 	id     string
 	isNode bool
@@ -34,20 +35,20 @@ type server struct {
 // registrations has the time at which each server has last registered, by its own clock, in Unix milliseconds.
 type registrations map[server]int64
 
-// askRegistrations returns the registrations on which a majority of the voters agrees. It does not use the front end's
-// reader, because the votes on its reads would count towards the strikes of the nodes.
+// askRegistrations returns the registrations on which a majority of the voters agrees. It does not use reads.Reader,
+// because these background reads would then be judged, and would add or clear the nodes' strikes.
 func (c *Checker) askRegistrations(ctx context.Context) registrations {
 	view := c.Members.View()
 	var answers []registrations
 	for _, got := range members.All(ctx, c.Workers, view.Voters, registrationsOf) {
-		if got.Err == nil { // a node that is down has its own problem
+		if got.Err == nil { // a node that is down is reported elsewhere
 			answers = append(answers, got.Value)
 		}
 	}
 	return agreedRegistrations(answers, view.Majority())
 }
 
-// registrationsOf asks n for its registry as it is now. The question writes nothing to the log.
+// registrationsOf asks n for its current registry. The query does not go through the log.
 func registrationsOf(ctx context.Context, n *members.Node) (registrations, error) {
 	ctx, cancel := context.WithTimeout(ctx, members.PollTimeout)
 	defer cancel()
@@ -98,8 +99,8 @@ type restarts struct {
 }
 
 type restartCount struct {
-	registered int64     // as in registrations
-	count      int       // since the server last ran for loopGap
+	registered int64     // the time of its last registration, as in registrations
+	count      int       // restarts since the server last ran for loopGap
 	lastAt     time.Time // when the last restart was noticed, by this front end's clock
 	seenAt     time.Time // when a majority last agreed on the registration
 }

@@ -19,7 +19,8 @@ import (
 	"dems/quorum"
 )
 
-// Checker finds out how the nodes and this front end are. Only Bulletin and Observer need not be set.
+// Checker assesses the health of the nodes and the front ends. Bulletin and Observer are optional, and all other
+// exported fields are required.
 type Checker struct {
 	Members *members.Tracker
 	Writes  Prober
@@ -27,28 +28,28 @@ type Checker struct {
 	StrikesOf func(id cluster.NodeID, incarnation uint64) int
 	// Cities returns the cities of the registry, or nil until it has been read.
 	Cities func() *dems.Cities
-	// KnowsRevocations reports whether the front end knows which tokens are void, or need not.
+	// KnowsRevocations reports whether the front end has read the revocations, or does not need them.
 	KnowsRevocations func() bool
 	Workers          *work.Group
 	Logger           *slog.Logger
 
-	FrontEnd      string // the ID of this one
-	Bulletin      func() cluster.Bulletin
-	RevokedBefore func() map[string]time.Time // the revocations that are known
+	FrontEnd      string                      // the ID of this front end
+	Bulletin      func() cluster.Bulletin     // see frontend.Config.Bulletin
+	RevokedBefore func() map[string]time.Time // returns the known revocations, by subject
 
 	// CannotWrite logs the outages of this front end. Its Grace should outlast an election.
 	CannotWrite condition.Condition
 	// Observer returns more problems; see frontend.Core.Observe.
 	Observer atomic.Pointer[func(canWrite bool) []cluster.Problem]
 
-	heard          atomic.Pointer[[]cluster.Bulletin] // of the other front ends
-	probe          atomic.Pointer[probe]              // under way; nil: none is
-	hasProbeFailed atomic.Bool                        // the last one that has ended
+	heard          atomic.Pointer[[]cluster.Bulletin] // the bulletins of the other front ends
+	probe          atomic.Pointer[probe]              // the probe in progress, or nil
+	hasProbeFailed atomic.Bool                        // the last finished probe has failed
 	restarts       restarts
-	probeFails     condition.Condition
+	probeFails     condition.Condition // limits the log lines about failed probes
 }
 
-// Prober knows whether the writes of this front end succeed.
+// Prober knows whether the writes of this front end succeed. writes.Proposer implements it, and documents the methods.
 type Prober interface {
 	Session() uint64
 	NotePolls(canWrite bool) quorum.Writes
@@ -78,20 +79,23 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 		}
 	}
 
-	var shared []cluster.Problem // of the cluster as a whole
+	var shared []cluster.Problem // problems of the cluster as a whole
 	var loops []cluster.Problem  // one from each voter that reports a crash loop
 	for i, health := range c.Members.Assess(view, peers, reports) {
 		if !peers[i].Answers {
 			health.Problems = append(health.Problems, whyNoAnswer(failures[nodes[i]], view.HasLeader()))
 		}
+		// Nodes report two problems that are not their own, and that are therefore moved to the cluster.
 		if at := slices.IndexFunc(health.Problems, isTwoClusters); at >= 0 && shared == nil {
 			shared = append(shared, health.Problems[at])
 		}
-		health.Problems = slices.DeleteFunc(health.Problems, isTwoClusters) // /readyz would show its addresses to anybody
+		// The detail has addresses, and the public /readyz shows the problems of nodes.
+		health.Problems = slices.DeleteFunc(health.Problems, isTwoClusters)
 		if at := slices.IndexFunc(health.Problems, isCrashLoop); at >= 0 && slices.Contains(view.Voters, nodes[i]) {
 			loops = append(loops, health.Problems[at])
 		}
-		health.Problems = slices.DeleteFunc(health.Problems, isCrashLoop) // it is not the node that crashes
+		// It is a front end that crashes, not the node that reports it.
+		health.Problems = slices.DeleteFunc(health.Problems, isCrashLoop)
 		status.Nodes = append(status.Nodes, c.nodeView(view, nodes[i], &peers[i], health))
 	}
 	if len(loops) >= view.Majority() {
@@ -126,7 +130,8 @@ func isTwoClusters(problem cluster.Problem) bool { return problem.Code == cluste
 
 func isCrashLoop(problem cluster.Problem) bool { return problem.Code == cluster.CrashLoop }
 
-// whyNoAnswer returns the problem of a node that has not given its status. The error may be nil.
+// whyNoAnswer returns the problem of a node that has not returned its status. err is the error of that request, and may
+// be nil.
 func whyNoAnswer(err error, hasLeader bool) cluster.Problem {
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
 	if ok && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotAfter) {
@@ -147,7 +152,7 @@ func whyNoAnswer(err error, hasLeader bool) cluster.Problem {
 		"Check its process, its log and its UDP port. %s", advice)
 }
 
-// nodeView describes a node by its last status.
+// nodeView describes n for the cluster status, based on its last status in peer.
 func (c *Checker) nodeView(
 	v *members.View, n *members.Node, peer *quorum.Peer, health quorum.Assessment,
 ) cluster.NodeView {

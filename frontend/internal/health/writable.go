@@ -11,7 +11,7 @@ import (
 	"dems/internal/peer/replica"
 )
 
-// successMemory is how long a success shows that writes work.
+// successMemory is how long a successful write counts as evidence that writes work.
 const successMemory = 2 * time.Second
 
 // writeProblems returns the problem of a front end that could not commit a valid write now, and logs when that begins and
@@ -27,17 +27,17 @@ func (c *Checker) writeProblems() []cluster.Problem {
 	return []cluster.Problem{cluster.Problemf(cluster.CannotWrite, "It cannot take bookings: %s.", obstacle)}
 }
 
-// obstacle returns why a write would fail, or "" if nothing is known to be in its way. Unlike the failures of clients,
-// this also works while nobody writes.
+// obstacle returns why a write would fail, or "" if no reason is known. It mostly relies on the polls, so it also works
+// while no client is writing.
 func (c *Checker) obstacle(view *members.View) string {
 	writes := c.Writes.Outcomes()
 	ready := view.Configuration.Ready(view.Peers())
 
-	// In a rush or on a slow link, polls can time out although writes succeed.
+	// Under heavy load or on a slow link, polls can time out although writes succeed.
 	areSucceeding := time.Since(c.Writes.LastSuccess()).Abs() < successMemory // the clock may have been set back
 	trustsPolls := !writes.OutweighPolls(time.Now()) && !areSucceeding
 
-	// These go by a majority, so that no single node can cause the problem or hide it.
+	// These conditions count only if a majority reports them, so that no single node can cause the problem or hide it.
 	followsLeader := func(status *cluster.NodeStatus) bool { return view.HasLeader() && view.Leader.Is(status.Leader) }
 	isFarBehind := func(status *cluster.NodeStatus) bool {
 		return !status.Time.IsZero() && time.Since(status.Time) > replica.MaxAhead // old versions report no time
@@ -66,8 +66,8 @@ func (c *Checker) obstacle(view *members.View) string {
 	return ""
 }
 
-// probeIfInDoubt tries a write if the last one has failed, or if the polls fail. Without it, an idle front end would learn
-// neither that a failure lasts, nor that it is over.
+// probeIfInDoubt starts a probe if the last write has failed, or if the polls fail. Without it, an idle front end would
+// learn neither that a failure persists, nor that it is over.
 func (c *Checker) probeIfInDoubt(ctx context.Context) {
 	view := c.Members.View()
 	c.noteAndProbe(ctx, view, view.Configuration.Ready(view.Peers()))

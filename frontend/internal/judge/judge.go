@@ -19,11 +19,10 @@ import (
 )
 
 const (
-	// compareLimit is how many nodes may be asked at the same time for results that differ from the
-	// majority's. Beyond it, a wrong vote is ignored. A node that is wrong so often will be wrong
-	// again.
+	// compareLimit is how many goroutines may fetch differing results or run rechecks at the same time. Beyond it, a
+	// differing vote is ignored. Little is lost, because a node that is wrong so often will be wrong again.
 	compareLimit = 32
-	// recheckTimeout bounds a read that is ordered through the log as evidence.
+	// recheckTimeout limits one recheck.
 	recheckTimeout = 2 * time.Second
 )
 
@@ -35,35 +34,37 @@ type Judge struct {
 	metrics  *metrics.Set
 	logger   *slog.Logger
 	reporter *reporter
-	slots    chan struct{} // for compareLimit
+	slots    chan struct{} // semaphore for compareLimit
 	turns    turns
-	warnings condition.Set[cluster.Incarnation]
+	warnings condition.Set[cluster.Incarnation] // limits the log lines about each wrong node
 
-	anyStrikes atomic.Bool // a node has strikes; otherwise right answers cost nothing
+	anyStrikes atomic.Bool // some node has strikes; while none has, counting a right result takes no lock
 
 	mu         sync.Mutex
 	strikes    quorum.Strikes
-	rechecking map[cluster.NodeID]bool // nodes against which a recheck is being ordered
+	rechecking map[cluster.NodeID]bool // nodes whose wrong read is being rechecked
 }
 
 // Batch is a batch of commands on which the nodes have voted.
 type Batch interface {
-	// Judge compares a ballot with the decision. It takes a copy, so that a vote costs no allocation.
+	// Judge compares ballot with the majority's decision. ballot is passed by value, because a pointer would escape to
+	// the heap, and cost an allocation for each vote.
 	Judge(ballot quorum.Ballot) quorum.Judgment
-	// Decided returns the decision and the number of commands for which it holds.
+	// Decided returns the decision, and the number of commands that it covers.
 	Decided() (decision *quorum.Decision, commands int)
-	// IsRecheck reports whether the batch gives evidence but no strikes.
+	// IsRecheck reports whether the batch is a recheck. Votes on a recheck neither add nor clear strikes, because no
+	// client has asked for it. They only serve as evidence.
 	IsRecheck() bool
 	// Number returns the number of the batch in its session.
 	Number() uint64
-	// AskResults asks a node for its results.
+	// AskResults asks n for its results of the batch.
 	AskResults(ctx context.Context, n *members.Node) (cluster.BatchReply, error)
 }
 
-// Recheck has a read ordered through the log as a recheck.
+// Recheck sends command, a read, through the log, in a batch for which Batch.IsRecheck is true.
 type Recheck func(ctx context.Context, command dems.Command) (members.Reply, error)
 
-// New returns a judge before which no node has strikes.
+// New returns a judge. No node has strikes at first.
 func New(tracker *members.Tracker, group *work.Group, counts *metrics.Set, logger *slog.Logger) *Judge {
 	return &Judge{
 		members: tracker, workers: group, metrics: counts, logger: logger,
@@ -72,17 +73,20 @@ func New(tracker *members.Tracker, group *work.Group, counts *metrics.Set, logge
 	}
 }
 
-// Report has a report sent to every node. It does not wait.
+// Report queues report for every node. It does not wait.
 func (j *Judge) Report(report cluster.Report) { j.reporter.add(report) }
 
-// WrongInTurn counts a wrong answer of a voter after its earlier answers.
+// WrongInTurn counts a wrong result of voter, as soon as the earlier results of that node have been counted; see turns.
 func (j *Judge) WrongInTurn(voter cluster.Incarnation, evidence quorum.Evidence) {
 	j.turns.take(voter.Node, func() { j.wrong(voter.Node, voter.Number, evidence) })
 }
 
-// RightInTurn counts a right answer of a node after its earlier answers.
+// RightInTurn counts a right result of the node id, which clears its strikes, as soon as the earlier results of that
+// node have been counted; see turns.
 func (j *Judge) RightInTurn(id cluster.NodeID, incarnation uint64) {
-	if j.turns.busy.Load() || j.anyStrikes.Load() { // in this order: a turn ends after its strike
+	// There is nothing to do unless the node has strikes, or may get one from a result that is still waiting. busy must
+	// be read first: a waiting result sets anyStrikes before busy is cleared, so the opposite order could miss both.
+	if j.turns.busy.Load() || j.anyStrikes.Load() {
 		j.turns.take(id, func() { j.right(id, incarnation) })
 	}
 }
@@ -118,7 +122,7 @@ func (j *Judge) wrong(id cluster.NodeID, incarnation uint64, evidence quorum.Evi
 	}
 }
 
-// prove adds an entry on which a node voted wrongly to the evidence.
+// prove adds index, a log entry on which the node id voted wrongly, to the evidence for its strikes.
 func (j *Judge) prove(id cluster.NodeID, incarnation, index uint64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -134,7 +138,7 @@ func (j *Judge) StrikesOf(id cluster.NodeID, incarnation uint64) int {
 	return j.strikes.Of(id, incarnation)
 }
 
-// Ballot judges a vote on a decided batch.
+// Ballot judges ballot, a vote on b. b must have been decided.
 func (j *Judge) Ballot(b Batch, ballot quorum.Ballot) {
 	view := j.members.View()
 	if !view.Incarnations.Counts(ballot.Node, ballot.Incarnation) {
@@ -153,7 +157,7 @@ func (j *Judge) Ballot(b Batch, ballot quorum.Ballot) {
 	}
 }
 
-// wrongState counts every command of a batch as answered wrongly.
+// wrongState counts a strike for every command of b, because ballot has the wrong state or contradicts itself.
 func (j *Judge) wrongState(b Batch, ballot *quorum.Ballot) {
 	decision, commands := b.Decided()
 	expected, answered := decision.State.String(), ballot.State.String()
@@ -165,8 +169,9 @@ func (j *Judge) wrongState(b Batch, ballot *quorum.Ballot) {
 	}
 }
 
-// different judges a vote for other results than the majority's. It asks the node for the results
-// unless they came with the vote.
+// different judges vote, in which n reports other results than the majority. Only the commands with wrong results count
+// as strikes, and a digest does not show which those are. So n is asked for its results, unless they came with the
+// vote.
 func (j *Judge) different(b Batch, n *members.Node, vote quorum.Ballot) {
 	fill := j.turns.reserve(vote.Node)
 	if vote.Bytes != nil {
@@ -182,12 +187,12 @@ func (j *Judge) different(b Batch, n *members.Node, vote quorum.Ballot) {
 		}
 		fill(func() { j.compare(b, &vote, reply.Results) })
 	})
-	if !asks {
+	if !asks { // too many are being fetched, or the front end is stopping
 		fill(func() {})
 	}
 }
 
-// compare judges a node's results command by command. Without results, all are wrong.
+// compare judges results, which belong to ballot, command by command. If results is nil, all commands count as wrong.
 func (j *Judge) compare(b Batch, ballot *quorum.Ballot, results []byte) {
 	decision, _ := b.Decided()
 	for _, c := range decision.Compare(results) {
@@ -200,8 +205,8 @@ func (j *Judge) compare(b Batch, ballot *quorum.Ballot, results []byte) {
 	}
 }
 
-// wrongVote counts a wrong result of one command. A recheck only adds evidence to the wrong read
-// that it repeats.
+// wrongVote counts a wrong result for one command of b. If b is a recheck, it only adds evidence, because the read that
+// it repeats has already counted as a strike.
 func (j *Judge) wrongVote(b Batch, ballot *quorum.Ballot, expected, answered string) {
 	decision, _ := b.Decided()
 	if b.IsRecheck() {
@@ -212,8 +217,10 @@ func (j *Judge) wrongVote(b Batch, ballot *quorum.Ballot, expected, answered str
 	j.wrong(ballot.Node, ballot.Incarnation, evidence)
 }
 
-// WrongRead counts a wrong answer to a read. Nodes keep no records of reads, so the read is ordered
-// through the log as a recheck. The nodes vote on the result and keep a record of the votes.
+// WrongRead counts a strike because voter returned answered for query, while the majority returned expected.
+//
+// If query is an operation, WrongRead also passes it to recheck in the background, so that the nodes get evidence.
+// Other kinds of query cannot go through the log. At most one recheck runs for each node.
 func (j *Judge) WrongRead(
 	recheck Recheck, voter cluster.Incarnation, query *cluster.Query, expected, answered []byte,
 ) {
@@ -243,8 +250,8 @@ func (j *Judge) WrongRead(
 	})
 }
 
-// describeResult returns a result for people to read. It ends with a digest, because results may
-// differ in what is left out.
+// describeResult returns a summary of result for people to read. It ends with a digest, because two results may differ
+// only in fields that the summary omits.
 func describeResult(result *dems.Result) string {
 	encoded := cluster.AppendResult(nil, result)
 	text := &strings.Builder{}
@@ -265,7 +272,7 @@ func describeResult(result *dems.Result) string {
 	return text.String()
 }
 
-// describeAnswer returns the answer to a read for people to read.
+// describeAnswer returns a summary of encoded, a node's answer to query, for people to read.
 func describeAnswer(query *cluster.Query, encoded []byte) string {
 	if query.Kind == cluster.OperationQuery {
 		if results, err := cluster.DecodeResults(encoded); err == nil && len(results) == 1 {

@@ -18,7 +18,7 @@ const (
 	ReportLimit = 32
 	// reportTimeout bounds one report to one node.
 	reportTimeout = 500 * time.Millisecond
-	// noMajorityPause is the least time between two reports that no answer had a majority.
+	// noMajorityPause is the least time between two reports of the kind NoMajorityReport.
 	noMajorityPause = time.Second
 )
 
@@ -30,7 +30,7 @@ type reporter struct {
 	queues  members.Queues[cluster.Report]
 
 	mu         sync.Mutex
-	noMajority time.Time // of the last report of that kind
+	noMajority time.Time // when the last NoMajorityReport was queued
 }
 
 func newReporter(tracker *members.Tracker, group *work.Group, counts *metrics.Set, logger *slog.Logger) *reporter {
@@ -42,7 +42,7 @@ func newReporter(tracker *members.Tracker, group *work.Group, counts *metrics.Se
 	return r
 }
 
-// add has a report sent to every node.
+// add queues report for every node.
 func (r *reporter) add(report cluster.Report) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -59,8 +59,9 @@ func (r *reporter) add(report cluster.Report) {
 	}
 }
 
-// evictReport makes room for a report. It removes one about the same incarnation that says no more
-// than the new one or, if there is none, the oldest.
+// evictReport makes room for report in waiting, a full queue. It removes the oldest report about the same incarnation
+// that is no more serious than the new one (an accusation is more serious than a wrong answer). If there is none, it
+// removes the oldest of all.
 func evictReport(waiting []cluster.Report, report cluster.Report) []cluster.Report {
 	at := max(0, slices.IndexFunc(waiting, func(other cluster.Report) bool {
 		return other.Node == report.Node && other.Incarnation == report.Incarnation && other.Kind <= report.Kind

@@ -7,24 +7,28 @@ import (
 	"dems/cluster"
 )
 
-// turns has each node's answers counted in the order in which they came. A vote that differs can be
-// counted only once the node has sent its results. If later answers overtook it, a node that is right
-// again would keep its strikes, and wrong answers that were not in a row would make an accusation.
+// turns makes sure that each node's results are counted in the order in which its votes arrived.
 //
-// An answer waits for at most askTimeout. The zero value is ready to use.
+// A vote that differs from the majority's can be counted only after the node has sent its full results. If later votes
+// were counted first, a node that is right again would keep its strikes, and wrong results that were not in a row could
+// lead to an accusation. So such a vote reserves its position in a queue, and later ones wait behind it. They wait no
+// longer than the timeout of Batch.AskResults.
+//
+// The zero value is ready to use.
 type turns struct {
-	busy atomic.Bool // an answer waits; otherwise counting takes no lock here
+	busy atomic.Bool // some result is waiting; otherwise take needs no lock
 
 	mu      sync.Mutex
 	waiting map[cluster.NodeID][]*turn
 }
 
-// turn is the place of one answer.
+// turn is the position of one result in a node's queue.
 type turn struct {
-	count func() // nil: not known yet
+	count func() // counts the result; nil while the result is being fetched
 }
 
-// take counts an answer of a node after all earlier ones.
+// take calls count, which counts a result of the node id, as soon as all earlier results of that node have been
+// counted. It does not wait for that.
 func (t *turns) take(id cluster.NodeID, count func()) {
 	if !t.busy.Load() {
 		count()
@@ -33,7 +37,8 @@ func (t *turns) take(id cluster.NodeID, count func()) {
 	t.reserve(id)(count)
 }
 
-// reserve keeps a place for an answer of a node. The caller calls fill once.
+// reserve appends a turn to the queue of the node id. When the result is known, the caller must call fill exactly once,
+// with the function that counts it.
 func (t *turns) reserve(id cluster.NodeID) (fill func(count func())) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -54,7 +59,7 @@ func (t *turns) reserve(id cluster.NodeID) (fill func(count func())) {
 	}
 }
 
-// advanceLocked counts a node's answers up to the first that is not known yet.
+// advanceLocked counts the queued results of the node id, up to the first that is still being fetched.
 func (t *turns) advanceLocked(id cluster.NodeID) {
 	for i, place := range t.waiting[id] {
 		if place.count == nil {

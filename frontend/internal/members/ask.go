@@ -19,13 +19,14 @@ const (
 	NodeTimeout = 2 * time.Second
 )
 
-// Answer is one node's answer to a question.
+// Answer is one node's response to a request, or the error of that request.
 type Answer[T any] struct {
 	Value T
 	Err   error
 }
 
-// All is ask.All for questions that can fail. They end with the workers, too.
+// All calls question for all nodes concurrently, and yields the answers as they arrive; see ask.All. The calls are also
+// cancelled when w stops.
 func All[T any](
 	ctx context.Context, w *work.Group, nodes []*Node, question func(ctx context.Context, n *Node) (T, error),
 ) iter.Seq2[*Node, Answer[T]] {
@@ -41,7 +42,8 @@ func All[T any](
 	})
 }
 
-// Refusal returns what is known of a request that a node did not carry out, and the reason.
+// Refusal splits err, the error of a request to a node, into its kind and a reason for people to read. The kind says
+// whether the request may have taken effect. It is UnknownOutcome if err is not a cluster.ReplicaError.
 func Refusal(err error) (cluster.ReplicaErrorKind, string) {
 	refused, ok := errors.AsType[*cluster.ReplicaError](err)
 	switch {
@@ -53,15 +55,15 @@ func Refusal(err error) (cluster.ReplicaErrorKind, string) {
 	return refused.Kind, refused.Err.Error()
 }
 
-// AskStatus asks a node for its status, for at most PollTimeout.
+// AskStatus asks n for its status, and waits for at most PollTimeout.
 func AskStatus(ctx context.Context, n *Node) (cluster.NodeStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, PollTimeout)
 	defer cancel()
 	return n.Replica.Status(ctx)
 }
 
-// AskStatusAndHealth returns a node's status, and keeps its report of health. Polls do not ask for
-// the report, so it costs nothing while nobody looks.
+// AskStatusAndHealth is like AskStatus, but also fetches the health report of n, and stores it for LastHealth. The
+// regular polls omit the report, so that the nodes compute it only when the cluster status is requested.
 func AskStatusAndHealth(ctx context.Context, n *Node) (cluster.NodeStatus, error) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
@@ -74,7 +76,8 @@ func AskStatusAndHealth(ctx context.Context, n *Node) (cluster.NodeStatus, error
 		switch {
 		case err == nil:
 			n.health.Store(&health)
-		case cluster.KindOf(err) == cluster.BadRequest: // an older version; after other errors the last one stays
+		// The node runs an older version, which has no health reports. After any other error, the last report is kept.
+		case cluster.KindOf(err) == cluster.BadRequest:
 			n.health.Store(nil)
 		}
 	})

@@ -9,14 +9,16 @@ import (
 	"dems/quorum"
 )
 
-// maxContacts bounds the addresses that are polled on the word of single nodes.
+// maxContacts limits the nodes in a view when addresses are added that no majority has confirmed. A wrong node could
+// otherwise make the front end poll any number of addresses.
 const maxContacts = 4 * cluster.MaxNodes
 
 // NodesHint says what to do if a front end cannot confirm who the cluster's nodes are. Package frontend exports it,
 // so its wording is released and cannot change.
 const NodesHint = "If the cluster's nodes have changed, start this front end with the present ones in --nodes."
 
-// Unavailable returns the error of a request that no majority has answered.
+// Unavailable returns the error for a request that no majority has answered. If the polls do not reach a majority
+// either, the error includes NodesHint.
 func (m *Tracker) Unavailable() error {
 	if m.View().IsInTouch() {
 		return &dems.Error{Code: dems.Unavailable}
@@ -24,12 +26,16 @@ func (m *Tracker) Unavailable() error {
 	return dems.Errorf(dems.Unavailable, "%s %s", dems.Unavailable.Advice(), NodesHint)
 }
 
-// updateNodesLocked brings the nodes of a new view in line with its topology. A node that answers is
-// kept at whatever address, for example one of Config.Nodes behind a translation.
+// updateNodesLocked adjusts next.Nodes to the topology of next, a view that is not published yet. before is the view
+// that it replaces. It drops the nodes that are no longer needed, and adds the addresses of nodes that cannot be
+// reached.
+//
+// A node that responds can be kept even if the topology lists another address for it. For example, the front end may
+// reach it through NAT, at an address from Config.Nodes.
 func (m *Tracker) updateNodesLocked(next, before *View) {
 	topology := &next.Configuration.Topology
 	unconfirmed := next.unconfirmedSites()
-	if !topology.HasID() && len(unconfirmed) == 0 {
+	if !topology.HasID() && len(unconfirmed) == 0 { // at feature level 1, there is no topology
 		return
 	}
 
@@ -62,15 +68,21 @@ func (m *Tracker) updateNodesLocked(next, before *View) {
 	}
 }
 
-// unconfirmedSites returns the sites of the newer topologies that single nodes report. They are worth
-// asking, and nothing more. A removed node is not: its last report would keep it listed for ever.
+// unconfirmedSites returns the sites of the topologies that individual nodes report, and that are newer than the one
+// that a majority has confirmed. These addresses are only polled, so that the front end can find a majority that
+// confirms the newer topology.
+//
+// It omits nodes that the confirmed topology lists as removed. If such a node had reported a newer topology, its own
+// last status would otherwise keep it in the view forever.
 func (v *View) unconfirmedSites() (sites []cluster.Site) {
 	for _, n := range v.Nodes {
 		reported := n.Peer().Status.Topology
 		if reported.Index <= v.Configuration.Index || !v.Configuration.MayBelongTo(v.Peers(), &reported) {
 			continue
 		}
-		if !n.Peer().Answers && v.IsInTouch() { // its last word would count for ever
+		// The last status of a node that no longer responds never changes, so a false one would be used forever. It is
+		// used only while the front end lacks a majority, and may have no other way to find the current nodes.
+		if !n.Peer().Answers && v.IsInTouch() {
 			continue
 		}
 		for _, site := range reported.Sites {
@@ -82,7 +94,8 @@ func (v *View) unconfirmedSites() (sites []cluster.Site) {
 	return sites
 }
 
-// needs reports whether a view of a cluster with an ID has a use for a node.
+// needs reports whether n should stay in v, whose topology has a cluster ID. before is the topology of the previous
+// view, and unconfirmed is the result of unconfirmedSites.
 func (v *View) needs(n *Node, before *cluster.Topology, unconfirmed []cluster.Site) bool {
 	topology := &v.Configuration.Topology
 	site := topology.Site(n.Name())
@@ -94,14 +107,20 @@ func (v *View) needs(n *Node, before *cluster.Topology, unconfirmed []cluster.Si
 	case slices.ContainsFunc(topology.Sites, isAtSite), slices.ContainsFunc(unconfirmed, isAtSite):
 		return true
 	case site.Phase == cluster.Joined && isLoopback(n.Address) && !isLoopback(site.Address):
-		return true // the node of this machine stays within reach if its address for other servers stops working
-	case n.Name() == "": // it may be another address of a node that is missing
+		// The node runs on this server. The loopback address still works if its address for other servers stops
+		// working.
+		return true
+	case n.Name() == "": // no node has responded at this address yet
+		// An address from Config.Nodes may be another way to a member that cannot be reached.
 		return !n.Peer().Hearsay && slices.ContainsFunc(topology.Nodes(cluster.Joined), func(id cluster.NodeID) bool {
 			return !v.reaches(id)
 		})
-	case site.Address == "" || before.Site(site.Node).Address == n.Address: // it was withdrawn, or has moved
+	// The node is not in the topology, for example because an operator has withdrawn its addition. Or this was its
+	// address in the previous topology, and it has moved.
+	case site.Address == "" || before.Site(site.Node).Address == n.Address:
 		return false
 	}
+	// This is an additional address of a node in the topology. It is useful if it works, or if no other one does.
 	return n.Peer().Answers || !v.reaches(site.Node)
 }
 
@@ -110,17 +129,17 @@ func isLoopback(address string) bool {
 	return err == nil && parsed.Addr().IsLoopback()
 }
 
-// mayBe reports whether the node has the address of a site, and no other ID.
+// mayBe reports whether n can be the node of site: it has the same address, and its ID is the same or still unknown.
 func (n *Node) mayBe(site cluster.Site) bool {
 	return n.Address == site.Address && (n.Name() == "" || n.Is(site.Node))
 }
 
-// reaches reports whether a node answers at any of its addresses.
+// reaches reports whether the node id responds at any of its addresses.
 func (v *View) reaches(id cluster.NodeID) bool {
 	return slices.ContainsFunc(v.Nodes, func(n *Node) bool { return n.Is(id) && n.Peer().Answers })
 }
 
-// preferAnswering has find return an address of a node at which it answers, if there is one.
+// preferAnswering reorders v.Nodes so that, for a node with several addresses, Find returns one at which it responds.
 func (v *View) preferAnswering() {
 	for i, n := range v.Nodes {
 		first := v.Find(n.Name())
@@ -131,7 +150,7 @@ func (v *View) preferAnswering() {
 	}
 }
 
-// contactLocked returns the node at a site. If the view has none, it adds one and starts to poll it.
+// contactLocked returns the Node in next that matches site. If there is none, it adds one and starts to poll it.
 func (m *Tracker) contactLocked(next *View, site cluster.Site) *Node {
 	if at := slices.IndexFunc(next.Nodes, func(n *Node) bool { return n.mayBe(site) }); at >= 0 {
 		return next.Nodes[at]
@@ -144,7 +163,7 @@ func (m *Tracker) contactLocked(next *View, site cluster.Site) *Node {
 	return n
 }
 
-// drop closes the connection to a node. The goroutines that ask it end.
+// drop closes the connection to n. The goroutines that poll n and receive its votes then exit.
 func (m *Tracker) drop(n *Node) {
 	n.dropped.Store(true)
 	if err := n.Replica.Close(); err != nil {

@@ -6,8 +6,9 @@ import (
 	"dems/cluster"
 )
 
-// LacksIntactMajority reports whether a voter's Raft log was deleted, and too few others respond to acknowledge a write.
-// It relies on the last reports of health, which the alarm renews every few seconds.
+// LacksIntactMajority reports whether the Raft log of a voter was deleted from its disk, and too few other voters
+// respond to acknowledge a write. It relies on the nodes' last health reports. Those are fetched with the cluster
+// status, which the REST layer requests every few seconds for its alarm.
 func (v *View) LacksIntactMajority() bool {
 	if !slices.ContainsFunc(v.Voters, (*Node).hasDeletedLog) {
 		return false

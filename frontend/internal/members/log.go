@@ -13,22 +13,26 @@ import (
 )
 
 const (
-	// silenceGrace is how long a node, or a majority, may fail to respond without a line in the log. It takes two polls.
+	// silenceGrace is how long a node, or a majority, may fail to respond before that is logged. One failed poll is
+	// therefore not logged, but two regular polls in a row are.
 	silenceGrace = time.Second
-	// startGrace replaces it until the front end has learned the members. Servers start in any order.
+	// startGrace is how long a front end that has just started may lack a majority before that is logged. It is longer
+	// than silenceGrace, because the nodes may start after the front end.
 	startGrace = 5 * time.Second
 )
 
-// clusterLog is what the log has said about the cluster. Tracker.mu guards it.
+// clusterLog remembers what has been logged about the cluster, so that it is not logged again after every poll.
+// Tracker.mu guards it.
 type clusterLog struct {
-	unknown  condition.Condition // no majority has reported the members yet
-	majority condition.Condition
-	shortage condition.Condition
-	replaced map[cluster.NodeID]uint64 // the last incarnation that was seen voting
-	faulty   condition.Set[cluster.NodeID]
+	unknown  condition.Condition           // no majority has reported the members yet
+	majority condition.Condition           // a majority was reached before, but is lost
+	shortage condition.Condition           // the nodes are nearly out of disk or memory
+	replaced map[cluster.NodeID]uint64     // the last incarnation of each node that was seen as a correct voter
+	faulty   condition.Set[cluster.NodeID] // the node is convicted
 }
 
-// logPollLocked logs when n stops responding, and when it responds again. It is called before n records the poll.
+// logPollLocked logs when n stops responding, and when it responds again. err is the error of a poll. It must be called
+// before the poll is recorded in n, so that it can recognise the first response.
 func (m *Tracker) logPollLocked(n *Node, err error) {
 	if err != nil {
 		n.silence.Report(m.logger, slog.LevelWarn, "this front end cannot reach a node",
@@ -98,8 +102,8 @@ func (m *Tracker) logMajorityLocked(v *View) {
 		"unreachable", unreachable, "reachable", len(v.Voters)-len(unreachable), "needed", v.Majority(), "advice", advice)
 }
 
-// logMemberLocked logs that member is being replaced, or has been. A replacement can be over between two polls, and
-// then shows only in the incarnation.
+// logMemberLocked logs when member is convicted, and when it has been replaced or its conviction has lapsed. A whole
+// replacement can happen between two polls, in which case only the higher incarnation shows it.
 func (m *Tracker) logMemberLocked(v *View, member cluster.Member) {
 	mostSay := func(holds func(cluster.MemberStatus) bool) bool {
 		return v.MostReport(func(status *cluster.NodeStatus) bool {
@@ -128,9 +132,10 @@ func (m *Tracker) logMemberLocked(v *View, member cluster.Member) {
 	}
 }
 
-// logMembers logs the members of a configuration that is new to this front end.
+// logMembers logs the voters of after, a configuration that the front end has just accepted, if they differ from those
+// of before.
 func (m *Tracker) logMembers(before, after *quorum.Configuration) {
-	if slices.Equal(quorum.VotersOf(before.Members), quorum.VotersOf(after.Members)) { // something else has changed
+	if slices.Equal(quorum.VotersOf(before.Members), quorum.VotersOf(after.Members)) { // the voters are unchanged
 		return
 	}
 

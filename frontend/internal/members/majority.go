@@ -6,7 +6,8 @@ import (
 	"dems"
 )
 
-// Reply is the answer of a majority to a command. It converts to frontend.Reply, which describes the fields.
+// Reply is the result that a majority returned for a command. It converts to frontend.Reply, which describes the
+// fields.
 type Reply struct {
 	Result   dems.Result
 	Sequence uint64
@@ -14,8 +15,8 @@ type Reply struct {
 	Asked    int
 }
 
-// Acknowledged is the highest log index of an answer that this front end has given. Later reads go no
-// further back.
+// Acknowledged is the highest log index of any result that this front end has returned. Nodes must have applied it
+// before they answer a read, so that a later read through this front end never sees an older state.
 type Acknowledged struct{ atomic.Uint64 }
 
 // Raise sets the index to at least value.

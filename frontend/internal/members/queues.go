@@ -9,16 +9,17 @@ import (
 	"dems/frontend/internal/work"
 )
 
-// Queues holds what waits to be sent to each node. A node gets one request at a time, and no
-// node waits for another. A goroutine for a node runs only while something waits for it.
+// Queues keeps a queue of items for each node, and sends them in groups. Each node gets one request at a time, and a
+// slow node does not delay the others. A node's goroutine runs only while its queue has items.
 type Queues[T any] struct {
 	Workers *work.Group
 	Limit   int // items that may wait for one node
-	// Evict makes room in a full queue. Without it, a full queue takes nothing.
+	// Evict returns waiting, a full queue, with room for item. If Evict is nil, a full queue rejects new items.
 	Evict func(waiting []T, item T) []T
-	// Next splits a queue into the next request, which is empty if nothing is worth sending, and
-	// the rest.
+	// Next splits waiting into the items of the next request, and those that stay in the queue. request is empty if
+	// nothing is worth sending.
 	Next func(waiting []T) (request, rest []T)
+	// Send sends request to n, and returns when the call is over.
 	Send func(ctx context.Context, n *Node, request []T)
 
 	mu     sync.Mutex
@@ -27,10 +28,10 @@ type Queues[T any] struct {
 
 type nodeQueue[T any] struct {
 	waiting []T
-	sending bool // a goroutine sends what waits
+	sending bool // a goroutine is running drain for this queue
 }
 
-// Add has an item sent to a node. It reports false if too many wait.
+// Add queues item for n. It reports false if the queue is full and item was rejected.
 func (q *Queues[T]) Add(n *Node, item T) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -55,10 +56,10 @@ func (q *Queues[T]) Add(n *Node, item T) bool {
 	return true
 }
 
-// drain sends what waits for a node until nothing does.
+// drain sends the items in queue to n until none are left.
 func (q *Queues[T]) drain(ctx context.Context, n *Node, queue *nodeQueue[T]) {
 	for {
-		runtime.Gosched() // goroutines that are about to add something go first, so requests are fewer and fuller
+		runtime.Gosched() // lets other goroutines add their items first, so that requests are fewer and fuller
 
 		q.mu.Lock()
 		request, rest := q.Next(queue.waiting)
@@ -73,7 +74,7 @@ func (q *Queues[T]) drain(ctx context.Context, n *Node, queue *nodeQueue[T]) {
 	}
 }
 
-// Waiting returns what waits for a node, the oldest first.
+// Waiting returns the items that are queued for n, the oldest first.
 func (q *Queues[T]) Waiting(n *Node) []T {
 	q.mu.Lock()
 	defer q.mu.Unlock()

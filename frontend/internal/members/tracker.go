@@ -20,39 +20,40 @@ import (
 const (
 	// PollInterval is how often a node is asked for its status while all is well.
 	PollInterval = time.Second
-	// PollTimeout bounds one question for a node's status.
+	// PollTimeout limits one request for a node's status.
 	PollTimeout = 500 * time.Millisecond
 	// PollPause is the least time between two polls of a node. It is short because the first write
 	// after the leader's death waits for a poll.
 	PollPause = 5 * time.Millisecond
-	// pollBurst is how long nodes are polled without a longer pause after the leader has failed.
+	// pollBurst is how long the nodes are polled every PollPause after a sign that the leader has failed; see Burst.
 	pollBurst = 250 * time.Millisecond
 	// RefreshInterval is how often nodes are polled while a request waits for a leader or the
 	// voters.
 	RefreshInterval = 50 * time.Millisecond
 )
 
-// Tracker polls the nodes and derives a view of the cluster: its nodes, the voters and the leader.
-// No single node can falsify it. Only a majority of the voters can name other voters, and a wrong
-// leader costs time, never a wrong answer.
+// Tracker polls the nodes and derives a View of the cluster: its nodes, the voters and the leader.
+//
+// A single wrong node cannot mislead it in a way that affects results. The voters change only if a majority reports the
+// change. The choice of the leader can be wrong, but that only delays requests.
 type Tracker struct {
 	dial      func(address string) cluster.Replica
 	logger    *slog.Logger
 	metrics   *metrics.Set
-	lapsed    func(id cluster.NodeID, incarnation uint64)
-	pollers   *work.Group // one goroutine per node
+	lapsed    func(id cluster.NodeID, incarnation uint64) // see NewTracker
+	pollers   *work.Group                                 // one goroutine per node
 	current   atomic.Pointer[View]
-	polled    wait.Signal               // a poll has ended
+	polled    wait.Signal               // set after each poll
 	burstEnds atomic.Pointer[time.Time] // see pollBurst; nil: no burst
 
-	mu        sync.Mutex              // held while current is replaced
-	convicted map[cluster.NodeID]bool // as a majority last reported it
-	progress  quorum.Progress
+	mu        sync.Mutex              // held while a new view is derived and published
+	convicted map[cluster.NodeID]bool // whether each voter is convicted, according to a majority
+	progress  quorum.Progress         // how the nodes have advanced from poll to poll, for Assess
 	log       clusterLog
 }
 
-// NewTracker returns a tracker that begins with the nodes at some addresses. It calls lapsed, with its lock
-// held, for each voter whose conviction has lapsed.
+// NewTracker returns a tracker that begins with the nodes at addresses. It calls lapsed, with its lock held, when the
+// conviction of a voter has lapsed: the node agrees with the majority again, and was not replaced.
 func NewTracker(
 	addresses []string, dial func(address string) cluster.Replica, lapsed func(id cluster.NodeID, incarnation uint64),
 	metrics *metrics.Set, logger *slog.Logger,
@@ -73,7 +74,7 @@ func NewTracker(
 	return m
 }
 
-// Start polls every node until stop.
+// Start begins to poll every node. Polling continues until Stop.
 func (m *Tracker) Start() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -113,14 +114,15 @@ func (m *Tracker) startPolling(n *Node) {
 	})
 }
 
-// Refresh has every node polled soon. It does not wait for the answers.
+// Refresh triggers an early poll of every node. It does not wait for the responses.
 func (m *Tracker) Refresh() {
 	for _, n := range m.View().Nodes {
 		n.pollNow.Set()
 	}
 }
 
-// Burst has every node polled often until another leader is known, but for at most pollBurst.
+// Burst polls every node continuously until another leader is known, but for at most pollBurst. Callers use it when the
+// leader may have failed. It does not wait.
 func (m *Tracker) Burst() {
 	end := time.Now().Add(pollBurst)
 	m.burstEnds.Store(&end)
@@ -130,8 +132,8 @@ func (m *Tracker) Burst() {
 // View returns the current view.
 func (m *Tracker) View() *View { return m.current.Load() }
 
-// Await returns the first view that meets a condition, which may be the current one. It reports
-// false if ctx ends first.
+// Await returns the first view that satisfies condition, which may be the current one. It triggers polls while it
+// waits. It reports false if ctx is done first.
 func (m *Tracker) Await(ctx context.Context, condition func(v *View) bool) (*View, bool) {
 	for ctx.Err() == nil {
 		v := m.View()
@@ -144,7 +146,7 @@ func (m *Tracker) Await(ctx context.Context, condition func(v *View) bool) (*Vie
 	return nil, false
 }
 
-// AwaitVoters returns the view of the cluster once it has voters. It gives up when ctx or the workers end.
+// AwaitVoters returns the current view as soon as the voters are known. It fails if ctx is done or w stops first.
 func (m *Tracker) AwaitVoters(ctx context.Context, w *work.Group) (*View, error) {
 	if view := m.View(); view.HasVoters() {
 		return view, nil
@@ -158,10 +160,11 @@ func (m *Tracker) AwaitVoters(ctx context.Context, w *work.Group) (*View, error)
 	return view, nil
 }
 
-// AwaitPoll waits until a poll has ended, for at most PollInterval. Only one goroutine may call it.
+// AwaitPoll waits until the next poll of any node has finished, for at most PollInterval. Only one goroutine may call
+// it.
 func (m *Tracker) AwaitPoll(ctx context.Context) { m.polled.Wait(ctx, PollInterval) }
 
-// Update records the outcome of a poll.
+// Update records the outcome of a status request to n, which is either status or err, and updates the view.
 func (m *Tracker) Update(n *Node, status cluster.NodeStatus, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -181,14 +184,15 @@ func (m *Tracker) Update(n *Node, status cluster.NodeStatus, err error) {
 	m.updateViewLocked()
 }
 
-// Assess returns the health of each of the peers.
+// Assess returns the health of each of peers, the nodes of v. reports has their health reports; see quorum.Assess.
 func (m *Tracker) Assess(v *View, peers []quorum.Peer, reports map[cluster.NodeID]cluster.Health) []quorum.Assessment {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return quorum.Assess(&v.Configuration, peers, &m.progress, reports, time.Now())
 }
 
-// Fail records that a node did not do a leader's work.
+// Fail records that n, which was taken for the leader, did not carry out a request. Unless a majority reports n as the
+// leader, other candidates are preferred for a while; see quorum.Configuration.Leader.
 func (m *Tracker) Fail(n *Node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -196,7 +200,8 @@ func (m *Tracker) Fail(n *Node) {
 	m.updateViewLocked()
 }
 
-// updateViewLocked derives a new view from what the nodes have reported.
+// updateViewLocked derives a view from what the nodes have reported, and publishes it if it differs from the current
+// one.
 func (m *Tracker) updateViewLocked() {
 	current := m.View()
 	next := new(*current)
@@ -232,7 +237,7 @@ func (m *Tracker) updateViewLocked() {
 	close(current.Replaced)
 }
 
-// noteLapsesLocked clears the strikes of every voter whose conviction has lapsed.
+// noteLapsesLocked calls m.lapsed for every voter that was convicted at the last call, and is now correct.
 func (m *Tracker) noteLapsesLocked(v *View, peers []quorum.Peer) {
 	for _, n := range v.Voters {
 		condition := v.Configuration.Condition(peers, n.Name())
@@ -243,8 +248,8 @@ func (m *Tracker) noteLapsesLocked(v *View, peers []quorum.Peer) {
 	}
 }
 
-// votersLocked returns the voters that the configuration of a new view names. It adds members that
-// are not known yet to the view and starts to poll them.
+// votersLocked returns the voters in the configuration of next, a view that is not published yet. If next lacks a Node
+// for any member, it adds one and starts to poll it.
 func (m *Tracker) votersLocked(next *View) (voters []*Node) {
 	for _, member := range next.Configuration.Members {
 		n := next.Find(member.ID)
@@ -259,7 +264,9 @@ func (m *Tracker) votersLocked(next *View) (voters []*Node) {
 	return voters
 }
 
-// ForgetConfiguration lets the configuration that a majority reports take the place of the one with an index.
+// ForgetConfiguration is called after a rollback has removed the configuration at index from the log. If the view still
+// has that configuration, it resets the index to 0. The configuration that a majority reports is then accepted,
+// although it is older.
 func (m *Tracker) ForgetConfiguration(index uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -7,9 +7,11 @@ import (
 	"dems/cluster"
 )
 
-// checkResponderLocked returns an error if another node has answered a poll than the one that was known
-// at the address. The address has changed hands, and its name may follow later, so the connection to any
-// wrong server is made again.
+// checkResponderLocked returns an error if status, the response to a poll of n, comes from a different node than n.
+// That happens when addresses are reassigned, for example when two servers swap their IP addresses.
+//
+// If the response comes from another node or another cluster, it also redials. n.Address may be a DNS name that will
+// soon resolve to the right server, but the existing connection would never notice that.
 func (m *Tracker) checkResponderLocked(n *Node, status *cluster.NodeStatus) error {
 	configuration := &m.View().Configuration
 	mayBeOtherCluster := len(configuration.Members) > 0 && status.Topology.Cluster != configuration.Topology.Cluster
@@ -24,9 +26,12 @@ func (m *Tracker) checkResponderLocked(n *Node, status *cluster.NodeStatus) erro
 	return fmt.Errorf("%s responds at the address of %s", status.ID, n.Name())
 }
 
-// followReassignedAddressesLocked has a new view ask a member at an address that it has taken over, because the
-// name may never follow. The former owner is given up there once it answers elsewhere. An entry of the
-// view keeps its ID, so no answer counts for two nodes.
+// followReassignedAddressesLocked updates next for the addresses at which a different node now responds.
+//
+// If that node is a member that cannot be reached otherwise, it gets a Node with this address, because the DNS name
+// under which it is listed may never be updated. The Node of the previous owner is dropped once that owner responds at
+// another address, or is no longer a member. The ID of an existing Node is never changed, because one response could
+// then count for two nodes.
 func (m *Tracker) followReassignedAddressesLocked(next *View) {
 	for _, n := range next.Nodes {
 		if n.answeredBy == "" {
@@ -48,7 +53,7 @@ func (m *Tracker) followReassignedAddressesLocked(next *View) {
 	next.preferAnswering()
 }
 
-// mayBeMember reports whether a node may be a member. Any may, until a majority has named the members.
+// mayBeMember reports whether id is a member. Until a majority has reported the members, it is true for any id.
 func (v *View) mayBeMember(id cluster.NodeID) bool {
 	members := v.Configuration.Members
 	return len(members) == 0 || slices.ContainsFunc(members, func(member cluster.Member) bool { return member.ID == id })

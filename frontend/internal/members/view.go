@@ -14,19 +14,20 @@ import (
 	"dems/quorum"
 )
 
-// Node is one node as this front end knows it.
+// Node is the front end's connection to one address, and what it knows about the node there. A node with several
+// addresses has several Nodes.
 type Node struct {
 	Address    string
 	Replica    replica.Full
-	pollNow    wait.Signal
-	dropped    atomic.Bool    // no later view has it
-	answeredBy cluster.NodeID // answered the last poll in its place; Tracker.mu guards it
-	id         atomic.Pointer[cluster.NodeID]
-	health     atomic.Pointer[cluster.Health] // its last report; nil: none
-	silence    condition.Condition            // it does not answer polls
+	pollNow    wait.Signal                    // triggers an early poll
+	dropped    atomic.Bool                    // the connection is closed, and later views omit this Node
+	answeredBy cluster.NodeID                 // the other node that responded to the last poll, or ""; Tracker.mu guards it
+	id         atomic.Pointer[cluster.NodeID] // see Name
+	health     atomic.Pointer[cluster.Health] // see LastHealth
+	silence    condition.Condition            // logs that the node does not respond to polls
 
 	mu   sync.Mutex
-	last quorum.Peer // what polls and proposals have shown; its ID is not used
+	last quorum.Peer // what polls and proposals have shown; Peer fills in the ID
 }
 
 // NewNode returns a node whose ID is not known yet.
@@ -39,11 +40,11 @@ func NewNode(address string, r cluster.Replica) *Node {
 // Identify sets the node's ID, unless it has one.
 func (n *Node) Identify(id cluster.NodeID) { n.id.CompareAndSwap(nil, &id) }
 
-// IsDropped reports whether the node's connection is closed for good.
+// IsDropped reports whether the connection to n has been closed permanently.
 func (n *Node) IsDropped() bool { return n.dropped.Load() }
 
-// Name returns the node's ID. It is "" until the node has answered or a configuration has named its
-// address, and never changes after that.
+// Name returns the node's ID. It is "" until the node has responded, or a configuration has listed its address. It
+// never changes after that.
 func (n *Node) Name() cluster.NodeID {
 	if id := n.id.Load(); id != nil {
 		return *id
@@ -51,7 +52,7 @@ func (n *Node) Name() cluster.NodeID {
 	return ""
 }
 
-// Is reports whether id is the node's ID. Nodes prove their IDs, so an answer with another ID comes
+// Is reports whether id is the node's ID. Nodes prove their IDs with certificates, so a response with another ID comes
 // from another node at the same address. It must not count as this node's.
 func (n *Node) Is(id cluster.NodeID) bool { return id == n.Name() }
 
@@ -64,7 +65,7 @@ func (n *Node) Peer() quorum.Peer {
 	return peer
 }
 
-// Learn changes what is known of the node.
+// Learn calls change, with the lock held, to update what Peer returns.
 func (n *Node) Learn(change func(peer *quorum.Peer)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -73,21 +74,21 @@ func (n *Node) Learn(change func(peer *quorum.Peer)) {
 
 // View is the cluster as the front end knows it. It never changes; a new view replaces it.
 type View struct {
-	Nodes         []*Node
+	Nodes         []*Node              // all addresses that are polled; see Distinct
 	Configuration quorum.Configuration // has no members until a majority has reported them
-	Cities        dems.Cities          // of its topology; nil at level 1
-	Voters        []*Node
-	Incarnations  quorum.Voters // the voters and the incarnations whose answers count
-	Leader        *Node         // nil: unknown
-	Term          uint64
-	Short         string        // what a majority has nearly used up, disk or memory, or ""
-	Replaced      chan struct{} // closed when another view replaces this one
+	Cities        dems.Cities          // from the topology; nil at feature level 1
+	Voters        []*Node              // empty until a majority has reported the members
+	Incarnations  quorum.Voters        // the ID and current incarnation of each voter; only their results count
+	Leader        *Node                // nil: unknown
+	Term          uint64               // the leader's Raft term
+	Short         string               // what a majority is nearly out of: "disk", "memory", cluster.LogDisk or ""
+	Replaced      chan struct{}        // closed when another view replaces this one
 }
 
 // AwaitChange waits until another view replaces this one, for at most RefreshInterval.
 func (v *View) AwaitChange(ctx context.Context) { wait.Signal(v.Replaced).Wait(ctx, RefreshInterval) }
 
-// Majority returns how many equal answers decide.
+// Majority returns how many voters make a majority.
 func (v *View) Majority() int { return quorum.Majority(len(v.Voters)) }
 
 // HasLeader reports whether a leader is known.
@@ -96,8 +97,10 @@ func (v *View) HasLeader() bool { return v.Leader != nil }
 // HasVoters reports whether a majority has reported the voters.
 func (v *View) HasVoters() bool { return len(v.Voters) > 0 }
 
-// Distinct returns the nodes, each once, although some may have several addresses. From level 2 on it
-// leaves out addresses at which no node has ever answered, because the topology names all nodes.
+// Distinct returns one Node for each node, although some nodes may have several addresses.
+//
+// It omits an address whose node is still unknown, except for one from Config.Nodes in a cluster without a topology
+// (feature level 1). With a topology, every node has a Node with its ID anyway.
 func (v *View) Distinct() []*Node {
 	isAlias := func(n *Node) bool {
 		if n.Name() == "" {
@@ -118,7 +121,7 @@ func (v *View) Peers() []quorum.Peer {
 	return peers
 }
 
-// Find returns the node with an ID, or nil.
+// Find returns the node id, or nil if v has none.
 func (v *View) Find(id cluster.NodeID) *Node {
 	for _, n := range v.Nodes {
 		if id != "" && n.Name() == id {
@@ -128,7 +131,7 @@ func (v *View) Find(id cluster.NodeID) *Node {
 	return nil
 }
 
-// Named returns the nodes with the IDs.
+// Named returns the nodes with the given ids. It skips those that v does not have.
 func (v *View) Named(ids []cluster.NodeID) []*Node {
 	nodes := make([]*Node, 0, len(ids))
 	for _, id := range ids {
@@ -139,13 +142,14 @@ func (v *View) Named(ids []cluster.NodeID) []*Node {
 	return nodes
 }
 
-// Counts reports whether an answer that came from n, and names a node and its incarnation, counts
-// as a voter's.
+// Counts reports whether a response counts as that of a voter. The response came over the connection n, and claims to
+// be from the given incarnation of the node id.
 func (v *View) Counts(n *Node, id cluster.NodeID, incarnation uint64) bool {
 	return n.Is(id) && v.Incarnations.Counts(id, incarnation)
 }
 
-// IsInTouch reports whether a majority of the voters answers, and none of it knows later voters.
+// IsInTouch reports whether a majority of the voters responds to polls. A voter that reports a newer topology does not
+// count, because the voters of v may then be outdated.
 func (v *View) IsInTouch() bool {
 	current := 0
 	for _, n := range v.Voters {
@@ -156,7 +160,7 @@ func (v *View) IsInTouch() bool {
 	return current >= v.Majority()
 }
 
-// Suffrage returns whether a node votes.
+// Suffrage returns whether n is a voter, a nonvoter or not a member.
 func (v *View) Suffrage(n *Node) cluster.Suffrage {
 	for _, member := range v.Configuration.Members {
 		if member.ID == n.Name() {
@@ -166,10 +170,10 @@ func (v *View) Suffrage(n *Node) cluster.Suffrage {
 	return cluster.None
 }
 
-// Level returns the level that a majority has reported.
+// Level returns the feature level that a majority has reported.
 func (v *View) Level() cluster.Level { return max(v.Configuration.Topology.Level, cluster.Level1) }
 
-// MostReport reports whether a majority of the voters is ready, and has a status that meets a condition.
+// MostReport reports whether a majority of the voters responds, is ready, and has a status that satisfies condition.
 func (v *View) MostReport(condition func(*cluster.NodeStatus) bool) bool {
 	count := 0
 	for _, n := range v.Voters {
@@ -180,5 +184,5 @@ func (v *View) MostReport(condition func(*cluster.NodeStatus) bool) bool {
 	return count >= v.Majority()
 }
 
-// LastHealth returns the node's last report of its health, or nil.
+// LastHealth returns the health report that AskStatusAndHealth last fetched from n, or nil.
 func (n *Node) LastHealth() *cluster.Health { return n.health.Load() }

@@ -1,4 +1,4 @@
-// Package metrics has the counters of a front end's core.
+// Package metrics defines the Prometheus metrics of a front end's core.
 //
-// It owns their names and their registration. It never counts or reads them, and starts no goroutine.
+// It owns their names and their registration. The other components update them. It starts no goroutine.
 package metrics

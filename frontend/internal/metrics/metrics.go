@@ -7,7 +7,7 @@ import (
 	"dems/cluster"
 )
 
-// Set are the metrics that the parts of a front end count.
+// Set holds the metrics that the components of a front end update. The help texts in New describe them.
 type Set struct {
 	BatchSize  prometheus.Histogram
 	Decided    prometheus.Histogram
@@ -93,7 +93,8 @@ type renamed struct {
 	description *prometheus.Desc
 }
 
-// formerName keeps dashboards working that use the name that a metric had in commit 0efb4f2.
+// formerName returns a collector that also serves metric, which is now called name, under the name former. Dashboards
+// that were built for earlier releases still use that name.
 func formerName(former, name string, metric prometheus.Metric) prometheus.Collector {
 	help := "An older name for dems_frontend_" + name + ", kept for existing dashboards."
 	return renamed{metric, prometheus.NewDesc("dems_frontend_"+former, help, nil, nil)}
@@ -103,14 +104,14 @@ func (r renamed) Desc() *prometheus.Desc              { return r.description }
 func (r renamed) Describe(to chan<- *prometheus.Desc) { to <- r.description }
 func (r renamed) Collect(to chan<- prometheus.Metric) { to <- r }
 
-// Begin has the metrics of a node exist before its first wrong answer. Prometheus cannot see the
-// increase of a counter that begins at 1.
+// InitNode creates the metrics of the node id with the value 0. If a counter first appeared with the value 1,
+// Prometheus would not see that as an increase, and would miss the node's first wrong result.
 func (m *Set) InitNode(id cluster.NodeID) {
 	m.Wrong.WithLabelValues(string(id))
 	m.Strikes.WithLabelValues(string(id))
 }
 
-// ReportNames are the values of the label kind.
+// ReportNames are the values of the label "kind" of Set.Reports, indexed by cluster.ReportKind.
 var ReportNames = [...]string{
 	cluster.WrongAnswerReport: "wrong-answer",
 	cluster.AccusationReport:  "accusation",

@@ -9,8 +9,11 @@ import (
 	"dems/internal/wait"
 )
 
-// Cities returns the cluster's cities, and waits until they are known. It reports false if ctx or the workers
-// end first. The registry is read only once: cities change with the topology.
+// Cities returns the cluster's cities, and waits until they are known. It reports false if ctx is done or the front end
+// stops first.
+//
+// It reads the registry only once. Cities can be added only from feature level 2, where the polls keep them up to date
+// in the view.
 func (r *Reader) Cities(ctx context.Context) (dems.Cities, bool) {
 	if cities := r.cities.Load(); cities != nil {
 		if newest := r.members.View().Cities; newest != nil {
@@ -21,6 +24,7 @@ func (r *Reader) Cities(ctx context.Context) (dems.Cities, bool) {
 	ctx, cancel := r.workers.Bind(ctx)
 	defer cancel()
 	for ctx.Err() == nil {
+		// Until the first node has registered, the registry does not have the cluster's cities yet.
 		if registry, err := r.Registry(ctx); err == nil && len(registry.Nodes) > 0 {
 			r.cities.Store(&registry.Cities)
 			return registry.Cities, true
@@ -33,8 +37,8 @@ func (r *Reader) Cities(ctx context.Context) (dems.Cities, bool) {
 // FirstCities returns the cities that the registry had when it was first read, or nil before that.
 func (r *Reader) FirstCities() *dems.Cities { return r.cities.Load() }
 
-// LatestIndex has a read ordered through the log and returns its index. Every write that was
-// acknowledged before the call, through any front end, has a lower one.
+// LatestIndex sends a read through the log, and returns the index of its entry. Every write that any front end
+// acknowledged before the call has a lower index.
 func (r *Reader) LatestIndex(ctx context.Context) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
 	defer cancel()
@@ -46,8 +50,8 @@ func (r *Reader) LatestIndex(ctx context.Context) (uint64, error) {
 	return reply.Sequence, err
 }
 
-// AnyRead returns a read for callers that only need something ordered through the log. Its answer is short in any
-// state.
+// AnyRead returns an arbitrary read, for callers that only need to send some command through the log. Its result is
+// small in any state. cities must not be empty.
 func AnyRead(cities dems.Cities) dems.Command {
 	city := cities[0].City
 	anybody := dems.UserID{City: city, Role: dems.Customer}

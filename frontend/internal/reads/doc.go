@@ -1,13 +1,23 @@
-// Package reads answers queries with what a majority of the voters has for the same version.
+// Package reads answers a query with the result that a majority of the voters returns for the same version of the data.
+// The version is the index of the last log entry that changed that data.
 //
-// It owns the queues of reads, the first cities, and the check of the cluster's level. It never changes the
-// state, never decides between answers without a majority, and keeps no strikes.
+// It owns the queues of reads for each node, and checks requests against the cluster's feature level. It never changes
+// the state, never chooses between results without a majority, and keeps no strikes.
 //
-//   - Reader.Read (queries.go) lets equal reads share one (shared.go).
-//   - Reader.read (reader.go) asks every voter through its queue. Nodes decline a read whose answer takes long.
-//   - Reader.readUntilAgreed (separate.go) asks for such an answer outside the queues, a few at a time.
-//   - reading.tally (reading.go) looks for a majority with the same answer for the same version.
+// A read is first sent as brief (cluster.Query.Brief), which lets the nodes decline it if it would be expensive. A read
+// that they decline is called long, and is sent again without that flag.
 //
-// A goroutine of a work.Group runs for each node while reads wait for it, and one for each retry, each
-// request of a separate read, and each shared read.
+// If the data changes so fast that the nodes never return the same version, there are two fallbacks. A read with a
+// small result is ordered: it goes through the log like a write. For any other read, the nodes meet at an index
+// (cluster.QueryKind.Meets): the timestamps in the log divide it into periods, and each node waits for the first entry
+// of the next period, and reads its state after that entry.
+//
+//   - Reader.Read (queries.go) lets identical concurrent reads share one query (shared.go).
+//   - Reader.read (reader.go) asks every voter, through the queue for that node.
+//   - reading.tally (reading.go) looks for a majority with the same result for the same version.
+//   - Reader.readUntilAgreed (separate.go) sends the reads that are long, or for which the nodes meet. These are
+//     separate reads: they bypass the queues, and only a limited number run at a time.
+//
+// Its goroutines belong to a work.Group. There is one for each node while its queue has reads, and one for each retry,
+// each request of a separate read, and each shared read that has to wait for an earlier one.
 package reads

@@ -11,22 +11,24 @@ import (
 	"dems/internal/wait"
 )
 
-// bootstrapTimeout is how long a request waits for a new cluster to get its level.
+// bootstrapTimeout is how long a request waits for a new cluster to reach its initial feature level.
 const bootstrapTimeout = time.Second
 
 var errBootstrapping = dems.Errorf(dems.Unavailable, "The cluster is bootstrapping and is waiting for all of its initial "+
 	"nodes. Try again.")
 
-// Require returns upgrade_required unless the cluster has a feature, as RequireLevel does.
+// Require is like RequireLevel, for the level that introduced needed.
 func (r *Reader) Require(ctx context.Context, needed feature.Feature) error {
 	return r.RequireLevel(ctx, cluster.Level(needed.Level()))
 }
 
-// RequireLevel returns upgrade_required unless the cluster has a level, or the error of a read if no
-// majority says. A command that needs a higher level must not enter a batch or a query: an older node could
-// not decode the others either.
+// RequireLevel returns nil if the cluster's feature level is at least level, and UpgradeRequired if it is lower. If no
+// majority confirms the cluster's level, it returns the error of that read.
 //
-// A new cluster is at level 1 until its founders have registered, so RequireLevel waits for them.
+// A command that needs a higher level must not be sent to the nodes. A node that runs an older version could not decode
+// it, and the other commands in the same batch or request would fail with it.
+//
+// A new cluster is at level 1 until all its initial nodes have registered, so RequireLevel waits for them.
 func (r *Reader) RequireLevel(ctx context.Context, level cluster.Level) error {
 	if level <= r.members.View().Level() {
 		return nil
@@ -34,8 +36,8 @@ func (r *Reader) RequireLevel(ctx context.Context, level cluster.Level) error {
 
 	deadline := time.Now().Add(bootstrapTimeout)
 	for {
-		// The view may be older than a raise. Nodes name their topology in every answer, so a read
-		// succeeds only once the view has it.
+		// The level may have been raised since the last poll. Every response of a node has the index of its topology,
+		// and counts only if the view has that topology. So after a successful read, the view has the current level.
 		registry, err := r.Registry(ctx)
 		if err != nil {
 			return err
@@ -46,7 +48,8 @@ func (r *Reader) RequireLevel(ctx context.Context, level cluster.Level) error {
 			return nil
 		}
 
-		// A cluster that stays at level 1 gets no ID. Its founding ends when the first front end registers.
+		// A new cluster gets an ID when it leaves level 1. A cluster that stays at level 1 gets none, and its bootstrap
+		// is over once the first front end has registered.
 		isBootstrapped := view.Configuration.Topology.HasID() || len(registry.FrontEnds) > 0
 		if isBootstrapped {
 			return dems.Errorf(dems.UpgradeRequired, "This request needs feature level %d, but the cluster is at level %d. "+

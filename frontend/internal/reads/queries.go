@@ -25,8 +25,11 @@ func (r *Reader) Read(ctx context.Context, command dems.Command) (members.Reply,
 	return *reply, nil
 }
 
-// ReadPage is Read for the first events of a schedule after a cursor, or with the limit 0 for any command. Callers may
-// share the reply. Thousands wait here at once, so it keeps large values off their stacks.
+// ReadPage is like Read, but can return one page of a schedule: up to limit events that follow the cursor after. If
+// limit is 0, command can be any read, and the whole result is returned.
+//
+// Callers may share the reply, and must not modify it. Thousands of goroutines can wait here at the same time, so
+// command and the reply are passed as pointers, which keeps their stacks small.
 func (r *Reader) ReadPage(
 	ctx context.Context, command *dems.Command, after dems.EventKey, limit int,
 ) (*members.Reply, error) {
@@ -39,16 +42,18 @@ func (r *Reader) ReadPage(
 	return r.share(ctx, &key, command.Time)
 }
 
-// readOperation answers a query for an operation. If the data changes so fast that no majority answers for the same
-// version, a short read is ordered through the log like a write. The nodes meet at an index for any other.
+// readOperation answers query, which holds an operation, and tries a brief read first. If the data changes so fast that
+// no majority has the same version, a read with a small result goes through the log like a write. For any other such
+// read, and for one that the nodes decline as long, the nodes meet at an index (see the package comment).
 func (r *Reader) readOperation(ctx context.Context, query cluster.Query) (members.Reply, error) {
 	query.Brief = true
 	encoded, reply, err := r.read(ctx, query)
 
 	if errors.Is(err, errUndecided) {
-		query.Log = false // the nodes have recorded it
+		query.Log = false // the nodes have already recorded the read in the city logs
 
-		// Every node keeps the results of the log's last batches, so an answer that can be large stays out of it.
+		// The nodes keep the results of recent batches in their state, so a read whose result can be large must not go
+		// through the log.
 		fitsInLog := !query.Command.Op.Describe().Large && !query.IsSchedulePage()
 		if errors.Is(err, errUndecidedShort) && fitsInLog {
 			r.metrics.Ordered.Inc()
@@ -57,7 +62,7 @@ func (r *Reader) readOperation(ctx context.Context, query cluster.Query) (member
 	}
 	if errors.Is(err, errUndecided) || errors.Is(err, cost.ErrLong) {
 		query.Kind = cluster.ListQuery
-		query.Brief = errors.Is(err, errUndecided) // unless the nodes have declined it as long
+		query.Brief = errors.Is(err, errUndecided) // stays brief, unless the nodes have declined it as long
 		query.Period = firstPeriod
 		encoded, reply, err = r.readUntilAgreed(ctx, query)
 	}
@@ -69,8 +74,8 @@ func (r *Reader) readOperation(ctx context.Context, query cluster.Query) (member
 	return reply, err
 }
 
-// Peek executes a short read that the nodes neither record nor order. If they cannot agree on an event, because it
-// changes too fast, it browses the event.
+// Peek executes a brief read that is neither recorded in the city logs nor sent through the Raft log. If command is a
+// getEvent, and the event changes too fast for the nodes to agree, Peek falls back to browseEvent.
 func (r *Reader) Peek(ctx context.Context, command dems.Command) (dems.Result, error) {
 	if err := r.RequireLevel(ctx, cluster.LevelOfCommand(&command)); err != nil {
 		return dems.Result{}, err
@@ -87,12 +92,13 @@ func (r *Reader) Peek(ctx context.Context, command dems.Command) (dems.Result, e
 	return r.browseEvent(ctx, command.Event)
 }
 
-// browseEvent returns what getEvent would have returned a moment ago, without the blocked places.
+// browseEvent returns what getEvent would have returned for key a moment ago, without the blocked seats.
 func (r *Reader) browseEvent(ctx context.Context, key dems.EventKey) (dems.Result, error) {
 	browse := dems.Browse{City: key.ID.City, Type: key.Type, TypeName: key.TypeName, Limit: dems.DefaultPage}
 	if feature.Has(r.members.View().Level(), feature.Catalogue) {
 		browse.ID = key.ID
-	} else { // a day has at most three events of a type
+		// This level has no filter by ID. But a city has at most three events of a type per day, so one page is enough.
+	} else {
 		browse.From = key.ID.Date
 		browse.Until = key.ID.Date
 	}
@@ -114,7 +120,7 @@ func decodeResult(data []byte) (dems.Result, error) {
 	return results[0], nil
 }
 
-// readInOrder has a read ordered through the log like a write.
+// readInOrder sends command, a read, through the log like a write.
 func (r *Reader) readInOrder(ctx context.Context, command dems.Command) (members.Reply, error) {
 	reply, err := r.log.Order(ctx, command)
 	if dems.CodeOf(err) == dems.Indeterminate { // a read changes nothing, so its outcome does not matter
@@ -125,9 +131,12 @@ func (r *Reader) readInOrder(ctx context.Context, command dems.Command) (members
 
 // Browse returns a page of events.
 //
-// Nodes answer with events of a moment ago, so they agree although the data changes.
+// The nodes answer from a picture of the events that they all took after the same entry, a moment ago. So they agree
+// even while the events keep changing.
 func (r *Reader) Browse(ctx context.Context, browse dems.Browse) (members.Reply, error) {
-	// Below its level, ShortOnly would leave nothing out. But the view may be older than a raise.
+	// ShortOnly leaves out events with custom IDs or types. The flag needs feature level 3, but below that level there
+	// are no such events, so the query is sent without it. If the page has such an event anyway, the level has been
+	// raised since the last poll, and the query is sent again with the flag.
 	if browse.ShortOnly && !feature.Has(r.members.View().Level(), feature.Catalogue) {
 		all := browse
 		all.ShortOnly = false
@@ -151,8 +160,8 @@ func (r *Reader) browse(ctx context.Context, browse dems.Browse) (members.Reply,
 	return reply, err
 }
 
-// SearchTickets returns the tickets that match a search. It is a long read from the start, and never enters the log, not
-// even to check a node that has answered wrongly.
+// SearchTickets returns the tickets that match search. It is sent as a long read from the start. It never goes through
+// the log, not even as a recheck of a node whose result was wrong.
 func (r *Reader) SearchTickets(ctx context.Context, search cluster.TicketSearch) (members.Reply, error) {
 	if err := r.Require(ctx, feature.TicketSearch); err != nil {
 		return members.Reply{}, err
@@ -175,7 +184,9 @@ func (r *Reader) Registry(ctx context.Context) (cluster.Registry, error) {
 // Catalogue returns the types, the zones and the settings.
 func (r *Reader) Catalogue(ctx context.Context) (dems.Catalogue, error) {
 	err := r.Require(ctx, feature.Catalogue)
-	if err == errBootstrapping { // callers then use the defaults, so the registry can show which founder is missing
+	// With UpgradeRequired, callers use the default catalogue instead of failing. So the REST layer can show the
+	// registry during the bootstrap, and an operator can see which initial node is missing.
+	if err == errBootstrapping {
 		err = &dems.Error{Code: dems.UpgradeRequired}
 	}
 	if err != nil {
@@ -186,21 +197,21 @@ func (r *Reader) Catalogue(ctx context.Context) (dems.Catalogue, error) {
 	return catalogue, err
 }
 
-// Incidents returns the incidents from a log index on.
+// Incidents returns the incidents whose log index is at least from.
 func (r *Reader) Incidents(ctx context.Context, from uint64) ([]cluster.Incident, error) {
 	query := cluster.Query{Kind: cluster.IncidentsQuery, From: from}
 	incidents, _, err := readAndDecode(ctx, r, query, cluster.DecodeIncidents)
 	return incidents, err
 }
 
-// Revocations returns the revocations by subject.
+// Revocations returns the revocations, sorted by subject.
 func (r *Reader) Revocations(ctx context.Context) ([]cluster.Revocation, error) {
 	revocations, _, err := readAndDecode(ctx, r, cluster.Query{Kind: cluster.RevocationsQuery}, cluster.DecodeRevocations)
 	return revocations, err
 }
 
-// readAndDecode answers a query that is no operation. A majority agrees soon, because the data changes rarely or is
-// that of a moment ago.
+// readAndDecode answers a query that is not an operation, and decodes the result with decode. It needs no fallback to
+// the log: the data either changes rarely or comes from a picture, so a majority soon agrees.
 func readAndDecode[T any](
 	ctx context.Context, r *Reader, query cluster.Query, decode func([]byte) (T, error),
 ) (value T, reply members.Reply, err error) {

@@ -25,17 +25,18 @@ const (
 	// ReadQueueLimit is how many reads may wait for one node. Any more are answered without this
 	// node.
 	ReadQueueLimit = 8192
-	// lateReads is how many reads may wait for a node while it is still asked for reads that are
-	// decided. Its answers to those only show whether it is wrong. A node that is further behind is
-	// spared them.
+	// lateReads limits how many reads that are already decided are still sent to a node: only those among the last
+	// lateReads in its queue. Its answers to them only show whether it is wrong, so a node that is far behind is spared
+	// that work.
 	lateReads = 16
-	// ReadTimeout is how long a read waits for a majority before it ends with errUndecided.
+	// ReadTimeout is how long a read keeps trying, after a majority has responded with different answers, before it
+	// fails with errUndecided.
 	ReadTimeout = 400 * time.Millisecond
 	// retryTimeout is how long a lagging node may take to reach the version that the others have.
 	retryTimeout = 250 * time.Millisecond
 	// RetryLimit is how many lagging nodes may be asked again at the same time, over all reads.
 	RetryLimit = 256
-	// maxRounds is how often a read asks lagging nodes again before it ends with errUndecided.
+	// maxRounds is how many times a read asks lagging nodes again before it fails with errUndecided.
 	maxRounds = 3
 )
 
@@ -55,28 +56,29 @@ type Reader struct {
 	acknowledged *members.Acknowledged
 
 	shared     sharedReads
-	queues     members.Queues[*reading] // for the reads that are not separate
-	retries    chan struct{}            // slots for RetryLimit
-	long       chan struct{}            // slots for maxLong
-	briefLists chan struct{}            // slots for maxBriefLists
+	queues     members.Queues[*reading] // for the reads that are not separate; see isSeparate
+	retries    chan struct{}            // semaphore for RetryLimit
+	long       chan struct{}            // semaphore for maxLong
+	briefLists chan struct{}            // semaphore for maxBriefLists
 
-	cities      atomic.Pointer[dems.Cities] // nil: not known yet
-	undecodable condition.Condition
+	cities      atomic.Pointer[dems.Cities] // see FirstCities
+	undecodable condition.Condition         // limits the log lines about results that cannot be decoded
 }
 
-// Judge keeps the strikes of the nodes. No method waits for a node.
+// Judge counts the strikes of the nodes. Its methods never wait for a node.
 type Judge interface {
 	RightInTurn(id cluster.NodeID, incarnation uint64)
 	WrongRead(recheck judge.Recheck, voter cluster.Incarnation, query *cluster.Query, expected, answered []byte)
 }
 
-// Orderer has reads ordered through the log: those without a majority, and those that a node answered wrongly.
+// Orderer sends reads through the log. Order is for a read that got no majority, and Recheck is for one that a node
+// answered wrongly.
 type Orderer interface {
 	Order(ctx context.Context, command dems.Command) (members.Reply, error)
 	Recheck(ctx context.Context, command dems.Command) (members.Reply, error)
 }
 
-// NewReader returns a reader. It asks the nodes only while the workers run.
+// NewReader returns a reader. It can ask the nodes only while group is running.
 func NewReader(
 	tracker *members.Tracker, answers Judge, log Orderer, acknowledged *members.Acknowledged,
 	group *work.Group, counts *metrics.Set, logger *slog.Logger,
@@ -93,11 +95,13 @@ func NewReader(
 
 var (
 	errUndecided = errors.New("no majority gave the same answer for the same version")
-	// errUndecidedShort is errUndecided for a read that a majority has answered, and whose answer is short.
+	// errUndecidedShort is an errUndecided after which the read may go through the log, because a majority has executed
+	// it without a failure, and its result is small.
 	errUndecidedShort = fmt.Errorf("%w, which is short", errUndecided)
 )
 
-// read returns what a majority answers to a query, and the log index at which that holds.
+// read returns the encoded result that a majority gives for query. It sets all fields of reply except Result. It starts
+// over if the voters change meanwhile.
 func (r *Reader) read(ctx context.Context, query cluster.Query) (result []byte, reply members.Reply, err error) {
 	for {
 		view, err := r.members.AwaitVoters(ctx, r.workers)
@@ -108,7 +112,7 @@ func (r *Reader) read(ctx context.Context, query cluster.Query) (result []byte, 
 		if !errors.Is(err, errOtherVoters) {
 			return result, reply, err
 		}
-		query.Log = false // the nodes have recorded it
+		query.Log = false // the nodes have already recorded the read in the city logs
 	}
 }
 
@@ -124,7 +128,9 @@ func (r *Reader) readWithView(
 		answers: make(quorum.ReadTally, 0, len(view.Voters)),
 	}
 	defer q.decide(nil)
-	if isSeparate(&query) { // a node that is behind is spared what nobody waits for
+	// The requests of a separate read are cancelled when it returns, so that a slow node need not begin work that is no
+	// longer needed.
+	if isSeparate(&query) {
 		var cancel context.CancelFunc
 		q.separate, cancel = r.workers.Bind(ctx)
 		defer cancel()
@@ -165,7 +171,8 @@ func (r *Reader) readWithView(
 	}
 }
 
-// accept ends q with right, the majority's answer at the log index sequence, and judges the answers that have come.
+// accept closes q with right, the majority's answer at the log index sequence, and judges the answers that have arrived
+// so far.
 func (r *Reader) accept(q *reading, right *cluster.Answer, sequence uint64) {
 	r.acknowledged.Raise(sequence) // no later read through this front end may see an older state
 	answers, kept := q.decide(right)
@@ -177,11 +184,11 @@ func (r *Reader) accept(q *reading, right *cluster.Answer, sequence uint64) {
 // undecidedRead limits how long, and how often, a read tries to get a majority from nodes whose answers differ.
 type undecidedRead struct {
 	began   time.Time
-	timeout *time.Timer // stopped until startTimeout
-	isTimed bool
+	timeout *time.Timer // stopped until startTimeout is called
+	isTimed bool        // startTimeout has been called
 
-	rounds      int             // in which lagging nodes were asked again
-	retries     context.Context // of those requests; nil before the first round
+	rounds      int             // how many times lagging nodes were asked again
+	retries     context.Context // the context of those requests; nil before the first round
 	stopRetries context.CancelFunc
 }
 
@@ -191,8 +198,9 @@ func newUndecidedRead() undecidedRead {
 	return undecidedRead{began: time.Now(), timeout: timeout}
 }
 
-// startTimeout starts the timeout, unless it is running. It starts only when a majority has answered, and is longer if
-// that was slow, because starting over would only add to the load of nodes that are busy.
+// startTimeout starts the timeout, unless it is already running. It is called only once a majority has responded. If
+// that took longer than ReadTimeout, the timeout is just as long, because starting over would only add to the load of
+// nodes that are busy.
 func (u *undecidedRead) startTimeout() {
 	if !u.isTimed {
 		u.isTimed = true
@@ -241,7 +249,8 @@ func (r *Reader) compare(query *cluster.Query, right *cluster.Answer, got *quoru
 	}
 }
 
-// enqueue has a node asked for a read, together with others that wait for the node unless the read is separate.
+// enqueue adds q to the queue for n, from which it is sent together with other reads. If q is a separate read, it gets
+// a request of its own instead.
 func (r *Reader) enqueue(n *members.Node, q *reading) {
 	if q.separate != nil {
 		r.workers.Start(func(context.Context) { r.ask(q.separate, n, []*reading{q}) })
@@ -250,13 +259,15 @@ func (r *Reader) enqueue(n *members.Node, q *reading) {
 	}
 }
 
-// ask asks a node for the answers to some reads, in one request if possible. After a failure,
-// reads that are still undecided join the queue again.
+// ask asks n for the answers to readings, in one request if possible. After a failure, the reads that are still
+// undecided are queued again.
 func (r *Reader) ask(ctx context.Context, n *members.Node, readings []*reading) {
 	batch := cluster.QueryBatch{MinIndex: r.acknowledged.Load(), Queries: make([]cluster.Query, len(readings))}
 	for i, q := range readings {
 		batch.Queries[i] = q.query
-		batch.MinIndex = max(batch.MinIndex, q.view.Configuration.Topology.Index) // covers what former voters answered
+		// The node must also have applied the last membership change. Before that change, a majority of the previous
+		// voters may have acknowledged writes that this node does not have yet.
+		batch.MinIndex = max(batch.MinIndex, q.view.Configuration.Topology.Index)
 	}
 	request, cancel := context.WithTimeout(ctx, members.NodeTimeout)
 	defer cancel()
@@ -285,8 +296,8 @@ func (r *Reader) ask(ctx context.Context, n *members.Node, readings []*reading) 
 	}
 }
 
-// receive adds a node's answers to their reads. It reports false if they do not fit the reads, or
-// do not count because the node is no voter.
+// receive adds the answers in reply, which came from n, to readings. It reports false if the number of answers is
+// wrong, or if they do not count because n is not a current voter.
 func (r *Reader) receive(n *members.Node, reply *cluster.QueryReply, readings []*reading) bool {
 	if len(reply.Answers) != len(readings) || !r.members.View().Counts(n, reply.Node, reply.Incarnation) {
 		return false
@@ -309,13 +320,14 @@ func (r *Reader) receive(n *members.Node, reply *cluster.QueryReply, readings []
 // Retrying returns how many lagging nodes are being asked again.
 func (r *Reader) Retrying() int { return len(r.retries) }
 
-// retryLagging asks lagging nodes again. Each request is about one read only, so that
-// a version that does not exist holds up no other read.
+// retryLagging sends q again to each of the lagging nodes, which first waits for the version that it lacks. Each
+// request has only this one read, because a wrong node may have claimed a version that will never exist, and other
+// reads must not wait for it.
 func (r *Reader) retryLagging(ctx context.Context, v *members.View, lagging []quorum.ReadRetry, q *reading) {
 	for _, again := range lagging {
 		n := v.Find(again.Node)
 		query := q.query
-		query.Log = false // the node has recorded it
+		query.Log = false // the node has already recorded the read in the city logs
 		if query.Kind == cluster.BrowseQuery {
 			query.From = again.Version
 		}

@@ -16,39 +16,40 @@ import (
 	"dems/quorum"
 )
 
-// keptBytes is the longest result that a decided read keeps to judge late answers. Reads that wait
-// for a node that hangs hold no more than that each.
+// keptBytes is the longest result that a decided read keeps for judging late answers. Of a longer one, it keeps the
+// digest. This limits the memory of the reads that are still queued for a node that hangs.
 const keptBytes = 1 << 10
 
-// shortBytes is the longest result of a read that may be ordered through the log.
+// shortBytes is the longest result with which a read may go through the log.
 const shortBytes = 16 << 10
 
-// declinedFailed stands for the zero answer: the read has panicked or hangs on that node.
+// declinedFailed is the reason that is recorded when a node returns the zero cluster.Answer. That means that the read
+// has triggered a bug on that node: it panicked or hung.
 const declinedFailed cluster.Decline = math.MaxUint8
 
 var errFailed = dems.Errorf(dems.Internal, "This read failed because of a bug in the nodes. See their logs for details.")
 
-// errOlderNodes ends a read that too many nodes decline as new.
+// errOlderNodes is the error of a read that too many nodes decline because their version does not support it.
 var errOlderNodes = dems.Errorf(dems.UpgradeRequired,
 	"Most nodes are too old to return a schedule in pages. Upgrade them, or omit limit and after.")
 
 // reading is one read and the nodes' answers to it.
 type reading struct {
 	query    cluster.Query
-	view     *members.View   // its voters decide
-	enough   int             // equal answers that decide: a majority
-	answered wait.Signal     // an answer has come, and there are enough to decide
-	separate context.Context // of its requests, if it has its own; else nil
+	view     *members.View   // the view whose voters are asked
+	enough   int             // how many equal answers decide the read: a majority
+	answered wait.Signal     // set after each response, once a majority has responded
+	separate context.Context // the context of the requests of a separate read; else nil
 
 	mu       sync.Mutex
-	decided  bool
+	decided  bool // the read is over, with or without a majority
 	answers  quorum.ReadTally
-	declined map[cluster.NodeID]cluster.Decline // of voters that have no answer; may be nil
-	right    *cluster.Answer                    // the majority's, with a shortened result; never changes; nil: there is none
+	declined map[cluster.NodeID]cluster.Decline // the voters that have declined, and why; may be nil
+	right    *cluster.Answer                    // the majority's answer, shortened, or nil; never modified
 }
 
-// nextReadings takes the reads for the next request to a node from its queue. It
-// leaves out reads that are decided, except for some of the last ones; see lateReads.
+// nextReadings splits waiting, the queue for a node, into the reads for the next request and the rest. It drops reads
+// that are already decided, unless they are near the end of the queue; see lateReads.
 func nextReadings(waiting []*reading) (readings, rest []*reading) {
 	taken := 0
 	for ; taken < len(waiting) && len(readings) < cluster.MaxQueries; taken++ {
@@ -60,8 +61,8 @@ func nextReadings(waiting []*reading) (readings, rest []*reading) {
 	return readings, slices.Delete(waiting, 0, taken)
 }
 
-// isWorthAsking reports whether a node should be asked: the read is undecided or, with late, the
-// answer can still be judged.
+// isWorthAsking reports whether q should still be sent to a node. That is so if q is undecided. If late is set, it is
+// also so if q has a majority's answer, against which the node's answer can be judged.
 func (q *reading) isWorthAsking(late bool) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -71,8 +72,8 @@ func (q *reading) isWorthAsking(late bool) bool {
 	return late && q.right != nil
 }
 
-// add adds a node's answer. If the read is decided, it returns the majority's answer instead, by
-// which to judge this one.
+// add adds got, a node's answer, and returns nil. If the read is already decided, it instead returns the majority's
+// answer, if any, so that the caller can judge got.
 func (q *reading) add(got quorum.ReadAnswer) (right *cluster.Answer) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -108,13 +109,14 @@ func (q *reading) declineLocked(node cluster.NodeID, reason cluster.Decline) {
 	q.answers = slices.DeleteFunc(q.answers, func(a quorum.ReadAnswer) bool { return a.Voter.Node == node })
 }
 
-// cannotGetMajority reports whether an undecided read cannot get a majority any more. One wrong node that declines does
-// not make it so.
+// cannotGetMajority reports whether q, which is undecided, can no longer get a majority. A minority of nodes that
+// decline is not enough for that, so one wrong node cannot make a read fail.
 func (q *reading) cannotGetMajority() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	// No single node is asked again for a list, so nothing more can come once all have replied.
+	// If the nodes meet at an index, lagging nodes are not asked again. So nothing more can arrive once all have
+	// replied.
 	voters := len(q.view.Voters)
 	haveAllReplied := len(q.answers)+len(q.declined) == voters
 	if q.query.Kind.Meets() && haveAllReplied {
@@ -134,8 +136,8 @@ func (q *reading) failure() error {
 	isDeclinedAsNew := slices.Contains(reasons, cluster.DeclinedNew)
 	hasMajorityAnswered := len(q.answers) >= q.enough
 
-	// In the log, a read that fails would stop the nodes. So it goes there only if it has worked on a majority, and
-	// failed on no node.
+	// A read that triggers a bug while it is applied from the log would stall every node. So it may go through the log
+	// only if it has worked on a majority, and failed on no node.
 	mayBeOrdered := hasMajorityAnswered && !hasFailed
 	isLong := func(a quorum.ReadAnswer) bool { return len(a.Result) > shortBytes }
 
@@ -156,14 +158,14 @@ func (q *reading) failure() error {
 	return errUndecided
 }
 
-// isAlwaysShort reports whether the answer to a query is short in any state.
+// isAlwaysShort reports whether the result of query is small in any state.
 func isAlwaysShort(query *cluster.Query) bool {
 	op := query.Command.Op
 	return query.Kind == cluster.OperationQuery && (op == dems.GetEvent || op == dems.GetBooking || op == dems.GetOrder)
 }
 
-// decide ends the read with the majority's answer, or with nil if there is none. It returns all
-// answers that have come, and the answer by which to judge them.
+// decide closes the read with right, the majority's answer, or with nil if there is none. It returns the answers that
+// have arrived, and a shortened copy of right by which to judge them. Later calls do nothing, and return nil.
 func (q *reading) decide(right *cluster.Answer) (quorum.ReadTally, *cluster.Answer) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -196,7 +198,8 @@ func (q *reading) tally(v *members.View) (right cluster.Answer, reply members.Re
 	return right, members.Reply{Sequence: index, Agreeing: agreeing, Asked: len(v.Voters)}, agreeing > 0
 }
 
-// lagging returns the nodes that have to be asked again. Nodes that meet at an index are asked again only together.
+// lagging returns the nodes that have to be asked again. If the nodes meet at an index, there are none: one node alone
+// would answer for a later index than the others, so readUntilAgreed repeats the whole read instead.
 func (q *reading) lagging(v *members.View) []quorum.ReadRetry {
 	if q.query.Kind.Meets() {
 		return nil

@@ -10,8 +10,11 @@ import (
 	"dems/internal/peer/ask"
 )
 
-// Rehearse returns how many of the first commands of a stream may be ordered through the log. A read may be only after
-// a majority has answered it: if it failed in the log, it would stop every node.
+// Rehearse returns how many of the first commands of a batch stream may go through the log.
+//
+// A read that triggers a bug while it is applied from the log would stall every node. So Rehearse first tries each read
+// as an ordinary query, and discards the result. The count stops before the first read that a majority could not
+// execute, or that may depend on an earlier write in commands.
 func (r *Reader) Rehearse(ctx context.Context, commands []dems.Command) int {
 	count := len(commands)
 	var reads []int
@@ -20,7 +23,7 @@ func (r *Reader) Rehearse(ctx context.Context, commands []dems.Command) int {
 			continue
 		}
 
-		// The rehearsal would not see what an earlier line writes.
+		// A query would not see what an earlier command writes, so it would not show whether the read works afterwards.
 		if slices.ContainsFunc(commands[:i], func(c dems.Command) bool { return writesFor(&c, &commands[i]) }) {
 			count = i
 			break
@@ -40,15 +43,15 @@ func (r *Reader) Rehearse(ctx context.Context, commands []dems.Command) int {
 	return count
 }
 
-// writesFor reports whether a command may write a record that a read shows.
+// writesFor reports whether write may change a record that read returns.
 func writesFor(write, read *dems.Command) bool {
 	switch {
 	case !write.Op.Mutates():
 		return false
-	case !write.Customer.IsCustomer(): // an event, a plan, or anybody's ticket
+	case !write.Customer.IsCustomer(): // it may change an event, a seating plan or any customer's ticket
 		return true
 	case read.Customer.IsCustomer():
 		return read.Customer == write.Customer
 	}
-	return read.Op != dems.GetEvent // which only counts seats
+	return read.Op != dems.GetEvent // a customer's write changes only the seat counts in the result of getEvent
 }

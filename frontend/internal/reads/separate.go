@@ -12,21 +12,26 @@ import (
 )
 
 const (
-	// maxLong is how many long reads the nodes get at once. They work on one, and have the next at hand.
+	// maxLong is how many long reads are sent to the nodes at the same time. With two, a node has the next one ready
+	// when it finishes the first.
 	maxLong = 2
-	// maxBriefLists is how many brief reads may wait at once for the nodes to meet at an index.
+	// maxBriefLists is how many brief reads may be waiting at the same time for the nodes to meet at an index. The
+	// package comment explains these terms.
 	maxBriefLists = 64
-	// firstPeriod is the first Period of such a read. Nodes miss each other if one lags so much that it is in another
-	// period, so the period doubles with each attempt, up to lastPeriod.
+	// firstPeriod is the cluster.Query.Period of the first attempt to meet at an index. If a node lags so much that it
+	// is still in an earlier period, the nodes answer for different indexes. So the period doubles with each attempt,
+	// up to lastPeriod.
 	firstPeriod = 25 * time.Millisecond
 	lastPeriod  = 400 * time.Millisecond
 )
 
-// isSeparate reports whether a query has requests of its own, so that no other read waits for it.
+// isSeparate reports whether query bypasses the queues, and gets its own request to each node. That applies to long
+// reads, and to those for which the nodes wait to meet at an index. Both would delay any other read in the same
+// request.
 func isSeparate(query *cluster.Query) bool { return !query.Brief || query.Kind.Meets() }
 
-// readUntilAgreed repeats a read until a majority agrees. If the nodes decline it as long, it asks for the whole
-// answer, unless the context is brief.
+// readUntilAgreed repeats query until a majority agrees. If the nodes decline it as long, it is sent again without
+// Brief. But if ctx comes from cost.Briefly, a long read fails with cost.ErrLong.
 func (r *Reader) readUntilAgreed(ctx context.Context, query cluster.Query) ([]byte, members.Reply, error) {
 	for {
 		if !query.Brief && cost.IsBrief(ctx) {
@@ -47,15 +52,15 @@ func (r *Reader) readUntilAgreed(ctx context.Context, query cluster.Query) ([]by
 			pause = members.RetryPause
 			query.Period = min(2*query.Period, lastPeriod)
 		}
-		query.Log = false // the nodes have recorded it
+		query.Log = false // the nodes have already recorded the read in the city logs
 		if !wait.For(ctx, pause) {
 			return nil, members.Reply{}, r.members.Unavailable()
 		}
 	}
 }
 
-// readWithSlot is read that first waits for a slot, if the query is separate. Callers get slots in the order of their
-// calls.
+// readWithSlot is like read, but a separate read first waits for a slot in its semaphore. Callers get slots in the
+// order of their calls.
 func (r *Reader) readWithSlot(ctx context.Context, query cluster.Query) ([]byte, members.Reply, error) {
 	if !isSeparate(&query) {
 		return r.read(ctx, query)
@@ -75,7 +80,9 @@ func (r *Reader) readWithSlot(ctx context.Context, query cluster.Query) ([]byte,
 		return r.read(ctx, query)
 	}
 
-	// A node cannot stop halfway. So a caller that gives up still waits for the work, and pays for it.
+	// A node cannot interrupt a long read. So if the caller gives up, the read continues for up to NodeTimeout. It
+	// keeps its slot meanwhile, and the REST layer counts that time when it throttles the user. Otherwise, a client
+	// could overload the nodes by cancelling its requests.
 	lasting, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() {

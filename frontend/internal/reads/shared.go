@@ -14,8 +14,10 @@ import (
 	"dems/internal/wait"
 )
 
-// sharedReads lets equal reads of one user share an answer. While one is under way, later callers gather for the next.
-// So each caller gets an answer that was asked for after its call, and shared reads are linearizable.
+// sharedReads lets identical reads of one user share one query.
+//
+// A caller never joins a query that has already been sent, because its result may be older than the call. Instead, the
+// callers that arrive meanwhile form a group, and share the next query. So shared reads are still linearizable.
 type sharedReads struct {
 	mu     sync.Mutex
 	latest map[uint64]*sharedRead // by the hash of the key, which is too large to hash for each use of the map
@@ -23,7 +25,7 @@ type sharedReads struct {
 
 var readKeySeed = maphash.MakeSeed()
 
-// readKey is what equal reads have in common.
+// readKey has the fields that must be equal for reads to share a query.
 type readKey struct {
 	command dems.Command // without its time
 	after   dems.EventKey
@@ -31,23 +33,23 @@ type readKey struct {
 	isBrief bool
 }
 
-// sharedRead is one read for all its callers.
+// sharedRead is one query, and the group of callers that wait for it.
 type sharedRead struct {
 	key      readKey
 	hash     uint64    // of the key
 	received time.Time // the time of its first caller's command
 
 	// These are guarded by sharedReads.mu.
-	hasBegun bool
-	callers  int                // that still wait
-	cancel   context.CancelFunc // ends a read that has begun and has gathered its callers
+	hasBegun bool               // the query is being sent, so no more callers can join
+	callers  int                // how many are still waiting
+	cancel   context.CancelFunc // set by begin; nil if the read runs in its only caller's goroutine
 
-	done  wait.Signal // closed when the rest is set
+	done  wait.Signal // closed when reply and err are set
 	reply members.Reply
 	err   error
 }
 
-// share answers a read together with equal ones.
+// share answers the read that key describes, together with identical ones. received is the time of its command.
 func (r *Reader) share(ctx context.Context, key *readKey, received time.Time) (*members.Reply, error) {
 	own, before := r.shared.join(key, received)
 	switch {
@@ -76,8 +78,8 @@ func (r *Reader) share(ctx context.Context, key *readKey, received time.Time) (*
 	}
 }
 
-// runSharedAfter runs own for the callers that gather until before is over. It does not wait long for before, which may
-// need a leader.
+// runSharedAfter waits until before has finished, while more callers join own, and then runs own. It waits for at most
+// ReadTimeout, because before may have gone through the log, and be stuck without a leader.
 func (r *Reader) runSharedAfter(ctx context.Context, before, own *sharedRead) {
 	defer r.shared.finish(own)
 	before.done.Wait(ctx, ReadTimeout)
@@ -106,8 +108,8 @@ func (r *Reader) runShared(ctx context.Context, own *sharedRead, sharers int) {
 	})
 }
 
-// join returns the read of a caller, and the latest equal read before the call, if there is one. They are the same if
-// the caller has joined others.
+// join adds a caller to a read with key, and returns that read as own. before is the latest identical read that existed
+// before the call, or nil. If before has not begun yet, the caller joins it, so that own and before are the same.
 func (s *sharedReads) join(key *readKey, received time.Time) (own, before *sharedRead) {
 	hash := maphash.Comparable(readKeySeed, *key)
 

@@ -5,14 +5,14 @@ import (
 	"sync"
 )
 
-// Group runs goroutines that outlive the request that starts them. All of them end together.
+// Group runs goroutines that outlive the request that starts them. Stop cancels all of them together.
 type Group struct {
 	ctx   context.Context // of every goroutine
 	end   context.CancelFunc
 	group sync.WaitGroup
 
 	mu      sync.Mutex
-	running bool // between open and stop
+	running bool // between Open and Stop
 }
 
 // NewGroup returns a group that is not open yet.
@@ -21,14 +21,14 @@ func NewGroup() *Group {
 	return &Group{ctx: ctx, end: end}
 }
 
-// Open lets goroutines start.
+// Open allows Start to start goroutines.
 func (w *Group) Open() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.running = true
 }
 
-// Stop ends all goroutines and waits for them.
+// Stop cancels the context of all goroutines, and waits for them to return.
 func (w *Group) Stop() {
 	w.end()
 	w.mu.Lock()
@@ -37,7 +37,7 @@ func (w *Group) Stop() {
 	w.group.Wait()
 }
 
-// Start calls f in a new goroutine. It reports false, and does nothing, before open and after stop.
+// Start calls f in a new goroutine. Before Open and after Stop, it does nothing and reports false.
 func (w *Group) Start(f func(ctx context.Context)) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -48,8 +48,8 @@ func (w *Group) Start(f func(ctx context.Context)) bool {
 	return true
 }
 
-// StartLimited is start for a kind of work of which only as much may run as slots has room for. It
-// reports false, and does nothing, when there is no room.
+// StartLimited is like Start, but uses slots as a semaphore, in which f holds one slot while it runs. If no slot is
+// free, it does nothing and reports false.
 func (w *Group) StartLimited(slots chan struct{}, f func(ctx context.Context)) bool {
 	select {
 	case slots <- struct{}{}:
@@ -66,7 +66,7 @@ func (w *Group) StartLimited(slots chan struct{}, f func(ctx context.Context)) b
 	return started
 }
 
-// Bind returns a copy of ctx that ends with the workers, too.
+// Bind returns a copy of ctx that is also cancelled when the group stops.
 func (w *Group) Bind(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(w.ctx, cancel)
@@ -76,8 +76,8 @@ func (w *Group) Bind(ctx context.Context) (context.Context, context.CancelFunc) 
 	}
 }
 
-// Done returns a channel that is closed when the goroutines are told to end.
+// Done returns a channel that is closed when Stop is called.
 func (w *Group) Done() <-chan struct{} { return w.ctx.Done() }
 
-// Stopping reports whether the goroutines have been told to end.
+// Stopping reports whether Stop has been called.
 func (w *Group) Stopping() bool { return w.ctx.Err() != nil }

@@ -13,30 +13,30 @@ import (
 	"dems/quorum"
 )
 
-// Batch is the commands that one log entry holds, and the nodes' votes on them. A decided batch is
-// kept for a while, so that votes that come late are judged, too.
+// Batch holds the commands of one log entry, and the nodes' votes on them. A decided batch is kept for a while, so that
+// votes that arrive late are judged, too.
 type Batch struct {
 	session, number uint64
-	requests        []*request // nil once all are answered
-	recheck         bool       // it holds a single recheck; see request.recheck
-	isIndependent   bool       // see cluster.Batch; the same in every proposal
-	voted           wait.Signal
-	watch           *Watch                   // nil: nobody watches
+	requests        []*request               // nil once all are answered
+	recheck         bool                     // it holds a single recheck; see request.recheck
+	isIndependent   bool                     // see cluster.Batch; the same in every proposal
+	voted           wait.Signal              // set when a ballot is added
+	watch           *Watch                   // nil unless somebody was watching when the batch began
 	decision        atomic.Pointer[decision] // nil while there is none; set once, with mu held
 
 	mu     sync.Mutex
 	votes  quorum.Tally
-	judged []cluster.Incarnation // whose votes have been compared with the decision
+	judged []cluster.Incarnation // the voters whose ballots have been compared with the decision
 }
 
-// decision is what was decided about a batch. It never changes.
+// decision is the outcome of the vote on a batch. It never changes.
 type decision struct {
 	quorum.Decision
-	commands int     // in the batch that was decided
-	asked    []Asked // those commands, if somebody watches
+	commands int     // how many the decided variant of the batch has; at least 1
+	asked    []Asked // describes those commands; nil unless Batch.watch is set
 }
 
-// Asked describes a command to people who watch.
+// Asked describes a command for the live view of the votes; see Watch.
 type Asked struct {
 	Op dems.Op
 	By dems.UserID
@@ -49,7 +49,7 @@ func newBatch(session, number uint64, requests []*request) *Batch {
 	}
 }
 
-// cast adds a ballot. It reports false if the batch is decided.
+// cast adds ballot to the tally. If the batch is already decided, it does nothing and reports false.
 func (b *Batch) cast(ballot quorum.Ballot) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -76,16 +76,18 @@ func (b *Batch) tally(v *members.View) quorum.Count {
 	return b.votes.Count(v.Incarnations)
 }
 
-// decide ends the vote with the results of a majority. It returns the ballots, which are still to
-// be judged.
+// decide closes the vote with the winner of count. requests are those that the winning results belong to. It returns
+// the ballots that were cast, which the caller has to judge.
 func (b *Batch) decide(v *members.View, count *quorum.Count, requests []*request) []quorum.Ballot {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.setDecisionLocked(b.votes.Decide(v.Incarnations, count), requests)
 }
 
-// decideEach ends a split vote command by command. It returns the newest variant for which anything
-// can be decided, else the first, and the ballots, which are still to be judged.
+// decideEach closes a split vote by looking for a majority for each command separately.
+//
+// The nodes may have executed any of variants. decideEach returns the newest one in which at least one command has a
+// majority, or the oldest if there is none. It also returns the ballots that were cast, which the caller has to judge.
 func (b *Batch) decideEach(v *members.View, variants []variant) (decided variant, ballots []quorum.Ballot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -99,7 +101,8 @@ func (b *Batch) decideEach(v *members.View, variants []variant) (decided variant
 	return decided, b.setDecisionLocked(made, decided.requests)
 }
 
-// setDecisionLocked ends the vote on the commands of some requests.
+// setDecisionLocked stores made, the decision on the commands of requests. It empties the tally, and returns its
+// ballots.
 func (b *Batch) setDecisionLocked(made quorum.Decision, requests []*request) []quorum.Ballot {
 	d := &decision{Decision: made, commands: max(countCommands(requests), 1)}
 	if b.watch != nil {
@@ -114,7 +117,7 @@ func (b *Batch) setDecisionLocked(made quorum.Decision, requests []*request) []q
 	return ballots
 }
 
-// Judge compares a ballot with the decision, and passes the batch to those who watch if they differ.
+// Judge compares ballot with the decision. If they differ, it also notifies the watchers.
 func (b *Batch) Judge(ballot quorum.Ballot) quorum.Judgment {
 	judgment := b.judgeOnce(&ballot)
 	if b.watch != nil && (judgment == quorum.Wrong || judgment == quorum.Different) {
@@ -123,8 +126,9 @@ func (b *Batch) Judge(ballot quorum.Ballot) quorum.Judgment {
 	return judgment
 }
 
-// judgeOnce judges only the first ballot of an incarnation, and results that come later and contradict their vote.
-// Any other is Unrelated.
+// judgeOnce compares ballot with the decision, but only once for each voter. A node's vote often arrives twice, in its
+// stream of votes and in a reply, and must not count as two strikes. A repeated ballot is therefore Unrelated, unless
+// its results contradict the digest that the node has voted for.
 func (b *Batch) judgeOnce(ballot *quorum.Ballot) quorum.Judgment {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -141,7 +145,7 @@ func (b *Batch) judgeOnce(ballot *quorum.Ballot) quorum.Judgment {
 	return judgment
 }
 
-// Decided returns the decision, or nil, and the number of commands for which it holds.
+// Decided returns the decision, or nil if there is none yet, and the number of commands that it covers.
 func (b *Batch) Decided() (*quorum.Decision, int) {
 	d := b.decision.Load()
 	if d == nil {
@@ -150,7 +154,7 @@ func (b *Batch) Decided() (*quorum.Decision, int) {
 	return &d.Decision, d.commands
 }
 
-// Asked returns the commands that were decided, if somebody watched.
+// Asked describes the commands that were decided. It returns nil if nobody was watching when the batch began.
 func (b *Batch) Asked() []Asked {
 	if d := b.decision.Load(); d != nil {
 		return d.asked
@@ -158,13 +162,13 @@ func (b *Batch) Asked() []Asked {
 	return nil
 }
 
-// IsRecheck reports whether the batch holds a single recheck.
+// IsRecheck reports whether the batch holds a single recheck; see Proposer.Recheck.
 func (b *Batch) IsRecheck() bool { return b.recheck }
 
 // Number returns the number of the batch in its session.
 func (b *Batch) Number() uint64 { return b.number }
 
-// AskResults asks a node for its results of the batch.
+// AskResults asks n for its results of the batch.
 func (b *Batch) AskResults(ctx context.Context, n *members.Node) (cluster.BatchReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()

@@ -17,7 +17,8 @@ import (
 func (r *batchRun) answerWhole(v *members.View, count *quorum.Count) {
 	r.recordLeaderProven()
 
-	// A panic here must not end the front end: a retry with the same idempotency key would bring the same results.
+	// A panic in the decoder must not crash the process. The client would retry with the same idempotency key, get the
+	// same results, and crash the next front end, too.
 	var results []dems.Result
 	var entry cluster.Digest
 	err := crash.Catch(r.proposer.logger, "the results of a batch", func() (err error) {
@@ -29,13 +30,13 @@ func (r *batchRun) answerWhole(v *members.View, count *quorum.Count) {
 
 	switch {
 	case err != nil:
-		// The nodes may have executed the batch, but nobody can tell with which outcome.
+		// The nodes may have executed the batch, but its outcome is unknown.
 		r.proposer.logger.Error("the outcome of some writes is unknown, because the majority's results cannot be decoded",
 			"batch", r.batch.number, "error", err)
 		r.answerAll(dems.Indeterminate)
 	case len(results) == 0:
-		// The nodes have forgotten the session, so they did not execute this attempt. They may have executed another
-		// one while they still knew the session.
+		// The nodes no longer know the session, so they did not execute this attempt. They may have executed an earlier
+		// attempt while they still knew it.
 		r.session.lost()
 		r.requeue(r.attempts() > 1)
 	case requests == nil:
@@ -52,9 +53,9 @@ func (r *batchRun) answerWhole(v *members.View, count *quorum.Count) {
 	}
 }
 
-// answerEach decides each command by itself, because the nodes' results for the whole batch have no
-// majority. Two nodes that are wrong about different commands still leave a majority for every command.
-// A command without a majority gets no result.
+// answerEach decides each command separately, because the nodes' results for the whole batch have no majority. Two
+// nodes that are wrong about different commands still leave a majority for every command. A command without a majority
+// fails with NoMajority.
 func (r *batchRun) answerEach(v *members.View) {
 	r.proposer.metrics.Split.Inc()
 	decided, ballots := r.batch.decideEach(v, r.variants)
@@ -98,9 +99,11 @@ func (r *batchRun) answerStopped() {
 	}
 }
 
-// requestsOfEntry returns the requests whose results an entry gave, or nil if it was never proposed. A
-// node that denied having taken the batch may still have put it into the log, and since then
-// requests may have been abandoned.
+// requestsOfEntry returns the requests of the variant that the nodes have executed. entry is the digest of the log
+// entry that they executed, and results is the number of their results. It returns nil if no variant matches.
+//
+// The match need not be the newest variant. A node that claimed to have rejected the batch may have appended it anyway,
+// before some of its requests were abandoned.
 func (r *batchRun) requestsOfEntry(entry cluster.Digest, results int) []*request {
 	for _, proposed := range r.variants {
 		if proposed.entry == entry && countCommands(proposed.requests) == results {
@@ -110,8 +113,9 @@ func (r *batchRun) requestsOfEntry(entry cluster.Digest, results int) []*request
 	return nil
 }
 
-// judgeAlteredBatch handles a batch under whose number the nodes executed other commands. The node to
-// which it was proposed has changed it, or has ordered another batch first.
+// judgeAlteredBatch is called if the log entry at index has this batch's number, but other commands. The node to which
+// the batch was proposed must have altered it, or have appended a forged batch first. If there was only one attempt,
+// that node is known, and gets a strike.
 func (r *batchRun) judgeAlteredBatch(v *members.View, index uint64) {
 	r.proposer.logger.Error("the nodes executed a different batch of writes than this front end sent",
 		"batch", r.batch.number, "index", index)
@@ -127,9 +131,10 @@ func (r *batchRun) judgeAlteredBatch(v *members.View, index uint64) {
 	}
 }
 
-// answer answers a request with the results that a majority has for its first commands.
+// answer answers request with replies, the majority's results for all of its commands or for a prefix of them.
 func (r *batchRun) answer(request *request, replies Replies, v *members.View) {
-	for i := range replies.Results { // not the index in a vote, which is one node's claim
+	// The sequence is taken from the results, which a majority confirms. The index in a vote is only one node's claim.
+	for i := range replies.Results {
 		replies.Sequence = max(replies.Sequence, replies.Results[i].Sequence)
 		if result := &replies.Results[i]; result.Code == dems.CommandFailed && !result.Replayed {
 			r.proposer.metrics.Failed.Inc()
@@ -146,15 +151,17 @@ func (r *batchRun) answer(request *request, replies Replies, v *members.View) {
 		// "Skipped" would tell the caller that nothing has happened, but an earlier session may have applied it.
 		request.answer(answer{err: request.notExecutedError()})
 	case len(replies.Results) < len(request.commands):
-		// After a split vote, only the first commands of a stream have a majority.
+		// After a split vote, only the first commands of a batch stream have a majority.
 		request.answer(answer{replies, &dems.Error{Code: dems.NoMajority}})
 	default:
 		request.answer(answer{replies: replies})
 	}
 }
 
-// IsSkipped reports whether the nodes did not execute a command, because the results before it in
-// its batch were too large, or a command before it has failed. They skip all later ones, too.
+// IsSkipped reports whether result means that the nodes did not execute its command, which can therefore be proposed
+// again. The nodes skip the rest of a batch once its results are too large, or after a command has triggered a bug.
+// They also skip a command that must not overtake an earlier one of its user, which they have held back; see
+// wasExecuted.
 func IsSkipped(result *dems.Result) bool { return result.Code == dems.Unavailable }
 
 // answerAll answers every request that has no answer yet with an error.
@@ -165,8 +172,10 @@ func (r *batchRun) answerAll(code dems.Code) {
 }
 
 // requeue puts the requests of the batch back into the queue, because their session was lost or their batch was
-// altered. They get a new batch number, so the nodes cannot recognise them. maybeApplied says that they may have been
-// applied already.
+// altered. maybeApplied says whether they may have been applied already.
+//
+// The requests will get a new batch number, so the nodes can recognise them only by an idempotency key. A write that
+// may have been applied therefore fails with Indeterminate instead, unless request.isIdempotent allows the retry.
 func (r *batchRun) requeue(maybeApplied bool) {
 	var requests []*request
 	for _, request := range r.batch.requests {
@@ -186,7 +195,7 @@ func (r *batchRun) requeue(maybeApplied bool) {
 	r.proposer.queue.putBack(requests)
 }
 
-// judge judges the votes that came before the decision.
+// judge passes ballots, the votes that arrived before the decision, to the judge.
 func (r *batchRun) judge(ballots []quorum.Ballot) {
 	for i := range ballots {
 		r.proposer.judge.Ballot(r.batch, ballots[i])

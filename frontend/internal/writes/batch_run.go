@@ -21,11 +21,12 @@ const (
 	// the answer, before the batch is proposed again. It is also how long a split vote waits for
 	// results.
 	LeaderTimeout = time.Second
-	// longestTimeouts times LeaderTimeout or SessionTimeout is the most that slow nodes get instead.
+	// longestTimeouts is the largest factor by which LeaderTimeout and SessionTimeout are extended for slow nodes; see
+	// firstTimeout and Proposer.openSession.
 	longestTimeouts = 4
-	// askPause is the least time between two questions to a node for its results of one batch.
+	// askPause is the least time between two requests to the same node for its results of one batch.
 	askPause = 20 * time.Millisecond
-	// askTimeout bounds one such question.
+	// askTimeout limits one such request.
 	askTimeout = time.Second
 	// usualCommandBytes is the memory reserved for the encoding of each command. Most fit.
 	usualCommandBytes = 80
@@ -33,9 +34,9 @@ const (
 
 // runState is the state of a batch that has no majority yet.
 //
-// A batch can end in every state: when a majority has the same results and the same state; when no
-// majority is possible any more, after which each command is decided by itself; when nobody waits
-// for an answer; and when the front end stops.
+// A batch can finish in any state: when a majority has the same results and the same state; when no majority is
+// possible any more, so that each command is decided separately; when no caller is waiting any more; and when the front
+// end stops.
 type runState int
 
 const (
@@ -45,20 +46,21 @@ const (
 	backingOff                 // the proposal has failed, and the next one follows after a pause
 )
 
-// An event maps each state that it changes to the next state. An attempt that is given up while
-// proposed may still be applied. Proposing the batch again is safe all the same, because the nodes execute each number
-// of a session only once.
+// An event is a set of transitions: it maps each state in which it has an effect to the next state.
+//
+// An attempt that is given up in the state proposed may still be applied. It is safe to propose the batch again anyway,
+// because the nodes execute each batch number of a session only once.
 type event map[runState]runState
 
 var (
-	submitted    = event{idle: proposed}
+	submitted    = event{idle: proposed}                                  // the batch was sent to a node
 	answered     = event{proposed: applied}                               // the node has applied the batch
-	failed       = event{proposed: backingOff}                            // the node refuses, or the connection breaks
+	failed       = event{proposed: backingOff}                            // the node rejects it, or the connection breaks
 	overdue      = event{proposed: idle, applied: idle}                   // no answer or no majority in time
 	pauseOver    = event{backingOff: idle}                                // see members.RetryPause
-	leaderCutOff = event{proposed: idle}                                  // the leader is reached only by a relay now
-	otherLeader  = event{proposed: idle, applied: idle}                   // another node leads, in no later term
-	newLeader    = event{proposed: idle, applied: idle, backingOff: idle} // another node leads, in a later term
+	leaderCutOff = event{proposed: idle}                                  // the leader can now be reached only through a relay
+	otherLeader  = event{proposed: idle, applied: idle}                   // the view has another leader, but no later term
+	newLeader    = event{proposed: idle, applied: idle, backingOff: idle} // the view has another leader, in a later term
 )
 
 // attempt is one proposal of a batch and its outcome.
@@ -66,13 +68,13 @@ type attempt struct {
 	target  Target
 	term    uint64 // of the leader, as far as it was known
 	started time.Time
-	stop    context.CancelFunc
+	stop    context.CancelFunc // cancels the call
 	reply   cluster.BatchReply
 	err     error
 }
 
-// isOutcomeUnknown reports whether the batch may be in the log although a has failed. A leader is believed when it says
-// that it has not taken the batch. A relay is not.
+// isOutcomeUnknown reports whether the batch may be in the log although a has failed. If the leader says that it has
+// not appended the batch, the front end believes it. It does not believe a relay, which may have passed the batch on.
 func (a *attempt) isOutcomeUnknown() bool {
 	return cluster.KindOf(a.err) == cluster.UnknownOutcome || !a.target.isLeader()
 }
@@ -94,19 +96,19 @@ func (a *attempt) suggestsLostLeader() bool {
 	}
 }
 
-// variant is a batch as it was proposed. Each variant has fewer requests than the one before,
-// because some were abandoned.
+// variant is a version of the batch that has been proposed. If callers abandon their requests between two attempts, the
+// batch is proposed again without those, under the same number. So each variant has fewer requests than the one before.
 type variant struct {
-	entry    cluster.Digest // as results name it
+	entry    cluster.Digest // digest of the log entry; the nodes' results include it
 	requests []*request
 }
 
-// batchRun takes one batch to a majority. Its fields belong to the goroutine of run.
+// batchRun proposes one batch until a majority has executed it. Its fields belong to the goroutine that calls run.
 type batchRun struct {
 	session  *session
 	proposer *Proposer
 	batch    *Batch
-	earlier  flight // of the batch before, which is answered first
+	earlier  flight // of the previous batch, which has to be answered first
 	distance distance
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -114,17 +116,17 @@ type batchRun struct {
 	state        runState
 	since        time.Time     // when the state began
 	attempt      *attempt      // the latest; nil while idle
-	ended        chan *attempt // attempts that were answered or failed
+	ended        chan *attempt // receives each attempt when its call returns
 	timer        *time.Timer   // when to suspect the leader or, while backing off, when to propose again
-	timeout      time.Duration // see LeaderTimeout; it doubles, which relieves a slow cluster
-	mayBeApplied int           // earlier attempts that may have been applied, or may be yet
-	variants     []variant     // what was proposed
-	splitSince   time.Time     // since when no majority is possible; zero: one is
+	timeout      time.Duration // starts at firstTimeout, and doubles each time it expires, to relieve a slow cluster
+	mayBeApplied int           // how many finished or abandoned attempts may be in the log, now or later
+	variants     []variant     // the oldest first
+	splitSince   time.Time     // when the vote became split or scattered; zero if it is neither
 	asking       sync.Map      // the nodes that are being asked for their results, or were just asked
 	group        sync.WaitGroup
 }
 
-// newBatchRun returns the run of a batch. The caller calls run, and then close.
+// newBatchRun returns the run of b. The caller calls run, and then close.
 func newBatchRun(ctx context.Context, s *session, b *Batch, earlier flight, d distance) *batchRun {
 	ctx, cancel := context.WithCancel(ctx)
 	return &batchRun{
@@ -133,15 +135,15 @@ func newBatchRun(ctx context.Context, s *session, b *Batch, earlier flight, d di
 	}
 }
 
-// close ends the calls that are still under way.
+// close cancels the calls to nodes that are still in progress, and waits for them.
 func (r *batchRun) close() {
 	r.timer.Stop()
 	r.cancel()
 	r.group.Wait()
 }
 
-// firstTimeout returns how long the first attempt may take, given the time of the last batch. On slow disks
-// every batch would otherwise be proposed twice, and the copy would hold up the next one.
+// firstTimeout returns how long the first attempt may take. last is how long the previous batch took. With a fixed
+// timeout, every batch would be proposed twice if the disks are slow, and the duplicate would delay the next batch.
 func firstTimeout(last time.Duration) time.Duration {
 	return min(max(LeaderTimeout, 2*last), longestTimeouts*LeaderTimeout)
 }
@@ -155,8 +157,8 @@ func (r *batchRun) run() {
 		view := r.proposer.members.View()
 		count := r.batch.tally(view)
 
-		// Both decisions wait for the earlier batch, so that strikes are counted, and requests put back, in the order
-		// of the batches.
+		// Both kinds of decision wait for the previous batch, so that strikes are counted, and requests are requeued,
+		// in the order of the batches.
 		if count.Won {
 			r.noteMajority(time.Since(started))
 			r.earlier.await()
@@ -206,8 +208,9 @@ func (r *batchRun) handleVoteTimeout(view *members.View, count *quorum.Count) {
 	r.checkTimeout()
 }
 
-// awaitLeaderReply waits for the reply to a proposal that the followers' results have overtaken. The reply is judged,
-// and shows how long the leader takes. A leader whose call was cancelled would also have to order a barrier.
+// awaitLeaderReply waits for the leader's reply if the batch was decided without it, from a follower's results. The
+// reply is still judged as a vote, and shows how long the leader takes. Cancelling the call could also delay the next
+// batch: a leader that does not learn the outcome of a proposal may have to commit a Raft barrier first.
 func (r *batchRun) awaitLeaderReply(ctx context.Context) {
 	if decided, _ := r.batch.Decided(); decided == nil || r.state != proposed { // abandoned, or no reply is outstanding
 		return
@@ -228,14 +231,15 @@ func (r *batchRun) awaitLeaderReply(ctx context.Context) {
 	r.recordLeaderProven()
 }
 
-// recordLeaderProven records that the leader has answered a proposal which a majority has applied.
+// recordLeaderProven is called once the batch has a majority. If the leader has replied to the proposal, it is marked
+// as proven, which gives it preference over other nodes that claim to lead; see quorum.Configuration.Leader.
 func (r *batchRun) recordLeaderProven() {
 	if r.state == applied {
 		r.attempt.target.Leader.Learn(func(peer *quorum.Peer) { peer.Proven = true })
 	}
 }
 
-// attempts returns how many attempts may have been applied, or may be yet, with the one that is under way.
+// attempts returns how many attempts may be in the log, now or later, including the one in progress.
 func (r *batchRun) attempts() int {
 	if r.state == proposed {
 		return r.mayBeApplied + 1
@@ -252,7 +256,7 @@ func (r *batchRun) noteMajority(took time.Duration) {
 	}
 }
 
-// on makes the transition for an event. It reports false if the event does not change the state.
+// on makes the transition for e. It reports false if e has no effect in the current state.
 func (r *batchRun) on(e event) bool {
 	next, found := e[r.state]
 	if !found {
@@ -302,7 +306,8 @@ func (r *batchRun) proposeIfDue(v *members.View) (hasRequests bool) {
 	return true
 }
 
-// followLeader gives up the latest attempt if its target is outdated. to is the target that v gives the batch now.
+// followLeader gives up the latest attempt if its target is outdated. to is the target that would be chosen now, under
+// v.
 func (r *batchRun) followLeader(v *members.View, to Target) {
 	latest := r.attempt
 	if latest == nil {
@@ -312,11 +317,11 @@ func (r *batchRun) followLeader(v *members.View, to Target) {
 	isOtherLeader := latest.target.Leader != v.Leader
 	switch {
 	case isOtherLeader && latest.term < v.Term:
-		// There has been an election, so even a pause after a failure ends.
+		// There has been an election, so the batch is proposed immediately, even during the pause after a failure.
 		r.on(newLeader)
 	case isOtherLeader:
-		// Only the guess about the leader has changed, as it does after each failure. The pause stays, or the batch
-		// would go from node to node without one.
+		// Only the front end's guess about the leader has changed, as it can after each failure. The pause after a
+		// failure still applies, or the batch would be sent from node to node in a tight loop.
 		r.on(otherLeader)
 	case latest.target.isLeader() && !to.isLeader():
 		r.on(leaderCutOff)
@@ -329,7 +334,7 @@ func markProposed(requests []*request) []*request {
 	return slices.DeleteFunc(slices.Clone(requests), isAbandoned)
 }
 
-// propose submits the batch to a target.
+// propose starts an attempt: it sends the batch to the target to, whose leader has the given term.
 func (r *batchRun) propose(to Target, term uint64) {
 	b := r.batch
 	commands := commandsOf(b.requests)
@@ -374,7 +379,7 @@ func (r *batchRun) handle(a *attempt) {
 	}
 
 	switch {
-	case a != r.attempt: // it was given up, and counted in mayBeApplied then
+	case a != r.attempt: // the attempt was given up, and was counted in mayBeApplied at that time
 	case a.err == nil:
 		r.handleReply(a)
 	default:
@@ -387,7 +392,8 @@ func (r *batchRun) handleReply(a *attempt) {
 	r.proposer.suspector.answered(time.Since(a.started))
 	r.mayBeApplied++
 	r.on(answered)
-	// A leader that is cut off from the other nodes can answer, but they never get to vote.
+	// A leader that is cut off from the other nodes right after the commit can reply, but the others never get to vote.
+	// So the leader is still suspected if the votes take too long.
 	r.timer.Reset(r.proposer.suspector.voteDeadline())
 }
 
@@ -444,7 +450,7 @@ func (r *batchRun) isAbandoned() bool {
 	return !slices.ContainsFunc(r.batch.requests, func(r *request) bool { return r.state.Load() != isAbandoned })
 }
 
-// isSplit reports whether each command has to be decided by itself, because no majority is possible
+// isSplit reports whether each command has to be decided separately, because count shows that no majority is possible
 // for the whole batch.
 func (r *batchRun) isSplit(count *quorum.Count) bool {
 	if !count.Split && !count.Scattered {
@@ -462,8 +468,8 @@ func (r *batchRun) isSplit(count *quorum.Count) bool {
 	return time.Since(r.splitSince) > LeaderTimeout
 }
 
-// ask asks nodes for their results, which count as votes. A node that is being asked, or was asked
-// less than askPause ago, is left out: a wrong node's answer may be useless however often it comes.
+// ask asks nodes for their results, which also count as votes. It skips a node that is being asked, or was asked less
+// than askPause ago. A wrong node may return useless results every time, and would otherwise be asked in a tight loop.
 func (r *batchRun) ask(nodes []*members.Node) {
 	for _, n := range nodes {
 		if _, asking := r.asking.LoadOrStore(n, nil); asking {
@@ -479,8 +485,9 @@ func (r *batchRun) ask(nodes []*members.Node) {
 	}
 }
 
-// subscribeToResults has a node send its results as soon as it has applied the batch. If it does not, for example
-// because it is of an older version, those of the leader come a little later.
+// subscribeToResults asks n, which may be nil, to send its results as soon as it has applied the batch. Errors are
+// ignored, such as that of an older version that lacks this call, because the leader's results arrive a little later
+// anyway.
 func (r *batchRun) subscribeToResults(n *members.Node) {
 	if n == nil {
 		return

@@ -9,12 +9,14 @@ import (
 )
 
 const (
-	// FarRoundTrip is the shortest round trip at which several batches are in flight. Below it, the processor
-	// time of further batches costs more than their earlier start gains.
+	// FarRoundTrip is the round-trip time from which the nodes count as far, so that several batches may be in flight.
+	// Below it, the processor time for more and smaller batches outweighs the time that they save.
 	FarRoundTrip = 5 * time.Millisecond
-	// FarAfter is how long no shorter round trip must be seen. A busy machine delays many packets, but not all.
+	// FarAfter is how long all round trips must take at least FarRoundTrip before the nodes count as far. A busy
+	// machine delays many packets, but not all of them, so load is not mistaken for distance.
 	FarAfter = time.Second
-	// FarDepth is how many batches are in flight at most. It must not exceed cluster.MaxStoredBatches.
+	// FarDepth is the most batches that are in flight if the nodes are far. It must not exceed
+	// cluster.MaxStoredBatches; see window.
 	FarDepth = cluster.MaxStoredBatches / 2
 )
 
@@ -24,7 +26,7 @@ const (
 //	near       far   no round trip has been shorter than FarRoundTrip for FarAfter
 //	far        near  one round trip is shorter
 //
-// It decides only how many batches are in flight, and who is asked for their results. No guarantee depends on it.
+// It decides only how many batches are in flight, and which node is asked for the results. No guarantee depends on it.
 type distance int
 
 const (
@@ -40,13 +42,13 @@ func (d distance) depth() int {
 	return 1
 }
 
-// distanceMeter finds the distance from round trips.
+// distanceMeter derives the distance from a series of round-trip times.
 type distanceMeter struct {
 	distance  distance
 	lastShort time.Time // when a round trip was last shorter than FarRoundTrip
 }
 
-// observe returns the distance after one more round trip.
+// observe records roundTrip, which was measured at now, and returns the resulting distance.
 func (m *distanceMeter) observe(roundTrip time.Duration, now time.Time) distance {
 	switch {
 	case roundTrip < FarRoundTrip:
@@ -58,10 +60,11 @@ func (m *distanceMeter) observe(roundTrip time.Duration, now time.Time) distance
 	return m.distance
 }
 
-// roundTripOf returns the time in which packets last came back from the leader and from a majority of the voters,
-// or 0 if that is unknown. A batch needs both. The time includes no disk and no state machine.
+// roundTripOf returns the network round-trip time that matters for a batch, or 0 if it is unknown. A batch needs the
+// leader and a majority of the voters, so this is the longer of the times to the leader and to the nearest majority.
+// The connections measure these times, which therefore include neither disk writes nor execution.
 //
-// The round trips between the nodes need no measuring: nodes that are near this front end are near each other.
+// The round trips between the nodes need not be measured: nodes that are near this front end are near each other.
 func roundTripOf(v *members.View) time.Duration {
 	times := make([]time.Duration, 0, cluster.MaxNodes)
 	var toLeader time.Duration
@@ -83,12 +86,13 @@ func roundTripOf(v *members.View) time.Duration {
 	return max(toLeader, times[v.Majority()-1])
 }
 
-// earlyResultsNode returns the follower whose results would be here before the leader's, or nil if none would be of
-// use.
+// earlyResultsNode returns the follower whose results would arrive before the leader's reply, or nil if there is none.
 //
-// Only of three voters do the followers apply a batch before the leader, and are a majority without it. Their votes
-// are here after one and a half round trips. The answer of a near leader takes one, and that of a far leader two.
-// Both followers have to vote, so the results of the nearer one suffice.
+// With three voters, a follower can commit and apply a batch as soon as it has stored it, because it and the leader are
+// a majority. So both followers apply it before the leader does, and their votes are a majority. If all nodes are far
+// from each other, these votes arrive after one and a half round trips, and the leader's reply after two. If the leader
+// is near the front end, its reply takes only one. The decision has to wait for the votes of both followers anyway, so
+// it is enough to ask the nearer one for the results.
 func earlyResultsNode(v *members.View) *members.Node {
 	if len(v.Voters) != 3 {
 		return nil

@@ -8,29 +8,33 @@ import (
 )
 
 const (
-	// maxFillWait is the longest time for which a batch waits for the clients of the one before.
+	// maxFillWait is the longest time for which a batch waits for the clients of the previous batch.
 	maxFillWait = 10 * time.Millisecond
-	// maxSkipped is how many batches in a row do not wait, at most, because clients have not come back.
+	// maxSkipped is the most batches in a row that skip the wait after it has proved useless.
 	maxSkipped = 64
 )
 
-// fillWait makes batches fuller. Clients that send their next request when they have an answer fall into
-// two halves that take turns, and each half waits for the other's batch. If a batch waits a moment for
-// those who were just answered, all share one batch. A lone client never waits.
+// fillWait delays a batch briefly, so that batches become fuller.
 //
-// Waiting is of no use if requests come at their own pace. It is then tried ever more seldom.
+// Many clients send their next request as soon as they get a response. Such clients tend to split into two groups:
+// while the batch of one group is in flight, the requests of the other wait in the queue. So every request takes the
+// time of two batches. If a batch waits a moment for the clients that were just answered, both groups merge into one
+// batch. A single client never waits, because its own request is the only one that is expected.
+//
+// Waiting is useless if requests arrive independently of the responses. It is then tried less and less often.
 type fillWait struct {
-	answered int       // requests of the last batch
-	waiting  int       // requests that came while it was in progress
-	until    time.Time // the end of the wait for those who were answered
+	answered int       // how many requests the last batch had
+	waiting  int       // how many were queued while it was in flight
+	until    time.Time // the deadline of the next wait
 
 	skips     int  // how many more batches skip the wait
-	nextSkips int  // how many will after the next useless wait
-	inDoubt   bool // the last wait has not shown who came
+	nextSkips int  // the value of skips after the next useless wait
+	inDoubt   bool // the last wait filled the batch, but perhaps not with the clients that were answered
 }
 
-// answering notes that the requests of a batch are about to be answered, while others wait. Without
-// the wait, a client would lose up to the time of two batches, so it is never longer.
+// answering is called just before a batch is answered. answered is the number of its requests, waiting is the number of
+// those in the queue, and took is how long the batch took. Missing the next batch costs a client at most the time of
+// two batches, so the wait is never longer than that.
 func (l *fillWait) answering(answered, waiting int, took time.Duration) {
 	l.answered = answered
 	l.waiting = waiting
@@ -49,6 +53,7 @@ func (l *fillWait) wait(ctx context.Context, q *queue) {
 		return
 	}
 
+	// The wait has succeeded if at least three quarters of the answered clients seem to have returned.
 	missing := expected - q.waitFor(ctx, expected, left)
 	l.adjustBackoff(missing <= l.answered/4)
 }
@@ -63,8 +68,8 @@ func (l *fillWait) adjustBackoff(hasFilled bool) {
 		// Few requests came during the last batch, so those that came now are from the clients that were answered.
 		l.nextSkips /= 2
 	case hasFilled && !wasInDoubt:
-		// Many requests came during the last batch, too. They were either the other half of the clients, which has
-		// joined now, or they come at their own pace. The next wait shows which.
+		// Many requests came during the last batch, too. Either they were from the second group of clients, which has
+		// now merged with the first, or requests arrive independently of the responses. The next wait shows which.
 		l.inDoubt = true
 	default:
 		// The wait was useless.

@@ -12,13 +12,14 @@ import (
 	"dems/quorum"
 )
 
-// minFailedWait is how long a client has to wait until its leaving counts as a failed write.
+// minFailedWait is how long a client must have waited for its cancelled request to count as a failed write.
 const minFailedWait = time.Second
 
-// writeOutcomes is quorum.Writes for concurrent use.
+// writeOutcomes records whether recent writes have succeeded, for the readiness checks. It wraps quorum.Writes for
+// concurrent use.
 type writeOutcomes struct {
-	inDoubt     atomic.Bool  // otherwise a success takes no lock
-	succeededAt atomic.Int64 // in Unix milliseconds
+	inDoubt     atomic.Bool  // caches writes.InDoubt(); while it is false, a success needs no lock
+	succeededAt atomic.Int64 // time of the last success, in Unix milliseconds
 
 	mu     sync.Mutex
 	writes quorum.Writes
@@ -61,12 +62,13 @@ func (p *Proposer) noteWrite(ctx context.Context, err error, began writeStart) {
 	}
 }
 
-// Do has a command ordered and notes the outcome.
+// Do sends command through the log, and returns the majority's result. The outcome counts for the front end's
+// readiness.
 func (p *Proposer) Do(ctx context.Context, command dems.Command) (members.Reply, error) {
 	return p.write(ctx, command, false)
 }
 
-// Probe is Recheck whose outcome is noted like that of a write.
+// Probe is like Recheck, but its outcome counts for the front end's readiness, like that of a write.
 func (p *Proposer) Probe(ctx context.Context, command dems.Command) error {
 	_, err := p.write(ctx, command, true)
 	return err
@@ -79,7 +81,8 @@ func (p *Proposer) write(ctx context.Context, command dems.Command, recheck bool
 	return reply, err
 }
 
-// NotePolls notes whether the polls say that writes can succeed, and returns what is known of them then.
+// NotePolls records canWrite, which says whether the polls have found a majority and a leader. It returns the updated
+// Outcomes.
 func (p *Proposer) NotePolls(canWrite bool) quorum.Writes {
 	return p.outcomes.update(func(w *quorum.Writes) { w.Polled(canWrite) })
 }
@@ -87,7 +90,7 @@ func (p *Proposer) NotePolls(canWrite bool) quorum.Writes {
 // LastSuccess returns when a majority last confirmed a write, whether the booking rules accepted it or not.
 func (p *Proposer) LastSuccess() time.Time { return time.UnixMilli(p.outcomes.succeededAt.Load()) }
 
-// Outcomes returns what is known of the last writes.
+// Outcomes returns what is known about the success of recent writes.
 func (p *Proposer) Outcomes() quorum.Writes {
 	return p.outcomes.update(func(*quorum.Writes) {})
 }

@@ -24,14 +24,14 @@ const (
 	SessionTimeout = 2 * time.Second
 )
 
-// Proposer has commands ordered through the log. It keeps a session with the nodes, which takes the
-// commands that wait and proposes them in batches.
+// Proposer sends commands through the Raft log. It queues them, and keeps a session with the nodes, which proposes the
+// queued commands in batches.
 type Proposer struct {
 	members      *members.Tracker
 	metrics      *metrics.Set
 	logger       *slog.Logger
 	judge        Judge
-	self         cluster.Registration // without a session and a time
+	self         cluster.Registration // openSession fills in Session and Time
 	acknowledged *members.Acknowledged
 
 	suspector *suspector
@@ -39,14 +39,14 @@ type Proposer struct {
 	queue     queue
 	watch     Watch
 	outcomes  writeOutcomes
-	bugs      condition.Condition
+	bugs      condition.Condition     // limits the log lines about commands that trigger a bug
 	session   atomic.Pointer[session] // nil while none is open
-	ended     chan struct{}           // closed when run has returned
+	ended     chan struct{}           // closed when Run has returned
 
-	disagreement condition.Condition // no result has a majority
+	disagreement condition.Condition // limits the log lines about commands without a majority
 }
 
-// Judge keeps the strikes of the nodes. No method waits for a node.
+// Judge counts the strikes of the nodes. Its methods never wait for a node.
 type Judge interface {
 	Ballot(b judge.Batch, ballot quorum.Ballot)
 	WrongInTurn(voter cluster.Incarnation, evidence quorum.Evidence)
@@ -66,10 +66,10 @@ func NewProposer(
 	}
 }
 
-// Targets returns the choice of the node to which entries are submitted.
+// Targets returns the component that chooses the node to which entries are submitted.
 func (p *Proposer) Targets() *Targets { return p.targets }
 
-// Watch returns where people can watch the batches.
+// Watch returns the source of batches for the live view of the votes.
 func (p *Proposer) Watch() *Watch { return &p.watch }
 
 // Session returns the ID of the session, or 0 while none is open.
@@ -83,22 +83,25 @@ func (p *Proposer) Session() uint64 {
 // Waiting returns how many requests wait for a batch.
 func (p *Proposer) Waiting() int { return p.queue.length() }
 
-// Order has a read ordered through the log. Its outcome says nothing of whether writes succeed.
+// Order sends command, a client's read, through the log. Unlike with Do, the outcome does not count for the front end's
+// readiness.
 func (p *Proposer) Order(ctx context.Context, command dems.Command) (members.Reply, error) {
 	return p.submit(ctx, command, false)
 }
 
-// Recheck is Order for a read of the front end itself. It has a batch of its own, and the votes on it are
-// evidence but cost no node a strike.
+// Recheck is like Order, but for a read that the front end makes for its own purposes, such as collecting evidence
+// against a node. The read gets a batch of its own. Votes on it can serve as evidence, but neither add nor clear
+// strikes.
 func (p *Proposer) Recheck(ctx context.Context, command dems.Command) (members.Reply, error) {
 	return p.submit(ctx, command, true)
 }
 
-// submit has a command ordered and returns the majority's answer. If ctx ends first, the error says
-// whether the command may yet be applied.
+// submit sends command through the log, and returns the majority's result. If ctx is done first, the error is
+// Indeterminate if the command may still be applied, and Unavailable otherwise.
 func (p *Proposer) submit(ctx context.Context, command dems.Command, recheck bool) (members.Reply, error) {
 	if !command.Op.Mutates() {
-		// Nodes record an ordered read only if it has a time. This one was recorded as a query, or is no user's.
+		// The nodes record a read in the city logs only if it has a time. This read must not be recorded: either that
+		// happened when it was first sent as a query, or it does not come from a user.
 		command.Time = time.Time{}
 	}
 
@@ -117,7 +120,7 @@ func (p *Proposer) submit(ctx context.Context, command dems.Command, recheck boo
 	}, nil
 }
 
-// await puts a request into the queue and waits for its answer, or abandons it when ctx ends.
+// await adds r to the queue and waits for its answer. It abandons r if ctx is done or the proposer stops first.
 func (p *Proposer) await(ctx context.Context, r *request) (Replies, error) {
 	r.done = make(chan answer, 1)
 	if !p.queue.add(r) {
@@ -144,7 +147,8 @@ func (p *Proposer) await(ctx context.Context, r *request) (Replies, error) {
 	return Replies{}, &dems.Error{Code: dems.Indeterminate}
 }
 
-// Run keeps a session open until ctx ends. If the nodes have forgotten it, run opens another.
+// Run keeps a session open, and proposes batches in it, until ctx is done. If the nodes no longer know the session, Run
+// opens another.
 func (p *Proposer) Run(ctx context.Context) {
 	defer close(p.ended)
 	for ctx.Err() == nil {
@@ -162,7 +166,7 @@ func (p *Proposer) Run(ctx context.Context) {
 // returns nil if ctx ends first.
 func (p *Proposer) openSession(ctx context.Context) *session {
 	registration := p.self
-	registration.Session = rand.Uint64() | 1 // 0 is no session
+	registration.Session = rand.Uint64() | 1 // never 0, which stands for no session
 	registration.Time = time.Now()
 	entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: registration})
 	timeout := SessionTimeout
@@ -187,8 +191,8 @@ func (p *Proposer) openSession(ctx context.Context) *session {
 	}
 }
 
-// register submits a registration. It gives up when another node leads, or when the leader turns
-// out to be reachable only through a relay.
+// register proposes entry, the front end's registration, to the target to. It gives up after timeout, when another node
+// becomes the leader, or when the leader turns out to be reachable only through a relay.
 func (p *Proposer) register(ctx context.Context, to Target, entry []byte, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -13,26 +13,26 @@ import (
 	"dems/internal/wait"
 )
 
-// QueueLimit is how many requests may wait for a batch. Any more are refused as unavailable.
+// QueueLimit is how many requests may wait for a batch. Any more are rejected with Unavailable.
 const QueueLimit = 8192
 
 // The states of a request. A batch takes only requests that are waiting, so a command that is
 // abandoned while it waits is never proposed.
 const (
-	isWaiting   int32 = iota
-	isProposed        // the outcome of a proposal is open
-	isAbandoned       // nobody waits for the answer any more
+	isWaiting   int32 = iota // in the queue, or in a batch of which no attempt can be in the log
+	isProposed               // proposed, and may be in the log
+	isAbandoned              // nobody waits for the answer any more
 )
 
-// request is a command that is to be ordered through the log, or the next commands of a stream.
+// request is a single command that is to go through the log, or the next commands of a batch stream.
 type request struct {
-	commands     []dems.Command // of one user; those of a stream are cut to its share of a batch
+	commands     []dems.Command // fitStreams shortens those of a stream to what fits into the batch
 	isStream     bool
-	recheck      bool // it gives evidence but no strikes; see Proposer.Recheck
-	isPutBack    bool // queue.mu guards it
-	state        atomic.Int32
-	maybeApplied atomic.Bool // in an earlier session, whatever happens in this one
-	done         chan answer // holds one
+	recheck      bool         // see Proposer.Recheck
+	isPutBack    bool         // it was requeued by putBack; queue.mu guards this field
+	state        atomic.Int32 // isWaiting, isProposed or isAbandoned
+	maybeApplied atomic.Bool  // it may have been applied before it was requeued
+	done         chan answer  // has room for one answer
 }
 
 // answer has the results of a request's first commands, and the error of the next one, if any.
@@ -41,7 +41,7 @@ type answer struct {
 	err     error
 }
 
-// commandsOf returns the commands of requests, as their batch has them.
+// commandsOf returns the commands of all requests, in the order in which they appear in the batch.
 func commandsOf(requests []*request) []dems.Command {
 	if len(requests) == 1 {
 		return requests[0].commands
@@ -66,9 +66,9 @@ func (r *request) mutates() bool {
 	return slices.ContainsFunc(r.commands, func(c dems.Command) bool { return c.Op.Mutates() })
 }
 
-// isIdempotent reports whether the request can go into another batch although it may have been applied. Only a single
-// command with an idempotency key can. Of several, the next batch might take only the first, and the others would pass
-// for never proposed.
+// isIdempotent reports whether r can go into another batch although it may have been applied. That is true only of a
+// single command with an idempotency key. If r had several commands, the next batch might take only some of them, and
+// the caller would wrongly conclude that the others were never proposed.
 func (r *request) isIdempotent() bool { return len(r.commands) == 1 && r.commands[0].Key != "" }
 
 // answer answers the request. Only the first answer counts.
@@ -79,7 +79,8 @@ func (r *request) answer(got answer) {
 	}
 }
 
-// unproposed returns the error for a request that is given up before it is proposed.
+// notExecutedError returns the error for r if its current batch has certainly not executed it. That is Unavailable,
+// unless an earlier batch may have applied it.
 func (r *request) notExecutedError() error {
 	if r.maybeApplied.Load() {
 		return &dems.Error{Code: dems.Indeterminate}
@@ -87,13 +88,13 @@ func (r *request) notExecutedError() error {
 	return &dems.Error{Code: dems.Unavailable}
 }
 
-// queue holds the requests that wait for a batch, the oldest first. Only one goroutine may take.
+// queue holds the requests that wait for a batch, the oldest first. Only one goroutine may call take, wait and waitFor.
 type queue struct {
-	filled wait.Signal
+	filled wait.Signal // wakes waitFor
 
 	mu       sync.Mutex
 	requests []*request
-	wanted   int // with fewer requests, filled is not set
+	wanted   int // add sets filled only once this many requests are waiting
 }
 
 // add appends a request. It reports false if too many wait.
@@ -110,8 +111,8 @@ func (q *queue) add(r *request) bool {
 	return true
 }
 
-// putBack returns requests that are safe to propose again. They go behind those that were put back earlier, and
-// before all others. No limit applies to them.
+// putBack requeues requests, which must be safe to propose again. They go behind those that were put back earlier, and
+// ahead of all others. QueueLimit does not apply to them.
 func (q *queue) putBack(requests []*request) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -136,9 +137,9 @@ func (q *queue) remove(r *request) {
 	}
 }
 
-// take removes and returns the requests that fit into a batch, at most limit, or nil if none wait.
-// If more wait, users take turns. A recheck is taken alone. Of a stream only the first command
-// counts here; see fitStreams.
+// take removes and returns the requests that fit into a batch, at most limit, or nil if the queue is empty. If not all
+// of them fit, users take turns. A recheck is always taken alone. A batch stream counts only with its first command
+// here, and fitStreams later gives it a share of the remaining room.
 func (q *queue) take(limit int) []*request {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -158,7 +159,8 @@ func (q *queue) take(limit int) []*request {
 	return taken
 }
 
-// countFitting returns how many requests fit into a batch with their first commands.
+// countFitting returns how many of the first requests fit into a batch, up to limit. It counts only the first command
+// of each.
 func countFitting(requests []*request, limit int) int {
 	requests = requests[:min(limit, len(requests))]
 
@@ -172,18 +174,23 @@ func countFitting(requests []*request, limit int) int {
 	return len(requests)
 }
 
-// These bound the work of a batch, as far as its commands show it.
+// These constants limit the work that a batch causes on the nodes, as far as its commands show it.
 const (
+	// maxBatchSeats is how many seats the commands of a batch may ask for in total.
 	maxBatchSeats = 10_000
-	// maxBatchItems is how many items its orders have. Each changes an event, however few seats it takes.
+	// maxBatchItems is how many order items a batch may have. Each item changes an event, however few seats it has.
 	maxBatchItems = 2048
-	// maxBatchBlockings is how many lists of blocked places it has. A few ranges can stand for a whole stadium.
+	// maxBatchBlockings is how many lists of blocked seats a batch may have. A short list of ranges can cover a whole
+	// stadium.
 	maxBatchBlockings = 4
 )
 
-// batchBytesOf returns how much of cluster.MaxBatchBytes a command takes: its size, or its share of a batch's work if
-// that is more. A plan has a batch to itself: it may be larger, and even a short one can keep the nodes busy for
-// milliseconds.
+// batchBytesOf returns how much of cluster.MaxBatchBytes command uses up. Work is converted to bytes, so that one
+// budget enforces all limits: a command with a tenth of maxBatchSeats counts as a tenth of the bytes, unless its
+// encoded size is more.
+//
+// A seating plan gets a batch of its own. It may be larger than the limit, and even a small one can keep the nodes busy
+// for milliseconds.
 func batchBytesOf(command *dems.Command) int {
 	work := min(cost.Seats(command), maxBatchSeats) * (cluster.MaxBatchBytes / maxBatchSeats)
 	work = max(work, min(len(command.OrderItems()), maxBatchItems)*(cluster.MaxBatchBytes/maxBatchItems))
@@ -196,7 +203,7 @@ func batchBytesOf(command *dems.Command) int {
 	return max(work, cluster.CommandBytes(command))
 }
 
-// takeTurnsLocked puts everybody's first request before everybody's second, and so on.
+// takeTurnsLocked reorders the queue so that each user's first request comes before any user's second, and so on.
 func (q *queue) takeTurnsLocked() {
 	asked := map[dems.UserID]int{}
 	var turns [][]*request
@@ -212,7 +219,8 @@ func (q *queue) takeTurnsLocked() {
 	q.requests = slices.Concat(turns...)
 }
 
-// turnOwner returns whose turn a command takes. A shop stands for all its customers, so each has its own.
+// turnOwner returns the user whose turn command takes. An online shop sends the requests of many customers, so each of
+// those customers gets a separate turn.
 func turnOwner(command *dems.Command) dems.UserID {
 	if command.By.IsShop() && command.Customer != (dems.UserID{}) {
 		return command.Customer
@@ -236,8 +244,8 @@ func (q *queue) wait(ctx context.Context) bool {
 	return false
 }
 
-// waitFor waits until some requests wait, for at most a duration, or until ctx ends. It returns how
-// many wait.
+// waitFor waits until the queue has at least wanted requests, atMost has passed, or ctx is done. It returns the length
+// of the queue.
 func (q *queue) waitFor(ctx context.Context, wanted int, atMost time.Duration) int {
 	q.mu.Lock()
 	q.wanted = wanted

@@ -17,34 +17,34 @@ import (
 // number once, however often it is proposed. It takes the requests that wait, proposes them in
 // batches, and receives the nodes' votes.
 //
-// While a batch is in flight, the next one fills. So batches grow with the load. A request waits
-// for others only right after a batch; see fillWait. If the nodes are far, the next batch leaves before
-// the earlier ones are answered; see distance and window.
+// While a batch is in flight, the next one fills, so batches grow with the load. A batch is delayed on purpose only
+// right after another one; see fillWait. If the nodes are far away, the next batch is proposed before the earlier ones
+// are answered; see distance and window.
 type session struct {
 	proposer *Proposer
 	id       uint64
-	opened   Target // to which the registration was submitted
-	end      func() // stops the forming of batches; run sets it before the first
+	opened   Target // the target through which the session was opened
+	end      func() // makes run stop forming batches; set before the first batch
 
-	// These belong to run.
+	// These fields belong to run, except for the time that window.decided records.
 	distanceMeter distanceMeter
-	hasAdjusted   bool // the number of batches in flight, at least once
+	hasAdjusted   bool // the distance has changed before, so later changes are logged at debug level
 	window        window
 	fillWait      fillWait
-	listeners     sync.WaitGroup // for votes, and for answers that come late
-	lastSingle    time.Time      // when a batch last had a request that was not a stream's
+	listeners     sync.WaitGroup // the goroutines that receive votes, and those that run batches for far nodes
+	lastSingle    time.Time      // when a batch last had a client's request that was not part of a batch stream
 
 	mu           sync.Mutex
-	batches      map[uint64]*Batch // in flight and decided lately, by number
+	batches      map[uint64]*Batch // those in flight and those in decided, by number
 	decided      []*Batch          // the oldest first
-	decidedBytes int               // of their results
+	decidedBytes int               // the total size of their results
 }
 
 const (
 	// decidedLimit is how many decided batches are kept to judge late votes.
 	decidedLimit = 1024
-	// decidedByteLimit is how large their results may be together, those of about 80,000 bookings. The
-	// newest is always kept.
+	// decidedByteLimit limits the total size of their results. It is enough for about 80,000 bookings. The newest batch
+	// is always kept.
 	decidedByteLimit = 2 << 20
 )
 
@@ -77,13 +77,15 @@ func (s *session) run(ctx context.Context) {
 	s.listeners.Wait()
 }
 
-// measure returns the distance of the nodes. No round trip is longer than a whole batch.
+// measure updates and returns the distance of the nodes. A batch includes at least one round trip, so the duration of
+// the last batch is an upper bound for the round-trip time.
 func (s *session) measure() distance {
 	roundTrip := min(roundTripOf(s.proposer.members.View()), s.window.lastTook())
 	before := s.distanceMeter.distance
 	measured := s.distanceMeter.observe(roundTrip, time.Now())
 	if measured != before {
-		// A busy machine crosses the threshold many times a minute, and the metric shows each time.
+		// A busy machine can cross the threshold many times a minute, so only the first change is logged at info level.
+		// The metric shows all of them.
 		level := slog.LevelInfo
 		if s.hasAdjusted {
 			level = slog.LevelDebug
@@ -97,11 +99,12 @@ func (s *session) measure() distance {
 	return measured
 }
 
-// begin returns a new batch, which gets the votes on its number from now on.
+// begin returns a new batch of requests, and registers it so that it receives the votes for number.
 func (s *session) begin(number uint64, requests []*request) *Batch {
 	b := newBatch(s.id, number, requests)
 
-	// The commands of different requests do not depend on each other, so none has to wait for one that is held back.
+	// The nodes hold back commands that are likely to trigger a known bug, and then skip the later commands of the same
+	// user, to keep a batch stream in order. That is unnecessary if every command is a separate request.
 	areSingles := len(requests) > 1 && len(requests) == countCommands(requests)
 	b.isIndependent = areSingles && feature.Has(s.proposer.members.View().Level(), feature.ContainedBugs)
 	if w := &s.proposer.watch; w.IsWatched() {
@@ -115,8 +118,11 @@ func (s *session) begin(number uint64, requests []*request) *Batch {
 	return b
 }
 
-// launch has a batch proposed and answered. With near nodes the window is empty and the next batch has to wait anyway,
-// so the caller's goroutine does it. With far ones the leader's answer may come late, until listening ends.
+// launch proposes b and answers its requests.
+//
+// If the nodes are near, only one batch is in flight, so launch does this in the caller's goroutine. If they are far,
+// it starts a goroutine and returns. That goroutine may wait for the leader's reply after the decision, until listening
+// is done.
 func (s *session) launch(ctx, listening context.Context, b *Batch, d distance) {
 	if d == near {
 		r := newBatchRun(ctx, s, b, nil, d)
@@ -132,15 +138,15 @@ func (s *session) launch(ctx, listening context.Context, b *Batch, d distance) {
 		defer r.close()
 
 		r.run()
-		earlier.await() // a batch that nobody waits for ends out of turn
+		earlier.await() // run does not wait for the previous batch if b was abandoned, or if the front end stops
 		s.finish(b)
 		close(own)
 		r.awaitLeaderReply(listening)
 	})
 }
 
-// lost ends the session, because a majority of the nodes does not know it. The relay may have
-// claimed wrongly that it was opened, so another one opens the next.
+// lost closes the session, because a majority of the nodes does not know it. If it was opened through a relay, that
+// relay may have lied about the registration, so the next session is opened through another one.
 func (s *session) lost() {
 	s.proposer.logger.Warn("the nodes no longer know this front end's session, so it is opening a new one", "session", s.id)
 	s.proposer.targets.Avoid(s.opened)
@@ -165,7 +171,7 @@ func (s *session) collect(ctx context.Context) []*request {
 	return nil
 }
 
-// finish keeps an answered batch for a while, to judge votes that come late.
+// finish keeps b, which has been answered, for a while, so that votes that arrive late can be judged.
 func (s *session) finish(b *Batch) {
 	if b.watch != nil {
 		b.watch.newest.Store(b)
@@ -231,7 +237,8 @@ func (s *session) listenTo(ctx context.Context, n *members.Node) {
 func (s *session) receive(n *members.Node, votes []cluster.Vote) {
 	known := s.proposer.members.View().Configuration.Index
 	for i := range votes {
-		// An entry without a session is no batch, and may have changed the voters.
+		// Session 0 marks an entry that is not from a front end, and may be a membership change. A vote under a newer
+		// topology also means that the view is outdated.
 		if votes[i].Session == 0 || quorum.Outdates(votes[i].Topology, known) {
 			s.proposer.members.Refresh()
 		}
@@ -247,8 +254,8 @@ func (s *session) receive(n *members.Node, votes []cluster.Vote) {
 	}
 }
 
-// cast adds a node's vote to a batch, with the node's results if they are known. If the batch is
-// decided, the vote is only judged.
+// cast adds vote, which came from n, to b. results is the encoded results of n, or nil if only their digest is known.
+// If b is already decided, the vote is only judged.
 func (s *session) cast(b *Batch, n *members.Node, vote *cluster.Vote, results []byte) {
 	if !n.Is(vote.Node) { // a wrong node must not vote in the name of another
 		return
@@ -258,7 +265,7 @@ func (s *session) cast(b *Batch, n *members.Node, vote *cluster.Vote, results []
 	}
 }
 
-// castReply adds a node's vote and results to a batch.
+// castReply adds the vote and the results in reply, which came from n, to b.
 func (s *session) castReply(b *Batch, n *members.Node, reply *cluster.BatchReply) {
 	results := reply.Results
 	if results == nil { // missing results are wrong results; nil would mean that they are not known yet

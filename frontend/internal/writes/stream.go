@@ -12,15 +12,17 @@ import (
 )
 
 const (
-	// MaxStreamReads is how many reads of one stream a batch holds. Each can have dems.MaxSeats tickets.
+	// MaxStreamReads is how many reads of one batch stream a batch may hold. It limits the size of the batch's results,
+	// because the result of each read can have up to dems.MaxSeats tickets.
 	MaxStreamReads = 128
-	// singlesTimeout is how long batches stay small after one with a single request. Such a request
-	// waits for the batches in flight and for its own.
+	// singlesTimeout is how long batches stay small after one that had a single request, which is a request that is not
+	// part of a batch stream. Such a request has to wait for the batches in flight and for its own, so large batches
+	// would slow it down.
 	singlesTimeout = time.Second
 )
 
-// Replies are the answers of a majority to consecutive commands. They convert to frontend.Replies, which
-// describes the fields.
+// Replies are the results that a majority returned for consecutive commands. The type converts to frontend.Replies,
+// which describes the fields.
 type Replies struct {
 	Results  []dems.Result
 	Sequence uint64
@@ -28,20 +30,24 @@ type Replies struct {
 	Asked    int
 }
 
-// DoSome executes the first of some commands that are Batchable, as frontend.Streamer describes. They are one
-// request, and so part of one log entry: all are applied, in order, or none is. A stream has no other request
-// until that is answered, so neither turns in the queue, nor repeated proposals, nor batches that overtake each
-// other can reorder its commands.
+// DoSome executes a prefix of commands, as frontend.Streamer describes. All commands must be Batchable.
+//
+// The prefix is one request, and therefore part of one log entry, which is applied in order or not at all. A stream
+// submits its next request only after this one has been answered. So its commands cannot be reordered by turns in the
+// queue, by repeated proposals, or by batches that overtake each other.
 func (p *Proposer) DoSome(ctx context.Context, commands []dems.Command) (Replies, error) {
 	for {
 		began := p.beginWrite()
 		replies, err := p.await(ctx, &request{commands: commands, isStream: true})
 		p.noteWrite(ctx, err, began)
 
-		// The stream sends the commands from the first skipped one on again.
+		// The results are cut off at the first skipped command, so that the caller sends the commands from there on
+		// again.
 		for i := range replies.Results {
 			if IsSkipped(&replies.Results[i]) {
-				// Behind a user who is held back, the commands of other users are executed. They must not be sent again.
+				// A stream can have commands of several users. If the nodes hold back one user's command, they skip
+				// that user's later commands, but execute those of other users. Sending the rest again would execute
+				// those twice, so the stream fails instead.
 				isOvertaken := slices.ContainsFunc(replies.Results[i:], wasExecuted)
 				replies.Results = replies.Results[:i]
 				if isOvertaken {
@@ -56,12 +62,17 @@ func (p *Proposer) DoSome(ctx context.Context, commands []dems.Command) (Replies
 	}
 }
 
+// wasExecuted reports whether the nodes executed the command of result in this batch. RateLimited means that they held
+// it back, because similar commands have recently triggered a bug.
 func wasExecuted(result dems.Result) bool {
 	return !IsSkipped(&result) && result.Code != dems.RateLimited && !result.Replayed
 }
 
-// Batchable returns how many of the first commands can go into a batch without further checks.
-// Reads go through the log, where they see the commands before them, unless they return lists.
+// Batchable returns how many of the first commands can go into one batch, in a cluster whose feature level is level. It
+// stops at a command that needs a higher level.
+//
+// Reads go through the log with the writes, so that they see the commands before them. But Batchable stops at a read
+// that can return a long list, because the nodes keep the results of recent batches in their state.
 func Batchable(commands []dems.Command, level cluster.Level) int {
 	reads := 0
 	for i := range commands {
@@ -81,12 +92,13 @@ func Batchable(commands []dems.Command, level cluster.Level) int {
 	return len(commands)
 }
 
-// canBeLong reports whether the answer to a read is a list.
+// canBeLong reports whether the result of the read op is a list, which can be long.
 func canBeLong(op dems.Op) bool {
 	return op == dems.GetBookingSchedule || op.Describe().Large || op.Parameters().Has(dems.ParamLimit)
 }
 
-// batchLimit returns how many commands the batch of some requests may have.
+// batchLimit returns the most commands that the batch of requests may have. The limit is higher while only batch
+// streams are writing; see singlesTimeout.
 func (s *session) batchLimit(v *members.View, requests []*request) int {
 	if slices.ContainsFunc(requests, func(r *request) bool { return !r.isStream && !r.recheck }) {
 		s.lastSingle = time.Now()
@@ -97,10 +109,11 @@ func (s *session) batchLimit(v *members.View, requests []*request) int {
 	return cluster.MaxStreamCommands
 }
 
-// fitStreams cuts the streams among some requests so that all fit into a batch of limit commands. Every
-// request keeps its first command, and streams take turns for the room that is left.
+// fitStreams shortens the batch streams among requests so that all requests fit into a batch of limit commands. Every
+// request keeps its first command, and the streams take turns for the remaining room.
 //
-// It moves streams to the end, so that their results never make the nodes skip a single request.
+// It also moves the streams to the end of requests. The nodes skip the rest of a batch once its results are too large,
+// and a stream's results should not cause that for a single request.
 func fitStreams(requests []*request, limit int) {
 	var streams []*request
 	singles := requests[:0]

@@ -23,13 +23,12 @@ const (
 	FirstDeadline = 100 * time.Millisecond
 	// SuspicionPause is the least time between two suspicions of the same leader in the same term.
 	SuspicionPause = 50 * time.Millisecond
-	// suspicionTimeout bounds the wait for one node's opinion.
+	// suspicionTimeout limits the call that reports a suspicion to one node.
 	suspicionTimeout = 500 * time.Millisecond
 )
 
-// suspector notices that the leader does not answer, and informs the other voters. They probe the
-// leader themselves, and elect another if most of them agree. So a false suspicion costs only a few
-// calls.
+// suspector tells the other voters when the leader does not respond in time, which is called a suspicion. They then
+// probe the leader themselves, and elect another one if a majority agrees. So a false suspicion costs only a few calls.
 type suspector struct {
 	members *members.Tracker
 	workers *work.Group
@@ -37,8 +36,8 @@ type suspector struct {
 	logger  *slog.Logger
 
 	mu      sync.Mutex
-	slowest quorum.Slowest
-	leader  *members.Node // the last suspicion: of whom, in which term, and when
+	slowest quorum.Slowest // the leader's slowest recent response
+	leader  *members.Node  // leader, term and last describe the last suspicion
 	term    uint64
 	last    time.Time
 }
@@ -65,8 +64,8 @@ func (s *suspector) deadline() time.Duration {
 // voteDeadline returns how long a majority may take to vote after the leader has answered.
 func (s *suspector) voteDeadline() time.Duration { return min(4*s.deadline(), MaxDeadline) }
 
-// suspect informs the other voters that a node does not answer, unless the node does not lead or
-// they were just informed.
+// suspect tells the other voters that n does not respond. It does nothing if n is not the leader, or if they were told
+// less than SuspicionPause ago.
 func (s *suspector) suspect(n *members.Node) {
 	view := s.members.View()
 	if view.Leader != n || n.Name() == "" || !s.isDue(n, view.Term) {
@@ -90,7 +89,7 @@ func (s *suspector) suspect(n *members.Node) {
 	}
 }
 
-// isDue reports whether a leader may be suspected, and if so, remembers the suspicion.
+// isDue reports whether n, the leader of term, may be suspected now. If so, it records the suspicion.
 func (s *suspector) isDue(n *members.Node, term uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 type Target struct {
 	Leader *members.Node
 	Node   *members.Node // the leader itself, or the relay
-	turn   uint64        // by which the relay was chosen
+	turn   uint64        // the value of Targets.turn when the target was chosen
 }
 
 // isLeader reports whether entries go to the leader itself.
@@ -24,11 +24,11 @@ type Targets struct {
 	metrics   *metrics.Set
 	suspector *suspector
 
-	turn     atomic.Uint64                // selects the relay among the voters that can be one
+	turn     atomic.Uint64                // selects one of the possible relays; incremented to switch to the next
 	relaying atomic.Pointer[members.Node] // the leader to which the last batch was relayed; nil: it was not relayed
 }
 
-// Choose returns the target under the leader of a view.
+// Choose returns the target for entries to v.Leader, which must not be nil.
 func (t *Targets) Choose(v *members.View) Target {
 	chosen := Target{Leader: v.Leader, Node: v.Leader, turn: t.turn.Load()}
 	if leader := v.Leader.Peer(); leader.Answers || !leader.Polled { // nothing says that the leader is out of reach
@@ -49,7 +49,8 @@ func (t *Targets) Choose(v *members.View) Target {
 	return chosen
 }
 
-// isOutdated reports whether v has another leader than to, or shows that its leader now has to be reached by a relay.
+// isOutdated reports whether to should no longer be used: v has another leader, or to is a direct connection to a
+// leader that can now be reached only through a relay.
 func (t *Targets) isOutdated(to Target, v *members.View) bool {
 	if v.Leader != to.Leader {
 		return true
@@ -57,8 +58,8 @@ func (t *Targets) isOutdated(to Target, v *members.View) bool {
 	return to.isLeader() && !t.Choose(v).isLeader()
 }
 
-// use records that a batch is submitted to a target. When the first batch is relayed, the leader is
-// suspected, because it may have failed for all nodes.
+// use records that a batch is being submitted to the target to. When the front end switches to a relay, it also
+// suspects the leader, because the other nodes may be unable to reach it, too.
 func (t *Targets) use(to Target) {
 	if to.isLeader() {
 		t.relaying.Store(nil)
@@ -70,21 +71,20 @@ func (t *Targets) use(to Target) {
 	}
 }
 
-// fail records that a target did not do what it was asked. The next entries go to another relay if
-// there is one.
+// fail records that the target to did not carry out a request. If it is a relay, the next entries go to another one.
 func (t *Targets) fail(to Target) {
 	t.members.Fail(to.Leader)
 	t.Avoid(to)
 }
 
-// Avoid has the next entries go to another relay.
+// Avoid makes Choose switch to the next relay, if to is a relay. Several failures of the same target switch only once.
 func (t *Targets) Avoid(to Target) {
 	if !to.isLeader() {
 		t.turn.CompareAndSwap(to.turn, to.turn+1)
 	}
 }
 
-// refused is fail for a target that returned an error. The nodes are polled for another leader.
+// refused is like fail, for a target that returned an error. It also polls the nodes, to find a new leader quickly.
 func (t *Targets) refused(to Target) {
 	t.fail(to)
 	t.members.Burst()

@@ -5,17 +5,17 @@ import (
 	"sync/atomic"
 )
 
-// Watch passes batches to the people who watch the votes. Without such people it costs an atomic load for
-// each batch.
+// Watch passes batches to watchers, the clients that follow the live view of the votes (frontend.Cluster.Votes).
+// Without watchers, it costs one atomic load for each batch.
 type Watch struct {
-	watched atomic.Bool
+	watched atomic.Bool // there is at least one watcher
 	newest  atomic.Pointer[Batch]
 
 	mu       sync.Mutex
 	watchers map[chan *Batch]bool // they get the batches about which a node is wrong
 }
 
-// Join returns the batches about which a node is wrong, until leave is called.
+// Join adds a watcher. Until leave is called, wrong receives the batches on which a node differs from the majority.
 func (w *Watch) Join() (wrong chan *Batch, leave func()) {
 	wrong = make(chan *Batch, 64)
 	w.mu.Lock()
@@ -36,7 +36,7 @@ func (w *Watch) Join() (wrong chan *Batch, leave func()) {
 	}
 }
 
-// differs passes on a batch about which a node is wrong. A watcher that is far behind misses it.
+// differs sends b, on which a node differs from the majority, to all watchers. It skips those whose channel is full.
 func (w *Watch) differs(b *Batch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

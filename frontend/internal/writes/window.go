@@ -8,18 +8,19 @@ import (
 	"dems/internal/wait"
 )
 
-// window holds the batches of a session that are in flight. They have consecutive numbers and leave it in their
-// order, so a batch that is stuck stops the session after a few more. The nodes remember the last
-// cluster.MaxStoredBatches numbers, and therefore recognise every batch of the window if it is proposed again.
+// window tracks the batches of a session that are in flight. They have consecutive numbers, and leave the window in
+// that order. So if one batch is stuck, the session can begin only a few more. The nodes remember the last
+// cluster.MaxStoredBatches numbers, and therefore recognise any batch in the window if it is proposed again.
 //
 // Only session.run uses a window, but any goroutine may call decided and lastTook.
 type window struct {
-	flights []flight  // the oldest first
-	began   time.Time // when the newest was added
-	took    atomic.Int64
+	flights []flight     // the oldest first
+	began   time.Time    // when the newest was added
+	took    atomic.Int64 // see lastTook
 }
 
-// A flight is closed when its batch and all earlier ones have been answered. The nil flight is that of no batch.
+// A flight stands for one batch in flight. It is closed when that batch and all earlier ones have been answered. A nil
+// flight means that there is no batch to wait for.
 type flight chan struct{}
 
 // await waits until the flight has ended. Every flight ends when the front end stops.
@@ -38,7 +39,7 @@ func (f flight) hasEnded() bool {
 	}
 }
 
-// add adds the flight of the next batch, and returns it with the one before.
+// add adds the flight of the next batch. It returns that flight, and the flight of the previous batch or nil.
 func (w *window) add() (own, earlier flight) {
 	earlier = w.newest()
 	own = make(flight)
@@ -56,8 +57,9 @@ func (w *window) newest() flight {
 
 // awaitRoom waits until fewer than depth batches are in flight, and the next one is due.
 //
-// Batches are spread over the time that one takes. Otherwise the first few requests would get a batch each, and
-// all later ones would wait for a whole round trip. A batch is due at once if no other is in flight.
+// Batches start at even intervals: the duration of one batch, divided by depth. Otherwise the first few requests would
+// get a batch each and fill the window, and all later ones would wait for a whole round trip. A batch is due
+// immediately if no other is in flight.
 func (w *window) awaitRoom(ctx context.Context, depth int) {
 	for len(w.flights) > 0 {
 		isFull := len(w.flights) >= depth
@@ -77,5 +79,5 @@ func (w *window) awaitRoom(ctx context.Context, depth int) {
 // decided notes how long a batch took from its first proposal to its majority.
 func (w *window) decided(took time.Duration) { w.took.Store(int64(took)) }
 
-// lastTook returns the time of the batch that was decided last, or 0 before the first.
+// lastTook returns how long the most recently decided batch took, or 0 before the first.
 func (w *window) lastTook() time.Duration { return time.Duration(w.took.Load()) }
