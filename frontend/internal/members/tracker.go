@@ -223,10 +223,7 @@ func (m *Tracker) updateViewLocked() {
 	m.noteLapsesLocked(next, peers)
 	m.logViewLocked(next)
 	m.progress.Observe(&next.Configuration, peers, time.Now())
-	if next.Leader == current.Leader && next.Term == current.Term && next.Short == current.Short &&
-		next.Configuration.Index == current.Configuration.Index && slices.Equal(next.Nodes, current.Nodes) &&
-		slices.Equal(next.Voters, current.Voters) &&
-		len(next.Configuration.Members) == len(current.Configuration.Members) {
+	if next.isSameAs(current) {
 		return
 	}
 	if next.Leader != current.Leader && next.Leader != nil {
@@ -235,6 +232,16 @@ func (m *Tracker) updateViewLocked() {
 	}
 	m.current.Store(next)
 	close(current.Replaced)
+}
+
+// isSameAs reports whether v has nothing new compared with other, so that it need not be published.
+func (v *View) isSameAs(other *View) bool {
+	hasSameLeader := v.Leader == other.Leader && v.Term == other.Term
+	hasSameNodes := slices.Equal(v.Nodes, other.Nodes) && slices.Equal(v.Voters, other.Voters)
+	// The index alone is not enough, because the first configuration is accepted whatever its index is.
+	hasSameConfiguration := v.Configuration.Index == other.Configuration.Index &&
+		len(v.Configuration.Members) == len(other.Configuration.Members)
+	return hasSameLeader && hasSameNodes && hasSameConfiguration && v.Short == other.Short
 }
 
 // noteLapsesLocked calls m.lapsed for every voter that was convicted at the last call, and is now correct.
