@@ -129,8 +129,8 @@ func TestLeaderReplacesNodes(t *testing.T) {
 	})
 }
 
-// A front end that has just started does not know the nodes' IDs. It waits for them and does not
-// deny that a node exists.
+// A front end that has just started does not know the nodes' IDs. It waits for them, instead of reporting that a node
+// does not exist.
 func TestReplacementWaitsUntilNodesAreKnown(t *testing.T) {
 	withoutFrontEnd(t, func(h *harness) {
 		h.eachNode(func(n *fakeNode) { h.w.set(n, dead) })
@@ -169,7 +169,7 @@ func TestReplacementIsRequestedOnce(t *testing.T) {
 		}
 		wantCode(t, h.replace("n3"), dems.Indeterminate, "before you retry")
 		equal(t, 2, len(c.asked()))
-		// A request that was certainly not taken is repeated until the context ends.
+		// A request that the leader has certainly not carried out is retried until the context is done.
 		c.replace = func(context.Context, bool) error { return &cluster.ReplicaError{Kind: cluster.NotApplied} }
 		wantCode(t, h.replace("n3"), dems.Unavailable, "No leader is responding")
 		if asked := len(c.asked()); asked < 4 || asked > 100 {

@@ -10,7 +10,7 @@ import (
 	"dems/cluster"
 )
 
-// withBulletins has the front end look after itself in the background, as it does in demsd.
+// withBulletins makes the front end exchange bulletins and run probes in the background, as it does in demsd.
 func withBulletins(c *Config) { c.Bulletin = func() cluster.Bulletin { return cluster.Bulletin{} } }
 
 // wantWriteProblem checks that the status reports cannot_write with cause in its detail, or nothing if cause is "".

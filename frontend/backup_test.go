@@ -67,7 +67,7 @@ func (r *fakeReplica) Backup(ctx context.Context, minIndex uint64, receive func(
 	return err
 }
 
-// partWriter makes a part of each write.
+// partWriter sends each write as one part of a backup.
 type partWriter struct{ parts *[]cluster.BackupPart }
 
 func (w partWriter) Write(data []byte) (int, error) {
@@ -128,7 +128,7 @@ func TestBackupIsConfirmedByAMajority(t *testing.T) {
 	})
 }
 
-// The nodes that are asked first are wrong in some way. The backup comes from another one.
+// The nodes that are asked first are wrong in various ways, so the backup comes from another one.
 func TestBackupOfWrongNodes(t *testing.T) {
 	for name, wrong := range map[string]lies{
 		"of another state": {part: func(number int, part *cluster.BackupPart) error {
@@ -175,7 +175,7 @@ func TestBackupOfWrongNodes(t *testing.T) {
 	}
 }
 
-// Two of three nodes report other states than the backup has.
+// Two of three nodes report states that differ from the backup's.
 func TestUnconfirmedBackup(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.must(addEvent(1, 5), 0)
@@ -184,7 +184,7 @@ func TestUnconfirmedBackup(t *testing.T) {
 		}
 		h.wantNoBackup(dems.NoMajority, time.Second)
 		h.w.setLies(h.node(1), lies{})
-		h.wantBackup(2, "n2", "n3") // n2 denies its own backup, and the others confirm it
+		h.wantBackup(2, "n2", "n3") // n2 reports another state than its own backup has, but the others confirm it
 	})
 }
 
@@ -206,8 +206,8 @@ func TestBackupNeedsAMajority(t *testing.T) {
 	})
 }
 
-// A backup contains the writes that another front end has acknowledged. A lagging node cannot give
-// one without them.
+// A backup contains the writes that another front end has acknowledged. A lagging node must not provide one that lacks
+// them.
 func TestBackupContainsWhatOthersAcknowledged(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		other := h.start("fe2")
@@ -228,7 +228,7 @@ func TestBackupContainsWhatOthersAcknowledged(t *testing.T) {
 	})
 }
 
-// A node invents a backup of an index that does not exist. Another one gives the backup.
+// A node invents a backup of an index that does not exist. The backup then comes from another node.
 func TestNodeInventsABackup(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		reply := h.must(addEvent(1, 5), 0)
@@ -247,8 +247,8 @@ func TestNodeInventsABackup(t *testing.T) {
 	})
 }
 
-// A node denies a write that it has acknowledged, and another is lagging. There is no backup
-// without the write.
+// A node hides a write that it has acknowledged, and another is lagging. No backup that lacks the write may be
+// returned.
 func TestNodeDeniesAWrite(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.w.setLagging(h.node(3), true)

@@ -12,8 +12,8 @@ import (
 	"dems/cluster"
 )
 
-// instant is one of three nodes that answer at once, with the same result for every command. They
-// decode entries, as nodes do, but apply nothing. So the benchmarks measure the front end.
+// instant is one of three nodes that reply immediately, with the same result for every command. They decode entries, as
+// real nodes do, but apply nothing. So the benchmarks measure only the front end.
 type instant struct {
 	cluster.Replica // for methods that are never called
 	id              cluster.NodeID

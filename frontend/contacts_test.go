@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// hintCounter counts the lines of a log that name --nodes.
+// hintCounter counts the log lines that mention --nodes.
 type hintCounter struct{ atomic.Int64 }
 
 func (c *hintCounter) Write(line []byte) (int, error) {

@@ -14,7 +14,7 @@ import (
 	"dems/frontend/internal/members"
 )
 
-// stopping are situations in which a front end may stop.
+// stopping lists the situations in which a front end may be stopped.
 var stopping = map[string]func(h *harness){
 	"nothing wrong":   func(*harness) {},
 	"no leader":       func(h *harness) { h.w.suspendLeadership() },
@@ -40,7 +40,7 @@ func TestRunEnds(t *testing.T) {
 						h.awaitReady(h.core)
 					}
 					prepare(h)
-					background := context.Background() // only the end of the core ends the requests
+					background := context.Background() // so the requests return only because the core stops
 					var done []<-chan error
 					request := func(ask func() error) {
 						result := make(chan error, 1)

@@ -16,7 +16,7 @@ import (
 	"dems/frontend/internal/reads"
 )
 
-// manyBookings make a schedule long.
+// manyBookings is enough bookings to make reading a schedule a long read.
 const manyBookings = 300
 
 // bookMany gives customer 1 a long schedule.
@@ -36,7 +36,8 @@ func (h *harness) allLie(l lies) {
 	}
 }
 
-// A schedule takes the nodes longer than a read may wait. Other reads do not wait for it, and it is not ordered.
+// Reading a schedule takes the nodes longer than reads.ReadTimeout. Other reads do not wait for it, and it does not go
+// through the log.
 func TestLongReadDelaysNoOther(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.bookMany()
@@ -89,7 +90,7 @@ func TestLongReadsNeverEnterTheLog(t *testing.T) {
 			t.Errorf("a stream: %v, and the log has %d more entries", err, h.w.length()-length)
 		}
 
-		// The nodes miss each other until the period is long.
+		// The nodes answer for different indexes until the period in which they meet has become long enough.
 		for i, n := range h.w.nodes {
 			h.w.setLies(n, lies{answer: func(q *cluster.Query, answer *cluster.Answer) {
 				if q.Period < 100*time.Millisecond {
@@ -141,13 +142,13 @@ func TestPageOfAScheduleNeedsNewNodes(t *testing.T) {
 	})
 }
 
-// Callers who come while a read is under way share the next, so they see what was booked before they came.
+// Callers that arrive while a read is in progress share the next one, so they see what was booked before they arrived.
 func TestEqualReadsShareALaterOne(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		const callers = 100
 		h.must(addEvent(1, 5), 0)
 
-		var asked []int // the callers of each query that one node has got
+		var asked []int // how many callers share each query that one node has received
 		slow := func(*cluster.Query, *cluster.Answer) { time.Sleep(50 * time.Millisecond) }
 		h.allLie(lies{answer: slow})
 		h.w.setLies(h.node(1), lies{answer: slow, refuse: func(batch *cluster.QueryBatch) error {
@@ -163,7 +164,7 @@ func TestEqualReadsShareALaterOne(t *testing.T) {
 		synctest.Wait()
 		h.must(book(1, 1), 0)
 
-		// The caller who begins the next read gives up, and the others still get it.
+		// The caller that starts the next read gives up, and the others still get its result.
 		impatient, cancel := context.WithTimeout(h.t.Context(), time.Millisecond)
 		defer cancel()
 		var reading sync.WaitGroup

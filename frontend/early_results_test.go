@@ -13,10 +13,10 @@ import (
 	"dems/frontend/internal/writes"
 )
 
-// leaderLag is how much later than all votes the answer of the leader comes.
+// leaderLag is how long after the last vote the leader's reply arrives.
 const leaderLag = 5 * farTrip
 
-// awaiting is a replica that can wait for results, and whose answers to proposals are late.
+// awaiting is a replica that supports AwaitResults, and whose replies to proposals are late.
 type awaiting struct {
 	cluster.Replica
 	roundTrip time.Duration
@@ -46,7 +46,8 @@ func (r awaiting) AwaitResults(ctx context.Context, session, batch uint64) (batc
 	}
 }
 
-// withLateLeader runs body with a front end whose connections report a round trip. It would ask n2 ahead.
+// withLateLeader runs body with a front end whose connections report roundTrip, and whose leader replies late. If the
+// front end asks a follower for early results, that follower is n2.
 func withLateLeader(t *testing.T, roundTrip time.Duration, body func(h *harness, calls *awaitCalls)) {
 	synctest.Test(t, func(t *testing.T) {
 		h, calls := &harness{t: t, w: newFakeCluster(t, 3)}, new(awaitCalls)
@@ -68,7 +69,7 @@ func withLateLeader(t *testing.T, roundTrip time.Duration, body func(h *harness,
 
 func TestResultsOfAFollowerOvertakeTheLeader(t *testing.T) {
 	withLateLeader(t, farTrip, func(h *harness, calls *awaitCalls) {
-		calls.cancelled.Store(0) // the first batch was one of near nodes
+		calls.cancelled.Store(0) // during the first batch, the nodes still counted as near
 		h.must(book(1, 1), 3*farTrip)
 		time.Sleep(time.Second)
 		equal(t, int64(0), calls.cancelled.Load())

@@ -20,7 +20,7 @@ import (
 // machine. Calls take no time. A call that has to wait continues when the cluster changes.
 type fakeCluster struct {
 	t     testing.TB
-	delay func() time.Duration // of each half of a call; nil: none
+	delay func() time.Duration // delays each request and each response; nil: no delay
 
 	mu            sync.Mutex
 	log           [][]byte // committed entries; log[i] has the index i+1
@@ -116,8 +116,7 @@ func newFakeCluster(t testing.TB, nodes int) *fakeCluster {
 	return w
 }
 
-// delayBy delays each half of every call by a random time below most, which is in whole
-// microseconds.
+// delayBy delays every request and every response by a random time below most, in whole microseconds.
 func (w *fakeCluster) delayBy(random *rand.Rand, most time.Duration) {
 	var drawing sync.Mutex
 	w.delay = func() time.Duration {
@@ -413,7 +412,7 @@ func (r *fakeReplica) forward(ctx context.Context, entry []byte) (reply cluster.
 	return reply, err
 }
 
-// ordering is an entry that a leader has taken. It has an index once it is committed.
+// ordering is an entry that a leader has accepted. It has an index once it is committed.
 type ordering struct {
 	entry       []byte
 	batch       [2]uint64 // session and number

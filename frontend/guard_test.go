@@ -9,7 +9,7 @@ import (
 	"dems/frontend/internal/members"
 )
 
-// fixedReads answers every read alike.
+// fixedReads returns the same result for every read.
 type fixedReads dems.Result
 
 func (r *fixedReads) Read(context.Context, dems.Command) (members.Reply, error) {

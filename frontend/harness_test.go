@@ -15,8 +15,8 @@ import (
 	"dems/cluster"
 )
 
-// harness is a front end's core with a fake cluster. It runs in a synctest bubble, where time
-// passes only while every goroutine waits. A goroutine that does not end fails the test.
+// harness is a front end's core with a fake cluster. It runs in a synctest bubble, where time passes only while every
+// goroutine waits. A goroutine that never exits fails the test.
 type harness struct {
 	t     *testing.T
 	w     *fakeCluster
@@ -24,8 +24,8 @@ type harness struct {
 	stops []func()
 }
 
-// requestDeadline is how long a request may take in the tests, nearly as in the REST layer. It is
-// no multiple of any other time, so that nothing else happens at the same moment.
+// requestDeadline is how long a request may take in the tests, which is nearly the deadline of the REST layer. It is
+// not a multiple of any other duration, so that no other timer fires at the same moment.
 const requestDeadline = 10*time.Second + 3333*time.Microsecond
 
 // simulate runs body with a front end and a cluster of some nodes.
@@ -113,7 +113,7 @@ func (h *harness) doAt(core *Core, command dems.Command) (Reply, error) {
 	return core.Read(ctx, command)
 }
 
-// must sends a command that has to succeed within a time.
+// must sends a command, which has to succeed within the given time.
 func (h *harness) must(command dems.Command, within time.Duration) Reply {
 	h.t.Helper()
 	return h.mustAt(h.core, command, within)
@@ -135,7 +135,7 @@ func (h *harness) mustAt(core *Core, command dems.Command, within time.Duration)
 	return reply
 }
 
-// fails sends a command that has to fail with a code within a time.
+// fails sends a command, which has to fail with the given code within the given time.
 func (h *harness) fails(command dems.Command, want dems.Code, within time.Duration) {
 	h.t.Helper()
 	started := time.Now()
@@ -166,7 +166,7 @@ func (h *harness) background(command dems.Command) <-chan outcome {
 	return result
 }
 
-// await waits for the outcome of a command that has to succeed within a time.
+// await waits for the outcome of a command, which has to succeed within the given time.
 func (h *harness) await(result <-chan outcome, within time.Duration) Reply {
 	h.t.Helper()
 	got := <-result
@@ -297,7 +297,7 @@ func keyed(command dems.Command, key string) dems.Command {
 	return command
 }
 
-// alterCapacity returns a lie: every event has more seats than it really has.
+// alterCapacity returns a lie, a way in which a fake node is wrong: every event has more seats than it really has.
 func alterCapacity(by uint32) func(int, *dems.Result) {
 	return func(_ int, result *dems.Result) {
 		result.Event.Capacity += by

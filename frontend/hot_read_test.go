@@ -15,7 +15,7 @@ func TestPeekStaysOutOfTheLogs(t *testing.T) {
 		h.must(addEvent(1, 5), 0)
 		h.must(book(1, 1), 0)
 		event := h.must(getEvent(1), 0).Result.Event
-		page := cluster.AppendResults(nil, []dems.Result{{Events: []dems.EventView{event}}}) // fake nodes make no pages
+		page := cluster.AppendResults(nil, []dems.Result{{Events: []dems.EventView{event}}}) // the fake nodes cannot compute pages
 		time.Sleep(time.Second)                                                              // the last node has answered
 
 		for _, drift := range []uint64{0, 1} {
@@ -44,8 +44,8 @@ func TestPeekStaysOutOfTheLogs(t *testing.T) {
 	})
 }
 
-// An event changes so fast that no two nodes answer for the same version, so its reads enter the log. The first poll
-// begins one read, and all others share the next.
+// An event changes so fast that no two nodes answer for the same version, so its reads go through the log. The first
+// client's request starts one read, and all other requests share the next.
 func TestPollsShareAnOrderedRead(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		const polls = 50
@@ -53,7 +53,7 @@ func TestPollsShareAnOrderedRead(t *testing.T) {
 		h.must(book(1, 1), 0)
 		for i, n := range h.w.nodes {
 			h.w.setLies(n, lies{answer: func(_ *cluster.Query, answer *cluster.Answer) {
-				time.Sleep(time.Millisecond) // all polls come meanwhile
+				time.Sleep(time.Millisecond) // all requests arrive meanwhile
 				answer.Version += uint64(i)
 			}})
 		}

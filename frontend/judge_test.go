@@ -151,7 +151,7 @@ func TestLateVotesAreJudged(t *testing.T) {
 	}
 }
 
-// Of a batch, only the commands with wrong results count.
+// In a batch, only the commands with wrong results count as strikes.
 func TestStrikesAreCountedByCommand(t *testing.T) {
 	for name, test := range map[string]struct {
 		wrong   func(command int) bool
@@ -294,7 +294,7 @@ func TestRechecksAreLimited(t *testing.T) {
 		if ordered != 1 {
 			t.Errorf("ordered %d times", ordered)
 		}
-		equal(t, 100, h.core.judge.StrikesOf("n3", 1)) // a right vote on the recheck does not end the row
+		equal(t, 100, h.core.judge.StrikesOf("n3", 1)) // a right vote on the recheck does not clear the strikes
 	})
 }
 

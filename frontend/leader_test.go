@@ -10,7 +10,7 @@ import (
 	"dems/frontend/internal/writes"
 )
 
-// claims are what a node can do with an entry when it falsely claims to lead.
+// claims are the things that a node can do with an entry when it falsely claims to lead.
 var claims = map[string]func(ctx context.Context, entry []byte, next proposal) (batchReply, error){
 	"refuses": func(context.Context, []byte, proposal) (batchReply, error) {
 		return batchReply{}, &cluster.ReplicaError{Kind: cluster.NotLeader, Leader: "n2"}
@@ -33,7 +33,7 @@ var claims = map[string]func(ctx context.Context, entry []byte, next proposal) (
 	},
 }
 
-// A node falsely claims to lead, in a very high term, and only the real leader answers besides. The
+// A node falsely claims to lead, in a very high term, and the only other node that responds is the real leader. The
 // liar's results are right, so there is a majority, and requests succeed.
 func TestFalseLeaderWithANodeDown(t *testing.T) {
 	for name, claim := range claims {

@@ -13,7 +13,7 @@ import (
 	"dems/frontend/internal/members"
 )
 
-// addMember makes a node a member in a new configuration. Callers hold mu.
+// addMember adds a node to the members, in a new configuration. Callers hold mu.
 func (w *fakeCluster) addMember(n *fakeNode, suffrage cluster.Suffrage) {
 	w.configuration = uint64(len(w.log) + 1)
 	for i := range w.members {
@@ -103,8 +103,8 @@ func TestMissedReplacements(t *testing.T) {
 	})
 }
 
-// The voters keep their names in a replacement. A read that is waiting has to begin again all the same, because the
-// answers of new incarnations do not count in its configuration.
+// The voters keep their IDs in a replacement. A read that is waiting has to start over anyway, because the answers of
+// new incarnations do not count in its configuration.
 func TestWaitingReadOutlivesAReplacement(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.must(addEvent(1, 5), 0)
@@ -213,7 +213,7 @@ func TestNodeDownAtTheStartIsMatchedByAddress(t *testing.T) {
 	})
 }
 
-// The front end finds nodes that its own configuration does not name.
+// The front end finds nodes that are not listed in its Config.Nodes.
 func TestNodesAreFoundInTheConfiguration(t *testing.T) {
 	ready(t, 5, func(h *harness) {
 		equal(t, []cluster.NodeID{"n1", "n2", "n3", "n4", "n5"}, h.voters())

@@ -17,7 +17,7 @@ import (
 func TestQueueOverflows(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		old := h.w.suspendLeadership()
-		time.Sleep(2 * members.PollInterval) // until the front end has relayDelay
+		time.Sleep(2 * members.PollInterval) // until the polls have shown that there is no leader
 		results := make([]<-chan outcome, writes.QueueLimit)
 		for i := range results {
 			results[i] = h.background(addEvent(i%100, 5))
@@ -42,7 +42,7 @@ func TestQueueOverflows(t *testing.T) {
 func TestCancelledRequestsLeaveTheQueue(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		old := h.w.suspendLeadership()
-		time.Sleep(2 * members.PollInterval) // until the front end has relayDelay
+		time.Sleep(2 * members.PollInterval) // until the polls have shown that there is no leader
 		var cancels []context.CancelFunc
 		results := make(chan error, 2*writes.QueueLimit)
 		for range 2 { // together twice as many as may wait

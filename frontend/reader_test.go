@@ -98,7 +98,7 @@ func TestReadWithAFaultyNode(t *testing.T) {
 					h.must(addEvent(1, 5), 0)
 					if number == 1 {
 						h.w.elect(h.node(2))
-						time.Sleep(2 * members.PollInterval) // until the front end has relayDelay
+						time.Sleep(2 * members.PollInterval) // until the polls have shown the new leader
 					}
 					h.w.setLies(h.node(number), test.lie)
 					if test.change != nil {
@@ -391,7 +391,7 @@ func TestUnreadyNodesAreAskedAgain(t *testing.T) {
 	})
 }
 
-// A node refuses a request if the answers together are too large. It gets smaller requests.
+// A node rejects a request if the answers together are too large. It then gets smaller requests.
 func TestAnswersTooLargeTogether(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		const events = 20 // equal reads would share one query

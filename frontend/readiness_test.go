@@ -11,7 +11,7 @@ import (
 	"dems/frontend/internal/members"
 )
 
-// swallowProposals has the nodes answer everything but proposals.
+// swallowProposals makes the nodes respond to everything but proposals.
 func (h *harness) swallowProposals() {
 	swallow := func(ctx context.Context, _ []byte, _ proposal) (batchReply, error) {
 		<-ctx.Done()

@@ -67,7 +67,7 @@ func TestNonvotersAreNotJudged(t *testing.T) {
 	})
 }
 
-// A node with another incarnation than the configuration names does not vote and gets no strikes.
+// A node whose incarnation is not the one in the configuration does not vote and gets no strikes.
 func TestOtherIncarnationsDoNotCount(t *testing.T) {
 	for name, incarnation := range map[string]uint64{"earlier": 1, "later": 3, "none": 0} {
 		t.Run(name, func(t *testing.T) {
@@ -167,7 +167,7 @@ func TestStatesOfNodes(t *testing.T) {
 	}
 }
 
-// A limited number of reports waits for a node that hangs. Other nodes get theirs at once.
+// Only a limited number of reports is queued for a node that hangs. The other nodes get theirs immediately.
 func TestReportsToANodeThatHangs(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.w.set(h.node(2), hanging)

@@ -26,7 +26,7 @@ type simulation struct {
 	random  *rand.Rand // for the faults; clients have their own
 	cores   []*Core
 	forgets bool         // the nodes forget sessions
-	stamp   atomic.Int64 // orders the events at the clients
+	stamp   atomic.Int64 // a logical clock that orders the clients' calls and returns
 	ticks   atomic.Int64 // the time of the last command
 
 	mu      sync.Mutex
@@ -37,7 +37,7 @@ type simulation struct {
 // simulated is one request and its answer.
 type simulated struct {
 	command          dems.Command
-	invoked, settled int64 // stamps
+	invoked, settled int64 // values of stamp at the call and at the return
 	known            int   // length of the log when it was answered
 	reply            Reply
 	err              error
@@ -145,8 +145,8 @@ func (s *simulation) command(random *rand.Rand) dems.Command {
 	return c
 }
 
-// injectFaults makes one node at a time wrong or unreachable, and changes the leader, until ctx
-// ends. In between, all nodes are correct for long enough that no batch meets two wrong ones.
+// injectFaults makes one node at a time wrong or unreachable, and changes the leader, until ctx is done. In between,
+// all nodes are correct for long enough that no batch encounters two wrong ones.
 func (s *simulation) injectFaults(ctx context.Context) {
 	for ctx.Err() == nil {
 		n := s.w.nodes[s.random.IntN(len(s.w.nodes))]
@@ -268,7 +268,7 @@ func (s *simulation) check() {
 	answers, applied := s.replay()
 	slices.SortFunc(s.history, func(a, b *simulated) int { return int(a.settled - b.settled) })
 	for i, op := range s.history {
-		floor := 0 // the latest effect of what had ended before
+		floor := 0 // the highest index of any request that returned before op began
 		for _, earlier := range s.history[:i] {
 			if earlier.settled < op.invoked {
 				floor = max(floor, earlier.point)

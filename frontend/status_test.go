@@ -138,7 +138,8 @@ func TestMetricsAreRegistered(t *testing.T) {
 				family.Metric[0].GetHistogram().GetSampleCount() != 1 {
 				t.Errorf("%s: %v", name, family.Metric)
 			}
-			byLabels := []int{1, 3, 3 * len(cluster.ProblemCodes())} // nodes or kinds of reports; nodes and codes
+			// A metric has one series, one for each node or kind of report, or one for each node and code.
+			byLabels := []int{1, 3, 3 * len(cluster.ProblemCodes())}
 			if family.GetName() == "dems_frontend_server_problem" {
 				byLabels[1] = len(trouble.ServerCodes())
 			}
@@ -152,8 +153,8 @@ func TestMetricsAreRegistered(t *testing.T) {
 	}, func(c *Config) { c.Metrics = registry })
 }
 
-// While a majority has nearly no disk left, nothing is added, and everything else goes on. The
-// claim of one node changes nothing.
+// While a majority is nearly out of disk space, nothing can be added, but all other requests work. The claim of one
+// node changes nothing.
 func TestNearlyFullNodes(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		full := lies{status: func(status *cluster.NodeStatus) { status.Short = "disk" }}

@@ -16,7 +16,7 @@ import (
 	"dems/test/testscale"
 )
 
-// doAll executes commands as a stream until one fails.
+// doAll executes commands as a batch stream until one fails.
 func (h *harness) doAll(commands ...dems.Command) (results []dems.Result, calls int, err error) {
 	for len(results) < len(commands) && err == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), requestDeadline)
@@ -36,7 +36,7 @@ func cancelling(customer, event int) dems.Command {
 	return command
 }
 
-// scripted is a line of a stream with what a model expects.
+// scripted is one line of a batch stream, with its expected result.
 type scripted struct {
 	command dems.Command
 	code    dems.Code
@@ -77,7 +77,7 @@ func script(random *rand.Rand, event, length int) []scripted {
 	return lines
 }
 
-// stream sends lines in pieces of any size with any patience, and resumes at any front end.
+// stream sends lines in pieces of random size and with random timeouts, and resumes at a random front end.
 func (s *simulation) stream(random *rand.Rand, lines []scripted) {
 	var sequence uint64
 	doubtful := 0 // lines before it may have been applied without an answer
@@ -113,8 +113,8 @@ func (s *simulation) stream(random *rand.Rand, lines []scripted) {
 	}
 }
 
-// Streams compete for batches while nodes fail and lie, sessions are lost, and clients give up at
-// any moment. Every line has its effect once, in order, and none that was unavailable has any.
+// Streams compete for batches while nodes fail and lie, sessions are lost, and clients give up at any moment. Every
+// line takes effect once and in order, and a line that failed with Unavailable has no effect.
 func TestStreamsKeepTheirOrder(t *testing.T) {
 	for seed := range testscale.Of[uint64](6, 30) {
 		synctest.Test(t, func(t *testing.T) {
@@ -153,10 +153,10 @@ func TestStreamsKeepTheirOrder(t *testing.T) {
 	}
 }
 
-// The nodes skip the rest of a batch whose results are too large. The stream goes on there.
+// The nodes skip the rest of a batch whose results are too large. The stream continues with the first skipped line.
 func TestStreamGoesOnAfterLargeResults(t *testing.T) {
 	ready(t, 1, func(h *harness) {
-		const guests, repeats = 9000, 400 // so many answers to a removal with them exceed 16 MiB
+		const guests, repeats = 9000, 400 // this many results of a removal, each listing all guests, exceed 16 MiB
 		commands := []dems.Command{addEvent(1, guests), addEvent(2, 1)}
 		for guest := range guests {
 			commands = append(commands, book(guest, 1))
@@ -190,7 +190,7 @@ func TestStreamStopsAtTheGate(t *testing.T) {
 	})
 }
 
-// While space is short, each line is judged by the state that the lines before it have left.
+// While the nodes are short of space, each line is checked against the state that the earlier lines have left.
 func TestStreamOnNearlyFullNodes(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		_, _, _ = h.doAll(addEvent(1, 5), addEvent(2, 5), book(1, 1))
@@ -210,7 +210,7 @@ func TestStreamOnNearlyFullNodes(t *testing.T) {
 	})
 }
 
-// Lists do not go through the log, and still see the lines before them.
+// Reads that return lists do not go through the log, but still see the lines before them.
 func TestStreamReadsLists(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		results, _, err := h.doAll(addEvent(1, 5), listEvents(), addEvent(2, 5), listEvents())

@@ -15,8 +15,8 @@ import (
 	"dems/frontend/internal/writes"
 )
 
-// actOnSuspicions has the nodes act on suspicions: if the leader is at fault, the first node that
-// hears of it leads after a time, which stands for the probe and the election.
+// actOnSuspicions makes the fake nodes act on suspicions. If the leader has really failed, the first node that is told
+// becomes the leader after a delay, which stands for the probe and the election.
 func (h *harness) actOnSuspicions(takes time.Duration) {
 	h.w.change(func() {
 		electing := uint64(0)
@@ -88,7 +88,7 @@ func writePause(t *testing.T, seed uint64, into reach) time.Duration {
 	return longest
 }
 
-// The leader takes no entries but does everything else.
+// The leader accepts no entries, but responds to all other calls.
 func TestLeaderIgnoresProposals(t *testing.T) {
 	for _, name := range []string{"hangs", "breaks"} {
 		t.Run(name, func(t *testing.T) {
@@ -131,7 +131,7 @@ func TestLeaderAnswersAndNobodyVotes(t *testing.T) {
 	})
 }
 
-// The leader is killed and restarts before its peers miss it.
+// The leader is killed, and restarts before its peers notice.
 func TestLeaderRestartsAtOnce(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.actOnSuspicions(20 * time.Millisecond)

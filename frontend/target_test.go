@@ -144,7 +144,7 @@ func TestRelayChangesBatches(t *testing.T) {
 				h.wantView(h.must(getEvent(0), writes.VoteTimeout), 5, 3)
 				synctest.Wait() // until the reports are sent
 				if ahead > 1 {
-					return // to the nodes, later batches are old ones, and the front end opens another session
+					return // the nodes take the later batches for old ones, so the front end opens another session
 				}
 				if reports := h.node(3).reports; len(reports) == 0 || reports[0].Kind != cluster.WrongAnswerReport || ahead == 0 && reports[0].Node != "n2" {
 					t.Errorf("%+v", reports)
@@ -206,8 +206,7 @@ func TestRelayOpensNoSession(t *testing.T) {
 	}
 }
 
-// A relay relays a batch and denies it, and no other node shows the results. The outcome is
-// unknown.
+// A relay passes a batch on but claims that it has not, and no other node provides the results. The outcome is unknown.
 func TestRelayDeniesABatch(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.w.setLies(h.node(3), lies{status: func(s *cluster.NodeStatus) { s.Leader = "" }})
@@ -217,7 +216,7 @@ func TestRelayDeniesABatch(t *testing.T) {
 			return batchReply{}, &cluster.ReplicaError{Kind: cluster.NotApplied}
 		}, noVotes: true, noResults: true})
 		h.w.set(h.node(1), silent)
-		time.Sleep(relayDelay) // until it gets no more requests
+		time.Sleep(relayDelay) // until the front end has stopped sending to the leader
 		h.fails(addEvent(0, 5), dems.Indeterminate, requestDeadline)
 		h.wantApplied(addEvent(0, 5), 1)
 	})

@@ -9,7 +9,7 @@ import (
 	"dems/cluster"
 )
 
-// A node that has lagged sends many votes at once, and takes a moment for the results of wrong ones.
+// A node that was lagging sends many votes at once, and takes a moment to provide the results for the wrong ones.
 func TestVotesOfALaggingNodeCountInOrder(t *testing.T) {
 	for _, test := range []struct {
 		votes   string // w: wrong, r: right

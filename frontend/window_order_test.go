@@ -80,7 +80,7 @@ func newDistantSimulation(t *testing.T, seed uint64) *simulation {
 		harness: h, random: rand.New(rand.NewPCG(seed, 2)), cores: []*Core{h.core, h.start("fe2", r.option)},
 		forgets: seed%3 == 0, liars: map[cluster.NodeID]bool{},
 	}
-	s.ticks.Store(1_000_000) // later than the commands of scripts
+	s.ticks.Store(1_000_000) // later than the times of the commands that script returns
 
 	for _, core := range s.cores {
 		h.awaitReady(core)
@@ -89,7 +89,8 @@ func newDistantSimulation(t *testing.T, seed uint64) *simulation {
 	return s
 }
 
-// hurry sends a stream in small pieces without a pause. It often gives up on one, and resumes at any front end.
+// hurry sends a stream in small pieces without a pause. It often gives up on a piece, and resumes at a random front
+// end.
 func (s *simulation) hurry(random *rand.Rand, lines []scripted) {
 	for len(lines) > 0 {
 		var commands []dems.Command

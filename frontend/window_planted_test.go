@@ -8,7 +8,7 @@ import (
 	"dems/test/planted"
 )
 
-// The nodes forget the number of the batch that is held up, so its outcome is lost with the session.
+// The nodes forget the number of the batch that is delayed, so its outcome is lost with the session.
 func TestPlantedOpenWindow(t *testing.T) {
 	defer planted.Plant(planted.OpenWindow)()
 	if inFlight, isLost := overtake(t); !isLost {
@@ -16,7 +16,7 @@ func TestPlantedOpenWindow(t *testing.T) {
 	}
 }
 
-// A seed sends hundreds of pairs of lines, and holds a fifth of the batches up.
+// With one seed, the test sends hundreds of pairs of lines, and delays a fifth of the batches.
 func TestPlantedEagerStream(t *testing.T) {
 	defer planted.Plant(planted.EagerStream)()
 	if playDistant(t, 1) == nil {

@@ -17,7 +17,8 @@ import (
 // farTrip is the round trip to distant nodes.
 const farTrip = 2 * writes.FarRoundTrip
 
-// route is the way from the front ends to distant nodes. It can hold proposals up, so that others overtake them.
+// route simulates the network between the front ends and distant nodes. It can delay proposals, so that others overtake
+// them.
 type route struct {
 	roundTrip time.Duration // as the connections report it
 
@@ -26,7 +27,7 @@ type route struct {
 	proposed map[uint64]int                          // how often, by the number of the batch
 }
 
-// option has a front end reach the nodes by the route.
+// option makes a front end reach the nodes through the route.
 func (r *route) option(config *Config) {
 	dial := config.Dial
 	config.Dial = func(address string) cluster.Replica { return routed{dial(address), r} }
@@ -88,8 +89,8 @@ func (r routed) Propose(ctx context.Context, entry []byte) (batchReply, error) {
 	return r.Replica.Propose(ctx, entry)
 }
 
-// slowly runs body with a front end whose batches take farTrip, while its connections report a round trip. The
-// first event has 100 seats.
+// slowly runs body with a front end whose batches take farTrip, while its connections report roundTrip. The first event
+// has 100 seats.
 func slowly(t *testing.T, roundTrip time.Duration, body func(h *harness, r *route)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -107,7 +108,7 @@ func slowly(t *testing.T, roundTrip time.Duration, body func(h *harness, r *rout
 	})
 }
 
-// trickle sends commands so far apart that each can have a batch of its own.
+// trickle sends commands with such long pauses that each can have a batch of its own.
 func (h *harness) trickle(commands ...dems.Command) (outcomes []<-chan outcome) {
 	for _, command := range commands {
 		outcomes = append(outcomes, h.background(command))
@@ -136,8 +137,8 @@ func TestSlowBatchesOfNearNodesGoOneByOne(t *testing.T) {
 	})
 }
 
-// overtake has as many batches as possible overtake one that is proposed several times. It returns how many were
-// in flight, and whether the session was lost.
+// overtake lets as many batches as possible overtake one that is delayed, and therefore proposed several times. It
+// returns how many were in flight, and whether the session was lost.
 func overtake(t *testing.T) (inFlight int, isLost bool) {
 	slowly(t, farTrip, func(h *harness, r *route) {
 		session, release := h.session(), r.holdNext()
@@ -195,7 +196,8 @@ func TestBatchesInFlightOutliveTheLeader(t *testing.T) {
 	})
 }
 
-// A client repeats a request whose batch is held up. The repetition is executed first, and the original is replayed.
+// A client retries a request whose batch is delayed. The retry is executed first, and the original gets the stored
+// result.
 func TestKeyInTwoBatchesInFlight(t *testing.T) {
 	slowly(t, farTrip, func(h *harness, r *route) {
 		release, command := r.holdNext(), keyed(book(1, 1), "once")
@@ -208,7 +210,8 @@ func TestKeyInTwoBatchesInFlight(t *testing.T) {
 	})
 }
 
-// The batches of a lost session go to the next one in their order, although the first is the last to learn of it.
+// The batches of a lost session move to the next session in their order, although the first batch is the last to learn
+// of the loss.
 func TestSessionIsLostWithBatchesInFlight(t *testing.T) {
 	slowly(t, farTrip, func(h *harness, r *route) {
 		session, release := h.session(), make(chan struct{})
@@ -238,17 +241,19 @@ func TestSessionIsLostWithBatchesInFlight(t *testing.T) {
 	})
 }
 
-// A node is wrong about all batches in flight but the second, which is held up. Those are not three in a row.
+// A node is wrong about all batches in flight except the second, which is delayed. In the order of the batches, that
+// does not make three wrong results in a row.
 func TestStrikesAreCountedInTheOrderOfTheBatches(t *testing.T) {
 	slowly(t, farTrip, func(h *harness, r *route) {
-		const second = 4 // slowly has had two batches
+		const second = 4 // its number; slowly has already sent two batches
 		h.w.setLies(h.node(3), lies{vote: func(vote *cluster.Vote) {
 			if vote.Batch != second {
 				stateLie(vote)
 			}
 		}})
 
-		// A vote that comes after the decision is counted when it comes. So the second batch has to need that of n3.
+		// A vote that arrives after the decision is counted immediately, out of order. So n2 is made wrong about the
+		// second batch, which then cannot be decided without the vote of n3.
 		h.w.setLies(h.node(2), lies{vote: func(vote *cluster.Vote) {
 			if vote.Batch == second {
 				stateLie(vote)
@@ -277,7 +282,7 @@ func TestStrikesAreCountedInTheOrderOfTheBatches(t *testing.T) {
 
 // A batch that overtakes another one is answered after it, however its own vote ends.
 func TestOvertakingBatchIsAnsweredInItsTurn(t *testing.T) {
-	const second = 4 // slowly has had two batches
+	const second = 4 // its number; slowly has already sent two batches
 	for name, test := range map[string]struct {
 		wrong []int // the nodes that are wrong about the second batch, each in another way
 		want  dems.Code
@@ -312,10 +317,10 @@ func TestOvertakingBatchIsAnsweredInItsTurn(t *testing.T) {
 	}
 }
 
-// A batch ends early when its callers leave. The next one still has to wait for the batch before it.
+// A batch finishes early when its callers give up. The next batch still has to wait for the one before that.
 func TestAbandonedBatchKeepsTheOrderOfTheOthers(t *testing.T) {
 	slowly(t, farTrip, func(h *harness, r *route) {
-		const first, third = 3, 5 // slowly has had two batches
+		const first, third = 3, 5 // their numbers; slowly has already sent two batches
 		release := make(chan struct{})
 		r.hold(func(ctx context.Context, batch uint64) {
 			switch {

@@ -95,14 +95,14 @@ func TestWrongLeader(t *testing.T) {
 	}
 }
 
-// hangAfter takes an entry and never answers.
+// hangAfter accepts an entry and never replies.
 func hangAfter(ctx context.Context, entry []byte, next proposal) (batchReply, error) {
 	_, _ = next(ctx, entry)
 	<-ctx.Done()
 	return batchReply{}, errGone
 }
 
-// loseAnswer takes an entry and breaks the connection.
+// loseAnswer accepts an entry and then breaks the connection.
 func loseAnswer(ctx context.Context, entry []byte, next proposal) (batchReply, error) {
 	_, _ = next(ctx, entry)
 	return batchReply{}, errGone
@@ -137,7 +137,7 @@ func TestVotesComeLate(t *testing.T) {
 	})
 }
 
-// A slow cluster does not get the same batch every second.
+// If the cluster is slow, the timeout grows, so that the same batch is not proposed again every second.
 func TestSlowCluster(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.eachNode(func(n *fakeNode) { h.w.setLagging(n, true) })
@@ -284,7 +284,7 @@ func TestNoLeader(t *testing.T) {
 	})
 }
 
-// If every leader refuses a command, it is certain that it was not applied.
+// If every leader rejects a command, it was certainly not applied.
 func TestEveryLeaderRefuses(t *testing.T) {
 	for name, kind := range map[string]cluster.ReplicaErrorKind{
 		"not leader": cluster.NotLeader, "not applied": cluster.NotApplied, "bad request": cluster.BadRequest,
@@ -303,9 +303,9 @@ func TestEveryLeaderRefuses(t *testing.T) {
 	}
 }
 
-// The leader takes a batch of two commands and denies it. One of them is abandoned, so the batch is
-// proposed again without it. The results are still those of both, and the other request gets its
-// own.
+// The leader appends a batch of two commands, but claims that it has rejected it. One request is abandoned, so the
+// batch is proposed again without it. The nodes execute the first variant, and the remaining request must get the right
+// one of its two results.
 func TestLeaderDeniesABatch(t *testing.T) {
 	ready(t, 3, func(h *harness) {
 		h.w.suspendLeadership()
@@ -334,7 +334,7 @@ func TestLeaderDeniesABatch(t *testing.T) {
 		<-denied
 		synctest.Wait()
 		cancel()
-		if err := <-given; dems.CodeOf(err) != dems.Unavailable { // the leader has denied it
+		if err := <-given; dems.CodeOf(err) != dems.Unavailable { // the leader has claimed to reject it
 			t.Errorf("got %v", err)
 		}
 		time.Sleep(2 * members.RetryPause)

@@ -19,8 +19,8 @@ func loaded(changes []dems.Change) *cachedSegment {
 	return cached
 }
 
-// drawFollower returns a follower whose cache has all segments that have changes, and these changes. Each
-// segment counts for a quarter of what a filtered request may look at.
+// drawFollower returns a follower with a random history, and all changes of that history. Every segment that has
+// changes is already in its cache. Each segment claims to have a quarter of maxScanned facts.
 func drawFollower(t *rapid.T) (f *Follower, all []dems.Change) {
 	f = NewFollower(nil, nil, nil, work.NewGroup(), nil)
 	history := new(knownHistory)

@@ -22,7 +22,8 @@ func customerNumbered(number int, own bool) dems.UserID {
 	return customer
 }
 
-// factOf returns a successful operation. A removal or a new venue concerns so many customers.
+// factOf returns the fact of a successful operation op that affects the given number of customers, such as a removal or
+// a change of venue. If own is set, the customers have custom IDs.
 func factOf(op dems.Op, customers int, own bool) *cluster.Fact {
 	event, _ := dems.ParseEventID("TORM100531")
 	customer := customerNumbered(0, own)
@@ -44,7 +45,7 @@ func factOf(op dems.Op, customers int, own bool) *cluster.Fact {
 	return fact
 }
 
-// segmentOf returns a decoded segment that repeats a fact, and how many bytes that has allocated.
+// segmentOf returns a decoded segment that consists of copies of fact, and how many bytes decoding it has allocated.
 func segmentOf(t *testing.T, fact *cluster.Fact) (cached *cachedSegment, allocated int) {
 	cached = new(cachedSegment)
 	records := uint64(0)

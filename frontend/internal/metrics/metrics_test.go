@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// TestFormerMetricNames checks that the names of commit 0efb4f2 show the values of their successors.
+// TestFormerMetricNames checks that the metric names of earlier releases show the same values as the current names.
 func TestFormerMetricNames(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
 	m := New(registry)

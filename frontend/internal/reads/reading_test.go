@@ -66,7 +66,7 @@ func TestWhyAReadHasNoMajority(t *testing.T) {
 	}
 }
 
-// The nodes answer a list at an index at which they meet, so asking one of them again would only cost it work.
+// For a list, the nodes meet at a common index. Asking one of them again would only cause it needless work.
 func TestNoSingleNodeIsAskedAgainForAList(t *testing.T) {
 	for kind, want := range map[cluster.QueryKind]int{cluster.OperationQuery: 1, cluster.ListQuery: 0} {
 		q := readingWith(cluster.Query{Kind: kind}, cluster.Answer{Version: 1}, cluster.Answer{Version: 2})

@@ -22,7 +22,7 @@ func newTestProposer() *Proposer {
 	return NewProposer(cluster.Registration{}, tracker, nil, new(members.Acknowledged), work.NewGroup(), counts, logger)
 }
 
-// TestBatchStates has everything that can happen to a batch happen in every state.
+// TestBatchStates applies every event to a batch in every state.
 func TestBatchStates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newTestProposer()
@@ -98,7 +98,7 @@ func TestRequestOfALostSessionStaysIndeterminate(t *testing.T) {
 	skipped := Replies{Results: []dems.Result{{Code: dems.Unavailable}}}
 	for name, test := range map[string]struct {
 		happens      func(r *batchRun)
-		withoutDoubt dems.Code // the error if no session can have applied the request
+		withoutDoubt dems.Code // the error if no earlier session can have applied the request
 	}{
 		"the front end stops": {(*batchRun).answerStopped, dems.Unavailable},
 		"the nodes skip it":   {func(r *batchRun) { r.answer(r.batch.requests[0], skipped, newTestView(3)) }, dems.OK},

@@ -34,7 +34,7 @@ func TestRangefinder(t *testing.T) {
 	}
 }
 
-// measured is a replica with a round trip, which is unknown if it is 0.
+// measured is a replica that reports a round-trip time. 0 stands for an unknown time.
 type measured struct {
 	cluster.Replica
 	roundTrip time.Duration
@@ -44,7 +44,7 @@ func (m measured) RoundTrip() (time.Duration, bool) { return m.roundTrip, m.roun
 
 func TestRoundTripOfAView(t *testing.T) {
 	for name, test := range map[string]struct {
-		voters []time.Duration // the first leads
+		voters []time.Duration // their round-trip times; the first is the leader
 		want   time.Duration
 	}{
 		"one node":                    {[]time.Duration{3}, 3},
@@ -75,7 +75,7 @@ func TestRoundTripOfAView(t *testing.T) {
 func TestEarlySource(t *testing.T) {
 	const none, far = -1, FarRoundTrip
 	for name, test := range map[string]struct {
-		voters []time.Duration // the first leads
+		voters []time.Duration // their round-trip times; the first is the leader
 		want   int
 	}{
 		"a far leader":                {[]time.Duration{far, 2 * far, 1}, 2},

@@ -14,8 +14,7 @@ import (
 // batchTime is how long a batch takes in these tests.
 const batchTime = 4 * time.Millisecond
 
-// formBatches forms and answers some batches as a session does. It returns their sizes, and how long
-// each was held back.
+// formBatches forms and answers some batches as a session does. It returns their sizes, and how long each was delayed.
 func formBatches(ctx context.Context, q *queue, count int) (sizes []int, held []time.Duration) {
 	var l fillWait
 	for len(sizes) < count && q.wait(ctx) {

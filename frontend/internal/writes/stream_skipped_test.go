@@ -45,7 +45,7 @@ func TestNoCommandOfAStreamRunsTwice(t *testing.T) {
 	}
 }
 
-// answerBatches answers one request with each list of codes. A further request ends the test in a deadlock.
+// answerBatches answers one request for each list of codes. Any additional request fails the test with a deadlock.
 func answerBatches(p *Proposer, batches [][]dems.Code) {
 	for _, codes := range batches {
 		synctest.Wait()

@@ -7,7 +7,7 @@ import (
 )
 
 func TestLeadersDeadline(t *testing.T) {
-	const recentWindow = 2500 * time.Millisecond // of quorum.Slowest
+	const recentWindow = 2500 * time.Millisecond // how long quorum.Slowest remembers a response
 	synctest.Test(t, func(t *testing.T) {
 		s := &suspector{}
 		want := func(deadline time.Duration) {
