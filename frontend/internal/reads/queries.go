@@ -97,8 +97,8 @@ func (r *Reader) browseEvent(ctx context.Context, key dems.EventKey) (dems.Resul
 	browse := dems.Browse{City: key.ID.City, Type: key.Type, TypeName: key.TypeName, Limit: dems.DefaultPage}
 	if feature.Has(r.members.View().Level(), feature.Catalogue) {
 		browse.ID = key.ID
-		// This level has no filter by ID. But a city has at most three events of a type per day, so one page is enough.
 	} else {
+		// This level has no filter by ID. But a city has at most three events of a type per day, so one page is enough.
 		browse.From = key.ID.Date
 		browse.Until = key.ID.Date
 	}
