@@ -6,7 +6,8 @@ import (
 	"dems"
 )
 
-// optionalTimeFields are 0 for no time, else the Unix milliseconds plus 1.
+// optionalTimeFields encodes or decodes a time that may be zero. The zero time is encoded as 0, and any other as its
+// Unix milliseconds plus 1.
 func optionalTimeFields(c *Codec, t *time.Time) {
 	const year10000 = 253_402_300_800_000
 
@@ -21,7 +22,7 @@ func optionalTimeFields(c *Codec, t *time.Time) {
 	}
 }
 
-// HoldFields are those of a hold in results.
+// HoldFields encodes or decodes a hold, as it appears in results.
 func HoldFields(c *Codec, h *dems.Hold) {
 	c.User(&h.Customer)
 	c.Event(&h.Event)
@@ -38,12 +39,13 @@ func HoldFields(c *Codec, h *dems.Hold) {
 	}
 }
 
-// WaitFields are those of a wait in results.
+// WaitFields encodes or decodes a waiting-list entry, as it appears in results.
 func WaitFields(c *Codec, w *dems.Wait) {
 	c.User(&w.Customer)
 	c.Event(&w.Event)
 
-	const partyFollows = dems.MaxWaiting + 1 // is added to the position
+	// Adding partyFollows to the position signals that a party follows, since no real position is that large.
+	const partyFollows = dems.MaxWaiting + 1
 	number := w.Position
 	if w.Party != (dems.Party{}) {
 		number += partyFollows
@@ -57,7 +59,8 @@ func WaitFields(c *Codec, w *dems.Wait) {
 	}
 }
 
-// SeatEffectFields are those of an effect. Only an offer has a time.
+// SeatEffectFields encodes or decodes a side effect on a hold or a waiting-list entry. Expires is included only for the
+// outcome Held, which means that a waiting customer was offered seats.
 func SeatEffectFields(c *Codec, e *dems.SeatEffect) {
 	c.User(&e.Customer)
 	c.Event(&e.Event)
@@ -74,7 +77,7 @@ func SeatEffectFields(c *Codec, e *dems.SeatEffect) {
 	}
 }
 
-// isExtendedView reports whether a view has anything that level 1 lacks.
+// isExtendedView reports whether e uses any of the fields that were added in feature level 2.
 func isExtendedView(e *dems.EventView) bool {
 	return e.Revision != 0 || e.Held != 0 || e.Waiting != 0 || e.Details != nil
 }

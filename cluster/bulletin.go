@@ -2,26 +2,30 @@ package cluster
 
 import "time"
 
-// MaxBulletins is of how many front ends a node keeps the bulletin.
+// MaxBulletins is the maximum number of bulletins that a node keeps, one for each front end.
 const MaxBulletins = 64
 
-// Bulletin is what a front end knows about its server. Nodes pass it on to the other front ends, so that each can show
-// the problems of all. It is in no log, and nothing but the status depends on it.
+// Bulletin is a front end's report about itself and the server that it runs on. Front ends have no connections to each
+// other, so they exchange bulletins through the nodes. That lets each front end show the problems of all of them.
+// Bulletins are not replicated, and affect only the cluster status.
 type Bulletin struct {
-	Problems  []Problem
-	TokenKeys string // a digest of the keys of the cluster's own tokens; "" without authentication
-	Domain    string // for which it orders certificates; "" if it orders none
-	Account   string // a digest of the key with which it orders them
-	// IsPermanent says that the front end is missed when it stops. Others come and go, as in containers.
+	Problems []Problem
+	// TokenKeys, Domain and Account let front ends detect that they are configured differently (see KeysDiffer).
+	TokenKeys string // digest of the token-signing keys; "" if authentication is off
+	Domain    string // the domain for which the front end gets HTTPS certificates by ACME; "" if it gets none
+	Account   string // digest of its ACME account key
+	// IsPermanent is set if the front end is expected to run at all times, so that it is reported as a problem when it
+	// stops. Other front ends, such as those in containers, may stop without notice.
 	IsPermanent bool
 
-	// The node sets the rest.
+	// The node that passes the bulletin on sets the remaining fields: the ID of the front end that posted it, and how
+	// long ago that was.
 
 	FrontEnd string
 	Age      time.Duration
 }
 
-// FrontEndView is the problems of one front end and of its server.
+// FrontEndView lists the problems of one front end and its server, for the cluster status.
 type FrontEndView struct {
 	ID       string   `json:"id"`
 	Problems Problems `json:"problems"`

@@ -6,17 +6,17 @@ import (
 	"dems"
 )
 
-// AppendCatalogue appends the encoding of a catalogue's types, zones and settings.
+// AppendCatalogue appends the encoding of catalogue's event types, time zones and settings to dst.
 func AppendCatalogue(dst []byte, catalogue *dems.Catalogue) []byte {
 	return Append(dst, catalogue, CatalogueFields)
 }
 
-// DecodeCatalogue is the inverse of AppendCatalogue. The catalogue has no cities.
+// DecodeCatalogue is the inverse of AppendCatalogue. The list of cities is not encoded, so it is empty in the result.
 func DecodeCatalogue(data []byte) (dems.Catalogue, error) {
 	return Decode(data, "catalogue", CatalogueFields)
 }
 
-// CatalogueFields are the types, the zones and the settings.
+// CatalogueFields encodes or decodes the event types, time zones and settings of catalogue.
 func CatalogueFields(c *Codec, catalogue *dems.Catalogue) {
 	List(c, &catalogue.Types, dems.MaxTypes, 4, namedTypeFields)
 	List(c, &catalogue.Zones, dems.MaxCities, 5, cityZoneFields)
@@ -36,7 +36,8 @@ func cityZoneFields(c *Codec, zone *dems.CityZone) {
 	nameFields(c, &zone.Zone, dems.MaxZoneBytes)
 }
 
-// settingsFields are closeAtEnd and closeWhenOver, each after a mark and only if it is set, and the monthly limit.
+// settingsFields encodes or decodes settings. CloseAtEnd and CloseWhenOver were added in later feature levels, so each
+// is present only if it is not nil, and is then preceded by a mark (see markFields). The monthly limit always follows.
 func settingsFields(c *Codec, settings *dems.Settings) {
 	if markFields(c, deskMark, settings.CloseAtEnd != nil) {
 		c.Flag(pointee(c, &settings.CloseAtEnd))
@@ -47,7 +48,8 @@ func settingsFields(c *Codec, settings *dems.Settings) {
 	optionalIntegerFields(c, &settings.MonthlyLimit, dems.MaxMonthlyLimit)
 }
 
-// optionalIntegerFields are 0 for nil, else the value plus 1.
+// optionalIntegerFields encodes or decodes an optional number from 0 to limit. Nil is encoded as 0, and any number as
+// that number plus 1.
 func optionalIntegerFields[T int | uint32](c *Codec, value **T, limit int) {
 	var number T
 	if *value != nil {

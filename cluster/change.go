@@ -14,7 +14,7 @@ import (
 	"dems/internal/feature"
 )
 
-// ErrNewer means that data was written at a level that this program does not know.
+// ErrNewer means that data was written at a feature level that this binary does not support.
 var ErrNewer = errors.New("a newer version of DEMS has written it: use that version")
 
 // ChangeKind says what a Change does.
@@ -22,21 +22,23 @@ type ChangeKind uint8
 
 // The kinds of change. Their numbers are part of the format of entries: append, never renumber.
 const (
-	Raise      ChangeKind = 1 // raises the level, and gives the cluster an ID if it has none
-	PutNode    ChangeKind = 2 // adds a node, or gives it another address
+	Raise      ChangeKind = 1 // raises the feature level, and assigns the cluster an ID if it has none
+	PutNode    ChangeKind = 2 // adds a node, or changes its address
 	RemoveNode ChangeKind = 3
 	PutCity    ChangeKind = 4 // adds a city, or renames it
 
 	TrimHistory ChangeKind = 5 // drops the oldest history
 
-	PutZone     ChangeKind = 6 // gives a city a time zone; with a name it is PutCity, too
+	PutZone     ChangeKind = 6 // sets a city's time zone; if City.Name is set, it also acts as PutCity
 	PutSettings ChangeKind = 7
 
-	PutOffsets ChangeKind = 8 // replaces the offsets of all time zones; only the leader itself orders it
+	PutOffsets ChangeKind = 8 // replaces the UTC offsets of all time zones; only the leader proposes it
 )
 
-// Change is an operator's change of the topology, the history or the settings. Repeating it has no further
-// effect.
+// Change is an administrative change to the topology, the history or the settings. It is unrelated to dems.Change,
+// which is an item in the change feed. Applying the same Change twice has the same effect as applying it once.
+//
+// The comment on each field lists the kinds that use it.
 type Change struct {
 	Kind    ChangeKind
 	Node    NodeID         // PutNode, RemoveNode
@@ -44,52 +46,56 @@ type Change struct {
 	City    dems.NamedCity // PutCity, PutZone
 	Before  time.Time      // TrimHistory: segments whose facts are all earlier are dropped
 
-	Zone     string        // PutZone: its name in the tz database
+	Zone     string        // PutZone: the zone's name in the tz database
 	Settings dems.Settings // PutSettings
-	// KeepsLimit makes PutSettings ignore Settings.MonthlyLimit.
+	// KeepsLimit makes PutSettings ignore Settings.MonthlyLimit and keep the current limit. It is needed because a nil
+	// MonthlyLimit means "no limit", whereas nil in the other settings means "unchanged".
 	KeepsLimit bool
 	Offsets    []ZoneOffsets // PutOffsets
 
-	// The leader fills in the rest, but for the Level that an operator asks for.
+	// The leader sets the remaining fields, except that a request may specify Level.
 
-	By      string // "" if the cluster is being founded
+	By      string // who requested the change; "" while the cluster is being bootstrapped
 	Time    time.Time
-	Level   Level  // Raise; 0 in a request: the highest that the asking server knows
+	Level   Level  // Raise; in a request, 0 means the highest level that the requesting server supports
 	Cluster ID     // Raise
-	Sites   []Site // Raise: the nodes with the addresses that the leader knows
+	Sites   []Site // Raise: the nodes, with the addresses that the leader has for them
 
-	// Secret is random, and belongs in no log. The codes of tickets are made with that of the Raise to level 3,
-	// and in a restored cluster with that of the Raise that gives it its ID. Lower levels do not encode it.
+	// Secret is a random value from which the key for ticket codes is derived, so it must never be printed. The state
+	// machine uses the Secret of the Raise to level 3 and, in a restored cluster, that of the Raise that assigns the
+	// new cluster ID. A Raise to a level below 3 does not encode it.
 	Secret [16]byte
 
-	// A Raise that gives the cluster its ID also says which history the cluster begins without.
+	// The Raise that assigns the cluster's ID also lists the history that the cluster starts without, for example
+	// because it was missing from the backup that the cluster was restored from.
 
 	KeepFrom uint64      // sealed segments with a lower number are dropped; 0 drops none
-	LostLogs []dems.City // the level-1 records of these cities are dropped
+	LostLogs []dems.City // the city log records from level 1 are dropped for these cities
 }
 
-// Changed is the leader's answer to a change.
+// Changed is the leader's response to a Change.
 type Changed struct {
-	Index   uint64    // of a topology that has the change
+	Index   uint64    // the Topology.Index of a topology that includes the change
 	Created bool      // the node or the city is new
-	Code    dems.Code // why the change was refused; OK if it was made
-	Detail  string    // for people: of a refusal, or why a trim has stopped early
+	Code    dems.Code // why the change was rejected; OK if it was applied
+	Detail  string    // a message that explains a rejection, or why a trim stopped early
 	Trimmed Trimmed   // TrimHistory
 }
 
-// Refusef returns the answer to a change that is refused.
+// Refusef returns the response to a rejected change, with code and a formatted Detail.
 func Refusef(code dems.Code, format string, arguments ...any) Changed {
 	return Changed{Code: code, Detail: fmt.Sprintf(format, arguments...)}
 }
 
-// Changer is a Replica that changes the topology.
+// Changer is implemented by a Replica that accepts a Change.
 type Changer interface {
-	// Change checks a change and orders it. It returns before a node has joined or left. Leader
-	// only. A node of an older version answers BadRequest.
+	// Change validates change and adds it to the Raft log. If it adds or removes a node, Change returns without waiting
+	// for that node to join or leave. Only the leader can carry it out. A node whose version lacks this method returns
+	// BadRequest.
 	Change(ctx context.Context, change Change) (Changed, error)
 }
 
-// Check returns an error for people if the parameters of a change are malformed.
+// Check returns an error if the parameters of c are malformed. The message is meant for the operator.
 func (c *Change) Check() error {
 	if (c.Kind == PutNode || c.Kind == RemoveNode) && !ValidName(string(c.Node)) {
 		return fmt.Errorf("node ID %.64q: use 1 to 32 of a-z, 0-9 and hyphen, beginning with a letter", c.Node)
@@ -115,12 +121,12 @@ func (c *Change) Check() error {
 	return fmt.Errorf("a change of the unknown kind %d", c.Kind)
 }
 
-// namesClosing reports whether a PutSettings has one of the settings that close sales.
+// namesClosing reports whether a PutSettings includes one of the settings that close sales.
 func (c *Change) namesClosing() bool {
 	return c.Settings.CloseWhenOver != nil || c.Settings.CloseAtEnd != nil
 }
 
-// Needs returns the level that a program has to know to apply the change.
+// Needs returns the feature level that a binary must support to apply the change.
 func (c *Change) Needs() Level {
 	if c.Kind == PutOffsets || c.Kind == PutSettings && c.Settings.CloseAtEnd != nil {
 		return Level(feature.ShowEnds.Level())
@@ -134,8 +140,8 @@ func (c *Change) Needs() Level {
 	return max(Level(feature.Topology.Level()), c.Level)
 }
 
-// zoneName matches what may be the name of a time zone. Whether it is one depends on the tz database, so
-// front ends decide that, and the state machine does not.
+// zoneName matches the syntax of a time zone's name. Whether the zone exists depends on the tz database, which can
+// differ between nodes. Front ends therefore check that, and the state machine checks only the syntax.
 var zoneName = regexp.MustCompile(`^[A-Za-z][\w+-]*(/[\w+-]+)*$`)
 
 func checkZone(city dems.NamedCity, zone string) error {
@@ -151,7 +157,7 @@ func checkZone(city dems.NamedCity, zone string) error {
 // hostAndPort matches a name, an IPv4 address or an IPv6 address in brackets, and a port.
 var hostAndPort = regexp.MustCompile(`^([\w.-]+|\[[\w:.%-]+\]):(\w+)$`)
 
-// checkAddress returns an error unless other servers could dial an address.
+// checkAddress returns an error unless address is a HOST:PORT that other servers could dial.
 func checkAddress(address string) error {
 	parts := hostAndPort.FindStringSubmatch(address)
 	if parts == nil || len(address) > MaxNameBytes {
@@ -190,7 +196,7 @@ func checkCity(city dems.NamedCity) error {
 	return err
 }
 
-// ChangeFields are those of a change, in entries and requests.
+// ChangeFields encodes or decodes a change, in a log entry or in a request to a node.
 func ChangeFields(c *Codec, change *Change) {
 	Byte(c, &change.Kind)
 	Text(c, &change.By, MaxNameBytes)
@@ -234,14 +240,15 @@ func ChangeFields(c *Codec, change *Change) {
 	}
 }
 
-// LevelOfEntry returns the level that a program has to know to decode and apply an entry, provided that
-// it has applied those before.
+// LevelOfEntry returns the feature level that a binary must support to decode and apply the encoded entry in data,
+// assuming that it could apply all earlier entries. It need not examine the commands of a batch: they take effect only
+// at a level that an earlier Raise has already required.
 func LevelOfEntry(data []byte) Level {
 	switch {
 	case len(data) < 2:
 		return Level1
 	case EntryKind(data[1]) == ChangeEntry:
-		entry, _ := DecodeEntry(data) // the state machine reports what is malformed
+		entry, _ := DecodeEntry(data) // the state machine reports a malformed entry when it applies it
 		return entry.Change.Needs()
 	case data[0] == saltedVersion:
 		return Level4
@@ -251,5 +258,5 @@ func LevelOfEntry(data []byte) Level {
 	return Level1
 }
 
-// IsChange reports whether an entry is a Change, without decoding it.
+// IsChange reports whether the encoded entry in data is a Change, without decoding it.
 func IsChange(data []byte) bool { return len(data) > 1 && EntryKind(data[1]) == ChangeEntry }

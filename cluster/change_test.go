@@ -113,7 +113,7 @@ func TestLevelOfEntry(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		entry, want := drawEntry(t), cluster.Level1
 		if entry.Kind == cluster.ChangeEntry {
-			want = max(cluster.Level2, entry.Change.Level) // a folder is marked before it stores a raise
+			want = max(cluster.Level2, entry.Change.Level) // the data directory records the level before it stores a raise
 		}
 		if entry.Change.Kind >= cluster.PutZone {
 			want = cluster.Level3

@@ -11,8 +11,8 @@ import (
 	"dems"
 )
 
-// AppendCityRecord appends the line that city logs have for a fact: a JSON object and a line feed.
-// Lines are no part of the state, so their wording may change.
+// AppendCityRecord appends the city log line for f to dst: a JSON object and a line feed. These lines are generated
+// from the history and are not part of the replicated state, so their wording may change between versions.
 func AppendCityRecord(dst []byte, f *Fact) []byte {
 	if f.Timed == "" {
 		return AppendOperationRecord(dst, &f.Command, &f.Result)
@@ -43,7 +43,7 @@ func AppendCityRecord(dst []byte, f *Fact) []byte {
 	return append(dst, " left the waiting list.\"}}\n"...)
 }
 
-// appendExpiredOrder appends the end of the line for the expiry of an order.
+// appendExpiredOrder completes the line that records the expiry of order.
 func appendExpiredOrder(dst []byte, order *dems.Order) []byte {
 	dst = append(append(dst, `,"orderID":"`...), order.ID...)
 	dst = append(append(dst, `","status":"completed","response":{"outcome":"`...), dems.Released.String()...)
@@ -52,19 +52,22 @@ func appendExpiredOrder(dst []byte, order *dems.Order) []byte {
 	return append(dst, " has expired.\"}}\n"...)
 }
 
-// AppendOperationRecord appends the line that city logs have for an operation, which may be a read.
-// The member "seq" is result.Sequence. Parameters that are not well-formed, which only a refusal for
-// the syntax can have, are left out.
+// AppendOperationRecord appends the city log line for command and its result to dst. The command may be a read. The
+// JSON field "seq" is result.Sequence. Malformed parameters are omitted; they occur only in commands that were rejected
+// for their syntax.
 func AppendOperationRecord(dst []byte, command *dems.Command, result *dems.Result) []byte {
 	word := func(dst []byte, command *dems.Command, r *dems.Result) []byte { return r.AppendText(dst, command) }
 	return AppendWordedRecord(dst, command, result, word)
 }
 
-// Wording appends the sentence for a command and its result. It has nothing that JSON escapes.
+// Wording appends a sentence that describes command and its result to dst. The sentence is not escaped, so it must not
+// contain any character that needs escaping in JSON.
 type Wording func(dst []byte, command *dems.Command, result *dems.Result) []byte
 
-// AppendWordedRecord is AppendOperationRecord with other sentences. Digests of level 1 cover what it
-// appends for the commands of level 1.
+// AppendWordedRecord is like AppendOperationRecord, but calls word to produce the sentence.
+//
+// At feature level 1, the state digest includes the city log lines. The output for commands of that level must
+// therefore never change.
 func AppendWordedRecord(dst []byte, command *dems.Command, result *dems.Result, word Wording) []byte {
 	dst = appendRecordHead(dst, command.Op.String(), command, result.Sequence)
 
@@ -88,7 +91,7 @@ func AppendWordedRecord(dst []byte, command *dems.Command, result *dems.Result, 
 	}
 
 	if len(result.Tickets) > 0 && result.Tickets[0].TicketType != "" && command.Op.Parameters().Has(dems.ParamTicket) {
-		dst, _ = jsontext.AppendQuote(append(dst, `"ticketType":`...), result.Tickets[0].TicketType) // it replaces what is not UTF-8
+		dst, _ = jsontext.AppendQuote(append(dst, `"ticketType":`...), result.Tickets[0].TicketType) // invalid UTF-8 is replaced
 		dst = append(dst, ',')
 	}
 
@@ -96,7 +99,7 @@ func AppendWordedRecord(dst []byte, command *dems.Command, result *dems.Result, 
 	return append(dst, "\"}}\n"...)
 }
 
-// appendRecordHead appends the members that every line begins with.
+// appendRecordHead appends the JSON fields that every line begins with.
 func appendRecordHead(dst []byte, op string, command *dems.Command, sequence uint64) []byte {
 	dst = append(dst, `{"time":"`...)
 	dst = appendRecordTime(dst, command.Time)
@@ -111,8 +114,8 @@ func appendRecordHead(dst []byte, op string, command *dems.Command, sequence uin
 	return dst
 }
 
-// appendRecordTime appends a time in the layout "2006-01-02T15:04:05.000Z". Package time is several times
-// faster for RFC 3339 than for that.
+// appendRecordTime appends t in the layout "2006-01-02T15:04:05.000Z". It adds the milliseconds itself, because package
+// time formats time.RFC3339 several times faster than a custom layout.
 func appendRecordTime(dst []byte, t time.Time) []byte {
 	dst = t.UTC().AppendFormat(dst, time.RFC3339)
 	dst = dst[:len(dst)-len("Z")]
@@ -121,7 +124,8 @@ func appendRecordTime(dst []byte, t time.Time) []byte {
 	return append(dst, '.', '0'+byte(ms/100), '0'+byte(ms/10%10), '0'+byte(ms%10), 'Z')
 }
 
-// appendKey appends a valid idempotency key as a JSON string. It is visible ASCII, so Go quotes it as JSON does.
+// appendKey appends a valid idempotency key as a JSON string. Such a key consists of visible ASCII characters, which Go
+// and JSON quote in the same way.
 func appendKey(dst []byte, key string) []byte {
 	if strings.Contains(key, `"`) || strings.Contains(key, `\`) {
 		return strconv.AppendQuote(dst, key)
@@ -136,9 +140,9 @@ func appendUser(dst []byte, name string, user dems.UserID) []byte {
 	return append(user.AppendText(append(dst, name...)), '"')
 }
 
-// AppendCities appends the cities whose logs have a record of the fact, each once. Without orders they
-// number at most three. An order is in the log of each city where it has or loses seats, and a ticket in
-// that of its event.
+// AppendCities appends to dst the cities whose logs record f, without duplicates. There are at most three, unless f
+// concerns orders. An order is recorded in each city where it has or loses seats, and a change to a ticket is recorded
+// in the city of the ticket's event.
 func (f *Fact) AppendCities(dst []dems.City) []dems.City {
 	command, start := &f.Command, len(dst)
 	switch f.Timed {
@@ -165,15 +169,15 @@ func (f *Fact) AppendCities(dst []dems.City) []dems.City {
 	return dst
 }
 
-// InCity reports whether a city's log has a record of the fact.
+// InCity reports whether the log of city records f.
 func (f *Fact) InCity(city dems.City) bool {
 	var buffer [3]dems.City
 	return slices.Contains(f.AppendCities(buffer[:0]), city)
 }
 
-// AppendOperationCities appends the cities whose logs have a record of a valid user's command: the
-// user's and those of the events that the command names, each once. A request refused for its syntax
-// is recorded in the user's city only. code is the result's.
+// AppendOperationCities appends to dst the cities whose logs record command, without duplicates: the city of the user,
+// who must be valid, and the cities of the events or the seating plan that command refers to. code is the code of the
+// result. If it is a syntax error, the command is recorded only in the user's city.
 func AppendOperationCities(dst []dems.City, command *dems.Command, code dems.Code) []dems.City {
 	home, start := command.By.City, len(dst)
 	if code >= dems.MalformedRequest && code <= dems.InvalidIdempotencyKey {
@@ -198,7 +202,7 @@ func AppendOperationCities(dst []dems.City, command *dems.Command, code dems.Cod
 	return dst
 }
 
-// appendDistinct appends those cities that dst does not have from start on.
+// appendDistinct appends each of cities that is not yet in dst[start:].
 func appendDistinct(dst []dems.City, start int, cities ...dems.City) []dems.City {
 	for _, city := range cities {
 		if !slices.Contains(dst[start:], city) {

@@ -11,31 +11,37 @@ import (
 // ErrMalformed is wrapped by every error of a Codec.
 var ErrMalformed = errors.New("malformed")
 
-// Codec writes a binary form or reads one. Each form has one function that names its fields in
-// order and serves both ways, so writer and reader cannot differ. Integers are unsigned varints
-// unless it says otherwise; a text is its length and its bytes. docs/internals/formats.md draws the forms.
+// Codec either encodes values (a writer) or decodes them (a reader). Each encoded type has one function, by convention
+// named ...Fields, that passes pointers to its fields to the Codec in order. A writer appends the values that they
+// point to, and a reader stores the decoded values there. Since the same function serves both directions, the encoder
+// and the decoder cannot disagree.
 //
-// A codec reads exactly what a codec writes, and allocates at most a small multiple of its data.
-// After an error it reads only zeros, so callers check once, at the end. Values that are read have
-// to be zero before.
+// Unless stated otherwise, integers are unsigned varints, and a text is its length followed by its bytes.
+// docs/internals/formats.md describes all encodings.
+//
+// A reader accepts only what a writer produces, and allocates at most a small multiple of the size of its input. The
+// values that it decodes into must be zero beforehand. After an error, it decodes only zeros, so callers need to check
+// for an error only once, at the end.
 type Codec struct {
-	Sender NodeID // of what is read, as its certificate says
-	// Extended says that both ends of a connection know level 2, so replies have its fields.
+	Sender NodeID // the node that sent the data being decoded, according to its certificate; see From
+	// Extended is set if both ends of the connection support feature level 2. Replies then include the fields that were
+	// added in that level.
 	Extended bool
-	// Protocol is the highest level that both ends of a connection know. Replies have its fields.
+	// Protocol is the highest feature level that both ends of the connection support. Replies include the fields that
+	// were added up to that level.
 	Protocol Level
 	data     []byte // written so far, or left to read
 	reading  bool
-	err      error // the first one
+	err      error // the first error
 }
 
 // NewWriter returns a codec that appends to dst.
 func NewWriter(dst []byte) *Codec { return &Codec{data: dst} }
 
-// NewReader returns a codec that reads data. Bytes returns parts of data, not copies.
+// NewReader returns a codec that decodes data. Byte slices that it decodes share memory with data.
 func NewReader(data []byte) *Codec { return &Codec{data: data, reading: true} }
 
-// Reading reports whether the codec reads.
+// Reading reports whether c decodes, rather than encodes.
 func (c *Codec) Reading() bool { return c.reading }
 
 // Data returns what was written so far, or what is left to read.
@@ -44,20 +50,21 @@ func (c *Codec) Data() []byte { return c.data }
 // Err returns the first error so far.
 func (c *Codec) Err() error { return c.err }
 
-// Finish returns the first error. Data that was not read is one, too.
+// Finish returns the first error. For a reader, it is also an error if any data is left.
 func (c *Codec) Finish() error {
 	c.Check(!c.reading || len(c.data) == 0, "trailing data")
 	return c.err
 }
 
-// Check records an error unless a condition holds. It does not change what a codec writes.
+// Check records an error with the description what if condition is false. A writer continues to write after an error.
 func (c *Codec) Check(condition bool, what string) {
 	if !condition {
 		c.fail(what)
 	}
 }
 
-// fail records an error, unless there is one. It is apart from Check so that the compiler inlines that.
+// fail records an error, unless one is recorded already. It is a separate function so that Check is small enough for
+// the compiler to inline.
 func (c *Codec) fail(what string) {
 	if c.err != nil {
 		return
@@ -79,14 +86,15 @@ func (c *Codec) next(count int) []byte {
 	return value
 }
 
-// From is for the field that names the sender. It is not sent: the certificate is believed.
+// From handles a field that holds the ID of the sending node. A writer writes nothing, and a reader sets *node to
+// c.Sender. The ID thus comes from the sender's certificate, so a node cannot claim to be another.
 func (c *Codec) From(node *NodeID) {
 	if c.reading {
 		*node = c.Sender
 	}
 }
 
-// Fixed is for bytes whose number both sides know.
+// Fixed encodes or decodes exactly len(value) bytes, without a length prefix.
 func (c *Codec) Fixed(value []byte) {
 	if c.reading {
 		copy(value, c.next(len(value)))
@@ -95,13 +103,13 @@ func (c *Codec) Fixed(value []byte) {
 	}
 }
 
-// Uint is for any number.
+// Uint encodes or decodes a number as a varint. A reader accepts only the shortest encoding of each number.
 func (c *Codec) Uint(value *uint64) {
 	if !c.reading {
 		c.data = binary.AppendUvarint(c.data, *value)
 		return
 	}
-	if len(c.data) > 0 && c.data[0] < 0x80 { // most numbers are small, and after an error there is no data
+	if len(c.data) > 0 && c.data[0] < 0x80 { // fast path for one byte; after an error, c.data is empty
 		*value, c.data = uint64(c.data[0]), c.data[1:]
 		return
 	}
@@ -113,18 +121,18 @@ func (c *Codec) Uint(value *uint64) {
 	}
 }
 
-// Uints is for several numbers.
+// Uints calls Uint for each of values.
 func (c *Codec) Uints(values ...*uint64) {
 	for _, value := range values {
 		c.Uint(value)
 	}
 }
 
-// Bytes is for at most limit bytes after their length. Bytes that are read are part of the codec's
-// data.
+// Bytes encodes or decodes up to limit bytes, preceded by their length. The decoded slice shares memory with the
+// reader's input.
 func (c *Codec) Bytes(value *[]byte, limit int) { Text(c, value, limit) }
 
-// Flag is for one byte, 0 or 1.
+// Flag encodes or decodes a boolean as one byte, 0 or 1.
 func (c *Codec) Flag(value *bool) {
 	number := byte(0)
 	if *value {
@@ -137,7 +145,7 @@ func (c *Codec) Flag(value *bool) {
 	}
 }
 
-// Time is for a time in Unix milliseconds. Times before 1970 become 0.
+// Time encodes or decodes a time as Unix milliseconds. A time before 1970 is encoded as 0.
 func (c *Codec) Time(value *time.Time) {
 	milliseconds := uint64(max(0, value.UnixMilli()))
 	c.Uint(&milliseconds)
@@ -147,19 +155,19 @@ func (c *Codec) Time(value *time.Time) {
 	}
 }
 
-// Node is for a node's ID, which must be valid.
+// Node encodes or decodes a node ID, which must be valid.
 func (c *Codec) Node(value *NodeID) {
 	c.AnyNode(value)
 	c.Check(*value != "", "invalid node ID")
 }
 
-// AnyNode is for a node's ID, or "".
+// AnyNode is like Node, but also accepts "".
 func (c *Codec) AnyNode(value *NodeID) {
 	Text(c, value, MaxNameBytes)
 	c.Check(*value == "" || ValidName(string(*value)), "invalid node ID")
 }
 
-// Byte is for a number that takes one byte.
+// Byte encodes or decodes a number as one byte.
 func Byte[T ~uint8](c *Codec, value *T) {
 	if !c.reading {
 		c.data = append(c.data, byte(*value))
@@ -168,7 +176,7 @@ func Byte[T ~uint8](c *Codec, value *T) {
 	}
 }
 
-// Text is for a text of at most limit bytes.
+// Text encodes or decodes a string or byte slice of at most limit bytes, preceded by its length.
 func Text[T ~string | ~[]byte](c *Codec, value *T, limit int) {
 	count := len(*value)
 	Integer(c, &count, limit)
@@ -179,9 +187,9 @@ func Text[T ~string | ~[]byte](c *Codec, value *T, limit int) {
 	}
 }
 
-// Integer is for a number from 0 to limit.
+// Integer encodes or decodes a number from 0 to limit, as a varint.
 func Integer[T ~int | ~int64 | ~uint8 | ~uint32](c *Codec, value *T, limit int) {
-	number := uint64(*value) // a negative one becomes very large
+	number := uint64(*value) // a negative value becomes very large, and fails the check below
 	c.Uint(&number)
 	c.Check(number <= uint64(limit), "too large")
 	if c.reading && c.err == nil {
@@ -189,8 +197,11 @@ func Integer[T ~int | ~int64 | ~uint8 | ~uint32](c *Codec, value *T, limit int) 
 	}
 }
 
-// List is for at most limit elements that have at least size bytes each. An empty list is read as
-// nil. No memory is allocated for elements that cannot be there.
+// List encodes or decodes a list of at most limit elements: their number, and then each one, using the function
+// element. An empty list is decoded as nil.
+//
+// size is a lower bound for the encoded size of an element, in bytes. A reader uses it to reject a count that the
+// remaining data cannot hold, before it allocates the list.
 func List[T any](c *Codec, list *[]T, limit, size int, element func(*Codec, *T)) {
 	count := len(*list)
 	Integer(c, &count, limit)
@@ -211,18 +222,19 @@ func List[T any](c *Codec, list *[]T, limit, size int, element func(*Codec, *T))
 	}
 }
 
-// sampledElements is after how many elements a writer makes room for the rest of a list, and a little more.
-// Appending alone would copy a long list five times over.
+// sampledElements is the number of list elements after which a writer grows its buffer for the rest of the list. It
+// assumes the average size so far, plus a small margin. Letting append grow the buffer would copy about five times the
+// size of a long list.
 const sampledElements = 1024
 
-// Append appends the binary form of a value, given the function for its fields.
+// Append appends the encoding of value to dst. The function fields defines the encoding.
 func Append[T any](dst []byte, value *T, fields func(*Codec, *T)) []byte {
 	c := NewWriter(dst)
 	fields(c, value)
 	return c.data
 }
 
-// Decode is the inverse of Append. The text in what describes the value in errors.
+// Decode is the inverse of Append. Its errors begin with what, which should describe the value.
 func Decode[T any](data []byte, what string, fields func(*Codec, *T)) (value T, err error) {
 	c := NewReader(data)
 	fields(c, &value)

@@ -43,8 +43,8 @@ func TestReaderReturnsZerosAfterAnError(t *testing.T) {
 	}
 }
 
-// TestWriterContinuesAfterAnError shows that a failed check does not change what is written.
-// Callers ask for the error.
+// TestWriterContinuesAfterAnError shows that a failed check does not change what is written, so callers must check the
+// error.
 func TestWriterContinuesAfterAnError(t *testing.T) {
 	c, name := cluster.NewWriter([]byte("x")), "abc"
 	cluster.Text(c, &name, 2)

@@ -7,8 +7,8 @@ import (
 	"dems/internal/field"
 )
 
-// CommandFields are the common fields of all commands, then the parameters of the operation. The
-// command is not checked; Cities.Check does that.
+// CommandFields encodes or decodes a command: the fields that all commands have, the parameters of its operation, and
+// possibly an extension (see extendedOp). It does not validate the command; dems.Cities.Check does that.
 func CommandFields(c *Codec, command *dems.Command) {
 	first := uint8(command.Op)
 	if !c.reading && command.Extensions() != 0 {
@@ -24,7 +24,8 @@ func CommandFields(c *Codec, command *dems.Command) {
 	c.User(&command.By)
 	Text(c, &command.Key, dems.MaxKeyBytes)
 
-	// An ID is encoded with its type. A type without an ID takes the same eight bytes.
+	// The loop skips event IDs, because the parameter for an event's type encodes the whole dems.EventKey, including
+	// the ID. It does so even for operations that take only a type.
 	const ids = 1<<dems.ParamEventID | 1<<dems.ParamNewEventID | 1<<dems.ParamOldEventID
 	for p := range (command.Op.Parameters() &^ extensionParameters &^ ids).All() {
 		parameterFields(c, command, p)
@@ -36,11 +37,11 @@ func CommandFields(c *Codec, command *dems.Command) {
 	}
 }
 
-// parameterFields encode a parameter by the type of its field.
+// parameterFields encodes or decodes the parameter p of command. The Go type of its field determines the encoding.
 func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 	switch value := command.Field(p).(type) {
 	case *dems.UserID:
-		userFields(c, value, command.By.Name) // most users ask for themselves
+		userFields(c, value, command.By.Name) // the customer is usually the user who sent the command
 	case *dems.EventKey:
 		c.Event(value)
 	case *dems.BookingPolicy:
@@ -55,6 +56,7 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 		}
 		Integer(c, value, largest(p))
 	case *uint64:
+		// The ticket number was added to checkIn later, so extensionFields handles it for that operation.
 		if isExtension := p == dems.ParamTicket && command.Op == dems.CheckIn; !isExtension {
 			c.Uint(value)
 		}
@@ -77,7 +79,8 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 	}
 }
 
-// CapacityFields are a capacity, and whether it follows. One that does not has the bytes of level 1.
+// CapacityFields encodes or decodes an event's capacity, and whether that capacity is automatic (follows). An automatic
+// capacity is preceded by a mark, so a fixed one keeps the encoding that it had at feature level 1.
 func CapacityFields(c *Codec, capacity *uint32, follows *bool) {
 	if markFields(c, splitMark, *follows) && c.reading {
 		*follows = true
@@ -85,7 +88,8 @@ func CapacityFields(c *Codec, capacity *uint32, follows *bool) {
 	Integer(c, capacity, dems.MaxCapacity)
 }
 
-// largest returns the limit of a number in the stored format. Cities.Check may have a lower one.
+// largest returns the largest value of the parameter p that can be encoded. dems.Cities.Check may enforce a lower
+// limit.
 func largest(p dems.Parameter) int {
 	switch p {
 	case dems.ParamLimit:
@@ -96,16 +100,21 @@ func largest(p dems.Parameter) int {
 	return math.MaxInt32
 }
 
-// extendedOp is set in the first byte of a command that has extensionParameters. Without it a
-// command has the bytes of level 1, so the fingerprints of stored keys stay valid.
+// extendedOp is a bit in the first byte of a command. It is set if the command is extended, which means that it uses a
+// parameter that was added to its operation in a later feature level. Those parameters follow the others, in an
+// extension.
+//
+// A command that uses none of them thus keeps its original encoding. That matters because the state stores a
+// fingerprint of the encoded command with each idempotency key, and a retry must have the same fingerprint.
 const extendedOp = 0x80
 
-// extensionParameters are those that only an extended command has.
+// extensionParameters are the parameters that are encoded in a command's extension.
 const extensionParameters = field.Parameters | dems.PreconditionParameters | 1<<dems.ParamTo |
 	1<<dems.ParamSeats | 1<<dems.ParamCategory | 1<<dems.ParamState | 1<<dems.ParamPlaces | 1<<dems.ParamApart |
 	1<<dems.ParamFromOrder | 1<<dems.ParamDrawing | 1<<dems.ParamVersion | 1<<dems.ParamOverLimit
 
-// The flags in the first byte of an extension. Level 2 has only the first.
+// The flags in the first byte of an extension. mustExist and onlyHeld are the values of Command.If.Exists and
+// Command.OnlyHeld, and the others say which optional fields follow. Feature level 2 has only mustExist.
 const (
 	mustExist byte = 1 << iota
 	hasTarget
@@ -119,7 +128,7 @@ const (
 
 // CommandBytes returns an upper bound for the encoded size of a command.
 func CommandBytes(command *dems.Command) int {
-	const fixed = 128 // all that is no text, and the lengths of the texts
+	const fixed = 128 // covers all fields other than texts, and the length prefixes of the texts
 
 	size := fixed + len(command.Key) + len(command.Label) + len(command.Places) + len(command.Place) + nameBytes(command)
 	if from := command.FromOrder; from != nil {
@@ -134,7 +143,7 @@ func CommandBytes(command *dems.Command) int {
 	return size
 }
 
-// extensionFields follow the parameters of an extended command.
+// extensionFields encodes or decodes the extension, which follows the other parameters of an extended command.
 func extensionFields(c *Codec, command *dems.Command) {
 	var flags byte
 	if command.If.Exists {
@@ -197,7 +206,8 @@ func extensionFields(c *Codec, command *dems.Command) {
 		c.Uint(&command.Version)
 		c.Check(command.Version != 0, "an empty version")
 	}
-	if command.Op == dems.PutPlan && command.Plan != nil { // it has no other extension, so it needs no flag
+	// putPlan is extended only if it has a drawing, so the drawing needs no flag.
+	if command.Op == dems.PutPlan && command.Plan != nil {
 		wrappedDrawingFields(c, &command.Plan.Drawing)
 	}
 

@@ -10,17 +10,20 @@ import (
 	"dems/internal/field"
 )
 
-// An encoding with a field after the first eight begins with a mark. Without one it has the bytes of
-// level 2. A mark reads as a title of 16,383 bytes, so no other encoding begins with it.
+// Feature level 2 has eight event details (title, venue and so on), and uses one byte to say which of them follow. An
+// encoding that includes a detail from a later level needs another layout, and begins with one of these marks.
+//
+// In the layout of level 2, either mark would announce a title of 16,383 bytes. That is longer than any valid title, so
+// no encoding in that layout begins with a mark.
 var (
 	detailsMark = []byte{1, 0xff, 0x7f}
 	captionMark = detailsMark[1:]
 )
 
-// detailSet says which fields an encoding has, by their numbers.
+// detailSet says which details an encoding includes. It is indexed like field.Table.
 type detailSet [field.Count]bool
 
-// setOf returns the fields for whose parameters a condition holds.
+// setOf returns the set of details for whose parameter has returns true.
 func setOf(has func(dems.Parameter) bool) (set detailSet) {
 	for n := range set {
 		set[n] = has(dems.Parameter(field.Table[n].Parameter))
@@ -28,7 +31,8 @@ func setOf(has func(dems.Parameter) bool) (set detailSet) {
 	return set
 }
 
-// patchBytes returns an upper bound for the texts of a patch, and for all of its later fields.
+// patchBytes returns an upper bound for the bytes that patch adds to an encoded command: its texts, and the details
+// after the first eight. The constant in CommandBytes covers the rest.
 func patchBytes(patch *dems.Patch) (size int) {
 	size = len(patch.Details.Categories) + len(patch.Details.Plan) + len(patch.Details.Blocked) + len(patch.Details.TicketTypes)
 	for n := range field.Table {
@@ -43,7 +47,8 @@ func patchBytes(patch *dems.Patch) (size int) {
 	return size
 }
 
-// patchFields say which details change, and then have their new values. The patch is nil if none does.
+// patchFields encodes or decodes a patch: the set of details that it changes, and then their new values. A nil patch
+// changes none.
 func patchFields(c *Codec, patch **dems.Patch) {
 	var d dems.Details
 	if *patch != nil {
@@ -65,7 +70,7 @@ func patchFields(c *Codec, patch **dems.Patch) {
 	*patch = dems.NewPatch(d, changed...)
 }
 
-// DetailsFields say which details are set, and then have those.
+// DetailsFields encodes or decodes d: the set of details that are not empty, and then their values.
 func DetailsFields(c *Codec, d *dems.Details) {
 	var set detailSet
 	if !c.reading {
@@ -76,7 +81,7 @@ func DetailsFields(c *Codec, d *dems.Details) {
 	c.Check(!c.reading || set == setOf(d.Has), "an empty detail")
 }
 
-// SharedDetailsFields are DetailsFields for a pointer that is nil if no detail is set.
+// SharedDetailsFields is like DetailsFields, for a pointer that is nil if all details are empty.
 func SharedDetailsFields(c *Codec, shared **dems.Details) {
 	var d dems.Details
 	if *shared != nil {
@@ -89,7 +94,7 @@ func SharedDetailsFields(c *Codec, shared **dems.Details) {
 	}
 }
 
-// chosenFields are a set of fields and their values.
+// chosenFields encodes or decodes set, and then the value in d of each detail that set includes.
 func chosenFields(c *Codec, set *detailSet, d *dems.Details) {
 	setFields(c, set[:])
 	for n, chosen := range set {
@@ -100,8 +105,9 @@ func chosenFields(c *Codec, set *detailSet, d *dems.Details) {
 	}
 }
 
-// setFields are a bit for each field of a table of any length: one byte for the first eight, or else
-// the mark, the number of bytes, and as many as the last field of the set needs.
+// setFields encodes or decodes set as a bitmap. If set includes nothing beyond the first eight details, the bitmap is
+// one byte. Otherwise it is preceded by detailsMark and its length in bytes, and ends with the last byte that is not
+// zero.
 func setFields(c *Codec, set []bool) {
 	size := setBytes(set)
 	if markFields(c, detailsMark, size > 1) {
@@ -128,7 +134,7 @@ func setFields(c *Codec, set []bool) {
 	c.Check(size == setBytes(set), "a set of details that ends with an empty byte")
 }
 
-// setBytes returns how many bytes the bits of a set need.
+// setBytes returns the length in bytes of the bitmap for set. It is at least 1.
 func setBytes(set []bool) int {
 	for n := len(set) - 1; n >= field.First; n-- {
 		if set[n] {
@@ -138,8 +144,11 @@ func setBytes(set []bool) int {
 	return 1
 }
 
-// markFields are a mark that may be absent. A writer has it if it is needed. The result says whether
-// it is there.
+// markFields encodes or decodes an optional mark, and reports whether the mark is present. A writer writes it if needed
+// is true. A reader ignores needed, and consumes the mark if it comes next.
+//
+// A mark is a byte sequence that the next field can never begin with. It lets a later feature level insert a field
+// without changing the encoding of values that do not use that field.
 func markFields(c *Codec, mark []byte, needed bool) (marked bool) {
 	if c.reading {
 		c.data, marked = bytes.CutPrefix(c.data, mark)
@@ -152,7 +161,8 @@ func markFields(c *Codec, mark []byte, needed bool) (marked bool) {
 	return needed
 }
 
-// valueFields are the value of one field, given as dems.Details.Field returns it.
+// valueFields encodes or decodes the detail that row describes. value is the pointer that dems.Details.Field returns
+// for it.
 func valueFields(c *Codec, row *field.Field, value any) {
 	switch value := value.(type) {
 	case *string:
@@ -188,8 +198,9 @@ func timeOfDayFields(c *Codec, t *dems.TimeOfDay) {
 	}
 }
 
-// captionFields are the event and the fields that captions have at level 2, set or not. A caption
-// with a later field has the mark and DetailsFields instead.
+// captionFields encodes or decodes an event and its caption, the subset of its details that schedules show. The layout
+// of level 2 has each of that level's caption fields, even if it is empty. A caption that uses a later detail is
+// instead encoded as captionMark followed by DetailsFields.
 func captionFields(c *Codec, caption *dems.EventCaption) {
 	c.Event(&caption.Event)
 
@@ -211,7 +222,7 @@ func captionFields(c *Codec, caption *dems.EventCaption) {
 	}
 }
 
-// hasLater reports whether a field after the first eight is set.
+// hasLater reports whether d uses a detail that was added after feature level 2, that is, one beyond the first eight.
 func hasLater(d *dems.Details) bool {
 	for _, row := range field.Table[field.First:] {
 		if d.Has(dems.Parameter(row.Parameter)) {

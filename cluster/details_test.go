@@ -14,7 +14,8 @@ import (
 	"dems/internal/field"
 )
 
-// longTable returns a table that begins with the first eight fields and repeats them.
+// longTable returns a table of size details, which repeats the first eight of field.Table. It stands in for the longer
+// tables of future versions.
 func longTable(size int) []field.Field {
 	table := make([]field.Field, size)
 	for n := range table {
@@ -23,7 +24,8 @@ func longTable(size int) []field.Field {
 	return table
 }
 
-// record has the values of a long table: field n is field n%8 of part n/8.
+// record holds values for the details of a longTable. Detail n is stored as detail n%8 of the dems.Details at index
+// n/8.
 type record struct {
 	set   []bool
 	parts []dems.Details
@@ -31,7 +33,7 @@ type record struct {
 
 func newRecord(size int) record { return record{make([]bool, size), make([]dems.Details, (size+7)/8)} }
 
-// fields is chosenFields for a long table.
+// fields is like chosenFields, but for a longTable.
 func (r record) fields(c *Codec) {
 	table := longTable(len(r.set))
 	setFields(c, r.set)
@@ -42,7 +44,7 @@ func (r record) fields(c *Codec) {
 	}
 }
 
-// with sets some fields.
+// with sets the details with the given numbers.
 func (r record) with(numbers ...int) record {
 	for _, n := range numbers {
 		r.set[n] = true
@@ -85,8 +87,8 @@ func TestBytesOfAnyNumberOfDetails(t *testing.T) {
 	}
 }
 
-// TestLongerTablesKeepTheBytes holds that a new field changes nothing for events that do not use it,
-// and that a program without it refuses those that do.
+// TestLongerTablesKeepTheBytes checks that adding a detail does not change the encoding of events that do not use it,
+// and that a version without that detail rejects the events that do.
 func TestLongerTablesKeepTheBytes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		size := rapid.SampledFrom([]int{8, 9, 16, 17, 64, 65, 130, 1100}).Draw(t, "size")
@@ -139,7 +141,7 @@ func TestMalformedDetails(t *testing.T) {
 	}
 }
 
-// FuzzDetails holds that the decoder accepts only what the encoder writes, in tables of any length.
+// FuzzDetails checks that the decoder accepts only what the encoder writes, for tables of any length.
 func FuzzDetails(f *testing.F) {
 	for _, data := range malformedDetails {
 		f.Add([]byte(data), uint8(100))

@@ -7,7 +7,7 @@ import (
 	"dems"
 )
 
-// Digest is a 128-bit hash of results or of a state. Correct nodes have equal ones.
+// Digest is a 128-bit hash of results or of a state. Correct nodes compute the same digests for the same log entry.
 type Digest [16]byte
 
 // String returns 32 hexadecimal digits.
@@ -26,15 +26,16 @@ func (d *Digest) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// DigestOf returns the digest of an encoded entry, or of the encoded results with which nodes vote:
-// the first half of their SHA-256. Front ends compute both again, so a node cannot vote for one
-// result and send another, or have another batch executed than it was given.
+// DigestOf returns the first half of the SHA-256 hash of data, such as an encoded entry or encoded results.
+//
+// Front ends recompute both of those digests. A node therefore cannot vote for one result and send another, and a
+// leader cannot alter a batch without being noticed.
 func DigestOf(data []byte) Digest {
 	sum := sha256.Sum256(data)
 	return Digest(sum[:len(Digest{})])
 }
 
-// ParseDigest parses the form that Digest.String returns.
+// ParseDigest is the inverse of Digest.String. It reports whether text is valid.
 func ParseDigest(text string) (Digest, bool) {
 	var d Digest
 	if len(text) != hex.EncodedLen(len(d)) {

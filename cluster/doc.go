@@ -1,6 +1,12 @@
-// Package cluster holds what the servers of DEMS send each other and keep in the replicated log:
-// entries, votes, members and incidents. Everything has one canonical binary form, which
-// docs/internals/formats.md draws. Package quorum holds the rules.
+// Package cluster defines the data that DEMS servers send to each other and store in the Raft log, such as entries,
+// votes, members, incidents and the history. Each value has exactly one binary encoding, which
+// docs/internals/formats.md describes. The rules that act on this data are in package quorum.
 //
-// It is pure: no goroutine, no lock, no clock and no I/O.
+// A function whose name ends in Fields defines the encoding of one type. It both encodes and decodes, depending on the
+// Codec that it is passed.
+//
+// "Level" always means the cluster's feature level (see Level). The encodings of released levels never change, so later
+// fields are added in ways that leave the bytes of existing values as they were.
+//
+// The package starts no goroutines, and uses no locks, clock or I/O.
 package cluster

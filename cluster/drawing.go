@@ -8,14 +8,16 @@ import (
 	"dems"
 )
 
-// The smallest encodings of the parts of a drawing.
+// The minimum encoded sizes of the parts of a drawing.
 const (
 	minPointBytes = 2
 	minShapeBytes = 10
 )
 
-// wrappedDrawingFields are a drawing after its length. It has a codec of its own, because List would move that of
-// every command to the heap.
+// wrappedDrawingFields encodes or decodes the drawing of a seating plan, preceded by its length in bytes.
+//
+// It uses a separate Codec for the drawing. Passing c to List would make c escape to the heap, which would cost an
+// allocation for every command, including those without a drawing.
 func wrappedDrawingFields(c *Codec, drawing **dems.Drawing) {
 	var data []byte
 	if *drawing != nil {
@@ -67,7 +69,7 @@ func pointFields(c *Codec, p *dems.Point) {
 	zigzagFields(c, &p[1])
 }
 
-// zigzagFields are a number with its sign in the lowest bit.
+// zigzagFields encodes or decodes a signed number as a zigzag varint, which has the sign in its lowest bit.
 func zigzagFields(c *Codec, value *int32) {
 	number := uint64(uint32(*value<<1 ^ *value>>31))
 	c.Uint(&number)

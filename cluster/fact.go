@@ -9,34 +9,39 @@ import (
 	"dems"
 )
 
-// timedChanges are the timed changes by their numbers in facts: append, never renumber.
+// timedChanges lists the kinds of timed change, which are caused by the passage of time instead of a request. A fact
+// stores its kind as an index into this array, so add new kinds only at the end.
 var timedChanges = [...]dems.Timed{"", dems.ExpireHold, dems.CloseSales, expireOrder, dems.OpenSales}
 
-// expireOrder is ExpireHold in the encoding of a fact that has an order.
+// expireOrder exists only in the encoding, where it stands for an ExpireHold that has Orders.
 const expireOrder dems.Timed = "expireOrder"
 
-// Fact is one record of the history: a mutation that is no replay, refused or not, or a timed change.
-// It has no sentences, so rewording one changes no digest. Its encoding leaves out Command.Code and
-// Result.Order, so the history has no code of a ticket.
+// Fact is one record of the history. It is either a write request, whether it succeeded or was rejected, or a timed
+// change such as the expiry of a hold. A retry that only returns the stored result has no fact.
+//
+// A fact contains no messages, so rewording a message changes no digest. Its encoding omits Command.Code and
+// Result.Order, which keeps ticket codes out of the history.
 type Fact struct {
-	ID    dems.Position // its place counts the entry's timed changes and then its commands, from 0
+	ID    dems.Position // ID.Place numbers the entry's timed changes and then its commands, from 0
 	Timed dems.Timed    // "" for a request
-	// Command is the request. That of a timed change has only Time, Event and, for ExpireHold, Customer.
+	// Command is the request. For a timed change, only Time, Event and, for ExpireHold, Customer are set.
 	Command dems.Command
-	// Result is the answer. That of a timed change has only Sequence.
+	// Result is the result of the request. For a timed change, only Sequence is set.
 	Result dems.Result
-	// Effects are what happened to holds and waits beyond what the command says, in order. They
-	// include Result.Released, and the hold of ExpireHold.
+	// Effects lists the side effects on holds and waiting-list entries, in order. It includes those in Result.Released
+	// and, for ExpireHold, the hold that expired.
 	Effects []dems.SeatEffect
-	// Before and Holders are those of dems.Change.
+	// Before is set if addEvent changed an event's dates, times or venue, and has their previous values. Holders then
+	// lists the customers who have seats at the event.
 	Before  *dems.Details
 	Holders []dems.UserID
-	// Orders and Dropped are those of dems.Change.
+	// Orders has the new state of the orders that changed, and Dropped lists the seats that were removed from them.
 	Orders  []dems.Order
 	Dropped []dems.Item
-	// Regrouped is that of dems.Change.
+	// Regrouped lists the parties whose seats were separated or brought together by a new seating plan.
 	Regrouped []dems.Regrouped
-	// Captioned says that the change of a removal has the title and the date of its event, as from level 3 on.
+	// Captioned is set on the removal of an event, from feature level 3 on. It makes the change feed include the
+	// event's title and date.
 	Captioned bool
 }
 
@@ -48,8 +53,9 @@ func (f *Fact) Op() string {
 	return f.Command.Op.String()
 }
 
-// Facts returns the facts of a segment, or of one entry. The fact is overwritten by the next one; a
-// copy of it stays valid. An error ends the sequence.
+// Facts iterates over the encoded facts in data, such as those of a segment or of one log entry. It reuses one Fact for
+// all of them, so the caller must copy a fact to keep it; a shallow copy is enough. The iteration ends after the first
+// error.
 func Facts(data []byte) iter.Seq2[*Fact, error] {
 	return func(yield func(*Fact, error) bool) {
 		c, fact := NewReader(data), new(Fact)
@@ -69,13 +75,13 @@ func Facts(data []byte) iter.Seq2[*Fact, error] {
 	}
 }
 
-// AppendFact appends the encoding of a fact. A segment is such encodings and nothing else.
+// AppendFact appends the encoding of f to dst. A segment of the history is a plain concatenation of such encodings.
 func AppendFact(dst []byte, f *Fact) []byte { return Append(dst, f, FactFields) }
 
 // minEffectBytes is the smallest encoding of an effect: customer, event, outcome and reason.
 const minEffectBytes = 16
 
-// FactFields are those of a fact. Each fact can be decoded without those before it.
+// FactFields encodes or decodes a fact. Each fact can be decoded without those before it.
 func FactFields(c *Codec, f *Fact) {
 	PositionFields(c, &f.ID)
 	kind := timedKindFields(c, f)
@@ -100,7 +106,7 @@ func FactFields(c *Codec, f *Fact) {
 	}
 }
 
-// timedKindFields are the number of a timed change, or 0. They return its name in timedChanges.
+// timedKindFields encodes or decodes f.Timed as an index into timedChanges, and returns the element at that index.
 func timedKindFields(c *Codec, f *Fact) dems.Timed {
 	kind := f.Timed
 	if kind == dems.ExpireHold && len(f.Orders) > 0 {
@@ -120,6 +126,7 @@ func timedKindFields(c *Codec, f *Fact) dems.Timed {
 	return timedChanges[number]
 }
 
+// factCommandFields is like CommandFields, but omits the ticket code.
 func factCommandFields(c *Codec, command *dems.Command) {
 	if command.Code != (dems.TicketCode{}) {
 		command = new(*command)
@@ -130,14 +137,16 @@ func factCommandFields(c *Codec, command *dems.Command) {
 	c.Check(command.Code == dems.TicketCode{}, "a code in the history")
 }
 
+// factOrderFields encodes or decodes f.Orders and f.Dropped.
 func factOrderFields(c *Codec, f *Fact) {
 	List(c, &f.Orders, dems.MaxPlaces, minOrderBytes, OrderFields)
 	List(c, &f.Dropped, dems.MaxSeats, minItemBytes, itemFields)
 	c.Check(len(f.Orders) > 0, "a fact without its orders")
 }
 
-// released returns the effects of a removal that end a hold or a wait because the event is gone. They come
-// first. The others give away the seats that the held orders had of other events.
+// released reconstructs Result.Released from the effects of removing an event. It returns the leading effects, which
+// release a hold or a waiting-list entry because the event is gone. Any later effects concern other events: a held
+// order that is released also frees its seats there, and those go to waiting customers.
 func released(effects []dems.SeatEffect) []dems.SeatEffect {
 	end := slices.IndexFunc(effects, func(e dems.SeatEffect) bool { return e.Reason != dems.ReasonEventRemoved })
 	switch {
@@ -149,6 +158,7 @@ func released(effects []dems.SeatEffect) []dems.SeatEffect {
 	return effects[:end:end]
 }
 
+// timedFields encodes or decodes the fields of f.Command that a timed change uses.
 func timedFields(c *Codec, f *Fact) {
 	c.Time(&f.Command.Time)
 	c.Event(&f.Command.Event)
@@ -160,9 +170,10 @@ func timedFields(c *Codec, f *Fact) {
 	}
 }
 
-// The flags of a fact say which fields of the result repeat the command, and are left out, whether
-// Before and Holders follow the result, whether the fact is Captioned, and whether Orders and Dropped, and Regrouped follow.
+// The flags that precede the result in an encoded fact.
 const (
+	// Each of the first three means that a field of the result equals the corresponding field of the command, and is
+	// omitted.
 	sameBooking byte = 1 << iota
 	sameOld
 	sameCustomer
@@ -173,7 +184,8 @@ const (
 	factFlagsEnd
 )
 
-// factResultFields are those of the result that the rest of the fact does not imply.
+// factResultFields encodes or decodes the flags of a fact, its result, and the optional fields that the flags announce.
+// It omits the parts of the result that can be derived from the rest of the fact, and also Result.Order.
 func factResultFields(c *Codec, f *Fact) {
 	command, rest := &f.Command, &f.Result
 
@@ -223,6 +235,7 @@ func factResultFields(c *Codec, f *Fact) {
 	c.Check(rest.Sequence == 0 && rest.Released == nil && rest.Order == nil && !rest.Replayed, "a result that no fact has")
 }
 
+// beforeFields encodes or decodes f.Before and f.Holders.
 func beforeFields(c *Codec, f *Fact) {
 	if c.reading {
 		f.Before = new(dems.Details)
@@ -241,7 +254,7 @@ func regroupedFields(c *Codec, f *Fact) {
 	c.Check(f.Command.Op == dems.AddEvent && len(f.Regrouped) > 0, "regrouped parties that no change has")
 }
 
-// omit clears a value and returns its flag if it repeats another one.
+// omit clears *value and returns flag if *value equals other and is not zero. Otherwise it returns 0.
 func omit[T comparable](value *T, other T, flag byte) byte {
 	var zero T
 	if *value != other || other == zero {
@@ -252,7 +265,8 @@ func omit[T comparable](value *T, other T, flag byte) byte {
 	return flag
 }
 
-// putBack is the inverse of omit. It reports whether omit gives what was read.
+// putBack is the inverse of omit: if isOmitted, it sets *value to other. It reports whether omit could have produced
+// the decoded *value and isOmitted, so that a reader can reject every other encoding.
 func putBack[T comparable](value *T, other T, isOmitted bool) bool {
 	var zero T
 	if !isOmitted {

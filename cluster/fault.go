@@ -15,13 +15,13 @@ type FaultKind uint8
 // The faults. Their numbers are sent between servers of different versions: append, never renumber.
 const (
 	NoFault      FaultKind = iota
-	WrongResults           // wrong answers from a right state
-	WrongState             // one silent change of the state
-	Slow                   // late answers
-	Mute                   // no answers
-	Partition              // lost datagrams to and from peers
-	Latency                // late datagrams to and from peers
-	Bug                    // an order with the ID BugOrderID panics half-way, and one with HangOrderID hangs
+	WrongResults           // the node returns wrong results, although its state is correct
+	WrongState             // the node's state is corrupted once
+	Slow                   // the node responds late
+	Mute                   // the node does not respond
+	Partition              // datagrams to and from peers are lost
+	Latency                // datagrams to and from peers are delayed
+	Bug                    // the order with the ID BugOrderID panics halfway, and HangOrderID hangs
 	faultKindCount
 )
 
@@ -29,25 +29,25 @@ var faultNames = [faultKindCount]string{
 	"none", "wrong-results", "wrong-state", "slow", "mute", "partition", "latency", "bug",
 }
 
-// The IDs of the orders that set the fault Bug off.
+// The order IDs that trigger the fault Bug.
 const (
 	BugOrderID  = "shared-bug"
 	HangOrderID = "shared-hang"
 )
 
-// String returns the fault as clients write it.
+// String returns the name that the API uses for k.
 func (k FaultKind) String() string { return dems.NameOf(faultNames[:], k) }
 
 // FaultKinds returns every fault but NoFault, in the order of their numbers.
 func FaultKinds() []FaultKind { return allBelow(faultKindCount) }
 
-// ParseFaultKind returns the fault with that name. NoFault has none.
+// ParseFaultKind returns the kind of fault with the given name. It reports false for an unknown name, and for NoFault.
 func ParseFaultKind(name string) (FaultKind, bool) {
 	kind, _ := dems.Named[FaultKind](faultNames[:], name)
 	return kind, kind != NoFault
 }
 
-// OfNetwork reports whether the network misbehaves, not the node.
+// OfNetwork reports whether k is a fault of the node's network, rather than of the node itself.
 func (k FaultKind) OfNetwork() bool { return k == Partition || k == Latency }
 
 // Direction says which datagrams a fault of the network affects, seen from the node with the fault.
@@ -64,7 +64,7 @@ const (
 
 var directionNames = [directionCount]string{"both", "incoming", "outgoing"}
 
-// String returns the direction as clients write it.
+// String returns the name that the API uses for d.
 func (d Direction) String() string { return dems.NameOf(directionNames[:], d) }
 
 // ParseDirection returns the direction with that name.
@@ -72,22 +72,22 @@ func ParseDirection(name string) (Direction, bool) {
 	return dems.Named[Direction](directionNames[:], name)
 }
 
-// FrontEnds stands for all front ends among the peers of a fault. No node may have this ID.
+// FrontEnds stands for all front ends in Fault.Peers. No node may have this ID.
 const FrontEnds = "frontends"
 
-// Fault is one fault of a node or its network. Check says which fields a kind takes.
+// Fault describes a fault that a drill injects into a node or its network. Check defines which fields each kind uses.
 type Fault struct {
-	Kind      FaultKind     // NoFault ends all faults
-	Requests  int           // ends after so many requests; 0 is no limit
-	Delay     time.Duration // of each answer or datagram
+	Kind      FaultKind     // NoFault clears all faults
+	Requests  int           // the fault stops after this many requests; 0 means no limit
+	Delay     time.Duration // added to each response or datagram
 	Jitter    time.Duration // largest random addition to Delay
-	Peers     []string      // IDs of nodes, and FrontEnds; empty is all
+	Peers     []string      // the affected peers: node IDs or FrontEnds; empty means all
 	Direction Direction     // of the affected datagrams
-	Lasts     time.Duration // ends after this time; 0 is no limit
+	Lasts     time.Duration // the fault stops after this time; 0 means no limit
 }
 
-// FaultBody is a fault in JSON, as clients ask for it and front ends confirm it. Zero values are
-// left out.
+// FaultBody is the JSON form of a Fault, in a client's request and in the front end's response. Zero values are
+// omitted.
 type FaultBody struct {
 	Node               NodeID   `json:"node"`
 	Kind               string   `json:"kind"`
@@ -99,7 +99,7 @@ type FaultBody struct {
 	LastsMilliseconds  uint32   `json:"lastsMilliseconds,omitzero"`
 }
 
-// Body returns a fault of a node in JSON.
+// Body returns the JSON form of f as a fault of node.
 func (f *Fault) Body(node NodeID) FaultBody {
 	body := FaultBody{
 		Node: node, Kind: f.Kind.String(), Requests: uint32(f.Requests), Milliseconds: uint32(f.Delay.Milliseconds()),
@@ -112,7 +112,7 @@ func (f *Fault) Body(node NodeID) FaultBody {
 	return body
 }
 
-// Fault returns the fault and what is wrong with it, "" if nothing is.
+// Fault converts b to a Fault and validates it. problem is an error message for the client, or "" if b is valid.
 func (b *FaultBody) Fault() (fault Fault, problem string) {
 	fault = Fault{
 		Requests: int(b.Requests), Peers: b.Peers, Delay: time.Duration(b.Milliseconds) * time.Millisecond,
@@ -121,7 +121,7 @@ func (b *FaultBody) Fault() (fault Fault, problem string) {
 	}
 	var ok bool
 	if fault.Kind, ok = ParseFaultKind(b.Kind); !ok {
-		fault.Kind = faultKindCount // Check lists the kinds
+		fault.Kind = faultKindCount // makes Check fail with a message that lists the valid kinds
 	}
 	if fault.Direction, ok = ParseDirection(b.Direction); !ok && b.Direction != "" {
 		return fault, "The direction is incoming, outgoing or both; leave it out for both."
@@ -132,7 +132,7 @@ func (b *FaultBody) Fault() (fault Fault, problem string) {
 	return fault, fault.Check()
 }
 
-// Check returns what is wrong with a fault, "" if nothing is.
+// Check returns an error message for the client if f is invalid, and "" otherwise.
 func (f *Fault) Check() string {
 	switch {
 	case f.Kind >= faultKindCount:

@@ -69,7 +69,7 @@ func TestFaultCheck(t *testing.T) {
 	}
 	for _, test := range []struct {
 		fault cluster.Fault
-		want  string // part of what is wrong
+		want  string // a substring of the error message
 	}{
 		{cluster.Fault{}, ""},
 		{cluster.Fault{Kind: cluster.WrongResults}, ""},

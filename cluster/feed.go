@@ -9,54 +9,58 @@ import (
 )
 
 const (
-	// MaxReplySegments is how many sealed segments one HistoryReply describes: about 500 KB.
+	// MaxReplySegments is the maximum number of sealed segments that one HistoryReply describes. That many descriptions
+	// take about 500 KB.
 	MaxReplySegments = 4096
-	// ExportPartBytes is the size with which a part of an export ends, after a whole line.
+	// ExportPartBytes is the target size of one part of an export. A part ends after the line with which it reaches
+	// this size.
 	ExportPartBytes = 256 << 10
 )
 
-// FeedSource is a Replica that gives front ends what they need for the feed of changes, from level 2 on.
+// FeedSource is implemented by a Replica that supplies front ends with the data for the change feed and for exports. It
+// requires feature level 2.
 type FeedSource interface {
-	// HistorySince returns what follows the part of the history that the caller knows.
+	// HistorySince returns the history after request.Known.
 	HistorySince(ctx context.Context, request HistoryRequest) (HistoryReply, error)
-	// Export takes a picture of the events and describes its export: it calls send with each part, and then
-	// with the end. It keeps the picture until ctx ends, and returns only then, or if it fails.
+	// Export takes a read-only view of the state, and describes the export of that view: it calls send with the size
+	// and digest of each part, and finally with Done set. It then keeps the view, so that the caller can fetch the
+	// parts with ExportPart. It returns only when ctx ends or it fails.
 	Export(ctx context.Context, request ExportRequest, send func(ExportProgress) error) error
-	// ExportPart returns the lines of a part, counted from 0, of an export that is kept. Asking in order
-	// is cheapest.
+	// ExportPart returns the lines of one part of an export whose Export call is still running. ticket is the
+	// ExportRequest.Ticket of that call, and number counts the parts from 0. It is cheapest to fetch them in order.
 	ExportPart(ctx context.Context, ticket, number uint64) ([]byte, error)
 }
 
-// Witness says who gives an answer. A front end counts only the answers of voters.
+// Witness identifies the node that sent a reply. A front end needs it because it counts only the replies of voters.
 type Witness struct {
 	Node        NodeID
 	Incarnation uint64
-	Topology    uint64 // index of the topology under which it answers
+	Topology    uint64 // index of the node's topology when it replied
 }
 
-// HistoryMark is a byte of the history.
+// HistoryMark is a position in the encoded history: a byte offset within a segment.
 type HistoryMark struct {
-	Segment uint64 // its number; 0 is before all
+	Segment uint64 // the segment's number; 0 is before the first segment
 	Offset  uint64
 }
 
-// Compare orders marks as the history grows.
+// Compare returns -1 if m is earlier in the history than other, 0 if they are equal, and +1 if m is later.
 func (m HistoryMark) Compare(other HistoryMark) int {
 	return cmp.Or(cmp.Compare(m.Segment, other.Segment), cmp.Compare(m.Offset, other.Offset))
 }
 
-// HistoryRequest asks what follows a mark.
+// HistoryRequest asks a node for the part of the history that the caller does not have yet.
 type HistoryRequest struct {
 	MinIndex uint64      // the node waits until it has applied this index
-	Known    HistoryMark // the caller has everything before it
+	Known    HistoryMark // the caller has all history before this mark
 }
 
-// HistoryOrigin says where the history that is kept begins. Only a trim or a loss changes it.
+// HistoryOrigin describes where the retained history begins. It changes only when history is trimmed or declared lost.
 type HistoryOrigin struct {
-	Segment uint64        // number of the first one
+	Segment uint64        // number of the first retained segment
 	Floor   dems.Position // as in History
 	Level1  []Level1Log   // as in History
-	Logs    []CityRecords // the numbers of the first records, of the cities in which that is not 0
+	Logs    []CityRecords // for each city, the number of its first record in that segment; omitted if 0
 }
 
 // Equal reports whether two origins are the same.
@@ -65,14 +69,17 @@ func (o *HistoryOrigin) Equal(other *HistoryOrigin) bool {
 		slices.Equal(o.Logs, other.Logs)
 }
 
-// HistoryNews is the history after a mark.
+// HistoryNews is the part of the history that follows the mark in a HistoryRequest.
 type HistoryNews struct {
 	Origin HistoryOrigin
-	Sealed []Segment // from that of the mark on, or from that of the origin if it is later
-	Tail   []byte    // of the segment after Sealed: what follows the mark, or all if the mark is in an earlier one
+	// Sealed describes the sealed segments, beginning with the one that the mark is in. If that segment is no longer
+	// retained, it begins with Origin.Segment.
+	Sealed []Segment
+	// Tail has the facts of the open segment. If the mark is in that segment, Tail has only the bytes after the mark.
+	Tail []byte
 }
 
-// End returns the mark up to which a caller knows the history with the news.
+// End returns the mark up to which a caller has the history after adding n, if it had the history up to known before.
 func (n *HistoryNews) End(known HistoryMark) HistoryMark {
 	end := HistoryMark{Segment: max(known.Segment, n.Origin.Segment) + uint64(len(n.Sealed))}
 	if end.Segment == known.Segment {
@@ -83,16 +90,16 @@ func (n *HistoryNews) End(known HistoryMark) HistoryMark {
 	return end
 }
 
-// HistoryReply is one node's answer to a HistoryRequest.
+// HistoryReply is one node's response to a HistoryRequest.
 type HistoryReply struct {
 	Witness
 	HistoryNews
-	Applied uint64      // the index at which it holds
-	End     HistoryMark // of the node's history; the news end earlier if there are too many segments
+	Applied uint64      // the node's applied index when it read its history
+	End     HistoryMark // the end of the node's history; the reply stops short of it after MaxReplySegments
 }
 
-// Since returns the history after a mark, in a reply that lacks Witness and Applied. It shares
-// memory with the history.
+// Since returns a reply with the history after known. The caller must fill in Witness and Applied. The reply shares
+// memory with h.
 func (h *History) Since(known HistoryMark) HistoryReply {
 	reply := HistoryReply{End: HistoryMark{Segment: h.Open.Number, Offset: uint64(len(h.Tail))}}
 	reply.Origin = h.origin()
@@ -127,23 +134,24 @@ func (h *History) origin() HistoryOrigin {
 	return origin
 }
 
-// ExportRequest asks a node to prepare an export. Nodes that are asked at the same moment have to export the
-// same state, so they wait for an index that they have not reached. If no entries come, they export what
-// they have.
+// ExportRequest asks a node to prepare an export. The front end compares the exports of several nodes, so they must all
+// export the same state. It therefore chooses an Index that they have not reached yet, and each node exports its state
+// when it gets there. If the log does not grow that far, the nodes export their current state.
 type ExportRequest struct {
-	Ticket   uint64    // names the export; the caller chooses it at random
-	City     dems.City // zero: all
+	Ticket   uint64    // identifies the export, and is unrelated to event tickets; the caller chooses it at random
+	City     dems.City // the city to export; zero means all
 	MinIndex uint64    // the node waits until it has applied this index
-	Index    uint64    // a node that is beyond it answers NotReady
+	Index    uint64    // a node that has already applied this index returns NotReady
 }
 
-// ExportPart describes some whole lines of an export.
+// ExportPart describes one part of an export, which consists of whole lines.
 type ExportPart struct {
 	Bytes  uint64
 	Digest Digest
 }
 
-// ExportProgress is the next part of an export or, if it is Done, its position.
+// ExportProgress is one message from FeedSource.Export. Each message but the last describes the next Part. The last one
+// has Done, Witness, and the Position in the change feed that the exported state corresponds to.
 type ExportProgress struct {
 	Part     ExportPart
 	Done     bool
@@ -151,13 +159,13 @@ type ExportProgress struct {
 	Position dems.Position
 }
 
-// ExportSummary describes a whole export. Correct nodes with equal positions have equal parts.
+// ExportSummary describes a whole export. Correct nodes that report the same Position also report the same Parts.
 type ExportSummary struct {
 	Position dems.Position
 	Parts    []ExportPart
 }
 
-// Change returns the fact as the feed has it. It reports false for a refusal, which is no change.
+// Change converts f to an item of the change feed. It reports false if f is a rejected request, which the feed omits.
 func (f *Fact) Change() (dems.Change, bool) {
 	result := &f.Result
 	if result.Code != dems.OK {
@@ -177,9 +185,12 @@ func (f *Fact) Change() (dems.Change, bool) {
 	case f.Timed == dems.CloseSales:
 		change.Outcome = dems.Left
 	case f.Command.Plan != nil:
+		// The command says everything about a seating plan. Its outcome can be Created or Updated, so it must not reach
+		// the case for events below.
 	case f.Command.All:
+		// checkOut of all guests at an event.
 		change.Inside = result.Count
-	case op == dems.AddType: // the request may have the plural, and no label
+	case op == dems.AddType: // the request may use the plural of the type's name, and omit the label
 		change.Event, change.Label = dems.EventKey{Type: result.Type, TypeName: result.TypeName}, result.Label
 	case f.Captioned:
 		change.Title, change.Date = result.Event.Body().Title, result.Event.Place().Date
@@ -197,8 +208,9 @@ func (f *Fact) Change() (dems.Change, bool) {
 		change.Event, change.Customer, change.CheckedIn = ticket.Event, ticket.Customer, ticket.CheckedIn
 		change.Again, change.FormerPlaces, change.TicketType = result.Again, result.FormerPlaces, ticket.TicketType
 		if len(result.Tickets) > 1 {
+			// The second ticket is the one that was replaced, or with which the seat was exchanged.
 			other := result.Tickets[1]
-			other.Event, other.Category = dems.EventKey{}, "" // the change has them
+			other.Event, other.Category = dems.EventKey{}, "" // the change already has both
 			if member, named := change.Member(op.Describe().OtherTicket).(**dems.Ticket); named {
 				*member = &other
 			}
@@ -207,7 +219,9 @@ func (f *Fact) Change() (dems.Change, bool) {
 	return change, true
 }
 
-// patch returns that of a successful addEvent, with what a plan has done to the categories and the blocked places.
+// patch returns the patch that the change feed shows for a successful addEvent. It is the requested patch, plus the
+// side effects of a seating plan: a plan determines the event's categories, and removing the plan also clears the
+// blocked seats.
 func (f *Fact) patch() *dems.Patch {
 	asked, after := f.Command.Patch, f.Result.Event.Body().Details
 	mergesCategories := asked.Changes(dems.ParamCategories) && after.Plan != ""
@@ -228,7 +242,8 @@ func (f *Fact) patch() *dems.Patch {
 	return dems.NewPatch(values, changed...)
 }
 
-// party returns the seats that a successful fact concerns. Its request may have left them to a default or a hold.
+// party returns the seats that a successful fact concerns. It prefers the result to the command, because a request can
+// omit the number of seats and rely on a default or on an existing hold.
 func (f *Fact) party() dems.Party {
 	switch result := &f.Result; {
 	case f.Timed == dems.ExpireHold && len(f.Orders) > 0:
@@ -249,12 +264,12 @@ func (f *Fact) party() dems.Party {
 	return cmp.Or(f.Result.Party, f.Command.Party)
 }
 
-// HistoryRequestFields are those of a request for the history.
+// HistoryRequestFields encodes or decodes a HistoryRequest.
 func HistoryRequestFields(c *Codec, r *HistoryRequest) {
 	c.Uints(&r.MinIndex, &r.Known.Segment, &r.Known.Offset)
 }
 
-// HistoryReplyFields are those of the reply.
+// HistoryReplyFields encodes or decodes a HistoryReply.
 func HistoryReplyFields(c *Codec, r *HistoryReply) {
 	witnessFields(c, &r.Witness)
 	c.Uints(&r.Applied, &r.End.Segment, &r.End.Offset)
@@ -273,13 +288,13 @@ func witnessFields(c *Codec, w *Witness) {
 	c.Uints(&w.Incarnation, &w.Topology)
 }
 
-// ExportRequestFields are those of a request for an export.
+// ExportRequestFields encodes or decodes an ExportRequest.
 func ExportRequestFields(c *Codec, r *ExportRequest) {
 	c.Uints(&r.Ticket, &r.MinIndex, &r.Index)
 	c.Fixed(r.City[:])
 }
 
-// ExportProgressFields are those of a message about an export.
+// ExportProgressFields encodes or decodes an ExportProgress.
 func ExportProgressFields(c *Codec, p *ExportProgress) {
 	c.Flag(&p.Done)
 	if !p.Done {

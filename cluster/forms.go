@@ -9,21 +9,23 @@ import (
 	"dems"
 )
 
-// entryVersion is the first byte of every entry.
+// entryVersion is the first byte of every entry as its proposer encodes it. The wrappers that the leader may add begin
+// with stampedVersion or saltedVersion instead.
 const entryVersion = 1
 
-// The smallest binary forms, in bytes.
+// The minimum encoded sizes, in bytes. Readers use them to reject a list that is longer than the remaining data allows.
 const (
 	minCommandBytes      = 10 // cancelTicket with an empty key
 	minResultBytes       = 5  // code, outcome, flags, sequence, event type
-	minRegistrationBytes = 7  // seven empty texts and zeros
-	minIncidentBytes     = 11 // eleven empty texts and small integers
+	minRegistrationBytes = 7  // seven fields of at least one byte each
+	minIncidentBytes     = 11 // eleven fields of at least one byte each
 	minRevocationBytes   = 4  // a subject of one byte, a time, and an empty text
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// AppendEntry appends the binary form of an entry, with a version and a checksum.
+// AppendEntry appends the encoding of entry to dst, with a version byte and a checksum. If entry has a Time or a Salt,
+// the encoding is wrapped as by the functions Stamp and Salt.
 func AppendEntry(dst []byte, entry *Entry) []byte {
 	start := len(dst)
 	c := NewWriter(append(dst, entryVersion))
@@ -42,8 +44,9 @@ func AppendEntry(dst []byte, entry *Entry) []byte {
 // DecodeEntry is the inverse of AppendEntry. The entry shares no memory with data.
 func DecodeEntry(data []byte) (Entry, error) { return DecodeEntryInto(nil, data) }
 
-// DecodeEntryInto is DecodeEntry that puts the commands of a batch into some memory, if they fit. It must
-// be zero up to its capacity. Fresh memory for every batch costs a node a tenth of its time.
+// DecodeEntryInto is like DecodeEntry, but reuses commands for the commands of a batch if its capacity is large enough.
+// All elements of commands up to its capacity must be zero. Allocating a new slice for every batch would cost a node a
+// tenth of its processing time.
 func DecodeEntryInto(commands []dems.Command, data []byte) (Entry, error) {
 	data, salt, err := unsalt(data)
 	if err != nil {
@@ -126,14 +129,15 @@ func batchFields(c *Codec, batch *Batch) {
 		CommandFields(c, &batch.Commands[i])
 	}
 
-	// The flag is left out unless it is set, so other batches keep the form of the lower levels.
+	// Independent is encoded only if it is set, so other batches keep the encoding that they had before feature level
+	// 6. Nothing follows a batch in its entry, so a reader recognises the flag as a single remaining byte.
 	endsWithFlag := c.reading && string(c.data) == "\x01"
 	if endsWithFlag || batch.Independent {
 		c.Flag(&batch.Independent)
 	}
 }
 
-// RegistrationFields are those of the registration of a node or a front end.
+// RegistrationFields encodes or decodes the registration of a node or a front end.
 func RegistrationFields(c *Codec, r *Registration) {
 	Text(c, &r.ID, MaxNameBytes)
 	Text(c, &r.Address, MaxNameBytes)
@@ -143,7 +147,7 @@ func RegistrationFields(c *Codec, r *Registration) {
 	Text(c, &r.Cities, dems.MaxCitiesBytes)
 }
 
-// AppendRegistry appends the binary form of a registry.
+// AppendRegistry appends the encoding of registry to dst.
 func AppendRegistry(dst []byte, registry *Registry) []byte {
 	return Append(dst, registry, registryFields)
 }
@@ -162,7 +166,7 @@ func registryFields(c *Codec, registry *Registry) {
 	List(c, &registry.FrontEnds, MaxRegistrations, minRegistrationBytes, RegistrationFields)
 }
 
-// BackupIDFields are index and digest.
+// BackupIDFields encodes or decodes a BackupID.
 func BackupIDFields(c *Codec, id *BackupID) {
 	c.Uint(&id.Index)
 	c.Fixed(id.Digest[:])
@@ -191,7 +195,7 @@ func replacementFields(c *Codec, r *Replacement) {
 	c.Check(r.Incarnation != 0, "replacement without an incarnation")
 }
 
-// incidentFields are those that entries have: not sequence and count.
+// incidentFields encodes or decodes an incident as it appears in a log entry, which is without Sequence and Count.
 func incidentFields(c *Codec, i *Incident) {
 	Byte(c, &i.Kind)
 	c.Time(&i.Time)
@@ -205,14 +209,14 @@ func incidentFields(c *Codec, i *Incident) {
 	c.Check(i.Kind > 0 && i.Kind < incidentKindCount, "unknown kind of incident")
 }
 
-// RecordedIncidentFields are those that the replicated state has.
+// RecordedIncidentFields encodes or decodes an incident as the replicated state stores it, with Sequence and Count.
 func RecordedIncidentFields(c *Codec, i *Incident) {
 	c.Uints(&i.Sequence, &i.Count)
 	c.Check(i.Count > 0, "an incident that has not happened")
 	incidentFields(c, i)
 }
 
-// AppendIncidents appends the number of incidents, then each as the replicated state has it.
+// AppendIncidents appends to dst the number of incidents, and then each one as RecordedIncidentFields encodes it.
 func AppendIncidents(dst []byte, incidents []Incident) []byte {
 	return Append(dst, &incidents, incidentsFields)
 }

@@ -142,14 +142,13 @@ func expectMalformed(t *rapid.T, data []byte, format string, arguments ...any) {
 	}
 }
 
-// seal puts an entry's version in front of a kind and payload, and the checksum behind.
+// seal turns payload, which begins with an entry's kind, into an entry by adding the version byte and the checksum.
 func seal(payload ...byte) []byte {
 	data := append([]byte{1}, payload...)
 	return binary.LittleEndian.AppendUint32(data, crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)))
 }
 
-// TestEntryRefusesWhatEncodersNeverWrite gives the decoder entries whose checksum is right and
-// whose content is not.
+// TestEntryRefusesWhatEncodersNeverWrite decodes entries with a valid checksum but invalid content.
 func TestEntryRefusesWhatEncodersNeverWrite(t *testing.T) {
 	schedule := []byte("\x05\x01TORM\x01\x00\x00TORC\x01\x00") // getBookingSchedule at 1 ms
 	add := []byte("\x01\x01TORM\x01\x00\x00\x02TOR\x01\x13\x05\x0a\x03")
@@ -314,7 +313,7 @@ func TestLargestEntryFits(t *testing.T) {
 	}
 }
 
-// TestTimeIsKeptToTheMillisecond covers times that have no binary form of their own.
+// TestTimeIsKeptToTheMillisecond covers times that the encoding cannot represent exactly.
 func TestTimeIsKeptToTheMillisecond(t *testing.T) {
 	for _, test := range []struct{ in, want time.Time }{
 		{time.Time{}, time.UnixMilli(0)},
@@ -333,7 +332,7 @@ func TestTimeIsKeptToTheMillisecond(t *testing.T) {
 	}
 }
 
-// TestDecodersAllocateNoMoreThanTheyRead gives decoders short data that announces much.
+// TestDecodersAllocateNoMoreThanTheyRead decodes short inputs that claim to contain long lists.
 func TestDecodersAllocateNoMoreThanTheyRead(t *testing.T) {
 	const mostBytes = 4096
 	for name, decode := range map[string]func() error{
@@ -401,15 +400,14 @@ func batchOf(t testing.TB, count int, request dems.Request) cluster.Entry {
 	return entry
 }
 
-// FuzzEntry shows that what decodes encodes to the same bytes again, so that there is one form of
-// each entry.
+// FuzzEntry checks that any input that decodes is encoded to the same bytes again, so each entry has only one encoding.
 func FuzzEntry(f *testing.F) {
 	rapid.Check(f, func(t *rapid.T) {
 		entry := drawEntry(t)
 		f.Add(cluster.AppendEntry(nil, &entry)[1:])
 	})
 	f.Fuzz(func(t *testing.T, payload []byte) {
-		if len(payload) >= 4 { // a right checksum, so that more than the checksum is looked at
+		if len(payload) >= 4 { // with a valid checksum, the decoder gets as far as the content
 			payload = payload[:len(payload)-4]
 		}
 		data := seal(payload...)
@@ -433,7 +431,7 @@ func FuzzEntry(f *testing.F) {
 	})
 }
 
-// FuzzResults shows the same for results.
+// FuzzResults checks that any input that decodes as results is encoded to the same bytes again.
 func FuzzResults(f *testing.F) {
 	rapid.Check(f, func(t *rapid.T) { f.Add(cluster.AppendResults(nil, draw.List(t, "results", draw.Result))) })
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -450,7 +448,7 @@ func FuzzResults(f *testing.F) {
 	})
 }
 
-// FuzzRegistry shows the same for registries.
+// FuzzRegistry checks that any input that decodes as a registry is encoded to the same bytes again.
 func FuzzRegistry(f *testing.F) {
 	rapid.Check(f, func(t *rapid.T) {
 		registry := drawRegistry(t)

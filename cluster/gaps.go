@@ -6,14 +6,17 @@ import (
 )
 
 const (
-	// segmentGap is the entry of NodeStatus.Gaps for a run of segments.
+	// segmentGap is the format of an element of NodeStatus.Gaps that describes a range of missing history segments.
+	// Other nodes parse it, so it must not change.
 	segmentGap = "segments %d to %d"
-	// maxSegmentGaps bounds the runs in a status, which leaves room for a gap in the log of every city.
+	// maxSegmentGaps is the maximum number of such ranges in a status. NodeStatus.Gaps has a limited length, and must
+	// also have room for the log file of every city.
 	maxSegmentGaps = 128
 )
 
-// SegmentGaps returns the entries of NodeStatus.Gaps for a node that lacks some sealed segments, in
-// ascending order. If there are too many runs, the last one includes segments that the node has.
+// SegmentGaps returns the elements of NodeStatus.Gaps for the sealed segments whose numbers are in missing, which must
+// be in ascending order. Each element describes a range of consecutive numbers. If that would take more than
+// maxSegmentGaps ranges, the last one covers all remaining numbers, and thus includes segments that are not missing.
 func SegmentGaps(missing []uint64) (gaps []string) {
 	for len(missing) > 0 {
 		count := 1
@@ -30,7 +33,8 @@ func SegmentGaps(missing []uint64) (gaps []string) {
 	return gaps
 }
 
-// LacksAll reports whether a node with some gaps lacks everything that another node's gap names.
+// LacksAll reports whether a node whose NodeStatus.Gaps are gaps lacks all of the history that gap describes. gap is
+// one element of another node's Gaps.
 func LacksAll(gaps []string, gap string) bool {
 	first, last, isRun := parseSegmentGap(gap)
 	if !isRun {

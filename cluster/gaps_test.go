@@ -10,7 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestGapsCompareAsSets checks that the entries of two nodes show what one has and the other lacks.
+// TestGapsCompareAsSets checks that comparing the gaps of two nodes shows whether one has segments that the other
+// lacks.
 func TestGapsCompareAsSets(t *testing.T) {
 	numbers := rapid.SliceOfDistinct(rapid.Uint64Range(1, 12), rapid.ID)
 	rapid.Check(t, func(t *rapid.T) {

@@ -10,44 +10,48 @@ import (
 
 // The limits of segments.
 const (
-	// SegmentBytes is the size at which the open segment is sealed, at the end of an entry. Snapshots
-	// hold the open segment, and readers unpack a whole segment for one fact.
+	// SegmentBytes is the size at which the open segment is sealed, after the log entry with which it reaches that
+	// size. It is small because every Raft snapshot includes the open segment, and because reading one fact means
+	// decompressing its whole segment.
 	SegmentBytes = 256 << 10
-	// SegmentSpan is the time after which the open segment is sealed however small it is, so a trim
-	// keeps at most this much more than it was asked to.
+	// SegmentSpan is the age at which the open segment is sealed, however small it is. Trimming drops only whole
+	// segments, so it keeps at most this much more history than the operator asked for.
 	SegmentSpan = 24 * time.Hour
-	// MaxSegmentBytes bounds the open segment. At level 2 no sealed one is larger either.
+	// MaxSegmentBytes is the maximum size of the open segment. At feature level 2, it also bounds sealed segments.
 	MaxSegmentBytes = 64 << 20
-	// MaxSealedBytes is the largest sealed segment, uncompressed. It holds the facts of any entry, which
-	// can take as much as its results, after a segment that is nearly full.
+	// MaxSealedBytes is the maximum size of a sealed segment before compression. A segment that is nearly full must
+	// still have room for all facts of one more entry, and those can be as large as the entry's results.
 	MaxSealedBytes = 2 * MaxResultsBytes
 )
 
-// Segment describes the facts of some successive entries. An entry's facts are in one segment.
+// Segment describes one part of the history: the facts of a range of consecutive log entries. The facts of one entry
+// are never split across segments. New facts go into the open segment, which is part of the state. When that segment is
+// sealed, its facts move to a file, and the state keeps only this description.
 type Segment struct {
 	Number uint64        `json:"number"` // counts segments from 1
-	First  dems.Position `json:"first"`  // zero while it has no facts, as are Last, Began and Latest
+	First  dems.Position `json:"first"`  // of the first fact; First, Last, Began and Latest are zero without facts
 	Last   dems.Position `json:"last"`
-	// LastChange is the last fact that is no refusal, of this segment or an earlier one; the floor if there
-	// is none.
+	// LastChange is the position of the last fact, in this segment or an earlier one, that is not a rejected request.
+	// If there is no such fact, it is History.Floor.
 	LastChange dems.Position `json:"lastChange"`
-	Records    uint64        `json:"records"` // facts
+	Records    uint64        `json:"records"` // the number of facts
 	Bytes      uint64        `json:"bytes"`   // uncompressed
 	Began      time.Time     `json:"began"`   // the time of the first fact
-	Latest     time.Time     `json:"latest"`  // the largest time of any fact
+	Latest     time.Time     `json:"latest"`  // the latest time of any fact
 	Digest     Digest        `json:"digest"`  // DigestOf the uncompressed bytes; zero while the segment is open
-	// Cities has every city that the cluster had at the end of the segment, in their order.
+	// Cities has an element for every city that the cluster had at the end of the segment, in the cluster's order of
+	// cities.
 	Cities []CityRecords `json:"cities"`
 }
 
-// CityRecords are the records that a segment gives to a city's log.
+// CityRecords is the range of records in one city's log that is generated from one segment.
 type CityRecords struct {
 	City    dems.City `json:"city"`
-	First   uint64    `json:"first"` // number of the first; the numbers continue those of level 1
+	First   uint64    `json:"first"` // number of the first record; the count includes the records from level 1
 	Records uint64    `json:"records"`
 }
 
-// City returns the records that the segment has of a city. They are zero if the city came later.
+// City returns the range of city's log records that s covers. The range is empty if the city was added after s.
 func (s *Segment) City(city dems.City) CityRecords {
 	for _, records := range s.Cities {
 		if records.City == city {
@@ -63,32 +67,34 @@ type SealedSegment struct {
 	Facts []byte
 }
 
-// Level1Log describes the records that a city's log had when the level was raised.
+// Level1Log describes the records that a city's log had when the cluster left feature level 1. That level keeps no
+// facts, so these records cannot be generated again. Chain is a digest of all of them.
 type Level1Log struct {
 	City    dems.City `json:"city"`
 	Records uint64    `json:"records"`
 	Chain   Digest    `json:"chain"`
-	Gone    bool      `json:"gone"` // they were trimmed or declared lost
+	Gone    bool      `json:"gone"` // the records were trimmed or declared lost
 }
 
-// History is what the replicated state knows of the history. At level 1 it is zero. Its lists share
-// memory with the state and never change.
+// History is the part of the replicated state that describes the history. It is zero at feature level 1. Its slices
+// share memory with the state, and their elements never change.
 type History struct {
-	Version uint64 // index of the last entry that changed it
-	Raised  uint64 // index of the entry that began level 2
-	// Floor is the position up to which changes are gone: the last one that was dropped, or the raise of a
-	// cluster that had changed something before. It is zero if the history is whole.
+	Version uint64 // index of the last entry that changed the history
+	Raised  uint64 // index of the entry that raised the cluster from level 1
+	// Floor is the position up to which the change feed is unavailable, or zero if the feed is complete. It is the last
+	// change that was trimmed. If nothing was trimmed but the cluster had changed events at level 1, it is the position
+	// of the entry Raised.
 	Floor dems.Position
-	// Level1 has the cities that had records at the raise, and Level1End the time of the last command
-	// before it.
+	// Level1 describes the city logs that had records when the cluster left level 1. Level1End is the time of the last
+	// command at that level.
 	Level1    []Level1Log
 	Level1End time.Time
-	Sealed    []Segment // those that are kept; their numbers have no gaps
-	Open      Segment   // it follows the sealed ones, and may be empty
+	Sealed    []Segment // the retained sealed segments; their numbers are consecutive
+	Open      Segment   // the segment after the sealed ones; it may be empty
 	Tail      []byte    // the facts of the open segment
 }
 
-// Segment returns the sealed segment with a number, if it is kept.
+// Segment returns the sealed segment with the given number, and reports whether it is retained.
 func (h *History) Segment(number uint64) (Segment, bool) {
 	if len(h.Sealed) == 0 || number < h.Sealed[0].Number || number >= h.Open.Number {
 		return Segment{}, false
@@ -96,10 +102,10 @@ func (h *History) Segment(number uint64) (Segment, bool) {
 	return h.Sealed[number-h.Sealed[0].Number], true
 }
 
-// FirstKept returns the number of the oldest segment that is kept, which may be the open one.
+// FirstKept returns the number of the oldest retained segment, which may be the open one.
 func (h *History) FirstKept() uint64 { return h.Open.Number - uint64(len(h.Sealed)) }
 
-// After returns the sealed segments that have facts after a position.
+// After returns the sealed segments that have facts after position.
 func (h *History) After(position dems.Position) []Segment {
 	compare := func(s Segment, p dems.Position) int { return s.Last.Compare(p) }
 	at, found := slices.BinarySearchFunc(h.Sealed, position, compare)
@@ -109,18 +115,18 @@ func (h *History) After(position dems.Position) []Segment {
 	return h.Sealed[at:]
 }
 
-// LastChange returns the position of the last change, or the floor. The changes after it lead from this
-// state to later ones.
+// LastChange returns the position of the newest item in the change feed, or Floor if there is none. A consumer that has
+// a copy of this state can keep it up to date by reading the feed from that position.
 func (h *History) LastChange() dems.Position { return h.Open.LastChange }
 
-// HistoryFields are all fields of a history.
+// HistoryFields encodes or decodes all of h.
 func HistoryFields(c *Codec, h *History) {
 	HistoryHeadFields(c, h)
 	List(c, &h.Sealed, math.MaxInt32, len(Digest{}), SegmentFields)
 	c.Bytes(&h.Tail, MaxSegmentBytes)
 }
 
-// HistoryHeadFields are those of a history without the sealed segments and the tail.
+// HistoryHeadFields encodes or decodes h without Sealed and Tail.
 func HistoryHeadFields(c *Codec, h *History) {
 	c.Uints(&h.Version, &h.Raised)
 	PositionFields(c, &h.Floor)
@@ -129,7 +135,7 @@ func HistoryHeadFields(c *Codec, h *History) {
 	SegmentFields(c, &h.Open)
 }
 
-// SegmentFields are those of a segment's description.
+// SegmentFields encodes or decodes the description of a segment.
 func SegmentFields(c *Codec, s *Segment) {
 	c.Uint(&s.Number)
 	PositionFields(c, &s.First)
@@ -143,7 +149,8 @@ func SegmentFields(c *Codec, s *Segment) {
 	List(c, &s.Cities, dems.MaxCities, len(dems.City{}), cityRecordsFields)
 }
 
-// PositionFields are index and place.
+// PositionFields encodes or decodes the position of a fact: the index of its log entry, and its number within that
+// entry.
 func PositionFields(c *Codec, p *dems.Position) {
 	c.Uint(&p.Index)
 	Integer(c, &p.Place, math.MaxInt32)
@@ -161,5 +168,5 @@ func level1LogFields(c *Codec, l *Level1Log) {
 	c.Flag(&l.Gone)
 }
 
-// HasBegun reports whether this is a history at all, and not the zero value of a level without one.
+// HasBegun reports whether the cluster keeps a history, which it does from feature level 2 on.
 func (h History) HasBegun() bool { return h.Raised != 0 }

@@ -107,8 +107,8 @@ func TestFactsRoundTrip(t *testing.T) {
 	})
 }
 
-// FuzzFacts looks for bytes that are decoded, and are not what their facts encode to, or give a record
-// that is no line of JSON.
+// FuzzFacts checks that any input that decodes as facts is encoded to the same bytes again, and that the city log
+// record of each fact is one line of JSON.
 func FuzzFacts(f *testing.F) {
 	var all []byte
 	for _, fact := range exampleFacts(f) {

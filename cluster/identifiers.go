@@ -6,17 +6,21 @@ import (
 	"dems"
 )
 
-// An own ID has the bytes of a short one, with a mark where no short ID has it, and then its name.
+// Users and events have either a short ID, such as TORC0001, or a custom ID, such as TORC:alice. Package dems calls
+// custom IDs and custom event types "own". A custom ID is encoded like a short one, except that one of these marks
+// replaces the user's number, or the event's slot and date. No valid short ID has those bytes. The name follows the
+// mark.
 var (
 	ownUserMark  = [2]byte{0xfe, 0xff}
 	ownEventMark = [4]byte{0xfe, 0xff, 0xff, 0xff}
 )
 
-// User is for a user: city (3 bytes), role (1) and number (2, little endian), or a mark in place of the
-// number and then the name. It is not checked.
+// User encodes or decodes a user ID: the city (3 bytes), the role (1 byte) and the number (2 bytes, little endian). A
+// custom ID has a mark in place of the number, followed by its name. User does not validate the ID.
 func (c *Codec) User(u *dems.UserID) { userFields(c, u, "") }
 
-// userFields are those of Codec.User. A reader allocates nothing for a name that is the likely one.
+// userFields implements Codec.User. If the decoded name equals likely, a reader reuses that string, which saves an
+// allocation.
 func userFields(c *Codec, u *dems.UserID, likely string) {
 	rest := [2]byte{byte(u.Number), byte(u.Number >> 8)}
 	if u.IsOwn() {
@@ -36,15 +40,16 @@ func userFields(c *Codec, u *dems.UserID, likely string) {
 	}
 }
 
-// Event is for an event: its type and its ID. It is not checked: an empty one, or one without a type, is
-// valid in some places. The place of a cursor is left out.
+// Event encodes or decodes an event's type and ID. It does not validate them, because some fields may be empty or lack
+// the type. If k is a cursor for paging, its position in the order of events (see dems.EventKey.At) is not encoded.
 func (c *Codec) Event(k *dems.EventKey) {
 	c.Check(!c.reading || len(c.data) >= 8, "truncated")
 	c.Type(&k.Type, &k.TypeName)
 	c.EventID(&k.ID)
 }
 
-// Type is for a type: one byte, and then the name of an own one. It is not checked.
+// Type encodes or decodes an event type: one byte, followed by name if it is a custom type. It does not validate the
+// type.
 func (c *Codec) Type(eventType *dems.EventType, name *string) {
 	Byte(c, eventType)
 	if *eventType == dems.OwnType {
@@ -52,8 +57,8 @@ func (c *Codec) Type(eventType *dems.EventType, name *string) {
 	}
 }
 
-// EventID is for the ID of an event: city (3 bytes), slot, year, month and day (1 each), or a mark in
-// place of those four and then the name. It is not checked.
+// EventID encodes or decodes an event ID: the city (3 bytes), and the slot, year, month and day (1 byte each). A custom
+// ID has a mark in place of those four bytes, followed by its name. EventID does not validate the ID.
 func (c *Codec) EventID(id *dems.EventID) {
 	rest := [4]byte{byte(id.Slot), id.Date.Year, id.Date.Month, id.Date.Day}
 	if id.IsOwn() {
@@ -73,7 +78,7 @@ func (c *Codec) EventID(id *dems.EventID) {
 	}
 }
 
-// Date is for a date: year, month and day (1 byte each). It is not checked.
+// Date encodes or decodes the year, month and day of d (1 byte each). It does not validate the date.
 func (c *Codec) Date(d *dems.Date) {
 	Byte(c, &d.Year)
 	Byte(c, &d.Month)
@@ -101,9 +106,10 @@ func userNameFields(c *Codec, name *string, likely string) {
 	}
 }
 
-// nameBytes returns how many bytes the own names and the items of a command take at most, with their lengths.
+// nameBytes returns an upper bound for the encoded size of the variable-length parts of command's IDs, of its category,
+// and of its order items.
 func nameBytes(command *dems.Command) int {
-	const item = 20 // all of an item that is no text, and the lengths of its texts
+	const item = 20 // covers an item's fields other than texts, and the length prefixes of its texts
 
 	size := 4 + len(command.By.Name) + len(command.Customer.Name) + len(command.OrderID) + len(command.Category)
 	for _, i := range command.OrderItems() {

@@ -6,65 +6,70 @@ import (
 	"dems"
 )
 
-// Limits of the cluster. Everything that can grow has one; each says its unit and its reason.
+// The limits of a cluster. Everything that can grow has a limit.
 const (
-	// MaxBatchCommands is how many commands one log entry carries: enough to share an fsync among
-	// all waiting requests, few enough to be applied in well under a millisecond.
+	// MaxBatchCommands is the maximum number of commands in an ordinary batch. It is large enough for all waiting
+	// requests to share one fsync, and small enough for the batch to be applied in well under a millisecond.
 	MaxBatchCommands = 512
-	// MaxStreamCommands is how many it may carry from level 2 on. Only batch streams fill that many.
+	// MaxStreamCommands is the maximum number of commands in any batch, from feature level 2 on. Front ends exceed
+	// MaxBatchCommands only for batch streams, in which a client sends many commands in one HTTP request.
 	MaxStreamCommands = 2048
-	// MaxStoredBatches is how many batches of each session the replicated state keeps the results
-	// of, so it recognises a batch that is proposed again.
+	// MaxStoredBatches is the number of recent batches per session whose results the replicated state keeps. If such a
+	// batch is proposed again, the nodes return its stored results instead of executing it twice.
 	MaxStoredBatches = 8
-	// MaxSessions is how many front-end sessions the replicated state remembers. A new one replaces
-	// the one unused for longest, whose front end then has to open another.
+	// MaxSessions is the maximum number of front-end sessions in the replicated state. Beyond it, a new session evicts
+	// the least recently used one, whose front end must then open another.
 	MaxSessions = 256
-	// MaxSessionsOfFrontEnd is how many of them one front end may have, so that none can displace
-	// the others' sessions. A front end uses one, and opens another when it starts again.
+	// MaxSessionsOfFrontEnd is the maximum number of sessions of one front end, so that it cannot evict the sessions of
+	// the others. A front end uses one session, and opens a new one when it restarts.
 	MaxSessionsOfFrontEnd = 8
-	// MaxRegistrations is how many nodes, and how many front ends, the registry holds. A new one
-	// replaces the oldest.
+	// MaxRegistrations is the maximum number of nodes in the registry, and separately of front ends. Beyond it, a new
+	// registration evicts the oldest.
 	MaxRegistrations = 256
-	// MaxNodes is how many nodes a cluster can grow to. Every node sends its votes to every other.
+	// MaxNodes is the maximum number of nodes in a cluster. It is small because every node sends its votes to every
+	// other.
 	MaxNodes = 15
-	// MaxEntryBytes is the largest log entry, in bytes, without its stamp: MaxBatchCommands commands
-	// without details fit.
+	// MaxEntryBytes is the maximum size of a log entry, not counting what Stamp and Salt add. It has room for
+	// MaxBatchCommands commands that carry no event details.
 	MaxEntryBytes = 512 << 10
-	// MaxPlanEntryBytes takes its place for a batch of one putPlan.
+	// MaxPlanEntryBytes applies instead of MaxEntryBytes to a batch that consists of one putPlan, which uploads a
+	// seating plan.
 	MaxPlanEntryBytes = dems.MaxPlanBytes + 4<<10
-	// MaxBatchBytes is how large the CommandBytes of a batch may be together.
+	// MaxBatchBytes limits the sum of CommandBytes over the commands of a batch. It leaves room for the entry's other
+	// fields.
 	MaxBatchBytes = MaxEntryBytes - 1<<10
-	// MaxResultsBytes bounds the results of one batch, in bytes. Its last command can remove an event of
-	// dems.MaxCapacity bookings with a full waiting list, which takes 350 MB with the longest names.
+	// MaxResultsBytes is the maximum size of the encoded results of one batch. In the worst case, the batch's last
+	// command removes an event with dems.MaxCapacity bookings and a full waiting list. With the longest names, that
+	// result takes 350 MB.
 	MaxResultsBytes = 384 << 20
 	// MaxNameBytes is the longest ID, address or version in a registration, in bytes.
 	MaxNameBytes = 255
-	// MaxQueries is how many queries one request to a node carries.
+	// MaxQueries is the maximum number of queries in one request to a node.
 	MaxQueries = 512
-	// MaxIncidents is how many incidents the replicated state remembers. Half of them are what the
-	// cluster found and did, a quarter verdicts, a quarter what was reported. Of each share, the
-	// oldest is forgotten first.
+	// MaxIncidents is the maximum number of incidents in the replicated state. Half of that is reserved for the
+	// cluster's own actions, such as convictions and removals, a quarter for verdicts, and a quarter for all other
+	// kinds. When one of these shares is full, its oldest incident is dropped.
 	MaxIncidents = 1024
 	// MaxEvidenceBytes is the longest text of an incident, in bytes.
 	MaxEvidenceBytes = 256
-	// MaxReportIndexes is how many log entries a report names.
+	// MaxReportIndexes is the maximum length of Report.Indexes.
 	MaxReportIndexes = 8
-	// MaxReplacementsPerHour is how many automatic replacements a node gets within an hour of log
-	// time. The next conviction quarantines it.
+	// MaxReplacementsPerHour is how often a node may be replaced automatically within an hour, as measured by the
+	// timestamps in the log. If it is convicted once more, it is quarantined.
 	MaxReplacementsPerHour = 3
-	// MaxRevocations is how many revocations the replicated state holds. Beyond it a new one is
-	// refused, because forgetting one would make valid again what it declares void.
+	// MaxRevocations is the maximum number of revocations in the replicated state. Beyond it, new ones are rejected,
+	// because dropping an old one would make the revoked tokens or certificates valid again.
 	MaxRevocations = 65536
-	// MaxCertificateLifetime is how long a server's certificate is valid: long enough for a cluster
-	// that nobody looks after, short enough for a stolen key.
+	// MaxCertificateLifetime is how long a server's certificate is valid. It is a compromise: an unattended cluster
+	// should keep running for a long time, but a stolen private key should not be usable forever.
 	MaxCertificateLifetime = 2 * 365 * 24 * time.Hour
-	// MaxFaultRequests is the largest number of requests after which a fault ends.
+	// MaxFaultRequests is the maximum of Fault.Requests.
 	MaxFaultRequests = 1_000_000
-	// MaxFaultDelay is the longest delay of a slow node or network.
+	// MaxFaultDelay is the longest delay that a drill can inject into a node or its network.
 	MaxFaultDelay = 10 * time.Second
-	// MaxFaultLasts is the longest duration of a fault of the network. A node that is cut off
-	// cannot be told to end it.
+	// MaxFaultLasts is the maximum of Fault.Lasts. A partition must stop automatically, because a request to stop it
+	// may not reach a node that is cut off.
 	MaxFaultLasts = 10 * time.Minute
-	// MaxFaultPeers is how many peers a fault of the network names.
+	// MaxFaultPeers is the maximum length of Fault.Peers.
 	MaxFaultPeers = 16
 )

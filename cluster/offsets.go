@@ -11,20 +11,23 @@ import (
 const (
 	// MinOffset and MaxOffset are the offsets from UTC between which all time zones lie, in minutes.
 	MinOffset, MaxOffset = -12 * 60, 14 * 60
-	// MaxZonePeriods is how many periods a zone can have. The clocks of Morocco change four times a year.
+	// MaxZonePeriods is the maximum number of periods of one zone. It must allow for zones like Morocco's, whose clocks
+	// change four times a year.
 	MaxZonePeriods = 512
-	// MaxZones is how many zones can have offsets: that of each city, and one that a city is about to get.
+	// MaxZones is the maximum number of zones with offsets: the current zone of each city, plus one that is about to be
+	// assigned to a city.
 	MaxZones = dems.MaxCities + 1
 )
 
-// ZoneOffsets says what the clocks of a time zone show in all the years in which events can take place. The log
-// carries it, because the tz databases of the nodes may differ, so the state machine must not read one.
+// ZoneOffsets lists a time zone's offsets from UTC for all the years in which events can take place. The nodes' tz
+// databases may differ, so the state machine must not read them. Instead, the leader distributes the offsets through
+// the Raft log.
 type ZoneOffsets struct {
 	Zone    string
-	Periods []ZonePeriod // in order, and the first is from 0; none if the zone is unknown
+	Periods []ZonePeriod // in chronological order, and the first has From 0; empty if the zone is unknown
 }
 
-// ZonePeriod is a time in which the clocks of a zone do not change. It lasts until the next one.
+// ZonePeriod is a period during which a zone's offset is constant. It lasts until the next period begins.
 type ZonePeriod struct {
 	From   int64 // in minutes since 1970 in UTC
 	Offset int64 // by how many minutes the clocks are ahead of UTC
@@ -35,15 +38,18 @@ func (z ZoneOffsets) Equal(other ZoneOffsets) bool {
 	return z.Zone == other.Zone && slices.Equal(z.Periods, other.Periods)
 }
 
-// OffsetAt returns the offset at a moment. The zone must be known.
+// OffsetAt returns the offset at moment, which is in minutes since 1970 in UTC. z must have at least one period.
 func (z ZoneOffsets) OffsetAt(moment int64) int64 {
 	later := sort.Search(len(z.Periods), func(i int) bool { return z.Periods[i].From > moment })
 	return z.Periods[max(later-1, 0)].Offset
 }
 
-// MomentOf returns when the clocks show a local time. Both are in minutes since 1970. In doubt it is the latest moment:
-// the second of two if the clocks go back, the one by the former offset if they skip the time, and the one at which
-// all zones have reached the time if this zone is unknown.
+// MomentOf converts a local time in z to UTC. Both times are in minutes since 1970. If the conversion is ambiguous, it
+// returns the latest candidate:
+//
+//   - If local occurs twice because the clocks go back, it returns the second occurrence.
+//   - If the clocks skip local, it uses the offset from before that change.
+//   - If z is unknown, it returns the moment at which every zone has reached local.
 func (z ZoneOffsets) MomentOf(local int64) int64 {
 	later := sort.Search(len(z.Periods), func(i int) bool { return z.Periods[i].From > local-MinOffset })
 	for _, period := range slices.Backward(z.Periods[:later]) {
@@ -54,7 +60,7 @@ func (z ZoneOffsets) MomentOf(local int64) int64 {
 	return local - MinOffset
 }
 
-// OffsetsFields are those of some zones, in entries, snapshots and replies.
+// OffsetsFields encodes or decodes the offsets of several zones, in log entries, Raft snapshots and replies.
 func OffsetsFields(c *Codec, zones *[]ZoneOffsets) {
 	List(c, zones, MaxZones, 2, func(c *Codec, z *ZoneOffsets) {
 		Text(c, &z.Zone, dems.MaxZoneBytes)

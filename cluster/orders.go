@@ -6,11 +6,12 @@ import (
 	"dems"
 )
 
-// withParty is set in the byte of a hold, an effect or an affected booking that a party follows. Without
-// it they have the bytes of level 2.
+// withParty is a bit that says that a dems.Party follows. It is set in a byte that holds, effects and affected bookings
+// already had at feature level 2, so those without a party keep the encoding of that level.
 const withParty = 0x80
 
-// byteAndPartyFields are a number below 128 and, unless it is zero, a party.
+// byteAndPartyFields encodes or decodes value, which must be below 128, as one byte. If party is not zero, the byte has
+// withParty set, and party follows it.
 func byteAndPartyFields[T ~uint8](c *Codec, value *T, party *dems.Party) {
 	first := uint8(*value)
 	if *party != (dems.Party{}) {
@@ -26,25 +27,30 @@ func byteAndPartyFields[T ~uint8](c *Codec, value *T, party *dems.Party) {
 	}
 }
 
-// splitMark announces what level 5 adds to a party or an item, and level 6 to a ticket, a seat or a capacity. It
-// stands where a number would, and is a longer form of 0 than any encoder writes.
+// The three marks below announce optional fields that were added in later feature levels (see markFields). Each is
+// placed where a varint would otherwise begin. They are the numbers 0, 1 and 2 as two-byte varints. Codec.Uint writes
+// and accepts only the shortest form of a number, so a mark cannot be mistaken for one.
+
+// splitMark is named after the first field that used it. Depending on where it is, it announces Split in a party, a
+// ticket or a seat, Split and FormerPlaces in an order item, an automatic capacity, or the setting CloseWhenOver.
 var splitMark = []byte{0x80, 0x00}
 
-// typesMark announces the ticket types of a party, an item, a ticket or a seat. It is to 1 what splitMark is to 0.
+// typesMark announces the ticket types of a party, an item, a ticket or a seat.
 var typesMark = []byte{0x81, 0x00}
 
-// deskMark announces what level 8 adds to a command or to the settings. It is to 2 what splitMark is to 0.
+// deskMark announces one of the box-office features of level 8: OverLimit in a command, or the setting CloseAtEnd.
 var deskMark = []byte{0x82, 0x00}
 
-// maxTypeBytes is the longest ticket type.
+// maxTypeBytes is the maximum length of a ticket type's name.
 const maxTypeBytes = dems.MaxTicketTypeCharacters * utf8.UTFMax
 
-// TicketTypesFields are a list of ticket types.
+// TicketTypesFields encodes or decodes a list of ticket types.
 func TicketTypesFields(c *Codec, types *dems.TicketTypes) {
 	Text(c, types, dems.MaxSeats*(maxTypeBytes+1))
 }
 
-// markedTypesFields are typesMark and a ticket type or a list of them. They are nothing if that is empty.
+// markedTypesFields encodes or decodes a ticket type, or a list of them, preceded by typesMark. If *types is empty,
+// nothing is encoded.
 func markedTypesFields[T ~string](c *Codec, types *T) {
 	if markFields(c, typesMark, *types != "") {
 		Text(c, types, dems.MaxSeats*(maxTypeBytes+1))
@@ -52,7 +58,7 @@ func markedTypesFields[T ~string](c *Codec, types *T) {
 	}
 }
 
-// partyFields are those of a party that is not zero.
+// partyFields encodes or decodes a party, which must not be zero.
 func partyFields(c *Codec, p *dems.Party) {
 	markedTypesFields(c, &p.TicketTypes)
 	if markFields(c, splitMark, p.Split) && c.reading {
@@ -65,13 +71,15 @@ func partyFields(c *Codec, p *dems.Party) {
 	c.Check(*p != dems.Party{}, "an empty party")
 }
 
-// categoryFields are a name, or "". Logs have it without escaping, so it is checked.
+// categoryFields encodes or decodes the name of a seat category, or "". It validates the name, because city logs
+// include it without escaping.
 func categoryFields(c *Codec, name *string) {
 	Text(c, name, dems.MaxOwnNameBytes)
 	c.Check(*name == "" || dems.ValidCategory(*name), "a malformed category")
 }
 
-// orderIDFields are an ID, or "". Logs have it without escaping, so it is checked.
+// orderIDFields encodes or decodes an order ID, or "". It validates the ID, because city logs include it without
+// escaping.
 func orderIDFields(c *Codec, id *string) {
 	Text(c, id, dems.MaxOwnNameBytes)
 	c.Check(*id == "" || dems.ValidOrderID(*id), "a malformed ID of an order")
@@ -87,7 +95,8 @@ func itemFields(c *Codec, item *dems.Item) {
 	categoryFields(c, &item.Category)
 }
 
-// commandItemFields are a List of items. List itself would move the codec of every command to the heap.
+// commandItemFields encodes or decodes the order items of command in the same format as List. It does not call List,
+// because that would make c escape to the heap, and cost an allocation for every command.
 func commandItemFields(c *Codec, command *dems.Command) {
 	items := command.OrderItems()
 	count := len(items)
@@ -105,10 +114,11 @@ func commandItemFields(c *Codec, command *dems.Command) {
 // minOrderBytes is the smallest encoding of an order: ID, customer, state, no time and no items.
 const minOrderBytes = 10
 
-// revisionMark stands where an order without a revision has its state.
+// revisionMark announces the revision of an order, which was added in feature level 4. Without it, the next byte is the
+// order's state, which is never 0xff.
 var revisionMark = []byte{0xff}
 
-// OrderFields are those of an order in results and facts.
+// OrderFields encodes or decodes an order, as it appears in results and facts.
 func OrderFields(c *Codec, o *dems.Order) {
 	orderIDFields(c, &o.ID)
 	c.User(&o.Customer)
@@ -144,6 +154,7 @@ const (
 	ticketIsOutside
 )
 
+// ticketFlags returns the flags for t. The conditions are in the order of the constants above.
 func ticketFlags(t *dems.Ticket) (flags byte) {
 	for i, there := range [...]bool{
 		t.Code != dems.TicketCode{}, t.Event != dems.EventKey{}, t.Customer != dems.UserID{},
@@ -197,10 +208,11 @@ func ticketFields(c *Codec, t *dems.Ticket) {
 	c.Check(!c.reading || flags == ticketFlags(t), "an empty field of a ticket")
 }
 
-// hasTicketing reports whether a view has anything that level 2 lacks, beside its details.
+// hasTicketing reports whether e uses any of the fields that ticketingFields encodes.
 func hasTicketing(e *dems.EventView) bool { return e.CheckedIn != 0 || e.ByCategory != nil }
 
-// ticketingFields are what level 3 adds to a view.
+// ticketingFields encodes or decodes the fields that feature level 3 added to an event view: the number of check-ins,
+// and the seat counts for each category.
 func ticketingFields(c *Codec, e *dems.EventView) {
 	Integer(c, &e.CheckedIn, int(e.Booked))
 
@@ -221,7 +233,7 @@ func categoryViewFields(c *Codec, view *dems.CategoryView) {
 	Integer(c, &view.Available, dems.MaxCapacity)
 }
 
-// isDetailedSeat reports whether a line of a guest list has anything that level 2 lacks.
+// isDetailedSeat reports whether s, a line of a guest list, uses any field that was added after feature level 2.
 func isDetailedSeat(s dems.Seat) bool { return s != dems.Seat{Number: s.Number, Customer: s.Customer} }
 
 func detailedSeatFields(c *Codec, s *dems.Seat) {

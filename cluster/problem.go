@@ -10,77 +10,78 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// ProblemCode names a kind of problem of a node, a front end or the cluster. Later versions may add codes.
-// Each code has a row in the table of internal/trouble, which says how urgent it is.
+// ProblemCode identifies a kind of problem that a node, a front end or the cluster can have. Later versions may add
+// codes. The table in internal/trouble says how urgent each one is, and docs/reference/problems.md explains them to
+// operators.
 type ProblemCode string
 
-// Problems that keep a node from carrying the cluster.
+// Problems with which a node counts as down, because the cluster could not rely on it if another node failed.
 const (
-	Unreachable        ProblemCode = "unreachable"         // it does not answer
-	Waiting            ProblemCode = "waiting"             // it waits to found or join a cluster
-	CatchingUp         ProblemCode = "catching_up"         // it has not applied what the others have
-	NoProgress         ProblemCode = "no_progress"         // it applies nothing while the others do
-	NoLeader           ProblemCode = "no_leader"           // it follows no leader
-	NoVote             ProblemCode = "no_vote"             // its incarnation is no voter
-	CutOff             ProblemCode = "cut_off"             // without the leader it would reach no majority
-	CertificateExpired ProblemCode = "certificate_expired" // it can make no new connection
-	Survivor           ProblemCode = "survivor"            // it holds data, and too many voters are empty
-	Stuck              ProblemCode = "stuck"               // it cannot get past an entry of the log
+	Unreachable        ProblemCode = "unreachable"         // the node does not respond
+	Waiting            ProblemCode = "waiting"             // it is waiting to bootstrap or join a cluster
+	CatchingUp         ProblemCode = "catching_up"         // it has not yet applied the entries that the others have
+	NoProgress         ProblemCode = "no_progress"         // it applies no entries, although the others do
+	NoLeader           ProblemCode = "no_leader"           // it is not in contact with a leader
+	NoVote             ProblemCode = "no_vote"             // its current incarnation is not a voting member
+	CutOff             ProblemCode = "cut_off"             // it reaches too few nodes to elect a new leader
+	CertificateExpired ProblemCode = "certificate_expired" // it cannot open new connections
+	Survivor           ProblemCode = "survivor"            // it has data, but too many voters have lost theirs
+	Stuck              ProblemCode = "stuck"               // it cannot apply the next log entry
 )
 
-// Problems with which a node stays healthy.
+// Problems with which a node can still count as healthy.
 const (
-	HistoryMissing   ProblemCode = "history_missing"   // it lacks a part of the history, and fetches it
-	HistoryLost      ProblemCode = "history_lost"      // no node has that part any more
-	RolledBack       ProblemCode = "rolled_back"       // it keeps committed entries that the other nodes have lost
-	SnapshotsFailing ProblemCode = "snapshots_failing" // its last snapshot failed
-	BrokenState      ProblemCode = "broken_state"      // its state breaks an invariant, so it keeps no snapshot
-	WorkFailed       ProblemCode = "work_failed"       // a read hangs, or work in the background has met a bug
+	HistoryMissing   ProblemCode = "history_missing"   // it is fetching a part of the history that it lacks
+	HistoryLost      ProblemCode = "history_lost"      // a part of the history is missing from every node
+	RolledBack       ProblemCode = "rolled_back"       // it has committed entries that the other nodes have lost
+	SnapshotsFailing ProblemCode = "snapshots_failing" // its last Raft snapshot failed
+	BrokenState      ProblemCode = "broken_state"      // its state violates an invariant, so it takes no snapshots
+	WorkFailed       ProblemCode = "work_failed"       // a read hangs, or background work has hit a bug
 	LowDisk          ProblemCode = "low_disk"
 	LowMemory        ProblemCode = "low_memory"
-	SlowDisk         ProblemCode = "slow_disk"   // most of its writes to the Raft log take long
+	SlowDisk         ProblemCode = "slow_disk"   // most of its writes to the Raft log are slow
 	WrongClock       ProblemCode = "wrong_clock" // its clock differs from the other voters'
-	Restarting       ProblemCode = "restarting"  // it starts again and again; a front end can have this problem, too
+	Restarting       ProblemCode = "restarting"  // it keeps restarting; also used for front ends
 )
 
-// Problems of a front end and its server. It can also be Unreachable, or have CertificateExpired.
+// Problems of a front end and its server. A front end can also have Unreachable and CertificateExpired.
 const (
 	CannotWrite       ProblemCode = "cannot_write"       // it could not commit a valid write
-	BackupFailing     ProblemCode = "backup_failing"     // the last backup, or its copy, has failed
-	BackupOverdue     ProblemCode = "backup_overdue"     // none has succeeded for too long
-	RenewalFailing    ProblemCode = "renewal_failing"    // the authority gives it no certificate for clients
-	CertificateEnding ProblemCode = "certificate_ending" // a certificate should have been renewed by now
-	KeysDiffer        ProblemCode = "keys_differ"        // its token keys or its ACME account are not those of the others
-	BackupsShort      ProblemCode = "backups_short"      // for lack of room, its backups reach back less far than promised
-	TokenEnding       ProblemCode = "token_ending"       // a shop or a monitor uses a token that is in its last two weeks
+	BackupFailing     ProblemCode = "backup_failing"     // the last backup failed, or could not be copied
+	BackupOverdue     ProblemCode = "backup_overdue"     // no backup has succeeded for too long
+	RenewalFailing    ProblemCode = "renewal_failing"    // it cannot get an HTTPS certificate from the public CA
+	CertificateEnding ProblemCode = "certificate_ending" // a certificate expires soon, and its renewal is overdue
+	KeysDiffer        ProblemCode = "keys_differ"        // its token keys or ACME account differ from the others'
+	BackupsShort      ProblemCode = "backups_short"      // it lacks the disk space to keep all the backups it should
+	TokenEnding       ProblemCode = "token_ending"       // a shop or monitor uses a token that expires within two weeks
 )
 
-// Problems that a process finds when it repeats the checks of its start.
+// Problems that a running process finds by periodically repeating its startup checks.
 const (
 	CannotRestart ProblemCode = "cannot_restart" // a node or a front end runs, but would fail at its next start
-	DataDeleted   ProblemCode = "data_deleted"   // a node's data files are no longer the ones that it has open
+	DataDeleted   ProblemCode = "data_deleted"   // a running node's data files were deleted or replaced
 )
 
-// Problems that a front end finds by counting.
+// Problems that a front end finds by counting failures over time.
 const (
 	RequestsFailing ProblemCode = "requests_failing" // its clients keep getting server failures
 	RepeatedOutages ProblemCode = "repeated_outages" // a server has been down several times within an hour
 )
 
-// Problems that announce an expiry, or explain one. A node can also have CertificateEnding.
+// Problems that warn of an expiry, or explain its effects. A node can also have CertificateEnding.
 const (
-	CAExpiring   ProblemCode = "ca_expiring"   // the cluster's CA, as a node or a front end has it, expires within 100 days
-	TokenExpired ProblemCode = "token_expired" // a program sends a token that the front end has not accepted within a day
+	CAExpiring   ProblemCode = "ca_expiring"   // the server's copy of the cluster CA expires within 100 days
+	TokenExpired ProblemCode = "token_expired" // an application sends an expired token that has not worked in the last day
 )
 
 // Problems of the cluster.
 const (
-	TwoServers  ProblemCode = "two_servers"  // it has two nodes, and stops without either
-	TwoClusters ProblemCode = "two_clusters" // servers that were given up have returned, and sell under the same name
+	TwoServers  ProblemCode = "two_servers"  // the cluster has two nodes, so losing either one stops it
+	TwoClusters ProblemCode = "two_clusters" // abandoned servers have returned, and sell the same seats
 	CrashLoop   ProblemCode = "crash_loop"   // most nodes have seen a front end restart for minutes
 )
 
-// ProblemCodes returns the codes of nodes that this version knows.
+// ProblemCodes returns all codes that this version can report for a node.
 func ProblemCodes() []ProblemCode {
 	return []ProblemCode{
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
@@ -92,8 +93,8 @@ func ProblemCodes() []ProblemCode {
 // Problem is something that is wrong with a server, or with the cluster.
 type Problem struct {
 	Code ProblemCode `json:"code"`
-	// Detail is for people. /readyz shows that of a node to anybody, so it names no address and no path above
-	// the data folder.
+	// Detail is a message for operators. /readyz shows a node's details without authentication, so Detail must not
+	// contain addresses, or paths outside the data directory.
 	Detail string `json:"detail"`
 }
 
@@ -102,8 +103,8 @@ func Problemf(code ProblemCode, format string, arguments ...any) Problem {
 	return Problem{Code: code, Detail: fmt.Sprintf(format, arguments...)}
 }
 
-// Problems is a list of problems that never changes. It is no slice, so that it and NodeView can be
-// compared with ==. The zero value is the empty list. In JSON it is an array.
+// Problems is an immutable list of problems. It stores them encoded in a string instead of a slice, so that Problems
+// and NodeView can be compared with ==. The zero value is the empty list. In JSON, it is an array.
 type Problems struct{ encoded string }
 
 // NewProblems returns a list of problems.
@@ -129,7 +130,7 @@ func (p Problems) All() (all []Problem) {
 	return all
 }
 
-// Has reports whether one of the problems has a code.
+// Has reports whether one of the problems has the given code.
 func (p Problems) Has(code ProblemCode) bool {
 	return slices.ContainsFunc(p.All(), func(problem Problem) bool { return problem.Code == code })
 }
@@ -160,14 +161,14 @@ func (p *Problems) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// Health is what a node knows about itself beyond its NodeStatus.
+// Health is a node's report on its own health. It supplements NodeStatus.
 type Health struct {
-	Problems []Problem // those that do not follow from the nodes' statuses
-	Silent   []NodeID  // peers that have not answered it for some seconds
+	Problems []Problem // the problems that cannot be derived from the nodes' statuses
+	Silent   []NodeID  // the peers that have not responded to this node for several seconds
 }
 
-// HealthReporter is a Replica that reports its health.
+// HealthReporter is implemented by a Replica that reports its health.
 type HealthReporter interface {
-	// Health returns the node's report. A node of an older version answers BadRequest.
+	// Health returns the node's report. A node whose version lacks this method returns BadRequest.
 	Health(ctx context.Context) (Health, error)
 }

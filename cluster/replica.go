@@ -30,7 +30,7 @@ type EntryKind uint8
 
 // The kinds of log entry. Their numbers are part of the format: append, never renumber.
 const (
-	BatchEntry            EntryKind = 1 // commands of clients
+	BatchEntry            EntryKind = 1 // a batch of client commands
 	RegisterNodeEntry     EntryKind = 2
 	RegisterFrontEndEntry EntryKind = 3 // also opens the front end's session
 	VerdictEntry          EntryKind = 4
@@ -38,8 +38,8 @@ const (
 	ReplacementEntry      EntryKind = 6
 	RestoreEntry          EntryKind = 7 // first entry of a restored cluster; never proposed
 	RevocationEntry       EntryKind = 8
-	ChangeEntry           EntryKind = 9  // level 2, and the raise to it
-	TimeEntry             EntryKind = 10 // level 2: ends the holds and waiting lists that are due
+	ChangeEntry           EntryKind = 9  // from level 2 on, and for the raise to that level
+	TimeEntry             EntryKind = 10 // from level 2 on: advances the time, for example to expire holds
 )
 
 // Entry is one entry of the replicated log. Only the field for its kind is used.
@@ -52,47 +52,53 @@ type Entry struct {
 	Replacement  Replacement
 	Revocation   Revocation
 	Change       Change
-	Backup       BackupID // RestoreEntry: the backup
-	Time         Time     // from Stamp: a TimeEntry has it, and a batch may
-	Salt         uint64   // from Salt: from level 4 on, a TimeEntry and a batch have it
+	Backup       BackupID // RestoreEntry: the backup that the cluster was restored from
+	Time         Time     // see Stamp; always set in a TimeEntry, and optional in a batch
+	Salt         uint64   // see Salt; set in a TimeEntry and a batch from level 4 on
 }
 
-// Batch is commands that a front end proposes together. Session and Number identify it. A batch
-// that is proposed twice is applied once.
+// Batch is a list of commands that a front end proposes as one log entry. Session and Number identify it, so that a
+// batch that is proposed twice is executed only once.
 type Batch struct {
 	Session  uint64 // chosen at random by the front end when it starts; never 0
 	Number   uint64 // counts the session's batches, from 1
 	Commands []dems.Command
-	// Independent says that each command is a request of its own, so none has to wait for one that is held back.
-	// It needs level 6.
+	// Independent is set if each command is a separate request. It requires feature level 6.
+	//
+	// It matters when the state machine holds a command back, that is, rejects it because similar commands keep hitting
+	// a bug. Without Independent, the same user's later commands in the batch are not executed either, because they may
+	// depend on that one.
 	Independent bool
 }
 
-// Registration gives the address of a node or a front end.
+// Registration is the record with which a node or a front end announces its address and version to the cluster.
 type Registration struct {
 	ID          string    `json:"id"`
 	Address     string    `json:"address"` // HOST:PORT (UDP) of a node, URL of a front end
 	Version     string    `json:"version"`
 	Time        time.Time `json:"registered"`           // UTC, to the millisecond
 	Incarnation uint64    `json:"incarnation,omitzero"` // nodes only
-	Session     uint64    `json:"-"`                    // of a front end; a node has its FoundingLevel here
-	// nodes only: what the node was configured with, as Cities.String
+	Session     uint64    `json:"-"`                    // a front end's session; for a node, see FoundingLevel
+	// Cities is the list of cities that a node was configured with, formatted by dems.Cities.String. It is empty for
+	// front ends.
 	Cities string `json:"-"`
 }
 
-// FoundingLevel returns the level at which a node wants its new cluster to begin, 0 if it has no wish.
-// The registration is applied at level 1, where no field can be added, and a node has no session.
+// FoundingLevel returns the feature level at which a node wants its new cluster to start, or 0 if it has no preference.
+// The level is stored in Session, which nodes do not otherwise use. It cannot have its own field, because the initial
+// nodes register while the cluster is still at level 1, whose encoding is frozen.
 func (r *Registration) FoundingLevel() Level { return Level(min(r.Session, uint64(MaxLevel))) }
 
-// Registry is the cities of a cluster and the addresses of its servers.
+// Registry lists the cities of a cluster and the addresses of its servers.
 type Registry struct {
 	Cities    dems.Cities    `json:"cities"`
 	Nodes     []Registration `json:"nodes"`
 	FrontEnds []Registration `json:"frontEnds"`
 }
 
-// Vote is the digests that one node computed for one log entry. Entries other than batches are
-// voted on with empty results, as batch 0 of session 0 or of the front end's new session.
+// Vote holds the digests that one node computed for one log entry. Nodes also vote on entries that are not batches.
+// Such a vote is for empty results, and has Batch 0. Its Session is 0 too, unless the entry opens a front end's
+// session.
 type Vote struct {
 	Node        NodeID
 	Incarnation uint64
@@ -101,7 +107,7 @@ type Vote struct {
 	Batch       uint64
 	Results     Digest // of the encoded results
 	State       Digest // of the state after the entry; zero if the node no longer knows it
-	Topology    uint64 // index of the topology at the entry, or of a later one
+	Topology    uint64 // Topology.Index as of the entry, or a later one
 }
 
 // BatchReply is one node's results for one batch, with its vote.
@@ -119,21 +125,24 @@ const (
 	RegistryQuery    QueryKind = 2
 	IncidentsQuery   QueryKind = 3
 	RevocationsQuery QueryKind = 4
-	BrowseQuery      QueryKind = 5 // a page of the events as they were a moment ago
-	// ListQuery is an operation that only reads, answered for the next index at which other nodes
-	// answer as well, so that a majority agrees however fast the data changes.
+	BrowseQuery      QueryKind = 5 // a page of events, from a view that may be slightly stale
+	// ListQuery is like OperationQuery, but all nodes try to answer it at the same log index (see Meets).
 	ListQuery QueryKind = 6
-	// CatalogueQuery asks for the types, the zones and the settings. Package transport uses the number 7.
+	// CatalogueQuery asks for the event types, time zones and settings. The number 7 is skipped, because package
+	// transport uses it for a variant of BrowseQuery.
 	CatalogueQuery QueryKind = 8
-	// TicketQuery searches the tickets. It is always long, and is answered for the same index as a ListQuery. Package
-	// transport uses the numbers 9 to 11.
+	// TicketQuery searches the tickets. It always counts as a long read, and the nodes answer it at a common index,
+	// like a ListQuery. The numbers 9 to 11 are skipped, because package transport uses them for variants of
+	// BrowseQuery.
 	TicketQuery QueryKind = 12
 )
 
-// Meets reports whether the nodes answer for the next index at which the others answer as well.
+// Meets reports whether the nodes try to answer queries of kind k at the same log index, so that a majority agrees even
+// if the data keeps changing. The timestamps in the log divide it into periods that are the same on every node. Each
+// node waits for the first entry of the next period, and answers from its state after that entry.
 func (k QueryKind) Meets() bool { return k == ListQuery || k == TicketQuery }
 
-// IsList reports whether the answer has all events of a type, and so can be long.
+// IsList reports whether q asks for all events of a type, so that its answer can be long.
 func (q *Query) IsList() bool { return q.Command.Op == dems.ListEventAvailability }
 
 // Query is one read.
@@ -141,34 +150,35 @@ type Query struct {
 	Kind    QueryKind
 	Log     bool          // record the operation in the city logs
 	Command dems.Command  // OperationQuery and ListQuery only
-	Browse  dems.Browse   // BrowseQuery. For a page of a schedule it has only Limit and After
+	Browse  dems.Browse   // BrowseQuery; a page of a customer's schedule uses only Limit and After
 	Search  *TicketSearch // TicketQuery only; must not be modified
-	// From is the smallest sequence to return (IncidentsQuery), or the index that other nodes have
-	// answered for, 0 if they were not asked yet (BrowseQuery).
+	// From depends on Kind. For an IncidentsQuery, it is the lowest Incident.Sequence to return. For a BrowseQuery, it
+	// is the index at which other nodes have answered this query, which helps this node to choose the same view of the
+	// events. It is 0 on the first attempt.
 	From uint64
 
-	Brief   bool          // the node declines the query if the answer takes long
-	Period  time.Duration // if Kind.Meets: the time between the indexes at which nodes answer; 0 leaves it to the node
-	Sharers int           // further requests that get the answer; each has a record in the city logs
+	Brief   bool          // the node declines the query if answering it would take long
+	Period  time.Duration // if Kind.Meets, the length of the periods; 0 lets the node choose
+	Sharers int           // how many other requests share this query; the city logs record each of them
 }
 
-// IsSchedulePage reports whether the query asks for a part of a schedule.
+// IsSchedulePage reports whether q asks for one page of a customer's schedule, rather than for all of it.
 func (q *Query) IsSchedulePage() bool {
 	return q.Command.Op == dems.GetBookingSchedule && q.Browse.Limit > 0
 }
 
-// QueryBatch is reads that a front end sends to a node together.
+// QueryBatch is a list of reads that a front end sends to a node in one request.
 type QueryBatch struct {
 	MinIndex uint64 // the node waits until it has applied this index
 	Queries  []Query
 }
 
-// Answer is a node's answer to one query. Correct nodes with equal versions give equal results. The zero
-// Answer says that the read has met a bug.
+// Answer is a node's answer to one query. Correct nodes that report the same Version also return the same Result. The
+// zero Answer means that the read failed because of a bug.
 type Answer struct {
-	Version uint64 // index of the last entry that touched what the answer depends on
+	Version uint64 // index of the last entry that changed the data behind the answer
 	Result  []byte // one result, a registry, a catalogue, incidents or revocations, encoded
-	// Declined is why there is no result, or 0.
+	// Declined is the reason why the node did not answer the query, or 0 if it did.
 	Declined Decline
 }
 
@@ -177,20 +187,20 @@ type Decline uint8
 
 // The reasons.
 const (
-	DeclinedLong Decline = 1 // the query is brief, and its answer takes long
-	DeclinedNew  Decline = 2 // the node's version does not know the query
+	DeclinedLong Decline = 1 // the query has Brief set, and answering it would take long
+	DeclinedNew  Decline = 2 // the node's version is too old to support the query
 )
 
 // QueryReply holds an answer for each query of a batch, in order.
 type QueryReply struct {
 	Node        NodeID
 	Incarnation uint64
-	Applied     uint64 // index at which every answer holds
-	Topology    uint64 // index of the topology then
+	Applied     uint64 // the index of the state that the answers describe
+	Topology    uint64 // Topology.Index in that state
 	Answers     []Answer
 }
 
-// Suffrage says whether a member votes.
+// Suffrage says whether a node is a voting member of the Raft configuration.
 type Suffrage string
 
 // The suffrages.
@@ -208,60 +218,61 @@ type Member struct {
 	Suffrage    Suffrage
 }
 
-// NodeStatus is a node's report about itself. The node may be wrong, so no answer to a client
-// depends on it alone. It has many fields because peers and front ends learn everything with one
-// question.
+// NodeStatus is a node's report about itself. The node may be faulty, so no response to a client depends on one report
+// alone. It has many fields so that peers and front ends can learn everything they need in one call.
 type NodeStatus struct {
 	ID             NodeID
 	Incarnation    uint64
 	Address        string
 	Version        string
-	Fresh          bool   // has no log yet, and no state but that of a backup
-	Ready          bool   // answers reads: it has applied again what it knew before it started
+	Fresh          bool   // the node has no Raft log yet, and no state except from a restored backup
+	Ready          bool   // the node has caught up since it started, and serves reads
 	Leader         NodeID // "" if unknown
 	Term           uint64
 	Applied        uint64
 	Digest         Digest // of the state at Applied
-	Configuration  uint64 // index of the configuration; from level 2 on, of the topology that goes with it
+	Configuration  uint64 // index of the Raft configuration, or Topology.Index if that is higher
 	Members        []Member
 	MemberStatuses []MemberStatus // as of Applied, in the order of the nodes' IDs
-	Backup         BackupID       // the backup that its cluster is restored from
-	Time           time.Time      // its clock
-	Short          string         // "disk", "memory" or LogDisk while that is nearly used up; else ""
+	Backup         BackupID       // the backup that the cluster was restored from, if any
+	Time           time.Time      // the node's clock
+	Short          string         // the resource that is running out: "disk", "memory", LogDisk or ""
 	Revocations    uint64         // log index of the newest revocation, 0 if there is none
 
-	// A node that knows only level 1 leaves the rest zero.
+	// The following fields are zero if the node's version supports only feature level 1.
 
-	MaxLevel Level    // the highest level that it knows
-	Topology Topology // the newest that it knows, which it may not have applied again yet
-	Outdated []string // front ends that are connected to it and know only level 1
-	Founders []NodeID // with whom it wants to found a cluster, in order, while it is Fresh
-	Gaps     []string // files of its history that lack records
+	MaxLevel Level    // the highest feature level that the node supports
+	Topology Topology // the newest that the node has stored; after a restart, it may be ahead of Applied
+	Outdated []string // the connected front ends that support only level 1
+	Founders []NodeID // while the node is Fresh, the initial nodes that it is configured with, sorted
+	Gaps     []string // the parts of the history that the node lacks: city log files, and SegmentGaps
 
-	// A node that knows only level 2 leaves the rest zero, too.
+	// The following field is zero unless the node's version supports level 3.
 
-	// Older has the connected front ends that know a lower level than the node, in the order of their names.
+	// Older lists the connected front ends whose highest level is lower than the node's, sorted by name.
 	Older []FrontEndLevel
 
-	// So does one that knows only level 3.
+	// The following field is zero unless the node's version supports level 4.
 
-	// Rechecking says that a node is leaving, and this one has not read all its segments since. Gaps may grow.
+	// Rechecking is set while a node is leaving the cluster, until this node has reread and verified all of its own
+	// history segments. Until then, Gaps may be incomplete.
 	Rechecking bool
 }
 
-// FrontEndLevel is the highest level that a front end knows.
+// FrontEndLevel is the name of a front end, and the highest feature level that it supports.
 type FrontEndLevel struct {
 	Name  string
 	Level Level
 }
 
-// LogDisk means that so little disk is left that even refused commands, which only make the city
-// logs longer, are too much.
+// LogDisk is the value of NodeStatus.Short when disk space is even lower than for "disk". With "disk", front ends block
+// the commands that can make the state grow. With LogDisk, they allow only commands that remove something, because even
+// a command that the booking rules reject makes the city logs longer.
 const LogDisk = "disk for logs"
 
 // Status is the status of the cluster as a front end sees it.
 type Status struct {
-	Leader NodeID     `json:"leader"` // "" where none is known
+	Leader NodeID     `json:"leader"` // "" if unknown
 	Term   uint64     `json:"term"`
 	Level  Level      `json:"level,omitzero"` // 0 while no majority has reported it
 	ID     ID         `json:"id,omitzero"`
@@ -286,24 +297,25 @@ type NodeView struct {
 	Problems    Problems  `json:"problems"`       // a healthy node can have some, too
 }
 
-// CityLogPage is consecutive ordered records of one city's log.
+// CityLogPage is a range of ordered records from one city's log. An ordered record is one that comes from the Raft log,
+// as opposed to the records that each node keeps of the reads that it served.
 type CityLogPage struct {
 	First   uint64 // number of the first record of the page, counted from 0
 	Total   uint64 // number of ordered records in the log of this node
 	Records []byte // whole lines
 }
 
-// ReplicaErrorKind says what is known about a request that a node did not answer as asked.
+// ReplicaErrorKind says what is known about the effect of a request to a node that failed.
 type ReplicaErrorKind uint8
 
 // The kinds. An error is UnknownOutcome unless the request was certainly not applied.
 const (
-	UnknownOutcome  ReplicaErrorKind = iota // it may have been applied, or still be
+	UnknownOutcome  ReplicaErrorKind = iota // it may have been applied, or may still be
 	NotLeader                               // not applied; Leader says which node to ask
 	NotApplied                              // not applied: not sent, queue full or shutting down
-	BadRequest                              // not applied, and it never will be
+	BadRequest                              // not applied, and a retry would fail too
 	NotReady                                // not answered: the node has to catch up first
-	Unauthenticated                         // not applied: the token that came along is not valid here
+	Unauthenticated                         // not applied: the node does not accept the request's token
 	OtherCluster                            // not applied: the node belongs to another cluster
 )
 
@@ -317,7 +329,7 @@ type ReplicaError struct {
 	Err    error  // the cause; may be nil
 }
 
-// Reasons of nodes in a ReplicaError.
+// Common causes that nodes put in ReplicaError.Err.
 var (
 	ErrStarting = errors.New("the node is starting")
 	ErrStopping = errors.New("the node is stopping")
@@ -352,20 +364,23 @@ func (e *ReplicaError) Error() string {
 
 func (e *ReplicaError) Unwrap() error { return e.Err }
 
-// Replica is a node as other servers see it. The node itself implements it, and transport.Replica
-// has the same methods on the client side. Methods are called concurrently and must return soon
-// after their context ends. transport.Caller says which server calls, and access.Bearer for whom:
-// calls that change the cluster carry their context's token. Errors are *ReplicaError; after any
-// other error the outcome is unknown.
+// Replica is the interface of a node, as other servers see it. The node implements it, and so does transport.Replica,
+// which forwards each call over the network.
+//
+// Methods are called concurrently, and must return soon after their context ends. In a method's context,
+// transport.Caller identifies the calling server. Calls that change the cluster also carry the token of the user who
+// requested the change, which access.Bearer returns.
+//
+// Errors are of type *ReplicaError. Any other error means that the outcome is unknown.
 type Replica interface {
-	// Propose orders an encoded entry, which the handler may keep, and returns the results once
-	// this node has applied it. Leader only.
+	// Propose adds an encoded entry to the Raft log, and returns the results once this node has applied it. The
+	// implementation may retain entry. Leader only.
 	Propose(ctx context.Context, entry []byte) (BatchReply, error)
 	// Query answers reads once the node has applied batch.MinIndex.
 	Query(ctx context.Context, batch QueryBatch) (QueryReply, error)
-	// Votes calls send with the recent votes on the session's batches and then with every vote,
-	// until ctx ends or send fails. Send may block: votes that come meanwhile are sent together. A
-	// reader that falls too far behind has to call again.
+	// Votes streams the node's votes to send: first its recent votes on the batches of session, and then every new
+	// vote, until ctx ends or send fails. send may block, and the votes that accumulate meanwhile are passed in one
+	// call. If the receiver falls too far behind, Votes fails, and must be called again.
 	Votes(ctx context.Context, session uint64, send func([]Vote) error) error
 	// Results returns this node's results of a batch, or NotReady if it has not applied it.
 	Results(ctx context.Context, session, batch uint64) (BatchReply, error)
@@ -374,26 +389,27 @@ type Replica interface {
 	// ReadIndex returns a commit index that covers everything acknowledged before the call. Leader
 	// only.
 	ReadIndex(ctx context.Context) (uint64, error)
-	// CityLog returns ordered records of a city's log, whole lines, from number first on, about
-	// maxBytes of them.
+	// CityLog returns about maxBytes of the ordered records in city's log, as whole lines, beginning with the record
+	// numbered first.
 	CityLog(ctx context.Context, city dems.City, first uint64, maxBytes int) (CityLogPage, error)
-	// Transfer hands leadership to a node, "" = any. Leader only.
+	// Transfer transfers leadership to the node to, or to any node if to is "". Leader only.
 	Transfer(ctx context.Context, to NodeID) error
-	// Report takes a front end's report. The replica manager believes only its own records.
+	// Report delivers a front end's report of wrong results. The node acts on it only if the votes that it has seen
+	// itself confirm it.
 	Report(ctx context.Context, report Report) error
-	// Suspect has the node check whether a leader answers. If a front end asks, the node also asks
-	// its peers, and has the leader replaced if a majority agrees.
+	// Suspect asks the node to check whether the suspected leader responds, and returns its finding. If the leader does
+	// not respond, the node also asks its peers, and has the leader replaced if a majority agrees.
 	Suspect(ctx context.Context, suspicion Suspicion) (Opinion, error)
-	// StateAt returns the digest of the state after the entry with an index, or NotReady if the
-	// node does not know it, or no longer.
+	// StateAt returns the digest of the state after the entry at index. It returns NotReady if the node has not
+	// computed that digest yet, or no longer has it.
 	StateAt(ctx context.Context, index uint64) (Digest, error)
-	// Replace has a node removed, emptied and added again. Leader only; BadRequest says why not
-	// now.
+	// Replace starts the replacement of the node id, which is removed and then added again with an empty data
+	// directory. If that is not possible now, the error is a BadRequest with the reason. Leader only.
 	Replace(ctx context.Context, id NodeID) error
-	// Inject makes the node misbehave, or ends that with NoFault. It answers BadRequest
+	// Inject makes the node misbehave as fault describes. The kind NoFault clears all faults. Inject returns BadRequest
 	// unless the node was started for drills.
 	Inject(ctx context.Context, fault Fault) error
-	// Backup sends a backup of the state at an index that is at least minIndex: first its ID, then
-	// its bytes. Send may block. Once it has returned, the caller may reuse the data.
+	// Backup streams a backup of the state at minIndex or later to send: first its ID, and then its data. send may
+	// block. It must not retain the data, whose buffer may be reused once send has returned.
 	Backup(ctx context.Context, minIndex uint64, send func(BackupPart) error) error
 }

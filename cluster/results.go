@@ -7,24 +7,25 @@ import (
 	"dems"
 )
 
-// AppendResults appends the binary form of results: their number, then each.
+// AppendResults appends the encoding of results to dst: their number, and then each result.
 func AppendResults(dst []byte, results []dems.Result) []byte {
 	return Append(dst, &results, resultsFields)
 }
 
-// DecodeResults returns the results of a read or of a batch. They share no memory with data.
+// DecodeResults decodes the output of AppendResults or AppendExecuted. The results share no memory with data.
 func DecodeResults(data []byte) ([]dems.Result, error) {
 	results, _, err := DecodeExecuted(data)
 	return results, err
 }
 
-// AppendExecuted appends the binary form of a batch's results. They end with the DigestOf the entry
-// that was executed, so a front end notices if somebody has changed its batch on the way.
+// AppendExecuted appends the encoding of a batch's results to dst, followed by entry, the DigestOf the log entry that
+// was executed. The front end compares that digest with its own, and thus notices if its batch was altered on the way.
 func AppendExecuted(dst []byte, results []dems.Result, entry Digest) []byte {
 	return append(AppendResults(dst, results), entry[:]...)
 }
 
-// DecodeExecuted is the inverse of AppendExecuted. The digest is zero if nothing was executed.
+// DecodeExecuted is the inverse of AppendExecuted. entry is zero if data has no digest, which means that no batch was
+// executed.
 func DecodeExecuted(data []byte) (results []dems.Result, entry Digest, err error) {
 	results, err = Decode(data, "results", func(c *Codec, results *[]dems.Result) {
 		if resultsFields(c, results); len(c.Data()) >= len(entry) {
@@ -39,13 +40,15 @@ func resultsFields(c *Codec, results *[]dems.Result) {
 	List(c, results, MaxStreamCommands, minResultBytes, ResultFields)
 }
 
-// AppendResult appends the binary form of a result.
+// AppendResult appends the encoding of r to dst.
 func AppendResult(dst []byte, r *dems.Result) []byte { return Append(dst, r, ResultFields) }
 
 // DecodeResult is the inverse of AppendResult.
 func DecodeResult(data []byte) (dems.Result, error) { return Decode(data, "result", ResultFields) }
 
-// The flags of a result say which of its fields follow.
+// The flags of an encoded result. hasReplayed, hasNew and hasAgain are the values of boolean fields, and the others say
+// which optional fields follow. A flag that applies to list elements is set if any element needs it, and then applies
+// to all of them.
 const (
 	hasReplayed = 1 << iota
 	hasEvent
@@ -56,7 +59,7 @@ const (
 	hasEvents
 	hasBookings
 	hasSeats
-	hasExtendedViews // every event view has the fields of level 2
+	hasExtendedViews // event views include the fields of level 2; see isExtendedView
 	hasHolds
 	hasWaits
 	hasReleased
@@ -67,21 +70,22 @@ const (
 	hasNew
 	hasTickets
 	hasItem
-	hasTicketingViews // every event view has the fields of level 3
-	hasDetailedSeats  // every seat has them
-	hasSeatingViews   // every event view has the fields of level 4
-	hasPlacedSeats    // every seat has them
-	hasNumbered       // every affected booking has them
+	hasTicketingViews // event views include the fields of level 3; see hasTicketing
+	hasDetailedSeats  // seats include the fields of level 3; see isDetailedSeat
+	hasSeatingViews   // event views include the fields of level 4; see hasSeating
+	hasPlacedSeats    // seats include the fields of level 4; see isPlacedSeat
+	hasNumbered       // affected bookings include the fields of level 4; see isNumbered
 	hasAgain
 	hasCount
 	hasPlans
 	hasMap
-	hasFormerPlaces // the result and every affected booking have them
-	hasUsed         // every affected booking has the number
+	hasFormerPlaces // the result and its affected bookings include FormerPlaces
+	hasUsed         // affected bookings include Used
 	hasArchived
 	hasListVersion
 )
 
+// flagsOf returns the flags for r. The conditions are in the order of the constants above.
 func flagsOf(r *dems.Result) (flags uint64) {
 	for i, there := range [...]bool{
 		r.Replayed, isView(&r.Event), isKey(&r.Booking), isKey(&r.Old),
@@ -100,13 +104,15 @@ func flagsOf(r *dems.Result) (flags uint64) {
 	return flags
 }
 
-// isKey and isView report whether a value is not zero. Every result is asked, and == is slow for these.
+// isKey and isView report whether their argument is not zero. They are called for every result, and are faster than
+// comparing the whole struct with ==.
 func isKey(k *dems.EventKey) bool { return k.Type != 0 || k.TypeName != "" || k.ID != dems.EventID{} }
 
 func isView(e *dems.EventView) bool {
 	return isKey(&e.Key) || e.Capacity != 0 || e.Booked != 0 || isExtendedView(e) || hasTicketing(e)
 }
 
+// anyView reports whether has is true for r.Event or any of r.Events.
 func anyView(r *dems.Result, has func(*dems.EventView) bool) bool {
 	for i := range r.Events {
 		if has(&r.Events[i]) {
@@ -116,7 +122,8 @@ func anyView(r *dems.Result, has func(*dems.EventView) bool) bool {
 	return has(&r.Event)
 }
 
-// ResultFields are the common fields of all results, then those that are not empty.
+// ResultFields encodes or decodes a result: the fields that all results have, and then the optional fields that are not
+// empty.
 func ResultFields(c *Codec, r *dems.Result) {
 	var flags uint64
 	if !c.reading {
@@ -138,7 +145,8 @@ func ResultFields(c *Codec, r *dems.Result) {
 	}
 }
 
-// flaggedFields are the fields of a result that its flags name, in their stored order: append, never reorder.
+// flaggedFields encodes or decodes the optional fields of r that flags announces. Their order is part of the stored
+// format, so add new fields only at the end.
 func flaggedFields(c *Codec, r *dems.Result, flags uint64) {
 	if flags&hasEvent != 0 {
 		viewFields(c, &r.Event, flags)
@@ -236,6 +244,7 @@ func flaggedFields(c *Codec, r *dems.Result, flags uint64) {
 	}
 }
 
+// countsUsed reports whether a includes the number of its tickets that have been used.
 func countsUsed(a dems.Affected) bool { return a.Used != nil }
 
 func archivedFields(c *Codec, a *dems.Archived) {
@@ -248,7 +257,7 @@ func archivedFields(c *Codec, a *dems.Archived) {
 	})
 }
 
-// pointee returns the value that a field points to. A reader makes it first.
+// pointee returns the pointer *field. If c is a reader, it first sets *field to a new zero value to decode into.
 func pointee[T any](c *Codec, field **T) *T {
 	if c.reading {
 		*field = new(T)

@@ -8,15 +8,15 @@ import (
 	"dems/internal/feature"
 )
 
-// Revocation declares void what was issued to a subject before a moment: tokens of a user, an
-// operator or an auditor, certificates of a front end or a node.
+// Revocation invalidates all credentials that were issued to Subject before the time Before. Those are tokens if the
+// subject is a person or an application, and certificates if it is a front end or a node.
 type Revocation struct {
-	Subject string    `json:"subject"` // as MTLC0001, operator/alice, frontend/fe2 or node/n4
-	Before  time.Time `json:"before"`  // in milliseconds
+	Subject string    `json:"subject"` // for example MTLC0001, operator/alice, frontend/fe2 or node/n4
+	Before  time.Time `json:"before"`  // stored to the millisecond
 	By      string    `json:"by"`      // the subject of the operator who asked for it
 }
 
-// VoidBefore returns the moment of each revocation by its subject.
+// VoidBefore returns a map from the Subject of each revocation to its Before.
 func VoidBefore(revocations []Revocation) map[string]time.Time {
 	void := make(map[string]time.Time, len(revocations))
 	for _, revocation := range revocations {
@@ -25,7 +25,7 @@ func VoidBefore(revocations []Revocation) map[string]time.Time {
 	return void
 }
 
-// Lifetime returns how long something that is issued to the subject can be valid at most.
+// Lifetime returns the maximum time for which a token or certificate of r.Subject can be valid.
 func (r *Revocation) Lifetime() time.Duration {
 	if strings.HasPrefix(r.Subject, "frontend/") || strings.HasPrefix(r.Subject, "node/") {
 		return MaxCertificateLifetime
@@ -33,8 +33,9 @@ func (r *Revocation) Lifetime() time.Duration {
 	return dems.MaxTokenLifetime
 }
 
-// Needs returns the level that a cluster needs for the revocation. Older servers match every subject in
-// any letter case, which counts in an own ID.
+// Needs returns the feature level that a cluster needs for r. Custom user IDs are case-sensitive, but versions that
+// predate them compare subjects without regard to case. Revoking a custom ID therefore needs the level that introduced
+// such IDs.
 func (r *Revocation) Needs() Level {
 	if user, valid := dems.ParseUserID(r.Subject); valid && user.IsOwn() {
 		return Level(feature.Catalogue.Level())
@@ -42,7 +43,7 @@ func (r *Revocation) Needs() Level {
 	return Level1
 }
 
-// RevocationFields are subject, moment and who asked for it.
+// RevocationFields encodes or decodes a revocation.
 func RevocationFields(c *Codec, r *Revocation) {
 	Text(c, &r.Subject, MaxNameBytes)
 	c.Time(&r.Before)

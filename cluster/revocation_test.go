@@ -51,7 +51,7 @@ func TestRevocationLifetime(t *testing.T) {
 	}
 }
 
-// FuzzRevocations shows that what decodes encodes to the same bytes again.
+// FuzzRevocations checks that any input that decodes is encoded to the same bytes again.
 func FuzzRevocations(f *testing.F) {
 	rapid.Check(f, func(t *rapid.T) {
 		f.Add(cluster.AppendRevocations(nil, draw.List(t, "revocations", drawRevocation)))

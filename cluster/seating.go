@@ -7,20 +7,23 @@ import (
 	"dems/internal/seating"
 )
 
-// planIDFields are an ID, or "". Logs have it without escaping, so it is checked.
+// planIDFields encodes or decodes the ID of a seating plan, or "". It validates the ID, because city logs include it
+// without escaping.
 func planIDFields(c *Codec, id *dems.PlanID) {
 	Text(c, id, len("TOR:")+dems.MaxOwnNameBytes)
 	c.Check(*id == "" || id.Valid(), "a malformed ID of a plan")
 }
 
-// minPlanBytes is the smallest encoding of a plan, and minRowBytes that of a line.
+// minPlanBytes and minRowBytes are the minimum encoded sizes of a dems.Plan and a dems.PlanRow.
 const (
 	minPlanBytes = 4
 	minRowBytes  = 5
 )
 
-// PlanFields are those of a plan in results and snapshots. A number of places above the limit says that a drawing
-// follows, so a plan without one has the bytes of level 4.
+// PlanFields encodes or decodes a seating plan, as it appears in results and Raft snapshots.
+//
+// Drawings were added in feature level 6. To signal that one follows, the number of seats is increased beyond its
+// limit. A plan without a drawing thus keeps its earlier encoding.
 func PlanFields(c *Codec, p *dems.Plan) {
 	planIDFields(c, &p.ID)
 	labelFields(c, &p.Name)
@@ -43,7 +46,8 @@ func PlanFields(c *Codec, p *dems.Plan) {
 	}
 }
 
-// rowsFields are a List of lines. List itself would move the codec of every command to the heap.
+// rowsFields encodes or decodes rows in the same format as List. It does not call List, because that would make c
+// escape to the heap, and cost an allocation for every command.
 func rowsFields(c *Codec, rows *[]dems.PlanRow) {
 	count := len(*rows)
 	Integer(c, &count, dems.MaxPlaces)
@@ -62,7 +66,7 @@ func rowsFields(c *Codec, rows *[]dems.PlanRow) {
 	}
 }
 
-// commandPlanFields are one parameter of a command's plan.
+// commandPlanFields encodes or decodes the field of command.Plan that corresponds to the parameter p.
 func commandPlanFields(c *Codec, command *dems.Command, p dems.Parameter) {
 	plan := command.Plan
 	if plan == nil {
@@ -84,7 +88,7 @@ func commandPlanFields(c *Codec, command *dems.Command, p dems.Parameter) {
 
 // planBytes returns an upper bound for the encoded size of a plan.
 func planBytes(plan *dems.Plan) int {
-	const line = 13 // the rank, and the lengths of the texts
+	const line = 13 // per row: covers its rank and the length prefixes of its texts
 
 	size := len(plan.ID) + len(plan.Name)
 	if plan.Drawing != nil {
@@ -96,15 +100,17 @@ func planBytes(plan *dems.Plan) int {
 	return size
 }
 
-// placesFields say where a party sits, or wants to. At least one of the two is set.
+// placesFields encodes or decodes a party's seat numbers (places), and whether it accepts seats that are not together
+// (apart). At least one of the two must be set.
 func placesFields(c *Codec, places *dems.PlaceList, apart *bool) {
 	placeListFields(c, places)
 	c.Flag(apart)
 	c.Check(*places != "" || *apart, "neither places nor apart")
 }
 
-// seatsAndPlacesFields are a number of seats up to a limit. A number above the limit says that placesFields follow,
-// so seats without places have the bytes of level 3.
+// seatsAndPlacesFields encodes or decodes a number of seats from 0 to limit, followed by placesFields if places or
+// apart is set. To signal that they follow, it adds limit+1 to the number. Without them, the number keeps the encoding
+// that it had at feature level 3.
 func seatsAndPlacesFields(c *Codec, seats *uint32, limit uint32, places *dems.PlaceList, apart *bool) {
 	c.Check(*seats <= limit, "too large")
 	number := *seats
@@ -128,21 +134,24 @@ func placeListFields(c *Codec, places *dems.PlaceList) {
 	Text(c, places, dems.MaxSeats*(seating.MaxNameBytes+1))
 }
 
-// hasMovedTickets reports whether a result has former places outside its order.
+// hasMovedTickets reports whether r or one of its affected bookings has FormerPlaces, the previous seat numbers of
+// tickets that were moved. Those in r.Order do not count, because OrderFields encodes them.
 func hasMovedTickets(r *dems.Result) bool {
 	return r.FormerPlaces != "" || slices.ContainsFunc(r.Affected, func(a dems.Affected) bool { return a.FormerPlaces != "" })
 }
 
-// isPlacedSeat reports whether a line of a guest list has anything that level 3 lacks.
+// isPlacedSeat reports whether s, a line of a guest list, uses a field that was added in feature level 4: a seat
+// number, or that the guest has checked out.
 func isPlacedSeat(s dems.Seat) bool { return s.Place != "" || s.Outside }
 
-// hasSeating reports whether a view has anything that level 3 lacks, beside its details.
+// hasSeating reports whether e uses one of the counts that were added in feature level 4.
 func hasSeating(e *dems.EventView) bool { return e.Outside != 0 || e.Withheld != 0 }
 
-// isNumbered reports whether the booking of a removed event has anything that level 3 lacks, beside its party.
+// isNumbered reports whether a, a booking at a removed event, uses any of the fields that numberedFields encodes.
 func isNumbered(a dems.Affected) bool { return a.Tickets != nil || a.Cause != "" || a.Revision != 0 }
 
-// numberedFields are what level 4 adds to the booking of a removed event.
+// numberedFields encodes or decodes the fields that feature level 4 added to a booking at a removed event: its ticket
+// numbers, why it was cancelled, and the revision of its order.
 func numberedFields(c *Codec, a *dems.Affected) {
 	var tickets []uint64
 	if a.Tickets != nil {
@@ -157,7 +166,8 @@ func numberedFields(c *Codec, a *dems.Affected) {
 	c.Uint(&a.Revision)
 }
 
-// causeFields are one byte: 0 for none, 255 for dems.NoTarget, and else the code.
+// causeFields encodes or decodes the reason why a booking was cancelled, as one byte: 0 for none, 255 for
+// dems.NoTarget, and otherwise the dems.Code with that name.
 func causeFields(c *Codec, cause *dems.Cause) {
 	const noTarget dems.Code = 255
 

@@ -21,7 +21,7 @@ func TestLargestRemovalFits(t *testing.T) {
 	booking := bytesOf(dems.Result{Affected: []dems.Affected{moved}}) - bytesOf(dems.Result{})
 	wait := bytesOf(dems.Result{Released: []dems.SeatEffect{left}}) - bytesOf(dems.Result{})
 
-	const earlier = 16 << 20 // the state machine begins no command of a batch after more results
+	const earlier = 16 << 20 // once a batch's results exceed this, its remaining commands are not executed
 	if size := earlier + dems.MaxCapacity*booking + dems.MaxWaiting*wait; size > cluster.MaxResultsBytes {
 		t.Errorf("its batch has results of %d bytes", size)
 	}

@@ -5,15 +5,15 @@ type NodeState string
 
 // The states.
 const (
-	Healthy   NodeState = "healthy"   // it could carry the cluster if another node died now
-	Suspected NodeState = "suspected" // it gave wrong answers lately
-	Incorrect NodeState = "incorrect" // it is convicted
-	Replacing NodeState = "replacing" // it is being emptied and started again
-	Down      NodeState = "down"      // it does not answer, or could not carry the cluster
+	Healthy   NodeState = "healthy"   // the cluster could rely on it if another node failed now
+	Suspected NodeState = "suspected" // its latest result differed from the majority's
+	Incorrect NodeState = "incorrect" // it is convicted or quarantined
+	Replacing NodeState = "replacing" // it was removed, and is rejoining with an empty data directory
+	Down      NodeState = "down"      // it does not respond, or the cluster could not rely on it
 )
 
-// StateOf returns the state of a node as clients see it: by whether it is ready to carry the cluster,
-// by its condition and by its strikes.
+// StateOf returns the state that clients see for a node with the given condition and number of strikes. ready says
+// whether the node responds and has none of the problems with which it counts as down.
 func StateOf(ready bool, condition Condition, strikes int) NodeState {
 	switch {
 	case condition == Expelled || condition == Rejoining:

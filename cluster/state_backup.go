@@ -2,9 +2,9 @@ package cluster
 
 import "context"
 
-// StateSaver is a Replica that gives backups without history.
+// StateSaver is implemented by a Replica that can send a backup without the history.
 type StateSaver interface {
-	// BackupState is Replica.Backup without the sealed segments and the records of level 1. A node at
-	// level 1 or of an older version answers BadRequest.
+	// BackupState is like Replica.Backup, but omits the sealed history segments and the city log records from feature
+	// level 1. It returns BadRequest if the cluster is at level 1, or if the node's version lacks this method.
 	BackupState(ctx context.Context, minIndex uint64, send func(BackupPart) error) error
 }

@@ -6,26 +6,31 @@ import (
 	"dems"
 )
 
-// maxSpelledBytes bounds a query in the spelling of IDs. One character can stand for 18 letters of 5 bytes each.
+// maxSpelledBytes is the maximum length of TicketSearch.Words. Package spelling can decompose one character of the
+// search text into 18 letters, and write each of those with 5 bytes.
 const maxSpelledBytes = dems.MaxTitleCharacters * 18 * 5
 
-// TicketSearch is what a TicketQuery looks for: one text, read in every way that it can be. The front end does the
-// reading, so the nodes compare only ASCII. Any of the readings may reveal a code, so a search belongs in no log. It is
-// no dems.Command, so no entry can carry it.
+// TicketSearch holds the parameters of a TicketQuery. The user enters one text, which could be a ticket code, a ticket
+// number, an order ID or a customer's name. The front end parses it as each of these, so the nodes only have to compare
+// ASCII.
+//
+// Any of the fields may reveal a ticket code, so a search must never be logged. It is not a dems.Command, which ensures
+// that it cannot end up in the Raft log.
 type TicketSearch struct {
 	By dems.UserID
-	// LocalTime is what the clocks in the user's city show, as a time in UTC. Events that end later are upcoming.
+	// LocalTime is the current wall-clock time in the user's city, represented as if it were UTC. Events that end after
+	// it count as upcoming.
 	LocalTime time.Time
 
-	// Each of these is zero if the text cannot be read as one.
+	// Each of the following fields is zero if the text cannot be parsed as such a value.
 	Code    dems.TicketCode
 	Ticket  uint64
 	OrderID string
-	Name    string // that the counter would put into a customer ID; it shortens a long one
-	Words   string // of the name before it is shortened, in lowercase and separated by hyphens
+	Name    string // the text as the console writes a name into a customer ID; long names are shortened
+	Words   string // the words of the unshortened name, in lowercase and separated by hyphens
 }
 
-// TicketSearchFields are those of a search in a query.
+// TicketSearchFields encodes or decodes a TicketSearch. A reader allocates it.
 func TicketSearchFields(c *Codec, search **TicketSearch) {
 	s := pointee(c, search)
 	c.User(&s.By)

@@ -8,20 +8,25 @@ import (
 	"dems"
 )
 
-// Time is a moment that the clocks of the voters confirm. While a majority of the clocks is right,
-// the true time lies between its bounds. The zero Time is none.
+// Time is a pair of bounds on the current time, which the leader derives from the clocks of the voters. As long as a
+// majority of those clocks is correct, the true time lies between the bounds. The zero Time means that no time is
+// given.
 type Time struct {
-	AtLeast time.Time // a majority of the clocks shows this or more; it ends holds and opens or closes sales
-	AtMost  time.Time // a majority shows this or less; new holds last from here
+	// AtLeast is a time that a majority of the clocks has reached. It decides when holds expire, and when sales open
+	// and close.
+	AtLeast time.Time
+	// AtMost is a time that a majority of the clocks has not passed. New holds start at this time, so differences
+	// between the clocks cannot shorten a hold.
+	AtMost time.Time
 }
 
 // IsZero reports whether there is no time.
 func (t Time) IsZero() bool { return t.AtLeast.IsZero() }
 
-// stampedVersion is the first byte of an entry with a Time.
+// stampedVersion is the first byte of an entry that Stamp has wrapped.
 const stampedVersion = 2
 
-// Stamp wraps an encoded batch or TimeEntry with the time at which the leader orders it.
+// Stamp wraps entry, an encoded batch or TimeEntry, with at, the time at which the leader adds it to the log.
 func Stamp(entry []byte, at Time) []byte {
 	c := NewWriter(append(make([]byte, 0, len(entry)+32), stampedVersion))
 	timeFields(c, &at)
@@ -29,14 +34,15 @@ func Stamp(entry []byte, at Time) []byte {
 	return binary.LittleEndian.AppendUint32(c.data, crc32.Checksum(c.data, castagnoli))
 }
 
-// Unstamped returns the part of a decodable entry that its proposer wrote.
+// Unstamped returns the entry in data as its proposer encoded it, without the leader's stamp and salt. data must be a
+// valid entry.
 func Unstamped(data []byte) []byte {
 	data, _, _ = unsalt(data)
 	entry, _, _ := unstamp(data)
 	return entry
 }
 
-// unstamp is the inverse of Stamp. It returns an entry without a stamp as it is.
+// unstamp is the inverse of Stamp. If data has no stamp, it returns data unchanged.
 func unstamp(data []byte) (entry []byte, at Time, err error) {
 	if len(data) < 1+crc32.Size || data[0] != stampedVersion {
 		return data, Time{}, nil
@@ -55,10 +61,10 @@ func timeFields(c *Codec, t *Time) {
 	c.Check(!t.AtMost.Before(t.AtLeast), "bounds of a time in the wrong order")
 }
 
-// LevelOfCommand returns the level that a cluster needs for a command.
+// LevelOfCommand returns the feature level that a cluster needs for command.
 func LevelOfCommand(command *dems.Command) Level { return Level(command.Level()) }
 
-// Level returns the level that a cluster needs for the batch.
+// Level returns the feature level that a cluster needs for the number of commands in b, and for each of them.
 func (b *Batch) Level() Level {
 	level := Level1
 	if len(b.Commands) > MaxBatchCommands {

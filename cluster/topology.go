@@ -8,29 +8,31 @@ import (
 	"dems"
 )
 
-// Level names one exact behaviour of the state machine. It is replicated state, and only rises.
+// Level is a feature level. Each level defines the exact behaviour of the state machine, so that nodes of different
+// versions compute the same results. A cluster's level is part of its replicated state, and can only be raised.
 type Level uint8
 
 // The levels.
 const (
-	Level1 Level = 1 // version 0.1.0, byte for byte
+	Level1 Level = 1 // exactly the behaviour and formats of version 0.1.0
 	Level2 Level = 2 // the cluster has an ID, and its nodes and cities can change; version 0.2.0
 	Level3 Level = 3 // orders, tickets, categories and check-in; custom IDs and types; any number of event details
 	Level4 Level = 4 // numbered seats, and tickets that can be moved and replaced
-	Level5 Level = 5 // parties stay together, tickets change places, and a command that meets a bug is refused
-	Level6 Level = 6 // a command that hangs is refused, capacities are stated or follow, and plans have drawings
+	Level5 Level = 5 // parties are seated together; tickets can change seats; commands that hit a bug are skipped
+	Level6 Level = 6 // commands that hang are skipped; automatic capacities; drawings in seating plans
 	Level7 Level = 7 // ticket types; events that are over can be archived, and are not for sale
-	Level8 Level = 8 // sales close when an event ends, orders over the limit, and searches for tickets
+	Level8 Level = 8 // sales close when an event ends; orders may exceed seatsPerCustomer; ticket search
 
-	// MaxLevel is the highest level that this program knows.
+	// MaxLevel is the highest level that this binary supports.
 	MaxLevel = Level8
 )
 
-// ID tells clusters apart that have the same names and certificates. It is random. The zero ID is
-// that of a server that does not know its cluster yet, and of every cluster at level 1.
+// ID is a random value that identifies a cluster. It distinguishes clusters whose nodes have the same names and
+// certificates, such as a cluster and its restored copy. The ID is zero on a server that has not learned its cluster's
+// ID yet, and in every cluster at level 1.
 type ID [16]byte
 
-// IsZero reports whether the ID names no cluster.
+// IsZero reports whether id is the zero ID.
 func (id ID) IsZero() bool { return id == ID{} }
 
 // String returns the ID in hexadecimal digits.
@@ -50,12 +52,12 @@ func (id *ID) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Phase says where a node stands between its addition and its removal:
+// Phase is the stage that a node's membership has reached:
 //
-//	Joining ── becomes a voter ──► Joined ── remove ──► Leaving ── is no member ──► Removed
+//	Joining ── becomes a voter ──► Joined ── removal requested ──► Leaving ── is out of Raft ──► Removed
 //
-// A joining node can leave, too, and a leaving one can be added again. A replacement changes a
-// node's Condition, not its phase.
+// A joining node can also start leaving, and a leaving node can be added again. Replacing a faulty node changes its
+// Condition, not its phase.
 type Phase string
 
 // The phases.
@@ -63,34 +65,37 @@ const (
 	Joining Phase = "joining"
 	Joined  Phase = "joined"
 	Leaving Phase = "leaving"
-	Removed Phase = "removed" // for good: its ID is never used again
+	Removed Phase = "removed" // permanently: the node's ID is never used again
 )
 
-// Site is a node of the topology.
+// Site is a node's record in the topology.
 type Site struct {
 	Node    NodeID `json:"id"`
 	Phase   Phase  `json:"phase"`
-	Address string `json:"address"`      // HOST:PORT (UDP)
-	First   string `json:"firstAddress"` // its address before any move, which old flags still name
+	Address string `json:"address"` // HOST:PORT (UDP)
+	// First is the address with which the node was added. After the node has moved, the servers' flags may still
+	// contain that address, and First lets them recognise it as outdated.
+	First string `json:"firstAddress"`
 }
 
-// Topology is what operators have made of a cluster: its level, nodes and cities. A cluster at
-// level 1 has the zero Topology. A topology is never changed in place, so copies may share Sites.
+// Topology is the replicated description of a cluster: its feature level, ID, nodes and cities. A cluster at level 1
+// has the zero Topology. A topology is never modified in place, so copies may share Sites.
 type Topology struct {
 	Level   Level  `json:"level"`
 	Cluster ID     `json:"cluster"` // zero in a restored cluster until its first leader has chosen one
-	Index   uint64 `json:"index"`   // of the last entry that changed it or the members
-	Sites   []Site `json:"nodes"`   // in the order of their IDs
-	Cities  string `json:"cities"`  // as dems.Cities.String
-	// FirstCities are the cities with which a node that has no snapshot begins to apply the log.
+	Index   uint64 `json:"index"`   // of the last entry that changed the topology or the Raft configuration
+	Sites   []Site `json:"nodes"`   // sorted by node ID
+	Cities  string `json:"cities"`  // formatted by dems.Cities.String
+	// FirstCities are the cities that the cluster had at the beginning of its log. A node that applies the log from the
+	// beginning, without a Raft snapshot, starts with them.
 	FirstCities string `json:"firstCities"`
 }
 
-// HasID reports whether the cluster has got its ID, and with it the sites of its nodes. That is a step
-// of its own: a restored cluster has the level of its backup before.
+// HasID reports whether the cluster has been assigned its ID, which also sets Sites. The level does not imply this: a
+// restored cluster starts at the level of its backup, but has no ID until its first leader assigns one.
 func (t Topology) HasID() bool { return !t.Cluster.IsZero() }
 
-// Site returns the site of a node, or the zero Site.
+// Site returns the site of the node id, or the zero Site if there is none.
 func (t *Topology) Site(id NodeID) Site {
 	for _, site := range t.Sites {
 		if site.Node == id {
@@ -100,7 +105,7 @@ func (t *Topology) Site(id NodeID) Site {
 	return Site{}
 }
 
-// Nodes returns the IDs of the nodes in some phases, in order.
+// Nodes returns the sorted IDs of the nodes that are in any of phases.
 func (t *Topology) Nodes(phases ...Phase) []NodeID {
 	var ids []NodeID
 	for _, site := range t.Sites {
@@ -117,7 +122,7 @@ func (t *Topology) Equal(other *Topology) bool {
 		t.Cities == other.Cities && t.FirstCities == other.FirstCities && slices.Equal(t.Sites, other.Sites)
 }
 
-// TopologyFields are those of a topology, in snapshots and statuses.
+// TopologyFields encodes or decodes a topology, in Raft snapshots and node statuses.
 func TopologyFields(c *Codec, t *Topology) {
 	Byte(c, &t.Level)
 	c.Fixed(t.Cluster[:])
@@ -135,12 +140,12 @@ func siteFields(c *Codec, site *Site) {
 	Text(c, &site.First, MaxNameBytes)
 }
 
-// Directory is a node's view of the other nodes, which change from level 2 on. Its methods are safe
-// for concurrent use.
+// Directory gives a node access to the other nodes of its cluster. From feature level 2 on, that set can change while
+// the node runs. Its methods are safe for concurrent use.
 type Directory interface {
-	// Peers returns the other nodes in order. Changed is closed when they are no longer the same.
+	// Peers returns the sorted IDs of the other nodes, and a channel that is closed when that list changes.
 	Peers() (ids []NodeID, changed <-chan struct{})
-	// Peer returns a client of one of them, or nil.
+	// Peer returns a client for the node id, or nil if it is not a peer.
 	Peer(id NodeID) Replica
 	// Topology returns the newest topology that the node has stored.
 	Topology() Topology

@@ -8,25 +8,25 @@ import (
 	"dems"
 )
 
-// Trimmed says what a trim has dropped, and where the history begins afterwards.
+// Trimmed describes the result of trimming the history: what was dropped, and where the history now begins.
 type Trimmed struct {
-	Index         uint64        // of a state that has the trim
-	Segments      uint64        // that were dropped
-	Records       uint64        // in those segments
-	Level1Records uint64        // of the city logs from before the raise, that were dropped
-	After         dems.Position // the earliest position from which the feed goes on
-	Oldest        time.Time     // of the first record that is kept; zero if there is none
+	Index         uint64        // a log index at which the trim has been applied
+	Segments      uint64        // the number of segments dropped
+	Records       uint64        // the number of facts in those segments
+	Level1Records uint64        // the number of city log records from feature level 1 that were dropped
+	After         dems.Position // the earliest position from which the change feed can be read
+	Oldest        time.Time     // the time of the first retained fact; zero if there is none
 }
 
-// TrimmedFields are those of Trimmed, in replies.
+// TrimmedFields encodes or decodes a Trimmed.
 func TrimmedFields(c *Codec, t *Trimmed) {
 	c.Uints(&t.Index, &t.Segments, &t.Records, &t.Level1Records, &t.After.Index)
 	Integer(c, &t.After.Place, math.MaxInt32)
 	optionalTimeFields(c, &t.Oldest)
 }
 
-// TrimBetween returns what a trim between two histories has dropped, without the index. Facts that
-// came after the first one are not counted.
+// TrimBetween compares the history before and after a trim, and returns what was dropped. It leaves Index zero. Facts
+// that were added later than before are not counted, even if the trim dropped them.
 func TrimBetween(before, after *History) Trimmed {
 	var t Trimmed
 	t.After, t.Oldest = Beginning(after, 0)
@@ -45,8 +45,9 @@ func TrimBetween(before, after *History) Trimmed {
 	return t
 }
 
-// Beginning returns where a history begins once the sealed segments before a number are dropped: the
-// earliest position from which the feed goes on, and the time of the first fact, zero if there is none.
+// Beginning returns where h would begin if the sealed segments numbered below keepFrom were dropped. after is the
+// earliest position from which the change feed could be read. oldest is the time of the first remaining fact, or zero
+// if there is none.
 func Beginning(h *History, keepFrom uint64) (after dems.Position, oldest time.Time) {
 	after = h.Floor
 	for _, segment := range h.Sealed {
@@ -58,7 +59,7 @@ func Beginning(h *History, keepFrom uint64) (after dems.Position, oldest time.Ti
 	return after, h.Open.Began
 }
 
-// DescribeBeginning puts the results of Beginning into words that follow "the history".
+// DescribeBeginning formats the results of Beginning as a phrase that completes a sentence starting with "the history".
 func DescribeBeginning(after dems.Position, oldest time.Time) string {
 	text := "begins after position " + after.String()
 	if after.IsZero() {

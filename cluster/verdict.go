@@ -6,17 +6,18 @@ import (
 	"dems"
 )
 
-// Condition is the condition of a node. It is replicated state, so all nodes agree on it.
+// Condition says whether a node has been found faulty, and how far its replacement has progressed. It is part of the
+// replicated state, so all nodes agree on it.
 type Condition uint8
 
 // The conditions, in the order of a replacement. Their numbers are part of the format of snapshots:
 // append, never renumber.
 const (
-	Correct     Condition = iota // not found wrong
-	Convicted                    // the incarnation has to be removed
-	Expelled                     // removed; it has to return emptied, as its next incarnation
-	Rejoining                    // the next incarnation is a nonvoter that catches up
-	Quarantined                  // convicted too often; out until an operator replaces it
+	Correct     Condition = iota // the node has not been found faulty
+	Convicted                    // its current incarnation must be removed from the Raft configuration
+	Expelled                     // it was removed, and must return without data, as its next incarnation
+	Rejoining                    // its next incarnation is catching up as a nonvoter
+	Quarantined                  // it was convicted too often, and stays out until an operator replaces it
 	conditionCount
 )
 
@@ -25,7 +26,7 @@ var conditionNames = [conditionCount]string{"correct", "convicted", "expelled", 
 // String returns the condition's name.
 func (c Condition) String() string { return dems.NameOf(conditionNames[:], c) }
 
-// allBelow returns the values from 1 on that are below a count.
+// allBelow returns the values from 1 to count-1.
 func allBelow[T ~uint8](count T) (all []T) {
 	for value := T(1); value < count; value++ {
 		all = append(all, value)
@@ -36,9 +37,9 @@ func allBelow[T ~uint8](count T) (all []T) {
 // MemberStatus is the condition of one node.
 type MemberStatus struct {
 	Node        NodeID
-	Incarnation uint64 // the current one, or the next one once it was removed
+	Incarnation uint64 // the node's current incarnation, or its next one once it has been removed
 	Condition   Condition
-	Since       uint64 // log index of the last change
+	Since       uint64 // log index at which the status last changed
 	ByHand      bool   // an operator asked for the current replacement
 }
 
@@ -48,18 +49,18 @@ type IncidentKind uint8
 // The kinds of incident. Their numbers are part of the format of entries and snapshots: append,
 // never renumber.
 const (
-	AccusationIncident   IncidentKind = iota + 1 // a front end got three wrong answers in a row from the node
-	VerdictIncident                              // one replica manager found it wrong
+	AccusationIncident   IncidentKind = iota + 1 // a front end got three wrong results in a row from the node
+	VerdictIncident                              // another node found it wrong
 	ConvictionIncident                           // enough voters found it wrong, or its replacement was requested
 	RemovalIncident                              // it was removed from the configuration
-	ReadditionIncident                           // its next incarnation is a voter
+	ReadditionIncident                           // its next incarnation has become a voter
 	QuarantineIncident                           // it was convicted too often and stays out
-	SuspicionIncident                            // it does not answer
-	RecoveryIncident                             // it answers again, or is right again
+	SuspicionIncident                            // it does not respond
+	RecoveryIncident                             // it responds again, or its results are correct again
 	LeaderChangeIncident                         // it has become the leader
-	NoMajorityIncident                           // no answer had a majority
-	ChangeIncident                               // the level, a node or a city was changed; level 2
-	BugIncident                                  // a command has failed on a majority, and was refused; level 5
+	NoMajorityIncident                           // no result had a majority
+	ChangeIncident                               // the level, a node or a city was changed; from level 2 on
+	BugIncident                                  // a command hit a bug on a majority, and was skipped; from level 5 on
 	incidentKindCount
 )
 
@@ -73,8 +74,8 @@ func (k IncidentKind) String() string { return dems.NameOf(incidentNames[:], k) 
 
 func (k IncidentKind) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
 
-// UnmarshalText accepts every name, so that clients can read the incidents of newer servers. A kind
-// that it does not know is 0, which is called unknown.
+// UnmarshalText accepts any name, so that clients can read the incidents of newer servers. An unrecognised name yields
+// the kind 0, whose name is "unknown".
 func (k *IncidentKind) UnmarshalText(text []byte) error {
 	*k, _ = dems.Named[IncidentKind](incidentNames[:], string(text))
 	return nil
@@ -83,49 +84,51 @@ func (k *IncidentKind) UnmarshalText(text []byte) error {
 // IncidentKinds returns every kind, in the order of their numbers.
 func IncidentKinds() []IncidentKind { return allBelow(incidentKindCount) }
 
-// Incident is an event in the life of the cluster that operators may want to know. Incidents are
-// replicated state.
+// Incident records something that happened to the cluster and that operators may want to know about. Incidents are part
+// of the replicated state.
 type Incident struct {
-	// log index of the entry that brought it about; not part of entries
+	// Sequence is the index of the log entry that caused the incident. The state machine sets it, so it is not encoded
+	// in entries.
 	Sequence uint64 `json:"sequence"`
-	// how often it has happened in short succession, of which the rest describes the last time; not
-	// part of entries
+	// Count is how often the incident has occurred in quick succession. The other fields describe the last occurrence.
+	// Like Sequence, it is not encoded in entries.
 	Count       uint64       `json:"count,omitzero"`
 	Time        time.Time    `json:"time"`
 	Kind        IncidentKind `json:"kind"`
-	Node        NodeID       `json:"node,omitzero"` // the node concerned; "" where none is named
+	Node        NodeID       `json:"node,omitzero"` // the node concerned, if any
 	Incarnation uint64       `json:"incarnation,omitzero"`
-	// the node or front end that says so; "" where the cluster as a whole does
+	// By is the node or front end that reported the incident, or "" if the cluster as a whole decided it.
 	By    string `json:"by,omitzero"`
-	Index uint64 `json:"index,omitzero"` // log index of the evidence; 0 where there is none
-	// what the majority has, where there is evidence: at most MaxEvidenceBytes
+	Index uint64 `json:"index,omitzero"` // log index of the entry that the incident is about, or 0
+	// If the incident is about a wrong result or state, Expected describes the majority's, and Answered the node's.
+	// Each has at most MaxEvidenceBytes.
 	Expected string `json:"expected,omitzero"`
-	Answered string `json:"answered,omitzero"` // what the node has
-	Detail   string `json:"detail,omitzero"`   // a sentence for people: at most MaxEvidenceBytes
+	Answered string `json:"answered,omitzero"`
+	Detail   string `json:"detail,omitzero"` // a message for operators; at most MaxEvidenceBytes
 }
 
-// Verdict is a finding of one replica manager in its records: at an index, the vote of a node
-// differs from the majority's, or a convicted node is right again.
+// Verdict is one node's finding about another, based on the votes that it has seen itself. It says either that the
+// other node's vote at Index differs from the majority's, or that a convicted node is correct again.
 type Verdict struct {
 	Node          NodeID // the node judged
 	Incarnation   uint64
-	By            NodeID // the node whose replica manager judges
+	By            NodeID // the node that made the finding
 	ByIncarnation uint64
-	Right         bool   // the node is right again
-	Index         uint64 // log index of the evidence
-	Expected      string // at most MaxEvidenceBytes
+	Right         bool   // false if Node is wrong; true if it is correct again
+	Index         uint64 // log index of the votes that were compared
+	Expected      string // describes the majority's vote, and Answered that of Node; at most MaxEvidenceBytes
 	Answered      string
 	Time          time.Time
 }
 
-// Replacement asks to remove a node, empty it and add it again, whether or not it was found wrong.
-// It also ends a node's quarantine.
+// Replacement is a request to remove a node and add it again with an empty data directory, whether or not it was found
+// wrong. It also releases a node from quarantine.
 type Replacement struct {
 	Node        NodeID
 	Incarnation uint64 // as in the node's MemberStatus
-	By          string // the node or front end that asks
-	Cause       string // a sentence: at most MaxEvidenceBytes
-	Automatic   bool   // asked for by the cluster; counts towards quarantine
+	By          string // the node or front end that made the request
+	Cause       string // the reason, as a message for operators; at most MaxEvidenceBytes
+	Automatic   bool   // requested by the cluster, not by an operator; counts towards quarantine
 	Time        time.Time
 }
 
@@ -134,33 +137,33 @@ type ReportKind uint8
 
 // The kinds of report.
 const (
-	WrongAnswerReport ReportKind = 1 // a first or second wrong answer in a row
-	AccusationReport  ReportKind = 2 // a third one
-	NoMajorityReport  ReportKind = 3 // no answer had a majority
+	WrongAnswerReport ReportKind = 1 // the node's first or second wrong result in a row
+	AccusationReport  ReportKind = 2 // its third wrong result in a row
+	NoMajorityReport  ReportKind = 3 // no result had a majority
 )
 
-// Report is a message of a front end to all replica managers. They act on it only if their own
-// records prove it.
+// Report is a message with which a front end tells all nodes about wrong results. A node acts on it only if the votes
+// that it has seen itself confirm it.
 type Report struct {
 	Kind        ReportKind
-	Node        NodeID // not for NoMajorityReport
+	Node        NodeID // the node whose results were wrong; "" for NoMajorityReport
 	Incarnation uint64
-	Strikes     int      // wrong answers in a row
+	Strikes     int      // the number of wrong results in a row
 	Indexes     []uint64 // log entries on which the node voted wrongly, at most MaxReportIndexes, in order
-	Expected    string   // the majority's last answer; at most MaxEvidenceBytes
+	Expected    string   // describes the majority's last result, and Answered that of Node; at most MaxEvidenceBytes
 	Answered    string
 }
 
-// Suspicion says that the leader of a term does not answer.
+// Suspicion is a claim that Leader, the leader of Term, does not respond.
 type Suspicion struct {
 	Leader NodeID
 	Term   uint64
 }
 
-// Opinion is a node's answer to a suspicion, after it has probed the leader itself.
+// Opinion is a node's response to a Suspicion, after it has probed the leader itself.
 type Opinion struct {
-	Agrees    bool   // the leader does not answer here either
+	Agrees    bool   // the leader does not respond to this node either
 	Term      uint64 // this node's current term
 	LastTerm  uint64 // term of the last entry in this node's log
-	LastIndex uint64 // its index; the node with the newest log should lead
+	LastIndex uint64 // index of that entry; the node with the newest log should become the leader
 }

@@ -128,7 +128,7 @@ func TestIncidentAndConditionNames(t *testing.T) {
 	}
 }
 
-// FuzzIncidents shows that what decodes encodes to the same bytes again.
+// FuzzIncidents checks that any input that decodes is encoded to the same bytes again.
 func FuzzIncidents(f *testing.F) {
 	rapid.Check(f, func(t *rapid.T) { f.Add(cluster.AppendIncidents(nil, drawIncidents(t))) })
 	f.Fuzz(func(t *testing.T, data []byte) {
