@@ -8,7 +8,8 @@ import (
 	"dems/cluster"
 )
 
-// The procedures of this file find out, and say, which process is at which address. Only nodes may call them.
+// The procedures in this file let nodes find out which process is at an address, and tell each other about new
+// addresses. Only nodes may call them.
 
 func addressField(c *cluster.Codec, address *string) { cluster.Text(c, address, cluster.MaxNameBytes) }
 
@@ -18,16 +19,17 @@ var callBackRPC = betweenNodes("call back", addressField, (*cluster.Codec).Flag,
 		return !errors.Is(err, ErrAbsent), nil
 	})
 
-// CallBack reports whether the node reaches the caller's certificate at address. With it, a new node checks the
-// network before it is added.
+// CallBack asks the node to dial address, and reports whether it found a server with the caller's certificate there. A
+// new node uses this to check that it is reachable before it is added to the cluster.
 func (r *Replica) CallBack(ctx context.Context, address string) (bool, error) {
 	return callBackRPC.ask(ctx, r, address)
 }
 
-// Process tells a running node from its copies, which have the same certificate and the same files.
+// Process identifies one running node process. It distinguishes a node from its clones, which have the same certificate
+// and the same files.
 type Process struct {
 	Node cluster.NodeID `json:"node"`
-	Mark [16]byte       `json:"mark"` // random, and new at each start
+	Mark [16]byte       `json:"mark"` // chosen at random each time the process starts
 }
 
 var identifyRPC = betweenNodes("identify", nothingFields, processFields,
@@ -40,7 +42,7 @@ func processFields(c *cluster.Codec, process *Process) {
 	c.Fixed(process.Mark[:])
 }
 
-// Identify returns the process that answers.
+// Identify returns the identity of the process that r is connected to.
 func (r *Replica) Identify(ctx context.Context) (Process, error) {
 	return identifyRPC.ask(ctx, r, nothing{})
 }
@@ -57,22 +59,23 @@ var identifyAtRPC = betweenNodes("identify at", addressField, processFields,
 		return process, nil
 	})
 
-// IdentifyAt returns the process that the node reaches at address, or the zero Process. The error is a BadRequest if
-// one of them is too old to say.
+// IdentifyAt asks the node to dial address, and returns the process that it reaches there, or the zero Process if it
+// reaches none. The error is a BadRequest if the version of either node lacks the procedure.
 func (r *Replica) IdentifyAt(ctx context.Context, address string) (Process, error) {
 	return identifyAtRPC.ask(ctx, r, address)
 }
 
-// introductionLifetime is how long the addresses of an introduction are dialled. By then the cluster has recorded them.
+// introductionLifetime is how long a node keeps dialling the addresses that it received through Introduce. That is long
+// enough for the cluster to record them in its topology.
 const introductionLifetime = 10 * time.Minute
 
-// NodeAddress says where a node is.
+// NodeAddress is an address at which a node can be dialled.
 type NodeAddress struct {
 	Node    cluster.NodeID
 	Address string
 }
 
-// introduction has further addresses of an endpoint's peers. It is never changed.
+// introduction holds the additional peer addresses from one call of Introduce. It is immutable.
 type introduction struct {
 	addresses []NodeAddress
 	received  time.Time
@@ -91,15 +94,15 @@ func nodeAddressesFields(c *cluster.Codec, addresses *[]NodeAddress) {
 	})
 }
 
-// Introduce has the node dial its peers at addresses, too, for a while. Nodes that have lost each other can then elect
-// a leader, which records the addresses. A wrong address does no harm: the recorded ones are still dialled, and a peer
-// has to show its certificate.
+// Introduce tells the node to dial its peers at addresses as well as at their recorded addresses, for the next ten
+// minutes. If the nodes have moved and can no longer reach each other, this lets them elect a leader, which can then
+// record the new addresses. A wrong address does no harm, because a peer must still present its certificate.
 func (r *Replica) Introduce(ctx context.Context, addresses []NodeAddress) error {
 	_, err := introduceRPC.ask(ctx, r, addresses)
 	return err
 }
 
-// introducedAddresses returns the addresses that the last introduction has for the node id.
+// introducedAddresses returns the addresses for the node id from the last call of Introduce, unless they have expired.
 func (e *Endpoint) introducedAddresses(id cluster.NodeID) (addresses []string) {
 	last := e.introduced.Load()
 	if last == nil || time.Since(last.received) > introductionLifetime {

@@ -17,10 +17,12 @@ import (
 	"dems/internal/stored/keyfile"
 )
 
-// CreateAuthority makes a cluster's authority, which is valid for ten years: dir/ca.crt, which
-// every server needs, and dir/ca.key (mode 0600), which only Issue needs and which is better kept
-// off the servers. It creates dir if necessary and never replaces an authority: if only ca.key is
-// there, it certifies that key again, and the servers' certificates stay valid.
+// CreateAuthority creates a cluster's certificate authority (CA), which is valid for ten years. It creates dir if
+// necessary, and writes two files. Every server needs dir/ca.crt. dir/ca.key (mode 0600) is needed only to issue and
+// renew certificates, and is better kept off the servers.
+//
+// It fails if ca.crt exists. If only ca.key exists, it creates a new certificate for that key, so the servers'
+// certificates stay valid.
 func CreateAuthority(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("create the CA's directory: %w", err)
@@ -69,7 +71,8 @@ func RenewAuthority(dir string) error {
 	template := authorityTemplate()
 	template.RawSubject = current.Leaf.RawSubject
 	template.SubjectKeyId = current.Leaf.SubjectKeyId
-	// Credentials.trusts checks an expired server certificate at a time in the past.
+	// Keep the original start of validity. Credentials.trusts verifies an expired server certificate as of its expiry,
+	// and the CA must be valid at that past time.
 	template.NotBefore = current.Leaf.NotBefore
 	if template.NotAfter.Before(current.Leaf.NotAfter) || time.Now().Before(template.NotBefore) {
 		return fmt.Errorf("the CA in %s is valid from %s to %s, so renewing it now would not extend it: check this machine's clock",
@@ -83,7 +86,8 @@ func RenewAuthority(dir string) error {
 	return replaceAuthority(dir, all, renewed)
 }
 
-// AuthorityExpires returns when the CA expires whose key is in dir. It issues no certificate that is valid for longer.
+// AuthorityExpires returns the expiry time of the CA whose private key is in dir. No certificate that Issue creates is
+// valid beyond that time.
 func AuthorityExpires(dir string) (time.Time, error) {
 	authority, err := loadAuthority(dir)
 	if err != nil {
@@ -92,8 +96,10 @@ func AuthorityExpires(dir string) (time.Time, error) {
 	return authority.Leaf.NotAfter, nil
 }
 
-// publish checks that the servers in dir trust authority. If their copy of it has been renewed since, publish updates
-// the copy. It never adds a CA to those that they trust already.
+// publish makes sure that dir/ca.crt lists the current version of authority, the CA in authorityDir. If the file does
+// not exist, publish copies it from authorityDir. If it has a version of authority that expires earlier, publish
+// replaces that version. If it lists only other CAs, publish fails, because adding a CA would change whom the servers
+// trust.
 func publish(authority *x509.Certificate, authorityDir, dir string) error {
 	trusted, err := readAllAuthorities(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -121,7 +127,8 @@ func publish(authority *x509.Certificate, authorityDir, dir string) error {
 	return nil
 }
 
-// isVersionOf returns a test for the certificates that have the key and the name of authority.
+// isVersionOf returns a function that reports whether a certificate has the same key and name as authority, as the
+// certificates before and after a renewal do.
 func isVersionOf(authority *x509.Certificate) func(*x509.Certificate) bool {
 	return func(other *x509.Certificate) bool {
 		return bytes.Equal(other.RawSubjectPublicKeyInfo, authority.RawSubjectPublicKeyInfo) &&
@@ -137,7 +144,8 @@ func replaceAuthority(dir string, all []*x509.Certificate, renewed *x509.Certifi
 
 func authorityFile(dir string) string { return filepath.Join(dir, authorityName+".crt") }
 
-// loadAuthority reads the authority that signs: of those in ca.crt the one that ca.key belongs to.
+// loadAuthority returns the CA that signs certificates, with its private key. dir/ca.crt may list several CAs, and this
+// is the one that dir/ca.key belongs to.
 func loadAuthority(dir string) (tls.Certificate, error) {
 	valid, err := readAuthorities(dir)
 	if err != nil {
@@ -161,7 +169,7 @@ func withAuthorityKey(dir string, candidates []*x509.Certificate) (authority tls
 	return authority, fmt.Errorf("%s is not the key of %s.crt next to it: %w", path, authorityName, err)
 }
 
-// readAuthorities reads the authorities in dir/ca.crt that have not expired. There is at least one.
+// readAuthorities returns the CAs in dir/ca.crt that have not expired. It fails if there are none.
 func readAuthorities(dir string) ([]*x509.Certificate, error) {
 	all, err := readAllAuthorities(dir)
 	if err != nil {
@@ -175,7 +183,8 @@ func readAuthorities(dir string) ([]*x509.Certificate, error) {
 	return slices.DeleteFunc(all, func(each *x509.Certificate) bool { return !time.Now().Before(each.NotAfter) }), nil
 }
 
-// readAllAuthorities reads dir/ca.crt. The authority that expires last comes first. There is at least one.
+// readAllAuthorities returns all CAs in dir/ca.crt, beginning with the one that expires last. It fails if there are
+// none.
 func readAllAuthorities(dir string) ([]*x509.Certificate, error) {
 	all, err := keyfile.ReadCertificates(authorityFile(dir))
 	if errors.Is(err, fs.ErrNotExist) {

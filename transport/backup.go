@@ -9,8 +9,9 @@ import (
 
 var backupRPC = streaming("backup", (*cluster.Codec).Uint, backupPartFields, replica.Server.Backup).withToken()
 
-// Backup implements cluster.Replica. It has no timeout of its own: a node that dies is noticed by
-// Config.IdleTimeout. A nil error means that the node has sent all that it wanted to send.
+// Backup implements cluster.Replica. It has no timeout of its own; if the node dies, the call fails after
+// Config.IdleTimeout. A nil error means only that the node ended the stream normally, so the caller must still verify
+// the backup.
 func (r *Replica) Backup(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error {
 	return r.receiveBackup(ctx, backupRPC, minIndex, send)
 }
@@ -18,11 +19,13 @@ func (r *Replica) Backup(ctx context.Context, minIndex uint64, send func(cluster
 var backupStateRPC = streaming("backup-state", (*cluster.Codec).Uint, backupPartFields,
 	replica.Server.BackupState).withToken()
 
-// BackupState implements cluster.StateSaver, as Backup does.
+// BackupState implements cluster.StateSaver. Its timeout and errors are like those of Backup.
 func (r *Replica) BackupState(ctx context.Context, minIndex uint64, send func(cluster.BackupPart) error) error {
 	return r.receiveBackup(ctx, backupStateRPC, minIndex, send)
 }
 
+// receiveBackup calls rpc and passes each part to send. It checks that the first part has only an ID, and that all
+// later parts have only data.
 func (r *Replica) receiveBackup(ctx context.Context, rpc *procedure[uint64, cluster.BackupPart], minIndex uint64,
 	send func(cluster.BackupPart) error) error {
 	begun := false

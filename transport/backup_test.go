@@ -13,7 +13,7 @@ import (
 
 var testBackup = cluster.BackupID{Index: 812, Digest: cluster.Digest{1, 15: 2}}
 
-// sends returns a handler that sends parts, of which the first names the backup.
+// sends returns a Backup handler that sends parts. In a valid backup, the first part has the ID.
 func sends(parts ...cluster.BackupPart) func(context.Context, uint64, func(cluster.BackupPart) error) error {
 	return func(_ context.Context, _ uint64, send func(cluster.BackupPart) error) error {
 		for _, part := range parts {
@@ -113,7 +113,7 @@ func TestBackupEndsWithItsReader(t *testing.T) {
 	}
 }
 
-// TestBackupReaderThatStalls shows that the node gives up a reader that takes nothing.
+// TestBackupReaderThatStalls shows that the node aborts a backup whose client stops reading.
 func TestBackupReaderThatStalls(t *testing.T) { inLab(t, testBackupReaderThatStalls) }
 
 func testBackupReaderThatStalls(t *testing.T, lab *lab) {
@@ -130,7 +130,7 @@ func testBackupReaderThatStalls(t *testing.T, lab *lab) {
 	replica := lab.start("fe1", Config{}).Replica("n1")
 	err := replica.Backup(t.Context(), 0, func(part cluster.BackupPart) error {
 		if len(part.Data) > 0 {
-			<-ended // reads no further before the node has given up
+			<-ended // stop reading until the node has aborted the backup
 		}
 		return nil
 	})

@@ -11,7 +11,7 @@ import (
 
 var bulletinRPC = unary("bulletin", bulletinFields, bulletinsFields, replica.Server.Post)
 
-// Post leaves a front end's bulletin with the node, and returns those of the other front ends.
+// Post stores own, the calling front end's bulletin, on the node, and returns the bulletins of the other front ends.
 func (r *Replica) Post(ctx context.Context, own cluster.Bulletin) ([]cluster.Bulletin, error) {
 	own.Problems = asLines(own.Problems)
 	return bulletinRPC.ask(ctx, r, own)

@@ -9,30 +9,32 @@ import (
 	"dems/cluster"
 )
 
-// caller is the server that dialled a connection, as its certificate says.
+// caller describes the server at the other end of a connection, which is usually the one that dialled it. Its role and
+// name come from its certificate.
 type caller struct {
 	role   Role
 	name   string
-	from   string        // its address
-	issued time.Time     // the certificate
-	level  cluster.Level // the highest that both ends know
-	called *Endpoint     // set in the context of a call
+	from   string        // its network address
+	issued time.Time     // when its certificate was issued
+	level  cluster.Level // the highest feature level that both ends support
+	called *Endpoint     // the local endpoint; set only in the context of a call
 }
 
-// subject returns the name under which certificates are revoked.
+// subject returns the name under which the server's certificates can be revoked, such as node/n1.
 func (c caller) subject() string { return string(c.role) + "/" + c.name }
 
 type callerKey struct{}
 
-// Caller returns the server that calls a cluster.Replica with ctx, as its certificate says. Calls
-// inside the process have no caller.
+// Caller returns the role and name of the server whose call is being handled with ctx, according to its certificate. ok
+// is false for a call from within this process.
 func Caller(ctx context.Context) (role Role, name string, ok bool) {
 	who, ok := ctx.Value(callerKey{}).(caller)
 	return who.role, who.name, ok
 }
 
-// callerOf returns who dialled a connection. The handshake has verified the certificate. A peer
-// without one must not pass for a call inside the process: it is a caller without a role.
+// callerOf describes the server at the other end of connection, whose certificate the handshake has verified. If there
+// is no certificate, the result has no role. Caller still reports ok for it, so it cannot be mistaken for a call from
+// within this process.
 func callerOf(connection *quic.Conn) (who caller) {
 	if certificates := connection.ConnectionState().TLS.PeerCertificates; len(certificates) > 0 {
 		who.role, who.name, _ = identity(certificates[0])

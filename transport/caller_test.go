@@ -14,7 +14,7 @@ import (
 
 // callRecorder is a handler that records its callers.
 type callRecorder struct {
-	cluster.Replica // every method but these
+	cluster.Replica // supplies the methods that are not overridden
 	mu              sync.Mutex
 	callers         []caller
 }

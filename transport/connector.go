@@ -18,19 +18,19 @@ import (
 
 var errClosed = errors.New("closed")
 
-// connection is a connection to a node, or the attempt to make one. Its other fields may be read
-// once done is closed.
+// connection is an outgoing connection to a node, which may still be being dialled. quic, node, level and err may be
+// read once done is closed.
 type connection struct {
 	done  chan struct{}
 	quic  *quic.Conn
 	node  cluster.NodeID // from the certificate
-	level cluster.Level  // the highest that both ends know
-	err   error          // why there is none
-	// shown is the certificate with which this server dialled.
+	level cluster.Level  // the highest feature level that both ends support
+	err   error          // why the dial failed
+	// shown holds the credentials that this server had when it dialled.
 	shown *identification
-	idle  chan *quic.Stream // kept for further calls
+	idle  chan *quic.Stream // streams that can be reused for later calls
 
-	isDoubted atomic.Bool // see doubt
+	isDoubted atomic.Bool // set while the other end is suspected to be the wrong server; see connector.doubt
 }
 
 // finish records the outcome of the dial.
@@ -57,7 +57,8 @@ func (c *connection) isMade() bool {
 // maxIdleStreams is how many streams a connection keeps between calls.
 const maxIdleStreams = 4
 
-// keep keeps a stream whose call has succeeded, or ends it if enough are kept.
+// keep stores stream, whose call has succeeded, for reuse. If maxIdleStreams are stored already, it resets the stream
+// instead.
 func (c *connection) keep(stream *quic.Stream) {
 	select {
 	case c.idle <- stream:
@@ -66,7 +67,7 @@ func (c *connection) keep(stream *quic.Stream) {
 	}
 }
 
-// dead reports whether a connection is of no use any more.
+// dead reports whether the dial has failed or the connection has been closed.
 func (c *connection) dead() bool {
 	select {
 	case <-c.done:
@@ -76,13 +77,13 @@ func (c *connection) dead() bool {
 	}
 }
 
-// connector holds one connection to one node. It dials when a connection is asked for and there is
-// no open one; all callers wait for the same dial.
+// connector maintains one connection to one node. It dials on demand, when a caller needs a connection and none is
+// open. Concurrent callers wait for the same dial.
 type connector struct {
 	endpoint *Endpoint
-	node     cluster.NodeID // "" = any node
+	node     cluster.NodeID // the node that must be at the other end; "" accepts any node
 	address  func() ([]string, error)
-	ctx      context.Context // the connection ends with it
+	ctx      context.Context // cancelling it closes the connection
 	cancel   context.CancelFunc
 	isVisit  bool // see Endpoint.Visit
 
@@ -105,7 +106,7 @@ func (c *connector) newConnection() *connection {
 	}
 }
 
-// get returns a connection that is open as far as is known, and dials if there is none.
+// get returns the current connection, and dials if there is none or it is known to be dead.
 func (c *connector) get(ctx context.Context) (*connection, error) {
 	if c.ctx.Err() != nil {
 		return nil, errClosed
@@ -129,7 +130,7 @@ func (c *connector) get(ctx context.Context) (*connection, error) {
 	}
 }
 
-// takeStream returns a stream for a call: one that was kept, or else a new one.
+// takeStream returns a stream for a call. It reuses an idle stream if possible, and otherwise opens a new one.
 func (c *connector) takeStream(ctx context.Context) (*quic.Stream, *connection, error) {
 	connection, err := c.get(ctx)
 	if err == nil {
@@ -150,7 +151,7 @@ func (c *connector) takeStream(ctx context.Context) (*quic.Stream, *connection, 
 	return c.openStream(ctx)
 }
 
-// openStream opens a stream, on a new connection if the one at hand turns out to be dead.
+// openStream opens a new stream. If the current connection turns out to be dead, it dials again, once.
 func (c *connector) openStream(ctx context.Context) (*quic.Stream, *connection, error) {
 	for attempt := 0; ; attempt++ {
 		connection, err := c.get(ctx)
@@ -168,7 +169,8 @@ func (c *connector) openStream(ctx context.Context) (*quic.Stream, *connection, 
 	}
 }
 
-// dial makes a connection and holds it. After a dial that has failed, it also tries a detour.
+// dial establishes next, and then keeps it alive until it ends. hasFailed says that the previous dial failed. In that
+// case, dial also tries from a new local port (see detour.go).
 func (c *connector) dial(next *connection, hasFailed bool) {
 	switch {
 	case c.isVisit:
@@ -181,7 +183,7 @@ func (c *connector) dial(next *connection, hasFailed bool) {
 	c.hold(next)
 }
 
-// hold keeps a connection alive until it, or the connector, ends.
+// hold sends keep-alives on next until the connection or the connector is closed.
 func (c *connector) hold(next *connection) {
 	if next.err == nil {
 		c.keepAlive(next.quic)
@@ -192,15 +194,16 @@ func (c *connector) hold(next *connection) {
 }
 
 const (
-	// dialAgain is the time without an answer after which the node is dialled once more, beside the
-	// attempts under way. QUIC doubles the time after which it sends a packet again, so a single
-	// attempt notices late that the network has healed.
+	// dialAgain is how long connect waits for a response before it starts another attempt, in parallel with the earlier
+	// ones. QUIC doubles the interval between retransmissions, so a single attempt would be slow to notice that the
+	// network works again.
 	dialAgain = 250 * time.Millisecond
-	// maxAttempts is how many attempts are made at once: enough for the standard DialTimeout.
+	// maxAttempts is the maximum number of parallel attempts. It is enough to fill the default DialTimeout.
 	maxAttempts = 8
 )
 
-// connect dials, and dials again while no answer comes. The first attempt that ends decides.
+// connect dials the node, and starts an additional attempt after every dialAgain without a response. It returns the
+// outcome of the first attempt that finishes, even if that is an error.
 func (c *connector) connect(ctx context.Context) (*quic.Conn, error) {
 	type outcome struct {
 		connection *quic.Conn
@@ -236,8 +239,9 @@ func (c *connector) connect(ctx context.Context) (*quic.Conn, error) {
 	}
 }
 
-// attempt dials the node. With TLS 1.3 it is done before the node has looked at this server's
-// certificate: the first call, or Raft stream, finds out if the node refuses it.
+// attempt dials the node once, from the socket of via. In TLS 1.3, the client finishes the handshake before the server
+// has verified the client's certificate. So if the node rejects that certificate, attempt still succeeds, and the first
+// call or Raft stream fails instead.
 func (c *connector) attempt(ctx context.Context, via *quic.Transport) (*quic.Conn, error) {
 	config := &c.endpoint.config
 	addresses, err := c.address()
@@ -256,7 +260,8 @@ func (c *connector) attempt(ctx context.Context, via *quic.Transport) (*quic.Con
 	return dialled, nil
 }
 
-// open returns a connection to one of some servers, which the endpoint has checked and will close.
+// open connects to one of remotes, and registers the connection with the endpoint, so that Endpoint.Close closes it. It
+// fails if the node's certificate is revoked or its version is too old.
 func (c *connector) open(ctx context.Context, via *quic.Transport, remotes []net.Addr) (*quic.Conn, error) {
 	dialled, err := c.dialAny(ctx, via, remotes)
 	if err != nil {
@@ -266,7 +271,9 @@ func (c *connector) open(ctx context.Context, via *quic.Transport, remotes []net
 		closeConnection(dialled)
 		return nil, errClosed
 	}
-	if c.isVisit { // the handshake has shown that the authority has certified it
+	// Endpoint.Visit also accepts revoked and outdated nodes. The handshake has still verified that the certificate is
+	// from the cluster CA.
+	if c.isVisit {
 		return dialled, nil
 	}
 	if err := c.endpoint.check(dialled, connectionClosed); err != nil {
@@ -275,7 +282,7 @@ func (c *connector) open(ctx context.Context, via *quic.Transport, remotes []net
 	return dialled, nil
 }
 
-// resolveAny returns all that a node's addresses stand for. It fails only if none can be looked up.
+// resolveAny resolves each of addresses, and returns all the results. It fails only if none of them can be resolved.
 func resolveAny(ctx context.Context, socket net.PacketConn, addresses []string) (all []net.Addr, err error) {
 	for _, address := range addresses {
 		var found []net.Addr
@@ -289,8 +296,8 @@ func resolveAny(ctx context.Context, socket net.PacketConn, addresses []string) 
 	return nil, err
 }
 
-// dialAny returns a connection to the first of a node's addresses that answers. It dials all at
-// once, because a UDP address where nobody listens is silent until the timeout.
+// dialAny returns a connection to the first of remotes that responds. It dials them in parallel, because dialling a UDP
+// address where nothing listens fails only after the timeout.
 func (c *connector) dialAny(ctx context.Context, via *quic.Transport, remotes []net.Addr) (*quic.Conn, error) {
 	if len(remotes) == 1 {
 		return c.dialOne(ctx, via, remotes[0])
@@ -322,7 +329,7 @@ func (c *connector) dialAny(ctx context.Context, via *quic.Transport, remotes []
 	}
 	err := failures[0]
 	for _, next := range failures[1:] {
-		err = fmt.Errorf("%w; %w", err, next) // errors.Join would take several lines
+		err = fmt.Errorf("%w; %w", err, next) // errors.Join would put line breaks in the message
 	}
 	return nil, err
 }
@@ -330,7 +337,8 @@ func (c *connector) dialAny(ctx context.Context, via *quic.Transport, remotes []
 func (c *connector) dialOne(ctx context.Context, via *quic.Transport, remote net.Addr) (*quic.Conn, error) {
 	config := &c.endpoint.config
 	dialled, err := via.Dial(ctx, remote, config.Credentials.clientTLS(c.node), config.quicConfig(true))
-	// A peer that does not answer is net.ErrClosed, too.
+	// ErrTransportClosed means that the endpoint's socket has failed. Testing for net.ErrClosed would be wrong, because
+	// the error for a peer that does not respond matches that too.
 	if via == c.endpoint.transport && errors.Is(err, quic.ErrTransportClosed) {
 		c.endpoint.fail(err)
 	}
@@ -342,11 +350,13 @@ func (c *connector) dialOne(ctx context.Context, via *quic.Transport, remote net
 	return dialled, err
 }
 
-// keepAliveBytes makes a keep-alive large enough for a stateless reset to answer it. QUIC's own
-// ping is too small: its sender would not learn that the node was restarted.
+// keepAliveBytes is the payload size of a keep-alive. A node that has restarted responds to a packet of an old
+// connection with a stateless reset, which tells the sender immediately that the connection is dead. But it does so
+// only if the packet is large enough, and QUIC's own ping is too small.
 const keepAliveBytes = 32
 
-// keepAlive sends an empty datagram now and then, which the other end acknowledges and drops.
+// keepAlive periodically sends a datagram of zeros, which the other end acknowledges and discards. It returns when
+// connection is closed, and closes it when the connector is.
 func (c *connector) keepAlive(connection *quic.Conn) {
 	defer context.AfterFunc(c.ctx, func() { closeConnection(connection) })()
 	for wait.For(connection.Context(), c.endpoint.config.IdleTimeout/3) {

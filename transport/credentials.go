@@ -19,37 +19,37 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// Credentials are a server's certificate and key, and the authorities that certify its peers. They
-// are safe for concurrent use.
+// Credentials are a server's certificate and private key, and the certificate authorities (CAs) that it trusts to
+// certify its peers. They are safe for concurrent use.
 type Credentials struct {
 	dir     string
 	role    Role
 	name    string
 	current atomic.Pointer[identification]
-	changed atomic.Pointer[func()] // called after a change; may be nil
+	changed atomic.Pointer[func()] // called after Reload has loaded new files; may be nil
 }
 
-// identification is the content of the files of Credentials at one time.
+// identification is the result of loading the credential files once. It is immutable.
 type identification struct {
-	files       []byte // their content
+	files       []byte // the concatenated files, with which Reload detects a change
 	certificate tls.Certificate
 	authorities *x509.CertPool
-	// authorityExpires is when the last of the authorities expires that accept the certificate.
+	// authorityExpires is the latest expiry among the trusted CAs that have signed certificate.
 	authorityExpires time.Time
 }
 
-// LoadCredentials reads dir/ca.crt, dir/<name>.crt and dir/<name>.key. It checks that the key
-// belongs to the certificate, that nobody else may read it, and that the certificate is valid now,
-// signed by one of the authorities, and for that role and name.
+// LoadCredentials reads dir/ca.crt, dir/<name>.crt and dir/<name>.key. It checks that the key belongs to the
+// certificate, and that only its owner and group can read it. The certificate must be valid now, signed by one of the
+// CAs, and issued for role and name.
 func LoadCredentials(dir string, role Role, name string) (*Credentials, error) {
 	c := &Credentials{dir: dir, role: role, name: name}
 	_, err := c.Reload()
 	return c, err
 }
 
-// Reload reads the files again, for connections that are made from now on. Others end if an
-// authority is gone that certified the peer. If something is wrong with the files, nothing changes.
-// It costs little if they are the same.
+// Reload reads the files again, and reports whether they have changed. New connections use the new credentials. An
+// existing connection is closed if the CA that certified its peer is no longer trusted. If the files are invalid,
+// Reload returns an error and keeps the previous credentials. It is cheap if the files have not changed.
 func (c *Credentials) Reload() (changed bool, err error) {
 	if err := checkIdentity(c.role, c.name); err != nil {
 		return false, err
@@ -57,7 +57,7 @@ func (c *Credentials) Reload() (changed bool, err error) {
 	path := filepath.Join(c.dir, c.name)
 	var files []byte
 	for _, file := range []string{filepath.Join(c.dir, authorityName+".crt"), path + ".crt", path + ".key"} {
-		data, _ := os.ReadFile(file) // readAuthorities and missing report absent files
+		data, _ := os.ReadFile(file) // the checks below report a missing file
 		files = append(files, data...)
 	}
 	if before := c.current.Load(); before != nil && bytes.Equal(before.files, files) {
@@ -105,8 +105,8 @@ func readKeyPair(path string) (tls.Certificate, error) {
 	return tls.X509KeyPair(certificate, key)
 }
 
-// trusts returns an error if none of the authorities has signed a certificate. One that has expired
-// still counts: connections may outlive it.
+// trusts returns an error unless one of the trusted CAs has signed certificate. It accepts an expired certificate,
+// because it is used to check open connections, which may outlive their certificates.
 func (c *Credentials) trusts(certificate *x509.Certificate) error {
 	at := time.Now()
 	if at.After(certificate.NotAfter) {
@@ -118,22 +118,23 @@ func (c *Credentials) trusts(certificate *x509.Certificate) error {
 	return err
 }
 
+// missing wraps err, the error for a missing certificate or key file, with advice on how to create them.
 func (c *Credentials) missing(err error) error {
 	return fmt.Errorf("the certificate of %s %s is missing: create it with `demsd pki issue --dir %s --role "+
 		"%s --id %s`: %w", c.role, c.name, c.dir, c.role, c.name, err)
 }
 
-// resetKey returns the secret with which this server, after a restart, tells its peers at once that
-// their old connections are dead. It comes from the certificate's key: with a new one, peers find
-// out by their idle timeout.
+// resetKey returns the key for QUIC stateless resets, with which a restarted server tells its peers immediately that
+// their old connections are dead. It must stay the same across restarts, so it is derived from the certificate's
+// private key. If that key is replaced, peers notice the restart only after their idle timeout.
 func (c *Credentials) resetKey() *quic.StatelessResetKey {
-	key, _ := x509.MarshalPKCS8PrivateKey(c.current.Load().certificate.PrivateKey) // it was read from that form
+	key, _ := x509.MarshalPKCS8PrivateKey(c.current.Load().certificate.PrivateKey) // cannot fail for a key that was parsed
 	secret := sha256.Sum256(append(key, "stateless reset"...))
 	return (*quic.StatelessResetKey)(&secret)
 }
 
-// checkKey checks that a key is there and not open to everybody. Its group may read it, because
-// orchestrators mount secrets that way.
+// checkKey checks that the private key file at path exists, and that other users cannot access it. Its group may read
+// it, because container orchestrators mount secrets that way.
 func (c *Credentials) checkKey(path string) error {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -149,6 +150,8 @@ func (c *Credentials) checkKey(path string) error {
 	return nil
 }
 
+// verify checks that the certificate in read is valid at now, is for this server, and is signed by one of the CAs in
+// read.
 func (c *Credentials) verify(read *identification, now time.Time) error {
 	leaf := read.certificate.Leaf
 	again := fmt.Sprintf("remove it and its key, then run `demsd pki issue --role %s --id %s` on the machine "+

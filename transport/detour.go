@@ -10,20 +10,28 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// A host that publishes a container's port, like any NAT, remembers where it sends the datagrams of each source port.
-// When the container is made again, that translation leads nowhere, or to another container. It would expire in
-// silence, but every redial keeps it alive. A detour is a connection from a fresh port, which gets a new translation.
+// A detour is a connection that is dialled from a new local port instead of the endpoint's socket. It gets around a
+// stale NAT mapping:
+//
+//  1. A node runs in a container, whose UDP port its host publishes. Like any NAT, the host remembers for each
+//     source address and port where it has forwarded the datagrams.
+//  2. The container is recreated. The existing mappings now lead nowhere, or to another container.
+//  3. An unused mapping would expire. But the peers keep dialling from the same port, which keeps it alive.
+//
+// Datagrams from a new source port get a new mapping, which leads to the new container.
 
-// detourDelay is how long a detour waits before it is used. The endpoint's own port is dialled from again meanwhile,
-// so a node that merely comes back is reached from there.
+// detourDelay is how long a detour is left unused after it has connected. In that time, connect makes more attempts
+// from the endpoint's socket. If the node was merely down and has come back, one of those succeeds, and the detour is
+// discarded.
 const detourDelay = 2 * dialAgain
 
-// portOpener is implemented by sockets that are not UDP sockets, and can open another one on their host.
+// portOpener is implemented by non-UDP sockets, such as those of a simulated network, that can open another socket on
+// the same host.
 type portOpener interface {
 	OpenPort() (net.PacketConn, error)
 }
 
-// openPort opens a socket with the IP address of another one, and a free port.
+// openPort opens a socket on a free port, with the same IP address as beside.
 func openPort(beside net.PacketConn) (net.PacketConn, error) {
 	if opener, ok := beside.(portOpener); ok {
 		return opener.OpenPort()
@@ -34,12 +42,13 @@ func openPort(beside net.PacketConn) (net.PacketConn, error) {
 	return nil, errors.ErrUnsupported
 }
 
-// connectOrDetour is connect, with a detour beside it. Its error is that of connect.
+// connectOrDetour runs connect and detour in parallel, and prefers the connection from connect. If both fail, it
+// returns the error of connect.
 func (c *connector) connectOrDetour() (*quic.Conn, error) {
 	ctx, cancel := context.WithCancel(c.ctx)
 	defer cancel()
 
-	var detour *quic.Conn // nil: it has failed
+	var detour *quic.Conn // stays nil if the detour fails
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -64,7 +73,8 @@ func (c *connector) connectOrDetour() (*quic.Conn, error) {
 	return dialled, err
 }
 
-// detour returns a connection from a fresh port that has lasted for detourDelay. The port is closed with it.
+// detour dials the node from a new port, waits for detourDelay, and returns the connection if it is still open. The
+// port is closed when the connection ends.
 func (c *connector) detour(ctx context.Context) (*quic.Conn, error) {
 	e := c.endpoint
 	socket, err := openPort(e.config.PacketConn)

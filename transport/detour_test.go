@@ -14,7 +14,7 @@ import (
 	"dems/test/faultnet"
 )
 
-// host is a socket of the lab that can open further ports, and knows how many of them are open.
+// host is a simulated socket that can open additional ports, and counts how many of them are open.
 type host struct {
 	labSocket
 	lab          *lab
@@ -65,7 +65,7 @@ func answersAs(name string) *stub {
 	}}
 }
 
-// reaches reports whether a client that asks ten times a second gets an answer of n1 within some time.
+// reaches calls replica ten times a second, and reports whether n1 responds before the time within has passed.
 func reaches(t *testing.T, replica *Replica, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(t.Context(), within)
 	defer cancel()
@@ -134,7 +134,7 @@ func TestNoDetourIsKeptWithoutNeed(t *testing.T) {
 
 			n1, _ := lab.startOn("n1", "n1", Config{})
 			isReached := reaches(t, replica, 500*time.Millisecond)
-			replica.Redial() // a doubt about the right server
+			replica.Redial() // a false alarm: this is the right server
 			time.Sleep(3 * time.Second)
 			if from := n1.CallingNodes()["n2"]; !isReached || from != "n2" || n2Host.open.Load() != 0 {
 				t.Errorf("after %v: reached: %v, from %s, with %d more ports", down, isReached, from, n2Host.open.Load())

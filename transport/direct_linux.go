@@ -19,22 +19,22 @@ import (
 // maxReadBatch is how many datagrams are read with one system call. quic-go asks for no more.
 const maxReadBatch = 8
 
-// directSocket is a UDP socket whose system calls bypass Go's scheduler. That is safe because they
-// never block. A call through the scheduler wakes the runtime's monitor thread, which then polls every
-// 20 µs while the process works. For a server that mostly waits, that costs more than the datagram.
+// directSocket is a UDP socket that makes raw system calls, which bypass Go's scheduler. That is safe because they
+// never block. An ordinary system call wakes the runtime's monitor thread (sysmon), which then polls every 20 µs for as
+// long as the process is busy. On a mostly idle server, that costs more than handling the datagram.
 //
-// One goroutine reads at a time, as quic-go does; writes may be concurrent.
+// Only one goroutine may read at a time, which is how quic-go uses a socket. Writes may be concurrent.
 type directSocket struct {
 	*net.UDPConn
 	raw    syscall.RawConn
-	isIPv6 bool // the family of the socket, which then has IPv4 addresses as mapped ones
+	isIPv6 bool // the socket is AF_INET6, so it represents IPv4 addresses as IPv4-mapped ones
 
 	headers [maxReadBatch]batchHeader
 	vectors [maxReadBatch]unix.Iovec
 	senders [maxReadBatch]socketAddress
 }
 
-// batchHeader is struct mmsghdr.
+// batchHeader is the kernel's struct mmsghdr; see recvmmsg(2).
 type batchHeader struct {
 	unix.Msghdr
 	size uint32
@@ -43,7 +43,7 @@ type batchHeader struct {
 // socketAddress holds a struct sockaddr_in or sockaddr_in6.
 type socketAddress [unix.SizeofSockaddrInet6]byte
 
-// direct returns a socket that is cheaper to use, if there is one of its kind.
+// direct wraps socket in a directSocket if it is a UDP socket, and otherwise returns it unchanged.
 func direct(socket net.PacketConn) net.PacketConn {
 	udp, ok := socket.(*net.UDPConn)
 	if !ok {
@@ -62,7 +62,7 @@ func direct(socket net.PacketConn) net.PacketConn {
 	return &directSocket{UDPConn: udp, raw: raw, isIPv6: family == unix.AF_INET6}
 }
 
-// ReadBatch is that of ipv4.PacketConn, for messages with one buffer each.
+// ReadBatch is like ipv4.PacketConn.ReadBatch, but uses only the first buffer of each message.
 func (s *directSocket) ReadBatch(messages []ipv4.Message, flags int) (int, error) {
 	messages = messages[:min(len(messages), maxReadBatch)]
 	for i := range messages {
@@ -91,7 +91,7 @@ func (s *directSocket) ReadBatch(messages []ipv4.Message, flags int) (int, error
 	return int(count), nil
 }
 
-// WriteMsgUDP is that of net.UDPConn.
+// WriteMsgUDP is like net.UDPConn.WriteMsgUDP.
 func (s *directSocket) WriteMsgUDP(data, control []byte, to *net.UDPAddr) (size, controlSize int, err error) {
 	address, ok := s.encode(to)
 	if !ok {
@@ -115,7 +115,7 @@ func (s *directSocket) WriteMsgUDP(data, control []byte, to *net.UDPAddr) (size,
 	return len(data), len(control), nil
 }
 
-// newHeader returns the header of one datagram, and fills its vector.
+// newHeader returns the message header for one datagram, and points vector at data.
 func newHeader(address *socketAddress, vector *unix.Iovec, data, control []byte) unix.Msghdr {
 	*vector = unix.Iovec{Base: unsafe.SliceData(data), Len: uint64(len(data))}
 	return unix.Msghdr{
@@ -124,14 +124,16 @@ func newHeader(address *socketAddress, vector *unix.Iovec, data, control []byte)
 	}
 }
 
-// describe returns an error as package net does. quic-go looks into it to find out what the kernel lacks.
+// describe wraps failure in the same error types as package net. quic-go inspects those errors to detect features that
+// the kernel lacks.
 func (s *directSocket) describe(operation, call string, peer net.Addr, failure syscall.Errno) error {
 	return &net.OpError{
 		Op: operation, Net: "udp", Source: s.LocalAddr(), Addr: peer, Err: os.NewSyscallError(call, failure),
 	}
 }
 
-// encode returns an address as the kernel takes it. It leaves the unusual ones to package net.
+// encode converts from to the kernel's representation. It reports false for unusual addresses, such as those with an
+// IPv6 zone, for which the caller falls back to package net.
 func (s *directSocket) encode(from *net.UDPAddr) (address socketAddress, ok bool) {
 	if from == nil || from.Zone != "" || from.IP.IsUnspecified() {
 		return address, false
@@ -146,7 +148,8 @@ func (s *directSocket) encode(from *net.UDPAddr) (address socketAddress, ok bool
 	return address, copy(address[4:], from.IP.To4()) > 0
 }
 
-// decode returns the address of a sender. A zone has its number for a name.
+// decode converts a sender's address from the kernel's representation. An IPv6 zone is given as the index of the
+// interface instead of its name.
 func (s *directSocket) decode(address *socketAddress) *net.UDPAddr {
 	sender := &net.UDPAddr{Port: int(binary.BigEndian.Uint16(address[2:]))}
 	if !s.isIPv6 {

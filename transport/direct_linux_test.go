@@ -35,7 +35,7 @@ func newMessages(count int) []ipv4.Message {
 	return messages
 }
 
-// Nodes mostly listen on one address, and front ends on all of both families.
+// Nodes usually listen on one address, and front ends on all IPv4 and IPv6 addresses.
 func TestDirectSocketsExchangeDatagrams(t *testing.T) {
 	for _, addresses := range [][2]string{{"127.0.0.1:0", ":0"}, {":0", "127.0.0.1:0"}, {":0", ":0"}} {
 		from, to := openDirect(t, addresses[0]), openDirect(t, addresses[1])

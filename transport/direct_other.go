@@ -4,5 +4,6 @@ package transport
 
 import "net"
 
-// direct returns the socket itself. Only 64-bit Linux has a cheaper one.
+// direct returns socket unchanged. The faster implementation in direct_linux.go exists only for Linux on amd64 and
+// arm64.
 func direct(socket net.PacketConn) net.PacketConn { return socket }

@@ -23,35 +23,34 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// Endpoint is a server's socket. It dials nodes, and a node's endpoint accepts connections. It has
-// many fields because both kinds of connections share the socket, its limits and its end. It is
-// safe for concurrent use.
+// Endpoint owns a server's UDP socket and all connections on it. Every endpoint can dial nodes, and a node's endpoint
+// also accepts connections. It is safe for concurrent use.
 type Endpoint struct {
 	config     Config
 	transport  *quic.Transport
-	listener   *quic.Listener // nil for front ends: nobody dials them
+	listener   *quic.Listener // nil for front ends, which accept no connections
 	handler    atomic.Pointer[service]
 	membership atomic.Pointer[membership]
-	level      atomic.Uint32                     // that every other server has to know
+	level      atomic.Uint32                     // the feature level that peers must support; see RequireLevel
 	claim      atomic.Pointer[func() cluster.ID] // see Claim
-	network    *faulty.Network                   // nil: it has no faults
-	mark       mark
-	introduced atomic.Pointer[introduction]
-	strangers  strangers
+	network    *faulty.Network                   // nil unless Config.Faulty is set
+	mark       mark                              // random; identifies this process, see Probe and Process
+	introduced atomic.Pointer[introduction]      // see Replica.Introduce
+	strangers  strangers                         // nodes outside the cluster that have contacted this one
 
-	ctx     context.Context // ends with Close
+	ctx     context.Context // cancelled by Close
 	cancel  context.CancelFunc
 	running sync.WaitGroup // every goroutine of the endpoint; Close waits for them
 	closing sync.Once
 	failing sync.Once
 	failed  chan struct{}
 
-	outdated condition.Set[string] // servers that are too old, by subject
+	outdated condition.Set[string] // limits how often each outdated server is logged
 
 	mu          sync.Mutex
 	closed      bool
 	connections map[*quic.Conn]caller // the server that dialled each; the zero caller if this endpoint did
-	void        map[string]time.Time  // as access.IsVoid takes it
+	void        map[string]time.Time  // by subject, the time before which certificates are revoked; see Revoke
 	raft        *raftLayer
 }
 
@@ -88,29 +87,29 @@ func Listen(config Config) (*Endpoint, error) {
 	return e, nil
 }
 
-// Serve starts to answer calls with handler; before it they fail with NotReady. On a front end's
-// endpoint it has no effect.
+// Serve starts passing incoming calls to handler. Until then, they fail with NotReady. On a front end's endpoint, Serve
+// has no effect.
 func (e *Endpoint) Serve(handler cluster.Replica) {
 	gate, _ := handler.(Gate)
 	e.handler.Store(&service{server: replica.Complete(handler), gate: gate})
 }
 
-// service is what answers the calls that reach an endpoint.
+// service is the handler that was passed to Serve.
 type service struct {
 	server replica.Server
-	gate   Gate // nil: every call is admitted
+	gate   Gate // nil if the handler is not a Gate
 }
 
 // Addr returns the local address.
 func (e *Endpoint) Addr() net.Addr { return e.config.PacketConn.LocalAddr() }
 
-// Failed is closed when the socket broke: nothing reaches this server any more, and it should stop.
+// Failed returns a channel that is closed if the socket fails. The server is then unreachable, and should stop.
 func (e *Endpoint) Failed() <-chan struct{} { return e.failed }
 
-// RaftLayer returns Raft's view of the endpoint for one incarnation of the node. The backup is the
-// one that the cluster was restored from, or zero. The layer refuses streams for another
-// incarnation and from clusters with another backup. Raft dials a node's ID and incarnation, as in
-// n2.1. A new layer closes the one before.
+// RaftLayer returns the network layer for hashicorp/raft, for one incarnation of this node. backup is the backup that
+// the cluster was restored from, or zero. The layer rejects streams that are meant for another incarnation, or that
+// come from a cluster with a different backup. Its addresses consist of a node's ID and incarnation, as in n2.1.
+// RaftLayer closes the layer that it returned before, if any.
 func (e *Endpoint) RaftLayer(incarnation uint64, backup cluster.BackupID) raft.StreamLayer {
 	layer := newRaftLayer(e, raftTarget{incarnation, backup})
 	e.mu.Lock()
@@ -122,28 +121,27 @@ func (e *Endpoint) RaftLayer(incarnation uint64, backup cluster.BackupID) raft.S
 	return layer
 }
 
-// Replica returns a client of the node at HOST:PORT, whichever it is. The caller closes it.
+// Replica returns a client for whichever node is at address, which is HOST:PORT. The caller must close it.
 func (e *Endpoint) Replica(address string) *Replica {
 	return newReplica(e, "", func() ([]string, error) { return []string{address}, nil })
 }
 
-// Peer returns a client of the node with that ID. It asks Config.Resolve for the address whenever
-// it connects. The caller closes it.
+// Peer returns a client for the node id. The client looks up the node's addresses each time it connects (see
+// Config.Resolve and SetCluster). The caller must close it.
 func (e *Endpoint) Peer(id cluster.NodeID) *Replica {
 	return newReplica(e, id, func() ([]string, error) { return e.resolve(id) })
 }
 
-// Close ends every connection, and with it the contexts of handlers, closes the socket, and waits
-// for every goroutine. Calls in flight fail with UnknownOutcome.
+// Close closes all connections, which cancels the contexts of running handlers. It then closes the socket, and waits
+// for all of the endpoint's goroutines. Calls in flight fail with UnknownOutcome.
 func (e *Endpoint) Close() error {
 	e.closing.Do(func() {
 		e.mu.Lock()
 		e.closed = true
 		open := slices.Collect(maps.Keys(e.connections))
 		e.mu.Unlock()
-		// Connections end first, then the context with the streams on them: a peer that sees a
-		// stream end opens another one at once, which must not be on a connection that is about to
-		// end.
+		// Close the connections before cancelling the context, which ends the streams. A peer that sees a stream end
+		// opens a new one immediately, and must not open it on a connection that is about to be closed.
 		for _, connection := range open {
 			closeConnection(connection)
 		}
@@ -159,7 +157,7 @@ func (e *Endpoint) Close() error {
 	return nil
 }
 
-// closeConnection tells the peer that the connection was closed on purpose.
+// closeConnection closes connection, with the code that tells the peer that this was intentional.
 func closeConnection(connection *quic.Conn) { connection.CloseWithError(connectionClosed, "closing") }
 
 // start runs f in a goroutine that Close waits for. It returns false, and runs nothing, after
@@ -174,7 +172,7 @@ func (e *Endpoint) start(f func()) bool {
 	return true
 }
 
-// fail records that the socket is of no use any more.
+// fail records that the socket has failed. It ignores errors that are caused by Close.
 func (e *Endpoint) fail(err error) {
 	if e.ctx.Err() != nil {
 		return
@@ -198,12 +196,16 @@ func (e *Endpoint) accept() {
 			connection.CloseWithError(connectionRefused, err.Error())
 			continue
 		}
-		if e.check(connection, connectionRefused) != nil { // after track: review ends the connections that it knows
+		// Check only after track. Otherwise a revocation that arrives in between would be missed both here and by
+		// review, which checks only tracked connections.
+		if e.check(connection, connectionRefused) != nil {
 			e.strangers.noteCaller(who)
 			continue
 		}
 		if who.role == RoleNode && e.network.Evades(cluster.NodeID(who.name), connection.RemoteAddr()) {
-			closeConnection(connection) // a detour around a drill's fault
+			// The node has dialled from a new port (see detour.go). A drill's fault recognises nodes by their
+			// addresses, so this connection would bypass it.
+			closeConnection(connection)
 			continue
 		}
 		e.start(func() {
@@ -213,9 +215,9 @@ func (e *Endpoint) accept() {
 	}
 }
 
-// Revoke tells the endpoint which certificates are void: those that were issued to frontend/fe1 or
-// node/n1 before a moment. It ends the connections with servers that have them and accepts no new
-// ones, so such a server needs a new certificate to come back.
+// Revoke sets the revoked certificates. void maps a subject, such as frontend/fe1 or node/n1, to a time, and all
+// certificates that were issued to that subject before then are revoked. The endpoint closes its connections to servers
+// with such a certificate, and rejects new ones until the server has a new certificate.
 func (e *Endpoint) Revoke(void map[string]time.Time) {
 	e.mu.Lock()
 	e.void = void
@@ -223,8 +225,8 @@ func (e *Endpoint) Revoke(void map[string]time.Time) {
 	e.start(e.review)
 }
 
-// review ends the connections, dialled and accepted, with servers whose certificates do not count
-// any more.
+// review calls check for every open connection, both dialled and accepted. It runs whenever the credentials, the
+// revocations, the required feature level or the cluster ID change.
 func (e *Endpoint) review() {
 	e.mu.Lock()
 	open := slices.Collect(maps.Keys(e.connections))
@@ -234,9 +236,9 @@ func (e *Endpoint) review() {
 	}
 }
 
-// check ends a connection, with a code, if the certificate at its other end is void or if this
-// server does not trust the authority any more that has signed it, or if the other end does not know
-// the level.
+// check closes connection with code, and returns the reason, if the server at its other end is not acceptable. That is
+// the case if its certificate is revoked, if its CA is no longer trusted, or if it does not support the required
+// feature level.
 func (e *Endpoint) check(connection *quic.Conn, code quic.ApplicationErrorCode) error {
 	e.mu.Lock()
 	void := e.void
@@ -257,8 +259,9 @@ func (e *Endpoint) check(connection *quic.Conn, code quic.ApplicationErrorCode) 
 	return err
 }
 
-// track adds a connection to those that Close ends. It fails once Close has begun, and if the server
-// that dialled it has as many as it may. The error is for that server.
+// track adds connection to those that Close closes. who is the server that dialled it, or zero if this endpoint did.
+// track fails once Close has begun, or if who has reached its limit of connections. The text of the error is sent to
+// that server.
 func (e *Endpoint) track(connection *quic.Conn, who caller) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -8,15 +8,17 @@ import (
 )
 
 const (
-	// authorityNotice is how long before its expiry the status lists the CA. Operators are promised 90 days.
+	// authorityNotice is how long before the CA expires that the cluster status starts to report it. Operators are
+	// promised at least 90 days of notice.
 	authorityNotice = 100 * 24 * time.Hour
-	// certificateNotice is the same for a server's certificate. It is well within RenewalPeriod, so the renewal is overdue.
+	// certificateNotice is the same for a server's certificate. It is much shorter than RenewalPeriod, so a certificate
+	// is reported only if its renewal is overdue.
 	certificateNotice = 21 * 24 * time.Hour
 
 	certificatesPage = "docs/operating/certificates.md"
 )
 
-// lastExpiry returns when the last of the authorities expires that have signed leaf.
+// lastExpiry returns the latest expiry among those of authorities that have signed leaf.
 func lastExpiry(authorities []*x509.Certificate, leaf *x509.Certificate) (last time.Time) {
 	for _, authority := range authorities {
 		if leaf.CheckSignatureFrom(authority) == nil && authority.NotAfter.After(last) {
@@ -29,7 +31,9 @@ func lastExpiry(authorities []*x509.Certificate, leaf *x509.Certificate) (last t
 // NotAfter returns when the certificate expires, or its CA if that is earlier. From then on no new connection succeeds.
 func (c *Credentials) NotAfter() time.Time {
 	current := c.current.Load()
-	if current.authorityExpires.Before(current.certificate.Leaf.NotAfter) { // a renewed ca.crt was not copied here
+	// Issue never lets a certificate outlive its CA. But if the CA was renewed, this server may still have the old
+	// ca.crt.
+	if current.authorityExpires.Before(current.certificate.Leaf.NotAfter) {
 		return current.authorityExpires
 	}
 	return current.certificate.Leaf.NotAfter

@@ -182,8 +182,8 @@ func TestHealedNetworkIsNoticedSoon(t *testing.T) {
 	})
 }
 
-// TestOnlyOneOfManyDialsIsKept has answers take longer than the pause between attempts to connect.
-// Several attempts succeed, and one connection is kept.
+// TestOnlyOneOfManyDialsIsKept delays responses by more than the interval between dial attempts. Several attempts then
+// succeed, but only one connection must be kept.
 func TestOnlyOneOfManyDialsIsKept(t *testing.T) {
 	inLab(t, func(t *testing.T, lab *lab) {
 		node := lab.start("n1", Config{})
@@ -195,7 +195,7 @@ func TestOnlyOneOfManyDialsIsKept(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		time.Sleep(10 * time.Second) // those that were given up are closed, or time out
+		time.Sleep(10 * time.Second) // the surplus connections are closed, or time out
 		synctest.Wait()
 		if accepted := node.held(); accepted != 1 {
 			t.Errorf("%d connections", accepted)
@@ -284,7 +284,7 @@ func TestIdleConnectionStaysOpen(t *testing.T) {
 	})
 }
 
-// TestCallersShareOneDial has many callers wait for one handshake.
+// TestCallersShareOneDial checks that many concurrent callers wait for the same handshake.
 func TestCallersShareOneDial(t *testing.T) {
 	inLab(t, func(t *testing.T, lab *lab) {
 		node := lab.start("n1", Config{})
@@ -358,7 +358,7 @@ func TestBrokenSocketIsReported(t *testing.T) {
 		node.config.PacketConn.Close()
 		<-node.Failed()
 		frontEnd.config.PacketConn.Close()
-		for range 2 { // without a listener it is noticed when dialling, by the second attempt at the latest
+		for range 2 { // a front end has no listener, so it notices only when it dials, by the second attempt
 			_, err = frontEnd.Replica("n1").ReadIndex(t.Context())
 			kind(t, err, cluster.NotApplied)
 			synctest.Wait()
@@ -381,8 +381,8 @@ func (e *Endpoint) held() int {
 	return len(e.connections)
 }
 
-// TestTooManyConnections has a front end open as many connections as it can get. It gets 16, and
-// other servers can still connect.
+// TestTooManyConnections lets a front end open as many connections as it can. It gets 16, and other servers can still
+// connect.
 func TestTooManyConnections(t *testing.T) {
 	inLab(t, func(t *testing.T, lab *lab) {
 		node := lab.start("n1", Config{})

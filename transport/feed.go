@@ -26,15 +26,17 @@ func (r *Replica) Export(
 	if err := exportRPC.call(ctx, r, request, send); err != nil {
 		return err
 	}
+	// The node should keep the export until ctx ends, so even a normal end of the stream is an error.
 	return cluster.NewReplicaError(cluster.UnknownOutcome, errors.New("the node has dropped the export"))
 }
 
-// exportPartID names a part of an export.
+// exportPartID identifies a part of an export; see cluster.FeedSource.ExportPart.
 type exportPartID struct{ ticket, number uint64 }
 
 func exportPartIDFields(c *cluster.Codec, id *exportPartID) { c.Uints(&id.ticket, &id.number) }
 
-// maxExportPartBytes bounds a part of an export. It ends with a whole line, which may have the JSON of a plan.
+// maxExportPartBytes is the maximum size of a part of an export. A part can exceed cluster.ExportPartBytes by one line,
+// and that line may contain a whole seating plan as JSON.
 const maxExportPartBytes = cluster.ExportPartBytes + 2*dems.MaxPlanBytes
 
 func exportLinesFields(c *cluster.Codec, lines *[]byte) { c.Bytes(lines, maxExportPartBytes) }

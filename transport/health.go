@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// maxProblems is how many problems a node may report: one for each city log, and some more.
+	// maxProblems is the maximum number of problems that a node may report: one for each city's log, plus room for all
+	// other kinds.
 	maxProblems = dems.MaxCities + 32
 )
 
@@ -42,7 +43,7 @@ func problemFields(c *cluster.Codec, problem *cluster.Problem) {
 	c.Check(isLine(string(problem.Code)) && isLine(problem.Detail), "a problem that is no line of text")
 }
 
-// asLines returns a copy of problems that problemFields accepts.
+// asLines returns a copy of problems with each Detail converted by oneLine, so that problemFields accepts them.
 func asLines(problems []cluster.Problem) []cluster.Problem {
 	problems = slices.Clone(problems)
 	for i := range problems {
@@ -51,15 +52,16 @@ func asLines(problems []cluster.Problem) []cluster.Problem {
 	return problems
 }
 
-// isLine reports whether a text is safe in JSON, in logs and on terminals.
+// isLine reports whether text is valid UTF-8 without control characters, and thus safe in JSON, in logs and on
+// terminals.
 func isLine(text string) bool {
 	return utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
 }
 
-// oneLine returns a text that meets isLine and oneline.MaxDetailBytes.
+// oneLine converts text so that it satisfies isLine and has at most oneline.MaxDetailBytes.
 func oneLine(text string) string { return oneline.Of(text, oneline.MaxDetailBytes) }
 
-// CertificateExpiry returns when the certificate expires that the endpoint shows to new connections.
+// CertificateExpiry returns the expiry time of the certificate that the endpoint presents on new connections.
 func (e *Endpoint) CertificateExpiry() time.Time { return e.config.Credentials.NotAfter() }
 
 // CertificateProblems returns the Problems of the endpoint's credentials.

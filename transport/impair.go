@@ -16,9 +16,10 @@ import (
 // lookupTimeout bounds looking up the nodes' addresses.
 const lookupTimeout = time.Second
 
-// Impair cuts or slows the network between this server and others, in place of an earlier fault of
-// the same kind. The fault begins a moment after Impair has returned, so that the caller gets an
-// answer. It ends after fault.Lasts, with Heal or with Close. The error is for people.
+// Impair drops or delays the datagrams between this server and its peers, as fault describes. It replaces any earlier
+// fault of the same kind. The fault takes effect after faulty.StartDelay, so that the caller's response still gets
+// through. It lasts until fault.Lasts has passed, or until Heal or Close is called. The error's message is meant for
+// the operator.
 func (e *Endpoint) Impair(ctx context.Context, fault cluster.Fault) error {
 	if e.network == nil {
 		return errors.New("network faults cannot be injected into this server: it was not started for drills")
@@ -35,7 +36,7 @@ func (e *Endpoint) Impair(ctx context.Context, fault cluster.Fault) error {
 	defer cancel()
 	addressesOf := func(ctx context.Context, node cluster.NodeID) (found []net.Addr) {
 		if addresses, err := e.resolve(node); err == nil {
-			found, _ = resolveAny(ctx, e.config.PacketConn, addresses) // none: the node does not run
+			found, _ = resolveAny(ctx, e.config.PacketConn, addresses) // if the lookup fails, the node is not running
 		}
 		return found
 	}
@@ -44,7 +45,9 @@ func (e *Endpoint) Impair(ctx context.Context, fault cluster.Fault) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for connection, who := range e.connections {
-		if id := cluster.NodeID(who.name); who.role == RoleNode { // it may have come on a detour
+		// A node may have dialled from a port other than its own (see detour.go), and the fault must cover that address
+		// too.
+		if id := cluster.NodeID(who.name); who.role == RoleNode {
 			nodes[id] = append(nodes[id], connection.RemoteAddr())
 		}
 	}
@@ -52,5 +55,6 @@ func (e *Endpoint) Impair(ctx context.Context, fault cluster.Fault) error {
 	return nil
 }
 
-// Heal ends what Impair began. Datagrams that are late already still arrive late.
+// Heal removes the faults that Impair has injected. Datagrams that are already being delayed are still delivered after
+// their delay.
 func (e *Endpoint) Heal() { e.network.Heal() }

@@ -68,7 +68,7 @@ func TestPartitionCutsOffNamedPeers(t *testing.T) {
 	})
 }
 
-// TestConnectionOutlastsShortPartition shows that QUIC repeats what a partition lost.
+// TestConnectionOutlastsShortPartition shows that QUIC retransmits the packets that a partition has dropped.
 func TestConnectionOutlastsShortPartition(t *testing.T) {
 	inLab(t, func(t *testing.T, lab *lab) {
 		n1 := lab.start("n1", Config{Faulty: true, Nodes: allNodes})
@@ -178,7 +178,7 @@ func TestFaultySocketKeepsBatches(t *testing.T) {
 	if err := node.Impair(t.Context(), cluster.Fault{Kind: cluster.Latency, Delay: 5 * time.Millisecond, Jitter: 5 * time.Millisecond}); err != nil {
 		t.Fatal(err)
 	}
-	for range 20 { // some before it begins, some after: nothing is lost, whatever overtakes what
+	for range 20 { // some before the fault begins and some after; reordering must lose nothing
 		if reply, err := replica.Propose(t.Context(), entry); err != nil || len(reply.Results) != len(entry) {
 			t.Fatal(err)
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// keptStreams returns the streams that wait for the next call of a replica.
+// keptStreams returns the IDs of the idle streams that r keeps for reuse.
 func keptStreams(r *Replica) (ids []quic.StreamID) {
 	idle := r.connector.current.idle
 	for range len(idle) {

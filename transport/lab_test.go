@@ -11,15 +11,15 @@ import (
 	"dems/test/faultnet"
 )
 
-// lab is a faulty network in virtual time, with certificates of its own since its clock has another
-// date.
+// lab is a simulated network in virtual time. It has its own certificates, because the shared ones are not valid at the
+// date of the virtual clock.
 type lab struct {
 	t       *testing.T
 	network *faultnet.Network
 	pki     string
 }
 
-// inLab runs a test in a bubble. Endpoints are closed in the end; anything else that still runs
+// inLab runs test in a synctest bubble, and closes the lab's endpoints afterwards. Any goroutine that is still running
 // then fails the test.
 func inLab(t *testing.T, test func(t *testing.T, lab *lab)) {
 	t.Helper()
@@ -42,7 +42,7 @@ func (l *lab) socket(address string) net.PacketConn {
 	return socket
 }
 
-// renew makes a server's certificate and key anew.
+// renew replaces a server's certificate and private key.
 func (l *lab) renew(node string) {
 	l.t.Helper()
 	err := errors.Join(os.Remove(filepath.Join(l.pki, node+".crt")), os.Remove(filepath.Join(l.pki, node+".key")))

@@ -15,12 +15,14 @@ var lineageRPC = unary("lineage", nothingFields, lineageFields,
 
 var resignRPC = command("resign", (*cluster.Codec).Uint, replica.Server.Resign)
 
-// Lineage returns the terms of the entries that the node knows to be committed.
+// Lineage returns the terms of the entries that the node knows to be committed. Nodes compare these reports to detect
+// that their logs conflict, as they can after a disk was rolled back.
 func (r *Replica) Lineage(ctx context.Context) (lineage.Report, error) {
 	return lineageRPC.ask(ctx, r, nothing{})
 }
 
-// Resign asks the leader to replace an incarnation of the calling node.
+// Resign asks the leader to replace the calling node, whose current incarnation is given. A node does this when a
+// majority contradicts its log.
 func (r *Replica) Resign(ctx context.Context, incarnation uint64) error {
 	_, err := resignRPC.ask(ctx, r, incarnation)
 	return err

@@ -13,8 +13,8 @@ import (
 	"go.uber.org/goleak"
 )
 
-// authority is the folder of one cluster's certificates: nodes n1 to n3 and the front end fe1.
-// Making keys takes a while, so tests that change nothing in it share it.
+// authority is the directory with one cluster's certificates, for the nodes n1 to n3 and the front end fe1. Generating
+// keys is slow, so the tests that do not modify it share it.
 var authority string
 
 func TestMain(m *testing.M) {
@@ -95,7 +95,7 @@ func start(t testing.TB, name string, config Config) *Endpoint {
 	return endpoint
 }
 
-// abort ends an endpoint as a killed process does, without a word to its peers.
+// abort stops an endpoint as if its process were killed, without notifying its peers.
 func (e *Endpoint) abort() {
 	e.transport.Close()
 	e.Close()

@@ -14,15 +14,15 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// membership is a node's place in its cluster. It is never changed.
+// membership holds the arguments of the last call of SetCluster. It is immutable.
 type membership struct {
 	cluster cluster.ID
 	nodes   map[cluster.NodeID][]string
 }
 
-// SetCluster says which cluster this node belongs to, and at which addresses its nodes are dialled.
-// The nodes replace Config.Resolve and Config.Nodes, unless they are nil. Once the ID is not zero,
-// the endpoint refuses servers of other clusters and of versions that know only level 1.
+// SetCluster sets the ID of this node's cluster, and the addresses at which its nodes are dialled. Unless nodes is nil,
+// it overrides Config.Resolve and Config.Nodes. Once id is not zero, the endpoint rejects servers of other clusters,
+// and servers that support only feature level 1.
 func (e *Endpoint) SetCluster(id cluster.ID, nodes map[cluster.NodeID][]string) {
 	before := e.membership.Swap(&membership{id, nodes})
 	if before.cluster != id {
@@ -32,10 +32,14 @@ func (e *Endpoint) SetCluster(id cluster.ID, nodes map[cluster.NodeID][]string) 
 
 func (e *Endpoint) clusterID() cluster.ID { return e.membership.Load().cluster }
 
-// Claim gives Raft streams the cluster's ID until SetCluster does. A node that has the raise in its
-// log may have to be elected before it can apply it.
+// Claim sets a function that supplies the cluster ID for outgoing Raft streams until SetCluster has set one. logged
+// returns the ID from the cluster.Raise entry in the node's log, which the node may not have applied yet.
+//
+// Such a node may have to win an election before it can apply that entry. Without the ID, the peers that have already
+// applied the entry would reject its Raft streams.
 func (e *Endpoint) Claim(logged func() cluster.ID) { e.claim.Store(&logged) }
 
+// claimedID returns the cluster ID for outgoing Raft streams; see Claim.
 func (e *Endpoint) claimedID() cluster.ID {
 	if logged := e.claim.Load(); logged != nil && e.clusterID().IsZero() {
 		return (*logged)()
@@ -63,8 +67,8 @@ func (e *Endpoint) resolve(id cluster.NodeID) ([]string, error) {
 	return nil, fmt.Errorf("no address is known for node %q", id)
 }
 
-// Expect has the node refuse all later calls unless it belongs to a cluster. It is for front ends;
-// a node's calls name the cluster of its endpoint.
+// Expect makes all later calls of r specify the cluster id, so that a node of another cluster rejects them. It is meant
+// for front ends. Without it, calls specify the ID that was passed to Endpoint.SetCluster.
 func (r *Replica) Expect(id cluster.ID) { r.expected.Store(&id) }
 
 func (r *Replica) clusterID() cluster.ID {
@@ -74,9 +78,11 @@ func (r *Replica) clusterID() cluster.ID {
 	return r.endpoint.clusterID()
 }
 
-// admit returns an error unless a call comes from this node's cluster. A server that does not know
-// its cluster yet passes: it is new, or has not applied the raise. It opens no Raft stream, though:
-// no member without the raise can lead, and a stranger would overwrite the log.
+// admit decides by the cluster IDs of both ends whether to accept a call from who, and returns an error if not.
+//
+// A caller without a cluster ID is accepted, because it may be new, or may not have applied the entry that assigns the
+// ID. But it may not open a Raft stream to a node that has an ID. A member whose log lacks that entry could not become
+// the leader anyway, and a node of another cluster could overwrite this node's log.
 func (e *Endpoint) admit(who caller, called *call) error {
 	present := e.membership.Load()
 	own := present.cluster
@@ -87,19 +93,22 @@ func (e *Endpoint) admit(who caller, called *call) error {
 
 	switch {
 	case called.padding == e.mark:
+		// The call is one of this endpoint's own probes; see Probe.
 		return cluster.NewReplicaError(cluster.BadRequest, ErrItself)
 	case called.cluster.IsZero() && called.procedure != raftProcedure || called.cluster == own:
 		return nil
 	case !own.IsZero():
 		return cluster.NewReplicaError(cluster.OtherCluster,
 			fmt.Errorf("node %s belongs to another cluster, %s", e.config.Credentials.name, own))
-	case who.role == RoleFrontEnd && isQuery(called.procedure): // the answer would be counted
+	case who.role == RoleFrontEnd && isQuery(called.procedure):
+		// This node has no ID yet, so it may not belong to the front end's cluster. The front end would nevertheless
+		// count its answer towards a majority.
 		return cluster.NewReplicaError(cluster.NotReady, errors.New("the node does not know its cluster yet"))
 	}
 	return nil
 }
 
-// CallingNodes returns the nodes that have dialled this one, with the addresses that they come from.
+// CallingNodes returns the nodes that currently have a connection open to this one, with their source addresses.
 func (e *Endpoint) CallingNodes() map[cluster.NodeID]string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -113,8 +122,9 @@ func (e *Endpoint) CallingNodes() map[cluster.NodeID]string {
 	return nodes
 }
 
-// Stranger returns why the error of a call shows a server that cannot be a node of this cluster.
-// It returns "" for other errors, for example if nobody answers.
+// Stranger examines err, the error of a call. If it shows that the server at the other end cannot be a node of this
+// cluster, Stranger returns the reason as a message for operators. It returns "" for all other errors, such as a
+// timeout.
 func Stranger(err error) string {
 	broken, isBroken := errors.AsType[*quic.TransportError](err)
 	outdated, isOutdated := errors.AsType[outdatedError](err)
@@ -129,7 +139,8 @@ func Stranger(err error) string {
 	return ""
 }
 
-// IsRejection reports whether the error of a call shows a server that runs, although one side does not accept the other.
+// IsRejection reports whether err, the error of a call, shows that the other server is running, but that one of the two
+// servers does not accept the other.
 func IsRejection(err error) bool { return refused(err) || Stranger(err) != "" }
 
 var changeRPC = unary("change", cluster.ChangeFields, changedFields,

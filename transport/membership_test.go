@@ -251,7 +251,8 @@ func TestExtendedRepliesRoundTrip(t *testing.T) {
 	}
 }
 
-// changingStub passes changes on, and answers with the caller's token and a second line.
+// changingStub records the changes that it receives. The detail of its reply contains the caller's token and a line
+// break.
 type changingStub struct {
 	stub
 	changes chan cluster.Change

@@ -11,25 +11,28 @@ import (
 	"dems/internal/feature"
 )
 
-// The messages of the RPC, each with its fields in order. docs/internals/formats.md describes them.
+// This file defines the encodings of requests and replies. Each ...Fields function both encodes and decodes one of
+// them; see cluster.Codec. docs/internals/formats.md describes the bytes.
 
 // nothing is an empty message.
 type nothing struct{}
 
 func nothingFields(*cluster.Codec, *nothing) {}
 
-// call is the beginning of every request.
+// call is the header of every request.
 type call struct {
 	procedure string
-	timeout   time.Duration // how long the client waits; 0: until it cancels the call
-	bearer    string        // the token of the person who asks, "" for none; secret
-	cluster   cluster.ID    // of the caller; servers that know only level 1 take it for padding
-	// padding makes the shortest request large enough for a stateless reset to answer it: a client
-	// learns at once that the node was restarted. It is zero, except in a probe.
+	timeout   time.Duration // how long the client waits; 0 means until it cancels the call
+	bearer    string        // the token of the user on whose behalf the call is made, or ""; must not be logged
+	cluster   cluster.ID    // the caller's cluster; servers that support only level 1 treat it as padding
+	// padding makes every request at least keepAliveBytes long. A node that has restarted then responds with a QUIC
+	// stateless reset, so the client learns immediately that the connection is dead. It is zero, except that
+	// Endpoint.Probe puts the endpoint's mark here.
 	padding mark
 }
 
-// mark is random for each endpoint, which recognizes its own probes by it.
+// mark is a random value that each endpoint chooses when it is opened. An endpoint that receives a request with its own
+// mark knows that it has dialled itself.
 type mark [keepAliveBytes - len(cluster.ID{})]byte
 
 func callFields(c *cluster.Codec, value *call) {
@@ -40,7 +43,7 @@ func callFields(c *cluster.Codec, value *call) {
 	c.Fixed(value.padding[:])
 }
 
-// milliseconds is for a duration of which only whole milliseconds count.
+// milliseconds encodes or decodes a duration, truncated to whole milliseconds.
 func milliseconds(c *cluster.Codec, value *time.Duration) {
 	count := value.Milliseconds()
 	cluster.Integer(c, &count, int(maxTimeout.Milliseconds()))
@@ -49,8 +52,8 @@ func milliseconds(c *cluster.Codec, value *time.Duration) {
 	}
 }
 
-// failureFields are those of the error with which a node ends a reply. A kind that this version
-// does not know is an unknown outcome.
+// failureFields encodes or decodes the error with which a node ends a failed call. An error kind that this version does
+// not know is decoded as cluster.UnknownOutcome.
 func failureFields(c *cluster.Codec, value *cluster.ReplicaError) {
 	kind, cause := uint64(value.Kind), ""
 	if value.Err != nil {
@@ -100,7 +103,7 @@ func batchReplyFields(c *cluster.Codec, reply *cluster.BatchReply) {
 	c.Bytes(&reply.Results, maxReplyBytes)
 }
 
-// batchID names a batch of a front end.
+// batchID identifies a batch by its front end's session and its number.
 type batchID struct{ session, number uint64 }
 
 func batchIDFields(c *cluster.Codec, id *batchID) { c.Uints(&id.session, &id.number) }
@@ -111,15 +114,17 @@ func queriesFields(c *cluster.Codec, batch *cluster.QueryBatch) {
 	c.Check(len(batch.Queries) > 0, "no queries")
 }
 
-// A BrowseQuery is sent with the kind of the lowest level that has all its fields.
+// Fields have been added to cluster.BrowseQuery over time, and each addition has its own query kind on the wire. A
+// query is sent with the oldest kind that has all the fields it uses, so older nodes can still answer the queries that
+// they support.
 const (
-	searchQuery    = cluster.ListQuery + 1      // it has a text to search for
-	ownBrowseQuery = cluster.CatalogueQuery + 1 // it needs feature.Catalogue
-	seatingQuery   = ownBrowseQuery + 1         // it needs feature.Seating
-	onSaleQuery    = seatingQuery + 1           // it has OnSale, which needs no field
+	searchQuery    = cluster.ListQuery + 1      // adds a search text
+	ownBrowseQuery = cluster.CatalogueQuery + 1 // adds the fields for custom ("own") IDs and types
+	seatingQuery   = ownBrowseQuery + 1         // adds the fields for seating plans and seat maps
+	onSaleQuery    = seatingQuery + 1           // the same fields as seatingQuery, and implies Browse.OnSale
 )
 
-// kindSent returns the kind with which a query is sent.
+// kindSent returns the kind that represents query on the wire.
 func kindSent(query *cluster.Query) cluster.QueryKind {
 	switch {
 	case query.Kind != cluster.BrowseQuery:
@@ -184,20 +189,22 @@ func browseFields(c *cluster.Codec, browse *dems.Browse) {
 	cluster.Integer(c, &browse.Limit, dems.MaxPage)
 }
 
-// ownBrowseFields follow browseFields in an ownBrowseQuery.
+// ownBrowseFields encodes or decodes the fields that ownBrowseQuery adds after browseFields.
 func ownBrowseFields(c *cluster.Codec, browse *dems.Browse) {
 	c.EventID(&browse.ID)
 	c.Flag(&browse.ShortOnly)
 	cursorPlaceFields(c, &browse.After)
 }
 
-// seatingBrowseFields follow ownBrowseFields in a seatingQuery.
+// seatingBrowseFields encodes or decodes the fields that seatingQuery adds after ownBrowseFields.
 func seatingBrowseFields(c *cluster.Codec, browse *dems.Browse) {
 	cluster.Integer(c, &browse.Subject, int(dems.BrowsePlaces))
 	cluster.Text(c, &browse.Plan, cluster.MaxNameBytes)
 }
 
-// cursorPlaceFields follow a cursor. They have the place of an own event.
+// cursorPlaceFields encodes or decodes the date and start time of cursor, the last event of the previous page. They
+// determine its position in the order of events (dems.Place). A short event ID implies that position, so they are sent
+// only for a custom ID.
 func cursorPlaceFields(c *cluster.Codec, cursor *dems.EventKey) {
 	if !cursor.ID.IsOwn() {
 		return

@@ -61,7 +61,7 @@ func read[T any](data []byte, fields func(*cluster.Codec, *T)) (value T, err err
 	return value, message.Finish()
 }
 
-// strict returns a check that what is accepted reads back as itself.
+// strict returns a check that any input that fields can decode is encoded to the same bytes again.
 func strict[T any](fields func(*cluster.Codec, *T)) func(*testing.T, []byte) {
 	return func(t *testing.T, data []byte) {
 		value, err := read(data, fields)

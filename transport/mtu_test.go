@@ -49,7 +49,7 @@ func startHop(t *testing.T, node net.Addr, mtu *atomic.Int64) string {
 				client, to = from, node
 			}
 			if int64(headerBytes+size) <= mtu.Load() {
-				_, _ = socket.WriteTo(datagram[:size], to) // QUIC repeats what is lost
+				_, _ = socket.WriteTo(datagram[:size], to) // QUIC retransmits lost packets
 			}
 		}
 	})
@@ -60,7 +60,7 @@ func startHop(t *testing.T, node net.Addr, mtu *atomic.Int64) string {
 	return socket.LocalAddr().String()
 }
 
-// TestFallingMTU uses real sockets, because quic-go tries larger packets on no others.
+// TestFallingMTU uses real sockets, because quic-go does path MTU discovery only on those.
 func TestFallingMTU(t *testing.T) {
 	node := start(t, "n1", Config{})
 	node.Serve(&stub{propose: echo})

@@ -10,7 +10,7 @@ import (
 
 var offsetsRPC = unary("offsets", zoneNamesFields, cluster.OffsetsFields, replica.Server.Offsets)
 
-// Offsets returns the offsets that the node's tz database has for some time zones.
+// Offsets returns the UTC offsets of each of zones, according to the node's tz database.
 func (r *Replica) Offsets(ctx context.Context, zones []string) ([]cluster.ZoneOffsets, error) {
 	return offsetsRPC.ask(ctx, r, zones)
 }

@@ -29,8 +29,8 @@ type Role string
 
 // The roles.
 const (
-	RoleNode     Role = "node"     // answers RPC and Raft
-	RoleFrontEnd Role = "frontend" // asks by RPC, answers nothing
+	RoleNode     Role = "node"     // a node, which accepts calls and Raft streams
+	RoleFrontEnd Role = "frontend" // a front end, which only makes calls
 )
 
 const (
@@ -38,14 +38,16 @@ const (
 	authorityName     = "ca"
 	authorityLifetime = 10 * 365 * 24 * time.Hour
 	leafLifetime      = cluster.MaxCertificateLifetime
-	// clockSkew is how far behind the clock of a peer may be for a certificate made just now.
+	// clockSkew is how far a new certificate is backdated, so that a peer whose clock is behind accepts it.
 	clockSkew = time.Hour
 )
 
-// Issue makes dir/<name>.crt, which is valid for two years, and dir/<name>.key (mode 0600). If
-// there is a certificate, it renews that for the same key, which need not be there. It needs the
-// authority's key in authorityDir, and puts a copy of its ca.crt into dir if there is none, or only
-// an earlier version. The certificate does not outlive the authority.
+// Issue creates a server's certificate dir/<name>.crt and its private key dir/<name>.key (mode 0600). If the
+// certificate exists, Issue renews it for the same key, and does not need the key file. The certificate is valid for
+// two years, or until the CA expires if that is earlier.
+//
+// authorityDir must contain the CA's certificate and private key. Issue also copies the CA's certificate to dir/ca.crt
+// if that file is missing, or has the version from before a renewal.
 func Issue(authorityDir, dir string, role Role, name string) error {
 	if err := checkIdentity(role, name); err != nil {
 		return err
@@ -84,15 +86,18 @@ func Issue(authorityDir, dir string, role Role, name string) error {
 	return certify(filepath.Join(dir, name+".crt"), template, key, authority.Leaf, authority.PrivateKey)
 }
 
-// RenewalPeriod is how long before its end a certificate should be renewed.
+// RenewalPeriod is how long before its expiry a certificate should be renewed.
 const RenewalPeriod = 60 * 24 * time.Hour
 
-// Expires returns when the certificate of a server in dir ends, or the zero time if there is none.
+// Expires returns the expiry time of the certificate dir/<name>.crt, or the zero time if it does not exist. It fails if
+// the certificate is not for role and name.
 func Expires(dir string, role Role, name string) (time.Time, error) {
 	_, notAfter, err := find(dir, role, name)
 	return notAfter, err
 }
 
+// find returns the public key and the expiry time of the certificate dir/<name>.crt, or zero values if it does not
+// exist. It fails if the certificate is not for role and name.
 func find(dir string, role Role, name string) (key crypto.PublicKey, notAfter time.Time, err error) {
 	path := filepath.Join(dir, name+".crt")
 	found, err := keyfile.ReadCertificates(path)
@@ -109,14 +114,16 @@ func find(dir string, role Role, name string) (key crypto.PublicKey, notAfter ti
 	return found[0].PublicKey, found[0].NotAfter, nil
 }
 
-// dnsNames are the names that a certificate carries: the server's own and its role's.
+// dnsNames returns the two DNS names in a server's certificate, such as n1.node.dems.internal and node.dems.internal. A
+// client verifies the first if it wants that particular node, and the second if any node will do.
 func dnsNames(role Role, name string) []string {
 	return []string{name + "." + roleDomain(role), roleDomain(role)}
 }
 
 func roleDomain(role Role) string { return string(role) + "." + domain }
 
-// identity returns who a verified certificate names.
+// identity returns the role and name of the server that certificate was issued to. The certificate must have been
+// verified.
 func identity(certificate *x509.Certificate) (Role, string, error) {
 	if len(certificate.DNSNames) == 2 {
 		for _, role := range []Role{RoleNode, RoleFrontEnd} {
@@ -145,8 +152,8 @@ func encode(kind string, data []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: data})
 }
 
-// newKey makes a file with a new key. A server's key without a certificate was left by somebody who
-// was killed, and is replaced.
+// newKey generates a private key and writes it to path, replacing any existing file. A server's key can exist without a
+// certificate if an earlier Issue was killed between writing the two.
 func newKey(path string) (*ecdsa.PrivateKey, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -155,7 +162,7 @@ func newKey(path string) (*ecdsa.PrivateKey, error) {
 	return key, keyfile.Write(path, 0o600, "PRIVATE KEY", x509.MarshalPKCS8PrivateKey, key)
 }
 
-// certify writes a file with a new certificate for a key.
+// certify calls sign, and writes the new certificate to path.
 func certify(
 	path string, template *x509.Certificate, key crypto.PublicKey, parent *x509.Certificate, by crypto.PrivateKey,
 ) error {
@@ -166,8 +173,10 @@ func certify(
 	return writeCertificates(path, certificate)
 }
 
-// sign returns a new certificate for a key. The upper half of the serial number is the moment of
-// issue in Unix milliseconds, the lower half is random.
+// sign returns a new certificate for key, signed by the CA with the certificate parent and the private key by.
+//
+// The upper half of the serial number is the time of issue in Unix milliseconds, and the lower half is random.
+// Revocations need that time, and NotBefore is backdated and has only whole seconds.
 func sign(
 	template *x509.Certificate, key crypto.PublicKey, parent *x509.Certificate, by crypto.PrivateKey,
 ) (*x509.Certificate, error) {
@@ -193,15 +202,16 @@ func writeCertificates(path string, certificates ...*x509.Certificate) error {
 	if err := durable.Write(path, 0o644, data); err != nil {
 		return err
 	}
-	// Servers often run as another user. With a strict umask, a renewal would keep them from starting again.
+	// Servers often run as a different user than the one who renews their certificates. With a strict umask, they could
+	// not read the new file, and would fail at their next start.
 	return os.Chmod(path, 0o644)
 }
 
-// issued returns when a certificate was issued, in milliseconds.
+// issued returns when certificate was issued, which sign has stored in its serial number.
 func issued(certificate *x509.Certificate) time.Time {
 	moment := time.UnixMilli(new(big.Int).Rsh(certificate.SerialNumber, 64).Int64())
 	if moment.Before(certificate.NotBefore) || moment.After(certificate.NotAfter) {
-		return certificate.NotBefore // made by something else
+		return certificate.NotBefore // another tool issued it, so the serial number holds no time
 	}
 	return moment
 }

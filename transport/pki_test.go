@@ -20,7 +20,7 @@ import (
 	"dems/cluster"
 )
 
-// members makes an authority with n1 and fe1 that the test may change.
+// members creates a CA and certificates for n1 and fe1, in a directory that the test may modify.
 func members(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "pki")
@@ -99,7 +99,7 @@ func TestExistingCertificatesAreKept(t *testing.T) {
 	if after, _ := os.ReadFile(filepath.Join(dir, "n1.crt")); !slices.Equal(before, after) {
 		t.Error("the certificate changed")
 	}
-	// The authority's key is never lost: what it has signed stays valid.
+	// The CA's private key is never replaced, so the certificates that it has signed stay valid.
 	key, _ := os.ReadFile(filepath.Join(dir, "ca.key"))
 	os.Remove(filepath.Join(dir, "ca.crt"))
 	if err := CreateAuthority(dir); err != nil {
@@ -111,7 +111,7 @@ func TestExistingCertificatesAreKept(t *testing.T) {
 	if _, err := LoadCredentials(dir, RoleNode, "n1"); err != nil {
 		t.Errorf("with the authority's new certificate: %v", err)
 	}
-	// A key without a certificate is what a crash in between leaves.
+	// A crash between writing the two files leaves a key without a certificate.
 	os.Remove(filepath.Join(dir, "n1.crt"))
 	if err := Issue(dir, dir, RoleNode, "n1"); err != nil {
 		t.Errorf("after the removal: %v", err)
@@ -165,7 +165,7 @@ func TestLoadCredentials(t *testing.T) {
 	if err != nil || loaded.role != RoleNode || loaded.name != "n1" || time.Until(loaded.NotAfter()) < 365*24*time.Hour {
 		t.Fatalf("got %+v, %v", loaded, err)
 	}
-	os.Remove(filepath.Join(dir, "ca.key")) // servers do without
+	os.Remove(filepath.Join(dir, "ca.key")) // servers do not need the CA's private key
 	if _, err := LoadCredentials(dir, RoleFrontEnd, "fe1"); err != nil {
 		t.Error(err)
 	}
@@ -274,8 +274,8 @@ func TestIdentity(t *testing.T) {
 	}
 }
 
-// TestMomentOfIssue reads the moment of issue, which is finer than the whole seconds of
-// certificates.
+// TestMomentOfIssue reads a certificate's time of issue, which is more precise than the whole seconds of its validity
+// period.
 func TestMomentOfIssue(t *testing.T) {
 	before := time.Now().Truncate(time.Millisecond)
 	dir := members(t)
@@ -301,7 +301,7 @@ func TestIssueRenews(t *testing.T) {
 		before := credentials.NotAfter()
 		key, _ := os.ReadFile(dir + "/n1.key")
 		time.Sleep(leafLifetime / 2)
-		os.Remove(dir + "/n1.key") // the server's, and not needed
+		os.Remove(dir + "/n1.key") // renewing does not need the server's private key
 		if err := Issue(dir, dir, RoleNode, "n1"); err != nil {
 			t.Fatal(err)
 		}
@@ -332,7 +332,7 @@ func TestChangeOfAuthority(t *testing.T) {
 		}
 		return text
 	}
-	// Each server has a folder of its own.
+	// Each server has its own directory.
 	n1, fe1 := members(t), t.TempDir()
 	for _, name := range []string{"ca.crt", "fe1.crt", "fe1.key"} {
 		if err := os.Rename(n1+"/"+name, fe1+"/"+name); err != nil {
@@ -373,7 +373,7 @@ func TestChangeOfAuthority(t *testing.T) {
 		if err := step.do(); err != nil {
 			t.Fatal(err)
 		}
-		for _, want := range []int{1, 0} { // on a second look, nothing is new
+		for _, want := range []int{1, 0} { // the second reload finds no change
 			changes := 0
 			for _, each := range []*Endpoint{node, frontEnd} {
 				changed, err := each.config.Credentials.Reload()
@@ -443,11 +443,11 @@ func TestRevokedNodeIsDisconnected(t *testing.T) {
 	}
 }
 
-// TestNewCertificateIsUsedAtOnce has a node refuse certificates that were issued before now. After
-// the front end's certificate has changed, one more call fails at most.
+// TestNewCertificateIsUsedAtOnce makes a node reject all certificates that have been issued so far. After the front end
+// has loaded a new certificate, at most one more call fails.
 func TestNewCertificateIsUsedAtOnce(t *testing.T) {
 	dir := members(t)
-	var before atomic.Int64 // what was issued by then, in Unix milliseconds, is void
+	var before atomic.Int64 // certificates issued up to this time, in Unix milliseconds, are revoked
 	node := start(t, "n1", Config{Credentials: credentials(t, dir, "n1")})
 	node.Serve(&stub{propose: func(ctx context.Context, entry []byte) (cluster.BatchReply, error) {
 		if callerIssued(ctx).UnixMilli() <= before.Load() {

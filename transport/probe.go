@@ -10,15 +10,18 @@ import (
 	"dems/cluster"
 )
 
-// The errors of Probe that say who is at the address.
+// Errors that Probe returns.
 var (
 	ErrItself = errors.New("the request reached the same process that sent it")
 	ErrAbsent = errors.New("no server with the node's certificate is there")
 )
 
-// Probe asks a node at one address for its status, on a connection of its own. The error is ErrItself
-// if the address leads to this endpoint, by whatever name or translation, and ErrAbsent if nobody there
-// proves to be the node. Any other error comes from another process that has the node's certificate.
+// Probe requests the status of the node id at address, on a new connection. A node uses it to find out whether a copy
+// of itself is running.
+//
+// The error is ErrItself if address leads back to this endpoint, even through an alias or NAT. It is ErrAbsent if no
+// server there presents the certificate of id. Any other result, including any other error, means that another process
+// with that certificate is running there.
 func (e *Endpoint) Probe(ctx context.Context, id cluster.NodeID, address string) (cluster.NodeStatus, error) {
 	isOwn := string(id) == e.config.Credentials.name
 	if isOwn && address == e.Addr().String() {
@@ -37,14 +40,15 @@ func (e *Endpoint) Probe(ctx context.Context, id cluster.NodeID, address string)
 
 	status, err := replica.Status(ctx)
 	failure, hasFailed := errors.AsType[*cluster.ReplicaError](err)
+	// An error that has crossed the network keeps only its text, so errors.Is would not match.
 	if isOwn && hasFailed && failure.Err != nil && failure.Err.Error() == ErrItself.Error() {
 		return cluster.NodeStatus{}, ErrItself
 	}
 	return status, err
 }
 
-// isClosedLoopbackPort reports whether the kernel says that nobody listens at an address of this
-// machine. QUIC would wait until its timeout.
+// isClosedLoopbackPort reports whether address resolves only to loopback addresses at which nothing is listening. The
+// kernel reveals that immediately, whereas a QUIC dial would fail only after its timeout.
 func (e *Endpoint) isClosedLoopbackPort(ctx context.Context, address string) bool {
 	remotes, err := resolveAll(ctx, e.config.PacketConn, address)
 	if err != nil {
@@ -60,7 +64,8 @@ func (e *Endpoint) isClosedLoopbackPort(ctx context.Context, address string) boo
 	return true
 }
 
-// isRefused sends two datagrams. On the loopback, the second one fails with the refusal of the first.
+// isRefused reports whether the UDP port at the loopback address is closed. It sends two datagrams, because the kernel
+// reports the rejection of the first one as an error of the next write.
 func isRefused(address *net.UDPAddr) bool {
 	socket, err := net.DialUDP("udp", nil, address)
 	if err != nil {

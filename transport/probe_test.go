@@ -31,7 +31,8 @@ func TestProbe(t *testing.T) {
 	})
 }
 
-// TestProbeOnTheLoopback uses real sockets. The endpoint would dial a closed port for an hour.
+// TestProbeOnTheLoopback uses real sockets. The dial timeout is an hour, so the test passes only if Probe detects the
+// closed port without dialling it.
 func TestProbeOnTheLoopback(t *testing.T) {
 	pki := t.TempDir()
 	socket, err := net.ListenPacket("udp", "127.0.0.1:0")

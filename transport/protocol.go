@@ -13,8 +13,9 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// A server offers one ALPN name for each level that it knows. A connection gets the highest one that both
-// ends offer, and its replies have the fields of that level.
+// Servers negotiate a protocol version in the TLS handshake (ALPN). Each offers one name, such as dems/2, for every
+// feature level that it supports, and the connection uses the highest that both offer. Replies include the fields that
+// were added up to that level.
 
 const protocolPrefix = "dems/"
 
@@ -27,36 +28,38 @@ func protocols() []string {
 	return names
 }
 
-// protocolOf returns the highest level that both ends of a connection know.
+// protocolOf returns the highest feature level that both ends of connection support.
 func protocolOf(connection *quic.Conn) cluster.Level {
 	name := connection.ConnectionState().TLS.NegotiatedProtocol
-	level, _ := strconv.ParseUint(strings.TrimPrefix(name, protocolPrefix), 10, 8) // it is one of protocols
+	level, _ := strconv.ParseUint(strings.TrimPrefix(name, protocolPrefix), 10, 8) // protocols returned this name
 	return cluster.Level(level)
 }
 
-// keepsStreams reports whether a protocol lets one stream carry several calls.
+// keepsStreams reports whether protocol allows a stream to be reused for several calls.
 func keepsStreams(protocol cluster.Level) bool { return protocol >= cluster.Level2 }
 
-// useProtocol has a codec read or write the fields of a protocol.
+// useProtocol makes c encode or decode the fields that messages have in protocol.
 func useProtocol(c *cluster.Codec, protocol cluster.Level) {
 	c.Protocol, c.Extended = protocol, protocol >= cluster.Level2
 }
 
-// outdatedError says that a server does not know the cluster's level.
+// outdatedError means that a server's version does not support the cluster's feature level. knows is the highest level
+// that it does support.
 type outdatedError struct{ knows, needed cluster.Level }
 
 func (e outdatedError) Error() string {
 	return fmt.Sprintf("the cluster is at level %d, which needs version %s or later", e.needed, feature.FirstVersion(e.needed))
 }
 
-// RequireLevel has the endpoint close and refuse the connections of servers that do not know a level.
+// RequireLevel makes the endpoint reject servers that do not support level, and close its existing connections to them.
 func (e *Endpoint) RequireLevel(level cluster.Level) {
 	if before := e.level.Swap(uint32(level)); before != uint32(level) {
 		e.start(e.review)
 	}
 }
 
-// checkLevel returns an error if a server does not know the level. A cluster with an ID has level 2 at least.
+// checkLevel returns an error if who does not support the level that was passed to RequireLevel. Cluster IDs were
+// introduced in level 2, so a cluster with an ID requires at least that level.
 func (e *Endpoint) checkLevel(who caller) error {
 	needed := cluster.Level(e.level.Load())
 	if !e.clusterID().IsZero() {
@@ -71,14 +74,15 @@ func (e *Endpoint) checkLevel(who caller) error {
 	return fmt.Errorf("upgrade %s: %w", who.subject(), err)
 }
 
-// logOutdated names a server that is refused for its version, once a minute. Its own log may not say why.
+// logOutdated logs that who was rejected because of its version, at most once a minute for each server. The old
+// server's own log may not show the reason.
 func (e *Endpoint) logOutdated(who caller, reason error) {
 	e.outdated.Of(who.subject()).Occur(e.config.Logger, slog.LevelWarn,
 		"a server was rejected because its version is too old; upgrade it", "server", who.subject(), "error", reason)
 }
 
-// OlderFrontEnds returns the connected front ends that know a lower level than this server, in the order
-// of their names.
+// OlderFrontEnds returns the connected front ends whose highest feature level is lower than this server's, sorted by
+// name.
 func (e *Endpoint) OlderFrontEnds() []cluster.FrontEndLevel {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -95,7 +99,7 @@ func (e *Endpoint) OlderFrontEnds() []cluster.FrontEndLevel {
 	return older
 }
 
-// OutdatedFrontEnds returns the names of the connected front ends that know only level 1.
+// OutdatedFrontEnds returns the names of the connected front ends that support only feature level 1.
 func (e *Endpoint) OutdatedFrontEnds() []string {
 	var names []string
 	for _, frontEnd := range e.OlderFrontEnds() {

@@ -14,7 +14,7 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// dialKnowing connects as a server that knows the levels up to one.
+// dialKnowing connects as a server that supports the feature levels up to level.
 func dialKnowing(t *testing.T, level cluster.Level, from, to *Endpoint) *quic.Conn {
 	t.Helper()
 	config := from.config.Credentials.clientTLS("")

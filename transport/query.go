@@ -12,14 +12,16 @@ import (
 )
 
 const (
-	// olderNodeTime is how long a node that does not know readRPC is asked with queryRPC. It may be upgraded meanwhile.
+	// olderNodeTime is how long a client uses queryRPC after a node has rejected readRPC as unknown. It then tries
+	// readRPC again, because the node may have been upgraded.
 	olderNodeTime = time.Second
-	// maxPeriod and maxSharers bound the fields of a query. No front end has so many requests in progress.
+	// maxPeriod and maxSharers bound Query.Period and Query.Sharers. No front end has maxSharers requests in progress.
 	maxPeriod  = time.Second
 	maxSharers = 1 << 16
 )
 
-// readRPC carries whole queries. Nodes before 0.4.0 know only queryRPC, which has fewer fields.
+// readRPC carries all fields of a query. Nodes before version 0.4.0 support only queryRPC, which lacks those that
+// readsFields adds.
 var (
 	readRPC  = unary("read", readsFields, readAnswersFields, answerQueries)
 	queryRPC = unary("query", queriesFields, answersFields, answerQueries)
@@ -27,6 +29,8 @@ var (
 
 func isQuery(procedure string) bool { return procedure == readRPC.name || procedure == queryRPC.name }
 
+// answerQueries is the node's side of both procedures. It rejects a batch whose answers would not fit in one reply,
+// allowing 16 bytes per query for the fields other than the results.
 func answerQueries(handler replica.Server, ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
 	reply, err := handler.Query(ctx, batch)
 	total := 0
@@ -51,21 +55,25 @@ func (r *Replica) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.
 	return r.askOlderNode(ctx, batch)
 }
 
-// isUnknownProcedure reports whether a node has refused a call because its version lacks the procedure. All
-// versions say that in the same words.
+// isUnknownProcedure reports whether a node has rejected a call because its version lacks the procedure. There is no
+// error kind for that, but all versions use the same message (see Endpoint.perform).
 func isUnknownProcedure(err error) bool {
 	return cluster.KindOf(err) == cluster.BadRequest && strings.Contains(err.Error(), "knows no procedure")
 }
 
-// askOlderNode asks with queryRPC. The node answers brief queries whole, and has a common index only for lists of
-// events. It would answer a page of a schedule with all of it, so that query counts as declined.
+// askOlderNode sends batch with queryRPC, and adapts the queries to a node before version 0.4.0:
+//
+//   - The node ignores Brief, and always answers in full.
+//   - It supports ListQuery only for lists of events, so other operations are sent as OperationQuery.
+//   - It cannot return one page of a customer's schedule, and would return all of it. Such a query is therefore not
+//     sent, and its answer is marked as declined.
 func (r *Replica) askOlderNode(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
 	asked := batch.Queries
 	batch.Queries = slices.Clone(asked)
 	for i := range batch.Queries {
 		switch q := &batch.Queries[i]; {
 		case q.IsSchedulePage():
-			*q = cluster.Query{Kind: cluster.RegistryQuery} // it keeps the other answers in their places
+			*q = cluster.Query{Kind: cluster.RegistryQuery} // a placeholder, so the other answers keep their indexes
 		case q.Kind == cluster.ListQuery && !q.IsList():
 			q.Kind = cluster.OperationQuery
 		}
@@ -93,7 +101,7 @@ func (r *Replica) askQueries(
 	return reply, err
 }
 
-// readsFields are those of queriesFields, and then what that lacks of each query.
+// readsFields encodes or decodes the request of readRPC: queriesFields, followed by the newer fields of each query.
 func readsFields(c *cluster.Codec, batch *cluster.QueryBatch) {
 	queriesFields(c, batch)
 	for i := range batch.Queries {
@@ -122,7 +130,7 @@ func schedulePageFields(c *cluster.Codec, page *dems.Browse) {
 	}
 }
 
-// readAnswersFields are those of answersFields, and then for each answer whether it is declined.
+// readAnswersFields encodes or decodes the reply of readRPC: answersFields, followed by Declined for each answer.
 func readAnswersFields(c *cluster.Codec, reply *cluster.QueryReply) {
 	answersFields(c, reply)
 	for i := range reply.Answers {

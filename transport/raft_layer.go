@@ -18,13 +18,15 @@ import (
 // raftProcedure is the procedure of streams that carry Raft's own messages. Only nodes may call it.
 const raftProcedure = "raft"
 
-// raftTarget is the incarnation of a node for which a Raft stream is meant. Another incarnation
-// refuses the stream. Otherwise a leader that does not know yet that a node was emptied would take
-// what the new incarnation stores for the promise of the old one. Clusters that were restored from
-// different backups, or from none, have different entries with the same index and term.
+// raftTarget identifies the intended receiver of a Raft stream. A node rejects the stream unless both fields match its
+// own.
 type raftTarget struct {
+	// incarnation protects against a leader that does not know yet that the node was replaced. It would count the
+	// acknowledgements of the new incarnation for the old one, whose log is gone.
 	incarnation uint64
-	backup      cluster.BackupID
+	// backup keeps clusters apart that were restored from different backups, or of which only one was restored. Their
+	// logs have different entries with the same index and term, which Raft cannot detect.
+	backup cluster.BackupID
 }
 
 func raftTargetFields(c *cluster.Codec, target *raftTarget) {
@@ -67,14 +69,13 @@ func (l *raftLayer) Accept() (net.Conn, error) {
 // Addr implements net.Listener: the node's ID is its address.
 func (l *raftLayer) Addr() net.Addr { return nodeAddr(l.endpoint.config.Credentials.name) }
 
-// Close implements net.Listener. It also ends every stream and every connection dialled.
+// Close implements net.Listener. It also closes all of the layer's streams, and the connections that it has dialled.
 func (l *raftLayer) Close() error {
 	l.cancel()
 	return nil
 }
 
-// Dial implements raft.StreamLayer. The address is a node's ID and, after a point, the incarnation
-// that is meant: n2.1.
+// Dial implements raft.StreamLayer. address is a node's ID and incarnation, as in n2.1.
 func (l *raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	if l.ctx.Err() != nil {
 		return nil, net.ErrClosed
@@ -117,9 +118,8 @@ func (l *raftLayer) connector(id cluster.NodeID) *connector {
 	return found
 }
 
-// acceptRaft hands a peer's stream to the Raft layer that it is meant for, or refuses it. A
-// certificate is not enough, because Raft streams can change the log: the node has to be one of
-// the cluster's as well.
+// acceptRaft passes an incoming stream to the current Raft layer, or rejects it. Raft streams can change the log, so a
+// valid certificate is not enough: the caller must also be a known node of this cluster.
 func (e *Endpoint) acceptRaft(
 	who caller, called *call, connection *quic.Conn, stream *quic.Stream, request *cluster.Codec,
 ) {
@@ -140,11 +140,11 @@ func (e *Endpoint) acceptRaft(
 	case layer.incoming <- adopted:
 	case <-connection.Context().Done():
 		adopted.Close()
-	case <-layer.ctx.Done(): // which ends the stream, too
+	case <-layer.ctx.Done(): // adopt has arranged for the stream to be closed
 	}
 }
 
-// adopt makes a net.Conn of a stream, which ends with the layer.
+// adopt wraps stream as a net.Conn that is closed when the layer is.
 func (l *raftLayer) adopt(stream *quic.Stream, connection *quic.Conn) *raftStream {
 	adopted := &raftStream{Stream: stream, connection: connection}
 	adopted.release = context.AfterFunc(l.ctx, adopted.end)
@@ -157,17 +157,17 @@ type nodeAddr string
 func (nodeAddr) Network() string  { return "dems" }
 func (a nodeAddr) String() string { return string(a) }
 
-// raftStream is a stream as a net.Conn. Deadlines are the stream's own.
+// raftStream adapts a QUIC stream to net.Conn. The embedded stream provides the deadlines.
 type raftStream struct {
 	*quic.Stream
 	connection *quic.Conn
-	release    func() bool // forgets that the stream ends with its layer
-	onRefusal  func()      // nil if the stream was accepted
+	release    func() bool // cancels the callback that closes the stream with its layer
+	onRefusal  func()      // called if the peer rejects the stream; nil for incoming streams
 	closing    sync.Once
-	mu         sync.Mutex // held during a Write: a stream must not be finished meanwhile
+	mu         sync.Mutex // held during Write, because quic-go forbids a concurrent Close
 }
 
-// Read implements net.Conn. A peer that closed the stream or its endpoint is the end of the stream.
+// Read implements net.Conn. It returns io.EOF if the peer has closed the stream or its whole endpoint.
 func (s *raftStream) Read(data []byte) (int, error) {
 	n, err := s.Stream.Read(data)
 	if err != nil && err != io.EOF {
@@ -184,8 +184,8 @@ func (s *raftStream) Write(data []byte) (int, error) {
 	return n, s.noteRefusal(explainRefusal(err))
 }
 
-// noteRefusal returns the error that it is given. A peer that refuses the stream may be a stranger
-// with the node's name, at an address that has changed hands.
+// noteRefusal calls onRefusal if err means that the peer has rejected the stream, and returns err. The address may now
+// belong to a node of another cluster that has the same name, so onRefusal looks for the right node elsewhere.
 func (s *raftStream) noteRefusal(err error) error {
 	if _, isRefusal := errors.AsType[refusedError](err); isRefusal && s.onRefusal != nil {
 		s.onRefusal()
@@ -193,15 +193,16 @@ func (s *raftStream) noteRefusal(err error) error {
 	return err
 }
 
-// Close implements net.Conn. Written data still arrives, and nothing more is read. A Write under
-// way is aborted.
+// Close implements net.Conn. Data that has been written is still delivered, unless a Write is in progress, which is
+// aborted. Nothing more can be read.
 func (s *raftStream) Close() error {
 	s.release()
 	s.end()
 	return nil
 }
 
-// end must not use release: it can run before adopt has set it.
+// end closes both directions of the stream. It must not use s.release, because a layer that is already closed calls end
+// before adopt has set that field.
 func (s *raftStream) end() {
 	s.closing.Do(func() {
 		s.CancelRead(streamClosed)
@@ -218,7 +219,8 @@ func (s *raftStream) LocalAddr() net.Addr { return s.connection.LocalAddr() }
 
 func (s *raftStream) RemoteAddr() net.Addr { return s.connection.RemoteAddr() }
 
-// streamError turns orderly ends into the errors that users of a net.Conn look for.
+// streamError converts the QUIC errors for an intentional close to those that users of a net.Conn expect: io.EOF if the
+// peer closed the stream or connection, and net.ErrClosed if this server did.
 func streamError(err error) error {
 	connection, ended := errors.AsType[*quic.ApplicationError](err)
 	stream, reset := errors.AsType[*quic.StreamError](err)
@@ -232,7 +234,7 @@ func streamError(err error) error {
 	return explainRefusal(err)
 }
 
-// refusedError is the end of a stream that acceptRaft has refused.
+// refusedError is the error of a stream that the peer's acceptRaft has rejected.
 type refusedError struct{ reset error }
 
 func (refusedError) Error() string {
@@ -242,7 +244,8 @@ func (refusedError) Error() string {
 
 func (e refusedError) Unwrap() error { return e.reset }
 
-// explainRefusal puts words to the code of a refused stream. It returns other errors as they are.
+// explainRefusal wraps err in a refusedError, which has a helpful message, if the peer has rejected the stream. It
+// returns other errors unchanged.
 func explainRefusal(err error) error {
 	reset, ok := errors.AsType[*quic.StreamError](err)
 	if ok && reset.Remote && reset.ErrorCode == streamRefused {

@@ -188,7 +188,7 @@ func TestClosingTheLayerEndsItsStreams(t *testing.T) {
 		if dialledAgain.(*raftStream).connection != dialled.(*raftStream).connection {
 			t.Error("another connection")
 		}
-		// A layer that follows ends the one before.
+		// A new layer closes the previous one.
 		endpoint.RaftLayer(1, cluster.BackupID{})
 		if _, err := again.Accept(); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("the layer before: %v", err)
@@ -224,7 +224,7 @@ func TestRaftDialsAgain(t *testing.T) {
 	}
 }
 
-// machine is the least that Raft can run: it counts entries.
+// machine is a minimal state machine for Raft, which only counts entries.
 type machine struct{ applied atomic.Int64 }
 
 func (m *machine) Apply(*raft.Log) any                  { return m.applied.Add(1) }
@@ -288,7 +288,7 @@ func startRaft(t *testing.T, lab *lab) *raftCluster {
 	return members
 }
 
-// leader waits for a leader other than one node.
+// leader waits until a node other than without is the leader, and returns its ID.
 func (c *raftCluster) leader(without string) string {
 	c.t.Helper()
 	for begin := time.Now(); time.Since(begin) < time.Minute; time.Sleep(time.Millisecond) {
@@ -302,7 +302,7 @@ func (c *raftCluster) leader(without string) string {
 	return ""
 }
 
-// propose proposes entries to leaders other than one node until that many are applied.
+// propose proposes entries to a leader other than without, until count of them have been applied.
 func (c *raftCluster) propose(count int, without string) {
 	c.t.Helper()
 	for done := 0; done < count; {

@@ -13,12 +13,12 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// redialPause is the least time between two searches for another server in place of a doubted one. It
-// is also how long the calls on a replaced connection have to end.
+// redialPause is the minimum time between two attempts to replace the same connection (see doubt). It is also the time
+// that calls on a replaced connection get to finish before it is closed.
 const redialPause = 500 * time.Millisecond
 
-// Redial says that the wrong server answers. The client resolves its address again and, if that leads
-// elsewhere now, connects there. Redial does not wait.
+// Redial tells the client that it may be connected to the wrong server. In the background, the client resolves its
+// address again, and switches to a new connection if that leads to a different server. Redial does not block.
 func (r *Replica) Redial() {
 	c := r.connector
 	c.mu.Lock()
@@ -30,10 +30,11 @@ func (r *Replica) Redial() {
 	}
 }
 
-// doubt has a connection replaced whose other end may be the wrong server. Keep-alives would hold it
-// open for ever, although an address can change hands before its name follows.
+// doubt tries in the background to replace doubted, a connection that may lead to the wrong server. That happens if a
+// node's IP address is reassigned to another server before DNS is updated. Keep-alives would then hold the connection
+// open forever, so the name would never be resolved again.
 //
-// The connection stays until another server answers, so a doubt about the right one costs nothing.
+// doubted stays in use until a different server has responded, so a false suspicion does no harm.
 func (c *connector) doubt(doubted *connection) {
 	if !doubted.isDoubted.CompareAndSwap(false, true) {
 		return
@@ -50,8 +51,9 @@ func (c *connector) doubt(doubted *connection) {
 	})
 }
 
-// findOther connects to any other server that the node's addresses stand for. If they stand for no other, a detour
-// shows whether the address has a new translation.
+// findOther resolves the node's addresses again, and connects to any result other than the remote address of doubted.
+// If there is no other, a stale NAT mapping may be the cause, so it dials the same address from a new port (see
+// detour.go). It then fails if the server there has the same certificate as before.
 func (c *connector) findOther(doubted *connection) (*quic.Conn, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, c.endpoint.config.DialTimeout)
 	defer cancel()
@@ -86,7 +88,8 @@ func certificateOf(connection *quic.Conn) *x509.Certificate {
 	return connection.ConnectionState().TLS.PeerCertificates[0]
 }
 
-// replace connects to another server, and reports whether later calls go there.
+// replace connects to a different server than doubted, and reports whether the new connection has become the current
+// one.
 func (c *connector) replace(doubted *connection) bool {
 	next := c.newConnection()
 	next.finish(c.findOther(doubted))

@@ -12,17 +12,16 @@ import (
 	"dems/internal/peer/replica"
 )
 
-// Replica is a client of one node. It connects when first used, connects again when the connection
-// broke, and is safe for concurrent use. Calls return when their context ends and when the
-// connection breaks. Every error is a *cluster.ReplicaError, except for those that a callback of
-// Votes or Backup returned.
+// Replica is a client for one node. It connects on first use, reconnects after the connection breaks, and is safe for
+// concurrent use. A call returns early if its context ends or the connection breaks. Every error is a
+// *cluster.ReplicaError, except that streaming calls return the error of their send callback unchanged.
 type Replica struct {
 	endpoint  *Endpoint
 	connector *connector
 	expected  atomic.Pointer[cluster.ID] // see Expect
-	mark      mark                       // zero, except for Probe
+	mark      mark                       // sent with each call; zero except in Endpoint.Probe
 
-	lacksRead atomic.Pointer[time.Time] // when the node last did not know readRPC
+	lacksRead atomic.Pointer[time.Time] // when the node last rejected readRPC as unknown
 }
 
 var _ replica.Full = (*Replica)(nil)
@@ -31,14 +30,14 @@ func newReplica(endpoint *Endpoint, node cluster.NodeID, address func() ([]strin
 	return &Replica{endpoint: endpoint, connector: newConnector(endpoint.ctx, endpoint, node, address)}
 }
 
-// Close ends the connection; calls in flight and later ones fail.
+// Close closes the connection. Calls in flight and later calls fail.
 func (r *Replica) Close() error {
 	r.connector.cancel()
 	return nil
 }
 
-// Each procedure stands before the method of cluster.Replica that calls it. A procedure never
-// changes. One with other fields gets another name, which an older node answers with BadRequest.
+// Each procedure is declared above the method that calls it. The fields of a released procedure never change. A
+// procedure with different fields needs a new name, to which older nodes respond with BadRequest.
 
 var proposeRPC = unary("propose", entryFields, batchReplyFields, replica.Server.Propose).withToken()
 
@@ -58,7 +57,7 @@ var votesRPC = streaming("votes", (*cluster.Codec).Uint, votesFields,
 		})
 	})
 
-// Votes implements cluster.Replica. It has no timeout of its own: a node that dies is noticed by
+// Votes implements cluster.Replica. It has no timeout of its own; if the node dies, the call fails after
 // Config.IdleTimeout.
 func (r *Replica) Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error {
 	if err := votesRPC.call(ctx, r, session, send); err != nil {
@@ -81,7 +80,7 @@ var awaitResultsRPC = unary("await results", batchIDFields, batchReplyFields,
 		return handler.AwaitResults(ctx, id.session, id.number)
 	})
 
-// AwaitResults is Results for a batch that the node may not have applied yet.
+// AwaitResults is like Results, but waits if the node has not applied the batch yet.
 func (r *Replica) AwaitResults(ctx context.Context, session, batch uint64) (cluster.BatchReply, error) {
 	return awaitResultsRPC.ask(ctx, r, batchID{session, batch})
 }
@@ -94,7 +93,9 @@ var statusRPC = unary("status", nothingFields, statusFields,
 func (r *Replica) Status(ctx context.Context) (cluster.NodeStatus, error) {
 	status, err := statusRPC.ask(ctx, r, nothing{})
 	if err == nil && r.connector.node != "" && status.Topology.Cluster != r.clusterID() {
-		r.Redial() // a server without a cluster's ID refuses no call
+		// This may be a node of another cluster. If it has no cluster ID, it does not reject calls with OtherCluster,
+		// so only its status reveals that.
+		r.Redial()
 	}
 	return status, err
 }
@@ -154,7 +155,7 @@ func (r *Replica) Replace(ctx context.Context, id cluster.NodeID) error {
 
 var injectRPC = command(InjectProcedure, faultFields, replica.Server.Inject).withToken()
 
-// Inject implements cluster.Replica. Durations are in whole milliseconds.
+// Inject implements cluster.Replica. The durations in fault are truncated to whole milliseconds.
 func (r *Replica) Inject(ctx context.Context, fault cluster.Fault) error {
 	_, err := injectRPC.ask(ctx, r, fault)
 	return err

@@ -31,7 +31,7 @@ func TestEveryMethod(t *testing.T) {
 		Results: cluster.Digest{1, 2, 3}, State: cluster.Digest{15: 9},
 	}
 	fromN1 := vote
-	fromN1.Node = "n1" // whatever it says: the certificate is n1's
+	fromN1.Node = "n1" // the node ID comes from the certificate, whatever the handler has set
 	status := cluster.NodeStatus{
 		ID: "n3", Incarnation: 3, Address: "host:7000", Version: "v1", Fresh: true, Ready: true, Leader: "n2", Term: 4,
 		Applied: 5, Digest: cluster.Digest{7}, Configuration: 6,
@@ -248,8 +248,7 @@ func TestContexts(t *testing.T) {
 			return cluster.BatchReply{}, ctx.Err()
 		}})
 		replica := lab.start("fe1", Config{}).Replica("n1")
-		// propose calls, and expects that the call and the handler end at once when the timeout
-		// says so.
+		// propose makes a call, and expects both the call and its handler to end as soon as the timeout expires.
 		propose := func(ctx context.Context, timeout time.Duration, want error) {
 			t.Helper()
 			begin := time.Now()

@@ -2,9 +2,9 @@ package transport
 
 import "time"
 
-// RoundTrip returns the time in which the node last acknowledged a packet, without the time for which it held the
-// acknowledgement back. So it does not include the work of any call. It reports false while there is no connection,
-// and neither waits nor dials.
+// RoundTrip returns QUIC's latest measurement of the network round-trip time to the node. It is based on packet
+// acknowledgements, minus the time for which the node delayed them, so it does not include the time that calls take to
+// process. isKnown is false if there is no connection. RoundTrip never blocks or dials.
 func (r *Replica) RoundTrip() (roundTrip time.Duration, isKnown bool) {
 	r.connector.mu.Lock()
 	current := r.connector.current

@@ -18,28 +18,29 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// Each call has a QUIC stream to itself. The client sends one frame, the request, and the node
-// answers with frames until it ends the stream. To cancel a call, the client resets the stream.
+// This file implements remote procedure calls. Each call has exclusive use of a QUIC stream. The client sends one
+// frame, the request. The node responds with any number of frames, and then closes the stream. To cancel a call, the
+// client resets the stream.
 //
-// Opening and ending a stream takes more packets than a small call. So with a node that knows level
-// 2, the client does not end its side for a procedure with one reply. After a success the node then
-// waits for the next request on the same stream.
+// Opening and closing a stream takes more packets than a small call does. So if both ends support feature level 2,
+// streams are reused for procedures with a single reply: the client leaves its side open, and after a successful call,
+// the node waits for the next request on the same stream.
 //
-//	request  length, call, the procedure's request
+//	request  length, header (type call), the procedure's request
 //	reply    length, kind (1 byte), the procedure's reply or the node's error
 //
-// A length has 4 bytes, little endian, and counts what follows it. A stream of Raft begins with a
-// request, too, and then carries Raft's own bytes.
+// The length has 4 bytes, little endian, and counts the bytes that follow it. A Raft stream also begins with a request,
+// and then carries the messages of hashicorp/raft without frames.
 
 // The kinds of reply.
 const (
 	replyFrame   = 0
-	failureFrame = 1 // the last frame: why the node has not carried out the request, or not to its end
+	failureFrame = 1 // carries the error of a failed call, and is always its last frame
 )
 
 const lengthBytes = 4
 
-// A procedure is one kind of call, as client and server know it.
+// A procedure describes one kind of call, with requests of type Q and replies of type A.
 type procedure[Q, A any] struct {
 	name    string
 	request func(*cluster.Codec, *Q)
@@ -48,21 +49,23 @@ type procedure[Q, A any] struct {
 	isUnary bool // a success has exactly one reply
 }
 
-// withToken declares that calls carry the token of their context. Others do not, because a hostile
-// node could use it in the name of the person who has asked something.
+// withToken declares that calls of p carry the user's token from their context. Other procedures omit the token,
+// because a compromised node could use it to impersonate the user.
 func (p *procedure[Q, A]) withToken() *procedure[Q, A] {
 	p.bearing = true
 	return p
 }
 
-// procedures are all declared procedures, which nodes serve.
+// procedures maps the name of each procedure to the function that serves it on a node. The function decodes the request
+// from message, calls handler, and passes each encoded reply to send.
 var procedures = make(map[string]func(
 	ctx context.Context, handler replica.Server, message *cluster.Codec, send func(frame *cluster.Codec) error) error)
 
-// unaries are the names of the procedures with one reply.
+// unaries is the set of procedures that have exactly one reply.
 var unaries = make(map[string]bool)
 
-// streaming declares a procedure with any number of replies.
+// streaming declares a procedure with any number of replies, and registers it in procedures. request and reply define
+// the encodings, and handle is the node's implementation.
 func streaming[Q, A any](
 	name string, request func(*cluster.Codec, *Q), reply func(*cluster.Codec, *A),
 	handle func(handler replica.Server, ctx context.Context, request Q, send func(A) error) error,
@@ -103,7 +106,7 @@ func unary[Q, A any](
 	return p
 }
 
-// command declares a procedure that either succeeds or fails.
+// command declares a procedure whose reply has no fields, so it only succeeds or fails.
 func command[Q any](
 	name string, request func(*cluster.Codec, *Q), method func(replica.Server, context.Context, Q) error,
 ) *procedure[Q, nothing] {
@@ -113,10 +116,12 @@ func command[Q any](
 	return unary(name, request, nothingFields, do)
 }
 
-// unhandled are the names of the procedures that the endpoint answers by itself, also while its node is starting.
+// unhandled is the set of procedures that the endpoint serves itself, without the handler. They therefore work even
+// before Serve is called.
 var unhandled = make(map[string]bool)
 
-// betweenNodes declares a procedure with one reply that only nodes may call, and that needs no handler.
+// betweenNodes declares a procedure with one reply that only nodes may call. The endpoint serves it with answer,
+// without involving the handler.
 func betweenNodes[Q, A any](
 	name string, request func(*cluster.Codec, *Q), reply func(*cluster.Codec, *A),
 	answer func(ctx context.Context, who caller, request Q) (A, error),
@@ -131,12 +136,13 @@ func betweenNodes[Q, A any](
 	})
 }
 
-// newFrame returns a codec that writes a frame.
+// newFrame returns a writer for a frame whose content begins with start. It reserves space for the length.
 func newFrame(start ...byte) *cluster.Codec {
 	return cluster.NewWriter(append(make([]byte, lengthBytes, 256), start...))
 }
 
-// finishFrame returns what newFrame began, with its length.
+// finishFrame fills in the length of a frame from newFrame, and returns its bytes. It fails if the content exceeds
+// limit.
 func finishFrame(c *cluster.Codec, limit int) ([]byte, error) {
 	data := c.Data()
 	size := len(data) - lengthBytes
@@ -145,8 +151,8 @@ func finishFrame(c *cluster.Codec, limit int) ([]byte, error) {
 	return data, c.Finish()
 }
 
-// readFrame reads a frame and returns it without its length. The error is io.EOF at the end of the
-// stream.
+// readFrame reads one frame of at most limit bytes, and returns its content. It returns io.EOF if the stream ends
+// before the frame begins.
 func readFrame(stream io.Reader, limit int) ([]byte, error) {
 	var length [lengthBytes]byte
 	if _, err := io.ReadFull(stream, length[:]); err != nil {
@@ -164,7 +170,7 @@ func readFrame(stream io.Reader, limit int) ([]byte, error) {
 	return frame, err
 }
 
-// serve answers the calls on a connection until it ends.
+// serve handles the streams of an incoming connection, each in its own goroutine, until the connection ends.
 func (e *Endpoint) serve(connection *quic.Conn, who caller) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
@@ -177,7 +183,7 @@ func (e *Endpoint) serve(connection *quic.Conn, who caller) {
 	}
 }
 
-// answer answers the calls on a stream, or hands the stream to Raft.
+// answer handles the calls on stream one after another, or passes the stream to Raft.
 func (e *Endpoint) answer(who caller, connection *quic.Conn, stream *quic.Stream) {
 	called, request, err := readRequest(stream, who)
 	if called.procedure == raftProcedure {
@@ -195,7 +201,8 @@ func (e *Endpoint) answer(who caller, connection *quic.Conn, stream *quic.Stream
 	}
 }
 
-// readRequest reads the next request of a stream. The codec is at the procedure's own fields.
+// readRequest reads the next request from stream. It returns the decoded header, and a reader for the fields that
+// follow it.
 func readRequest(stream io.Reader, who caller) (called call, request *cluster.Codec, err error) {
 	frame, err := readFrame(stream, maxRequestBytes)
 	request = cluster.NewReader(frame)
@@ -204,8 +211,8 @@ func readRequest(stream io.Reader, who caller) (called call, request *cluster.Co
 	return called, request, err
 }
 
-// answerCall answers one request, or the error with which it was read. It reports whether the call
-// has succeeded.
+// answerCall carries out one request and sends its replies. err is the error from readRequest; if it is not nil, the
+// call fails with BadRequest. answerCall reports whether the call succeeded.
 func (e *Endpoint) answerCall(who caller, stream *quic.Stream, called call, request *cluster.Codec, err error) bool {
 	send := func(reply *cluster.Codec) error {
 		frame, err := finishFrame(reply, maxReplyBytes)
@@ -214,7 +221,7 @@ func (e *Endpoint) answerCall(who caller, stream *quic.Stream, called call, requ
 		}
 		stream.SetWriteDeadline(time.Now().Add(e.config.PartTimeout))
 		if _, err = stream.Write(frame); err != nil {
-			stream.CancelWrite(streamClosed) // half a frame must not look like the end of the reply
+			stream.CancelWrite(streamClosed) // reset it, so that the client cannot mistake this for a normal end
 		}
 		return err
 	}
@@ -240,7 +247,7 @@ func (e *Endpoint) answerCall(who caller, stream *quic.Stream, called call, requ
 	return err == nil
 }
 
-// perform has the handler do what a request asks for.
+// perform looks up the called procedure and runs it. A panic is logged and returned as an error.
 func (e *Endpoint) perform(
 	ctx context.Context, called call, request *cluster.Codec, send func(*cluster.Codec) error,
 ) (err error) {
@@ -253,6 +260,7 @@ func (e *Endpoint) perform(
 	}()
 	procedure := procedures[called.procedure]
 	if procedure == nil {
+		// Clients of all versions search for this wording; see isUnknownProcedure.
 		return badRequest("this version knows no procedure %.64q", called.procedure)
 	}
 	handler := e.handler.Load()
@@ -302,11 +310,13 @@ func (p *procedure[Q, A]) ask(ctx context.Context, r *Replica, request Q) (A, er
 	return answer, err
 }
 
-// call calls a procedure and hands over each reply, until the node has no more or receive fails.
+// call calls p on the node r, and passes each reply to receive, until the node has sent all of them or receive fails.
 func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, receive func(A) error) error {
 	timeout := time.Duration(0)
 	if deadline, ok := ctx.Deadline(); ok {
-		timeout = max(time.Until(deadline), 0) + time.Millisecond // the client gives up first
+		// The request carries whole milliseconds. Adding one ensures that the node's deadline is not earlier than the
+		// client's.
+		timeout = max(time.Until(deadline), 0) + time.Millisecond
 	}
 	called := call{procedure: p.name, timeout: min(timeout, maxTimeout), cluster: r.clusterID(), padding: r.mark}
 	if p.bearing {
@@ -331,6 +341,7 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 	keeps := p.isUnary && keepsStreams(connection.level)
 	err = p.exchange(ctx, r, connection, stream, frame, keeps, receive)
 
+	// stop returns false if ctx has ended, in which case the stream is being reset and cannot be reused.
 	switch isIntact := stop(); {
 	case !keeps:
 		stream.CancelRead(streamClosed)
@@ -342,13 +353,15 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 	return err
 }
 
-// exchange sends a request and reads the replies: only one if the stream is to be kept.
+// exchange sends request on stream, and passes the replies to receive. If keeps is set, the stream is to be reused, so
+// exchange leaves it open and reads only one reply.
 func (p *procedure[Q, A]) exchange(
 	ctx context.Context, r *Replica, connection *connection, stream *quic.Stream, request []byte, keeps bool,
 	receive func(A) error,
 ) error {
 	if _, err := stream.Write(request); err != nil {
 		stream.CancelWrite(streamClosed)
+		// The node cannot carry out a request that it has not received completely.
 		return callError(ctx, cluster.NotApplied, err)
 	}
 	if !keeps {
@@ -371,7 +384,9 @@ func (p *procedure[Q, A]) exchange(
 		var reply A
 		if err := readReply(frame, connection.node, &reply, replyFields); err != nil {
 			if connection.shown != r.endpoint.config.Credentials.current.Load() {
-				closeConnection(connection.quic) // perhaps it was refused for a certificate that is void by now
+				// The credentials have been reloaded since this connection was dialled. The node may have rejected the
+				// call because the old certificate is revoked, so make the next call reconnect with the new one.
+				closeConnection(connection.quic)
 			}
 			if cluster.KindOf(err) == cluster.OtherCluster {
 				r.connector.doubt(connection)
@@ -384,13 +399,14 @@ func (p *procedure[Q, A]) exchange(
 	}
 }
 
-// resetStream ends both directions of a stream at once.
+// resetStream aborts both directions of stream.
 func resetStream(stream *quic.Stream) {
 	stream.CancelRead(streamClosed)
 	stream.CancelWrite(streamClosed)
 }
 
-// callError says what is known after a call that the node did not answer.
+// callError returns the error for a call that failed with err before the node had replied. It has the given kind,
+// unless the node rejected the connection, in which case the call was certainly not applied.
 func callError(ctx context.Context, kind cluster.ReplicaErrorKind, err error) error {
 	if refused(err) {
 		kind = cluster.NotApplied
@@ -402,7 +418,8 @@ func callError(ctx context.Context, kind cluster.ReplicaErrorKind, err error) er
 	return cluster.NewReplicaError(kind, err)
 }
 
-// readReply reads a frame, which may hold the node's error instead of a reply.
+// readReply decodes frame, which the node from has sent, into reply. If the frame carries the node's error instead,
+// readReply returns that error.
 func readReply[A any](frame []byte, from cluster.NodeID, reply *A, fields func(*cluster.Codec, *A)) error {
 	message := cluster.NewReader(frame)
 	message.Sender = from
@@ -426,7 +443,8 @@ func badRequest(format string, arguments ...any) error {
 	return cluster.NewReplicaError(cluster.BadRequest, fmt.Errorf(format, arguments...))
 }
 
-// malformedReply is the error of a reply that cannot be read, so the outcome is unknown.
+// malformedReply returns the error for an invalid reply. The node may have carried out the call, so the outcome is
+// unknown.
 func malformedReply(format string, arguments ...any) error {
 	return cluster.NewReplicaError(cluster.UnknownOutcome,
 		fmt.Errorf("malformed reply: %w", fmt.Errorf(format, arguments...)))

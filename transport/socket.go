@@ -13,10 +13,13 @@ type addressResolver interface {
 	ResolveAddr(address string) (net.Addr, error)
 }
 
-// newResolver returns a resolver that differs from the standard one in two ways. It shares no
-// lookup: a lookup that began while the network was gone waits for seconds before it asks again,
-// and everybody who shares it would wait, too. And a lookup ends with its context, also in Go's own
-// resolver.
+// newResolver returns a resolver for one lookup, which differs from net.DefaultResolver in two ways.
+//
+// First, it does not merge the lookup with concurrent ones for the same name. A lookup that began during a network
+// outage waits for seconds before it retries, and would delay every caller that joined it.
+//
+// Second, it closes the connection to the name server when the context ends. That stops the lookup immediately, even
+// with the pure Go resolver.
 func newResolver() *net.Resolver {
 	standard := net.DefaultResolver
 	dial := standard.Dial
@@ -35,8 +38,8 @@ func newResolver() *net.Resolver {
 	}
 }
 
-// resolveAll turns HOST:PORT into all of its addresses, of the socket's kind. There is at least
-// one.
+// resolveAll resolves address, which is HOST:PORT, to all the addresses that socket could send to for it. It returns at
+// least one, or an error.
 func resolveAll(ctx context.Context, socket net.PacketConn, address string) ([]net.Addr, error) {
 	if resolver, ok := socket.(addressResolver); ok {
 		one, err := resolver.ResolveAddr(address)

@@ -11,24 +11,25 @@ import (
 )
 
 const (
-	// maxStrangers bounds the addresses that an endpoint keeps of strangers, and of alarms.
+	// maxStrangers is the maximum length of strangers.callers, and also of strangers.alarms.
 	maxStrangers = 2 * cluster.MaxNodes
-	// alarmLifetime is how long an alarm counts unless it is repeated.
+	// alarmLifetime is how long an alarm stays in effect unless its sender repeats it.
 	alarmLifetime = 20 * time.Second
 )
 
-// Alarm tells a node that another cluster sells the same seats as its own.
+// Alarm is a warning from a node of another cluster that both clusters are selling the same seats. That happens if an
+// operator abandons a cluster's servers and restores it elsewhere, and the old servers then come back.
 type Alarm struct {
-	IsGivenUp bool      // the receiver's cluster is the one that should stop
-	Since     uint64    // the last log index that both have in common; 0 if it is not known
-	Received  time.Time // not sent
+	IsGivenUp bool      // the receiver's cluster is the abandoned one, which should be stopped
+	Since     uint64    // the last log index that both clusters have in common; 0 if unknown
+	Received  time.Time // set by the receiving endpoint
 }
 
-// strangers is what an endpoint knows of nodes outside its cluster, by their addresses.
+// strangers records the nodes outside this cluster that have contacted the endpoint.
 type strangers struct {
 	mu      sync.Mutex
-	callers []string
-	alarms  map[string]Alarm
+	callers []string         // their addresses; see TakeStrangers
+	alarms  map[string]Alarm // by the address of the sender
 }
 
 func (s *strangers) noteCaller(who caller) {
@@ -39,8 +40,9 @@ func (s *strangers) noteCaller(who caller) {
 	}
 }
 
-// TakeStrangers returns the addresses of the nodes that have dialled this one since the last call, although they
-// are of another cluster, revoked, outdated or no members.
+// TakeStrangers returns and clears the addresses of the strangers that have dialled this node. A stranger is a node
+// that belongs to another cluster, is not a member of this one, has a revoked certificate, or runs a version that is
+// too old.
 func (e *Endpoint) TakeStrangers() (addresses []string) {
 	e.strangers.mu.Lock()
 	defer e.strangers.mu.Unlock()
@@ -48,8 +50,12 @@ func (e *Endpoint) TakeStrangers() (addresses []string) {
 	return addresses
 }
 
-// Visit returns a client of the node at address, whatever its cluster, and even if it is revoked or outdated. It dials
-// only once, because the address may be somebody else's by now. The caller closes it, and changes nothing on its word.
+// Visit returns a client for the node at address, even if that node belongs to another cluster, is revoked or is
+// outdated. Its certificate must still be from a trusted CA. Each dial is a single attempt, because the address may
+// belong to an unrelated host by now.
+//
+// The caller must close the client. The node is not trusted, so the caller must not change anything merely because of
+// its responses.
 func (e *Endpoint) Visit(address string) *Replica {
 	visited := e.Replica(address)
 	visited.connector.isVisit = true
@@ -76,13 +82,13 @@ func alarmFields(c *cluster.Codec, alarm *Alarm) {
 	c.Uint(&alarm.Since)
 }
 
-// Alarm leaves an alarm with the node. Only nodes may do that.
+// Alarm delivers alarm to the node, whose Endpoint.Alarms then returns it. Only nodes may call it.
 func (r *Replica) Alarm(ctx context.Context, alarm Alarm) error {
 	_, err := alarmRPC.ask(ctx, r, alarm)
 	return err
 }
 
-// Alarms returns the alarms that still count, by the addresses of their senders. The caller owns the map.
+// Alarms returns the alarms that have not expired, by the addresses of their senders. The caller owns the map.
 func (e *Endpoint) Alarms() map[string]Alarm {
 	e.strangers.mu.Lock()
 	defer e.strangers.mu.Unlock()

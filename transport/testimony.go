@@ -12,7 +12,8 @@ var testimonyRPC = unary("testimony", nothingFields, testimonyFields,
 		return handler.Testify(ctx)
 	})
 
-// Testify returns which commands have failed on the node, and which it has refused.
+// Testify returns the node's report on commands that hit a bug: which one is failing on it now, and which ones it has
+// agreed to skip.
 func (r *Replica) Testify(ctx context.Context) (cluster.Testimony, error) {
 	return testimonyRPC.ask(ctx, r, nothing{})
 }

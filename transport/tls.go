@@ -10,29 +10,30 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// Why a connection is closed, or a stream reset.
+// The codes with which a server closes a connection or resets a stream.
 const (
 	connectionClosed  quic.ApplicationErrorCode = 0
-	connectionRefused quic.ApplicationErrorCode = 1 // nothing that was sent on it was read
+	connectionRefused quic.ApplicationErrorCode = 1 // the connection was rejected before any request was read
 	streamClosed      quic.StreamErrorCode      = 0
-	streamRefused     quic.StreamErrorCode      = 1 // no Raft runs here
+	streamRefused     quic.StreamErrorCode      = 1 // acceptRaft has rejected the stream
 )
 
-// refused reports whether a connection ended because the peer did not let this server in. Then the
-// peer has read nothing that was sent.
+// refused reports whether err means that the peer rejected this server's connection. In that case, the peer has not
+// read any request on it.
 func refused(err error) bool {
 	if closed, ok := errors.AsType[*quic.ApplicationError](err); ok {
 		return closed.Remote && closed.ErrorCode == connectionRefused
 	}
 	broken, ok := errors.AsType[*quic.TransportError](err)
-	return ok && broken.Remote && (broken.ErrorCode.IsCryptoError() || // the certificate
-		broken.ErrorCode == quic.ConnectionRefused) // the peer is closing
+	return ok && broken.Remote && (broken.ErrorCode.IsCryptoError() || // it rejects the certificate
+		broken.ErrorCode == quic.ConnectionRefused) // it is shutting down
 }
 
 // certificateExpired is the TLS alert certificate_expired (45), as QUIC reports it (RFC 9001, section 4.8).
 const certificateExpired quic.TransportErrorCode = 0x100 + 45
 
-// explainExpiry adds to err whose certificate it is about. QUIC's own text sounds as if it were the peer's.
+// explainExpiry wraps err if it means that the peer rejected this server's certificate as expired. QUIC's own message
+// sounds as if the peer's certificate had expired.
 func explainExpiry(err error) error {
 	if broken, ok := errors.AsType[*quic.TransportError](err); ok && broken.ErrorCode == certificateExpired {
 		return fmt.Errorf("the node rejects the certificate of this process as expired; run demsd pki renew, or check the clocks (%w)", err)
@@ -40,7 +41,8 @@ func explainExpiry(err error) error {
 	return err
 }
 
-// serverTLS accepts servers that the cluster's authority certified.
+// serverTLS returns the TLS configuration for accepting connections, which requires a client certificate from a trusted
+// CA. Each handshake uses the current credentials.
 func (c *Credentials) serverTLS() *tls.Config {
 	return &tls.Config{
 		NextProtos: protocols(),
@@ -53,7 +55,7 @@ func (c *Credentials) serverTLS() *tls.Config {
 	}
 }
 
-// clientTLS accepts only nodes, and where a node is named only that one.
+// clientTLS returns the TLS configuration for dialling node. If node is "", it accepts the certificate of any node.
 func (c *Credentials) clientTLS(node cluster.NodeID) *tls.Config {
 	config := c.newTLS()
 	config.ServerName = serverName(node)
@@ -68,8 +70,7 @@ func (c *Credentials) newTLS() *tls.Config {
 		Certificates: []tls.Certificate{current.certificate},
 		RootCAs:      current.authorities,
 		NextProtos:   protocols(),
-		// Every connection shows its certificate again: nothing outlives it by more than the
-		// connection.
+		// Without session resumption, every new connection must present a certificate that is valid at that time.
 		SessionTicketsDisabled: true,
 		VerifyConnection:       verifyPeer,
 	}
@@ -82,8 +83,9 @@ func serverName(node cluster.NodeID) string {
 	return string(node) + "." + roleDomain(RoleNode)
 }
 
-// verifyPeer runs after the standard verification of chain, time and name. On the dialling side
-// that has already insisted on a node.
+// verifyPeer checks that the peer's certificate identifies a node or a front end. It runs after the standard
+// verification of the chain, validity period and name. On the dialling side, that name check has already ruled out
+// front ends.
 func verifyPeer(state tls.ConnectionState) error {
 	if len(state.PeerCertificates) == 0 {
 		return errors.New("no certificate")

@@ -26,7 +26,7 @@ func TestVotesArriveInOrder(t *testing.T) {
 		if session != 1<<63 {
 			return errors.New("wrong session")
 		}
-		reused := make([]cluster.Vote, 2*maxVotesPerMessage) // send copies
+		reused := make([]cluster.Vote, 2*maxVotesPerMessage) // send must not retain the slice
 		for first := 0; first < total; {
 			count := copy(reused, votesFrom(first, min(1+first, len(reused), total-first)))
 			if err := send(reused[:count]); err != nil {
@@ -53,7 +53,7 @@ func TestVotesArriveInOrder(t *testing.T) {
 	if !errors.Is(err, errEnough) {
 		t.Errorf("after %d votes: %v", next, err)
 	}
-	<-ended // a reader that leaves ends the handler
+	<-ended // the handler returns when the client stops reading
 }
 
 func TestVotesEndWithTheContext(t *testing.T) {

@@ -12,20 +12,22 @@ import (
 	"golang.org/x/net/ipv4"
 )
 
-// conn is a socket whose datagrams go through a Network. One goroutine reads at a time, as quic-go
-// does; everything else may be called concurrently.
+// conn is a socket whose datagrams are subject to the faults of a Network. Only one goroutine may read at a time, which
+// is how quic-go uses a socket. All other methods may be called concurrently.
 type conn struct {
 	net.PacketConn
 	network   *Network
-	readBatch func(messages []ipv4.Message, flags int) (int, error) // of the socket
+	readBatch func(messages []ipv4.Message, flags int) (int, error) // reads from the underlying socket
 
 	mu       sync.Mutex
-	deadline time.Time      // for reading, as set by SetReadDeadline
-	arrived  []ipv4.Message // datagrams that were late; until they are read, the socket's deadline is over
+	deadline time.Time // the read deadline that the user of the conn has set
+	// arrived holds incoming datagrams whose delay is over. While it is not empty, the underlying socket has a read
+	// deadline in the past. That makes a blocked read return, so that ReadBatch can deliver them.
+	arrived []ipv4.Message
 }
 
-// udpConn is a conn that can do what makes quic-go fast: read many datagrams with one system call,
-// and send many with one, which the kernel divides.
+// udpConn is a conn for a UDP socket. It has the additional methods with which quic-go receives and sends many
+// datagrams in one system call.
 type udpConn struct {
 	udpSocket
 	faulty *conn
@@ -42,15 +44,16 @@ type udpSocket interface {
 	WriteMsgUDP(data, control []byte, to *net.UDPAddr) (size, controlSize int, err error)
 }
 
-// batchReader is a socket with its own way to read many datagrams.
+// batchReader is a socket that has its own implementation of reading many datagrams in one call.
 type batchReader interface {
 	ReadBatch(messages []ipv4.Message, flags int) (int, error)
 }
 
-// Conn returns the socket as it is on this network.
+// Conn returns the socket that was passed to New, wrapped so that the faults of n apply to it.
 func (n *Network) Conn() net.PacketConn { return n.Wrap(n.socket) }
 
-// Wrap returns any socket of the same server as it is on this network.
+// Wrap wraps socket, which may be any socket of the same server, so that the faults of n apply to it. If n is nil, it
+// returns socket unchanged.
 func (n *Network) Wrap(socket net.PacketConn) net.PacketConn {
 	if n == nil {
 		return socket
@@ -73,7 +76,7 @@ func (n *Network) Wrap(socket net.PacketConn) net.PacketConn {
 	return c
 }
 
-// WriteTo implements net.PacketConn. A datagram that is lost on the way is no error.
+// WriteTo implements net.PacketConn. It reports success even if a fault drops the datagram.
 func (c *conn) WriteTo(data []byte, to net.Addr) (int, error) {
 	lost, delay := c.network.fate(cluster.Outgoing, to)
 	if !lost && delay == 0 {
@@ -86,7 +89,7 @@ func (c *conn) WriteTo(data []byte, to net.Addr) (int, error) {
 	return len(data), nil
 }
 
-// WriteMsgUDP is that of net.UDPConn. A datagram that is lost on the way is no error.
+// WriteMsgUDP is like net.UDPConn.WriteMsgUDP. It reports success even if a fault drops the datagram.
 func (c udpConn) WriteMsgUDP(data, control []byte, to *net.UDPAddr) (size, controlSize int, err error) {
 	lost, delay := c.faulty.network.fate(cluster.Outgoing, to)
 	if !lost && delay == 0 {
@@ -105,16 +108,17 @@ func (c *conn) ReadFrom(data []byte) (int, net.Addr, error) {
 	return messages[0].N, messages[0].Addr, err
 }
 
-// ReadBatch is that of ipv4.PacketConn.
+// ReadBatch is like ipv4.PacketConn.ReadBatch.
 func (c udpConn) ReadBatch(messages []ipv4.Message, flags int) (int, error) {
 	return c.faulty.ReadBatch(messages, flags)
 }
 
-// ReadBatch is that of ipv4.PacketConn: it returns at least one message, or an error.
+// ReadBatch is like ipv4.PacketConn.ReadBatch. It returns at least one message, or an error.
 func (c *conn) ReadBatch(messages []ipv4.Message, flags int) (int, error) {
 	for {
 		count, err := c.readBatch(messages, flags)
 		if err != nil {
+			// The error may be the timeout with which arrive has interrupted the read.
 			if late := c.takeArrived(messages); late > 0 {
 				return late, nil
 			}
@@ -126,8 +130,9 @@ func (c *conn) ReadBatch(messages []ipv4.Message, flags int) (int, error) {
 	}
 }
 
-// sift moves the messages that arrive now to the front and returns how many they are. Their buffers
-// stay where they are, because the caller knows each by its place.
+// sift applies the faults to messages, which were just received. It drops or delays those that a fault affects, moves
+// the others to the front, and returns their number. It copies the data instead of swapping buffers, because quic-go
+// expects each buffer to stay at its index.
 func (c *conn) sift(messages []ipv4.Message) int {
 	kept := 0
 	for i := range messages {
@@ -149,21 +154,22 @@ func (c *conn) sift(messages []ipv4.Message) int {
 	return kept
 }
 
-// fill copies a message as the kernel would: what does not fit is cut off.
+// fill copies the message from into the buffers of to. Like the kernel, it truncates data that does not fit.
 func fill(to, from *ipv4.Message) {
 	to.N, to.NN = copy(to.Buffers[0], from.Buffers[0][:from.N]), copy(to.OOB, from.OOB[:from.NN])
 	to.Flags, to.Addr = from.Flags, from.Addr
 }
 
-// arrive hands the reader a message that was late.
+// arrive queues a message whose delay is over, and wakes the reader.
 func (c *conn) arrive(message ipv4.Message) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.arrived = append(c.arrived, message)
-	c.PacketConn.SetReadDeadline(time.Unix(1, 0)) // wakes the reader
+	c.PacketConn.SetReadDeadline(time.Unix(1, 0)) // a deadline in the past interrupts a blocked read
 }
 
-// takeArrived reads messages that were late.
+// takeArrived moves messages from c.arrived into messages, and returns their number. Once none are left, it restores
+// the user's read deadline.
 func (c *conn) takeArrived(messages []ipv4.Message) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -178,6 +184,8 @@ func (c *conn) takeArrived(messages []ipv4.Message) int {
 	return count
 }
 
+// SetReadDeadline implements net.PacketConn. While c.arrived is not empty, it only records t, which takeArrived applies
+// later.
 func (c *conn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

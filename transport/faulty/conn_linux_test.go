@@ -65,7 +65,7 @@ func begin(t *testing.T, n1 udpConn, n2 net.PacketConn, fault cluster.Fault) {
 	await(t, func() bool { return time.Since(began) > StartDelay })
 }
 
-// await waits until something holds.
+// await waits until holds returns true.
 func await(t *testing.T, holds func() bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -92,7 +92,7 @@ func write(t *testing.T, from interface {
 	}
 }
 
-// batch returns messages as quic-go has them.
+// batch returns size empty messages, with buffers like those that quic-go reads into.
 func batch(size int) []ipv4.Message {
 	messages := make([]ipv4.Message, size)
 	for i := range messages {
@@ -102,7 +102,7 @@ func batch(size int) []ipv4.Message {
 	return messages
 }
 
-// read reads at least so many datagrams and returns their texts.
+// read reads at least count datagrams and returns their texts.
 func read(t *testing.T, c udpConn, count int) []string {
 	t.Helper()
 	_ = c.SetReadDeadline(time.Now().Add(time.Minute))
@@ -213,8 +213,8 @@ func control(level, kind int32, value []byte) []byte {
 	return data
 }
 
-// TestControlDataIsKept shows that late datagrams keep their congestion marks, and the size by
-// which the kernel divides what is sent at once.
+// TestControlDataIsKept shows that delayed datagrams keep their control data: the ECN marks, and the segment size with
+// which the kernel splits one write into several datagrams (GSO).
 func TestControlDataIsKept(t *testing.T) {
 	const (
 		solUDP, udpSegment = 17, 103 // of the kernel; package syscall does not have them

@@ -1,9 +1,9 @@
-// Package faulty gives a server's socket a network that can be cut and slowed while it runs, for
-// drills: datagrams to and from others are lost or late as if the cable were to blame. It needs no
-// privileges and does not know what datagrams mean.
+// Package faulty injects network faults into a running server, for failure drills. It wraps the server's socket, and
+// drops or delays the datagrams to and from chosen peers. It needs no privileges, and never looks at the contents of
+// datagrams.
 //
-// It owns no socket: the caller opens and closes it. It starts no goroutines but those of timers.
-// While a Network has no faults, a datagram costs one atomic load.
+// The caller opens and closes the socket. The package starts no goroutines, except for timer callbacks. While a Network
+// has no faults, the overhead for each datagram is one atomic load.
 package faulty
 
 import (
@@ -20,20 +20,20 @@ import (
 )
 
 const (
-	// StartDelay is how long after its injection a fault begins, so that the answer to the
-	// injection still gets through.
+	// StartDelay is how long after its injection a fault takes effect, so that the response to the request that
+	// injected it still gets through.
 	StartDelay = 50 * time.Millisecond
-	// maxLateBytes is how many bytes can be late at once. Further datagrams are lost, as in a
-	// router whose queue is full.
+	// maxLateBytes is the maximum total size of the datagrams that are currently being delayed. Additional ones are
+	// dropped, as by a router whose queue is full.
 	maxLateBytes = 32 << 20
 )
 
-// Network is the network between one socket and all others. It is safe for concurrent use. A nil
-// Network has no faults.
+// Network holds the faults between one server and its peers. It is safe for concurrent use. A nil Network has no
+// faults.
 type Network struct {
 	socket net.PacketConn
-	late   *delay.Line
-	faults atomic.Pointer[[]timedFault] // at most one of each kind; never changed in place; nil: none
+	late   *delay.Line                  // delivers the delayed datagrams
+	faults atomic.Pointer[[]timedFault] // at most one of each kind, or nil; the slice is replaced, never modified
 
 	mu sync.Mutex // held while faults is replaced
 }
@@ -41,18 +41,18 @@ type Network struct {
 // timedFault is a fault with the time in which it is in force.
 type timedFault struct {
 	cluster.Fault
-	begin, end time.Time         // no end: until Heal
-	names      map[string]string // the node at an address, by key
+	begin, end time.Time         // if end is zero, the fault lasts until Heal
+	names      map[string]string // maps the key of an address to the ID of the node there
 }
 
-// New returns the network of a socket; it has no fault.
+// New returns a Network without faults for socket.
 func New(socket net.PacketConn) *Network {
 	return &Network{socket: socket, late: delay.NewLine(maxLateBytes)}
 }
 
-// Inject starts a partition or a latency, in place of one of the same kind. It begins after
-// StartDelay. Nodes are all nodes of the cluster with every address that they may send from: a peer
-// that sends from none of these counts as a front end.
+// Inject adds fault, a partition or a latency, and replaces any earlier fault of the same kind. It takes effect after
+// StartDelay. nodes must list all nodes of the cluster, with every address that they may send from. A peer at any other
+// address is treated as a front end.
 func (n *Network) Inject(fault cluster.Fault, nodes map[cluster.NodeID][]net.Addr) {
 	timed := timedFault{Fault: fault, begin: time.Now().Add(StartDelay), names: make(map[string]string)}
 	if fault.Lasts > 0 {
@@ -74,7 +74,7 @@ func (n *Network) Inject(fault cluster.Fault, nodes map[cluster.NodeID][]net.Add
 	n.faults.Store(&faults)
 }
 
-// Heal ends all faults. Datagrams that are late already still arrive late.
+// Heal removes all faults. Datagrams that are already being delayed are still delivered after their delay.
 func (n *Network) Heal() {
 	if n != nil {
 		n.mu.Lock()
@@ -83,7 +83,7 @@ func (n *Network) Heal() {
 	}
 }
 
-// Close ends all faults and delivers at once what is late. The socket must still be open.
+// Close removes all faults, and delivers the delayed datagrams immediately. The socket must still be open.
 func (n *Network) Close() {
 	if n != nil {
 		n.Heal()
@@ -91,8 +91,8 @@ func (n *Network) Close() {
 	}
 }
 
-// Evades reports whether a node would escape a fault that names it, because it sends from an address that the fault
-// does not know.
+// Evades reports whether node would bypass a fault by sending from address. That is the case if the fault lists node
+// among its Peers, but address was not one of the node's addresses when the fault was injected.
 func (n *Network) Evades(node cluster.NodeID, address net.Addr) bool {
 	if n == nil {
 		return false
@@ -106,7 +106,8 @@ func (n *Network) Evades(node cluster.NodeID, address net.Addr) bool {
 
 func (f *timedFault) hasEnded(now time.Time) bool { return !f.end.IsZero() && !now.Before(f.end) }
 
-// fate says what happens to a datagram in a direction, to or from an address.
+// fate returns whether the faults drop or delay a datagram. address is its sender if direction is Incoming, and its
+// destination otherwise.
 func (n *Network) fate(direction cluster.Direction, address net.Addr) (lost bool, delay time.Duration) {
 	faults := n.faults.Load()
 	if faults == nil {
@@ -123,6 +124,7 @@ func (n *Network) fate(direction cluster.Direction, address net.Addr) (lost bool
 		case now.Before(fault.begin) || fault.hasEnded(now),
 			fault.Direction != cluster.BothWays && fault.Direction != direction,
 			len(fault.Peers) > 0 && !slices.Contains(fault.Peers, name):
+			// The fault is not in force, or does not apply to this direction or peer.
 		case fault.Kind == cluster.Partition:
 			return true, 0
 		default:
@@ -132,7 +134,7 @@ func (n *Network) fate(direction cluster.Direction, address net.Addr) (lost bool
 	return false, delay
 }
 
-// key tells addresses apart: an IPv4 address has the same one however it is written.
+// key returns a map key for address. An IPv4 address and its IPv4-mapped IPv6 form have the same key.
 func key(address net.Addr) string {
 	if udp, ok := address.(*net.UDPAddr); ok {
 		ip := udp.AddrPort().Addr().Unmap().WithZone("")

@@ -21,8 +21,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// lab is a network in memory, in virtual time, on which n1 has a faulty network. n2 and n3 are
-// nodes, fe1 is none.
+// lab is an in-memory network in virtual time, in which faults can be injected into n1's socket. n2 and n3 are other
+// nodes, and fe1 is a front end.
 type lab struct {
 	t       *testing.T
 	sockets map[string]net.PacketConn // n1's is the one with faults
@@ -67,7 +67,7 @@ func (l *lab) send(from, to, text string) {
 	}
 }
 
-// receive returns what arrives within a time, and after how long; "" is nothing.
+// receive returns the text of the next datagram and how long it took to arrive. The text is "" if none arrives in time.
 func (l *lab) receive(at string, within time.Duration) (text string, after time.Duration) {
 	l.t.Helper()
 	begin := time.Now()
@@ -83,8 +83,8 @@ func (l *lab) receive(at string, within time.Duration) (text string, after time.
 	return "", within
 }
 
-// passes returns which datagrams between n1 and others arrive, as in ">n2 <fe1", where > is from
-// n1.
+// passes returns which datagrams between n1 and its peers arrive. For example, ">n2 <fe1" means those from n1 to n2,
+// and those from fe1 to n1.
 func (l *lab) passes() string {
 	l.t.Helper()
 	var arrived []string
@@ -134,7 +134,7 @@ func TestPartitionDropsDatagramsOfNamedPeers(t *testing.T) {
 	}
 }
 
-// TestFaultsBeginAndEndOnTime checks both to the nanosecond.
+// TestFaultsBeginAndEndOnTime checks the start and the end of a fault to the nanosecond.
 func TestFaultsBeginAndEndOnTime(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		const lasts = 2500 * time.Millisecond
@@ -180,7 +180,7 @@ func TestOneFaultOfAKind(t *testing.T) {
 			t.Errorf("passes at once: %q, want %q", got, want)
 		}
 		l.inject(cluster.Fault{Kind: cluster.Partition, Lasts: time.Minute, Peers: []string{cluster.FrontEnds}})
-		time.Sleep(time.Second) // the first one would have ended, and must not end another one
+		time.Sleep(time.Second) // the expiry of the replaced fault must not end the new one
 		synctest.Wait()
 		if faults := l.network.faults.Load(); faults == nil || len(*faults) != 2 {
 			t.Fatalf("in force: %+v", faults)
@@ -352,7 +352,7 @@ func TestDeadlinesHoldWhileSomethingIsLate(t *testing.T) {
 		if text, after := l.receive("n1", time.Second); text != "n2: late" || after != 40*time.Millisecond {
 			t.Errorf("%q after %v", text, after)
 		}
-		// As quic-go does to end its reader.
+		// quic-go stops its reading goroutine in this way.
 		l.send("n2", "n1", "later")
 		ended := make(chan time.Duration)
 		begin := time.Now()
