@@ -113,7 +113,7 @@ func (c *Change) Check() error {
 	case PutZone:
 		return checkZone(c.City, c.Zone)
 	case PutSettings:
-		if c.KeepsLimit && !c.namesClosing() {
+		if c.KeepsLimit && !c.hasClosingSetting() {
 			return errors.New("a change of the settings names monthlyLimit, closeWhenOver or closeAtEnd")
 		}
 		return c.Settings.Validate()
@@ -121,8 +121,8 @@ func (c *Change) Check() error {
 	return fmt.Errorf("a change of the unknown kind %d", c.Kind)
 }
 
-// namesClosing reports whether a PutSettings includes one of the settings that close sales.
-func (c *Change) namesClosing() bool {
+// hasClosingSetting reports whether a PutSettings includes one of the settings that close sales.
+func (c *Change) hasClosingSetting() bool {
 	return c.Settings.CloseWhenOver != nil || c.Settings.CloseAtEnd != nil
 }
 
@@ -230,7 +230,7 @@ func ChangeFields(c *Codec, change *Change) {
 		Text(c, &change.Zone, dems.MaxZoneBytes)
 	case PutSettings:
 		settingsFields(c, &change.Settings)
-		if change.namesClosing() {
+		if change.hasClosingSetting() {
 			c.Flag(&change.KeepsLimit)
 		}
 	case PutOffsets:

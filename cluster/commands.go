@@ -48,13 +48,13 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 		Byte(c, value)
 		c.Check(value.Valid(), "unknown booking policy")
 	case *int:
-		Integer(c, value, largest(p))
+		Integer(c, value, encodingLimit(p))
 	case *uint32:
 		if p == dems.ParamCapacity {
 			CapacityFields(c, value, &command.CapacityFollows)
 			return
 		}
-		Integer(c, value, largest(p))
+		Integer(c, value, encodingLimit(p))
 	case *uint64:
 		// The ticket number was added to checkIn later, so extensionFields handles it for that operation.
 		if isExtension := p == dems.ParamTicket && command.Op == dems.CheckIn; !isExtension {
@@ -88,9 +88,9 @@ func CapacityFields(c *Codec, capacity *uint32, follows *bool) {
 	Integer(c, capacity, dems.MaxCapacity)
 }
 
-// largest returns the largest value of the parameter p that can be encoded. dems.Cities.Check may enforce a lower
+// encodingLimit returns the largest value of the parameter p that can be encoded. dems.Cities.Check may enforce a lower
 // limit.
-func largest(p dems.Parameter) int {
+func encodingLimit(p dems.Parameter) int {
 	switch p {
 	case dems.ParamLimit:
 		return dems.MaxPage

@@ -96,7 +96,7 @@ func SharedDetailsFields(c *Codec, shared **dems.Details) {
 
 // chosenFields encodes or decodes set, and then the value in d of each detail that set includes.
 func chosenFields(c *Codec, set *detailSet, d *dems.Details) {
-	setFields(c, set[:])
+	bitmapFields(c, set[:])
 	for n, chosen := range set {
 		if chosen {
 			row := &field.Table[n]
@@ -105,11 +105,11 @@ func chosenFields(c *Codec, set *detailSet, d *dems.Details) {
 	}
 }
 
-// setFields encodes or decodes set as a bitmap. If set includes nothing beyond the first eight details, the bitmap is
-// one byte. Otherwise it is preceded by detailsMark and its length in bytes, and ends with the last byte that is not
+// bitmapFields encodes or decodes set as a bitmap. If set includes nothing beyond the first eight details, the bitmap
+// is one byte. Otherwise it is preceded by detailsMark and its length in bytes, and ends with the last byte that is not
 // zero.
-func setFields(c *Codec, set []bool) {
-	size := setBytes(set)
+func bitmapFields(c *Codec, set []bool) {
+	size := bitmapBytes(set)
 	if markFields(c, detailsMark, size > 1) {
 		Integer(c, &size, (len(set)+7)/8)
 		c.Check(size > 1, "a mark without a later detail")
@@ -131,11 +131,11 @@ func setFields(c *Codec, set []bool) {
 			part[n] = bits&(1<<n) != 0
 		}
 	}
-	c.Check(size == setBytes(set), "a set of details that ends with an empty byte")
+	c.Check(size == bitmapBytes(set), "a set of details that ends with an empty byte")
 }
 
-// setBytes returns the length in bytes of the bitmap for set. It is at least 1.
-func setBytes(set []bool) int {
+// bitmapBytes returns the length in bytes of the bitmap for set. It is at least 1.
+func bitmapBytes(set []bool) int {
 	for n := len(set) - 1; n >= field.First; n-- {
 		if set[n] {
 			return n/8 + 1
@@ -205,10 +205,10 @@ func captionFields(c *Codec, caption *dems.EventCaption) {
 	c.Event(&caption.Event)
 
 	d := caption.Details()
-	if markFields(c, captionMark, hasLater(&d)) {
+	if markFields(c, captionMark, hasLaterDetail(&d)) {
 		DetailsFields(c, &d)
 		shown := d.Caption()
-		c.Check(hasLater(&d) && d == shown.Details(), "details that no marked caption has")
+		c.Check(hasLaterDetail(&d) && d == shown.Details(), "details that no marked caption has")
 	} else {
 		for n := range field.First {
 			if row := &field.Table[n]; row.Caption {
@@ -222,8 +222,9 @@ func captionFields(c *Codec, caption *dems.EventCaption) {
 	}
 }
 
-// hasLater reports whether d uses a detail that was added after feature level 2, that is, one beyond the first eight.
-func hasLater(d *dems.Details) bool {
+// hasLaterDetail reports whether d uses a detail that was added after feature level 2, that is, one beyond the first
+// eight.
+func hasLaterDetail(d *dems.Details) bool {
 	for _, row := range field.Table[field.First:] {
 		if d.Has(dems.Parameter(row.Parameter)) {
 			return true

@@ -36,7 +36,7 @@ func newRecord(size int) record { return record{make([]bool, size), make([]dems.
 // fields is like chosenFields, but for a longTable.
 func (r record) fields(c *Codec) {
 	table := longTable(len(r.set))
-	setFields(c, r.set)
+	bitmapFields(c, r.set)
 	for n, chosen := range r.set {
 		if chosen {
 			valueFields(c, &table[n], r.parts[n/8].Field(dems.Parameter(table[n].Parameter)))

@@ -101,7 +101,7 @@ func FactFields(c *Codec, f *Fact) {
 	if c.reading {
 		f.Result.Sequence = f.ID.Index
 		if f.Command.Op == dems.RemoveEvent {
-			f.Result.Released = released(f.Effects)
+			f.Result.Released = releasedByRemoval(f.Effects)
 		}
 	}
 }
@@ -144,10 +144,10 @@ func factOrderFields(c *Codec, f *Fact) {
 	c.Check(len(f.Orders) > 0, "a fact without its orders")
 }
 
-// released reconstructs Result.Released from the effects of removing an event. It returns the leading effects, which
-// release a hold or a waiting-list entry because the event is gone. Any later effects concern other events: a held
-// order that is released also frees its seats there, and those go to waiting customers.
-func released(effects []dems.SeatEffect) []dems.SeatEffect {
+// releasedByRemoval reconstructs Result.Released from the effects of removing an event. It returns the leading effects,
+// which release a hold or a waiting-list entry because the event is gone. Any later effects concern other events: a
+// held order that is released also frees its seats there, and those go to waiting customers.
+func releasedByRemoval(effects []dems.SeatEffect) []dems.SeatEffect {
 	end := slices.IndexFunc(effects, func(e dems.SeatEffect) bool { return e.Reason != dems.ReasonEventRemoved })
 	switch {
 	case end < 0:
@@ -189,48 +189,48 @@ const (
 func factResultFields(c *Codec, f *Fact) {
 	command, rest := &f.Command, &f.Result
 
-	var same byte
+	var flags byte
 	if !c.reading {
 		written := f.Result
 		written.Sequence, written.Released, written.Order = 0, nil, nil
-		same = omit(&written.Booking, command.Event, sameBooking) | omit(&written.Old, command.OldEvent, sameOld) |
+		flags = omit(&written.Booking, command.Event, sameBooking) | omit(&written.Old, command.OldEvent, sameOld) |
 			omit(&written.Customer, command.Customer, sameCustomer)
 		rest = &written
 	}
 	if f.Before != nil {
-		same |= hasBefore
+		flags |= hasBefore
 	}
 	if f.Captioned {
-		same |= isCaptioned
+		flags |= isCaptioned
 	}
 	if len(f.Orders) > 0 {
-		same |= hasOrders
+		flags |= hasOrders
 	}
 	if len(f.Regrouped) > 0 {
-		same |= hasRegrouped
+		flags |= hasRegrouped
 	}
-	Byte(c, &same)
+	Byte(c, &flags)
 	ResultFields(c, rest)
-	if same&hasBefore != 0 {
+	if flags&hasBefore != 0 {
 		beforeFields(c, f)
 	}
-	if same&hasOrders != 0 {
+	if flags&hasOrders != 0 {
 		factOrderFields(c, f)
 	}
-	if same&hasRegrouped != 0 {
+	if flags&hasRegrouped != 0 {
 		regroupedFields(c, f)
 	}
 	if !c.reading {
 		return
 	}
 
-	f.Captioned = same&isCaptioned != 0
+	f.Captioned = flags&isCaptioned != 0
 	c.Check(!f.Captioned || command.Op == dems.RemoveEvent, "a caption of no removal")
 
-	isCanonical := same < factFlagsEnd &&
-		putBack(&f.Result.Booking, command.Event, same&sameBooking != 0) &&
-		putBack(&f.Result.Old, command.OldEvent, same&sameOld != 0) &&
-		putBack(&f.Result.Customer, command.Customer, same&sameCustomer != 0)
+	isCanonical := flags < factFlagsEnd &&
+		putBack(&f.Result.Booking, command.Event, flags&sameBooking != 0) &&
+		putBack(&f.Result.Old, command.OldEvent, flags&sameOld != 0) &&
+		putBack(&f.Result.Customer, command.Customer, flags&sameCustomer != 0)
 	c.Check(isCanonical, "a result that repeats its command")
 	c.Check(rest.Sequence == 0 && rest.Released == nil && rest.Order == nil && !rest.Replayed, "a result that no fact has")
 }

@@ -70,11 +70,11 @@ const (
 	hasNew
 	hasTickets
 	hasItem
-	hasTicketingViews // event views include the fields of level 3; see hasTicketing
-	hasDetailedSeats  // seats include the fields of level 3; see isDetailedSeat
-	hasSeatingViews   // event views include the fields of level 4; see hasSeating
-	hasPlacedSeats    // seats include the fields of level 4; see isPlacedSeat
-	hasNumbered       // affected bookings include the fields of level 4; see isNumbered
+	hasTicketingViews   // event views include the fields of level 3; see hasTicketing
+	hasDetailedSeats    // seats include the fields of level 3; see isDetailedSeat
+	hasSeatingViews     // event views include the fields of level 4; see hasSeating
+	hasPlacedSeats      // seats include the fields of level 4; see isPlacedSeat
+	hasDetailedAffected // affected bookings include the fields of level 4; see isDetailedAffected
 	hasAgain
 	hasCount
 	hasPlans
@@ -88,14 +88,14 @@ const (
 // flagsOf returns the flags for r. The conditions are in the order of the constants above.
 func flagsOf(r *dems.Result) (flags uint64) {
 	for i, there := range [...]bool{
-		r.Replayed, isView(&r.Event), isKey(&r.Booking), isKey(&r.Old),
+		r.Replayed, isViewSet(&r.Event), isKeySet(&r.Booking), isKeySet(&r.Old),
 		r.Customer != dems.UserID{}, len(r.Affected) > 0, len(r.Events) > 0, len(r.Bookings) > 0,
 		len(r.Seats) > 0, anyView(r, isExtendedView), len(r.Holds) > 0, len(r.Waits) > 0, len(r.Released) > 0,
 		len(r.Captions) > 0, r.Label != "", r.Party != dems.Party{}, r.Order != nil, r.New, len(r.Tickets) > 0,
 		r.Item != nil, anyView(r, hasTicketing), slices.ContainsFunc(r.Seats, isDetailedSeat),
-		anyView(r, hasSeating), slices.ContainsFunc(r.Seats, isPlacedSeat), slices.ContainsFunc(r.Affected, isNumbered),
+		anyView(r, hasSeating), slices.ContainsFunc(r.Seats, isPlacedSeat), slices.ContainsFunc(r.Affected, isDetailedAffected),
 		r.Again, r.Count != 0, len(r.Plans) > 0, r.Map != nil, hasMovedTickets(r),
-		slices.ContainsFunc(r.Affected, countsUsed), r.Archived != nil, r.Version != 0,
+		slices.ContainsFunc(r.Affected, hasUsedCount), r.Archived != nil, r.Version != 0,
 	} {
 		if there {
 			flags |= 1 << i
@@ -104,12 +104,14 @@ func flagsOf(r *dems.Result) (flags uint64) {
 	return flags
 }
 
-// isKey and isView report whether their argument is not zero. They are called for every result, and are faster than
-// comparing the whole struct with ==.
-func isKey(k *dems.EventKey) bool { return k.Type != 0 || k.TypeName != "" || k.ID != dems.EventID{} }
+// isKeySet and isViewSet report whether their argument is not zero. They are called for every result, and are faster
+// than comparing the whole struct with ==.
+func isKeySet(k *dems.EventKey) bool {
+	return k.Type != 0 || k.TypeName != "" || k.ID != dems.EventID{}
+}
 
-func isView(e *dems.EventView) bool {
-	return isKey(&e.Key) || e.Capacity != 0 || e.Booked != 0 || isExtendedView(e) || hasTicketing(e)
+func isViewSet(e *dems.EventView) bool {
+	return isKeySet(&e.Key) || e.Capacity != 0 || e.Booked != 0 || isExtendedView(e) || hasTicketing(e)
 }
 
 // anyView reports whether has is true for r.Event or any of r.Events.
@@ -210,9 +212,9 @@ func flaggedFields(c *Codec, r *dems.Result, flags uint64) {
 			c.Flag(&r.Seats[i].Outside)
 		}
 	}
-	if flags&hasNumbered != 0 {
+	if flags&hasDetailedAffected != 0 {
 		for i := range r.Affected {
-			numberedFields(c, &r.Affected[i])
+			detailedAffectedFields(c, &r.Affected[i])
 		}
 	}
 	if flags&hasCount != 0 {
@@ -244,8 +246,8 @@ func flaggedFields(c *Codec, r *dems.Result, flags uint64) {
 	}
 }
 
-// countsUsed reports whether a includes the number of its tickets that have been used.
-func countsUsed(a dems.Affected) bool { return a.Used != nil }
+// hasUsedCount reports whether a includes the number of its tickets that have been used.
+func hasUsedCount(a dems.Affected) bool { return a.Used != nil }
 
 func archivedFields(c *Codec, a *dems.Archived) {
 	Integer(c, &a.Tickets, dems.MaxCapacity)

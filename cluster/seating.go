@@ -28,19 +28,19 @@ func PlanFields(c *Codec, p *dems.Plan) {
 	planIDFields(c, &p.ID)
 	labelFields(c, &p.Name)
 
-	const drawn = dems.MaxPlaces + 1
-	c.Check(p.Places < drawn, "too large")
+	const drawingFollows = dems.MaxPlaces + 1
+	c.Check(p.Places < drawingFollows, "too large")
 	number := p.Places
 	if p.Drawing != nil {
-		number += drawn
+		number += drawingFollows
 	}
-	Integer(c, &number, drawn+dems.MaxPlaces)
+	Integer(c, &number, drawingFollows+dems.MaxPlaces)
 	if c.reading {
-		p.Places = number % drawn
+		p.Places = number % drawingFollows
 	}
 
 	rowsFields(c, &p.Rows)
-	if number >= drawn {
+	if number >= drawingFollows {
 		wrappedDrawingFields(c, &p.Drawing)
 		c.Check(!p.Drawing.IsEmpty(), "an empty drawing")
 	}
@@ -147,12 +147,15 @@ func isPlacedSeat(s dems.Seat) bool { return s.Place != "" || s.Outside }
 // hasSeating reports whether e uses one of the counts that were added in feature level 4.
 func hasSeating(e *dems.EventView) bool { return e.Outside != 0 || e.Withheld != 0 }
 
-// isNumbered reports whether a, a booking at a removed event, uses any of the fields that numberedFields encodes.
-func isNumbered(a dems.Affected) bool { return a.Tickets != nil || a.Cause != "" || a.Revision != 0 }
+// isDetailedAffected reports whether a, a booking at a removed event, uses any of the fields that
+// detailedAffectedFields encodes.
+func isDetailedAffected(a dems.Affected) bool {
+	return a.Tickets != nil || a.Cause != "" || a.Revision != 0
+}
 
-// numberedFields encodes or decodes the fields that feature level 4 added to a booking at a removed event: its ticket
-// numbers, why it was cancelled, and the revision of its order.
-func numberedFields(c *Codec, a *dems.Affected) {
+// detailedAffectedFields encodes or decodes the fields that feature level 4 added to a booking at a removed event: its
+// ticket numbers, why it was cancelled, and the revision of its order.
+func detailedAffectedFields(c *Codec, a *dems.Affected) {
 	var tickets []uint64
 	if a.Tickets != nil {
 		tickets = *a.Tickets
