@@ -96,11 +96,11 @@ func AuthorityExpires(dir string) (time.Time, error) {
 	return authority.Leaf.NotAfter, nil
 }
 
-// publish makes sure that dir/ca.crt lists the current version of authority, the CA in authorityDir. If the file does
-// not exist, publish copies it from authorityDir. If it has a version of authority that expires earlier, publish
-// replaces that version. If it lists only other CAs, publish fails, because adding a CA would change whom the servers
-// trust.
-func publish(authority *x509.Certificate, authorityDir, dir string) error {
+// installAuthority makes sure that dir/ca.crt lists the current version of authority, the CA in authorityDir. If the
+// file does not exist, installAuthority copies it from authorityDir. If it has a version of authority that expires
+// earlier, installAuthority replaces that version. If it lists only other CAs, installAuthority fails, because adding a
+// CA would change whom the servers trust.
+func installAuthority(authority *x509.Certificate, authorityDir, dir string) error {
 	trusted, err := readAllAuthorities(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		all, err := readAllAuthorities(authorityDir)

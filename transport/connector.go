@@ -26,9 +26,9 @@ type connection struct {
 	node  cluster.NodeID // from the certificate
 	level cluster.Level  // the highest feature level that both ends support
 	err   error          // why the dial failed
-	// shown holds the credentials that this server had when it dialled.
-	shown *identification
-	idle  chan *quic.Stream // streams that can be reused for later calls
+	// credentials holds the credentials that this server had when it dialled.
+	credentials *loadedCredentials
+	idle        chan *quic.Stream // streams that can be reused for later calls
 
 	isDoubted atomic.Bool // set while the other end is suspected to be the wrong server; see connector.doubt
 }
@@ -44,8 +44,8 @@ func (c *connection) finish(dialled *quic.Conn, err error) {
 	close(c.done)
 }
 
-// isMade reports whether the dial has succeeded.
-func (c *connection) isMade() bool {
+// isConnected reports whether the dial has succeeded.
+func (c *connection) isConnected() bool {
 	select {
 	case <-c.done:
 		return c.err == nil
@@ -102,7 +102,7 @@ func newConnector(
 func (c *connector) newConnection() *connection {
 	return &connection{
 		done: make(chan struct{}), idle: make(chan *quic.Stream, maxIdleStreams),
-		shown: c.endpoint.config.Credentials.current.Load(),
+		credentials: c.endpoint.config.Credentials.current.Load(),
 	}
 }
 
@@ -194,15 +194,15 @@ func (c *connector) hold(next *connection) {
 }
 
 const (
-	// dialAgain is how long connect waits for a response before it starts another attempt, in parallel with the earlier
-	// ones. QUIC doubles the interval between retransmissions, so a single attempt would be slow to notice that the
-	// network works again.
-	dialAgain = 250 * time.Millisecond
+	// dialInterval is how long connect waits for a response before it starts another attempt, in parallel with the
+	// earlier ones. QUIC doubles the interval between retransmissions, so a single attempt would be slow to notice that
+	// the network works again.
+	dialInterval = 250 * time.Millisecond
 	// maxAttempts is the maximum number of parallel attempts. It is enough to fill the default DialTimeout.
 	maxAttempts = 8
 )
 
-// connect dials the node, and starts an additional attempt after every dialAgain without a response. It returns the
+// connect dials the node, and starts an additional attempt after every dialInterval without a response. It returns the
 // outcome of the first attempt that finishes, even if that is an error.
 func (c *connector) connect(ctx context.Context) (*quic.Conn, error) {
 	type outcome struct {
@@ -215,7 +215,7 @@ func (c *connector) connect(ctx context.Context) (*quic.Conn, error) {
 	defer cancel()
 	first, decided := make(chan outcome), make(chan struct{})
 	defer close(decided)
-	ticker := time.NewTicker(dialAgain)
+	ticker := time.NewTicker(dialInterval)
 	defer ticker.Stop()
 	for number := 1; ; number++ {
 		if number == maxAttempts {

@@ -25,12 +25,12 @@ type Credentials struct {
 	dir     string
 	role    Role
 	name    string
-	current atomic.Pointer[identification]
+	current atomic.Pointer[loadedCredentials]
 	changed atomic.Pointer[func()] // called after Reload has loaded new files; may be nil
 }
 
-// identification is the result of loading the credential files once. It is immutable.
-type identification struct {
+// loadedCredentials is the result of loading the credential files once. It is immutable.
+type loadedCredentials struct {
 	files       []byte // the concatenated files, with which Reload detects a change
 	certificate tls.Certificate
 	authorities *x509.CertPool
@@ -70,7 +70,7 @@ func (c *Credentials) Reload() (changed bool, err error) {
 	if err := c.checkKey(path + ".key"); err != nil {
 		return false, err
 	}
-	next := &identification{files: files, authorities: x509.NewCertPool()}
+	next := &loadedCredentials{files: files, authorities: x509.NewCertPool()}
 	for _, authority := range authorities {
 		next.authorities.AddCert(authority)
 	}
@@ -152,7 +152,7 @@ func (c *Credentials) checkKey(path string) error {
 
 // verify checks that the certificate in read is valid at now, is for this server, and is signed by one of the CAs in
 // read.
-func (c *Credentials) verify(read *identification, now time.Time) error {
+func (c *Credentials) verify(read *loadedCredentials, now time.Time) error {
 	leaf := read.certificate.Leaf
 	again := fmt.Sprintf("remove it and its key, then run `demsd pki issue --role %s --id %s` on the machine "+
 		"that has ca.key",

@@ -23,7 +23,7 @@ import (
 // detourDelay is how long a detour is left unused after it has connected. In that time, connect makes more attempts
 // from the endpoint's socket. If the node was merely down and has come back, one of those succeeds, and the detour is
 // discarded.
-const detourDelay = 2 * dialAgain
+const detourDelay = 2 * dialInterval
 
 // portOpener is implemented by non-UDP sockets, such as those of a simulated network, that can open another socket on
 // the same host.

@@ -72,8 +72,8 @@ func Listen(config Config) (*Endpoint, error) {
 		e.transport.Conn = e.network.Conn()
 	}
 	e.ctx, e.cancel = context.WithCancel(context.Background())
-	review := func() { e.start(e.review) }
-	config.Credentials.changed.Store(&review)
+	onReload := func() { e.start(e.checkConnections) }
+	config.Credentials.changed.Store(&onReload)
 	if config.Credentials.role != RoleNode {
 		return e, nil
 	}
@@ -197,7 +197,7 @@ func (e *Endpoint) accept() {
 			continue
 		}
 		// Check only after track. Otherwise a revocation that arrives in between would be missed both here and by
-		// review, which checks only tracked connections.
+		// checkConnections, which checks only tracked connections.
 		if e.check(connection, connectionRefused) != nil {
 			e.strangers.noteCaller(who)
 			continue
@@ -222,12 +222,12 @@ func (e *Endpoint) Revoke(void map[string]time.Time) {
 	e.mu.Lock()
 	e.void = void
 	e.mu.Unlock()
-	e.start(e.review)
+	e.start(e.checkConnections)
 }
 
-// review calls check for every open connection, both dialled and accepted. It runs whenever the credentials, the
-// revocations, the required feature level or the cluster ID change.
-func (e *Endpoint) review() {
+// checkConnections calls check for every open connection, both dialled and accepted. It runs whenever the credentials,
+// the revocations, the required feature level or the cluster ID change.
+func (e *Endpoint) checkConnections() {
 	e.mu.Lock()
 	open := slices.Collect(maps.Keys(e.connections))
 	e.mu.Unlock()
@@ -269,17 +269,17 @@ func (e *Endpoint) track(connection *quic.Conn, who caller) error {
 		return cluster.ErrStopping
 	}
 
-	own := 0
+	count := 0
 	for _, other := range e.connections {
 		if other.role == who.role && other.name == who.name {
-			own++
+			count++
 		}
 	}
-	most := maxNodeConnections
+	limit := maxNodeConnections
 	if who.role == RoleFrontEnd {
-		most = maxFrontEndConnections
+		limit = maxFrontEndConnections
 	}
-	if who.role != "" && own >= most {
+	if who.role != "" && count >= limit {
 		return errors.New("too many connections")
 	}
 

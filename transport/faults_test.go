@@ -173,7 +173,7 @@ func TestHealedNetworkIsNoticedSoon(t *testing.T) {
 			for err != nil && time.Since(begin) < time.Minute {
 				_, err = replica.Propose(t.Context(), []byte("x"))
 			}
-			if noticed := time.Since(begin) - lasts; err != nil || noticed < 0 || noticed > dialAgain {
+			if noticed := time.Since(begin) - lasts; err != nil || noticed < 0 || noticed > dialInterval {
 				t.Errorf("cut for %v, and connected %v later: %v", lasts, noticed, err)
 			}
 			heal.Stop()
@@ -188,7 +188,7 @@ func TestOnlyOneOfManyDialsIsKept(t *testing.T) {
 	inLab(t, func(t *testing.T, lab *lab) {
 		node := lab.start("n1", Config{})
 		node.Serve(&stub{propose: echo})
-		lab.network.SetAll(faultnet.Link{Delay: dialAgain * 3 / 5})
+		lab.network.SetAll(faultnet.Link{Delay: dialInterval * 3 / 5})
 		replica := lab.start("fe1", Config{}).Replica("n1")
 		for range 3 {
 			if _, err := replica.Propose(t.Context(), []byte("x")); err != nil {

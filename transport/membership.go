@@ -26,7 +26,7 @@ type membership struct {
 func (e *Endpoint) SetCluster(id cluster.ID, nodes map[cluster.NodeID][]string) {
 	before := e.membership.Swap(&membership{id, nodes})
 	if before.cluster != id {
-		e.start(e.review)
+		e.start(e.checkConnections)
 	}
 }
 
@@ -91,11 +91,12 @@ func (e *Endpoint) admit(who caller, called *call) error {
 		e.strangers.noteCaller(who)
 	}
 
+	isAllowedWithoutID := called.cluster.IsZero() && called.procedure != raftProcedure
 	switch {
 	case called.padding == e.mark:
 		// The call is one of this endpoint's own probes; see Probe.
 		return cluster.NewReplicaError(cluster.BadRequest, ErrItself)
-	case called.cluster.IsZero() && called.procedure != raftProcedure || called.cluster == own:
+	case isAllowedWithoutID || called.cluster == own:
 		return nil
 	case !own.IsZero():
 		return cluster.NewReplicaError(cluster.OtherCluster,

@@ -56,10 +56,10 @@ func Issue(authorityDir, dir string, role Role, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := publish(authority.Leaf, authorityDir, dir); err != nil {
+	if err := installAuthority(authority.Leaf, authorityDir, dir); err != nil {
 		return err
 	}
-	key, _, err := find(dir, role, name)
+	key, _, err := readIssued(dir, role, name)
 	if err != nil {
 		return err
 	}
@@ -92,13 +92,13 @@ const RenewalPeriod = 60 * 24 * time.Hour
 // Expires returns the expiry time of the certificate dir/<name>.crt, or the zero time if it does not exist. It fails if
 // the certificate is not for role and name.
 func Expires(dir string, role Role, name string) (time.Time, error) {
-	_, notAfter, err := find(dir, role, name)
+	_, notAfter, err := readIssued(dir, role, name)
 	return notAfter, err
 }
 
-// find returns the public key and the expiry time of the certificate dir/<name>.crt, or zero values if it does not
-// exist. It fails if the certificate is not for role and name.
-func find(dir string, role Role, name string) (key crypto.PublicKey, notAfter time.Time, err error) {
+// readIssued returns the public key and the expiry time of the certificate dir/<name>.crt, or zero values if it does
+// not exist. It fails if the certificate is not for role and name.
+func readIssued(dir string, role Role, name string) (key crypto.PublicKey, notAfter time.Time, err error) {
 	path := filepath.Join(dir, name+".crt")
 	found, err := keyfile.ReadCertificates(path)
 	if errors.Is(err, fs.ErrNotExist) {

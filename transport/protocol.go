@@ -54,7 +54,7 @@ func (e outdatedError) Error() string {
 // RequireLevel makes the endpoint reject servers that do not support level, and close its existing connections to them.
 func (e *Endpoint) RequireLevel(level cluster.Level) {
 	if before := e.level.Swap(uint32(level)); before != uint32(level) {
-		e.start(e.review)
+		e.start(e.checkConnections)
 	}
 }
 

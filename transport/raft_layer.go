@@ -128,9 +128,11 @@ func (e *Endpoint) acceptRaft(
 	e.mu.Lock()
 	layer := e.raft
 	e.mu.Unlock()
-	_, unlisted := e.resolve(cluster.NodeID(who.name))
-	if who.role != RoleNode || unlisted != nil || request.Finish() != nil || layer == nil || layer.ctx.Err() != nil ||
-		layer.self != target || e.admit(who, called) != nil {
+
+	_, resolveErr := e.resolve(cluster.NodeID(who.name))
+	isKnownNode := who.role == RoleNode && resolveErr == nil
+	isForCurrentLayer := layer != nil && layer.ctx.Err() == nil && layer.self == target
+	if !isKnownNode || request.Finish() != nil || !isForCurrentLayer || e.admit(who, called) != nil {
 		stream.CancelRead(streamRefused)
 		stream.CancelWrite(streamRefused)
 		return

@@ -25,7 +25,7 @@ func (r *Replica) Redial() {
 	current := c.current
 	c.mu.Unlock()
 
-	if current != nil && current.isMade() {
+	if current != nil && current.isConnected() {
 		c.doubt(current)
 	}
 }

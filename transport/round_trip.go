@@ -10,7 +10,7 @@ func (r *Replica) RoundTrip() (roundTrip time.Duration, isKnown bool) {
 	current := r.connector.current
 	r.connector.mu.Unlock()
 
-	if current == nil || !current.isMade() || current.dead() {
+	if current == nil || !current.isConnected() || current.dead() {
 		return 0, false
 	}
 	return current.quic.ConnectionStats().LatestRTT, true

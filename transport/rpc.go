@@ -42,17 +42,17 @@ const lengthBytes = 4
 
 // A procedure describes one kind of call, with requests of type Q and replies of type A.
 type procedure[Q, A any] struct {
-	name    string
-	request func(*cluster.Codec, *Q)
-	reply   func(*cluster.Codec, *A)
-	bearing bool // calls carry the token of their context
-	isUnary bool // a success has exactly one reply
+	name         string
+	request      func(*cluster.Codec, *Q)
+	reply        func(*cluster.Codec, *A)
+	carriesToken bool // calls carry the token of their context
+	isUnary      bool // a success has exactly one reply
 }
 
 // withToken declares that calls of p carry the user's token from their context. Other procedures omit the token,
 // because a compromised node could use it to impersonate the user.
 func (p *procedure[Q, A]) withToken() *procedure[Q, A] {
-	p.bearing = true
+	p.carriesToken = true
 	return p
 }
 
@@ -116,9 +116,9 @@ func command[Q any](
 	return unary(name, request, nothingFields, do)
 }
 
-// unhandled is the set of procedures that the endpoint serves itself, without the handler. They therefore work even
-// before Serve is called.
-var unhandled = make(map[string]bool)
+// servedByEndpoint is the set of procedures that the endpoint serves itself, without the handler. They therefore work
+// even before Serve is called.
+var servedByEndpoint = make(map[string]bool)
 
 // betweenNodes declares a procedure with one reply that only nodes may call. The endpoint serves it with answer,
 // without involving the handler.
@@ -126,7 +126,7 @@ func betweenNodes[Q, A any](
 	name string, request func(*cluster.Codec, *Q), reply func(*cluster.Codec, *A),
 	answer func(ctx context.Context, who caller, request Q) (A, error),
 ) *procedure[Q, A] {
-	unhandled[name] = true
+	servedByEndpoint[name] = true
 	return unary(name, request, reply, func(_ replica.Server, ctx context.Context, request Q) (none A, err error) {
 		who, _ := ctx.Value(callerKey{}).(caller)
 		if who.role != RoleNode {
@@ -264,7 +264,7 @@ func (e *Endpoint) perform(
 		return badRequest("this version knows no procedure %.64q", called.procedure)
 	}
 	handler := e.handler.Load()
-	if unhandled[called.procedure] {
+	if servedByEndpoint[called.procedure] {
 		handler = &service{}
 	}
 	if handler == nil {
@@ -319,7 +319,7 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 		timeout = max(time.Until(deadline), 0) + time.Millisecond
 	}
 	called := call{procedure: p.name, timeout: min(timeout, maxTimeout), cluster: r.clusterID(), padding: r.mark}
-	if p.bearing {
+	if p.carriesToken {
 		called.bearer = access.Bearer(ctx)
 	}
 	if len(called.bearer) > maxBearerBytes {
@@ -383,7 +383,7 @@ func (p *procedure[Q, A]) exchange(
 
 		var reply A
 		if err := readReply(frame, connection.node, &reply, replyFields); err != nil {
-			if connection.shown != r.endpoint.config.Credentials.current.Load() {
+			if connection.credentials != r.endpoint.config.Credentials.current.Load() {
 				// The credentials have been reloaded since this connection was dialled. The node may have rejected the
 				// call because the old certificate is revoked, so make the next call reconnect with the new one.
 				closeConnection(connection.quic)

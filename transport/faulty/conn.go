@@ -78,7 +78,7 @@ func (n *Network) Wrap(socket net.PacketConn) net.PacketConn {
 
 // WriteTo implements net.PacketConn. It reports success even if a fault drops the datagram.
 func (c *conn) WriteTo(data []byte, to net.Addr) (int, error) {
-	lost, delay := c.network.fate(cluster.Outgoing, to)
+	lost, delay := c.network.effectOn(cluster.Outgoing, to)
 	if !lost && delay == 0 {
 		return c.PacketConn.WriteTo(data, to)
 	}
@@ -91,7 +91,7 @@ func (c *conn) WriteTo(data []byte, to net.Addr) (int, error) {
 
 // WriteMsgUDP is like net.UDPConn.WriteMsgUDP. It reports success even if a fault drops the datagram.
 func (c udpConn) WriteMsgUDP(data, control []byte, to *net.UDPAddr) (size, controlSize int, err error) {
-	lost, delay := c.faulty.network.fate(cluster.Outgoing, to)
+	lost, delay := c.faulty.network.effectOn(cluster.Outgoing, to)
 	if !lost && delay == 0 {
 		return c.udpSocket.WriteMsgUDP(data, control, to)
 	}
@@ -124,20 +124,20 @@ func (c *conn) ReadBatch(messages []ipv4.Message, flags int) (int, error) {
 			}
 			return 0, err
 		}
-		if count = c.sift(messages[:count]); count > 0 {
+		if count = c.applyIncomingFaults(messages[:count]); count > 0 {
 			return count, nil
 		}
 	}
 }
 
-// sift applies the faults to messages, which were just received. It drops or delays those that a fault affects, moves
-// the others to the front, and returns their number. It copies the data instead of swapping buffers, because quic-go
-// expects each buffer to stay at its index.
-func (c *conn) sift(messages []ipv4.Message) int {
+// applyIncomingFaults applies the faults to messages, which were just received. It drops or delays those that a fault
+// affects, moves the others to the front, and returns their number. It copies the data instead of swapping buffers,
+// because quic-go expects each buffer to stay at its index.
+func (c *conn) applyIncomingFaults(messages []ipv4.Message) int {
 	kept := 0
 	for i := range messages {
 		m := &messages[i]
-		lost, delay := c.network.fate(cluster.Incoming, m.Addr)
+		lost, delay := c.network.effectOn(cluster.Incoming, m.Addr)
 		switch {
 		case lost:
 		case delay > 0:
