@@ -19,9 +19,9 @@ type fullCluster struct {
 	frontend.Feed
 	frontend.StateSaver
 	frontend.Streamer
-	standingTeller
+	standingSource
 	scheduleReader
-	progressTeller
+	logIndexSource
 	peeker
 	ticketSearcher
 	observable
@@ -32,12 +32,12 @@ type observable interface {
 	Observe(observer func(canWrite bool) []cluster.Problem)
 }
 
-type progressTeller interface {
+type logIndexSource interface {
 	// LogIndex returns about how far the log has come, without asking any node.
 	LogIndex() uint64
 }
 
-type standingTeller interface {
+type standingSource interface {
 	// Standing returns what the front end knows of its cluster without asking any node.
 	Standing() frontend.Standing
 }
@@ -51,9 +51,9 @@ func complete(c frontend.Cluster) *fullCluster {
 		Feed:           ability[frontend.Feed](c),
 		StateSaver:     ability[frontend.StateSaver](c),
 		Streamer:       ability[frontend.Streamer](c),
-		standingTeller: ability[standingTeller](c),
+		standingSource: ability[standingSource](c),
 		scheduleReader: ability[scheduleReader](c),
-		progressTeller: ability[progressTeller](c),
+		logIndexSource: ability[logIndexSource](c),
 		peeker:         ability[peeker](c),
 		ticketSearcher: ability[ticketSearcher](c),
 	}

@@ -73,8 +73,8 @@ func (x *exchange) tenantName() string {
 	if x.by != "" {
 		return x.by
 	}
-	if x.stranger.IsValid() {
-		return x.stranger.String()
+	if x.anonymousFrom.IsValid() {
+		return x.anonymousFrom.String()
 	}
 	host, _, _ := net.SplitHostPort(x.request.RemoteAddr)
 	return host

@@ -20,7 +20,7 @@ type adviser struct {
 }
 
 type adviceSource interface {
-	standingTeller
+	standingSource
 	peeker
 	Browse(ctx context.Context, browse dems.Browse) (frontend.Reply, error)
 }

@@ -53,7 +53,7 @@ func (t *auditTrail) note(x *exchange) {
 	line := []any{"who", who, "role", x.who.Role.String(), "token", x.who.TokenID, "address", x.request.RemoteAddr,
 		"method", x.request.Method, "path", x.loggedPath(), "status", x.status, "code", x.code.String(),
 		"sequence", x.header.Get("Dems-Sequence")}
-	line = append(line, x.asked...)
+	line = append(line, x.auditFields...)
 	if refused {
 		line = append(line, "reason", cmp.Or(access.Reason(x.failure), x.code.Advice()))
 	}

@@ -63,7 +63,7 @@ func (b *backups) backupFor(x *exchange) (backupFunc, error) {
 	if err != nil {
 		return nil, api.Malformed("history must be true or false, not %s.", api.Shown(text))
 	}
-	x.asked = []any{"history", withHistory}
+	x.auditFields = []any{"history", withHistory}
 	if withHistory {
 		return b.cluster.Backup, nil
 	}
@@ -76,7 +76,7 @@ type stream struct{ response *response }
 // Write implements io.Writer.
 func (s stream) Write(data []byte) (int, error) {
 	s.response.output = data
-	err := s.response.sendAndRest()
+	err := s.response.sendAndThrottle()
 	s.response.output = nil
 	return len(data), err
 }

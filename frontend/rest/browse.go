@@ -49,7 +49,7 @@ func (b *browser) browse(ctx context.Context, x *exchange) error {
 		}
 	}
 
-	browse.ShortOnly = api.IsReleasedClient(x.request)
+	browse.ShortOnly = api.IsClientBeforeLevel3(x.request)
 	return b.servePage(ctx, x, browse)
 }
 
@@ -95,7 +95,7 @@ func (x *exchange) isLongFor(page *pages.Page) bool {
 
 func (x *exchange) pageKey() pages.Key {
 	address := x.request.URL
-	return pages.Key{Path: address.Path, Query: address.RawQuery, ShortOnly: api.IsReleasedClient(x.request)}
+	return pages.Key{Path: address.Path, Query: address.RawQuery, ShortOnly: api.IsClientBeforeLevel3(x.request)}
 }
 
 // showPage makes a page the response. A long one needs a slot, as in response.Write.
@@ -128,7 +128,7 @@ func (x *exchange) showPage(page *pages.Page) error {
 // showTagged makes some JSON the response of a public route, unless the client has it already.
 func (x *exchange) showTagged(body []byte, tag []string) {
 	x.header["Etag"] = tag
-	if x.stranger.IsValid() && !api.IsReleasedClient(x.request) {
+	if x.anonymousFrom.IsValid() && !api.IsClientBeforeLevel3(x.request) {
 		// A cache must not answer a caller whose token may be void, nor a page of another origin.
 		x.header.Set("Cache-Control", "public, max-age=1")
 		x.header.Set("Vary", "Authorization, Dems-User, Origin")

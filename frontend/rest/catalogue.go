@@ -23,7 +23,7 @@ type knownCatalogue struct {
 }
 
 type catalogueSource interface {
-	standingTeller
+	standingSource
 	frontend.Cataloguer
 }
 

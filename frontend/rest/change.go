@@ -30,7 +30,7 @@ func (a *administration) upgrade(ctx context.Context, x *exchange) error {
 		}
 		level = cluster.Level(to)
 	}
-	x.asked = []any{"clusterLevel", int(level)} // every line of a log has a level of its own
+	x.auditFields = []any{"clusterLevel", int(level)} // every line of a log has a level of its own
 
 	_, err := a.change(ctx, x, cluster.Change{Kind: cluster.Raise, Level: level})
 	return x.answer(struct {
@@ -42,7 +42,7 @@ func (a *administration) upgrade(ctx context.Context, x *exchange) error {
 // putNode adds a node or gives it another address. It answers before a new node has joined.
 func (a *administration) putNode(ctx context.Context, x *exchange) error {
 	id, address := x.node(), input.Trim(x.body.(*nodeBody).Address)
-	x.asked = []any{"nodeAddress", address[:min(len(address), cluster.MaxNameBytes)]}
+	x.auditFields = []any{"nodeAddress", address[:min(len(address), cluster.MaxNameBytes)]}
 
 	_, err := a.change(ctx, x, cluster.Change{Kind: cluster.PutNode, Node: id, Address: address})
 	x.status = http.StatusAccepted

@@ -52,8 +52,8 @@ func (f *feeds) routes() []route {
 	}
 }
 
-// outlastDeadline clears the server's deadline for the response, which would end a request that waits.
-func (x *exchange) outlastDeadline() {
+// clearWriteDeadline clears the server's deadline for the response, which would end a request that waits.
+func (x *exchange) clearWriteDeadline() {
 	_ = http.NewResponseController(x.writer).SetWriteDeadline(time.Time{})
 }
 
@@ -74,7 +74,7 @@ func (f *feeds) changes(ctx context.Context, x *exchange) error {
 		return err
 	}
 
-	x.outlastDeadline()
+	x.clearWriteDeadline()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(f.running, cancel)()
@@ -185,7 +185,7 @@ func (c *consumer) write(ctx context.Context, change *dems.Change, after string)
 
 		c.x.output = output
 		if c.broken == nil {
-			c.broken = c.x.flushAndRest(ctx)
+			c.broken = c.x.flushAndThrottle(ctx)
 		}
 		return output[:0]
 	}

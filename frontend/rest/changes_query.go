@@ -129,7 +129,7 @@ func (f *feeds) changeFilter(ctx context.Context, x *exchange) (filter dems.Chan
 	if err != nil {
 		return filter, err
 	}
-	if err := x.checkSeat(cities); err != nil {
+	if err := x.checkFilterIDs(cities); err != nil {
 		return filter, err
 	}
 
@@ -159,8 +159,8 @@ func (f *feeds) checkLevel(ctx context.Context, filter *dems.ChangeFilter) error
 	return err
 }
 
-// checkSeat refuses the parameters customerID and eventID as an operation would, with its explanation.
-func (x *exchange) checkSeat(cities dems.Cities) error {
+// checkFilterIDs refuses the parameters customerID and eventID as an operation would, with its explanation.
+func (x *exchange) checkFilterIDs(cities dems.Cities) error {
 	city := cities[0].City.String()
 	_, err := cities.Parse(dems.Request{
 		Op: dems.GetBooking.String(), By: city + "M0000",

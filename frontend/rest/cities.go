@@ -20,7 +20,7 @@ const (
 )
 
 // newNameTimeoutFor returns the timeout for a name that only a cluster with a feature can have added.
-func newNameTimeoutFor(cluster standingTeller, needed feature.Feature) time.Duration {
+func newNameTimeoutFor(cluster standingSource, needed feature.Feature) time.Duration {
 	// A restored cluster seems to be at level 1 for its first moments. While it responds, the read finds that out.
 	if standing := cluster.Standing(); standing.InTouch || feature.Has(standing.Level, needed) {
 		return newNameTimeout
@@ -35,7 +35,7 @@ type knownCities struct {
 }
 
 type citySource interface {
-	standingTeller
+	standingSource
 	Cities(ctx context.Context) (dems.Cities, bool)
 	FreshCities(ctx context.Context) (dems.Cities, error)
 }
@@ -74,8 +74,8 @@ func (k *knownCities) complete(ctx context.Context, known dems.Cities, wanted ..
 			"added recently. Check the city, or retry.")
 }
 
-// atHand returns the cities that the front end knows now, and whether it knows any. It does not wait.
-func (k *knownCities) atHand(ctx context.Context) (dems.Cities, bool) {
+// withoutWaiting returns the cities that the front end knows now, and whether it knows any. It does not wait.
+func (k *knownCities) withoutWaiting(ctx context.Context) (dems.Cities, bool) {
 	now, cancel := context.WithCancel(ctx)
 	cancel()
 	return k.cluster.Cities(now)
@@ -83,7 +83,7 @@ func (k *knownCities) atHand(ctx context.Context) (dems.Cities, bool) {
 
 // learn asks the nodes for their cities if a well-formed one is missing. It does nothing while none is known.
 func (k *knownCities) learn(ctx context.Context, wanted dems.City) error {
-	cities, known := k.atHand(ctx) // no token is refused for its city while none is known
+	cities, known := k.withoutWaiting(ctx) // no token is refused for its city while none is known
 	if !known {
 		return nil
 	}

@@ -62,7 +62,7 @@ func (a *administration) putCity(ctx context.Context, x *exchange) error {
 func (x *exchange) cityChange() (cluster.Change, error) {
 	body := x.body.(*cityBody)
 	name := strings.Join(strings.FieldsFunc(input.Trim(body.Name), isBlank), " ")
-	x.asked = []any{"cityName", name[:min(len(name), dems.MaxCityNameBytes)]}
+	x.auditFields = []any{"cityName", name[:min(len(name), dems.MaxCityNameBytes)]}
 
 	code, ok := dems.ParseCity(x.variables["city"])
 	if !ok {
@@ -80,7 +80,7 @@ func (x *exchange) cityChange() (cluster.Change, error) {
 		return cluster.Change{}, api.Malformed(
 			"%s is not a known time zone. Use a name from the tz database, such as America/Vancouver.", api.Shown(*body.Zone))
 	}
-	x.asked = append(x.asked, "zone", change.Zone)
+	x.auditFields = append(x.auditFields, "zone", change.Zone)
 	return change, nil
 }
 

@@ -12,12 +12,12 @@ import (
 
 // administration serves the requests with which operators change the cluster.
 type administration struct {
-	cluster   operated
+	cluster   adminCluster
 	catalogue *knownCatalogue
 	now       func() time.Time
 }
 
-type operated interface {
+type adminCluster interface {
 	Status(ctx context.Context) cluster.Status
 	Transfer(ctx context.Context, to cluster.NodeID) error
 	Replace(ctx context.Context, id cluster.NodeID) error
@@ -82,7 +82,7 @@ func (a *administration) inject(ctx context.Context, x *exchange) error {
 	case !cluster.ValidName(string(body.Node)):
 		return noSuchNode(body.Node)
 	}
-	x.asked = []any{"node", body.Node, "fault", fault.Kind.String()}
+	x.auditFields = []any{"node", body.Node, "fault", fault.Kind.String()}
 	return x.answer(struct {
 		Outcome string `json:"outcome"`
 		cluster.FaultBody

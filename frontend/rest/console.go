@@ -26,13 +26,13 @@ func (c *consoleFiles) routes() []route {
 		{method: http.MethodGet, path: "/", may: everybody, console: true, serve: c.serve},
 		{method: http.MethodGet, path: "/console/{file}", may: everybody, console: true, serve: c.serve},
 		{method: http.MethodGet, path: "/console/{folder}/{file}", may: everybody, console: true, serve: c.serve},
-		{method: http.MethodGet, path: "/embed/{file}", may: everybody, console: true, serve: c.lend},
-		{method: http.MethodGet, path: "/embed/{folder}/{file}", may: everybody, console: true, serve: c.lend},
+		{method: http.MethodGet, path: "/embed/{file}", may: everybody, console: true, serve: c.serveEmbedded},
+		{method: http.MethodGet, path: "/embed/{folder}/{file}", may: everybody, console: true, serve: c.serveEmbedded},
 	}
 }
 
-// lend serves a module to a page of any origin, so that <dems-hall> can say if that origin may not read events.
-func (c *consoleFiles) lend(_ context.Context, x *exchange) error {
+// serveEmbedded serves a module to a page of any origin, so that <dems-hall> can say if that origin may not read events.
+func (c *consoleFiles) serveEmbedded(_ context.Context, x *exchange) error {
 	name := fileName(x)
 	if !strings.HasSuffix(name, ".js") {
 		return &dems.Error{Code: dems.NotFound}

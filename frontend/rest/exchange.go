@@ -25,21 +25,21 @@ var jsonTypes, noStore = []string{jsonType}, []string{"no-store"}
 // exchange is one request and the response to it. One goroutine uses it.
 type exchange struct {
 	response
-	request   *http.Request
-	id        [1]string // the value of the header X-Request-Id
-	start     time.Time
-	route     *route            // nil: none matched
-	variables map[string]string // of its path
-	token     string            // "" while authentication is off; must not get into any log
-	who       access.Identity
-	by        string       // the subject of who or, while authentication is off, the header Dems-User, unchecked
-	stranger  netip.Prefix // the address of a request that publicAccess covers
-	body      any          // nil where the route takes no body
-	isRead    bool         // the body has been read to its end
-	query     url.Values   // of the parameters that the route has
-	outlasted string       // the query of the page of plans that it has waited for
-	failure   error        // why the request failed, for the audit trail and the alarm; may be nil
-	asked     []any        // what a change asks for beyond its path, as keys and values for the audit trail
+	request       *http.Request
+	id            [1]string // the value of the header X-Request-Id
+	start         time.Time
+	route         *route            // nil: none matched
+	variables     map[string]string // of its path
+	token         string            // "" while authentication is off; must not get into any log
+	who           access.Identity
+	by            string       // the subject of who or, while authentication is off, the header Dems-User, unchecked
+	anonymousFrom netip.Prefix // the address of a request that publicAccess covers
+	body          any          // nil where the route takes no body
+	isRead        bool         // the body has been read to its end
+	query         url.Values   // of the parameters that the route has
+	awaitedQuery  string       // the query of the page of plans that it has waited for
+	failure       error        // why the request failed, for the audit trail and the alarm; may be nil
+	auditFields   []any        // what a change asks for beyond its path, as keys and values for the audit trail
 
 	// These are for countOutcome.
 	isCounted  bool            // each line of the response has been counted
@@ -54,7 +54,7 @@ func (x *exchange) read() (err error) {
 		return err
 	}
 	if x.route.op == dems.PutPlan {
-		if err := api.CheckPlanner(x.by); err != nil {
+		if err := api.CheckPlanUploader(x.by); err != nil {
 			return err
 		}
 	}

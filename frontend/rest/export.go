@@ -18,10 +18,10 @@ func (f *feeds) export(ctx context.Context, x *exchange) error {
 		return err
 	}
 	if city := filter.City.String(); city != "" {
-		x.asked = []any{"city", city}
+		x.auditFields = []any{"city", city}
 	}
 
-	x.outlastDeadline()
+	x.clearWriteDeadline()
 	lines, err := f.readableExport(ctx, x, filter.City)
 	if err != nil {
 		return err
@@ -46,7 +46,7 @@ func (f *feeds) export(ctx context.Context, x *exchange) error {
 
 func (x *exchange) describeExport(export *frontend.Export) {
 	x.header.Set("Content-Type", api.LinesType)
-	x.stateLength(export.Bytes)
+	x.setLength(export.Bytes)
 	x.header.Set("Dems-Cluster", export.Cluster.String())
 	x.describePosition(export.Position, export.Check)
 	x.describe(&frontend.Reply{Sequence: export.Position.Index, Agreeing: export.Agreeing, Asked: export.Asked})

@@ -34,7 +34,7 @@ const checksPeriod = 100 * time.Millisecond
 // monitoring serves readiness and metrics. All who ask share the last results of the checks, because the
 // checks ask every node, and anybody may ask for them.
 type monitoring struct {
-	cluster  checked
+	cluster  readinessSource
 	registry *prometheus.Registry
 	deadline time.Duration
 
@@ -43,8 +43,8 @@ type monitoring struct {
 	results []frontend.Check
 }
 
-type checked interface {
-	standingTeller
+type readinessSource interface {
+	standingSource
 	Checks(ctx context.Context) []frontend.Check
 }
 

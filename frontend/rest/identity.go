@@ -88,7 +88,7 @@ func (a *authenticator) verify(x *exchange) (err error) {
 	})
 
 	if dems.CodeOf(err) == dems.Unauthenticated && people.has(x.who.Role) {
-		return a.verifyNewcomer(x)
+		return a.verifyWithFreshCities(x)
 	}
 	return err
 }
@@ -129,7 +129,7 @@ func (a *authenticator) identity(ctx context.Context, x *exchange) error {
 	case a.check == nil:
 		return x.encode(identityBody{Authentication: "off", Faults: a.faults, PublicEvents: a.publicEvents, venue: a.venue})
 	case x.request.Header["Authorization"] == nil:
-		return x.encode(a.stranger(ctx))
+		return x.encode(a.anonymousIdentity(ctx))
 	}
 	if err := a.identify(x); err != nil {
 		return err
@@ -143,11 +143,11 @@ func (a *authenticator) identity(ctx context.Context, x *exchange) error {
 	return x.encode(body)
 }
 
-// stranger returns the identity of a caller without a token. It asks no node, because its rate is not bounded.
-func (a *authenticator) stranger(ctx context.Context) identityBody {
+// anonymousIdentity returns the identity of a caller without a token. It asks no node, because its rate is not bounded.
+func (a *authenticator) anonymousIdentity(ctx context.Context) identityBody {
 	body := identityBody{Authentication: "token", SignIns: a.signIns(), PublicEvents: a.publicEvents, venue: a.venue}
 	if a.publicEvents {
-		body.Cities, _ = a.cities.atHand(ctx)
+		body.Cities, _ = a.cities.withoutWaiting(ctx)
 	}
 	return body
 }
@@ -166,9 +166,9 @@ func (r roles) String() string {
 	return strings.Join(names, " or ")
 }
 
-// verifyNewcomer checks a user's refused token again, because its city may be new. A read succeeds
+// verifyWithFreshCities checks a user's refused token again, because its city may be new. A read succeeds
 // only when the front end knows the topology of the answers, so the verifier has their cities then.
-func (a *authenticator) verifyNewcomer(x *exchange) error {
+func (a *authenticator) verifyWithFreshCities(x *exchange) error {
 	if err := a.cities.learn(x.request.Context(), x.who.User.City); err != nil {
 		return err
 	}

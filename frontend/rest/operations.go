@@ -100,7 +100,7 @@ func (o *operations) reply(ctx context.Context, x *exchange, command *dems.Comma
 		x.problem(o.adviser.AdviceFor(ctx, command, &refusal), &refusal)
 		return nil
 	}
-	if api.IsReleasedClient(x.request) {
+	if api.IsClientBeforeLevel3(x.request) {
 		if err := api.Shorten(command, result); err != nil {
 			return err
 		}
@@ -153,7 +153,7 @@ func (o *operations) showEvent(x *exchange, result *dems.Result) error {
 		body = api.WithoutInside(body)
 	}
 	if result.Event.CapacityFollows && api.IsClientBeforeLevel6(x.request) {
-		body = api.AllStated(body)
+		body = api.BlankCapacityFollows(body)
 	}
 	x.showShared(body)
 	return nil

@@ -70,9 +70,9 @@ func TestEveryRouteThatFailsRaisesTheAlarm(t *testing.T) {
 				}
 
 				time.Sleep(14 * time.Minute)
-				h.trouble.look(t.Context())
+				h.trouble.assess(t.Context())
 				time.Sleep(time.Minute)
-				if _, isRaised := h.trouble.look(t.Context()); isRaised {
+				if _, isRaised := h.trouble.assess(t.Context()); isRaised {
 					t.Errorf("%s: the alarm has not cleared", name)
 				}
 			})

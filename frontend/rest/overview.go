@@ -19,7 +19,7 @@ type overview struct {
 }
 
 type reporter interface {
-	standingTeller
+	standingSource
 	Registry(ctx context.Context) (cluster.Registry, error)
 	Status(ctx context.Context) cluster.Status
 	Incidents(ctx context.Context, from uint64) ([]cluster.Incident, error)
@@ -104,7 +104,7 @@ func (o *overview) cityLog(ctx context.Context, x *exchange) error {
 	x.header.Set("Content-Type", api.LinesType)
 	x.header.Set("Dems-Log-First", strconv.FormatUint(page.First, 10))
 	x.header.Set("Dems-Log-Total", strconv.FormatUint(page.Total, 10))
-	x.stateLength(int64(len(page.Records)))
+	x.setLength(int64(len(page.Records)))
 	x.output = append(x.output, page.Records...)
 	return nil
 }

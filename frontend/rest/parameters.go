@@ -144,7 +144,7 @@ func (x *exchange) checkConditions() error {
 	}
 
 	for _, name := range writeConditions {
-		if x.request.Header[name] != nil && !x.route.judges(name) {
+		if x.request.Header[name] != nil && !x.route.acceptsCondition(name) {
 			return api.Malformed("This request cannot be made conditional with %s, so nothing was done. "+
 				"Only PUT and DELETE requests for an event or an order accept If-Match and If-None-Match. "+
 				"In a batch, use ifMatch and ifNoneMatch instead.", name)
@@ -153,8 +153,8 @@ func (x *exchange) checkConditions() error {
 	return nil
 }
 
-// judges reports whether a conditional header is a parameter of the route.
-func (r *route) judges(header string) bool {
+// acceptsCondition reports whether a conditional header is a parameter of the route.
+func (r *route) acceptsCondition(header string) bool {
 	for p := range r.op.Places().Header.All() {
 		if preconditionHeaders[p] == header {
 			return true

@@ -43,14 +43,14 @@ func (p *publicAccess) covers(x *exchange) bool {
 // ask for the same pages, which they share. So only different questions count towards the lower limit.
 func (p *publicAccess) enter(x *exchange) error {
 	var isForwarded bool
-	x.stranger, isForwarded = p.networkOf(x.request)
-	ctx, name, address := x.request.Context(), x.stranger.String(), x.request.URL
+	x.anonymousFrom, isForwarded = p.networkOf(x.request)
+	ctx, name, address := x.request.Context(), x.anonymousFrom.String(), x.request.URL
 	err := p.gate.CountNew(ctx, admission.PublicRate, name, [2]string{address.Path, address.RawQuery})
 	if err == nil {
 		err = p.gate.Count(ctx, admission.PublicPolls, name)
 	}
 	if err != nil && !isForwarded {
-		p.warnOfProxy(x.stranger)
+		p.warnOfProxy(x.anonymousFrom)
 	}
 	return err
 }

@@ -19,8 +19,8 @@ type recentRoute struct {
 
 var pathSeed = maphash.MakeSeed()
 
-// placeOf returns where the route of a request is kept, or nil unless it is a GET whose path has no special escapes.
-func (r *recentRoutes) placeOf(request *http.Request) *atomic.Pointer[recentRoute] {
+// entryFor returns where the route of a request is kept, or nil unless it is a GET whose path has no special escapes.
+func (r *recentRoutes) entryFor(request *http.Request) *atomic.Pointer[recentRoute] {
 	if request.Method != http.MethodGet || request.URL.RawPath != "" {
 		return nil
 	}
@@ -29,12 +29,12 @@ func (r *recentRoutes) placeOf(request *http.Request) *atomic.Pointer[recentRout
 
 // find gives a request its route and variables, and reports whether they were kept.
 func (r *recentRoutes) find(x *exchange) bool {
-	place := r.placeOf(x.request)
-	if place == nil {
+	entry := r.entryFor(x.request)
+	if entry == nil {
 		return false
 	}
 
-	kept := place.Load()
+	kept := entry.Load()
 	if kept == nil || kept.path != x.request.URL.Path {
 		return false
 	}
@@ -44,7 +44,7 @@ func (r *recentRoutes) find(x *exchange) bool {
 
 // keep remembers the route and the variables of a request.
 func (r *recentRoutes) keep(x *exchange) {
-	if place := r.placeOf(x.request); place != nil {
-		place.Store(&recentRoute{path: x.request.URL.Path, route: x.route, variables: x.variables})
+	if entry := r.entryFor(x.request); entry != nil {
+		entry.Store(&recentRoute{path: x.request.URL.Path, route: x.route, variables: x.variables})
 	}
 }

@@ -16,7 +16,7 @@ import (
 
 // checkReadable refuses a page with a change that the consumer's client cannot parse.
 func (c *consumer) checkReadable(page *frontend.ChangePage) error {
-	if page.Count == 0 || !api.IsReleasedClient(c.x.request) {
+	if page.Count == 0 || !api.IsClientBeforeLevel3(c.x.request) {
 		return nil
 	}
 
@@ -43,15 +43,15 @@ func (f *feeds) readableExport(ctx context.Context, x *exchange, city dems.City)
 		err     error
 	)
 	if api.IsClientBeforeLevel6(x.request) {
-		lines.to = api.StatedLines{To: lines.to}
+		lines.to = api.CapacityFollowsBlanker{To: lines.to}
 	}
 
 	switch {
-	case api.IsReleasedClient(x.request):
+	case api.IsClientBeforeLevel3(x.request):
 		lines.check = checkShortLines
 		mayFail, err = f.catalogue.mayHaveOwnNames(timely)
 	case api.IsLevel3Client(x.request):
-		lines.check = api.CheckBriefLines
+		lines.check = api.CheckLevel3LineLengths
 		mayFail = feature.Has(f.catalogue.cluster.Standing().Level, feature.Seating)
 	default:
 		return lines.to, nil

@@ -43,9 +43,9 @@ func (r *response) showShared(body []byte) {
 	r.header["Content-Type"], r.output = jsonTypes, slices.Clip(body)
 }
 
-// stateLength says how long a body of lines is. Proxies may drop Content-Length, and end an answer that broke off
+// setLength says how long a body of lines is. Proxies may drop Content-Length, and end an answer that broke off
 // as if it were whole. They pass Dems-Length on.
-func (r *response) stateLength(bytes int64) {
+func (r *response) setLength(bytes int64) {
 	length := strconv.FormatInt(bytes, 10)
 	r.header.Set("Content-Length", length)
 	r.header.Set("Dems-Length", length)
@@ -68,11 +68,11 @@ func (r *response) Write(data []byte) (int, error) {
 			return 0, err
 		}
 	}
-	return len(data), r.sendAndRest()
+	return len(data), r.sendAndThrottle()
 }
 
-// sendAndRest is send for an answer that goes on. It returns when the caller has rested.
-func (r *response) sendAndRest() error {
+// sendAndThrottle is send for an answer that goes on. It returns when the caller has rested.
+func (r *response) sendAndThrottle() error {
 	if err := r.send(); err != nil {
 		return err
 	}
@@ -88,15 +88,15 @@ func (r *response) send() error {
 	}
 	for piece := range slices.Chunk(r.output, api.PieceBytes) {
 		if err := r.sendPiece(piece); err != nil {
-			return unread(err)
+			return wrapWriteError(err)
 		}
 	}
 	r.output = r.output[:0]
 	return nil
 }
 
-// unread explains err, the result of writing to the client. It returns nil if err is nil.
-func unread(err error) error {
+// wrapWriteError explains err, the result of writing to the client. It returns nil if err is nil.
+func wrapWriteError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -119,8 +119,8 @@ func (r *response) sendPiece(piece []byte) error {
 // flush sends what has been written so far to a client that waits for more.
 func (r *response) flush() error { return r.flushUntil(context.Background()) }
 
-// flushAndRest is flushUntil for an answer that goes on. It returns when the caller has rested.
-func (r *response) flushAndRest(ctx context.Context) error {
+// flushAndThrottle is flushUntil for an answer that goes on. It returns when the caller has rested.
+func (r *response) flushAndThrottle(ctx context.Context) error {
 	err := r.flushUntil(ctx)
 	_ = r.pass.Resume(ctx) // if ctx has ended, the next page or flush fails
 	return err
@@ -141,7 +141,7 @@ func (r *response) flushUntil(ctx context.Context) error {
 
 	err := r.send()
 	if err == nil {
-		err = unread(connection.Flush())
+		err = wrapWriteError(connection.Flush())
 	}
 
 	if !stop() {

@@ -25,7 +25,7 @@ func (a *administration) revoke(ctx context.Context, x *exchange) error {
 			"monitor/prometheus, frontend/fe2 or node/n4. A name can have up to 64 ASCII letters (no accents), digits, dots, " +
 			"hyphens, underscores and @ signs.")
 	}
-	x.asked = []any{"subject", subject}
+	x.auditFields = []any{"subject", subject}
 
 	now := a.now().UTC()
 	revocation := cluster.Revocation{Subject: subject, Before: now.Add(time.Millisecond - 1).Truncate(time.Millisecond)}

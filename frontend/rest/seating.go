@@ -43,8 +43,8 @@ func (b *browser) places(ctx context.Context, x *exchange) error {
 // awaitNewPlans waits until the page that is held has had its time. That comes before the request takes a place, so all
 // visitors behind one address wait together, and share the next page.
 func (b *browser) awaitNewPlans(x *exchange) (isServed bool, err error) {
-	x.outlasted = x.request.URL.RawQuery
-	return false, b.pages.Outlast(x.request.Context(), x.pageKey())
+	x.awaitedQuery = x.request.URL.RawQuery
+	return false, b.pages.AwaitExpiry(x.request.Context(), x.pageKey())
 }
 
 // plans serves a plan, or a list of plans. It shows every change that was acknowledged before the request.
@@ -71,8 +71,8 @@ func (b *browser) plans(ctx context.Context, x *exchange) error {
 	if err := x.readExpand(); err != nil {
 		return err
 	}
-	if x.request.URL.RawQuery != x.outlasted { // expand had another spelling
-		if err := b.pages.Outlast(ctx, x.pageKey()); err != nil {
+	if x.request.URL.RawQuery != x.awaitedQuery { // expand had another spelling
+		if err := b.pages.AwaitExpiry(ctx, x.pageKey()); err != nil {
 			return err
 		}
 	}

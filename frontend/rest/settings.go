@@ -71,15 +71,15 @@ func (c *catalogueRoutes) putSettings(ctx context.Context, x *exchange) error {
 
 	switch limit := change.Settings.MonthlyLimit; {
 	case limit != nil:
-		x.asked = []any{"monthlyLimit", *limit}
+		x.auditFields = []any{"monthlyLimit", *limit}
 	case !change.KeepsLimit:
-		x.asked = []any{"monthlyLimit", "none"}
+		x.auditFields = []any{"monthlyLimit", "none"}
 	}
 	if change.Settings.CloseWhenOver != nil {
-		x.asked = append(x.asked, "closeWhenOver", *change.Settings.CloseWhenOver)
+		x.auditFields = append(x.auditFields, "closeWhenOver", *change.Settings.CloseWhenOver)
 	}
 	if change.Settings.CloseAtEnd != nil {
-		x.asked = append(x.asked, "closeAtEnd", *change.Settings.CloseAtEnd)
+		x.auditFields = append(x.auditFields, "closeAtEnd", *change.Settings.CloseAtEnd)
 	}
 
 	if _, err := c.admin.change(ctx, x, change); err != nil {

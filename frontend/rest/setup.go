@@ -55,7 +55,7 @@ func newSetupTags(source frontend.Cluster, catalogue *knownCatalogue) *setupTags
 // wantsSetup reports whether a request asks for the header. Anonymous requests never get it, because a proxy may cache
 // their responses, and keeps the old headers when it revalidates them.
 func (x *exchange) wantsSetup() bool {
-	return !x.stranger.IsValid() && slices.Contains(x.request.Header["Prefer"], "setup")
+	return !x.anonymousFrom.IsValid() && slices.Contains(x.request.Header["Prefer"], "setup")
 }
 
 // recent returns the header's value if that needs no read, and else nil.

@@ -33,7 +33,7 @@ func (a *administration) historyRoutes() []route {
 // trim drops the history before a time on all nodes.
 func (a *administration) trim(ctx context.Context, x *exchange) error {
 	text := input.Trim(x.body.(*trimBody).Before)
-	x.asked = []any{"before", text[:min(len(text), cluster.MaxNameBytes)]}
+	x.auditFields = []any{"before", text[:min(len(text), cluster.MaxNameBytes)]}
 
 	before, err := trimTime(text, a.now())
 	if err != nil {

@@ -57,8 +57,8 @@ func newTroubleWatch(status func(ctx context.Context) cluster.Status, config Con
 	return w
 }
 
-// look returns the sentence and the alarm, which all callers share.
-func (w *troubleWatch) look(ctx context.Context) (sentence string, isRaised bool) {
+// assess returns the sentence and the alarm, which all callers share.
+func (w *troubleWatch) assess(ctx context.Context) (sentence string, isRaised bool) {
 	w.turn <- struct{}{}
 	defer func() { <-w.turn }()
 
@@ -112,19 +112,19 @@ func (w *troubleWatch) log(status cluster.Status) {
 // the requests count.
 func (h *Handler) Watch(ctx context.Context) {
 	for wait.For(ctx, watchInterval) {
-		h.trouble.look(ctx)
+		h.trouble.assess(ctx)
 	}
 }
 
 func (w *troubleWatch) serveSentence(ctx context.Context, x *exchange) error {
-	sentence, _ := w.look(ctx)
+	sentence, _ := w.assess(ctx)
 	return x.encode(map[string]string{"trouble": sentence})
 }
 
 // serveAlarm says whether somebody has to be called. It needs no token, so it says nothing else.
 func (w *troubleWatch) serveAlarm(ctx context.Context, x *exchange) error {
 	answer := "ok"
-	if _, isRaised := w.look(ctx); isRaised {
+	if _, isRaised := w.assess(ctx); isRaised {
 		answer, x.status = "trouble", http.StatusServiceUnavailable
 		x.header.Set("Retry-After", retryAfterSeconds)
 	}

@@ -32,7 +32,7 @@ func New(logIndex func() uint64) *Gate {
 	g.bulk = newPacer(g.writes.isBusy)
 	for limit := range Limits {
 		g.refusals[limit].row = &Limits[limit]
-		g.quotas[limit] = quota{row: &Limits[limit], all: newRoom(Limits[limit].All), shares: map[string]*share{}}
+		g.quotas[limit] = quota{row: &Limits[limit], all: newSemaphore(Limits[limit].All), shares: map[string]*share{}}
 	}
 	return g
 }

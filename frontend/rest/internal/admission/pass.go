@@ -14,7 +14,7 @@ type Pass struct {
 	isLine bool
 	slot   Limit // that a large answer needs
 	held   [limitCount]*share
-	turn   room // nil unless it has its caller's turn
+	turn   semaphore // nil unless it has its caller's turn
 
 	long, bulk work
 }
@@ -32,7 +32,7 @@ func (p *Pass) Enter(ctx context.Context, limits ...Limit) (err error) {
 	for _, limit := range limits {
 		row := &Limits[limit]
 		if row.replaces != nil {
-			p.give(row.replaces...)
+			p.release(row.replaces...)
 			p.slot = none
 		}
 
@@ -67,7 +67,7 @@ func (p *Pass) During(ctx context.Context, limit Limit, work func() error) error
 	if err := p.take(ctx, limit, nil); err != nil {
 		return err
 	}
-	defer p.give(limit)
+	defer p.release(limit)
 	return work()
 }
 
@@ -75,7 +75,7 @@ func (p *Pass) During(ctx context.Context, limit Limit, work func() error) error
 func (p *Pass) Close() {
 	p.Pause() // the charge comes first, so that the caller's next long work rests
 	for limit := range limitCount {
-		p.give(limit)
+		p.release(limit)
 	}
 }
 
@@ -84,11 +84,11 @@ func (p *Pass) take(ctx context.Context, limit Limit, ready func(*share) error) 
 	return err
 }
 
-func (p *Pass) give(limits ...Limit) {
+func (p *Pass) release(limits ...Limit) {
 	for _, limit := range limits {
 		if s := p.held[limit]; s != nil {
 			p.held[limit] = nil
-			p.gate.quotas[limit].give(p.who, s)
+			p.gate.quotas[limit].release(p.who, s)
 		}
 	}
 }
@@ -109,7 +109,7 @@ func (p *Pass) takeSlot(ctx context.Context, ready func(*share) error) error {
 // beginLong takes a slot and begins long work. The requests of a caller take turns until their answers begin, so its
 // work comes in short bursts. While the caller rests, the slot is left to others.
 func (p *Pass) beginLong(ctx context.Context) error {
-	p.give(Served) // it has little memory yet, and may wait long
+	p.release(Served) // it has little memory yet, and may wait long
 	awaitTurn := func(s *share) {
 		if p.turn == nil && s.turn.enter(ctx, maxCharge) { // it does not wait for a request that is stuck
 			p.turn = s.turn

@@ -11,25 +11,25 @@ import (
 // maxCounted is how many callers a rate serves in a second. It bounds the memory for counting.
 const maxCounted = 1 << 16
 
-// room holds one for each request that is in it. A nil room has no bound.
-type room chan struct{}
+// semaphore holds one for each request that is in it. A nil room has no bound.
+type semaphore chan struct{}
 
-func newRoom(size int) room {
+func newSemaphore(size int) semaphore {
 	if size == 0 {
 		return nil
 	}
-	return make(room, size)
+	return make(semaphore, size)
 }
 
 // enter reports whether there was space in time. Requests enter in the order of their arrival.
-func (r room) enter(ctx context.Context, patience time.Duration) bool {
+func (s semaphore) enter(ctx context.Context, patience time.Duration) bool {
 	select {
-	case r <- struct{}{}: // the usual case needs no timer
+	case s <- struct{}{}: // the usual case needs no timer
 		return true
 	default:
 	}
-	if r == nil || patience == 0 {
-		return r == nil
+	if s == nil || patience == 0 {
+		return s == nil
 	}
 
 	var timeout <-chan time.Time
@@ -37,7 +37,7 @@ func (r room) enter(ctx context.Context, patience time.Duration) bool {
 		timeout = time.After(patience)
 	}
 	select {
-	case r <- struct{}{}:
+	case s <- struct{}{}:
 		return true
 	case <-timeout:
 	case <-ctx.Done():
@@ -45,16 +45,16 @@ func (r room) enter(ctx context.Context, patience time.Duration) bool {
 	return false
 }
 
-func (r room) leave() {
-	if r != nil {
-		<-r
+func (s semaphore) leave() {
+	if s != nil {
+		<-s
 	}
 }
 
 // quota enforces one Row.
 type quota struct {
 	row     *Row
-	all     room
+	all     semaphore
 	waiting atomic.Int32 // for all
 
 	mu     sync.Mutex
@@ -66,20 +66,20 @@ type quota struct {
 
 // share is what one caller has of a quota.
 type share struct {
-	own      room
-	turn     room         // of slots: for the one request whose long answer has not begun
+	own      semaphore
+	turn     semaphore    // of slots: for the one request whose long answer has not begun
 	waiting  atomic.Int32 // for anything in take
 	requests int          // that hold or wait; quota.mu guards it
 }
 
 // take waits for room in the caller's share, then for ready, which may be nil, and then for room among all.
 func (q *quota) take(ctx context.Context, who Caller, ready func(*share) error) (*share, error) {
-	s := q.join(who)
+	s := q.register(who)
 	s.waiting.Add(1)
 	defer s.waiting.Add(-1)
 
 	if !s.own.enter(ctx, q.row.Patience) {
-		q.part(who, s)
+		q.unregister(who, s)
 		return nil, q.row.refusal(ofCaller, cap(s.own))
 	}
 
@@ -92,7 +92,7 @@ func (q *quota) take(ctx context.Context, who Caller, ready func(*share) error) 
 	}
 	if err != nil {
 		s.own.leave()
-		q.part(who, s)
+		q.unregister(who, s)
 		return nil, err
 	}
 	return s, nil
@@ -115,15 +115,15 @@ func (q *quota) enterAll(ctx context.Context, who Caller) error {
 	return q.row.refusal(ofAll, most)
 }
 
-// give gives back what take has returned.
-func (q *quota) give(who Caller, s *share) {
+// release gives back what take has returned.
+func (q *quota) release(who Caller, s *share) {
 	q.all.leave()
 	s.own.leave()
-	q.part(who, s)
+	q.unregister(who, s)
 }
 
-// join returns the share of a caller, which is kept until each request has parted.
-func (q *quota) join(who Caller) *share {
+// register returns the share of a caller, which is kept until each request has parted.
+func (q *quota) register(who Caller) *share {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
@@ -133,9 +133,9 @@ func (q *quota) join(who Caller) *share {
 		if who.IsShop {
 			size = max(size, q.row.Shop)
 		}
-		s = &share{own: newRoom(size)}
+		s = &share{own: newSemaphore(size)}
 		if q.row.isSlot {
-			s.turn = newRoom(1)
+			s.turn = newSemaphore(1)
 		}
 		q.shares[who.Name] = s
 	}
@@ -143,7 +143,7 @@ func (q *quota) join(who Caller) *share {
 	return s
 }
 
-func (q *quota) part(who Caller, s *share) {
+func (q *quota) unregister(who Caller, s *share) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 

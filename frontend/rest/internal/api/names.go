@@ -34,7 +34,7 @@ func Parse(ctx context.Context, known *dems.Catalogue, names Names, request *dem
 		command, err = parseKnown(known, request)
 	}
 
-	if err != nil && hingesOnTypes(known, request, err) {
+	if err != nil && dependsOnTypes(known, request, err) {
 		if err := learnTypes(ctx, known, names); err != nil {
 			return dems.Command{}, err
 		}
@@ -67,8 +67,8 @@ func parseKnown(known *dems.Catalogue, request *dems.Request) (dems.Command, err
 	return known.Parse(*request)
 }
 
-// hingesOnTypes reports whether a request would not get its refusal if the cluster had more types.
-func hingesOnTypes(known *dems.Catalogue, request *dems.Request, refusal error) bool {
+// dependsOnTypes reports whether a request would not get its refusal if the cluster had more types.
+func dependsOnTypes(known *dems.Catalogue, request *dems.Request, refusal error) bool {
 	lenient := dems.Catalogue{Cities: known.Cities, AnyType: true}
 	_, err := lenient.Parse(*request)
 	return err == nil || err.Error() != refusal.Error()

@@ -16,8 +16,8 @@ import (
 // operation or a reason of level 3. They skip the members seats and orderID, so they would take several seats for
 // one. This file calls a value short if it has none of these.
 
-// IsReleasedClient reports whether a request is from such a client. Later ones add their version to their name.
-func IsReleasedClient(request *http.Request) bool {
+// IsClientBeforeLevel3 reports whether a request is from such a client. Later ones add their version to their name.
+func IsClientBeforeLevel3(request *http.Request) bool {
 	agent := request.Header["User-Agent"]
 	return len(agent) == 1 && agent[0] == "dems-client"
 }
@@ -134,13 +134,13 @@ func WithoutInside(answer []byte) []byte {
 	return slices.Concat(answer[:at], bytes.TrimLeft(answer[at+len(member):], "0123456789"))
 }
 
-// maxBriefLineBytes is the longest line of an export that it does not take for damage. Only places make longer ones.
-const maxBriefLineBytes = 64 << 10
+// maxLevel3LineBytes is the longest line of an export that it does not take for damage. Only places make longer ones.
+const maxLevel3LineBytes = 64 << 10
 
-// CheckBriefLines refuses some whole lines of an export if one is too long for that client.
-func CheckBriefLines(lines []byte) error {
+// CheckLevel3LineLengths refuses some whole lines of an export if one is too long for that client.
+func CheckLevel3LineLengths(lines []byte) error {
 	for line := range bytes.Lines(lines) {
-		if len(line) > maxBriefLineBytes {
+		if len(line) > maxLevel3LineBytes {
 			return dems.Errorf(dems.UpgradeRequired, "This client is too old to read the export, which contains a seating plan "+
 				"or a list of seats larger than 64 KiB. Use version 0.4.0 or later of the Go client or demsctl.")
 		}

@@ -13,13 +13,15 @@ func IsClientBeforeLevel6(request *http.Request) bool {
 	return IsLevel3Client(request) || agent == "dems-client/0.4.0" || agent == "dems-client/0.5.0"
 }
 
-// AllStated returns JSON with spaces in place of each member capacityFollows. So an export keeps its announced length.
-func AllStated(text []byte) []byte {
+// BlankCapacityFollows returns JSON with spaces in place of each member capacityFollows. So an export keeps its announced length.
+func BlankCapacityFollows(text []byte) []byte {
 	member := []byte(`,"capacityFollows":true`)
 	return bytes.ReplaceAll(text, member, bytes.Repeat([]byte{' '}, len(member)))
 }
 
-// StatedLines applies AllStated to the whole lines of an export.
-type StatedLines struct{ To io.Writer }
+// CapacityFollowsBlanker applies BlankCapacityFollows to the whole lines of an export.
+type CapacityFollowsBlanker struct{ To io.Writer }
 
-func (s StatedLines) Write(lines []byte) (int, error) { return s.To.Write(AllStated(lines)) }
+func (s CapacityFollowsBlanker) Write(lines []byte) (int, error) {
+	return s.To.Write(BlankCapacityFollows(lines))
+}

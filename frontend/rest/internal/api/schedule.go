@@ -38,7 +38,7 @@ func WriteSchedule(w io.Writer, buffer []byte, result *dems.Result) error {
 		}
 	}
 
-	dst, err := appendClaims(append(dst, ']'), result)
+	dst, err := appendHoldsAndWaits(append(dst, ']'), result)
 	if err != nil {
 		return err
 	}
@@ -128,8 +128,8 @@ func typesOf(tickets []dems.Ticket) dems.TicketTypes {
 	return dems.NewTicketTypes(names...)
 }
 
-// appendClaims appends the members for holds and waits. Few schedules have any, so the library writes them.
-func appendClaims(dst []byte, result *dems.Result) ([]byte, error) {
+// appendHoldsAndWaits appends the members for holds and waits. Few schedules have any, so the library writes them.
+func appendHoldsAndWaits(dst []byte, result *dems.Result) ([]byte, error) {
 	if len(result.Holds)+len(result.Waits) == 0 {
 		return append(dst, `,"holds":[],"waits":[]`...), nil
 	}

@@ -40,9 +40,9 @@ func TooLarge(op dems.Op) error {
 	return dems.Errorf(dems.PayloadTooLarge, "The body can have at most %d bytes. Send a smaller body.", LargestBody(op))
 }
 
-// CheckPlanner refuses a plan from a user who is no manager. The nodes would do so too, but only after the plan has
+// CheckPlanUploader refuses a plan from a user who is no manager. The nodes would do so too, but only after the plan has
 // been read, compiled and stored in the log. It leaves a malformed user to Parse.
-func CheckPlanner(by string) error {
+func CheckPlanUploader(by string) error {
 	if user, valid := dems.ParseUserID(by); valid && !user.IsManager() {
 		return dems.Errorf(dems.ForbiddenRole, "Only a manager in the plan's city can upload a seating plan.")
 	}

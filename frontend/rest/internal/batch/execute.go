@@ -138,7 +138,7 @@ func (e *lineExecutor) answer(number int, command *dems.Command, replies *fronte
 	if result := &replies.Results[0]; result.Code == dems.RateLimited {
 		return &dems.Error{Code: result.Code, Detail: e.answers.advise(command, result)}
 	}
-	if e.stream.isReleasedClient {
+	if e.stream.isClientBeforeLevel3 {
 		if err := api.Shorten(command, &replies.Results[0]); err != nil {
 			return err
 		}
@@ -212,7 +212,7 @@ func (e *lineExecutor) browse(l line) error {
 		return err
 	}
 
-	l.browse.ShortOnly = e.stream.isReleasedClient
+	l.browse.ShortOnly = e.stream.isClientBeforeLevel3
 	browse := func(ctx context.Context) (frontend.Reply, error) {
 		return e.stream.config.Cluster.Browse(ctx, *l.browse)
 	}

@@ -22,7 +22,7 @@ type lineReader struct {
 
 func newLineReader(s *stream) *lineReader {
 	r := &lineReader{stream: s, names: streamNames{stream: s, known: s.request.Known}, longest: MaxLineBytes}
-	if api.CheckPlanner(s.request.By) == nil {
+	if api.CheckPlanUploader(s.request.By) == nil {
 		r.longest = dems.MaxPlanBytes + lineHeadBytes
 	}
 	return r
@@ -116,7 +116,7 @@ func (r *lineReader) decode(data []byte) (*dems.Request, error) {
 
 // parsePlan checks a plan, which is long work.
 func (r *lineReader) parsePlan(request *dems.Request) (dems.Command, error) {
-	if err := api.CheckPlanner(request.By); err != nil {
+	if err := api.CheckPlanUploader(request.By); err != nil {
 		return dems.Command{}, err
 	}
 

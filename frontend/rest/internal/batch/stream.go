@@ -55,7 +55,7 @@ type stream struct {
 	open context.Context
 	end  context.CancelCauseFunc
 
-	isReleasedClient bool // see api.IsReleasedClient
+	isClientBeforeLevel3 bool // see api.IsClientBeforeLevel3
 
 	answered atomic.Int64 // number of the last line that has its answer
 	advanced wait.Signal  // answered has grown
@@ -82,7 +82,7 @@ func newStream(ctx context.Context, config *Config, lines prometheus.Counter, re
 
 // serve answers the lines of the request. It returns an error if the response is not complete.
 func (s *stream) serve() error {
-	s.isReleasedClient = api.IsReleasedClient(s.request.HTTP)
+	s.isClientBeforeLevel3 = api.IsClientBeforeLevel3(s.request.HTTP)
 
 	_ = s.connection.EnableFullDuplex() // HTTP/2 always is
 	_ = s.connection.SetWriteDeadline(time.Time{})

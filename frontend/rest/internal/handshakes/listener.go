@@ -82,9 +82,9 @@ type arrival struct {
 
 type arrivalKey struct{}
 
-// checker is a connection that may be a load balancer's health check. That needs no turn: if it waited behind a crowd, the
+// healthCheckConn is a connection that may be a load balancer's health check. That needs no turn: if it waited behind a crowd, the
 // balancer would drop all servers.
-type checker interface{ IsCheck() bool }
+type healthCheckConn interface{ IsCheck() bool }
 
 // Listen returns a listener whose connections are of type *tls.Conn, and past their handshake.
 func Listen(inner net.Listener, config Config) (_ net.Listener, err error) {
@@ -147,7 +147,7 @@ func (l *listener) deliver(next result) bool {
 // admit shakes hands, and then passes the connection to the server or closes it.
 func (l *listener) admit(a *arrival) {
 	defer l.pending.Add(-1)
-	conn, err := a.conn, l.shake(a)
+	conn, err := a.conn, l.handshake(a)
 	a.plain.endTurn() // if it has failed before its answer
 
 	record, isNoTLS := errors.AsType[tls.RecordHeaderError](err) // the server tells a client that speaks plain HTTP
@@ -171,8 +171,8 @@ func (l *listener) admit(a *arrival) {
 	l.config.Note(conn, http.StateClosed)
 }
 
-// shake does the handshake. As in net/http, a panic ends only its connection.
-func (l *listener) shake(a *arrival) (err error) {
+// handshake does the handshake. As in net/http, a panic ends only its connection.
+func (l *listener) handshake(a *arrival) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			l.config.Logger.Error("a TLS handshake failed because of a bug", "panic", cause, "stack", string(debug.Stack()))
@@ -190,7 +190,7 @@ func (l *listener) awaitTurn(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	l.config.Note(a.conn, http.StateActive)
 
 	var err error
-	if balancer, ok := a.plain.Conn.(checker); !ok || !balancer.IsCheck() {
+	if balancer, ok := a.plain.Conn.(healthCheckConn); !ok || !balancer.IsCheck() {
 		if err = l.turns.await(l.open); err == nil {
 			a.plain.turns = l.turns
 		}

@@ -13,15 +13,15 @@ import (
 // The limits of a file bound the memory that it keeps. Go would let as much garbage pile up beside that, and be slow
 // to give it back.
 const (
-	// roomyBytes is how much memory the process may have before garbage is collected early.
-	roomyBytes = 288 << 20
+	// earlyCollectionBytes is how much memory the process may have before garbage is collected early.
+	earlyCollectionBytes = 288 << 20
 	// garbagePercent is how much it may grow beyond what the last such collection has left.
 	garbagePercent = 15
 	// memoryPeriod is how often the memory is looked at.
 	memoryPeriod = 10 * time.Millisecond
-	// crowd is the number of requests in progress from which the garbage is theirs. Early collections would then
+	// busyRequests is the number of requests in progress from which the garbage is theirs. Early collections would then
 	// only take their processors.
-	crowd = 1000
+	busyRequests = 1000
 )
 
 // collector has garbage collected early while files are worked on. It changes no setting of the process.
@@ -54,7 +54,7 @@ func (c *collector) collectIfDue() {
 
 	used := usedBytes()
 	c.left = min(c.left, used)
-	if used > max(roomyBytes, c.left+c.left*garbagePercent/100) && c.inProgress() < crowd {
+	if used > max(earlyCollectionBytes, c.left+c.left*garbagePercent/100) && c.inProgress() < busyRequests {
 		debug.FreeOSMemory()
 		c.left = usedBytes()
 	}

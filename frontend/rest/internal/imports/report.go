@@ -188,7 +188,7 @@ func (r *recorder) noteDate(date dems.Date) {
 // stepsDigest returns the digest of the rows that would be sent, and of the types that would be added for them.
 func (r *recorder) stepsDigest(types []dems.NamedType) string {
 	fmt.Fprintf(r.digest, "%q\n", types)
-	return spellDigest(r.digest)
+	return digestText(r.digest)
 }
 
 func (r *recorder) summary(tally *importer.Tally) Summary {

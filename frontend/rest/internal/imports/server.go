@@ -262,7 +262,7 @@ func explain(ctx context.Context, err error) error {
 	_, isOfFile := err.(fileError)
 	switch {
 	case sheet.IsLimit(err):
-		return dems.Errorf(dems.PayloadTooLarge, "%s %s", sentence(err), useCommand)
+		return dems.Errorf(dems.PayloadTooLarge, "%s %s", sentence(err), demsctlAdvice)
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
 		return &dems.Error{Code: dems.Unavailable}
 	case isOfFile:

@@ -69,7 +69,7 @@ func (s *session) browse(ctx context.Context, wanted dems.Browse, since uint64, 
 	for {
 		var page dems.Result
 		err := importer.AwaitPage(ctx, since, func() (_ uint64, err error) {
-			page, err = s.lookAt(ctx, wanted)
+			page, err = s.browseOnce(ctx, wanted)
 			return page.Sequence, err
 		})
 		if err != nil {
@@ -109,7 +109,7 @@ func (s *session) readEvent(ctx context.Context, key dems.EventKey, bookings, ho
 
 // Plan implements importer.Cluster.
 func (s *session) Plan(ctx context.Context, id dems.PlanID) (*dems.Plan, error) {
-	result, err := s.lookAt(ctx, dems.Browse{Subject: dems.BrowsePlans, Plan: id})
+	result, err := s.browseOnce(ctx, dems.Browse{Subject: dems.BrowsePlans, Plan: id})
 	if err != nil || len(result.Plans) == 0 {
 		return nil, err
 	}
@@ -118,11 +118,11 @@ func (s *session) Plan(ctx context.Context, id dems.PlanID) (*dems.Plan, error) 
 
 // Places implements importer.Cluster.
 func (s *session) Places(ctx context.Context, event dems.EventKey) (*dems.PlaceMap, error) {
-	result, err := s.lookAt(ctx, dems.Browse{Subject: dems.BrowsePlaces, Type: event.Type, TypeName: event.TypeName, ID: event.ID})
+	result, err := s.browseOnce(ctx, dems.Browse{Subject: dems.BrowsePlaces, Type: event.Type, TypeName: event.TypeName, ID: event.ID})
 	return result.Map, err
 }
 
-func (s *session) lookAt(ctx context.Context, wanted dems.Browse) (dems.Result, error) {
+func (s *session) browseOnce(ctx context.Context, wanted dems.Browse) (dems.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.config.Deadline)
 	defer cancel()
 

@@ -58,7 +58,7 @@ func inputDigest(user dems.UserID, query url.Values, file []byte) string {
 	}
 
 	digest.Write(file)
-	return spellDigest(digest)
+	return digestText(digest)
 }
 
-func spellDigest(digest hash.Hash) string { return hex.EncodeToString(digest.Sum(nil)[:16]) }
+func digestText(digest hash.Hash) string { return hex.EncodeToString(digest.Sum(nil)[:16]) }

@@ -29,11 +29,11 @@ func CheckHead(request *http.Request) error {
 }
 
 func errFileSize() error {
-	return dems.Errorf(dems.PayloadTooLarge, "The file is too large: the limit is %d MiB. %s", MaxFileBytes>>20, useCommand)
+	return dems.Errorf(dems.PayloadTooLarge, "The file is too large: the limit is %d MiB. %s", MaxFileBytes>>20, demsctlAdvice)
 }
 
-// useCommand ends each refusal at a limit.
-const useCommand = "The commands demsctl import and demsctl plan put accept much larger files."
+// demsctlAdvice ends each refusal at a limit.
+const demsctlAdvice = "The commands demsctl import and demsctl plan put accept much larger files."
 
 // ReadFile reads the body of a request. It gives up on a client that is slow.
 func ReadFile(request *http.Request, connection *http.ResponseController) ([]byte, error) {

@@ -20,7 +20,7 @@ const (
 	maxAge = 450 * time.Millisecond
 	// maxPages is how many pages are kept. The largest have 170 KB, or some megabytes with descriptions.
 	maxPages = 128
-	// costRatio is how many times as long as it took to make a page Outlast keeps it. So a crowd that needs new pages
+	// costRatio is how many times as long as it took to make a page AwaitExpiry keeps it. So a crowd that needs new pages
 	// gets a tenth of the time.
 	costRatio = 10
 )
@@ -118,9 +118,9 @@ func (p *Cache) Get(ctx context.Context, key Key, browse dems.Browse) (*Page, er
 	return found.await(ctx)
 }
 
-// Outlast waits until the page that is held has had its time, and drops it. A later Get returns a page that was asked
+// AwaitExpiry waits until the page that is held has had its time, and drops it. A later Get returns a page that was asked
 // for after the call. All who have waited share that one.
-func (p *Cache) Outlast(ctx context.Context, key Key) error {
+func (p *Cache) AwaitExpiry(ctx context.Context, key Key) error {
 	p.mu.Lock()
 	found := p.held[key]
 	p.mu.Unlock()

@@ -148,7 +148,7 @@ func TestThoseWhoOutlastAPageShareTheNext(t *testing.T) {
 			time.Sleep(100 * time.Microsecond)
 			crowd.Go(func() {
 				before := s.asked.Load()
-				outlasted := cache.Outlast(t.Context(), hot)
+				outlasted := cache.AwaitExpiry(t.Context(), hot)
 				page, err := cache.Get(t.Context(), hot, browse)
 				if err := errors.Join(outlasted, err); err != nil {
 					t.Error(err)
