@@ -41,16 +41,11 @@ func newAuditTrail(config Config) *auditTrail {
 
 // note adds a finished request to the trail if it belongs there.
 func (t *auditTrail) note(x *exchange) {
-	unchecked := x.code == dems.Unavailable && x.who.Role == access.Nobody // the keys of its issuer are missing
-	refused := x.token != "" && (x.code == dems.Unauthenticated || x.code == dems.ForbiddenRole || unchecked)
+	refused := x.token != "" && (x.code == dems.Unauthenticated || x.code == dems.ForbiddenRole) || x.isUnverified()
 	if !refused && (x.route == nil || !x.route.audited) {
 		return
 	}
-	who := x.by
-	if x.who.Role != access.Nobody { // a token that is not valid any more says so, too
-		who = x.who.Subject()
-	}
-	line := []any{"who", who, "role", x.who.Role.String(), "token", x.who.TokenID, "address", x.request.RemoteAddr,
+	line := []any{"who", x.caller(), "role", x.who.Role.String(), "token", x.who.TokenID, "address", x.request.RemoteAddr,
 		"method", x.request.Method, "path", x.loggedPath(), "status", x.status, "code", x.code.String(),
 		"sequence", x.header.Get("Dems-Sequence")}
 	line = append(line, x.auditFields...)

@@ -70,12 +70,18 @@ func (x *exchange) isUnverified() bool {
 	return x.token != "" && x.who.Role == access.Nobody && x.code == dems.Unavailable
 }
 
+// caller returns the name of the request's sender, or "" if it is unknown. Unlike x.by, it also names the subject of a
+// token that was rejected although its signature is correct, such as an expired one.
+func (x *exchange) caller() string {
+	if x.who.Role != access.Nobody {
+		return x.who.Subject()
+	}
+	return x.by
+}
+
 // affectedUser returns whom the failure of x concerns.
 func (h *Handler) affectedUser(x *exchange) string {
-	caller := x.by
-	if x.who.Role != access.Nobody {
-		caller = x.who.Subject()
-	}
+	caller := x.caller()
 	user, isUser := dems.ParseUserID(caller)
 
 	switch {
