@@ -71,7 +71,15 @@ func parseKnown(known *dems.Catalogue, request *dems.Request) (dems.Command, err
 func dependsOnTypes(known *dems.Catalogue, request *dems.Request, refusal error) bool {
 	lenient := dems.Catalogue{Cities: known.Cities, AnyType: true}
 	_, err := lenient.Parse(*request)
-	return err == nil || err.Error() != refusal.Error()
+	return !isSameRefusal(err, refusal)
+}
+
+// isSameRefusal reports whether a and b are both a *dems.Error, with the same code and detail. The code alone is not
+// enough: a request with one unknown type and one malformed type gets InvalidEventType for either of them.
+func isSameRefusal(a, b error) bool {
+	first, isFirstTyped := errors.AsType[*dems.Error](a)
+	second, isSecondTyped := errors.AsType[*dems.Error](b)
+	return isFirstTyped && isSecondTyped && first.Code == second.Code && first.Detail == second.Detail
 }
 
 // ParseBrowse is to Catalogue.ParseBrowse what Parse is to Catalogue.Parse.
