@@ -10,8 +10,10 @@ import (
 	"dems/frontend"
 )
 
-// fullCluster is a cluster with every ability. A released interface never grows, so each later ability has an
-// interface of its own, which a cluster may lack. Only NewHandler holds the whole of it.
+// fullCluster combines frontend.Cluster with all optional interfaces, which this file calls abilities. Adding a method
+// to the released interface frontend.Cluster would break other implementations, so each newer feature has its own
+// interface. frontend.Core implements them all. Only the code that assembles a Handler uses fullCluster. Components
+// receive smaller interfaces.
 type fullCluster struct {
 	frontend.Cluster
 	frontend.Cataloguer
@@ -33,16 +35,17 @@ type observable interface {
 }
 
 type logIndexSource interface {
-	// LogIndex returns about how far the log has come, without asking any node.
+	// LogIndex returns the approximate index of the newest Raft log entry, without contacting any node.
 	LogIndex() uint64
 }
 
 type standingSource interface {
-	// Standing returns what the front end knows of its cluster without asking any node.
+	// Standing returns the cluster's last known feature level, and whether a majority is responding. It contacts no
+	// node.
 	Standing() frontend.Standing
 }
 
-// complete returns a cluster with every ability. It has stand-ins for those that c lacks.
+// complete returns c as a fullCluster. A standIn provides each ability that c does not implement.
 func complete(c frontend.Cluster) *fullCluster {
 	full := &fullCluster{
 		Cluster:        c,
@@ -67,7 +70,8 @@ func complete(c frontend.Cluster) *fullCluster {
 	return full
 }
 
-// observedCluster makes a cluster observable. It does not know its front end's ID, so the problems become the cluster's.
+// observedCluster adds Observe to a cluster that lacks it. It does not know the ID of its front end, so it reports the
+// observed problems as problems of the whole cluster.
 type observedCluster struct {
 	frontend.Cluster
 	observer func(canWrite bool) []cluster.Problem
@@ -83,7 +87,7 @@ func (c *observedCluster) Status(ctx context.Context) cluster.Status {
 	return status
 }
 
-// ability returns c if it is an A, and otherwise what stands in for it.
+// ability returns c if it implements the interface A, and otherwise a standIn for c.
 func ability[A any](c frontend.Cluster) A {
 	if own, has := c.(A); has {
 		return own
@@ -91,7 +95,8 @@ func ability[A any](c frontend.Cluster) A {
 	return any(standIn{c}).(A)
 }
 
-// standIn has the later abilities of a cluster that never changes, and executes one command at a time.
+// standIn provides a fallback for each ability. It behaves like a cluster at feature level 1 whose configuration cannot
+// change and which executes one command at a time. Most of its methods return an error.
 type standIn struct{ cluster frontend.Cluster }
 
 func (standIn) Change(context.Context, cluster.Change) (cluster.Changed, error) {

@@ -17,16 +17,19 @@ import (
 
 const (
 	requestIDHeader = "X-Request-Id"
-	// maxRequestIDBytes has room for the IDs of balancers and of tracing, and none for a token.
+	// maxRequestIDBytes is long enough for the IDs that load balancers and tracing systems generate, but too short for
+	// a token, which must not reach the log.
 	maxRequestIDBytes = 128
-	// maxLoggedBytes is how much of a path or a name a line has: nobody without a token fills the disk.
+	// maxLoggedBytes is the length at which paths and names are truncated in the log. Otherwise, anonymous clients
+	// could fill the disk with long URLs.
 	maxLoggedBytes = 256
 	// codeBytes is the length of a ticket's code without its hyphens.
 	codeBytes = 26
 	hidden    = "(hidden)"
 )
 
-// requestID returns the ID that the client has given its request, or a new one if that is missing or not fit for a log.
+// requestID returns the client's X-Request-Id. It generates a random ID if the header is missing, too long, or not
+// printable ASCII.
 func requestID(header http.Header) string {
 	if given := header[requestIDHeader]; len(given) > 0 {
 		isOdd := func(r rune) bool { return r < ' ' || r > '~' }
@@ -43,8 +46,8 @@ func requestID(header http.Header) string {
 	return string(text[:])
 }
 
-// loggedPath returns the path for a log. No route takes a token or a ticket's code there, but people try. Nor does a log
-// get the query.
+// loggedPath returns the request's path for logging, truncated and without the query. It hides segments that look like
+// a token or a ticket code. No route takes those in its path, but clients sometimes send them there by mistake.
 func (x *exchange) loggedPath() string {
 	path := x.request.URL.Path
 	path = path[:min(len(path), 2*maxLoggedBytes)]
@@ -58,7 +61,7 @@ func (x *exchange) loggedPath() string {
 
 func (x *exchange) loggedID() string { return forLog(x.id[0]) }
 
-// forLog returns a text that the client has chosen, unless it is a secret.
+// forLog prepares text from the client for logging. It truncates text, and hides it if it seems to contain a secret.
 func forLog(text string) string {
 	if text = text[:min(len(text), maxLoggedBytes)]; isSecret(text) {
 		return hidden
@@ -71,19 +74,22 @@ func isSecret(text string) bool {
 	if len(text) < codeBytes {
 		return false
 	}
-	const jsonObject = "eyJ" // in base64, as every token begins
+	const jsonObject = "eyJ" // the base64 encoding of `{"`, with which every JWT begins
 	if _, token, found := strings.Cut(text, jsonObject); found && len(token) >= codeBytes {
 		return true
 	}
 
+	// In a custom ID, check only the name after the colon, and only if it has an uppercase letter. Ticket codes are
+	// printed in uppercase, whereas any ordinary name of 26 letters could be mistaken for a code in lowercase.
 	if _, name, hasName := strings.Cut(text, ":"); hasName && isID(text) {
 		if !strings.ContainsFunc(name, unicode.IsUpper) {
-			return false // any name of 26 letters could pass for a code in lower case
+			return false
 		}
 		text = name
 	}
 
-	// A code may be typed in groups, and stand beside other words.
+	// A code may be typed in groups, and may be surrounded by other words. So try each run of consecutive words that
+	// adds up to the length of a code.
 	words := strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 	for first := range words {
 		joined := ""
@@ -106,7 +112,8 @@ func isID(text string) bool {
 	return isUser || isEvent
 }
 
-// logRequest writes the line of a finished request: with Config.AccessLog whatever the level, and otherwise for debugging.
+// logRequest logs a finished request. With Config.AccessLog, it logs at Info even if the logger's level is higher.
+// Otherwise, it logs only if Debug is enabled.
 func (h *Handler) logRequest(x *exchange) {
 	switch {
 	case h.config.AccessLog:
@@ -116,7 +123,8 @@ func (h *Handler) logRequest(x *exchange) {
 	}
 }
 
-// writeLine is apart from logRequest, so that only a request with a line needs its large stack frame.
+// writeLine writes the log line for x. It is separate from logRequest so that requests that aren't logged don't need
+// its large stack frame.
 func (h *Handler) writeLine(x *exchange, level slog.Level) {
 	var sequence uint64 // 0 if the request has not reached the cluster's log
 	if given := x.header["Dems-Sequence"]; given != nil {
@@ -130,5 +138,5 @@ func (h *Handler) writeLine(x *exchange, level slog.Level) {
 		slog.Int("status", x.status), slog.String("code", x.code.String()), slog.Uint64("sequence", sequence),
 		slog.Int64("bytes", x.sent), slog.Duration("duration", h.config.Now().Sub(x.start)),
 	)
-	_ = h.config.Logger.Handler().Handle(context.Background(), record) // the log counts the lines that it drops
+	_ = h.config.Logger.Handler().Handle(context.Background(), record) // the handler counts the lines that it drops
 }

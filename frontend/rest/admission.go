@@ -12,11 +12,12 @@ import (
 	"dems/internal/harmless"
 )
 
-// documentCost is what sending the OpenAPI document counts. If it were timed, all that a caller's connections
-// send together would count once.
+// documentCost is the fixed cost charged to a caller for each download of the OpenAPI document. Measuring the time
+// would undercharge, because overlapping requests of one caller are charged only once.
 const documentCost = 2 * time.Millisecond
 
-// admit gives a request its pass. Routes for monitoring need none.
+// admit sets x.pass and x.takeSlot, and counts the request towards the load limits of its route. It may wait, and
+// returns an error if a limit is exceeded. Routes outside /v1, such as health checks and the console, have no limits.
 func (h *Handler) admit(ctx context.Context, x *exchange) error {
 	if !strings.HasPrefix(x.route.path, "/v1/") {
 		return nil
@@ -30,7 +31,10 @@ func (h *Handler) admit(ctx context.Context, x *exchange) error {
 	x.takeSlot = func() error {
 		err := x.pass.TakeSlot(ctx)
 		if err != nil && !x.route.onlyReads() {
-			return harmless.Mark(ctx.Err()) // it is done already
+			// The write has already taken effect, so the client must not get RateLimited, which means that nothing was
+			// changed. If ctx has expired, Handler.fail reports an unknown outcome. Otherwise, the error is nil, and
+			// the response is sent without a slot.
+			return harmless.Mark(ctx.Err())
 		}
 		return err
 	}
@@ -42,20 +46,21 @@ func (h *Handler) admit(ctx context.Context, x *exchange) error {
 	switch {
 	case x.route.limits != nil:
 		all = append(all, x.route.limits...)
-	case x.route.large && x.route.op == 0, // of an operation, the nodes say whether it is long
-		x.route.op == dems.PutPlan: // checking it lays out all its places
+	case x.route.large && x.route.op == 0, // for operations, Pass.Do decides whether a slot is needed
+		x.route.op == dems.PutPlan: // validating a seating plan computes the layout of all its seats
 		all = append(all, admission.Large)
 	}
 
 	err := x.pass.Enter(ctx, all...)
-	if err != nil && !x.isRead { // a file or a stream
+	if err != nil && !x.isRead { // the body is a file or a batch stream, and won't be read now
 		return x.closeAfter(err)
 	}
 	return err
 }
 
-// serveOpenAPI serves the document. It needs no pass, but sending it costs as much as a dozen polls. The wait for that
-// has a bound of its own, so the deadline does not apply.
+// serveOpenAPI serves the OpenAPI document. The route has no load limits, but sending the document costs as much as a
+// dozen polls for events, so each client address is throttled. Gate.Pay bounds that wait itself, so the request's
+// deadline does not apply.
 func (h *Handler) serveOpenAPI(_ context.Context, x *exchange) error {
 	network, _ := h.public.networkOf(x.request)
 	if err := h.gate.Pay(x.request.Context(), network.String()+" documents", documentCost); err != nil {
@@ -67,8 +72,8 @@ func (h *Handler) serveOpenAPI(_ context.Context, x *exchange) error {
 	return x.send()
 }
 
-// tenantName returns the name under which a request is admitted: that of the caller or, if it is
-// unknown, the address.
+// tenantName returns the name by which the load limits identify the caller. That is the caller's identity if it is
+// known, and otherwise the client's address.
 func (x *exchange) tenantName() string {
 	if x.by != "" {
 		return x.by

@@ -12,7 +12,8 @@ import (
 	"dems/internal/feature"
 )
 
-// adviser says what a client can do about a refusal or a failure. That depends on the cluster's standing.
+// adviser writes the detail of an error response, which tells the client what to do next. The text depends on the
+// cluster's feature level and on whether a majority is responding.
 type adviser struct {
 	cluster   adviceSource
 	catalogue *knownCatalogue
@@ -25,8 +26,8 @@ type adviceSource interface {
 	Browse(ctx context.Context, browse dems.Browse) (frontend.Reply, error)
 }
 
-// adviceWithHolds replaces the advice of codes from level 2 on, where holds count as bookings do. The
-// codes' own sentences are those of level 1, which do not change.
+// adviceWithHolds replaces the default advice (Code.Advice) from feature level 2, where holds count like bookings. The
+// default texts describe level 1, and must not change.
 var adviceWithHolds = map[dems.Code]string{
 	dems.MonthlyLimit: "The customer already has three bookings or holds outside their home city in that month. " +
 		"Cancel or release one, or choose an event in another month.",
@@ -34,11 +35,11 @@ var adviceWithHolds = map[dems.Code]string{
 	dems.HasBookings:         "The event has bookings or holds. To remove it anyway, use bookings=rebook or bookings=cancel.",
 }
 
-// adviceWithSettings is that for the monthly limit where operators can change it.
+// adviceWithSettings is the advice for MonthlyLimit from feature level 3, where operators can change the limit.
 const adviceWithSettings = "The customer's bookings and holds outside their home city have reached the monthly limit, which GET " +
 	"/v1/settings shows. Cancel or release one, or choose an event in another month."
 
-// adviceWithOrders is that about holds from level 3 on, where a hold can be part of an order.
+// adviceWithOrders replaces the default advice about holds from feature level 3, where a hold can be part of an order.
 var adviceWithOrders = map[dems.Code]string{
 	dems.AlreadyHeld: "The customer already holds seats at this event. Book or release them. " +
 		"If they are part of an order, confirm, update or cancel that order.",
@@ -47,14 +48,16 @@ var adviceWithOrders = map[dems.Code]string{
 	dems.TooManyHolds: "The customer already has a total of ten holds and held orders. Book or release one of them first.",
 }
 
-// adviceForParties is that for requests which name seats or a category. The codes' own sentences speak of one seat.
+// adviceForParties replaces the default advice for requests that specify a number of seats or a category (see
+// dems.Party). The default texts assume a single seat.
 var adviceForParties = map[dems.Code]string{
 	dems.EventFull:      advice.TooFewSeats,
 	dems.AlreadyBooked:  "The customer has already booked this event. To add more seats, use an order.",
 	dems.SeatsAvailable: "There are enough free seats. Book them instead of joining the waiting list.",
 }
 
-// plainAdvice returns the advice for a command that was refused with a code. It asks no node.
+// plainAdvice returns the advice for command, which the nodes rejected with code. Unlike AdviceFor, it contacts no
+// node.
 func (a *adviser) plainAdvice(command *dems.Command, code dems.Code) string {
 	if advice, found := adviceForParties[code]; found && isForParty(command, code) {
 		return advice
@@ -65,7 +68,8 @@ func (a *adviser) plainAdvice(command *dems.Command, code dems.Code) string {
 
 	advice, found := adviceWithHolds[code]
 	switch {
-	case code == dems.CapacityBelowBooked && command.Patch.Changes(dems.ParamCategories): // its advice names holds
+	case code == dems.CapacityBelowBooked && command.Patch.Changes(dems.ParamCategories):
+		// Command.Advice has a more specific text for this case, which already mentions holds.
 	case code == dems.RateLimited:
 		return adviceAfterBugs
 	case code == dems.MonthlyLimit && feature.Has(a.cluster.Standing().Level, feature.Catalogue):
@@ -76,23 +80,25 @@ func (a *adviser) plainAdvice(command *dems.Command, code dems.Code) string {
 	return command.Advice(code)
 }
 
-// adviceAfterBugs is for a command that the nodes hold back.
+// adviceAfterBugs is the advice for RateLimited as a result from the nodes. They return that code only while they
+// reject a kind of command that has repeatedly triggered a bug.
 const adviceAfterBugs = "Requests like this one keep triggering a bug, so they are being rejected for a minute or more. " +
 	"Nothing was changed. Tell the cluster's operator."
 
-// isForParty reports whether a refusal may be about more than one seat without a category.
+// isForParty reports whether adviceForParties suits the rejection of command with code. In general, it does if command
+// specifies a number of seats or a category.
 func isForParty(command *dems.Command, code dems.Code) bool {
 	if command.Op == dems.PutOrder {
-		return code == dems.EventFull // its already_booked is about the order
+		return code == dems.EventFull // here, AlreadyBooked means that the order itself is already booked
 	}
 	if command.Op == dems.JoinWaitlist && code == dems.AlreadyBooked {
-		return false // no seats are free for the order that it advises
+		return false // that text suggests an order, but the event has no free seats
 	}
 	return command.Seats != 0 || command.Category != ""
 }
 
-// DetailOf returns the detail of a failure. A 503 names --nodes while the members are not confirmed,
-// whatever the request was waiting for.
+// DetailOf returns the detail for an error of the front end itself. While no majority of the known nodes responds, it
+// adds a hint about --nodes to every Unavailable error, because the cause may be an outdated list of nodes.
 func (a *adviser) DetailOf(failure *dems.Error) string {
 	hasHint := strings.Contains(failure.Detail, frontend.NodesHint)
 	if failure.Code != dems.Unavailable || hasHint || a.cluster.Standing().InTouch {

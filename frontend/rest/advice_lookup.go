@@ -10,18 +10,18 @@ import (
 	"dems/internal/advice"
 )
 
-// peeker is a cluster that reads for the front end itself; see frontend.Core.Peek.
+// peeker is a cluster that offers cheap reads for the front end's own use, which aren't logged. See frontend.Core.Peek.
 type peeker interface {
 	Peek(ctx context.Context, command dems.Command) (dems.Result, error)
 }
 
-// settingsKey is the key of the lookup of the settings.
+// settingsKey is the key under which package lookups caches the cluster's settings.
 type settingsKey struct{}
 
-// AdviceFor returns the advice for a command that the nodes have refused. A result does not have the limit or the
-// choices that would have worked, so it looks them up. If that fails, the advice is the plain one.
+// AdviceFor returns the advice for command, which the nodes have rejected with result. A result contains neither the
+// limit that was exceeded nor the valid choices, so AdviceFor looks them up. If that fails, it returns plainAdvice.
 //
-// A replay gets the plain advice, too. It repeats a decision about an earlier state, which the current limits and
+// A replayed result also gets plainAdvice. It repeats a decision about an earlier state, which the current limits and
 // choices may contradict.
 func (a *adviser) AdviceFor(ctx context.Context, command *dems.Command, result *dems.Result) string {
 	plain := a.plainAdvice(command, result.Code)
@@ -51,7 +51,8 @@ func (a *adviser) AdviceFor(ctx context.Context, command *dems.Command, result *
 	return plain
 }
 
-// peek returns the result of a read, or nil if the read fails or is refused.
+// peek returns the result of read, or nil if it fails or is rejected. sequence is the log index of the rejection that
+// is being explained; see lookups.Get.
 func (a *adviser) peek(ctx context.Context, read dems.Command, sequence uint64) *dems.Result {
 	result, found := lookups.Get(ctx, &a.lookups, read, sequence, func(ctx context.Context) (*dems.Result, error) {
 		result, err := a.cluster.Peek(ctx, read)
@@ -63,8 +64,9 @@ func (a *adviser) peek(ctx context.Context, read dems.Command, sequence uint64) 
 	return result
 }
 
-// event returns an event, or nil. It asks as a manager, so that all callers share the read. Package advice shows
-// nothing that the caller could not browse.
+// event returns the event with key, or nil. It reads as a fixed manager instead of as the caller, so that all callers
+// share one cached read. This reveals nothing, because package advice quotes only data that the caller could browse
+// anyway.
 func (a *adviser) event(ctx context.Context, key dems.EventKey, sequence uint64) *dems.EventView {
 	if !key.Valid() {
 		return nil
@@ -77,7 +79,7 @@ func (a *adviser) event(ctx context.Context, key dems.EventKey, sequence uint64)
 	return nil
 }
 
-// eventOfTicket returns the event of the ticket that a command names, or the zero key. It asks as the caller.
+// eventOfTicket returns the event of command's ticket, or the zero key. It reads with the caller's permissions.
 func (a *adviser) eventOfTicket(ctx context.Context, command *dems.Command, sequence uint64) dems.EventKey {
 	read := dems.Command{Op: dems.GetTicket, By: command.By, Party: dems.Party{Ticket: command.Ticket}}
 	if result := a.peek(ctx, read, sequence); result != nil && len(result.Tickets) > 0 {
@@ -86,7 +88,8 @@ func (a *adviser) eventOfTicket(ctx context.Context, command *dems.Command, sequ
 	return dems.EventKey{}
 }
 
-// withBookedTypes names the types under which the customer has booked an event ID. It asks as the caller.
+// withBookedTypes explains AmbiguousEventType. Events of different types can share an ID, so it appends to plain the
+// types for which the customer has booked command's event ID. It reads with the caller's permissions.
 func (a *adviser) withBookedTypes(ctx context.Context, command *dems.Command, sequence uint64, plain string) string {
 	read := dems.Command{Op: dems.GetBookingSchedule, By: command.By, Customer: command.Customer}
 	schedule := a.peek(ctx, read, sequence)
@@ -107,16 +110,18 @@ func (a *adviser) withBookedTypes(ctx context.Context, command *dems.Command, se
 	return plain + " Choose from " + advice.Choices(types) + "."
 }
 
+// withMonthlyLimit explains MonthlyLimit by quoting the limit. It returns plain if the limit isn't known.
 func (a *adviser) withMonthlyLimit(ctx context.Context, result *dems.Result, plain string) string {
 	state, found := lookups.Get(ctx, &a.lookups, settingsKey{}, result.Sequence, a.catalogue.fresh)
-	if last := a.catalogue.last.Load(); !found && last != nil { // so that a failed read does not change a replayed answer
+	if last := a.catalogue.last.Load(); !found && last != nil {
+		// Fall back to the last known settings, so that a retried request gets the same text even if this read fails.
 		state, found = *last, true
 	}
 
 	switch limit := state.Settings.MonthlyLimit; {
 	case !found || limit == nil:
 		return plain
-	case state.isFixed: // the plain advice knows whether the level has holds
+	case state.isFixed: // the limit is constant; keep plain, which mentions holds only if the level has them
 		return fmt.Sprintf("%s The limit is %d.", plain, *limit)
 	case result.Replayed: // an operator may have changed the limit since
 		return plain
@@ -125,6 +130,7 @@ func (a *adviser) withMonthlyLimit(ctx context.Context, result *dems.Result, pla
 	}
 }
 
+// withPlans explains UnknownPlan by appending the IDs of city's seating plans to plain.
 func (a *adviser) withPlans(ctx context.Context, city dems.City, sequence uint64, plain string) string {
 	browse := dems.Browse{Subject: dems.BrowsePlans, City: city, Limit: dems.DefaultPage}
 	read := func(ctx context.Context) (ids []string, err error) {

@@ -16,17 +16,21 @@ import (
 )
 
 const (
-	// backlog is from how many requests in progress on new connections are held back. So many fill the batches, and
-	// more would only make each order and scan wait longer. It is more than one customer or address may have.
+	// backlog is the number of requests in progress at which new TLS handshakes are slowed down. That many requests
+	// already fill the batches, so more would only make each order and ticket scan wait longer. It exceeds the limit
+	// for one customer or address, so neither can cause a backlog alone.
 	backlog = 640
-	// slowWarningPeriod is long, because on the internet somebody is always connecting without a word.
+	// slowWarningPeriod is the minimum time between warnings about stalled handshakes. It is long because on the
+	// internet, there are always clients that connect and send nothing.
 	slowWarningPeriod = 24 * time.Hour
 )
 
-// arrivals admits new connections, and counts those that it turns away.
+// arrivals links the admission of new connections (packages connlimit and handshakes) to the metrics and the log.
 type arrivals struct {
-	waiting                      *atomic.Int64 // for their turn
-	isBacklogged                 func() bool
+	waiting      *atomic.Int64 // connections that are waiting to start their TLS handshake
+	isBacklogged func() bool
+	// These each count a connection that was closed: because of a connection limit, because it waited too long to start
+	// its handshake, or because the client stalled during the handshake.
 	beyondLimit, noTurn, tooSlow func()
 }
 
@@ -52,7 +56,7 @@ func newArrivals(config Config, inFlight func() float64) *arrivals {
 	}
 	return &arrivals{
 		waiting: waiting, isBacklogged: func() bool { return inFlight() >= backlog },
-		beyondLimit: turnedAway.WithLabelValues("limit").Inc, // connlimit logs those
+		beyondLimit: turnedAway.WithLabelValues("limit").Inc, // connlimit logs these itself
 		noTurn:      logged("no_turn", time.Minute, "new connections wait too long for their TLS handshake, and are closed"),
 		tooSlow:     logged("too_slow", slowWarningPeriod, "connections that stall in their TLS handshake are closed"),
 	}
@@ -62,15 +66,17 @@ func (a *arrivals) hooks() connlimit.Hooks {
 	return connlimit.Hooks{IsCrowded: func() bool { return a.waiting.Load() > 0 }, TurnedAway: a.beyondLimit}
 }
 
-// ListenTLS returns a listener with TLS for server.Serve, where server is from NewServer for this handler. Unlike with
-// server.ServeTLS, handshakes take turns, and the wait for a turn counts against no timeout.
+// ListenTLS returns a TLS listener to pass to server.Serve. server must come from calling NewServer with h. Unlike
+// server.ServeTLS, the listener computes only a few handshakes at a time. The other connections queue, and their time
+// in the queue doesn't count towards the timeouts for slow clients.
 func (h *Handler) ListenTLS(server *http.Server, inner net.Listener, config *tls.Config) net.Listener {
 	config = config.Clone()
 	if config.NextProtos == nil {
 		config.NextProtos = []string{"h2", "http/1.1"}
 	}
-	// Small records at the start of a connection would cost a system call for every few kilobytes of the console's
-	// scripts, which a browser cannot run before it has all of them anyway.
+	// By default, crypto/tls starts a connection with small records, so that a client can process the first bytes
+	// sooner. That would cost a system call for every few kilobytes of the console's scripts, which a browser can't run
+	// until it has received them completely.
 	config.DynamicRecordSizingDisabled = true
 
 	row, a := admission.Limits[admission.Handshakes], h.arrivals

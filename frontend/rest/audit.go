@@ -21,8 +21,8 @@ const maxAuditLines = 4096
 // flushTimeout is how long a log that blocks may delay a shutdown.
 const flushTimeout = time.Second
 
-// auditTrail logs every refused credential, every request that changes the cluster, and every
-// export. No request waits for the log: lines are written by a goroutine that ends when none waits.
+// auditTrail logs every rejected token, every request that changes the cluster, and every export. No request waits for
+// the log. Lines are queued for a goroutine, which starts on demand and exits when the queue is empty.
 type auditTrail struct {
 	logger *slog.Logger
 	lost   prometheus.Counter
@@ -85,7 +85,8 @@ func (t *auditTrail) write() {
 	}
 }
 
-// log calls the handler itself, because a logger does not say that a line was dropped.
+// log writes one line. It calls the slog.Handler directly, because slog.Logger discards the error that reports a
+// dropped line.
 func (t *auditTrail) log(line []any) {
 	ctx, handler := context.Background(), t.logger.Handler()
 	record := slog.NewRecord(time.Now(), slog.LevelInfo, "audit", 0)
@@ -96,6 +97,7 @@ func (t *auditTrail) log(line []any) {
 	}
 }
 
+// flush waits until the queued lines have been written, for at most flushTimeout.
 func (t *auditTrail) flush() {
 	t.mu.Lock()
 	written := t.written

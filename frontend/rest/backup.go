@@ -14,7 +14,7 @@ import (
 	"dems/internal/program/input"
 )
 
-// errHeadOnly ends a backup of which only the head was asked for.
+// errHeadOnly aborts a backup or an export once its headers are known, because the request's method is HEAD.
 var errHeadOnly = errors.New("only the head was asked for")
 
 // backups serves backups.
@@ -49,10 +49,10 @@ func (b *backups) snapshot(ctx context.Context, x *exchange) error {
 	return err
 }
 
-// backupFunc is Cluster.Backup.
+// backupFunc is the type of Cluster.Backup and StateSaver.BackupState.
 type backupFunc func(ctx context.Context, begin func(frontend.Backup) (io.Writer, error)) error
 
-// backupFor returns the kind of backup that a request asks for.
+// backupFor returns the function that takes the requested backup: with the history, unless the query has history=false.
 func (b *backups) backupFor(x *exchange) (backupFunc, error) {
 	if !x.query.Has("history") {
 		return b.cluster.Backup, nil
@@ -70,7 +70,8 @@ func (b *backups) backupFor(x *exchange) (backupFunc, error) {
 	return b.cluster.BackupState, nil
 }
 
-// stream sends what is written at once.
+// stream is an io.Writer that sends each write to the client immediately, without copying it into the response's
+// buffer.
 type stream struct{ response *response }
 
 // Write implements io.Writer.

@@ -14,7 +14,7 @@ import (
 
 const batchPath = "/v1/batch"
 
-// batchRoute checks the head of a batch request, and hands the rest to package batch.
+// batchRoute checks the headers of a batch request, and leaves the body to package batch.
 type batchRoute struct {
 	streams   *batch.Server
 	catalogue *knownCatalogue
@@ -28,10 +28,9 @@ func (b *batchRoute) routes() []route {
 	}
 }
 
-// serve serves a stream of operations. An error before the first line is the response, as for any
-// other request.
+// serve serves a batch stream. An error that occurs before the first line is read becomes an ordinary error response.
 func (b *batchRoute) serve(ctx context.Context, x *exchange) error {
-	if x.request.ProtoMajor == 1 { // if the stream ends early, the rest of its body must not pass for a request
+	if x.request.ProtoMajor == 1 { // if the stream ends early, its unread body must not be parsed as a request
 		x.header.Set("Connection", "close")
 	}
 	if err := x.requireUser(); err != nil {
@@ -58,7 +57,7 @@ func (b *batchRoute) serve(ctx context.Context, x *exchange) error {
 	return err
 }
 
-// requireUser refuses a request that names nobody while authentication is off.
+// requireUser rejects a request without a user. That can happen only if authentication is off and Dems-User is missing.
 func (x *exchange) requireUser() error {
 	if x.by == "" {
 		x.header.Set("Www-Authenticate", `Dems-User realm="dems"`)
@@ -67,17 +66,19 @@ func (x *exchange) requireUser() error {
 	return nil
 }
 
-// userOf returns the user of a request, who must be of one of the cluster's cities, and the known catalogue.
+// userOf returns the request's user and the known catalogue. It returns an error unless the user ID is well formed and
+// belongs to one of the cluster's cities.
 func (k *knownCatalogue) userOf(ctx context.Context, x *exchange) (dems.UserID, dems.Catalogue, error) {
 	user, valid := dems.ParseUserID(x.by)
 	known, err := k.get(ctx, user.City)
 	if err == nil && (!valid || !known.Cities.Has(user.City)) {
-		_, err = known.Parse(dems.Request{Op: dems.BookEvent.String(), By: x.by}) // it explains the user
+		// Parse checks the user first, so any operation yields the usual error for an invalid user ID.
+		_, err = known.Parse(dems.Request{Op: dems.BookEvent.String(), By: x.by})
 	}
 	return user, known, err
 }
 
-// checkLinesType refuses a body that is not uncompressed NDJSON in an encoding of Unicode.
+// checkLinesType returns an error unless header describes uncompressed NDJSON in a Unicode encoding.
 func checkLinesType(header http.Header) error {
 	mediaType, parameters, err := mime.ParseMediaType(header.Get("Content-Type"))
 	if err != nil || mediaType != api.LinesType || len(header["Content-Type"]) != 1 {

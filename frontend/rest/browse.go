@@ -13,7 +13,8 @@ import (
 	"dems/frontend/rest/internal/pages"
 )
 
-// browser serves pages of events, plans, and the places of events.
+// browser serves the routes for browsing: pages of events, seating plans and seat maps. It has nothing to do with web
+// browsers.
 type browser struct {
 	pages         *pages.Cache
 	catalogue     *knownCatalogue
@@ -43,7 +44,8 @@ func (b *browser) browse(ctx context.Context, x *exchange) error {
 	}
 
 	if x.wantsSetup() {
-		// The page is useful without the header, whose absence makes the console read the setup itself.
+		// Ignore errors: the page is useful without the header. If the header is missing, the console reads the cities,
+		// types and settings itself.
 		if setup, err := b.setup.get(ctx); err == nil {
 			x.header["Dems-Setup"] = setup
 		}
@@ -53,7 +55,7 @@ func (b *browser) browse(ctx context.Context, x *exchange) error {
 	return b.servePage(ctx, x, browse)
 }
 
-// servePage answers with a page that equal requests share.
+// servePage responds with the page for browse. Requests for the same URL share the page through the cache.
 func (b *browser) servePage(ctx context.Context, x *exchange, browse dems.Browse) error {
 	key := x.pageKey()
 	get := func(ctx context.Context) (*pages.Page, error) { return b.pages.Get(ctx, key, browse) }
@@ -64,8 +66,9 @@ func (b *browser) servePage(ctx context.Context, x *exchange, browse dems.Browse
 	return x.showPage(page)
 }
 
-// join serves a short page that another request has asked for, and reports whether there was one. Such a request makes
-// no work for the nodes and holds no memory of its own, so it needs no place.
+// join implements route.join. It serves a small page that is cached, or that another request is already fetching, and
+// reports whether it did. Such a request causes no work for the nodes and needs no memory of its own, so it is exempt
+// from the limits on requests in progress.
 func (b *browser) join(x *exchange) (isServed bool, err error) {
 	if x.request.ContentLength != 0 || b.authenticator.checkUser(x) != nil {
 		return false, nil
@@ -88,7 +91,8 @@ func (b *browser) join(x *exchange) (isServed bool, err error) {
 	return true, x.showPage(page)
 }
 
-// isLongFor reports whether the response with a page is long. It is not if the client has the page already.
+// isLongFor reports whether responding with page means sending more than api.PieceBytes. It doesn't if If-None-Match
+// shows that the client already has the page.
 func (x *exchange) isLongFor(page *pages.Page) bool {
 	return len(page.Body) > api.PieceBytes && !api.HasTag(x.request.Header["If-None-Match"], page.Tag[0])
 }
@@ -98,7 +102,7 @@ func (x *exchange) pageKey() pages.Key {
 	return pages.Key{Path: address.Path, Query: address.RawQuery, ShortOnly: api.IsClientBeforeLevel3(x.request)}
 }
 
-// showPage makes a page the response. A long one needs a slot, as in response.Write.
+// showPage makes page the response. Like any large response (see response.Write), a large page first needs a slot.
 func (x *exchange) showPage(page *pages.Page) error {
 	if x.isLongFor(page) {
 		if err := x.takeSlot(); err != nil {
@@ -114,7 +118,7 @@ func (x *exchange) showPage(page *pages.Page) error {
 	}
 	x.showTagged(page.Body, page.Tag)
 
-	// The tag is weak, so it stands for both forms.
+	// The ETag is weak, so it is valid for both the compressed and the uncompressed body.
 	x.header.Set("Vary", strings.Join(append(x.header["Vary"], "Accept-Encoding"), ", "))
 	if x.status != http.StatusNotModified && acceptsGzip(x.request.Header) {
 		if compressed := page.Gzip(); compressed != nil {
@@ -125,11 +129,13 @@ func (x *exchange) showPage(page *pages.Page) error {
 	return nil
 }
 
-// showTagged makes some JSON the response of a public route, unless the client has it already.
+// showTagged makes body, which is JSON, the response of a public route, with tag as its ETag. The response is 304 Not
+// Modified if the client already has that version.
 func (x *exchange) showTagged(body []byte, tag []string) {
 	x.header["Etag"] = tag
 	if x.anonymousFrom.IsValid() && !api.IsClientBeforeLevel3(x.request) {
-		// A cache must not answer a caller whose token may be void, nor a page of another origin.
+		// Proxies may cache anonymous responses. Vary keeps them from serving the response to a caller with a token,
+		// which may have been revoked, or to a web page of another origin.
 		x.header.Set("Cache-Control", "public, max-age=1")
 		x.header.Set("Vary", "Authorization, Dems-User, Origin")
 	}

@@ -10,16 +10,16 @@ import (
 	"dems/internal/feature"
 )
 
-// knownCatalogue has the names that requests may use: the cluster's cities and types. It implements api.Names.
+// knownCatalogue caches the names that requests may use: the cluster's cities and event types. It implements api.Names.
 //
-// No type is ever removed, and a name that is accepted once always stands for the same type. So the types of the
-// last read serve until a request names another one. Nothing is kept of such a name.
+// Types are never removed, and once a name is accepted, it always refers to the same type. The cached types therefore
+// stay valid, and need to be read again only when a request uses an unknown name. Unknown names aren't cached.
 type knownCatalogue struct {
 	cities   *knownCities
 	cluster  catalogueSource
 	reads    *sharedRead[catalogueState]
-	last     atomic.Pointer[catalogueState] // of the last read; nil before the first
-	hasAsked atomic.Bool                    // a request has had the types read
+	last     atomic.Pointer[catalogueState] // the result of the last read; nil before the first
+	hasAsked atomic.Bool                    // readOnce has started its read
 }
 
 type catalogueSource interface {
@@ -30,7 +30,7 @@ type catalogueSource interface {
 // catalogueState is a cluster's types, zones and settings.
 type catalogueState struct {
 	dems.Catalogue
-	isFixed bool // the level is too low for anything but the defaults
+	isFixed bool // the feature level is below 3, so the cluster has only the defaults
 }
 
 func newKnownCatalogue(source catalogueSource, cities *knownCities) *knownCatalogue {
@@ -39,7 +39,7 @@ func newKnownCatalogue(source catalogueSource, cities *knownCities) *knownCatalo
 	return k
 }
 
-// read asks the nodes, and keeps their types.
+// read fetches the catalogue from the nodes, and caches it.
 func (k *knownCatalogue) read(ctx context.Context) (catalogueState, error) {
 	catalogue, err := k.cluster.Catalogue(ctx)
 	switch {
@@ -54,7 +54,8 @@ func (k *knownCatalogue) read(ctx context.Context) (catalogueState, error) {
 	return catalogueState{Catalogue: catalogue}, nil
 }
 
-// types returns the types of the last read. There are none before the first, or if the level has no catalogue.
+// types returns the cached types. It returns nil, which dems.Catalogue takes for the built-in types, before the first
+// read and below feature level 3.
 func (k *knownCatalogue) types() []dems.NamedType {
 	if last := k.last.Load(); last != nil && !last.isFixed {
 		return last.Types
@@ -62,7 +63,7 @@ func (k *knownCatalogue) types() []dems.NamedType {
 	return nil
 }
 
-// fixedCatalogue returns what a cluster has before it can have more.
+// fixedCatalogue returns the catalogue of a cluster below feature level 3: the built-in types and the default settings.
 func fixedCatalogue() catalogueState {
 	fixed := catalogueState{Catalogue: dems.Catalogue{Settings: dems.DefaultSettings()}, isFixed: true}
 	for _, eventType := range dems.EventTypes {
@@ -76,7 +77,7 @@ func (k *knownCatalogue) fresh(ctx context.Context) (catalogueState, error) {
 	return k.reads.fresh(ctx)
 }
 
-// get returns the cities and the types as far as they are known, and the wanted cities if the cluster has them.
+// get returns the cached cities and types. If one of the wanted cities isn't cached, it first asks the nodes.
 func (k *knownCatalogue) get(ctx context.Context, wanted ...dems.City) (dems.Catalogue, error) {
 	cities, err := k.cities.get(ctx, wanted...)
 	if err == nil {
@@ -85,8 +86,8 @@ func (k *knownCatalogue) get(ctx context.Context, wanted ...dems.City) (dems.Cat
 	return dems.Catalogue{Cities: cities, Types: k.types()}, err
 }
 
-// readOnce has the first request read the types. So the front end knows whether its cluster has own ones
-// before a majority is lost.
+// readOnce fills the cache during the first request at a level that allows custom types. If the majority is lost later,
+// FreshTypes then already knows whether the cluster has any custom types.
 func (k *knownCatalogue) readOnce(ctx context.Context) {
 	if k.hasAsked.Load() || !feature.Has(k.cluster.Standing().Level, feature.Catalogue) || k.hasAsked.Swap(true) {
 		return
@@ -94,7 +95,7 @@ func (k *knownCatalogue) readOnce(ctx context.Context) {
 
 	ctx, cancel := context.WithTimeout(ctx, newNameTimeout)
 	defer cancel()
-	_, _ = k.fresh(ctx) // without the types, FreshTypes refuses no name on its own
+	_, _ = k.fresh(ctx) // on failure, FreshTypes returns Unavailable until a later read succeeds
 }
 
 // Cities implements api.Names.
@@ -102,8 +103,8 @@ func (k *knownCatalogue) Cities(ctx context.Context, wanted ...dems.City) (dems.
 	return k.cities.get(ctx, wanted...)
 }
 
-// FreshTypes implements api.Names. Without a majority, a cluster that has had only the three types is taken to
-// have no others.
+// FreshTypes implements api.Names. If the nodes can't be read and the cluster had no custom types at the last read, it
+// assumes that there are still none. An unknown type is then rejected as invalid, instead of with Unavailable.
 func (k *knownCatalogue) FreshTypes(ctx context.Context) ([]dems.NamedType, error) {
 	ctx, cancel := context.WithTimeout(ctx, newNameTimeoutFor(k.cluster, feature.Catalogue))
 	defer cancel()
@@ -112,7 +113,9 @@ func (k *knownCatalogue) FreshTypes(ctx context.Context) ([]dems.NamedType, erro
 	switch {
 	case err == nil:
 		return state.Types, nil
-	case !feature.Has(k.cluster.Standing().Level, feature.Catalogue): // the read may have shown a raise
+	case !feature.Has(k.cluster.Standing().Level, feature.Catalogue):
+		// Custom types can't exist at this level. The level is checked after the read, which may have revealed a higher
+		// one.
 		return nil, nil
 	}
 
@@ -124,7 +127,8 @@ func (k *knownCatalogue) FreshTypes(ctx context.Context) ([]dems.NamedType, erro
 			"it was added recently. Check the type, or retry.")
 }
 
-// mayHaveOwnNames reports whether the cluster's level allows own IDs and types.
+// mayHaveOwnNames reports whether the cluster's feature level allows custom IDs and types. If the last known level
+// doesn't, it asks the nodes, because the level may just have been raised.
 func (k *knownCatalogue) mayHaveOwnNames(ctx context.Context) (bool, error) {
 	if feature.Has(k.cluster.Standing().Level, feature.Catalogue) {
 		return true, nil

@@ -18,19 +18,19 @@ type nodeBody struct {
 	Address string `json:"address"`
 }
 
-// upgrade raises the cluster's level to the one that the query names, or to the highest.
+// upgrade raises the cluster's feature level to the query parameter "to", or by default to the highest level.
 func (a *administration) upgrade(ctx context.Context, x *exchange) error {
 	level := cluster.MaxLevel
 	if x.query.Has("to") {
 		to, err := strconv.ParseUint(x.query.Get("to"), 10, 8)
-		if err != nil || !feature.Has(uint8(to), feature.Topology) { // every raise gives the cluster an ID
+		if err != nil || !feature.Has(uint8(to), feature.Topology) { // the lowest level that a cluster can be raised to
 			return api.Malformed("The to query parameter must be a feature level from 2 to %d, the highest that this front "+
 				"end supports.",
 				cluster.MaxLevel)
 		}
 		level = cluster.Level(to)
 	}
-	x.auditFields = []any{"clusterLevel", int(level)} // every line of a log has a level of its own
+	x.auditFields = []any{"clusterLevel", int(level)} // slog already uses the key "level"
 
 	_, err := a.change(ctx, x, cluster.Change{Kind: cluster.Raise, Level: level})
 	return x.answer(struct {
@@ -39,7 +39,7 @@ func (a *administration) upgrade(ctx context.Context, x *exchange) error {
 	}{"upgraded", level}, err)
 }
 
-// putNode adds a node or gives it another address. It answers before a new node has joined.
+// putNode adds a node or changes its address. It responds without waiting for a new node to join.
 func (a *administration) putNode(ctx context.Context, x *exchange) error {
 	id, address := x.node(), input.Trim(x.body.(*nodeBody).Address)
 	x.auditFields = []any{"nodeAddress", address[:min(len(address), cluster.MaxNameBytes)]}
@@ -52,7 +52,7 @@ func (a *administration) putNode(ctx context.Context, x *exchange) error {
 	}{outcome{"accepted", id}, address}, err)
 }
 
-// removeNode has a node removed for good. It answers before the node has left.
+// removeNode permanently removes a node. It responds without waiting for the node to leave.
 func (a *administration) removeNode(ctx context.Context, x *exchange) error {
 	id := x.node()
 	if !cluster.ValidName(string(id)) {
@@ -64,12 +64,12 @@ func (a *administration) removeNode(ctx context.Context, x *exchange) error {
 	return x.answer(outcome{"accepted", id}, err)
 }
 
-// node returns the ID in the path, which people may write in any case.
+// node returns the node ID in the path, converted to lowercase.
 func (x *exchange) node() cluster.NodeID {
 	return cluster.NodeID(strings.ToLower(input.Trim(x.variables["id"])))
 }
 
-// change has the cluster order a change.
+// change validates change, submits it to the cluster, and sets Dems-Sequence to its log index.
 func (a *administration) change(ctx context.Context, x *exchange, change cluster.Change) (cluster.Changed, error) {
 	if err := change.Check(); err != nil {
 		return cluster.Changed{}, api.Malformed("The change is not valid: %v.", err)

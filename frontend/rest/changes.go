@@ -19,13 +19,13 @@ import (
 )
 
 const (
-	// usualChangeBytes is more than most changes take as JSON.
+	// usualChangeBytes is an upper estimate for the JSON of a typical change. It is used to size buffers.
 	usualChangeBytes = 512
-	// recheckInterval is how often the token of a consumer that waits is checked again.
+	// recheckInterval is how often the token of a waiting consumer is verified again.
 	recheckInterval = time.Second
 )
 
-// feeds serves changes and exports. These requests last long, so they have limits of their own.
+// feeds serves the change feed and exports. These requests can last a long time, so they have separate load limits.
 type feeds struct {
 	feed          frontend.Feed
 	catalogue     *knownCatalogue
@@ -34,7 +34,7 @@ type feeds struct {
 	running       context.Context // ends when the server begins to shut down
 }
 
-// register registers the metric of the consumers.
+// register registers the metric that counts the consumers.
 func (f *feeds) register(registry *prometheus.Registry, gate *admission.Gate) {
 	promauto.With(registry).NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "dems_frontend_feed_consumers", Help: "Number of change feed and export requests in progress.",
@@ -52,7 +52,7 @@ func (f *feeds) routes() []route {
 	}
 }
 
-// clearWriteDeadline clears the server's deadline for the response, which would end a request that waits.
+// clearWriteDeadline removes the server's WriteTimeout, which would cut off a long poll or a stream.
 func (x *exchange) clearWriteDeadline() {
 	_ = http.NewResponseController(x.writer).SetWriteDeadline(time.Time{})
 }
@@ -64,7 +64,7 @@ type consumer struct {
 	running       context.Context
 	feed          frontend.Feed
 	query         frontend.ChangesQuery
-	broken        error // why the client takes nothing any more
+	broken        error // the error from writing to the client; once it is set, nothing more is sent
 }
 
 // changes serves a page of changes, or a stream of them.
@@ -103,7 +103,7 @@ func (c *consumer) servePage(ctx context.Context) error {
 	c.x.output = slices.Grow(c.x.output, min(page.Count*usualChangeBytes, api.PieceBytes+usualChangeBytes))
 	for change, err := range page.Changes {
 		if err != nil {
-			c.x.header.Del("Dems-Position") // a problem may still take the page's place
+			c.x.header.Del("Dems-Position") // if nothing has been sent yet, an error response replaces the page
 			c.x.header.Del("Dems-Bookmark")
 			c.x.header.Del("Dems-Count")
 			c.x.header.Del("Dems-More")
@@ -116,7 +116,8 @@ func (c *consumer) servePage(ctx context.Context) error {
 	return nil
 }
 
-// describePosition sets the headers that say where the changes go on.
+// describePosition sets the headers that tell the client where to resume the feed. check is the bookmark's check value,
+// or "" if there is none.
 func (x *exchange) describePosition(position dems.Position, check string) {
 	x.header.Set("Dems-Position", position.String())
 	if check != "" {
@@ -124,7 +125,8 @@ func (x *exchange) describePosition(position dems.Position, check string) {
 	}
 }
 
-// await returns the first page that has a change or ends early, or an empty one when the time is over.
+// await implements long polling. It returns the first page that has a change or has More set. If there is none within
+// the query's Wait, it returns an empty page.
 func (c *consumer) await(ctx context.Context) (frontend.ChangePage, error) {
 	deadline := time.Now().Add(c.query.Wait)
 	page, err := c.next(ctx, 0)
@@ -138,11 +140,12 @@ func (c *consumer) await(ctx context.Context) (frontend.ChangePage, error) {
 	return page, err
 }
 
-// hasLeft reports whether the client is gone. That is how waiting usually ends, so metrics and logs must not
-// show it as a failure.
+// hasLeft reports whether the client has disconnected. That is the normal way for a stream or a long poll to end, so
+// the metrics and logs must not show it as a failure.
 func (c *consumer) hasLeft() bool { return c.x.request.Context().Err() != nil }
 
-// next returns the page after the last one, if the token is still valid then.
+// next returns the next page, and advances c.query past it. It waits for a change for at most patience or
+// recheckInterval, whichever is shorter. It returns an error if the token is no longer valid after the wait.
 func (c *consumer) next(ctx context.Context, patience time.Duration) (frontend.ChangePage, error) {
 	c.query.Wait = min(patience, recheckInterval)
 	page, err := c.fetch(ctx)
@@ -166,7 +169,8 @@ func (c *consumer) next(ctx context.Context, patience time.Duration) (frontend.C
 	return page, c.authenticator.verifyAgain(ctx, c.x)
 }
 
-// fetch asks for the next page. Catching up is long work. Following the newest changes is not.
+// fetch requests the next page. If the page has More set, the consumer is still catching up, and is throttled as for
+// any expensive request. A consumer that follows the newest changes is not.
 func (c *consumer) fetch(ctx context.Context) (page frontend.ChangePage, err error) {
 	err = c.x.pass.Step(ctx, func(ctx context.Context) (wasLong bool, err error) {
 		page, err = c.feed.Changes(ctx, c.query)
@@ -175,8 +179,8 @@ func (c *consumer) fetch(ctx context.Context) (page frontend.ChangePage, err err
 	return page, err
 }
 
-// write adds a change, as the consumer may see it, and a text after it. It sends the output whenever that has
-// reached api.PieceBytes, also within a change.
+// write appends the JSON of c.seen(change) to the output, followed by after. Whenever the output reaches
+// api.PieceBytes, write sends it, even in the middle of a change.
 func (c *consumer) write(ctx context.Context, change *dems.Change, after string) error {
 	spill := func(output []byte) []byte {
 		if len(output) < api.PieceBytes {
@@ -193,7 +197,7 @@ func (c *consumer) write(ctx context.Context, change *dems.Change, after string)
 	return c.broken
 }
 
-// seen returns a change as the consumer may see it.
+// seen returns the part of change that the consumer is allowed to see.
 func (c *consumer) seen(change *dems.Change) *dems.Change {
 	switch c.x.who.Role {
 	case access.Customer:
@@ -204,8 +208,9 @@ func (c *consumer) seen(change *dems.Change) *dems.Change {
 	return change
 }
 
-// seenIn returns a change as the managers of a city may see it. A removal in another city reaches them if it
-// releases an order, and its bookings are not theirs to list.
+// seenIn returns the part of change that the managers of city are allowed to see. Removing an event in another city
+// appears in their feed if it releases an order that includes one of their events. They must not see the removed
+// event's bookings (Affected).
 func seenIn(city dems.City, change *dems.Change) *dems.Change {
 	seen := *change
 	seen.Effects = effectsIn(city, change.Effects)
@@ -215,7 +220,7 @@ func seenIn(city dems.City, change *dems.Change) *dems.Change {
 	return &seen
 }
 
-// effectsIn returns the effects on the events of a city. A swap or an order can have effects in several.
+// effectsIn returns the effects that concern events in city. A swap or an order can affect events in several cities.
 func effectsIn(city dems.City, effects []dems.SeatEffect) []dems.SeatEffect {
 	isElsewhere := func(effect dems.SeatEffect) bool { return effect.Event.ID.City != city }
 	if !slices.ContainsFunc(effects, isElsewhere) {

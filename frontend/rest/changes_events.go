@@ -16,10 +16,11 @@ import (
 
 const (
 	eventsType = "text/event-stream"
-	// commentInterval is the time after which a stream gets a comment, so that proxies and clients know that it
-	// is alive. With recheckInterval added, that makes at most 15 seconds.
+	// commentInterval is how often a stream sends a comment line, so that proxies and clients know that it is alive.
+	// The comment can be up to recheckInterval late, so the gap stays below 15 seconds.
 	commentInterval = 13500 * time.Millisecond
-	// positionInterval is how often a filtered consumer learns the position, if no change tells it.
+	// positionInterval is the minimum time between events that carry only a position. They let a consumer with a filter
+	// advance its bookmark past changes that don't match.
 	positionInterval = time.Second
 )
 
@@ -40,13 +41,14 @@ type eventStream struct {
 	consumer   *consumer
 	x          *exchange
 	clusterID  string
-	sent       dems.Position // the client would resume after it
-	positioned time.Time     // when it last got a position without a change
+	sent       dems.Position // the last ID sent, after which the client would resume
+	positioned time.Time     // when the last event with only a position was sent
 	commented  time.Time
 }
 
-// serveEvents streams changes until the client leaves or something fails. The stream then just ends: a client
-// that resumes gets the problem with its status, or goes on at another front end.
+// serveEvents streams changes until the client disconnects or an error occurs. The status has been sent by then, so an
+// error simply ends the stream. When the client reconnects, it either gets a proper error response or continues at
+// another front end.
 func (c *consumer) serveEvents(ctx context.Context) error {
 	isRelative := c.query.Start == frontend.StartRecent
 	isUnchecked := c.query.Check == "" && !c.query.After.IsZero()
@@ -63,7 +65,7 @@ func (c *consumer) serveEvents(ctx context.Context) error {
 		return c.x.flush()
 	}
 
-	// The stream may stay open for days, so its beginning counts as a success.
+	// The stream may stay open for days, so count it as a success for the alarm now, instead of only when it ends.
 	c.x.route.failures.Note(failurecount.Response{}, nil)
 
 	s := &eventStream{
@@ -71,7 +73,9 @@ func (c *consumer) serveEvents(ctx context.Context) error {
 	}
 	c.x.output = append(c.x.output, ": open\n\n"...)
 
-	// Resuming with the same query would skip what happened meanwhile, or miss that the history has gone back.
+	// A client that hasn't received an ID reconnects with its original query. If the query is relative (after=now or
+	// last=N), the client would skip the changes made in between. If it has a position without a check value, the
+	// client wouldn't notice that the cluster was rolled back. So send a full bookmark immediately in these cases.
 	lacksID := isUnchecked && page.Count == 0
 	if isRelative || lacksID {
 		s.appendID(page.After, page.AfterCheck, "\n")
@@ -115,14 +119,15 @@ func (s *eventStream) sendPage(ctx context.Context, page *frontend.ChangePage) e
 	return s.consumer.broken
 }
 
-// appendID adds the line with the ID of an event, which is a bookmark, and a text after it.
+// appendID appends the id line of a server-sent event, followed by after. The ID is the bookmark for id and check.
 func (s *eventStream) appendID(id dems.Position, check, after string) {
 	s.x.output = append(bookmark.Append(append(s.x.output, "id: "...), id, check), '\n')
 	s.x.output = append(s.x.output, after...)
 	s.sent = id
 }
 
-// end tells people who read along why the stream ends.
+// end finishes the stream with a comment line that contains the code of cause. EventSource ignores comments, so the
+// line is only for people who read the raw stream.
 func (s *eventStream) end(ctx context.Context, cause error) error {
 	switch {
 	case s.consumer.broken != nil:

@@ -15,18 +15,19 @@ import (
 )
 
 const (
-	// defaultChanges and maxChanges are how many changes a page has at most.
+	// defaultChanges and maxChanges are the default and the largest value of the parameter limit.
 	defaultChanges, maxChanges = 1000, 10_000
 	// maxRecentChanges is the largest value of the parameter last.
 	maxRecentChanges = 1000
 	// maxWait is the largest value of the parameter wait.
 	maxWait = 5 * time.Minute
-	// longestPoll is how long a request waits at most. With a last question to the nodes, it is answered within
-	// 55 seconds. After 60, proxies such as nginx take a front end for dead, and send it no bookings either.
+	// longestPoll caps the actual wait, whatever the parameter wait says. Including a final request to the nodes, the
+	// response is sent within 55 seconds. After 60 seconds, proxies such as nginx consider the front end dead, and stop
+	// sending it bookings too.
 	longestPoll = 50 * time.Second
 )
 
-// changesQuery returns what a request for changes asks for, narrowed to what its role may see.
+// changesQuery parses a request for changes, and restricts its filter to what the caller's role may see.
 func (f *feeds) changesQuery(ctx context.Context, x *exchange) (query frontend.ChangesQuery, err error) {
 	if err := x.parseStart(&query); err != nil {
 		return query, err
@@ -46,8 +47,8 @@ func (f *feeds) changesQuery(ctx context.Context, x *exchange) (query frontend.C
 	return query, err
 }
 
-// parseStart reads where the changes begin. A client that resumes a stream repeats its query, so the header
-// stands over it.
+// parseStart sets the position at which query starts. A client that resumes a stream sends its original URL again, so
+// Last-Event-ID takes precedence over the parameters after and last.
 func (x *exchange) parseStart(query *frontend.ChangesQuery) (err error) {
 	after := strings.TrimSpace(x.query.Get("after"))
 	switch {
@@ -70,7 +71,7 @@ func (x *exchange) parseStart(query *frontend.ChangesQuery) (err error) {
 	return err
 }
 
-// parseAfter reads a position, with or without a check.
+// parseAfter parses text, a position or a bookmark, into query. If text is invalid, the error includes advice.
 func parseAfter(query *frontend.ChangesQuery, text, advice string) error {
 	position, check, ok := bookmark.Parse(text)
 	if !ok {
@@ -81,7 +82,7 @@ func parseAfter(query *frontend.ChangesQuery, text, advice string) error {
 	return nil
 }
 
-// count returns a query parameter that counts changes.
+// count parses the query parameter name as a number from 1 to most. It returns absent if the parameter is missing.
 func (x *exchange) count(name string, absent, most int) (int, error) {
 	if !x.query.Has(name) {
 		return absent, nil
@@ -121,7 +122,7 @@ func (f *feeds) changeFilter(ctx context.Context, x *exchange) (filter dems.Chan
 		return filter, err
 	}
 
-	// Malformed values are refused below.
+	// Ignore parse errors here, because checkFilterIDs and parseBrowse report them below.
 	filter.City, _ = dems.ParseCity(x.parameter("city"))
 	filter.ID, _ = dems.ParseEventID(x.parameter("eventID"))
 	filter.Customer, _ = dems.ParseUserID(x.parameter("customerID"))
@@ -146,7 +147,7 @@ func (f *feeds) changeFilter(ctx context.Context, x *exchange) (filter dems.Chan
 	return filter, f.checkLevel(ctx, &filter)
 }
 
-// checkLevel refuses a filter with an own ID while the cluster cannot have one.
+// checkLevel rejects a filter that contains a custom ID if the cluster's feature level doesn't support custom IDs.
 func (f *feeds) checkLevel(ctx context.Context, filter *dems.ChangeFilter) error {
 	if !filter.ID.IsOwn() && !filter.Customer.IsOwn() {
 		return nil
@@ -159,7 +160,8 @@ func (f *feeds) checkLevel(ctx context.Context, filter *dems.ChangeFilter) error
 	return err
 }
 
-// checkFilterIDs refuses the parameters customerID and eventID as an operation would, with its explanation.
+// checkFilterIDs validates the parameters customerID and eventID. To produce the same errors as an operation, it parses
+// a dummy getBooking request, with valid placeholders for whatever is missing.
 func (x *exchange) checkFilterIDs(cities dems.Cities) error {
 	city := cities[0].City.String()
 	_, err := cities.Parse(dems.Request{
@@ -170,7 +172,8 @@ func (x *exchange) checkFilterIDs(cities dems.Cities) error {
 	return err
 }
 
-// narrow keeps a customer to its own changes and a manager to its own city.
+// narrow restricts filter to a customer's own changes, or to a manager's own city. It returns an error if filter asks
+// for another customer or city.
 func narrow(filter dems.ChangeFilter, who access.Identity) (dems.ChangeFilter, error) {
 	own := who.User
 	switch who.Role {

@@ -9,26 +9,30 @@ import (
 	"dems/internal/feature"
 )
 
-// A front end learns of a new city with its next poll, and a client can be faster than that. So
-// before a request is refused for an unknown city, the nodes are asked for theirs.
+// A front end learns of a new city when it next polls the nodes, but a client may use the city before that. So before
+// it rejects a request because of an unknown city, the front end reads the current cities from the nodes.
 
 const (
-	// newNameTimeout is how long a request waits to learn whether an unknown city or type is a new one.
+	// newNameTimeout is how long a request waits for the nodes to say whether an unknown city or type was just added.
 	newNameTimeout = 2 * time.Second
-	// newLevelTimeout replaces it without a majority, at a level at which the name is new only if a raise is, too.
+	// newLevelTimeout replaces newNameTimeout if no majority is responding and the last known feature level doesn't
+	// allow adding cities or types. The name can then exist only if the level was also raised without this front end
+	// noticing. That is unlikely, and so is a successful read, so the request waits only briefly before it is rejected.
 	newLevelTimeout = 100 * time.Millisecond
 )
 
-// newNameTimeoutFor returns the timeout for a name that only a cluster with a feature can have added.
+// newNameTimeoutFor returns how long to wait for the nodes when checking an unknown name. needed is the feature that a
+// cluster requires for adding such names.
 func newNameTimeoutFor(cluster standingSource, needed feature.Feature) time.Duration {
-	// A restored cluster seems to be at level 1 for its first moments. While it responds, the read finds that out.
+	// While a majority is responding, wait the full time even if the level seems too low. A restored cluster appears to
+	// be at level 1 for its first moments, and the read finds the real cities and types.
 	if standing := cluster.Standing(); standing.InTouch || feature.Has(standing.Level, needed) {
 		return newNameTimeout
 	}
 	return newLevelTimeout
 }
 
-// knownCities are the cluster's cities.
+// knownCities provides the cluster's cities. It reads them from the nodes only if a request uses an unknown one.
 type knownCities struct {
 	cluster citySource
 	reads   *sharedRead[dems.Cities]
@@ -44,7 +48,7 @@ func newKnownCities(source citySource) *knownCities {
 	return &knownCities{cluster: source, reads: newSharedRead(source.FreshCities)}
 }
 
-// get returns the cluster's cities. A wanted one is missing only if the cluster does not have it.
+// get returns the cluster's cities. If one of wanted is missing from the result, the cluster doesn't have it.
 func (k *knownCities) get(ctx context.Context, wanted ...dems.City) (dems.Cities, error) {
 	cities, known := k.cluster.Cities(ctx)
 	if !known {
@@ -53,7 +57,8 @@ func (k *knownCities) get(ctx context.Context, wanted ...dems.City) (dems.Cities
 	return k.complete(ctx, cities, wanted...)
 }
 
-// complete returns the known cities, or those of the nodes if a well-formed one is missing.
+// complete returns known if it contains every well-formed city in wanted. Otherwise, it reads the cities from the
+// nodes.
 func (k *knownCities) complete(ctx context.Context, known dems.Cities, wanted ...dems.City) (dems.Cities, error) {
 	if !api.LacksCity(known, wanted...) {
 		return known, nil
@@ -66,7 +71,9 @@ func (k *knownCities) complete(ctx context.Context, known dems.Cities, wanted ..
 	switch {
 	case err == nil:
 		return fresh, nil
-	case !feature.Has(k.cluster.Standing().Level, feature.Topology): // the read may have shown a raise
+	case !feature.Has(k.cluster.Standing().Level, feature.Topology):
+		// Cities can't be added at this level. The level is checked after the read, which may have revealed a higher
+		// one.
 		return known, nil
 	}
 	return nil, dems.Errorf(dems.Unavailable,
@@ -74,16 +81,18 @@ func (k *knownCities) complete(ctx context.Context, known dems.Cities, wanted ..
 			"added recently. Check the city, or retry.")
 }
 
-// withoutWaiting returns the cities that the front end knows now, and whether it knows any. It does not wait.
+// withoutWaiting returns the cities that the front end already knows, and whether it knows any. Cluster.Cities waits
+// until it knows them or its context is done, so it is called with a cancelled context.
 func (k *knownCities) withoutWaiting(ctx context.Context) (dems.Cities, bool) {
 	now, cancel := context.WithCancel(ctx)
 	cancel()
 	return k.cluster.Cities(now)
 }
 
-// learn asks the nodes for their cities if a well-formed one is missing. It does nothing while none is known.
+// learn reads the cities from the nodes if wanted is well formed but unknown. It does nothing if the front end doesn't
+// know any cities yet.
 func (k *knownCities) learn(ctx context.Context, wanted dems.City) error {
-	cities, known := k.withoutWaiting(ctx) // no token is refused for its city while none is known
+	cities, known := k.withoutWaiting(ctx) // until the cities are known, no token is rejected because of its city
 	if !known {
 		return nil
 	}

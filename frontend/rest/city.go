@@ -20,7 +20,7 @@ type cityBody struct {
 	Zone *string `json:"zone"`
 }
 
-// shownCity is a city in an answer.
+// shownCity is the JSON of a city in a response.
 type shownCity struct {
 	dems.NamedCity
 	Zone string `json:"zone,omitzero"`
@@ -49,7 +49,7 @@ func (a *administration) putCity(ctx context.Context, x *exchange) error {
 	if changed.Created {
 		done, x.status = "created", http.StatusCreated
 	} else if city.Zone == "" {
-		state, _ := a.catalogue.fresh(ctx) // the change is made, so the answer must not fail for want of the zone
+		state, _ := a.catalogue.fresh(ctx) // the change has succeeded, so on error, just omit the zone
 		city.Zone = state.Zone(city.City)
 	}
 	return x.encode(struct {
@@ -58,7 +58,7 @@ func (a *administration) putCity(ctx context.Context, x *exchange) error {
 	}{done, city})
 }
 
-// cityChange returns the change that a request to put a city asks for.
+// cityChange converts a request to PUT /v1/cities/{city} into a change.
 func (x *exchange) cityChange() (cluster.Change, error) {
 	body := x.body.(*cityBody)
 	name := strings.Join(strings.FieldsFunc(input.Trim(body.Name), isBlank), " ")
@@ -84,7 +84,7 @@ func (x *exchange) cityChange() (cluster.Change, error) {
 	return change, nil
 }
 
-// nameOf returns the name of a city that has to exist.
+// nameOf returns the current name of city, or an error if the cluster has no such city.
 func (a *administration) nameOf(ctx context.Context, city dems.City) (string, error) {
 	cities, err := a.catalogue.Cities(ctx, city)
 	if err != nil {
@@ -98,5 +98,5 @@ func (a *administration) nameOf(ctx context.Context, city dems.City) (string, er
 	return cities[at].Name, nil
 }
 
-// isBlank reports whether a character is a space of any width. Line ends are none.
+// isBlank reports whether r is a space of any width. Tabs and line breaks don't count.
 func isBlank(r rune) bool { return unicode.Is(unicode.Zs, r) }

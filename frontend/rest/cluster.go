@@ -27,7 +27,7 @@ type adminCluster interface {
 	EndFaults(ctx context.Context) error
 }
 
-// outcome is the answer to a request that changes the cluster.
+// outcome is the response body for a request that changes the cluster.
 type outcome struct {
 	Outcome string         `json:"outcome"`
 	Node    cluster.NodeID `json:"node,omitzero"`
@@ -54,7 +54,7 @@ func (a *administration) transfer(ctx context.Context, x *exchange) error {
 	return x.encode(map[string]cluster.NodeID{"leader": to})
 }
 
-// replace has a node removed and added again. It answers when that is decided; GET /v1/cluster
+// replace starts the replacement of a node. It responds once the replacement has been decided, and GET /v1/cluster
 // shows the progress.
 func (a *administration) replace(ctx context.Context, x *exchange) error {
 	id := cluster.NodeID(x.variables["id"])
@@ -70,7 +70,7 @@ func noSuchNode(id cluster.NodeID) error {
 		api.Shown(string(id)))
 }
 
-// inject makes the node that the body names, or its network, misbehave.
+// inject injects a fault, for a drill, into the node that the body specifies or into that node's network.
 func (a *administration) inject(ctx context.Context, x *exchange) error {
 	body := x.body.(*cluster.FaultBody)
 	fault, problem := body.Fault()
@@ -89,7 +89,7 @@ func (a *administration) inject(ctx context.Context, x *exchange) error {
 	}{"injected", fault.Body(body.Node)}, a.cluster.Inject(ctx, body.Node, fault))
 }
 
-// endFaults ends all faults on all nodes.
+// endFaults removes the injected faults from all nodes.
 func (a *administration) endFaults(ctx context.Context, x *exchange) error {
 	return x.answer(outcome{Outcome: "ended"}, a.cluster.EndFaults(ctx))
 }

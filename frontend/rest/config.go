@@ -17,74 +17,75 @@ import (
 )
 
 const (
-	// api.MaxBodyBytes is the largest request body, in bytes. It has room for an event whose texts are
-	// as long as allowed, with every character escaped.
-	// maxHeaderBytes is the largest head of a request, in bytes; net/http allows 4096 more.
+	// maxHeaderBytes limits the size of the request line and headers. net/http allows 4096 bytes more.
 	maxHeaderBytes = 16 << 10
-	// headerTimeout is how long the head of a request may take to arrive.
+	// headerTimeout is how long the request line and headers may take to arrive.
 	headerTimeout = 5 * time.Second
-	// readTimeout is how long a whole request may take to arrive. It ends a client that sends its
-	// body a byte at a time.
+	// readTimeout is how long a whole request may take to arrive. It disconnects a client that sends its body a byte at
+	// a time.
 	readTimeout = 10 * time.Second
-	// refusedTimeout is how long the body of a request may take that was refused without it.
+	// refusedTimeout is how long the server waits for the rest of the body after it has rejected a request without
+	// reading the body.
 	refusedTimeout = 100 * time.Millisecond
-	// writeTimeout is how long a client may take to read its response: the longest list passes over
-	// a slow line.
+	// writeTimeout is how long a client may take to read its response. It is enough to download the longest list over a
+	// slow connection.
 	writeTimeout = 20 * time.Second
 	// idleTimeout is how long a connection is kept open without a request.
 	idleTimeout = 2 * time.Minute
-	// maxStreamsOfConnection is how many requests an HTTP/2 connection carries at once. Clients open
-	// another for more, so the limits on connections bound the requests that are still arriving.
+	// maxStreamsOfConnection is how many concurrent requests an HTTP/2 connection carries. Clients need another
+	// connection for more. The connection limits therefore also bound the number of requests that are still arriving,
+	// which the load limits don't count yet.
 	maxStreamsOfConnection = 32
-	// streamWindowBytes is how much of a request HTTP/2 buffers: 10,000 bookings with the longest keys.
-	// net/http queues a stream's window updates behind its response, so a client that does not read can
-	// send no more than that.
+	// streamWindowBytes is the HTTP/2 flow-control window for one request. It holds 10,000 bookings with the longest
+	// idempotency keys. net/http queues a stream's window updates behind its response, so a client that sends a whole
+	// batch before it reads the response can send no more than this.
 	streamWindowBytes = 3 << 20
-	// retryAfterSeconds is what Retry-After says: about one election, after which a second try is
-	// worth its while.
+	// retryAfterSeconds is the value of Retry-After. It is roughly the duration of a leader election, after which a
+	// retry is likely to succeed.
 	retryAfterSeconds = "1"
 )
 
-// connectionWindowBytes is how much HTTP/2 buffers for a connection. Other requests pass a user's stalled batches.
+// connectionWindowBytes is the HTTP/2 flow-control window for a whole connection. It has room for all the batch streams
+// that one user may open, plus one more request, so stalled batches don't block the user's other requests.
 var connectionWindowBytes = (admission.Limits[admission.Streams].One + 1) * streamWindowBytes
 
 // Config configures the REST layer. A field that is zero has its default.
 type Config struct {
-	// Logger gets panics and internal errors (Error) and a line for each request (Debug). Default:
+	// Logger receives panics and internal errors at level Error, and a line for each request at level Debug. Default:
 	// nothing is logged.
 	Logger *slog.Logger
-	// AccessLog gives Logger the line for each request as Info, whatever its level. Default false.
+	// AccessLog logs the line for each request at level Info, even if Logger's level is higher. Default false.
 	AccessLog bool
-	// Registry gets the metrics of the REST layer and is what /metrics shows. One registry serves
-	// one handler: a second would register the same metrics again, which panics. Default: a
-	// registry of its own.
+	// Registry receives the metrics of the REST layer, and /metrics serves its contents. Each handler needs its own
+	// registry, because registering the same metrics twice panics. Default: a new registry.
 	Registry *prometheus.Registry
-	// Deadline is how long a request may take once its body is read. Default 10 s. Too short, and a
-	// request that has to wait for an election ends as indeterminate although it was applied.
+	// Deadline is how long a request may take once its body has been read. Default 10 s. If it is too short, a write
+	// that has to wait for an election fails with indeterminate although it was applied.
 	Deadline time.Duration
-	// SharedAddress says that many clients come from one address, that of a proxy. Default: an
-	// address other than loopback may have 1,024 connections.
+	// SharedAddress indicates that the front end is behind a proxy, so that many clients have the same address. It
+	// removes the limit on connections per address. Default: an address other than loopback may have 1,024 connections.
 	SharedAddress bool
-	// PublicEvents lets anybody browse events and types without a token, at a bounded rate for each address.
-	// With SharedAddress or from loopback, that is the last address in X-Forwarded-For. Default false.
+	// PublicEvents lets anybody browse events and types without a token, with a rate limit for each client address.
+	// With SharedAddress, or for connections from loopback, the client address is the last one in X-Forwarded-For.
+	// Default false.
 	PublicEvents bool
-	// SiteName is the name of the venue, which the console shows in place of its own. Default: none.
+	// SiteName is the name of the venue, which the console shows instead of the product's name. Default: none.
 	SiteName string
-	// HowToBuy tells guests how to get tickets of paid events: a text, an address, or both. Default: none.
+	// HowToBuy tells visitors how to get tickets for paid events: a text, a web address, or both. Default: none.
 	HowToBuy string
-	// EnableFaults has /v1/faults served, for drills: operators can then make nodes misbehave that
-	// were started for drills, too. Default false.
+	// EnableFaults enables /v1/faults, for drills. Operators can then inject faults into nodes that were also started
+	// with faults enabled. Default false.
 	EnableFaults bool
-	// Verify returns who a token names, or a *dems.Error with a detail for the client; "" is no
-	// token. Default: authentication is off. Then the header Dems-User is believed, and everybody
-	// is also an operator.
+	// Verify returns the identity in token, or a *dems.Error with a detail for the client. token is "" if the request
+	// has none. Default: authentication is off. The header Dems-User is then trusted, and every caller can also act as
+	// an operator.
 	Verify func(token string) (access.Identity, error)
-	// VerifyUnattended takes the place of Verify for requests with the header Dems-Unattended, by
-	// which a program asks to have the expiry of its token announced. Default: Verify.
+	// VerifyUnattended replaces Verify for requests with the header Dems-Unattended. A long-running program sends that
+	// header to ask that operators be warned before its token expires. Default: Verify.
 	VerifyUnattended func(token string) (access.Identity, error)
 	// SignIns returns the identity providers at which the console signs people in. Default: none.
 	SignIns func() []access.SignIn
-	// Origins are the web pages that may use the front end besides its own, for example
+	// Origins lists the origins, besides the front end's own, whose web pages may use the API. An example is
 	// https://desk.example.org. Default: none.
 	Origins []string
 	// Now is the clock that stamps commands and measures requests. Default time.Now.
@@ -111,15 +112,16 @@ func (c Config) withDefaults() Config {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	c.SiteName, c.HowToBuy = strings.ToValidUTF8(c.SiteName, "\ufffd"), strings.ToValidUTF8(c.HowToBuy, "\ufffd") // for JSON
+	c.SiteName, c.HowToBuy = strings.ToValidUTF8(c.SiteName, "\ufffd"), strings.ToValidUTF8(c.HowToBuy, "\ufffd") // JSON needs UTF-8
 	c.Deadline = cmp.Or(c.Deadline, 10*time.Second)
 	return c
 }
 
-// NewServer returns an HTTP server with a limit for everything that a client can draw out. Requests
-// that never reach a handler (a broken request line, a head that is too large, an unknown Expect)
-// are refused by net/http in plain text. It speaks HTTP/1.1 and HTTP/2, with TLS or without.
-// Its connections leave some of the file descriptors of the process free.
+// NewServer returns an HTTP server with a timeout for every stage at which a client can stall. It speaks HTTP/1.1 and
+// HTTP/2, with or without TLS, and limits its connections so that the process keeps some file descriptors free.
+//
+// Some requests never reach handler, such as those with a malformed request line, oversized headers or an unknown
+// Expect. net/http rejects them in plain text.
 func NewServer(handler http.Handler, config Config) *http.Server {
 	config = config.withDefaults()
 	limits := config.connectionLimits(connlimit.Descriptors())

@@ -3,8 +3,8 @@ package rest
 import "dems/internal/network/connlimit"
 
 const (
-	// maxConnections is how many connections a server keeps if it has the file descriptors. Each takes
-	// one, and about 20 KiB, or 40 KiB with TLS and HTTP/2.
+	// maxConnections is the most connections that a server keeps open, provided it has enough file descriptors. Each
+	// connection needs one descriptor and about 20 KiB, or 40 KiB with TLS and HTTP/2.
 	maxConnections = 16384
 	// maxOfAddress is how many connections one address may have.
 	maxOfAddress = 1024
@@ -13,8 +13,8 @@ const (
 	spareDescriptors = 64
 )
 
-// connectionLimits returns the limits of a server whose process may have a number of file descriptors.
-// It warns if they are too few.
+// connectionLimits returns the connection limits for a process that may open descriptors files. It logs a warning if
+// that is too few for maxConnections.
 func (c Config) connectionLimits(descriptors int) connlimit.Limits {
 	spare := min(spareDescriptors, descriptors/2)
 	limits := connlimit.Limits{Total: min(maxConnections, descriptors-spare), OfAddress: maxOfAddress}

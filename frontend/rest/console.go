@@ -31,7 +31,8 @@ func (c *consoleFiles) routes() []route {
 	}
 }
 
-// serveEmbedded serves a module to a page of any origin, so that <dems-hall> can say if that origin may not read events.
+// serveEmbedded serves the scripts of the <dems-hall> element to web pages of any origin. If an origin isn't allowed to
+// use the API, the element can then still load, and display an error that says so.
 func (c *consoleFiles) serveEmbedded(_ context.Context, x *exchange) error {
 	name := fileName(x)
 	if !strings.HasSuffix(name, ".js") {
@@ -45,8 +46,8 @@ func (c *consoleFiles) serveEmbedded(_ context.Context, x *exchange) error {
 	return c.sendFile(x, name)
 }
 
-// serve serves a file of the console. It reveals nothing, so every page may lead there: identity
-// providers do, and add parameters of their own.
+// serve serves a file of the console. The files contain no data, so any web page may link or redirect to them. Identity
+// providers do that after sign-in, and add their own query parameters.
 func (c *consoleFiles) serve(_ context.Context, x *exchange) error {
 	return c.sendFile(x, fileName(x))
 }
@@ -59,11 +60,12 @@ func fileName(x *exchange) string {
 	return name
 }
 
-// sendFile makes a file the response. All requests share its bytes, so a crowd costs no copies and no compression.
+// sendFile makes the embedded file called name the response. All requests share the file's plain and compressed bytes,
+// so nothing is copied or compressed per request.
 func (c *consoleFiles) sendFile(x *exchange, name string) error {
 	file, found := assets.Find(name)
 	if !found {
-		return &dems.Error{Code: dems.NotFound} // with no-store, because another front end may have the file
+		return &dems.Error{Code: dems.NotFound} // sent with no-store, because a front end of another version may have the file
 	}
 
 	content, tag := file.Plain, file.Tag
@@ -95,6 +97,8 @@ func (c *consoleFiles) sendFile(x *exchange, name string) error {
 	return nil
 }
 
+// policy returns the Content-Security-Policy, which lets the console call the token endpoints of the identity
+// providers.
 func (c *consoleFiles) policy() string {
 	var addresses []string
 	for _, provider := range c.signIns() {

@@ -14,7 +14,8 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// refuseNull refuses null, which the library takes for a field that was left out. Only details and the capacity may be null.
+// refuseNull is a decoding option that rejects null, which the JSON library would treat like an omitted field. Only
+// fields of the type detail may be null.
 var refuseNull = json.WithUnmarshalers(json.UnmarshalFromFunc(func(d *jsontext.Decoder, field any) error {
 	if _, isDetail := field.(clearable); d.PeekKind() == 'n' && !isDetail {
 		return nullError{reflect.TypeOf(field).Elem()}
@@ -22,12 +23,12 @@ var refuseNull = json.WithUnmarshalers(json.UnmarshalFromFunc(func(d *jsontext.D
 	return errors.ErrUnsupported // leaves the value to the library
 }))
 
-// nullError is a null where a field of a type was expected.
+// nullError reports a null for a field that doesn't allow it. field is the field's Go type.
 type nullError struct{ field reflect.Type }
 
 func (nullError) Error() string { return "null" }
 
-// number is a JSON number as the client wrote it. The domain decides whether it is a capacity.
+// number is a JSON number, kept as the client wrote it. Package dems parses it and checks its range.
 type number struct{ text string }
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom.
@@ -40,7 +41,7 @@ func (n *number) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	return err
 }
 
-// value is a JSON list, object, true or false as the client wrote it. The domain reads it.
+// value is a JSON array, object or Boolean, kept as the client wrote it. Package dems parses it.
 type value struct{ text string }
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom.
@@ -50,7 +51,8 @@ func (v *value) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	return err
 }
 
-// detail is a field that may be left out, which keeps its value, or null, which clears it.
+// detail is an optional field that distinguishes null from being omitted. Omitting it keeps the stored value, and null
+// clears it. It is named after dems.Details, the optional fields of an event, which are its main use.
 type detail[T string | number | value] struct {
 	value T
 	given bool
@@ -83,12 +85,12 @@ func (f *detail[T]) content() (text string, given bool) {
 	return text, f.given
 }
 
-// decodeBody reads a JSON object into a pointer to a struct. It refuses unknown fields, so that a
-// misspelt name is not taken for one that was left out. The library itself refuses repeated fields,
-// invalid UTF-8 and whatever follows the object.
+// decodeBody decodes the JSON object in data into target, a pointer to a struct. It rejects unknown fields, so that a
+// misspelt name isn't silently ignored. The library itself rejects duplicate fields, invalid UTF-8 and anything after
+// the object.
 func decodeBody(data []byte, target any) error {
 	options := json.RejectUnknownMembers(true)
-	if bytes.Contains(data, []byte("null")) { // few bodies have it, and refuseNull takes longer than all the rest
+	if bytes.Contains(data, []byte("null")) { // few bodies contain null, and refuseNull more than doubles the time
 		options = json.JoinOptions(options, refuseNull)
 	}
 	err := json.Unmarshal(data, target, options)
@@ -121,9 +123,11 @@ func decodeBody(data []byte, target any) error {
 	return api.Malformed("The field %s must be %s.", field, wanted(wrong.GoType))
 }
 
-// wanted returns what a field of a type takes.
+// wanted describes, for an error message, the JSON values that a field of the Go type field accepts.
 func wanted(field reflect.Type) string {
-	if field == reflect.TypeFor[value]() { // a detail can be null, and all other values are lists
+	if field == reflect.TypeFor[value]() {
+		// Decoding a value fails only for null. Fields that allow null have the type detail[value] instead, and all the
+		// remaining fields of this type are arrays.
 		return "a JSON array"
 	}
 
@@ -140,8 +144,8 @@ func wanted(field reflect.Type) string {
 	return "a JSON number that is whole and not too large"
 }
 
-// decodeQuery reads the query of a URL. It accepts the named parameters only, and each at most
-// once.
+// decodeQuery parses text, the query of a URL. It accepts only the parameters in names. Each may appear at most once,
+// unless it is also in repeatable.
 func decodeQuery(text string, names []string, repeatable ...string) (url.Values, error) {
 	if text == "" {
 		return nil, nil

@@ -19,36 +19,36 @@ import (
 
 const jsonType = "application/json"
 
-// Values of headers that many responses share.
+// These header values are shared by all responses, to avoid allocations.
 var jsonTypes, noStore = []string{jsonType}, []string{"no-store"}
 
 // exchange is one request and the response to it. One goroutine uses it.
 type exchange struct {
 	response
 	request       *http.Request
-	id            [1]string // the value of the header X-Request-Id
+	id            [1]string // X-Request-Id; an array, so that the header can use it without allocating
 	start         time.Time
 	route         *route            // nil: none matched
-	variables     map[string]string // of its path
+	variables     map[string]string // the variables in the path, by name
 	token         string            // "" while authentication is off; must not get into any log
 	who           access.Identity
-	by            string       // the subject of who or, while authentication is off, the header Dems-User, unchecked
-	anonymousFrom netip.Prefix // the address of a request that publicAccess covers
+	by            string       // who.Subject(), or the unchecked Dems-User header if authentication is off
+	anonymousFrom netip.Prefix // the client's network, if publicAccess has admitted it without a token
 	body          any          // nil where the route takes no body
 	isRead        bool         // the body has been read to its end
-	query         url.Values   // of the parameters that the route has
-	awaitedQuery  string       // the query of the page of plans that it has waited for
+	query         url.Values   // the query parameters
+	awaitedQuery  string       // the raw query for which awaitNewPlans has waited
 	failure       error        // why the request failed, for the audit trail and the alarm; may be nil
-	auditFields   []any        // what a change asks for beyond its path, as keys and values for the audit trail
+	auditFields   []any        // extra keys and values for the audit trail, from the body or the query
 
 	// These are for countOutcome.
-	isCounted  bool            // each line of the response has been counted
-	overdueAt  time.Time       // from then on, a client that leaves counts as a timeout; zero: never
-	ticket     uint64          // that its operation names
-	ticketCode dems.TicketCode // likewise; must not get into any log
+	isCounted  bool            // a batch stream has already counted each of its lines
+	overdueAt  time.Time       // a disconnect after this time counts as a timeout; zero: never
+	ticket     uint64          // the ticket number in the operation, if any
+	ticketCode dems.TicketCode // the ticket code in the operation, if any; must never be logged
 }
 
-// read reads and checks the conditions, the body and the query.
+// read checks the conditional headers, and then decodes the body and the query.
 func (x *exchange) read() (err error) {
 	if err := x.checkConditions(); err != nil {
 		return err
@@ -71,7 +71,7 @@ func (x *exchange) read() (err error) {
 
 // readBody reads the body, or makes sure that there is none where the route takes none.
 func (x *exchange) readBody() error {
-	if x.route.path == batchPath || x.route.file { // serve reads it
+	if x.route.path == batchPath || x.route.file { // route.serve reads the body itself
 		return nil
 	}
 	if x.route.body == nil {
@@ -105,7 +105,7 @@ func (x *exchange) readBody() error {
 	}
 
 	x.isRead = true
-	if wide && utf8.Valid(data) { // no byte order mark of UTF-16 or UTF-32 is valid UTF-8
+	if wide && utf8.Valid(data) { // a body with a UTF-16 or UTF-32 byte order mark is never valid UTF-8
 		return dems.Errorf(dems.UnsupportedMediaType,
 			"The charset is UTF-16 or UTF-32, but the body has no byte order mark. Send UTF-8.")
 	}
@@ -130,7 +130,7 @@ func (x *exchange) lacksBody() bool {
 	return err == io.EOF
 }
 
-// readNothing refuses a body.
+// readNothing returns an error if the request has a body.
 func (x *exchange) readNothing() error {
 	if x.request.ContentLength == 0 {
 		return nil
@@ -143,8 +143,8 @@ func (x *exchange) readNothing() error {
 	return api.Malformed("This %s request must not have a body.", x.request.Method)
 }
 
-// parameter returns a query parameter that may be left out. An empty one is not the same as none:
-// it becomes a value that no parser accepts.
+// parameter returns the optional query parameter name, or "" if it is missing. A parameter that is present but empty
+// must not be treated as missing, so it is returned as " ", which no parser accepts.
 func (x *exchange) parameter(name string) string {
 	value := x.query.Get(name)
 	if value == "" && x.query.Has(name) {
@@ -153,8 +153,8 @@ func (x *exchange) parameter(name string) string {
 	return value
 }
 
-// key returns the idempotency key and whether there is one. A repeated header is a key that is not
-// valid.
+// key returns the idempotency key, and whether the request has the header. If the header is repeated, key returns ""
+// and true, which Catalogue.Parse rejects as an invalid key.
 func (x *exchange) key() (key string, given bool) {
 	values := x.request.Header["Idempotency-Key"]
 	if len(values) == 1 {
@@ -163,7 +163,7 @@ func (x *exchange) key() (key string, given bool) {
 	return "", len(values) > 0
 }
 
-// answer makes what a method of the cluster returned the response.
+// answer returns err if it isn't nil, and otherwise makes value the JSON response.
 func (x *exchange) answer(value any, err error) error {
 	if err != nil {
 		return err

@@ -10,8 +10,8 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// export streams the events with their bookings, holds and waits. Its length is known before, so a client
-// notices a cut even through a proxy.
+// export streams the events with their bookings, holds and waiting lists. The length is known in advance and sent in a
+// header, so a client notices a truncated export even through a proxy.
 func (f *feeds) export(ctx context.Context, x *exchange) error {
 	filter, err := f.changeFilter(ctx, x)
 	if err != nil {

@@ -22,12 +22,12 @@ import (
 	"dems/frontend/rest/internal/imports"
 )
 
-// Every request is handled in the same order, and the first thing that is wrong is the answer:
-// route, method, the page that asks, who asks, media type, size and shape of the body, query
-// parameters, room among the requests in progress, and then what Catalogue.Parse checks.
+// Every request is checked in the same order, and the first error becomes the response: the route, the method, the
+// origin, the caller's identity and role, the body's media type, size and structure, the query parameters, the load
+// limits, and finally the syntax that Catalogue.Parse checks.
 
-// Handler serves the REST interface. It assembles the parts, takes each request through the checks in
-// their order, and hands it to the part that serves its route. No part knows it.
+// Handler serves the REST API. It takes each request through the checks, and passes it to the component that serves its
+// route. No component refers back to the Handler.
 type Handler struct {
 	config    Config
 	router    *mux.Router
@@ -36,7 +36,7 @@ type Handler struct {
 	metrics   *restMetrics
 	unmatched *failurecount.Route // counts the requests without a route
 	audit     *auditTrail
-	stop      context.CancelFunc // tells long requests that the server begins to shut down
+	stop      context.CancelFunc // tells streams and imports that the server is shutting down
 
 	// These see every request.
 	arrivals      *arrivals
@@ -65,10 +65,10 @@ type Handler struct {
 	console    *consoleFiles
 }
 
-// assemble gives each part what it needs of the cluster, the configuration and the other parts.
+// assemble creates the components and connects them. NewHandler then adds the routes.
 func assemble(c *fullCluster, config Config) *Handler {
 	running, stop := context.WithCancel(context.Background())
-	protection, _ := newOrigins(config.Origins) // Validate has returned the error
+	protection, _ := newOrigins(config.Origins) // the caller has checked config with Validate
 	cities, gate := newKnownCities(c), admission.New(c.LogIndex)
 	names := newKnownCatalogue(c, cities)
 	advice := &adviser{cluster: c, catalogue: names}
@@ -97,7 +97,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 	watch := newTroubleWatch(c.Status, config)
 	c.Observe(watch.observe)
 	shutDown := func() {
-		watch.failures.NoteOutage() // the requests that are cut short now are no reason to call anybody
+		watch.failures.NoteOutage() // requests that fail because of the shutdown must not raise the alarm
 		stop()
 	}
 
@@ -151,8 +151,9 @@ func NewHandler(cluster frontend.Cluster, config Config) *Handler {
 	return h
 }
 
-// resembles returns a quick test that all requests for a route's path pass: they have its last fixed part. It spares
-// mux the regular expression of most routes, which it tries one after the other.
+// resembles returns a quick filter for the route template path: a request can match only if its path contains the
+// template's last fixed segment. mux tries the routes one by one, and the filter saves it from running most of their
+// regular expressions.
 func resembles(path string) mux.MatcherFunc {
 	fixed := ""
 	for part := range strings.SplitSeq(path, "/") {
@@ -178,8 +179,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 	defer h.finish(x)
 	if err := h.dispatch(x); err != nil {
-		// net/http waits for the body of a refused request, so that the connection can stay. After the body it reads
-		// ahead, and a deadline that passed then would cancel every later request of the connection.
+		// To keep the connection usable, net/http reads the rest of a rejected request's body. Limit how long that may
+		// take. If the body has already been read, don't set a deadline: net/http is then reading in the background to
+		// detect a disconnect, and a timeout there would cancel every later request on the connection.
 		if !x.isRead {
 			_ = http.NewResponseController(x.writer).SetReadDeadline(time.Now().Add(refusedTimeout))
 		}
@@ -219,8 +221,8 @@ func (h *Handler) dispatch(x *exchange) error {
 	if err := x.read(); err != nil {
 		return err
 	}
-	// The request is here. If readTimeout passed now, net/http would take the client for gone and
-	// end the context.
+	// The request has arrived, so remove the read deadline. If it expired while the request is being served, net/http
+	// would assume that the client has disconnected, and cancel the context.
 	_ = http.NewResponseController(x.writer).SetReadDeadline(time.Time{})
 	ctx := x.request.Context()
 	if x.token != "" {
@@ -242,7 +244,7 @@ func (h *Handler) dispatch(x *exchange) error {
 	return x.route.serve(ctx, x)
 }
 
-// identify finds out who asks, unless the route is open to the caller anyway.
+// identify authenticates the caller, unless the route is open to everybody or the request is admitted anonymously.
 func (h *Handler) identify(x *exchange) error {
 	switch {
 	case x.route.may == everybody:
@@ -263,13 +265,14 @@ func (h *Handler) findRoute(x *exchange) error {
 	if h.router.Match(x.request, &match) {
 		x.route, x.variables = h.routes[match.Route], match.Vars
 		for name, value := range match.Vars {
-			match.Vars[name], _ = url.PathUnescape(value) // net/http has checked it
+			match.Vars[name], _ = url.PathUnescape(value) // net/http has validated the escapes
 		}
 		h.recent.keep(x)
 		return nil
 	}
 
-	// MatchErr cannot say this: mux forgets that a path matched when a later route passes any test.
+	// Check whether the path exists with other methods. match.MatchErr is unreliable for this, because mux clears
+	// ErrMethodMismatch as soon as any matcher of a later route succeeds.
 	if methods := h.methodsOf(x.request); len(methods) > 0 {
 		x.header.Set("Allow", strings.Join(methods, ", "))
 		return &dems.Error{Code: dems.MethodNotAllowed}
@@ -277,8 +280,8 @@ func (h *Handler) findRoute(x *exchange) error {
 	return &dems.Error{Code: dems.NotFound, Detail: h.whyNotFound(x.request)}
 }
 
-// whyNotFound returns why no route has the path of a request, or "" if it resembles none. Such a path
-// is explained and never served: an empty part is often an identifier that a script failed to fill in.
+// whyNotFound returns a hint if the path of request is a near miss for a route, and otherwise "". Such a path is never
+// corrected and served, because an empty segment is often an identifier that a script failed to fill in.
 func (h *Handler) whyNotFound(request *http.Request) string {
 	path := request.URL.EscapedPath()
 	served := func(other string) bool { return len(h.methodsOf(&http.Request{URL: &url.URL{Path: other}})) > 0 }
@@ -299,7 +302,7 @@ func (h *Handler) whyNotFound(request *http.Request) string {
 	return ""
 }
 
-// methodsOf returns the methods of the path of a request.
+// methodsOf returns the methods for which the path of request has a route.
 func (h *Handler) methodsOf(request *http.Request) (methods []string) {
 	for _, method := range [...]string{
 		http.MethodDelete, http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut,
@@ -313,15 +316,15 @@ func (h *Handler) methodsOf(request *http.Request) (methods []string) {
 	return methods
 }
 
-// fail makes an error the response. The text of an error without a code goes to the log, not to the
-// client. If the time is up, or the client gone, a request that changes something may have been
-// carried out.
+// fail turns err into the response. If err has no dems.Code, its text is logged, and the client gets Internal. A
+// timeout or cancellation becomes Unavailable for a read, but Indeterminate for a write, which may have taken effect.
+// If the response has already begun, fail aborts it.
 func (h *Handler) fail(x *exchange, err error) {
 	x.failure = err
 	if x.begun {
 		h.config.Logger.Info("a response was cut off before its end", "id", x.loggedID(), "path", x.loggedPath(), "bytes", x.sent,
 			"remote", x.request.RemoteAddr, "error", err)
-		panic(http.ErrAbortHandler) // what was sent must not look whole
+		panic(http.ErrAbortHandler) // abort, so that the client notices that the response is incomplete
 	}
 	failure, ok := errors.AsType[*dems.Error](err)
 	switch {
@@ -338,8 +341,8 @@ func (h *Handler) fail(x *exchange, err error) {
 	x.problem(h.adviser.DetailOf(failure), &dems.Result{Code: failure.Code, Item: failure.Item})
 }
 
-// finish writes the response, also after a panic, and counts it. The request's place is free only
-// then, so that responses which nobody reads are bounded, too.
+// finish sends the response, even after a panic, and records it in the metrics and logs. It closes the request's pass
+// only afterwards, so that the load limits also cover responses that clients are slow to read.
 func (h *Handler) finish(x *exchange) {
 	defer h.logRequest(x)
 	defer h.audit.note(x)
@@ -351,19 +354,19 @@ func (h *Handler) finish(x *exchange) {
 	}
 	h.countOutcome(x)
 	if cause != nil && (x.begun || cause == http.ErrAbortHandler) {
-		panic(http.ErrAbortHandler) // what was sent must not look whole
+		panic(http.ErrAbortHandler) // abort, so that the client notices that the response is incomplete
 	}
 
 	if !x.begun {
 		x.header.Set("Content-Length", strconv.Itoa(len(x.output)))
-	} else { // a stream has cleared the deadline, and its end is still to be written
+	} else { // a stream may have removed the write deadline, but its last part must not block forever
 		_ = http.NewResponseController(x.writer).SetWriteDeadline(time.Now().Add(writeTimeout))
 	}
-	_ = x.send() // a client that is gone needs no answer
+	_ = x.send() // it fails only if the client can't be reached any more
 	h.metrics.observe(x, h.since(x))
 }
 
-// failAfterPanic makes a panic the response, unless that has begun.
+// failAfterPanic logs a panic, and replaces the response with Internal unless its headers have already been sent.
 func (h *Handler) failAfterPanic(x *exchange, cause any) {
 	h.config.Logger.Error("a request hit a bug in the front end (panic); other requests continue", "id", x.loggedID(),
 		"method", x.request.Method, "path", x.loggedPath(), "cause", cause, "stack", string(debug.Stack()))

@@ -12,8 +12,8 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// checkMediaType refuses a body that is not uncompressed application/json in an encoding of Unicode.
-// It reports whether the header names UTF-16 or UTF-32, which are read only after a byte order mark.
+// checkMediaType returns an error unless header describes uncompressed application/json in a Unicode encoding. wide
+// reports whether the charset is UTF-16 or UTF-32, in which case the body must begin with a byte order mark.
 func checkMediaType(header http.Header) (wide bool, err error) {
 	if len(header["Content-Encoding"]) > 0 {
 		return false, dems.Errorf(dems.UnsupportedMediaType, "Send the body uncompressed, without Content-Encoding.")
@@ -62,12 +62,12 @@ func headerText(value string) string {
 	return string(characters)
 }
 
-// idempotencyKey returns the key that a header's value stands for. A valid key stands for itself,
-// even with quotes, because its result may be stored already.
+// idempotencyKey converts value, from the Idempotency-Key header, to the key that is sent to the nodes. A value that is
+// already a valid key is used unchanged, even if it has quotes, because a result may already be stored under it.
 //
-// The IETF draft has the key as a quoted string, which may hold spaces. Nodes refuse those, so such a
-// key becomes its hash. An escaped form could be too long, or equal another key of the client. All
-// front ends must agree on the mapping, so it must never change.
+// The IETF draft defines the key as a quoted string, which may contain spaces. Nodes reject spaces, so such a key is
+// replaced by its hash. Escaping it instead could make it too long, or equal to another of the client's keys. A retry
+// can reach a front end of any version, so this mapping must never change.
 func idempotencyKey(value string) string {
 	if dems.ValidKey(value) {
 		return value
@@ -75,15 +75,15 @@ func idempotencyKey(value string) string {
 
 	content, quoted := unquote(value)
 	if !quoted || len(content) > dems.MaxKeyBytes {
-		return value // Cities.Parse refuses it in its turn
+		return value // invalid; Catalogue.Parse rejects it after its other checks
 	}
 
 	sum := sha256.Sum256([]byte(content))
 	return "quoted:" + hex.EncodeToString(sum[:])
 }
 
-// unquote reads a string of a structured header field: printable ASCII in quotes, with a backslash
-// before each quote and backslash.
+// unquote parses value as a string in a structured header field: printable ASCII in quotes, with a backslash before
+// each quote and backslash.
 func unquote(value string) (content string, ok bool) {
 	inner, opened := strings.CutPrefix(value, `"`)
 	inner, closed := strings.CutSuffix(inner, `"`)

@@ -21,18 +21,18 @@ import (
 //go:embed openapi.json
 var openAPIDocument []byte
 
-// serveLive says that the process answers.
+// serveLive serves /livez, which shows only that the process responds.
 func serveLive(_ context.Context, x *exchange) error {
 	x.header.Set("Content-Type", "text/plain; charset=utf-8")
 	x.output = append(x.output, "ok"...)
 	return nil
 }
 
-// checksPeriod is how long the results of the checks are used again.
+// checksPeriod is how long the results of the readiness checks are cached.
 const checksPeriod = 100 * time.Millisecond
 
-// monitoring serves readiness and metrics. All who ask share the last results of the checks, because the
-// checks ask every node, and anybody may ask for them.
+// monitoring serves /readyz and /metrics. It caches the results of the readiness checks, because they contact every
+// node, and /readyz needs no token.
 type monitoring struct {
 	cluster  readinessSource
 	registry *prometheus.Registry
@@ -59,7 +59,8 @@ func (m *monitoring) check(ctx context.Context) []frontend.Check {
 	return m.results
 }
 
-// ready reports whether the front end can write. The checks are listed when it cannot, or on request.
+// ready serves /readyz, which shows whether the front end can write. The response lists the individual checks if one
+// has failed, or if the query has verbose.
 func (m *monitoring) ready(ctx context.Context, x *exchange) error {
 	verbose := x.query.Has("verbose")
 	if value := x.query.Get("verbose"); value != "" && !strings.EqualFold(value, "true") && value != "1" {
@@ -78,7 +79,9 @@ func (m *monitoring) ready(ctx context.Context, x *exchange) error {
 		}
 		x.output = append(x.output, strings.Join(strings.Fields(line), " ")+"\n"...) // on one line
 	}
-	if failed && !hasSurvivor && !m.cluster.Standing().InTouch { // other addresses do not help a survivor
+	if failed && !hasSurvivor && !m.cluster.Standing().InTouch {
+		// The front end may have an outdated list of nodes. That hint would mislead if a node reports cluster.Survivor,
+		// because the majority is then missing for another reason: too many nodes have lost their data.
 		x.output = append(x.output, "[!]members: No majority confirms them. "+frontend.NodesHint+"\n"...)
 	}
 

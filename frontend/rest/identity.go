@@ -12,7 +12,7 @@ import (
 	"dems/internal/wait"
 )
 
-// authenticator finds out who asks.
+// authenticator identifies callers, from their token or, if authentication is off, from the Dems-User header.
 type authenticator struct {
 	check           func(token string) (access.Identity, error) // Config.Verify; nil: authentication is off
 	checkUnattended func(token string) (access.Identity, error) // Config.VerifyUnattended; may be nil
@@ -24,7 +24,8 @@ type authenticator struct {
 	venue        venue
 }
 
-// checkUser refuses a malformed header Dems-User on a route that needs none.
+// checkUser rejects a malformed Dems-User header while authentication is off. It is for routes on which the header is
+// optional, and which don't parse it otherwise.
 func (a *authenticator) checkUser(x *exchange) error {
 	if _, ok := dems.ParseUserID(x.by); a.check == nil && x.by != "" && !ok {
 		return &dems.Error{Code: dems.InvalidUserID}
@@ -49,7 +50,7 @@ func (a *authenticator) identify(x *exchange) error {
 		}
 		return nil
 	}
-	x.token = x.request.Header.Get("Authorization") // anything but Bearer is refused like a broken token
+	x.token = x.request.Header.Get("Authorization") // any scheme other than Bearer fails like a malformed token
 	if scheme, token, _ := strings.Cut(x.token, " "); strings.EqualFold(scheme, "Bearer") {
 		x.token = strings.TrimSpace(token)
 	}
@@ -70,19 +71,22 @@ func (a *authenticator) identify(x *exchange) error {
 	return nil
 }
 
-// startTimeout is how long a request waits for the front end to learn which tokens are void, or the
-// keys of an identity provider. That takes moments, unless the nodes or the provider do not answer.
+// startTimeout is how long a request waits for a newly started front end to learn the revocations, or the keys of an
+// identity provider. That normally takes only a moment, unless the nodes or the provider aren't responding.
 const startTimeout = 2 * time.Second
 
-// verify checks the token of a request.
+// verify checks x.token, and sets x.who. While the result is Unavailable, it retries for up to startTimeout.
 func (a *authenticator) verify(x *exchange) (err error) {
 	_ = wait.While(x.request.Context(), dems.Unavailable, startTimeout, func() error {
 		x.who, err = a.checkToken(x)
 		if errors.Is(err, access.ErrKeysNotFetched) {
-			return nil // there is no fetch to wait for; err is the answer
+			return nil // stop retrying, because no fetch is pending; verify still returns err
 		}
 		if errors.Is(err, dems.Unavailable) && observers.has(x.who.Role) && !x.route.large {
-			err = nil // operators repair without a majority; nodes check their tokens again
+			// The token is valid, but the revocations aren't known, for example because there is no majority. Operators
+			// must still be able to inspect and repair the cluster, and the nodes verify the token again before any
+			// change. The large routes return stored data, so they still require the revocations.
+			err = nil
 		}
 		return err
 	})
@@ -100,7 +104,7 @@ func (a *authenticator) checkToken(x *exchange) (access.Identity, error) {
 	return a.check(x.token)
 }
 
-// identityBody is the answer of GET /v1/identity.
+// identityBody is the response to GET /v1/identity.
 type identityBody struct {
 	Authentication string    `json:"authentication"` // token or off
 	User           string    `json:"user,omitzero"`  // of customers, managers, shops and doors
@@ -112,12 +116,12 @@ type identityBody struct {
 	SignIns []access.SignIn `json:"signIns,omitzero"` // where a web page can get a token
 
 	PublicEvents bool        `json:"publicEvents,omitzero"` // a caller without a token may browse
-	Cities       dems.Cities `json:"cities,omitempty"`      // for that caller, who may not read the registry
+	Cities       dems.Cities `json:"cities,omitempty"`      // sent to such a caller, who can't read /v1/registry
 
 	venue
 }
 
-// venue has the words that the console shows to guests.
+// venue contains the venue's own texts, which the console shows to visitors.
 type venue struct {
 	SiteName string `json:"siteName,omitzero"`
 	HowToBuy string `json:"howToBuy,omitzero"`
@@ -143,7 +147,8 @@ func (a *authenticator) identity(ctx context.Context, x *exchange) error {
 	return x.encode(body)
 }
 
-// anonymousIdentity returns the identity of a caller without a token. It asks no node, because its rate is not bounded.
+// anonymousIdentity returns the response for a caller without a token. It contacts no node, because no rate limit
+// applies to these requests.
 func (a *authenticator) anonymousIdentity(ctx context.Context) identityBody {
 	body := identityBody{Authentication: "token", SignIns: a.signIns(), PublicEvents: a.publicEvents, venue: a.venue}
 	if a.publicEvents {
@@ -155,7 +160,7 @@ func (a *authenticator) anonymousIdentity(ctx context.Context) identityBody {
 // has reports whether a role is in the set.
 func (r roles) has(role access.Role) bool { return r&(1<<role) != 0 }
 
-// String lists the roles, as in auditor or operator.
+// String lists the roles, for example "auditor or operator".
 func (r roles) String() string {
 	var names []string
 	for role := access.Customer; role <= access.Monitor; role++ {
@@ -166,8 +171,9 @@ func (r roles) String() string {
 	return strings.Join(names, " or ")
 }
 
-// verifyWithFreshCities checks a user's refused token again, because its city may be new. A read succeeds
-// only when the front end knows the topology of the answers, so the verifier has their cities then.
+// verifyWithFreshCities verifies a user's rejected token a second time, because the user's city may just have been
+// added. It first reads the cities from the nodes. A read succeeds only once the front end has adopted the topology
+// that the nodes report, so the verifier then knows the new city too.
 func (a *authenticator) verifyWithFreshCities(x *exchange) error {
 	if err := a.cities.learn(x.request.Context(), x.who.User.City); err != nil {
 		return err
@@ -177,8 +183,8 @@ func (a *authenticator) verifyWithFreshCities(x *exchange) error {
 	return err
 }
 
-// verifyAgain checks the token of a request that is about to get what the cluster holds. Unlike verify, it
-// lets nobody pass before the revocations are known: no node checks this token.
+// verifyAgain verifies the token of a long-running request before the request continues. Unlike verify, it makes no
+// exception for operators while the revocations are unknown, because no node checks the token of these requests.
 func (a *authenticator) verifyAgain(ctx context.Context, x *exchange) error {
 	if a.check == nil {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"dems/internal/feature"
 )
 
-// importRoutes check the head of an upload, and hand the file to package imports.
+// importRoutes checks the headers of an upload, and passes the file to package imports.
 type importRoutes struct {
 	server        *imports.Server
 	catalogue     *knownCatalogue
@@ -44,10 +44,11 @@ func (i *importRoutes) previewHall(ctx context.Context, x *exchange) error {
 	return i.serve(ctx, x, func(request imports.Request) (any, error) { return i.server.PreviewHall(ctx, request) })
 }
 
-// serve reads the file of a request, and answers what work makes of it. The file counts until the answer is
-// written, so answers that nobody reads are bounded, too.
+// serve reads the uploaded file, calls work, and responds with its result. The request counts towards admission.Uploads
+// until the response has been written, which also bounds the memory of responses that clients don't read.
 func (i *importRoutes) serve(ctx context.Context, x *exchange, work func(imports.Request) (any, error)) error {
-	// Each stage has its own time, and together they may take longer than other requests.
+	// Uploading, comparing and importing each have their own timeout, and together they can exceed the server's
+	// WriteTimeout. So remove the write deadline until the response is ready.
 	connection := http.NewResponseController(x.writer)
 	_ = connection.SetWriteDeadline(time.Time{})
 	limitWriting := func() { _ = connection.SetWriteDeadline(time.Now().Add(writeTimeout)) }
@@ -66,7 +67,9 @@ func (i *importRoutes) serve(ctx context.Context, x *exchange, work func(imports
 
 	verify := func(ctx context.Context) error { return i.authenticator.verifyAgain(ctx, x) }
 	answer, err := work(imports.Request{User: user, Pass: &x.pass, File: file, Query: x.query, Verify: verify})
-	if dems.CodeOf(err) != dems.Unauthenticated { // a token that ends halfway leaves the outcome unknown
+	if dems.CodeOf(err) != dems.Unauthenticated {
+		// verifyAgain sets this header when the token expires. If that happens in the middle of an import, the error is
+		// Indeterminate instead of Unauthenticated, so the header doesn't belong in the response.
 		x.header.Del("Www-Authenticate")
 	}
 
@@ -74,7 +77,8 @@ func (i *importRoutes) serve(ctx context.Context, x *exchange, work func(imports
 	return x.answer(answer, err)
 }
 
-// closeAfter returns an error after which the rest of the body is not worth reading.
+// closeAfter returns err, and arranges for an HTTP/1 connection to be closed after the response. That avoids reading
+// the rest of a large body. HTTP/2 can abandon a body without closing the connection.
 func (x *exchange) closeAfter(err error) error {
 	if x.request.ProtoMajor == 1 {
 		x.header.Set("Connection", "close")
@@ -82,7 +86,7 @@ func (x *exchange) closeAfter(err error) error {
 	return err
 }
 
-// check checks who asks and what the head says of the file.
+// check returns the manager who sent the upload, and validates the headers that describe the file.
 func (i *importRoutes) check(ctx context.Context, x *exchange) (dems.UserID, error) {
 	if err := x.requireUser(); err != nil {
 		return dems.UserID{}, err
@@ -95,7 +99,7 @@ func (i *importRoutes) check(ctx context.Context, x *exchange) (dems.UserID, err
 	if err != nil {
 		return dems.UserID{}, err
 	}
-	if !user.IsManager() { // while authentication is off, nothing has checked that
+	if !user.IsManager() { // if authentication is off, the role hasn't been checked yet
 		return dems.UserID{}, dems.Errorf(dems.ForbiddenRole, "Only managers can import files.")
 	}
 	return user, imports.CheckHead(x.request)
@@ -110,7 +114,7 @@ func describeCluster(c *fullCluster, names *knownCatalogue) func(context.Context
 		}
 
 		level := uint8(c.Standing().Level)
-		if !state.isFixed { // the last poll may be older than the raise
+		if !state.isFixed { // the level may have been raised since the nodes were last polled
 			if level, err = levelWithCatalogue(ctx, c, level); err != nil {
 				return dems.Catalogue{}, 0, err
 			}
@@ -121,7 +125,9 @@ func describeCluster(c *fullCluster, names *knownCatalogue) func(context.Context
 	}
 }
 
-// levelWithCatalogue returns the level of a cluster that is known to have own types, given that of the last poll.
+// levelWithCatalogue returns the feature level of a cluster that is known to support custom types. polled is the level
+// at the last poll, which may be outdated. If it is too low for seating plans, a request for the plans tests whether
+// they are supported by now. The result is a lower bound.
 func levelWithCatalogue(ctx context.Context, c *fullCluster, polled uint8) (uint8, error) {
 	if feature.Has(polled, feature.Seating) {
 		return polled, nil

@@ -45,15 +45,15 @@ func newRESTMetrics(registry *prometheus.Registry, inFlight func() float64) *res
 	return m
 }
 
-// begin has the counters of a route exist before its first request. Prometheus cannot see the
-// increase of a counter that begins at 1.
+// begin creates the counters of a route with the value 0. If a counter first appeared with the value 1, Prometheus
+// would miss that increase.
 func (m *restMetrics) begin(path, method string) {
 	for _, class := range [...]string{"2xx", "4xx", "5xx"} {
 		m.requests.WithLabelValues(path, method, class)
 	}
 }
 
-// observe counts a finished request. One with HEAD counts as one with GET.
+// observe counts a finished request. HEAD requests count as GET.
 func (m *restMetrics) observe(x *exchange, duration time.Duration) {
 	path, method := "unmatched", "any"
 	if x.route != nil {

@@ -17,7 +17,7 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// usualAnswerBytes is the memory reserved for a frequent answer. An order with four tickets fits.
+// usualAnswerBytes is the initial buffer size for the most common responses. It fits an order with four tickets.
 const usualAnswerBytes = 512
 
 // operations serves the routes that a dems.Op describes.
@@ -27,10 +27,11 @@ type operations struct {
 	catalogue *knownCatalogue
 	adviser   *adviser
 
-	polled atomic.Pointer[polledEvent] // the last answer to getEvent
+	polled atomic.Pointer[polledEvent] // the last response to getEvent
 }
 
-// polledEvent is an event with its JSON. The requests that have shared a read have equal views, so they share that, too.
+// polledEvent caches the JSON of an event. Many clients poll the same event, and requests that shared a read have equal
+// views, so the event is encoded only once for all of them.
 type polledEvent struct {
 	view dems.EventView
 	body []byte
@@ -41,8 +42,7 @@ type executor interface {
 	Read(ctx context.Context, command dems.Command) (frontend.Reply, error)
 }
 
-// operate checks the syntax of an operation, has the cluster do it, and makes its answer the
-// response.
+// operate parses an operation, executes it on the cluster, and turns the result into the response.
 func (o *operations) operate(ctx context.Context, x *exchange) error {
 	command, err := o.parse(ctx, x)
 	if err != nil {
@@ -62,7 +62,7 @@ func (o *operations) operate(ctx context.Context, x *exchange) error {
 	return o.reply(ctx, x, &command, &reply)
 }
 
-// execute has the cluster do a command.
+// execute sends command to the cluster, as a write or as a read.
 func (o *operations) execute(ctx context.Context, x *exchange, command dems.Command) (frontend.Reply, error) {
 	if command.Op.Mutates() {
 		x.overdueAt = time.Now().Add(writePatience)
@@ -87,7 +87,7 @@ func (o *operations) parse(ctx context.Context, x *exchange) (dems.Command, erro
 	return api.Parse(ctx, &known, o.catalogue, &request)
 }
 
-// reply makes an answer of the cluster the response.
+// reply turns reply, the cluster's result for command, into the response.
 func (o *operations) reply(ctx context.Context, x *exchange, command *dems.Command, reply *frontend.Reply) error {
 	result := &reply.Result
 	x.describe(reply)
@@ -96,7 +96,7 @@ func (o *operations) reply(ctx context.Context, x *exchange, command *dems.Comma
 	}
 	if result.Code != dems.OK {
 		refusal := *result
-		refusal.Sequence = reply.Sequence // a read has none
+		refusal.Sequence = reply.Sequence // the result of a read has no Sequence of its own
 		x.problem(o.adviser.AdviceFor(ctx, command, &refusal), &refusal)
 		return nil
 	}
@@ -132,11 +132,11 @@ func (o *operations) reply(ctx context.Context, x *exchange, command *dems.Comma
 	}
 
 	body := api.ResultBody(command.Op, result)
-	result.Events = nil // the body has them packed, and a client may read it slowly
+	result.Events = nil // body has a compact copy, so free the events while a slow client reads
 	return x.encode(body)
 }
 
-// showEvent makes the answer to getEvent the response.
+// showEvent turns the result of getEvent into the response. It removes fields that older clients can't handle.
 func (o *operations) showEvent(x *exchange, result *dems.Result) error {
 	polled := o.polled.Load()
 	if polled == nil || polled.view != result.Event {
@@ -159,7 +159,7 @@ func (o *operations) showEvent(x *exchange, result *dems.Result) error {
 	return nil
 }
 
-// locationOf returns the address of what a command has made.
+// locationOf returns the URL path of the resource that command has created, for the Location header.
 func locationOf(command *dems.Command, result *dems.Result) string {
 	lookup, creates := command.Lookup(), command.Op.Describe().Creates
 	switch {
@@ -167,6 +167,7 @@ func locationOf(command *dems.Command, result *dems.Result) string {
 		return typesPath
 	case command.Op == dems.PutPlan:
 		return command.Target()
+	// Checking out all guests has no single ticket to point to, so point to the event.
 	case command.All:
 		lookup.Op = dems.GetEvent
 	case creates != 0 && len(result.Tickets) > 0:
@@ -176,7 +177,7 @@ func locationOf(command *dems.Command, result *dems.Result) string {
 	return strings.ReplaceAll(lookup.Target(), "|", "%7C") // the only character of an ID that a URL cannot have
 }
 
-// describe sets the headers that say how an answer came about.
+// describe sets the headers that give the log index of reply, and how many nodes agreed on it.
 func (x *exchange) describe(reply *frontend.Reply) {
 	if reply.Sequence > 0 {
 		x.header.Set("Dems-Sequence", strconv.FormatUint(reply.Sequence, 10))

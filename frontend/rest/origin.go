@@ -10,19 +10,18 @@ import (
 	"dems"
 )
 
-// A web page can have a browser send requests to every address that the browser reaches, and that
-// may be one that only this machine reaches. Browsers say from where such a request comes. Programs
-// say nothing, and are let in.
+// Any web page can make a browser send requests to any address that the browser can reach, including a front end that
+// listens only on localhost. Browsers identify the requesting page in the Origin and Sec-Fetch-Site headers, which this
+// file checks. Other programs don't send these headers, and are allowed.
 
-// originPolicy says which web pages may use the front end.
+// originPolicy decides which web pages may use the front end.
 type originPolicy struct {
 	named         []string // Config.Origins
 	protection    *http.CrossOriginProtection
 	authenticates bool
 }
 
-// newOrigins returns the check of where a request comes from. Pages of the named origins are let
-// in, for example https://desk.example.org.
+// newOrigins returns a cross-origin check that trusts the origins in named, such as https://desk.example.org.
 func newOrigins(named []string) (*http.CrossOriginProtection, error) {
 	origins := http.NewCrossOriginProtection()
 	for _, origin := range named {
@@ -33,9 +32,10 @@ func newOrigins(named []string) (*http.CrossOriginProtection, error) {
 	return origins, nil
 }
 
-// checkOrigin refuses requests of foreign web pages for everything that changes or reveals
-// something. While authentication is off, a page could also give its own name the address of this
-// front end, and would not be foreign any more. So no names are served then but localhost.
+// checkOrigin rejects requests from web pages of untrusted origins, except on routes that are open to everybody.
+//
+// While authentication is off, that isn't enough. A page could point its own domain name at this front end (DNS
+// rebinding), and would then have the same origin. So the Host header must then be an IP address or localhost.
 func (o *originPolicy) checkOrigin(x *exchange) error {
 	if !o.authenticates && !isAddress(x.request.Host) {
 		return &dems.Error{Code: dems.ForbiddenOrigin, Detail: "While authentication is off, a front end accepts only requests " +
@@ -45,7 +45,7 @@ func (o *originPolicy) checkOrigin(x *exchange) error {
 		return nil
 	}
 	request := x.request
-	if x.route.method == http.MethodGet { // the check lets every GET pass, but answers are worth protecting, too
+	if x.route.method == http.MethodGet { // Check allows every GET, but responses need protection too
 		request = &http.Request{Method: http.MethodPost, Host: request.Host, URL: request.URL, Header: request.Header}
 	}
 	if o.protection.Check(request) != nil {
@@ -54,8 +54,8 @@ func (o *originPolicy) checkOrigin(x *exchange) error {
 	return nil
 }
 
-// isAddress reports whether a Host header holds an IP address or localhost. In HTTP/1.0 it may hold
-// nothing.
+// isAddress reports whether host, from the Host header, is an IP address or localhost. It also accepts an empty host,
+// which HTTP/1.0 allows.
 func isAddress(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name

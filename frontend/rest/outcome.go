@@ -12,14 +12,14 @@ import (
 	"dems/internal/harmless"
 )
 
-// Most clients give up before the front end's deadline. If that never counted as a timeout, requests could hang for hours
-// without an alarm.
+// Most clients disconnect before the front end's deadline. If a disconnect never counted as a timeout, requests could
+// hang for hours without raising the alarm. These constants determine when it does count (exchange.overdueAt).
 const (
-	// writePatience is how long a client has to wait for a write until its leaving counts. The Go client tries another front
-	// end after 3 s.
+	// writePatience is how long a write must have been pending for a disconnect to count as a timeout. The Go client
+	// tries another front end after 3 s.
 	writePatience = 2 * time.Second
-	// deadlineMargin is how close to the deadline the client of any other request has to wait. A large read can take
-	// seconds on a healthy cluster.
+	// deadlineMargin applies to all other requests: a disconnect counts as a timeout only this close to the deadline. A
+	// large read can take seconds even on a healthy cluster.
 	deadlineMargin = time.Second
 )
 
@@ -36,9 +36,9 @@ func (h *Handler) countOutcome(x *exchange) {
 	response := failurecount.Response{Code: x.code, Cause: x.failure, IsReplay: x.header["Idempotency-Replayed"] != nil}
 	switch {
 	case x.code != dems.OK:
-	case x.failure != nil: // the response had begun, and has broken off
+	case x.failure != nil: // the response had begun, and was then aborted
 		response.Code = dems.CodeOf(x.failure)
-	case x.status >= http.StatusInternalServerError: // a library has written it
+	case x.status >= http.StatusInternalServerError: // a library, such as promhttp, has set the status
 		response.Code = dems.Internal
 	}
 
@@ -54,7 +54,7 @@ func (h *Handler) countOutcome(x *exchange) {
 
 func (h *Handler) since(x *exchange) time.Duration { return h.config.Now().Sub(x.start) }
 
-// wasCancelled reports whether the request has failed only because its client has left early.
+// wasCancelled reports whether the request failed only because its client disconnected before x.overdueAt.
 func (x *exchange) wasCancelled() bool {
 	if !x.overdueAt.IsZero() && time.Now().After(x.overdueAt) {
 		return false
@@ -65,7 +65,8 @@ func (x *exchange) wasCancelled() bool {
 	return isInterrupted && x.request.Context().Err() != nil
 }
 
-// isUnverified reports whether the request has failed because the keys of its token's issuer are missing.
+// isUnverified reports whether the request failed because its token couldn't be verified: the front end lacks the keys
+// of the identity provider that issued it.
 func (x *exchange) isUnverified() bool {
 	return x.token != "" && x.who.Role == access.Nobody && x.code == dems.Unavailable
 }
@@ -79,20 +80,20 @@ func (x *exchange) caller() string {
 	return x.by
 }
 
-// affectedUser returns whom the failure of x concerns.
+// affectedUser returns the user whom the failure of x affects. The alarm needs failures for several different users.
 func (h *Handler) affectedUser(x *exchange) string {
 	caller := x.caller()
 	user, isUser := dems.ParseUserID(caller)
 
 	switch {
-	case x.isUnverified(): // whoever sends such a token can put any name into it
+	case x.isUnverified(): // the name in an unverified token can't be trusted
 		return failurecount.Anybody
 	case caller == "":
 		network, _ := h.public.networkOf(x.request)
 		return network.String()
 	case !isUser:
 		return caller
-	case user.IsShop() && x.route != nil && (x.route.public || x.route.op == dems.GetEvent): // it reads the programme for all its visitors
+	case user.IsShop() && x.route != nil && (x.route.public || x.route.op == dems.GetEvent): // on behalf of any visitor
 		return failurecount.Anybody
 	}
 

@@ -12,7 +12,7 @@ import (
 	"dems/internal/feature"
 )
 
-// overview serves what people may read about the cluster. It changes nothing.
+// overview serves the read-only routes about the cluster: the registry, status, incidents, city logs and revocations.
 type overview struct {
 	cluster   reporter
 	catalogue *knownCatalogue
@@ -27,7 +27,7 @@ type reporter interface {
 	Revocations(ctx context.Context) ([]cluster.Revocation, error)
 }
 
-// registry serves the central repository.
+// registry serves the registry, together with the cities' time zones and the feature level.
 func (o *overview) registry(ctx context.Context, x *exchange) error {
 	registry, err := o.cluster.Registry(ctx)
 	if err != nil {
@@ -43,23 +43,23 @@ func (o *overview) registry(ctx context.Context, x *exchange) error {
 		cities[i] = shownCity{NamedCity: city, Zone: state.Zone(city.City)}
 	}
 
-	var level cluster.Level // the answers of lower levels stay as they were
+	var level cluster.Level // omitted below level 3, to keep those responses unchanged
 	if !state.isFixed {
 		level = max(o.cluster.Standing().Level, cluster.Level(feature.Catalogue.Level()))
 	}
 	return x.encode(struct {
-		Cities []shownCity `json:"cities"` // in place of those of the registry
+		Cities []shownCity `json:"cities"` // shadows Registry.Cities
 		cluster.Registry
 		Level cluster.Level `json:"level,omitzero"`
 	}{cities, registry, level})
 }
 
-// status serves what this front end knows of the nodes.
+// status serves the cluster status, as this front end sees it.
 func (o *overview) status(ctx context.Context, x *exchange) error {
 	return x.encode(o.cluster.Status(ctx))
 }
 
-// incidents serves what happened to the cluster, from a log index on.
+// incidents serves the cluster's incidents, starting at the log index in the query parameter from.
 func (o *overview) incidents(ctx context.Context, x *exchange) error {
 	from, err := x.from()
 	if err != nil {
@@ -72,13 +72,13 @@ func (o *overview) incidents(ctx context.Context, x *exchange) error {
 	incidents = slices.Clone(incidents)
 	for i := range incidents {
 		if incidents[i].Count == 1 {
-			incidents[i].Count = 0 // is left out
+			incidents[i].Count = 0 // the JSON has a count only for repeated incidents
 		}
 	}
 	return x.encode(map[string][]cluster.Incident{"incidents": incidents})
 }
 
-// cityLog serves a page of a city's ordered log records, from a record's number on.
+// cityLog serves a page of a city's log, starting at the record number in the query parameter from.
 func (o *overview) cityLog(ctx context.Context, x *exchange) error {
 	first, err := x.from()
 	if err != nil {
@@ -109,7 +109,7 @@ func (o *overview) cityLog(ctx context.Context, x *exchange) error {
 	return nil
 }
 
-// from returns the query parameter of that name, which is 0 unless it is given.
+// from returns the query parameter "from", or 0 if it is missing.
 func (x *exchange) from() (uint64, error) {
 	if !x.query.Has("from") {
 		return 0, nil

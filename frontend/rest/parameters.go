@@ -12,11 +12,12 @@ import (
 	"dems/internal/program/input"
 )
 
-// operationRoute returns the route that an operation's description gives it.
+// operationRoute builds the route for op from the table of operations.
 func operationRoute(op dems.Op) route {
 	described := op.Describe()
 
-	// The nodes tell the roles of users apart, after the syntax, and record the refusal in the city log.
+	// Accept every role that has a user ID. The nodes check whether the role may perform op, and record a rejection in
+	// the city log.
 	r := route{method: described.Method, path: described.Path, may: people, op: op, large: described.Large}
 
 	places := op.Places()
@@ -34,8 +35,8 @@ func operationRoute(op dems.Op) route {
 	return r
 }
 
-// bodyType returns a struct type with a field for each parameter, in their order. So one decoder
-// reads all bodies, and it refuses the parameters of other operations as unknown fields.
+// bodyType returns a struct type with a field for each parameter in set, in the set's order. This lets decodeBody
+// decode the body of any operation, and reject the parameters of other operations as unknown fields.
 func bodyType(set dems.ParameterSet) reflect.Type {
 	var fields []reflect.StructField
 	for p := range set.All() {
@@ -49,6 +50,7 @@ func bodyType(set dems.ParameterSet) reflect.Type {
 	return reflect.StructOf(fields)
 }
 
+// fieldType returns the Go type into which the body parameter p is decoded.
 func fieldType(p dems.Parameter) reflect.Type {
 	isDetail := field.Of(p) != nil
 
@@ -63,7 +65,9 @@ func fieldType(p dems.Parameter) reflect.Type {
 		return reflect.TypeFor[number]()
 	case api.IsFlag(p):
 		return reflect.TypeFor[bool]()
-	case p == dems.ParamCustomerID, p == dems.ParamOrderID: // an empty receiver of a ticket is not the same as none
+	case p == dems.ParamCustomerID, p == dems.ParamOrderID:
+		// A pointer distinguishes an empty value from an omitted one. When a ticket is transferred, an empty recipient
+		// must not be mistaken for no recipient.
 		return reflect.TypeFor[*string]()
 	case p.IsValue():
 		return reflect.TypeFor[value]()
@@ -71,7 +75,7 @@ func fieldType(p dems.Parameter) reflect.Type {
 	return reflect.TypeFor[string]()
 }
 
-// operation returns the operation that a request asks for, as the client wrote it.
+// operation collects the operation's parameters from the path, query, headers and body. It doesn't validate them.
 func (x *exchange) operation() dems.Request {
 	op := x.route.op
 	request := dems.Request{Op: op.String(), By: x.by}
@@ -95,7 +99,7 @@ func (x *exchange) operation() dems.Request {
 	return request
 }
 
-// readFields copies the fields of a body, whose type is the bodyType of the set, to a request.
+// readFields copies the fields of body to request. body must point to a struct of the type bodyType(set).
 func readFields(request *dems.Request, body any, set dems.ParameterSet) {
 	index := 0
 	for p := range set.All() {
@@ -126,18 +130,18 @@ func readFields(request *dems.Request, body any, set dems.ParameterSet) {
 	}
 }
 
-// preconditionHeaders names the header of each parameter that is one.
+// preconditionHeaders maps the parameters that are sent as headers to their header names.
 var preconditionHeaders = map[dems.Parameter]string{
 	dems.ParamIfMatch:     "If-Match",
 	dems.ParamIfNoneMatch: "If-None-Match",
 }
 
-// writeConditions are the headers that make a write conditional. HTTP defines If-Modified-Since and If-Range only
-// for reads. If is WebDAV's.
+// writeConditions are the headers that make a write conditional. If-Modified-Since and If-Range are missing because
+// HTTP defines them only for reads. The header "If" comes from WebDAV.
 var writeConditions = [...]string{"If-Match", "If-None-Match", "If-Unmodified-Since", "If"}
 
-// checkConditions refuses a write with a condition that its route cannot judge. Carrying it out would overwrite
-// what the client wants to protect.
+// checkConditions rejects a write with a conditional header that its route doesn't support. Ignoring the header could
+// overwrite the very data that the client wants to protect.
 func (x *exchange) checkConditions() error {
 	if x.route.method == http.MethodGet {
 		return nil
@@ -153,7 +157,7 @@ func (x *exchange) checkConditions() error {
 	return nil
 }
 
-// acceptsCondition reports whether a conditional header is a parameter of the route.
+// acceptsCondition reports whether the route supports the conditional header called header.
 func (r *route) acceptsCondition(header string) bool {
 	for p := range r.op.Places().Header.All() {
 		if preconditionHeaders[p] == header {
@@ -163,8 +167,8 @@ func (r *route) acceptsCondition(header string) bool {
 	return false
 }
 
-// precondition returns the value of a conditional header. An empty one, as from a variable that is not
-// set, must not make the request unconditional: it becomes a list, which no parser accepts.
+// precondition returns the value of the conditional header name. An empty header, for example from an unset variable in
+// a script, must not make the request unconditional. It is therefore returned as ",", which no parser accepts.
 func (x *exchange) precondition(name string) string {
 	values := x.request.Header[name]
 	if len(values) == 1 && input.Trim(values[0]) == "" {

@@ -7,8 +7,8 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// problem makes a refusal the response, in place of what was written before. Without a detail it
-// gives the code's advice.
+// problem replaces the buffered response with an RFC 9457 error response for refusal. If detail is empty, it uses the
+// default advice for the error code.
 func (x *exchange) problem(detail string, refusal *dems.Result) {
 	code := refusal.Code
 	x.status = api.StatusOf(code)
@@ -21,7 +21,7 @@ func (x *exchange) problem(detail string, refusal *dems.Result) {
 	}
 	problem := code.Problem(x.status, detail).With(refusal)
 	problem.Sequence = refusal.Sequence
-	x.output = nil         // it may be shared
-	_ = x.encode(&problem) // texts and numbers always have a JSON form
+	x.output = nil         // don't reuse the buffer, which other requests may share (see showShared)
+	_ = x.encode(&problem) // encoding strings and numbers can't fail
 	x.header.Set("Content-Type", "application/problem+json")
 }

@@ -10,7 +10,7 @@ import (
 	"dems/internal/program/condition"
 )
 
-// publicAccess lets strangers, who do not say who they are, use the routes that are marked public.
+// publicAccess lets anonymous callers use the routes that are marked public, subject to rate limits for each address.
 type publicAccess struct {
 	isOpen        bool // Config.PublicEvents
 	authenticates bool
@@ -18,6 +18,7 @@ type publicAccess struct {
 	logger        *slog.Logger
 	gate          *admission.Gate
 
+	// rejecting limits how often warnOfProxy writes to the log.
 	rejecting condition.Condition
 }
 
@@ -28,7 +29,8 @@ func newPublicAccess(config *Config, gate *admission.Gate) *publicAccess {
 	}
 }
 
-// covers reports whether a request is a stranger's, and may be served. One with a token that is not valid is none.
+// covers reports whether x is an anonymous request that may be served. A request with an invalid token is not
+// anonymous, so it goes through authentication and is rejected there.
 func (p *publicAccess) covers(x *exchange) bool {
 	if !p.isOpen || !x.route.public {
 		return false
@@ -39,8 +41,9 @@ func (p *publicAccess) covers(x *exchange) bool {
 	return x.request.Header["Dems-User"] == nil
 }
 
-// enter counts the request of a stranger, and refuses it if its address has sent too many. Visitors behind one address
-// ask for the same pages, which they share. So only different questions count towards the lower limit.
+// enter counts an anonymous request, and rejects it if its address has sent too many. Many visitors can be behind one
+// address, but they mostly request the same cached pages. So only distinct URLs count towards the low limit PublicRate,
+// and all requests count towards the high limit PublicPolls.
 func (p *publicAccess) enter(x *exchange) error {
 	var isForwarded bool
 	x.anonymousFrom, isForwarded = p.networkOf(x.request)
@@ -55,16 +58,18 @@ func (p *publicAccess) enter(x *exchange) error {
 	return err
 }
 
-// warnOfProxy logs what to set if the address that has sent too much is a proxy's.
+// warnOfProxy logs that network has exceeded a rate limit, and how to configure the front end in case it is a proxy.
 func (p *publicAccess) warnOfProxy(network netip.Prefix) {
 	p.rejecting.Occur(p.logger, slog.LevelWarn, "rejecting visitors without a token, because one address sends too many "+
 		"requests. If it is a proxy, have it set X-Forwarded-For, and start the front end with --plain-http unless the proxy "+
 		"is on this machine. A load balancer that passes TLS through needs --proxy-protocol", "address", network.Addr())
 }
 
-// networkOf returns the address of a client, and whether a proxy has named it. For IPv6 it is the first 64 bits, because
-// one client has all of those addresses. A proxy appends the address that it sees to X-Forwarded-For; a client can make
-// up the ones before. Visitors who arrive from this machine come through a proxy.
+// networkOf returns the client's address as a prefix, and whether it came from X-Forwarded-For. An IPv6 address is cut
+// to 64 bits, because a single client usually controls a whole /64.
+//
+// X-Forwarded-For is trusted with Config.SharedAddress, and on loopback connections, which are assumed to come from a
+// local proxy. Only its last address is used. The proxy has appended that one, whereas the client can forge the others.
 func (p *publicAccess) networkOf(request *http.Request) (network netip.Prefix, isForwarded bool) {
 	address := parseAddress(request.RemoteAddr)
 	if p.behindProxy || address.IsLoopback() {

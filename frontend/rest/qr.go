@@ -15,16 +15,17 @@ import (
 
 const (
 	qrCodesPath = "/v1/qr-codes"
-	// qrScale is the side of a module in a file, in pixels.
+	// qrScale is the width in pixels of a module (one square of a QR code) in a PNG or SVG file.
 	qrScale = 8
 )
 
-// qrCodes draws the codes of tickets. It asks no node, so it does not check that a ticket exists.
+// qrCodes renders ticket codes as QR codes. It contacts no node, so it doesn't check that the tickets exist.
 type qrCodes struct {
 	authenticator *authenticator
 }
 
-// qrRequest is the body of POST /v1/qr-codes. Codes are secrets, and addresses end up in logs.
+// qrRequest is the body of POST /v1/qr-codes. The route uses POST because ticket codes are secret, and URLs end up in
+// logs.
 type qrRequest struct {
 	Codes  []string `json:"codes"`
 	Format string   `json:"format"`
@@ -38,7 +39,8 @@ type qrCode struct {
 	SVG  string          `json:"svg,omitempty"`
 }
 
-// routes returns a route for the roles that see codes. It is large because drawing takes time.
+// routes returns the route, which is open to the roles that can see ticket codes. It is marked large because rendering
+// is expensive.
 func (q *qrCodes) routes() []route {
 	return []route{
 		{method: http.MethodPost, path: qrCodesPath, may: customers | managers | shops, large: true,
@@ -59,7 +61,8 @@ func (q *qrCodes) draw(_ context.Context, x *exchange) error {
 
 	pictures := make([]qrCode, len(codes))
 	for i, code := range codes {
-		// Level Q restores a quarter of a damaged picture, and needs no more modules than the lower levels.
+		// Error correction level Q can recover a quarter of a damaged QR code. For a ticket code, the result is no
+		// larger than at the lower levels.
 		symbol, err := qr.Encode(code.String(), qr.Q, qr.AlphaNumeric)
 		if err != nil {
 			return err
@@ -74,7 +77,7 @@ func (q *qrCodes) draw(_ context.Context, x *exchange) error {
 	return x.encode(map[string][]qrCode{"qrCodes": pictures})
 }
 
-// parse returns the codes. Its errors repeat none of them.
+// parse returns the ticket codes. Its errors never quote a code, because codes are secret.
 func (r *qrRequest) parse() ([]dems.TicketCode, error) {
 	if len(r.Codes) == 0 || len(r.Codes) > dems.MaxSeats {
 		return nil, api.Malformed("The codes field must contain 1 to %d ticket codes, but it contains %d.",
@@ -93,7 +96,7 @@ func (r *qrRequest) parse() ([]dems.TicketCode, error) {
 	return codes, nil
 }
 
-// addFile adds the picture as a file, if a format is named.
+// addFile renders the QR code as a file in format, which is "png" or "svg". It does nothing if format is empty.
 func (c *qrCode) addFile(format string) error {
 	switch format {
 	case "":

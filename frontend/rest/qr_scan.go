@@ -13,7 +13,8 @@ import (
 
 const qrScansPath = "/v1/qr-scans"
 
-// qrScans reads QR codes for cameras whose browser cannot. It asks no node, and neither keeps nor logs a frame.
+// qrScans decodes QR codes in camera frames, for door scanners whose browser can't do that itself. It contacts no node,
+// and never stores or logs a frame.
 type qrScans struct {
 	authenticator *authenticator
 }

@@ -6,11 +6,11 @@ import (
 	"sync/atomic"
 )
 
-// recentRoutes remembers the routes of paths that were just read. Polls repeat a few paths, and the router tries its
-// routes one after the other. The zero value is ready to use.
+// recentRoutes is a small hash table that caches the routes of recent GET requests by path. Polling clients request the
+// same few paths, and the router is slow because it tries its routes one by one. The zero value is ready to use.
 type recentRoutes [64]atomic.Pointer[recentRoute]
 
-// recentRoute never changes. Requests share its variables.
+// recentRoute is an entry in recentRoutes. It is immutable, because requests share its variables.
 type recentRoute struct {
 	path      string
 	route     *route
@@ -19,7 +19,8 @@ type recentRoute struct {
 
 var pathSeed = maphash.MakeSeed()
 
-// entryFor returns where the route of a request is kept, or nil unless it is a GET whose path has no special escapes.
+// entryFor returns the table entry for the path of request. It returns nil if the request can't be cached, because it
+// isn't a GET, or because its path has unusual escapes (URL.RawPath), which the decoded path doesn't reflect.
 func (r *recentRoutes) entryFor(request *http.Request) *atomic.Pointer[recentRoute] {
 	if request.Method != http.MethodGet || request.URL.RawPath != "" {
 		return nil
@@ -27,7 +28,7 @@ func (r *recentRoutes) entryFor(request *http.Request) *atomic.Pointer[recentRou
 	return &r[maphash.String(pathSeed, request.URL.Path)%uint64(len(r))]
 }
 
-// find gives a request its route and variables, and reports whether they were kept.
+// find sets x.route and x.variables from the cache, and reports whether they were cached.
 func (r *recentRoutes) find(x *exchange) bool {
 	entry := r.entryFor(x.request)
 	if entry == nil {

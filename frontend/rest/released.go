@@ -10,9 +10,10 @@ import (
 	"dems/internal/feature"
 )
 
-// The feed and the export have to be whole, so a released client is refused if it could not parse a part. It
-// takes a response that breaks off for a failure of the network, and asks again and again. So the front end
-// reads everything once before it sends the first byte.
+// The change feed and exports must be complete, so the front end can't omit items that an old client can't parse (see
+// api/released.go). It has to reject the whole request, and must do so before the response begins: old clients take a
+// truncated response for a network failure, and retry forever. So for these clients, the front end reads all the data
+// once before it sends the first byte.
 
 // checkReadable refuses a page with a change that the consumer's client cannot parse.
 func (c *consumer) checkReadable(page *frontend.ChangePage) error {
@@ -31,8 +32,9 @@ func (c *consumer) checkReadable(page *frontend.ChangePage) error {
 	return nil
 }
 
-// readableExport returns a writer that passes an export on while the client of a request can parse it. It refuses the
-// export of a city that has a line which the client cannot parse.
+// readableExport returns the writer for sending the export of city to the client of x. For an old client, the writer
+// adapts or checks each line. If the export could contain a line that this client can't parse, readableExport first
+// runs a trial export, and returns an error if it finds one.
 func (f *feeds) readableExport(ctx context.Context, x *exchange, city dems.City) (io.Writer, error) {
 	timely, cancel := context.WithTimeout(ctx, f.deadline)
 	defer cancel()
@@ -72,7 +74,8 @@ func checkShortLines(lines []byte) error {
 	return nil
 }
 
-// checkedLines passes on whole lines of an export, unless a check refuses them.
+// checkedLines is a writer that passes its data to the writer to, unless check returns an error. Each write must
+// consist of whole lines.
 type checkedLines struct {
 	to    io.Writer
 	check func(lines []byte) error

@@ -17,34 +17,37 @@ import (
 	"dems/internal/harmless"
 )
 
-// response is an http.ResponseWriter that keeps what is written up to api.PieceBytes. So an error until
-// then, even a panic, can still become a problem. More is sent while it is being made.
+// response is an http.ResponseWriter that buffers up to api.PieceBytes. Until the buffer is first sent, an error or
+// even a panic can still replace it with an error response. Longer responses are sent in pieces while they are being
+// generated.
 type response struct {
 	writer   http.ResponseWriter
-	alive    context.Context // ends when the client is gone
+	alive    context.Context // is cancelled when the client disconnects
 	header   http.Header
 	status   int
 	code     dems.Code
 	output   []byte // not sent yet
 	begun    bool   // the header is sent
-	sent     int64  // bytes
+	sent     int64  // bytes of the body sent so far
 	pass     admission.Pass
-	takeSlot func() error // takes the slot; nil: none is needed
+	takeSlot func() error // waits for the slot that a large response needs; nil if no limits apply
 }
 
-// encode makes a value the response, as JSON.
+// encode writes value to the response as JSON.
 func (r *response) encode(value any) error {
 	r.header.Set("Content-Type", jsonType)
 	return json.MarshalWrite(r, value, jsontext.AllowInvalidUTF8(true))
 }
 
-// showShared makes some JSON the whole response. It neither copies nor changes it, so requests can share it.
+// showShared makes body, which is JSON, the whole response. It neither copies nor modifies body, so requests can share
+// it.
 func (r *response) showShared(body []byte) {
 	r.header["Content-Type"], r.output = jsonTypes, slices.Clip(body)
 }
 
-// setLength says how long a body of lines is. Proxies may drop Content-Length, and end an answer that broke off
-// as if it were whole. They pass Dems-Length on.
+// setLength announces the length of an NDJSON body, in both Content-Length and Dems-Length. A proxy may drop
+// Content-Length, and then deliver a truncated response as if it were complete. Proxies do forward Dems-Length, so
+// clients can still detect the truncation.
 func (r *response) setLength(bytes int64) {
 	length := strconv.FormatInt(bytes, 10)
 	r.header.Set("Content-Length", length)
@@ -71,7 +74,8 @@ func (r *response) Write(data []byte) (int, error) {
 	return len(data), r.sendAndThrottle()
 }
 
-// sendAndThrottle is send for an answer that goes on. It returns when the caller has rested.
+// sendAndThrottle is like send, for a response that has more to come. If the caller is being throttled for expensive
+// work, it waits before it returns.
 func (r *response) sendAndThrottle() error {
 	if err := r.send(); err != nil {
 		return err
@@ -79,8 +83,9 @@ func (r *response) sendAndThrottle() error {
 	return r.pass.Resume(r.alive)
 }
 
-// send sends what has been written.
+// send sends the headers, unless they have already been sent, and the buffered output.
 func (r *response) send() error {
+	// Time spent waiting for the client doesn't count as the caller's work.
 	r.pass.Pause()
 	if !r.begun {
 		r.begun = true
@@ -95,7 +100,8 @@ func (r *response) send() error {
 	return nil
 }
 
-// wrapWriteError explains err, the result of writing to the client. It returns nil if err is nil.
+// wrapWriteError wraps err, an error from writing to the client, and marks it as harmless for the alarm. It returns nil
+// if err is nil.
 func wrapWriteError(err error) error {
 	if err == nil {
 		return nil
@@ -103,11 +109,12 @@ func wrapWriteError(err error) error {
 	return harmless.Mark(fmt.Errorf("the client is not reading the response: %w", err))
 }
 
-// sendPiece sends a piece. Those of a large answer each have their own time to be read.
+// sendPiece writes piece to the client. If the request holds a slot, each piece gets a new write deadline. A client
+// that stalls is disconnected sooner if other requests are waiting for a slot (see Pass.Watch).
 func (r *response) sendPiece(piece []byte) error {
 	if r.pass.HasSlot() {
 		connection := http.NewResponseController(r.writer)
-		_ = connection.SetWriteDeadline(time.Now().Add(writeTimeout)) // where it fails, nothing cuts the answer off
+		_ = connection.SetWriteDeadline(time.Now().Add(writeTimeout)) // some writers don't support deadlines
 		stop := r.pass.Watch(connection)
 		defer stop()
 	}
@@ -116,20 +123,22 @@ func (r *response) sendPiece(piece []byte) error {
 	return err
 }
 
-// flush sends what has been written so far to a client that waits for more.
+// flush sends the buffered output and flushes the connection, so that the client of a stream receives it immediately.
 func (r *response) flush() error { return r.flushUntil(context.Background()) }
 
-// flushAndThrottle is flushUntil for an answer that goes on. It returns when the caller has rested.
+// flushAndThrottle is like flushUntil, but if the caller is being throttled for expensive work, it waits before it
+// returns.
 func (r *response) flushAndThrottle(ctx context.Context) error {
 	err := r.flushUntil(ctx)
 	_ = r.pass.Resume(ctx) // if ctx has ended, the next page or flush fails
 	return err
 }
 
-// flushUntil is flush for a stream that ends with a context. From then on, a client that does not read has
-// only admission.StallTimeout left.
+// flushUntil is like flush, for a stream that ends when ctx is done. From that moment, the client has only
+// admission.StallTimeout left to read, so a stalled client can't delay a shutdown.
 func (r *response) flushUntil(ctx context.Context) error {
-	// Where deadlines fail, nothing cuts the answer off. None may stay: HTTP/2 would end a quiet stream.
+	// Errors are ignored because some writers don't support deadlines. The deadline is removed again after a successful
+	// flush. Otherwise, HTTP/2 would reset the stream when it expires, even if nothing is being written.
 	connection := http.NewResponseController(r.writer)
 	_ = connection.SetWriteDeadline(time.Now().Add(writeTimeout))
 

@@ -16,8 +16,8 @@ type revocationBody struct {
 	Subject string `json:"subject"`
 }
 
-// revoke declares void everything that was issued to a subject before now. Tokens that the cluster's
-// key signs afterwards are valid, even within the same millisecond.
+// revoke revokes all tokens or certificates that were issued to a subject until now. Tokens that the cluster's key
+// signs afterwards are valid, even within the same millisecond.
 func (a *administration) revoke(ctx context.Context, x *exchange) error {
 	subject, ok := access.ParseSubject(input.Trim(x.body.(*revocationBody).Subject))
 	if !ok {

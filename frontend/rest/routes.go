@@ -24,10 +24,10 @@ const (
 	doors     roles = 1 << access.Door
 	monitors  roles = 1 << access.Monitor
 
-	people    = customers | managers | shops | doors // who have a user ID
+	people    = customers | managers | shops | doors // the roles that have a user ID
 	readers   = auditors | operators
-	observers = readers | monitors // who see how the servers are
-	known     = people | readers   // who see the events
+	observers = readers | monitors // the roles that may see the cluster status and metrics
+	known     = people | readers   // the roles that may browse events
 	everybody = known | monitors | 1<<access.Nobody
 )
 
@@ -37,25 +37,25 @@ type limits = []admission.Limit
 type route struct {
 	method      string     // GET stands for HEAD too
 	path        string     // template with variables in braces
-	may         roles      // ask for it
-	op          dems.Op    // 0: not an operation, and serve answers
-	parameters  []string   // of the query
+	may         roles      // the roles that may use the route
+	op          dems.Op    // 0 if the route isn't an operation, in which case serve handles it
+	parameters  []string   // the allowed query parameters
 	repeatable  []string   // those parameters that may be sent several times
 	body        func() any // returns a new struct to read the body into; nil: the route takes none
 	mayLackBody bool       // a request without a body counts as one with an empty object
 	file        bool       // the body is a file, which serve reads
 	audited     bool       // changes the cluster, or exports what it holds
-	public      bool       // served without a token where Config.PublicEvents
-	drill       bool       // served only where Config.EnableFaults
-	large       bool       // needs a slot, because the answer can be large
+	public      bool       // served without a token if Config.PublicEvents is set
+	drill       bool       // served only if Config.EnableFaults is set
+	large       bool       // the response can be large or expensive, so it needs a slot (admission.Large)
 	console     bool       // a file of the console; any query is allowed, for the browser
 	health      bool       // for monitors: unknown query parameters are ignored, and a 503 is not a failure
-	stream      bool       // not bound by Config.Deadline: it writes its response itself, a piece at a time
+	stream      bool       // may take longer than Config.Deadline, so serve sets its own timeouts
 	serve       func(ctx context.Context, x *exchange) error
-	// limits are those that a request counts towards until it is answered, beside the limits of all requests.
+	// limits lists the load limits that apply in addition to those for all requests.
 	limits limits
-	// join serves a request with the answer to an equal one, and reports whether it has. It comes before the query is
-	// read and a place is taken. May be nil.
+	// join is an optional fast path for cached pages. It runs before the query is parsed and before the request counts
+	// towards the limits on requests in progress. It reports whether it has served the request.
 	join func(x *exchange) (bool, error)
 
 	failures *failurecount.Route // NewHandler sets it
@@ -66,13 +66,13 @@ func (r *route) onlyReads() bool {
 	return r.method == http.MethodGet || r.path == qrCodesPath || r.path == qrScansPath || r.path == ticketSearchesPath
 }
 
-// faultsPath is served only where Config.EnableFaults.
+// faultsPath is served only if Config.EnableFaults is set.
 const faultsPath = "/v1/faults"
 
-// routeTable returns everything that is served but the console.
-// openapi.json is generated from it and openapi_source.json.
+// routeTable returns all routes except those of the console. openapi.json is generated from this table and
+// openapi_source.json.
 func (h *Handler) routeTable() []route {
-	// The router tries routes in order, and most requests are a customer's.
+	// The router tries the routes in order, so the operations for customers, which are the most frequent, come first.
 	var forCustomers, forManagers []route
 	for _, op := range dems.Ops() {
 		if op.ForCustomer() {

@@ -8,22 +8,23 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// scheduleParameters are the query parameters of a page of a schedule. They are not those of the operation, because
-// no page is ever ordered through the log.
+// scheduleParameters are the query parameters for reading a customer's schedule in pages. They aren't parameters of
+// getBookingSchedule in the table of operations, because a paginated read never goes through the Raft log.
 var scheduleParameters = []string{"limit", "after"}
 
-// scheduleReader is a cluster that gives schedules in pages; see frontend.Core.ReadSchedule.
+// scheduleReader is a cluster that can return a customer's schedule in pages. See frontend.Core.ReadSchedule.
 type scheduleReader interface {
 	ReadSchedule(ctx context.Context, command dems.Command, after dems.EventKey, limit int) (frontend.Reply, error)
 }
 
-// readerFor returns the read that a request asks for.
+// readerFor returns a function that performs the read in command. For a schedule with limit or after, it reads one
+// page.
 func (o *operations) readerFor(x *exchange, command dems.Command) (api.Read[frontend.Reply], error) {
 	if command.Op != dems.GetBookingSchedule || len(x.query) == 0 {
 		return func(ctx context.Context) (frontend.Reply, error) { return o.cluster.Read(ctx, command) }, nil
 	}
 
-	// Its pages are cut as those of events are.
+	// limit and after have the same syntax as for browsing events, so reuse that parser.
 	page, err := dems.Cities{}.ParseBrowse(dems.Request{Limit: x.parameter("limit"), After: x.parameter("after")})
 	if err != nil {
 		return nil, err

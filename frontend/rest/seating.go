@@ -12,7 +12,7 @@ import (
 	"dems/internal/program/input"
 )
 
-// seatingRoutes returns the routes that read plans and the places of events.
+// seatingRoutes returns the routes that read seating plans and seat maps.
 func (b *browser) seatingRoutes() []route {
 	return []route{
 		{method: http.MethodGet, path: "/v1/events/{eventType}/{eventID}/places", may: known, public: true,
@@ -24,7 +24,7 @@ func (b *browser) seatingRoutes() []route {
 	}
 }
 
-// places serves the map of an event.
+// places serves the seat map of an event, which shows the numbered seats that are free.
 func (b *browser) places(ctx context.Context, x *exchange) error {
 	if err := b.authenticator.checkUser(x); err != nil {
 		return err
@@ -40,14 +40,18 @@ func (b *browser) places(ctx context.Context, x *exchange) error {
 	return b.servePage(ctx, x, browse)
 }
 
-// awaitNewPlans waits until the page that is held has had its time. That comes before the request takes a place, so all
-// visitors behind one address wait together, and share the next page.
+// awaitNewPlans implements route.join for seating plans, but never serves the request. The response must reflect every
+// acknowledged change, so a page that was requested earlier can't be used, and awaitNewPlans waits until it has
+// expired.
+//
+// The wait comes before the load limits, which serve only a few requests per caller at a time. All visitors behind one
+// address can therefore wait together, and then share the next page.
 func (b *browser) awaitNewPlans(x *exchange) (isServed bool, err error) {
 	x.awaitedQuery = x.request.URL.RawQuery
 	return false, b.pages.AwaitExpiry(x.request.Context(), x.pageKey())
 }
 
-// plans serves a plan, or a list of plans. It shows every change that was acknowledged before the request.
+// plans serves a seating plan, or a list of them. It shows every change that was acknowledged before the request.
 func (b *browser) plans(ctx context.Context, x *exchange) error {
 	if err := b.authenticator.checkUser(x); err != nil {
 		return err
@@ -71,7 +75,7 @@ func (b *browser) plans(ctx context.Context, x *exchange) error {
 	if err := x.readExpand(); err != nil {
 		return err
 	}
-	if x.request.URL.RawQuery != x.awaitedQuery { // expand had another spelling
+	if x.request.URL.RawQuery != x.awaitedQuery { // readExpand has changed the cache key, so wait for that page too
 		if err := b.pages.AwaitExpiry(ctx, x.pageKey()); err != nil {
 			return err
 		}
@@ -79,7 +83,8 @@ func (b *browser) plans(ctx context.Context, x *exchange) error {
 	return b.servePage(ctx, x, browse)
 }
 
-// readExpand gives the parameter expand one spelling, so that all who ask for the long page share it.
+// readExpand validates the parameter expand, and rewrites the URL's query in a canonical form. The query is part of the
+// cache key, so all requests for the expanded plan then share one page.
 func (x *exchange) readExpand() error {
 	if !x.query.Has("expand") {
 		return nil

@@ -17,7 +17,8 @@ const (
 	settingsPath = "/v1/settings"
 )
 
-// catalogueRoutes serves the types and the settings. Adding a type is an operation.
+// catalogueRoutes serves the list of event types, and the settings. Adding a type is an operation, so its route isn't
+// here.
 type catalogueRoutes struct {
 	catalogue     *knownCatalogue
 	authenticator *authenticator
@@ -62,7 +63,7 @@ func (c *catalogueRoutes) settings(ctx context.Context, x *exchange) error {
 	return x.answer(state.Settings, err)
 }
 
-// putSettings changes the settings that the body names, and answers with all of them.
+// putSettings changes the settings that appear in the body, and responds with all settings.
 func (c *catalogueRoutes) putSettings(ctx context.Context, x *exchange) error {
 	change, err := x.body.(*settingsBody).change()
 	if err != nil {
@@ -96,13 +97,15 @@ type settingsBody struct {
 	CloseAtEnd    *bool          `json:"closeAtEnd"`
 }
 
-// change returns what the body asks for. A body that names no setting is a mistake.
+// change converts the body into a change. It returns an error if the body contains no setting.
 func (b *settingsBody) change() (cluster.Change, error) {
 	text, given := b.MonthlyLimit.content()
 	change := cluster.Change{
 		Kind: cluster.PutSettings, KeepsLimit: !given,
 		Settings: dems.Settings{CloseWhenOver: b.CloseWhenOver, CloseAtEnd: b.CloseAtEnd},
 	}
+	// There is no number to parse if monthlyLimit is null, or if the body has only other settings. An empty body
+	// continues below, and fails there.
 	if text == "" && (given || b.CloseWhenOver != nil || b.CloseAtEnd != nil) {
 		return change, nil
 	}

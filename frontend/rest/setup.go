@@ -13,24 +13,28 @@ import (
 )
 
 const (
-	// setupAge is for how long a tag of the setup is reused.
+	// setupAge is how long a setupTag is cached.
 	setupAge = 500 * time.Millisecond
-	// setupTimeout leaves a request the time to get its page without the tag.
+	// setupTimeout limits the wait for a new tag. It is shorter than the default Config.Deadline, so that the request
+	// still has time to get its page without the tag.
 	setupTimeout = 5 * time.Second
 )
 
-// setupTags sums up the cities, event types, settings and feature level in the header Dems-Setup. An open page of the
-// console then polls only its events, and reads the rest again when the header changes.
+// setupTags computes the Dems-Setup header, a hash of the cluster's "setup": its cities, event types, time zones,
+// settings and feature level. The console then needs to poll only the events, and reads the setup again when the header
+// changes.
 type setupTags struct {
 	reads  *sharedRead[*setupTag]
 	newest atomic.Pointer[setupTag]
 }
 
+// setupTag is a cached value of the Dems-Setup header.
 type setupTag struct {
 	value []string
 	asked time.Time
-	took  time.Duration // to read it
-	// isRenewing says that a request is reading the next tag, and began as soon as this one had expired.
+	took  time.Duration // how long the read took
+	// isRenewing is set while a request reads the next tag, provided that this one had only just expired. Other
+	// requests keep using this tag in the meantime.
 	isRenewing atomic.Bool
 }
 
@@ -52,13 +56,13 @@ func newSetupTags(source frontend.Cluster, catalogue *knownCatalogue) *setupTags
 	})}
 }
 
-// wantsSetup reports whether a request asks for the header. Anonymous requests never get it, because a proxy may cache
-// their responses, and keeps the old headers when it revalidates them.
+// wantsSetup reports whether the request asks for Dems-Setup, with "Prefer: setup". Anonymous requests never get the
+// header. A proxy may cache their responses, and would keep the outdated header when it revalidates them.
 func (x *exchange) wantsSetup() bool {
 	return !x.anonymousFrom.IsValid() && slices.Contains(x.request.Header["Prefer"], "setup")
 }
 
-// recent returns the header's value if that needs no read, and else nil.
+// recent returns the cached value of the header, or nil if it has to be read again.
 func (s *setupTags) recent() []string {
 	if tag := s.newest.Load(); tag != nil && (time.Since(tag.asked) < setupAge || tag.isRenewing.Load()) {
 		return tag.value
@@ -66,13 +70,14 @@ func (s *setupTags) recent() []string {
 	return nil
 }
 
-// get returns the header's value.
+// get returns the value of the header, and reads it from the nodes if necessary.
 func (s *setupTags) get(ctx context.Context) ([]string, error) {
 	if value := s.recent(); value != nil {
 		return value, nil
 	}
 
-	// In a rush, the other requests keep the old tag meanwhile. Otherwise they would all wait for the nodes.
+	// If the old tag has only just expired, requests are arriving frequently. Let the others keep using it during this
+	// read, or they would all have to wait for the nodes.
 	if old := s.newest.Load(); old != nil && time.Since(old.asked) < 2*setupAge+old.took {
 		old.isRenewing.Store(true)
 		defer old.isRenewing.Store(false)

@@ -5,14 +5,15 @@ import (
 	"sync/atomic"
 )
 
-// sharedRead asks the nodes for something, one read at a time. All requests that have waited for a read share
-// it, so it costs the nodes little, however many requests need it.
+// sharedRead runs a read from the nodes on behalf of many requests, with at most one read in progress. All requests
+// that arrive during one read share the result of the next, so the load on the nodes doesn't grow with the number of
+// requests.
 type sharedRead[T any] struct {
 	read  func(ctx context.Context) (T, error)
-	begun atomic.Uint64 // how many reads
+	begun atomic.Uint64 // how many reads have started, which also numbers them
 
-	turn   chan struct{} // full while a request uses the fields below
-	number uint64        // of the last read that succeeded
+	turn   chan struct{} // a lock for the fields below; unlike with a mutex, waiting can be cancelled
+	number uint64        // the number of the last successful read
 	last   T             // its result
 }
 

@@ -9,10 +9,10 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// maxTags bounds the tags of If-Match. A repeated request may cost a log entry for each.
+// maxTags limits the number of tags in If-Match. A retried request may need one log entry for each tag (see doIfAny).
 const maxTags = 32
 
-// doChange has the cluster do a command that changes something.
+// doChange executes command, which is a write. It also handles an If-Match header with several revisions.
 func (o *operations) doChange(ctx context.Context, x *exchange, command dems.Command) (frontend.Reply, error) {
 	if command.If.Revision == 0 {
 		return o.cluster.Do(ctx, command)
@@ -29,20 +29,22 @@ func (o *operations) doChange(ctx context.Context, x *exchange, command dems.Com
 	return o.cluster.Do(ctx, command)
 }
 
-// doIfAny does a command if its event or order has one of some revisions, which are sorted highest first.
+// doIfAny executes command on condition that its event or order has one of revisions, which are sorted highest first.
 //
-// A command has room for one revision, so a read chooses it. The nodes still check it when they apply the
-// command, and revisions are never reused, so no change since the read is overwritten.
+// A command can carry only one revision, so doIfAny reads the current revision to choose it. The nodes still check it
+// when they apply the command, and revisions are never reused, so no change since the read is overwritten.
 //
-// A repeated request may read another revision than the first attempt did. The nodes then refuse the command as
-// a reuse of its key, which has no effect. One of the other revisions gives the stored answer.
+// A retry may choose a different revision than the first attempt did. The nodes then see a different command with the
+// same idempotency key, and reject it with IdempotencyKeyReused, which has no effect. doIfAny then tries the other
+// revisions. One of them reproduces the original command, and returns its stored result.
 func (o *operations) doIfAny(ctx context.Context, command dems.Command, revisions []uint64) (frontend.Reply, error) {
 	reply, err := o.cluster.Read(ctx, command.Lookup())
 	if err != nil {
 		return reply, err
 	}
 
-	// The present revision goes first, and else the one that a first attempt has most likely replaced.
+	// Start with the current revision if it is listed. Otherwise, start with the highest revision below it, which is
+	// the most likely one for an earlier attempt to have used.
 	present := revisionOf(&reply.Result)
 	first := max(0, slices.IndexFunc(revisions, func(revision uint64) bool { return revision <= present }))
 
@@ -56,7 +58,7 @@ func (o *operations) doIfAny(ctx context.Context, command dems.Command, revision
 	return reply, err
 }
 
-// revisionOf returns the revision of the order or the event that a result has, or 0.
+// revisionOf returns the revision of the order or event in result, or 0 if there is none.
 func revisionOf(result *dems.Result) uint64 {
 	if result.Order != nil {
 		return result.Order.Revision

@@ -18,7 +18,8 @@ import (
 
 const ticketSearchesPath = "/v1/ticket-searches"
 
-// ticketSearches finds tickets. The query may be a ticket's code, so it comes in the body, and no error repeats it.
+// ticketSearches serves searches for tickets. The search text may be a secret ticket code, so it is sent in the body
+// instead of the URL, and no error message quotes it.
 type ticketSearches struct {
 	cluster   ticketSearcher
 	catalogue *knownCatalogue
@@ -51,7 +52,8 @@ func (t *ticketSearches) search(ctx context.Context, x *exchange) error {
 	if err != nil {
 		return err
 	}
-	if _, err := t.catalogue.Cities(ctx, by.City); err != nil { // the nodes reject a user of an unknown city
+	// Only the error matters here. If the cluster doesn't have the user's city, the nodes reject the search.
+	if _, err := t.catalogue.Cities(ctx, by.City); err != nil {
 		return err
 	}
 	state, err := t.catalogue.fresh(ctx)
@@ -81,7 +83,8 @@ func (t *ticketSearches) search(ctx context.Context, x *exchange) error {
 	}{tickets, len(found) > len(tickets)})
 }
 
-// searchingUser returns the manager or the shop who asks. While authentication is off, nothing has checked that yet.
+// searchingUser returns the caller, or an error unless it is a manager or a shop. If authentication is off, neither the
+// user ID nor its role has been checked yet.
 func (x *exchange) searchingUser() (dems.UserID, error) {
 	by, valid := dems.ParseUserID(x.by)
 	switch {
@@ -96,7 +99,7 @@ func (x *exchange) searchingUser() (dems.UserID, error) {
 	return by, nil
 }
 
-// parseTicketSearch reads a query as a code, a number, an order ID and a name, as far as it can be each of them.
+// parseTicketSearch interprets query in every way that fits: as a ticket code, a ticket number, an order ID and a name.
 func parseTicketSearch(query string) (search cluster.TicketSearch, err error) {
 	query = input.Trim(query)
 	if query == "" || utf8.RuneCountInString(query) > dems.MaxTitleCharacters {
@@ -122,8 +125,8 @@ func parseTicketSearch(query string) (search cluster.TicketSearch, err error) {
 	return search, nil
 }
 
-// localTime returns what the clocks of a zone show at a moment, as a time in UTC. It only orders the tickets, so UTC
-// stands in for a zone that is missing or unknown.
+// localTime returns the wall-clock time in zone at moment, expressed as a time in UTC. The result affects only the
+// order of the tickets found, so it is safe to fall back to UTC if zone is empty or unknown.
 func localTime(moment time.Time, zone string) time.Time {
 	var offset int
 	if location, err := time.LoadLocation(zone); err == nil {

@@ -13,8 +13,8 @@ import (
 	"dems/internal/program/input"
 )
 
-// maxTrimAhead is how far in the future the time of a trim may lie. Clocks and time zones differ by
-// less. A later time is more likely a mistyped year than the wish to drop everything.
+// maxTrimAhead is how far in the future the cutoff time of a trim may be. It allows for clock errors and any time zone.
+// A later time is more likely to be a mistyped year than a wish to delete the whole history.
 const maxTrimAhead = 25 * time.Hour
 
 // trimBody is the body of POST /v1/history/trim.
@@ -30,7 +30,7 @@ func (a *administration) historyRoutes() []route {
 	}
 }
 
-// trim drops the history before a time on all nodes.
+// trim deletes the history before the requested time, on all nodes.
 func (a *administration) trim(ctx context.Context, x *exchange) error {
 	text := input.Trim(x.body.(*trimBody).Before)
 	x.auditFields = []any{"before", text[:min(len(text), cluster.MaxNameBytes)]}
@@ -58,7 +58,7 @@ func (a *administration) trim(ctx context.Context, x *exchange) error {
 	}, err)
 }
 
-// trimTime parses the time of a trim.
+// trimTime parses and validates text as the cutoff time of a trim.
 func trimTime(text string, now time.Time) (time.Time, error) {
 	before, err := time.Parse(time.RFC3339, strings.Replace(strings.ToUpper(text), " ", "T", 1))
 	switch {

@@ -19,23 +19,26 @@ import (
 )
 
 const (
-	// troublePeriod is how long a look at the cluster is used again. Anybody may ask for it, and it asks every node.
+	// troublePeriod is how long assess caches its result. Fetching the status contacts every node, and /healthz/all
+	// needs no token.
 	troublePeriod = time.Second
-	// watchInterval is how often Handler.Watch looks.
+	// watchInterval is how often Handler.Watch updates the alarm.
 	watchInterval = trouble.NoteInterval
 )
 
-// troubleWatch serves the problems of the cluster to people who do not run it, to uptime services and to Prometheus.
+// troubleWatch maintains the alarm, and reports the cluster's problems in three forms: a sentence for managers
+// (/v1/trouble), an HTTP status for uptime monitors (/healthz/all), and a metric for Prometheus.
 type troubleWatch struct {
 	status   func(ctx context.Context) cluster.Status
 	failures *failurecount.Counter
 	logger   *slog.Logger
-	isRaised atomic.Bool                       // as of the last look
-	outages  atomic.Pointer[[]cluster.Problem] // likewise
+	isRaised atomic.Bool                       // the state of the alarm after the last call of assess
+	outages  atomic.Pointer[[]cluster.Problem] // the RepeatedOutages problem, if any, after that call
 
 	alarmLog, failuresLog condition.Condition
 
-	// turn guards the fields below. It is held while the nodes answer, and a mutex would stop virtual time meanwhile.
+	// turn is a lock for the fields below, and is held while waiting for the nodes. It is a channel because in tests,
+	// testing/synctest doesn't advance its clock while a goroutine is blocked on a mutex.
 	turn     chan struct{}
 	at       time.Time
 	sentence string
@@ -57,13 +60,15 @@ func newTroubleWatch(status func(ctx context.Context) cluster.Status, config Con
 	return w
 }
 
-// assess returns the sentence and the alarm, which all callers share.
+// assess returns a one-sentence summary of the cluster's problems, and whether the alarm is raised. If its cached
+// result is older than troublePeriod, it first fetches the cluster status and updates the alarm.
 func (w *troubleWatch) assess(ctx context.Context) (sentence string, isRaised bool) {
 	w.turn <- struct{}{}
 	defer func() { <-w.turn }()
 
 	if time.Since(w.at) > troublePeriod {
-		// Each question to a node has a timeout. A caller who leaves must not make the nodes look silent.
+		// Ignore cancellation, or a caller that disconnects would make the nodes appear unreachable to all callers.
+		// Each request to a node has its own timeout.
 		status := w.status(context.WithoutCancel(ctx))
 		w.at = time.Now()
 		w.sentence = trouble.Sentence(status)
@@ -94,7 +99,7 @@ func (w *troubleWatch) log(status cluster.Status) {
 	switch failing := w.failures.Failing(); {
 	case failing == "":
 		w.failuresLog.ClearAfter(episode.Last.Sub(episode.First), w.logger, "requests have stopped failing", facts...)
-	case time.Since(episode.Last) < 2*watchInterval: // a later reminder would make the failures seem to continue
+	case time.Since(episode.Last) < 2*watchInterval: // log only recent failures, or they would seem to continue
 		w.failuresLog.Report(w.logger, slog.LevelError, "requests keep failing for several users", append(facts, "routes", failing)...)
 	}
 
@@ -102,14 +107,14 @@ func (w *troubleWatch) log(status cluster.Status) {
 	switch {
 	case !w.isRaised.Load():
 		w.alarmLog.Clear(w.logger, "the alarm has cleared, because the cluster has been healthy for a minute")
-	case problems != nil: // otherwise the alarm only waits for a healthy minute
+	case problems != nil: // with no problems left, the alarm is just waiting for a healthy minute to clear
 		w.alarmLog.Report(w.logger, slog.LevelWarn, "the alarm is raised; run demsctl cluster status for advice",
 			"problems", strings.Join(problems, ", "))
 	}
 }
 
-// Watch looks at the cluster until ctx ends, so that the timers of the alarm run while nobody polls. Without it, only
-// the requests count.
+// Watch updates the alarm periodically until ctx is done, so that the alarm's timers advance even if nobody polls it.
+// Without Watch, the alarm is updated only by requests to /healthz/all and /v1/trouble.
 func (h *Handler) Watch(ctx context.Context) {
 	for wait.For(ctx, watchInterval) {
 		h.trouble.assess(ctx)
@@ -121,7 +126,8 @@ func (w *troubleWatch) serveSentence(ctx context.Context, x *exchange) error {
 	return x.encode(map[string]string{"trouble": sentence})
 }
 
-// serveAlarm says whether somebody has to be called. It needs no token, so it says nothing else.
+// serveAlarm serves /healthz/all, which shows whether the cluster needs an operator. The route needs no token, so it
+// reveals no details.
 func (w *troubleWatch) serveAlarm(ctx context.Context, x *exchange) error {
 	answer := "ok"
 	if _, isRaised := w.assess(ctx); isRaised {

@@ -11,7 +11,7 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// watchers serves the people who watch the nodes' answers.
+// watchers serves GET /v1/votes, on which operators and auditors can watch the results of the individual nodes.
 type watchers struct {
 	cluster sampler
 	verify  func(token string) (access.Identity, error) // nil: authentication is off
@@ -22,7 +22,7 @@ type sampler interface {
 	Votes(ctx context.Context, show func(frontend.Votes) error) error
 }
 
-// votes streams a sample of the nodes' answers, a line each.
+// votes streams the nodes' results for a sample of the commands, with one line per command.
 func (w *watchers) votes(ctx context.Context, x *exchange) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -10,17 +10,21 @@ import (
 )
 
 const (
-	// BulkSeats is the size from which an order costs the nodes as much as ten usual ones.
+	// BulkSeats is the number of seats at which an order counts as a bulk write. Such an order costs the nodes as much
+	// as ten typical ones.
 	BulkSeats = 50
-	// bulkCommands is the number of waiting commands from which a stream gives way to single writes. Those would wait
-	// for its log entries, which take many times as long as their own.
+	// bulkCommands is the number of waiting commands at which a batch stream counts as a bulk write. Bulk writes are
+	// throttled while small writes are arriving, because their log entries take much longer to apply, and the small
+	// writes would have to wait for them.
 	bulkCommands = 64
 )
 
-// Call asks the cluster for something, and reports whether that has turned out to be long work.
+// Call sends a request to the cluster, and reports whether it turned out to be long work.
 type Call func(ctx context.Context) (wasLong bool, err error)
 
-// Do makes the call for the command of a request, or for the next commands of a stream, when their turn has come.
+// Do runs call, which executes commands: either the one command of a request, or the next commands of a batch stream.
+// If the commands may be expensive, Do first waits for a slot or for the caller's rest to end. For a read, it may run
+// call twice (see Read).
 func (p *Pass) Do(ctx context.Context, commands []dems.Command, call Call) (err error) {
 	isBulk, canBeLong := len(commands) >= bulkCommands, false
 	for i := range commands {
@@ -41,7 +45,9 @@ func (p *Pass) Do(ctx context.Context, commands []dems.Command, call Call) (err 
 	if err != nil {
 		return err
 	}
-	if first.Mutates() && !isBulk && !p.isLine { // else a full stream would give way to its own first lines
+	if first.Mutates() && !isBulk && !p.isLine {
+		// Lines of a stream don't count as small writes. A stream can start with only a few lines, and would otherwise
+		// be throttled because of its own first writes.
 		p.gate.writes.note()
 	}
 
@@ -49,7 +55,9 @@ func (p *Pass) Do(ctx context.Context, commands []dems.Command, call Call) (err 
 	if first.Mutates() {
 		defer p.gate.rounds.endWrite(p.gate.rounds.beginWrite())
 		wasLong, err = call(ctx)
-	} else { // only a read that is executed alone can turn out to be long, so nothing is done twice
+	} else {
+		// Retrying call is safe. The cluster returns cost.ErrLong only for a read that it executes on its own, so the
+		// first attempt can't have executed any of the other commands.
 		wasLong, err = Read(ctx, p, call)
 	}
 	if !wasLong && !p.HasSlot() {
@@ -58,7 +66,8 @@ func (p *Pass) Do(ctx context.Context, commands []dems.Command, call Call) (err 
 	return err
 }
 
-// Read does a read briefly. If the nodes find it long, it does it again as long work.
+// Read calls read with a small budget (cost.Briefly). If the nodes decline because the read would exceed it, Read takes
+// a slot, waits for the caller's rest to end, and calls read again without the budget.
 func Read[T any](ctx context.Context, p *Pass, read func(context.Context) (T, error)) (T, error) {
 	value, err := read(cost.Briefly(ctx))
 	if !errors.Is(err, cost.ErrLong) {
@@ -71,7 +80,8 @@ func Read[T any](ctx context.Context, p *Pass, read func(context.Context) (T, er
 	return read(ctx)
 }
 
-// Step makes a call that needs no slot, once the caller has rested. If it was long, it counts until the next Pause.
+// Step waits for the caller's rest to end, and then runs call, without taking a slot. If call reports long work, the
+// caller is charged for the time until the next Pause or Step.
 func (p *Pass) Step(ctx context.Context, call Call) error {
 	p.long.end()
 	if err := p.long.begin(ctx); err != nil {

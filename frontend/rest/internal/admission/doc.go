@@ -1,6 +1,12 @@
-// Package admission decides when a request or a line of a stream may go on.
+// Package admission enforces the load limits of a front end. It decides whether a request, or a line of a batch stream,
+// may proceed, must wait, or is rejected with RateLimited.
 //
-// It owns the table of limits, and makes every refusal for load. A Gate gives each request a Pass, which gives back
-// all that the request has taken. While others write, a caller rests after long work. The package never identifies a
-// caller and asks no node. It starts only timers.
+// Limits is the table of all limits. A Gate issues a Pass for each request. The pass records the limits that the
+// request counts towards, and Close releases them all. The package also uses these terms:
+//   - Long work is work that is expensive for the nodes or the front end, such as a large read or an export.
+//   - A slot is one unit of a limit on long work and large responses (Large, Backups or Exports).
+//   - A rest is the pause that throttles a caller after long work, if others are writing at the time. See pacer.
+//   - A poll is a request for a cached page of events or seats. See rounds.
+//
+// The package never authenticates a caller or contacts a node. It starts timers, but no other goroutines.
 package admission

@@ -8,25 +8,25 @@ import (
 	"dems/internal/wait"
 )
 
-// Caller is who sends a request.
+// Caller identifies the sender of a request.
 type Caller struct {
-	Name        string // of the identity or, if that is unknown, the address
+	Name        string // the caller's identity or, if that is unknown, its address
 	IsShop      bool
-	RunsCluster bool // it may have what is Reserved
+	RunsCluster bool // the caller operates or monitors the cluster, and may use Row.Reserved
 }
 
 // Gate admits the requests of one front end. It is safe for concurrent use.
 type Gate struct {
 	quotas   [limitCount]quota
-	refusals [limitCount]quota // rates
+	refusals [limitCount]quota // counts each caller's rejections per second, for noteRefusal
 	arrivals atomic.Uint64
 	writes   writeWatch
 	rounds   rounds
-	long     *pacer // of long work, while the log grows
-	bulk     *pacer // of full batch streams and large orders, while small writes come
+	long     *pacer // throttles long work while the cluster is busy
+	bulk     *pacer // throttles bulk writes while this front end receives small writes
 }
 
-// New returns the gate to a cluster. logIndex returns about how far its log has come.
+// New returns a Gate. logIndex must return the approximate index of the cluster's newest log entry.
 func New(logIndex func() uint64) *Gate {
 	g := &Gate{long: newPacer((&logWatch{logIndex: logIndex}).isBusy)}
 	g.bulk = newPacer(g.writes.isBusy)
@@ -37,13 +37,14 @@ func New(logIndex func() uint64) *Gate {
 	return g
 }
 
-// Pass returns the pass of a new request, which holds nothing yet.
+// Pass returns the pass for a new request from who. It doesn't count towards any limit yet.
 func (g *Gate) Pass(who Caller) Pass {
 	g.arrivals.Add(1)
 	return Pass{gate: g, who: who, slot: Large, long: work{pacer: g.long, name: who.Name}, bulk: work{pacer: g.bulk, name: who.Name}}
 }
 
-// Count counts a request towards a rate, or refuses it.
+// Count counts a request from the caller called name towards rate, a limit per second. It returns an error if the
+// caller has reached the limit.
 func (g *Gate) Count(ctx context.Context, rate Limit, name string) error {
 	err := g.quotas[rate].count(name, time.Now())
 	if err != nil {
@@ -52,7 +53,7 @@ func (g *Gate) Count(ctx context.Context, rate Limit, name string) error {
 	return err
 }
 
-// CountNew is like Count, but a question that name has asked within the second does not count again.
+// CountNew is like Count, but counts each distinct question, a URL's path and query, only once per caller and second.
 func (g *Gate) CountNew(ctx context.Context, rate Limit, name string, question [2]string) error {
 	err := g.quotas[rate].countNew(name, question, time.Now())
 	if err != nil {
@@ -61,22 +62,24 @@ func (g *Gate) CountNew(ctx context.Context, rate Limit, name string, question [
 	return err
 }
 
-// noteRefusal counts a refusal, and delays it if its caller has had too many.
+// noteRefusal counts a rejection. If name has already had Row.One rejections for limit in the current second, it waits
+// for RefusalPause.
 func (g *Gate) noteRefusal(ctx context.Context, limit Limit, name string) {
 	if g.refusals[limit].count(name, time.Now()) != nil {
 		wait.For(ctx, RefusalPause)
 	}
 }
 
-// Pay charges a caller for work whose cost is known, and waits until it has rested, or returns the error of ctx.
+// Pay charges the caller called name a fixed cost, as if it had done that much long work. It waits until the resulting
+// rest is over, or returns the error of ctx.
 func (g *Gate) Pay(ctx context.Context, name string, cost time.Duration) error {
 	return g.long.pay(ctx, name, cost)
 }
 
-// Arrivals returns how many passes there have been.
+// Arrivals returns how many passes the gate has issued.
 func (g *Gate) Arrivals() uint64 { return g.arrivals.Load() }
 
-// Gauge returns a function that says how much of a limit is taken.
+// Gauge returns a function that reports how many requests currently count towards limit.
 func (g *Gate) Gauge(limit Limit) func() float64 {
 	return func() float64 { return float64(len(g.quotas[limit].all)) }
 }

@@ -8,10 +8,10 @@ import (
 	"dems"
 )
 
-// Limit names a row of Limits.
+// Limit identifies a row of Limits.
 type Limit uint8
 
-// The limits of a front end.
+// The limits of a front end. Limits describes each of them.
 const (
 	none Limit = iota
 	Requests
@@ -35,41 +35,46 @@ const (
 )
 
 const (
-	// UntilDeadline is the patience of a request that waits as long as its context lasts.
+	// UntilDeadline is a value for Row.Patience: the request waits until its context is done.
 	UntilDeadline time.Duration = -1
-	// RefusalPause delays the refusals of a caller that has had Row.One of them within the second. So a client that
-	// ignores Retry-After costs little, even with uploads.
+	// RefusalPause is the delay of a rejection if the caller has already had Row.One rejections in the current second.
+	// It slows down a client that ignores Retry-After, so that such a client costs little even if it keeps uploading
+	// files.
 	RefusalPause = 250 * time.Millisecond
-	// StallTimeout is how long a reader may take for a piece of a large answer while others wait.
+	// StallTimeout is how long a client may take to read one piece of a large response while other requests are waiting
+	// for a slot.
 	StallTimeout = time.Second
 )
 
-// Row describes a limit. A number that is zero does not apply.
+// Row describes a limit, either on concurrent requests or on requests per second. A count of zero means no limit.
 type Row struct {
+	// What describes what is limited, for error messages.
 	What     string
-	All, One int           // at a front end, and of one caller
-	Shop     int           // replaces One for a shop, which stands for all its customers
-	Reserved int           // of All, for those who run the cluster: without a majority, users take all the rest
-	Patience time.Duration // how long one more waits
+	All, One int           // the limit for the whole front end, and for one caller
+	Shop     int           // replaces One for a shop, which sends the requests of all its customers
+	Reserved int           // the part of All kept for operators, because user requests pile up in an outage
+	Patience time.Duration // how long a request beyond the limit waits; 0: it is rejected immediately
 
+	// advice ends the error message. It has a default.
 	advice   string
-	rate     Limit   // During counts towards it first
-	isSlot   bool    // it is for long work and large answers
-	replaces []Limit // the request lasts long, so it gives these back, and its answer needs no slot
+	rate     Limit   // a limit per second that Pass.During checks first
+	isSlot   bool    // the units of this limit are slots
+	replaces []Limit // limits that the request releases because it is long-lived; it then needs no Large slot
 }
 
-// Limits is the table of limits. Nothing changes it. A shop always leaves some room to others, except for exports.
+// Limits is the table of limits. It must not be modified. A shop always leaves some capacity for other callers, except
+// for exports.
 var Limits = [limitCount]Row{
-	// Each may hold a body and an answer of 64 KiB.
+	// A request may hold 64 KiB for its body, and as much for its response.
 	Requests: {What: "requests in progress", All: 4096, One: 512, Shop: 3584, Reserved: 64},
-	// More wait, so that the requests of others are not behind them.
+	// A caller's additional requests wait here, so that other callers' requests don't queue behind all of them.
 	Served: {What: "requests being served", One: 8, Shop: 3584, Patience: UntilDeadline},
-	// The other half is for writes, so that no crowd of readers keeps anybody from booking or scanning.
+	// Reads may use only half of Requests, so that a crowd of readers can't prevent bookings or ticket scans.
 	Reads: {What: "reads in progress for users", All: 2048, Patience: 2 * time.Second},
 
-	// A list of 320,000 events takes 10 MB until it is read.
+	// This bounds memory: a list of 320,000 events occupies 10 MB until the client has read it.
 	Large: {What: "long requests", All: 16, One: 4, Shop: 8, Patience: UntilDeadline, isSlot: true},
-	// Otherwise those of a shop could take all Reads.
+	// Requests that wait for a slot still count towards Reads. Without this limit, one shop could use up all of Reads.
 	Queued: {What: "waiting long requests", One: 512},
 	// Each backup or export makes nodes keep an old state in memory.
 	Backups: {What: "backups", All: 2, One: 2, Patience: UntilDeadline, isSlot: true},
@@ -79,41 +84,46 @@ var Limits = [limitCount]Row{
 		What: "change feed consumers", All: 4096, One: 512, Shop: 3584, Reserved: 64,
 		advice: "Close one, or use another front end", replaces: []Limit{Requests, Served, Reads},
 	},
-	// Each may hold 16 MiB of answers.
+	// Each stream may buffer 16 MiB of responses.
 	Streams: {
 		What: "batch streams", All: 64, One: 8, Shop: 56,
 		advice: "Close one, or retry this request later", replaces: []Limit{Served},
 	},
-	// One is below that of Served, so that nobody who watches is kept from everything else.
+	// A vote stream also counts towards Served. One is lower here, so that a caller's streams can't block all of its
+	// other requests.
 	Watchers: {What: "open vote streams", All: 32, One: 4, advice: "Close one, or use another front end"},
 
-	// A page asks again before its abandoned upload has ended.
+	// One is 2 because the console may start a new upload before the server has noticed that the previous one was
+	// aborted.
 	Uploads: {What: "uploaded files", All: 8, One: 2, advice: importAdvice, replaces: []Limit{Served}},
-	// A manager's files take turns, so a repeated import sees all that the first attempt has done.
+	// A manager's files are processed one at a time, so a retried import sees everything that the first attempt has
+	// done.
 	Imports: {What: "files being read", All: 2, One: 1, Patience: 5 * time.Second, advice: importAdvice},
 
-	// Most processors are left to bookings. After a second, the camera has a better frame.
+	// This leaves most processors free for bookings. Waiting for over a second is pointless, because the camera has a
+	// newer frame by then.
 	Frames: {
 		What: "camera frames being read", All: max(1, runtime.GOMAXPROCS(0)/4), Patience: time.Second,
 		advice: "Send the next frame", rate: FrameRate,
 	},
-	// The console sends up to four.
+	// The console sends up to four frames a second.
 	FrameRate: {What: "camera frames per second", One: 20, advice: "Send fewer, or give each door scanner its own ID"},
-	// Equal requests share their answer. 500 visitors behind one address send one each, and up to four as they arrive.
+	// Identical requests share a cached page, so they have a higher limit than distinct ones. It allows for 500
+	// visitors behind one address, who each send one request a second, or up to four when they first arrive.
 	PublicRate:  {What: "different requests per second without a token", One: 50},
 	PublicPolls: {What: "requests per second without a token", One: 2000},
 
-	// More would make requests on open connections wait longer, and fewer would let new buyers in more slowly on a
-	// machine with other work. Package handshakes gives the turns.
+	// A higher limit would delay requests on open connections. A lower one would admit new customers more slowly on a
+	// machine that has other work. Package handshakes enforces this limit.
 	Handshakes: {What: "TLS handshakes", All: 8 * runtime.GOMAXPROCS(0), Patience: time.Minute},
 }
 
 const importAdvice = "Retry this request later, or use demsctl import"
 
-// Whose limit a refusal names.
+// These say in an error message whether Row.All or Row.One was exceeded.
 const ofAll, ofCaller = "this front end", "one caller"
 
-// refusal returns the error for a request beyond one of the row's numbers.
+// refusal returns the error for a request that exceeds the limit most. whose is ofAll or ofCaller.
 func (r *Row) refusal(whose string, most int) error {
 	return dems.Errorf(dems.RateLimited, "The limit on %s is %d for %s. %s.",
 		r.What, most, whose, cmp.Or(r.advice, "Retry in a moment"))

@@ -10,43 +10,47 @@ import (
 )
 
 const (
-	// restRatio is how many times as long as its long work an identity rests. So it has a third of the time.
+	// restRatio is the length of a rest relative to the work before it. After one second of long work, a caller waits
+	// for two seconds, so it works for at most a third of the time.
 	restRatio = 2
-	// minRest is the shortest rest. Shorter ones add up, because a timer would make them longer.
+	// minRest is the shortest rest that a caller actually waits for. Shorter ones accumulate, because timers are too
+	// imprecise for them.
 	minRest = 2 * time.Millisecond
-	// maxCharge bounds what one step of work counts. So a rest ends before the nodes give up a stream.
+	// maxCharge is the most that one step of work is charged. It keeps rests short enough that a node doesn't time out
+	// while it is streaming a backup or an export to the resting request.
 	maxCharge = 3 * time.Second
-	// forgetPeriod is how often an account is looked at until it has rested.
+	// forgetPeriod is how often the pacer checks whether an account's rest is over, so that it can be deleted.
 	forgetPeriod = 2 * time.Second
 )
 
-// errCostly refuses a request whose time is over before its caller has rested.
+// errCostly is the error for a request whose deadline passes before its caller's rest is over.
 var errCostly = dems.Errorf(dems.RateLimited,
 	"While other users are booking, the limit on expensive requests is 1/%d of the time for one caller. "+
 		"Request less data at once, or retry later.",
 	1+restRatio)
 
-// pacer limits each identity by what its long work costs, while others write. Otherwise nobody
-// rests. Its methods are safe for concurrent use.
+// pacer throttles callers by the time that their expensive work takes. After such work, a caller must rest: its next
+// expensive work waits for restRatio times that duration. Work is charged only while isBusy reports that others are
+// writing. A pacer is safe for concurrent use.
 type pacer struct {
 	isBusy func() bool
 
 	mu       sync.Mutex
-	accounts map[string]*account // of those who have not rested yet
+	accounts map[string]*account // by caller name; deleted after the rest is over
 }
 
-// account is the long work of an identity.
+// account records the recent work of one caller.
 type account struct {
-	charged time.Time // work until then is counted, so requests that overlap count once
-	rested  time.Time // it may go on then
+	charged time.Time // work before this time has been charged, so overlapping requests count once
+	rested  time.Time // when the caller's rest ends
 }
 
-// newPacer returns a pacer. It calls isBusy when work begins and ends, which reports whether others write.
+// newPacer returns a pacer. isBusy reports whether others are writing, and is called when work begins and ends.
 func newPacer(isBusy func() bool) *pacer {
 	return &pacer{isBusy: isBusy, accounts: map[string]*account{}}
 }
 
-// charge counts the work of an identity from some time until now.
+// charge charges the caller called name for its work from began until now, and extends its rest accordingly.
 func (p *pacer) charge(name string, began time.Time) {
 	if !p.isBusy() {
 		return
@@ -57,14 +61,16 @@ func (p *pacer) charge(name string, began time.Time) {
 
 	now, a := time.Now(), p.accountLocked(name)
 	worked := min(now.Sub(began), now.Sub(a.charged), maxCharge)
+	// The work and its rest together take 1+restRatio times the work. They start when the work started or, if an
+	// earlier rest was still running then, when that rest ends.
 	if start := now.Add(-worked); a.rested.Before(start) {
 		a.rested = start
 	}
 	a.charged, a.rested = now, a.rested.Add((1+restRatio)*worked)
 }
 
-// pay charges an identity for work whose cost is known, and waits until it has rested, or returns the error of ctx.
-// Each payment counts, so requests that come together go on one after the other, until the wait is the longest rest.
+// pay implements Gate.Pay. Unlike with charge, concurrent requests are each charged in full. They therefore proceed one
+// after another, except that no wait exceeds restRatio*maxCharge.
 func (p *pacer) pay(ctx context.Context, name string, cost time.Duration) error {
 	if !p.isBusy() {
 		return nil
@@ -80,7 +86,7 @@ func (p *pacer) pay(ctx context.Context, name string, cost time.Duration) error 
 	return ctx.Err()
 }
 
-// accountLocked returns the account of an identity, which it opens if there is none.
+// accountLocked returns the account for name, and creates it if necessary.
 func (p *pacer) accountLocked(name string) *account {
 	if p.accounts[name] == nil {
 		p.accounts[name] = new(account)
@@ -89,7 +95,7 @@ func (p *pacer) accountLocked(name string) *account {
 	return p.accounts[name]
 }
 
-// forget drops an account once it has rested.
+// forget deletes the account for name if its rest is over. Otherwise, it schedules another attempt.
 func (p *pacer) forget(name string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -101,7 +107,7 @@ func (p *pacer) forget(name string) {
 	delete(p.accounts, name)
 }
 
-// restOf returns how long an identity still has to rest.
+// restOf returns the remaining rest of the caller called name. The result is zero or negative if there is none.
 func (p *pacer) restOf(name string) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -112,14 +118,16 @@ func (p *pacer) restOf(name string) time.Duration {
 	return 0
 }
 
-// work is the long work of one request, in steps. The zero work is never paced.
+// work measures the expensive work of one request for a pacer. The work consists of steps, each from a call of begin to
+// a call of end or waive. The zero value is never throttled.
 type work struct {
 	pacer *pacer
 	name  string
 	began time.Time // zero between steps
 }
 
-// begin begins a step once the identity has rested, unless one has begun. It returns errCostly if ctx ends first.
+// begin waits for the caller's rest to end, and starts a step. It does nothing if a step is already running. It returns
+// errCostly if ctx is done first.
 func (w *work) begin(ctx context.Context) error {
 	if w.pacer == nil || !w.began.IsZero() {
 		return nil
@@ -128,12 +136,12 @@ func (w *work) begin(ctx context.Context) error {
 		return err
 	}
 
-	w.pacer.isBusy() // so that it sees what is written during the step
+	w.pacer.isBusy() // take a sample of the log index now, so that end can detect writes during the step
 	w.began = time.Now()
 	return nil
 }
 
-// rest waits until the identity has rested.
+// rest waits for the caller's rest to end. It returns errCostly if ctx is done first.
 func (w *work) rest(ctx context.Context) error {
 	if w.pacer == nil {
 		return nil
@@ -152,5 +160,5 @@ func (w *work) end() {
 	w.began = time.Time{}
 }
 
-// waive ends the step without a charge: it has turned out to be short work.
+// waive ends the step without charging it, for work that turned out to be cheap.
 func (w *work) waive() { w.began = time.Time{} }

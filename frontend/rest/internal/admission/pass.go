@@ -7,27 +7,32 @@ import (
 	"time"
 )
 
-// Pass is what one request holds. One goroutine uses it. The zero Pass can send an answer, without any limit.
+// Pass records the limits that one request counts towards, and measures its long work. It is not safe for concurrent
+// use. The zero Pass supports the methods for sending a response, and never limits them.
 type Pass struct {
-	gate   *Gate
-	who    Caller
+	gate *Gate
+	who  Caller
+	// isLine is set if the pass comes from ForLines.
 	isLine bool
-	slot   Limit // that a large answer needs
-	held   [limitCount]*share
-	turn   semaphore // nil unless it has its caller's turn
+	slot   Limit // the limit that provides this request's slot; none if it needs no slot
+	// held has the caller's share of each limit that the request counts towards, and nil for the other limits.
+	held [limitCount]*share
+	turn semaphore // share.turn while the request holds it, and otherwise nil
 
+	// long and bulk measure the request's work for the pacers Gate.long and Gate.bulk.
 	long, bulk work
 }
 
-// ForLines returns a pass for the lines of the request's stream. It can be used again after each Close.
+// ForLines returns a separate pass for executing the lines of the request's batch stream. That pass can be reused after
+// each Close.
 func (p *Pass) ForLines() Pass {
 	lines := p.gate.Pass(p.who)
 	lines.isLine = true
 	return lines
 }
 
-// Enter counts the request towards some limits until Close. With a slot, it begins long work. A request that is
-// refused holds nothing any more.
+// Enter counts the request towards each of limits, in order, until Close. It waits as long as each limit's Patience
+// allows. Entering a limit that has slots also starts long work. If Enter returns an error, it has closed the pass.
 func (p *Pass) Enter(ctx context.Context, limits ...Limit) (err error) {
 	for _, limit := range limits {
 		row := &Limits[limit]
@@ -50,14 +55,16 @@ func (p *Pass) Enter(ctx context.Context, limits ...Limit) (err error) {
 			return err
 		}
 
-		if limit == Consumers { // an export or a search must not hold back the changes of the same caller
+		if limit == Consumers {
+			// Throttle the change feed under a separate name, so that the same caller's exports and searches don't
+			// delay it. For an export, the next limit restores the name.
 			p.long.name += " changes"
 		}
 	}
 	return nil
 }
 
-// During counts the request towards a limit while it does some work.
+// During counts the request towards limit while it calls work.
 func (p *Pass) During(ctx context.Context, limit Limit, work func() error) error {
 	if rate := Limits[limit].rate; rate != none {
 		if err := p.gate.Count(ctx, rate, p.who.Name); err != nil {
@@ -71,9 +78,9 @@ func (p *Pass) During(ctx context.Context, limit Limit, work func() error) error
 	return work()
 }
 
-// Close gives back all that the request holds.
+// Close charges any unfinished work, and releases all limits that the request counts towards.
 func (p *Pass) Close() {
-	p.Pause() // the charge comes first, so that the caller's next long work rests
+	p.Pause() // charge before releasing the slot, so that the caller's next request sees its rest
 	for limit := range limitCount {
 		p.release(limit)
 	}
@@ -93,10 +100,11 @@ func (p *Pass) release(limits ...Limit) {
 	}
 }
 
-// HasSlot reports whether the request holds a slot for a large answer.
+// HasSlot reports whether the request holds a slot.
 func (p *Pass) HasSlot() bool { return p.held[p.slot] != nil }
 
-// TakeSlot waits until the request may have a large answer.
+// TakeSlot waits for a slot, which allows the request to build a large response. It does nothing if the request already
+// has one or needs none.
 func (p *Pass) TakeSlot(ctx context.Context) error { return p.takeSlot(ctx, nil) }
 
 func (p *Pass) takeSlot(ctx context.Context, ready func(*share) error) error {
@@ -106,12 +114,15 @@ func (p *Pass) takeSlot(ctx context.Context, ready func(*share) error) error {
 	return p.During(ctx, Queued, func() error { return p.take(ctx, p.slot, ready) })
 }
 
-// beginLong takes a slot and begins long work. The requests of a caller take turns until their answers begin, so its
-// work comes in short bursts. While the caller rests, the slot is left to others.
+// beginLong takes a slot and starts long work.
+//
+// A caller's requests do this one at a time: each holds the caller's turn until its response begins. The caller's work
+// therefore comes in short bursts, with a rest after each. A request waits for its turn and its rest before it takes
+// one of the front end's slots, so that other callers can use the slot in the meantime.
 func (p *Pass) beginLong(ctx context.Context) error {
-	p.release(Served) // it has little memory yet, and may wait long
+	p.release(Served) // the wait may be long and uses little memory, so let the caller's other requests run
 	awaitTurn := func(s *share) {
-		if p.turn == nil && s.turn.enter(ctx, maxCharge) { // it does not wait for a request that is stuck
+		if p.turn == nil && s.turn.enter(ctx, maxCharge) { // if the holder is stuck, continue without the turn
 			p.turn = s.turn
 		}
 	}
@@ -129,7 +140,8 @@ func (p *Pass) beginLong(ctx context.Context) error {
 	return p.long.begin(ctx)
 }
 
-// Pause charges the work so far, and ends the turn. Making an answer is work, and waiting for the client is not.
+// Pause charges the work so far, and releases the caller's turn. It is called before writing to the client, because
+// generating a response counts as work, but waiting for the client doesn't.
 func (p *Pass) Pause() {
 	p.long.end()
 	p.bulk.end()
@@ -137,12 +149,14 @@ func (p *Pass) Pause() {
 	p.turn = nil
 }
 
-// Resume goes on with a long answer, once the caller has rested.
+// Resume waits for the caller's rest to end, and then starts measuring long work, until the next Pause or Close.
 func (p *Pass) Resume(ctx context.Context) error { return p.long.begin(ctx) }
 
-// Watch cuts the connection of a request with a slot off if the write that is about to begin takes too long while
-// somebody waits. Callers call stop after the write. The connection is not touched afterwards, which HTTP/2 would answer
-// with a panic.
+// Watch guards the next write of a request that holds a slot. If the write takes longer than StallTimeout while another
+// request is waiting for a slot, Watch aborts it by setting a deadline in the past.
+//
+// The caller must call stop after the write. Once stop has returned, connection is no longer used. That matters because
+// HTTP/2 panics if it is used after the handler has returned.
 func (p *Pass) Watch(connection *http.ResponseController) (stop func()) {
 	var (
 		all, own = &p.gate.quotas[p.slot], p.held[p.slot]

@@ -8,34 +8,39 @@ import (
 )
 
 const (
-	// pollsPerThread is how many polls of a round there are for each thread. They take some tens of milliseconds.
+	// pollsPerThread is the size of a round for each of GOMAXPROCS. Serving that many polls takes tens of milliseconds.
 	pollsPerThread = 768
-	// waitingShare gives a third of a round to polls that have waited. Waiting makes a poll cost a fifth more, so it is
-	// better that few wait long than that all wait a little.
+	// waitingShare determines the part of each round that goes to queued polls: one third. The remainder admits new
+	// polls without queuing them. Queuing makes a poll a fifth more expensive, so it is better for a few to wait long
+	// than for all to wait briefly.
 	waitingShare = 3
-	// longestRound ends a round whose writes are not answered, so that pages are served without a leader, too.
+	// longestRound is the maximum duration of a round. If writes are stuck, for example because there is no leader,
+	// pages are still served.
 	longestRound = 200 * time.Millisecond
-	// longestWait lets polls go on beyond the size of a round. Otherwise they would pile up while writes are stuck.
+	// longestWait is the time after which a queued poll joins the next round even if that exceeds the round's size.
+	// Otherwise, polls would pile up while writes are stuck.
 	longestWait = 5 * time.Second
-	// idleRound ends a round that no write needs. It is about as long as Go takes to notice one in a busy process.
+	// idleRound is how often a round with queued polls is checked. If no write is in progress then, the round ends. It
+	// is roughly how long a busy Go process takes to notice that another write has arrived.
 	idleRound = 10 * time.Millisecond
 )
 
-// rounds keeps polls from holding up writes.
+// rounds keeps polls from delaying writes.
 //
-// Go reads sockets in the order in which they became ready. If polls were answered as they come, a crowd would queue
-// there, and each packet from the nodes would wait behind all of it. So while writes are in progress, polls go on in
-// rounds, and the crowd queues here. A round ends when a write that began in it is answered. The zero value is ready.
+// Go reads sockets in the order in which they became ready. If every poll were served on arrival, a crowd of clients
+// would keep that queue of sockets long, and each packet from the nodes would wait behind all of them. So while writes
+// are in progress, polls are admitted in rounds of at most roundSize. The excess waits here, and its clients send
+// nothing more in the meantime. A round ends when a write that began in it completes. The zero value is ready to use.
 type rounds struct {
 	mu      sync.Mutex
 	number  uint64
 	began   time.Time
-	room    int // for more polls in this round
-	writes  int // in progress
+	room    int // how many more polls this round admits
+	writes  int // the number of writes in progress
 	waiting []*group
 }
 
-// group is the waiting polls that go on in one round.
+// group is a set of queued polls that are admitted together, by closing begun.
 type group struct {
 	size  int
 	since time.Time
@@ -44,18 +49,20 @@ type group struct {
 
 var roundSize = pollsPerThread * runtime.GOMAXPROCS(0)
 
-// Poll waits until a request for a shared page may go on, or returns the error of ctx. It refuses none.
+// Poll waits until a request for a cached page may proceed. It never rejects a poll, but returns the error of ctx if
+// that is done after the wait.
 func (g *Gate) Poll(ctx context.Context) error {
 	begun := g.rounds.join()
 	if begun == nil {
 		return nil
 	}
 
-	<-begun // rounds always end, and watching ctx would cost each poll a channel
+	<-begun // every round ends, and calling ctx.Done would allocate a channel for each poll
 	return ctx.Err()
 }
 
-// join returns a channel that is closed when the round of a poll begins, or nil if it has.
+// join returns nil if a new poll may proceed immediately. Otherwise, it queues the poll, and returns a channel that is
+// closed when the poll is admitted.
 func (r *rounds) join() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -81,13 +88,14 @@ func (r *rounds) beginWrite() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	if r.writes == 0 && len(r.waiting) == 0 { // earlier polls are not in its way
+	if r.writes == 0 && len(r.waiting) == 0 { // the earlier polls can't delay this write, so start with a full round
 		r.advanceLocked()
 	}
 	r.writes++
 	return r.number
 }
 
+// endWrite records that a write has completed. If it began in the current round, the next round starts.
 func (r *rounds) endWrite(number uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -98,7 +106,7 @@ func (r *rounds) endWrite(number uint64) {
 	}
 }
 
-// advanceLocked begins the next round.
+// advanceLocked starts the next round. It admits the oldest group, and any others that have waited for longestWait.
 func (r *rounds) advanceLocked() {
 	r.number++
 	r.began, r.room = time.Now(), roundSize
@@ -114,12 +122,14 @@ func (r *rounds) advanceLocked() {
 	}
 }
 
-// watchLocked makes sure that the present round ends.
+// watchLocked starts a timer that ensures that the current round ends, even if no write completes.
 func (r *rounds) watchLocked() {
 	number := r.number
 	time.AfterFunc(idleRound, func() { r.check(number) })
 }
 
+// check ends the round with the given number if it is still current, and either no write is in progress or it has
+// lasted for longestRound.
 func (r *rounds) check(number uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

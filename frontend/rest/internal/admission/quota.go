@@ -8,10 +8,11 @@ import (
 	"time"
 )
 
-// maxCounted is how many callers a rate serves in a second. It bounds the memory for counting.
+// maxCounted is how many different callers a limit per second admits in one second. It bounds the memory for their
+// counters.
 const maxCounted = 1 << 16
 
-// semaphore holds one for each request that is in it. A nil room has no bound.
+// semaphore is a counting semaphore, with one element for each request that holds it. A nil semaphore is unlimited.
 type semaphore chan struct{}
 
 func newSemaphore(size int) semaphore {
@@ -21,7 +22,8 @@ func newSemaphore(size int) semaphore {
 	return make(semaphore, size)
 }
 
-// enter reports whether there was space in time. Requests enter in the order of their arrival.
+// enter acquires s, and reports whether it succeeded within patience and before ctx was done. Waiting requests acquire
+// s in the order of their arrival.
 func (s semaphore) enter(ctx context.Context, patience time.Duration) bool {
 	select {
 	case s <- struct{}{}: // the usual case needs no timer
@@ -51,28 +53,31 @@ func (s semaphore) leave() {
 	}
 }
 
-// quota enforces one Row.
+// quota enforces one Row. A limit on concurrent requests uses take and release, and a limit per second uses count.
 type quota struct {
 	row     *Row
 	all     semaphore
-	waiting atomic.Int32 // for all
+	waiting atomic.Int32 // how many requests are waiting for the semaphore all
 
 	mu     sync.Mutex
 	shares map[string]*share // by the caller's name
-	second time.Time         // of a rate: when sent was emptied
-	sent   map[string]int
-	asked  map[uint64]bool // the hashes of the callers' questions in that second
+	second time.Time         // when the current second began, for a limit per second
+	// sent counts each caller's requests in that second.
+	sent  map[string]int
+	asked map[uint64]bool // hashes of the (caller, question) pairs that countNew has seen in that second
 }
 
-// share is what one caller has of a quota.
+// share is one caller's part of a quota.
 type share struct {
+	// own enforces Row.One, or Row.Shop.
 	own      semaphore
-	turn     semaphore    // of slots: for the one request whose long answer has not begun
-	waiting  atomic.Int32 // for anything in take
-	requests int          // that hold or wait; quota.mu guards it
+	turn     semaphore    // for slots only: held by the caller's one request that is starting long work
+	waiting  atomic.Int32 // how many of the caller's requests are waiting in take
+	requests int          // how many requests hold or wait for this share; guarded by quota.mu
 }
 
-// take waits for room in the caller's share, then for ready, which may be nil, and then for room among all.
+// take admits a request from who in three steps. It acquires the caller's own limit, calls ready unless that is nil,
+// and then acquires the limit for the whole front end. On success, the result must later be passed to release.
 func (q *quota) take(ctx context.Context, who Caller, ready func(*share) error) (*share, error) {
 	s := q.register(who)
 	s.waiting.Add(1)
@@ -115,14 +120,15 @@ func (q *quota) enterAll(ctx context.Context, who Caller) error {
 	return q.row.refusal(ofAll, most)
 }
 
-// release gives back what take has returned.
+// release undoes take, which has returned s.
 func (q *quota) release(who Caller, s *share) {
 	q.all.leave()
 	s.own.leave()
 	q.unregister(who, s)
 }
 
-// register returns the share of a caller, which is kept until each request has parted.
+// register returns the share of who, and creates it if necessary. The share is deleted once unregister has been called
+// as often as register.
 func (q *quota) register(who Caller) *share {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -152,7 +158,7 @@ func (q *quota) unregister(who Caller, s *share) {
 	}
 }
 
-// count counts a request in the current second, or refuses it.
+// count counts a request from name in the current second. It returns an error if the limit has been reached.
 func (q *quota) count(name string, now time.Time) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -161,7 +167,7 @@ func (q *quota) count(name string, now time.Time) error {
 
 var questionSeed = maphash.MakeSeed()
 
-// countNew is like count, but lets a repeated question pass.
+// countNew is like count, but doesn't count a question that name has already asked in the current second.
 func (q *quota) countNew(name string, question [2]string, now time.Time) error {
 	hash := maphash.Comparable(questionSeed, [...]string{name, question[0], question[1]})
 	q.mu.Lock()

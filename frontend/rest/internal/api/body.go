@@ -11,15 +11,18 @@ import (
 )
 
 const (
+	// MaxBodyBytes is the size limit for most request bodies (see BodyLimit). It has room for an event whose texts are
+	// as long as allowed, with every character escaped.
 	MaxBodyBytes = 64 << 10
-	// PieceBytes is how much of a large answer is written at once.
+	// PieceBytes is the size of the pieces in which a large response is sent.
 	PieceBytes = 64 << 10
-	// LinesType is the media type of JSON with one value a line.
+	// LinesType is the media type of NDJSON, which has one JSON value per line.
 	LinesType = "application/x-ndjson"
 )
 
-// ValueText returns what a dems.Request has for the JSON of a parameter that IsValue. A string or a number
-// becomes a text that no parser accepts: the parsers also read what people type into tables, such as 1 for true.
+// ValueText converts raw, the JSON of a parameter for which IsValue is true, to the text for a dems.Request. It
+// replaces anything but an array, an object or a Boolean with "?", which no parser accepts. The parsers would otherwise
+// be too lenient for JSON, because they also accept what people type into spreadsheets, such as 1 for true.
 func ValueText(kind jsontext.Kind, raw string) string {
 	if kind == '[' || kind == '{' || kind == 't' || kind == 'f' {
 		return raw
@@ -27,16 +30,17 @@ func ValueText(kind jsontext.Kind, raw string) string {
 	return "?"
 }
 
-// IsFlag reports whether a parameter is true or false in JSON, and is no detail.
+// IsFlag reports whether p is a Boolean parameter, other than one of an event's optional fields (dems.Details).
 func IsFlag(p dems.Parameter) bool {
 	_, isBool := new(dems.Command).Field(p).(*bool)
 	return isBool && p.IsValue()
 }
 
-// ResultBody returns a value with the JSON of dems.Result.Body.
+// ResultBody returns a value that encodes to the same JSON as result.Body(op), but uses less time or memory for some
+// operations.
 func ResultBody(op dems.Op, result *dems.Result) any {
 	switch op {
-	case dems.GetEvent: // the library takes as long to find the other members empty
+	case dems.GetEvent: // checking the many empty fields of dems.ResultBody would double the encoding time
 		return &struct {
 			Event dems.EventBody `json:"event"`
 		}{result.Event.Body()}
@@ -50,14 +54,15 @@ func ResultBody(op dems.Op, result *dems.Result) any {
 	return result.Body(op)
 }
 
-// eventsAtOnce is how many events of a list are unpacked together.
+// eventsAtOnce is the number of events in each chunk of an eventList.
 const eventsAtOnce = 1024
 
-// eventList is a list of events without pages. It stays in memory for as long as a slow client reads, so a long
-// one is packed as the nodes send it: that takes a fraction of the memory of events or their bodies.
+// eventList is an unpaginated list of events. It stays in memory for as long as a slow client is reading. All events
+// after the first chunk are therefore kept in the nodes' binary encoding, which needs a fraction of the memory, and are
+// decoded one chunk at a time.
 type eventList struct {
 	first  []dems.EventView
-	packed [][]byte // the rest, in results of up to eventsAtOnce events
+	packed [][]byte // the remaining chunks, each encoded as one dems.Result
 }
 
 func newEventList(events []dems.EventView) eventList {

@@ -1,5 +1,7 @@
-// Package api has what a single request and a line of a batch have in common.
+// Package api contains the code that single requests and the lines of batch streams have in common.
 //
-// It owns the HTTP status of each code, the bodies of results, the reading of entity tags, and the way in which
-// a detail quotes a client. It never asks the cluster, keeps no state, and starts no goroutine.
+// It owns the HTTP status of each error code, the JSON of results, size limits, the parsing of entity tags, and the
+// adaptations for old clients. A "detail" is the message in an error response, and a "refusal" is a rejection. The
+// package contacts the cluster only through the Names that its callers pass in. It has no global state, and starts no
+// goroutine.
 package api

@@ -7,14 +7,15 @@ import (
 	"dems"
 )
 
-// IsFrequent reports whether AppendFrequent writes the answer to a successful operation: that is a booking, a
-// cancellation or an order, which most answers are.
+// IsFrequent reports whether AppendFrequent can encode result, the successful result of op. That covers orders, and
+// bookings and cancellations without a list of tickets, which together make up most responses.
 func IsFrequent(op dems.Op, result *dems.Result) bool {
 	isBooking := op == dems.BookEvent || op == dems.CancelEvent
 	return result.Order != nil || isBooking && len(result.Tickets) == 0
 }
 
-// AppendFrequent appends the JSON of Result.Body in a tenth of the library's time. Only places and ticket types need escaping.
+// AppendFrequent appends the JSON of result.Body to dst, about ten times as fast as the JSON library. Of the strings,
+// only seat numbers and ticket types can contain characters that need escaping.
 func AppendFrequent(dst []byte, result *dems.Result) []byte {
 	dst = append(dst, '{')
 	if result.Outcome != dems.NoOutcome {
@@ -30,7 +31,7 @@ func AppendFrequent(dst []byte, result *dems.Result) []byte {
 func appendBooking(dst []byte, result *dems.Result) []byte {
 	dst = append(result.Customer.AppendText(append(dst, `"booking":{"customerID":"`...)), '"')
 	dst = append(result.Booking.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
-	dst = appendWord(dst, `,"eventType":"`, result.Booking.TypeString()) // Shorten may have left it out
+	dst = appendWord(dst, `,"eventType":"`, result.Booking.TypeString()) // empty if Shorten has removed the type
 
 	party := &result.Party
 	dst = appendNumber(dst, `,"seats":`, uint64(party.Seats))
@@ -77,7 +78,7 @@ func appendItem(dst []byte, item *dems.OrderItem) []byte {
 	return append(appendTypes(dst, item.TicketTypes), '}')
 }
 
-// appendTicket appends a ticket, with a category and an order unless they are empty.
+// appendTicket appends the JSON of ticket. It includes category and the order ID in order unless they are empty.
 func appendTicket(dst []byte, ticket *dems.Ticket, category, order string) []byte {
 	dst = strconv.AppendUint(append(dst, `{"ticket":`...), ticket.Number, 10)
 	if ticket.Code != (dems.TicketCode{}) {
@@ -91,7 +92,7 @@ func appendTicket(dst []byte, ticket *dems.Ticket, category, order string) []byt
 	return append(appendText(dst, `,"ticketType":`, ticket.TicketType), '}')
 }
 
-// appendTypes appends the member ticketTypes, unless there are none.
+// appendTypes appends the field ticketTypes, unless types is empty.
 func appendTypes(dst []byte, types dems.TicketTypes) []byte {
 	if types == "" {
 		return dst
@@ -101,7 +102,7 @@ func appendTypes(dst []byte, types dems.TicketTypes) []byte {
 	return append(append(dst, `,"ticketTypes":`...), list...)
 }
 
-// appendPlaces appends the member places, unless there are none.
+// appendPlaces appends the field places, unless places is empty.
 func appendPlaces(dst []byte, places dems.PlaceList) []byte {
 	return appendPlaceList(dst, `,"places":[`, places)
 }
@@ -124,8 +125,8 @@ func appendFlag(dst []byte, member string, isSet bool) []byte {
 	return append(dst, member...)
 }
 
-// appendWord appends a member whose value needs no escaping, unless that is empty. The text before the value ends
-// with its opening quote.
+// appendWord appends a string field, unless word is empty. before is the JSON up to and including the value's opening
+// quote. word must not need escaping.
 func appendWord(dst []byte, before, word string) []byte {
 	if word == "" {
 		return dst

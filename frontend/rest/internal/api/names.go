@@ -11,16 +11,16 @@ import (
 	"dems/internal/advice"
 )
 
-// Names tells a front end of the cities and types that it does not know yet.
+// Names looks up cities and event types that the front end may not know yet.
 type Names interface {
-	// Cities returns the cluster's cities. A wanted one is missing only if the cluster does not have it.
+	// Cities returns the cluster's cities. If one of wanted is missing from the result, the cluster doesn't have it.
 	Cities(ctx context.Context, wanted ...dems.City) (dems.Cities, error)
-	// FreshTypes returns every type that was added before the request came.
+	// FreshTypes returns the event types, including every type that was added before the request arrived.
 	FreshTypes(ctx context.Context) ([]dems.NamedType, error)
 }
 
-// Parse is Catalogue.Parse that refuses a city or a type only if the cluster does not have it. It adds what it
-// learns to the known catalogue.
+// Parse is like known.Parse, but known may be outdated. Before Parse rejects request because of an unknown city or
+// type, it updates known from names and tries again.
 func Parse(ctx context.Context, known *dems.Catalogue, names Names, request *dems.Request) (dems.Command, error) {
 	command, err := parseKnown(known, request)
 	if err == nil {
@@ -43,7 +43,8 @@ func Parse(ctx context.Context, known *dems.Catalogue, names Names, request *dem
 	return command, withTypes(err, known)
 }
 
-// withTypes adds the types of a cluster that has own ones to the refusal of a type. It returns other errors as they are.
+// withTypes adds the list of the cluster's types to an InvalidEventType error, if the cluster has custom types. It
+// returns any other err unchanged.
 func withTypes(err error, known *dems.Catalogue) error {
 	refusal, ok := errors.AsType[*dems.Error](err)
 	if !ok || refusal.Code != dems.InvalidEventType || len(known.Types) <= len(dems.EventTypes) {
@@ -58,8 +59,9 @@ func withTypes(err error, known *dems.Catalogue) error {
 	return &dems.Error{Code: refusal.Code, Detail: detail, Item: refusal.Item}
 }
 
-// parseKnown leaves it to the nodes whether the name in addType is a plural. So every front end makes the same
-// command of a repeated request, whichever types it knows.
+// parseKnown parses request with the types in known, except for addType. Catalogue.Parse would turn "plays" into "play"
+// if it knew that type. A retried addType could then become a different command on another front end, and wouldn't be
+// recognised as a retry. So for addType, the nodes decide whether the name is a plural.
 func parseKnown(known *dems.Catalogue, request *dems.Request) (dems.Command, error) {
 	if request.Op == dems.AddType.String() {
 		return known.Cities.Parse(*request)
@@ -67,7 +69,9 @@ func parseKnown(known *dems.Catalogue, request *dems.Request) (dems.Command, err
 	return known.Parse(*request)
 }
 
-// dependsOnTypes reports whether a request would not get its refusal if the cluster had more types.
+// dependsOnTypes reports whether refusal, the error from parsing request, might be caused by a type that is missing
+// from known. To find out, it parses request again, accepting every well-formed type name, and checks whether the error
+// stays the same.
 func dependsOnTypes(known *dems.Catalogue, request *dems.Request, refusal error) bool {
 	lenient := dems.Catalogue{Cities: known.Cities, AnyType: true}
 	_, err := lenient.Parse(*request)
@@ -82,9 +86,9 @@ func isSameRefusal(a, b error) bool {
 	return isFirstTyped && isSecondTyped && first.Code == second.Code && first.Detail == second.Detail
 }
 
-// ParseBrowse is to Catalogue.ParseBrowse what Parse is to Catalogue.Parse.
+// ParseBrowse is like known.ParseBrowse, but first updates known from names if request uses an unknown city or type.
 func ParseBrowse(ctx context.Context, known *dems.Catalogue, names Names, request *dems.Request) (dems.Browse, error) {
-	// Malformed values are refused below.
+	// Ignore parse errors here, because known.ParseBrowse reports them below.
 	city, _ := dems.ParseCity(request.City)
 	id, _ := dems.ParseEventID(request.EventID)
 	var after dems.EventKey
@@ -106,7 +110,7 @@ func ParseBrowse(ctx context.Context, known *dems.Catalogue, names Names, reques
 	return browse, withTypes(err, known)
 }
 
-// lacksType reports whether a text is a well-formed name of a type that is not known.
+// lacksType reports whether text is a well-formed type name that is missing from known.
 func lacksType(known *dems.Catalogue, text string) bool {
 	lenient := dems.Catalogue{AnyType: true}
 	_, wellFormed := lenient.ParseType(text)

@@ -3,19 +3,24 @@ package api
 import "dems"
 
 const (
-	// entrySeats is how many taken seats a stream should make the nodes visit in one log entry: about 20 ms.
+	// entrySeats is the target for the number of taken seats that the commands in one log entry make the nodes visit.
+	// That many take about 20 ms.
 	entrySeats = 20 * manySeats
-	// rationGrowth is how many times as many changes may follow some that were cheap.
+	// rationGrowth is the factor by which a Ration can grow from one log entry to the next.
 	rationGrowth = 4
 )
 
-// Ration bounds the changes of whole events that a stream or an import puts into one log entry. Only the nodes know
-// how many seats such a change visits. So it begins with one, and goes by the results. The zero value is ready to use.
+// Ration limits how many changes to whole events (see CanBeLongChange) a batch stream or an import puts into one log
+// entry, because all other writes wait while the entry is applied. The cost of such a change depends on the event's
+// taken seats, which only the nodes know. A Ration therefore allows one change at first, and adapts to the results. The
+// zero value is ready to use.
 type Ration struct {
+	// changes is the number of such changes that the next entry may contain. Zero is treated as one.
 	changes int
 }
 
-// Cut returns the first commands, at least one, that may share an entry. No event is changed twice among them.
+// Cut returns the longest prefix of commands that may share a log entry, which has at least one command. The prefix
+// never contains two changes to the same event.
 func (r *Ration) Cut(commands []dems.Command) []dems.Command {
 	changed := map[dems.EventKey]bool{}
 	for i := range commands {
@@ -32,7 +37,8 @@ func (r *Ration) Cut(commands []dems.Command) []dems.Command {
 	return commands
 }
 
-// Learn takes the results of the first commands, and reports whether one of them was long.
+// Learn adjusts the ration to results, which belong to the first len(results) commands. It reports whether any of those
+// commands was long work.
 func (r *Ration) Learn(commands []dems.Command, results []dems.Result) (wasLong bool) {
 	changes, mostSeats := 0, 1
 	for i := range results {
@@ -51,12 +57,15 @@ func (r *Ration) Learn(commands []dems.Command, results []dems.Result) (wasLong 
 	return wasLong
 }
 
-// expectedSeats returns how many seats the next change may visit if it is like this one.
+// expectedSeats estimates how many seats the next change will visit, assuming that it resembles command, which returned
+// result.
 func expectedSeats(command *dems.Command, result *dems.Result) int {
 	switch {
 	case command.All, result.Code == dems.PlaceInUse, result.Code == dems.CapacityBelowBooked:
-		return entrySeats // the result does not say what they have cost
-	case result.Outcome == dems.Updated: // the next evening in this hall may be sold, or have blocked places
+		return entrySeats // these results don't show the cost, so assume the maximum
+	case result.Outcome == dems.Updated:
+		// This event may be empty, while the next one in the same hall has sold or blocked many seats. So assume at
+		// least half of the capacity.
 		return max(takenSeats(result), int(result.Event.Capacity)/2)
 	}
 	return takenSeats(result)

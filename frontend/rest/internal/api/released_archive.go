@@ -9,13 +9,16 @@ import (
 	"dems"
 )
 
-// fewOrders is how many orders of an archive every receiver takes in one message: at most 20 KB.
+// fewOrders is the longest list of archived orders that is left unchanged for old clients. It takes at most 20 KB,
+// which any webhook receiver accepts.
 const fewOrders = 100
 
-// AppendChange appends a change of the feed as the client of a request can use it. spill is that of Change.AppendJSON.
+// AppendChange appends the JSON of change to dst, in a form that the client of request can use. spill is passed to
+// Change.AppendJSON.
 //
-// The relays of versions 0.3.0 to 0.6.0 divide only the lists at the top of a change. A long list of orders inside
-// archived would stop them for good at a receiver that refuses large bodies, so they get it as archivedOrders.
+// The webhook relay (demsctl changes --post) splits a large change into several messages, but versions 0.3.0 to 0.6.0
+// can split only top-level lists. A long list of orders inside "archived" would block such a relay permanently if its
+// receiver rejects large bodies. These versions therefore get the list as the top-level field "archivedOrders".
 func AppendChange(dst []byte, request *http.Request, change *dems.Change, spill func([]byte) []byte) []byte {
 	switch {
 	case change.Archived == nil || !isClientBeforeLevel7(request):
@@ -33,18 +36,19 @@ func AppendChange(dst []byte, request *http.Request, change *dems.Change, spill 
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		order, _ := json.Marshal(&change.Archived.Orders[i]) // IDs and a number always have a JSON form
+		order, _ := json.Marshal(&change.Archived.Orders[i]) // encoding IDs and a number can't fail
 		dst = spill(append(dst, order...))
 	}
 	return append(dst, "]}"...)
 }
 
-// appendWithoutPolicy appends an archive without the member bookings. Clients before level 7 cannot read its value, and
-// their manual tells a program that copies the state to stop at such a change.
+// appendWithoutPolicy appends change, which archives an event, without its removal policy "bookings":"archive". Clients
+// before level 7 don't know that policy, and their manual tells applications that mirror the data to stop at a change
+// with an unknown policy.
 func appendWithoutPolicy(dst []byte, change *dems.Change, spill func([]byte) []byte) []byte {
 	const member = `,"bookings":"archive"`
 
-	// The member stands before all lists, so it is there by the first spill.
+	// The field precedes all lists, so it has already been appended when spill is first called.
 	start, isCut := len(dst), false
 	cut := func(output []byte) []byte {
 		if !isCut {

@@ -6,20 +6,22 @@ import (
 	"net/http"
 )
 
-// IsClientBeforeLevel6 reports whether a request is from the Go client of a version from 0.3.0 to 0.5.0. The demsctl of
-// those would copy the member capacityFollows into an export, and then refuse to import that.
+// IsClientBeforeLevel6 reports whether request comes from a Go client of version 0.3.0 to 0.5.0. It is false for even
+// older ones (see IsClientBeforeLevel3). demsctl in these versions would copy the field capacityFollows into an export,
+// and then reject it on import.
 func IsClientBeforeLevel6(request *http.Request) bool {
 	agent := request.UserAgent()
 	return IsLevel3Client(request) || agent == "dems-client/0.4.0" || agent == "dems-client/0.5.0"
 }
 
-// BlankCapacityFollows returns JSON with spaces in place of each member capacityFollows. So an export keeps its announced length.
+// BlankCapacityFollows returns a copy of text, which is JSON, with each field capacityFollows overwritten by spaces.
+// Deleting the field would change the length of an export, which has already been sent in a header.
 func BlankCapacityFollows(text []byte) []byte {
 	member := []byte(`,"capacityFollows":true`)
 	return bytes.ReplaceAll(text, member, bytes.Repeat([]byte{' '}, len(member)))
 }
 
-// CapacityFollowsBlanker applies BlankCapacityFollows to the whole lines of an export.
+// CapacityFollowsBlanker is a writer that applies BlankCapacityFollows. Each write must consist of complete lines.
 type CapacityFollowsBlanker struct{ To io.Writer }
 
 func (s CapacityFollowsBlanker) Write(lines []byte) (int, error) {

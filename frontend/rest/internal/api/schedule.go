@@ -10,9 +10,9 @@ import (
 	"dems"
 )
 
-// WriteSchedule writes the JSON of Result.Body for getBookingSchedule, and the member next if the result is a page that
-// others follow. It takes a fraction of the library's time, and writes a long schedule in pieces, so the whole text is
-// never in memory. It uses the memory of buffer.
+// WriteSchedule writes the JSON of result.Body for getBookingSchedule to w. It adds the field "next" if result is a
+// page and more pages follow. It is much faster than the JSON library, and writes a long schedule in pieces, so the
+// whole text is never in memory. buffer is used as scratch space.
 func WriteSchedule(w io.Writer, buffer []byte, result *dems.Result) error {
 	captions := make(map[dems.EventKey]*dems.Caption, len(result.Captions))
 	for i := range result.Captions {
@@ -42,6 +42,7 @@ func WriteSchedule(w io.Writer, buffer []byte, result *dems.Result) error {
 	if err != nil {
 		return err
 	}
+	// If more pages follow, result.Event is the last event on this page.
 	if last := &result.Event; last.Key != (dems.EventKey{}) {
 		next, _ := last.Cursor().MarshalText() // it never fails
 		dst = appendText(dst, `,"next":`, string(next))
@@ -51,8 +52,9 @@ func WriteSchedule(w io.Writer, buffer []byte, result *dems.Result) error {
 	return err
 }
 
-// ticketsOf returns the tickets of an event, and those after them. Nodes list tickets in the order of the bookings,
-// and Shorten may have left out some bookings. Below level 3 there are no tickets.
+// ticketsOf returns the tickets for event, and the remaining tickets after them. The nodes list tickets in the same
+// order as bookings. Any tickets before those for event are skipped, because they belong to bookings that Shorten has
+// removed. Below feature level 3, there are no tickets.
 func ticketsOf(event dems.EventKey, tickets []dems.Ticket) (own, rest []dems.Ticket) {
 	for len(tickets) > 0 && tickets[0].Event != event {
 		tickets = tickets[1:]
@@ -65,7 +67,8 @@ func ticketsOf(event dems.EventKey, tickets []dems.Ticket) (own, rest []dems.Tic
 	return tickets[:count], tickets[count:]
 }
 
-// appendScheduled appends a booked event. The caption may be nil.
+// appendScheduled appends one booked event of a schedule. caption has the event's title, venue and times, and may be
+// nil.
 func appendScheduled(dst []byte, event dems.EventKey, caption *dems.Caption, tickets []dems.Ticket) []byte {
 	dst = append(event.ID.AppendText(append(dst, `{"eventID":"`...)), '"')
 	dst = appendWord(dst, `,"eventType":"`, event.TypeString())
@@ -85,8 +88,8 @@ func appendScheduled(dst []byte, event dems.EventKey, caption *dems.Caption, tic
 	return append(dst, '}')
 }
 
-// appendTickets appends the members for the tickets of one event. The booking has a category or an order if all its
-// tickets have the same.
+// appendTickets appends the fields that describe the tickets for one event. The booking as a whole gets a category or
+// an order ID only if all of its tickets have the same one.
 func appendTickets(dst []byte, tickets []dems.Ticket) []byte {
 	var places []string
 	isSplit, isTyped := false, false
@@ -128,7 +131,8 @@ func typesOf(tickets []dems.Ticket) dems.TicketTypes {
 	return dems.NewTicketTypes(names...)
 }
 
-// appendHoldsAndWaits appends the members for holds and waits. Few schedules have any, so the library writes them.
+// appendHoldsAndWaits appends the fields for holds and waiting-list entries. Few schedules have any, so it uses the
+// slower JSON library.
 func appendHoldsAndWaits(dst []byte, result *dems.Result) ([]byte, error) {
 	if len(result.Holds)+len(result.Waits) == 0 {
 		return append(dst, `,"holds":[],"waits":[]`...), nil
@@ -143,7 +147,8 @@ func appendHoldsAndWaits(dst []byte, result *dems.Result) ([]byte, error) {
 	return append(append(dst, ','), text[1:len(text)-1]...), nil
 }
 
-// appendText appends a member whose value may need escaping, unless that is empty.
+// appendText appends before, which is the JSON up to a field's value, and then text as an escaped string. It appends
+// nothing if text is empty.
 func appendText(dst []byte, before, text string) []byte {
 	if text == "" {
 		return dst

@@ -6,11 +6,11 @@ import (
 	"dems"
 )
 
-// maxBlockingBytes bounds a request that blocks places. It has room for the longest list of them, even if JSON escapes
-// all that is not ASCII.
+// maxBlockingBytes is the size limit for an addEvent request with a list of blocked seats. It has room for the longest
+// such list, even if every non-ASCII character is escaped.
 const maxBlockingBytes = 256 << 10
 
-// LargestBody returns how many bytes a body of an operation can have. The zero Op stands for other routes.
+// LargestBody returns the most bytes that any body of op may have. op is zero for routes that aren't operations.
 func LargestBody(op dems.Op) int {
 	switch op {
 	case dems.PutPlan:
@@ -21,8 +21,8 @@ func LargestBody(op dems.Op) int {
 	return MaxBodyBytes
 }
 
-// BodyLimit returns how many bytes a body with some content may have. Only plans and blocked places get more than
-// MaxBodyBytes.
+// BodyLimit returns the size limit for content, a body of op. Only seating plans and events with blocked seats may
+// exceed MaxBodyBytes.
 func BodyLimit(op dems.Op, content []byte) int {
 	if op == dems.AddEvent && !bytes.Contains(content, []byte(`"blocked"`)) {
 		return MaxBodyBytes
@@ -30,7 +30,8 @@ func BodyLimit(op dems.Op, content []byte) int {
 	return LargestBody(op)
 }
 
-// TooLarge refuses a body of an operation that is beyond its BodyLimit. Its content may be unread.
+// TooLarge returns the error for a body of op that exceeds its BodyLimit. The body may not have been read, so for
+// addEvent, the message gives both limits.
 func TooLarge(op dems.Op) error {
 	if op == dems.AddEvent {
 		return dems.Errorf(dems.PayloadTooLarge, "The body can have at most %d bytes, or %d if it lists blocked seats. "+
@@ -40,8 +41,9 @@ func TooLarge(op dems.Op) error {
 	return dems.Errorf(dems.PayloadTooLarge, "The body can have at most %d bytes. Send a smaller body.", LargestBody(op))
 }
 
-// CheckPlanUploader refuses a plan from a user who is no manager. The nodes would do so too, but only after the plan has
-// been read, compiled and stored in the log. It leaves a malformed user to Parse.
+// CheckPlanUploader rejects the upload of a seating plan if the user ID in by isn't a manager's. The nodes would reject
+// it too, but only after the plan had been read, compiled and stored in the log. A malformed user ID passes, because
+// Parse reports it.
 func CheckPlanUploader(by string) error {
 	if user, valid := dems.ParseUserID(by); valid && !user.IsManager() {
 		return dems.Errorf(dems.ForbiddenRole, "Only a manager in the plan's city can upload a seating plan.")

@@ -75,10 +75,10 @@ var statuses = map[dems.Code]int{
 	dems.Internal:              http.StatusInternalServerError,
 }
 
-// StatusOf returns the HTTP status of a code. A code that is not a failure's is a bug in this code.
+// StatusOf returns the HTTP status for an error code. Any other code, including OK, indicates a bug, and yields 500.
 func StatusOf(code dems.Code) int { return cmp.Or(statuses[code], http.StatusInternalServerError) }
 
-// Created reports whether a successful operation has made something new.
+// Created reports whether op, which succeeded with result, has created a resource, and should therefore return 201.
 func Created(op dems.Op, result *dems.Result) bool {
 	if MayUpdate(op) {
 		return result.Outcome == dems.Created || result.New
@@ -86,13 +86,13 @@ func Created(op dems.Op, result *dems.Result) bool {
 	return AlwaysCreates(op)
 }
 
-// AlwaysCreates reports whether every success of an operation makes something new.
+// AlwaysCreates reports whether op creates a resource whenever it succeeds.
 func AlwaysCreates(op dems.Op) bool {
 	row := op.Describe()
 	return row.Effect == dems.Adds || row.Creates != 0
 }
 
-// MayUpdate reports whether an operation that makes something new updates it if it exists.
+// MayUpdate reports whether op either creates a resource or, if that already exists, updates it.
 func MayUpdate(op dems.Op) bool {
 	return op == dems.AddType || op.Describe().Effect == dems.AddsOrChanges
 }

@@ -13,14 +13,15 @@ import (
 )
 
 var (
-	// listedTag matches the first tag of a list. Old versions of Apache put the coding after the quote.
+	// listedTag matches the first entity tag in a list. Old versions of Apache append "-gzip" after the closing quote.
 	listedTag = regexp.MustCompile(`^(?:W/)?"([^"]*)"(?:-gzip)?[ \t]*(?:,[ \t,]*|$)`)
-	// codings matches what proxies that compress append to a tag.
+	// codings matches the suffixes that proxies add to an entity tag when they compress a response.
 	codings = regexp.MustCompile(`(?:(?:--?|[;+])(?:gzip|br|deflate|zstd))+$`)
 )
 
-// OriginalTags returns the tags of a conditional header as a front end has sent them, without their quotes. It
-// returns nil unless the value is one tag or a list of tags.
+// OriginalTags parses value, from If-Match or If-None-Match. It returns the entity tags as the front end originally
+// sent them, without quotes, W/ or any suffix that a proxy has added. It returns nil unless value is one tag or a list
+// of tags.
 func OriginalTags(value string) (tags []string) {
 	for rest := strings.TrimLeft(value, " \t,"); rest != ""; {
 		found := listedTag.FindStringSubmatch(rest)
@@ -33,8 +34,9 @@ func OriginalTags(value string) (tags []string) {
 	return tags
 }
 
-// ReadIfMatch returns the revisions that a value of If-Match names, highest first, and a value with only the
-// first of them, which Cities.Parse reads. Anything but tags is left to that.
+// ReadIfMatch parses value, from If-Match. It returns the revisions in it, highest first, and the entity tag for the
+// highest one as single, because Catalogue.Parse accepts only one tag. If value isn't a list of tags, such as "*",
+// single is value itself, for Catalogue.Parse to handle.
 func ReadIfMatch(value string) (single string, revisions []uint64) {
 	tags := OriginalTags(value)
 	if tags == nil {
@@ -47,7 +49,7 @@ func ReadIfMatch(value string) (single string, revisions []uint64) {
 		}
 	}
 	if len(revisions) == 0 {
-		return dems.ETag(0), nil // which no event has
+		return dems.ETag(0), nil // nothing has revision 0, so the precondition fails
 	}
 
 	slices.Sort(revisions)
@@ -55,7 +57,8 @@ func ReadIfMatch(value string) (single string, revisions []uint64) {
 	return dems.ETag(revisions[0]), slices.Compact(revisions)
 }
 
-// ContentTag returns a weak ETag for a body. It disregards the last occurrence of some text in it, which may be nil.
+// ContentTag returns a weak ETag that is a hash of body. The last occurrence of disregarded, which may be nil, is
+// excluded from the hash.
 func ContentTag(body, disregarded []byte) string {
 	hash := sha256.New()
 	if at := bytes.LastIndex(body, disregarded); at >= 0 {
@@ -66,7 +69,7 @@ func ContentTag(body, disregarded []byte) string {
 	return `W/"` + hex.EncodeToString(hash.Sum(nil)[:12]) + `"`
 }
 
-// HasTag reports whether the values of If-None-Match name a tag, also in a form that a proxy has given it.
+// HasTag reports whether values, from If-None-Match, match tag, even if a proxy has modified it.
 func HasTag(values []string, tag string) bool {
 	if len(values) == 0 {
 		return false

@@ -9,23 +9,23 @@ import (
 	"dems/internal/wait"
 )
 
-// line is a line of a batch that has been read. It stands for the next command, unless a field says
-// otherwise.
+// line is a line that has been read and parsed. If both err and browse are nil, it is an operation, and its command is
+// the next one in lines.commands.
 type line struct {
 	number int
-	err    error // its answer
+	err    error // the error with which the line is answered
 	browse *dems.Browse
 }
 
-// lines are consecutive lines of a batch. Their commands lie side by side, so a line that is refused
-// does not divide a batch.
+// lines are consecutive lines of a stream. Their commands are stored in a separate slice without gaps, so the commands
+// before and after an invalid line can still be sent to the cluster together.
 type lines struct {
 	all      []line
 	commands []dems.Command
-	bytes    int // of their text
+	bytes    int // the total size of the commands' lines
 }
 
-// inbox passes lines from one goroutine to another, all that wait at once.
+// inbox is the bounded queue from the lineReader to the lineExecutor, which takes all waiting lines each time.
 type inbox struct {
 	filled, emptied wait.Signal
 
@@ -36,8 +36,8 @@ type inbox struct {
 
 func newInbox() *inbox { return &inbox{filled: wait.NewSignal(), emptied: wait.NewSignal()} }
 
-// put adds a line of some bytes, and its command unless that is nil. Then it waits until there is room
-// for another, or ctx ends.
+// put adds l, and command unless that is nil. bytes counts towards maxWaitingBytes. put then waits until there is room
+// for another line, or ctx is done.
 func (b *inbox) put(ctx context.Context, l line, command *dems.Command, bytes int) {
 	b.mu.Lock()
 	b.waiting.all = append(b.waiting.all, l)
@@ -62,7 +62,7 @@ func (b *inbox) isFullLocked() bool {
 	return len(b.waiting.all) >= maxWaitingLines || b.waiting.bytes >= maxWaitingBytes
 }
 
-// close notes that no more lines come.
+// close records that no more lines will be added.
 func (b *inbox) close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -71,8 +71,9 @@ func (b *inbox) close() {
 	b.filled.Set()
 }
 
-// take waits for lines and exchanges them for used ones, whose memory it fills next. It returns no
-// lines after the last, and then reports that, or if ctx ends.
+// take waits for lines, and returns all that are queued. used is the result of the previous call, whose memory the
+// inbox reuses. take returns no lines if the inbox is closed and empty, in which case isOver is true, or if ctx is
+// done.
 func (b *inbox) take(ctx context.Context, used lines) (taken lines, isOver bool) {
 	clear(used.all)
 	clear(used.commands)
@@ -104,17 +105,17 @@ func await(ctx context.Context, signal wait.Signal) bool {
 	}
 }
 
-// answerPieces are the memory of all outboxes.
+// answerPieces is the pool of buffers that all outboxes share.
 var answerPieces = sync.Pool{New: func() any { return new([api.PieceBytes]byte) }}
 
-// outbox passes at most MaxAnswerBytes from one goroutine to another. It takes memory only for the
-// bytes that wait.
+// outbox is the queue of encoded answers from the lineExecutor to stream.write. It holds at most MaxAnswerBytes, and
+// allocates buffers only for the bytes that are waiting.
 type outbox struct {
 	filled, emptied wait.Signal
 	full            wait.Signal // set whenever put has to wait
 
 	mu       sync.Mutex
-	pieces   [][]byte // of answerPieces
+	pieces   [][]byte // buffers from answerPieces
 	isClosed bool
 }
 
@@ -122,7 +123,7 @@ func newOutbox(full wait.Signal) *outbox {
 	return &outbox{filled: wait.NewSignal(), emptied: wait.NewSignal(), full: full}
 }
 
-// put adds bytes, and waits for room as needed. It gives up when ctx ends.
+// put adds data, and waits for room as needed. If ctx is done first, it drops the remaining data.
 func (b *outbox) put(ctx context.Context, data []byte) {
 	for len(data) > 0 {
 		data = data[b.copyIn(data):]
@@ -138,12 +139,12 @@ func (b *outbox) put(ctx context.Context, data []byte) {
 	}
 }
 
-// copyIn adds as many bytes as there is room for.
+// copyIn adds as much of data as fits, and returns the number of bytes added.
 func (b *outbox) copyIn(data []byte) (count int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	const maxPieces = MaxAnswerBytes/api.PieceBytes - 1 // another is being sent
+	const maxPieces = MaxAnswerBytes/api.PieceBytes - 1 // drain may hold one more while sending it
 	for count < len(data) {
 		if n := len(b.pieces); n == 0 || len(b.pieces[n-1]) == api.PieceBytes {
 			if n == maxPieces {
@@ -160,7 +161,7 @@ func (b *outbox) copyIn(data []byte) (count int) {
 	return count
 }
 
-// close notes that no more bytes come.
+// close records that no more bytes will be added.
 func (b *outbox) close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -169,7 +170,7 @@ func (b *outbox) close() {
 	b.filled.Set()
 }
 
-// drain sends pieces until the outbox is closed and empty. It calls flush whenever none is left.
+// drain calls send for each piece, until the outbox is closed and empty. It calls flush whenever the outbox is empty.
 func (b *outbox) drain(ctx context.Context, send func([]byte) error, flush func() error) error {
 	for {
 		piece, isClosed := b.next()

@@ -7,7 +7,8 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// Checker gives commands that the front end has made itself the checks of lines. It is not safe for concurrent use.
+// Checker validates commands that the front end has built itself, for an import, exactly as if they had arrived as
+// lines of a batch stream. It is not safe for concurrent use.
 type Checker struct {
 	By    dems.UserID
 	Known dems.Catalogue
@@ -17,7 +18,8 @@ type Checker struct {
 	text    []byte
 }
 
-// Check returns the command that the user would get by sending this one in a batch, or the refusal of that line.
+// Check encodes command as a line from the user c.By, and parses that line again. It returns the parsed command, or the
+// error that the line would get.
 func (c *Checker) Check(ctx context.Context, command *dems.Command) (dems.Command, error) {
 	c.text = append(append(c.text[:0], `{"op":"`...), command.Op.String()...)
 	c.text = command.AppendMembers(append(c.text, '"'), command.Op.Parameters()|command.Extensions())
@@ -32,5 +34,5 @@ func (c *Checker) Check(ctx context.Context, command *dems.Command) (dems.Comman
 	return api.Parse(ctx, &c.Known, c.Names, request)
 }
 
-// IsRefusal reports whether an error is the definite answer to one command, after which later ones may go on.
+// IsRefusal reports whether err definitely rejects a single command, so that later commands may still be executed.
 func IsRefusal(err error) bool { return err != nil && !endsStream(err) }

@@ -18,14 +18,15 @@ import (
 // browseName is the operation of a line that asks for a page of events.
 const browseName = "browseEvents"
 
-// maxMembers is more than any operation has.
+// maxMembers limits the number of fields in a line. It exceeds the number that any operation accepts. field.Later
+// counts the event fields that were added after feature level 2.
 const maxMembers = 32 + field.Later
 
-// member is a member of a line's object.
+// member is a field of the JSON object in a line.
 type member struct {
 	name string
 	kind jsontext.Kind
-	text string // of a string without its quotes and escapes; "" for null
+	text string // the JSON text of the value, but unquoted for a string, and "" for null
 }
 
 // lineDecoder reads operations from lines. It allocates once for a line without escapes. The zero
@@ -37,8 +38,9 @@ type lineDecoder struct {
 	request dems.Request
 }
 
-// decode returns the operation of a line, as the client wrote it. It is valid until the next call.
-// Like a body, a line must not have members that are unknown, repeated or of the wrong type.
+// decode returns the operation in the line data, with its parameters as the client wrote them. The result is valid
+// until the next call. Like a request body, a line must not have fields that are unknown, repeated or of the wrong
+// type.
 func (d *lineDecoder) decode(data []byte) (*dems.Request, error) {
 	if err := d.split(data); err != nil {
 		return nil, err
@@ -73,10 +75,10 @@ func (d *lineDecoder) decode(data []byte) (*dems.Request, error) {
 	return &d.request, nil
 }
 
-// split reads the members of a line.
+// split parses data as a JSON object, and stores its fields in d.members.
 func (d *lineDecoder) split(data []byte) error {
 	d.source = *bytes.NewBuffer(data)
-	d.tokens.Reset(&d.source, jsontext.AllowDuplicateNames(true)) // few members are checked faster below
+	d.tokens.Reset(&d.source, jsontext.AllowDuplicateNames(true)) // the check below is faster for so few fields
 	d.members = d.members[:0]
 	text := string(data)
 
@@ -115,7 +117,8 @@ func (d *lineDecoder) split(data []byte) error {
 	return nil
 }
 
-// value reads the next name or value of a line, whose text it shares.
+// value reads the next name or value, and returns its kind and its text as for member. line is the whole line. To avoid
+// an allocation, the text is a substring of line unless it contains escapes.
 func (d *lineDecoder) value(line string) (jsontext.Kind, string, error) {
 	raw, err := d.tokens.ReadValue()
 	if err != nil {
@@ -146,7 +149,7 @@ func brokenLine(err error) error {
 		broken.Err, broken.ByteOffset)
 }
 
-// setKey sets the idempotency key. Reads ignore it, as single ones do.
+// setKey sets the idempotency key. It is ignored for reads, as it is in single requests.
 func (d *lineDecoder) setKey(op dems.Op, m *member) error {
 	if m.kind != '"' {
 		return wrongKind(m, "a JSON string")
@@ -157,27 +160,28 @@ func (d *lineDecoder) setKey(op dems.Op, m *member) error {
 	return nil
 }
 
-// setParameter sets a parameter of an operation.
+// setParameter checks the JSON type of m, and stores it as a parameter of op. The empty cases accept m unchanged.
 func (d *lineDecoder) setParameter(op dems.Op, m *member) error {
 	p := parameterNamed(op.Parameters(), m.name)
 	switch {
 	case p == 0:
 		return d.unknown(m)
+	// null clears an event's field or a seating plan's drawing.
 	case m.kind == 'n' && field.Of(p) != nil, m.kind == 'n' && p == dems.ParamDrawing:
 	case m.kind == 'n' && p == dems.ParamCapacity:
 		m.text = "null"
-	case m.kind == '0' && p == dems.ParamIfMatch: // a revision, as events show it
+	case m.kind == '0' && p == dems.ParamIfMatch: // ifMatch may be a number, like an event's revision field
 	case p.IsValue():
 		m.text = api.ValueText(m.kind, m.text)
 	case m.kind != '0' && p.IsNumber():
 		return wrongKind(m, "a JSON number")
 	case m.kind != '"' && !p.IsNumber():
 		return wrongKind(m, "a JSON string")
-	case op.Places().Body.Has(p): // as in a body, an empty label or category is the same as none
+	case op.Places().Body.Has(p): // as in a request body, an empty label or category counts as omitted
 	case input.Trim(m.text) == "" && field.Of(p) == nil && op.Describe().Optional.Has(p):
-		m.text = "," // not the same as none, so it becomes a value that no parser accepts
+		m.text = "," // an empty value must not count as omitted, so use one that no parser accepts
 	case p == dems.ParamIfMatch:
-		if single, revisions := api.ReadIfMatch(m.text); len(revisions) == 1 { // a line takes no list
+		if single, revisions := api.ReadIfMatch(m.text); len(revisions) == 1 { // Parse rejects several revisions
 			m.text = single
 		}
 	}
@@ -186,7 +190,7 @@ func (d *lineDecoder) setParameter(op dems.Op, m *member) error {
 	return nil
 }
 
-// parameterNamed returns the parameter of a set with a name, or 0.
+// parameterNamed returns the parameter in set that is called name, or 0 if there is none.
 func parameterNamed(set dems.ParameterSet, name string) dems.Parameter {
 	for p := range set.All() {
 		if p.String() == name {
@@ -216,9 +220,9 @@ func (d *lineDecoder) setBrowse(m *member) error {
 	case !isFlag && field != &r.Limit && m.kind != '"':
 		return wrongKind(m, "a JSON string")
 	case m.text == "":
-		m.text = " " // as an empty query parameter of a single request
+		m.text = " " // no parser accepts this, whereas "" would count as omitted
 	}
-	*field = strings.Clone(m.text) // the line does not count among the bytes that wait
+	*field = strings.Clone(m.text) // don't keep the whole line alive, because it doesn't count towards maxWaitingBytes
 	return nil
 }
 

@@ -1,7 +1,8 @@
-// Package batch serves batch streams: many operations in one request, a line each.
+// Package batch serves batch streams: HTTP requests that contain many operations, one per line. Each line gets an
+// answer, which is one line of the response.
 //
-// It owns the limits of streams, the reading and answering of lines, and their order. It never finds a route or
-// identifies a caller, and never executes a line after one whose outcome is not known.
+// The package owns the size and time limits of streams, the decoding and answering of lines, and their order. It never
+// does routing or identifies a caller, and never executes a line after one whose outcome is unknown.
 //
-// Three goroutines work on each stream (stream.go). They have ended when Server.Serve returns.
+// Three goroutines work on each stream (stream.go). They have all exited when Server.Serve returns.
 package batch

@@ -14,19 +14,20 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// answerEncoder writes the answers of a batch. Each has the status and the body of a single request,
-// and members for its headers.
+// answerEncoder encodes the answers to lines. An answer contains the status and the body that a single request would
+// get, and fields that correspond to that request's response headers.
 type answerEncoder struct {
 	advise func(*dems.Command, *dems.Result) string
 
 	output []byte
 	count  int // of answers in output
 
-	// problems has the JSON of the codes with their usual advice, without the closing brace.
+	// problems caches the JSON of each error code with its default advice. It lacks the closing brace, so that a
+	// sequence can be appended.
 	problems map[dems.Code][]byte
 }
 
-// reset empties the output. It does not keep the memory of a long list.
+// reset empties the output. It frees the buffer if a large answer has made it grow.
 func (a *answerEncoder) reset() {
 	a.output, a.count = a.output[:0], 0
 	if cap(a.output) > 2*api.PieceBytes {
@@ -34,10 +35,10 @@ func (a *answerEncoder) reset() {
 	}
 }
 
-// result adds the answer to a command, whose result is the first of some replies.
+// result adds the answer to line number, whose command has the result replies.Results[0].
 func (a *answerEncoder) result(number int, command *dems.Command, replies *frontend.Replies) {
 	result := &replies.Results[0]
-	sequence := cmp.Or(result.Sequence, replies.Sequence) // a read that was not ordered has none
+	sequence := cmp.Or(result.Sequence, replies.Sequence) // a read that bypassed the log has no Sequence
 
 	status := http.StatusOK
 	if result.Code != dems.OK {
@@ -74,7 +75,7 @@ func (a *answerEncoder) page(number int, reply *frontend.Reply, limit int) {
 	a.text("}\n")
 }
 
-// problem adds an answer of the front end itself.
+// problem adds the answer for failure, an error from the front end itself instead of a result from the nodes.
 func (a *answerEncoder) problem(number int, failure *dems.Error, detail string) {
 	a.begin(number, api.StatusOf(failure.Code))
 	a.text(`,"body":`)
@@ -88,7 +89,7 @@ func (a *answerEncoder) begin(number, status int) {
 	a.number(`,"status":`, uint64(status))
 }
 
-// describe adds the members that say how an answer came about.
+// describe adds the fields that correspond to the headers Dems-Sequence and Dems-Votes.
 func (a *answerEncoder) describe(sequence uint64, agreeing, asked int) {
 	if sequence > 0 {
 		a.number(`,"sequence":`, sequence)
@@ -100,9 +101,10 @@ func (a *answerEncoder) describe(sequence uint64, agreeing, asked int) {
 	}
 }
 
-// problemBody adds the JSON of a problem.
+// problemBody adds the RFC 9457 error body for refusal.
 func (a *answerEncoder) problemBody(refusal *dems.Result, detail string, sequence uint64) {
 	code := refusal.Code
+	// These errors have additional fields, so they can't come from the cache.
 	if refusal.Item != nil || len(refusal.Tickets) > 0 || refusal.Party.Places != "" || code == dems.WrongEvent {
 		problem := code.Problem(api.StatusOf(code), detail).With(refusal)
 		problem.Sequence = sequence
@@ -145,7 +147,7 @@ func (a *answerEncoder) number(before string, number uint64) {
 func (a *answerEncoder) value(body any) {
 	buffer := bytes.NewBuffer(a.output)
 	if err := json.MarshalWrite(buffer, body, jsontext.AllowInvalidUTF8(true)); err != nil {
-		panic(err) // every body has a JSON form
+		panic(err) // encoding a response body can't fail
 	}
 	a.output = buffer.Bytes()
 }

@@ -17,33 +17,34 @@ import (
 	"dems/internal/wait"
 )
 
-// browsePause is how long a line waits for a newer page of events. Nodes make four a second.
+// browsePause is how long to wait before requesting a page of events again if it was too old. The nodes refresh their
+// view for browsing four times a second.
 const browsePause = 50 * time.Millisecond
 
-// lineExecutor has the lines in the inbox executed in their order, and puts the answers into the outbox.
+// lineExecutor executes the lines from the inbox in order, and puts their answers into the outbox.
 type lineExecutor struct {
 	stream   *stream
 	answers  answerEncoder
-	answered int    // number of the last line
+	answered int    // the number of the last line that has been answered
 	sequence uint64 // a log index at which all answered lines have been executed
 
 	caller dems.UserID
-	began  time.Time // of the last call to the cluster
+	began  time.Time // when the last call to the cluster began
 
 	ration api.Ration
-	pass   admission.Pass // it is closed whenever answers are encoded
+	pass   admission.Pass // closed by each send, so that encoding the answers counts as work
 }
 
 func newLineExecutor(s *stream) *lineExecutor {
 	advise := func(command *dems.Command, refusal *dems.Result) string {
 		return s.config.Adviser.AdviceFor(s.alive, command, refusal)
 	}
-	caller, _ := dems.ParseUserID(s.request.By) // the head of the request has been checked
+	caller, _ := dems.ParseUserID(s.request.By) // package rest has already validated it
 	return &lineExecutor{stream: s, answers: answerEncoder{advise: advise}, caller: caller, pass: s.request.Pass.ForLines()}
 }
 
-// endsStream reports whether an error is the last answer of its stream. The line may be sent again,
-// so later ones must not get ahead of it.
+// endsStream reports whether a line that fails with err must be the last one answered. After these errors, the client
+// may send the line again, so later lines must not be executed before it.
 func endsStream(err error) bool {
 	if err == nil {
 		return false
@@ -53,7 +54,7 @@ func endsStream(err error) bool {
 		status >= http.StatusInternalServerError
 }
 
-// run answers lines until the last, or until one ends the stream.
+// run answers lines until there are no more, or the stream is ended early.
 func (e *lineExecutor) run() {
 	defer e.stream.outbox.close()
 	defer e.stream.end(nil)
@@ -66,6 +67,8 @@ func (e *lineExecutor) run() {
 		if isOver {
 			return
 		}
+		// The stream was ended while no line was waiting. Report the reason as the answer to the next line, which tells
+		// the client where to resume.
 		if len(taken.all) == 0 {
 			e.count(nil, e.refuse(e.answered+1, context.Cause(e.stream.open)))
 			return
@@ -79,11 +82,11 @@ func (e *lineExecutor) run() {
 	}
 }
 
-// execute answers some lines. It reports false if one ends the stream.
+// execute executes and answers the lines in taken. It returns false if one of them ends the stream.
 func (e *lineExecutor) execute(taken lines) bool {
 	var (
-		replies frontend.Replies // of the next commands
-		failure error            // of the command after them
+		replies frontend.Replies // results from the last call of do that haven't been answered yet
+		failure error            // that call's error, which belongs to the command after those results
 	)
 	commands := taken.commands
 	for i, l := range taken.all {
@@ -111,7 +114,9 @@ func (e *lineExecutor) execute(taken lines) bool {
 		e.answered = l.number
 		if l.err != nil {
 			refusal := e.refuse(l.number, l.err)
-			if response.Code == dems.OK { // otherwise the nodes have held the command back, which is what counts
+			if response.Code == dems.OK {
+				// If the nodes returned RateLimited because of a bug, keep that response. With a Cause, the alarm would
+				// mistake it for an ordinary load limit.
 				response = refusal
 			}
 		}
@@ -133,7 +138,8 @@ func (e *lineExecutor) count(command *dems.Command, response failurecount.Respon
 	})
 }
 
-// answer answers a line with the first of some replies, unless the client is too old for it or is held back.
+// answer adds the answer to line number, whose result is replies.Results[0]. It returns an error instead if the client
+// is too old to parse the result, or if the result is RateLimited, which has to end the stream.
 func (e *lineExecutor) answer(number int, command *dems.Command, replies *frontend.Replies) error {
 	if result := &replies.Results[0]; result.Code == dems.RateLimited {
 		return &dems.Error{Code: result.Code, Detail: e.answers.advise(command, result)}
@@ -148,7 +154,7 @@ func (e *lineExecutor) answer(number int, command *dems.Command, replies *fronte
 	return nil
 }
 
-// commandsBeforeBrowse counts the commands of the lines before the first that browses.
+// commandsBeforeBrowse returns the number of commands in all that precede the first browseEvents line.
 func commandsBeforeBrowse(all []line) (count int) {
 	for i := range all {
 		switch {
@@ -162,19 +168,21 @@ func commandsBeforeBrowse(all []line) (count int) {
 	return count
 }
 
-// begin prepares a call to the cluster. It returns an error if the stream has ended.
+// begin prepares a call to the cluster: it sends the pending answers, checks the token, and returns the context for the
+// call. It returns an error if no more lines may be executed.
 func (e *lineExecutor) begin() (context.Context, context.CancelFunc, error) {
 	e.send()
 	e.stream.checkToken()
 	e.stream.progress.Add(1)
 	e.began = time.Now()
 
-	// A call that has begun is completed, so that its lines get a definite answer.
+	// Use alive instead of open. If the stream is ended during the call, the call still completes, so that its lines
+	// get a definite answer.
 	ctx, cancel := context.WithTimeout(e.stream.alive, e.stream.config.Deadline)
 	return ctx, cancel, context.Cause(e.stream.open)
 }
 
-// do executes the first commands, as frontend.Streamer does.
+// do executes a prefix of commands, and returns the results and the error like frontend.Streamer.DoSome.
 func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 	ctx, cancel, err := e.begin()
 	defer cancel()
@@ -182,6 +190,7 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 		return frontend.Replies{}, err
 	}
 
+	// An operation with a large result needs a slot, so it is executed on its own.
 	if commands[0].Op.Describe().Large {
 		commands = commands[:1]
 	}
@@ -204,7 +213,8 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 	return replies, err
 }
 
-// browse answers a line with a page of events that shows the lines before it.
+// browse answers l with a page of events. Pages can be slightly out of date, so it retries until the page reflects all
+// earlier lines of the stream.
 func (e *lineExecutor) browse(l line) error {
 	ctx, cancel, err := e.begin()
 	defer cancel()
@@ -231,12 +241,12 @@ func (e *lineExecutor) browse(l line) error {
 	}
 }
 
-// refuse answers a line with an error. The text of one without a code goes to the log, not to the
-// client. It returns what the client receives.
+// refuse answers line number with err. If err has no dems.Code, its text is logged, and the client gets Internal. The
+// result describes the answer, for counting failures.
 func (e *lineExecutor) refuse(number int, err error) failurecount.Response {
 	failure, ok := errors.AsType[*dems.Error](err)
 	switch {
-	case e.stream.alive.Err() != nil: // nothing more can be written, and the stream as a whole is counted
+	case e.stream.alive.Err() != nil: // the stream was aborted; package rest counts that once, for the whole request
 		return failurecount.Response{Code: dems.Unavailable, Cause: harmless.Mark(e.stream.alive.Err())}
 	case !ok && errors.Is(err, context.DeadlineExceeded):
 		failure = &dems.Error{Code: dems.Indeterminate}

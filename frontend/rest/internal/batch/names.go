@@ -7,15 +7,17 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// streamNames is the api.Names of a stream. A city or a type is unknown only if the cluster did not have it when
-// the line arrived. All lines that arrived together share one read, so a file of wrong names is not slow.
+// streamNames implements api.Names for one stream. It reports a city or a type as unknown only if the cluster didn't
+// have it when the line arrived. Lines that arrived in the same read of the request body share one query to the nodes,
+// so a file full of wrong names doesn't cause a query for each line.
 type streamNames struct {
 	stream *stream
 	known  dems.Catalogue
 
-	// These are the values of stream.reads when the nodes were last asked; 0: they have to be.
+	// citiesAt and typesAt are the values of stream.reads when the nodes were last asked for the cities and the types.
+	// While stream.reads is unchanged, no new lines have arrived, so known is recent enough. Zero forces a new query.
 	citiesAt, typesAt int64
-	lastAddType       int // number of that line
+	lastAddType       int // the number of the last line with addType
 }
 
 // Cities implements api.Names.
@@ -27,16 +29,17 @@ func (n *streamNames) Cities(ctx context.Context, wanted ...dems.City) (dems.Cit
 	ctx, cancel := context.WithTimeout(ctx, n.stream.config.Deadline)
 	defer cancel()
 	cities, err := n.stream.config.Names.Cities(ctx, wanted...)
-	if err == nil && api.LacksCity(cities, wanted...) { // otherwise the nodes may not have been asked
+	if err == nil && api.LacksCity(cities, wanted...) { // only a missing city proves that the nodes were asked
 		n.citiesAt = n.stream.reads.Load()
 	}
 	return cities, err
 }
 
-// expectType notes that a line may add a type, which later lines can then use.
+// expectType records that the line with the number line may add a type, which later lines can then use.
 func (n *streamNames) expectType(line int) { n.lastAddType, n.typesAt = line, 0 }
 
-// FreshTypes implements api.Names. Lines are read ahead, so it first waits for those that add a type.
+// FreshTypes implements api.Names. Lines are parsed before earlier ones have been executed, so it first waits until all
+// earlier addType lines have been answered.
 func (n *streamNames) FreshTypes(ctx context.Context) ([]dems.NamedType, error) {
 	if n.typesAt == n.stream.reads.Load() {
 		return n.known.Types, nil

@@ -9,7 +9,7 @@ import (
 	"dems/internal/program/input"
 )
 
-// maxDiscardedBytes is how much of a request is read after its stream has ended.
+// maxDiscardedBytes is how much of the request body is read and discarded after the stream has ended.
 const maxDiscardedBytes = 64 << 20
 
 // lineReader reads the lines of a stream, checks their syntax, and puts them into the inbox.
@@ -17,7 +17,7 @@ type lineReader struct {
 	stream  *stream
 	decoder lineDecoder
 	names   streamNames
-	longest int // the most bytes that any line of the user can have
+	longest int // the size limit for a line, which is higher if the user may upload seating plans
 }
 
 func newLineReader(s *stream) *lineReader {
@@ -28,8 +28,8 @@ func newLineReader(s *stream) *lineReader {
 	return r
 }
 
-// run reads the request to its end. Once the stream has ended it discards the rest, because a client
-// may read no answer before it has sent everything.
+// run reads the request body to its end. If the stream ends early, it discards the rest, because some clients don't
+// read the response until they have sent everything.
 func (r *lineReader) run() {
 	defer r.stream.mayRespond.Set()
 
@@ -71,7 +71,7 @@ func (r *lineReader) readLines() {
 	}
 }
 
-// parse checks the syntax of a line. It returns a command, or what to browse.
+// parse parses the line data. It returns either a command or, for browseEvents, a Browse.
 func (r *lineReader) parse(data []byte) (dems.Command, *dems.Browse, error) {
 	request, err := r.decode(data)
 	if err != nil {
@@ -114,7 +114,7 @@ func (r *lineReader) decode(data []byte) (*dems.Request, error) {
 	return request, nil
 }
 
-// parsePlan checks a plan, which is long work.
+// parsePlan parses a request to upload a seating plan. That is expensive, so it is throttled as long work.
 func (r *lineReader) parsePlan(request *dems.Request) (dems.Command, error) {
 	if err := api.CheckPlanUploader(request.By); err != nil {
 		return dems.Command{}, err

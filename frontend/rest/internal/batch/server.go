@@ -18,21 +18,22 @@ import (
 )
 
 const (
-	// MaxLineBytes is the longest line of a batch, in bytes, without its end.
+	// MaxLineBytes is the size limit for most lines, excluding the line break.
 	MaxLineBytes = api.MaxBodyBytes
-	// lineHeadBytes is what a plan or blocked places may take beyond their api.BodyLimit: the line also has the
-	// operation, the IDs and the key.
+	// lineHeadBytes is how far a line with a seating plan or blocked seats may exceed its api.BodyLimit. It allows for
+	// the operation's name, the IDs and the idempotency key, which a single request sends outside its body.
 	lineHeadBytes = 1 << 10
-	// MaxAnswerBytes is how many bytes of answers may wait for the client. Then the stream stops
-	// reading. They are the answers to about 90,000 bookings.
+	// MaxAnswerBytes is how many bytes of answers are buffered for a client that isn't reading. Beyond that, the stream
+	// pauses. It is enough for about 90,000 bookings.
 	MaxAnswerBytes = 16 << 20
-	// maxWaitingLines and maxWaitingBytes bound the lines that are read while earlier ones are
-	// executed. They fill the largest batch.
+	// maxWaitingLines and maxWaitingBytes limit the lines that are read ahead while earlier ones are being executed.
+	// They are enough to fill the largest log entry.
 	maxWaitingLines = 2048
 	maxWaitingBytes = 512 << 10
-	// IdleTimeout is how long a stream may go without a line that arrives or an answer that leaves.
+	// IdleTimeout is how long a stream may stay open while no line arrives and no answer is sent.
 	IdleTimeout = 2 * time.Minute
-	// ProxyTimeout is how long a proxy that has the whole request may take to send more of it.
+	// ProxyTimeout is how long an HTTP/1.0 client may pause while sending its request. Such a client is assumed to be a
+	// proxy that has buffered the whole request, so it has no reason to pause.
 	ProxyTimeout = 5 * time.Second
 )
 
@@ -42,7 +43,7 @@ type Cluster interface {
 	Browse(ctx context.Context, browse dems.Browse) (frontend.Reply, error)
 }
 
-// Adviser gives the details that a single request would get.
+// Adviser provides error messages, so that a line gets the same message as a single request would.
 type Adviser interface {
 	AdviceFor(ctx context.Context, command *dems.Command, refusal *dems.Result) string
 	DetailOf(failure *dems.Error) string
@@ -55,14 +56,14 @@ type Config struct {
 	Names   api.Names
 	// Verify returns an error once a token is no longer valid. Nil: authentication is off.
 	Verify   func(token string) (access.Identity, error)
-	Open     func() float64   // counts the streams
+	Open     func() float64   // returns the number of open streams, for a metric
 	Deadline time.Duration    // of each call to the cluster
 	Running  context.Context  // ends when the server begins to shut down
 	Now      func() time.Time // stamps commands
 	Logger   *slog.Logger
 }
 
-// Request is a request whose head has been checked.
+// Request is a batch request whose headers have been checked.
 type Request struct {
 	HTTP     *http.Request
 	Writer   http.ResponseWriter
@@ -97,8 +98,8 @@ func NewServer(config Config, registry *prometheus.Registry) *Server {
 	return b
 }
 
-// Serve answers the lines of a request, and writes the whole response. It returns an error if that is not
-// complete.
+// Serve answers the lines of request, and writes the whole response. It returns an error if the response couldn't be
+// completed.
 func (b *Server) Serve(ctx context.Context, request Request) (Outcome, error) {
 	s := newStream(ctx, &b.config, b.lines, request)
 	err := s.serve()

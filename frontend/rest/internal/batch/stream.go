@@ -21,48 +21,49 @@ import (
 )
 
 const (
-	// superviseInterval is how often a stream's token and progress are checked, and holdInterval how
-	// often while its response is held back.
+	// superviseInterval is how often a stream's token and progress are checked. holdInterval replaces it while the
+	// start of the response is being delayed (see holdTimeout).
 	superviseInterval = time.Second
 	holdInterval      = 50 * time.Millisecond
-	// lingerTimeout is how long a stream that has ended early waits for more of its request, and
-	// maxLingering how long in all.
+	// lingerTimeout is how long a stream that has ended early waits for more of the request body to arrive, and
+	// maxLingering limits the total time. See linger.
 	lingerTimeout = 250 * time.Millisecond
 	maxLingering  = 5 * time.Second
 )
 
 var errStalled = harmless.Mark(errors.New("the client neither sends lines nor reads responses"))
 
-// stream is one batch request. Three goroutines work on it at once, each on other lines:
+// stream is one batch request. Three goroutines process its lines as a pipeline:
 //
 //	request ─► lineReader ─► inbox ─► lineExecutor ─► outbox ─► stream.write ─► response
 //
-// Each waits while the box after it is full, so a client that does not read stops its own stream. The
-// handler's goroutine supervises them.
+// Each stage waits while the queue after it is full, so a client that doesn't read stalls only its own stream. The
+// handler's goroutine supervises the stages.
 type stream struct {
 	config     *Config
-	lines      prometheus.Counter // that were answered
+	lines      prometheus.Counter // counts the answered lines
 	request    Request
 	outcome    Outcome // the writer sets Sent, and the executor the rest
 	connection *http.ResponseController
 	inbox      *inbox
 	outbox     *outbox
 
-	// alive ends when nothing more can be written. Its cause says why.
+	// alive is cancelled, by abort, when nothing more can be written to the client. Its cause says why.
 	alive context.Context
 	abort context.CancelCauseFunc
-	// open ends when no more lines are executed. Its cause is the answer to the next line.
+	// open is cancelled, by end or with alive, when no more lines may be executed. Its cause becomes the answer to the
+	// next line.
 	open context.Context
 	end  context.CancelCauseFunc
 
 	isClientBeforeLevel3 bool // see api.IsClientBeforeLevel3
 
 	answered atomic.Int64 // number of the last line that has its answer
-	advanced wait.Signal  // answered has grown
+	advanced wait.Signal  // set whenever answered increases
 
-	mayRespond wait.Signal  // see holdTimeout
-	progress   atomic.Int64 // grows with every line that arrives and every write that leaves
-	reads      atomic.Int64 // of the body that have returned
+	mayRespond wait.Signal  // set when the response may begin; see holdTimeout
+	progress   atomic.Int64 // increases with every line read, call to the cluster and write to the client
+	reads      atomic.Int64 // the number of completed reads from the request body
 	isReading  atomic.Bool  // the reader waits for the client
 }
 
@@ -74,7 +75,8 @@ func newStream(ctx context.Context, config *Config, lines prometheus.Counter, re
 	}
 	s.inbox, s.outbox = newInbox(), newOutbox(s.mayRespond)
 
-	// net/http ends ctx also when a client only stops sending. A client that is gone fails a write.
+	// Ignore the cancellation of ctx. net/http also cancels it when a client closes only its sending side, and still
+	// wants the answers. If the client is really gone, a write fails.
 	s.alive, s.abort = context.WithCancelCause(context.WithoutCancel(ctx))
 	s.open, s.end = context.WithCancelCause(s.alive)
 	return s
@@ -84,7 +86,7 @@ func newStream(ctx context.Context, config *Config, lines prometheus.Counter, re
 func (s *stream) serve() error {
 	s.isClientBeforeLevel3 = api.IsClientBeforeLevel3(s.request.HTTP)
 
-	_ = s.connection.EnableFullDuplex() // HTTP/2 always is
+	_ = s.connection.EnableFullDuplex() // HTTP/2 is always full duplex
 	_ = s.connection.SetWriteDeadline(time.Time{})
 	if expectsContinue(s.request.HTTP) {
 		s.request.Writer.WriteHeader(http.StatusContinue)
@@ -92,7 +94,7 @@ func (s *stream) serve() error {
 	header := s.request.Writer.Header()
 	header.Set("Content-Type", api.LinesType)
 	header.Set("Cache-Control", "no-store")
-	header.Set("X-Accel-Buffering", "no") // nginx passes each answer on at once
+	header.Set("X-Accel-Buffering", "no") // tells nginx to forward each answer immediately
 
 	var workers sync.WaitGroup
 	read := s.start(&workers, newLineReader(s).run)
@@ -102,6 +104,7 @@ func (s *stream) serve() error {
 	s.supervise(written)
 	s.linger(read)
 
+	// Stop the goroutines. Deadlines in the past interrupt any write or read that is blocked on the client.
 	err := context.Cause(s.alive)
 	s.abort(nil)
 	if err != nil {
@@ -114,7 +117,7 @@ func (s *stream) serve() error {
 	return err
 }
 
-// start does some work in a goroutine. The signal is closed at its end. A panic aborts the stream.
+// start runs work in a goroutine, and returns a signal that is closed when it exits. A panic aborts the stream.
 func (s *stream) start(workers *sync.WaitGroup, work func()) (done wait.Signal) {
 	done = wait.NewSignal()
 	workers.Go(func() {
@@ -131,8 +134,9 @@ func (s *stream) start(workers *sync.WaitGroup, work func()) (done wait.Signal) 
 	return done
 }
 
-// supervise ends the stream when the front end stops, the token is no longer valid, or nothing
-// happens. It returns when all answers are written or the stream is aborted.
+// supervise ends the stream if the front end shuts down, the token becomes invalid, or the stream is idle for too long.
+// It also lets the response begin once holdTimeout has passed. It returns when all answers have been written or the
+// stream is aborted.
 func (s *stream) supervise(written wait.Signal) {
 	hold := holdTimeout(s.request.HTTP)
 	stopping := s.config.Running.Done()
@@ -169,8 +173,8 @@ func (s *stream) supervise(written wait.Signal) {
 	}
 }
 
-// checkProgress ends a stream that has been quiet for too long, and aborts it if the client does not
-// take the last answer either.
+// checkProgress ends the stream if quiet, the time since its last progress, is too long. If the client doesn't read the
+// resulting error either, it aborts the stream.
 func (s *stream) checkProgress(quiet time.Duration) {
 	switch {
 	case quiet >= IdleTimeout+2*superviseInterval:
@@ -185,7 +189,7 @@ func (s *stream) checkProgress(quiet time.Duration) {
 	}
 }
 
-// checkToken ends the stream if its token has expired or was declared void.
+// checkToken ends the stream if its token has expired or has been revoked.
 func (s *stream) checkToken() {
 	if verify := s.config.Verify; verify != nil {
 		if _, err := verify(s.request.Token); err != nil {
@@ -229,8 +233,9 @@ func (s *stream) Read(buffer []byte) (int, error) {
 	return s.request.HTTP.Body.Read(buffer)
 }
 
-// linger waits for the end of a request whose answers are all written, while more of it arrives.
-// Closing a connection with unread data resets it, and the client may lose the last answers.
+// linger is called after the last answer has been written. It waits until the reader has finished, which closes read,
+// for as long as more of the request keeps arriving. Closing a TCP connection with unread data resets it, and the
+// client could then lose the last answers.
 func (s *stream) linger(read wait.Signal) {
 	for range maxLingering / lingerTimeout {
 		before := s.reads.Load()
@@ -240,12 +245,12 @@ func (s *stream) linger(read wait.Signal) {
 	}
 }
 
-// holdTimeout returns how long the response to a batch is held back while the front end waits for
-// more of the request; 0 if it begins at once.
+// holdTimeout returns how long the start of the response may be delayed. Only time spent waiting for more of the
+// request counts. Zero means that the response begins immediately.
 //
-// Proxies that speak HTTP/1, such as nginx, stop sending a request when its response begins. So if
-// a request may come from one, the response waits for the end of the request. It begins earlier only
-// if no more answers can be buffered, or if the client seems to wait for them.
+// HTTP/1 proxies such as nginx stop sending a request as soon as its response begins. So if request may come from such
+// a proxy, the response is delayed until the whole request has arrived. It begins earlier only if the outbox is full,
+// or if this timeout passes, which suggests that the client is waiting for answers before it sends more.
 func holdTimeout(request *http.Request) time.Duration {
 	isForwarded := slices.ContainsFunc([]string{"Forwarded", "Via", "X-Forwarded-For", "X-Real-Ip"},
 		func(name string) bool { return request.Header[name] != nil })
@@ -253,7 +258,7 @@ func holdTimeout(request *http.Request) time.Duration {
 	switch {
 	case request.ProtoMajor > 1:
 		return 0
-	case request.ProtoMinor == 0: // only a proxy that has the whole request speaks HTTP/1.0
+	case request.ProtoMinor == 0: // in practice, HTTP/1.0 comes only from a proxy that has buffered the whole request
 		return ProxyTimeout
 	case request.ContentLength >= 0 || request.Close || isForwarded:
 		return 500 * time.Millisecond

@@ -23,26 +23,27 @@ import (
 )
 
 const (
-	// leastWait is how long a request has to wait until its Unavailable counts as a timeout.
+	// leastWait is how long a request must have waited for its Unavailable error to count as a timeout.
 	leastWait = time.Second
-	// maxNamedRoutes is how many routes the problem lists.
+	// maxNamedRoutes is the most routes that Failing lists by name.
 	maxNamedRoutes = 4
 )
 
-// Anybody stands for the user of a request that could be anybody's. Such failures are treated as if they were all for
-// different users.
+// Anybody is the user for a failure that can't be attributed to one person. Each such failure counts as affecting a
+// different user.
 const Anybody = ""
 
-// UserOf returns whom command concerns, given its sender in command.By. The result is only compared, and never shown.
+// UserOf returns a string that identifies the person whom command affects. command.By must be set. The result is only
+// compared with others, and is never shown, so it may contain a ticket code.
 func UserOf(command *dems.Command) string {
 	caller := command.By
 	switch {
-	case caller.IsCustomer(): // whomever the request names
+	case caller.IsCustomer(): // even if the request specifies another customer
 		return caller.String()
 	case command.Customer != dems.UserID{}:
 		return command.Customer.String()
 	case caller.IsShop() || caller.IsDoor():
-		// Each ticket is another guest's. Without a ticket, this is the same for all requests of the caller.
+		// Treat each ticket as a different guest. All of the caller's requests without a ticket count as one user.
 		return fmt.Sprint(caller, command.Ticket, [len(command.Code)]byte(command.Code))
 	}
 	return caller.String()
@@ -51,7 +52,7 @@ func UserOf(command *dems.Command) string {
 // Counter counts the failures of one front end. It is safe for concurrent use.
 type Counter struct {
 	deadline time.Duration // of a request
-	epoch    time.Time     // Route.answered counts from it
+	epoch    time.Time     // the origin for Route.answered
 
 	mu       sync.Mutex
 	routes   []*Route
@@ -94,19 +95,20 @@ type Response struct {
 	Code     dems.Code
 	Cause    error         // the front end's error; nil if Code is the result of the nodes
 	Waited   time.Duration // for the response
-	IsReplay bool          // Code is the stored result of an earlier request
-	// IsUnverified says that the request has not got past authentication, because the keys of its issuer are missing.
+	IsReplay bool          // Code is the stored result for an idempotency key that was used before
+	// IsUnverified is set if the token couldn't be verified, because the keys of its identity provider are missing.
 	IsUnverified bool
 }
 
 func (r *Response) isServerFailure() bool {
-	// The nodes return RateLimited only for commands that they hold back because of a bug.
+	// The nodes return RateLimited only while they reject a kind of command that has repeatedly triggered a bug. The
+	// front end's own load limits return it too, but with a Cause.
 	isHeldBack := r.Code == dems.RateLimited && r.Cause == nil
 	has5xx := r.Code != dems.OK && api.StatusOf(r.Code) >= http.StatusInternalServerError
 	return has5xx || isHeldBack || r.Code == dems.CommandFailed
 }
 
-// describe returns the code of a server failure, and explains it where it would mislead.
+// describe returns the error code of a server failure, with an explanation if the code alone would mislead.
 func (r *Response) describe() string {
 	switch {
 	case r.IsUnverified:
@@ -129,8 +131,9 @@ func (r *Route) Note(response Response, user func() string) {
 	case response.isServerFailure():
 		r.noteFailure(&response, user())
 	case response.Cause == nil:
-		// A rejection by the booking rules shows that requests reach the nodes, and in a sold-out rush nothing else
-		// does. But like a replay, it does not show that a new request would get past a bug, so a streak continues.
+		// A rejection by the booking rules, or a replayed result, shows that requests reach the nodes. During a rush on
+		// a sold-out event, rejections are the only such evidence. But neither shows that a valid new request would
+		// avoid a bug, so a streak continues.
 		r.noteAnswer()
 	default:
 		// The front end has rejected an invalid request, which says nothing about valid ones.
@@ -150,8 +153,9 @@ func (r *Route) endStreak() {
 func (r *Route) noteFailure(response *Response, user string) {
 	c, now := r.counter, time.Now()
 
-	// Timeouts between answers come from a rush. The outcome of a write can also be unknown after a much shorter wait,
-	// if the leader has just died. Looking back for a whole deadline covers both.
+	// Ignore a timeout if the nodes have answered another request on this route within the last deadline, because the
+	// cluster is then only overloaded. This also ignores the Indeterminate errors of a leader's crash, which can occur
+	// after a much shorter wait.
 	hasWaitedForNodes := response.Code == dems.Unavailable && response.Waited >= leastWait && !response.IsUnverified
 	isTimeout := hasWaitedForNodes || response.Code == dems.Indeterminate
 	if isTimeout && now.Sub(c.epoch)-time.Duration(r.answered.Load()) < c.deadline {
@@ -166,6 +170,7 @@ func (r *Route) noteFailure(response *Response, user string) {
 		return // see NoteOutage; the request may have begun before the outage ended
 	}
 
+	// Start a new episode if the previous one is over. It includes any earlier failures in this route's streak.
 	if now.Sub(c.episode.Last) >= seriesGap && c.failingLocked(now) == nil {
 		c.episode = Episode{First: cmp.Or(r.streak.beganAt, now), Count: r.streak.count}
 	}
@@ -185,9 +190,10 @@ func (r *Route) noteFailure(response *Response, user string) {
 	r.failedAt = now
 }
 
-// NoteOutage notes that the front end cannot write now. That problem has its own delay, which allows for the reboot of a
-// single server, and it clears as soon as the nodes are back. So the failures that it explains are not counted again.
-// During an outage, NoteOutage has to be called at least every trouble.NoteInterval.
+// NoteOutage records that the front end currently can't write. That is reported as a separate problem, whose alarm
+// delay allows for rebooting a single server, and which clears as soon as the nodes are back. The failures that it
+// explains are therefore not counted here. During an outage, NoteOutage must be called at least every
+// trouble.NoteInterval.
 func (c *Counter) NoteOutage() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -3,7 +3,7 @@ package failurecount
 import "time"
 
 const (
-	// leastLength is how long failures have to continue. Anything shorter is one burst.
+	// leastLength is how long a series or a streak must last to need an operator. Anything shorter is a single burst.
 	leastLength = time.Minute
 	// seriesGap is the pause that ends a series.
 	seriesGap = time.Minute
@@ -11,15 +11,16 @@ const (
 	maxStep = 30 * time.Second
 	// leastStreak is how many failures in a row make a streak.
 	leastStreak = 3
-	// streakMemory is how long a streak counts if no request to its route follows. The alarm clears a minute later, which
-	// is within 15 minutes of the last failure.
+	// streakMemory is how long a streak is still reported if its route gets no more requests. The alarm clears a minute
+	// after that, and so within 15 minutes of the last failure.
 	streakMemory = 13 * time.Minute
 )
 
 func isAnotherUser(user, previous string) bool { return user != previous || user == Anybody }
 
-// series measures for how long failures have kept moving from one user to another. One user who retries for hours
-// therefore adds nothing to a burst in which others failed, too.
+// series measures how long failures have been affecting different users. It grows only when a failure is for a
+// different user than the previous one. A single user who retries for hours therefore doesn't extend a short burst that
+// also affected others.
 type series struct {
 	user      string    // of the last failure
 	failedAt  time.Time // when that was
@@ -50,7 +51,7 @@ type streak struct {
 	beganAt time.Time
 	user    string    // of the last failure
 	repeats int       // how many of the last failures were for user
-	metAt   time.Time // when a failure last met all conditions
+	metAt   time.Time // when a failure last met all the conditions in add
 }
 
 func (s *streak) add(user string, now time.Time) {
@@ -64,8 +65,10 @@ func (s *streak) add(user string, now time.Time) {
 	s.repeats++
 	s.user = user
 
-	// The length counts from the beginning of the streak, because clients retry: the last three failures are often
-	// seconds apart, although the customer before them failed an hour ago.
+	// The streak needs an operator if it has at least leastStreak failures, the last leastStreak of them weren't all
+	// for one user, and it has lasted longer than leastLength. That time is measured from the start of the streak,
+	// because clients retry: the last three failures are often only seconds apart, even if the previous customer failed
+	// an hour ago.
 	hasSeveralUsers := s.repeats < leastStreak
 	if s.count >= leastStreak && hasSeveralUsers && now.Sub(s.beganAt) > leastLength {
 		s.metAt = now

@@ -1,5 +1,7 @@
-// Package frames finds a QR code in a frame of a camera. It bounds the work that any frame can cause. Its errors
-// repeat nothing of a frame, and it starts no goroutine.
+// Package frames decodes a QR code in a camera frame. It bounds the work that any frame can cause. Its errors never
+// quote a frame's content, and it starts no goroutine.
+//
+// A "corner" is a finder pattern: one of the three large squares by which a QR code is located.
 package frames
 
 import (
@@ -17,11 +19,13 @@ import (
 )
 
 const (
-	// maxSide bounds the width and the height, in pixels. A ticket's code is legible from about 100 on.
+	// maxSide limits a frame's width and height, in pixels. A ticket's QR code needs only about 100 pixels to be
+	// readable.
 	maxSide = 640
-	// maxScans bounds the passes of a progressive JPEG. Each takes a few bytes, and visits the whole picture.
+	// maxScans limits the passes of a progressive JPEG. A pass needs only a few bytes in the file, but makes the
+	// decoder visit the whole picture.
 	maxScans = 16
-	// maxCorners bounds the patterns that look like the corner of a code. The library tries every three of them.
+	// maxCorners limits the patterns in a frame that look like a corner. The library tries every combination of three.
 	maxCorners = 32
 )
 
@@ -32,8 +36,8 @@ var (
 	errDamaged = api.Malformed("The frame is damaged, or is neither JPEG nor PNG. Send another frame.")
 )
 
-// Read returns the text of a QR code in a JPEG or PNG file, or "" if it finds none. Of several codes it returns
-// none: a sheet may have the tickets of guests who are not there.
+// Read returns the text of the QR code in file, a JPEG or PNG image, or "" if it finds none. It also returns "" if
+// there are several codes, because a printed sheet may include the tickets of guests who aren't present.
 func Read(file []byte) (string, error) {
 	picture, err := decode(file)
 	if err != nil {
@@ -42,7 +46,7 @@ func Read(file []byte) (string, error) {
 	return search(picture), nil
 }
 
-// decode returns the picture in a file. It checks the size before it takes the memory.
+// decode returns the image in file. It checks the dimensions before allocating memory for the pixels.
 func decode(file []byte) (image.Image, error) {
 	readHeader, readPicture := jpeg.DecodeConfig, jpeg.Decode
 	if bytes.HasPrefix(file, pngSignature) {
@@ -81,8 +85,11 @@ func search(picture image.Image) string {
 	return text
 }
 
-// takeCode returns the text of a code, and wipes its corners. It looks from each side: the library stops at the first
-// three corners, and the data of about one code in 150 resembles one. From another side, the real ones come first.
+// takeCode returns the text of a QR code in pixels, or "". It erases that code's corners, so that another call can find
+// a second code.
+//
+// It tries all four rotations. The library stops at the first three corners that it finds, and in about one code in
+// 150, part of the data resembles a corner. In another rotation, the real corners are found first.
 func takeCode(pixels *gozxing.BitMatrix) string {
 	for range 4 {
 		corners := findCorners(pixels)
@@ -98,7 +105,7 @@ func takeCode(pixels *gozxing.BitMatrix) string {
 	return ""
 }
 
-// wipe makes the middles of corners light.
+// wipe turns the centres of corners white, so that they are no longer detected.
 func wipe(pixels *gozxing.BitMatrix, corners ...*detector.FinderPattern) {
 	for _, corner := range corners {
 		middle := image.Pt(int(corner.GetX()), int(corner.GetY()))
@@ -113,8 +120,8 @@ func wipe(pixels *gozxing.BitMatrix, corners ...*detector.FinderPattern) {
 	}
 }
 
-// findCorners returns the three corners of a code, or nil. It wipes a picture that has too many, because the
-// library's search cannot be stopped otherwise.
+// findCorners returns the three corners of a code, or nil. If there are more than maxCorners candidates, it clears
+// pixels, which is the only way to stop the library's search.
 func findCorners(pixels *gozxing.BitMatrix) *detector.FinderPatternInfo {
 	count := 0
 	finder := detector.NewFinderPatternFinder(pixels, func(gozxing.ResultPoint) {
@@ -130,7 +137,7 @@ func findCorners(pixels *gozxing.BitMatrix) *detector.FinderPatternInfo {
 	return corners
 }
 
-// readBetween returns the text of the code that has some corners, or "".
+// readBetween decodes the QR code that corners locate in pixels. It returns "" if that fails.
 func readBetween(pixels *gozxing.BitMatrix, corners *detector.FinderPatternInfo) string {
 	modules, err := detector.NewDetector(pixels).ProcessFinderPatternInfo(corners)
 	if err != nil {

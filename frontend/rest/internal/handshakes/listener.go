@@ -1,11 +1,12 @@
-// Package handshakes lets new TLS connections in, in the order of their arrival.
+// Package handshakes provides a TLS listener that computes only a few handshakes at a time, in order of arrival.
 //
-// A handshake costs more than an order. If a crowd's handshakes all advanced together, the first buyer would wait as long
-// as the last, and requests on open connections would wait behind all of them. So a connection waits for a turn between
-// its ClientHello and the answer to it. The package never reads a request.
+// A handshake costs more than an order. If thousands ran concurrently, the first customer would wait as long as the
+// last, and requests on open connections would be delayed by all of them. So after its ClientHello, a connection waits
+// for a turn: the permission to have the server compute its reply. The package never reads an HTTP request.
 //
-// One goroutine accepts, one frees turns, and each handshake has one. That ends before the server's begins, so the large stack that
-// cryptography needs does not stay with the connection.
+// One goroutine accepts connections, one frees turns, and each handshake runs in its own. The handshake's goroutine
+// exits instead of serving the connection, so the large stack that cryptography needs isn't kept for the connection's
+// lifetime.
 package handshakes
 
 import (
@@ -27,7 +28,8 @@ import (
 	"github.com/pires/go-proxyproto"
 )
 
-// crowdFactor lengthens Config.Timeout in a crowd, whose packets are lost and sent again more often.
+// crowdFactor multiplies Config.Timeout while there are more pending handshakes than turns. Under such load, packets
+// are lost and retransmitted more often.
 const crowdFactor = 4
 
 // isProxyHeader reports whether first, the first bytes of a connection, begin either version of the PROXY protocol.
@@ -38,18 +40,21 @@ func isProxyHeader(first []byte) bool {
 // Config configures a listener. All fields are required.
 type Config struct {
 	TLS *tls.Config
-	// Turns is how many handshakes the server computes at once, and Patience how long a connection waits for that.
+	// Turns is how many handshakes the server computes concurrently. Patience is how long a connection waits for a turn
+	// before it is closed.
 	Turns    int
 	Patience time.Duration
 	// Waiting counts the connections that wait for a turn.
 	Waiting *atomic.Int64
-	// IsBacklogged reports whether requests pile up. Then turns last longer.
+	// IsBacklogged reports whether requests are piling up. Turns are then freed later, which slows down new
+	// connections.
 	IsBacklogged func() bool
 	// Timeout is how long a client may take for its ClientHello, and again for the rest of its handshake.
 	Timeout time.Duration
-	// Note is the server's ConnState. It learns of a connection when it arrives, and as active while it waits for its turn.
+	// Note is the server's ConnState hook, which enforces the connection limits. The listener reports each connection
+	// when it arrives. It reports it as active while it waits for a turn, so that it isn't evicted as idle.
 	Note func(net.Conn, http.ConnState)
-	// NoTurn and TooSlow are called for each connection that is closed for that reason.
+	// NoTurn is called for each connection that is closed after Patience, and TooSlow for each that exceeds Timeout.
 	NoTurn, TooSlow func()
 	Logger          *slog.Logger
 }
@@ -74,19 +79,19 @@ type result struct {
 	err  error
 }
 
-// arrival is one connection during its handshake. It is in the handshake's context.
+// arrival is a connection during its handshake. It is stored in the handshake's context, so that awaitTurn can find it.
 type arrival struct {
 	conn  *tls.Conn
-	plain *turnConn // under conn
+	plain *turnConn // the connection underneath TLS
 }
 
 type arrivalKey struct{}
 
-// healthCheckConn is a connection that may be a load balancer's health check. That needs no turn: if it waited behind a crowd, the
-// balancer would drop all servers.
+// healthCheckConn is a connection that knows whether it is a load balancer's health check. A health check skips the
+// queue. If it waited behind a crowd, it would time out, and the balancer would consider all servers dead.
 type healthCheckConn interface{ IsCheck() bool }
 
-// Listen returns a listener whose connections are of type *tls.Conn, and past their handshake.
+// Listen returns a listener whose Accept returns a *tls.Conn after its handshake.
 func Listen(inner net.Listener, config Config) (_ net.Listener, err error) {
 	l := &listener{Listener: inner, config: config, secure: config.TLS.Clone(), results: make(chan result)}
 	if l.turns, err = newTurns(&l.config); err != nil {
@@ -110,7 +115,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close also ends the handshakes. None of their requests has been read.
+// Close closes the listener and aborts all pending handshakes. No request has been read from those connections.
 func (l *listener) Close() error {
 	defer l.running.Wait()
 	l.close()
@@ -122,7 +127,7 @@ func (l *listener) acceptAll() {
 	for l.open.Err() == nil {
 		plain, err := l.Listener.Accept()
 		if err != nil {
-			l.deliver(result{err: err}) // the server pauses, or closes the listener
+			l.deliver(result{err: err}) // http.Server then either retries after a pause or closes the listener
 			continue
 		}
 
@@ -134,7 +139,7 @@ func (l *listener) acceptAll() {
 	}
 }
 
-// deliver reports whether Accept has taken next.
+// deliver passes next to Accept. It returns false if the listener is closed first.
 func (l *listener) deliver(next result) bool {
 	select {
 	case l.results <- next:
@@ -144,20 +149,21 @@ func (l *listener) deliver(next result) bool {
 	}
 }
 
-// admit shakes hands, and then passes the connection to the server or closes it.
+// admit performs the handshake, and then passes the connection to the server or closes it.
 func (l *listener) admit(a *arrival) {
 	defer l.pending.Add(-1)
 	conn, err := a.conn, l.handshake(a)
-	a.plain.endTurn() // if it has failed before its answer
+	a.plain.endTurn() // in case the handshake failed before the server wrote its reply
 
-	record, isNoTLS := errors.AsType[tls.RecordHeaderError](err) // the server tells a client that speaks plain HTTP
+	// If the client doesn't speak TLS, the connection is still passed on, so that net/http can tell it to use HTTPS.
+	record, isNoTLS := errors.AsType[tls.RecordHeaderError](err)
 	if isNoTLS && isProxyHeader(record.RecordHeader[:]) {
 		l.warnings.Log(time.Hour, "a PROXY header was rejected; if it comes from your load balancer, list its address "+
 			"in --proxy-protocol", "address", conn.RemoteAddr())
 	}
 	switch {
 	case err == nil, isNoTLS:
-		_ = conn.SetDeadline(time.Time{}) // the server notices if it is closed
+		_ = conn.SetDeadline(time.Time{}) // if the connection is closed, the server notices that
 		if l.deliver(result{conn: conn}) {
 			return
 		}
@@ -171,7 +177,7 @@ func (l *listener) admit(a *arrival) {
 	l.config.Note(conn, http.StateClosed)
 }
 
-// handshake does the handshake. As in net/http, a panic ends only its connection.
+// handshake performs the TLS handshake of a. As in net/http, a panic closes only this connection.
 func (l *listener) handshake(a *arrival) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -183,8 +189,9 @@ func (l *listener) handshake(a *arrival) (err error) {
 	return a.conn.HandshakeContext(context.WithValue(l.open, arrivalKey{}, a))
 }
 
-// awaitTurn is a tls.Config.GetConfigForClient. That is called with a whole ClientHello, before any costly work. So a
-// client that sends nothing, or only a part, never has a turn.
+// awaitTurn waits for a turn. It is installed as tls.Config.GetConfigForClient, which is called after the whole
+// ClientHello has arrived and before any expensive work. A client that sends nothing, or only part of a ClientHello,
+// therefore never takes a turn.
 func (l *listener) awaitTurn(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	a := hello.Context().Value(arrivalKey{}).(*arrival)
 	l.config.Note(a.conn, http.StateActive)
@@ -196,7 +203,7 @@ func (l *listener) awaitTurn(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		}
 	}
 	l.startTimeout(a.conn)
-	l.config.Note(a.conn, http.StateNew) // if it stalls now, it can give way at the limit
+	l.config.Note(a.conn, http.StateNew) // if the client stalls from now on, it can be evicted at the connection limit
 
 	if own := l.config.TLS.GetConfigForClient; own != nil && err == nil {
 		return own(hello)
@@ -209,5 +216,5 @@ func (l *listener) startTimeout(conn net.Conn) {
 	if l.pending.Load() > int64(l.config.Turns) {
 		timeout *= crowdFactor
 	}
-	_ = conn.SetDeadline(time.Now().Add(timeout)) // the handshake notices if it is closed
+	_ = conn.SetDeadline(time.Now().Add(timeout)) // if conn is closed, the handshake notices that
 }

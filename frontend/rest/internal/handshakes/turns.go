@@ -9,20 +9,23 @@ import (
 	"time"
 )
 
-// backlogPause is how much longer turns last while requests pile up. So some connections get in whatever else goes on.
+// backlogPause delays the freeing of turns while requests are piling up. It is a fixed delay, so some new connections
+// are admitted even if the backlog never clears.
 const backlogPause = 200 * time.Millisecond
 
 var errNoTurn = errors.New("no turn for a handshake")
 
-// turns bounds the handshakes that the server computes at once.
+// turns limits the number of handshakes that the server computes concurrently.
 //
-// A turn never waits for its client, who may be far away or stall. It ends when the server has computed its answer. But
-// new buyers must not come in faster than the server gets through with those before them. So a turn that has ended
-// returns as a byte through a pipe. Go reads pipes and sockets in the order in which they became ready, so the byte
-// waits behind all that clients and nodes have sent so far.
+// A turn ends as soon as the server has computed its reply to the ClientHello. It never waits for the client, which may
+// be far away or stalled. But new customers must not be admitted faster than the server can serve the earlier ones. So
+// an ended turn isn't freed directly. Instead, end writes a byte to an OS pipe, and recycle frees the turn when it
+// reads that byte. Go handles pipes and sockets in the order in which they became ready, so this happens only after
+// everything that clients and nodes had already sent has been read.
 type turns struct {
-	config   *Config
-	taken    chan struct{} // Go wakes its senders in the order of their arrival
+	config *Config
+	taken  chan struct{} // a semaphore; Go wakes blocked senders in the order of their arrival
+	// ended and returned are the two ends of the pipe.
 	ended    io.WriteCloser
 	returned io.ReadCloser
 }
@@ -85,7 +88,7 @@ func (t *turns) free(count int) {
 
 func (t *turns) close() { _ = t.ended.Close() } // a second call fails, and does no harm
 
-// turnConn is a connection whose turn ends with the server's answer to the ClientHello.
+// turnConn is a connection that ends its turn at the server's first write, which is the reply to the ClientHello.
 type turnConn struct {
 	net.Conn
 	turns *turns // nil unless it has a turn; only the handshake sets it

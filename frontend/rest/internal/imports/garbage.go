@@ -10,29 +10,30 @@ import (
 	"dems/internal/wait"
 )
 
-// The limits of a file bound the memory that it keeps. Go would let as much garbage pile up beside that, and be slow
-// to give it back.
+// fileLimits bound the live memory of an import. But Go lets the heap grow to twice the live memory before it collects
+// garbage, and is slow to return memory to the system. The collector in this file therefore forces earlier collections.
 const (
-	// earlyCollectionBytes is how much memory the process may have before garbage is collected early.
+	// earlyCollectionBytes is the memory use of the process below which no collection is forced.
 	earlyCollectionBytes = 288 << 20
-	// garbagePercent is how much it may grow beyond what the last such collection has left.
+	// garbagePercent is how much the memory use must have grown beyond collector.left before the next collection is
+	// forced.
 	garbagePercent = 15
-	// memoryPeriod is how often the memory is looked at.
+	// memoryPeriod is how often the memory use is checked.
 	memoryPeriod = 10 * time.Millisecond
-	// busyRequests is the number of requests in progress from which the garbage is theirs. Early collections would then
-	// only take their processors.
+	// busyRequests is the number of requests in progress at which no collection is forced. Most garbage then comes from
+	// those requests, and extra collections would only take processor time from them.
 	busyRequests = 1000
 )
 
-// collector has garbage collected early while files are worked on. It changes no setting of the process.
+// collector forces garbage collections while files are being processed. It doesn't change GOGC or any other setting.
 type collector struct {
 	inProgress func() float64
 
 	mu   sync.Mutex
-	left uint64 // bytes after the last collection, or the fewest since
+	left uint64 // the lowest memory use since the last forced collection, in bytes
 }
 
-// watch looks at the memory until stop is called.
+// watch checks the memory use periodically, until stop is called.
 func (c *collector) watch() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 

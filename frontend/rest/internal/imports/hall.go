@@ -9,29 +9,30 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// HallPreview says how a file is read as the plan of a hall.
+// HallPreview describes how a file is interpreted as a seating plan.
 type HallPreview struct {
-	Plan       *HallPlan      `json:"plan,omitzero"` // nil if the file gives none with these options
+	Plan       *HallPlan      `json:"plan,omitzero"` // nil if the file yields no valid plan with these options
 	Places     uint32         `json:"places"`
 	Categories []HallCategory `json:"categories"`
 	FileReport
-	Trial string `json:"trial,omitzero"` // the hall that the advice gives
+	Trial string `json:"trial,omitzero"` // describes the plan that the options in Advice would yield
 }
 
-// HallPlan is the body that puts a plan.
+// HallPlan is a seating plan, in the form of the request body for uploading it.
 type HallPlan struct {
 	Name    string         `json:"name,omitzero"`
 	Rows    []dems.PlanRow `json:"rows"`
 	Drawing *dems.Drawing  `json:"drawing,omitzero"`
 }
 
-// HallCategory counts the places of a category.
+// HallCategory is the number of seats in one category.
 type HallCategory struct {
 	Name   string `json:"name"`
 	Places int    `json:"places"`
 }
 
-// PreviewHall makes a plan of a file. It asks the cluster only for its level, if the file has a drawing.
+// PreviewHall converts a file to a seating plan, without storing it. It contacts the cluster only if the file has a
+// drawing, to check the feature level.
 func (s *Server) PreviewHall(ctx context.Context, request Request) (preview *HallPreview, err error) {
 	var options planfile.Options
 	if err := parseOptions(request.Query, HallParameters, options.Set); err != nil {
@@ -51,7 +52,7 @@ func (s *Server) PreviewHall(ctx context.Context, request Request) (preview *Hal
 	return preview, err
 }
 
-// lacksDrawings reports whether the cluster is known to be below the level of drawings.
+// lacksDrawings reports whether the cluster's feature level is known to be too low for drawings in seating plans.
 func (s *Server) lacksDrawings(ctx context.Context) bool {
 	timely, cancel := context.WithTimeout(ctx, s.config.Deadline)
 	defer cancel()
@@ -72,7 +73,7 @@ func describeHall(texts *sheet.Texts, options planfile.Options, lacksDrawings fu
 
 	notes := reading.Notes
 	if reading.Plan.Drawing != nil && lacksDrawings() {
-		notes = append([]string{reading.DropDrawing()}, notes...) // a report has only the first notes
+		notes = append([]string{reading.DropDrawing()}, notes...) // put it first, because the report truncates the notes
 	}
 	if !reading.Blocked() {
 		notes = append(planfile.Review(reading.Layout), notes...)

@@ -10,32 +10,36 @@ const (
 	// MaxFileBytes is the size of the largest file.
 	MaxFileBytes = 8 << 20
 
-	// UploadTimeout is how long a file may take to arrive, and StallTimeout how long nothing of it may.
+	// UploadTimeout is how long a whole file may take to arrive, and StallTimeout is the longest pause within an
+	// upload.
 	UploadTimeout, StallTimeout = 30 * time.Second, 5 * time.Second
-	// planTimeout is how long a file may take to be read and compared, and sendTimeout how long its changes may take.
+	// planTimeout limits the time for reading a file and comparing it with the cluster, and sendTimeout the time for
+	// sending its changes.
 	planTimeout, sendTimeout = 30 * time.Second, 30 * time.Second
 
-	// maxMappings is how many columns a request may give a meaning. Each is looked for in every heading.
+	// maxMappings is how often each repeatable option, such as a column mapping, may appear in a request. Each mapping
+	// is compared with every column heading.
 	maxMappings = 100
-	// maxEvents bounds the cluster's events that are kept for a comparison, and maxEventsOfDay those that each row
-	// is compared with.
+	// maxEvents limits how many of the cluster's events are kept in memory for the comparison. maxEventsOfDay limits
+	// the events on one day, with all of which a row may have to be compared.
 	maxEvents, maxEventsOfDay = 50_000, 2_000
-	// maxKeptBytes bounds the texts of those events, and the seats that are compared. It is twice the text of a file.
+	// maxKeptBytes limits the memory for the texts of those events, and for the seats that are compared. It is twice
+	// fileLimits.TextBytes.
 	maxKeptBytes = 32 << 20
-	// commandsAtOnce is how many commands are handed to the cluster together. It is the size of a batch.
+	// commandsAtOnce is how many commands are passed to the cluster together. It is the size of a batch.
 	commandsAtOnce = 512
 )
 
-// These bound a report.
+// These limit the size of a report.
 const (
-	maxListed     = 100 // changes that update an event, and other changes
-	maxExamples   = 10  // rows of one cause
+	maxListed     = 100 // listed changes; updates and other changes are counted separately
+	maxExamples   = 10  // example rows for each kind of problem
 	maxNotes      = 50
-	maxCharacters = 200 // of a value
+	maxCharacters = 200 // the length of a value
 	maxSentence   = 1000
 )
 
-// fileLimits keep the imports that run at once within 512 MiB.
+// fileLimits are chosen so that all concurrent imports together need at most 512 MiB.
 var fileLimits = sheet.Limits{
 	InMemory:  true,
 	FileBytes: MaxFileBytes, Rows: 50_000, RowBytes: 64 << 10, Columns: 256, Cells: 2_000_000, TextBytes: 16 << 20,

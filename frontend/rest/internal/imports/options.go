@@ -11,7 +11,7 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// The parameters of a query, beside the flags of demsctl import.
+// These query parameters exist in addition to those that correspond to flags of demsctl import.
 const (
 	nameParameter  = "name"
 	sheetParameter = "sheet"
@@ -19,18 +19,18 @@ const (
 )
 
 var (
-	// PreviewParameters are those of a preview's query, and ImportParameters those of an import's.
+	// PreviewParameters are the query parameters of a preview, and ImportParameters are those of an import.
 	PreviewParameters = slices.Concat(importer.Flags, []string{sheetParameter, nameParameter})
 	ImportParameters  = slices.Concat(PreviewParameters, []string{planParameter})
-	// HallParameters are those of the query that reads the plan of a hall.
+	// HallParameters are the query parameters for previewing a seating plan.
 	HallParameters = slices.Concat(planfile.Flags, []string{sheetParameter, nameParameter})
-	// Repeatable are those of them that may be sent several times.
+	// Repeatable lists the parameters that may be sent several times.
 	Repeatable = sheet.Repeatable
 
 	switches = []string{sheet.FlagAddTypes, sheet.FlagShorten, sheet.FlagTwoYears, importer.FlagSkipInvalid, importer.FlagOverLimit}
 )
 
-// parseOptions passes on those of some parameters that a query sets.
+// parseOptions validates the values that query has for parameters, and calls set for each that corresponds to a flag.
 func parseOptions(query url.Values, parameters []string, set func(sheet.Flag) error) error {
 	for _, name := range Repeatable {
 		if len(query[name]) > maxMappings {

@@ -12,23 +12,24 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// Preview says how a file is read, and what its import would do.
+// Preview describes how a file is interpreted, and what importing it would do.
 type Preview struct {
-	// Plan confirms the import. It is empty if the file cannot be imported with these options.
+	// Plan is the token that the client sends back to confirm the import. It is empty if the file can't be imported
+	// with these options.
 	Plan string `json:"plan,omitzero"`
 	FileReport
-	Trial *importer.Trial `json:"trial,omitzero"` // of the advice
+	Trial *importer.Trial `json:"trial,omitzero"` // the result of a dry run with the options in Advice
 
 	Summary
 	Changes   []Change  `json:"changes"`
-	FirstDate dems.Date `json:"firstDate,omitzero"` // of the events that rows would change
+	FirstDate dems.Date `json:"firstDate,omitzero"` // the date range of the events that would change
 	LastDate  dems.Date `json:"lastDate,omitzero"`
-	Over      int       `json:"over,omitzero"` // events with own IDs that it would put into the past
+	Over      int       `json:"over,omitzero"` // how many events with custom IDs would get a date in the past
 
 	Unfinished bool `json:"unfinished,omitzero"` // see importer.Plan.IsUnfinished
 }
 
-// FileReport says how a file is read.
+// FileReport describes how a file is interpreted. Advice lists options that would resolve its problems.
 type FileReport struct {
 	Format sheet.Format  `json:"format"`
 	Rows   int           `json:"rows"`
@@ -41,17 +42,17 @@ type FileReport struct {
 	Advice         []sheet.Flag    `json:"advice"`
 }
 
-// Summary is what became of the rows, or would.
+// Summary counts the outcomes of the rows: the actual ones for an import, and the expected ones for a preview.
 type Summary struct {
 	Counts     importer.Counts  `json:"counts"`
 	AddedTypes []dems.NamedType `json:"addedTypes"`
 	Refusals   []*Refusals      `json:"refusals"`
 }
 
-// Problems are the problems of one cause.
+// Problems is a group of problems that have the same cause.
 type Problems struct {
 	Count    int             `json:"count"`
-	Option   string          `json:"option,omitzero"` // that would settle them
+	Option   string          `json:"option,omitzero"` // an option that would resolve them
 	Examples []sheet.Problem `json:"examples"`
 }
 
@@ -62,7 +63,7 @@ type Refusals struct {
 	Examples []Refusal `json:"examples"`
 }
 
-// Row names a row and its command.
+// Row identifies a row of the file, and summarises its command.
 type Row struct {
 	sheet.Place
 	Op       dems.Op      `json:"op"`
@@ -71,7 +72,7 @@ type Row struct {
 	Customer dems.UserID  `json:"customerID,omitzero"`
 	dems.Party
 
-	// Of the event afterwards, as far as it is known.
+	// These describe the event as it would be after the import, as far as that is known.
 	Title     string         `json:"title,omitzero"`
 	Date      dems.Date      `json:"date,omitzero"`
 	StartTime dems.TimeOfDay `json:"startTime,omitzero"`
@@ -109,12 +110,13 @@ func newRow(step *importer.Step) Row {
 	return row
 }
 
-// recorder keeps the first rows of each kind, and a digest of all. It implements importer.Listener.
+// recorder collects the data for a report: the first few rejected and planned rows, and a digest of all planned rows.
+// It implements importer.Listener.
 type recorder struct {
 	refusals    []*Refusals
 	changes     []Change
-	listed      map[bool]int // changes, by whether they update
-	planned     int          // rows
+	listed      map[bool]int // the number of entries in changes: updates (true) and others (false)
+	planned     int          // the number of rows that would be sent
 	first, last dems.Date
 	digest      hash.Hash
 }
@@ -147,13 +149,13 @@ func (r *recorder) Planned(step importer.Step) error {
 	r.planned++
 	r.noteDate(row.Date)
 
-	// The file is known to be the same. These are the things that the cluster has a say in.
+	// token.input already covers the file, so hash only the values that also depend on the cluster's state.
 	fmt.Fprintf(r.digest, "%d %s %s %q\n", step.Index, step.Expected, step.Command.Event, changes)
 	for _, item := range step.Command.OrderItems() {
 		fmt.Fprintf(r.digest, "%s %d %q%s%s\n", item.Event, item.Seats, item.Category, item.Places, string(item.TicketTypes))
 	}
 	fmt.Fprint(r.digest, step.Command.Places)
-	if revision := step.Command.If.Revision; revision != 0 { // a second attempt must send the same under the same key
+	if revision := step.Command.If.Revision; revision != 0 { // a retry must send the same command with the same key
 		fmt.Fprintf(r.digest, " if %d\n", revision)
 	}
 
@@ -195,7 +197,7 @@ func (r *recorder) summary(tally *importer.Tally) Summary {
 	return Summary{Counts: tally.Counts, AddedTypes: tally.Types, Refusals: r.refusals}
 }
 
-// describeFile returns a preview without what the steps would do.
+// describeFile returns a preview with only the fields that don't depend on a dry run of the plan's steps.
 func describeFile(file *sheet.File, plan *importer.Plan) *Preview {
 	notes := slices.Concat(file.Notes, plan.Notes())
 	preview := &Preview{FileReport: reportOn(file.Sheets, notes, &plan.Problems), Summary: Summary{Counts: plan.Skipped()}}
@@ -205,7 +207,7 @@ func describeFile(file *sheet.File, plan *importer.Plan) *Preview {
 	return preview
 }
 
-// reportOn returns a report with the parts whose size has to be bounded.
+// reportOn returns a FileReport with the sheet names, notes and problems, truncated to the limits for reports.
 func reportOn(sheets, notes []string, all *importer.Problems) FileReport {
 	report := FileReport{HeaderProblems: examples(all.Headers)}
 	for _, name := range sheets {

@@ -31,14 +31,15 @@ type Config struct {
 	Cluster Cluster
 	Adviser batch.Adviser
 	Names   api.Names
-	// Describe returns the cluster's present cities, types and zones, and its level.
+	// Describe returns the cluster's current cities, types and time zones, and its feature level.
 	Describe func(ctx context.Context) (dems.Catalogue, uint8, error)
 	Deadline time.Duration    // of each call to the cluster
 	Running  context.Context  // ends when the server begins to shut down
 	Now      func() time.Time // stamps commands
-	// Requests counts those that have come. While it grows, the work on a file leaves most of the processor to them.
+	// Requests returns how many requests the front end has received. While that number is increasing, processing a file
+	// pauses regularly, to leave most of the processor time to other requests.
 	Requests func() uint64
-	// InProgress counts those that are being served.
+	// InProgress returns the number of requests in progress.
 	InProgress func() float64
 }
 
@@ -58,7 +59,7 @@ type Server struct {
 	garbage collector
 }
 
-// NewServer returns a server without uploads.
+// NewServer returns a Server.
 func NewServer(config Config) *Server {
 	return &Server{config: config, garbage: collector{inProgress: config.InProgress}}
 }
@@ -72,7 +73,8 @@ func (s *Server) Preview(ctx context.Context, request Request) (preview *Preview
 	return preview, err
 }
 
-// Import does what a preview has shown. If it would do anything else, the error is PreconditionFailed.
+// Import makes the changes that a preview has shown. If it would make any other changes, it fails with
+// PreconditionFailed.
 func (s *Server) Import(ctx context.Context, request Request) (summary *Summary, err error) {
 	shown, err := parseToken(request.Query.Get(planParameter))
 	if err != nil {
@@ -102,8 +104,8 @@ type job struct {
 	plan    *importer.Plan
 }
 
-// withPlan waits for the file's turn, compares it, and calls use. The context of that call ends with the time for
-// planning.
+// withPlan reads the file and compares it with the cluster, within the limits of inTurn, and then calls use with the
+// result. The context passed to use expires with planTimeout.
 func (s *Server) withPlan(ctx context.Context, request *Request, use func(context.Context, *job) error) error {
 	var options importer.Options
 	if err := parseOptions(request.Query, PreviewParameters, options.Set); err != nil {
@@ -126,7 +128,8 @@ func (s *Server) withPlan(ctx context.Context, request *Request, use func(contex
 	})
 }
 
-// inTurn waits for the file's turn, and has work done within the limits and the time of an upload.
+// inTurn waits until admission.Imports admits request, and then calls work with the limits for files and a context that
+// expires after planTimeout. It converts the error for the client.
 func (s *Server) inTurn(ctx context.Context, request *Request, work func(context.Context, sheet.Limits) error) error {
 	return request.Pass.During(ctx, admission.Imports, func() error {
 		defer s.garbage.watch()()
@@ -141,7 +144,7 @@ func (s *Server) inTurn(ctx context.Context, request *Request, work func(context
 	})
 }
 
-// prepare makes the plan.
+// prepare compares the file with the cluster, and sets j.plan.
 func (j *job) prepare(ctx context.Context, options importer.Options) (err error) {
 	if err := options.CheckFormat(j.file.Format); err != nil {
 		return fileError{err}
@@ -164,7 +167,7 @@ func (j *job) prepare(ctx context.Context, options importer.Options) (err error)
 
 	options.User, options.CityNamed, options.Today = j.session.user, sheet.CityFinder(options.Catalogue.Cities), config.Now()
 	options.MaxEvents, options.MaxEventsOfDay, options.MaxKeptBytes = maxEvents, maxEventsOfDay, maxKeptBytes
-	options.DryRun = true // an import, too, sends no row that its preview has shown as refused
+	options.DryRun = true // also for an import, so that it skips the rows that its preview showed as rejected
 	j.session.checker = &batch.Checker{By: options.User, Known: options.Catalogue, Names: config.Names}
 
 	j.plan, err = importer.Prepare(ctx, j.file, options, j.session)
@@ -196,7 +199,8 @@ func (j *job) preview(ctx context.Context) (*Preview, error) {
 	return preview, nil
 }
 
-// check refuses a plan that would send anything but what was shown. One that would send nothing is harmless.
+// check returns an error unless j.plan would send exactly the changes of the preview that issued shown. It also accepts
+// a plan that would send nothing, as after an earlier attempt that succeeded.
 func (j *job) check(shown token) error {
 	changed := dems.Errorf(dems.PreconditionFailed, "The cluster's data has changed since the preview, possibly because of an "+
 		"earlier attempt at this import. This request changed nothing. Request a new preview to see what is left to import.")
@@ -220,7 +224,8 @@ func (j *job) check(shown token) error {
 	return nil
 }
 
-// send does the steps. It goes on if the client has gone, so that a lost connection leaves no half of an import.
+// send sends the plan's changes to the cluster. It continues even if the client disconnects, so that a lost connection
+// doesn't leave the import half done.
 func (j *job) send(ctx context.Context, shown token) (*Summary, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sendTimeout)
 	defer cancel()
@@ -242,15 +247,16 @@ func (j *job) send(ctx context.Context, shown token) (*Summary, error) {
 
 var errPlanTime = sheet.Beyond("the file takes too long to read and compare: the limit is %v; split it", planTimeout)
 
-// fileError is about the file or its options, and is for the client to read.
+// fileError marks an error in the file or its options. Its text is shown to the client.
 type fileError struct{ error }
 
 func (e fileError) Unwrap() error { return e.error }
 
-// sendError is from sending, which the time for planning has no bearing on.
+// sendError marks an error from job.send, which is already in its final form. Sending isn't subject to planTimeout, so
+// explain must not report that timeout instead.
 type sendError struct{ error }
 
-// explain returns the error for the client. Without a sendError, nothing was changed.
+// explain converts err to the error for the client. Unless err is a sendError, nothing has been changed.
 func explain(ctx context.Context, err error) error {
 	if sending, ok := err.(sendError); ok {
 		return sending.error
@@ -271,7 +277,7 @@ func explain(ctx context.Context, err error) error {
 	return err
 }
 
-// sentence returns the text of an error with a capital and a full stop.
+// sentence returns the text of err, capitalised and ending in a full stop.
 func sentence(err error) string {
 	text := sheet.Cut(err.Error(), maxSentence)
 	first, size := utf8.DecodeRuneInString(text)

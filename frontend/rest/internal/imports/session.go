@@ -14,7 +14,8 @@ import (
 	"dems/internal/importing/importer"
 )
 
-// session is the cluster as one manager may use it. It implements importer.Cluster and importer.Sender.
+// session gives the importer access to the cluster, with the permissions of one manager. It implements importer.Cluster
+// and importer.Sender.
 type session struct {
 	ration  api.Ration
 	config  *Config
@@ -67,13 +68,14 @@ func (s *session) Send(ctx context.Context, commands iter.Seq[dems.Command]) ite
 	}
 }
 
-// execute answers commands in their order, like the lines of a batch. An error is the last item.
+// execute validates and executes commands in order, like the lines of a batch stream, and yields an answer for each. A
+// rejection is an ordinary answer. Any other error is the last item.
 func (s *session) execute(ctx context.Context, commands iter.Seq[dems.Command]) iter.Seq2[answer, error] {
 	return func(yield func(answer, error) bool) {
 		var waiting []dems.Command
 		flush := func() bool {
 			goesOn := s.executeAll(ctx, waiting, yield)
-			waiting = nil // after an error, the cluster may still hold them
+			waiting = nil // don't reuse the slice: after an error, the cluster may still be using it
 			return goesOn
 		}
 
@@ -86,7 +88,9 @@ func (s *session) execute(ctx context.Context, commands iter.Seq[dems.Command]) 
 				continue
 			}
 
-			// The next command may need a new type, and a plan or the result of a removal may be large.
+			// Don't wait for more commands after addType, because checking the next one may need the new type. Don't
+			// wait after a seating plan or an event's removal either, because the plan or the removal's result may be
+			// large.
 			waiting = append(waiting, checked)
 			isDue := len(waiting) == commandsAtOnce || checked.Op == dems.AddType || checked.Op == dems.PutPlan || checked.Op == dems.RemoveEvent
 			if isDue && !flush() {
@@ -97,7 +101,8 @@ func (s *session) execute(ctx context.Context, commands iter.Seq[dems.Command]) 
 	}
 }
 
-// executeAll has checked commands executed. It reports whether more may follow.
+// executeAll executes commands, which have been validated, and yields their answers. It reports whether the import may
+// continue.
 func (s *session) executeAll(ctx context.Context, commands []dems.Command, yield func(answer, error) bool) bool {
 	for len(commands) > 0 {
 		results, err := s.executeSome(ctx, commands)
@@ -122,13 +127,14 @@ func (s *session) executeAll(ctx context.Context, commands []dems.Command, yield
 	return true
 }
 
-// executeSome returns the results of the first commands, and perhaps the error of the next one.
+// executeSome executes a prefix of commands, and returns its results. An error belongs to the command after that
+// prefix.
 func (s *session) executeSome(ctx context.Context, commands []dems.Command) ([]dems.Result, error) {
 	if err := cmp.Or(ctx.Err(), s.verify(ctx)); err != nil {
 		return nil, err
 	}
 
-	// A call that has begun is completed, so that its commands get a definite answer.
+	// Once the call has begun, let it complete even if ctx is cancelled, so that its commands get a definite answer.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.config.Deadline)
 	defer cancel()
 
@@ -147,7 +153,8 @@ func (s *session) executeSome(ctx context.Context, commands []dems.Command) ([]d
 	return replies.Results, err
 }
 
-// yieldError passes on the error of a command, as an answer if it is a refusal. It reports whether more may follow.
+// yieldError yields err, the error of one command: as an answer if it is a rejection, and otherwise as an error. It
+// reports whether the import may continue.
 func (s *session) yieldError(err error, yield func(answer, error) bool) bool {
 	refusal, isCoded := errors.AsType[*dems.Error](err)
 	if !isCoded || !batch.IsRefusal(err) {

@@ -51,7 +51,9 @@ func (s *session) export(ctx context.Context, query importer.Query, each func(de
 	return err
 }
 
-// lastChangeIn returns the index of a change that pages of city have to show. It is 0 unless the city is the manager's.
+// lastChangeIn returns the log index that pages of city must have reached, so that they include every acknowledged
+// write. That is the index of the newest change in the feed. The importer needs this guarantee only for the manager's
+// own city, so the result is 0 for any other.
 func (s *session) lastChangeIn(ctx context.Context, city dems.City) (uint64, error) {
 	if city != s.user.City {
 		return 0, nil
@@ -63,7 +65,8 @@ func (s *session) lastChangeIn(ctx context.Context, city dems.City) (uint64, err
 	return page.End.Index, err
 }
 
-// browse passes on the events of all pages. Each page has the change at the index since.
+// browse calls each for every event that matches wanted, page by page. It waits for pages that include the change at
+// the log index since.
 func (s *session) browse(ctx context.Context, wanted dems.Browse, since uint64, each func(dems.ExportLine) error) error {
 	wanted.Limit = dems.MaxPage
 	for {
@@ -89,7 +92,8 @@ func (s *session) browse(ctx context.Context, wanted dems.Browse, since uint64, 
 	}
 }
 
-// readEvent passes on an event if it exists. With bookings it passes on those, too, and then the holds if they are wanted.
+// readEvent calls each for the event with key, if it exists. If bookings is set, it also calls each for the event's
+// booked seats and, if holds is set too, for its held seats.
 func (s *session) readEvent(ctx context.Context, key dems.EventKey, bookings, holds bool,
 	each func(dems.ExportLine) error) error {
 	found, err := s.read(ctx, dems.Command{Op: dems.GetEvent, Event: key})
@@ -130,7 +134,7 @@ func (s *session) browseOnce(ctx context.Context, wanted dems.Browse) (dems.Resu
 	return reply.Result, err
 }
 
-// readLists is export at level 1, which has no export.
+// readLists replaces export at feature level 1, which has no export. It lists the events of each built-in type instead.
 func (s *session) readLists(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
 	for _, eventType := range dems.EventTypes {
 		list, err := s.read(ctx, dems.Command{Op: dems.ListEventAvailability, Event: dems.EventKey{Type: eventType}})
@@ -152,12 +156,12 @@ func (s *session) readLists(ctx context.Context, query importer.Query, each func
 	return nil
 }
 
-// readSeats passes on a line for each booked or for each held seat of an event.
+// readSeats calls each for every booked seat of event, or for every held seat if kind is ExportHold.
 func (s *session) readSeats(ctx context.Context, event dems.EventKey, kind dems.ExportKind,
 	each func(dems.ExportLine) error) error {
 	command := dems.Command{Op: dems.ListBookings, Event: event, Limit: dems.MaxPage, OnlyHeld: kind == dems.ExportHold}
 	for {
-		page, err := s.read(ctx, command) // of an event that was removed meanwhile, it is empty
+		page, err := s.read(ctx, command) // the page is empty if the event has just been removed
 		if err != nil {
 			return err
 		}
@@ -213,10 +217,10 @@ func (s *session) Ask(ctx context.Context, questions []dems.Command, found func(
 	return nil
 }
 
-// exportReader passes on the events, bookings and holds of the export that is written to it.
+// exportReader is a writer that parses an export, and calls each for every event, booking and hold in it.
 type exportReader struct {
 	each func(dems.ExportLine) error
-	rest []byte // of a line that is not complete
+	rest []byte // the start of a line whose end hasn't arrived yet
 }
 
 func (r *exportReader) Write(data []byte) (int, error) {
@@ -234,7 +238,8 @@ func (r *exportReader) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
-// lineParty lies deeper in a line than the details, which so get the member ticketTypes that both have.
+// lineParty embeds dems.Party one level deeper than dems.Details. Both have the JSON field ticketTypes, and at the same
+// depth they would conflict. This way, Details receives the field, and pass moves it to the Party if necessary.
 type lineParty struct{ dems.Party }
 
 func (r *exportReader) pass(text []byte) error {

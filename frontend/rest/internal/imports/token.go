@@ -16,10 +16,10 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// token is the plan of a preview. Any front end can check with it that an import matches the preview.
-// It grants nothing, so it needs no signature.
+// token is the value of "plan" in a preview, which the client sends back to confirm the import. With it, any front end
+// can check that the import matches the preview. It grants no permissions, so it needs no signature.
 type token struct {
-	nonce string // begins the idempotency keys, so that one preview has its effect once
+	nonce string // part of every idempotency key, so that each preview takes effect at most once
 	input string // digest of the user, the options and the file
 	steps string // digest of what would be sent
 }
@@ -40,12 +40,14 @@ func parseToken(text string) (token, error) {
 
 func newNonce() string { return rand.Text()[:26] }
 
-// laterParameters count in a digest only if they are given, so that front ends without them agree on a plan.
+// laterParameters were added after the first release of imports. They are included in the digest only if they are
+// present, so that older front ends compute the same digest for a request that doesn't use them.
 var laterParameters = []string{
 	sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest, sheet.FlagZones, sheet.FlagTwoYears, importer.FlagOverLimit,
 }
 
-// inputDigest leaves out the plan, which the preview's own query lacks.
+// inputDigest returns the digest of user, the options in query, and file. It excludes the parameter plan, which only
+// the import has, so that a preview and its import get the same digest.
 func inputDigest(user dems.UserID, query url.Values, file []byte) string {
 	digest := sha256.New()
 	fmt.Fprintln(digest, user)

@@ -13,8 +13,8 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// CheckHead refuses a request whose head shows that its body cannot be imported. Any other media type will do,
-// because the content decides the format.
+// CheckHead returns an error if the headers of request show that its body can't be imported. It accepts any media type
+// except multipart, because the file format is detected from the content.
 func CheckHead(request *http.Request) error {
 	mediaType, _, _ := mime.ParseMediaType(request.Header.Get("Content-Type"))
 
@@ -32,10 +32,10 @@ func errFileSize() error {
 	return dems.Errorf(dems.PayloadTooLarge, "The file is too large: the limit is %d MiB. %s", MaxFileBytes>>20, demsctlAdvice)
 }
 
-// demsctlAdvice ends each refusal at a limit.
+// demsctlAdvice ends the message of every error about an exceeded limit.
 const demsctlAdvice = "The commands demsctl import and demsctl plan put accept much larger files."
 
-// ReadFile reads the body of a request. It gives up on a client that is slow.
+// ReadFile reads the body of request. It fails if the client exceeds UploadTimeout or StallTimeout.
 func ReadFile(request *http.Request, connection *http.ResponseController) ([]byte, error) {
 	body := &timedBody{source: request.Body, connection: connection, end: time.Now().Add(UploadTimeout)}
 	file, err := io.ReadAll(io.LimitReader(body, MaxFileBytes+1))
@@ -50,11 +50,11 @@ func ReadFile(request *http.Request, connection *http.ResponseController) ([]byt
 		return nil, api.Malformed("The file ended early, or its length does not match the Content-Length header. Send it again.")
 	}
 
-	_ = connection.SetReadDeadline(time.Time{}) // net/http would take the client for gone
+	_ = connection.SetReadDeadline(time.Time{}) // if the deadline expired later, net/http would cancel the request
 	return file, nil
 }
 
-// timedBody gives each read StallTimeout, until its end.
+// timedBody is a request body on which each read times out after StallTimeout, or at the time end if that is earlier.
 type timedBody struct {
 	source     io.Reader
 	connection *http.ResponseController

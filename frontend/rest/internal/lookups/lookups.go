@@ -1,7 +1,8 @@
-// Package lookups reads what explains a refusal, at a bounded cost.
+// Package lookups caches and rate-limits the extra reads that the front end makes to explain a rejection, for example
+// to quote the limit that a request has exceeded.
 //
-// While refusals are few, each gets a read of its own, which shows the cluster as of that refusal or later. In a rush
-// they share a read of the last second. The package starts no goroutine but those of its timers.
+// While rejections are rare, each gets its own read, which shows the cluster as of that rejection or later. During a
+// rush, they share the result of a read from the last second. The package starts timers, but no other goroutines.
 package lookups
 
 import (
@@ -15,32 +16,38 @@ const (
 	timeout = 500 * time.Millisecond
 	// maxAge is how long the value of a read is kept.
 	maxAge = time.Second
-	// costRatio gives all reads together a tenth of the time, so slow ones do not hold up a batch stream.
+	// costRatio limits all reads together to a tenth of the time: each read advances Lookups.paidUntil by costRatio
+	// times its duration. Slow reads therefore can't hold up a batch stream that has many rejections.
 	costRatio = 10
-	// leastCost is what a read counts as, however fast it is. With costRatio, that allows 20 reads a second.
+	// leastCost is the minimum duration that a read is charged. With costRatio, it allows 20 reads a second.
 	leastCost = 5 * time.Millisecond
-	// credit is how far reads may get ahead of their share: by 200 fast ones, or by two that time out.
+	// credit is how far Lookups.paidUntil may be in the future before no new reads are started. It allows a burst of
+	// 200 fast reads, or two that time out.
 	credit = 10 * time.Second
 )
 
-// Lookups has the latest reads of a front end. The zero value is ready for use.
+// Lookups caches the latest reads of a front end. The zero value is ready to use.
 type Lookups struct {
 	mu        sync.Mutex
-	newest    map[any]*lookup // by key; it may be under way, or have failed
-	known     map[any]*lookup // by key: the last that succeeded
-	paidUntil time.Time       // when the reads so far are within their share
+	newest    map[any]*lookup // the last read started for each key, which may be in progress or have failed
+	known     map[any]*lookup // the last successful read for each key
+	paidUntil time.Time       // when the cost of all reads so far will have been paid off; see costRatio
 }
 
 // lookup is one read.
 type lookup struct {
-	sequence uint64 // of the refusal after which it began
+	sequence uint64 // the log index of the rejection that started the read
 
 	ready chan struct{} // closed when value is set
 	value any           // nil if the read has failed
 }
 
-// Get returns the value for a key, and reports whether there is one. sequence is the log index of the refusal. The key
-// must be comparable, and decide both T and what read asks for. Callers share the value, and must not change it.
+// Get returns the value for key, either from the cache or by calling read, and reports whether it has one. sequence is
+// the log index of the rejection that is being explained. A value that was read for an earlier rejection is used only
+// if the budget for reads is exhausted.
+//
+// key must be comparable, and calls with equal keys must have the same T and an equivalent read. Callers share the
+// value, and must not modify it.
 func Get[T any](
 	ctx context.Context, l *Lookups, key any, sequence uint64, read func(context.Context) (T, error),
 ) (value T, found bool) {
@@ -60,7 +67,8 @@ func Get[T any](
 	return value, found
 }
 
-// choose returns the lookup for a refusal or nil, and whether the caller has to fill it.
+// choose returns the lookup to use for key and sequence. If isNew is true, the caller must fill it. It returns nil if
+// the budget is exhausted and there is no lookup to share.
 func (l *Lookups) choose(key any, sequence uint64) (chosen *lookup, isNew bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -85,7 +93,8 @@ func (l *Lookups) choose(key any, sequence uint64) (chosen *lookup, isNew bool) 
 	return l.newest[key], true
 }
 
-// fill does the read of a lookup. Others may wait for it, so it does not end with the request.
+// fill calls read, and stores the result in own. Other requests may be waiting for it, so it ignores the cancellation
+// of ctx.
 func (l *Lookups) fill(ctx context.Context, key any, own *lookup, read func(context.Context) (any, error)) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
@@ -96,13 +105,13 @@ func (l *Lookups) fill(ctx context.Context, key any, own *lookup, read func(cont
 	}
 }
 
-// finish charges a read for its time, and makes it ready.
+// finish charges the part of the read's duration that choose hasn't charged in advance, and wakes the waiting requests.
 func (l *Lookups) finish(key any, own *lookup, began time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
 	l.paidUntil = l.paidUntil.Add(costRatio * max(time.Since(began)-leastCost, 0))
-	if latest := time.Now().Add(2 * credit); l.paidUntil.After(latest) { // many reads may have timed out at once
+	if latest := time.Now().Add(2 * credit); l.paidUntil.After(latest) { // cap the debt, in case many concurrent reads have timed out
 		l.paidUntil = latest
 	}
 
@@ -113,7 +122,7 @@ func (l *Lookups) finish(key any, own *lookup, began time.Time) {
 	time.AfterFunc(maxAge, func() { l.forget(key, own) })
 }
 
-// forget drops a lookup, unless another has replaced it.
+// forget removes old from the cache, unless a newer lookup has replaced it.
 func (l *Lookups) forget(key any, old *lookup) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

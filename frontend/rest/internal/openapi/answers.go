@@ -10,14 +10,15 @@ import (
 	"dems"
 )
 
-// The schema of an answer in the source begins with one of these members, whose value is a key of answers. Its
-// properties then say only what Go does not know, such as descriptions.
+// In the source, the schema of a response can begin with one of these fields, whose value is a key of answers. The
+// schema is then derived from that Go type, and its "properties" only add what Go doesn't know, such as descriptions.
 const (
-	allOfType  = "$all"  // it has every member of the type; those that JSON never omits are required by default
-	someOfType = "$some" // it has the members that it requires or describes
+	allOfType  = "$all"  // include every field; by default, those without omitzero or another option are required
+	someOfType = "$some" // include only the fields that are listed in "required" or "properties"
 )
 
-// answers has the Go types of answers, under the name of the schema to which a member of that type refers.
+// answers maps schema names to the Go types that occur in responses. A struct field of one of these types becomes a
+// reference to that schema.
 var answers = map[string]any{
 	"Result": dems.ResultBody{}, "Problem": dems.Problem{}, "Event": dems.EventBody{}, "Booking": dems.BookingBody{},
 	"Affected": dems.AffectedBody{}, "Hold": dems.HoldBody{}, "Wait": dems.WaitBody{}, "Effect": dems.EffectBody{},
@@ -29,7 +30,8 @@ var answers = map[string]any{
 	"City": dems.City{}, "UserID": dems.UserID{}, "EventID": dems.EventID{}, "EventType": dems.EventType(0),
 }
 
-// completeAnswer adds to a schema what follows from the Go type that it names. It leaves other schemas as they are.
+// completeAnswer derives the rest of written, a schema that begins with allOfType or someOfType, from its Go type. It
+// returns any other schema unchanged.
 func (g *generator) completeAnswer(written object) object {
 	if len(written) == 0 || !slices.Contains([]string{allOfType, someOfType}, written[0].name) {
 		return written
@@ -46,7 +48,7 @@ func (g *generator) completeAnswer(written object) object {
 	for _, f := range reflect.VisibleFields(reflect.TypeOf(answers[typeName])) {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		isWanted := written[0].name == allOfType || described.get(name) != nil || slices.Contains(required, any(name))
-		if !isWanted || name == "" || name == "typeName" { // the API has an own type in eventType
+		if !isWanted || name == "" || name == "typeName" { // the API shows a custom type in eventType instead
 			continue
 		}
 
@@ -68,7 +70,7 @@ func (g *generator) completeAnswer(written object) object {
 	return object{{"type", "object"}}.merge(written[1:]).with("properties", properties).with("required", required)
 }
 
-// schemaOf returns the schema of a member, given its type and the two parts of its tag.
+// schemaOf returns the schema of a struct field of type t. name and options are the two parts of its json tag.
 func schemaOf(t reflect.Type, name, options string) object {
 	if name == dems.ParamCustomerID.String() {
 		return reference("schemas", "CustomerID")

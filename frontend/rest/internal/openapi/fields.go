@@ -7,16 +7,18 @@ import (
 	"dems/internal/field"
 )
 
-// quotas is the schema of an event's categories, but for its type.
+// quotas is the schema of an event's seat categories. Like the other partial schemas in this file, it lacks the "type"
+// keyword, which callers add because it may have to allow null.
 var quotas = object{
 	{"maxProperties", dems.MaxCategories},
 	{"additionalProperties", object{{"type", "integer"}, {"minimum", 0}, {"maximum", dems.MaxCapacity}}},
 }
 
-// placeItems is the schema of a list of places, but for its type.
+// placeItems is the partial schema of a list of seat numbers.
 var placeItems = object{{"items", object{{"type", "string"}}}}
 
-// listedTypes is the schema of an event's ticket types, and seatTypes that of some seats', but for their type.
+// listedTypes is the partial schema of the ticket types that an event offers. seatTypes is that of a list with one
+// ticket type, or null, for each seat.
 var (
 	listedTypes = object{
 		{"items", object{{"type", "string"}, {"minLength", 1}, {"maxLength", dems.MaxTicketTypeCharacters}}},
@@ -25,7 +27,7 @@ var (
 	seatTypes = object{{"items", object{{"type", []any{"string", "null"}}}}}
 )
 
-// requestField returns the schema of an event's field in a request, but for its type.
+// requestField returns the schema of the event field f in a request, without the "type" keyword.
 func requestField(f *field.Field) object {
 	var schema object
 	description := helpOf(f)
@@ -58,11 +60,12 @@ func requestField(f *field.Field) object {
 	return schema.with("description", description)
 }
 
-// changedField is the schema of every field in a change, but for its type.
+// changedField is the partial schema of any event field in the change feed.
 var changedField = object{{"description", "Present if an addEvent request set this field. " +
 	"A null value means that the field was cleared."}}
 
-// answerField returns the schema of a field in an answer, which leaves out a zero value.
+// answerField returns the schema of the event field f in a response. Responses omit zero values, so a number is at
+// least 1.
 func answerField(f *field.Field) object {
 	switch f.Kind {
 	case field.TimeOfDay:
@@ -85,7 +88,8 @@ func answerField(f *field.Field) object {
 	return object{{"type", "string"}}
 }
 
-// fields returns the properties of an event in an answer. The note is added to the descriptions of long texts.
+// fields returns the properties for an event's fields in a response. note is appended to the descriptions of long text
+// fields.
 func (g *generator) fields(note string) object {
 	var properties object
 	for i := range field.Table {
@@ -95,7 +99,7 @@ func (g *generator) fields(note string) object {
 		switch {
 		case f.Long:
 			schema = schema.with("description", helpOf(f)+note)
-		case f.Kind != field.TimeOfDay: // whose schema has one
+		case f.Kind != field.TimeOfDay: // the shared TimeOfDay schema already has a description
 			schema = schema.with("description", helpOf(f))
 		}
 		properties = properties.with(f.Name, schema.merge(g.Values[f.Name].Answer))
@@ -103,7 +107,7 @@ func (g *generator) fields(note string) object {
 	return properties
 }
 
-// captionFields returns the properties of an event that schedules show.
+// captionFields returns the properties of an event's caption: the fields that a customer's schedule shows.
 func (*generator) captionFields() object {
 	var properties object
 	for i := range field.Table {
@@ -114,7 +118,7 @@ func (*generator) captionFields() object {
 	return properties
 }
 
-// helpOf returns the help of a field's flag as a sentence.
+// helpOf returns the help text of the command-line flag for f, as a sentence.
 func helpOf(f *field.Field) string {
 	help := strings.ReplaceAll(f.Help, "`", "")
 	if help == "" {

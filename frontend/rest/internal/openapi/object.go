@@ -9,8 +9,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// object is a JSON object that keeps the order of its members, as readers and generated clients see it.
-// Values are objects, []any, strings, and whatever else has a JSON encoding.
+// object is a JSON object that preserves the order of its members, because readers of the document and generated
+// clients see that order. A value can be an object, a []any, a string, or anything else that can be encoded as JSON.
 type object []member
 
 type member struct {
@@ -34,7 +34,7 @@ func (o object) child(name string) object {
 	return inner
 }
 
-// with returns a copy in which a member is replaced or appended. A nil value changes nothing.
+// with returns a copy of o in which the member called name is set to value. It returns o itself if value is nil.
 func (o object) with(name string, value any) object {
 	if value == nil {
 		return o
@@ -50,7 +50,7 @@ func (o object) with(name string, value any) object {
 	return append(o, member{name, value})
 }
 
-// merge returns a copy with all members of another object.
+// merge returns o with all members of other added or replaced. It doesn't modify o.
 func (o object) merge(other object) object {
 	for _, m := range other {
 		o = o.with(m.name, m.value)
@@ -65,7 +65,7 @@ func reference(section, name string) object {
 // UnmarshalJSONFrom implements json.UnmarshalerFrom.
 func (o *object) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	if decoder.PeekKind() != '{' {
-		return json.UnmarshalDecode(decoder, new(struct{})) // for its error
+		return json.UnmarshalDecode(decoder, new(struct{})) // fails with the library's usual error for a non-object
 	}
 
 	value, err := decodeValue(decoder)
@@ -119,7 +119,8 @@ func (o object) MarshalJSONTo(encoder *jsontext.Encoder) error {
 // lineWidth is the number of columns that an object or a list may fill before it is broken into lines.
 const lineWidth = 120
 
-// format writes a value whose first line has used some columns already.
+// format writes value to out, on one line if it fits within lineWidth. used is the number of columns that the current
+// line already occupies.
 func format(out *bytes.Buffer, value any, indent string, used int) {
 	line := oneLine(value)
 	labels, values, brackets := partsOf(value)

@@ -1,8 +1,9 @@
-// Package openapi generates the OpenAPI document from the tables of routes, operations and event
-// fields, from the Go types of answers, and from a source with what those do not know, such as texts and examples.
+// Package openapi generates the OpenAPI document. Its inputs are the tables of routes, operations and event fields, the
+// Go types of responses ("answers"), and the source: the handwritten file openapi_source.json, which adds descriptions,
+// examples and other "texts".
 //
-// It never runs in a server. A test of package rest calls it and writes openapi.json, which servers
-// embed. It reads no files and starts no goroutines.
+// It never runs in a server. A test of package rest calls it and writes openapi.json, which servers embed. It reads no
+// files and starts no goroutines.
 package openapi
 
 import (
@@ -21,18 +22,18 @@ import (
 type Route struct {
 	Method, Path   string
 	Op             dems.Op  // 0 if the route is not an operation
-	Query, Headers []string // the names of the parameters that it reads there
-	Body           bool     // it reads one
+	Query, Headers []string // the names of its query parameters and header parameters
+	Body           bool     // it takes a request body
 	MayLackBody    bool
 	Codes          []dems.Code
 
-	Roles    []string // whose tokens it accepts
-	AnyToken bool     // it accepts every token, and none
+	Roles    []string // the roles whose tokens it accepts
+	AnyToken bool     // it needs no token, but accepts one of any role
 	Public   bool     // a front end can be set to serve it without a token
 	User     bool     // without authentication, it needs the header with the user ID
 }
 
-// key returns the name under which the source has the texts of the route.
+// key returns the key of the route in source.Routes.
 func (r *Route) key() string {
 	if r.Op != 0 {
 		return r.Op.String()
@@ -42,28 +43,28 @@ func (r *Route) key() string {
 
 // source is the hand-written part of the document.
 type source struct {
-	Head object `json:"head"` // the members before the paths, as they are
+	Head object `json:"head"` // the top-level fields that precede "paths", copied unchanged
 
-	// Routes has a routeTexts for each route, in the order of the document. Operations stand under
-	// their names, and other routes under method and path.
+	// Routes has a routeTexts for each route, in the order of the document. The key is the operation's name or, for
+	// other routes, the method and the path.
 	Routes object `json:"routes"`
 
-	// Values has the schemas of the operations' parameters, by name. An event's fields need none,
-	// but can have a better description than the help in their row.
+	// Values has the schemas of the operations' parameters, by name. An event's fields need no entry, but can have one
+	// to replace the description that is derived from field.Table.
 	Values map[string]struct {
 		Request object `json:"request"` // in a query or a body
-		Answer  object `json:"answer"`  // in a change or, for a field, in an event
+		Answer  object `json:"answer"`  // in the change feed or, for an event's field, in an event
 	} `json:"values"`
 
-	// Problems describes each error status, for routes that no shared response fits.
+	// Problems has the default description for each error status. It is used where no shared response fits.
 	Problems map[string]string `json:"problems"`
 
-	// Components is as in OpenAPI, but each response is a responseTexts, and schemas can have the
-	// members "$derive", "$all" and "$some".
+	// Components is as in OpenAPI, but each response is a responseTexts, and schemas can have the special fields
+	// "$derive", "$all" and "$some" (see marker and allOfType).
 	Components object `json:"components"`
 }
 
-// generator holds the source, and collects all that is wrong with it.
+// generator holds the source, and collects the errors that it finds in it.
 type generator struct {
 	source
 	statusOf func(dems.Code) int
@@ -71,8 +72,8 @@ type generator struct {
 	faults   []error
 }
 
-// Generate returns the document. The error names every text that is missing, or that describes
-// something which the routes do not have.
+// Generate returns the document for routes. text is the content of the source, and statusOf maps error codes to HTTP
+// statuses. The error lists every description that is missing, or that describes something which doesn't exist.
 func Generate(text []byte, routes []Route, statusOf func(dems.Code) int) ([]byte, error) {
 	g := &generator{statusOf: statusOf}
 	if err := json.Unmarshal(text, &g.source, json.RejectUnknownMembers(true)); err != nil {
@@ -96,7 +97,7 @@ func (g *generator) fail(at, format string, arguments ...any) {
 	g.faults = append(g.faults, fmt.Errorf("%s: %s", at, fmt.Sprintf(format, arguments...)))
 }
 
-// decode converts a part of the source to a struct.
+// decode converts part, a value in the source, to the struct that target points to. at locates it in error messages.
 func (g *generator) decode(at string, part, target any) {
 	if err := json.Unmarshal([]byte(oneLine(part)), target, json.RejectUnknownMembers(true)); err != nil {
 		g.fail(at, "%v", err)

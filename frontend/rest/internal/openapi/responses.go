@@ -14,11 +14,11 @@ import (
 // responseTexts is what the source says about a response.
 type responseTexts struct {
 	Body    bodyTexts `json:",embed"`
-	Headers []string  `json:"headers"` // beside those that follow from the operation
-	Shared  string    `json:"shared"`  // of a route: it has the shared response of this name
+	Headers []string  `json:"headers"` // in addition to those from resultHeaders
+	Shared  string    `json:"shared"`  // in a route: the name of the shared response to use
 
-	// A shared response stands for the errors of any route that has exactly these codes under one
-	// status. With ByName, it does so only for routes that name it.
+	// These are for shared responses. A shared response is used for every route that has exactly these Codes for one
+	// status. If ByName is set, it is used only for routes that ask for it with Shared.
 	Codes  []string `json:"codes"`
 	ByName bool     `json:"byName"`
 }
@@ -73,7 +73,7 @@ func successes(op dems.Op) []string {
 	return []string{"200"}
 }
 
-// resultHeaders returns the headers of an answer that the nodes have given to an operation.
+// resultHeaders returns the headers of a response that carries the nodes' result for op. It returns nil if op is 0.
 func resultHeaders(op dems.Op, status string) (headers []string) {
 	if op == 0 {
 		return nil
@@ -89,11 +89,13 @@ func resultHeaders(op dems.Op, status string) (headers []string) {
 	return headers
 }
 
-// refusal returns the response for codes of one status: a shared one if that fits.
+// refusal returns the error response of r for codes, which all have the same status. own is the source's entry for that
+// status, if any. The result is a reference to a shared response if one fits.
 func (g *generator) refusal(r *Route, codes []dems.Code, own responseTexts) object {
 	status := g.statusOf(codes[0])
 
-	// The front end checks the syntax. The nodes decide on all other refusals of an operation.
+	// Errors with status 400 come from the front end's syntax check. An operation's other rejections come from the
+	// nodes, so their responses also have the headers from resultHeaders.
 	byNodes := status != http.StatusBadRequest && slices.ContainsFunc(codes, func(code dems.Code) bool {
 		return slices.Contains(r.Op.Refusals(), code)
 	})
@@ -143,7 +145,7 @@ func (g *generator) sharedResponses() object {
 	return responses
 }
 
-// codes returns the named codes and some others, in order and each once.
+// codes returns the error codes called names, together with others, sorted and without duplicates.
 func (g *generator) codes(at string, names []string, others ...dems.Code) []dems.Code {
 	codes := slices.Clone(others)
 	for _, name := range names {

@@ -8,25 +8,27 @@ import (
 
 // routeTexts is what the source says about a route.
 type routeTexts struct {
-	OperationID string `json:"operationId"` // operations need none
+	OperationID string `json:"operationId"` // only for routes that aren't a dems.Op
 	Tag         string `json:"tag"`         // the default is "operations"
 	Summary     string `json:"summary"`
 	Description string `json:"description"`
 
-	// Parameters has the description, schema and example of parameters, by name. One that is left out
-	// is the shared parameter of that name and place, or else has its schema in source.Values.
+	// Parameters has the description, schema and example of each parameter, by name. A parameter that isn't listed
+	// refers to the shared parameter with the same name and location. If there is none, it gets its schema from
+	// source.Values.
 	Parameters object `json:"parameters"`
 
 	Body *bodyTexts `json:"body"`
 
-	// Refusals are the codes that only the handler of the route knows about.
+	// Refusals lists the error codes that the route's handler can return in addition to Route.Codes.
 	Refusals []string `json:"refusals"`
 
-	// Responses has every success, and those errors that need other texts than the usual ones.
+	// Responses describes, by status, every successful response, and any error response that needs more than the
+	// default texts.
 	Responses map[string]responseTexts `json:"responses"`
 }
 
-// bodyTexts describes a body: JSON by the name of its schema and an example, any other by its content.
+// bodyTexts describes a request or response body. A JSON body uses Schema and Example, and any other body uses Content.
 type bodyTexts struct {
 	Description string `json:"description"`
 	Schema      string `json:"schema"`
@@ -87,7 +89,8 @@ func (g *generator) pathItem(r *Route, texts *routeTexts) object {
 	return item.with(strings.ToLower(r.Method), operation.with("responses", g.responses(r, texts)))
 }
 
-// security returns the credentials of which a request needs one.
+// security returns the security requirements of r, of which a request must meet one. An empty object means that no
+// credentials are needed.
 func security(r *Route) []any {
 	either := []any{}
 	if r.AnyToken || r.Public {

@@ -9,8 +9,8 @@ import (
 	"dems/internal/field"
 )
 
-// marker is the member of a schema in the source that stands for members which follow from a table.
-// Its value is a key of derivations.
+// marker is a placeholder field in the source's schemas. Its value is a key of derivations, and the generator replaces
+// it with the fields that this function derives from a Go table.
 const marker = "$derive"
 
 // derivations return the members that replace a marker.
@@ -26,7 +26,8 @@ var derivations = map[string]func(g *generator) object{
 	"captionAndPartyFields": func(g *generator) object { return g.partyFields().merge(g.captionFields()) },
 }
 
-// schemas returns the named schemas. The source may give that of a body its description and its place.
+// schemas returns all named schemas, including those derived for request bodies. The source may have an entry for such
+// a body, which adds a description and determines its position in the document.
 func (g *generator) schemas() object {
 	schemas := g.Components.child("schemas")
 	for _, m := range g.bodies {
@@ -66,7 +67,8 @@ func (g *generator) derive(name any) object {
 	return derivation(g)
 }
 
-// addBody derives the schema of an operation's body. Operations with equal bodies can share its name.
+// addBody derives the schema of the request body of r, an operation, and stores it in g.bodies under name. Operations
+// with identical bodies can use the same name.
 func (g *generator) addBody(r *Route, name string) {
 	var properties object
 	required := []any{}
@@ -109,12 +111,12 @@ func (g *generator) requestValue(r *Route, name string) object {
 	return object{}
 }
 
-// changeParameters returns the properties of a change that are parameters of its operation.
+// changeParameters returns the properties of a change in the feed that come from its operation's parameters.
 func (g *generator) changeParameters() object {
 	var all dems.ParameterSet
 	for _, op := range dems.Ops() {
 		if op.Mutates() {
-			all |= op.LoggedParameters().With(dems.ParamRows).With(dems.ParamDrawing) // only logs leave them out
+			all |= op.LoggedParameters().With(dems.ParamRows).With(dems.ParamDrawing) // the feed has these, unlike logs
 		}
 	}
 
@@ -148,7 +150,7 @@ func (g *generator) partyFields() object {
 	return properties.with("split", object{{"type", "boolean"}, {"description", "True if the seats are not all next to each other."}})
 }
 
-// typed adds the type of a parameter to its schema, unless that is a reference.
+// typed adds the JSON type of p to schema, unless schema is a reference. An event's fields may also be null.
 func typed(p dems.Parameter, schema object) object {
 	if schema.get("$ref") != nil {
 		return schema
@@ -177,8 +179,8 @@ func typeOf(p dems.Parameter) string {
 	return "string"
 }
 
-// changeNames lists what the op of a change can be. It is a text and not an enum, so that generated
-// clients accept the changes of later versions.
+// changeNames returns a description that lists the possible values of a change's op. The schema doesn't use an enum, so
+// that generated clients accept operations that later versions add.
 func changeNames() string {
 	var all []string
 	for _, op := range dems.Ops() {

@@ -13,20 +13,22 @@ import (
 )
 
 const (
-	// renewalAge is the age at which a page is asked for again, counted from when it was asked for.
+	// renewalAge is the age at which the next request fetches a page again. A page's age is measured from the start of
+	// its fetch.
 	renewalAge = 200 * time.Millisecond
-	// maxAge is the age until which others get it meanwhile. The nodes answer with events of up to half a second ago,
-	// and no page may be older than a second.
+	// maxAge is the age up to which Join still returns the old page while its replacement is being fetched. The nodes'
+	// data can already be half a second old, and no response may be more than a second old.
 	maxAge = 450 * time.Millisecond
-	// maxPages is how many pages are kept. The largest have 170 KB, or some megabytes with descriptions.
+	// maxPages is the capacity of the cache. The largest pages have 170 KB, or a few megabytes with descriptions.
 	maxPages = 128
-	// costRatio is how many times as long as it took to make a page AwaitExpiry keeps it. So a crowd that needs new pages
-	// gets a tenth of the time.
+	// costRatio determines how long AwaitExpiry keeps a page: ten times as long as fetching it took, but no longer than
+	// renewalAge. A crowd that always needs fresh pages therefore keeps the nodes busy for only about a tenth of the
+	// time.
 	costRatio = 10
 )
 
-// Cache holds pages of events that were asked for a moment ago. Requests for the same page share it,
-// so many people who look at the same events cost little more than one.
+// Cache holds recently fetched pages. Requests for the same page share it, so many visitors who look at the same events
+// cost little more than one. It is safe for concurrent use.
 type Cache struct {
 	source   Source
 	deadline time.Duration
@@ -35,47 +37,51 @@ type Cache struct {
 	held map[Key]*entry
 }
 
-// Source is the part of a frontend.Cluster that gives pages.
+// Source is the part of a frontend.Cluster that provides pages.
 type Source interface {
 	Browse(ctx context.Context, browse dems.Browse) (frontend.Reply, error)
 }
 
-// Key names a page as a request does, so that finding it needs no parsing.
+// Key identifies a page by the unparsed URL of its request, so that a cache hit needs no parsing.
 type Key struct {
 	Path, Query string // of the URL
-	ShortOnly   bool
+	// ShortOnly is set for old clients, whose pages omit some events. See dems.Browse.ShortOnly.
+	ShortOnly bool
 }
 
-// Page is a page of events, some plans or a map, ready to be sent. Callers share it, and must not change it.
+// Page is an encoded response: a page of events, one or more seating plans, or a seat map. Callers share it, and must
+// not modify it.
 type Page struct {
 	Body            []byte   // JSON
-	Sequence, Votes []string // values of the headers
-	Tag             []string // an ETag that changes with the events, and not with the sequence
+	Sequence, Votes []string // the values of the headers Dems-Sequence and Dems-Votes
+	Tag             []string // the ETag, which depends on the content but not on the log index
 
 	compressOnce sync.Once
 	compressed   []byte
 }
 
-// entry is the last attempt to get a page.
+// entry is one attempt to fetch a page, which may still be in progress.
 type entry struct {
+	// asked is when the fetch began. isBrief is set if it has the small budget of cost.Briefly, and so may fail with
+	// cost.ErrLong.
 	asked   time.Time
 	isBrief bool
-	before  *entry // the one that it renews, until it is ready; Cache.mu guards it
-	shared  bool   // a second request has found it or one before it; Cache.mu guards it
+	before  *entry // the entry that this one replaces, until this one is ready; guarded by Cache.mu
+	shared  bool   // more than one request has wanted this key; guarded by Cache.mu
 
-	ready chan struct{} // closed when the rest is set
+	ready chan struct{} // closed once the fields below are set
 	page  *Page
 	err   error
 	took  time.Duration
 }
 
-// NewCache returns an empty cache. The source has the deadline for each page.
+// NewCache returns an empty cache. deadline is the timeout for fetching one page from source.
 func NewCache(source Source, deadline time.Duration) *Cache {
 	return &Cache{source: source, deadline: deadline, held: map[Key]*entry{}}
 }
 
-// Join returns the page that another request has asked for, and waits for it if that is still under way. Without a page
-// and an error, the caller has to Get it.
+// Join returns the page for key if it is cached, or waits for it if another request is fetching it. It never starts a
+// fetch. If both results are nil, the caller must call Get.
 func (p *Cache) Join(ctx context.Context, key Key) (*Page, error) {
 	found := p.joinable(key)
 	if found == nil {
@@ -109,7 +115,8 @@ func (p *Cache) joinable(key Key) *entry {
 	return nil
 }
 
-// Get returns a page, and asks for it unless another request has. The error is cost.ErrLong only under a brief context.
+// Get returns the page for key. It fetches the page with browse, unless it is cached or already being fetched. The
+// error can be cost.ErrLong only if ctx comes from cost.Briefly.
 func (p *Cache) Get(ctx context.Context, key Key, browse dems.Browse) (*Page, error) {
 	found, isNew := p.find(key, cost.IsBrief(ctx))
 	if isNew {
@@ -118,8 +125,9 @@ func (p *Cache) Get(ctx context.Context, key Key, browse dems.Browse) (*Page, er
 	return found.await(ctx)
 }
 
-// AwaitExpiry waits until the page that is held has had its time, and drops it. A later Get returns a page that was asked
-// for after the call. All who have waited share that one.
+// AwaitExpiry waits until the cached page for key has expired (see costRatio), and removes it. A later Get therefore
+// returns a page whose fetch began after AwaitExpiry was called. All requests that have waited together share that new
+// page.
 func (p *Cache) AwaitExpiry(ctx context.Context, key Key) error {
 	p.mu.Lock()
 	found := p.held[key]
@@ -162,18 +170,20 @@ func (e *entry) isReady() bool {
 	}
 }
 
-// serves reports whether a request can take the entry's outcome. One that is still awaited will be new.
+// serves reports whether a request can use the result of e. isBrief says whether the request has the small budget, and
+// can therefore accept cost.ErrLong. A fetch that is still in progress always counts as recent enough.
 func (e *entry) serves(isBrief bool) bool {
 	if !e.isReady() {
 		return isBrief || !e.isBrief
 	}
 
 	isDeclined := !isBrief && errors.Is(e.err, cost.ErrLong)
-	mayBeRaised := dems.CodeOf(e.err) == dems.UpgradeRequired // a search after the raise must not get the refusal
+	mayBeRaised := dems.CodeOf(e.err) == dems.UpgradeRequired // never reuse this error: the level may just have been raised
 	return time.Since(e.asked) < renewalAge && !isDeclined && !mayBeRaised
 }
 
-// find returns the entry for a request, and whether the caller has to fill it.
+// find returns the entry to use for key. If isNew is true, the caller must fill it. A new entry isn't cached if the
+// cache is full of shared pages.
 func (p *Cache) find(key Key, isBrief bool) (found *entry, isNew bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -194,8 +204,8 @@ func (p *Cache) find(key Key, isBrief bool) (found *entry, isNew bool) {
 	return found, true
 }
 
-// makeRoomLocked reports whether another page can be kept. It drops one that only a single request has wanted, so
-// that a client with ever new queries does not keep a crowd from sharing.
+// makeRoomLocked reports whether another page can be cached. If the cache is full, it evicts a page that only one
+// request has wanted. A client that keeps sending new queries therefore can't displace the pages that a crowd shares.
 func (p *Cache) makeRoomLocked() bool {
 	if len(p.held) < maxPages {
 		return true
@@ -210,7 +220,7 @@ func (p *Cache) makeRoomLocked() bool {
 	return false
 }
 
-// forget drops an entry, unless another has replaced it.
+// forget removes old from the cache, unless another entry has replaced it.
 func (p *Cache) forget(key Key, old *entry) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -219,16 +229,17 @@ func (p *Cache) forget(key Key, old *entry) {
 	}
 }
 
-// fill asks the cluster for a page. Others may wait for it, so it does not end with the request.
+// fill fetches the page for found from the cluster. Other requests may be waiting for it, so it ignores the
+// cancellation of ctx.
 func (p *Cache) fill(ctx context.Context, key Key, found *entry, browse dems.Browse) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.deadline)
 	defer cancel()
 	defer p.finish(key, found)
-	found.err = &dems.Error{Code: dems.Internal} // unless it returns
+	found.err = &dems.Error{Code: dems.Internal} // what waiting requests get if the code below panics
 
 	expands := key.Query == Expand
 	if expands && found.isBrief {
-		found.err = cost.ErrLong // a short plan can have megabytes of places
+		found.err = cost.ErrLong // even a small plan can expand to megabytes of seats
 		return
 	}
 
@@ -239,7 +250,8 @@ func (p *Cache) fill(ctx context.Context, key Key, found *entry, browse dems.Bro
 	found.err = err
 }
 
-// finish makes an entry ready. It stays as long as a crowd could renew it.
+// finish wakes the requests that are waiting for found. The entry stays cached until maxAge, so that Join can return it
+// while its replacement is being fetched.
 func (p *Cache) finish(key Key, found *entry) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

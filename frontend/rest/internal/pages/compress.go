@@ -9,8 +9,8 @@ import (
 const (
 	// minCompressedBytes is the size from which compression saves more than its headers cost.
 	minCompressedBytes = 1 << 10
-	// maxThoroughBytes is the size up to which a page is compressed thoroughly. That saves a quarter of a seat map, but
-	// would take too long for a page of megabytes.
+	// maxThoroughBytes is the largest page that is compressed at gzip's default level instead of its fastest. That
+	// makes a seat map a quarter smaller, but would take too long for a page of several megabytes.
 	maxThoroughBytes = 128 << 10
 )
 
@@ -44,7 +44,7 @@ func compress(body []byte) []byte {
 
 	var compressed bytes.Buffer
 	writer.Reset(&compressed)
-	_, _ = writer.Write(body) // a buffer takes everything
+	_, _ = writer.Write(body) // writing to a bytes.Buffer can't fail
 	_ = writer.Close()
 	return compressed.Bytes()
 }

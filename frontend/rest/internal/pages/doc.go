@@ -1,5 +1,6 @@
-// Package pages lets requests for the same page of events share one answer of the cluster.
+// Package pages caches the responses for browsing (pages of events, seating plans and seat maps), so that requests for
+// the same page share one read from the cluster.
 //
-// It owns the pages of the last moment, as JSON and compressed. It never shows one that is older, and never checks a request.
-// It starts only timers, which drop the pages.
+// It keeps each page for a fraction of a second, as JSON and in compressed form. It never validates or authorises a
+// request. It starts timers, which drop expired pages, but no other goroutines.
 package pages

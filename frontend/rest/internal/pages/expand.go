@@ -5,12 +5,12 @@ import (
 	"dems/internal/seating"
 )
 
-// Expand is the query of a Key that asks for a plan with each of its places.
+// Expand is the Key.Query that requests a seating plan together with a list of all its seats.
 const Expand = "expand=true"
 
 type expandedPlan struct {
 	Plan   dems.Plan `json:"plan"`
-	Places []place   `json:"places"` // in the order of a map's letters
+	Places []place   `json:"places"` // in the same order as the characters of dems.PlaceMap.State
 }
 
 type place struct {

@@ -10,18 +10,20 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// newPage renders the answer of the nodes. A refusal is an error.
+// newPage encodes reply, the nodes' result for browse. If expands is set, a seating plan includes a list of its seats.
+// If the nodes rejected the request, newPage returns that as an error.
 func newPage(reply *frontend.Reply, browse *dems.Browse, expands bool) (*Page, error) {
 	content, err := contentOf(&reply.Result, browse, expands)
 	if err != nil {
 		return nil, err
 	}
-	body, err := json.Marshal(content, json.Deterministic(true)) // a drawing has a map, and equal pages need equal tags
+	body, err := json.Marshal(content, json.Deterministic(true)) // drawings contain a Go map, and the ETag must be stable
 	if err != nil {
 		return nil, err
 	}
 
-	// The sequence is the only member that changes while the events do not. Plans and maps have none.
+	// Exclude the field "sequence" from the ETag, because it changes even if the events don't. Seating plans and seat
+	// maps don't have that field.
 	member := strconv.AppendUint([]byte(`"sequence":`), reply.Result.Sequence, 10)
 	page := &Page{Body: body, Tag: []string{api.ContentTag(body, member)}}
 	if reply.Sequence > 0 {
@@ -33,7 +35,7 @@ func newPage(reply *frontend.Reply, browse *dems.Browse, expands bool) (*Page, e
 	return page, nil
 }
 
-// contentOf returns a value with the JSON of a page.
+// contentOf returns the value to encode as the page's JSON.
 func contentOf(result *dems.Result, browse *dems.Browse, expands bool) (any, error) {
 	switch {
 	case result.Code != dems.OK:
@@ -50,5 +52,5 @@ func contentOf(result *dems.Result, browse *dems.Browse, expands bool) (any, err
 		}
 		return map[string]dems.Plan{"plan": result.Plans[0]}, nil
 	}
-	return nil, &dems.Error{Code: dems.UpgradeRequired} // the Source knows only events
+	return nil, &dems.Error{Code: dems.UpgradeRequired} // the Source has ignored Subject, so it supports only events
 }
