@@ -17,7 +17,8 @@ const (
 	showLine    = `{"op":"bookEvent","customerID":"TORC:ann","eventType":"seminar","eventID":"TORM100531","seats":%d,"category":%q}`
 )
 
-// expectAdvice asks for seats of the event show in every way. Each refusal must have the advice.
+// expectAdvice requests seats at the event "show" through each kind of request, and checks that every rejection
+// contains advice.
 func (s site) expectAdvice(seats int, category, advice string) {
 	s.t.Helper()
 	item := strings.Replace(fmt.Sprintf(showSeats, seats, category), `,"category":""`, "", 1)
@@ -41,7 +42,7 @@ func TestRefusalsNameWhatWouldHaveWorked(t *testing.T) {
 	ann.expectAdvice(1, "", "needs a category. Choose from box, stalls.")
 	ann.expect(409, annBookings, `{"eventType":"seminar","eventID":"TORA100531","category":"box"}`, "has no categories")
 
-	// Each refusal shows the change before it.
+	// The advice must reflect a change that was made just before the rejection.
 	s.expect(200, "PUT "+show, `{"seatsPerCustomer":1}`)
 	ann.expectAdvice(2, "stalls", "at most 1 seat at this event")
 	s.expect(200, "PUT "+show, `{"opens":"2099-05-01T09:00:00-04:00"}`)

@@ -82,7 +82,7 @@ func TestSlowLog(t *testing.T) {
 		if _, body := send(t, h, validCalls["metrics"]); !strings.Contains(body, "dems_frontend_audit_lost_total 7\n") {
 			t.Error("lost lines are not counted")
 		}
-		h.Flush() // gives up
+		h.Flush() // times out, because the log is blocked
 		close(log)
 		synctest.Wait()
 	})

@@ -80,7 +80,7 @@ func (s *batchServer) open(user string) *dialogue {
 	return &dialogue{s.t, response, lines, bufio.NewReader(response.Body)}
 }
 
-// ask sends a line, whose answer has to come at once.
+// ask sends a line, and checks that its answer arrives immediately.
 func (d *dialogue) ask(want string) {
 	d.t.Helper()
 	started := time.Now()
@@ -222,7 +222,7 @@ func TestStalledStreamsLetOtherRequestsPass(t *testing.T) {
 	lines := strings.Repeat(line, 600) + strings.Repeat(bookLine+strings.Repeat(" ", 60_000)+"\n", 100)
 
 	overBothProtocols(t, pagesFake, Config{}, func(s *batchServer) {
-		for range 2 { // more than net/http's own window of a connection
+		for range 2 { // more than net/http's default flow-control window for a connection
 			go io.WriteString(s.open("TORM0001").lines, lines)
 		}
 		time.Sleep(time.Second)
@@ -268,7 +268,8 @@ func batchHead(version, header string) string {
 		"Content-Type: application/x-ndjson\r\n" + header + "\r\n\r\n"
 }
 
-// A proxy gets no response before the end of its request. A client that waits for one still does.
+// The response is delayed until a possible proxy has sent its whole request. But a client that waits for answers before
+// it sends more must still get them.
 func TestResponseWaitsForARequestOfKnownLength(t *testing.T) {
 	length := fmt.Sprint("Content-Length: ", 2*len(bookLine)+1)
 	for _, test := range []struct {

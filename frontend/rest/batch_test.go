@@ -70,7 +70,8 @@ func lineOf(command *dems.Command) string {
 	return fmt.Sprintf(`{"op":%q%s}`, command.Op, command.AppendMembers(nil, command.Op.Parameters()))
 }
 
-// Every operation, written as the logs have it, becomes its command and gets the single request's answer.
+// Each operation, sent as a line in the format of the logs, must yield the same command and response as a single
+// request.
 func TestLinesAreSingleRequests(t *testing.T) {
 	for _, op := range dems.Ops() {
 		for _, code := range []dems.Code{dems.OK, dems.EventFull, dems.InvalidCapacity} {
@@ -121,7 +122,7 @@ func TestBatchAsPeopleSaveIt(t *testing.T) {
 	wantAnswers(t, sendBatch(t, &restFake{}, ""), "")
 }
 
-// badLines has lines with a part of their problem.
+// badLines maps invalid lines to a part of the expected error response.
 var badLines = map[string]string{
 	`bookEvent`:                             "not valid JSON",
 	`[` + bookLine + `]`:                    "a single JSON object",
@@ -209,7 +210,7 @@ func TestBatchIsRefusedAsAWhole(t *testing.T) {
 	}
 }
 
-// repeated is an endless text.
+// repeated is a reader that repeats a text forever.
 type repeated struct {
 	text string
 	read int

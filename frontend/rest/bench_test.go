@@ -16,7 +16,7 @@ import (
 	"dems/frontend"
 )
 
-// quickCluster answers at once, so that benchmarks measure the REST layer alone.
+// quickCluster responds immediately, so that benchmarks measure only the REST layer.
 type quickCluster struct{ frontend.Cluster }
 
 func (quickCluster) Cities(context.Context) (dems.Cities, bool) { return benchmarkCities, true }
@@ -60,7 +60,7 @@ func BenchmarkRefusal(b *testing.B) {
 	benchmarkRequest(b, "bookEvent", `{"eventType":"party","eventID":"TORM100519"}`, http.StatusBadRequest)
 }
 
-// BenchmarkMapRequest is a poll of a map of 40,000 places.
+// BenchmarkMapRequest polls a seat map with 40,000 seats.
 func BenchmarkMapRequest(b *testing.B) { benchmarkRequest(b, "getPlaces", "", http.StatusOK) }
 
 func benchmarkRequest(b *testing.B, name, text string, status int) {

@@ -69,7 +69,7 @@ func TestPreconditionsArrive(t *testing.T) {
 		{"addEvent", "If-None-Match", `*`, dems.Precondition{Absent: true}},
 		{"removeEvent", "If-Match", `W/"7"`, dems.Precondition{Revision: 7}},
 		{"removeEvent", "If-None-Match", `*`, dems.Precondition{Absent: true}},
-		{"getEvent", "If-None-Match", `"7"`, dems.Precondition{}}, // the seats change under the same revision
+		{"getEvent", "If-None-Match", `"7"`, dems.Precondition{}}, // ignored: seat counts change without a new revision
 	} {
 		c := validCalls[test.operation].with(func(c *call) { c.headers = []string{test.header, test.value} })
 		if got := commandOf(t, c).If; got != test.want {

@@ -75,7 +75,7 @@ func TestNewTypeWorksAtOnceInEveryPlace(t *testing.T) {
 	s.expect(400, "GET /v1/events?after=opera/TORM100131", "", "malformed_request")
 }
 
-// A front end that knows play and one that does not must make the same command of a request.
+// A request must become the same command on every front end, whether or not that front end knows the type "play".
 func TestRepeatedAddTypeIsReplayedAnywhere(t *testing.T) {
 	s := newSite(t, 3)
 	s.expect(201, "PUT /v1/types/play", "")
@@ -200,7 +200,7 @@ func TestUnknownTypesShareOnlyLaterReads(t *testing.T) {
 			requests.Go(func() { user.expect(400, fmt.Sprint("GET /v1/events?eventType=t", i), "") })
 		}
 		synctest.Wait()
-		s.expect(200, "GET /v1/events/seminar", "") // it does not wait with them
+		s.expect(200, "GET /v1/events/seminar", "") // a request for a known type doesn't wait for the blocked read
 
 		close(watched.gate)
 		requests.Wait()

@@ -70,7 +70,7 @@ func (f *laggingFake) FreshCities(ctx context.Context) (dems.Cities, error) {
 	return cities, nil
 }
 
-// verify refuses the token of a Vancouverite as access.Verifier does.
+// verify rejects the token of a user in Vancouver while that city is unknown, as access.Verifier does.
 func (f *laggingFake) verify(string) (access.Identity, error) {
 	if !f.learned.Load() {
 		return userIdentity("VANC0001"), &dems.Error{Code: dems.Unauthenticated}
@@ -100,7 +100,7 @@ func TestNewCityWorksAtOnce(t *testing.T) {
 		{validCalls["getIdentity"].bearing("token"), 401},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			fake, config := newLaggingFake(cluster.Level1, true), Config{} // it has missed the raise, too
+			fake, config := newLaggingFake(cluster.Level1, true), Config{} // the front end hasn't noticed the higher level either
 			if test.headers != nil {
 				config.Verify = fake.verify
 			}
@@ -124,7 +124,7 @@ func TestUnknownCitiesShareOnlyLaterReads(t *testing.T) {
 		requests.Go(func() { expectStatus(t, h, inVancouver, http.StatusBadRequest) })
 		synctest.Wait()
 		fake.added.Store(true)
-		for range 7 { // a ninth request of one user would wait for its turn, and might need a later read
+		for range 7 { // admission.Served would delay a ninth request, which might then need another read
 			requests.Go(func() { expectStatus(t, h, inVancouver, http.StatusOK) })
 		}
 		requests.Wait()

@@ -18,7 +18,8 @@ import (
 	"dems/internal/wait"
 )
 
-// A deadline that passes after the refusal of a request without a body would cancel the connection's context.
+// Rejecting a request that has no body must not set a read deadline. When it expired, it would cancel the context of
+// the whole connection.
 func TestRefusalLeavesItsConnectionSound(t *testing.T) {
 	const refused = "GET /v1/nothing HTTP/1.1\r\nHost: localhost\r\n\r\n"
 	synctest.Test(t, func(t *testing.T) {
@@ -39,7 +40,7 @@ func TestRefusalLeavesItsConnectionSound(t *testing.T) {
 	})
 }
 
-// A shop's polls wait for the nodes, and there are more of them than places.
+// A shop has more reads waiting for the nodes than admission.Reads allows. Writes must still be served.
 func TestReadsGiveWayToWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		answered := make(chan struct{})
@@ -73,7 +74,7 @@ func TestReadsGiveWayToWrites(t *testing.T) {
 			t.Errorf("writes have waited for %v", waited)
 		}
 
-		// Those that have waited too long are refused, and a later one gets its turn.
+		// Reads that have waited too long are rejected, and a later one is admitted.
 		time.Sleep(admission.Limits[admission.Reads].Patience / 2)
 		polling.Go(poll)
 		time.Sleep(admission.Limits[admission.Reads].Patience/2 + admission.RefusalPause)
@@ -86,7 +87,7 @@ func TestReadsGiveWayToWrites(t *testing.T) {
 	})
 }
 
-// Without a leader, a shop's orders take all places that it may have. Others still read.
+// Without a leader, a shop's orders pile up to its limit on requests in progress. Other users can still read.
 func TestWritesThatWaitStopNoRead(t *testing.T) {
 	h := newRESTTest(new(restFake))
 	takeShare(h, admission.Requests, webShop)
@@ -106,7 +107,7 @@ func TestStreamChangesAnEventOnceInAnEntry(t *testing.T) {
 	}
 }
 
-// slowStreamer takes longWork for the lines of a call.
+// slowStreamer is a cluster in which each call of DoSome takes longWork.
 type slowStreamer struct{ countingFake }
 
 func (f *slowStreamer) DoSome(ctx context.Context, commands []dems.Command) (frontend.Replies, error) {
@@ -198,7 +199,7 @@ func TestLongListOfBlockedPlacesIsToldItsLimit(t *testing.T) {
 	}
 }
 
-// countingFake executes all commands of a call, and counts those whose event it has had in that call.
+// countingFake executes all commands of a call, and counts those that repeat an event within the same call.
 type countingFake struct {
 	*restFake
 	repeats int
@@ -229,16 +230,16 @@ func TestSharedPageNeedsNoPlace(t *testing.T) {
 	})
 }
 
-// longWork is how long the nodes of a costlyFake work on what is long.
+// longWork is how long a costlyFake takes for an expensive request.
 const longWork = 50 * time.Millisecond
 
-// costlyFake is a cluster in which all that the user TORM0001 asks for is long.
+// costlyFake is a cluster in which every request of the user TORM0001 is expensive.
 type costlyFake struct {
 	*restFake
 	entriesPerSecond int
 	began            time.Time
 
-	turn   chan struct{} // the nodes do one at a time
+	turn   chan struct{} // a lock, so that expensive requests run one at a time
 	worked atomic.Int64
 }
 
@@ -281,7 +282,8 @@ func (f *costlyFake) Browse(ctx context.Context, browse dems.Browse) (frontend.R
 	return f.restFake.Browse(ctx, browse)
 }
 
-// One caller asks for long work over many connections. While others write, it gets a third of the time.
+// One caller sends expensive requests over many connections. While others write, it gets only a third of the nodes'
+// time.
 func TestCallersAreLimitedByWhatTheyCost(t *testing.T) {
 	const duration = 15 * time.Second
 	var searches atomic.Int64
@@ -351,7 +353,7 @@ func TestDocumentsArePacedForEachVisitor(t *testing.T) {
 			h.ServeHTTP(response, request)
 			return response.Code, time.Since(began)
 		}
-		fetch(t.Context(), "192.0.2.1") // the front end notes where the log is
+		fetch(t.Context(), "192.0.2.1") // lets the front end take its first sample of the log index
 		time.Sleep(time.Second)
 
 		const documents, each = 10, 3 * documentCost

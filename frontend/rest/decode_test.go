@@ -127,9 +127,9 @@ func TestDecodeBodySharesNoMemory(t *testing.T) {
 	}
 }
 
-// FuzzBody compares the decoder with encoding/json: what it accepts, encoding/json must read as the
-// same fields, and what encoding/json reads as an object of known fields of the right types, each
-// once, it must accept.
+// FuzzBody compares the decoder with encoding/json. If the decoder accepts a body, encoding/json must find the same
+// fields in it. If encoding/json finds an object with only known fields, each once and of the right type, the decoder
+// must accept it.
 func FuzzBody(f *testing.F) {
 	for _, seed := range []string{
 		`{}`, `{"eventID":"TORM100519","capacity":3}`, `{"capacity":1e5}`, `{"eventID":"\ud83d\ude42é"}`, `{"eventID":"\ud800"}`,
@@ -145,16 +145,15 @@ func FuzzBody(f *testing.F) {
 		if failure == nil && got.Requests == 0 && (!ok || !reflect.DeepEqual(got, want)) {
 			t.Errorf("%q: accepted as %+v, encoding/json has %+v, %v", data, got, want, ok)
 		}
-		// encoding/json replaces what is not valid UTF-8 and lone surrogates; they are what may be
-		// refused here.
+		// encoding/json replaces invalid UTF-8 and lone surrogates, whereas the decoder may reject them.
 		if failure != nil && ok && utf8.Valid(data) && !bytes.Contains(bytes.ToLower(data), []byte(`\ud`)) {
 			t.Errorf("%q: refused: %v", data, failure)
 		}
 	})
 }
 
-// laxBody reads a body with encoding/json's tokens. It reports whether there are only known fields
-// of the right types, each once, and no requests.
+// laxBody parses data with encoding/json's tokenizer. It reports whether data is a single object with only known
+// fields, each once and of the right type.
 func laxBody(data []byte) (body testBody, ok bool) {
 	if !stdjson.Valid(data) {
 		return body, false

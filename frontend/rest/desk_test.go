@@ -74,7 +74,7 @@ func TestTicketSearchIsBounded(t *testing.T) {
 	s.expect(201, "POST /v1/customers/TORC:Class-5a/bookings", `{"eventType":"seminar","eventID":"TOR:pan"}`)
 	s.expect(200, searchTickets, `{"query":"class"}`, `"ticket":100`, `!"ticket":101`, `"more":true`)
 
-	s.wantFound(strings.Repeat("\ufdfa", 200), "[]") // the longest spelling
+	s.wantFound(strings.Repeat("\ufdfa", 200), "[]") // the character that expands the most when it is normalised
 	for _, body := range []string{`{}`, `{"query":""}`, `{"query":" \t"}`, `{"query":7}`, `{"query":"` + strings.Repeat("a", 201) + `"}`} {
 		s.expect(400, searchTickets, body, "malformed_request")
 	}

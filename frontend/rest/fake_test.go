@@ -404,7 +404,7 @@ var validCalls = withExamples(map[string]call{
 	"previewImport": {method: "POST", target: "/v1/import/preview", user: "TORM2345", contentType: "text/csv",
 		body: "eventID,eventType,capacity\nTORM100519,seminar,3\n"},
 	"previewPlan": {method: "POST", target: "/v1/import/plan", user: "TORM2345", contentType: "text/csv", body: "row,places\nA,1-8\n"},
-	// The middle of the plan is the digest of this user and this file.
+	// The middle part of the parameter plan is the digest of this user and this file.
 	"import": {method: "POST", user: "TORM2345", contentType: "text/csv", body: "eventID,eventType,capacity\n",
 		target: "/v1/import?plan=" + strings.Repeat("A", 26) + ".123f29b097dd1b9b35d0ed09bc77a113." + strings.Repeat("0", 32)},
 	"getChanges": {method: "GET", target: "/v1/changes?after=812.17&limit=5&wait=1s&eventType=seminar"},

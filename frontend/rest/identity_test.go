@@ -160,8 +160,8 @@ func TestIdentity(t *testing.T) {
 	}
 }
 
-// TestBeforeRevocationsAreKnown shows that a token that may be void cannot be used for bookings and
-// data, but for watching and repairing the cluster.
+// TestBeforeRevocationsAreKnown shows that a token that might have been revoked can be used to monitor and repair the
+// cluster, but not to book or to read data.
 func TestBeforeRevocationsAreKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		known := time.Now().Add(time.Hour)
@@ -183,7 +183,7 @@ func TestBeforeRevocationsAreKnown(t *testing.T) {
 				}
 			}
 		}
-		known = time.Now().Add(startTimeout / 2) // a request that comes shortly before waits
+		known = time.Now().Add(startTimeout / 2) // a request that arrives shortly before that time waits for it
 		if response, _ := send(t, h, validCalls["bookEvent"].bearing("customer-token")); response.StatusCode != http.StatusCreated {
 			t.Errorf("a request to a front end that has just started gets %d", response.StatusCode)
 		}

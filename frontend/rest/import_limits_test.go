@@ -30,8 +30,8 @@ func inPart(root, content string) string {
 
 func textCell(text string) string { return `<c t="inlineStr"><is><t>` + text + `</t></is></c>` }
 
-// workbook returns a workbook with a header, the given rows, and other parts replaced or added. A picture of noise
-// keeps it from being refused for how well it is packed.
+// workbook returns an xlsx file with a header and rows, in which parts are replaced or added. It includes an image of
+// random bytes, so that it isn't rejected for a suspiciously high compression ratio.
 func workbook(t testing.TB, rows string, parts map[string]string) string {
 	const relationships = `<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/relationships">`
 	noise, _ := io.ReadAll(io.LimitReader(rand.NewChaCha8([32]byte{}), 200<<10))
@@ -65,7 +65,7 @@ func workbook(t testing.TB, rows string, parts map[string]string) string {
 	return data.String()
 }
 
-// inStillTime runs a test on a site whose clock stands still, so that a slow machine meets no time limit.
+// inStillTime runs test on a site in virtual time, so that it can't hit a timeout on a slow machine.
 func inStillTime(t *testing.T, test func(*testing.T, site)) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, err := fakecluster.NewCluster()
@@ -168,7 +168,7 @@ func (s stalling) Read(ctx context.Context, command dems.Command) (frontend.Repl
 	}
 }
 
-// uploads sends previews to a front end in a bubble.
+// uploads sends previews to a front end in a synctest bubble.
 type uploads struct {
 	t        *testing.T
 	client   *http.Client
@@ -189,7 +189,7 @@ func startUploads(t *testing.T, http2 bool) *uploads {
 
 const oneEventFile = "event,seats\nseminar/TORM040331,3\n"
 
-// start sends a file as a manager, and waits until the request cannot go on.
+// start uploads file as a manager, and waits until the request has finished or is blocked.
 func (u *uploads) start(manager int, file io.Reader) {
 	request, _ := http.NewRequest(http.MethodPost, "http://localhost/v1/import/preview", file)
 	request.Header.Set("Dems-User", fmt.Sprintf("TORM%04d", manager))
@@ -238,7 +238,7 @@ func TestManyImportsAtOnce(t *testing.T) {
 		u.expect(6, 5*time.Second, "429", "limit on files being read")
 		u.expect(2, 30*time.Second, "413", "takes too long to read and compare: the limit is 30s")
 
-		// All places are free again, and those who wait get their turns.
+		// The limit on uploads has been released again, and files that have to wait are processed in turn.
 		for manager := range admission.Limits[admission.Uploads].All {
 			u.start(manager, strings.NewReader(oneEventFile))
 		}

@@ -21,7 +21,7 @@ const (
 	twoShows      = "Event,Type,Date,Title,Seats\nhamlet,seminar,2031-03-04,Hamlet,30\nlear,seminar,2031-04-05,Lear,1\n"
 )
 
-// confirmation returns the request that confirms a new preview. The preview must have the parts.
+// confirmation requests a preview of file, checks that it contains parts, and returns the request that confirms it.
 func (s site) confirmation(query, file string, parts ...string) string {
 	s.t.Helper()
 	s.expect(200, previewImport+query, file, parts...)
@@ -66,7 +66,7 @@ func TestGuestListIsPreviewedAsItIsImported(t *testing.T) {
 	s.expect(200, s.confirmation(event+"&only=RSVP%3DYes", guests, outcome...), guests, outcome...)
 }
 
-// atLevel7 is a cluster whose front end has polled that level.
+// atLevel7 is a cluster whose front end knows that it is at feature level 7.
 type atLevel7 struct{ *fakecluster.Cluster }
 
 func (atLevel7) Standing() frontend.Standing { return frontend.Standing{Level: 7, InTouch: true} }
@@ -99,7 +99,7 @@ func TestImportDoesOnlyWhatWasShown(t *testing.T) {
 	s.expect(412, confirm, twoShows, "The cluster's data has changed")
 	s.expect(200, "GET /v1/export", "", "!lear")
 
-	// Sales do not outdate a preview, and another front end takes its plan.
+	// Bookings don't invalidate a preview, and another front end accepts its token.
 	confirm = s.confirmation("", twoShows, `"before":"50"`)
 	s.expect(201, "POST /v1/customers/TORC0001/bookings", `{"eventType":"seminar","eventID":"TOR:hamlet"}`)
 	s.through(s.cluster).expect(200, confirm, twoShows, `"created":1,"updated":1`)
@@ -161,10 +161,10 @@ func TestImportAtEachLevel(t *testing.T) {
 	}
 }
 
-// faltering is a cluster whose majority is gone for one write.
+// faltering is a cluster that has no majority during one write.
 type faltering struct {
 	*fakecluster.Cluster
-	writes *atomic.Int32 // until that one
+	writes *atomic.Int32 // counts down to the write that fails
 }
 
 func (f faltering) Do(ctx context.Context, command dems.Command) (frontend.Reply, error) {
@@ -210,7 +210,8 @@ func TestUploadFinishesAnImportOfFormerTypes(t *testing.T) {
 	s.expect(200, s.confirmation("", file, `"unfinished":true`, `"unchanged":1`), file)
 	s.expect(200, "GET "+event, "", "!ticketTypes")
 
-	// A full list has to lose types, and the second run can only say so.
+	// If the event's list of ticket types is full, the temporary list has to drop some. The second run can't restore
+	// them, and can only report that.
 	const other = exported + "TORC:bob,TORE040331,seminar,1,,a,,Early\n"
 	s.expect(200, "PUT "+event, `{"ticketTypes":["`+strings.Join(strings.Split("abcdefghijklmnop", ""), `","`)+`"]}`)
 	stopBeforeRestoring(other)

@@ -113,7 +113,7 @@ func badQueries(name string, r *route, valid call) (bad []badCall) {
 		}
 		values := values
 		switch {
-		case parameter == "q": // nearly any text is one
+		case parameter == "q": // almost any text is valid
 			values = []string{"%FF", "a%00", "a%0Ab", strings.Repeat("9", 201)}
 		case name == "getChanges":
 			values = slices.DeleteFunc(slices.Clone(values), func(value string) bool {
@@ -122,7 +122,7 @@ func badQueries(name string, r *route, valid call) (bad []badCall) {
 		}
 		for _, value := range values {
 			isFlag := parameter == "available" || parameter == "onSale" || parameter == "history" || parameter == "expand"
-			if parameter == "verbose" && value == "" || isFlag && value == "+1" { // a space and 1
+			if parameter == "verbose" && value == "" || isFlag && value == "+1" { // decodes to a space and 1
 				continue
 			}
 			bad = append(bad, badCall{fmt.Sprintf("%s?%s=%.30s", name, parameter, value),
@@ -207,7 +207,8 @@ func badBodies(name string, r *route, valid call) (bad []badCall) {
 	return bad
 }
 
-// badFields puts other values into each field of the body, and other fields into its place.
+// badFields returns variants of valid in which a field of the body has an invalid value, or is replaced by another
+// field.
 func badFields(name string, r *route, valid call) (bad []badCall) {
 	add := func(what, body string, want dems.Code) {
 		bad = append(bad, badCall{fmt.Sprintf("%s with %.60s", name, what), valid.with(func(c *call) { c.body = body }), want})
@@ -253,7 +254,7 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 			add("code empty", put(`"code":""`), dems.MalformedRequest)
 			continue
 		}
-		if field.name == "query" { // any other text is one
+		if field.name == "query" { // any other text is a valid query
 			for _, value := range []string{"", " ", strings.Repeat("é", 201)} {
 				add("query "+value, put(`"query":"`+value+`"`), dems.MalformedRequest)
 			}
@@ -271,7 +272,7 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 			}
 			continue
 		}
-		if field.name == "name" || field.name == "place" { // nearly any text is one
+		if field.name == "name" || field.name == "place" { // almost any text is valid
 			for _, value := range []string{"", " ", "A,B", `A\nB`, `\u0000`, `\u001b[2J`, strings.Repeat("é", 33)} {
 				add(field.name+" "+value, put(`"`+field.name+`":"`+value+`"`), dems.MalformedRequest)
 			}

@@ -45,7 +45,7 @@ func TestOpenAPIIsGenerated(t *testing.T) {
 // identityPath needs no token, but checks one that is sent.
 const identityPath = "/v1/identity"
 
-// describeRoute returns what the route table and Handler.dispatch make of a route.
+// describeRoute describes r for the generator, following the route table and the checks in Handler.dispatch.
 func describeRoute(r *route) openapi.Route {
 	described := openapi.Route{
 		Method: r.method, Path: r.path, Op: r.op, Query: r.parameters, Headers: headersOf(r),
@@ -64,7 +64,7 @@ func describeRoute(r *route) openapi.Route {
 	return described
 }
 
-// isRefusedByNodes reports whether an operation is not for a role. The zero Op is for all.
+// isRefusedByNodes reports whether the nodes reject op from role. It is false for the zero Op.
 func isRefusedByNodes(op dems.Op, role access.Role) bool {
 	letters := map[access.Role]dems.Role{
 		access.Customer: dems.Customer, access.Manager: dems.Manager, access.Shop: dems.Shop, access.Door: dems.Door,
@@ -89,7 +89,7 @@ func headersOf(r *route) (headers []string) {
 	return headers
 }
 
-// codesOf returns the codes that follow from a route's row. Its handler may have more.
+// codesOf returns the error codes that follow from r's entry in the route table. Its handler may return more.
 func codesOf(r *route) []dems.Code {
 	codes := append(r.op.Refusals(), dems.MalformedRequest, dems.Internal, dems.ForbiddenOrigin)
 	if strings.HasPrefix(r.path, "/v1/") {

@@ -47,8 +47,8 @@ func TestOpenAPIPathsAreServed(t *testing.T) {
 	})
 }
 
-// TestOpenAPIParametersAreRead offers every route each query parameter and header of the document,
-// with a value that is wrong for all. A route must judge exactly those that are documented for it.
+// TestOpenAPIParametersAreRead sends every route each query parameter and header in the document, with a value that is
+// never valid. A route must validate exactly those that are documented for it.
 func TestOpenAPIParametersAreRead(t *testing.T) {
 	type parameter struct{ place, name string }
 
@@ -137,7 +137,7 @@ func TestOpenAPISecurityIsEnforced(t *testing.T) {
 			refusedByNodes := isRefusedByNodes(r.op, who.Role)
 			served := response.StatusCode < 300 && !refusedByNodes
 
-			ignoresRole := open && !r.public // a public route judges a token that is sent
+			ignoresRole := open && !r.public // a public route verifies a token if one is sent
 			if served != (ignoresRole || strings.Contains(string(security), `"`+who.Role.String()+`"`)) {
 				t.Errorf("%s with %s: %d, but security is %s", name, token, response.StatusCode, security)
 			}
@@ -188,7 +188,7 @@ func TestOpenAPILimitsAreTheServers(t *testing.T) {
 			}
 
 			tried++
-			byManager := validCalls[name].with(func(c *call) { c.user = "TORM2345" }) // customers hold for less
+			byManager := validCalls[name].with(func(c *call) { c.user = "TORM2345" }) // customers get shorter holds
 			for _, value := range []any{largest, beyond} {
 				fields := maps.Clone(dig(content, "example").(object))
 				fields[field] = value

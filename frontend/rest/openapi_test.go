@@ -113,7 +113,7 @@ func violations(schema, value any, at string) (found []string) {
 			if fields, _ := value.(object); float64(len(fields)) > rule.(float64) {
 				report("has %d members, %s %v", len(fields), keyword, rule)
 			}
-		case "additionalProperties": // only requests are closed
+		case "additionalProperties": // only request schemas forbid additional fields
 			if fields, _ := value.(object); rule != false {
 				for name, member := range fields {
 					found = append(found, violations(rule, member, at+"."+name)...)
@@ -134,7 +134,7 @@ func objectViolations(keyword string, rule any, rules, fields object, at string)
 				found = append(found, violations(schema, value, at+"."+name)...)
 			}
 		}
-		for name := range fields { // the document allows new fields for later, not undescribed ones
+		for name := range fields { // the schema allows future fields, but every current one must be described
 			if rules["type"] == "object" && dig(rules, "properties", name) == nil {
 				found = append(found, fmt.Sprintf("%s: %s is not described", at, name))
 			}
@@ -239,7 +239,7 @@ func checkHeaders(t *testing.T, c call, response *http.Response, described any) 
 	for name, values := range response.Header {
 		switch name {
 		case "Content-Type", "Content-Length", "Cache-Control", "Connection", "Date", "Vary",
-			"Access-Control-Allow-Origin", "Access-Control-Expose-Headers", requestIDHeader: // the document names it once, for all answers
+			"Access-Control-Allow-Origin", "Access-Control-Expose-Headers", requestIDHeader: // documented once for all responses
 			continue
 		case "Www-Authenticate":
 			name = "WWW-Authenticate"

@@ -104,7 +104,7 @@ func TestRefusalNamesTheItem(t *testing.T) {
 	s.expect(200, "GET "+show, "", `"booked":0,"available":5`)
 }
 
-// TestAdviceFitsPartiesAndOrders shows that no refusal advises what would be refused, too.
+// TestAdviceFitsPartiesAndOrders shows that an error never advises a request that would also be rejected.
 func TestAdviceFitsPartiesAndOrders(t *testing.T) {
 	s := newBoxOffice(t)
 	s = s.through(&watchedCluster{Cluster: s.cluster, level: 3})
@@ -240,7 +240,7 @@ func TestOrdersBelowTheirLevel(t *testing.T) {
 	}
 }
 
-// A released client skips the members seats and orderID, so it would rebuild another state.
+// A client before level 3 ignores the fields seats and orderID, so it would reconstruct a wrong state.
 func TestReleasedClientIsNotMisledBySeveralSeats(t *testing.T) {
 	for name, change := range map[string]func(s site){
 		"a party": func(s site) { s.expect(201, "POST /v1/customers/TORC0002/bookings", showItem) },

@@ -20,8 +20,8 @@ import (
 // bookingBy returns the text of a booking by a customer.
 func bookingBy(customer string) string { return strings.ReplaceAll(bookText(), "MTLC0001", customer) }
 
-// TestPlacesOfOneIdentity fills the places of one identity. Some of its requests are served at
-// once, and those of other identities are not affected.
+// TestPlacesOfOneIdentity fills one caller's limit on requests in progress, whose units this file calls places. Only
+// some of its requests are served concurrently, and other callers aren't affected.
 func TestPlacesOfOneIdentity(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
@@ -71,7 +71,7 @@ var (
 	webShop    = admission.Caller{Name: "TORS:web", IsShop: true}
 )
 
-// takeAll takes some of a limit for requests of different callers that never end.
+// takeAll uses up count units of limit, with requests from different callers that never finish.
 func takeAll(h *Handler, limit admission.Limit, count int) {
 	for i := range count {
 		pass := h.gate.Pass(admission.Caller{Name: strconv.Itoa(i), RunsCluster: true})
@@ -79,7 +79,7 @@ func takeAll(h *Handler, limit admission.Limit, count int) {
 	}
 }
 
-// takeShare takes all that a caller may have of a limit, and returns how much that is.
+// takeShare uses up as much of limit as who may have, and returns that amount.
 func takeShare(h *Handler, limit admission.Limit, who admission.Caller) (count int) {
 	for new(h.gate.Pass(who)).Enter(context.Background(), limit) == nil {
 		count++
@@ -101,8 +101,8 @@ func TestAllPlaces(t *testing.T) {
 	}
 }
 
-// TestRefusalDoesNotWaitForTheBody announces a body, without a token. The request is refused at
-// once. The connection ends unless the body has arrived.
+// TestRefusalDoesNotWaitForTheBody sends a request that announces a body, but has no token. It is rejected immediately,
+// and the connection is closed unless the body has arrived.
 func TestRefusalDoesNotWaitForTheBody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		connect := serve(t, new(restFake), Config{Verify: verify})

@@ -42,7 +42,7 @@ func TestStrangersLearnThatEventsArePublic(t *testing.T) {
 
 var searches atomic.Int64
 
-// browseFrom returns the status of a stranger's search that nobody has made before.
+// browseFrom sends an anonymous search with a query that hasn't been used before, and returns the status.
 func browseFrom(h *Handler, remote, forwarded string) int {
 	return askFrom(h, fmt.Sprint("/v1/events?limit=", 1+searches.Add(1)%1000), remote, forwarded)
 }
@@ -91,7 +91,8 @@ func TestRateOfStrangers(t *testing.T) {
 	}
 }
 
-// Visitors ask for the same pages. Their address is still bounded, and takes nothing from another.
+// Visitors behind one address request the same pages. The address still has a limit, which doesn't affect other
+// addresses.
 func TestVisitorsBehindOneAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newRESTTest(new(restFake), withTokens, withPublicEvents)

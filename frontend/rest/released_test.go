@@ -31,7 +31,7 @@ func TestReleasedClientGetsListsWithoutOwnNames(t *testing.T) {
 
 	old, current := s.released(), s.with("User-Agent", "dems-client/0.3.0")
 	for _, target := range []string{"/v1/events", "/v1/events/seminar", "/v1/customers/TORC0001/bookings"} {
-		current.expect(200, "GET "+target, "", "TOR:a") // a page is kept for a moment
+		current.expect(200, "GET "+target, "", "TOR:a") // the page is now cached
 		old.expect(200, "GET "+target, "", "TORM100131", "!TOR:", "!play")
 		current.expect(200, "GET "+target, "", "TOR:a")
 	}
@@ -91,7 +91,8 @@ func TestReleasedClientGetsWholeChangesOrNone(t *testing.T) {
 	}
 }
 
-// The refusal has to come before the first byte, although the own ID lies far beyond the first piece.
+// The request must be rejected before the first byte is sent, although the custom ID comes long after the first piece
+// of the response.
 func TestReleasedClientIsRefusedBeforeALongAnswer(t *testing.T) {
 	s := newSite(t, 3)
 	for day := 10; day < 29; day++ {

@@ -37,7 +37,7 @@ func newSite(t *testing.T, level int) site {
 	return s
 }
 
-// through returns the site of another front end.
+// through returns the site as seen through another front end, which uses cluster.
 func (s site) through(cluster frontend.Cluster) site {
 	s.handler = rest.NewHandler(cluster, rest.Config{})
 	return s
@@ -100,7 +100,8 @@ func (s site) expectBatch(statuses string, lines ...string) string {
 	return answers
 }
 
-// take has a customer take one of "bookings", "holds" or "waits" of an event such as seminar/TORM100531.
+// take creates a booking, hold or waiting-list entry for customer. what is "bookings", "holds" or "waits", and event is
+// for example seminar/TORM100531.
 func (s site) take(what, customer, event string) {
 	s.t.Helper()
 	eventType, id, _ := strings.Cut(event, "/")

@@ -38,7 +38,7 @@ func transcript(response *http.Response, body string) string {
 	var text strings.Builder
 	fmt.Fprintln(&text, response.StatusCode)
 	for _, name := range slices.Sorted(maps.Keys(response.Header)) {
-		if name != "Content-Length" && name != requestIDHeader { // TestRequestIDs has that
+		if name != "Content-Length" && name != requestIDHeader { // TestRequestIDs checks the request ID
 			fmt.Fprintf(&text, "%s: %s\n", name, strings.Join(response.Header[name], " | "))
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"dems/test/fakecluster"
 )
 
-// racingCluster lets a colleague act after the next read.
+// racingCluster simulates a concurrent change by another manager, just after the next read.
 type racingCluster struct {
 	*fakecluster.Cluster
 	colleague func()
@@ -128,7 +128,8 @@ func TestBatchLineTakesARewrittenTag(t *testing.T) {
 	}
 }
 
-// TestFalseConditionStopsEveryOperation has the real rules of each level behind it, and sends single requests and lines.
+// TestFalseConditionStopsEveryOperation runs against the real state machine at each level, with both single requests
+// and batch lines.
 func TestFalseConditionStopsEveryOperation(t *testing.T) {
 	for level := 1; level <= 4; level++ {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {

@@ -85,7 +85,7 @@ func TestSteppingOut(t *testing.T) {
 	}
 }
 
-// picking returns the member items with some places of the event show.
+// picking returns the JSON field items for an order of the seats labels at the event "show".
 func picking(labels ...string) string {
 	event, _, _ := strings.Cut(showItem, `,"seats"`)
 	return `"items":[` + event + `,"category":"stalls","split":true,"places":["Süd/A/` + strings.Join(labels, `","Süd/A/`) + `"]}]`

@@ -9,7 +9,7 @@ import (
 	"dems/cluster"
 )
 
-// Nobody asks during the first minutes, as with an uptime service that polls seldom.
+// Nobody requests the alarm during the first minutes, as happens with an uptime monitor that polls rarely.
 func TestSomebodyIsCalledForADeadServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dead := cluster.NodeView{ID: "n2", Problems: cluster.NewProblems(cluster.Problemf(cluster.Unreachable, "secret"))}

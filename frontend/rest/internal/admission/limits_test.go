@@ -16,7 +16,8 @@ import (
 
 func newIdleGate() *Gate { return New(func() uint64 { return 0 }) }
 
-// fill takes a limit until it is refused. The refusal has to name how many got in, and nothing may be left afterwards.
+// fill enters limit until a request is rejected. It checks that want requests were admitted, that the error quotes that
+// number, and that everything is released afterwards.
 func fill(t *testing.T, limit Limit, want int, caller func(number int) Caller) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -27,7 +27,8 @@ func TestFrequentAnswersAreThoseOfTheLibrary(t *testing.T) {
 	}
 
 	customer := dems.UserID{City: toronto, Role: dems.Customer, Name: "a|B"}
-	// The tickets of an order leave out what the order and its item say. Every other field is set, also a new one.
+	// An order's tickets omit the fields that the order and its item already have. All other fields are set, including
+	// any that are added in future.
 	full := draw.FullOrder(t)
 	ticket := &full.Items[0].Tickets[0]
 	ticket.Event, ticket.Customer, ticket.By = dems.EventKey{}, dems.UserID{}, dems.UserID{}
@@ -57,7 +58,7 @@ func TestFrequentAnswersAreThoseOfTheLibrary(t *testing.T) {
 			t.Fatalf("%s is not frequent (%v)", text, err)
 		}
 
-		var got, want any // the library puts an own type last
+		var got, want any // compare decoded values, because the library orders a custom type's field differently
 		if json.Unmarshal(text, &got) != nil || json.Unmarshal(library, &want) != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("got  %s\nwant %s", text, library)
 		}

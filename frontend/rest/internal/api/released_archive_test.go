@@ -17,7 +17,7 @@ func TestArchiveAsEachClientGetsIt(t *testing.T) {
 
 	for _, test := range []struct {
 		agent, bookings string
-		inside, atTop   int // orders
+		inside, atTop   int // the number of orders in "archived" and in "archivedOrders"
 	}{
 		{agent: "curl/8.0", bookings: "archive", inside: fewOrders + 1},
 		{agent: "dems-client/0.7.0", bookings: "archive", inside: fewOrders + 1},

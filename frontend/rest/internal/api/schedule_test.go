@@ -13,8 +13,8 @@ import (
 	"dems/test/draw"
 )
 
-// drawSchedule draws a result as nodes make it. It fills every field that a schedule shows. full has every field of a
-// ticket.
+// drawSchedule generates a random result like those from the nodes, with every field that a schedule shows. full is a
+// ticket with all of its fields set.
 func drawSchedule(t *rapid.T, full dems.Ticket) dems.Result {
 	toronto, at := dems.City{'T', 'O', 'R'}, time.UnixMilli(1_900_000_000_120).UTC()
 	result := dems.Result{Customer: dems.UserID{City: toronto, Role: dems.Customer, Name: "a|B"}}
@@ -42,7 +42,7 @@ func drawSchedule(t *rapid.T, full dems.Ticket) dems.Result {
 			result.Waits = append(result.Waits, dems.Wait{Customer: result.Customer, Event: event, Position: 2})
 		}
 
-		if sometimes() { // else it is left out for a released client, and its tickets stay
+		if sometimes() { // otherwise, omit the booking but keep its tickets, as Shorten does
 			result.Bookings = append(result.Bookings, event)
 		}
 		for number := range uint64(rapid.IntRange(1, 3).Draw(t, "tickets")) {
@@ -78,7 +78,7 @@ func TestSchedulesAreThoseOfTheLibrary(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		var got, want any // the library puts an own type last
+		var got, want any // compare decoded values, because the library orders a custom type's field differently
 		if json.Unmarshal(text.Bytes(), &got) != nil || json.Unmarshal(library, &want) != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("got  %s\nwant %s", &text, library)
 		}

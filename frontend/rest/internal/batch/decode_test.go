@@ -43,7 +43,7 @@ func lineOf(command *dems.Command) string {
 	return fmt.Sprintf(`{"op":%q%s}`, command.Op, command.AppendMembers(nil, command.Op.Parameters()))
 }
 
-// The decoder agrees with the library, and a command that is written again is the same.
+// The decoder must agree with the JSON library, and a command must be unchanged after it is encoded and decoded again.
 func FuzzLineDecoder(f *testing.F) {
 	for _, line := range badLines {
 		f.Add([]byte(line))

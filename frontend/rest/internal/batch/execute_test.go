@@ -58,7 +58,8 @@ type answer struct {
 	Sequence uint64 `json:"sequence"`
 }
 
-// A page shows the lines before it and none after it. A bad line does not divide a batch.
+// A page reflects the lines before it, and none after it. An invalid line doesn't split the commands around it into two
+// calls.
 func TestLineBrowsesInItsTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake := &streamFake{}
@@ -98,7 +99,8 @@ func TestLineBrowsesInItsTurn(t *testing.T) {
 	})
 }
 
-// slowAnswers is a cluster whose reads are long, and an adviser that makes their encoding long. Each takes a second.
+// slowAnswers is a cluster with slow reads, and an adviser that slows down the encoding of their answers. Each takes a
+// second.
 type slowAnswers struct {
 	streamFake
 	plainAdviser

@@ -10,7 +10,8 @@ import (
 	"dems/internal/harmless"
 )
 
-// Each letter of a story is one response or pause. The pauses are '.' for 2 s, ',' for 25 s and ';' for 5 minutes.
+// Each character of a story is one response or pause; see play. The pauses are '.' for 2 s, ',' for 25 s and ';' for 5
+// minutes.
 func TestPatterns(t *testing.T) {
 	times := strings.Repeat
 	for name, test := range map[string]struct {

@@ -89,7 +89,7 @@ func TestOfTwoCodesNoneIsRead(t *testing.T) {
 	}
 }
 
-// wallOfCorners returns the largest frame, tiled with corners.
+// wallOfCorners returns a frame of the maximum size that is tiled with QR finder patterns.
 func wallOfCorners(tb testing.TB) image.Image {
 	tb.Helper()
 	const tile, margin = 16, 2 * qrpicture.QuietZone

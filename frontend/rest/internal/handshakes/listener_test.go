@@ -34,7 +34,8 @@ func (p pipes) Accept() (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
-// memoryPipe is a pipe with a buffer that virtual time can see through.
+// memoryPipe is a buffered pipe in memory. Unlike an OS pipe, it lets synctest advance its clock while a reader is
+// blocked.
 type memoryPipe struct {
 	bytes  chan byte
 	closed chan struct{}
@@ -75,7 +76,7 @@ type lab struct {
 	pipes
 	waiting         atomic.Int64
 	noTurn, tooSlow atomic.Int32
-	state           atomic.Int32 // the last one that was noted
+	state           atomic.Int32 // the last http.ConnState passed to Config.Note
 }
 
 func startLab(t *testing.T, isBacklogged bool) *lab {
@@ -119,7 +120,7 @@ func shake(conn net.Conn) error {
 	return tls.Client(conn, &tls.Config{InsecureSkipVerify: true}).Handshake()
 }
 
-// waits lets clients arrive one after the other, and returns for how many milliseconds each waits; -1 if in vain.
+// waits connects clients one after another, and returns how many milliseconds each had to wait, or -1 if it failed.
 func (l *lab) waits(clients int) []int64 {
 	all, began := slices.Repeat([]int64{-1}, clients), time.Now()
 	var shaking sync.WaitGroup
@@ -135,7 +136,7 @@ func (l *lab) waits(clients int) []int64 {
 	return all
 }
 
-// The later ones wait for longer than any timeout of a slow client.
+// The later clients wait in the queue for longer than the timeout for slow clients.
 func TestArrivalsAreServedInTurnBehindRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startLab(t, true)
@@ -168,7 +169,7 @@ func TestSilentClientsHaveNoTurn(t *testing.T) {
 	})
 }
 
-// An active connection keeps its place at the limit on connections.
+// A connection that is reported as active isn't evicted at the connection limit.
 func TestOnlyWaitingClientsAreActive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startLab(t, true)
@@ -182,7 +183,7 @@ func TestOnlyWaitingClientsAreActive(t *testing.T) {
 	})
 }
 
-// None of these clients takes the server's answer, and nobody waits for them.
+// None of these clients reads the server's reply, and they must not delay any other client.
 func TestStalledClientsCostNoTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startLab(t, false)
