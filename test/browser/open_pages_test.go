@@ -20,9 +20,12 @@ var virtualTime string
 
 // request is one that a page has made in virtual time.
 type request struct {
-	URL, Method   string
-	At            float64 // milliseconds
-	Status, Bytes int
+	URL, Method, Body string
+	Headers           map[string]string
+	At                float64 // milliseconds
+	Status, Bytes     int
+	Number            int // from 0
+	SentAfter         int // 1 more than the highest Number that had a response when this request was sent
 }
 
 // openInVirtualTime opens the console with a clock that only pass moves.

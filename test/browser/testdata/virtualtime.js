@@ -16,8 +16,11 @@
   window.clearTimeout = (id) => timers.delete(id);
 
   window.requests = [];
+  let [sent, lastAnswered, taken] = [0, 0, 0];
+  window.takeRequests = () => requests.slice(taken, taken = requests.length);
   window.fetch = async (url, init) => {
-    const request = {url: String(url), method: init?.method ?? 'GET', at: now};
+    const {method = 'GET', headers: asked, body} = init ?? {};
+    const request = {url: String(url), method, headers: asked, body, at: now, number: sent++, sentAfter: lastAnswered};
     requests.push(request);
     underWay++;
     try {
@@ -28,6 +31,7 @@
       return new Response(text || null, {status: response.status, headers});
     } finally {
       underWay--;
+      lastAnswered = Math.max(lastAnswered, request.number + 1);
     }
   };
 

@@ -1,49 +1,72 @@
-// Package visit describes what a browser fetches when a customer opens the console. The benchmark in test/compare
-// follows it, and a test in test/browser compares it with Chromium. It starts no goroutine.
+// Package visit describes what a browser requests while a signed-in customer waits for a sale in the console, and then
+// books a seat. TestVisitIsRecorded in test/browser records those requests from Chromium, and fails when the console
+// makes different ones. The benchmark of a whole sale in test/compare replays them. The package starts no goroutine.
 package visit
 
 import (
-	"net/url"
-	"path"
-	"regexp"
-	"slices"
+	_ "embed"
+	"fmt"
+
+	"github.com/go-json-experiment/json"
 )
 
-// reference matches a file that the page links to, or a module that a script imports statically.
-var reference = regexp.MustCompile(`(?:href=|src=|from ?|import ?)["'](\.\.?/[^"']+)["']`)
+// These placeholders stand for the parts of a recorded path or body that differ between visits.
+const (
+	Customer = "{customer}"
+	Today    = "{today}"    // a date, such as 2033-05-15
+	Bookmark = "{bookmark}" // from the last response of the change feed
+	Seat     = "{seat}"
+)
 
-// Files returns the paths of the page and its files, in rounds. A browser requests the files of a round together, after
-// it has received those of the round before. get returns the uncompressed content at a path.
-func Files(get func(path string) ([]byte, error)) (rounds [][]string, err error) {
-	known := []string{"/"}
-	for round := []string{"/"}; len(round) > 0; {
-		rounds = append(rounds, round)
-		var next []string
-		for _, file := range round {
-			content, err := get(file)
-			if err != nil {
-				return nil, err
-			}
-			for _, match := range reference.FindAllSubmatch(content, -1) {
-				if target := path.Join(path.Dir(file), string(match[1])); !slices.Contains(known, target) {
-					known = append(known, target)
-					next = append(next, target)
-				}
-			}
-		}
-		round = next
-	}
-	return rounds, nil
+// Recording has the API calls of a visit. Files finds the console's files, whose names change with every edit.
+type Recording struct {
+	// Arrival shows the programme.
+	Arrival Step
+	// WaitingPoll is repeated until the customer has a booking. It is recorded while other customers are booking.
+	WaitingPoll Poll
+	// MapOpening shows the seat map, once sales are open.
+	MapOpening Step
+	// MapPoll is repeated while the seat map is open, which it is until the order has succeeded.
+	MapPoll Poll
+	// Order books one seat that the customer has selected.
+	Order Step
+	// Confirmation shows the ticket. It is recorded with a programme that lags behind the order, as it does in a rush.
+	Confirmation Step
+	// BookedPoll replaces WaitingPoll after the order.
+	BookedPoll Poll
 }
 
-// Reads returns the API calls with which the console shows the programme to a customer who is signed in, in rounds.
-// today is a date such as 2033-05-15. It leaves out the polls that follow. The programme fits on one page, and is in the
-// customer's home city.
-func Reads(customer, today string) [][]string {
-	customer = url.QueryEscape(customer)
-	return [][]string{
-		{"/v1/identity?"},
-		{"/v1/registry?", "/v1/events?from=" + today + "&limit=100", "/v1/customers/" + customer + "/bookings?"},
-		{"/v1/types?", "/v1/settings?", "/v1/changes?customerID=" + customer + "&last=100"},
+// Step is a sequence of rounds. A round begins when all requests of the previous one have their responses.
+type Step []Round
+
+// Round is requests that a browser sends together.
+type Round struct {
+	PauseMilliseconds int `json:",omitzero"` // before the round
+	Requests          []Request
+}
+
+// Poll is a step that a page repeats.
+type Poll struct {
+	IntervalMilliseconds int // from one start to the next, on average
+	Step                 Step
+}
+
+// Request is one API call. Every call also carries the customer's token.
+type Request struct {
+	Method, Path string
+	// Headers are those that the console sets, as "Name: value". If the value differs between visits, as that of
+	// If-None-Match and Idempotency-Key does, there is only the name.
+	Headers []string `json:",omitempty"`
+	Body    string   `json:",omitempty"`
+}
+
+//go:embed recording.json
+var recording []byte
+
+// Recorded returns the recording that is checked in.
+func Recorded() (r Recording, err error) {
+	if err := json.Unmarshal(recording, &r, json.RejectUnknownMembers(true)); err != nil {
+		return r, fmt.Errorf("read the recorded visit: %w", err)
 	}
+	return r, nil
 }

@@ -1,0 +1,198 @@
+//go:build linux
+
+package browser
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"dems/frontend/rest"
+	"dems/test/internal/harness"
+	"dems/test/internal/visit"
+)
+
+var update = flag.Bool("update", false, "write test/internal/visit/recording.json instead of comparing with it")
+
+// TestVisitIsRecorded keeps the benchmark of a whole sale true to the console.
+func TestVisitIsRecorded(t *testing.T) {
+	got := recordVisit(startConsoleProxy(t, startBrowser(t), rest.Config{}))
+	if *update {
+		text, err := json.Marshal(got, jsontext.WithIndent("  "))
+		harness.MustSucceed(t, err)
+		harness.MustSucceed(t, os.WriteFile("../internal/visit/recording.json", append(text, '\n'), 0o644))
+		return
+	}
+
+	want, err := visit.Recorded()
+	harness.MustSucceed(t, err)
+	if got, want := linesOfVisit(got), linesOfVisit(want); !slices.Equal(got, want) {
+		t.Errorf("the console requests\n%s\nbut the benchmark replays\n%s\nIf that is intended, run this test with -args -update.",
+			strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+// linesOfVisit leaves out how requests are grouped into rounds, because that depends on which response arrives first.
+func linesOfVisit(r visit.Recording) (lines []string) {
+	for name, poll := range map[string]visit.Poll{
+		"arrival": {Step: r.Arrival}, "map opening": {Step: r.MapOpening}, "order": {Step: r.Order},
+		"confirmation": {Step: r.Confirmation}, "waiting poll": r.WaitingPoll, "map poll": r.MapPoll, "booked poll": r.BookedPoll,
+	} {
+		if poll.IntervalMilliseconds > 0 {
+			lines = append(lines, fmt.Sprintf("%s: every %d ms", name, poll.IntervalMilliseconds))
+		}
+		after := 0
+		for _, round := range poll.Step {
+			after += round.PauseMilliseconds
+			for _, request := range round.Requests {
+				lines = append(lines, fmt.Sprintf("%s: after %d ms %v", name, after, request))
+			}
+		}
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+// recordVisit plays a visit in virtual time. Sales open after the third poll, and the order is done before the fourth.
+func recordVisit(p *consoleProxy) (r visit.Recording) {
+	const sale = "seminar/TOR:sale"
+	p.raise()
+	for _, put := range visit.Programme(time.Date(2033, 5, 15, 0, 0, 0, 0, time.UTC)) {
+		p.must(visit.Manager, http.MethodPut, put.Path, put.Body)
+	}
+	p.put(sale, eventFields{"opens": time.Date(2033, 5, 15, 12, 0, 55, 0, time.Local).Format(time.RFC3339)})
+
+	w := p.prepare(visitor, desk)
+	w.addScript(virtualTime)
+	w.addScript(`Math.random = () => 0.5;`) // so each poll has its average interval
+	w.do(chromedp.Navigate(p.url + "/"))
+	w.has(visit.Events, ".ev")
+	w.has(1, ".ev .shut")
+	w.pass(time.Second)
+	r.Arrival = stepOf(w.takeRequests())
+
+	rivals := 0
+	bookForRival := func() {
+		rivals++
+		p.claim(fmt.Sprint("TORC:rival-", rivals), "bookings", "seminar/TOR:show-1")
+		awaitPages()
+	}
+	r.WaitingPoll = w.recordPoll(18*time.Second, bookForRival)
+
+	w.pass(20 * time.Second)
+	w.has(0, ".ev .shut")
+	p.put(sale, eventFields{"opens": nil}) // the cluster has the real time
+	w.takeRequests()
+	w.clickOn(".ev [data-do=book]")
+	w.clickOn(".hall [data-do=section]")
+	w.pass(0)
+	r.MapOpening = stepOf(w.takeRequests())
+	r.MapPoll = w.recordPoll(2*time.Second, func() {})
+
+	p.on(`GET /v1/events\?`, laggingProgramme)
+	w.typeKeys(kb.Enter) // the middle of the first row has the focus
+	w.shows("S0, row 1, seat 51")
+	w.click("Book a seat")
+	w.has(1, ".ticket")
+	w.pass(2 * time.Second)
+	ordering := stepOf(w.takeRequests())
+	r.Order = ordering[:1]
+	r.Confirmation = ordering[1:]
+	p.on(`GET /v1/events\?`, passOn)
+
+	w.pass(9 * time.Second) // the first poll after an order also finds that order in the change feed
+	w.takeRequests()
+	r.BookedPoll = w.recordPoll(18*time.Second, bookForRival)
+	return r
+}
+
+// laggingProgramme claims that a page of events is from the beginning of the log.
+func laggingProgramme(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+	response := httptest.NewRecorder()
+	frontEnd.ServeHTTP(response, r)
+	maps.Copy(w.Header(), response.Header())
+	w.Header().Set("Dems-Sequence", "1")
+	w.WriteHeader(response.Code)
+	_, _ = response.Body.WriteTo(w) // the browser may have gone
+}
+
+// takeRequests returns the requests since its last call.
+func (w *window) takeRequests() []request {
+	return evaluate[[]request](w, `takeRequests()`)
+}
+
+// recordPoll lets two spans pass, each of which must contain one poll. It calls prepare before each.
+func (w *window) recordPoll(span time.Duration, prepare func()) visit.Poll {
+	w.t.Helper()
+	var polls [2][]request
+	for i := range polls {
+		prepare()
+		w.pass(span)
+		if polls[i] = w.takeRequests(); len(polls[i]) == 0 {
+			w.t.Fatalf("the page makes no request in %v", span)
+		}
+	}
+	return visit.Poll{IntervalMilliseconds: int(math.Round(polls[1][0].At - polls[0][0].At)), Step: stepOf(polls[1])}
+}
+
+// stepOf begins a new round with each request that was sent after a response to the current round had arrived.
+func stepOf(requests []request) (step visit.Step) {
+	var first request // of the current round
+	for i, r := range requests {
+		if i == 0 {
+			first = r
+			step = append(step, visit.Round{})
+		}
+		if r.At > first.At || r.SentAfter > first.Number {
+			step = append(step, visit.Round{PauseMilliseconds: int(math.Round(r.At - first.At))})
+			first = r
+		}
+		round := &step[len(step)-1]
+		round.Requests = append(round.Requests, generalised(r))
+	}
+	return step
+}
+
+var (
+	bookmarkParameter = regexp.MustCompile(`after=[^&]+`)
+	randomOrderID     = regexp.MustCompile(`orders/console-\w+`)
+	placeholders      = strings.NewReplacer(
+		url.QueryEscape(visitor), visit.Customer, "2033-05-15", visit.Today, "S0/1/51", visit.Seat)
+)
+
+// generalised replaces the parts of a request that differ between visits.
+func generalised(r request) visit.Request {
+	_, path, _ := strings.Cut(r.URL, consolePrefix)
+	path = bookmarkParameter.ReplaceAllString(path, "after="+visit.Bookmark)
+	path = randomOrderID.ReplaceAllString(path, "orders/console-1")
+
+	var headers []string
+	for name, value := range r.Headers {
+		switch name {
+		case "Dems-User": // the benchmark sends a token instead
+		case "If-None-Match", "Idempotency-Key":
+			headers = append(headers, name)
+		default:
+			headers = append(headers, name+": "+value)
+		}
+	}
+	slices.Sort(headers)
+	return visit.Request{
+		Method: r.Method, Path: placeholders.Replace(path), Headers: headers, Body: placeholders.Replace(r.Body),
+	}
+}
