@@ -10,34 +10,48 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"time"
 
 	"dems/test/compare/internal/arrivals"
 )
 
-// The figures of the first second of a sale.
+// The figures of a whole sale.
 const (
-	unseated      figure = "buyers without a seat"
+	waitingRate    figure = "waiting: requests a second"
+	waitingCost    figure = "waiting: all servers, % of a core"
+	waitingNodes   figure = "waiting: the nodes alone, % of a core"
+	waitingScanP99 figure = "waiting: scans, p99 ms"
+
+	unseated      figure = "visitors without a seat"
 	refusalWait   figure = "their longest wait, s"
 	connectRate   figure = "handshakes a second"
 	medianWait    figure = "median wait, s"
 	lastWait      figure = "longest wait, s"
 	lastOfAPI     figure = "longest wait, % of that of api"
 	medianOfLast  figure = "median, % of the longest"
-	openOrderP99  figure = "orders on open connections, p99 ms"
-	openScanP99   figure = "scans on open connections, p99 ms"
-	interruptions figure = "failures on open connections"
+	requestsEach  figure = "requests a visitor"
+	retries       figure = "requests turned away"
+	overdue       figure = "requests that the console would give up"
+	openOrderP99  figure = "the shop's orders, p99 ms"
+	openScanP99   figure = "scans, p99 ms"
+	interruptions figure = "failures of shop, door or polls"
 	nodesMissed   figure = "nodes taken for unreachable"
-	entranceCost  figure = "front ends and nginx, µs a buyer"
-	buyerNodeCost figure = "nodes, µs a buyer"
-	loadCost      figure = "load, µs a buyer"
+	entranceCost  figure = "front ends and nginx, µs a visitor"
+	buyerNodeCost figure = "nodes, µs a visitor"
+	loadCost      figure = "load, µs a visitor"
 	loadShare     figure = "load, % of the processor time"
 	frontEndPeak  figure = "peak memory of a front end, MiB"
 )
 
 var arrivalFigures = []figure{
-	unseated, refusalWait, connectRate, medianWait, lastWait, lastOfAPI, medianOfLast, openOrderP99, openScanP99, interruptions,
-	nodesMissed, entranceCost, buyerNodeCost, loadCost, loadShare, frontEndPeak,
+	waitingRate, waitingCost, waitingNodes, waitingScanP99, unseated, refusalWait, connectRate, medianWait, lastWait, lastOfAPI,
+	medianOfLast, requestsEach, retries, overdue, openOrderP99, openScanP99, interruptions, nodesMissed, entranceCost,
+	buyerNodeCost, loadCost, loadShare, frontEndPeak,
 }
+
+// Clients other than the page make no requests while they wait, so a front end would close their idle connections. They
+// arrive and wait for at most these times.
+const longestAPIArrival, longestAPIWait = 15 * time.Second, 5 * time.Second
 
 // arrivalSide is one column of the table.
 type arrivalSide struct {
@@ -78,13 +92,13 @@ func runArrivals(ctx context.Context, s settings, dir string, stdout, stderr io.
 		}
 	}
 
-	for _, buyers := range s.arrivals {
+	for _, visitors := range s.arrivals {
 		turns, err := allInTurns(len(sides), s.rounds, stderr, func(index int, f figures) error {
 			side := sides[index]
 			return side.system.serve(ctx, func(running service) error {
 				return withEntrance(ctx, running, side.entrance, func(e *entrance) error {
 					return whileBusy(s.busy, 19, func() error {
-						return measureArrivals(ctx, s, side, buyers, e, f, stderr)
+						return measureArrivals(ctx, s, side, visitors, e, f, stderr)
 					})
 				})
 			})
@@ -93,7 +107,7 @@ func runArrivals(ctx context.Context, s settings, dir string, stdout, stderr io.
 			return err
 		}
 		compareWithAPI(sides, turns)
-		if err := writeArrivals(stdout, buyers, sides, turns); err != nil {
+		if err := writeArrivals(stdout, visitors, sides, turns); err != nil {
 			return err
 		}
 	}
@@ -115,22 +129,20 @@ func compareWithAPI(sides []arrivalSide, turns []turn) {
 	}
 }
 
-func measureArrivals(ctx context.Context, s settings, side arrivalSide, buyers int, e *entrance, f figures, stderr io.Writer) error {
-	name := fmt.Sprint(side, ", ", buyers)
+func measureArrivals(ctx context.Context, s settings, side arrivalSide, visitors int, e *entrance, f figures, stderr io.Writer) error {
+	name := fmt.Sprint(side, ", ", visitors)
 	crowd := arrivals.Crowd{
-		Buyers: buyers, Client: side.client, Silent: s.silent, Stalled: s.stalled, Distance: s.distance,
-		Addresses: e.addresses, Office: e.url, Signer: e.signer,
+		Visitors: visitors, Client: side.client, Arrive: s.arrive, Wait: s.wait, Silent: s.silent, Stalled: s.stalled,
+		Distance: s.distance, Addresses: e.addresses, Office: e.url, Signer: e.signer,
 	}
-	crowd.Observe = func(sale func()) error {
-		runtime.GC() // now, and not during the sale
-		return withProfiles(s.profile, name, e.service, func() error {
-			spent, err := timeSpent(sale, map[figure][]int{
-				loadCost: {os.Getpid()}, entranceCost: append(e.proxies, e.frontEnd...), buyerNodeCost: e.nodes,
-			})
-			for cost, duration := range spent {
-				f[cost] = float64(duration.Microseconds()) / float64(buyers)
-			}
-			return errors.Join(err, e.inspect(f))
+	if side.client != arrivals.Page && s.wait > 0 {
+		crowd.Arrive = min(s.arrive, longestAPIArrival)
+		crowd.Wait = min(s.wait, longestAPIWait)
+	}
+	crowd.Observe = func(phase arrivals.Phase, run func()) error {
+		runtime.GC() // now, and not during the phase
+		return withProfiles(s.profile, fmt.Sprint(name, ", ", phase), e.service, func() error {
+			return observeCost(&crowd, phase, run, e, f)
 		})
 	}
 	got, err := crowd.Run(ctx)
@@ -138,16 +150,7 @@ func measureArrivals(ctx context.Context, s settings, side arrivalSide, buyers i
 		return fmt.Errorf("%s: %w", name, err)
 	}
 
-	f[unseated], f[refusalWait] = float64(len(got.Failed)), percentile(got.Failed, 1)/1000
-	f[medianWait], f[lastWait] = percentile(got.Seated, 0.5)/1000, percentile(got.Seated, 1)/1000
-	f[openOrderP99], f[openScanP99] = percentile(got.Orders, 0.99), percentile(got.Scans, 0.99)
-	f[connectRate] = float64(len(got.Seated)) / got.Connecting.Seconds()
-	f[medianOfLast] = 100 * f[medianWait] / f[lastWait]
-	f[loadShare] = 100 * f[loadCost] / (f[loadCost] + f[entranceCost] + f[buyerNodeCost])
-	if got.Interruption != nil {
-		f[interruptions] = 1
-	}
-
+	noteArrivals(&crowd, &got, f)
 	fmt.Fprintf(stderr, "  %s: %d without a seat, median %.1f s, last %.1f s\n", name, len(got.Failed), f[medianWait], f[lastWait])
 	if err := errors.Join(got.Failure, got.Interruption); err != nil {
 		fmt.Fprintln(stderr, "  for example:", err)
@@ -155,17 +158,60 @@ func measureArrivals(ctx context.Context, s settings, side arrivalSide, buyers i
 	return nil
 }
 
+// observeCost calls run, and notes the processor time and the memory that the phase has taken.
+func observeCost(crowd *arrivals.Crowd, phase arrivals.Phase, run func(), e *entrance, f figures) error {
+	spent, err := timeSpent(run, map[figure][]int{
+		loadCost: {os.Getpid()}, entranceCost: slices.Concat(e.proxies, e.frontEnd), buyerNodeCost: e.nodes,
+	})
+	if phase == arrivals.Waiting {
+		f[waitingCost] = 100 * (spent[entranceCost] + spent[buyerNodeCost]).Seconds() / crowd.Wait.Seconds()
+		f[waitingNodes] = 100 * spent[buyerNodeCost].Seconds() / crowd.Wait.Seconds()
+		return err
+	}
+
+	for cost, duration := range spent {
+		f[cost] = float64(duration.Microseconds()) / float64(crowd.Visitors)
+	}
+	f[loadShare] = 100 * f[loadCost] / (f[loadCost] + f[entranceCost] + f[buyerNodeCost])
+	return errors.Join(err, e.inspect(f))
+}
+
+// noteArrivals notes what the visitors, the shop and the door have experienced.
+func noteArrivals(crowd *arrivals.Crowd, got *arrivals.Result, f figures) {
+	if crowd.Wait > 0 {
+		f[waitingRate] = float64(got.WaitingRequests) / crowd.Wait.Seconds()
+		f[waitingScanP99] = percentile(got.BeforeSale.Scans, 0.99)
+	} else {
+		f[connectRate] = float64(len(got.Seated)) / got.Connecting.Seconds()
+	}
+
+	f[unseated] = float64(len(got.Failed))
+	f[refusalWait] = percentile(got.Failed, 1) / 1000
+	f[medianWait] = percentile(got.Seated, 0.5) / 1000
+	f[lastWait] = percentile(got.Seated, 1) / 1000
+	f[medianOfLast] = 100 * f[medianWait] / f[lastWait]
+	f[requestsEach] = float64(got.SellingRequests) / float64(crowd.Visitors)
+	f[retries] = float64(got.TurnedAway)
+	f[overdue] = float64(got.Overdue)
+	f[openOrderP99] = percentile(got.DuringSale.Orders, 0.99)
+	f[openScanP99] = percentile(got.DuringSale.Scans, 0.99)
+	f[interruptions] = 0
+	if got.Interruption != nil {
+		f[interruptions] = 1
+	}
+}
+
 // writeArrivals prints the median of each figure, and its worst round: a median would hide one with failures.
-func writeArrivals(w io.Writer, buyers int, sides []arrivalSide, turns []turn) error {
-	header := []string{fmt.Sprint(buyers, " buyers: median (worst)")}
+func writeArrivals(w io.Writer, visitors int, sides []arrivalSide, turns []turn) error {
+	header := []string{fmt.Sprint(visitors, " visitors: median (worst)")}
 	for _, side := range sides {
 		header = append(header, side.String())
 	}
 	var text strings.Builder
 	_ = writeHeader(&text, header...) // a Builder does not fail
 	for _, row := range arrivalFigures {
-		if _, isKnown := turns[0][0][row]; row == lastOfAPI && !isKnown {
-			continue // -clients has no api
+		if _, isKnown := turns[0][0][row]; !isKnown {
+			continue // -clients has no api, or -wait leaves out a phase
 		}
 		cells := []string{string(row)}
 		for side := range sides {

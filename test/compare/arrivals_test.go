@@ -12,12 +12,26 @@ func TestEveryArrivalGetsASeat(t *testing.T) {
 	if _, err := exec.LookPath("nginx"); err != nil {
 		t.Skip("it needs Debian's package nginx-light")
 	}
+	expectSeatsForAll(t, len(entranceKinds)*len(arrivals.Clients), "-arrive", "1s", "-wait", "0s",
+		"-entrances", "one,three,nginx", "-clients", "page,files,api", "-silent", "100", "-stalled", "100", "-distance", "50ms")
+}
+
+func TestWaitingVisitorsPollAndGetASeat(t *testing.T) {
+	table := expectSeatsForAll(t, 1, "-arrive", "1s", "-wait", "20s", "-clients", "page")
+	if !strings.Contains(table, string(waitingRate)) || strings.Contains(table, string(waitingRate)+" | 0 (0)") {
+		t.Errorf("the visitors did not poll:\n%s", table)
+	}
+}
+
+// expectSeatsForAll runs a small sale, and returns its table.
+func expectSeatsForAll(t *testing.T, columns int, flags ...string) string {
+	t.Helper()
 	var table, log strings.Builder
-	err := run(t.Context(), []string{"-arrivals", "300", "-silent", "100", "-stalled", "100", "-distance", "50ms",
-		"-rounds", "1", "-dir", t.TempDir()}, nil, &table, &log)
+	err := run(t.Context(), append(flags, "-arrivals", "300", "-rounds", "1", "-dir", t.TempDir()), nil, &table, &log)
 	for _, row := range []figure{unseated, interruptions} {
-		if err != nil || !strings.Contains(table.String(), string(row)+" |"+strings.Repeat(" 0 (0) |", len(entranceKinds)*len(arrivals.Clients))) {
+		if err != nil || !strings.Contains(table.String(), string(row)+" |"+strings.Repeat(" 0 (0) |", columns)) {
 			t.Fatalf("%v\n%s\n%s", err, &table, &log)
 		}
 	}
+	return table.String()
 }

@@ -37,7 +37,7 @@ http {
 	}
 }`
 
-// entrance is the servers by which buyers reach a development cluster over TLS. The cluster's own front end stays idle.
+// entrance is the servers by which visitors reach a development cluster over TLS. The cluster's own front end stays idle.
 type entrance struct {
 	service            // with the front ends of the entrance
 	addresses []string // that serve TLS

@@ -3,7 +3,7 @@
 // in one transaction, take a seat and write the booking if nothing changed in between. It is a
 // module of its own, so that etcd stays out of DEMS. It also compares two versions of DEMS, plots
 // latency against throughput, measures DEMS with many bookings stored, orders beside PostgreSQL,
-// the rush of a sale beside PostgreSQL and Redis, its first second over TLS beside nginx,
+// the rush of a sale beside PostgreSQL and Redis, a whole sale to browsers over TLS,
 // and what one caller costs the others.
 //
 // It owns the processes that it starts and the data folder that it makes, and ends and removes

@@ -43,12 +43,14 @@ type settings struct {
 	peers   []string
 	profile string
 
-	arrivals  counts // of buyers
+	arrivals  counts // of visitors
+	arrive    time.Duration
+	wait      time.Duration
 	entrances []string
 	clients   []arrivals.Client
 	silent    int
 	stalled   int
-	distance  time.Duration // the buyers' round trip
+	distance  time.Duration // the visitors' round trip
 
 	costly bool
 	roles  []costly.Role // with the chosen cases
@@ -67,7 +69,7 @@ type settings struct {
 func parseSettings(args []string, stderr io.Writer) (settings, error) {
 	s := settings{
 		points: counts{1, 4, 16, 64, 400}, sizes: counts{1_000_000, 10_000_000},
-		entrances: entranceKinds, clients: arrivals.Clients,
+		entrances: []string{"one"}, clients: []arrivals.Client{arrivals.Page, arrivals.API},
 	}
 	s.shapes = shapes{{Clients: 64}, {Clients: 3000}, {Clients: 8000}, {Clients: 3000, Shop: true}}
 	flags := s.flags()
@@ -150,14 +152,16 @@ func (s *settings) flags() *flag.FlagSet {
 	flags.StringVar(&s.profile, "profile", "",
 		"a `folder` for profiles of the servers during -rush, -arrivals, -costly or -places; needs perf")
 
-	flags.Var(&s.arrivals, "arrivals", "measure the first second of a sale over HTTPS, with these `numbers` of buyers")
-	flags.Func("entrances", "`what` serves TLS during -arrivals: one front end, three, or nginx (default one,three,nginx)",
+	flags.Var(&s.arrivals, "arrivals", "measure a whole sale over HTTPS, with these `numbers` of visitors")
+	flags.DurationVar(&s.arrive, "arrive", time.Minute, "the time within which the visitors of -arrivals arrive")
+	flags.DurationVar(&s.wait, "wait", 2*time.Minute, "how long they then wait until sales open; 0: they order as they arrive")
+	flags.Func("entrances", "`what` serves TLS during -arrivals: one front end, three, or nginx (default one)",
 		s.setEntrances)
-	flags.Func("clients", "`what` the buyers of -arrivals fetch first: the console's page with its API calls, "+
-		"only its files, or only the API's events (default page,files,api)", s.setClients)
+	flags.Func("clients", "`what` the visitors of -arrivals use: the console (page), an API client (api), "+
+		"or an API client that also fetches the console's files (files) (default page,api)", s.setClients)
 	flags.IntVar(&s.silent, "silent", 0, "so many `connections` send nothing during -arrivals")
 	flags.IntVar(&s.stalled, "stalled", 0, "so many `connections` stall in their handshake during -arrivals")
-	flags.DurationVar(&s.distance, "distance", 0, "the round trip between the buyers of -arrivals and the servers")
+	flags.DurationVar(&s.distance, "distance", 0, "the round trip between the visitors of -arrivals and the servers")
 
 	flags.BoolVar(&s.costly, "costly", false, "measure orders and pages beside one caller who asks for costly things")
 	flags.Func("cases", "the `cases` of -costly, as in customer/schedule,door,search (default all)", func(list string) (err error) {
@@ -215,8 +219,10 @@ func (s *settings) validate() error {
 		return errors.New("the peers have no map: leave it out of -shapes")
 	case s.profile != "" && !s.rush && !s.costly && !s.places && s.arrivals == nil:
 		return errors.New("-profile needs -rush, -arrivals, -costly or -places")
-	case s.silent < 0 || s.stalled < 0 || s.distance < 0:
-		return errors.New("-silent, -stalled and -distance cannot be negative")
+	case s.silent < 0 || s.stalled < 0 || s.distance < 0 || s.arrive < 0 || s.wait < 0:
+		return errors.New("-silent, -stalled, -distance, -arrive and -wait cannot be negative")
+	case s.arrivals != nil && slices.Max(s.arrivals) > arrivals.MostVisitors:
+		return fmt.Errorf("-arrivals: the hall has seats for %d visitors", arrivals.MostVisitors)
 	case (s.silent > 0 || s.stalled > 0 || s.distance > 0) && s.arrivals == nil:
 		return errors.New("-silent, -stalled and -distance need -arrivals")
 	case s.roles != nil && !s.costly, s.busy != 0 && !s.costly && s.arrivals == nil:

@@ -1,157 +1,166 @@
-// Package arrivals is the first second of a sale. Each buyer opens a connection with TLS and HTTP/2, looks at the
-// events as its Client does, orders one seat with a token of its own, and stays connected. Nobody tries twice.
+// Package arrivals is a whole sale. Signed-in visitors arrive, each over a new connection with TLS and HTTP/2, and wait
+// until sales open. Then they all open the seat map and order one seat. Meanwhile a shop orders and a door scans.
 //
-// Meanwhile a shop orders and a door scans, over connections that were open before.
+// Every goroutine ends before Run returns.
 package arrivals
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
 
+	"dems/internal/wait"
 	"dems/test/compare/internal/caller"
+	"dems/test/internal/visit"
 )
 
 const (
-	// spread is the time within which all buyers arrive.
-	spread = time.Second
-	// regularPause is the time between two guests of the shop and the door.
-	regularPause = 20 * time.Millisecond
+	// clickSpan is the time within which all visitors open the seat map.
+	clickSpan = time.Second
+	// saleTimeout is how long the sale may take once it has opened. It is above all deadlines of a front end.
+	saleTimeout = 3 * time.Minute
 
-	sale, tonight = "TOR:sale", "TOR:tonight"
-	eventsPath    = "/v1/events/seminar/"
+	// quietPause is the time between two guests of the shop and the door before the sale, when their own cost should
+	// be small. salePause is that time during the sale, which is short and needs enough samples for a p99.
+	quietPause, salePause = time.Second, 20 * time.Millisecond
+
+	// MostVisitors is the number of seats.
+	MostVisitors = visit.Seats
 )
 
-var ticketCode = regexp.MustCompile(`"code":"\w+"`)
+// Phase is a part of the sale whose cost is measured.
+type Phase string
+
+const (
+	// Waiting lasts from the arrival of the last visitor until sales open.
+	Waiting Phase = "waiting"
+	// Selling lasts from then until the last visitor sees a ticket.
+	Selling Phase = "selling"
+)
 
 // Crowd describes the load.
 type Crowd struct {
-	Buyers    int
-	Client    Client
+	Visitors int
+	Client   Client
+	Arrive   time.Duration // the time within which all visitors arrive
+	// Wait is the time from then until sales open. With 0, sales are open from the start, visitors order as soon as
+	// they see the programme, and their wait counts from their arrival.
+	Wait      time.Duration
 	Silent    int           // connections that come first, and send nothing
 	Stalled   int           // connections that come first, and send only their ClientHello
-	Distance  time.Duration // the buyers' round trip
-	Addresses []string      // HOST:PORT with TLS; the buyers use them in turn
+	Distance  time.Duration // the visitors' round trip
+	Addresses []string      // HOST:PORT with TLS; the visitors use them in turn
 	Office    string        // an http:// URL of the same cluster, for the preparation and the audit
 	Signer    caller.Signer
-	// Observe calls sale, from whose end to its own return all buyers are still connected.
-	Observe func(sale func()) error
+	// Observe calls run, which plays one phase. All visitors stay connected until Observe returns.
+	Observe func(phase Phase, run func()) error
 }
 
 // Result has sorted durations.
 type Result struct {
-	Seated, Failed []time.Duration // from each buyer's arrival
+	Seated, Failed []time.Duration // each visitor's wait
+	Failure        error           // of one visitor who got no seat
 	Connecting     time.Duration   // from the first arrival to the end of the last handshake
-	Failure        error           // of one buyer who got no seat
-	Orders, Scans  []time.Duration // on the open connections
-	Interruption   error           // of those
+
+	WaitingRequests, SellingRequests int64 // of the visitors
+	TurnedAway                       int64 // requests with a status that asks for a retry
+	Overdue                          int64 // requests for which the console would not have waited any longer
+
+	BeforeSale, DuringSale Latencies
+	Interruption           error // of the shop, the door, or a request that a page makes in the background
 }
 
-// Run lets the crowd arrive, and checks that the cluster has booked what the buyers were told.
+// Run plays the sale, and checks that the cluster has booked what the visitors were told.
 func (c *Crowd) Run(ctx context.Context) (result Result, err error) {
-	var buyers sync.WaitGroup
-	defer buyers.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-
-	office, manager := caller.NewConn(ctx, c.Office), c.Signer.Token("TORM0001")
-	for event, seats := range map[string]int{sale: c.Buyers, tonight: 100_000} {
-		fields := fmt.Sprintf(`{"date":%q,"capacity":%d}`, time.Now().AddDate(0, 0, 1).Format(time.DateOnly), seats)
-		if err := office.Ask(caller.NewRequest(http.MethodPut, eventsPath+event, manager, fields), nil); err != nil {
+	office, manager := caller.NewConn(ctx, c.Office), c.Signer.Token(visit.Manager)
+	defer office.Close()
+	tonight := visit.Put{Path: tonightPath, Body: fmt.Sprintf(`{"date":%q,"capacity":100000}`, tomorrow())}
+	for _, put := range append(visit.Programme(time.Now()), tonight) {
+		if err := office.Ask(caller.NewRequest(http.MethodPut, put.Path, manager, put.Body), nil); err != nil {
 			return result, err
 		}
 	}
+	s, err := c.script(ctx)
+	if err != nil {
+		return result, err
+	}
 
-	files, err := c.pageFiles(ctx)
+	ctx, cancel := context.WithTimeout(ctx, c.Arrive+c.Wait+saleTimeout)
+	a := c.gather(ctx, s)
+	defer a.running.Wait()
+	defer cancel()
+
+	r, err := c.openConnections(ctx, &a.running)
 	if err != nil {
 		return result, err
 	}
-	all := c.gather(ctx, &buyers, files)
-	regular, err := c.openConnections(ctx)
-	if err != nil {
-		return result, err
+	if c.Wait > 0 {
+		opens := time.Now().Add(c.Arrive + c.Wait).Truncate(time.Second)
+		body := fmt.Sprintf(`{"opens":%q}`, opens.Format(time.RFC3339))
+		if err := office.Ask(caller.NewRequest(http.MethodPut, visit.SalePath, manager, body), nil); err != nil {
+			return result, err
+		}
+		if err := c.playWaiting(ctx, a, r, &result); err != nil {
+			return result, err
+		}
 	}
-	err = c.Observe(func() {
-		selling, end := context.WithCancel(ctx)
-		var regulars sync.WaitGroup
-		regulars.Go(func() { result.Interruption = c.serveRegulars(selling, regular, &result) })
-		release(all)
-		buyers.Wait()
-		end()
-		regulars.Wait()
-	})
+	err = c.playSelling(ctx, a, r, &result)
 	if err := cmp.Or(ctx.Err(), err); err != nil {
 		return result, err
 	}
 
-	result.count(all)
+	result.count(a)
 	office.Close() // it may have been idle for too long
 	return result, audit(office, manager, &result)
 }
 
-// buyer is ready to connect, and waits for its moment.
-type buyer struct {
-	arrival            chan time.Time
-	arrived, connected time.Time
-	waited             time.Duration
-	err                error
-}
+func tomorrow() string { return time.Now().AddDate(0, 0, 1).Format(time.DateOnly) }
 
-// gather starts the buyers, and returns when each has its token and its keys.
-func (c *Crowd) gather(ctx context.Context, running *sync.WaitGroup, files [][]string) []buyer {
-	all := make([]buyer, c.Buyers)
-	var preparing sync.WaitGroup
-	defer preparing.Wait()
-	preparing.Add(len(all))
+// playWaiting lets the visitors arrive and wait.
+func (c *Crowd) playWaiting(ctx context.Context, a *audience, r *regulars, result *Result) (err error) {
+	result.BeforeSale, result.Interruption = r.during(ctx, quietPause, func() {
+		a.spread(ctx, c.Arrive, func(v *visitor, moment time.Time) { v.arrival <- moment })
+		a.loaded.Wait()
 
-	for i := range all {
-		b, customer := &all[i], fmt.Sprint("TORC:buyer-", i)
-		b.arrival = make(chan time.Time, 1)
-		running.Go(func() {
-			token, ready := c.Signer.Token(customer), sync.OnceFunc(preparing.Done)
-			defer ready()
-			conn, err := connect(ctx, c.Addresses[i%len(c.Addresses)], c.Distance, func() {
-				ready()
-				select {
-				case b.arrived = <-b.arrival:
-				case <-ctx.Done():
-				}
-			})
-			if err == nil {
-				b.connected = time.Now()
-				err = c.browse(conn, files, customer, token)
-			}
-			if err == nil {
-				_, err = conn.order(customer, token, sale)
-			}
-			b.waited, b.err = time.Since(b.arrived), err
+		err = c.Observe(Waiting, func() {
+			before := a.tally.sent.Load()
+			wait.For(ctx, c.Wait)
+			result.WaitingRequests = a.tally.sent.Load() - before
 		})
+	})
+	return err
+}
+
+// playSelling lets the visitors order. If there was no waiting, they also arrive now.
+func (c *Crowd) playSelling(ctx context.Context, a *audience, r *regulars, result *Result) error {
+	span, signal := clickSpan, func(v *visitor, moment time.Time) { v.click <- moment }
+	if c.Wait == 0 {
+		span = c.Arrive
+		signal = func(v *visitor, moment time.Time) {
+			v.arrival <- moment
+			v.click <- moment
+		}
 	}
-	return all
+
+	return c.Observe(Selling, func() {
+		before := a.tally.sent.Load()
+		took, err := r.during(ctx, salePause, func() {
+			a.spread(ctx, span, signal)
+			a.confirmed.Wait()
+		})
+		result.SellingRequests = a.tally.sent.Load() - before
+		result.DuringSale = took
+		result.Interruption = errors.Join(result.Interruption, err)
+	})
 }
 
-// release gives each buyer its moment. The wait counts from then, even if the load is late.
-func release(all []buyer) {
-	began := time.Now()
-	for i := range all {
-		moment := began.Add(spread * time.Duration(i) / time.Duration(len(all)))
-		time.Sleep(time.Until(moment))
-		all[i].arrival <- moment
-	}
-}
-
-func (c *conn) order(customer, token, event string) ([]byte, error) {
-	return c.ask(http.MethodPut, "/v1/customers/"+customer+"/orders/1", token,
-		`{"items":[{"eventType":"seminar","eventID":"`+event+`","seats":1}]}`)
-}
-
-// openConnections opens the silent and the stalled connections, and returns that of the shop and the door.
-func (c *Crowd) openConnections(ctx context.Context) (*conn, error) {
+// openConnections opens the silent and the stalled connections, and that of the shop and the door.
+func (c *Crowd) openConnections(ctx context.Context, readers *sync.WaitGroup) (*regulars, error) {
 	for i := range c.Silent {
 		if _, err := dial(ctx, c.Addresses[i%len(c.Addresses)]); err != nil {
 			return nil, err
@@ -162,57 +171,44 @@ func (c *Crowd) openConnections(ctx context.Context) (*conn, error) {
 			return nil, err
 		}
 	}
-	regular, err := connect(ctx, c.Addresses[0], 0, func() {})
-	if err == nil {
-		_, err = regular.ask(http.MethodGet, "/v1/identity", c.Signer.Token("TORS:web"), "")
+
+	conn, err := connect(ctx, readers, c.Addresses[0], 0, func() {})
+	if err != nil {
+		return nil, err
 	}
-	return regular, err
+	r := &regulars{conn: conn, shop: c.Signer.Token("TORS:web"), door: c.Signer.Token("TORD:gate")}
+	_, err = conn.ask(http.MethodGet, "/v1/identity", r.shop, "")
+	return r, err
 }
 
-// serveRegulars sells and scans tickets until ctx ends.
-func (c *Crowd) serveRegulars(ctx context.Context, conn *conn, result *Result) error {
-	shop, door := c.Signer.Token("TORS:web"), c.Signer.Token("TORD:gate")
-	for guest := 0; ctx.Err() == nil; guest++ {
-		began := time.Now()
-		sold, err := conn.order(fmt.Sprint("TORC:guest-", guest), shop, tonight)
-		result.Orders = append(result.Orders, time.Since(began))
-		if err != nil {
-			return err
-		}
-
-		began = time.Now()
-		_, err = conn.ask(http.MethodPost, eventsPath+tonight+"/check-ins", door, fmt.Sprintf("{%s}", ticketCode.Find(sold)))
-		result.Scans = append(result.Scans, time.Since(began))
-		if err != nil {
-			return err
-		}
-		time.Sleep(regularPause)
-	}
-	return nil
-}
-
-func (r *Result) count(all []buyer) {
-	for _, b := range all {
-		if b.err == nil {
-			r.Connecting = max(r.Connecting, b.connected.Sub(all[0].arrived))
-			r.Seated = append(r.Seated, b.waited)
+func (r *Result) count(a *audience) {
+	for _, v := range a.visitors {
+		if v.err == nil {
+			r.Connecting = max(r.Connecting, v.connected.Sub(a.visitors[0].arrived))
+			r.Seated = append(r.Seated, v.waited)
 		} else {
-			r.Failed, r.Failure = append(r.Failed, b.waited), b.err
+			r.Failed = append(r.Failed, v.waited)
+			r.Failure = v.err
 		}
 	}
-	for _, durations := range [][]time.Duration{r.Seated, r.Failed, r.Orders, r.Scans} {
-		slices.Sort(durations)
+	slices.Sort(r.Seated)
+	slices.Sort(r.Failed)
+
+	r.TurnedAway = a.tally.turnedAway.Load()
+	r.Overdue = a.tally.overdue.Load()
+	if failure := a.pollFailure.Load(); failure != nil {
+		r.Interruption = errors.Join(r.Interruption, *failure)
 	}
 }
 
-// audit fails if a seat was promised, and is not booked. A buyer without an answer may have one, too.
+// audit fails if a seat was promised, and is not booked. A visitor without a response may have one, too.
 func audit(office *caller.Conn, token string, result *Result) error {
 	var answer struct{ Event struct{ Booked int } }
-	if err := office.Ask(caller.Get(eventsPath+sale, token), &answer); err != nil {
+	if err := office.Ask(caller.Get(visit.SalePath, token), &answer); err != nil {
 		return err
 	}
 	if answer.Event.Booked < len(result.Seated) {
-		return fmt.Errorf("%d buyers have a seat, and %d are booked", len(result.Seated), answer.Event.Booked)
+		return fmt.Errorf("%d visitors have a seat, and %d are booked", len(result.Seated), answer.Event.Booked)
 	}
 	return nil
 }

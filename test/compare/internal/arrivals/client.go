@@ -11,15 +11,15 @@ import (
 	"dems/test/internal/visit"
 )
 
-// Client says what a buyer fetches before it orders.
+// Client says what kind of program the visitors use.
 type Client string
 
 const (
-	// Page is a first visit to the console: its files, and the API calls with which it shows the programme.
+	// Page is the console in a browser with an empty cache. It makes all the requests of package visit.
 	Page Client = "page"
 	// Files is API, after the files of the console. It shows what those alone cost.
 	Files Client = "files"
-	// API asks for one page of events.
+	// API checks its token when it arrives. When sales open, it reads the seat map and orders. It never polls.
 	API Client = "api"
 )
 
@@ -33,38 +33,55 @@ var browserFields = [][2]string{
 	{"sec-fetch-site", "same-origin"}, {"sec-fetch-mode", "cors"},
 }
 
-// pageFiles returns the files that each buyer fetches. It finds them in the page of the version that is measured.
-func (c *Crowd) pageFiles(ctx context.Context) (rounds [][]string, err error) {
-	if c.Client == API {
-		return nil, nil
-	}
-	return visit.Files(func(path string) ([]byte, error) {
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.Office+path, nil)
-		if err != nil {
-			return nil, err
-		}
-		request.Close = true
-		response, err := http.DefaultClient.Do(request)
-		if err != nil {
-			return nil, err
-		}
-		defer response.Body.Close()
-		if response.StatusCode != http.StatusOK {
-			return nil, fmt.Errorf("%s: %s", path, response.Status)
-		}
-		return io.ReadAll(response.Body)
-	})
+// apiFields are the headers of an ordinary HTTP library.
+var apiFields = [][2]string{{"user-agent", "Go-http-client/2.0"}, {"accept-encoding", "gzip"}}
+
+// script is what each visitor does.
+type script struct {
+	visit.Recording
+	files  [][]string  // the paths of the console's files, in rounds
+	fields [][2]string // the headers of every request
+	isPage bool
+	today  string
 }
 
-// browse does what a buyer does between connecting and ordering.
-func (c *Crowd) browse(conn *conn, files [][]string, customer, token string) error {
-	if err := conn.fetch(files, browserFields); err != nil {
-		return err
+// script returns that of c.Client. It finds the console's files in the page of the version that is measured.
+func (c *Crowd) script(ctx context.Context) (*script, error) {
+	recording, err := visit.Recorded()
+	if err != nil {
+		return nil, err
 	}
+
+	s := &script{Recording: recording, fields: browserFields, isPage: true}
 	if c.Client != Page {
-		_, err := conn.ask(http.MethodGet, "/v1/events?eventType=seminar", token, "")
-		return err
+		get := func(path string) visit.Step {
+			return visit.Step{{Requests: []visit.Request{{Method: http.MethodGet, Path: path}}}}
+		}
+		calls := visit.Recording{Arrival: get("/v1/identity"), MapOpening: get(visit.SalePath + "/places"), Order: recording.Order}
+		s = &script{Recording: calls, fields: apiFields}
 	}
-	fields := append(slices.Clip(browserFields), [2]string{"authorization", "Bearer " + token})
-	return conn.fetch(visit.Reads(customer, time.Now().Format(time.DateOnly)), fields)
+	s.today = time.Now().Format(time.DateOnly)
+	s.fields = slices.Clip(s.fields) // all visitors append to it
+
+	if c.Client != API {
+		s.files, err = visit.Files(func(path string) ([]byte, error) { return download(ctx, c.Office+path) })
+	}
+	return s, err
+}
+
+func download(ctx context.Context, url string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Close = true
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s: %s", url, response.Status)
+	}
+	return io.ReadAll(response.Body)
 }

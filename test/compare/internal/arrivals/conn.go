@@ -3,107 +3,113 @@ package arrivals
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
-	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
 	"dems/internal/network/delay"
+	"dems/test/compare/internal/caller"
 )
 
-const (
-	// patience is how long a connection lasts at most. It is above the front end's wait for a turn.
-	patience = 2 * time.Minute
-	// windowBytes is more than all answers on one connection, so the window never has to be opened again.
-	windowBytes = 1 << 30
-	// mostStreams is how many requests a connection sends together. Servers allow at least so many.
-	mostStreams = 100
-)
+// windowBytes is more than all responses on one connection, so the window never has to be opened again.
+const windowBytes = 1 << 30
 
-// browserTLS offers Go's key exchanges, which are those of browsers. Checking the chain would only cost the load time.
-var browserTLS = &tls.Config{InsecureSkipVerify: true, ServerName: "localhost", NextProtos: []string{http2.NextProtoTLS}}
-
-// lateConn connects at its first write. So a client makes its keys before the measurement, as if on its own machine.
-type lateConn struct {
-	net.Conn
-	dial func() (net.Conn, error)
+// request is what conn sends.
+type request struct {
+	method, path, body string
+	fields             [][2]string // with lowercase names
+	keepsBody          bool        // otherwise only the body of an error is kept
 }
 
-func (c *lateConn) Write(data []byte) (_ int, err error) {
-	if c.Conn == nil {
-		if c.Conn, err = c.dial(); err != nil {
-			return 0, err
+// response is what the load needs to know of one.
+type response struct {
+	status         int
+	etag, bookmark string
+	body           []byte
+}
+
+// exchange is requests that were sent together. Its other fields may be read once done is closed.
+type exchange struct {
+	requests  []request
+	responses []response
+	err       error // of the connection, or of a stream that was reset
+	missing   int   // how many responses are not complete
+	done      chan struct{}
+}
+
+// failure returns an error unless all requests have succeeded.
+func (x *exchange) failure() error {
+	if x.err != nil {
+		return x.err
+	}
+	for i, r := range x.responses {
+		if r.status >= 400 {
+			return &statusError{x.requests[i], r}
 		}
-	}
-	return c.Conn.Write(data)
-}
-
-// farConn is a connection over a distance. It delays each write by the whole round trip.
-type farConn struct {
-	net.Conn
-	roundTrip time.Duration
-	line      *delay.Line
-}
-
-func (c *farConn) Write(data []byte) (int, error) {
-	data = bytes.Clone(data)
-	c.line.Add(c.roundTrip, 0, func() { _, _ = c.Conn.Write(data) }) // the next read notices a failure
-	return len(data), nil
-}
-
-// deafConn never reads an answer.
-type deafConn struct{ net.Conn }
-
-var errDeaf = errors.New("it does not read")
-
-func (deafConn) Read([]byte) (int, error) { return 0, errDeaf }
-
-// stall opens a connection that sends a ClientHello, and then nothing.
-func stall(ctx context.Context, address string) error {
-	plain, err := dial(ctx, address)
-	if err != nil {
-		return err
-	}
-	if err := tls.Client(deafConn{plain}, browserTLS).Handshake(); !errors.Is(err, errDeaf) {
-		return err
 	}
 	return nil
 }
 
-// dial returns a connection that ends with ctx.
-func dial(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := (&net.Dialer{Timeout: patience, KeepAlive: -1}).DialContext(ctx, "tcp", address)
-	if err != nil {
-		return nil, err
+// failedRequests returns the requests whose response is an error.
+func (x *exchange) failedRequests() (failed []request) {
+	for i, r := range x.responses {
+		if r.status >= 400 {
+			failed = append(failed, x.requests[i])
+		}
 	}
-	context.AfterFunc(ctx, func() {
-		_ = conn.(*net.TCPConn).SetLinger(0) // the next round needs the port
-		_ = conn.Close()
-	})
-	return conn, conn.SetDeadline(time.Now().Add(patience))
+	return failed
 }
 
-// conn speaks HTTP/2 over TLS, without a goroutine. It repeats nothing.
+// statusError is a response with a status from 400 on.
+type statusError struct {
+	request  request
+	response response
+}
+
+func (e *statusError) Error() string {
+	return fmt.Sprintf("%s %s: status %d: %s", e.request.method, e.request.path, e.response.status, e.response.body)
+}
+
+// isTurnedAway reports whether err asks the client to retry.
+func isTurnedAway(err error) bool {
+	var failure *statusError
+	return errors.As(err, &failure) && caller.TurnedAway(failure.response.status)
+}
+
+// stream is one request of an exchange.
+type stream struct {
+	exchange *exchange
+	index    int
+}
+
+// conn speaks HTTP/2 over TLS with less processor time than net/http needs. It never retries.
 type conn struct {
-	secure  *tls.Conn
-	frames  *http2.Framer // writes into output, which does not fail
+	secure *tls.Conn
+	frames *http2.Framer // reads from secure; writes into output, which does not fail
+
+	mu      sync.Mutex
 	output  bytes.Buffer
 	encoder *hpack.Encoder // writes into head
 	head    bytes.Buffer
 	next    uint32 // the ID of the next stream
+	streams map[uint32]stream
+	heardAt time.Time // when the last response began
+	err     error     // why the connection no longer works
 }
 
-// connect shakes hands. It calls await when it is ready to send its first bytes.
-func connect(ctx context.Context, address string, roundTrip time.Duration, await func()) (*conn, error) {
-	c := &conn{next: 1, secure: tls.Client(&lateConn{dial: func() (net.Conn, error) {
+// connect shakes hands, and starts a goroutine in readers that ends with ctx. It calls await when it is ready to send its
+// first bytes.
+func connect(ctx context.Context, readers *sync.WaitGroup, address string, roundTrip time.Duration, await func()) (*conn, error) {
+	c := &conn{next: 1, streams: map[uint32]stream{}}
+	c.secure = tls.Client(&lateConn{dial: func() (net.Conn, error) {
 		await()
 		if roundTrip == 0 {
 			return dial(ctx, address)
@@ -111,111 +117,157 @@ func connect(ctx context.Context, address string, roundTrip time.Duration, await
 		time.Sleep(roundTrip) // for the handshake of TCP
 		near, err := dial(ctx, address)
 		return &farConn{near, roundTrip, delay.NewLine(0)}, err
-	}}, browserTLS)}
+	}}, browserTLS)
 	if err := c.secure.Handshake(); err != nil {
 		return nil, err
 	}
 
-	c.frames, c.encoder = http2.NewFramer(&c.output, c.secure), hpack.NewEncoder(&c.head)
+	c.frames = http2.NewFramer(&c.output, c.secure)
 	c.frames.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
+	c.encoder = hpack.NewEncoder(&c.head)
 	c.output.WriteString(http2.ClientPreface)
 	window := http2.Setting{ID: http2.SettingInitialWindowSize, Val: windowBytes}
-	return c, errors.Join(c.frames.WriteSettings(window), c.frames.WriteWindowUpdate(0, windowBytes))
+	if err := errors.Join(c.frames.WriteSettings(window), c.frames.WriteWindowUpdate(0, windowBytes)); err != nil {
+		return nil, err
+	}
+
+	readers.Go(c.read)
+	return c, nil
 }
 
-// ask returns the body of a success. Any other answer is an error.
+// ask sends one request with a token, and returns the body of its response. A status from 400 on is an error.
 func (c *conn) ask(method, path, token, body string) ([]byte, error) {
 	fields := [][2]string{{"authorization", "Bearer " + token}}
 	if body != "" {
-		fields = append(fields, [][2]string{
-			{"content-type", "application/json"}, {"content-length", strconv.Itoa(len(body))},
-			{"idempotency-key", fmt.Sprint(c.next)},
-		}...)
+		fields = append(fields, [2]string{"content-type", "application/json"}, [2]string{"idempotency-key", rand.Text()})
 	}
-	c.queue(method, path, fields, body)
 
-	var answer bytes.Buffer
-	err := c.exchange(1, &answer)
-	return answer.Bytes(), err
+	x := c.send(request{method: method, path: path, body: body, fields: fields, keepsBody: true})
+	<-x.done
+	return x.responses[0].body, x.failure()
 }
 
-// fetch gets the paths of each round together, as a browser does. It discards the content of the answers.
-func (c *conn) fetch(rounds [][]string, fields [][2]string) error {
-	for _, round := range rounds {
-		for paths := range slices.Chunk(round, mostStreams) {
-			for _, path := range paths {
-				c.queue(http.MethodGet, path, fields, "")
-			}
-			if err := c.exchange(len(paths), io.Discard); err != nil {
-				return fmt.Errorf("one of %s: %w", paths, err)
-			}
-		}
+// send writes requests in one piece, and does not wait for their responses.
+func (c *conn) send(requests ...request) *exchange {
+	x := &exchange{requests: requests, responses: make([]response, len(requests)), missing: len(requests), done: make(chan struct{})}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for index, r := range requests {
+		c.streams[c.next] = stream{x, index}
+		c.queueLocked(r)
 	}
-	return nil
+	if c.err == nil {
+		_, c.err = c.output.WriteTo(c.secure)
+	}
+	if c.err != nil {
+		c.failLocked(c.err)
+	}
+	return x
 }
 
-// queue prepares a request for the next exchange.
-func (c *conn) queue(method, path string, fields [][2]string, body string) {
-	target := [][2]string{{":method", method}, {":scheme", "https"}, {":authority", "localhost"}, {":path", path}}
+// queueLocked adds the frames of r to the output.
+func (c *conn) queueLocked(r request) {
+	fields := [][2]string{{":method", r.method}, {":scheme", "https"}, {":authority", "localhost"}, {":path", r.path}}
+	fields = append(fields, r.fields...)
+	if r.body != "" {
+		fields = append(fields, [2]string{"content-length", strconv.Itoa(len(r.body))})
+	}
 	c.head.Reset()
-	for _, field := range append(target, fields...) {
+	for _, field := range fields {
 		_ = c.encoder.WriteField(hpack.HeaderField{Name: field[0], Value: field[1]})
 	}
 
 	_ = c.frames.WriteHeaders(http2.HeadersFrameParam{
-		StreamID: c.next, BlockFragment: c.head.Bytes(), EndHeaders: true, EndStream: body == "",
+		StreamID: c.next, BlockFragment: c.head.Bytes(), EndHeaders: true, EndStream: r.body == "",
 	})
-	if body != "" {
-		_ = c.frames.WriteData(c.next, true, []byte(body))
+	if r.body != "" {
+		_ = c.frames.WriteData(c.next, true, []byte(r.body))
 	}
 	c.next += 2
 }
 
-// exchange sends the queued requests, and copies the bodies of their answers to content. It fails unless all succeed.
-func (c *conn) exchange(requests int, content io.Writer) error {
-	if _, err := c.output.WriteTo(c.secure); err != nil {
-		return err
-	}
+// hasHeardSince reports whether a response has begun to arrive after moment.
+func (c *conn) hasHeardSince(moment time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.heardAt.After(moment)
+}
 
-	var failure struct { // the first answer that is no success
-		stream uint32
-		status string
-		body   []byte
-	}
-	for requests > 0 {
+// read receives frames until the connection is closed.
+func (c *conn) read() {
+	for {
 		frame, err := c.frames.ReadFrame()
+		c.mu.Lock()
 		if err != nil {
-			return err
+			c.failLocked(err)
+			c.mu.Unlock()
+			return
 		}
+		c.receiveLocked(frame)
+		c.mu.Unlock()
+	}
+}
 
-		hasEnded := false
-		switch frame := frame.(type) {
-		case *http2.MetaHeadersFrame:
-			hasEnded = frame.StreamEnded()
-			if status := frame.PseudoValue("status"); failure.stream == 0 && status != "200" && status != "201" {
-				failure.stream = frame.StreamID
-				failure.status = status
-			}
-		case *http2.DataFrame:
-			hasEnded = frame.StreamEnded()
-			_, _ = content.Write(frame.Data()) // it is in memory
-			if frame.StreamID == failure.stream {
-				failure.body = append(failure.body, frame.Data()...)
-			}
-		case *http2.SettingsFrame:
-			if !frame.IsAck() {
-				_ = c.frames.WriteSettingsAck() // goes with the next request
-			}
-		case *http2.RSTStreamFrame:
-			return fmt.Errorf("the request was reset: %v", frame.ErrCode)
-		}
-		if hasEnded {
-			requests--
-		}
+func (c *conn) receiveLocked(frame http2.Frame) {
+	if settings, ok := frame.(*http2.SettingsFrame); ok && !settings.IsAck() {
+		_ = c.frames.WriteSettingsAck() // goes with the next request
+	}
+	id := frame.Header().StreamID
+	s, isOpen := c.streams[id]
+	if !isOpen {
+		return
 	}
 
-	if failure.stream != 0 {
-		return fmt.Errorf("status %s: %s", failure.status, failure.body)
+	r := &s.exchange.responses[s.index]
+	hasEnded := false
+	switch frame := frame.(type) {
+	case *http2.MetaHeadersFrame:
+		c.heardAt = time.Now()
+		r.noteHeaders(frame)
+		hasEnded = frame.StreamEnded()
+	case *http2.DataFrame:
+		if s.exchange.requests[s.index].keepsBody || r.status >= 400 {
+			r.body = append(r.body, frame.Data()...)
+		}
+		hasEnded = frame.StreamEnded()
+	case *http2.RSTStreamFrame:
+		s.exchange.err = fmt.Errorf("the request was reset: %v", frame.ErrCode)
+		hasEnded = true
 	}
-	return nil
+	if hasEnded {
+		c.endLocked(id)
+	}
+}
+
+func (r *response) noteHeaders(frame *http2.MetaHeadersFrame) {
+	for _, field := range frame.Fields {
+		switch field.Name {
+		case ":status":
+			r.status, _ = strconv.Atoi(field.Value) // servers send a number
+		case "etag":
+			r.etag = field.Value
+		case "dems-bookmark":
+			r.bookmark = field.Value
+		}
+	}
+}
+
+// endLocked forgets a stream, and completes its exchange if that has no other.
+func (c *conn) endLocked(id uint32) {
+	x := c.streams[id].exchange
+	delete(c.streams, id)
+	x.missing--
+	if x.missing == 0 {
+		close(x.done)
+	}
+}
+
+// failLocked makes all open and later exchanges fail.
+func (c *conn) failLocked(err error) {
+	c.err = err
+	for id, s := range c.streams {
+		s.exchange.err = err
+		c.endLocked(id)
+	}
 }

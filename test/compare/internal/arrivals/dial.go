@@ -1,0 +1,77 @@
+package arrivals
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"time"
+
+	"golang.org/x/net/http2"
+
+	"dems/internal/network/delay"
+)
+
+// browserTLS offers Go's key exchanges, which are those of browsers. Checking the chain would only cost the load time.
+var browserTLS = &tls.Config{InsecureSkipVerify: true, ServerName: "localhost", NextProtos: []string{http2.NextProtoTLS}}
+
+// lateConn connects at its first write. So a client makes its keys before the measurement, as if on its own machine.
+type lateConn struct {
+	net.Conn
+	dial func() (net.Conn, error)
+}
+
+func (c *lateConn) Write(data []byte) (_ int, err error) {
+	if c.Conn == nil {
+		if c.Conn, err = c.dial(); err != nil {
+			return 0, err
+		}
+	}
+	return c.Conn.Write(data)
+}
+
+// farConn is a connection over a distance. It delays each write by the whole round trip.
+type farConn struct {
+	net.Conn
+	roundTrip time.Duration
+	line      *delay.Line
+}
+
+func (c *farConn) Write(data []byte) (int, error) {
+	data = bytes.Clone(data)
+	c.line.Add(c.roundTrip, 0, func() { _, _ = c.Conn.Write(data) }) // the next read notices a failure
+	return len(data), nil
+}
+
+// deafConn never reads an answer.
+type deafConn struct{ net.Conn }
+
+var errDeaf = errors.New("it does not read")
+
+func (deafConn) Read([]byte) (int, error) { return 0, errDeaf }
+
+// stall opens a connection that sends a ClientHello, and then nothing.
+func stall(ctx context.Context, address string) error {
+	plain, err := dial(ctx, address)
+	if err != nil {
+		return err
+	}
+	if err := tls.Client(deafConn{plain}, browserTLS).Handshake(); !errors.Is(err, errDeaf) {
+		return err
+	}
+	return nil
+}
+
+// dial returns a connection that ends with ctx.
+func dial(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := (&net.Dialer{KeepAlive: -1}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() {
+		_ = conn.(*net.TCPConn).SetLinger(0) // the next round needs the port
+		_ = conn.Close()
+	})
+	return conn, nil
+}

@@ -1,0 +1,199 @@
+package arrivals
+
+import (
+	"context"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems/internal/wait"
+	"dems/test/compare/internal/caller"
+	"dems/test/internal/visit"
+)
+
+// The console reacts to a slow server in ways that a recording cannot show. These values are from connection.js, time.js
+// and action.js in frontend/console/common.
+const (
+	// probeAfter is how long a request waits before the page asks for /livez, and how often it asks again.
+	probeAfter = time.Second
+	// probeTimeout is how long the page waits for /livez before it tries another connection.
+	probeTimeout = 2 * time.Second
+	// requestTimeout is how long the page waits for any other response before it sends the request again.
+	requestTimeout = 15 * time.Second
+	// retryInterval and retryTimeout are how often and for how long a rejected request is retried.
+	retryInterval, retryTimeout = time.Second, time.Minute
+)
+
+// tally counts the requests of all visitors.
+type tally struct {
+	sent       atomic.Int64
+	turnedAway atomic.Int64 // with a status that asks for a retry
+	overdue    atomic.Int64 // for which the console would not have waited any longer
+}
+
+// tab is one visitor's open page or API client. Its methods may be called concurrently.
+type tab struct {
+	conn                  *conn
+	script                *script
+	tally                 *tally
+	background            *sync.WaitGroup
+	customer, token, seat string
+	isProbing             atomic.Bool
+
+	mu       sync.Mutex
+	etags    map[string]string // by path
+	bookmark string
+}
+
+// load fetches the console's files, if the script has any, and shows the programme.
+func (t *tab) load(ctx context.Context) error {
+	for _, paths := range t.script.files {
+		requests := make([]request, len(paths))
+		for i, path := range paths {
+			requests[i] = request{method: http.MethodGet, path: path, fields: browserFields}
+		}
+		t.tally.sent.Add(int64(len(requests)))
+		x := t.conn.send(requests...)
+		<-x.done
+		if err := x.failure(); err != nil {
+			return err
+		}
+	}
+	return t.play(ctx, t.script.Arrival, retryTimeout)
+}
+
+// poll repeats a step in the background until ctx ends. The next poll replaces one that was turned away. Unlike the
+// console, it keeps its pace when the server is slow. report gets any other failure.
+func (t *tab) poll(ctx context.Context, next func() visit.Poll, report func(error)) {
+	if !t.script.isPage {
+		return
+	}
+	t.background.Go(func() {
+		for began := time.Now(); ; {
+			// The console's intervals vary by 5% around the recorded average.
+			interval := time.Duration(float64(next().IntervalMilliseconds) * (0.95 + 0.1*rand.Float64()) * float64(time.Millisecond))
+			if !wait.For(ctx, interval-time.Since(began)) {
+				return
+			}
+			began = time.Now()
+			if err := t.play(ctx, next().Step, 0); err != nil && !isTurnedAway(err) && ctx.Err() == nil {
+				report(err)
+				return
+			}
+		}
+	})
+}
+
+// play sends the rounds of step. It retries requests that are turned away, until patience has passed.
+func (t *tab) play(ctx context.Context, step visit.Step, patience time.Duration) error {
+	giveUpAt := time.Now().Add(patience)
+	for _, round := range step {
+		if round.PauseMilliseconds > 0 && !wait.For(ctx, time.Duration(round.PauseMilliseconds)*time.Millisecond) {
+			return ctx.Err()
+		}
+
+		requests := t.fillIn(round.Requests)
+		for {
+			x := t.exchange(requests)
+			err := x.failure()
+			if err == nil {
+				break
+			}
+			if !isTurnedAway(err) || time.Now().After(giveUpAt) || !wait.For(ctx, retryInterval) {
+				return err
+			}
+			requests = x.failedRequests()
+		}
+	}
+	return nil
+}
+
+// fillIn returns this visitor's version of recorded requests.
+func (t *tab) fillIn(recorded []visit.Request) []request {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	requests := make([]request, len(recorded))
+	for i, r := range recorded {
+		path := strings.Replace(r.Path, visit.Customer, url.QueryEscape(t.customer), 1)
+		path = strings.Replace(path, visit.Today, t.script.today, 1)
+		path = strings.Replace(path, visit.Bookmark, t.bookmark, 1)
+
+		fields := append(t.script.fields, [2]string{"authorization", "Bearer " + t.token})
+		for _, header := range r.Headers {
+			name, value, _ := strings.Cut(header, ": ")
+			switch name {
+			case "If-None-Match":
+				value = t.etags[path]
+			case "Idempotency-Key":
+				value = t.customer // each visitor makes one change
+			}
+			if value != "" {
+				fields = append(fields, [2]string{strings.ToLower(name), value})
+			}
+		}
+		requests[i] = request{method: r.Method, path: path, fields: fields, body: strings.Replace(r.Body, visit.Seat, t.seat, 1)}
+	}
+	return requests
+}
+
+// exchange sends requests, waits for their responses, and keeps what later requests need from those.
+func (t *tab) exchange(requests []request) *exchange {
+	began := time.Now()
+	t.tally.sent.Add(int64(len(requests)))
+	x := t.conn.send(requests...)
+	t.await(x)
+	if time.Since(began) > requestTimeout {
+		t.tally.overdue.Add(1)
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i, r := range x.responses {
+		if r.etag != "" {
+			t.etags[requests[i].path] = r.etag
+		}
+		if r.bookmark != "" {
+			t.bookmark = r.bookmark
+		}
+		if r.status != caller.Broken && caller.TurnedAway(r.status) {
+			t.tally.turnedAway.Add(1)
+		}
+	}
+	return x
+}
+
+// await waits for x. A page meanwhile checks that its connection still works, with one probe at a time.
+func (t *tab) await(x *exchange) {
+	ticker := time.NewTicker(probeAfter)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-x.done:
+			return
+		case <-ticker.C:
+			if t.script.isPage && t.isProbing.CompareAndSwap(false, true) {
+				t.background.Go(t.probe)
+			}
+		}
+	}
+}
+
+func (t *tab) probe() {
+	defer t.isProbing.Store(false)
+	began := time.Now()
+	t.tally.sent.Add(1)
+	x := t.conn.send(request{method: http.MethodGet, path: "/livez", fields: browserFields})
+
+	select {
+	case <-x.done:
+	case <-time.After(probeTimeout):
+		if !t.conn.hasHeardSince(began) {
+			t.tally.overdue.Add(1)
+		}
+	}
+}
