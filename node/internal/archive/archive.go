@@ -54,8 +54,10 @@ type Directory interface {
 	history.Peers
 }
 
-// Archive manages the files that the package comment lists. Calls of Follow, Append, BeforeInstall and Installed must
-// not overlap. The other methods are safe for concurrent use.
+// Archive manages a node's history, city logs and logs of reads. The history consists of the sealed segments and the
+// level-1 records, which are the lines that the city logs got at feature level 1, before segments existed.
+//
+// Calls of Follow, Append, BeforeInstall and Installed must not overlap. The other methods are safe for concurrent use.
 type Archive struct {
 	config   Config
 	logs     *citylog.Logs // the level-1 records, and the logs of reads
@@ -84,9 +86,9 @@ func Open(config Config) (_ *Archive, err error) {
 		return nil, err
 	}
 
-	// The state comes from the last snapshot, which may be older than the raise. The level-1 records may then have been
-	// moved already, although Raft has yet to replay the raise. The renderer's cursor file or the stored topology shows
-	// that.
+	// The state comes from the last snapshot, which may be from before the feature level was raised to 2. The level-1
+	// records may then have been moved into the history already, although Raft has yet to replay that change. The
+	// renderer's cursor file or the stored topology shows that.
 	cursor := filepath.Join(dir, storage.HistoryFolder, rendered.File)
 	_, err = os.Stat(cursor)
 	wasRaised := err == nil || state.HasBegun() || feature.Has(config.Folder.Topology.Level, feature.History)

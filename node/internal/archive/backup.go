@@ -87,7 +87,7 @@ func (b *Backups) backup(ctx context.Context, minIndex uint64, withHistory bool,
 	defer resources.TakeSpareThread()()
 	err = b.Archive.Check(ctx, taken, noPause)
 	// Saving the state matters more than a complete history. Check has failed before verifying the digest, so that is
-	// done here. Parts selects the format in which pieces of the history may be missing.
+	// done here. head.Parts selects the format in which pieces of the history may be missing.
 	if err != nil && b.mayLackHistory(ctx, err) && taken.Recompute() == taken.Digest() {
 		head.Parts, err = true, nil
 	}
@@ -130,9 +130,9 @@ func (b *Backups) mayLackHistory(ctx context.Context, err error) bool {
 	return errors.Is(err, citylog.ErrGap) && b.areGapsLost(ctx)
 }
 
-// areGapsLost reports whether the level-1 records that this node lacks are unavailable everywhere: repairs have failed
-// repeatedly, and no responding member has them. Otherwise the backup should fail, because another node or a later
-// attempt can produce a complete one.
+// areGapsLost reports whether the city log records from feature level 1 that this node lacks are unavailable
+// everywhere: repairs have failed repeatedly, and no responding member has them. Otherwise the backup should fail,
+// because another node or a later attempt can produce a complete one.
 func (b *Backups) areGapsLost(ctx context.Context) bool {
 	gaps := b.Archive.logs.Gaps()
 	if len(gaps) == 0 || slices.ContainsFunc(gaps, func(gap citylog.Gap) bool { return !gap.Lasting }) {

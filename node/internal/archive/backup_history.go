@@ -27,7 +27,8 @@ const (
 	pageTimeout = 5 * time.Second
 )
 
-// historyCopy copies the history into a backup. It takes each part from this node if possible, and otherwise from a
+// historyCopy copies the history into a backup. A part of the history is either a sealed segment, or the records that
+// one city's log got at feature level 1. historyCopy takes each part from this node if possible, and otherwise from a
 // peer. It omits parts that no node supplies, because a backup of the bookings alone is better than none.
 type historyCopy struct {
 	from     *Archive

@@ -16,8 +16,9 @@ import (
 // persistTimeout bounds how long a snapshot waits for the city logs to be durable.
 const persistTimeout = time.Minute
 
-// Check prepares taken for being stored or sent. It syncs the records and segments that taken refers to, and verifies
-// the digest of taken by recomputing it. It calls pause between steps, so that the caller can slow the work down.
+// Check prepares taken, a snapshot of the state, for being stored or sent. It syncs the records and segments that taken
+// refers to, and verifies the digest of taken by recomputing it. It calls pause between steps, so that the caller can
+// slow the work down.
 func (a *Archive) Check(ctx context.Context, taken *fsm.Snapshot, pause func()) error {
 	ctx, cancel := context.WithTimeout(ctx, persistTimeout)
 	defer cancel()
@@ -35,9 +36,9 @@ func (a *Archive) Check(ctx context.Context, taken *fsm.Snapshot, pause func()) 
 
 func noPause() {}
 
-// syncHistory syncs the level-1 records and sealed segments that taken refers to. Once taken is stored as a Raft
-// snapshot, the entries that produced them are never replayed. From level 2 on, a gap in older history is no error,
-// because the snapshot does not make it worse.
+// syncHistory syncs the city log records from feature level 1, and the sealed segments, that taken refers to. Once
+// taken is stored as a Raft snapshot, the entries that produced them are never replayed. From level 2 on, a gap in
+// older history is no error, because the snapshot does not make it worse.
 func (a *Archive) syncHistory(ctx context.Context, taken *fsm.Snapshot) error {
 	kept := taken.History()
 	err := a.logs.Sync(ctx, recordsOf(taken))

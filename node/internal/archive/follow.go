@@ -19,8 +19,8 @@ func (a *Archive) Follow(state cluster.History, sealed []cluster.SealedSegment) 
 // AwaitRoom blocks while too many sealed segments are waiting to be written.
 func (a *Archive) AwaitRoom() { a.segments.AwaitRoom() }
 
-// Append appends the level-1 records of applied entries to the city logs. Follow must have been called for those
-// entries.
+// Append appends records, the lines that applied entries produce at feature level 1, to the city logs. Follow must have
+// been called for those entries.
 func (a *Archive) Append(records []fsm.Record) {
 	if len(records) > 0 && a.config.NoCityLogs {
 		a.warnOfLevel1()
@@ -31,7 +31,7 @@ func (a *Archive) Append(records []fsm.Record) {
 }
 
 // warnOfLevel1 logs once why the node writes city logs despite NoCityLogs. It logs nothing while the node is catching
-// up, because the node may only be replaying entries from before the raise.
+// up, because the node may only be replaying entries from before the feature level was raised.
 func (a *Archive) warnOfLevel1() {
 	if a.hasWarned || !a.config.Phase.Ready.Load() || a.segments.View().HasBegun() {
 		return
@@ -86,8 +86,9 @@ func (a *Archive) Installed(machine *fsm.Machine) {
 	a.archiveLevel1()
 }
 
-// archiveLevel1 has the level-1 records moved into the history after the raise, and updates which of them are kept
-// after a trim. Otherwise it does nothing. It must run after the last level-1 record has been appended.
+// archiveLevel1 has the level-1 records moved into the history once the feature level has been raised to 2, and updates
+// which of them are kept after the history is trimmed. Otherwise it does nothing. It must run after the last level-1
+// record has been appended.
 func (a *Archive) archiveLevel1() {
 	view := a.segments.View()
 	if !view.HasBegun() || a.isArchived && slices.Equal(view.Level1, a.archived) {

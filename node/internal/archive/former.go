@@ -39,8 +39,8 @@ type Former struct {
 }
 
 // Expire deletes replaced/ after storage.ReplacedLifetime, or earlier if the disk is nearly full. It does so only once
-// the new incarnation is a voter and has the complete history. Leftovers that were already marked for deletion are
-// deleted immediately.
+// the new incarnation is a voter and has the complete history. Files that an earlier replacement or deletion has left
+// behind are deleted immediately; see storage.DeleteRemains.
 //
 // Expire never deletes a directory with committed entries that the cluster has lost in a rollback. It only watches such
 // a directory until an operator removes it. It returns when no earlier data is left, or when ctx ends.

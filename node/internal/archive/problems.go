@@ -45,13 +45,14 @@ func (a *Archive) Problems() (problems []cluster.Problem) {
 	return problems
 }
 
-// HindersSnapshots reports whether a gap in the level-1 records prevents Raft snapshots. It does so only at level 1.
+// HindersSnapshots reports whether a gap in the city log records from feature level 1 prevents Raft snapshots. It does
+// so only at level 1.
 func (a *Archive) HindersSnapshots() bool {
 	return len(a.logs.Gaps()) > 0 && !a.segments.View().HasBegun()
 }
 
 // lostProblem returns the problem HistoryLost for lost, the segments that no node has, in ascending order. The text
-// includes the command that trims them from the history kept.
+// includes the command that trims them from kept, the current history.
 func lostProblem(lost []cluster.Segment, kept *cluster.History) cluster.Problem {
 	// A trim deletes segments from the oldest on, and stops at the first one with a fact at or after the given time.
 	// The clocks of front ends differ, so an earlier segment can have a later timestamp than the last lost one. The

@@ -10,8 +10,9 @@ import (
 	"dems/cluster"
 )
 
-// CityLogSize returns the size in bytes of the current log file of city in logs/. That file has the level-1 records
-// until they are moved into the history, and the rendered log afterwards.
+// CityLogSize returns the size in bytes of the current log file of city in logs/. That file has the records from
+// feature level 1 until they are moved into the history. Afterwards it has the log that is generated ("rendered") from
+// the history.
 func (a *Archive) CityLogSize(city dems.City) int64 {
 	if !a.logs.Moved() {
 		return a.logs.Size(city)

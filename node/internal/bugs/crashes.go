@@ -28,9 +28,9 @@ type CrashWatch struct {
 	logged uint64 // the index of the last entry to mark; 0 unless the previous run crashed
 }
 
-// WatchCrashes adds a failure to record if the previous run of this program crashed at a marked entry. It then directs
-// the runtime's crash output to a new crashFile. logged is the last index in the Raft log. A process has only one crash
-// output, so it can watch only one data directory at a time.
+// WatchCrashes adds a failure to record if the previous run of this same binary crashed at a marked entry. It then
+// directs the runtime's crash output to a new crashFile. logged is the last index in the Raft log. A process has only
+// one crash output, so it can watch only one data directory at a time.
 func WatchCrashes(record *Record, logged uint64) (*CrashWatch, error) {
 	path := filepath.Join(record.dir, crashFile)
 	last, _ := os.ReadFile(path) // if this fails, finding the entry just takes one more crash

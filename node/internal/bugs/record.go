@@ -45,12 +45,13 @@ const (
 	Breaks  Cause = "breaks an invariant or cannot be decoded"
 )
 
-// Failure describes a log entry that this program has failed to apply.
+// Failure describes a log entry that this program has failed to apply. A "program" is one build of the binary,
+// identified by its hash.
 type Failure struct {
 	Index     uint64 `json:"index"`
 	Operation string `json:"operation"`
 	Cause     Cause  `json:"cause"`
-	Times     int    `json:"times"` // how many times it has failed at this entry and command
+	Times     int    `json:"times"` // how many times the program has failed at this entry and command
 
 	// Command is the position of the failing command in its batch, counting from 1. It is 0 unless the nodes can agree
 	// to refuse that command and apply the entry without it.

@@ -22,7 +22,7 @@ import (
 	"dems/transport"
 )
 
-// spreadPause is the time between two polls of followers that have not applied the previous change yet.
+// spreadPause is how long settledView waits between two polls of the followers.
 const spreadPause = 50 * time.Millisecond
 
 // Changer checks changes and appends them to the log while its node is the leader. Its methods are safe for concurrent
@@ -140,8 +140,8 @@ func (c *Changer) Change(ctx context.Context, change cluster.Change) (cluster.Ch
 	return changed, nil
 }
 
-// trim orders change, a trim of the history, and returns what it has deleted. The caller holds the Turn, so no other
-// trim can affect the comparison of the history before and after.
+// trim appends change, a trim of the history, to the log, and returns what it has deleted. The caller holds the Turn,
+// so no other trim can affect the comparison of the history before and after.
 func (c *Changer) trim(ctx context.Context, change cluster.Change) (cluster.Changed, error) {
 	var before, after cluster.History
 	c.State.View(func(machine *fsm.Machine) { before = machine.History() })
@@ -162,8 +162,9 @@ func (c *Changer) trim(ctx context.Context, change cluster.Change) (cluster.Chan
 	return changed, nil
 }
 
-// settledView returns a view of the cluster. If followers have not applied the previous change yet, it waits briefly
-// for them, so that a change that directly follows another is not rejected needlessly.
+// settledView returns a view of the cluster. It waits briefly while a responding voter has not applied the previous
+// change yet, or does not know this node as the leader. quorum.CheckChange counts such a voter as unhealthy, and could
+// otherwise reject a change just because it directly follows another one, or an election.
 func (c *Changer) settledView(ctx context.Context) *quorum.View {
 	began := time.Now()
 	view := c.Manager.View(ctx)

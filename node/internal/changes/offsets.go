@@ -60,7 +60,7 @@ func (c *Changer) neededZones(change *cluster.Change) (names []string, stored []
 	return slices.Compact(names), stored
 }
 
-// prepareOffsets orders the offsets that change needs. They precede change in the log, so that it takes full effect
+// prepareOffsets appends the offsets that change needs to the log. They precede change, so that it takes full effect
 // immediately.
 func (c *Changer) prepareOffsets(ctx context.Context, change *cluster.Change) error {
 	if change.Kind != cluster.PutZone && !change.Settings.ClosesAtEnd() {
@@ -96,7 +96,8 @@ func (c *Changer) KeepOffsets(ctx context.Context) {
 	}
 }
 
-// renewOffsets takes the Turn and calls orderOffsets. isSettled is false if the caller should try again soon.
+// renewOffsets locks c.Turn, which excludes other changes of the cluster, and calls orderOffsets. isSettled is false if
+// the caller should try again soon.
 func (c *Changer) renewOffsets(ctx context.Context) (isSettled bool) {
 	ctx, cancel := context.WithTimeout(ctx, directory.AskTimeout+directory.ContactTimeout)
 	defer cancel()
@@ -111,9 +112,9 @@ func (c *Changer) renewOffsets(ctx context.Context) (isSettled bool) {
 	return isSettled && err == nil
 }
 
-// orderOffsets asks the voters for the offsets of the zones that are needed after change, and orders them if they
-// differ from those in the state. A zone that no majority confirms keeps its stored offsets. isSettled is false if
-// asking again may give a better result. The caller holds the Turn.
+// orderOffsets asks the voters for the offsets of the zones that are needed after change, and appends them to the log
+// if they differ from those in the state. A zone that no majority confirms keeps its stored offsets. isSettled is false
+// if asking again may give a better result. The caller holds the Turn.
 func (c *Changer) orderOffsets(ctx context.Context, change *cluster.Change) (isSettled bool, err error) {
 	names, stored := c.neededZones(change)
 	if len(names) == 0 {

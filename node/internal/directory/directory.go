@@ -147,9 +147,9 @@ func (d *Directory) addressesLocked() map[cluster.NodeID][]string {
 		}
 	}
 
-	// Without a topology, the flags are the only source. With one, an address in the flags is used only if the operator
-	// has edited it, which shows in its being different from the site's first address. Otherwise a cluster whose nodes
-	// all have new addresses could never form the majority that it needs to record them.
+	// Without a topology, the flags are the only source. With one, an address in the flags is used only if it differs
+	// from the node's first address, which means that the operator has edited it. Without this exception, a cluster
+	// whose nodes all have new addresses could never form the majority that it needs to record them.
 	for id, address := range d.flags.Peers {
 		site := d.known.Site(id)
 		if !d.known.HasID() || site.Phase != "" && site.First != address {

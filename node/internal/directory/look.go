@@ -21,8 +21,9 @@ const (
 )
 
 // LookAround asks every node that it can find for its status: the known peers, the nodes in the flags, and the nodes
-// that have dialled this one. If credible responses contain a newer topology, they become the leads; see Follow.
-// strangers lists the nodes that rejected the call because they belong to another cluster.
+// that have dialled this one. If the responses show a newer topology, and quorum.Leads finds it credible, LookAround
+// passes it to Follow, so that its nodes are dialled too. strangers lists the nodes that rejected the call because they
+// belong to another cluster.
 func (d *Directory) LookAround(
 	ctx context.Context,
 ) (statuses map[cluster.NodeID]cluster.NodeStatus, strangers []cluster.NodeID) {

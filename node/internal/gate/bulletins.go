@@ -39,7 +39,7 @@ func (g *Gate) Post(ctx context.Context, own cluster.Bulletin) ([]cluster.Bullet
 }
 
 // RememberFrontEnds loads the list of permanent front ends from the data directory dir, and has the gate keep it up to
-// date there; see permanentFile. Call it before Open.
+// date there. A permanent front end is one whose absence is a problem; see permanentFile. Call it before Open.
 func (g *Gate) RememberFrontEnds(dir string, logger *slog.Logger) {
 	b := &g.board
 	b.permanent.deletion = g.Deletion

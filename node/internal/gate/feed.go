@@ -34,7 +34,7 @@ func (g *Gate) Export(
 	}))
 }
 
-// ExportPart implements cluster.FeedSource. In a drill, the lines may be wrong.
+// ExportPart implements cluster.FeedSource. ticket is the ID of the export. In a drill, the lines may be wrong.
 func (g *Gate) ExportPart(ctx context.Context, ticket, number uint64) ([]byte, error) {
 	lines, err := g.Node.ExportPart(ctx, ticket, number)
 	if g.Faults.Lies() {

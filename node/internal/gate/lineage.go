@@ -32,8 +32,9 @@ func (l *Lineage) Lineage(context.Context) (lineage.Report, error) {
 	return report, l.Phase.Gone()
 }
 
-// Resign implements lineage.Peer. With it, a node whose log conflicts with the majority's asks the leader to replace
-// it. The node is identified by its certificate, so it cannot have another node replaced. incarnation is the caller's.
+// Resign implements lineage.Peer. A node calls it on the leader to ask for its own replacement, because its log
+// conflicts with the majority's. The node is identified by its certificate, so it cannot have another node replaced.
+// incarnation is the caller's.
 func (l *Lineage) Resign(ctx context.Context, incarnation uint64) error {
 	role, name, _ := transport.Caller(ctx)
 	if role != transport.RoleNode {

@@ -132,6 +132,7 @@ func (f *Followers) CheckRevocation(ctx context.Context, subject string) error {
 	return nil
 }
 
+// besides returns a copy of voters without node id.
 func besides(voters quorum.Voters, id cluster.NodeID) quorum.Voters {
 	return slices.DeleteFunc(slices.Clone(voters), func(voter cluster.Incarnation) bool { return voter.Node == id })
 }

@@ -15,7 +15,7 @@ import (
 // entry. The nodes therefore measure how long the crashes have lasted.
 
 const (
-	// loopGap is the time between two starts from which they no longer belong to the same loop.
+	// Two starts of a front end belong to the same crash loop if they are less than loopGap apart.
 	loopGap = time.Minute
 	// loopTime is how long a loop has to last before it is reported. It equals the delay of the alert for an unhealthy
 	// server.

@@ -139,8 +139,8 @@ func (w *Watch) Run(ctx context.Context) {
 }
 
 // observe returns the problems that a front end would derive from the statuses of this node and its peers, such as
-// having no leader or falling behind. It uses the statuses that the replica manager polls anyway. It never waits for
-// the state machine, which may be the part that hangs.
+// having no leader or falling behind. It uses the statuses that package repair polls anyway. It never waits for the
+// state machine, which may be the part that hangs.
 func (w *Watch) observe(progress *quorum.Progress) []cluster.Problem {
 	configuration := w.State.Configuration()
 	peers := []quorum.Peer{{ID: w.Self.Node, Polled: true, Answers: true, Status: cluster.NodeStatus{

@@ -57,7 +57,8 @@ type View struct {
 	Trimmed []cluster.Segment
 }
 
-// Store keeps the sealed segments of one node. Its methods are safe for concurrent use.
+// Store stores the sealed segments of one node. A segment is "kept" as long as the state lists it, which is until it is
+// trimmed. Its methods are safe for concurrent use.
 type Store struct {
 	config     Config
 	writing    chan struct{} // a lock that is held while a segment file is written, and by Restored

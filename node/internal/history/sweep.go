@@ -96,9 +96,9 @@ func (s *Store) delete(confirmed *cluster.History) error {
 	return nil
 }
 
-// obsoleteFiles returns the paths of the files that state does not need: trimmed segments, trimmed level-1 records, and
-// segments whose digest differs from the one in state. Files of segments that state has not sealed yet are not
-// obsolete, because state may just be behind.
+// obsoleteFiles returns the paths of the files that state does not need: trimmed segments, trimmed records from feature
+// level 1, and segments whose digest differs from the one in state. Files of segments that state has not sealed yet are
+// not obsolete, because state may just be behind.
 func (s *Store) obsoleteFiles(state *cluster.History) (paths []string, err error) {
 	names, err := listFiles(s.config.DataDir)
 	if err != nil {

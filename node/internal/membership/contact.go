@@ -79,8 +79,8 @@ func (c *Contact) Keep(ctx context.Context) {
 			return
 		}
 
-		// An unknown node may claim to be a newer member. The directory does not adopt a node that no other node
-		// confirms, so only the operator can resolve this.
+		// An unknown node may claim to be a newer member. c.Peers does not adopt such a node unless another node
+		// confirms the claim, so only the operator can resolve this.
 		for id, status := range statuses {
 			address := status.Topology.Site(id).Address
 			isUnknown := c.Peers.Peer(id) == nil && address != "" && status.Topology.Cluster == known.Cluster

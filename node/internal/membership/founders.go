@@ -37,8 +37,10 @@ type Founders struct {
 }
 
 // Await returns nil once an entry of the given kind may be appended to the log. Entries from front ends wait up to
-// foundersTimeout for bootstrapping to complete, and all others pass immediately. An initial node that loses its data
-// before it has registered looks like a new node, so no client's write may depend on it.
+// foundersTimeout for bootstrapping to complete, and all others pass immediately.
+//
+// Only the registration lets the other nodes recognise an initial node that has lost its data, and keep it from
+// bootstrapping again. So the cluster must hold no client's data until all initial nodes have registered.
 func (f *Founders) Await(ctx context.Context, kind cluster.EntryKind) error {
 	isFromFrontEnd := kind == cluster.BatchEntry || kind == cluster.RegisterFrontEndEntry ||
 		kind == cluster.RevocationEntry

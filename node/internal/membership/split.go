@@ -78,7 +78,7 @@ func (s *Split) Watch(ctx context.Context) {
 // findRivals returns the nodes of a rival among addresses and, if withFormer is true, among the former members.
 func (s *Split) findRivals(ctx context.Context, addresses []string, withFormer bool) rivals {
 	own := side{s.Peers.Topology(), s.Raft.Member().Leader(), s.Backup}
-	if own.leader == "" { // this side sells nothing
+	if own.leader == "" { // without a leader, this cluster sells nothing
 		return nil
 	}
 
@@ -126,7 +126,8 @@ func (s *Split) detectRehearsal(ctx context.Context) {
 	}
 }
 
-// visit returns the status of the node at address, or the zero status.
+// visit returns the status of the node at address, or the zero status. It works even if that node's certificate is
+// revoked.
 func (s *Split) visit(ctx context.Context, address string) cluster.NodeStatus {
 	status, _ := statusOnce(ctx, s.Endpoint.Visit(address))
 	return status
@@ -213,7 +214,8 @@ func (s side) hasVoter(id cluster.NodeID) bool {
 }
 
 // Problem returns the problem TwoClusters if this node has found a rival or received an alarm, and nil otherwise. A
-// node without a leader reports nothing, because its side is not selling.
+// node without a leader reports nothing, because its side is not selling. The problem's detail contains the addresses
+// of servers.
 func (s *Split) Problem() *cluster.Problem {
 	leader := s.Raft.Member().Leader()
 	received, found := rivals(s.Endpoint.Alarms()), rivals{}

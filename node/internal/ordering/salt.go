@@ -35,9 +35,9 @@ func (s *salts) of(term uint64) uint64 {
 // salted adds the current term's salt to entry, if the feature level supports salts. It is for entries that can issue
 // tickets: batches and time entries.
 //
-// The caller has called settle, so the level includes every raise from earlier terms. A raise that is not applied yet
-// was proposed by this leader, and carries a fresh random secret. The state machine derives a salt from that secret, so
-// an unsalted entry that follows the raise is safe.
+// The caller has called settle, so this node has applied every raise of the feature level from earlier terms. A raise
+// that is not applied yet was proposed by this leader, and carries a fresh random secret. The state machine derives a
+// salt from that secret, so an unsalted entry that follows the raise is safe.
 func (k *Timekeeper) salted(member *election.Member, entry []byte) []byte {
 	if level, _ := k.State.NeedsTime(); !feature.Has(level, feature.Tickets) {
 		return entry

@@ -75,8 +75,9 @@ func (s *Server) answer(ctx context.Context, a *answering) error {
 // newPause returns the function that throttles a long answer between its steps.
 //
 // A pace.Pacer normally pauses only while entries are being applied. This one is given a counter that always advances,
-// so it always pauses. Nodes that share processors all run the same search simultaneously. The first booking to arrive
-// would then wait for a time slice at each of its steps, before any node applied its entry and began to pause.
+// so it always pauses. That matters where nodes share processors, because they all run the same search simultaneously.
+// If they did not pause, the first booking to arrive would wait for a time slice at each of its steps, until the nodes
+// had applied its entry and began to pause.
 func newPause() func() {
 	var calls uint64
 	pacer := pace.New(func() uint64 { calls++; return calls })

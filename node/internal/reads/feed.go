@@ -50,7 +50,7 @@ func (s *Server) Export(
 	return s.State.Export(ctx, request, send)
 }
 
-// ExportPart implements cluster.FeedSource.
+// ExportPart implements cluster.FeedSource. ticket is the ID of the export, and number selects one of its parts.
 func (s *Server) ExportPart(ctx context.Context, ticket, number uint64) ([]byte, error) {
 	return s.State.ExportPart(ctx, ticket, number)
 }

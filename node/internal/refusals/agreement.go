@@ -58,8 +58,11 @@ type Config struct {
 	IsLogOlder bool
 }
 
-// Agreement is a node's part in refusing commands. Notes, Stuck, Testify and WouldRefuse are safe for concurrent use.
-// The other methods belong to the goroutine that applies the log.
+// Agreement is a node's part in refusing (skipping) a command that fails because of a bug. A note is a node's durable
+// record of such a refusal. A testimony is what a node tells its peers about its notes and its current failure.
+//
+// Notes, Stuck, Testify and WouldRefuse are safe for concurrent use. The other methods belong to the goroutine that
+// applies the log.
 type Agreement struct {
 	config  Config
 	notes   atomic.Pointer[Notes]
@@ -80,8 +83,8 @@ type pending struct {
 	isStuck bool
 }
 
-// Open returns an Agreement with the notes that are stored in the data directory. If raft.db and the second copy
-// differ, it rewrites both.
+// Open returns an Agreement with the notes that are stored in the data directory. If those in raft.db differ from the
+// second copy in config.Record, it rewrites both.
 func Open(config Config) (*Agreement, error) {
 	logged, copied := config.Folder.Extent.Refusals, config.Record.Refusals()
 	notes, err := DecodeNotes(logged)
@@ -172,8 +175,9 @@ func (a *Agreement) publish(trial *quorum.Trial) {
 
 // Await returns the ruling on entry, whose trial is trial. If the ruling is RefuseCommand, Notes includes the refusal.
 //
-// Await first runs a survey if one is due. It then returns ExecuteEntry immediately, unless a command of entry has
-// failed here, or a peer has a note for entry. In those cases it keeps asking the peers, for about patience at most.
+// Unless Notes already has a refusal for entry, Await first runs a survey if one is due (see surveyIfDue). It then
+// returns ExecuteEntry immediately, unless a command of entry has failed here, or a peer has a note for entry. In those
+// cases it keeps asking the peers, for about patience at most.
 //
 // It returns an error if ctx is done first, or if a note cannot be stored. The node is then stuck.
 func (a *Agreement) Await(

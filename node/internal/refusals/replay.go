@@ -21,10 +21,11 @@ const rebuildAttempts = 3
 
 var errOtherState = errors.New("the log gives another state")
 
-// Notes lists the commands that a node has refused, in the order of the log. A Notes value is never modified in place.
+// Notes lists the commands that a node has refused (skipped) because they hit a bug, in the order of the log. A Notes
+// value is never modified in place.
 type Notes []cluster.Refusal
 
-// DecodeNotes decodes stored, the notes as they are kept in raft.db or in the record of failures.
+// DecodeNotes decodes stored, the notes as they are kept in raft.db or in the record of failures (bugs.Record).
 func DecodeNotes(stored string) (Notes, error) {
 	if stored == "" {
 		return nil, nil

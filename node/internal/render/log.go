@@ -19,7 +19,8 @@ const (
 
 // log writes the city log of one city.
 type log struct {
-	*progress
+	*progress // the Stage, and the marks First and Next, which the cursor file stores
+
 	city   dems.City
 	path   string
 	limit  int64 // the maximum size of one file, in bytes
@@ -33,7 +34,7 @@ type log struct {
 	retry    time.Time           // the earliest time for the next attempt to activate it
 	failure  condition.Condition // keeps a continuing write error from being logged at every attempt
 
-	reported dems.Position // the history's Floor when Renderer.reportTrimmed last logged a message
+	reported dems.Position // where the trimmed history ended when Renderer.reportTrimmed last logged that
 }
 
 // wants reports whether the log still needs the record of the fact at position, which concerns its city. It counts down

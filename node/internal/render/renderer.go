@@ -64,7 +64,8 @@ type Config struct {
 	Logger    *slog.Logger
 }
 
-// Renderer writes the city logs of one node.
+// Renderer writes the city logs of one node. To "render" a fact of the history is to write it as a line ("record") to
+// the logs of the cities that it concerns.
 type Renderer struct {
 	config   Config
 	rendered atomic.Uint64 // all logs have the facts up to this index
@@ -98,8 +99,8 @@ func (r *Renderer) Path(city dems.City) string {
 func (r *Renderer) Rendered() uint64 { return r.rendered.Load() }
 
 // Run writes new facts to the logs until ctx is done. If the logs were up to date at that point, it runs a final round
-// for the last records. It skips that if the cause of ctx is citylog.ErrAbandoned, which means that the node was
-// removed or killed.
+// for the last records. It skips that if the cause of ctx is citylog.ErrAbandoned, which means that the node is being
+// replaced or was killed.
 func (r *Renderer) Run(ctx context.Context, task *bugs.Task) {
 	r.task = task
 	isComplete := false

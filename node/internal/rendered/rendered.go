@@ -76,8 +76,9 @@ func seal(encoded []byte) []byte {
 	return fmt.Appendf(nil, "%08x %s\n", crc32.ChecksumIEEE(encoded), encoded)
 }
 
-// LastIndex returns the index of the last entry whose facts the cursor shows to have been rendered, or 0. It uses only
-// marks that lie after a fact of their entry, which are those with a Place above 0.
+// LastIndex returns the index of the last entry whose facts the cursor shows to have been rendered, or 0. It ignores
+// marks whose Place, the position within the entry, is 0, because they point at the start of an entry and prove nothing
+// about it.
 func (c Cursor) LastIndex() (index uint64) {
 	for _, log := range c {
 		if log != nil && log.Next.From.Place > 0 {

@@ -12,6 +12,9 @@ import (
 	"dems/internal/wait"
 )
 
+// In this file, a node's "history" is its sequence of committed Raft entries. Nodes compare their histories by their
+// lineages, which list the range of indexes that each term covers.
+
 const (
 	// compareInterval is how often a node compares histories, until a majority and the leader agree with it.
 	compareInterval = 250 * time.Millisecond

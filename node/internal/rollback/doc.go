@@ -8,7 +8,8 @@
 // the node leaves Raft and asks to be replaced. Its data then moves to replaced/, together with a Note that keeps the
 // data from being deleted automatically.
 //
-// If the node's own Raft log was rolled back, Guard lets it vote only for a candidate that has the lost entries.
+// If the node's own Raft log was rolled back, Guard lets it vote in an election only for a candidate that has the lost
+// entries.
 //
 // The package deletes no data, and decides no replacement. Its caller runs Committed.Run and Guard.Run.
 package rollback

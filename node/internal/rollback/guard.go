@@ -50,8 +50,10 @@ type Config struct {
 	Fail      func(error)     // is called when the note cannot be written
 }
 
-// Guard keeps Raft from overwriting a node's committed entries unnoticed. It is safe for concurrent use. It has three
-// states:
+// Guard keeps Raft from overwriting a node's committed entries unnoticed. Those entries are the node's "history", and
+// its lineage lists their terms. A Note is a file that keeps the data from being deleted automatically.
+//
+// Guard is safe for concurrent use. It has three states:
 //
 //	state   begins when                               Raft messages
 //	normal  the node starts without a Note, or a      are accepted, unless they contradict the

@@ -70,7 +70,7 @@ type Applier struct {
 
 	// snapshotFailure is the error of the last attempt to write a snapshot, or nil if that succeeded.
 	snapshotFailure atomic.Pointer[error]
-	broken          atomic.Pointer[brokenState]  // the last breach found; nil once a later snapshot is kept
+	broken          atomic.Pointer[brokenState]  // the last violated invariant; nil once a later snapshot is kept
 	execution       *bugs.Execution              // tracks the running entry and command, to report where one fails
 	applying        atomic.Uint64                // the index of the entry being applied, or 0
 	currentTrial    atomic.Pointer[trial]        // the trial of that entry, or nil

@@ -35,8 +35,8 @@ func (a *Applier) checkInvariants(ctx context.Context, taken *fsm.Snapshot, paus
 		return err
 	}
 
-	// The record keeps a different binary from starting unless its replay reproduces this state, because it could
-	// otherwise drop acknowledged orders. It is written first, since the node may stop while it asks the voters.
+	// The record on disk keeps a different binary from starting unless its replay reproduces this state, because it
+	// could otherwise drop acknowledged orders. It is written first, since the node may stop while it asks the voters.
 	if err := a.Record.SetBroken(taken.Index(), taken.Digest()); err != nil {
 		a.Logger.Error("a bug could not be recorded in the data directory, so a restart may hit it again", "error", err)
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// execute makes one attempt to apply entry. t is nil if no command can be refused.
+// execute makes one attempt to apply entry. t is the entry's trial, in which the nodes can agree to refuse (skip) a
+// command that hits a bug; see trial.go. It is nil if no command can be refused.
 //
 // A failed attempt may leave the state half changed, and no reader must see that. Before execute releases the lock, it
 // therefore either rebuilds the state and returns errRebuilt, or makes the node fail.

@@ -72,8 +72,8 @@ func (a *Applier) forgetFailureUpTo(index uint64) {
 }
 
 // stuckAt returns the index of the entry at which the node is stuck, or 0. There are three causes: the entry is slow,
-// the node cannot agree with its peers about a refusal, or the entry has failed so often that this binary no longer
-// tries it.
+// the node cannot agree with its peers on whether to refuse a command (see trial.go), or the entry has failed so often
+// that this binary no longer tries it.
 func (a *Applier) stuckAt() uint64 {
 	if slow := a.slow.Load(); slow != nil {
 		return slow.Index

@@ -42,8 +42,8 @@ func (a *Applier) Load() error {
 	}
 
 	// The record of failures may say that the node has never voted on an entry, which allows it to help refuse a
-	// command of that entry. But the file may be an outdated copy. If other files show that the node has executed the
-	// entry since, the record is dropped. The snapshot's index was checked in the same way above.
+	// command of that entry (see trial.go). But the file may be an outdated copy. If other files show that the node has
+	// executed the entry since, the record is dropped. The snapshot's index was checked in the same way above.
 	switch last := a.Record.Entry(); {
 	case last.IsUnvoted && storage.HasExecuted(a.Dir, last.Index):
 		a.forgetFailureUpTo(last.Index)

@@ -11,8 +11,9 @@ import (
 )
 
 // rebuildLocked undoes a failed execution of the entry at index. It discards the state, and rebuilds the state before
-// that entry by replaying the log from the savepoint. If the bug has also damaged the savepoint, it starts from a Raft
-// snapshot instead. had is the digest before the entry, and rebuildLocked reports whether it has reproduced it.
+// that entry by replaying the log from the savepoint, a recent copy-on-write copy of the state. If the bug has also
+// damaged the savepoint, it starts from a Raft snapshot instead. had is the digest before the entry, and rebuildLocked
+// reports whether it has reproduced it.
 func (s *State) rebuildLocked(a *Applier, index uint64, had cluster.Digest) bool {
 	defer resources.TakeSpareThread()() // the node must keep responding to Raft and its peers meanwhile
 	began := time.Now()

@@ -15,8 +15,8 @@ import (
 
 // No time limit can distinguish a hang from a slow machine, so a node never gives up on an entry because it takes long.
 // After bugs.Chances hangs, it reports that it is stuck, and keeps trying with ever longer limits. Such an execution
-// may last for hours. The node therefore abandons it, by exiting, once its peers are ready to refuse the command or a
-// majority has applied the entry.
+// may last for hours. The node therefore abandons it, by exiting, once its peers are ready to refuse the command (see
+// trial.go) or a majority has applied the entry.
 
 const (
 	// peerPollInterval is how often a node that is stuck at a slow entry asks its peers.
@@ -92,9 +92,9 @@ func (a *Applier) isExpectedToHang(entry *raft.Log, t *trial) bool {
 	return entry.Index == hang.Index
 }
 
-// awaitDecision polls the peers during a slow execution of entry, whose trial is open. It returns when they are ready
-// to refuse the command, or replacementGrace after a majority has applied entry. It also returns when the node is
-// stopping, or ctx is done.
+// awaitDecision polls the peers during a slow execution of entry. open is a copy of its trial, or zero if no command
+// can be refused. awaitDecision returns when the peers are ready to refuse the command, or replacementGrace after a
+// majority has applied entry. It also returns when the node is stopping, or ctx is done.
 func (a *Applier) awaitDecision(ctx context.Context, entry *raft.Log, open quorum.Trial) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -98,14 +98,15 @@ func (a *Applier) Restore(reader io.ReadCloser) error {
 	a.followTopology()
 	a.Archive.Installed(machine)
 
-	// A failed snapshot or a breach concerned the state that has just been discarded, whose entries will never be
-	// replayed. These three steps can run in any order, but only once the installation is certain.
+	// A failed snapshot or a breach (a violated invariant) concerned the state that has just been discarded, whose
+	// entries will never be replayed. These three steps can run in any order, but only once the installation is
+	// certain.
 	a.snapshotFailure.Store(nil)
 	a.forgetBreachUpTo(machine.Index())
 	a.broken.Store(nil)
 
-	// The snapshot's refusals must be known before the applied index advances. Agreement.Testify reports both, and a
-	// peer takes an applied entry without a refusal as evidence that its commands were executed.
+	// The snapshot's refusals (see trial.go) must be known before the applied index advances. Agreement.Testify reports
+	// both, and a peer takes an applied entry without a refusal as evidence that its commands were executed.
 	a.Agreement.Restored(machine.Index(), machine.Refusals())
 
 	// If an entry up to the snapshot's index has failed here, the node no longer has to execute it, and is not stuck.

@@ -47,7 +47,7 @@ type State struct {
 
 	mu           stateLock
 	machine      *fsm.Machine
-	savepoint    *fsm.Savepoint // a recent state, from which a failed command is undone; see rebuildLocked
+	savepoint    *fsm.Savepoint // for rebuildLocked; at most a PicturePeriod of entries behind machine
 	pictures     pictures
 	waitingReads []*waitingRead
 

@@ -34,7 +34,8 @@ type answer struct {
 	err    error
 }
 
-// lookup is one search for the original. It holds the responses to the probes, and its methods draw conclusions from
+// lookup is one search for the original, or twin: another process that runs as this same node, and of whose data
+// directory this one may be a copy. A lookup holds the responses to the probes, and its methods draw conclusions from
 // them.
 type lookup struct {
 	*Guard
@@ -251,10 +252,10 @@ func (l *lookup) reasonToWait() string {
 		}
 	}
 
-	// The original may just be restarting. The sign of that is a cluster that this node can reach, but that does not
-	// connect to this process. A node that has really moved loses nothing by waiting, because it receives no entries
-	// until its peers connect to it. If the peers have no leader and the address is not new, the whole cluster may
-	// simply be starting, so the node does not wait.
+	// The original may just be restarting. The node therefore waits if it can reach so many peers that every majority
+	// includes one of them, but they do not connect to this process. In addition, either they must have a leader, which
+	// shows that the cluster is running without this process, or the node must have a new address. A node that has
+	// really moved loses nothing by waiting, because it receives no entries until its peers connect to it.
 	var notDialling []cluster.NodeID
 	callers, haveLeader := l.Network.CallingNodes(), false
 	for _, status := range l.peers() {
