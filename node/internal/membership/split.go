@@ -190,7 +190,7 @@ func (s side) compare(other side, former *memberfile.Former) (alarm transport.Al
 	// One of two such rivals was rolled back to before a change of the members, and should stop. A topology keeps the
 	// site of a voter even after its removal, so the side with fewer sites is the older one. The index breaks a tie.
 	age := cmp.Or(cmp.Compare(len(s.topology.Sites), len(other.topology.Sites)), cmp.Compare(s.topology.Index, other.topology.Index))
-	couldAgree := s.hasVoter(other.leader) && other.hasVoter(s.leader)
+	couldAgree := s.hasNode(other.leader) && other.hasNode(s.leader)
 	return transport.Alarm{IsGivenUp: age < 0}, other.leader != s.leader && !couldAgree
 }
 
@@ -207,8 +207,8 @@ func (s side) lastShared(other cluster.ID, former *memberfile.Former) uint64 {
 	return 0
 }
 
-// hasVoter reports whether id is a current node of s. That includes a node that is joining or leaving.
-func (s side) hasVoter(id cluster.NodeID) bool {
+// hasNode reports whether id is a current node of s. That includes a node that is joining or leaving.
+func (s side) hasNode(id cluster.NodeID) bool {
 	phase := s.topology.Site(id).Phase
 	return phase != "" && phase != cluster.Removed
 }
