@@ -240,6 +240,11 @@ func (e *election) awaitLeader(ctx context.Context, changes <-chan raft.Observat
 	}
 }
 
+// campaignMessage returns a TimeoutNow message for this node's own Raft, which then forgets its leader and campaigns.
+func campaignMessage(header raft.RPCHeader) raft.RPC {
+	return raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: header}, RespChan: make(chan raft.RPCResponse, 1)}
+}
+
 // campaign has Raft campaign while it follows in a term, and reports whether Raft took the message.
 // A leader that hands over sends the same message; this one comes from within.
 func (e *election) campaign(ctx context.Context, term uint64) bool {

@@ -130,7 +130,7 @@ func TestLogIsKeptForARestoringFollower(t *testing.T) {
 		}
 		send := func(entries int, pause time.Duration, result error) (index uint64) {
 			index = c.LastIndex()
-			_ = c.compaction.sendSnapshot("n2.1", index, func() error {
+			_ = c.compaction.restoring.sendSnapshot("n2.1", index, func() error {
 				c.propose(entries, pause)
 				return result
 			})
@@ -142,7 +142,7 @@ func TestLogIsKeptForARestoringFollower(t *testing.T) {
 		expectKept(index, true)
 
 		last := c.LastIndex()
-		c.compaction.noteEntries("n2.1", &raft.AppendEntriesRequest{PrevLogEntry: last, LeaderCommitIndex: last})
+		c.compaction.restoring.noteEntries("n2.1", &raft.AppendEntriesRequest{PrevLogEntry: last, LeaderCommitIndex: last})
 		c.propose(20, time.Millisecond)
 		expectKept(last, false)
 

@@ -1,34 +1,80 @@
-// Package election runs hashicorp/raft for a node. All code that relies on how the library works
-// inside is here:
+// Package election runs hashicorp/raft for a node. All code that depends on the library's internals is here. The
+// package wraps the library's transport, stores and state machine, and changes no network or disk format. It never
+// decides which node is wrong or is replaced.
 //
-//   - settings.go: what Raft is configured with and why
-//   - errors.go: which of its errors mean that an entry is certainly not in the log
-//   - member.go: the order in which it stops, and a leader that it still names
-//   - servers.go, disk.go: what it writes to the disk, for package storage
-//   - check.go: messages at which it panics
-//   - logger.go: the texts of its log
-//   - transport.go: a pipeline that blocks forever, and lost votes
-//   - inbox.go: entries and snapshots that a follower has already, and how far it commits
-//   - replication.go: a deposed leader that still sends, a leader that sleeps, and one that repeats itself
-//   - stores.go: stale entries below a snapshot, overtaken snapshots, half-written votes
-//   - compaction.go: snapshots and trailing entries count no bytes, and a slow follower loses its entries
-//   - turns.go: all members would take their snapshots at once
-//   - watchdog.go: failed writes, and a leader that cannot write or apply
-//   - pace.go: how fast the disks are, and a write that changes nothing
-//   - patience.go: an election timeout that is too short for slow disks, and how a running one is changed
-//   - handover.go: a transfer of leadership that cannot be stopped
-//   - announcer.go: followers learn late what is committed
-//   - early_commit.go: a leader stores entries before it sends them, and a follower before it commits them
-//   - detector.go, campaign.go: Raft finds a dead leader and elects the next one by timers
+// Begin with Start, which assembles the wrappers. Incoming messages then pass through inbox.deliver, and outgoing
+// ones through replication and raftTransport. In comments, "Raft" is the library.
 //
-// TestLibraryVersions in test/structure fails when the module changes. Check each of these places
-// then.
+// # Corrections of the library
 //
-// The package never decides which node is wrong or replaced.
+// Each fix_ file corrects one fault. Its first comment gives the events that go wrong without it, the library's
+// functions, the upstream report if one is known, and the test. These faults can lose or corrupt data:
 //
-// Start starts Raft's goroutines, one that relays messages to Raft, one that watches who leads, one
-// for the failure detector, one that acts on suspicions, two for the watchdog, one that tries a
-// slow disk, one that takes snapshots, one that hands over, and one for each peer that announces commits to
-// it. One more reads each snapshot that is not needed, and one sends each message of a handover. Stop waits
-// for all of them.
+//   - fix_commit_index.go: a follower applies a deposed leader's entries.
+//   - fix_needless_snapshot.go: a snapshot rolls back a follower's state or configuration.
+//   - fix_stale_log.go: a leader sends uncommitted entries from before its snapshot.
+//   - fix_conflicting_log.go: a follower keeps a log that conflicts with its snapshot.
+//   - fix_overtaken_snapshot.go: a node's own snapshot makes it forget the leader's.
+//   - fix_vote_order.go: a crash gives a vote to the wrong candidate.
+//   - fix_heartbeats.go: a heartbeat sets the term back.
+//   - fix_deposed_leader.go: a deposed leader sends its successor's data.
+//   - fix_failed_log.go: Raft panics, or continues, after the log has failed.
+//
+// These stop a node or the cluster, permanently or for a while:
+//
+//   - fix_malformed_messages.go: an entry that cannot be decoded is stored.
+//   - fix_compacted_entries.go: a follower rejects its leader after a snapshot.
+//   - fix_blocked_pipeline.go: a rejection blocks replication to a follower.
+//   - fix_backoff.go: a follower that is back receives no entries for 10 s.
+//   - fix_slow_restore.go: a follower needs one snapshot after another.
+//   - fix_damaged_snapshot.go: a leader keeps trying to send an unreadable snapshot.
+//   - fix_stalled_leader.go: a leader that cannot write remains the leader.
+//   - fix_transfer.go: a leadership transfer blocks all writes.
+//   - fix_unknown_candidate.go: a node does not vote for a new voter.
+//   - fix_stale_leader.go: a candidate blocks elections for the sake of a dead leader.
+//   - fix_dead_connections.go: a request for a vote is lost on a dead connection.
+//   - fix_election_timeout.go: no leader is elected on slow disks.
+//
+// # Additions
+//
+// These make a correct Raft faster or cheaper:
+//
+//   - detector.go, campaign.go: replace a dead leader without waiting for Raft's timers.
+//   - early_commit.go: a follower commits entries as soon as it has stored them.
+//   - announcer.go: the leader reports other commits immediately.
+//   - repetitions.go: an idle leader sends fewer messages.
+//   - pace_followers.go: a slow follower gets larger requests, and a slow leader finds a faster successor.
+//   - compaction.go, compaction_sizes.go, compaction_retention.go: bound the log by bytes as well as entries.
+//   - turns.go: members take their snapshots at different times.
+//
+// guard.go lets the node protect committed entries from peers whose disks were rolled back.
+//
+// # Plumbing
+//
+//   - member.go, calls.go, errors.go: starting and stopping, proposals, and what an error means for an entry.
+//   - config.go, settings.go, handle.go: the configuration of a Member and of Raft.
+//   - inbox.go, replication.go, transport.go: the paths of messages, which call the corrections.
+//   - watchdog.go, pace.go: measure this node's disk.
+//   - servers.go, disk.go, snapshot_files.go: Raft's names for servers, keys and files.
+//   - logger.go: translates Raft's log messages.
+//
+// # Upgrading the library
+//
+//  1. Change the version, and run this package's tests. The test of each correction runs one scenario twice. Its
+//     subtest "library" uses the bare library and expects the fault, and its subtest "corrected" expects no fault.
+//  2. If "library" fails, the library has changed, and the message says whether the correction can go. Keep the
+//     checks of incoming messages as long as a cluster may include nodes with the old library.
+//  3. Read the library's changes to the functions that the corrections list. Check the assumptions of
+//     early_commit.go and announcer.go, the errors in errors.go, the keys of Raft.Stats in campaign.go, the names in
+//     disk.go and snapshot_files.go, the messages in logger.go, and the order of Member.Stop.
+//  4. Run the simulation and "make planted", and then update TestLibraryVersions in test/structure, which fails
+//     until you do.
+//
+// # Goroutines
+//
+// Besides Raft's own, Start starts one goroutine each to relay messages, watch for new leaders, probe the leader, act
+// on suspicions, watch the disk, watch the state machine, try a slow disk, schedule snapshots, verify them, and
+// transfer leadership. One more for each peer announces commits. Short-lived ones wait for each call to Raft, read
+// each discarded snapshot, forward the responses of each pipeline, and send probes and the messages of a transfer.
+// Stop waits for all of them.
 package election

@@ -3,12 +3,10 @@ package election
 import (
 	"fmt"
 	"io"
-	"net"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"dems/cluster"
 
@@ -41,16 +39,6 @@ func (f *forwardOnly) Persist(sink raft.SnapshotSink) error {
 
 func (f *forwardOnly) Release() {}
 
-// caller dials pipes and accepts nothing.
-type caller struct {
-	streams
-	to *pipes
-}
-
-func (c caller) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	return dialling{c.to}.Dial(address, timeout)
-}
-
 var (
 	threeServers = FirstConfiguration([]cluster.NodeID{"n1", "n2", "n3"})
 	// committed has the term of each index in the leaders' log.
@@ -61,13 +49,6 @@ func headerOf(id string) raft.RPCHeader {
 	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id + ".1"), Addr: []byte(id)}
 }
 
-// follower is n1 of three nodes. The test plays the others.
-type follower struct {
-	*Member
-	state *forwardOnly
-	peer  *raft.NetworkTransport
-}
-
 func foundedLog(t *testing.T) *raft.InmemStore {
 	log := raft.NewInmemStore()
 	if err := Bootstrap(log, raft.NewInmemSnapshotStore(), threeServers); err != nil {
@@ -76,57 +57,69 @@ func foundedLog(t *testing.T) *raft.InmemStore {
 	return log
 }
 
-func startFollower(t *testing.T, log Log) *follower {
-	config, _, stop := alone(t)
-	layer := newPipes("n1")
-	state := &forwardOnly{persist: make(chan struct{})}
-	member, err := Start(config, state, log, raft.NewInmemSnapshotStore(), layer)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	peer := raft.NewNetworkTransport(caller{streams{make(chan struct{})}, layer}, 1, time.Minute, io.Discard)
-	t.Cleanup(func() {
-		peer.CloseStreams()
-		_ = peer.Close()
-		stop()
-		member.Stop()
-	})
-	return &follower{member, state, peer}
+// startFollower starts a corrected bench on log.
+func startFollower(t *testing.T, log Log) *bench {
+	b := newBench(t, corrected)
+	b.log = log
+	b.start()
+	return b
 }
 
-// send sends entries of some terms, and reports whether they are accepted.
-func (f *follower) send(term, previous, commit uint64, terms ...uint64) bool {
+// send has n2, as the leader of term, send one entry for each of terms after the index previous, with the commit index
+// commit. It reports whether the request is accepted.
+func (b *bench) send(term, previous, commit uint64, terms ...uint64) bool {
 	var entries []*raft.Log
 	for i, of := range terms {
 		entries = append(entries, &raft.Log{Index: previous + 1 + uint64(i), Term: of, Type: raft.LogBarrier})
 	}
-	return f.sendEntries(term, previous, commit, entries...)
+	return b.sendEntries(term, previous, commit, entries...)
 }
 
-func (f *follower) sendEntries(term, previous, commit uint64, entries ...*raft.Log) bool {
-	var response raft.AppendEntriesResponse
-	err := f.peer.AppendEntries("n1.1", "n1", &raft.AppendEntriesRequest{
+func (b *bench) sendEntries(term, previous, commit uint64, entries ...*raft.Log) bool {
+	return b.accepts(&raft.AppendEntriesRequest{
 		RPCHeader: headerOf("n2"), Term: term, PrevLogEntry: previous, PrevLogTerm: committed[previous],
 		LeaderCommitIndex: commit, Entries: entries,
-	}, &response)
-	return err == nil && response.Success
+	})
 }
 
-func (f *follower) install(term, index uint64) bool {
+func (b *bench) heartbeat(leader string, term uint64) bool {
+	return b.accepts(&raft.AppendEntriesRequest{RPCHeader: headerOf(leader), Term: term})
+}
+
+func (b *bench) accepts(request *raft.AppendEntriesRequest) bool {
+	var response raft.AppendEntriesResponse
+	return b.peer.AppendEntries("n1.1", "n1", request, &response) == nil && response.Success
+}
+
+// install has n2, as the leader of term, send a snapshot up to index, and reports whether it is accepted.
+func (b *bench) install(term, index uint64) bool { return b.installOf(term, index, committed[index]) }
+
+// installOf is like install for a snapshot whose last entry is of lastTerm.
+func (b *bench) installOf(term, index, lastTerm uint64) bool {
 	var response raft.InstallSnapshotResponse
-	err := f.peer.InstallSnapshot("n1.1", "n1", &raft.InstallSnapshotRequest{
-		RPCHeader: headerOf("n2"), SnapshotVersion: 1, Term: term, LastLogIndex: index, LastLogTerm: committed[index],
-		Configuration: raft.EncodeConfiguration(threeServers), ConfigurationIndex: 1, Size: 1,
-	}, &response, strings.NewReader(fmt.Sprint(index)))
+	content := fmt.Sprint(index)
+	err := b.peer.InstallSnapshot("n1.1", "n1", &raft.InstallSnapshotRequest{
+		RPCHeader: headerOf("n2"), SnapshotVersion: 1, Term: term, LastLogIndex: index, LastLogTerm: lastTerm,
+		Configuration: raft.EncodeConfiguration(threeServers), ConfigurationIndex: 1, Size: int64(len(content)),
+	}, &response, strings.NewReader(content))
 	return err == nil && response.Success
 }
 
-func (f *follower) votesFor(id string, term, lastIndex uint64) bool {
+// votesFor reports whether the node votes in term for the candidate id, whose log ends at lastIndex.
+func (b *bench) votesFor(id string, term, lastIndex uint64) bool {
 	var response raft.RequestVoteResponse
-	err := f.peer.RequestVote("n1.1", "n1", &raft.RequestVoteRequest{
+	err := b.peer.RequestVote("n1.1", "n1", &raft.RequestVoteRequest{
 		RPCHeader: headerOf(id), Term: term, LastLogIndex: lastIndex, LastLogTerm: committed[lastIndex],
 		LeadershipTransfer: true,
+	}, &response)
+	return err == nil && response.Granted
+}
+
+// preVotesFor is like votesFor for a pre-vote.
+func (b *bench) preVotesFor(id string, term, lastIndex uint64) bool {
+	var response raft.RequestPreVoteResponse
+	err := b.peer.RequestPreVote("n1.1", "n1", &raft.RequestPreVoteRequest{
+		RPCHeader: headerOf(id), Term: term, LastLogIndex: lastIndex, LastLogTerm: committed[lastIndex],
 	}, &response)
 	return err == nil && response.Granted
 }
@@ -188,60 +181,6 @@ func followFrom(t *testing.T, before, after []uint64, from uint64, first string)
 			t.Errorf("entry %d: %+v, %v", index, entry, err)
 		}
 	}
-}
-
-func TestFollowerCommitsOnlyWhatTheLeaderHasMatched(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := startFollower(t, foundedLog(t))
-		if !f.send(3, 1, 1, 3, 3, 3, 3, 3, 3, 3) || !f.send(4, 4, 10, 3) { // 7 and 8 are stale
-			t.Fatal("entries are refused")
-		}
-		if applied := f.raft.AppliedIndex(); applied != 5 {
-			t.Errorf("%d is applied, and the logs are known to match up to 5", applied)
-		}
-	})
-}
-
-func TestFollowerRefusesDataOfALaterTerm(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := startFollower(t, foundedLog(t))
-		if f.send(2, 1, 1, 3) || f.install(3, 8) || f.LastIndex() != 1 {
-			t.Errorf("the log ends at %d in term %d", f.LastIndex(), f.Term())
-		}
-	})
-}
-
-func TestSnapshotDoesNotUndoALaterConfiguration(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := startFollower(t, foundedLog(t))
-		removal := &raft.Log{
-			Index: 5, Term: 3, Type: raft.LogConfiguration, AppendedAt: time.Now(),
-			Data: raft.EncodeConfiguration(FirstConfiguration([]cluster.NodeID{"n1", "n2"})),
-		}
-		if !f.send(3, 1, 1, 3, 3, 3) || !f.sendEntries(3, 4, 1, removal) || !f.install(3, 4) || !f.sendEntries(3, 4, 5, removal) {
-			t.Fatal("the leader is refused")
-		}
-		if f.IsVoter("n3") || f.raft.AppliedIndex() != 5 {
-			t.Errorf("n3 votes: %t, at index %d", f.IsVoter("n3"), f.raft.AppliedIndex())
-		}
-	})
-}
-
-func TestOwnSnapshotDoesNotUndoTheLeaders(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := startFollower(t, foundedLog(t))
-		f.send(3, 1, 2, 3)
-		synctest.Wait()
-		own := f.raft.Snapshot()
-		synctest.Wait()
-		installed := f.install(3, 6)
-		close(f.state.persist)
-
-		err := own.Error()
-		if !installed || f.LastIndex() != 6 || f.votesFor("n3", 4, 3) {
-			t.Errorf("installed: %t; the log ends at %d; own snapshot: %v", installed, f.LastIndex(), err)
-		}
-	})
 }
 
 // crashingLog fails once some writes of terms and votes are done.

@@ -3,7 +3,6 @@ package election
 import (
 	"errors"
 	"io"
-	"slices"
 	"sync"
 
 	"dems/cluster"
@@ -11,21 +10,20 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// inbox hands the messages of peers to Raft, one at a time. It corrects those that hashicorp/raft
-// mishandles, and lets it commit early.
+// inbox passes the messages of peers to Raft, one at a time, and applies the corrections for incoming messages.
+// Only the goroutine of raftTransport.relay uses it.
 type inbox struct {
 	raft     *raft.Raft
 	log      raft.LogStore
-	messages chan<- raft.RPC // unbuffered: Raft takes a message when it has finished the one before
-	stopped  <-chan struct{}
-	misled   func() bool
+	messages chan<- raft.RPC // unbuffered, so a send returns only after Raft has finished the previous message
+	stopped  <-chan struct{} // closed when Raft has stopped
 	guard    guarding
 	early    *earlyCommit
 	patience *patience
-	readers  *sync.WaitGroup // goroutines that discard snapshots
+	readers  *sync.WaitGroup // the goroutines of discard
 }
 
-// deliver hands a message to Raft.
+// deliver passes message to Raft, or responds in Raft's place.
 func (in *inbox) deliver(message raft.RPC) {
 	if isAheadOfSender(message.Command) {
 		in.discard(message, nil, errLaterTerm)
@@ -47,112 +45,40 @@ func (in *inbox) deliver(message raft.RPC) {
 		return
 
 	case *raft.RequestVoteRequest:
-		in.introduce(&request.RPCHeader, request.LastLogTerm, request.LastLogIndex)
+		in.admitCandidate(&request.RPCHeader, request.LastLogTerm, request.LastLogIndex)
 
 	case *raft.RequestPreVoteRequest:
-		in.settle() // Raft may be writing a vote
+		in.settle() // Raft may be writing a vote, which awaitsOther has to know about
 		if in.patience.awaitsOther(cluster.NodeID(request.Addr)) {
 			message.Respond(&raft.RequestPreVoteResponse{Term: in.raft.CurrentTerm()}, nil)
 			return
 		}
 
-		in.introduce(&request.RPCHeader, request.LastLogTerm, request.LastLogIndex)
-
-		// A late heartbeat can leave a candidate with the name of a leader that is gone. It would
-		// then vote for nobody else, for ever if its own log is too old to win. A new campaign
-		// forgets the name.
-		if in.misled() {
-			in.send(campaignMessage(raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}))
-		}
+		in.admitCandidate(&request.RPCHeader, request.LastLogTerm, request.LastLogIndex)
+		in.forgetStaleLeader()
 	}
 
 	in.send(message)
 }
 
-// introduce has Raft consider a candidate with a newer log, which may have become a voter in entries
-// that this node lacks. Raft uses the ID only to refuse unknown candidates, and votes for the address.
-func (in *inbox) introduce(candidate *raft.RPCHeader, lastTerm, lastIndex uint64) {
-	var last raft.Log
-	index := in.raft.LastIndex()
-	isLogged := in.log.GetLog(index, &last) == nil // else it is in a snapshot, and committed
-	if lastTerm < last.Term || lastIndex <= index && (!isLogged || lastTerm == last.Term) {
-		return
-	}
-
-	for _, server := range in.raft.GetConfiguration().Configuration().Servers {
-		if server.Suffrage == raft.Voter {
-			candidate.ID = []byte(server.ID)
-		}
-	}
-}
-
-var errLaterTerm = errors.New("the data is of a later term than its sender, who no longer leads")
-
-// isAheadOfSender reports whether a request has data of a later term than its own. A deposed leader
-// of version 0.1.0 sends such requests. This node would store data of a term that it does not know.
-func isAheadOfSender(command any) bool {
-	switch request := command.(type) {
-	case *raft.AppendEntriesRequest:
-		return slices.ContainsFunc(request.Entries, func(entry *raft.Log) bool { return entry.Term > request.Term })
-	case *raft.InstallSnapshotRequest:
-		return request.LastLogTerm > request.Term
-	}
-	return false
-}
-
-// correct rewrites a request so that Raft treats it as the Raft paper says.
+// correct rewrites request so that Raft handles it as the Raft paper says.
 func (in *inbox) correct(request *raft.AppendEntriesRequest) {
-	// A request proves that the logs match up to its last entry. Raft would commit up to the end of
-	// this node's log, whose later entries may come from a deposed leader.
-	last := request.PrevLogEntry + uint64(len(request.Entries))
-	request.LeaderCommitIndex = min(request.LeaderCommitIndex, last)
-
-	applied := in.raft.AppliedIndex()
-	if request.PrevLogEntry > applied || in.knowsTermOf(request.PrevLogEntry) {
-		return
-	}
-
-	// The previous entry is in a snapshot. Raft looks for it in the log only, and would refuse the
-	// leader for ever. Applied entries are committed, so the leader has the same ones and no check
-	// is needed. Raft still refuses a leader of an earlier term.
-	request.Entries = request.Entries[min(applied, last)-request.PrevLogEntry:]
-	request.PrevLogEntry, request.PrevLogTerm = 0, 0
-	if last <= applied {
-		request.LeaderCommitIndex = 0
-	}
+	limitCommitIndex(request) // first, because the next step removes the index that it needs
+	in.skipCompactedEntries(request)
 }
 
-// knowsTermOf reports whether Raft can look up the term of an entry.
-func (in *inbox) knowsTermOf(index uint64) bool {
-	if index == 0 {
-		return false
-	}
-	return index == in.raft.LastIndex() || !errors.Is(in.log.GetLog(index, new(raft.Log)), raft.ErrLogNotFound)
-}
-
-// deliverSnapshot has Raft install a snapshot, unless this node has its last entry already. Raft
-// would set the state back, and forget the configurations that follow the snapshot in its log.
+// deliverSnapshot has Raft install the snapshot in request if this node needs it, and waits until that is done.
 func (in *inbox) deliverSnapshot(message raft.RPC, request *raft.InstallSnapshotRequest) {
-	in.settle()
-
-	probe := &raft.AppendEntriesRequest{
-		RPCHeader: request.RPCHeader, Term: request.Term, LeaderCommitIndex: request.LastLogIndex,
-		PrevLogEntry: request.LastLogIndex, PrevLogTerm: request.LastLogTerm,
-	}
-	in.correct(probe)
-	answer, ok := in.ask(probe).(*raft.AppendEntriesResponse)
-
-	if ok && answer.Success {
-		in.discard(message, &raft.InstallSnapshotResponse{Term: answer.Term, Success: true}, nil)
+	if in.skipNeedlessSnapshot(message, request) {
 		return
 	}
 
 	in.send(message)
-	in.settle() // the next request is judged by the log and the voters that the snapshot leaves
+	in.settle() // the next request must be checked against the log and the voters that the snapshot leaves
 }
 
-// discard answers a message that Raft does not get. Its snapshot has to be read first, which may
-// take long.
+// discard responds to message with answer and refusal, without passing it to Raft. The data of a snapshot has to be
+// read from the connection first. That can take long, so it happens on another goroutine.
 func (in *inbox) discard(message raft.RPC, answer any, refusal error) {
 	in.readers.Go(func() {
 		var err error
@@ -163,10 +89,11 @@ func (in *inbox) discard(message raft.RPC, answer any, refusal error) {
 	})
 }
 
-// settle waits until Raft has finished all earlier messages. Raft refuses an empty one silently.
+// settle waits until Raft has finished all earlier messages. It sends a message without a command, which Raft
+// rejects without logging anything.
 func (in *inbox) settle() { in.ask(nil) }
 
-// ask returns Raft's answer to a request, or nil.
+// ask passes request to Raft and returns the response, or nil if Raft has stopped.
 func (in *inbox) ask(request any) any {
 	answers := make(chan raft.RPCResponse, 1)
 	in.send(raft.RPC{Command: request, RespChan: answers})
@@ -179,9 +106,15 @@ func (in *inbox) ask(request any) any {
 	}
 }
 
+// send passes message to Raft, unless Raft has stopped.
 func (in *inbox) send(message raft.RPC) {
 	select {
 	case in.messages <- message:
-	case <-in.stopped: // the end of the transport tells the sender
+	case <-in.stopped: // the transport is closed, so the sender gets an error
 	}
+}
+
+// lastIndexOf returns the index of the last entry in request or, if it has none, that of its previous entry.
+func lastIndexOf(request *raft.AppendEntriesRequest) uint64 {
+	return request.PrevLogEntry + uint64(len(request.Entries))
 }

@@ -25,10 +25,12 @@ func TestPipelineSeldomRepeatsItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := startCompacted(t, &sized{})
 		pause := leader.config.CommitTimeout
-		sending := &replication{raftTransport: leader.transport, compaction: leader.compaction, commitTimeout: pause}
-		sending.raft.Store(leader.raft)
+		sending := &replication{
+			raftTransport: leader.transport, raft: leader.compaction.raft, restoring: leader.compaction.restoring,
+			commitTimeout: pause,
+		}
 		wire := &countingPipeline{}
-		p := &termPipeline{AppendPipeline: wire, of: sending, to: "n2.1"}
+		p := &replicationPipeline{AppendPipeline: wire, of: sending, to: "n2.1"}
 
 		expect := func(what string, want int, previous, committed uint64, entries ...*raft.Log) {
 			t.Helper()

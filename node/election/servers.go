@@ -37,17 +37,6 @@ func FirstConfiguration(nodes []cluster.NodeID) raft.Configuration {
 	return configuration
 }
 
-// Bootstrap writes the first configuration into an empty log.
-func Bootstrap(log Log, snapshots raft.SnapshotStore, configuration raft.Configuration) error {
-	config := raft.DefaultConfig()
-	config.LocalID = configuration.Servers[0].ID // any: it is checked and not used
-	return raft.BootstrapCluster(config, log, log, snapshots, nil, configuration)
-}
-
-// UndoBootstrap lets Bootstrap run again after a crash between its two writes. It writes the term
-// first, and refuses a log that has one.
-func UndoBootstrap(log raft.StableStore) error { return log.SetUint64([]byte(KeyTerm), 0) }
-
 // memberOf returns a node as a member, the zero value if it is none.
 func memberOf(r *raft.Raft, id cluster.NodeID) cluster.Member {
 	for _, member := range Members(r.GetConfiguration().Configuration()) {

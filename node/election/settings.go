@@ -3,7 +3,6 @@ package election
 import (
 	"errors"
 	"math"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -19,6 +18,10 @@ const (
 	messageTimeout = 5 * time.Second
 	// raftConnections is how many idle streams are kept to each peer.
 	raftConnections = 4
+	// messagesInFlight is how many requests the leader sends to a follower before it waits for a response. It is
+	// enough for the batches of two distant front ends. With more, a follower with a slow disk would sync even more
+	// small requests. It must stay well below maxUnconsumed.
+	messagesInFlight = 8
 )
 
 // Settings are Raft's timeouts and limits. They are the same on every node.
@@ -103,16 +106,4 @@ func (c *Config) raftConfig() *raft.Config {
 	config.NoLegacyTelemetry = true
 	config.Logger = newLogger(c.Logger, c.Work.Done())
 	return config
-}
-
-// reloader changes some settings of a running Raft, which takes them only all at once.
-type reloader struct{ mu sync.Mutex }
-
-func (r *reloader) reload(running *raft.Raft, change func(*raft.ReloadableConfig)) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
-	settings := running.ReloadableConfig()
-	change(&settings)
-	return running.ReloadConfig(settings)
 }

@@ -12,18 +12,32 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/hashicorp/raft"
 )
 
-// This file reads the files of Raft's snapshot store without the store, which writes into its folder
-// when it is opened.
+// This file works on the files of Raft's snapshot store directly, because merely opening the store writes to its
+// directory.
 
-// SnapshotStateFile holds the state, in the folder of each snapshot.
-const SnapshotStateFile = "state.bin"
+// The names that Raft's snapshot store uses.
+const (
+	SnapshotFolder    = "snapshots" // in the data directory
+	SnapshotMetaFile  = "meta.json" // describes a snapshot, in that snapshot's directory
+	SnapshotStateFile = "state.bin" // holds the state, in the same directory
+)
 
-// ListSnapshots returns the complete snapshots of a data folder, newest first, and the paths of the
+// SnapshotNameInterval is the resolution of the time in a snapshot's name.
+const SnapshotNameInterval = time.Millisecond
+
+// SnapshotName is the parsed name of a snapshot's directory. ID is the whole name: term-index-milliseconds.
+type SnapshotName struct {
+	ID          string
+	Term, Index uint64
+}
+
+// ListSnapshots returns the complete snapshots in the data directory dir, newest first, and the paths of the
 // unfinished ones. It changes nothing.
 func ListSnapshots(dir string) (complete []SnapshotName, unfinished []string, err error) {
 	folder := filepath.Join(dir, SnapshotFolder)
@@ -55,11 +69,22 @@ func ListSnapshots(dir string) (complete []SnapshotName, unfinished []string, er
 	return complete, unfinished, nil
 }
 
+// FindSnapshots returns the complete snapshots in the data directory dir, newest first. It deletes unfinished ones.
+func FindSnapshots(dir string) ([]SnapshotName, error) {
+	complete, unfinished, err := ListSnapshots(dir)
+	for _, path := range unfinished {
+		if err := os.RemoveAll(path); err != nil {
+			return nil, fmt.Errorf("data directory %s: %w", dir, err)
+		}
+	}
+	return complete, err
+}
+
 // NewSnapshotHash returns the hash that Raft computes over a SnapshotStateFile.
 func NewSnapshotHash() hash.Hash { return crc64.New(crc64.MakeTable(crc64.ECMA)) }
 
-// CheckSnapshotMeta returns an error unless the content of a SnapshotMetaFile describes the snapshot
-// with this name and this sum of NewSnapshotHash.
+// CheckSnapshotMeta returns an error unless data, the content of a SnapshotMetaFile, describes the snapshot name and
+// has the checksum sum, which is from NewSnapshotHash.
 func CheckSnapshotMeta(data []byte, name SnapshotName, sum []byte) error {
 	var meta struct {
 		raft.SnapshotMeta
@@ -76,4 +101,18 @@ func CheckSnapshotMeta(data []byte, name SnapshotName, sum []byte) error {
 		return fmt.Errorf("its checksum differs from %s", SnapshotStateFile)
 	}
 	return nil
+}
+
+// WithConfiguration returns data, the content of a SnapshotMetaFile, with configuration in place of its own. The new
+// configuration has index 1, as in a snapshot of raft.RecoverCluster, so it precedes any in the log.
+func WithConfiguration(data []byte, configuration raft.Configuration) ([]byte, error) {
+	var meta struct {
+		raft.SnapshotMeta
+		CRC []byte
+	}
+	if err := json.Unmarshal(data, &meta); err != nil {
+		return nil, err
+	}
+	meta.Configuration, meta.ConfigurationIndex = configuration, 1
+	return json.Marshal(&meta)
 }

@@ -39,7 +39,7 @@ func (silentPipeline) Close() error                       { return nil }
 // takes answers until it gets a refusal.
 func TestFailedReadEndsPipeline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPipeline(silentPipeline{}, func() bool { return false }, new(followerPaces), "n2.1")
+		p := newDrainedPipeline(silentPipeline{}, func(raft.AppendFuture) {})
 
 		var sending sync.WaitGroup
 		sending.Go(func() {
@@ -63,8 +63,9 @@ func TestLeaderAfterShutdownAwaitsNobody(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		sending := &replication{raftTransport: newRaftTransport(closed, func() bool { return false })}
-		sending.raft.Store(leader.raft)
+		sending := &replication{
+			raftTransport: newRaftTransport(closed, func() bool { return false }), raft: leader.compaction.raft,
+		}
 		if sending.replicatesTo("n1.1", leader.Term()) {
 			t.Error("it would wait for a follower for ever")
 		}

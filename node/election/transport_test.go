@@ -172,7 +172,8 @@ func TestVotesSurviveDeadConnections(t *testing.T) {
 	close(stop)
 	answering.Wait()
 	tries := 0
-	if err := again(func() error { tries++; return errStalled }); !errors.Is(err, errStalled) || tries != raftConnections+1 {
+	err := retryOnDeadConnections(func() error { tries++; return errStalled })
+	if !errors.Is(err, errStalled) || tries != raftConnections+1 {
 		t.Errorf("%v after %d tries", err, tries)
 	}
 }

@@ -108,12 +108,12 @@ func startTurnTakers(t *testing.T, size, up int, settings Settings, w *writers) 
 		}
 
 		var err error
-		c := newCompaction(config, m.log, snapshots)
+		c := newCompaction(config, new(raftHandle), m.log, snapshots)
 		m.Raft, err = raft.NewRaft(config.raftConfig(), meteredMachine{m.state, c}, m.log, m.log, snapshots, transports[i])
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.raft.Store(m.Raft)
+		c.raft.set(m.Raft)
 		running.Go(c.run)
 		all = append(all, m)
 	}

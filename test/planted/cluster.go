@@ -41,7 +41,8 @@ var (
 		before("quorum/founding.go", "return consenting == founders", "return consenting >= Majority(founders)"),
 		always("quorum/founding.go", "len(registry.FrontEnds) > 0"))
 	// SnapshotGap makes followers refuse entries that follow one in their snapshot.
-	SnapshotGap = Simulated.add("snapshot-gap", always("node/election/inbox.go", "in.knowsTermOf(request.PrevLogEntry)"))
+	SnapshotGap = Simulated.add("snapshot-gap",
+		always("node/election/fix_compacted_entries.go", "in.knowsTermOf(request.PrevLogEntry)"))
 	// FormerMembers makes a front end that has missed a change count majorities by the former voters.
 	FormerMembers = Simulated.add("former-members", never("quorum/topology.go", "topology > configuration"))
 	// StuckTransfer makes a leader hand over to a node without a look at it, and pause writes until that
@@ -49,5 +50,5 @@ var (
 	StuckTransfer = Simulated.add("stuck-transfer",
 		skip("frontend/internal/admin/transfer.go", `return cannotLead(id, "it does not respond")`),
 		before("node/internal/handover/handover.go", "successor, err := f.FindSuccessor(ctx, to)", "return member.Transfer(ctx, to)"),
-		after("node/election/handover.go", "limit := h.member.Patience(h.member.config.HeartbeatTimeout / 2)", "limit = time.Minute"))
+		after("node/election/fix_transfer.go", "limit := h.member.Patience(h.member.config.HeartbeatTimeout / 2)", "limit = time.Minute"))
 )

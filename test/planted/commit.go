@@ -21,7 +21,7 @@ var (
 		before(earlyCommit, "return &earlyCommit{", "return &earlyCommit{raft: r, self: self}"))
 	// EarlyDuringSnapshot makes followers count the voters while a snapshot is about to change them.
 	EarlyDuringSnapshot = Commits.add("early-during-snapshot",
-		before("node/election/inbox.go", "in.settle() // the next request is judged", "return"))
+		before("node/election/inbox.go", "in.settle() // the next request must be checked", "return"))
 	// EarlyMinority makes a follower and its leader a majority of any number of voters.
 	EarlyMinority = Commits.add("early-minority", before(earlyCommit, isMajority, "areEnough = true"))
 	// EarlyNonvoter makes followers commit although they have no vote.

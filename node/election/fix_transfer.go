@@ -16,30 +16,43 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// Correction: a leadership transfer pauses writes only briefly, even if the successor is down.
+//
+// Without it:
+//  1. The successor is down, and Raft's goroutine that replicates to it is waiting to retry.
+//  2. A transfer leaves a request for that goroutine in a channel with room for one, and times out.
+//  3. A second transfer blocks while sending on the full channel, where its timeout cannot interrupt it.
+//  4. Raft rejects all writes as long as a transfer is in progress, which is until that goroutine continues.
+//
+// Raft's transfer is therefore not used. A handover rejects new calls, waits until a successor has the whole log,
+// and tells it to campaign. On fast disks, the three waits together take at most settleTimeout plus one and a half
+// heartbeat timeouts. On slow disks, each wait is extended by the time of a commit.
+//
+// Library: Raft.leadershipTransfer, Raft.leaderLoop.
+// Upstream: https://github.com/hashicorp/raft/issues/696 reports a transfer that stays in progress permanently.
+// Test: TestTransferToDeadNodeDoesNotBlockWrites.
+
 const (
-	// handoverInterval is how often a handover checks what it waits for. Writes pause meanwhile.
+	// handoverInterval is how often a handover checks the condition that it is waiting for. It is short because
+	// writes are paused meanwhile.
 	handoverInterval = 500 * time.Microsecond
-	// settleTimeout bounds the wait for the calls that Raft took before a handover.
+	// settleTimeout bounds the wait for the calls that were in progress when the handover began.
 	settleTimeout = 100 * time.Millisecond
 )
 
+// In these messages, "it" is the successor.
 var (
 	errHandingOver = errors.New("the leader is handing over")
 	errLagging     = errors.New("it has not stored the leader's last entries in time")
 	errNotElected  = errors.New("it has not taken over in time")
 )
 
-// handover passes leadership on. Raft's own transfer is not used: it refuses all writes until the
-// goroutine that replicates to the successor responds, and that one waits while the successor is down.
-//
-// A handover pauses the calls, waits until a successor has the whole log, and tells it to campaign.
-// Each wait has a timeout, so the pause ends after one and a half heartbeat timeouts at the latest.
-// On a slow disk, each wait also has the time of a commit.
+// handover carries out leadership transfers, one at a time.
 type handover struct {
 	member   *Member
 	requests chan handoverRequest
-	paused   atomic.Bool    // calls are refused
-	sending  sync.WaitGroup // messages, which the end of the transport ends
+	paused   atomic.Bool    // while it is true, the member rejects calls
+	sending  sync.WaitGroup // goroutines that send a message; closing the transport ends them
 }
 
 type handoverRequest struct {
@@ -47,9 +60,9 @@ type handoverRequest struct {
 	done       chan<- error
 }
 
-// Transfer hands leadership to a voter, "" to the first one that has the whole log. It returns when
-// this node leads no more. If the voter does not take over in time, the error is a BadRequest, and
-// this node goes on leading.
+// Transfer hands leadership to the voter to or, if to is "", to the first voter that has the whole log. It returns
+// when this node is no longer the leader. If the voter does not take over in time, the error is a BadRequest, and
+// this node remains the leader.
 func (m *Member) Transfer(ctx context.Context, to cluster.NodeID) error {
 	var successors []cluster.Incarnation
 	for _, voter := range quorum.VotersOf(Members(m.raft.GetConfiguration().Configuration())) {
@@ -86,7 +99,7 @@ func noSuccessor(wanted cluster.NodeID) error {
 	return fmt.Errorf("node %q is not a voting member of the cluster", wanted)
 }
 
-// run carries out one request after the other, until Raft has stopped.
+// run carries out the requests until Raft has stopped.
 func (h *handover) run() {
 	defer h.sending.Wait()
 
@@ -105,7 +118,7 @@ func (h *handover) run() {
 			continue
 		}
 
-		// Writes get their turn, however many requests wait.
+		// After a failure, let writes through for a while, however many requests are waiting.
 		select {
 		case <-time.After(m.Patience(m.config.HeartbeatTimeout)):
 		case <-m.stopped:
@@ -113,7 +126,7 @@ func (h *handover) run() {
 	}
 }
 
-// handOver makes one attempt.
+// handOver makes one attempt to pass leadership to any of successors.
 func (h *handover) handOver(successors []cluster.Incarnation) error {
 	m := h.member
 	term := m.Term()
@@ -124,7 +137,8 @@ func (h *handover) handOver(successors []cluster.Incarnation) error {
 	h.paused.Store(true)
 	defer h.paused.Store(false)
 
-	// A call that Raft has taken may not be in the log yet. Its entry would cost the successor votes.
+	// A call that Raft has accepted may not be in the log yet. If its entry reached other nodes but not the
+	// successor, they would not vote for the successor.
 	awaitCondition(m.Patience(settleTimeout), func() bool { return m.Calls() == 0 })
 
 	successor, err := h.awaitSuccessor(successors, term)
@@ -141,10 +155,10 @@ func (h *handover) handOver(successors []cluster.Incarnation) error {
 	return cluster.NewReplicaError(cluster.BadRequest, err)
 }
 
-// leadsIn reports whether this node is the leader of a term that it has read before.
+// leadsIn reports whether this node is still the leader of term.
 func (h *handover) leadsIn(term uint64) bool { return h.member.IsLeader() && h.member.Term() == term }
 
-// awaitSuccessor returns the first of some voters that has the whole log.
+// awaitSuccessor returns whichever of voters is the first to have the whole log.
 func (h *handover) awaitSuccessor(voters []cluster.Incarnation, term uint64) (cluster.Incarnation, error) {
 	limit := h.member.Patience(h.member.config.HeartbeatTimeout / 2)
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
@@ -169,7 +183,7 @@ func (h *handover) awaitSuccessor(voters []cluster.Incarnation, term uint64) (cl
 	return cluster.Incarnation{}, errLagging
 }
 
-// hasWholeLog reports whether a follower accepts a request that continues this leader's last entry.
+// hasWholeLog reports whether follower accepts an empty request that follows this leader's last entry.
 func (h *handover) hasWholeLog(ctx context.Context, follower cluster.Incarnation, term uint64) bool {
 	m := h.member
 	last := lastEntry(m.raft)
@@ -188,7 +202,7 @@ func (h *handover) hasWholeLog(ctx context.Context, follower cluster.Incarnation
 	return isAccepted && m.LastIndex() == last.LastIndex
 }
 
-// depose has a successor campaign, and waits until its request for votes has ended this node's term.
+// depose tells successor to campaign, and waits until this node is no longer the leader of term.
 func (h *handover) depose(successor cluster.Incarnation, term uint64) error {
 	m := h.member
 	isDeposed := func() bool { return !h.leadsIn(term) }
@@ -198,12 +212,12 @@ func (h *handover) depose(successor cluster.Incarnation, term uint64) error {
 
 	h.sending.Go(func() {
 		request := &raft.TimeoutNowRequest{RPCHeader: m.config.header()}
-		// The answer says nothing about the election, and may be lost although the request has arrived.
+		// The response says nothing about the election, and may be lost although the request has arrived.
 		_ = m.transport.TimeoutNow(ServerID(successor), raft.ServerAddress(successor.Node), request,
 			new(raft.TimeoutNowResponse))
 	})
 
-	// The successor writes its term, and perhaps its vote, before it asks. Its disk may be the slower one.
+	// The successor writes its term, and perhaps its vote, before it asks for votes. Its disk may be slower than ours.
 	writing := commitWrites * max(m.watchdog.slowest(), m.transport.followers.least(ServerID(successor)))
 	if !awaitCondition(m.config.HeartbeatTimeout+writing, isDeposed) {
 		return errNotElected
@@ -211,7 +225,8 @@ func (h *handover) depose(successor cluster.Incarnation, term uint64) error {
 	return nil
 }
 
-// send returns the result of an exchange, or false when ctx ends. Raft's transport takes no context.
+// send returns the result of exchange, or false if ctx ends first. It runs exchange on another goroutine, because
+// Raft's transport takes no context.
 func (h *handover) send(ctx context.Context, exchange func() bool) bool {
 	result := make(chan bool, 1)
 	h.sending.Go(func() { result <- exchange() })
@@ -224,7 +239,7 @@ func (h *handover) send(ctx context.Context, exchange func() bool) bool {
 	}
 }
 
-// awaitCondition reports whether a condition holds within a time.
+// awaitCondition polls holds, and reports whether it returns true within limit.
 func awaitCondition(limit time.Duration, holds func() bool) bool {
 	for deadline := time.Now().Add(limit); !holds(); time.Sleep(handoverInterval) {
 		if time.Now().After(deadline) {

@@ -10,9 +10,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// check returns an error for a message that would bring something into the log that nobody can
-// decode. Every node that applied it would stop, again after each restart. At a malformed
-// configuration hashicorp/raft panics.
+// Correction: data that cannot be decoded never reaches the log.
+//
+// Without it:
+//  1. A broken or hostile member sends a configuration or a command that cannot be decoded.
+//  2. Raft stores the entry without looking at it.
+//  3. Raft panics when it decodes the configuration, or the node stops when it applies the command.
+//  4. The entry is still in the log, so the same happens after every restart.
+//
+// Library: Raft.appendEntries, Raft.installSnapshot, DecodeConfiguration.
+// Test: TestMalformedConfigurationIsNotStored.
+
+// check returns an error if message has entries that are out of order, or data that cannot be decoded.
 func check(message any) error {
 	switch request := message.(type) {
 	case *raft.AppendEntriesRequest:
@@ -36,7 +45,7 @@ func checkEntry(entry *raft.Log) error {
 		return nil
 	case raft.LogConfiguration:
 		stamp := cluster.NewWriter(nil)
-		stamp.Time(&entry.AppendedAt) // incidents get it
+		stamp.Time(&entry.AppendedAt) // incident records include this time, so it must be encodable
 		return errors.Join(stamp.Err(), checkConfiguration(entry.Data))
 	case raft.LogCommand:
 		_, release, err := decoding.Entry(entry.Data)
@@ -46,6 +55,7 @@ func checkEntry(entry *raft.Log) error {
 	return fmt.Errorf("unknown type %d", entry.Type)
 }
 
+// checkConfiguration returns an error if raft.DecodeConfiguration panics on data.
 func checkConfiguration(data []byte) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {

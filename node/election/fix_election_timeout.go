@@ -1,0 +1,209 @@
+package election
+
+import (
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/wait"
+
+	"github.com/hashicorp/raft"
+)
+
+// Correction: the election timeout grows with the time that the disks need.
+//
+// Without it:
+//  1. The disks of the cluster become slow, but could still serve requests.
+//  2. An election takes up to six consecutive writes: the candidate's term and the two halves of its vote, and then
+//     the same three on a voter.
+//  3. Raft's fixed timeout expires before the votes arrive. Every election fails in the same way.
+//
+// The heartbeat timeout stays the same, so a dead leader is noticed just as quickly. That has two side effects,
+// which awaitsOther and insist deal with.
+//
+// Library: Raft.runCandidate; it relies on Raft.ReloadConfig.
+// Test: TestLeaderIsElectedOnSlowDisks.
+
+const (
+	// electionWrites is how many writes the election timeout allows for: the election's six, and two that are
+	// already in progress.
+	electionWrites = 8
+	// commitWrites is how many writes a commit can take: one each on the leader and a follower, and on each of them
+	// one that is already in progress.
+	commitWrites = 4
+	// answerFactor times the response time of the slowest voter is the least timeout for the next election.
+	answerFactor = 2
+	// loyaltyFactor times the time that it took to write a vote is how long the voter waits for its candidate to win.
+	loyaltyFactor = 2
+)
+
+// Patience returns timeout, which should suit fast disks, plus the time of a commit on disks like this node's.
+func (m *Member) Patience(timeout time.Duration) time.Duration {
+	if m == nil {
+		return timeout
+	}
+	return timeout + commitWrites*m.watchdog.slowest()
+}
+
+// patience adapts Raft's election timeout to slow disks. It is safe for concurrent use.
+type patience struct {
+	config   *Config
+	watchdog *watchdog
+	raft     *raftHandle
+	// entering is the last term that this node has begun to write. Raft reports a term only after the write.
+	entering atomic.Uint64
+
+	mu         sync.Mutex
+	timeout    time.Duration  // the election timeout that Raft has now
+	answer     time.Duration  // the response time of the slowest voter since a leader was last known
+	votedFor   cluster.NodeID // the candidate of this node's last vote
+	loyalUntil time.Time      // until then, this node supports no other candidate
+}
+
+// adjust sets Raft's election timeout from the durations of the recent writes and votes.
+func (p *patience) adjust() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	running, before, write := p.raft.get(), p.timeout, p.watchdog.slowest()
+	timeout := max(p.config.HeartbeatTimeout, electionWrites*write, answerFactor*p.answer)
+	if running == nil || timeout == before {
+		return
+	}
+
+	// None of these reloads fails: the election timeout is never below the heartbeat timeout.
+	p.timeout = timeout
+	_ = p.raft.reload(func(s *raft.ReloadableConfig) { s.ElectionTimeout = timeout })
+	if running.State() != raft.Candidate || timeout < 2*before {
+		return
+	}
+
+	p.config.Logger.Warn("the election timeout was raised, because disks are slow", "timeout", timeout,
+		"ownWrite", write, "slowestVote", p.answer)
+
+	// The running campaign needs the new timeout too. Raft restarts a candidate's timer only when the heartbeat
+	// timeout falls, so that is raised by a nanosecond and lowered again. If small changes also restarted the
+	// timer, it might never fire.
+	_ = p.raft.reload(func(s *raft.ReloadableConfig) { s.HeartbeatTimeout++ })
+	_ = p.raft.reload(func(s *raft.ReloadableConfig) { s.HeartbeatTimeout-- })
+}
+
+// electionTimeout returns the shortest time that a candidate waits for votes. Raft waits up to twice as long.
+func (p *patience) electionTimeout() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.timeout
+}
+
+// answered records how long a voter took to grant its vote. A candidate with a fast disk has no other way to learn
+// that the voters' disks are slow.
+func (p *patience) answered(took time.Duration) {
+	running := p.raft.get()
+	if running == nil {
+		return
+	}
+
+	p.mu.Lock()
+	if leader, _ := running.LeaderWithID(); leader == "" { // if there is a leader, the vote was not needed
+		p.answer = max(p.answer, took)
+	}
+	p.mu.Unlock()
+	p.adjust()
+}
+
+// elected records that a leader is known, so the election is over.
+func (p *patience) elected() {
+	p.mu.Lock()
+	p.answer, p.loyalUntil = 0, time.Time{}
+	p.mu.Unlock()
+	p.adjust()
+}
+
+// voted records that this node has written its vote for candidate, and how long that took.
+func (p *patience) voted(candidate cluster.NodeID, took time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.votedFor, p.loyalUntil = candidate, time.Now().Add(loyaltyFactor*took)
+}
+
+// awaitsOther reports whether this node has just voted for a node other than candidate, and must therefore reject
+// candidate's pre-vote request. While a slow election is still in progress, the heartbeat timeout expires on the
+// nodes that voted first. If they found support, their campaigns would disrupt every election.
+func (p *patience) awaitsOther(candidate cluster.NodeID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return candidate != p.votedFor && time.Now().Before(p.loyalUntil)
+}
+
+// insist calls ask, which sends a request to one voter, until ask reports a final response, the election timeout is
+// near, or this node is no longer a candidate in term. It pauses for one to two heartbeat timeouts, which is how
+// often Raft would ask on fast disks. Otherwise a voter that is not ready yet would cost a whole long election
+// timeout.
+func (p *patience) insist(term uint64, ask func() (isFinal bool)) {
+	usual, began := p.config.HeartbeatTimeout, time.Now()
+	isCandidate := func() bool {
+		running := p.raft.get()
+		return running != nil && running.State() == raft.Candidate && running.CurrentTerm() == term
+	}
+
+	for !ask() {
+		pause := usual + rand.N(usual)
+		if time.Since(began)+pause >= p.electionTimeout() || !wait.For(p.config.Work, pause) || !isCandidate() {
+			return
+		}
+	}
+}
+
+// RequestPreVote also retries after a rejection, because the voter may not have noticed yet that its leader is gone.
+// A pre-vote request carries the term after the candidate's current one.
+func (r *replication) RequestPreVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestPreVoteRequest,
+	response *raft.RequestPreVoteResponse,
+) (err error) {
+	r.patience.insist(request.Term-1, func() bool {
+		*response = raft.RequestPreVoteResponse{}
+		err = r.raftTransport.RequestPreVote(id, target, request, response)
+		return err == nil && (response.Granted || response.Term > request.Term)
+	})
+	return err
+}
+
+// RequestVote retries after an error, because the voter's writes may have taken longer than messageTimeout.
+func (r *replication) RequestVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestVoteRequest,
+	response *raft.RequestVoteResponse,
+) (err error) {
+	began := time.Now()
+	r.patience.insist(request.Term, func() bool {
+		err = r.raftTransport.RequestVote(id, target, request, response)
+		return err == nil
+	})
+
+	if err == nil && response.Granted {
+		r.patience.answered(time.Since(began))
+	}
+	return err
+}
+
+// observedVotes is a store that tells patience about the terms and votes that Raft writes.
+type observedVotes struct {
+	raft.StableStore
+	patience *patience
+}
+
+func (v observedVotes) SetUint64(key []byte, value uint64) error {
+	if string(key) == KeyTerm {
+		v.patience.entering.Store(value)
+	}
+	return v.StableStore.SetUint64(key, value)
+}
+
+// Set measures both halves of a vote, because the orderedVotes below it writes both in this call.
+func (v observedVotes) Set(key, value []byte) error {
+	began := time.Now()
+	err := v.StableStore.Set(key, value)
+	if err == nil && string(key) == KeyVote {
+		v.patience.voted(cluster.NodeID(value), time.Since(began))
+	}
+	return err
+}

@@ -1,0 +1,209 @@
+package election
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems/cluster"
+
+	"github.com/hashicorp/raft"
+)
+
+// These tests compare the library with the corrections for what a follower receives.
+
+func TestFollowerCommitsOnlyWhatTheLeaderHasMatched(t *testing.T) {
+	correction{file: "fix_commit_index.go", without: "applied up to 8", with: "applied up to 5"}.test(t,
+		func(t *testing.T, b *bench) string {
+			b.start()
+			if !b.send(3, 1, 1, 3, 3, 3, 3, 3, 3, 3) || !b.send(4, 4, 10, 3) { // 7 and 8 are stale
+				t.Fatal("entries are rejected")
+			}
+			return fmt.Sprint("applied up to ", b.raft.AppliedIndex())
+		})
+}
+
+func TestFollowerAcceptsEntriesAfterItsSnapshot(t *testing.T) {
+	correction{file: "fix_compacted_entries.go", without: "accepted: false", with: "accepted: true"}.test(t,
+		func(t *testing.T, b *bench) string {
+			b.start()
+			if !b.install(3, 6) || !b.send(4, 6, 0, 4, 4) {
+				t.Fatal("the history is rejected")
+			}
+			return fmt.Sprint("accepted: ", b.send(4, 6, 0, 4, 4, 4))
+		})
+}
+
+func TestSnapshotDoesNotUndoALaterConfiguration(t *testing.T) {
+	correction{
+		file: "fix_needless_snapshot.go", without: "n3 votes: true at index 5", with: "n3 votes: false at index 5",
+	}.test(t, func(t *testing.T, b *bench) string {
+		b.start()
+		removal := &raft.Log{
+			Index: 5, Term: 3, Type: raft.LogConfiguration, AppendedAt: time.Now(),
+			Data: raft.EncodeConfiguration(FirstConfiguration([]cluster.NodeID{"n1", "n2"})),
+		}
+		if !b.send(3, 1, 1, 3, 3, 3) || !b.sendEntries(3, 4, 1, removal) || !b.install(3, 4) || !b.sendEntries(3, 4, 5, removal) {
+			t.Fatal("the leader is rejected")
+		}
+		return fmt.Sprintf("n3 votes: %t at index %d", b.IsVoter("n3"), b.raft.AppliedIndex())
+	})
+}
+
+func TestLeaderSendsNoEntriesFromBeforeItsSnapshot(t *testing.T) {
+	correction{file: "fix_stale_log.go", without: "sent stale entries: true", with: "sent stale entries: false"}.test(t,
+		func(t *testing.T, b *bench) string {
+			// Raft sends the snapshot if a request would reach the gap, so the stale entries have to fill a request.
+			b.start()
+			stale := slices.Repeat([]uint64{2}, maxAppendEntries+1)
+			if !b.send(2, 1, 1, stale...) || !b.installOf(3, 2*maxAppendEntries, 3) {
+				t.Fatal("the history is rejected")
+			}
+
+			var sentStale atomic.Bool
+			n2 := b.network.puppet("n2")
+			n2.intercept(func(request any) error {
+				if entries := entriesIn(request); len(entries) > 0 && entries[0].Term == 2 {
+					sentStale.Store(true)
+				}
+				return nil
+			})
+			b.awaitElection()
+			time.Sleep(time.Second)
+			if n2.last.Load() != b.LastIndex() {
+				t.Fatalf("n2 has %d of %d entries", n2.last.Load(), b.LastIndex())
+			}
+			return fmt.Sprint("sent stale entries: ", sentStale.Load())
+		})
+}
+
+// TestLogThatConflictsWithASnapshotIsDetected acts on Contradicts as packages state and storage do. Their own tests
+// are TestSnapshotThatTheLogContradicts and TestLogThatContradictsTheSnapshot.
+func TestLogThatConflictsWithASnapshotIsDetected(t *testing.T) {
+	correction{file: "fix_conflicting_log.go", without: "accepted: false", with: "accepted: true"}.test(t,
+		func(t *testing.T, b *bench) string {
+			b.start()
+			if !b.send(2, 1, 1, 2, 2, 2, 2, 2, 2, 2) || !b.install(3, 6) {
+				t.Fatal("the history is rejected")
+			}
+
+			contradicts, err := Contradicts(b.log, &raft.SnapshotMeta{Index: 6, Term: committed[6]})
+			b.must(err)
+			if b.build == corrected && contradicts {
+				b.stop()
+				b.must(b.log.DeleteRange(1, 8))
+				b.start()
+			}
+			return fmt.Sprint("accepted: ", b.send(4, 6, 6, 4))
+		})
+}
+
+func TestOwnSnapshotDoesNotUndoTheLeaders(t *testing.T) {
+	correction{
+		file:    "fix_overtaken_snapshot.go",
+		without: "last index 2; votes for a log up to 3: true", with: "last index 6; votes for a log up to 3: false",
+	}.test(t, func(t *testing.T, b *bench) string {
+		persist := make(chan struct{})
+		b.state = &forwardOnly{persist: persist}
+		b.start()
+		b.send(3, 1, 2, 3)
+		synctest.Wait()
+		own := b.raft.Snapshot()
+		synctest.Wait()
+		installed := b.install(3, 6)
+		close(persist)
+
+		if err := own.Error(); !installed {
+			t.Fatalf("the leader's snapshot is rejected; own snapshot: %v", err)
+		}
+		return fmt.Sprintf("last index %d; votes for a log up to 3: %t", b.LastIndex(), b.votesFor("n3", 4, 3))
+	})
+}
+
+func TestFollowerRefusesDataOfALaterTerm(t *testing.T) {
+	correction{
+		file:    "fix_deposed_leader.go",
+		without: "entry: true, snapshot: true, last index 8", with: "entry: false, snapshot: false, last index 1",
+	}.test(t, func(_ *testing.T, b *bench) string {
+		b.start()
+		return fmt.Sprintf("entry: %t, snapshot: %t, last index %d", b.send(2, 1, 1, 3), b.install(3, 8), b.LastIndex())
+	})
+}
+
+// TestTermNeverGoesBack sends a heartbeat of term 5 while term 4, from an earlier heartbeat, is still being written.
+func TestTermNeverGoesBack(t *testing.T) {
+	correction{
+		file:    "fix_heartbeats.go",
+		without: "follows n2 in term 4, stored 4; accepts term 4: true",
+		with:    "follows n3 in term 5, stored 5; accepts term 4: false",
+	}.test(t, func(t *testing.T, b *bench) string {
+		b.start()
+		hang := make(chan struct{})
+		b.disk.hangs.Store(&hang)
+		earlier := make(chan bool, 1)
+		go func() { earlier <- b.heartbeat("n2", 4) }()
+		synctest.Wait()
+		isPrompt := len(earlier) == 1
+
+		b.disk.hangs.Store(nil)
+		later := b.heartbeat("n3", 5)
+		close(hang)
+		if !<-earlier || !later || b.build == corrected && !isPrompt {
+			t.Error("a heartbeat is rejected, or has waited for the disk")
+		}
+
+		synctest.Wait()
+		stored, _ := b.log.GetUint64([]byte(KeyTerm))
+		outcome := fmt.Sprintf("follows %s in term %d, stored %d", b.Leader(), b.Term(), stored)
+		return fmt.Sprintf("%s; accepts term 4: %t", outcome, b.heartbeat("n2", 4))
+	})
+}
+
+// storeThenFail is a log whose node crashes right after an append has reached the disk.
+type storeThenFail struct{ Log }
+
+func (l storeThenFail) StoreLogs(entries []*raft.Log) error {
+	return errors.Join(l.Log.StoreLogs(entries), errFull)
+}
+
+// TestMalformedConfigurationIsNotStored stops Raft before it decodes the entry, and lets it meet the entry at the
+// restart. Only there does it panic on the test's goroutine, which can recover.
+func TestMalformedConfigurationIsNotStored(t *testing.T) {
+	correction{file: "fix_malformed_messages.go", without: "restart: panic", with: "restart: <nil>"}.test(t,
+		func(_ *testing.T, b *bench) string {
+			b.log = storeThenFail{b.log}
+			b.start()
+			b.sendEntries(3, 1, 1, &raft.Log{
+				Index: 2, Term: 3, Type: raft.LogConfiguration, AppendedAt: time.Now(), Data: []byte("nonsense"),
+			})
+			b.stop()
+			return fmt.Sprint("restart: ", b.tryStart())
+		})
+}
+
+func TestFailedTermWriteDoesNotPanic(t *testing.T) {
+	correction{file: "fix_failed_log.go", without: errPanic.Error(), with: cluster.ErrFailed.Error()}.test(t,
+		func(_ *testing.T, b *bench) string {
+			b.disk.full.Store(true)
+			return fmt.Sprint(b.tryStart())
+		})
+}
+
+func TestFailedAppendStopsRaft(t *testing.T) {
+	correction{file: "fix_failed_log.go", without: "continues: true", with: "continues: false"}.test(t,
+		func(t *testing.T, b *bench) string {
+			b.start()
+			first := b.send(3, 1, 1, 3)
+			b.disk.full.Store(true)
+			if !first || b.send(3, 2, 1, 3) {
+				t.Fatal("only the first append should succeed")
+			}
+
+			b.disk.full.Store(false)
+			return fmt.Sprint("continues: ", b.send(3, 2, 1, 3))
+		})
+}

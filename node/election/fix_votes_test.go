@@ -1,0 +1,114 @@
+package election
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems/internal/wait"
+
+	"github.com/hashicorp/raft"
+)
+
+// These tests compare the library with the corrections for elections.
+
+// TestCrashGivesNoVoteAway crashes a node between the two halves of its vote for n2. It has voted for n3 in an
+// earlier term, and n3 lacks committed entries.
+func TestCrashGivesNoVoteAway(t *testing.T) {
+	correction{file: "fix_vote_order.go", without: "votes for n3: true", with: "votes for n3: false"}.test(t,
+		func(t *testing.T, b *bench) string {
+			b.start()
+			if !b.votesFor("n3", 2, 1) || !b.send(3, 1, 3, 3, 3) {
+				t.Fatal("the history is rejected")
+			}
+			b.stop()
+
+			b.log = &crashingLog{b.disk, 3} // the term at the start, the new term, and half of the vote
+			b.start()
+			if b.votesFor("n2", 4, 3) {
+				t.Fatal("the node has not crashed")
+			}
+			b.stop()
+
+			b.log = b.disk
+			b.start()
+			return fmt.Sprint("votes for n3: ", b.votesFor("n3", 4, 1))
+		})
+}
+
+func TestFollowerVotesForAVoterItDoesNotKnow(t *testing.T) {
+	correction{
+		file: "fix_unknown_candidate.go", without: "pre-vote: false, vote: false", with: "pre-vote: true, vote: true",
+	}.test(t, func(t *testing.T, b *bench) string {
+		b.start()
+		if b.preVotesFor("n4", 4, 1) || b.votesFor("n4", 4, 1) {
+			t.Error("it supports an unknown candidate whose log is not newer")
+		}
+		return fmt.Sprintf("pre-vote: %t, vote: %t", b.preVotesFor("n4", 4, 3), b.votesFor("n4", 4, 3))
+	})
+}
+
+// TestMisledCandidateVotes sends a candidate one heartbeat from the winner of its term, and much later a pre-vote
+// request from the third node.
+func TestMisledCandidateVotes(t *testing.T) {
+	correction{file: "fix_stale_leader.go", without: "pre-vote: false", with: "pre-vote: true"}.test(t,
+		func(t *testing.T, b *bench) string {
+			b.start()
+			campaign := &raft.TimeoutNowRequest{RPCHeader: headerOf("n2")}
+			b.must(b.peer.TimeoutNow("n1.1", "n1", campaign, new(raft.TimeoutNowResponse)))
+			synctest.Wait()
+			if !b.heartbeat("n2", b.Term()) {
+				t.Fatal("the heartbeat is rejected")
+			}
+
+			time.Sleep(10 * b.settings.HeartbeatTimeout)
+			return fmt.Sprint("pre-vote: ", b.preVotesFor("n3", 4, 3))
+		})
+}
+
+// TestDeadConnectionCostsNoElection has the only other voter reject a pre-vote, and restart. The next attempt begins
+// one to two election timeouts later, and any further one after two or more.
+func TestDeadConnectionCostsNoElection(t *testing.T) {
+	correction{
+		file:    "fix_dead_connections.go",
+		without: "wins the next attempt: false", with: "wins the next attempt: true",
+	}.test(t, func(_ *testing.T, b *bench) string {
+		n2, asked := b.network.puppet("n2"), wait.NewSignal()
+		n2.intercept(func(any) error {
+			asked.Set()
+			return errRejected
+		})
+		b.start()
+		<-asked
+		synctest.Wait()
+
+		b.network.breakStreams("n2")
+		n2.intercept(func(any) error { return nil })
+		time.Sleep(2*b.settings.HeartbeatTimeout - time.Nanosecond)
+		synctest.Wait()
+		return fmt.Sprint("wins the next attempt: ", b.IsLeader())
+	})
+}
+
+func TestLeaderIsElectedOnSlowDisks(t *testing.T) {
+	const write = time.Second
+	for name, own := range map[string]time.Duration{"all disks": write, "the voter's disk": 0} {
+		t.Run(name, func(t *testing.T) {
+			correction{file: "fix_election_timeout.go", without: "elected: false", with: "elected: true"}.test(t,
+				func(_ *testing.T, b *bench) string {
+					// The pause is longer than the candidate's own vote takes, and than any unadjusted timeout.
+					b.network.puppet("n2").intercept(func(request any) error {
+						if _, isVote := request.(*raft.RequestVoteRequest); isVote {
+							time.Sleep(3 * write)
+						}
+						return nil
+					})
+					b.disk.takes.Store(int64(own))
+					b.start()
+					time.Sleep(20 * write)
+					return fmt.Sprint("elected: ", b.IsLeader())
+				})
+		})
+	}
+}
