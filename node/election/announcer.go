@@ -12,48 +12,49 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// settleTime is how long after an entry that awaits the leader all followers should commit early again.
+// settleTime is how long the leader keeps announcing to all followers after an entry that they cannot commit early.
+// By then they should have applied it, and commit early again.
 const settleTime = time.Second
 
-// announcer tells followers at once what has been committed. Raft tells them with the next entries
-// or, if none come, after CommitTimeout. Until then they do not apply the entry, and no majority
-// votes on it.
+// announcer tells followers immediately what has been committed. Raft tells them only with the next entries or, if
+// there are none, after CommitTimeout. Until then they do not apply the entry, so the front end cannot get results
+// from a majority.
 //
-// When a proposal has been committed and no other is in flight, the announcer sends every
-// follower the AppendEntries without entries that Raft would send after CommitTimeout: the previous
-// entry is the committed one, and so is the leader's commit index. This stays true forever, so
-// late or repeated messages do no harm. A follower that does not have the entry yet refuses and
-// gets it from Raft. Unlike a barrier, an announcement writes to no disk.
+// When a proposal has been committed and no other is in flight, the announcer sends each voter the empty
+// AppendEntries request that Raft would send after CommitTimeout. Both its previous entry and its commit index are the
+// committed entry. That statement stays true forever, so a late or repeated request does no harm. A follower that does
+// not have the entry yet rejects the request, and learns of the commit from Raft. Unlike a barrier, an announcement
+// writes to no disk.
 //
-// A follower that is expected to commit early (see earlyCommit) is not told. If it has not, as after
-// its restart, it learns of the commit from Raft.
+// A follower that is expected to commit early (see earlyCommit) gets no announcement. If it does not commit early
+// after all, for example after its restart, it also learns of the commit from Raft.
 type announcer struct {
 	config  *Config
 	raft    *raft.Raft
 	network *raft.NetworkTransport
 
 	mu        sync.Mutex
-	mailboxes map[cluster.NodeID]chan notice // each holds the newest notice that was not sent yet
-	inFlight  int
-	newest    notice    // of all commits
-	announced uint64    // the index of the last notice that was posted
-	applied   uint64    // the index of the last entry that the state machine got
-	unsettled time.Time // when an entry last awaited the leader
+	mailboxes map[cluster.NodeID]chan notice // each holds the newest notice that has not been sent yet
+	inFlight  int                            // proposals between begin and end
+	newest    notice                         // the newest commit
+	announced uint64                         // the index of the last notice that was posted
+	applied   uint64                         // the index of the last entry that the state machine has received
+	unsettled time.Time                      // when the last entry was applied that followers cannot commit early
 }
 
-// notice says that the entry of that index and term is committed; index 0 says nothing.
+// notice says that the entry with this index and term is committed. The zero notice says nothing.
 type notice struct{ index, term uint64 }
 
 func newAnnouncer(config *Config, r *raft.Raft, network *raft.NetworkTransport) *announcer {
 	return &announcer{config: config, raft: r, network: network, mailboxes: make(map[cluster.NodeID]chan notice)}
 }
 
-// start starts a goroutine for each peer. They end when the node is to stop.
+// start starts a goroutine for each current and future peer. They exit when the node stops.
 func (a *announcer) start(group *sync.WaitGroup) {
 	group.Go(func() { a.config.peers().Follow(a.config.Work, a.announceTo) })
 }
 
-// mailbox returns the mailbox of a peer, which gets all notices from now on.
+// mailbox returns the mailbox of peer, which receives all notices from now on.
 func (a *announcer) mailbox(peer cluster.NodeID) <-chan notice {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -63,14 +64,14 @@ func (a *announcer) mailbox(peer cluster.NodeID) <-chan notice {
 	return a.mailboxes[peer]
 }
 
-// begin notes that a proposal is on its way. The end of it has to follow.
+// begin records that a proposal is in flight. The caller must call end afterwards.
 func (a *announcer) begin() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.inFlight++
 }
 
-// end notes that a proposal has ended: as a committed entry or, with the zero notice, as none.
+// end records that a proposal has finished. committed is its entry, or the zero notice if it has failed.
 func (a *announcer) end(committed notice) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -83,14 +84,15 @@ func (a *announcer) end(committed notice) {
 	}
 }
 
-// applying notes that entries are about to be applied here. It reports whether it announces them, as it
-// does if they can be all proposals in flight.
+// applying is called before this node applies entries, which are committed. If they could include every proposal in
+// flight, it announces them now instead of waiting for end, and reports true.
 func (a *announcer) applying(entries []*raft.Log) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
 	for _, entry := range entries {
-		followsGap := entry.Index != a.applied+1 // the state machine gets no barrier, and no first entry of a term
+		// Raft passes neither barriers nor the first entry of a term to the state machine. A gap reveals them.
+		followsGap := entry.Index != a.applied+1
 		if followsGap || awaitsLeader(entry) {
 			a.unsettled = time.Now()
 		}
@@ -107,7 +109,7 @@ func (a *announcer) applying(entries []*raft.Log) bool {
 	return true
 }
 
-// announcingMachine has followers apply entries while the leader does.
+// announcingMachine announces entries before it applies them, so that the followers apply them at the same time.
 type announcingMachine struct {
 	raft.BatchingFSM
 	announcer *announcer
@@ -115,19 +117,19 @@ type announcingMachine struct {
 
 func (m announcingMachine) ApplyBatch(entries []*raft.Log) []any {
 	if m.announcer.applying(entries) {
-		runtime.Gosched() // with a single thread, the notices would wait for the entries
+		runtime.Gosched() // with a single thread, the notices would otherwise wait until the entries are applied
 	}
 	return m.BatchingFSM.ApplyBatch(entries)
 }
 
-// postLocked has the newest commit announced, unless it was.
+// postLocked puts the newest commit into every mailbox, unless it has already done so.
 func (a *announcer) postLocked() {
 	if a.newest.index <= a.announced {
 		return
 	}
 	for _, mailbox := range a.mailboxes {
 		select {
-		case <-mailbox: // an older one
+		case <-mailbox: // drop an older notice
 		default:
 		}
 		mailbox <- a.newest
@@ -135,7 +137,7 @@ func (a *announcer) postLocked() {
 	a.announced = a.newest.index
 }
 
-// commitsEarly reports whether a voter is expected to have committed the newest entries by itself.
+// commitsEarly reports whether the voter peer is expected to have committed the newest entries without being told.
 func (a *announcer) commitsEarly(peer cluster.NodeID) bool {
 	a.mu.Lock()
 	isSettled := time.Since(a.unsettled) >= settleTime
@@ -145,10 +147,10 @@ func (a *announcer) commitsEarly(peer cluster.NodeID) bool {
 	return isSettled && voters.IsMajority([]cluster.NodeID{a.config.Node.Node, peer})
 }
 
-// announceTo sends notices to one peer until ctx ends.
+// announceTo sends the notices for peer until ctx ends.
 func (a *announcer) announceTo(ctx context.Context, peer cluster.NodeID) {
 	mailbox := a.mailbox(peer)
-	leader := []byte(a.config.Node.Node) // as raftTransport.EncodePeer has it
+	leader := []byte(a.config.Node.Node) // the encoding of raftTransport.EncodePeer
 	for {
 		var committed notice
 		select {

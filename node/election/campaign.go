@@ -18,21 +18,23 @@ import (
 )
 
 const (
-	// agreementTimeout bounds asking the peers: each takes at most one probe.
+	// agreementTimeout bounds the wait for the peers' opinions. Each peer needs at most one probe.
 	agreementTimeout = maxProbe + 100*time.Millisecond
-	// agreementPause is the pause after the peers were asked.
+	// agreementPause is the shortest pause before the peers are asked again.
 	agreementPause = 100 * time.Millisecond
-	// campaignRetry is how long Raft may be busy until this node checks again whether to campaign.
+	// campaignRetry is how often a node that is waiting for Raft's main loop checks whether it should still campaign.
 	campaignRetry = time.Millisecond
 )
 
-// election replaces a leader that is gone without waiting for Raft's timers. A front end, or a
-// leader whose disk hangs, tells the nodes. Each probes the leader itself. A node that finds no
-// leader asks the other voters, which do the same. If a majority of all voters agrees, the
-// preferred candidate campaigns at once: the node with the newest log, which has asked as well.
+// election replaces a leader that is gone, without waiting for Raft's timers:
 //
-// One node decides, and it knows at that moment that it follows no other leader. So no late message
-// can make a node campaign. Suspicions cannot depose a healthy leader: it answers a majority.
+//  1. A front end, or a leader that cannot write, tells the nodes that it suspects the leader.
+//  2. Each node probes the leader itself. If the probe fails, it asks the other voters, which do the same.
+//  3. If a majority of all voters agrees, the preferred candidate campaigns immediately. That is normally the one with
+//     the newest log; see quorum.Succession.
+//
+// Each node decides only for itself, at a moment when it knows that it follows no newer leader. So no late message can
+// make a node campaign. A false suspicion cannot depose a healthy leader, because a majority gets its responses.
 type election struct {
 	config    *Config
 	raft      *raft.Raft
@@ -41,11 +43,11 @@ type election struct {
 	patience  *patience
 	detector  *failureDetector
 
-	silences condition.Set[cluster.Suspicion] // front ends repeat a suspicion for as long as there is no new leader
-	failures condition.Condition              // of campaigns
+	silences condition.Set[cluster.Suspicion] // limits log lines: front ends repeat a suspicion until it is resolved
+	failures condition.Condition              // limits log lines about failed campaigns
 }
 
-// start starts the goroutines of the election. They end when the node is to stop.
+// start starts the goroutines of the election. They exit when the node stops.
 func (e *election) start(group *sync.WaitGroup) {
 	group.Go(e.detector.run)
 	group.Go(e.settleSuspicions)
@@ -53,8 +55,9 @@ func (e *election) start(group *sync.WaitGroup) {
 	group.Go(e.watchExecutor)
 }
 
-// Suspect answers a server that suspects the leader of a term. A node that is the leader itself
-// says whether it leads. Any other node probes the leader, and acts if it finds none.
+// Suspect returns this node's opinion on s, a front end's or a peer's suspicion that a leader is gone. If this node is
+// the suspect, it agrees unless it still leads and can write. Any other node probes the leader, and also begins to
+// replace it if the probe fails.
 func (m *Member) Suspect(ctx context.Context, s cluster.Suspicion) (cluster.Opinion, error) {
 	e := m.election
 	if s.Leader == e.config.Node.Node {
@@ -62,16 +65,16 @@ func (m *Member) Suspect(ctx context.Context, s cluster.Suspicion) (cluster.Opin
 		return cluster.Opinion{Agrees: !leads, Term: e.raft.CurrentTerm()}, nil
 	}
 	if e.detector.observe() == s {
-		select { // the agreement must not depend on how long the caller waits
+		select { // settleSuspicions acts on it, even if the caller stops waiting
 		case e.detector.suspicions <- s:
-		default: // one waits already, and there is one leader to suspect
+		default: // one is already queued, and there is only one leader to suspect
 		}
 	}
 	return e.opinion(ctx, s)
 }
 
-// opinion returns what this node finds when it probes a leader that is suspected. It disagrees at
-// once if it follows another leader or knows a newer term.
+// opinion probes the leader that s suspects, and returns what this node has found. It disagrees immediately if this
+// node follows another leader or knows a newer term.
 func (e *election) opinion(ctx context.Context, s cluster.Suspicion) (cluster.Opinion, error) {
 	if e.follows(s) {
 		p := e.detector.join(s)
@@ -81,7 +84,7 @@ func (e *election) opinion(ctx context.Context, s cluster.Suspicion) (cluster.Op
 			return cluster.Opinion{}, ctx.Err()
 		case <-e.config.Work.Done():
 		}
-		if e.config.Work.Err() != nil { // the probe may have ended for that reason
+		if e.config.Work.Err() != nil { // the probe may have failed only because this node is stopping
 			return cluster.Opinion{}, cluster.ErrStopping
 		}
 		if p.gone && p.of == s && e.follows(s) {
@@ -93,14 +96,14 @@ func (e *election) opinion(ctx context.Context, s cluster.Suspicion) (cluster.Op
 	return cluster.Opinion{Term: e.patience.entering.Load()}, nil
 }
 
-// follows reports whether this node is in the term of a suspicion and has no newer leader than the
-// suspected one. A node that is still writing the next term has left this one.
+// follows reports whether this node is in the term of s, and its last known leader is the one that s suspects. A node
+// that is still writing the next term has already left this one.
 func (e *election) follows(s cluster.Suspicion) bool {
 	isInTerm := e.raft.CurrentTerm() == s.Term && e.patience.entering.Load() == s.Term
 	return isInTerm && e.detector.observe() == s
 }
 
-// lastEntry returns term and index of the last entry in the log.
+// lastEntry returns an Opinion with only the term and the index of the last entry in the log or snapshot of r.
 func lastEntry(r *raft.Raft) cluster.Opinion {
 	stats := r.Stats()
 	number := func(key string) uint64 {
@@ -114,7 +117,7 @@ func lastEntry(r *raft.Raft) cluster.Opinion {
 	return last
 }
 
-// settleSuspicions acts on suspicions, one at a time, until the node is to stop.
+// settleSuspicions acts on suspicions, one at a time, until the node stops.
 func (e *election) settleSuspicions() {
 	ctx := e.config.Work
 	var succession quorum.Succession
@@ -128,7 +131,7 @@ func (e *election) settleSuspicions() {
 		own, err := e.opinion(ctx, s)
 		if err != nil || !own.Agrees {
 			succession.Answered()
-			continue // it has cost one probe at most
+			continue // no pause is needed, because no peer was asked
 		}
 		agreeing := e.agree(ctx, s, own)
 		if agreeing != nil && succession.Next(s, agreeing, e.config.IsConvicted, time.Now()) {
@@ -138,11 +141,11 @@ func (e *election) settleSuspicions() {
 	}
 }
 
-// agree asks the voters other than the suspected leader. If a majority of all voters finds no
-// leader, it returns them, this node first, else nil.
+// agree asks the voters other than the suspected leader about s. own is this node's opinion. If a majority of all
+// voters agrees, it returns those voters, this node first, and otherwise nil.
 //
-// Once there is a majority, the rest have as long as a probe takes. Otherwise two nodes that decide
-// at the same time could hear different voters, campaign both, and split the vote.
+// Once there is a majority, it waits one probe timeout for the remaining voters. Otherwise two nodes that decide at
+// the same time could hear from different voters, both campaign, and split the vote.
 func (e *election) agree(ctx context.Context, s cluster.Suspicion, own cluster.Opinion) []quorum.Candidate {
 	voters := quorum.VotersOf(Members(e.raft.GetConfiguration().Configuration()))
 	if !voters.Has(e.config.Node.Node) {
@@ -170,7 +173,7 @@ func (e *election) agree(ctx context.Context, s cluster.Suspicion, own cluster.O
 		}
 	}
 	if now := lastEntry(e.raft); now.LastIndex != own.LastIndex || now.LastTerm != own.LastTerm {
-		return nil // the leader works, and the logs that were compared are out of date
+		return nil // new entries have arrived, so the leader is alive and the compared logs are out of date
 	}
 	e.silences.Of(s).Occur(e.config.Logger, slog.LevelInfo, "the leader does not respond; electing another one needs a majority",
 		"leader", s.Leader, "term", s.Term, "agreeing", len(agreeing), "voters", len(voters))
@@ -180,7 +183,7 @@ func (e *election) agree(ctx context.Context, s cluster.Suspicion, own cluster.O
 	return agreeing
 }
 
-// ask asks peers about a suspicion, all at once. A peer that cannot be asked does not agree.
+// ask asks the peers ids about s concurrently. A peer that cannot be reached counts as disagreeing.
 func (e *election) ask(
 	ctx context.Context, s cluster.Suspicion, ids []cluster.NodeID,
 ) iter.Seq2[cluster.NodeID, cluster.Opinion] {
@@ -192,8 +195,8 @@ func (e *election) ask(
 	})
 }
 
-// ForceElection has this node campaign at once in place of a leader, and waits for the outcome.
-// Members vote for it even if they still have a leader.
+// ForceElection makes this node campaign immediately to replace the leader in instead, and waits for the outcome. It
+// does nothing unless this node is a follower in that leader's term. Members vote for it even if they have a leader.
 func (m *Member) ForceElection(ctx context.Context, instead cluster.Suspicion) {
 	m.election.force(ctx, instead)
 }
@@ -221,8 +224,8 @@ func (e *election) force(ctx context.Context, instead cluster.Suspicion) {
 	}
 }
 
-// awaitLeader returns the next leader, or "" if a campaign that has begun at some time has failed. The
-// election timeout grows meanwhile if the campaign's writes are slow.
+// awaitLeader returns the next leader from changes, or "" if the campaign that started at began has timed out. It
+// rereads the election timeout, which grows if the campaign's writes are slow.
 func (e *election) awaitLeader(ctx context.Context, changes <-chan raft.Observation, began time.Time) cluster.NodeID {
 	for {
 		remaining := 2*e.patience.electionTimeout() - time.Since(began)
@@ -245,8 +248,9 @@ func campaignMessage(header raft.RPCHeader) raft.RPC {
 	return raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: header}, RespChan: make(chan raft.RPCResponse, 1)}
 }
 
-// campaign has Raft campaign while it follows in a term, and reports whether Raft took the message.
-// A leader that hands over sends the same message; this one comes from within.
+// campaign makes Raft campaign if it is still a follower in term, and reports whether it did. The message goes directly
+// to the main loop. Raft checks neither the term nor its own state for a TimeoutNow message, so one that was delayed
+// in the network could depose the next leader.
 func (e *election) campaign(ctx context.Context, term uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, 2*e.patience.electionTimeout())
 	defer cancel()
@@ -257,7 +261,7 @@ func (e *election) campaign(ctx context.Context, term uint64) bool {
 		select {
 		case e.transport.messages <- message:
 			return true
-		case <-ticker.C: // Raft is busy: when it is not, things may have changed
+		case <-ticker.C: // Raft is busy, and may have left the term in the meantime
 		case <-ctx.Done():
 			return false
 		}

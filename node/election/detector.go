@@ -13,48 +13,47 @@ import (
 )
 
 const (
-	// probeInterval is how often a follower probes its leader while entries are applied, about as
-	// often as heartbeats come. Otherwise idleProbeInterval is enough to know how fast the leader
-	// answers.
+	// probeInterval is how often a follower probes its leader while entries are being applied, about as
+	// often as heartbeats arrive. In an idle cluster, idleProbeInterval is enough to know the leader's
+	// response time.
 	probeInterval     = 50 * time.Millisecond
 	idleProbeInterval = 10 * probeInterval
 	// probePause is the shortest pause between two probes, however many callers want one.
 	probePause = 20 * time.Millisecond
-	// A leader has timeoutFactor times its slowest recent answer to answer. It has at least
-	// minTimeout, in which a lost packet is sent again, and at most maxTimeout.
+	// A probe's timeout is timeoutFactor times the leader's slowest recent response time. It is at least
+	// minTimeout, which allows for resending a lost packet, and at most maxTimeout.
 	timeoutFactor = 4
 	minTimeout    = 40 * time.Millisecond
 	maxTimeout    = 300 * time.Millisecond
-	// maxProbe bounds a probe. A leader that does not answer but still sends heartbeats may be
-	// busy. It counts as gone only then.
+	// maxProbe bounds a whole probe. A leader that does not respond but still sends heartbeats may just be
+	// busy, so it counts as gone only after maxProbe.
 	maxProbe = time.Second
 	// reconnectPause is the pause before the leader is asked again after a connection to it broke.
 	reconnectPause = 5 * time.Millisecond
 )
 
-// failureDetector finds out whether this node's leader is gone. It probes the leader all the time
-// while there is work. Callers join the probe that is already running, so a dead leader is usually
-// known to be dead by the time the first caller asks. Probes also keep the connection open and show
-// how long answers take. However many callers there are, the leader is probed at most once in
-// probePause. A node that does not lead is not probed.
+// failureDetector finds out whether this node's leader is gone. It probes the leader continuously. Callers join the
+// probe that is already running, so a dead leader is usually known to be dead by the time the first caller asks.
+// Probes also keep the connection open and measure the response time. However many callers there are, the leader is
+// probed at most once per probePause.
 type failureDetector struct {
 	config     *Config
 	raft       *raft.Raft
 	wanted     wait.Signal            // set when a caller wants a probe
-	suspicions chan cluster.Suspicion // holds one of the observed leader that was not acted upon yet
+	suspicions chan cluster.Suspicion // holds a suspicion of the observed leader, for settleSuspicions
 
 	mu       sync.Mutex
-	observed cluster.Suspicion // the leader that Raft named last, and its term
-	current  *probe            // running
-	next     *probe            // asked for
-	slowest  quorum.Slowest    // of the observed leader
+	observed cluster.Suspicion // the last leader that Raft has reported, and its term
+	current  *probe            // the running probe, or nil
+	next     *probe            // the probe that callers are waiting for, or nil
+	slowest  quorum.Slowest    // the response times of the observed leader
 }
 
-// probe is one question to a leader whether it leads.
+// probe is one request that asks a leader whether it still leads.
 type probe struct {
-	of      cluster.Suspicion
-	decided chan struct{}
-	gone    bool // it does not answer or does not lead any more; read it after decided is closed
+	of      cluster.Suspicion // the leader and its term
+	decided chan struct{}     // is closed when gone is set
+	gone    bool              // the leader does not respond, or no longer leads
 }
 
 func newFailureDetector(config *Config, r *raft.Raft) *failureDetector {
@@ -62,10 +61,10 @@ func newFailureDetector(config *Config, r *raft.Raft) *failureDetector {
 		suspicions: make(chan cluster.Suspicion, 1)}
 }
 
-// observe returns the leader that Raft names or, if it names none, the one that it named last.
+// observe returns the leader that Raft knows or, if it knows none, the last one that it knew.
 func (d *failureDetector) observe() cluster.Suspicion {
-	// Raft forgets the leader before it enters a term and names one afterwards. If the term is the
-	// same before and after, the leader is that of the term.
+	// Raft clears its leader before it enters a term, and records the new one afterwards. So if the term is
+	// the same before and after reading the leader, that leader belongs to the term.
 	term := d.raft.CurrentTerm()
 	address, _ := d.raft.LeaderWithID()
 	d.mu.Lock()
@@ -79,7 +78,7 @@ func (d *failureDetector) observe() cluster.Suspicion {
 	return d.observed
 }
 
-// join returns the probe of a leader that is running, or the next one.
+// join returns the running probe if it is for the leader of, and otherwise requests and returns the next probe.
 func (d *failureDetector) join(of cluster.Suspicion) *probe {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -93,7 +92,7 @@ func (d *failureDetector) join(of cluster.Suspicion) *probe {
 	return d.next
 }
 
-// begin starts the next probe and returns how long the leader has for its answer.
+// begin makes the next probe the running one, for the leader of. It returns that probe and its timeout.
 func (d *failureDetector) begin(of cluster.Suspicion) (*probe, time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -104,14 +103,14 @@ func (d *failureDetector) begin(of cluster.Suspicion) (*probe, time.Duration) {
 	return d.current, timeoutAfter(d.slowest.Recent(time.Now()))
 }
 
-// timeout returns how long the leader has for an answer at present.
+// timeout returns the timeout that a probe would have now.
 func (d *failureDetector) timeout() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return timeoutAfter(d.slowest.Recent(time.Now()))
 }
 
-// end ends the running probe. Took is how long the answer took, 0 if none came.
+// end finishes the running probe. took is the response time, or 0 if there was no response.
 func (d *failureDetector) end(took time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -121,7 +120,7 @@ func (d *failureDetector) end(took time.Duration) {
 	d.current = nil
 }
 
-// decide wakes those who wait. The first decision counts.
+// decide sets the result and wakes the callers that are waiting for it. Only the first call has an effect.
 func (p *probe) decide(gone bool) {
 	select {
 	case <-p.decided:
@@ -131,8 +130,8 @@ func (p *probe) decide(gone bool) {
 	}
 }
 
-// timeoutAfter returns the timeout of a probe, given the leader's slowest recent answer. A leader
-// that has not answered yet gets the longest.
+// timeoutAfter returns the timeout of a probe, given the leader's slowest recent response time. A leader without a
+// recent response gets the longest timeout.
 func timeoutAfter(slowest time.Duration) time.Duration {
 	if slowest == 0 {
 		return maxTimeout
@@ -140,7 +139,7 @@ func timeoutAfter(slowest time.Duration) time.Duration {
 	return min(max(timeoutFactor*slowest, minTimeout), maxTimeout)
 }
 
-// run probes the leader until the node is to stop.
+// run probes the leader until the node stops.
 func (d *failureDetector) run() {
 	work := d.config.Work
 	probed := time.Now()
@@ -150,7 +149,7 @@ func (d *failureDetector) run() {
 			return
 		case <-d.wanted:
 		case <-d.config.Applied:
-			d.wanted.Wait(work, probeInterval-time.Since(probed)%probeInterval) // until the next multiple
+			d.wanted.Wait(work, probeInterval-time.Since(probed)%probeInterval) // at most until the next interval
 		case <-time.After(idleProbeInterval - time.Since(probed)):
 		}
 		probed = time.Now()
@@ -158,15 +157,15 @@ func (d *failureDetector) run() {
 	}
 }
 
-// probe probes the leader once. When the leader has not answered in time, that is decided, but the
-// probe goes on to learn how long an answer takes. It ends when another node has become the leader.
+// probe probes the leader once. If the timeout expires, it decides that the leader is gone, but keeps waiting in order
+// to measure the response time. It gives up after maxProbe, or when another leader is known.
 func (d *failureDetector) probe() {
 	of := d.observe()
 	p, timeout := d.begin(of)
 	var took time.Duration
 	defer func() { d.end(took) }()
 	leader := d.config.peers().Get(of.Leader)
-	if leader == nil { // none is known, or it is this node
+	if leader == nil { // no leader is known, or this node is the leader
 		p.decide(false)
 		return
 	}
@@ -175,7 +174,7 @@ func (d *failureDetector) probe() {
 	type answer struct{ leads, came bool }
 	answers := make(chan answer, 1)
 	started := time.Now()
-	go func() { // ends with ctx, and is waited for
+	go func() { // returns when ctx ends; the loop below always waits for it
 		var a answer
 		a.leads, a.came = asksLeader(ctx, leader, of)
 		answers <- a
@@ -193,6 +192,7 @@ func (d *failureDetector) probe() {
 			p.decide(!a.leads)
 			return
 		case <-timer.C:
+			// A leader from which Raft has heard since the probe began gets more time.
 			if heard := d.raft.LastContact(); time.Since(heard) < timeout && started.Before(heard) {
 				timer.Reset(timeout - time.Since(heard))
 			} else {
@@ -206,8 +206,8 @@ func (d *failureDetector) probe() {
 	}
 }
 
-// asksLeader asks a leader whether it leads in that term or a newer one, until an answer comes or
-// ctx ends.
+// asksLeader asks leader whether it leads in the term of the suspicion of, or a newer one. It retries until a response
+// arrives or ctx ends. came reports whether one has arrived.
 func asksLeader(ctx context.Context, leader Peer, of cluster.Suspicion) (leads, came bool) {
 	for {
 		opinion, err := leader.Suspect(ctx, of)
@@ -217,9 +217,9 @@ func asksLeader(ctx context.Context, leader Peer, of cluster.Suspicion) (leads, 
 		switch kind := cluster.KindOf(err); {
 		case ctx.Err() != nil:
 			return false, false
-		case kind == cluster.NotReady: // the node starts or stops: it does not lead
+		case kind == cluster.NotReady: // the node is starting or stopping, so it does not lead
 			return false, true
-		case kind == cluster.BadRequest: // an older version, which does not know the question
+		case kind == cluster.BadRequest: // an older version, which does not know this request but is alive
 			return true, true
 		}
 		if !wait.For(ctx, reconnectPause) { // the connection broke

@@ -22,9 +22,9 @@ var notApplied = []error{
 	errOutrun, errStuck, cluster.ErrStopping, cluster.ErrBusy,
 }
 
-// outcomeOf says what is known of an entry after an error. After every error that is neither in
-// notApplied nor ErrNotLeader the outcome is unknown, ErrLeadershipLost, ErrRaftShutdown and
-// timeouts included: another node may have the entry in its log and commit it later.
+// outcomeOf wraps err in an error that says what is known about the entry. leader is the hint for a NotLeader error.
+// Unless err is ErrNotLeader or in notApplied, the outcome is unknown. That includes ErrLeadershipLost, ErrRaftShutdown
+// and timeouts, because another node may have the entry in its log and commit it later.
 func outcomeOf(err error, leader cluster.NodeID) error {
 	if errors.Is(err, raft.ErrNotLeader) {
 		return &cluster.ReplicaError{Kind: cluster.NotLeader, Leader: leader, Err: err}

@@ -17,8 +17,8 @@ import "time"
 // failure has another cause.
 const voteRetry = 250 * time.Millisecond
 
-// retryOnDeadConnections calls ask until it succeeds, it has had a new connection after all pooled ones, or
-// voteRetry has passed. Requests for votes are idempotent.
+// retryOnDeadConnections calls ask until it succeeds or voteRetry has passed, at most once for each pooled connection
+// and once more for a new one. Requests for votes are idempotent.
 func retryOnDeadConnections(ask func() error) error {
 	began := time.Now()
 	for pooled := raftConnections; ; pooled-- {

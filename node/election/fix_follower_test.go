@@ -135,6 +135,7 @@ func TestFollowerRefusesDataOfALaterTerm(t *testing.T) {
 }
 
 // TestTermNeverGoesBack sends a heartbeat of term 5 while term 4, from an earlier heartbeat, is still being written.
+// A library that guards the term with a mutex makes this test hang, because synctest cannot see such a wait.
 func TestTermNeverGoesBack(t *testing.T) {
 	correction{
 		file:    "fix_heartbeats.go",

@@ -183,7 +183,7 @@ func followFrom(t *testing.T, before, after []uint64, from uint64, first string)
 	}
 }
 
-// crashingLog fails once some writes of terms and votes are done.
+// crashingLog allows the given number of writes of terms and votes, and fails all later ones.
 type crashingLog struct {
 	Log
 	writes int

@@ -2,19 +2,19 @@ package election
 
 import "github.com/hashicorp/raft"
 
-// Guard protects a node's committed entries. Raft trusts every leader to have them, which is false if
-// data folders have returned from an earlier moment.
+// Guard protects a node's committed entries. Raft trusts every leader to have them, which is false if data directories
+// were rolled back to an earlier state.
 type Guard interface {
 	// Apart returns an error while the node must take no part in Raft.
 	Apart() error
-	// CheckEntries and CheckSnapshot return an error if the request of a leader whose term is not over
-	// contradicts committed entries. Raft does not get it then. Applied is the last index that Raft has
-	// passed on as committed.
+	// CheckEntries and CheckSnapshot return an error if request, which is of this node's term or a later one,
+	// contradicts committed entries. Raft then does not receive it. applied is the last index that Raft has
+	// passed to the state machine.
 	CheckEntries(request *raft.AppendEntriesRequest, applied uint64) error
 	CheckSnapshot(request *raft.InstallSnapshotRequest, applied uint64) error
 }
 
-// guarding is a Guard that may be nil.
+// guarding wraps a Guard that may be nil, in which case it allows everything.
 type guarding struct{ Guard }
 
 func (g guarding) apart() error {
@@ -24,12 +24,14 @@ func (g guarding) apart() error {
 	return g.Apart()
 }
 
-// candidateGuard is a Guard that also judges a candidate, which may be this node, by the end of its log.
+// candidateGuard is a Guard that also checks a candidate, which may be this node, by the term and index of the
+// candidate's last entry.
 type candidateGuard interface {
 	CheckCandidate(term, index uint64) error
 }
 
-// checkCandidate returns an error for a request for votes that must be neither sent nor granted.
+// checkCandidate returns an error if a candidate whose log ends at term and index must neither ask for votes nor
+// receive this node's.
 func (g guarding) checkCandidate(term, index uint64) error {
 	if guard, ok := g.Guard.(candidateGuard); ok {
 		if err := guard.CheckCandidate(term, index); err != nil {
@@ -39,8 +41,8 @@ func (g guarding) checkCandidate(term, index uint64) error {
 	return g.apart()
 }
 
-// check returns an error for a message that Raft must not get. A deposed leader may lack committed
-// entries, and Raft refuses it by its term.
+// check returns an error if r must not receive message. Requests of an earlier term are not checked: a deposed leader
+// may lack committed entries for ordinary reasons, and Raft rejects it anyway.
 func (g guarding) check(message any, r *raft.Raft) error {
 	if g.Guard == nil {
 		return nil

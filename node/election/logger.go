@@ -14,8 +14,8 @@ import (
 	"dems/internal/program/condition"
 )
 
-// routine has the beginnings of the warnings that Raft logs during every election, and whenever a peer restarts or
-// catches up. The node says in its own words what they add up to, so they are only for debugging.
+// routine lists prefixes of the warnings that Raft logs during every election, and whenever a peer restarts or catches
+// up. They are logged at debug level only, because the node logs its own message about each such event.
 var routine = []string{
 	"heartbeat timeout reached", "Election timeout reached", "not part of stable configuration", "no known peers",
 	"new leader elected", "peer has newer term", "rejecting vote request", "rejecting pre-vote request",
@@ -25,7 +25,7 @@ var routine = []string{
 	"failed to decode incoming command",
 }
 
-// explained has the messages for those of Raft's other warnings that an operator is likely to see.
+// explained maps the other warnings that an operator is likely to see to the messages that replace them.
 var explained = map[string]string{
 	"failed to make requestVote RPC": "this node is trying to become the leader, and cannot ask another node for its vote",
 	"clearing log suffix":            "this node is discarding log entries that differ from the new leader's",
@@ -35,25 +35,26 @@ var explained = map[string]string{
 	"failed to take snapshot":        "this node could not take a Raft snapshot, so its Raft log keeps growing",
 }
 
-// nothingRead is what Raft's decoder puts before the error of a stream that gave it no byte. It reads
-// like corruption, although nothing was decoded.
+// nothingRead is the prefix that Raft's decoder adds to the error of a stream from which it could not read a byte. It
+// is removed, because it suggests corrupt data although nothing was decoded.
 const nothingRead = "msgpack decode error [pos 0]: "
 
 // raftLogger passes what Raft logs on to a slog.Logger. It implements hclog.SinkAdapter.
 type raftLogger struct {
 	to       *slog.Logger
-	stopping <-chan struct{} // closed when the node is to stop
+	stopping <-chan struct{} // closed when the node begins to stop
 
 	warnings condition.Set[complaint] // while a peer is down, Raft repeats them many times a second
 }
 
+// complaint identifies a warning, so that its repetitions can be dropped.
 type complaint struct{ message, peer string }
 
-// NewLogger returns the logger for Raft.
+// NewLogger returns a logger for Raft that writes to logger.
 func NewLogger(logger *slog.Logger) hclog.Logger { return newLogger(logger, nil) }
 
-// newLogger returns a logger that warns until stopping is closed. Raft takes the streams that a
-// stopping node ends for failures.
+// newLogger is like NewLogger, but logs warnings at debug level once stopping is closed. A stopping node closes its
+// streams, which Raft would report as failures.
 func newLogger(logger *slog.Logger, stopping <-chan struct{}) hclog.Logger {
 	raft := hclog.NewInterceptLogger(&hclog.LoggerOptions{Level: hclog.Off, Output: io.Discard})
 	raft.RegisterSink(&raftLogger{to: logger.With("component", "raft"), stopping: stopping})
@@ -69,7 +70,7 @@ func (l *raftLogger) isStopping() bool {
 	}
 }
 
-// Accept logs a message of Raft. A warning keeps Raft's own words under the key "detail".
+// Accept logs a message from Raft. A warning gets a plainer message, and keeps the original under the key "detail".
 func (l *raftLogger) Accept(_ string, from hclog.Level, message string, arguments ...any) {
 	isRoutine := func(beginning string) bool { return strings.HasPrefix(message, beginning) }
 	if from < hclog.Warn || slices.ContainsFunc(routine, isRoutine) || l.isStopping() {

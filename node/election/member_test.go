@@ -93,8 +93,8 @@ func (d *disk) SetUint64(key []byte, value uint64) error {
 	return d.InmemStore.SetUint64(key, value)
 }
 
-// alone returns the configuration of a member without peers, its log with the first entry, and a
-// function that ends the member's work.
+// alone returns the configuration of a member without peers, its bootstrapped log, and a function that cancels
+// Config.Work.
 func alone(t *testing.T) (config Config, log *disk, stop func()) {
 	t.Helper()
 	log = &disk{InmemStore: raft.NewInmemStore()}

@@ -13,7 +13,8 @@ import (
 )
 
 func TestSlowDisk(t *testing.T) {
-	// A dot is a fast write, s one of 130 ms, S one of 1 s. Below it is ! if the disk is slow afterwards.
+	// A dot is a fast write, s one of 130 ms, S one of 1 s. want has ! for each write after which the disk
+	// counts as slow.
 	took := map[rune]time.Duration{'.': time.Millisecond, 's': 130 * time.Millisecond, 'S': time.Second}
 	for name, c := range map[string]struct{ writes, want string }{
 		"hiccups":             {"........S...SS......S.S.S.S.", "                            "},

@@ -29,8 +29,8 @@ type progress struct {
 func (f *repetitionFilter) drops(request *raft.AppendEntriesRequest, failures uint64, commitTimeout time.Duration) bool {
 	tells := progress{last: lastIndexOf(request), committed: request.LeaderCommitIndex, failures: failures}
 
-	// Only requests that come from Raft's timer are dropped. Raft's own leadership transfer repeats a request without
-	// a pause until the follower responds, and would spin.
+	// Only requests that come from Raft's timer are dropped. When Raft repeats a request sooner, it may be waiting
+	// for the response, as its own leadership transfer does, and would spin if there were none.
 	byTimer := time.Since(f.askedAt) >= commitTimeout
 	f.askedAt = time.Now()
 	if byTimer && len(request.Entries) == 0 && tells == f.told && time.Since(f.toldAt) < repeatInterval {

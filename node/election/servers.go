@@ -6,12 +6,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ServerID returns Raft's name for an incarnation of a node. Every incarnation has its own, so
-// nothing that an earlier one promised counts for a later one.
+// ServerID returns Raft's ID for an incarnation of a node. Every incarnation has its own, so the votes and
+// acknowledgements of an earlier one never count for a later one.
 func ServerID(node cluster.Incarnation) raft.ServerID { return raft.ServerID(node.String()) }
 
-// Members translates Raft's configuration, which has no addresses: a server's address is its node
-// ID.
+// Members returns the members in configuration. They have no addresses, because Raft knows only their node IDs.
 func Members(configuration raft.Configuration) []cluster.Member {
 	members := make([]cluster.Member, len(configuration.Servers))
 	for i, server := range configuration.Servers {
@@ -37,7 +36,7 @@ func FirstConfiguration(nodes []cluster.NodeID) raft.Configuration {
 	return configuration
 }
 
-// memberOf returns a node as a member, the zero value if it is none.
+// memberOf returns the member id from the configuration of r, or the zero value if there is no such member.
 func memberOf(r *raft.Raft, id cluster.NodeID) cluster.Member {
 	for _, member := range Members(r.GetConfiguration().Configuration()) {
 		if member.ID == id {
@@ -47,7 +46,7 @@ func memberOf(r *raft.Raft, id cluster.NodeID) cluster.Member {
 	return cluster.Member{}
 }
 
-// voter returns Raft's name for a node if it has a vote.
+// voter returns the server ID of the node id, and reports whether it is a voter.
 func voter(r *raft.Raft, id cluster.NodeID) (raft.ServerID, bool) {
 	member := memberOf(r, id)
 	return ServerID(cluster.Incarnation{Node: id, Number: member.Incarnation}), member.Suffrage == cluster.Voter

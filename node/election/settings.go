@@ -12,9 +12,10 @@ const (
 	// maxAppendEntries is how many entries Raft sends or appends together.
 	maxAppendEntries = 256
 	// logCacheEntries is how many of the last entries stay in memory, for followers and for
-	// applying. It is as many as can be in flight; those of a stream have over 100 KiB each.
+	// applying. It is as many as can be in flight, and no more, because the batch of a streaming client can
+	// exceed 100 KiB.
 	logCacheEntries = 128
-	// messageTimeout bounds one message between members. A snapshot has more, by its size.
+	// messageTimeout bounds one message between members. Raft allows a large snapshot more time.
 	messageTimeout = 5 * time.Second
 	// raftConnections is how many idle streams are kept to each peer.
 	raftConnections = 4
@@ -27,19 +28,20 @@ const (
 // Settings are Raft's timeouts and limits. They are the same on every node.
 type Settings struct {
 	// HeartbeatTimeout, times 1 to 2, is how long a follower waits for the leader before it
-	// campaigns. The leader sends ten heartbeats in that time. Default 500 ms. Danger: if the
+	// campaigns. The leader sends up to ten heartbeats in it. Default 500 ms. Danger: if the
 	// machine ever pauses for longer (disk, scheduling, garbage collection), leaders are replaced
 	// without need. It is also the election timeout, unless the disks need more.
 	HeartbeatTimeout time.Duration
-	// LeaderLease is how long a leader goes on without hearing from a majority. At most
+	// LeaderLease is how long a leader continues without hearing from a majority. At most
 	// HeartbeatTimeout. Default 400 ms.
 	LeaderLease time.Duration
 	// CommitTimeout, times 1 to 2, is how soon an idle leader sends a commit that was not announced or
 	// that a follower has missed. Default 50 ms.
 	CommitTimeout time.Duration
 	// StallTimeout is how long one write to the Raft log may take. After it the disk counts as
-	// hanging, and the node stops behaving as a leader. A disk that was slow in its last writes has
-	// three times the slowest of them. Default 1 s. Danger: shorter than the hiccups of a disk that works.
+	// hanging, and the node stops behaving as a leader. The limit is three times the slowest recent
+	// write if that is more. Default 1 s. Danger: if a working disk ever pauses for longer, its leader is
+	// replaced without need.
 	StallTimeout time.Duration
 
 	// SnapshotInterval is how often the node checks whether enough entries make a snapshot due. The
@@ -50,8 +52,8 @@ type Settings struct {
 	// TrailingLogs is how many entries stay in the log behind a snapshot. A follower that is
 	// further behind is sent the snapshot. Default 16,384.
 	TrailingLogs uint64
-	// SnapshotBytes is how many bytes of entries since the last snapshot make one due. A large
-	// state raises it to an eighth of its size. Default 8 MiB; 0: only entries count.
+	// SnapshotBytes is how many bytes of entries since the last snapshot make one due. The limit is
+	// an eighth of that snapshot's size if that is more. Default 8 MiB; 0: only entries count.
 	SnapshotBytes uint64
 	// TrailingBytes bounds the bytes of the TrailingLogs. More stay for a follower that was sent a
 	// snapshot, until it has caught up. Default 8 MiB. Danger: with 0 only entries count, and a
@@ -100,8 +102,8 @@ func (c *Config) raftConfig() *raft.Config {
 	config.MaxAppendEntries = maxAppendEntries
 	config.SnapshotThreshold = math.MaxUint64 // compaction takes every snapshot, in this node's turn
 	config.TrailingLogs = c.TrailingLogs
-	config.ShutdownOnRemove = false // it works on a leader only; package repair finds out on every node
-	// The node restores the newest snapshot itself. Where that fails, Raft would take an older one.
+	config.ShutdownOnRemove = false // it works only on a leader; package repair detects a removal on every node
+	// The node restores the newest snapshot itself. If that failed, Raft would fall back on an older one.
 	config.NoSnapshotRestoreOnStart = true
 	config.NoLegacyTelemetry = true
 	config.Logger = newLogger(c.Logger, c.Work.Done())

@@ -20,13 +20,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// stage is a cluster of real members in a bubble, on which a test plays one history. No timer elects
-// or deposes a leader. Votes and heartbeats always arrive; entries, commits and snapshots only at the
-// members that listen. Members are named by their incarnations: n1.1.
+// stage is a cluster of real members in a synctest bubble, on which a test plays a scenario. No timer elects or deposes
+// a leader. Votes and heartbeats always arrive. Entries, commits and snapshots arrive only at the members passed to
+// listen. Members are named by their incarnations, such as n1.1.
 type stage struct {
 	t      *testing.T
 	leader *actor                 // elected last
-	hand   *raft.NetworkTransport // for pass
+	hand   *raft.NetworkTransport // sends the requests of send and pass
 
 	mu        sync.Mutex
 	actors    map[string]*actor
@@ -49,7 +49,7 @@ type actor struct {
 	terms map[uint64]uint64 // of the entries that were applied, by their indexes
 }
 
-// newStage starts a cluster of some voters, whose leader n1.1 has committed its first entry.
+// newStage starts a cluster with the given number of voters, whose leader n1.1 has committed its first entry.
 func newStage(t *testing.T, voters int) *stage {
 	s := &stage{t: t, actors: make(map[string]*actor), leaders: make(map[uint64]string)}
 	s.hand = raft.NewNetworkTransport(wires{newPipes("hand"), s}, 0, time.Minute, io.Discard)
@@ -58,7 +58,7 @@ func newStage(t *testing.T, voters int) *stage {
 		for _, a := range s.actors {
 			a.stop()
 		}
-		s.settle() // replication that pauses between two attempts
+		s.settle() // replication goroutines may be sleeping between two attempts
 	})
 
 	var nodes []cluster.NodeID
@@ -96,13 +96,13 @@ func (s *stage) actor(name string) *actor {
 	return s.actors[name]
 }
 
-// settle lets all happen that can happen, retries included.
+// settle waits until everything that can happen has happened, including retries.
 func (s *stage) settle() {
 	time.Sleep(time.Second)
 	synctest.Wait()
 }
 
-// listen has only some members get what leaders send, from now on.
+// listen makes names the only members that receive what leaders send, from now on.
 func (s *stage) listen(names ...string) {
 	s.mu.Lock()
 	s.listening = names
@@ -157,7 +157,7 @@ func (s *stage) join(name string, suffrage raft.ServerSuffrage) {
 	s.settle()
 }
 
-// byHand marks the requests of pass, in a field that Raft does not read.
+// byHand marks the requests that a test sends itself, in a field that Raft does not read.
 const byHand = "by hand"
 
 // request returns the request with the leader's entries from first to last.
@@ -263,7 +263,7 @@ func (a *actor) noteTerm(term uint64) {
 	a.stage.leaders[term] = a.name
 }
 
-// restart keeps only the disk.
+// restart restarts the member, which keeps only its disk.
 func (a *actor) restart() {
 	a.stop()
 	a.stage.settle()

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A wait that never ends fails these tests as a deadlock of their bubble.
+// If a goroutine waits forever, synctest fails these tests with a deadlock.
 
 func TestStopAfterFailedCompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -7,24 +7,25 @@ import (
 	"dems/cluster"
 )
 
-// Members take turns with snapshots, so that a majority stays fast. Time is divided into turns of equal
-// length, which go round the members in the order of their IDs. A snapshot begins when a turn does.
+// Writing a snapshot slows a member down, so members take turns, and a majority stays fast. Time is divided
+// into turns of equal length, which are assigned to the members in the order of their IDs. A member begins
+// a snapshot only at the start of its turn.
 //
-// Each member works that out alone, so none waits for another. Members whose clocks or states differ may
-// write at the same time, which costs only speed.
+// Each member computes its turns from its own clock, without messages. Members whose clocks or snapshot
+// sizes differ may write at the same time, which costs only speed.
 
 const (
 	// maxTurns is the most turns in a round. In a larger cluster members share turns, and each turn
 	// still leaves a majority free.
 	maxTurns = 5
-	// A turn lasts shortTurn for a snapshot of up to shortTurnBytes. Both double together, so members
-	// whose last snapshots differ in size mostly agree on the length.
+	// A turn lasts shortTurn for a snapshot of up to shortTurnBytes. It doubles whenever the size does.
+	// The steps are coarse so that members whose last snapshots differ in size mostly agree on the length.
 	shortTurn      = time.Second
 	shortTurnBytes = 16 << 20
 )
 
-// turnLength returns the length of a turn after a snapshot of some bytes. With a small state, a round is not
-// longer than the SnapshotInterval.
+// turnLength returns the length of a turn if the newest snapshot has state bytes. For a small state, a whole round of
+// turns takes at most interval.
 func turnLength(state uint64, interval time.Duration) time.Duration {
 	if state <= shortTurnBytes {
 		return min(shortTurn, interval/maxTurns)
@@ -37,8 +38,8 @@ func turnLength(state uint64, interval time.Duration) time.Duration {
 	return length
 }
 
-// untilTurn returns how long it is until the next turn of a node begins. A node that is alone or no member
-// need not wait.
+// untilTurn returns the time from now until the next turn of self begins. It returns 0 if self is the only one of
+// members, or not among them.
 func untilTurn(now time.Time, length time.Duration, self cluster.NodeID, members []cluster.Member) time.Duration {
 	ids := make([]cluster.NodeID, len(members))
 	for i := range members {
