@@ -325,7 +325,9 @@ func (p *puppet) handle(message raft.RPC) (any, error) {
 		if accepts && len(request.Entries) > 0 {
 			p.last.Store(lastIndexOf(request))
 		}
-		return &raft.AppendEntriesResponse{Term: request.Term, LastLog: last, Success: accepts, NoRetryBackoff: leavesGap}, nil
+		return &raft.AppendEntriesResponse{
+			Term: request.Term, LastLog: last, Success: accepts, NoRetryBackoff: leavesGap,
+		}, nil
 	}
 	return nil, errDown
 }
