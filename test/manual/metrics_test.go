@@ -49,8 +49,7 @@ func writeMetrics(t *testing.T, d *document) {
 		"- A *problem* is a fault that appears in the cluster status, and serious problems raise the *alarm*. For the codes, see",
 		"  [Problems and the alarm](problems.md).",
 		"- The history is stored in parts called *segments*. Each completed segment is a file.",
-		"- An *idempotency key* lets a client retry a request safely. Nodes normally keep each key for 24 hours. If they",
-		"  run out of room for keys, they discard some *early*.")
+		"- Nodes discard [idempotency keys](../coding/retries.md#how-long-keys-are-kept) *early* if they run out of room for them.")
 	d.paragraph("Most labels are self-explanatory. The following table explains the `towards` and `reason` labels, and the",
 		"`kind` label of `dems_frontend_reports_total`:")
 	d.table("Label", "Value", "Meaning")

@@ -59,21 +59,37 @@ func writeRoutes(t *testing.T, d *document) {
 }
 
 func (a api) writeBodies(d *document) {
-	var uses []use
+	// A field such as eventID accepts more in a request than a response can contain, so requests have their own list.
+	isRequest := func(name string) bool { return strings.HasSuffix(name, "Request") }
+
+	var inRequests, elsewhere []use
 	for _, name := range sortedKeys(a.Components.Schemas) {
-		uses = append(uses, a.fields("", a.Components.Schemas[name])...)
+		uses := a.fields("", a.Components.Schemas[name])
+		if isRequest(name) {
+			inRequests = append(inRequests, uses...)
+		} else {
+			elsewhere = append(elsewhere, uses...)
+		}
 	}
-	fields := findShared("field", uses)
-	fields.writeDefinitions(d)
+	requestFields := findShared("request field", inRequests)
+	requestFields.writeDefinitions(d)
+	otherFields := findShared("field", elsewhere)
+	otherFields.writeDefinitions(d, "If a nested field such as `bookings[].seats` isn't listed, look up the last part of its name.")
 
 	d.paragraph("## Bodies")
 	for _, name := range sortedKeys(a.Components.Schemas) {
 		s := a.Components.Schemas[name]
-		if s.isObject() {
-			d.paragraph("### " + name)
-			d.paragraph(s.Description)
-			fields.writeUses(d, a.fields("", s))
+		if !s.isObject() {
+			continue
 		}
+
+		fields := otherFields
+		if isRequest(name) {
+			fields = requestFields
+		}
+		d.paragraph("### " + name)
+		d.paragraph(s.Description)
+		fields.writeUses(d, a.fields("", s))
 	}
 }
 
@@ -153,8 +169,13 @@ func (a api) fields(prefix string, s schema) []use {
 
 func (s schema) isObject() bool { return len(s.Properties) > 0 || len(s.AllOf) > 0 }
 
-func (a api) meaning(s schema) string {
-	return cmp.Or(s.Description, resolve(s, s.Ref, a.Components.Schemas).Description)
+// meaning describes a field or a parameter. It omits the description of a named object, because value links to that.
+func (a api) meaning(given schema) string {
+	s := resolve(given, given.Ref, a.Components.Schemas)
+	if given.Ref != "" && s.isObject() {
+		return given.Description
+	}
+	return cmp.Or(given.Description, s.Description)
 }
 
 // value describes the values that a schema allows.
@@ -165,6 +186,8 @@ func (a api) value(given schema) string {
 	switch {
 	case given.Ref != "" && s.isObject():
 		text = linkTo(path.Base(given.Ref))
+	case path.Base(given.Ref) == "Code":
+		text = "one of the [error codes](errors.md)"
 	case s.Items != nil:
 		text = "list of " + a.value(*s.Items)
 	case len(s.Enum) > 0:
