@@ -22,7 +22,7 @@ var houses = map[string]string{
 // work, and reaches nothing else by it.
 var extensions = []string{
 	"node/citylog.log", "node/citylog.writer", "node/election.replication", "node/internal/history.scrubber",
-	"node/internal/render.log", "node/internal/twin.look",
+	"node/internal/render.log", "node/internal/twin.lookup",
 }
 
 // TestPartsStayApart keeps a part from reaching everything. It gets what it needs in named fields, as small
