@@ -22,7 +22,7 @@ func optionalTimeFields(c *Codec, t *time.Time) {
 	}
 }
 
-// HoldFields encodes or decodes a hold, as it appears in results.
+// HoldFields encodes or decodes a hold, as it appears in results. Its party (see dems.Party) describes the held seats.
 func HoldFields(c *Codec, h *dems.Hold) {
 	c.User(&h.Customer)
 	c.Event(&h.Event)

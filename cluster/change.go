@@ -250,9 +250,9 @@ func LevelOfEntry(data []byte) Level {
 	case EntryKind(data[1]) == ChangeEntry:
 		entry, _ := DecodeEntry(data) // the state machine reports a malformed entry when it applies it
 		return entry.Change.Needs()
-	case data[0] == saltedVersion:
+	case data[0] == saltedVersion: // the leader has added a salt; see Salt
 		return Level4
-	case data[0] == stampedVersion:
+	case data[0] == stampedVersion: // the leader has added the time; see Stamp
 		return Level2
 	}
 	return Level1

@@ -18,6 +18,8 @@ func AppendCityRecord(dst []byte, f *Fact) []byte {
 		return AppendOperationRecord(dst, &f.Command, &f.Result)
 	}
 
+	// f is a timed change, which the passage of time has caused instead of a request. Its customer and event are
+	// written as the same JSON fields as those of a booking.
 	command := &f.Command
 	dst = appendRecordHead(dst, f.Op(), command, f.ID.Index)
 	dst = command.AppendMembers(dst, dems.BookEvent.Parameters())

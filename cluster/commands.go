@@ -80,7 +80,7 @@ func parameterFields(c *Codec, command *dems.Command, p dems.Parameter) {
 }
 
 // CapacityFields encodes or decodes an event's capacity, and whether that capacity is automatic (follows). An automatic
-// capacity is preceded by a mark, so a fixed one keeps the encoding that it had at feature level 1.
+// capacity is preceded by a mark (see markFields), so a fixed one keeps the encoding that it had at feature level 1.
 func CapacityFields(c *Codec, capacity *uint32, follows *bool) {
 	if markFields(c, splitMark, *follows) && c.reading {
 		*follows = true
@@ -175,6 +175,7 @@ func extensionFields(c *Codec, command *dems.Command) {
 		command.If.Exists, command.OnlyHeld = flags&mustExist != 0, flags&onlyHeld != 0
 	}
 
+	// All bits of flags are in use, so OverLimit is announced by a mark.
 	if markFields(c, deskMark, command.OverLimit) && c.reading {
 		command.OverLimit = true
 	}

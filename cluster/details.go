@@ -11,7 +11,8 @@ import (
 )
 
 // Feature level 2 has eight event details (title, venue and so on), and uses one byte to say which of them follow. An
-// encoding that includes a detail from a later level needs another layout, and begins with one of these marks.
+// encoding that includes a detail from a later level needs another layout, and begins with one of these marks:
+// captionMark in a caption (see captionFields), and detailsMark elsewhere.
 //
 // In the layout of level 2, either mark would announce a title of 16,383 bytes. That is longer than any valid title, so
 // no encoding in that layout begins with a mark.
@@ -23,7 +24,7 @@ var (
 // detailSet says which details an encoding includes. It is indexed like field.Table.
 type detailSet [field.Count]bool
 
-// setOf returns the set of details for whose parameter has returns true.
+// setOf calls has with the parameter of each detail, and returns the set of those for which the result is true.
 func setOf(has func(dems.Parameter) bool) (set detailSet) {
 	for n := range set {
 		set[n] = has(dems.Parameter(field.Table[n].Parameter))

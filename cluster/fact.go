@@ -38,7 +38,8 @@ type Fact struct {
 	// Orders has the new state of the orders that changed, and Dropped lists the seats that were removed from them.
 	Orders  []dems.Order
 	Dropped []dems.Item
-	// Regrouped lists the parties whose seats were separated or brought together by a new seating plan.
+	// Regrouped lists the parties (a customer's seats at one event) whose seats were separated or brought together by a
+	// new seating plan.
 	Regrouped []dems.Regrouped
 	// Captioned is set on the removal of an event, from feature level 3 on. It makes the change feed include the
 	// event's title and date.
@@ -177,11 +178,11 @@ const (
 	sameBooking byte = 1 << iota
 	sameOld
 	sameCustomer
-	hasBefore
-	isCaptioned
-	hasOrders
-	hasRegrouped
-	factFlagsEnd
+	hasBefore    // Before and Holders follow the result
+	isCaptioned  // the value of Captioned
+	hasOrders    // Orders and Dropped follow
+	hasRegrouped // Regrouped follows
+	factFlagsEnd // the first unused bit
 )
 
 // factResultFields encodes or decodes the flags of a fact, its result, and the optional fields that the flags announce.

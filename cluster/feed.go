@@ -58,9 +58,9 @@ type HistoryRequest struct {
 // HistoryOrigin describes where the retained history begins. It changes only when history is trimmed or declared lost.
 type HistoryOrigin struct {
 	Segment uint64        // number of the first retained segment
-	Floor   dems.Position // as in History
-	Level1  []Level1Log   // as in History
-	Logs    []CityRecords // for each city, the number of its first record in that segment; omitted if 0
+	Floor   dems.Position // the change feed is unavailable up to here; see History.Floor
+	Level1  []Level1Log   // the city logs from feature level 1; see History.Level1
+	Logs    []CityRecords // for each city, the number of its first city log record in that segment; omitted if 0
 }
 
 // Equal reports whether two origins are the same.
@@ -188,7 +188,7 @@ func (f *Fact) Change() (dems.Change, bool) {
 		// The command says everything about a seating plan. Its outcome can be Created or Updated, so it must not reach
 		// the case for events below.
 	case f.Command.All:
-		// checkOut of all guests at an event.
+		// The command has checked out all guests at an event, and result.Count says how many there were.
 		change.Inside = result.Count
 	case op == dems.AddType: // the request may use the plural of the type's name, and omit the label
 		change.Event, change.Label = dems.EventKey{Type: result.Type, TypeName: result.TypeName}, result.Label
@@ -208,7 +208,8 @@ func (f *Fact) Change() (dems.Change, bool) {
 		change.Event, change.Customer, change.CheckedIn = ticket.Event, ticket.Customer, ticket.CheckedIn
 		change.Again, change.FormerPlaces, change.TicketType = result.Again, result.FormerPlaces, ticket.TicketType
 		if len(result.Tickets) > 1 {
-			// The second ticket is the one that was replaced, or with which the seat was exchanged.
+			// The second ticket is the one that was replaced, or with which the seat was exchanged. The operation's
+			// OtherTicket says which JSON field of the change holds it.
 			other := result.Tickets[1]
 			other.Event, other.Category = dems.EventKey{}, "" // the change already has both
 			if member, named := change.Member(op.Describe().OtherTicket).(**dems.Ticket); named {

@@ -9,8 +9,8 @@ import (
 	"dems"
 )
 
-// entryVersion is the first byte of every entry as its proposer encodes it. The wrappers that the leader may add begin
-// with stampedVersion or saltedVersion instead.
+// entryVersion is the first byte of every entry as its proposer encodes it. The leader may wrap the entry to add the
+// time (see Stamp) or a random number (see Salt). Those wrappers begin with stampedVersion or saltedVersion instead.
 const entryVersion = 1
 
 // The minimum encoded sizes, in bytes. Readers use them to reject a list that is longer than the remaining data allows.

@@ -82,8 +82,8 @@ type History struct {
 	Version uint64 // index of the last entry that changed the history
 	Raised  uint64 // index of the entry that raised the cluster from level 1
 	// Floor is the position up to which the change feed is unavailable, or zero if the feed is complete. It is the last
-	// change that was trimmed. If nothing was trimmed but the cluster had changed events at level 1, it is the position
-	// of the entry Raised.
+	// change that was trimmed. If nothing was trimmed but the cluster had already made changes at level 1, which keeps
+	// no history, it is the position of the entry at index Raised.
 	Floor dems.Position
 	// Level1 describes the city logs that had records when the cluster left level 1. Level1End is the time of the last
 	// command at that level.

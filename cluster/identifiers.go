@@ -57,8 +57,9 @@ func (c *Codec) Type(eventType *dems.EventType, name *string) {
 	}
 }
 
-// EventID encodes or decodes an event ID: the city (3 bytes), and the slot, year, month and day (1 byte each). A custom
-// ID has a mark in place of those four bytes, followed by its name. EventID does not validate the ID.
+// EventID encodes or decodes an event ID: the city (3 bytes), and the slot (the part of the day), year, month and day
+// (1 byte each). A custom ID has a mark in place of those four bytes, followed by its name. EventID does not validate
+// the ID.
 func (c *Codec) EventID(id *dems.EventID) {
 	rest := [4]byte{byte(id.Slot), id.Date.Year, id.Date.Month, id.Date.Day}
 	if id.IsOwn() {

@@ -6,8 +6,9 @@ import (
 	"dems"
 )
 
-// withParty is a bit that says that a dems.Party follows. It is set in a byte that holds, effects and affected bookings
-// already had at feature level 2, so those without a party keep the encoding of that level.
+// withParty is a bit that says that a dems.Party follows, which describes a customer's seats at one event. The bit is
+// set in a byte that was already part of the encoding of a hold, an effect and an affected booking at feature level 2.
+// Those without a party thus keep the encoding of that level.
 const withParty = 0x80
 
 // byteAndPartyFields encodes or decodes value, which must be below 128, as one byte. If party is not zero, the byte has
@@ -31,8 +32,9 @@ func byteAndPartyFields[T ~uint8](c *Codec, value *T, party *dems.Party) {
 // placed where a varint would otherwise begin. They are the numbers 0, 1 and 2 as two-byte varints. Codec.Uint writes
 // and accepts only the shortest form of a number, so a mark cannot be mistaken for one.
 
-// splitMark is named after the first field that used it. Depending on where it is, it announces Split in a party, a
-// ticket or a seat, Split and FormerPlaces in an order item, an automatic capacity, or the setting CloseWhenOver.
+// splitMark is named after the first field that used it, Split, which says that a party's seats are not together.
+// Depending on where it is, it announces Split in a party, a ticket or a seat, Split and FormerPlaces in an order item,
+// an automatic capacity, or the setting CloseWhenOver.
 var splitMark = []byte{0x80, 0x00}
 
 // typesMark announces the ticket types of a party, an item, a ticket or a seat.
@@ -147,11 +149,11 @@ const (
 	ticketHasCode byte = 1 << iota
 	ticketHasEvent
 	ticketHasCustomer
-	ticketHasNames
-	ticketHasTime
+	ticketHasNames // Category and OrderID
+	ticketHasTime  // CheckedIn
 	ticketHasBy
 	ticketHasPlace
-	ticketIsOutside
+	ticketIsOutside // the value of Outside: the guest has checked out
 )
 
 // ticketFlags returns the flags for t. The conditions are in the order of the constants above.

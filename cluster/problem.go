@@ -71,14 +71,14 @@ const (
 // Problems that warn of an expiry, or explain its effects. A node can also have CertificateEnding.
 const (
 	CAExpiring   ProblemCode = "ca_expiring"   // the server's copy of the cluster CA expires within 100 days
-	TokenExpired ProblemCode = "token_expired" // an application sends an expired token that has not worked in the last day
+	TokenExpired ProblemCode = "token_expired" // a client sends an expired token that was not accepted in the last day
 )
 
 // Problems of the cluster.
 const (
 	TwoServers  ProblemCode = "two_servers"  // the cluster has two nodes, so losing either one stops it
 	TwoClusters ProblemCode = "two_clusters" // abandoned servers have returned, and sell the same seats
-	CrashLoop   ProblemCode = "crash_loop"   // most nodes have seen a front end restart for minutes
+	CrashLoop   ProblemCode = "crash_loop"   // most nodes have seen a front end keep restarting for minutes
 )
 
 // ProblemCodes returns all codes that this version can report for a node.

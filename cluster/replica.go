@@ -53,8 +53,8 @@ type Entry struct {
 	Revocation   Revocation
 	Change       Change
 	Backup       BackupID // RestoreEntry: the backup that the cluster was restored from
-	Time         Time     // see Stamp; always set in a TimeEntry, and optional in a batch
-	Salt         uint64   // see Salt; set in a TimeEntry and a batch from level 4 on
+	Time         Time     // added by the leader (see Stamp); always set in a TimeEntry, and optional in a batch
+	Salt         uint64   // random, for ticket codes (see Salt); set in a TimeEntry and a batch from level 4 on
 }
 
 // Batch is a list of commands that a front end proposes as one log entry. Session and Number identify it, so that a
@@ -159,7 +159,7 @@ type Query struct {
 
 	Brief   bool          // the node declines the query if answering it would take long
 	Period  time.Duration // if Kind.Meets, the length of the periods; 0 lets the node choose
-	Sharers int           // how many other requests share this query; the city logs record each of them
+	Sharers int           // how many other requests get the same answer; the city logs record each of them
 }
 
 // IsSchedulePage reports whether q asks for one page of a customer's schedule, rather than for all of it.

@@ -46,9 +46,9 @@ func AppendResult(dst []byte, r *dems.Result) []byte { return Append(dst, r, Res
 // DecodeResult is the inverse of AppendResult.
 func DecodeResult(data []byte) (dems.Result, error) { return Decode(data, "result", ResultFields) }
 
-// The flags of an encoded result. hasReplayed, hasNew and hasAgain are the values of boolean fields, and the others say
-// which optional fields follow. A flag that applies to list elements is set if any element needs it, and then applies
-// to all of them.
+// The flags of an encoded result. Those without a comment are named after a field of dems.Result. hasReplayed, hasNew
+// and hasAgain are the values of boolean fields, and the others say which optional fields follow. A flag that applies
+// to list elements is set if any element needs it, and then applies to all of them.
 const (
 	hasReplayed = 1 << iota
 	hasEvent
@@ -82,7 +82,7 @@ const (
 	hasFormerPlaces // the result and its affected bookings include FormerPlaces
 	hasUsed         // affected bookings include Used
 	hasArchived
-	hasListVersion
+	hasListVersion // Version follows
 )
 
 // flagsOf returns the flags for r. The conditions are in the order of the constants above.

@@ -34,8 +34,8 @@ func Stamp(entry []byte, at Time) []byte {
 	return binary.LittleEndian.AppendUint32(c.data, crc32.Checksum(c.data, castagnoli))
 }
 
-// Unstamped returns the entry in data as its proposer encoded it, without the leader's stamp and salt. data must be a
-// valid entry.
+// Unstamped returns the entry in data as its proposer encoded it, without the wrappers that the leader adds with Stamp
+// and Salt. data must be a valid entry.
 func Unstamped(data []byte) []byte {
 	data, _, _ = unsalt(data)
 	entry, _, _ := unstamp(data)

@@ -25,8 +25,8 @@ func TrimmedFields(c *Codec, t *Trimmed) {
 	optionalTimeFields(c, &t.Oldest)
 }
 
-// TrimBetween compares the history before and after a trim, and returns what was dropped. It leaves Index zero. Facts
-// that were added later than before are not counted, even if the trim dropped them.
+// TrimBetween compares the history before and after a trim, and returns what was dropped. It leaves Index zero. It
+// counts only the facts that the earlier history already had, even if the trim also dropped newer ones.
 func TrimBetween(before, after *History) Trimmed {
 	var t Trimmed
 	t.After, t.Oldest = Beginning(after, 0)

@@ -97,7 +97,8 @@ type Incident struct {
 	Kind        IncidentKind `json:"kind"`
 	Node        NodeID       `json:"node,omitzero"` // the node concerned, if any
 	Incarnation uint64       `json:"incarnation,omitzero"`
-	// By is the node or front end that reported the incident, or "" if the cluster as a whole decided it.
+	// By is the node or front end that reported the incident, or the operator who requested a change. It is "" if the
+	// cluster as a whole decided it.
 	By    string `json:"by,omitzero"`
 	Index uint64 `json:"index,omitzero"` // log index of the entry that the incident is about, or 0
 	// If the incident is about a wrong result or state, Expected describes the majority's, and Answered the node's.
@@ -126,7 +127,7 @@ type Verdict struct {
 type Replacement struct {
 	Node        NodeID
 	Incarnation uint64 // as in the node's MemberStatus
-	By          string // the node or front end that made the request
+	By          string // who made the request: a node, or an operator and front end, as in "alice via fe1"
 	Cause       string // the reason, as a message for operators; at most MaxEvidenceBytes
 	Automatic   bool   // requested by the cluster, not by an operator; counts towards quarantine
 	Time        time.Time

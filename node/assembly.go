@@ -77,6 +77,8 @@ func (n *Node) openState(self repair.Node) (err error) {
 		Work: phase.Work, Clock: n.clock, Failpoint: config.Failpoint, OwnLog: n.folder.Deletion,
 	})
 
+	// committed is a file beside the Raft log that says which entries the node knows to be committed. The guard
+	// compares it with the peers', to detect data directories that were rolled back to an older copy.
 	guardView := guarded{state: n.state, raft: n.raft, peers: n.peers}
 	committed := rollback.OpenCommitted(dir, node.Number, n.folder.Log, n.folder.Newest)
 	committed.IsAlone = func() bool { return len(n.peers.All()) == 0 }
@@ -85,6 +87,8 @@ func (n *Node) openState(self repair.Node) (err error) {
 		Work: phase.Work, Fail: func(err error) { phase.Fail(storage.WriteError(rollback.NoteFile, dir, err)) },
 	})
 
+	// record remembers across restarts which entries have hit a bug. CheckProgram fails if a different binary has
+	// recorded a violated invariant there, and this binary would replay the log with other results.
 	record := bugs.OpenRecord(dir, node.Number)
 	if err := offline.CheckProgram(dir, n.folder, config.Cities, config.Logger); err != nil {
 		return err
@@ -104,11 +108,13 @@ func (n *Node) openState(self repair.Node) (err error) {
 		MembersChanged: n.manager.MembersChanged, KeepTopology: n.peers.Keep, Revoked: config.revoke,
 		Confirm: n.manager.Confirm, Record: record, Crashes: n.crashes, Before: config.Applying,
 	}
+	// Tests and failure drills can simulate a bug in the middle of a command; see Hooks.Halfway.
 	if config.Halfway != nil {
 		n.applier.Halfway = n.state.Pausing(config.Halfway)
 	} else if config.EnableFaults {
 		n.applier.Halfway = n.applier.Faults.Halfway
 	}
+	// Through the Agreement, the nodes decide together to skip ("refuse") a command that triggers a bug.
 	n.applier.Agreement, err = refusals.Open(refusals.Config{
 		Logger: config.Logger, Folder: n.folder, Record: record, Peers: n.peers, State: n.state,
 		IsLogOlder: committed.Lost().Last > 0,
@@ -133,7 +139,8 @@ func (n *Node) openState(self repair.Node) (err error) {
 	return err
 }
 
-// assembleOrdering creates the components that admit entries to the Raft log.
+// assembleOrdering creates the components that admit entries to the Raft log, and so put them in order. They include
+// n.founders, which tracks whether the initial nodes ("founders") of a new cluster have all registered.
 func (n *Node) assembleOrdering() *ordering.Orderer {
 	n.founders = &membership.Founders{
 		Flags: n.config.flags(), Backup: n.folder.Marker.Backup, Logger: n.config.Logger, Phase: n.phase, Raft: n.raft,
@@ -172,6 +179,8 @@ func (n *Node) assembleHealth() *health.Reporter {
 	config := n.config
 	shortage := &resources.Shortage{Look: config.ShortOf, IsMemoryTight: resources.IsMemoryTight, Logger: config.Logger}
 
+	// n.former manages the data of this node's earlier incarnations. NoteKept looks for such data that must be kept
+	// because it has entries that the cluster has lost, which the node reports as a problem.
 	n.former = &archive.Former{
 		Self: config.ID, Dir: config.DataDir, Logger: config.Logger, Archive: n.archive, Phase: n.phase,
 		Shortage: shortage, State: n.state,
@@ -183,6 +192,7 @@ func (n *Node) assembleHealth() *health.Reporter {
 		Raft: n.raft, Shortage: shortage, Endpoint: config.Endpoint, Peers: n.peers, State: n.state,
 		Archive: n.archive,
 	}
+	// n.split detects a second cluster that sells the same seats, such as the original of a restored cluster.
 	n.split = &membership.Split{
 		Self: config.ID, Backup: n.folder.Marker.Backup, Record: n.record, Endpoint: config.Endpoint, Raft: n.raft,
 		Peers: n.peers, Heard: n.manager.Heard,
@@ -231,6 +241,7 @@ func (n *Node) assembleGate(orderer *ordering.Orderer, saver cluster.StateSaver)
 		Authority: authority, Raft: n.raft, Orderer: orderer, Peers: n.peers, Relays: slots.New(config.MaxProposals),
 		Work: n.phase.Work, State: n.state, Results: n.readCalls.Results, CheckRevocation: n.followers.CheckRevocation,
 	}
+	// histories serves the calls with which nodes compare their committed entries, to detect a rollback.
 	histories := &gate.Lineage{
 		Backup: n.folder.Marker.Backup, Committed: n.applier.Committed, Phase: n.phase, Raft: n.raft, Clock: n.clock,
 		State: n.state, Propose: orderer.Propose,

@@ -33,6 +33,7 @@ type calls struct {
 }
 
 type (
+	// orderCalls concern the order of the Raft log, and have nothing to do with the orders of customers.
 	orderCalls interface {
 		Propose(ctx context.Context, entry []byte) (cluster.BatchReply, error)
 		ReadIndex(ctx context.Context) (uint64, error)

@@ -15,8 +15,8 @@ import (
 
 // managed implements repair.Node. It gives the repair.Manager what it needs from the node's other components.
 type managed struct {
-	repair.Peer
-	replica.Witness
+	repair.Peer     // the node's own status, votes and proposals
+	replica.Witness // reports which commands have hit a bug on the node
 
 	backup cluster.BackupID // the backup that the cluster was restored from, if any
 	state  *state.State
@@ -38,6 +38,7 @@ func (m *managed) Leader() cluster.NodeID { return m.raft.Member().Leader() }
 func (m *managed) IsLeader() bool         { return m.raft.Member().IsLeader() }
 func (m *managed) Term() uint64           { return m.raft.Member().Term() }
 
+// Stop implements repair.Node. If reason is a *Replaced, the caller of Run goes on to empty the data directory.
 func (m *managed) Stop(reason error) {
 	if _, isReplaced := errors.AsType[*Replaced](reason); isReplaced {
 		// The data directory is about to be emptied. First ask the peers whether it has committed entries that they
@@ -52,12 +53,14 @@ func (m *managed) Stop(reason error) {
 	m.phase.Fail(reason)
 }
 
+// ForceElection implements repair.Node. The node campaigns against the leader given in the parameter instead.
 func (m *managed) ForceElection(ctx context.Context, instead cluster.Suspicion) {
 	m.raft.Member().ForceElection(ctx, instead)
 }
 
-// LastHealth implements repair.Node. In a restored cluster, it ignores the incidents that came with the backup, because
-// they concern the nodes of the original cluster.
+// LastHealth implements repair.Node. It returns the last incident that says that the given incarnation has stopped or
+// resumed responding. In a restored cluster, it ignores the incidents that came with the backup, because they concern
+// the nodes of the original cluster.
 func (m *managed) LastHealth(who cluster.Incarnation) (last cluster.Incident) {
 	m.state.View(func(machine *fsm.Machine) {
 		last, _ = machine.LastHealth(who.Node, who.Number, m.backup.Index)
@@ -75,4 +78,5 @@ func (m *managed) CheckBackup(statuses map[cluster.NodeID]cluster.NodeStatus) er
 	return m.checkBackup(statuses)
 }
 
+// Compact takes a Raft snapshot and discards the log up to it. The manager calls it before it replaces a stuck node.
 func (m *managed) Compact() error { return m.raft.Member().Compact() }

@@ -32,8 +32,9 @@ import (
 	"dems/node/storage"
 )
 
-// Node is one replica. It implements cluster.Replica for callers in the same process. Their calls bypass the gate, so
-// they aren't affected by faults that a drill injects there. Its methods are safe for concurrent use.
+// Node is one replica. It implements cluster.Replica for callers in the same process. Their calls bypass the gate, the
+// component that checks calls from other servers, so they aren't affected by faults that a failure drill injects there.
+// Its methods are safe for concurrent use.
 type Node struct {
 	calls
 
@@ -138,7 +139,8 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		return nil, errors.Join(err, n.peers.Close(), n.folder.Close())
 	}
 	if err := n.registerMetrics(); err != nil {
-		n.config.Metrics = nil // or Close could unregister the colliding metrics of another node
+		// Registration fails if another node has registered the same metrics, which Close must not unregister.
+		n.config.Metrics = nil
 		return nil, errors.Join(err, n.Close())
 	}
 	return n, nil

@@ -46,7 +46,7 @@ func Recover(ctx context.Context, dir string, to io.Writer) (Recovered, error) {
 type Obstacle struct {
 	Before   uint64   // the index to pass to RecoverBefore; 0 if no index would help
 	Cause    string   // the explanation for the operator
-	IsBreach bool     // the entry was executed, and left a state that violates an invariant
+	IsBreach bool     // the entry did not fail, but left a state that violates an invariant
 	MayRecur bool     // the entry failed in background work, which a later entry may trigger again
 	LeftOut  []string // describes the writes from Before on, which RecoverBefore would leave out
 	IsDamage bool     // the cause is a damaged file that has lost the entry, and not a bug

@@ -44,7 +44,8 @@ func (n *Node) Run(ctx context.Context) error {
 		case <-time.After(blockedTimeout):
 		}
 		if ctx.Err() != nil && errors.Is(err, ErrBug) && n.applier.IsTryingSlowEntry() {
-			return nil // the hang is a known one that the node was retrying, and the caller wants it to stop anyway
+			// The node was asked to stop while it was stuck at a slow entry. That hang is no new failure.
+			return nil
 		}
 		return err
 	}
@@ -53,7 +54,8 @@ func (n *Node) Run(ctx context.Context) error {
 // blockedTimeout is how long Run waits for a clean shutdown while a goroutine hangs with the state's lock.
 const blockedTimeout = 200 * time.Millisecond
 
-// run does the work of Run, apart from watching for hangs.
+// run does the work of Run, apart from watching for hangs. It begins by looking for a twin: another process that is
+// running as the same node, with a copy of the data directory.
 func (n *Node) run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, n.phase.Stop)()
 	guard := n.newTwinGuard()
@@ -183,21 +185,30 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	if err := n.startRaft(); err != nil {
 		return err
 	}
+	// The manager judges and replaces nodes. The guard and Committed detect data directories that were rolled back.
 	n.manager.Start(background)
 	background.Go(n.guard.Run)
 	background.Go(func() { n.applier.Committed.Run(n.phase.Ended, n.config.Logger) })
+	// AuditAgain periodically checks the state's digest, and CheckAgain its invariants. VoteAgain repeats the node's
+	// last votes while it is convicted, so that its peers can see that it has recovered even if no requests arrive.
 	background.Go(func() { n.applier.AuditAgain(n.phase.Work) })
 	background.Go(func() { n.applier.CheckAgain(n.phase.Work, n.raft.Member().Compact) })
 	background.Go(func() { n.applier.VoteAgain(n.phase.Work) })
+	// Expire deletes the data of the node's previous incarnation once it is no longer needed.
 	background.Go(func() { n.former.Expire(n.phase.Work) })
+	// Keep looks for the cluster while there is no leader, and WatchCallers warns if the peers cannot reach this node.
+	// split looks for a second cluster that sells the same seats. Finish completes the bootstrapping of a new cluster.
 	background.Go(func() { n.contact.Keep(n.phase.Work) })
 	background.Go(func() { n.contact.WatchCallers(n.phase.Work) })
 	background.Go(func() { n.split.Watch(n.phase.Work) })
 	background.Go(func() { n.founders.Finish(n.phase.Work, n.changer.Order) })
+	// Relieve transfers leadership if this node's disk is much slower than another voter's.
 	background.Go(func() { n.followers.Relieve(n.phase.Work, n.config.Logger) })
+	// Survey compares the voters' clocks. On the leader, the next two update the state's time and UTC offsets.
 	background.Go(func() { n.clock.Survey(n.phase.Work, n.state.Voters) })
 	background.Go(func() { n.timekeeper.Run(n.phase.Work) })
 	background.Go(func() { n.changer.KeepOffsets(n.phase.Work) })
+	// CatchUp marks the node as ready. If the log has lost entries that the node had applied, it waits for those too.
 	background.Go(func() { n.joiner.CatchUp(n.phase.Work, max(goal, n.applier.Committed.Lost().Last)) })
 	background.Go(func() {
 		if err := n.joiner.Register(n.phase.Work); err != nil {
@@ -230,12 +241,13 @@ func (n *Node) startRaft() error {
 }
 
 // handOver transfers leadership before a shutdown, so that clients don't have to wait for an election. A node that has
-// failed skips this, and makes no more calls to Raft.
+// failed skips this.
 func (n *Node) handOver(member *election.Member) {
 	if n.phase.HasFailed() || !member.IsLeader() || len(n.peers.All()) == 0 {
 		return
 	}
 
+	// Patience extends the timeout by the time that a commit takes on this disk.
 	looking, cancel := context.WithTimeout(context.Background(), member.Patience(n.config.HeartbeatTimeout))
 	defer cancel()
 

@@ -13,7 +13,7 @@ import (
 var ErrTwin = twin.ErrFound
 
 // newTwinGuard returns the guard that looks for a twin. It passes the guard the address that each node registered last,
-// according to the Raft snapshot and the log entries after it.
+// according to the Raft snapshot and the log entries after it, and this node's address in --peers (Flag).
 func (n *Node) newTwinGuard() *twin.Guard {
 	registered := make(map[cluster.NodeID]string)
 	n.state.View(func(machine *fsm.Machine) {

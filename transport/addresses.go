@@ -9,7 +9,8 @@ import (
 )
 
 // The procedures in this file let nodes find out which process is at an address, and tell each other about new
-// addresses. Only nodes may call them.
+// addresses. Only nodes may call them. In their implementations, who is the calling node, and who.called is the
+// endpoint that has received the call.
 
 func addressField(c *cluster.Codec, address *string) { cluster.Text(c, address, cluster.MaxNameBytes) }
 

@@ -11,7 +11,8 @@ import (
 
 var bulletinRPC = unary("bulletin", bulletinFields, bulletinsFields, replica.Server.Post)
 
-// Post stores own, the calling front end's bulletin, on the node, and returns the bulletins of the other front ends.
+// Post stores own, the calling front end's report about itself, on the node, and returns the reports of the other front
+// ends. Front ends have no connections to each other, so this is how they learn of each other's problems.
 func (r *Replica) Post(ctx context.Context, own cluster.Bulletin) ([]cluster.Bulletin, error) {
 	own.Problems = asLines(own.Problems)
 	return bulletinRPC.ask(ctx, r, own)

@@ -85,7 +85,7 @@ type connector struct {
 	address  func() ([]string, error)
 	ctx      context.Context // cancelling it closes the connection
 	cancel   context.CancelFunc
-	isVisit  bool // see Endpoint.Visit
+	isVisit  bool // accept revoked and outdated nodes, and dial only once; see Endpoint.Visit
 
 	mu      sync.Mutex
 	current *connection

@@ -81,6 +81,7 @@ func (c *connector) detour(ctx context.Context) (*quic.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Wrap the socket like the endpoint's own, so that the network faults of a drill apply to it too.
 	via := &quic.Transport{Conn: e.network.Wrap(direct(socket))}
 	release := func() {
 		via.Close()
@@ -95,6 +96,7 @@ func (c *connector) detour(ctx context.Context) (*quic.Conn, error) {
 		return nil, err
 	}
 
+	// Close the port when the connection ends. start fails if the endpoint is already closed.
 	isHeld := e.start(func() {
 		<-dialled.Context().Done()
 		release()

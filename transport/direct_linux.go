@@ -132,8 +132,8 @@ func (s *directSocket) describe(operation, call string, peer net.Addr, failure s
 	}
 }
 
-// encode converts from to the kernel's representation. It reports false for unusual addresses, such as those with an
-// IPv6 zone, for which the caller falls back to package net.
+// encode converts a UDP address to the kernel's representation. It reports false for unusual addresses, such as those
+// with an IPv6 zone, for which the caller falls back to package net.
 func (s *directSocket) encode(from *net.UDPAddr) (address socketAddress, ok bool) {
 	if from == nil || from.Zone != "" || from.IP.IsUnspecified() {
 		return address, false

@@ -32,10 +32,10 @@ type Endpoint struct {
 	handler    atomic.Pointer[service]
 	membership atomic.Pointer[membership]
 	level      atomic.Uint32                     // the feature level that peers must support; see RequireLevel
-	claim      atomic.Pointer[func() cluster.ID] // see Claim
+	claim      atomic.Pointer[func() cluster.ID] // supplies the cluster ID until SetCluster sets one; see Claim
 	network    *faulty.Network                   // nil unless Config.Faulty is set
 	mark       mark                              // random; identifies this process, see Probe and Process
-	introduced atomic.Pointer[introduction]      // see Replica.Introduce
+	introduced atomic.Pointer[introduction]      // additional addresses of peers; see Replica.Introduce
 	strangers  strangers                         // nodes outside the cluster that have contacted this one
 
 	ctx     context.Context // cancelled by Close

@@ -18,7 +18,7 @@ const (
 	certificatesPage = "docs/operating/certificates.md"
 )
 
-// lastExpiry returns the latest expiry among those of authorities that have signed leaf.
+// lastExpiry returns the latest expiry time of any CA in authorities that has signed leaf.
 func lastExpiry(authorities []*x509.Certificate, leaf *x509.Certificate) (last time.Time) {
 	for _, authority := range authorities {
 		if leaf.CheckSignatureFrom(authority) == nil && authority.NotAfter.After(last) {

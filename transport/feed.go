@@ -30,7 +30,8 @@ func (r *Replica) Export(
 	return cluster.NewReplicaError(cluster.UnknownOutcome, errors.New("the node has dropped the export"))
 }
 
-// exportPartID identifies a part of an export; see cluster.FeedSource.ExportPart.
+// exportPartID identifies a part of an export. ticket is the random ID of the export, and is unrelated to event
+// tickets; see cluster.FeedSource.ExportPart.
 type exportPartID struct{ ticket, number uint64 }
 
 func exportPartIDFields(c *cluster.Codec, id *exportPartID) { c.Uints(&id.ticket, &id.number) }

@@ -61,7 +61,8 @@ func isLine(text string) bool {
 // oneLine converts text so that it satisfies isLine and has at most oneline.MaxDetailBytes.
 func oneLine(text string) string { return oneline.Of(text, oneline.MaxDetailBytes) }
 
-// CertificateExpiry returns the expiry time of the certificate that the endpoint presents on new connections.
+// CertificateExpiry returns the expiry time of the certificate that the endpoint presents on new connections, or of its
+// CA if that is earlier.
 func (e *Endpoint) CertificateExpiry() time.Time { return e.config.Credentials.NotAfter() }
 
 // CertificateProblems returns the Problems of the endpoint's credentials.

@@ -86,6 +86,7 @@ func (r *Replica) clusterID() cluster.ID {
 func (e *Endpoint) admit(who caller, called *call) error {
 	present := e.membership.Load()
 	own := present.cluster
+	// Remember a calling node that has another cluster ID or is not a member; see TakeStrangers.
 	isStranger := called.cluster != own || present.nodes[cluster.NodeID(who.name)] == nil
 	if who.role == RoleNode && !called.cluster.IsZero() && isStranger {
 		e.strangers.noteCaller(who)

@@ -12,7 +12,9 @@ import (
 )
 
 // This file defines the encodings of requests and replies. Each ...Fields function both encodes and decodes one of
-// them; see cluster.Codec. docs/internals/formats.md describes the bytes.
+// them; see cluster.Codec. docs/internals/formats.md describes the bytes. Fields under c.Extended or a test of
+// c.Protocol are present only if both ends support the feature level that added them. A field that is passed to c.From
+// is never sent, but comes from the certificate of the sender.
 
 // nothing is an empty message.
 type nothing struct{}

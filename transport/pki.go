@@ -173,7 +173,7 @@ func certify(
 	return writeCertificates(path, certificate)
 }
 
-// sign returns a new certificate for key, signed by the CA with the certificate parent and the private key by.
+// sign returns a new certificate for key, signed by a CA. parent is that CA's certificate, and by is its private key.
 //
 // The upper half of the serial number is the time of issue in Unix milliseconds, and the lower half is random.
 // Revocations need that time, and NotBefore is backdated and has only whole seconds.

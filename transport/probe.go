@@ -16,8 +16,8 @@ var (
 	ErrAbsent = errors.New("no server with the node's certificate is there")
 )
 
-// Probe requests the status of the node id at address, on a new connection. A node uses it to find out whether a copy
-// of itself is running.
+// Probe requests the status of the node id at address, on a new connection. A node probes its own addresses and its
+// peers to find out whether a copy of itself is running.
 //
 // The error is ErrItself if address leads back to this endpoint, even through an alias or NAT. It is ErrAbsent if no
 // server there presents the certificate of id. Any other result, including any other error, means that another process
@@ -33,7 +33,7 @@ func (e *Endpoint) Probe(ctx context.Context, id cluster.NodeID, address string)
 
 	replica := newReplica(e, id, func() ([]string, error) { return []string{address}, nil })
 	defer replica.Close()
-	replica.mark = e.mark
+	replica.mark = e.mark // this endpoint's random value, by which it would recognise the request as its own
 	if _, err := replica.connector.get(ctx); err != nil {
 		return cluster.NodeStatus{}, fmt.Errorf("%w: %w", ErrAbsent, err)
 	}

@@ -15,7 +15,8 @@ const (
 	// olderNodeTime is how long a client uses queryRPC after a node has rejected readRPC as unknown. It then tries
 	// readRPC again, because the node may have been upgraded.
 	olderNodeTime = time.Second
-	// maxPeriod and maxSharers bound Query.Period and Query.Sharers. No front end has maxSharers requests in progress.
+	// maxPeriod and maxSharers bound Query.Period and Query.Sharers. Sharers counts the requests that wait for the same
+	// answer, and no front end ever has maxSharers requests in progress.
 	maxPeriod  = time.Second
 	maxSharers = 1 << 16
 )
@@ -63,7 +64,7 @@ func isUnknownProcedure(err error) bool {
 
 // askOlderNode sends batch with queryRPC, and adapts the queries to a node before version 0.4.0:
 //
-//   - The node ignores Brief, and always answers in full.
+//   - The node ignores Brief, which asks it to decline a slow query, and always answers in full.
 //   - It supports ListQuery only for lists of events, so other operations are sent as OperationQuery.
 //   - It cannot return one page of a customer's schedule, and would return all of it. Such a query is therefore not
 //     sent, and its answer is marked as declined.
@@ -109,7 +110,7 @@ func readsFields(c *cluster.Codec, batch *cluster.QueryBatch) {
 		c.Flag(&query.Brief)
 		cluster.Integer(c, &query.Sharers, maxSharers)
 
-		if query.Kind.Meets() {
+		if query.Kind.Meets() { // the nodes answer at a common log index, which Period helps them to choose
 			milliseconds := int(query.Period.Milliseconds())
 			cluster.Integer(c, &milliseconds, int(maxPeriod.Milliseconds()))
 			if c.Reading() {

@@ -18,8 +18,8 @@ import (
 type Replica struct {
 	endpoint  *Endpoint
 	connector *connector
-	expected  atomic.Pointer[cluster.ID] // see Expect
-	mark      mark                       // sent with each call; zero except in Endpoint.Probe
+	expected  atomic.Pointer[cluster.ID] // the cluster that the node must belong to; see Expect
+	mark      mark                       // zero, except that Endpoint.Probe sends it to recognise its own calls
 
 	lacksRead atomic.Pointer[time.Time] // when the node last rejected readRPC as unknown
 }
@@ -37,7 +37,8 @@ func (r *Replica) Close() error {
 }
 
 // Each procedure is declared above the method that calls it. The fields of a released procedure never change. A
-// procedure with different fields needs a new name, to which older nodes respond with BadRequest.
+// procedure with different fields needs a new name, to which older nodes respond with BadRequest. The methods without a
+// comment implement cluster.Replica, which documents them.
 
 var proposeRPC = unary("propose", entryFields, batchReplyFields, replica.Server.Propose).withToken()
 

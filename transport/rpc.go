@@ -221,7 +221,7 @@ func (e *Endpoint) answerCall(who caller, stream *quic.Stream, called call, requ
 		}
 		stream.SetWriteDeadline(time.Now().Add(e.config.PartTimeout))
 		if _, err = stream.Write(frame); err != nil {
-			stream.CancelWrite(streamClosed) // reset it, so that the client cannot mistake this for a normal end
+			stream.CancelWrite(streamClosed) // a reset, so that the client cannot take a partial reply as complete
 		}
 		return err
 	}
@@ -418,7 +418,7 @@ func callError(ctx context.Context, kind cluster.ReplicaErrorKind, err error) er
 	return cluster.NewReplicaError(kind, err)
 }
 
-// readReply decodes frame, which the node from has sent, into reply. If the frame carries the node's error instead,
+// readReply decodes frame into reply. from is the node that sent it. If the frame carries the node's error instead,
 // readReply returns that error.
 func readReply[A any](frame []byte, from cluster.NodeID, reply *A, fields func(*cluster.Codec, *A)) error {
 	message := cluster.NewReader(frame)

@@ -14,4 +14,5 @@ func (r *Replica) Segment(ctx context.Context, number uint64) ([]byte, error) {
 	return segmentRPC.ask(ctx, r, number)
 }
 
+// packedFields encodes or decodes a compressed history segment.
 func packedFields(c *cluster.Codec, packed *[]byte) { c.Bytes(packed, cluster.MaxPackedSealedBytes) }

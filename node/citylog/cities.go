@@ -66,8 +66,9 @@ func (l *Logs) open(cities dems.Cities) error {
 	return durable.SyncFolder(dir)
 }
 
-// begin prepares a log that was just opened. state is the log's position according to the replicated state, from which
-// Append will continue. begin compares the log with it, and starts a repair if necessary.
+// begin prepares a log that was just opened. state is the log's position (its number of records and their running hash)
+// according to the replicated state, from which Append will continue. begin compares the log with it, and starts a
+// repair if necessary.
 func (l *Logs) begin(ctx context.Context, log *log, state position) error {
 	if log.writer.shortened {
 		l.config.Logger.Error("a city log was truncated or deleted and is being repaired; never rotate these files",
@@ -77,8 +78,8 @@ func (l *Logs) begin(ctx context.Context, log *log, state position) error {
 		return err
 	}
 	if log.writer != nil {
-		// The log isn't being repaired, so it is complete. Clear any gap that archive has carried over from before the
-		// move.
+		// The log isn't being repaired, so it is complete. It may still be reported as having missing records (a gap),
+		// if it had one before it was moved to Config.Archive.
 		log.gap.Store(nil)
 	}
 

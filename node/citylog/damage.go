@@ -65,8 +65,8 @@ func (l *Logs) inspect(ctx context.Context) error {
 		l.config.Logger.Error("a city log was changed from outside and is being repaired; never rotate these files",
 			"path", w.path, "damage", damage, "records", w.end.records)
 		w.damaged = true
-		// The repaired log must reach the position from which Append continues. That is the end of the log, unless Raft
-		// is still replaying records that the log already had.
+		// The repaired log must reach the position (the number of records and their running hash) from which Append
+		// continues. That is the end of the log, unless Raft is still replaying records that the log already had.
 		reached := w.end.position
 		if log.replay != nil {
 			reached = log.replay.position
@@ -134,7 +134,9 @@ func (r *readable) isGarbled(ctx context.Context) bool {
 	return err == nil && intact != published.end && r.published.Load().opened == published.opened
 }
 
-// intact returns the last checkpoint up to which file matches what was written. If all of it matches, that is v.end.
+// intact returns the last checkpoint up to which file matches what was written. v describes what was written, so the
+// result is v.end if all of it matches. A checkpoint has an offset in the file, and the number and running hash of the
+// records before that offset.
 func (v *view) intact(ctx context.Context, file io.ReaderAt) (intact checkpoint, err error) {
 	for lines := v.scan(file, 0); lines.records < v.end.records && ctx.Err() == nil; {
 		_, err := lines.next()

@@ -20,7 +20,7 @@ import (
 
 const (
 	fetchTimeout      = 5 * time.Second // for one page of records
-	fullFetchInterval = 20              // the attempts until a peer's whole log may be fetched again
+	fullFetchInterval = 20              // the number of attempts between two fetches of a peer's whole log
 	lastingAttempts   = 5               // failed attempts until a gap counts as lasting: a few seconds
 	fetchPauseMin     = 50 * time.Millisecond
 	fetchPauseMax     = 5 * time.Second
@@ -28,7 +28,7 @@ const (
 
 // Source is a peer from which missing records can be fetched.
 type Source interface {
-	// CityLog returns the ordered records of city from number first on, as whole lines of about maxBytes in total.
+	// CityLog returns the records in city's log from number first on, as whole lines of about maxBytes in total.
 	CityLog(ctx context.Context, city dems.City, first uint64, maxBytes int) (cluster.CityLogPage, error)
 }
 
@@ -48,8 +48,8 @@ func (l *Logs) sources() []Source {
 	return sources
 }
 
-// errMismatch means that fetched records do not lead from the end of this node's log to the
-// replicated state.
+// errMismatch means that appending the fetched records to this node's log would not produce the chain digest (the
+// running hash of all records) that the replicated state has for that log.
 var errMismatch = errors.New("fetched records have another chain digest")
 
 // errNotFetched means that no peer has supplied the missing records.
@@ -159,8 +159,8 @@ func (l *Logs) fetchFile(
 	return file, nil
 }
 
-// fetchFrom copies the records between the positions from and to, from source to writer. It returns errMismatch if they
-// don't lead to the chain digest of to.
+// fetchFrom fetches the records between two positions from source, and writes them to writer. It returns errMismatch if
+// they don't lead from the chain digest from.chain to to.chain.
 func fetchFrom(ctx context.Context, source Source, city dems.City, from, to position, writer io.Writer) error {
 	end := checkpoint{position: from}
 	for end.records < to.records {

@@ -20,7 +20,8 @@ const (
 	checkpointRecords = 8192      // records between checkpoints; limits the reading to find a record, or after a crash
 )
 
-// log is one city's log. Only the goroutine of Run uses its fields, except for those of readable.
+// log is one city's log. If records are missing from it, it has a gap, and another goroutine fetches them from the
+// peers. Only the goroutine of Run uses its fields, except for those of readable.
 type log struct {
 	*readable
 	// writer is nil while the log has a gap, because the goroutine that repairs the log owns it then.

@@ -47,7 +47,8 @@ type Config struct {
 	// Archived says that the feature level has already been raised, so the ordered records belong in Archive. Open
 	// moves any that are still in Dir.
 	Archived bool
-	// Postponed reports whether fetching missing records has to wait. It may be nil.
+	// Postponed reports whether fetching missing records has to wait, because the state may be about to drop them. It
+	// may be nil.
 	Postponed func() bool
 	// IsDiskLow reports whether the disk is nearly full, in which case records of reads are dropped. It may be nil.
 	IsDiskLow func() bool
@@ -55,11 +56,12 @@ type Config struct {
 
 // State is the replicated state, which knows what the city logs have to hold.
 type State interface {
-	// CityLog returns how many ordered records a city's log has, and the chain digest over them.
+	// CityLog returns how many ordered records a city's log has, and their running hash, the chain digest.
 	CityLog(dems.City) (records uint64, chain cluster.Digest)
 }
 
-// Logs are the city logs of one node.
+// Logs are the city logs of one node. They hold two kinds of record. Ordered records describe writes: they come from
+// the Raft log, and are the same on every node. Records of reads are this node's own.
 type Logs struct {
 	config         Config
 	logs           atomic.Pointer[[]*log] // replaced as a whole; only archiving removes logs from it
@@ -73,7 +75,7 @@ type Logs struct {
 	group          sync.WaitGroup         // the goroutines that verify and repair logs
 	heldLimit      int                    // the constant heldBytes, unless a test lowers it
 	archived       bool                   // the ordered records are in Config.Archive; only Open and Run use it
-	moved          atomic.Bool            // like archived, but set only after begin has checked the logs there
+	moved          atomic.Bool            // like archived, but set only once the logs there were compared with the state
 }
 
 // message is one piece of work for the goroutine of Run. Only one of its fields is set.
@@ -181,7 +183,7 @@ func (l *Logs) Sync(ctx context.Context, state State) error {
 	}
 }
 
-// send sends what on the channel to, which a goroutine of Run reads. It fails if Run has returned or ctx ends.
+// send puts a value on a channel that a goroutine of Run reads. It fails if Run has returned or ctx ends.
 func send[T any](ctx context.Context, l *Logs, to chan<- T, what T) error {
 	select {
 	case <-l.done:

@@ -20,9 +20,9 @@ var errArchive = errors.New("the logs are to be archived")
 
 type archiveRequest struct{ keep dems.Cities }
 
-// Archive requests that the logs be moved to Config.Archive, after the records that were appended so far are written.
-// From then on, only the logs of the cities in keep are served and repaired. If the logs are already there, only the
-// set of cities changes.
+// Archive is called when the cluster leaves feature level 1. It requests that the logs be moved to Config.Archive,
+// after the records that were appended so far are written. From then on, only the logs of the cities in keep are served
+// and repaired. If the logs are already there, only the set of cities changes.
 //
 // Archive doesn't wait for the move. It must be called by the goroutine that calls Append, and no record may follow.
 func (l *Logs) Archive(keep dems.Cities) {
@@ -33,7 +33,7 @@ func (l *Logs) Archive(keep dems.Cities) {
 // Moved reports whether the logs are in Config.Archive, so that their file names in Config.Dir can be reused.
 func (l *Logs) Moved() bool { return l.moved.Load() }
 
-// dir returns the directory of the ordered records.
+// dir returns the directory that holds the logs now. The logs of reads always stay in Config.Dir.
 func (l *Logs) dir() string {
 	if l.archived {
 		return l.config.Archive
@@ -98,8 +98,8 @@ func (l *Logs) archive(keep dems.Cities) error {
 	return durable.SyncFolder(l.config.Archive)
 }
 
-// moveLogs moves the logs and indexes of cities from the directory from to the directory to. Each index moves after its
-// log, so that finishMove finds an interrupted move.
+// moveLogs moves the logs and indexes of cities from one directory to another. Each index moves after its log, so that
+// finishMove finds an interrupted move, and can safely repeat it.
 func moveLogs(from, to string, cities []dems.City) error {
 	if err := durable.MakeFolder(to); err != nil {
 		return err

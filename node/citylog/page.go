@@ -13,9 +13,9 @@ import (
 // MaxPageBytes limits the size of a page, unless the page consists of a single record.
 const MaxPageBytes = 1 << 20
 
-// Page returns the ordered records of city from number first up to, but not including, number end. It returns as many
-// whole lines as fit into maxBytes, but at least one if there is one. The page's Total counts the records in the file,
-// which may lag a moment behind Append. Page is safe for concurrent use.
+// Page returns the records of writes in the log of city, from number first up to, but not including, number end. It
+// returns as many whole lines as fit into maxBytes, but at least one if there is one. The page's Total counts the
+// records in the file, which may lag a moment behind Append. Page is safe for concurrent use.
 func (l *Logs) Page(city dems.City, first, end uint64, maxBytes int) (cluster.CityLogPage, error) {
 	log := l.find(city)
 	if log == nil {
@@ -24,7 +24,7 @@ func (l *Logs) Page(city dems.City, first, end uint64, maxBytes int) (cluster.Ci
 	published := log.published.Load()
 	page := cluster.CityLogPage{First: first, Total: published.end.records}
 	end = min(end, page.Total)
-	if first >= page.Total && log.gap.Load() != nil { // an empty page would say that the log ends here
+	if first >= page.Total && log.gap.Load() != nil { // an empty page would hide that records are missing
 		return cluster.CityLogPage{}, fmt.Errorf("%s: %w", log.path, ErrGap)
 	}
 	if first >= end {

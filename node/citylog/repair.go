@@ -106,8 +106,9 @@ func (w *writer) reopen() error {
 	return errors.Join(w.open(), durable.SyncFolder(filepath.Dir(w.path)))
 }
 
-// adopt handles changes to the file of a log that has a gap. If someone has put a longer file at the log's path, it may
-// be a copy with the missing records, so adopt opens it. After any other change, it marks the log as damaged.
+// adopt handles changes from outside to the file of a log that lacks records. If someone has put a longer file at the
+// log's path, it may be a copy with the missing records, so adopt opens it. After any other change, it marks the log as
+// damaged.
 func (w *writer) adopt(ctx context.Context) error {
 	info, damage := w.statPath()
 	if damage == "" {
@@ -116,7 +117,7 @@ func (w *writer) adopt(ctx context.Context) error {
 
 	// Wait until the size is stable, because a file that is growing is still being copied.
 	for before := fs.FileInfo(nil); info != nil && (before == nil || before.Size() != info.Size()); {
-		if !wait.For(ctx, inspectInterval) { // a file that grows is still being copied
+		if !wait.For(ctx, inspectInterval) {
 			return nil
 		}
 		before = info

@@ -132,8 +132,9 @@ func (l *Logs) handle(ctx context.Context, m message) error {
 	return nil
 }
 
-// record handles one ordered record from Append. If the log already has the record, it compares the two. If it is the
-// next record, it appends it. Otherwise the log has a gap, and the record is held until that is closed.
+// record handles one record from Append. If the log already has the record, it compares the two. If it is the next
+// record, it appends it. Otherwise earlier records are missing (a gap), and record is held in memory until they have
+// been fetched.
 func (l *Logs) record(ctx context.Context, record fsm.Record) error {
 	log := l.find(record.City)
 	switch {
@@ -183,8 +184,8 @@ func (l *Logs) compareAll(ctx context.Context, state map[dems.City]position) (er
 	return err
 }
 
-// compare compares log with state, its position according to the replicated state. It starts a repair if the log is too
-// short or has different records.
+// compare compares log with state, the position (the number of records and their running hash) that the replicated
+// state has for it. It starts a repair if the log is too short or has different records.
 func (l *Logs) compare(ctx context.Context, log *log, state position) error {
 	w := log.writer
 	log.replay = nil

@@ -19,8 +19,8 @@ import (
 //
 //   - A snapshot from the leader is accepted. The cluster may need this node, and a wrong state would still
 //     show in its next votes.
-//   - The node's own snapshot is rejected. Keeping it would compact the log, and the unconfirmed state could
-//     then be all that another node gets later.
+//   - The node's own snapshot is rejected. Keeping it would compact the log, so a node that catches up later
+//     might be sent this unconfirmed state instead of the entries.
 func (m *Manager) Confirm(
 	ctx context.Context, atMost time.Duration, members []cluster.Member, index uint64, digest cluster.Digest, own bool,
 ) error {

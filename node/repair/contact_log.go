@@ -18,7 +18,8 @@ const (
 )
 
 // contactLog tracks which problems with reaching other nodes have been logged, so that the end of each can be logged
-// too. Only watchHealth uses it.
+// too. Each condition.Condition logs one problem, without repeating it in every round. Only watchHealth uses a
+// contactLog.
 type contactLog struct {
 	peers    map[cluster.NodeID]*condition.Condition // a peer doesn't respond
 	majority condition.Condition                     // this node cannot reach a majority
@@ -94,8 +95,9 @@ func (m *Manager) voters(statuses map[cluster.NodeID]cluster.NodeStatus) (ids []
 	return ids
 }
 
-// logPause logs that the process was frozen, if a round of watchHealth has taken much too long. late is the excess.
-// Without this line, the node's log would have no trace of an outage that the node caused.
+// logPause logs that the process was frozen, if a round of watchHealth has taken much too long. late is how much longer
+// than healthInterval the round took. Without this line, the node's log would have no trace of an outage that the node
+// caused.
 func (m *Manager) logPause(late time.Duration) {
 	if late >= shortestPause {
 		m.logger.Warn("this node was frozen and could not respond: its process was paused, or its machine stalled",

@@ -16,9 +16,9 @@ import (
 const (
 	// deletionInterval is how often the leader, and a node whose Raft log was deleted, ask which logs are intact.
 	deletionInterval = 2 * time.Second
-	// deletionGrace is how long the other nodes must have been able to replace a node with a deleted log before it is
-	// replaced. A script that has deleted one node's files may be about to delete the others' too, and a file that was
-	// only moved may be moved back.
+	// deletionGrace is how long the leader waits before it replaces a node with a deleted log. Enough other nodes must
+	// be intact for all of that time. A script that has deleted one node's files may be about to delete the others'
+	// too, and a file that was only moved may be moved back.
 	deletionGrace = 10 * time.Second
 )
 
@@ -92,7 +92,8 @@ func (m *Manager) handOverToIntact(ctx context.Context, view *quorum.View) {
 }
 
 // replaceDeleted convicts each member whose log was deleted, once it has been replaceable for deletionGrace without
-// interruption. It returns since when each such member has been replaceable. before is the result of the previous call.
+// interruption. It returns, for each such member, the time since which it has been replaceable. before is the result of
+// the previous call.
 func (m *Manager) replaceDeleted(
 	ctx context.Context, view *quorum.View, before map[cluster.Incarnation]time.Time,
 ) map[cluster.Incarnation]time.Time {

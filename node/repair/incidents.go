@@ -31,9 +31,9 @@ type note struct {
 	key      string // identifies repetitions of the incident; "" if repetitions are recorded too
 }
 
-// Report handles a report from the front end by. A single wrong result is only logged. An accusation, or a request
-// without a majority, becomes an incident. An accusation leads to a verdict only if the votes that this node has seen
-// support it.
+// Report handles a front end's report of wrong results. by is that front end's name. A single wrong result is only
+// logged. An accusation (three wrong results in a row), or a request without a majority, becomes an incident. An
+// accusation leads to a verdict only if the votes that this node has seen support it.
 func (m *Manager) Report(report *cluster.Report, by string) error {
 	who := cluster.Incarnation{Node: report.Node, Number: report.Incarnation}
 	incident := cluster.Incident{
@@ -150,7 +150,7 @@ func (m *Manager) watchHealth(ctx context.Context) {
 		for _, member := range members {
 			who := cluster.Incarnation{Node: member.ID, Number: member.Incarnation}
 			// This node doesn't poll itself, so it counts as responding. noteHealth is still called for it, because a
-			// previous leader may have recorded a suspicion of it that needs a recovery.
+			// previous leader may have recorded that it does not respond, and its recovery must then be recorded too.
 			if _, answers := statuses[member.ID]; !answers && member.ID != m.config.ID {
 				missed[who] = before[who] + 1
 			}
@@ -159,8 +159,8 @@ func (m *Manager) watchHealth(ctx context.Context) {
 	}
 }
 
-// noteHealth notes an incident if the member who has stopped responding (a suspicion) or responds again (a recovery).
-// missed is how many status requests in a row it has missed.
+// noteHealth notes an incident if a member has stopped responding (a suspicion) or responds again (a recovery). who
+// identifies the member, and missed is how many status requests in a row it has missed.
 //
 // The comparison is with the last such incident in the replicated state, and not with anything that this node
 // remembers. A change is therefore still recorded after a change of leader, or after an earlier attempt has failed.
@@ -174,15 +174,17 @@ func (m *Manager) noteHealth(who cluster.Incarnation, missed int) {
 	}
 }
 
-// noteChange notes a suspicion or a recovery of who. The key contains the sequence of the last such incident. So the
-// same change isn't queued again while it is on its way to the log, but the next change is queued without a pause.
+// noteChange notes a suspicion or a recovery of a member. The note's key contains the log index (Sequence) of the
+// member's last such incident. So the same change isn't queued again while it is on its way to the log, but the next
+// change is queued without a pause.
 func (m *Manager) noteChange(who cluster.Incarnation, kind cluster.IncidentKind, detail string) {
 	last := m.config.Node.LastHealth(who)
 	m.note(cluster.Incident{Kind: kind, Node: who.Node, Incarnation: who.Number, By: string(m.config.ID),
 		Detail: detail}, fmt.Sprintf("%v %s %d", kind, who, last.Sequence))
 }
 
-// NoteSilentLeader notes that this node has taken over from who, the leader of term, because who didn't respond.
+// NoteSilentLeader notes that this node has taken over from a leader that didn't respond. who and term identify that
+// leader.
 func (m *Manager) NoteSilentLeader(who cluster.Incarnation, term uint64) {
 	m.noteChange(who, cluster.SuspicionIncident, fmt.Sprintf("did not answer a majority while it led in term %d", term))
 }

@@ -24,7 +24,7 @@ const (
 func (m *Manager) watchVotes(ctx context.Context, id cluster.NodeID) {
 	for ctx.Err() == nil {
 		peer := m.peer(id)
-		if peer == nil { // the node has left the cluster, and the caller is about to end ctx
+		if peer == nil { // the node has left the cluster, so ctx is about to be cancelled
 			wait.For(ctx, votesPause)
 			continue
 		}
@@ -65,7 +65,8 @@ func (m *Manager) judge(ctx context.Context) {
 	}
 }
 
-// dueFindings returns the findings on which this node should propose a verdict now.
+// dueFindings returns the findings on which this node should propose a verdict now. A finding is what m.suspects has
+// concluded from the votes: that a node is wrong, or right again.
 func (m *Manager) dueFindings(now time.Time) []quorum.Finding {
 	roster := m.config.Node.Roster() // this may wait for an entry that is being applied, so call it before locking mu
 

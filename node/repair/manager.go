@@ -24,8 +24,8 @@ type Peer interface {
 // Node is the node that the manager belongs to.
 type Node interface {
 	Peer
-	Roster() quorum.Roster                                // the members and their conditions, from the replicated state
-	LastHealth(node cluster.Incarnation) cluster.Incident // the last suspicion or recovery; see noteHealth
+	Roster() quorum.Roster                                // the members, and which are convicted or being replaced
+	LastHealth(node cluster.Incarnation) cluster.Incident // the last record that node stopped or resumed responding
 	Applied() uint64                                      // index of the last applied entry
 	IsReady() bool                                        // reports whether it has caught up since its start
 	IsVoter() bool
@@ -62,8 +62,8 @@ type Config struct {
 	OwnLog      OwnLog            // if nil, the manager doesn't check for deleted Raft logs
 }
 
-// Manager is a node's replica manager. Detecting, convicting and replacing a node are in one type because they all
-// query the same peers. Its methods are safe for concurrent use.
+// Manager is a node's replica manager, the component that deals with faulty nodes. Detecting, convicting and replacing
+// a node are in one type because they all query the same peers. Its methods are safe for concurrent use.
 type Manager struct {
 	config         *Config
 	logger         *slog.Logger

@@ -56,6 +56,7 @@ func (m *Manager) mayAwaitRefusal(ctx context.Context, id cluster.NodeID, voters
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 
+	// Pending is the entry at which the node is waiting, and a voter's Notes are the refusals that it has stored.
 	testimony := m.testimonyOf(ctx, id)
 	hasNote := func(ctx context.Context, voter cluster.Incarnation) bool {
 		isAwaited := func(note cluster.Refusal) bool { return note.Index == testimony.Pending }

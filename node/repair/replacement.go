@@ -200,7 +200,7 @@ func (m *Manager) compare(ctx context.Context, step *quorum.Step, roster *quorum
 			len(voters), roster.Index)
 	case !count.Confirmed(): // a majority has a different digest
 		return false, nil
-	default: // the state is right, but a voter must also know which commands the others have refused
+	default: // the state is right, but a voter must also know which commands the others skip because of a bug
 		return true, m.checkRefusals(ctx, step.Node, roster)
 	}
 }
@@ -227,8 +227,8 @@ func (m *Manager) digestOfNonvoter(ctx context.Context, step *quorum.Step, index
 	return digest, nil
 }
 
-// Replace starts the replacement of the node id at an operator's request. by is the operator's name. It returns when
-// the request is in the log, and doesn't wait until the replacement is done.
+// Replace starts the replacement of the node id at an operator's request. by says who asked, as in "alice via fe1". It
+// returns when the request is in the log, and doesn't wait until the replacement is done.
 func (m *Manager) Replace(ctx context.Context, id cluster.NodeID, by string) error {
 	roster := m.config.Node.Roster()
 	status, known := roster.Of(id)

@@ -27,7 +27,7 @@ type replacementLog struct {
 
 // memberLog tracks what has been logged about one member.
 type memberLog struct {
-	of         string // the incarnation that is being replaced, for the log key "of"; "" if none is
+	of         string // the incarnation that is being replaced, which is logged under the key "of"; "" if none is
 	replacing  condition.Condition
 	quarantine condition.Condition
 }

@@ -13,8 +13,8 @@ type compactor interface {
 }
 
 // stuckRounds is how many rounds of watchHealth must find a member stuck before it is convicted. If all nodes were held
-// up by the same thing, such as a slow entry or the decision to refuse a command, they don't get past it at the same
-// moment. The last one must not be convicted for that.
+// up by the same thing, such as a slow entry or the decision to skip a command that triggers a bug, they don't get past
+// it at the same moment. The last one must not be convicted for that.
 const stuckRounds = 8
 
 // lag is what the leader remembers about a stuck member until that member has caught up. It is kept when the member
@@ -46,9 +46,10 @@ func (m *Manager) replaceStuck(
 			continue
 		}
 
-		// The order of these two requests matters, because the member may adopt a refusal and continue in between. It
-		// is then no longer stuck at the second request. In the opposite order, it would appear stuck without waiting
-		// for a refusal, and could be convicted.
+		// A member that is only waiting for its peers' decision to skip a command (a refusal) is not faulty. The order
+		// of the two checks matters, because the member may get that decision and continue in between. It then isn't
+		// stuck at the second check. In the opposite order, it would appear stuck and not waiting, and could be
+		// convicted.
 		if m.mayAwaitRefusal(ctx, member.ID, quorum.VotersOf(roster.Members)) || !m.isStuck(ctx, member.ID) {
 			continue
 		}

@@ -46,11 +46,11 @@ func advise(config *Config, err error) error {
 }
 
 // countMembers returns how many nodes the cluster has, according to the intact files in config.Dir, or 0 if they don't
-// show that. config.Founders alone isn't reliable, because the cluster may have grown or shrunk since it was
-// bootstrapped.
+// show that. config.Founders, the number of nodes in --peers, isn't reliable by itself, because the cluster may have
+// grown or shrunk since it was bootstrapped.
 func countMembers(config *Config) int {
 	if marker, marked, _ := readMarker(config.Dir); marked && marker.Format == markerFormat && config.Founders > 1 {
-		return config.Founders // the members of a cluster at level 1 never change
+		return config.Founders // node.json shows feature level 1, at which the members never change
 	}
 
 	topology, err := readTopology(config.Dir, true)

@@ -45,8 +45,9 @@ func LastExecuted(dir string) uint64 {
 	marker, _, _ := readMarker(dir) // if node.json is unreadable, the files of any incarnation count
 	last := lastApplied(dir, &marker)
 
-	// When a follower hears from a new leader, it can record an entry as committed while it is still executing that
-	// entry. So unless the node is the only member, only the city logs prove that an entry was finished.
+	// rollback.CommittedFile can be ahead: when a follower hears from a new leader, it records every entry that Raft
+	// has passed to the state machine, even one that is still being executed. So unless the node is the only member,
+	// only the city logs prove that an entry was finished.
 	if last.index > last.rendered && countMembers(&Config{Dir: dir, ID: marker.ID}) != 1 {
 		return last.rendered
 	}
@@ -87,6 +88,7 @@ func (f *Folder) checkApplied(config *Config) error {
 
 	self := cluster.Incarnation{Node: f.Marker.ID, Number: f.Marker.Incarnation}
 	electsItself := slices.Equal(quorum.VotersOf(election.Members(f.configuration())), quorum.Voters{self})
+	// With an empty log, an initial node whose --peers lists only itself would bootstrap a new, empty cluster.
 	bootstrapsAlone := f.Fresh() && f.Marker.IsFounder() && config.Founders == 1
 	if electsItself || bootstrapsAlone || countMembers(config) == 1 {
 		return damaged("%s", f.applied.describeMissing(config.Dir, last))
@@ -126,8 +128,8 @@ func (f *Folder) checkAgreement(dir string) error {
 }
 
 // checkCities returns an error if m and topology disagree about the cluster's initial cities. Replaying the log with
-// the wrong cities would produce a different state. It only checks a node.json without a checksum, of an initial node
-// of a cluster that wasn't restored from a backup.
+// the wrong cities would produce a different state. The check applies only if node.json has no checksum (isSealed), the
+// node is one of the cluster's initial nodes (IsFounder), and the cluster wasn't restored from a backup.
 func (m *Marker) checkCities(dir string, topology *cluster.Topology) error {
 	if isSealed(dir, markerFile) || !m.IsFounder() || m.Backup != (cluster.BackupID{}) || m.Cities == topology.FirstCities {
 		return nil

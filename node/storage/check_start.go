@@ -29,6 +29,8 @@ func (f *Folder) CheckStart() error {
 	return nil
 }
 
+// checkSmallFiles checks the JSON files in the data directory: restored.json, node.json (the marker, which says which
+// node owns the directory), topology.json, and the newest snapshot's meta.json.
 func (f *Folder) checkSmallFiles() error {
 	dir := f.config.Dir
 	if _, err := readRestoration(dir); err != nil {

@@ -3,7 +3,9 @@ package storage
 import "dems/cluster"
 
 // StoredCities returns the cities that the data directory dir was created or restored with, in the format of
-// dems.Cities.String. It returns "" for a new directory, and changes nothing.
+// dems.Cities.String. It returns "" for a new directory, and changes nothing. Like the other functions in this file, it
+// reads node.json (the marker), or restored.json if the directory was restored from a backup and no node has opened it
+// yet.
 func StoredCities(dir string) (string, error) {
 	marker, found, err := readMarker(dir)
 	if found || err != nil {

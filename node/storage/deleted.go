@@ -61,7 +61,8 @@ func (d *Deletion) Check() bool {
 }
 
 func (d *Deletion) checkLocked() bool {
-	// The path is checked, and not the number of links: the directory may have been renamed, or covered by a mount.
+	// Check the path, and not the open file's link count. The count would miss a directory that was renamed, or covered
+	// by a mount.
 	info, err := os.Stat(d.path)
 	isMissing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 	if err != nil && !isMissing { // the file may be intact, so keep the last result; CheckStart reports the error
@@ -121,8 +122,9 @@ func (d *Deletion) Affects(index uint64) bool {
 	return d.first != 0 && d.first <= index && index <= d.last
 }
 
-// PrepareReplacement writes node.json and topology.json again if they were deleted together with the Raft log, because
-// the next incarnation takes its cities and its peers from them. Call it only once the node's removal is proven.
+// PrepareReplacement writes node.json (the marker) and topology.json again if they were deleted together with the Raft
+// log, because the next incarnation takes its cities and its peers from them. Call it only once the node's removal is
+// proven.
 func (f *Folder) PrepareReplacement(topology *cluster.Topology) error {
 	dir := f.marking.dir
 	if exists(filepath.Join(dir, markerFile)) {

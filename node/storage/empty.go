@@ -18,10 +18,10 @@ import (
 const (
 	CityLogFolder = "logs"
 	HistoryFolder = "history"                 // the sealed segments, from feature level 2
-	Level1Folder  = HistoryFolder + "/level1" // the city logs as they were when the level was raised
+	Level1Folder  = HistoryFolder + "/level1" // the city logs as they were when the cluster left level 1
 )
 
-// Steps are the steps of Empty, in order, at which it calls its failpoint.
+// Steps are the steps of Empty, in order, after which it calls its failpoint. Tests use that to pause or crash there.
 var Steps = []string{
 	"empty-proof", "empty-kept", "empty-log", "empty-snapshots", "empty-city-logs", "empty-marker", "empty-done",
 }
@@ -93,7 +93,8 @@ func checkOwner(ctx context.Context, config *Config, removal *quorum.Removal) (i
 	if err != nil {
 		return false, err
 	}
-	// Without node.json, nothing shows which incarnation the data belongs to, so check fails if a node has stored any.
+	// Without node.json (the marker), nothing shows which incarnation the data belongs to. Folder.check then fails if
+	// any node has stored data here.
 	if !marked {
 		return false, (&Folder{}).check(ctx, config, false)
 	}
@@ -136,7 +137,8 @@ func finishEmptying(ctx context.Context, config *Config, failpoint func(step str
 	if data == nil {
 		return nil, err
 	}
-	// If a newer version wrote node.json, it also wrote the proof, which must not be reported as damaged.
+	// If a newer version of DEMS wrote node.json, it also wrote removal.json. Report the version, and not that this
+	// binary cannot decode the file, which would look like damage.
 	if _, _, err := readMarker(config.Dir); errors.Is(err, cluster.ErrNewer) {
 		return nil, err
 	}

@@ -58,7 +58,7 @@ type Folder struct {
 	Extent    Extent             // describes the Raft log
 	Newest    *raft.SnapshotMeta // the newest snapshot; nil if there was none
 	applied   applied            // the node's progress before the directory was opened
-	marking   *marking
+	marking   *marking           // keeps node.json up to date
 	config    *Config
 	lock      *os.File // the directory itself, on which the lock is held
 }
@@ -175,13 +175,15 @@ func (f *Folder) initialize(config *Config, marked bool, restored *restoration) 
 		err = f.Log.SetUint64([]byte(election.KeyTerm), restoredTerm)
 	}
 	if !marked && err == nil {
+		// A record of committed entries can only be left over from earlier data. It would make the new log look
+		// incomplete.
 		leftover := filepath.Join(config.Dir, rollback.CommittedFile)
 		err = errors.Join(os.RemoveAll(leftover), durable.SyncFolder(config.Dir), writeMarker(config.Dir, marker))
 	}
 	if restored != nil && err == nil {
 		err = restored.removeFile(config.Dir, &marker)
 	}
-	// An initial node with a term but no entries has crashed in the middle of bootstrapping.
+	// An initial node of the cluster (a founder) with a term but no entries has crashed in the middle of bootstrapping.
 	if err == nil && marker.IsFounder() && f.Fresh() && !f.isFreshlyRestored() && f.Extent.Term > 0 {
 		err = election.UndoBootstrap(f.Log)
 	}
@@ -200,9 +202,9 @@ func (f *Folder) initialize(config *Config, marked bool, restored *restoration) 
 // Close closes the data directory. Raft must have stopped.
 func (f *Folder) Close() error { return errors.Join(f.Log.bolt.Close(), f.lock.Close()) }
 
-// Lock locks dir until the returned file is closed, in this process and in any that has inherited it. Callers must take
-// the lock before they clean up anything, because files that look like the remains of a crash may belong to a running
-// node.
+// Lock locks dir. The lock is held until the returned file is closed, both in this process and in any child process
+// that has inherited it. Callers must take the lock before they clean up anything, because files that look like the
+// remains of a crash may belong to a running node.
 func Lock(ctx context.Context, dir string) (*os.File, error) {
 	folder, err := os.Open(dir)
 	if err != nil {
@@ -353,13 +355,14 @@ func (f *Folder) checkContinuity(path string, after uint64, marked bool) error {
 	case extent.Last > after && extent.First > after+1:
 		return damaged("raft log %s begins at index %d, but the newest snapshot ends at %d: snapshots are missing "+
 			"(move them back if you can)", path, extent.First, after)
-	// A restored directory is exempt until it has a node.json, because initialize sets its term only then.
+	// A restored directory without node.json is exempt, because initialize has yet to set its term.
 	case f.Newest != nil && extent.Term < f.Newest.Term && marked:
 		return damaged("raft log %s is at term %d, but the newest snapshot is of term %d: it is not this node's log",
 			path, extent.Term, f.Newest.Term)
-	// An initial node writes its first entry while bootstrapping, before it can vote or reach term 2. So its entries
-	// were lost. Other nodes are exempt: they store a term before they receive their first entry, and may crash in
-	// between. That is harmless, because they don't count towards a majority until they have entries.
+	// An initial node writes its first entry while bootstrapping, before it can vote or reach term 2. If it has done
+	// either and its log is empty, it has lost its entries. Other nodes are exempt: they store a term before they
+	// receive their first entry, and may crash in between. That is harmless, because they don't count towards a
+	// majority until they have entries.
 	case f.Marker.IsFounder() && f.Fresh() && (extent.Term > 1 || extent.voted):
 		return damaged("raft log %s is empty, but this node has taken part in term %d: its log is lost", path, extent.Term)
 	}

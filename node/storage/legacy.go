@@ -50,7 +50,8 @@ Give tokens.pub to every server. Then start the nodes with the new folders`,
 // (see package legacy). It writes nothing.
 //
 // That version's node.json has the same format number as today's at level 1, but its log entries have a different
-// checksum. If no entry can be read, IsLegacy looks for JSON fields and index headers that only that version wrote.
+// checksum. If no entry can be read, IsLegacy looks for JSON fields, and headers of city log index files, that only
+// that version wrote.
 func IsLegacy(dir string) bool {
 	marker, _, _ := readMarker(dir)
 	if marker.Format > markerFormat {

@@ -60,8 +60,9 @@ func (m *marking) unlessDeleted(write func() error) (isWritten bool, err error) 
 	return err == nil, err
 }
 
-// raise increases the format in node.json to level. It must be called before any data of that feature level is stored.
-// An older binary then reports an unsupported format, instead of mistaking the data for damage.
+// raise increases the format number in node.json to level; that number is the highest feature level of any data in the
+// directory. It must be called before any data of that feature level is stored. An older binary then reports an
+// unsupported format, instead of mistaking the data for damage.
 func (m *marking) raise(level cluster.Level) error {
 	// A level above MaxLevel isn't recorded, because this binary would then reject its own directory.
 	if level <= markerFormat || level > cluster.MaxLevel {
@@ -85,7 +86,8 @@ func (f *Folder) WishLevel(level cluster.Level) error {
 	return f.marking.update(func(marker *Marker) { marker.FoundingLevel = level })
 }
 
-// FoundingLevel returns what WishLevel has recorded, now or before a restart.
+// FoundingLevel returns the feature level at which this node wants to bootstrap ("found") the cluster, as WishLevel has
+// recorded it now or before a restart.
 func (f *Folder) FoundingLevel() cluster.Level {
 	f.marking.mu.Lock()
 	defer f.marking.mu.Unlock()

@@ -24,17 +24,17 @@ type Log struct {
 	bolt     *raftboltdb.BoltStore
 	path     string
 	dir      string
-	fail     func(error)
-	observe  func(time.Duration)
-	writing  func()
-	marking  *marking
-	deletion *Deletion
-	raise    atomic.Pointer[loggedRaise]
+	fail     func(error)                 // Config.Fail
+	observe  func(time.Duration)         // Config.Observe
+	writing  func()                      // Config.Writing
+	marking  *marking                    // records the feature level of new entries in node.json
+	deletion *Deletion                   // detects that raft.db was deleted
+	raise    atomic.Pointer[loggedRaise] // the first entry that raises the feature level, or nil
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// checksum returns a checksum over everything that decides what an entry means.
+// checksum returns a checksum over everything that decides what an entry means. It is stored in the entry's Extensions.
 func checksum(entry *raft.Log) []byte {
 	var head [25]byte
 	binary.LittleEndian.PutUint64(head[0:], entry.Index)

@@ -11,7 +11,8 @@ import (
 	"dems/quorum"
 )
 
-// removalRecord is the content of removal.json.
+// removalRecord is the content of removal.json: the proof that a majority knows of this node's removal from the
+// cluster. The file exists while Empty is at work, so that Open can finish that work after a crash.
 type removalRecord struct {
 	Format int `json:"format"`
 	quorum.Removal

@@ -92,6 +92,7 @@ func keepReplaced(ctx context.Context, config *Config) error {
 		return nil // checkOwner has made sure that such a directory has no data to keep
 	}
 
+	// The note says that the data has committed entries that the cluster has lost. Such data is always kept.
 	if note, found := ownNote(dir); found {
 		return keepRolledBack(config, note)
 	}
@@ -163,8 +164,8 @@ func HoldsOperations(ctx context.Context, dir string) bool {
 	return found || err != nil || folder.loss != nil
 }
 
-// linkData creates the directory to, links the data of the incarnation in dir into it, and syncs it. more lists
-// additional files to link.
+// linkData creates a directory at the path to, fills it with hard links to the data of the incarnation in dir, and
+// syncs it. more lists additional files to link.
 func linkData(dir, to string, more ...string) error {
 	if err := os.Mkdir(to, 0o700); err != nil {
 		return err
@@ -184,8 +185,8 @@ func linkData(dir, to string, more ...string) error {
 	return durable.SyncFolder(to)
 }
 
-// linkTree recreates the file or directory from at the path to, using hard links for the files. It follows symbolic
-// links, and does nothing if from does not exist.
+// linkTree copies a file or a directory tree, using hard links for the files. It follows symbolic links, and does
+// nothing if from does not exist.
 func linkTree(from, to string) error {
 	info, err := os.Stat(from)
 	switch {
@@ -214,8 +215,8 @@ func linkTree(from, to string) error {
 	return durable.SyncFolder(to)
 }
 
-// linkFile creates to as a hard link to from. It copies the file instead if the two are on different disks, or if the
-// file system has no hard links.
+// linkFile is like os.Link, but follows symbolic links. It copies the file instead if the two are on different disks,
+// or if the file system has no hard links.
 func linkFile(from, to string) error {
 	from, err := filepath.EvalSymlinks(from)
 	if err != nil {

@@ -46,8 +46,8 @@ type restoration struct {
 // Lacks describes the history that is missing from a backup of feature level 2 or higher. The restored state still
 // refers to that history, until the first leader of the new cluster appends an entry that drops it.
 type Lacks struct {
-	KeepFrom uint64      `json:"keepFrom,omitzero"` // the number of the segment after the last missing one
-	Logs     []dems.City `json:"logs,omitempty"`    // the cities whose level-1 records are missing
+	KeepFrom uint64      `json:"keepFrom,omitzero"` // the number of the history segment after the last missing one
+	Logs     []dems.City `json:"logs,omitempty"`    // the cities whose logs from feature level 1 are missing
 }
 
 // readRestoration returns the content of restored.json, or nil if there is none. It returns an error if a restore into
@@ -202,8 +202,8 @@ func (r *Restoration) State(write func(io.Writer) error) error {
 	return nil
 }
 
-// Records appends lines, which must be complete level-1 records, to the log of city. It must be called after State,
-// because the feature level determines where the log is stored.
+// Records appends lines to the log of city. They must be whole city log records from feature level 1. Records must be
+// called after State, because the feature level determines where the log is stored.
 func (r *Restoration) Records(city dems.City, lines []byte) error {
 	file, err := os.OpenFile(r.logOf(city), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {

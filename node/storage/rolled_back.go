@@ -13,7 +13,7 @@ import (
 )
 
 // earlierPrefix, followed by a number, is the name to which an existing ReplacedFolder is renamed to make room for data
-// with a rollback.Note. Only an operator deletes such a directory.
+// with committed entries that the cluster has lost (see hasNote). Only an operator deletes such a directory.
 const earlierPrefix = ReplacedFolder + "-"
 
 // RolledBack returns the names of the subdirectories of dir that hold committed entries which the cluster has lost,
@@ -98,8 +98,8 @@ func freeEarlierName(dir string) string {
 func forgetLostHistory(dir string) error {
 	note, isNoted := ownNote(dir)
 	// topology.json may come from entries that the cluster has lost. The next incarnation still needs its addresses.
-	// But a node accepts only a topology with a higher index, so lower the index to let the cluster's topology replace
-	// it.
+	// But a node accepts only a topology with a higher index, so lower the index to one at which this node's log and
+	// the cluster's differ. The cluster's topology can then replace it.
 	if topology, err := StoredTopology(dir); isNoted && err == nil && topology.Index > note.Differs {
 		topology.Index = note.Differs
 		if err := replaceFile(dir, topologyFile, seal.Add(encodeJSON(&topology))); err != nil {

@@ -18,9 +18,9 @@ import (
 // smallestPage is the smallest page size of any system. All others are multiples of it.
 const smallestPage = 4096
 
-// salvage holds what could be rescued from a damaged raft.db. Log entries and refusals have their own checksums, so
-// they can be searched for in every page, without relying on the meta pages or on any pointer. Free pages often hold an
-// intact copy of a damaged entry.
+// salvage holds what could be rescued from a damaged raft.db. Log entries and the list of refusals (the commands that
+// the node skips because they trigger a bug) have their own checksums, so they can be searched for in every page,
+// without relying on the meta pages or on any pointer. Free pages often hold an intact copy of a damaged entry.
 type salvage struct {
 	committed lineage.Lineage      // the terms of the entries that are known to be committed
 	entries   map[uint64]*raft.Log // by index

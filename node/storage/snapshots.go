@@ -26,7 +26,7 @@ import (
 
 const (
 	snapshotFolder  = election.SnapshotFolder
-	retainSnapshots = 2 // the older one is a fallback in case the newest is damaged
+	retainSnapshots = 2 // if the newest is damaged, an operator or demsd recover can fall back on the older one
 )
 
 // Snapshots keeps the snapshots in DIR/snapshots. It implements raft.SnapshotStore.
@@ -38,8 +38,8 @@ type Snapshots struct {
 	store    *raft.FileSnapshotStore
 	dir      string // the data directory
 	fail     func(error)
-	marking  *marking
-	deletion *Deletion
+	marking  *marking      // records each snapshot's feature level in node.json
+	deletion *Deletion     // detects that the data directory was deleted
 	naming   chan struct{} // a lock, held while Create chooses a name
 
 	mu         sync.Mutex
@@ -206,11 +206,11 @@ type snapshotSink struct {
 	raft.SnapshotSink
 	snapshots *Snapshots
 	sync      func(path string) error // durable.SyncFolder, which also syncs files, unless a test replaces it
-	head      snapshotHead
-	written   int64  // the number of bytes written
-	tail      []byte // the last of those bytes, for ReadUnfinished
-	unsynced  int    // the number of bytes written since the last sync
-	isClosed  bool   // Raft closes the sink again after the state machine has closed it
+	head      snapshotHead            // the first bytes written, which contain the feature level
+	written   int64                   // the number of bytes written
+	tail      []byte                  // the last of those bytes, for ReadUnfinished
+	unsynced  int                     // the number of bytes written since the last sync
+	isClosed  bool                    // Raft closes the sink again after the state machine has closed it
 }
 
 // syncedBytes is how much of a snapshot is written between two syncs. If a large snapshot were synced all at once,

@@ -42,10 +42,10 @@ type Stopped struct {
 
 	hasLog    bool             // false for a restored directory that no node has opened, which has no raft.db
 	backup    cluster.BackupID // the backup that the cluster was restored from, if any
-	committed lineage.Lineage  // the content of rollback.CommittedFile
-	applied   applied
-	salvaged  *salvage // replaces raft.db as the source of entries if that is damaged; otherwise nil
-	loss      *Loss
+	committed lineage.Lineage  // the terms of the committed entries, from rollback.CommittedFile
+	applied   applied          // how far the node had applied the log, according to the other files
+	salvaged  *salvage         // replaces raft.db as the source of entries if that is damaged; otherwise nil
+	loss      *Loss            // the entries that damage has destroyed, or nil
 }
 
 // OpenStopped checks a data directory and locks it, so that no node starts with it. It writes nothing.
@@ -62,7 +62,8 @@ func OpenStopped(ctx context.Context, dir string) (*Stopped, error) {
 	return s, nil
 }
 
-// Refusals returns what Log.SetRefusals has stored last, or "".
+// Refusals returns the encoded list of commands that the node skips because they trigger a bug, as Log.SetRefusals
+// stored it last, or "".
 func (s *Stopped) Refusals() string { return s.extent.Refusals }
 
 // Close unlocks the directory.
@@ -84,7 +85,7 @@ func (s *Stopped) check(ctx context.Context) (err error) {
 }
 
 // readCities sets s.Cities from node.json or restored.json, or from topology.json if node.json is damaged or missing.
-// It reports whether a node has ever opened the directory.
+// marked reports whether a node has ever opened the directory, which is when node.json is written.
 func (s *Stopped) readCities() (marked bool, err error) {
 	marked, err = s.readOwnCities()
 	topology, unreadable := readTopology(s.dir, true)

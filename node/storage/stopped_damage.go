@@ -141,7 +141,8 @@ func (s *Stopped) salvage(finding error, mayContinue bool) (err error) {
 	if damage, found := errors.AsType[entryError](finding); found {
 		last = max(last, damage.index)
 	}
-	// Without rollback.CommittedFile, nothing shows where the log ended, so a loss couldn't be ruled out.
+	// Nothing is lost if the recovered entries reach as far as any file shows. But s.committed, the node's record of
+	// its committed entries, must exist. Without it, nothing shows where the log ended.
 	if reach >= last && len(s.committed) > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf("%v; all entries that the node is known to have applied were found", finding))
 		return nil

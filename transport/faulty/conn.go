@@ -154,7 +154,7 @@ func (c *conn) applyIncomingFaults(messages []ipv4.Message) int {
 	return kept
 }
 
-// fill copies the message from into the buffers of to. Like the kernel, it truncates data that does not fit.
+// fill copies one message into another's existing buffers. Like the kernel, it truncates data that does not fit.
 func fill(to, from *ipv4.Message) {
 	to.N, to.NN = copy(to.Buffers[0], from.Buffers[0][:from.N]), copy(to.OOB, from.OOB[:from.NN])
 	to.Flags, to.Addr = from.Flags, from.Addr

@@ -106,8 +106,8 @@ func (n *Network) Evades(node cluster.NodeID, address net.Addr) bool {
 
 func (f *timedFault) hasEnded(now time.Time) bool { return !f.end.IsZero() && !now.Before(f.end) }
 
-// effectOn returns whether the faults drop or delay a datagram. address is its sender if direction is Incoming, and its
-// destination otherwise.
+// effectOn reports whether the faults drop a datagram, and otherwise how long they delay it. address is its sender if
+// direction is Incoming, and its destination otherwise.
 func (n *Network) effectOn(direction cluster.Direction, address net.Addr) (lost bool, delay time.Duration) {
 	faults := n.faults.Load()
 	if faults == nil {
