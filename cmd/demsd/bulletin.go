@@ -38,6 +38,8 @@ type serverWatch struct {
 
 // bulletin implements frontend.Config.Bulletin.
 func (w *serverWatch) bulletin() cluster.Bulletin {
+	// Only a server that is meant to stay takes backups or has a public domain. IsPermanent makes the cluster status
+	// report it if such a front end stops.
 	b := cluster.Bulletin{
 		Problems:    slices.Concat(w.restart.Problems(), w.backupProblems(), w.backupSpaceProblems(), w.certificateProblems()),
 		IsPermanent: w.backupStamp != "" || w.domain != "",

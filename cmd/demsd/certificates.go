@@ -38,7 +38,7 @@ type certificate interface {
 // watchedCertificate is a certificate that is reloaded periodically, with a record of what has been logged about it.
 type watchedCertificate struct {
 	certificate
-	towards      string
+	towards      string // "servers" or "clients": to whom the certificate is presented
 	logger       *slog.Logger
 	problem      string    // the error of the last reload, or ""
 	reminded     time.Time // when the problem or the expiry was last logged
@@ -61,7 +61,7 @@ func newCertificates(logger *slog.Logger, registry prometheus.Registerer) *certi
 	return c
 }
 
-// add starts watching the certificate one. towards is "servers" or "clients", and says to whom it is presented.
+// add starts watching a certificate. towards is "servers" or "clients", and says to whom the certificate is presented.
 func (c *certificates) add(towards string, one certificate) {
 	c.measure(towards, one.NotAfter)
 	c.all = append(c.all, &watchedCertificate{certificate: one, towards: towards, logger: c.logger.With("towards", towards)})

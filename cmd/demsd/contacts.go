@@ -12,8 +12,8 @@ import (
 )
 
 // contacts returns the addresses of the nodes that a front end connects to when it starts. If --nodes lists only one
-// node, which is the local one, it adds the other members from --members-file, because the local node may be down or
-// wrong.
+// node, that is assumed to be the node on this machine, and the other members from --members-file are added. The front
+// end must not depend on the local node alone, which may be down or faulty.
 func (f *frontEndFlags) contacts() []string {
 	if len(f.nodes) != 1 {
 		return f.nodes

@@ -51,7 +51,7 @@ type dev struct {
 	cityGiven bool           // --city or --zone was passed
 	cityText  string         // the value of --city
 	city      dems.NamedCity // parsed from cityText, or taken from dev.json
-	zone      string         // "" unless the cluster has the settings of demsd setup
+	zone      string         // from --zone or dev.json; "" unless the cluster is to have the settings of demsd setup
 	isPending bool           // the cluster is new, and has not been given those settings yet
 }
 
@@ -189,6 +189,7 @@ func (d *dev) listNodes(l *layout) error {
 // start fails. It then stops the front ends first, and the nodes last. It returns the reason why the cluster could not
 // start, or nil if ctx is done.
 func (d *dev) supervise(ctx context.Context, s *supervisor, frontEnds []string, l *layout) error {
+	// The nodes have their own context, so that they keep running until the front ends have finished their requests.
 	running, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	nodesRunning, stopNodes := context.WithCancel(context.WithoutCancel(ctx))

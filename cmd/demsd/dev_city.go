@@ -16,7 +16,9 @@ import (
 	"dems/internal/feature"
 )
 
-// This file implements the flags --city and --zone of demsd dev.
+// This file implements the flags --city and --zone of demsd dev. They give a new cluster the same settings as demsd
+// setup does; see package production. The settings can only be applied once the cluster is running. Until then they are
+// pending, which dev.json records in case the start is interrupted.
 
 var errLevelLacksZones = fmt.Errorf("--city and --zone need --level %d or higher", feature.Catalogue.Level())
 

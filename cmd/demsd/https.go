@@ -28,8 +28,8 @@ const (
 	redirectConnections = 4096
 )
 
-// redirectLimit returns the connection limit for --redirect-listen, in a process that may open descriptors files. The
-// HTTPS port accepts up to httpsConnections. Redirects get a quarter of the remaining descriptors, so that most of
+// redirectLimit returns the connection limit for --redirect-listen. descriptors is the process's limit on open files.
+// The HTTPS port accepts up to httpsConnections. Redirects get a quarter of the remaining descriptors, so that most of
 // those stay free for the front end's own files and connections.
 func redirectLimit(descriptors int) int {
 	const fewest, httpsConnections = 16, 16384
@@ -212,7 +212,8 @@ func listenForClients(address string) (net.Listener, error) {
 }
 
 // redirectTo returns a handler that redirects each request to the same path over HTTPS. The target is --url if that is
-// an HTTPS URL, and otherwise the port of the listener secure.
+// an HTTPS URL. Otherwise it has the port of secure, the HTTPS listener, and the host from --acme-domain or the
+// request.
 func (f *frontEndFlags) redirectTo(secure net.Listener) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		origin := strings.TrimSuffix(input.URL(f.url), "/")

@@ -97,7 +97,7 @@ func (d *dev) planLayout(ctx context.Context) (*layout, error) {
 // been moved to another address.
 func (d *dev) isOwn(ctx context.Context, site cluster.Site) bool {
 	if site.Address == "" {
-		// No address has been recorded yet, so site comes from initialTopology.
+		// Only two kinds of site have no address: one from initialTopology, which dev runs, and that of a removed node.
 		return site.Phase != cluster.Removed
 	}
 

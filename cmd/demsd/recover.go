@@ -134,7 +134,8 @@ func liesWithin(inner, outer string) bool {
 	}
 }
 
-// recoverToFile writes a backup of dataDir to a temporary file, verifies it, and only then moves it to the path to.
+// recoverToFile writes a backup of dataDir to a temporary file, and verifies it. Only then does the file get its final
+// path, which is the parameter to. before is the value of --before, or 0.
 func recoverToFile(ctx context.Context, dataDir, to string, before uint64) (node.Recovered, error) {
 	file, err := os.CreateTemp(filepath.Dir(to), filepath.Base(to)+".*.tmp")
 	if err != nil {
@@ -227,7 +228,8 @@ Next: keep the data directory, and see %[7]s. To leave these entries out:
 }
 
 // adviseOnDamage adds advice on repairing dataDir to err, an error from node.RecoverBefore. It returns err unchanged if
-// the cause is not damage, for example a wrong path, missing permissions, or a failed write to the file output.
+// the cause is not damage, for example a wrong path, missing permissions, or a failure to write the backup. output is
+// the path that the backup was being written to.
 func adviseOnDamage(err error, dataDir, output string) error {
 	others := []error{
 		storage.ErrNoData, storage.ErrAboveNodes, storage.ErrInUse, cluster.ErrNewer, fs.ErrPermission, memory.ErrShort,
@@ -249,9 +251,9 @@ func adviseOnDamage(err error, dataDir, output string) error {
 		err, damagePage, filepath.Join(dataDir, storage.CityLogFolder))
 }
 
-// publishBackup makes the file from available at the path to, without overwriting an existing file. It uses a hard
-// link, which fails if the name has been taken in the meantime. On file systems without hard links, as on many USB
-// drives, it checks the name and then renames the file.
+// publishBackup gives a finished backup its final path, without overwriting an existing file. It uses a hard link,
+// which fails if the name has been taken in the meantime. On file systems without hard links, as on many USB drives, it
+// checks the name and then renames the file.
 func publishBackup(from, to string) error {
 	if err := os.Link(from, to); err == nil {
 		return durable.SyncFolder(filepath.Dir(to))

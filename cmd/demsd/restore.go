@@ -82,8 +82,8 @@ hold one copy of the data at a time.`,
 	return command
 }
 
-// restoreFolder restores the backup in the file from into dataDir, after verifying it with check. wanted is the value
-// of --cities. Unless it is "", the backup must have exactly those cities.
+// restoreFolder verifies a backup with check, and restores it into dataDir. from is the path of the backup. wanted is
+// the value of --cities. Unless it is "", the backup must have exactly those cities.
 func restoreFolder(ctx context.Context, from, dataDir, wanted string, check backupCheck) (backup.Contents, error) {
 	var cities dems.Cities
 	var err error
@@ -134,7 +134,8 @@ func restore(ctx context.Context, from, dataDir, wanted string, stdout io.Writer
 	return err
 }
 
-// describeRestored returns lines on what a restore has done and undone.
+// describeRestored returns the result line of a restore, followed by warnings about the changes since the backup that
+// are now undone.
 func describeRestored(from, dataDir string, restored *backup.Contents) string {
 	return fmt.Sprintf(`restored: index %d, digest %s, into %s%s
 Everything after this backup is undone:

@@ -46,10 +46,10 @@ func checkBesideNode(ctx context.Context, file *os.File) (backup.Contents, error
 	return contents, err
 }
 
-// checkRecovered verifies a backup that demsd recover has just written, using whole, which is checkWhole except in
-// tests. If memory runs short, it checks the backup as a stream instead of failing, because the backup is complete, and
-// may be the last copy of the data. That skips only the invariants, which recover has already checked on the state that
-// it wrote.
+// checkRecovered verifies a backup that demsd recover has just written. The parameter whole is checkWhole, except in
+// tests. If memory runs short, checkRecovered checks the backup as a stream instead of failing, because the backup is
+// complete, and may be the last copy of the data. That skips only the invariants, which recover has already checked on
+// the state that it wrote.
 func checkRecovered(ctx context.Context, file *os.File, whole backupCheck) (backup.Contents, error) {
 	contents, err := whole(ctx, file)
 	if errors.Is(err, memory.ErrShort) {
@@ -58,12 +58,13 @@ func checkRecovered(ctx context.Context, file *os.File, whole backupCheck) (back
 	return contents, err
 }
 
-// inspect reads file with the function how, and abandons it if memory runs short.
+// inspect passes the content of file to the given check, and abandons the check if memory runs short.
 func inspect(ctx context.Context, file *os.File, how func(io.Reader) (backup.Contents, error)) (backup.Contents, error) {
 	return memory.Guard(ctx, func(ctx context.Context) (backup.Contents, error) {
 		// When Guard abandons the check, it cancels ctx, so the next read fails and the check stops allocating. That
-		// matters because go-alone restarts the node before it exits. A check that has already read the whole file
-		// continues with the invariants, but by then its state no longer grows.
+		// matters because demsd go-alone then starts the node again, which needs the memory, while this process is
+		// still running. A check that has already read the whole file continues with the invariants, but by then its
+		// state no longer grows.
 		return how(readFromStart(ctx, file))
 	})
 }

@@ -18,8 +18,8 @@ import (
 // enough for the largest states.
 const restoreTimeout = 5 * time.Minute
 
-// restoreInPlace implements demsd restore --in-place: it replaces the data of this server's node with the backup in the
-// file from.
+// restoreInPlace implements demsd restore --in-place: it replaces the data of this server's node with a backup. The
+// parameters are the values of --from, --cities and --others-stopped.
 func restoreInPlace(command *cobra.Command, from, cities string, othersStopped bool) error {
 	ctx, stop := commandline.UntilHangup(command.Context())
 	defer stop()

@@ -141,9 +141,10 @@ func credentialsCheck(pkiDir string, role transport.Role, id string) startcheck.
 	}}
 }
 
-// environmentChecks is like startChecks for a server that systemd started with the configuration file at path and the
-// command line arguments. While the file is unchanged, the checks load the files that the flags in running specify.
-// Once it has changed, they validate the new flags, and load the files that those specify instead.
+// environmentChecks is like startChecks for a server that systemd started with the configuration file at path.
+// arguments is the server's command line, and running holds its current flags. While the file is unchanged, the checks
+// load the files that the current flags specify. Once it has changed, they validate the new flags, and load the files
+// that those specify instead.
 func environmentChecks[F serverFlags[F]](
 	path string, arguments []string, running F, newCommand func() (*cobra.Command, F),
 ) (checks []startcheck.Check) {
@@ -197,7 +198,7 @@ func nextEnvironment(atStart, current envfile.File) func(string) string {
 // the flags, and loads the files that they specify.
 func checkFlags[F serverFlags[F]](command *cobra.Command, flags, running F, arguments []string, getenv func(string) string) error {
 	addLogFlags(command)
-	command.FParseErrWhitelist.UnknownFlags = true // command has no parent here, so it lacks the root command's flags
+	command.FParseErrWhitelist.UnknownFlags = true // command lacks the flags that newRootCommand adds
 	if err := command.ParseFlags(input.Arguments(arguments)); err != nil {
 		return err
 	}

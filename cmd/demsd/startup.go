@@ -66,8 +66,8 @@ type outage struct {
 	at time.Time // when the node exited; zero if it is running, but was not healthy within lateTimeout
 }
 
-// isOver reports whether the node has recovered: it has been restarted since the failure, and has had enough time to
-// fail again.
+// isOver reports whether the node has recovered: since this failure, enough time has passed for it to be restarted and
+// to run for minUptimeAfterFailure. Another failure would have replaced o.
 func (o outage) isOver() bool {
 	return !o.at.IsZero() && time.Since(o.at) >= maxRestartPause+minUptimeAfterFailure
 }
@@ -159,8 +159,8 @@ func (s *startup) nodeLeft(id cluster.NodeID) error {
 	return err
 }
 
-// noMajorityLocked returns the error for a cluster that cannot start. Its text is what, followed by the cause of each
-// node's failure, and by advice.
+// noMajorityLocked returns the error for a cluster that cannot start. The parameter what is the first line of its text.
+// The cause of each node's failure and advice follow.
 func (s *startup) noMajorityLocked(what string) error {
 	text := &strings.Builder{}
 	text.WriteString(what)
@@ -174,7 +174,7 @@ func (s *startup) noMajorityLocked(what string) error {
 	}
 	switch {
 	case statuses[statusBug]: // the nodes' own messages already include the advice
-	case statuses[-1]:
+	case statuses[-1]: // a node has no exit status, so it has probably crashed
 		fmt.Fprintf(text, "\n"+
 			"Keep all data directories. The logs are in %s\n"+
 			"%s", filepath.Join(s.dev.dataDir, "*", "log"), crashAdvice)
@@ -216,7 +216,7 @@ func (s *startup) await(ctx context.Context, poll func() (cluster.Status, bool))
 	var servingSince time.Time     // zero while the cluster does not serve requests
 	isStuck := false               // a majority of the nodes is stuck, and that has been printed
 	lastLoadingCheck := time.Now() // when reportLoading last ran
-	isPrepared := false            // prepareCity has run
+	isPrepared := false            // prepareCity has run, so any settings for --city and --zone are applied
 	loading := map[cluster.NodeID]bool{}
 	for timeoutStart := time.Now(); ; {
 		status, serves := poll()
@@ -302,7 +302,7 @@ func (s *startup) reportStuck(status cluster.Status) bool {
 // isSettled reports whether every front end is ready, the feature level is known, and the cluster has recorded the
 // current addresses of dev's nodes. It asks the cluster to record any address that has changed.
 func (s *startup) isSettled(ctx context.Context, api *client.Client, status cluster.Status) bool {
-	if !s.dev.isPending { // otherwise the front ends are waiting for prepareCity
+	if !s.dev.isPending { // otherwise the front ends stay unready until prepareCity has applied the settings
 		for _, url := range s.urls {
 			if _, err := askFrontEnd(ctx, url); err != nil {
 				return false

@@ -59,9 +59,9 @@ type supervisor struct {
 	threads    int        // GOMAXPROCS of every child, unless the environment sets it; 0 for Go's default
 }
 
-// threadsEach returns the GOMAXPROCS for each of servers processes that share processors CPUs. With Go's default, each
-// process would have idle threads that spin looking for work, and take CPU time from the others. Each gets twice its
-// even share, because at most half of the servers are busy at the same moment.
+// threadsEach returns the GOMAXPROCS for each child, given the number of servers and the number of processors that they
+// share. With Go's default, each process would have idle threads that spin looking for work, and take CPU time from the
+// others. Each gets twice its even share, because at most half of the servers are busy at the same moment.
 func threadsEach(servers, processors int) int {
 	return min(max(2*processors/servers, 1), processors)
 }
@@ -75,9 +75,9 @@ type failure struct {
 	times   int    // how often it has failed in a row
 }
 
-// keepRunning runs p, and restarts it whenever it exits, until starting is done. When ctx is done, it stops the process
-// with SIGTERM, and kills it after stopTimeout. The contexts are separate so that, during a shutdown, nodes are no
-// longer restarted, but keep running until the front ends have stopped.
+// keepRunning runs p, and restarts it whenever it exits, until the context starting is done. When ctx is done, it stops
+// the process with SIGTERM, and kills it after stopTimeout. The contexts are separate so that, during a shutdown, nodes
+// are no longer restarted, but keep running until the front ends have stopped.
 //
 // After each failure, keepRunning calls failed. If that returns an error, keepRunning returns it. It returns
 // errRemovedWhileRunning if p is a node that was removed from its cluster.

@@ -15,6 +15,7 @@ import (
 	"dems/access"
 )
 
+// defaultTokenKey is the file name, without .key or .pub, of the token-signing key that is created with the CA.
 const defaultTokenKey = "tokens"
 
 // ensureTokenKey makes sure that s.dir has a public key for verifying tokens. If it has none, ensureTokenKey writes the

@@ -23,7 +23,7 @@ const (
 type advice struct {
 	protocol.RenewalInfo // zero if the CA has given no advice
 
-	askAt         time.Time
+	askAt         time.Time // when to ask the CA for advice again
 	noOrderBefore time.Time // the advice is not followed before this time, in case the CA always asks for a renewal
 }
 

@@ -13,8 +13,8 @@ import (
 	protocol "github.com/mholt/acmez/v3/acme"
 )
 
-// StoredAccountKey returns the account key, as PEM, that a front end with the Config.Dir dir uses for the CA at the URL
-// directory. It returns nil if there is none.
+// StoredAccountKey returns a front end's account key as PEM, or nil if there is none. dir and directory are the front
+// end's Config.Dir and Config.Directory.
 func StoredAccountKey(dir, directory string) ([]byte, error) {
 	stored, err := os.ReadFile(filepath.Join(dir, AccountFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -31,8 +31,8 @@ func StoredAccountKey(dir, directory string) ([]byte, error) {
 	return encodeKey(key)
 }
 
-// Deactivate permanently deactivates an account at the CA with the URL directory (RFC 8555, section 7.3.6). key is the
-// account key, as PEM. It is not an error if the account is already deactivated.
+// Deactivate permanently deactivates an account (RFC 8555, section 7.3.6). directory is the CA's directory URL, and key
+// is the account key, as PEM. It is not an error if the account is already deactivated.
 func Deactivate(ctx context.Context, directory string, roots *x509.CertPool, key []byte) error {
 	decoded := decodeKey(key)
 	if decoded == nil {

@@ -17,8 +17,9 @@ import (
 
 const (
 	orderTimeout = 5 * time.Minute
-	// With several front ends, every tlsRound-th attempt uses port 443 instead of port 80. The other front ends in the
-	// count may no longer exist, and this one may be alone behind a firewall that blocks port 80.
+	// With several front ends, one in every tlsRound attempts uses port 443 instead of port 80. The other front ends
+	// that Config.FrontEnds counts may no longer exist, and this one may be alone behind a firewall that blocks port
+	// 80.
 	tlsRound = 4
 	// maxFrontEnds caps the result of Config.FrontEnds, which can include front ends that no longer exist.
 	maxFrontEnds = 5

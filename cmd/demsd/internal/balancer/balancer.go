@@ -26,8 +26,8 @@ import (
 )
 
 const (
-	// headerTimeout is how long RemoteAddr waits for the header. The PROXY protocol's specification asks for at least 3
-	// s.
+	// headerTimeout is how long RemoteAddr waits for the header. The PROXY protocol's specification asks for at least
+	// three seconds.
 	headerTimeout = 5 * time.Second
 	// bufferBytes is large enough for a version 1 header, which go-proxyproto needs to find in the buffer in one piece.
 	bufferBytes   = 128

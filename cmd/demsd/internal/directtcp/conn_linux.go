@@ -16,7 +16,8 @@ import (
 // maxCallBytes bounds what one system call copies, because the scheduler cannot interrupt it.
 const maxCallBytes = 256 << 10
 
-// Listener returns a listener whose TCP connections are direct. They behave like those of package net.
+// Listener returns a listener whose TCP connections are direct: they read and write with raw system calls that bypass
+// Go's scheduler. Otherwise they behave like those of package net.
 func Listener(inner net.Listener) net.Listener { return listener{inner} }
 
 type listener struct{ net.Listener }
@@ -66,8 +67,8 @@ func (c *conn) Write(data []byte) (int, error) {
 	return t.done, nil
 }
 
-// describe builds the same *net.OpError that package net would return, because net/http inspects it. The cause is err,
-// an error from the RawConn, or failure, the system call's error number, if err is nil.
+// describe builds the same *net.OpError that package net would return, because net/http inspects it. err is the error
+// from the RawConn. If it is nil, the cause is failure, the system call's error number.
 func (c *conn) describe(operation string, err error, failure syscall.Errno) error {
 	if err == nil {
 		err = os.NewSyscallError(operation, failure)
@@ -96,7 +97,7 @@ func (t *transfer) write(socket uintptr) bool {
 	return true
 }
 
-// call makes the system call number, SYS_READ or SYS_WRITE, on socket, and records the result in t. It retries after
+// call makes one system call on socket, and records the result in t. number is SYS_READ or SYS_WRITE. It retries after
 // EINTR, and returns false if the socket is not ready.
 func (t *transfer) call(number, socket uintptr) bool {
 	for {

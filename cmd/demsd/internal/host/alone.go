@@ -16,8 +16,9 @@ import (
 	"dems/transport"
 )
 
-// membership returns what this machine knows about its cluster. That is normally the members file. It uses the topology
-// in the data directory instead if the file lists no members, or is older than that topology.
+// membership returns what this machine knows about its cluster. That is normally the members file, a list that the node
+// keeps outside its data directory (see package memberfile). It uses the topology in the data directory instead if the
+// file lists no members, or is older than that topology.
 func (h *Host) membership(c *config) memberfile.Record {
 	record := h.members()
 	topology, _ := storage.StoredTopology(h.dataFolder(c)) // a damaged directory yields the zero topology
@@ -40,9 +41,11 @@ func lostFolderError(record memberfile.Record, dir string) error {
 }
 
 // checkOthersStopped returns nil if this server may become a cluster of its own: either it is the only server, or the
-// others are stopped. A server that does not respond may still be running, so the operator must also confirm it with
-// --others-stopped, which is isConfirmed. A node that responds but has no Raft log (Fresh) is not part of a running
-// cluster, and does not count.
+// others are stopped. A server that does not respond may still be running, so the operator must also confirm with
+// --others-stopped that they are stopped; isConfirmed is that flag.
+//
+// A node that responds with the status Fresh counts as stopped. It has not taken part in a cluster with its current
+// data directory, so it is not selling seats. An example is an empty node that is waiting to join.
 func (h *Host) checkOthersStopped(ctx context.Context, c *config, isConfirmed bool) error {
 	if c.node == "" {
 		return errors.New("this server is not set up: run demsd setup first")

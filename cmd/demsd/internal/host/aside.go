@@ -29,8 +29,8 @@ func holdsData(ctx context.Context, dir string) bool {
 	return holdsCluster(dir) || err == nil && storage.HoldsOperations(ctx, dir)
 }
 
-// setDataAside resets the data directory dir, so that a node with any ID and any cities can use it. If dir holds data,
-// it stops the services, moves the data aside, and returns the new path as former. Otherwise former is "".
+// setDataAside resets the data directory dir, so that a node with any ID and any cities can use it. The node must be
+// stopped. If dir holds data, setDataAside moves it aside, and returns the new path as former. Otherwise former is "".
 func (h *Host) setDataAside(ctx context.Context, dir string) (former string, err error) {
 	if !holdsData(ctx, dir) {
 		// There is nothing to keep. node.json ties the directory to a node ID and cities, and the front ends listed in

@@ -23,7 +23,8 @@ import (
 const (
 	// firstNode is the ID of the node that demsd setup creates.
 	firstNode cluster.NodeID = "n1"
-	// innerFolder is the subdirectory of dataDir that a joining server uses for its data if dataDir is a mount point.
+	// innerFolder is the subdirectory of dataDir that a joining server uses for its data if dataDir is a mount point. A
+	// restore has to rename the data directory, which is impossible for a mount point.
 	innerFolder = "data"
 )
 
@@ -134,6 +135,7 @@ func (h *Host) acmeFolder(c *config) string {
 
 func (h *Host) members() memberfile.Record { return memberfile.Read(h.Root + membersFile) }
 
+// newFile returns a configuration file for command that contains only an introductory comment.
 func newFile(command string) envfile.File {
 	return envfile.File(fmt.Sprintf("# The flags of %[1]s as variables; %[1]s --help has them all.\n", command))
 }
@@ -159,6 +161,7 @@ func (c *config) frontEndVariables() map[string]string {
 // frontEndOf returns the ID of the front end beside a node: fe2 for n2.
 func frontEndOf(id cluster.NodeID) string { return "fe" + strings.TrimPrefix(string(id), "n") }
 
+// write replaces the configuration file at path with wanted, unless that equals found, its current content.
 func (h *Host) write(path string, mode fs.FileMode, found, wanted envfile.File) error {
 	if found == wanted {
 		return nil

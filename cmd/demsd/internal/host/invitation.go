@@ -28,8 +28,9 @@ const (
 // invitation is what demsd invite passes to demsd join: the keys, members and settings that a new server needs. It
 // contains private keys, so errors must never quote it.
 //
-// Inviter is the process of the inviting server's node, with which checkClaim recognises a clone of that server. Former
-// lists the servers that a restore has left behind, and is copied into the new server's members file.
+// Inviter identifies the running process of the inviting server's node, so that checkClaim can tell that server from a
+// clone. If the cluster was created by a restore, Former lists the members of the previous cluster that have not
+// rejoined. It is copied into the new server's members file.
 type invitation struct {
 	Version   string                       `json:"version"` // of demsd; only the same version accepts the invitation
 	Made      time.Time                    `json:"made"`

@@ -17,8 +17,9 @@ import (
 	"dems/transport"
 )
 
-// Invite writes an invitation for an additional server to the writer to. The node of a single server initially listens
-// only on a loopback address, so Invite first makes it reachable at address. If address is "", Invite chooses one.
+// Invite writes an invitation for an additional server to the given writer. The node of a single server initially
+// listens only on a loopback address, so Invite first makes it reachable at address. If address is "", Invite chooses
+// one.
 func (h *Host) Invite(ctx context.Context, address string, to io.Writer) error {
 	lock, err := h.lockMachine(ctx)
 	if err != nil {
@@ -144,9 +145,9 @@ func chooseAddress(given string, c *config, record memberfile.Record, reachesOwn
 // soleAddress chooses the address for a single server's node if the operator has not passed --address. present is the
 // node's recorded address, and all lists the addresses of the machine's interfaces.
 //
-// It keeps present, with two exceptions, in which it uses the machine's only address instead: present is a loopback
-// address, or it is some other address at which the node does not respond. The latter may have been mistyped in an
-// earlier invite.
+// It normally keeps the recorded address. It uses the machine's only address (see onlyAddress) instead if the recorded
+// one is a loopback address. It also does so if the machine has just one address, and the recorded one is different and
+// does not reach the node, because it may have been mistyped in an earlier invite.
 func soleAddress(present string, all []net.Addr, reachesOwnNode func(string) bool) (string, error) {
 	plain, err := onlyAddress(all)
 	if !isLoopback(present) && (err != nil || plain == hostOf(present) || reachesOwnNode(present)) {

@@ -41,7 +41,7 @@ type join struct {
 	topology      cluster.Topology // as the leader has last reported it
 	found, wanted *config
 	record        memberfile.Record // the members file before the run
-	claim         claim
+	claim         claim             // whether this machine already is a member, or only appears to be one
 }
 
 // Join reads an invitation, and adds this machine to the invitation's cluster as another server.
@@ -87,6 +87,7 @@ func (h *Host) Join(ctx context.Context, from io.Reader, options JoinOptions) er
 // a certificate with a temporary random name. Issuing it requires the invitation's keys as files, so dial briefly
 // writes them to scratchDir, which is in memory.
 func (j *join) dial() error {
+	// The invitation may be old, so this detects only a local clock that is behind.
 	if err := checkClock("the inviting server", j.invitation.Made, time.Time{}, time.Now()); err != nil {
 		return err
 	}
@@ -119,8 +120,9 @@ func (j *join) dial() error {
 
 // plan checks the machine and the cluster, and returns the steps that remain.
 func (j *join) plan(ctx context.Context) ([]step, error) {
-	// Read the local record before the leader's topology. In the other order, a server that joins in between would be
-	// missing from the topology, and checkInviter would wrongly report a rollback.
+	// Read this machine's list of members before the leader's topology. In the other order, a server that joins in
+	// between would be in the list but not in the topology, and checkInviter would wrongly conclude that the inviting
+	// server was rolled back to a disk snapshot.
 	known := j.membership(j.found)
 	if _, err := j.refreshTopology(ctx); err != nil {
 		return nil, err
@@ -159,7 +161,7 @@ func (j *join) plan(ctx context.Context) ([]step, error) {
 	}
 
 	var steps []step
-	if j.claim == vacated {
+	if j.claim == vacated { // this machine takes the place of a member whose data is lost or unreachable
 		steps = append(steps, step{fmt.Sprintf("remove %s, which this server replaces", j.nodes.vacated), j.vacate})
 	}
 	return slices.Concat(steps, []step{

@@ -72,8 +72,8 @@ func (j *join) hasOtherKeys() bool {
 }
 
 // checkMembers checks that every member responds, runs this version, and has a clock that agrees with this machine's. A
-// member that is down has to be repaired or removed first, because it still counts as a voter when the majority of the
-// enlarged cluster is computed.
+// member that is down has to be repaired or removed first. It still counts when the size of a majority is computed, so
+// adding one more voter beside it would make the cluster no safer.
 func (j *join) checkMembers(ctx context.Context) error {
 	for id, got := range j.nodes.statuses(ctx) {
 		if got.err != nil {

@@ -34,9 +34,9 @@ const (
 var errInviterBehind = errors.New("the inviting server was rolled back to before a join, for example from a disk " +
 	"snapshot or clone")
 
-// checkInviter returns errInviterBehind if known, this machine's record of the same cluster, lists members that are
-// missing from theirs, the topology of the inviting cluster. A topology lists even removed members, so the inviting
-// server must have been rolled back to before they joined, and lacks all writes since then.
+// checkInviter returns errInviterBehind if known, this machine's record of the same cluster, lists voting members that
+// are missing from theirs, the topology of the inviting cluster. A topology still lists a voter after its removal, so
+// the inviting server must have been rolled back to before those members joined, and lacks all writes since then.
 func checkInviter(known memberfile.Record, theirs *cluster.Topology) error {
 	lacking := slices.DeleteFunc(slices.Sorted(maps.Keys(known.Members)), func(id cluster.NodeID) bool { return theirs.Site(id).Phase != "" })
 	if known.Cluster != theirs.Cluster || len(lacking) == 0 {
@@ -48,11 +48,11 @@ func checkInviter(known memberfile.Record, theirs *cluster.Topology) error {
 		"If there were only two servers, first stop the services there, and run demsd go-alone here", errInviterBehind, lacking)
 }
 
-// claimsVote reports whether this machine's files say that it is a node that is a voting member of the cluster.
+// claimsVote reports whether the node in this machine's members file is a voting member of the cluster.
 //
-// Two more conditions apply if the files are from an unfinished join. The address must match, because another machine
-// may have joined with the same ID since. And the phase must not be Leaving, because such a node may be leaving without
-// ever having been a voter.
+// Two more conditions apply if that file is from an unfinished join (IsNewcomer). The address must match, because
+// another machine may have joined with the same ID since. And the phase Leaving does not count, because a node whose
+// join is withdrawn passes through that phase without ever having been a voter.
 func (j *join) claimsVote() bool {
 	site := j.topology.Site(j.record.Node)
 	isHere := !j.record.IsNewcomer() || j.found.node.Get("DEMSD_PEERS") == peerOf(site.Node, site.Address)

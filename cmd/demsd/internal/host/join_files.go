@@ -52,8 +52,9 @@ func (j *join) wantedConfig(id cluster.NodeID) *config {
 // install moves any previous data and keys aside, and writes the members file, the keys and the configuration for the
 // new node.
 //
-// The members file is written before the other two. It keeps the node from bootstrapping a cluster of its own. And if
-// this run is interrupted, it shows the next run that the keys and the configuration are from an unfinished join.
+// The members file is written before the keys and the configuration. It lists the cluster's members, which keeps the
+// node from bootstrapping a cluster of its own. And if this run is interrupted, it shows the next run that the keys and
+// the configuration are from an unfinished join.
 func (j *join) install(ctx context.Context) error {
 	if j.found.frontEnd != "" {
 		// Keep the front end from starting at boot. Until the node is a voting member, another joining machine may take

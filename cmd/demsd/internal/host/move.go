@@ -13,8 +13,9 @@ import (
 	"dems/transport"
 )
 
-// Move records in the cluster that servers have moved to addresses. It works even if the nodes can no longer reach each
-// other and have no leader, because it first tells each of them the others' new addresses.
+// Move records the new addresses of servers in the cluster. It finds out which node is at each of the addresses. It
+// works even if the nodes can no longer reach each other and have no leader, because it first tells each of them the
+// others' new addresses.
 func (h *Host) Move(ctx context.Context, addresses []string) error {
 	lock, err := h.lockMachine(ctx)
 	if err != nil {

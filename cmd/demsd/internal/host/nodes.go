@@ -33,7 +33,7 @@ type nodes struct {
 	vacated     cluster.NodeID            // a member that is about to be removed, and is not asked
 	credentials *transport.Credentials
 	endpoint    *transport.Endpoint
-	signer      *access.Signer // signs the operator token for the method change; otherwise it may be nil
+	signer      *access.Signer // signs an operator's token; needed only by the method change
 }
 
 // dialNodes returns a client for the cluster id, whose members are at addresses. It authenticates with the certificate

@@ -30,8 +30,8 @@ var (
 	}
 )
 
-// pack adds this server's keys, its settings, and the files that the settings refer to, to the invitation into. It also
-// adds a note on each thing that cannot be transferred.
+// pack adds this server's keys, its settings, and the files that the settings refer to, to an invitation. It also adds
+// a note on each thing that cannot be transferred.
 func (h *Host) pack(ctx context.Context, c *config, into *invitation) error {
 	into.Settings, into.Files = map[string]map[string]string{}, map[string][]byte{}
 	err := errors.Join(
@@ -93,8 +93,8 @@ func (i *invitation) packFolder(dir, target string, patterns ...string) error {
 	return nil
 }
 
-// packFile adds the file name to the invitation into, and returns its path on the new server. A file from outside
-// configDir goes below copiesDir.
+// packFile adds the file with the path name to an invitation, and returns its path on the new server. A file from
+// outside configDir goes below copiesDir.
 func (h *Host) packFile(name string, into *invitation) (target string, err error) {
 	target = path.Join("/", strings.TrimPrefix(name, h.Root+"/"))
 	if !strings.HasPrefix(target, configDir+"/") {
@@ -104,8 +104,7 @@ func (h *Host) packFile(name string, into *invitation) (target string, err error
 	return target, err
 }
 
-// packSettings adds the variables of the configuration file conf to the invitation into, with the files that they refer
-// to.
+// packSettings adds the variables of the configuration file conf to an invitation, with the files that they refer to.
 func (h *Host) packSettings(conf string, into *invitation) error {
 	file, err := envfile.Read(h.Root + conf)
 	if err != nil {
@@ -144,8 +143,9 @@ func (h *Host) packSettings(conf string, into *invitation) error {
 	return nil
 }
 
-// packKeysOfIssuers adds the key files that the identity providers in the file issuers refer to. It rewrites the
-// invitation's copy of that file, so that it points to the key files' paths on the new server.
+// packKeysOfIssuers adds the key files of the identity providers to an invitation. issuers is the path of the file that
+// lists the providers (--issuers). The invitation's copy of that file is rewritten, so that it points to the key files'
+// paths on the new server.
 func (h *Host) packKeysOfIssuers(issuers string, into *invitation) error {
 	target := into.Settings[frontEndConf]["DEMSD_ISSUERS"]
 	var entries []map[string]any

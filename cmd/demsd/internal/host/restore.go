@@ -21,7 +21,7 @@ import (
 type Restored struct {
 	Dir     string
 	Former  string   // the directory with the previous data; "" if there was none
-	Revived []string // subjects whose revocation the restore has undone, if the previous cluster could list them
+	Revived []string // the users and servers whose revocation is undone, if the previous cluster could list them
 
 	Leftovers []string         // a sentence about each directory that earlier runs have left
 	Others    []cluster.NodeID // the other members of the previous cluster
@@ -145,8 +145,8 @@ func (h *Host) stopAndExchange(ctx context.Context, dir, spare string) error {
 	return nil
 }
 
-// copyOwner changes the owner of the directory to, and of everything in it, to the owner of the directory from. If that
-// is root, systemd changes it to the services' user when it starts the node (StateDirectory).
+// copyOwner gives the second directory, and everything in it, the same owner as the first. If that is root, systemd
+// changes it to the services' user when it starts the node (StateDirectory).
 func copyOwner(from, to string) error {
 	var owner syscall.Stat_t
 	if err := syscall.Stat(from, &owner); err != nil {

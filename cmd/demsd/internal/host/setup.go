@@ -177,8 +177,9 @@ func (s *setup) start(ctx context.Context) error {
 	return s.systemctl(ctx, "enable", "--now", nodeUnit, frontEndUnit)
 }
 
-// notePending creates or removes pendingFile, depending on whether the cluster needs the production settings. It must
-// run before the node starts, because afterwards a new cluster cannot be distinguished from an existing one.
+// notePending creates pendingFile if the cluster is new and still needs the production settings (see package
+// production), and otherwise removes it. It must run before the node starts, because afterwards a new cluster cannot be
+// distinguished from an existing one.
 func (s *setup) notePending() error {
 	// A server may have joined another cluster after its own setup was interrupted. The pendingFile from that setup
 	// must not change the other cluster's settings.

@@ -32,11 +32,12 @@ func firstFailure(ctx context.Context, checks ...func(context.Context) error) er
 	return nil
 }
 
-// unchanged adds the assurance to cause that the command has not changed anything.
+// unchanged wraps cause in an error that tells the operator that the command has not changed anything.
 func unchanged(cause error) error { return fmt.Errorf("%w\nNothing was changed", cause) }
 
 var errBackup = errors.New("DEMS is running, but the backup failed")
 
+// startTimers enables the timers for backups and certificate renewal, and takes the first backup.
 func (h *Host) startTimers(ctx context.Context) error {
 	if err := h.systemctl(ctx, "enable", "--now", backupUnit+".timer", renewalUnit+".timer"); err != nil {
 		return err

@@ -47,8 +47,8 @@ type Queue struct {
 	drained chan struct{} // closed when drain returns; nil while drain is not running
 }
 
-// New returns a queue that writes its lines to the writer to. It calls dropped for each line that is lost because the
-// queue is full or a write fails.
+// New returns a queue that passes its lines on to the given writer. It calls dropped for each line that is lost because
+// the queue is full or a write fails.
 func New(to io.Writer, dropped func()) *Queue { return &Queue{to: to, dropped: dropped} }
 
 // Write adds a line even if the queue is full. It is for a few messages, such as the reason for an exit.

@@ -66,8 +66,9 @@ func Prepare(ctx context.Context, api *client.Client, city dems.NamedCity, zone 
 	return notes, nil
 }
 
-// apply turns off the monthly limit unless an operator has chosen one, sets the zone, and turns on closeWhenOver and
-// closeAtEnd.
+// apply turns off the monthly limit on a customer's events outside their home city, unless an operator has changed it
+// from the default. It then sets the zone, and turns on the two settings that stop an event's sales when it ends; see
+// dems.Settings.
 func apply(ctx context.Context, api *client.Client, city dems.City, zone string) error {
 	settings, err := api.Settings(ctx)
 	if err != nil {
