@@ -125,8 +125,9 @@ func assemble(config Config) *Core {
 	group, counts, logger := work.NewGroup(), metrics.New(config.Metrics), config.Logger
 	acknowledged := new(members.Acknowledged)
 
-	// The tracker and the judge need each other. The tracker calls lapsed only after Run has started it, and strikes is
-	// set by then. When a node's conviction lapses, counting one right result clears its strikes.
+	// The tracker and the judge need each other. The tracker calls lapsed if a convicted node agrees with the majority
+	// again before it is replaced. Counting one right result then clears that node's strikes. The tracker cannot call
+	// lapsed before Run, so strikes is set in time.
 	var strikes *judge.Judge
 	lapsed := func(id cluster.NodeID, incarnation uint64) { strikes.RightInTurn(id, incarnation) }
 	tracker := members.NewTracker(config.Nodes, config.Dial, lapsed, counts, logger)

@@ -69,7 +69,7 @@ type ChangePage struct {
 	End     dems.Position // the ChangesQuery.After for the next page
 	// AfterCheck and EndCheck are the check values of After and End; see ChangesQuery.Check.
 	AfterCheck, EndCheck string
-	Count                int // of the changes in the page
+	Count                int // how many changes the page has
 	// More is set if the page stops before the end of the feed, for example because it is full, or because the filter
 	// has skipped as many changes as one request may scan. Otherwise, the page covers every write that was acknowledged
 	// before the request.

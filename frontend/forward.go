@@ -31,8 +31,8 @@ func (c *Core) Peek(ctx context.Context, command dems.Command) (dems.Result, err
 }
 
 // ReadSchedule is like Read for one page of a getBookingSchedule command. It returns up to limit events that follow the
-// cursor after. If there are more, Result.Event.Cursor of the reply returns the cursor for the next page. While most
-// nodes are older than 0.4.0, it fails with UpgradeRequired.
+// cursor after. If there are more, the reply's Result.Event is the last event of this page, and its Cursor method
+// returns the cursor for the next page. While most nodes are older than 0.4.0, it fails with UpgradeRequired.
 func (c *Core) ReadSchedule(ctx context.Context, command dems.Command, after dems.EventKey, limit int) (Reply, error) {
 	return asReply(c.reader.ReadPage(ctx, &command, after, limit))
 }

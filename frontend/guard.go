@@ -26,12 +26,14 @@ type guard struct {
 // or memory on a small server.
 const pollAfter = 4096
 
+// guardReads is the part of reads.Reader that the guard uses.
 type guardReads interface {
 	Read(ctx context.Context, command dems.Command) (members.Reply, error)
 	RequireLevel(ctx context.Context, level cluster.Level) error
 	Rehearse(ctx context.Context, commands []dems.Command) int
 }
 
+// guardWrites is the part of writes.Proposer that the guard uses.
 type guardWrites interface {
 	Do(ctx context.Context, command dems.Command) (members.Reply, error)
 	DoSome(ctx context.Context, commands []dems.Command) (writes.Replies, error)
@@ -57,6 +59,7 @@ func (g *guard) Do(ctx context.Context, command dems.Command) (Reply, error) {
 			"The nodes' data files were deleted, so nothing can be changed. Ask an operator for help.")
 	}
 
+	// short is the resource that the nodes are nearly out of, or "".
 	short := view.Short
 	if short != "" && g.adds(ctx, command) || short == cluster.LogDisk && !g.removes(ctx, command) {
 		return Reply{}, dems.Errorf(dems.Unavailable,
@@ -151,7 +154,8 @@ func (g *guard) DoSome(ctx context.Context, commands []dems.Command) (Replies, e
 	}
 
 	// A command that needs one of the checks in Do is executed alone, because those checks have to see the state that
-	// the earlier commands have left. So is a read that cannot go into a batch.
+	// the earlier commands have left. So is a read that cannot go into a batch. Rehearse tries the reads as ordinary
+	// queries first, so that one that triggers a bug stays out of the log.
 	view := g.members.View()
 	count := writes.Batchable(commands, view.Level())
 	isRestricted := view.Short != "" || view.LacksIntactMajority()
@@ -174,6 +178,7 @@ func (g *guard) DoSome(ctx context.Context, commands []dems.Command) (Replies, e
 func (g *guard) doAlone(ctx context.Context, command dems.Command) (Replies, error) {
 	replies, err := doOne(ctx, g, command)
 	if err == nil && writes.IsSkipped(&replies.Results[0]) {
+		// The nodes did not execute the command. DoSome reports that as an error, not as a result.
 		return Replies{}, &dems.Error{Code: dems.Unavailable}
 	}
 	return replies, err

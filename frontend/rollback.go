@@ -18,8 +18,9 @@ import (
 // accepted. If the nodes' data directories are rolled back, for example to disk snapshots, the front end would
 // therefore wait for entries that no longer exist. rollbackWatch detects this, and lowers those indexes.
 
-// staleRounds is by how many poll intervals a node's last status may lag behind. A status is compared with the index
-// that the front end knew so long ago, because the node may have been polled before it applied any later entry.
+// staleRounds is the number of poll intervals by which a node's last status can be out of date. The status is therefore
+// compared with the highest index that the front end knew that many intervals ago. Compared with the current index, a
+// healthy node would seem to be behind.
 const staleRounds = 2
 
 // rollbackWatch detects that the cluster was rolled back to an earlier state.
@@ -31,7 +32,7 @@ type rollbackWatch struct {
 		ForgetApplied(index uint64)
 	}
 	cities  func() *dems.Cities // nil until the registry has been read
-	recheck judge.Recheck
+	recheck judge.Recheck       // sends a read through the log
 	logger  *slog.Logger
 }
 

@@ -41,7 +41,7 @@ type sampler struct {
 }
 
 // run implements Cluster.Votes. It shows the newest batch once per samplePeriod, and each batch on which a node was
-// wrong. A batch keeps only the majority's results, so each node is asked for its own again.
+// wrong. A batch keeps only the majority's results, so votesOn fetches each node's results again.
 func (s *sampler) run(ctx context.Context, show func(Votes) error) error {
 	ctx, cancel := s.workers.Bind(ctx)
 	defer cancel()

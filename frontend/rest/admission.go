@@ -16,13 +16,16 @@ import (
 // would undercharge, because overlapping requests of one caller are charged only once.
 const documentCost = 2 * time.Millisecond
 
-// admit sets x.pass and x.takeSlot, and counts the request towards the load limits of its route. It may wait, and
-// returns an error if a limit is exceeded. Routes outside /v1, such as health checks and the console, have no limits.
+// admit counts the request towards the load limits of its route, and records them in x.pass. It may wait, and returns
+// an error if a limit is exceeded. It also sets x.takeSlot, with which the request later waits for a slot: the
+// permission to send a large response. Routes outside /v1, such as health checks and the console, have no limits.
 func (h *Handler) admit(ctx context.Context, x *exchange) error {
 	if !strings.HasPrefix(x.route.path, "/v1/") {
 		return nil
 	}
 
+	// A request counts as running the cluster if its route is closed to users, or if its caller is an operator, an
+	// auditor or a monitor. Part of the capacity is reserved for such requests.
 	user, isUser := dems.ParseUserID(x.by)
 	who := admission.Caller{
 		Name: x.tenantName(), IsShop: isUser && user.IsShop(), RunsCluster: x.route.may&people == 0 || observers.has(x.who.Role),
@@ -41,7 +44,7 @@ func (h *Handler) admit(ctx context.Context, x *exchange) error {
 
 	all := limits{admission.Reads, admission.Requests, admission.Served}
 	if who.RunsCluster || !x.route.onlyReads() {
-		all = all[1:]
+		all = all[1:] // admission.Reads applies only to the reads of users
 	}
 	switch {
 	case x.route.limits != nil:

@@ -25,7 +25,7 @@ type saver interface {
 	Backup(ctx context.Context, begin func(frontend.Backup) (io.Writer, error)) error
 }
 
-// snapshot streams a backup.
+// snapshot serves GET /v1/snapshot, which streams a backup.
 func (b *backups) snapshot(ctx context.Context, x *exchange) error {
 	save, err := b.backupFor(x)
 	if err != nil {

@@ -47,7 +47,7 @@ func (b *batchRoute) serve(ctx context.Context, x *exchange) error {
 		return err
 	}
 
-	x.begun = true
+	x.begun = true // from here on, package batch writes the response itself
 	outcome, err := b.streams.Serve(ctx, batch.Request{
 		HTTP: x.request, Writer: x.writer, By: x.by, Token: x.token, Pass: &x.pass, Known: known,
 		Failures: x.route.failures,

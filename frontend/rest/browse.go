@@ -51,6 +51,7 @@ func (b *browser) browse(ctx context.Context, x *exchange) error {
 		}
 	}
 
+	// The oldest clients cannot parse custom IDs or types, so their pages omit such events.
 	browse.ShortOnly = api.IsClientBeforeLevel3(x.request)
 	return b.servePage(ctx, x, browse)
 }
@@ -102,7 +103,8 @@ func (x *exchange) pageKey() pages.Key {
 	return pages.Key{Path: address.Path, Query: address.RawQuery, ShortOnly: api.IsClientBeforeLevel3(x.request)}
 }
 
-// showPage makes page the response. Like any large response (see response.Write), a large page first needs a slot.
+// showPage makes page the response. Only a few large responses may be in progress at a time, so a large page first
+// waits for a slot, as in response.Write.
 func (x *exchange) showPage(page *pages.Page) error {
 	if x.isLongFor(page) {
 		if err := x.takeSlot(); err != nil {

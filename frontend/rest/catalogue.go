@@ -86,8 +86,8 @@ func (k *knownCatalogue) get(ctx context.Context, wanted ...dems.City) (dems.Cat
 	return dems.Catalogue{Cities: cities, Types: k.types()}, err
 }
 
-// readOnce fills the cache during the first request at a level that allows custom types. If the majority is lost later,
-// FreshTypes then already knows whether the cluster has any custom types.
+// readOnce fills the cache during the first request at a level that allows custom types. That way, if the majority is
+// lost later, FreshTypes already knows whether the cluster has any custom types.
 func (k *knownCatalogue) readOnce(ctx context.Context) {
 	if k.hasAsked.Load() || !feature.Has(k.cluster.Standing().Level, feature.Catalogue) || k.hasAsked.Swap(true) {
 		return

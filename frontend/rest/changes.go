@@ -116,8 +116,8 @@ func (c *consumer) servePage(ctx context.Context) error {
 	return nil
 }
 
-// describePosition sets the headers that tell the client where to resume the feed. check is the bookmark's check value,
-// or "" if there is none.
+// describePosition sets the headers that tell the client where to resume the feed. A bookmark is a position together
+// with check, a value that detects a rollback. If check is "", no bookmark is sent.
 func (x *exchange) describePosition(position dems.Position, check string) {
 	x.header.Set("Dems-Position", position.String())
 	if check != "" {

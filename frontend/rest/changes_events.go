@@ -17,7 +17,7 @@ import (
 const (
 	eventsType = "text/event-stream"
 	// commentInterval is how often a stream sends a comment line, so that proxies and clients know that it is alive.
-	// The comment can be up to recheckInterval late, so the gap stays below 15 seconds.
+	// The comment can be up to recheckInterval late. Even then, the gap stays below 15 seconds.
 	commentInterval = 13500 * time.Millisecond
 	// positionInterval is the minimum time between events that carry only a position. They let a consumer with a filter
 	// advance its bookmark past changes that don't match.

@@ -37,7 +37,7 @@ type exchange struct {
 	body          any          // nil where the route takes no body
 	isRead        bool         // the body has been read to its end
 	query         url.Values   // the query parameters
-	awaitedQuery  string       // the raw query for which awaitNewPlans has waited
+	awaitedQuery  string       // the URL's query when awaitNewPlans waited for its cached page to expire
 	failure       error        // why the request failed, for the audit trail and the alarm; may be nil
 	auditFields   []any        // extra keys and values for the audit trail, from the body or the query
 

@@ -208,6 +208,7 @@ func (h *Handler) dispatch(x *exchange) error {
 		return err
 	}
 	if x.route.join != nil {
+		// The route serves cached pages, which crowds poll. Poll may delay the request so that writes go first.
 		if err := h.gate.Poll(x.request.Context()); err != nil {
 			return err
 		}
@@ -216,6 +217,7 @@ func (h *Handler) dispatch(x *exchange) error {
 		}
 	}
 	if x.route.console {
+		// The query is meant for the console's scripts, so it isn't checked.
 		x.request.URL.RawQuery = ""
 	}
 	if err := x.read(); err != nil {

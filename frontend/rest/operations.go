@@ -101,6 +101,7 @@ func (o *operations) reply(ctx context.Context, x *exchange, command *dems.Comma
 		return nil
 	}
 	if api.IsClientBeforeLevel3(x.request) {
+		// These clients can't parse custom IDs or types, so Shorten removes the list items that have them.
 		if err := api.Shorten(command, result); err != nil {
 			return err
 		}
@@ -150,7 +151,7 @@ func (o *operations) showEvent(x *exchange, result *dems.Result) error {
 
 	body := polled.body
 	if api.IsLevel3Client(x.request) {
-		body = api.WithoutInside(body)
+		body = api.WithoutInside(body) // removes the field "inside"
 	}
 	if result.Event.CapacityFollows && api.IsClientBeforeLevel6(x.request) {
 		body = api.BlankCapacityFollows(body)

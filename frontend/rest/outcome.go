@@ -93,7 +93,8 @@ func (h *Handler) affectedUser(x *exchange) string {
 		return network.String()
 	case !isUser:
 		return caller
-	case user.IsShop() && x.route != nil && (x.route.public || x.route.op == dems.GetEvent): // on behalf of any visitor
+	case user.IsShop() && x.route != nil && (x.route.public || x.route.op == dems.GetEvent):
+		// A shop reads the events for all of its visitors, so any of them may be affected.
 		return failurecount.Anybody
 	}
 

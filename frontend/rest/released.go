@@ -15,7 +15,8 @@ import (
 // truncated response for a network failure, and retry forever. So for these clients, the front end reads all the data
 // once before it sends the first byte.
 
-// checkReadable refuses a page with a change that the consumer's client cannot parse.
+// checkReadable returns an error if page has a change that the consumer's client can't parse. Clients before feature
+// level 3 can parse only "short" values, which contain nothing that was added at that level, such as a custom ID.
 func (c *consumer) checkReadable(page *frontend.ChangePage) error {
 	if page.Count == 0 || !api.IsClientBeforeLevel3(c.x.request) {
 		return nil
@@ -67,6 +68,7 @@ func (f *feeds) readableExport(ctx context.Context, x *exchange, city dems.City)
 	return lines, f.feed.Export(ctx, city, func(frontend.Export) (io.Writer, error) { return trial, nil })
 }
 
+// checkShortLines returns an error if a client before feature level 3 can't parse lines, which are part of an export.
 func checkShortLines(lines []byte) error {
 	if !api.IsShortExport(lines) {
 		return api.ClientTooOld()

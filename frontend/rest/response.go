@@ -21,16 +21,19 @@ import (
 // even a panic can still replace it with an error response. Longer responses are sent in pieces while they are being
 // generated.
 type response struct {
-	writer   http.ResponseWriter
-	alive    context.Context // is cancelled when the client disconnects
-	header   http.Header
-	status   int
-	code     dems.Code
-	output   []byte // not sent yet
-	begun    bool   // the header is sent
-	sent     int64  // bytes of the body sent so far
+	writer http.ResponseWriter
+	alive  context.Context // is cancelled when the client disconnects
+	header http.Header
+	status int
+	code   dems.Code
+	output []byte // not sent yet
+	begun  bool   // the header is sent
+	sent   int64  // bytes of the body sent so far
+
+	// pass records the load limits that the request counts towards. Only a few large responses may be in progress at a
+	// time, and each holds a slot. takeSlot waits for one, and is nil if no limits apply.
 	pass     admission.Pass
-	takeSlot func() error // waits for the slot that a large response needs; nil if no limits apply
+	takeSlot func() error
 }
 
 // encode writes value to the response as JSON.

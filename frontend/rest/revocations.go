@@ -16,8 +16,8 @@ type revocationBody struct {
 	Subject string `json:"subject"`
 }
 
-// revoke revokes all tokens or certificates that were issued to a subject until now. Tokens that the cluster's key
-// signs afterwards are valid, even within the same millisecond.
+// revoke revokes all tokens or certificates that were issued to a subject until now. Those that are issued after the
+// current millisecond are valid.
 func (a *administration) revoke(ctx context.Context, x *exchange) error {
 	subject, ok := access.ParseSubject(input.Trim(x.body.(*revocationBody).Subject))
 	if !ok {
@@ -27,6 +27,8 @@ func (a *administration) revoke(ctx context.Context, x *exchange) error {
 	}
 	x.auditFields = []any{"subject", subject}
 
+	// A token's issue time is in whole milliseconds, so now is rounded up. Otherwise, a token that was issued earlier
+	// in the same millisecond would stay valid.
 	now := a.now().UTC()
 	revocation := cluster.Revocation{Subject: subject, Before: now.Add(time.Millisecond - 1).Truncate(time.Millisecond)}
 	if x.who.Role != access.Nobody {

@@ -47,7 +47,7 @@ type route struct {
 	audited     bool       // changes the cluster, or exports what it holds
 	public      bool       // served without a token if Config.PublicEvents is set
 	drill       bool       // served only if Config.EnableFaults is set
-	large       bool       // the response can be large or expensive, so it needs a slot (admission.Large)
+	large       bool       // the response can be large or expensive, so the limit admission.Large applies
 	console     bool       // a file of the console; any query is allowed, for the browser
 	health      bool       // for monitors: unknown query parameters are ignored, and a 503 is not a failure
 	stream      bool       // may take longer than Config.Deadline, so serve sets its own timeouts

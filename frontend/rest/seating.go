@@ -44,7 +44,7 @@ func (b *browser) places(ctx context.Context, x *exchange) error {
 // acknowledged change, so a page that was requested earlier can't be used, and awaitNewPlans waits until it has
 // expired.
 //
-// The wait comes before the load limits, which serve only a few requests per caller at a time. All visitors behind one
+// The wait comes before the load limits, which admit only a few requests per caller at a time. All visitors behind one
 // address can therefore wait together, and then share the next page.
 func (b *browser) awaitNewPlans(x *exchange) (isServed bool, err error) {
 	x.awaitedQuery = x.request.URL.RawQuery

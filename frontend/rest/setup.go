@@ -31,7 +31,7 @@ type setupTags struct {
 // setupTag is a cached value of the Dems-Setup header.
 type setupTag struct {
 	value []string
-	asked time.Time
+	asked time.Time     // when the read began
 	took  time.Duration // how long the read took
 	// isRenewing is set while a request reads the next tag, provided that this one had only just expired. Other
 	// requests keep using this tag in the meantime.

@@ -26,8 +26,9 @@ const (
 	watchInterval = trouble.NoteInterval
 )
 
-// troubleWatch maintains the alarm, and reports the cluster's problems in three forms: a sentence for managers
-// (/v1/trouble), an HTTP status for uptime monitors (/healthz/all), and a metric for Prometheus.
+// troubleWatch maintains the alarm, which says that the cluster needs an operator. It reports the cluster's problems in
+// three forms: a sentence for managers (/v1/trouble), an HTTP status for uptime monitors (/healthz/all), and a metric
+// for Prometheus.
 type troubleWatch struct {
 	status   func(ctx context.Context) cluster.Status
 	failures *failurecount.Counter
@@ -99,7 +100,8 @@ func (w *troubleWatch) log(status cluster.Status) {
 	switch failing := w.failures.Failing(); {
 	case failing == "":
 		w.failuresLog.ClearAfter(episode.Last.Sub(episode.First), w.logger, "requests have stopped failing", facts...)
-	case time.Since(episode.Last) < 2*watchInterval: // log only recent failures, or they would seem to continue
+	case time.Since(episode.Last) < 2*watchInterval:
+		// Failing lists a route for minutes after its last failure. Logging that again would suggest new failures.
 		w.failuresLog.Report(w.logger, slog.LevelError, "requests keep failing for several users", append(facts, "routes", failing)...)
 	}
 

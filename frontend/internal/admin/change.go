@@ -32,12 +32,13 @@ func (o *Operator) Change(ctx context.Context, change cluster.Change) (cluster.C
 	}
 
 	var changed cluster.Changed
-	mayBeMade := false
+	mayBeMade := false // an attempt had an unknown outcome, so the change may be in the log
 	err := o.askLeader(ctx, func(ctx context.Context, leader *members.Node) (final, retry error) {
 		to := writes.Target{Leader: leader, Node: leader}
 		if view := o.Members.View(); view.HasLeader() {
-			// The request may have to go through a relay. If the leader has moved to another address, this front end
-			// cannot reach it, and this change may be the one that records the new address.
+			// The request may have to go through a relay, which is a voter that forwards it to the leader. If the
+			// leader has moved to another address, this front end cannot reach it, and this change may be the one that
+			// records the new address.
 			to = o.Targets.Choose(view)
 		}
 
@@ -51,6 +52,8 @@ func (o *Operator) Change(ctx context.Context, change cluster.Change) (cluster.C
 		}
 		return nil, retry
 	})
+	// A rejection is final. Unavailable promises that nothing has changed, so after an attempt with an unknown outcome,
+	// it becomes Indeterminate below.
 	if err != nil && (!mayBeMade || dems.CodeOf(err) != dems.Unavailable) {
 		return cluster.Changed{}, err
 	}
@@ -102,7 +105,7 @@ func (o *Operator) askChange(
 
 // blockingNodes returns the reasons why the feature level cannot be raised to the level to: one for leader, whose
 // version is too old, and one for each other member that is too old or does not respond. The leader normally provides
-// this list, but an old one cannot.
+// this list, but a leader that does not know the level cannot.
 func (o *Operator) blockingNodes(ctx context.Context, leader *cluster.NodeStatus, to cluster.Level) []string {
 	const old = "node %s runs version %.64q"
 	reasons := []string{fmt.Sprintf(old, leader.ID, leader.Version)}

@@ -99,8 +99,8 @@ func (o *Operator) askLeader(
 // whileLeading returns a context that is cancelled once a node other than leader has been the leader for
 // writes.LeaderTimeout.
 //
-// Without that, a call to a leader that hangs would block until the operator's request times out. The delay is for a
-// leader that has just transferred leadership, and whose response is still to come.
+// Without that, a call to a leader that hangs would block until the operator's request times out. The delay gives a
+// leader that has just transferred leadership time to send its response.
 func (o *Operator) whileLeading(ctx context.Context, leader *members.Node) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 
@@ -171,7 +171,8 @@ func (o *Operator) inject(ctx context.Context, nodes []*members.Node, fault clus
 		return unknown
 	}
 	slices.Sort(silent)
-	// The error must not raise the alarm, because a drill often targets a node that it has just killed.
+	// The error is marked as harmless so that it does not raise the alarm for operators, because a drill often targets
+	// a node that it has just killed.
 	return harmless.Mark(cmp.Or(unknown, refused,
 		dems.Errorf(dems.Unavailable, "No response from %s. Check GET /v1/cluster.", strings.Join(silent, ", "))))
 }

@@ -19,8 +19,8 @@ const (
 	// ChangesAtOnce is the most changes that a page holds in memory. A longer page is read from the history twice: once
 	// to find its end, and again while the caller iterates over it.
 	ChangesAtOnce = 256
-	// unfilteredAtOnce replaces ChangesAtOnce for a page without a filter. Such a page needs no search, so reading it
-	// twice is cheaper than holding more changes in memory.
+	// unfilteredAtOnce is the limit that applies instead of ChangesAtOnce to a page without a filter. Such a page needs
+	// no search, so reading it twice is cheaper than holding more changes in memory.
 	unfilteredAtOnce = 16
 )
 
@@ -122,9 +122,9 @@ func (f *Follower) begin(ctx context.Context, query *Query) (*knownHistory, dems
 	return history, query.After, err
 }
 
-// reach returns history, or a later one, that extends to the log index of at. It returns HistoryGone if the cluster has
-// not reached that index. history must come from fresh. Every position that any front end has returned was confirmed by
-// a majority, so a valid position cannot lie beyond history.appliedAtMost.
+// reach returns a history that extends to the log index of the position at: either history itself, or a newer version.
+// It returns HistoryGone if the cluster has not reached that index. history must come from fresh. Every position that
+// any front end has returned was confirmed by a majority, so a valid position cannot lie beyond history.appliedAtMost.
 func (f *Follower) reach(ctx context.Context, history *knownHistory, at dems.Position) (*knownHistory, error) {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
@@ -144,9 +144,9 @@ func (f *Follower) reach(ctx context.Context, history *knownHistory, at dems.Pos
 	return history, nil
 }
 
-// beforeRecent returns the position that precedes the last wanted changes that match filter. If there are fewer, the
-// position precedes all of them. It searches back through at most about maxScanned facts, so that one scan from the
-// returned position reaches the end of history.
+// beforeRecent returns the position that precedes the newest changes that match filter. wanted is the number of those
+// changes. If there are fewer, the position precedes all of them. It searches back through at most about maxScanned
+// facts, so that one scan from the returned position reaches the end of history.
 func (f *Follower) beforeRecent(
 	ctx context.Context, history *knownHistory, filter *dems.ChangeFilter, wanted int,
 ) (dems.Position, error) {
@@ -188,8 +188,9 @@ func (f *Follower) beforeRecent(
 	return at, nil
 }
 
-// visit calls consume with the changes of segment, which is sealed. If none of them can match filter, it does not call
-// consume, and returns the segment's mentions as skipped, so that the caller can move past it.
+// visit calls consume with the changes of segment, which is sealed. It first consults the segment's mentions, an index
+// of the customers and events in it. If they show that no change can match filter, visit does not call consume, and
+// returns them as skipped. They include the segment's last position, so the caller can move past it.
 func (f *Follower) visit(
 	ctx context.Context, segment *cluster.Segment, filter *dems.ChangeFilter, consume func([]dems.Change),
 ) (skipped *mentions, err error) {
@@ -201,8 +202,9 @@ func (f *Follower) visit(
 	}
 
 	in := streamed
-	// There are many customers, and each needs only a few changes from a segment. Their segments go into the small
-	// pool, so that they do not evict those of consumers that read the whole feed.
+	// There are many customers, and each needs only a few changes from a segment. Their segments go into the cache's
+	// small pool (visited) instead of its large one (streamed), so that they do not evict those of consumers that read
+	// the whole feed.
 	if filter.Customer != (dems.UserID{}) {
 		in = visited
 	}
@@ -257,7 +259,8 @@ func (f *Follower) scan(ctx context.Context, history *knownHistory, s *scan) err
 	return nil
 }
 
-// check returns the check value for s.at. initial is the check value for the position at which the search began.
+// check returns the check value for s.at, by which a later request detects a rollback (see verify). initial is the
+// check value for the position at which the search began.
 func (s *scan) check(clusterID, initial string) string {
 	if !s.moved {
 		return initial

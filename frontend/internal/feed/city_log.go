@@ -26,9 +26,9 @@ const (
 
 // CityLog returns a page of the log of city, starting at record number first.
 //
-// At feature level 1, the nodes store the records as text. From level 2, the front end renders new records from the
-// history, and they follow the stored ones. If the record first was trimmed or lost, the page begins with the next one
-// that exists.
+// At feature level 1, the nodes store the log's records as text. From level 2, the front end renders new records from
+// the history, and they follow the stored ones. If the record with the number first was trimmed or lost, the page
+// begins with the next one that exists.
 func (f *Follower) CityLog(ctx context.Context, city dems.City, first uint64) (cluster.CityLogPage, error) {
 	if !feature.Has(f.members.View().Level(), feature.History) {
 		page, _, err := f.storedRecords(ctx, city, first)
@@ -163,7 +163,7 @@ func (l *cityHistory) render(page *cluster.CityLogPage, facts []byte, number uin
 // result is the longest prefix that the pages of a majority share. It may lack the newest records if one node is
 // lagging and another does not respond.
 //
-// lost is true if a majority lacks the record first, and no node that responded has it.
+// lost is true if a majority lacks the record with the number first, and no node that responded has it.
 func (f *Follower) storedRecords(
 	ctx context.Context, city dems.City, first uint64,
 ) (confirmed cluster.CityLogPage, lost bool, err error) {

@@ -25,7 +25,8 @@ const (
 	maxExportParts = 1 << 18
 )
 
-// exportLeads has, for each attempt, how many entries ahead of the known log index the export is requested.
+// exportLeads lists, for each attempt, the distance in log entries from the newest known index to the index at which
+// the nodes are asked to export.
 //
 // All nodes must export the same state, so they are asked for an index that they have not reached yet. If it is too
 // near, busy nodes pass it before the request arrives. If it is too far, the nodes stop waiting and export their

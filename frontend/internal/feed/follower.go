@@ -82,8 +82,8 @@ func (f *Follower) fresh(ctx context.Context) (*knownHistory, error) {
 	return f.await(ctx, next)
 }
 
-// later is like fresh, but for consumers that are waiting for new changes. It lets the refresh wait for up to
-// followInterval, so that they do not poll the nodes in a tight loop.
+// later is like fresh, but is meant for consumers that are waiting for new changes. It lets Run delay the refresh for
+// up to followInterval, so that these consumers do not poll the nodes in a tight loop.
 func (f *Follower) later(ctx context.Context) (*knownHistory, error) { return f.await(ctx, f.join()) }
 
 // join returns the next refresh, and requests one if necessary. A refresh that has already begun would not do, because
@@ -151,7 +151,8 @@ func (f *Follower) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 
-	// goal is the mark that the confirmed history has to reach. It is unknown at first, and the replies lower it.
+	// goal is the mark (a segment number and an offset) that the confirmed history has to reach. It is unknown at
+	// first, so it starts at the maximum, and each round lowers it according to the replies.
 	goal := cluster.HistoryMark{Segment: math.MaxUint64}
 	answered := false
 	for patience := firstPatience; ctx.Err() == nil; patience = min(2*patience, members.NodeTimeout/2) {

@@ -22,7 +22,7 @@ type mentions struct {
 }
 
 // everyCity is a placeholder condition for changes that can match a filter by city although they have no event: new
-// event types and seating plans. A segment with its term is never skipped because of the city.
+// event types and seating plans. A segment that has the term for everyCity is never skipped because of a filter's city.
 var everyCity dems.ChangeFilter
 
 var termSeed = maphash.MakeSeed()

@@ -34,7 +34,7 @@ func (h *knownHistory) dropOverlap(news *cluster.HistoryNews) bool {
 		return false
 	case news.Origin.Segment > from.Segment: // the overlap has been trimmed, so there is nothing to compare
 		return true
-	// The overlap is the last sealed segment, but a lagging node has not sealed it yet. So the tail is part of that
+	// The overlap is the last sealed segment, but a lagging node has not sealed it yet. So news.Tail is part of that
 	// segment, and is not new.
 	case from.Segment < h.mark.Segment && len(news.Sealed) == 0:
 		news.Tail = nil

@@ -29,8 +29,8 @@ const (
 	streamedBytes = 64 << 20
 	// visitedBytes limits the memory of the visited pool.
 	visitedBytes = 6 << 20
-	// mentionsBytes limits the memory for the mentions of segments. It is enough for several times as many segments as
-	// one filtered request scans.
+	// mentionsBytes limits the memory for the segments' indexes of customers and events (see mentions). It is enough for
+	// several times as many segments as one filtered request scans.
 	mentionsBytes = 4 << 20
 	// maxSegmentLoads is how many old segments are fetched at the same time. Other fetches wait, so that consumers that
 	// are catching up cannot occupy all processors, or the connections to the nodes.
@@ -154,8 +154,8 @@ func newSegmentCache(tracker *members.Tracker, group *work.Group, logger *slog.L
 	}
 }
 
-// get returns the contents of the segment described, whose description a majority has confirmed, and caches it in the
-// pool in. Its changes stay valid until the caller calls release.
+// get returns the contents of a sealed segment, and caches them. described is the segment's description, which a
+// majority has confirmed, and in selects the pool. The changes stay valid until the caller calls release.
 func (c *segmentCache) get(ctx context.Context, described *cluster.Segment, in pool) (*cachedSegment, error) {
 	cached := c.find(described, in)
 	select {
@@ -168,7 +168,8 @@ func (c *segmentCache) get(ctx context.Context, described *cluster.Segment, in p
 	}
 }
 
-// mentionsOf returns the mentions of the segment described. It loads the segment only if they are not cached.
+// mentionsOf returns the mentions of the segment that described refers to. It loads the segment only if they are not
+// cached.
 func (c *segmentCache) mentionsOf(ctx context.Context, described *cluster.Segment) (*mentions, error) {
 	const entryBytes = 128 // the approximate overhead of one entry in c.mentions
 
@@ -216,8 +217,8 @@ func (c *segmentCache) release(cached *cachedSegment) {
 	cached.readers--
 }
 
-// find returns the cache entry for the segment described, and counts the caller as a reader. If there is no entry, it
-// adds one and starts to load it. The load continues even if the caller gives up.
+// find returns the cache entry for the segment that described refers to, and counts the caller as a reader. If there is
+// no entry, it adds one and starts to load it. The load continues even if the caller gives up.
 func (c *segmentCache) find(described *cluster.Segment, in pool) *cachedSegment {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -306,11 +307,11 @@ func (c *segmentCache) dropLocked(number uint64) {
 	}
 }
 
-// load fetches the segment described from any node whose copy has the confirmed digest, and decodes it into the entry
-// into.
+// load fetches the segment that described refers to, from any node whose copy has the confirmed digest. into is the
+// cache entry that receives the decoded contents.
 func (c *segmentCache) load(ctx context.Context, described *cluster.Segment, into *cachedSegment) (err error) {
-	// The limit applies only to old segments. Consumers that are up to date need the segments that were just sealed,
-	// and must not wait behind those that are catching up.
+	// The limit on concurrent loads applies only to old segments. Consumers that are up to date need the segments that
+	// were just sealed, and must not wait behind those that are catching up.
 	if described.Number+maxSegmentLoads < c.open.Load() {
 		select {
 		case c.loads <- struct{}{}:
@@ -339,7 +340,7 @@ func (c *segmentCache) load(ctx context.Context, described *cluster.Segment, int
 	return nil
 }
 
-// ask fetches the segment described from n, and returns its facts. It fails if they do not match the description.
+// ask fetches a segment from n, and returns its facts. It fails if they do not match described.
 func (c *segmentCache) ask(ctx context.Context, n *members.Node, described *cluster.Segment) ([]byte, error) {
 	packed, err := n.Replica.Segment(ctx, described.Number)
 	if err != nil {

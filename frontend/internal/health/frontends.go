@@ -15,6 +15,9 @@ import (
 	"dems/internal/wait"
 )
 
+// A bulletin is what a front end tells the others about itself, mainly its problems. Front ends do not talk to each
+// other. Each posts its bulletin to the nodes, which respond with the latest bulletins of the others.
+
 const (
 	// postInterval is how often a front end posts its bulletin to the nodes, and receives those of the others.
 	postInterval = 2 * time.Second
@@ -24,7 +27,7 @@ const (
 )
 
 // ExchangeBulletins posts this front end's bulletin and collects those of the others, every postInterval until ctx is
-// done. In the same loop, it starts a probe if one is due, and looks for restarts.
+// done. In the same loop, it starts a probe (a test write) if one is due, and looks for restarts.
 func (c *Checker) ExchangeBulletins(ctx context.Context) {
 	var known []cluster.Bulletin
 	var knownAt time.Time

@@ -91,7 +91,8 @@ func (c *Checker) readiness(ctx context.Context, ready int) []Check {
 			"no majority has reported yet which tokens are revoked"),
 	}
 
-	// If an earlier check fails, writes may not have failed only because none was tried. So the check gets a warning.
+	// If an earlier check fails, this one may pass only because no write was tried. It then gets a warning, so that it
+	// does not suggest that writes work.
 	written := check("writes", !writes.KeepFailing(), "no majority has confirmed the last writes")
 	if written.Err == nil && slices.ContainsFunc(checks, func(other Check) bool { return other.Err != nil }) {
 		written.Warning = "not expected to succeed while a check above fails"
@@ -130,7 +131,8 @@ type probe struct {
 // become ready again.
 //
 // A probe is really a read that goes through the log. It takes the whole path of a write, on nodes of every version,
-// but changes no event and no city log. It is sent as a recheck, so it does not affect any node's strikes.
+// but changes no event and no city log. It is sent like a recheck (see writes.Proposer.Recheck), so the votes on it do
+// not affect any node's strikes.
 func (c *Checker) startProbe() *probe {
 	cities := c.Cities()
 	if cities == nil || c.Writes.Session() == 0 {

@@ -21,8 +21,9 @@ const (
 	// for loopGap.
 	loopRestarts = 6
 	loopGap      = time.Minute
-	// restartMemory is how long a server in a loop has the problem Restarting after each restart. It is short enough
-	// that even ten restarts in a row add up to much less than the time after which a problem raises the alarm.
+	// restartMemory is how long a server in a loop has the problem Restarting after each restart. It is short so that a
+	// brief loop does not raise the alarm. For example, ten restarts in a row cause the problem for at most two and a
+	// half minutes, and the alarm waits for five.
 	restartMemory = 30 * time.Second
 )
 

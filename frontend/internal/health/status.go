@@ -39,7 +39,7 @@ type Checker struct {
 
 	// CannotWrite logs the outages of this front end. Its Grace should outlast an election.
 	CannotWrite condition.Condition
-	// Observer returns more problems; see frontend.Core.Observe.
+	// Observer returns additional problems for the status; see frontend.Core.Observe.
 	Observer atomic.Pointer[func(canWrite bool) []cluster.Problem]
 
 	heard          atomic.Pointer[[]cluster.Bulletin] // the bulletins of the other front ends
@@ -85,16 +85,18 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 		if !peers[i].Answers {
 			health.Problems = append(health.Problems, whyNoAnswer(failures[nodes[i]], view.HasLeader()))
 		}
-		// Nodes report two problems that are not their own, and that are therefore moved to the cluster.
+		// Nodes report two problems that are not their own, TwoClusters and CrashLoop. Both are moved to the problems
+		// of the cluster as a whole.
 		if at := slices.IndexFunc(health.Problems, isTwoClusters); at >= 0 && shared == nil {
 			shared = append(shared, health.Problems[at])
 		}
-		// The detail has addresses, and the public /readyz shows the problems of nodes.
+		// TwoClusters must not stay with the node, because its text contains addresses, and the public /readyz shows
+		// the problems of nodes.
 		health.Problems = slices.DeleteFunc(health.Problems, isTwoClusters)
 		if at := slices.IndexFunc(health.Problems, isCrashLoop); at >= 0 && slices.Contains(view.Voters, nodes[i]) {
 			loops = append(loops, health.Problems[at])
 		}
-		// It is a front end that crashes, not the node that reports it.
+		// With CrashLoop, it is a front end that crashes, not the node that reports it.
 		health.Problems = slices.DeleteFunc(health.Problems, isCrashLoop)
 		status.Nodes = append(status.Nodes, c.nodeView(view, nodes[i], &peers[i], health))
 	}

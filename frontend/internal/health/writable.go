@@ -56,7 +56,7 @@ func (c *Checker) obstacle(view *members.View) string {
 		return "the nodes have not opened a session for it yet"
 	case c.Cities() == nil || !c.KnowsRevocations():
 		return "it has not been able to read the cities and the revocations from the nodes yet"
-	case view.LacksIntactMajority(): // a probe would succeed, because it only reads
+	case view.LacksIntactMajority(): // a probe (test write) would miss this, because its command is a read
 		return "a node's Raft log was deleted, and too few other nodes are intact. Follow the advice for data_deleted"
 	case view.Short != "":
 		return fmt.Sprintf("the nodes have nearly no %s left", view.Short)
@@ -66,8 +66,8 @@ func (c *Checker) obstacle(view *members.View) string {
 	return ""
 }
 
-// probeIfInDoubt starts a probe if the last write has failed, or if the polls fail. Without it, an idle front end would
-// learn neither that a failure persists, nor that it is over.
+// probeIfInDoubt starts a probe, which is a test write, if the last write has failed, or if the polls fail. Without it,
+// an idle front end would learn neither that a failure persists, nor that it is over.
 func (c *Checker) probeIfInDoubt(ctx context.Context) {
 	view := c.Members.View()
 	c.noteAndProbe(ctx, view, view.Configuration.Ready(view.Peers()))

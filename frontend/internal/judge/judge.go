@@ -61,7 +61,8 @@ type Batch interface {
 	AskResults(ctx context.Context, n *members.Node) (cluster.BatchReply, error)
 }
 
-// Recheck sends command, a read, through the log, in a batch for which Batch.IsRecheck is true.
+// Recheck sends command, a read, through the log, in a batch for which Batch.IsRecheck is true. The nodes keep records
+// of votes, but not of reads. So only such a recheck can prove to them that a node answers a read wrongly.
 type Recheck func(ctx context.Context, command dems.Command) (members.Reply, error)
 
 // New returns a judge. No node has strikes at first.

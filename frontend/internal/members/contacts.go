@@ -9,8 +9,8 @@ import (
 	"dems/quorum"
 )
 
-// maxContacts limits the nodes in a view when addresses are added that no majority has confirmed. A wrong node could
-// otherwise make the front end poll any number of addresses.
+// maxContacts is the size of View.Nodes at which the front end stops adding addresses that no majority has confirmed. A
+// wrong node could otherwise make the front end poll any number of addresses.
 const maxContacts = 4 * cluster.MaxNodes
 
 // NodesHint says what to do if a front end cannot confirm who the cluster's nodes are. Package frontend exports it,
@@ -111,7 +111,8 @@ func (v *View) needs(n *Node, before *cluster.Topology, unconfirmed []cluster.Si
 		// working.
 		return true
 	case n.Name() == "": // no node has responded at this address yet
-		// An address from Config.Nodes may be another way to a member that cannot be reached.
+		// An address from Config.Nodes may be another way to a member that cannot be reached. Hearsay marks the
+		// addresses that were learned from the nodes instead.
 		return !n.Peer().Hearsay && slices.ContainsFunc(topology.Nodes(cluster.Joined), func(id cluster.NodeID) bool {
 			return !v.reaches(id)
 		})

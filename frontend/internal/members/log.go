@@ -102,7 +102,8 @@ func (m *Tracker) logMajorityLocked(v *View) {
 		"unreachable", unreachable, "reachable", len(v.Voters)-len(unreachable), "needed", v.Majority(), "advice", advice)
 }
 
-// logMemberLocked logs when member is convicted, and when it has been replaced or its conviction has lapsed. A whole
+// logMemberLocked logs when the other nodes have convicted member, and when it has been replaced or agrees with the
+// majority again. A replacement that an operator has requested (ByHand) is not logged as a conviction. A whole
 // replacement can happen between two polls, in which case only the higher incarnation shows it.
 func (m *Tracker) logMemberLocked(v *View, member cluster.Member) {
 	mostSay := func(holds func(cluster.MemberStatus) bool) bool {

@@ -99,8 +99,9 @@ func (v *View) HasVoters() bool { return len(v.Voters) > 0 }
 
 // Distinct returns one Node for each node, although some nodes may have several addresses.
 //
-// It omits an address whose node is still unknown, except for one from Config.Nodes in a cluster without a topology
-// (feature level 1). With a topology, every node has a Node with its ID anyway.
+// It omits an address whose node is still unknown, because with a topology, every node already has a Node with its ID.
+// The exception is a cluster without a topology (feature level 1). There, such an address is included if it comes from
+// Config.Nodes, and not from another node (Hearsay).
 func (v *View) Distinct() []*Node {
 	isAlias := func(n *Node) bool {
 		if n.Name() == "" {

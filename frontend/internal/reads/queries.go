@@ -42,9 +42,10 @@ func (r *Reader) ReadPage(
 	return r.share(ctx, &key, command.Time)
 }
 
-// readOperation answers query, which holds an operation, and tries a brief read first. If the data changes so fast that
-// no majority has the same version, a read with a small result goes through the log like a write. For any other such
-// read, and for one that the nodes decline as long, the nodes meet at an index (see the package comment).
+// readOperation answers query, which holds an operation. It first sends it as a brief read, which the nodes may decline
+// if it would be expensive. If the data changes so fast that no majority has the same version, a read with a small
+// result goes through the log like a write. For a read with a large result, and for one that the nodes have declined,
+// the nodes meet at an index: each waits for the same future log entry, and answers from its state after that entry.
 func (r *Reader) readOperation(ctx context.Context, query cluster.Query) (members.Reply, error) {
 	query.Brief = true
 	encoded, reply, err := r.read(ctx, query)

@@ -25,9 +25,9 @@ const (
 	// ReadQueueLimit is how many reads may wait for one node. Any more are answered without this
 	// node.
 	ReadQueueLimit = 8192
-	// lateReads limits how many reads that are already decided are still sent to a node: only those among the last
-	// lateReads in its queue. Its answers to them only show whether it is wrong, so a node that is far behind is spared
-	// that work.
+	// lateReads applies to reads that a majority has already decided. Such a read is still sent to a node only if it is
+	// among the last lateReads reads in that node's queue. The answer merely shows whether the node is wrong, so a node
+	// that is far behind is spared the work.
 	lateReads = 16
 	// ReadTimeout is how long a read keeps trying, after a majority has responded with different answers, before it
 	// fails with errUndecided.
@@ -128,8 +128,8 @@ func (r *Reader) readWithView(
 		answers: make(quorum.ReadTally, 0, len(view.Voters)),
 	}
 	defer q.decide(nil)
-	// The requests of a separate read are cancelled when it returns, so that a slow node need not begin work that is no
-	// longer needed.
+	// A separate read bypasses the queues, and has its own request to each node. Those requests are cancelled when the
+	// read is over, so that a slow node does not begin work that is no longer needed.
 	if isSeparate(&query) {
 		var cancel context.CancelFunc
 		q.separate, cancel = r.workers.Bind(ctx)
@@ -199,8 +199,8 @@ func newUndecidedRead() undecidedRead {
 }
 
 // startTimeout starts the timeout, unless it is already running. It is called only once a majority has responded. If
-// that took longer than ReadTimeout, the timeout is just as long, because starting over would only add to the load of
-// nodes that are busy.
+// that took longer than ReadTimeout, the timeout is extended to the same duration, because starting over would only add
+// to the load of nodes that are busy.
 func (u *undecidedRead) startTimeout() {
 	if !u.isTimed {
 		u.isTimed = true
@@ -215,8 +215,8 @@ func (u *undecidedRead) stop() {
 	u.timeout.Stop()
 }
 
-// askLaggingNodes asks the nodes again whose answers to q are of an older version. It reports false if that has been
-// tried too often: the data then changes faster than the nodes can agree on it.
+// askLaggingNodes sends q again to the nodes that have answered it for an older version. It reports false if that has
+// been tried too often: the data then changes faster than the nodes can agree on it.
 func (r *Reader) askLaggingNodes(ctx context.Context, q *reading, undecided *undecidedRead) bool {
 	lagging := q.lagging(q.view)
 	if len(lagging) == 0 { // the outstanding answers may still decide it
@@ -329,6 +329,7 @@ func (r *Reader) retryLagging(ctx context.Context, v *members.View, lagging []qu
 		query := q.query
 		query.Log = false // the node has already recorded the read in the city logs
 		if query.Kind == cluster.BrowseQuery {
+			// Browsing reads a picture of the events. This helps the node to choose the same picture as the others.
 			query.From = again.Version
 		}
 		timeout := retryTimeout

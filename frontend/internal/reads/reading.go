@@ -39,7 +39,7 @@ type reading struct {
 	view     *members.View   // the view whose voters are asked
 	enough   int             // how many equal answers decide the read: a majority
 	answered wait.Signal     // set after each response, once a majority has responded
-	separate context.Context // the context of the requests of a separate read; else nil
+	separate context.Context // for the requests, if the read bypasses the queues (see isSeparate); else nil
 
 	mu       sync.Mutex
 	decided  bool // the read is over, with or without a majority
@@ -115,8 +115,8 @@ func (q *reading) cannotGetMajority() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	// If the nodes meet at an index, lagging nodes are not asked again. So nothing more can arrive once all have
-	// replied.
+	// If the nodes all answer at one future log index (cluster.QueryKind.Meets), lagging nodes are not asked again. So
+	// nothing more can arrive once all have replied.
 	voters := len(q.view.Voters)
 	haveAllReplied := len(q.answers)+len(q.declined) == voters
 	if q.query.Kind.Meets() && haveAllReplied {
@@ -125,7 +125,8 @@ func (q *reading) cannotGetMajority() bool {
 	return voters-len(q.declined) < q.enough
 }
 
-// failure returns why the read has no majority. The error tells the caller what to try next.
+// failure returns why the read has no majority. The error tells the caller what to try next: errUndecidedShort allows
+// sending the read through the log, and cost.ErrLong asks for it to be sent again without cluster.Query.Brief.
 func (q *reading) failure() error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -198,8 +199,9 @@ func (q *reading) tally(v *members.View) (right cluster.Answer, reply members.Re
 	return right, members.Reply{Sequence: index, Agreeing: agreeing, Asked: len(v.Voters)}, agreeing > 0
 }
 
-// lagging returns the nodes that have to be asked again. If the nodes meet at an index, there are none: one node alone
-// would answer for a later index than the others, so readUntilAgreed repeats the whole read instead.
+// lagging returns the nodes that have to be asked again. There are none if the nodes all answer at one future log index
+// (cluster.QueryKind.Meets): one node alone would answer for a later index than the others, so readUntilAgreed repeats
+// the whole read instead.
 func (q *reading) lagging(v *members.View) []quorum.ReadRetry {
 	if q.query.Kind.Meets() {
 		return nil

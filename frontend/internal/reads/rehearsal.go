@@ -10,7 +10,7 @@ import (
 	"dems/internal/peer/ask"
 )
 
-// Rehearse returns how many of the first commands of a batch stream may go through the log.
+// Rehearse returns the length of the prefix of commands, the next lines of a batch stream, that may go through the log.
 //
 // A read that triggers a bug while it is applied from the log would stall every node. So Rehearse first tries each read
 // as an ordinary query, and discards the result. The count stops before the first read that a majority could not
@@ -53,5 +53,6 @@ func writesFor(write, read *dems.Command) bool {
 	case read.Customer.IsCustomer():
 		return read.Customer == write.Customer
 	}
-	return read.Op != dems.GetEvent // a customer's write changes only the seat counts in the result of getEvent
+	// The result of getEvent has no customer's records. A customer's write changes only its seat counts.
+	return read.Op != dems.GetEvent
 }

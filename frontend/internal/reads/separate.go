@@ -11,12 +11,16 @@ import (
 	"dems/internal/wait"
 )
 
+// A read is brief (cluster.Query.Brief) if the nodes may decline it for being expensive, and long if they must answer
+// it anyway. For some kinds of query, the nodes meet at an index, so that they agree although the data keeps changing:
+// the timestamps in the log divide it into periods, and each node answers from its state after the first entry of the
+// next period.
+
 const (
 	// maxLong is how many long reads are sent to the nodes at the same time. With two, a node has the next one ready
 	// when it finishes the first.
 	maxLong = 2
-	// maxBriefLists is how many brief reads may be waiting at the same time for the nodes to meet at an index. The
-	// package comment explains these terms.
+	// maxBriefLists is how many brief reads may be waiting at the same time for the nodes to meet at an index.
 	maxBriefLists = 64
 	// firstPeriod is the cluster.Query.Period of the first attempt to meet at an index. If a node lags so much that it
 	// is still in an earlier period, the nodes answer for different indexes. So the period doubles with each attempt,

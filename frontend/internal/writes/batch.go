@@ -18,8 +18,8 @@ import (
 type Batch struct {
 	session, number uint64
 	requests        []*request               // nil once all are answered
-	recheck         bool                     // it holds a single recheck; see request.recheck
-	isIndependent   bool                     // see cluster.Batch; the same in every proposal
+	recheck         bool                     // it holds one read that only collects evidence; see Proposer.Recheck
+	isIndependent   bool                     // sent as cluster.Batch.Independent; the same in every proposal
 	voted           wait.Signal              // set when a ballot is added
 	watch           *Watch                   // nil unless somebody was watching when the batch began
 	decision        atomic.Pointer[decision] // nil while there is none; set once, with mu held
@@ -86,8 +86,9 @@ func (b *Batch) decide(v *members.View, count *quorum.Count, requests []*request
 
 // decideEach closes a split vote by looking for a majority for each command separately.
 //
-// The nodes may have executed any of variants. decideEach returns the newest one in which at least one command has a
-// majority, or the oldest if there is none. It also returns the ballots that were cast, which the caller has to judge.
+// variants are the versions of the batch that have been proposed, oldest first, and the nodes may have executed any of
+// them. decideEach returns the newest one in which at least one command has a majority, or the oldest if there is none.
+// It also returns the ballots that were cast, which the caller has to judge.
 func (b *Batch) decideEach(v *members.View, variants []variant) (decided variant, ballots []quorum.Ballot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

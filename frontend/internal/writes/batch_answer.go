@@ -99,8 +99,9 @@ func (r *batchRun) answerStopped() {
 	}
 }
 
-// requestsOfEntry returns the requests of the variant that the nodes have executed. entry is the digest of the log
-// entry that they executed, and results is the number of their results. It returns nil if no variant matches.
+// requestsOfEntry returns the requests of the variant (the proposed version of the batch) that the nodes have executed.
+// entry is the digest of the log entry that they executed, and results is the number of their results. It returns nil
+// if no variant matches.
 //
 // The match need not be the newest variant. A node that claimed to have rejected the batch may have appended it anyway,
 // before some of its requests were abandoned.
@@ -160,8 +161,8 @@ func (r *batchRun) answer(request *request, replies Replies, v *members.View) {
 
 // IsSkipped reports whether result means that the nodes did not execute its command, which can therefore be proposed
 // again. The nodes skip the rest of a batch once its results are too large, or after a command has triggered a bug.
-// They also skip a command that must not overtake an earlier one of its user, which they have held back; see
-// wasExecuted.
+// They also hold back commands that resemble one that has recently triggered a bug, and then skip the same user's later
+// commands, to keep them in order.
 func IsSkipped(result *dems.Result) bool { return result.Code == dems.Unavailable }
 
 // answerAll answers every request that has no answer yet with an error.

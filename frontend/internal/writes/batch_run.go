@@ -34,9 +34,9 @@ const (
 
 // runState is the state of a batch that has no majority yet.
 //
-// A batch can finish in any state: when a majority has the same results and the same state; when no majority is
-// possible any more, so that each command is decided separately; when no caller is waiting any more; and when the front
-// end stops.
+// Whatever its runState, a batch finishes when a majority has voted for the same results and the same state digest;
+// when no majority is possible any more, so that each command is decided separately; when no caller is waiting any
+// more; or when the front end stops.
 type runState int
 
 const (
@@ -210,7 +210,8 @@ func (r *batchRun) handleVoteTimeout(view *members.View, count *quorum.Count) {
 
 // awaitLeaderReply waits for the leader's reply if the batch was decided without it, from a follower's results. The
 // reply is still judged as a vote, and shows how long the leader takes. Cancelling the call could also delay the next
-// batch: a leader that does not learn the outcome of a proposal may have to commit a Raft barrier first.
+// batch: the leader would then not know whether the proposal is still in its log, and might have to commit a Raft
+// barrier to find out.
 func (r *batchRun) awaitLeaderReply(ctx context.Context) {
 	if decided, _ := r.batch.Decided(); decided == nil || r.state != proposed { // abandoned, or no reply is outstanding
 		return
@@ -251,7 +252,8 @@ func (r *batchRun) attempts() int {
 func (r *batchRun) noteMajority(took time.Duration) {
 	r.proposer.metrics.Decided.Observe(took.Seconds())
 	r.session.window.decided(took)
-	if r.distance == near { // the next batch waits for this one
+	// With near nodes, the next batch starts only after this one, and may wait briefly for this batch's clients.
+	if r.distance == near {
 		r.session.fillWait.answering(len(r.batch.requests), r.proposer.queue.length(), took)
 	}
 }

@@ -68,7 +68,8 @@ func (p *Proposer) Do(ctx context.Context, command dems.Command) (members.Reply,
 	return p.write(ctx, command, false)
 }
 
-// Probe is like Recheck, but its outcome counts for the front end's readiness, like that of a write.
+// Probe is a test write. It sends command, a read, through the log like Recheck, but the outcome counts for the front
+// end's readiness, like that of a write.
 func (p *Proposer) Probe(ctx context.Context, command dems.Command) error {
 	_, err := p.write(ctx, command, true)
 	return err

@@ -26,13 +26,13 @@ const (
 
 // request is a single command that is to go through the log, or the next commands of a batch stream.
 type request struct {
-	commands     []dems.Command // fitStreams shortens those of a stream to what fits into the batch
-	isStream     bool
-	recheck      bool         // see Proposer.Recheck
-	isPutBack    bool         // it was requeued by putBack; queue.mu guards this field
-	state        atomic.Int32 // isWaiting, isProposed or isAbandoned
-	maybeApplied atomic.Bool  // it may have been applied before it was requeued
-	done         chan answer  // has room for one answer
+	commands     []dems.Command // from one caller; fitStreams shortens those of a stream to fit the batch
+	isStream     bool           // it is part of a batch stream: many commands that one client wants executed in order
+	recheck      bool           // a read that only collects evidence; see Proposer.Recheck
+	isPutBack    bool           // it was requeued by putBack; queue.mu guards this field
+	state        atomic.Int32   // isWaiting, isProposed or isAbandoned
+	maybeApplied atomic.Bool    // it may have been applied before it was requeued
+	done         chan answer    // has room for one answer
 }
 
 // answer has the results of a request's first commands, and the error of the next one, if any.

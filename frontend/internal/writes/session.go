@@ -103,8 +103,9 @@ func (s *session) measure() distance {
 func (s *session) begin(number uint64, requests []*request) *Batch {
 	b := newBatch(s.id, number, requests)
 
-	// The nodes hold back commands that are likely to trigger a known bug, and then skip the later commands of the same
-	// user, to keep a batch stream in order. That is unnecessary if every command is a separate request.
+	// The nodes hold back commands that are likely to trigger a known bug. To keep a batch stream in order, they then
+	// skip the same user's later commands. isIndependent turns that skipping off if every command is a separate
+	// request.
 	areSingles := len(requests) > 1 && len(requests) == countCommands(requests)
 	b.isIndependent = areSingles && feature.Has(s.proposer.members.View().Level(), feature.ContainedBugs)
 	if w := &s.proposer.watch; w.IsWatched() {

@@ -15,8 +15,8 @@ const (
 	// MaxStreamReads is how many reads of one batch stream a batch may hold. It limits the size of the batch's results,
 	// because the result of each read can have up to dems.MaxSeats tickets.
 	MaxStreamReads = 128
-	// singlesTimeout is how long batches stay small after one that had a single request, which is a request that is not
-	// part of a batch stream. Such a request has to wait for the batches in flight and for its own, so large batches
+	// singlesTimeout is how long batches stay small after a batch that contained a "single": an ordinary request that is
+	// not part of a batch stream. A single has to wait for the batches in flight and for its own batch, so large batches
 	// would slow it down.
 	singlesTimeout = time.Second
 )
@@ -113,7 +113,7 @@ func (s *session) batchLimit(v *members.View, requests []*request) int {
 // request keeps its first command, and the streams take turns for the remaining room.
 //
 // It also moves the streams to the end of requests. The nodes skip the rest of a batch once its results are too large,
-// and a stream's results should not cause that for a single request.
+// and an ordinary request should not be skipped because of a stream's results.
 func fitStreams(requests []*request, limit int) {
 	var streams []*request
 	singles := requests[:0]

@@ -9,6 +9,10 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
+// Long work is work that is expensive for the nodes or the front end. Some of it needs a slot, of which there are only
+// a few (see Large). While others are writing, a caller also has to pause after long work, which is called a rest (see
+// pacer).
+
 const (
 	// BulkSeats is the number of seats at which an order counts as a bulk write. Such an order costs the nodes as much
 	// as ten typical ones.
@@ -53,6 +57,7 @@ func (p *Pass) Do(ctx context.Context, commands []dems.Command, call Call) (err 
 
 	var wasLong bool
 	if first.Mutates() {
+		// While a write is in progress, requests for cached pages are admitted in limited rounds; see rounds.
 		defer p.gate.rounds.endWrite(p.gate.rounds.beginWrite())
 		wasLong, err = call(ctx)
 	} else {
@@ -61,7 +66,7 @@ func (p *Pass) Do(ctx context.Context, commands []dems.Command, call Call) (err 
 		wasLong, err = Read(ctx, p, call)
 	}
 	if !wasLong && !p.HasSlot() {
-		p.long.waive()
+		p.long.waive() // the work was cheap after all, so the caller isn't charged
 	}
 	return err
 }

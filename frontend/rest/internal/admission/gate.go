@@ -19,10 +19,10 @@ type Caller struct {
 type Gate struct {
 	quotas   [limitCount]quota
 	refusals [limitCount]quota // counts each caller's rejections per second, for noteRefusal
-	arrivals atomic.Uint64
+	arrivals atomic.Uint64     // see Arrivals
 	writes   writeWatch
-	rounds   rounds
-	long     *pacer // throttles long work while the cluster is busy
+	rounds   rounds // admits requests for cached pages while writes are in progress
+	long     *pacer // throttles expensive ("long") work while the cluster is busy
 	bulk     *pacer // throttles bulk writes while this front end receives small writes
 }
 
@@ -70,8 +70,8 @@ func (g *Gate) noteRefusal(ctx context.Context, limit Limit, name string) {
 	}
 }
 
-// Pay charges the caller called name a fixed cost, as if it had done that much long work. It waits until the resulting
-// rest is over, or returns the error of ctx.
+// Pay charges the caller called name a fixed cost, as if it had done that much long work. It waits for the pause with
+// which the caller is throttled for that work, or returns the error of ctx.
 func (g *Gate) Pay(ctx context.Context, name string, cost time.Duration) error {
 	return g.long.pay(ctx, name, cost)
 }

@@ -47,6 +47,9 @@ const (
 )
 
 // Row describes a limit, either on concurrent requests or on requests per second. A count of zero means no limit.
+//
+// A request that does expensive work or sends a large response holds one unit of a limit with isSlot. That unit is
+// called its slot.
 type Row struct {
 	// What describes what is limited, for error messages.
 	What     string
@@ -56,10 +59,12 @@ type Row struct {
 	Patience time.Duration // how long a request beyond the limit waits; 0: it is rejected immediately
 
 	// advice ends the error message. It has a default.
-	advice   string
-	rate     Limit   // a limit per second that Pass.During checks first
-	isSlot   bool    // the units of this limit are slots
-	replaces []Limit // limits that the request releases because it is long-lived; it then needs no Large slot
+	advice string
+	rate   Limit // a limit per second that Pass.During checks first
+	isSlot bool  // it limits expensive work and large responses
+	// replaces is set for long-lived requests. On entering this limit, they release the listed ones, and no longer need
+	// a slot of Large.
+	replaces []Limit
 }
 
 // Limits is the table of limits. It must not be modified. A shop always leaves some capacity for other callers, except
@@ -89,12 +94,12 @@ var Limits = [limitCount]Row{
 		What: "batch streams", All: 64, One: 8, Shop: 56,
 		advice: "Close one, or retry this request later", replaces: []Limit{Served},
 	},
-	// A vote stream also counts towards Served. One is lower here, so that a caller's streams can't block all of its
-	// other requests.
+	// A vote stream also counts towards Served. Row.One is lower here than there, so that a caller's streams can't block
+	// all of its other requests.
 	Watchers: {What: "open vote streams", All: 32, One: 4, advice: "Close one, or use another front end"},
 
-	// One is 2 because the console may start a new upload before the server has noticed that the previous one was
-	// aborted.
+	// A caller may have two, because the console may start a new upload before the server has noticed that the previous
+	// one was aborted.
 	Uploads: {What: "uploaded files", All: 8, One: 2, advice: importAdvice, replaces: []Limit{Served}},
 	// A manager's files are processed one at a time, so a retried import sees everything that the first attempt has
 	// done.

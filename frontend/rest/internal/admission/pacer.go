@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// restRatio is the length of a rest relative to the work before it. After one second of long work, a caller waits
-	// for two seconds, so it works for at most a third of the time.
+	// restRatio is the length of a caller's pause (its rest) relative to the expensive work before it. After one second
+	// of such work, a caller waits for two seconds, so it works for at most a third of the time.
 	restRatio = 2
 	// minRest is the shortest rest that a caller actually waits for. Shorter ones accumulate, because timers are too
 	// imprecise for them.

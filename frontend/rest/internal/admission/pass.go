@@ -9,6 +9,10 @@ import (
 
 // Pass records the limits that one request counts towards, and measures its long work. It is not safe for concurrent
 // use. The zero Pass supports the methods for sending a response, and never limits them.
+//
+// Long work is work that is expensive for the nodes or the front end. It usually needs a slot, of which there are only
+// a few. While others are writing, the caller is also charged for the time that it takes, and then has to pause (rest)
+// before its next long work; see pacer.
 type Pass struct {
 	gate *Gate
 	who  Caller

@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// A poll is a request for a cached page, which browsers repeat regularly. While writes are in progress, polls are
+// admitted in rounds of limited size; see rounds.
+
 const (
 	// pollsPerThread is the size of a round for each of GOMAXPROCS. Serving that many polls takes tens of milliseconds.
 	pollsPerThread = 768

@@ -71,7 +71,7 @@ type quota struct {
 type share struct {
 	// own enforces Row.One, or Row.Shop.
 	own      semaphore
-	turn     semaphore    // for slots only: held by the caller's one request that is starting long work
+	turn     semaphore    // lets one request at a time start expensive work; see Pass.beginLong
 	waiting  atomic.Int32 // how many of the caller's requests are waiting in take
 	requests int          // how many requests hold or wait for this share; guarded by quota.mu
 }
@@ -167,7 +167,8 @@ func (q *quota) count(name string, now time.Time) error {
 
 var questionSeed = maphash.MakeSeed()
 
-// countNew is like count, but doesn't count a question that name has already asked in the current second.
+// countNew is like count, but doesn't count a question (a URL's path and query) that name has already asked in the
+// current second.
 func (q *quota) countNew(name string, question [2]string, now time.Time) error {
 	hash := maphash.Comparable(questionSeed, [...]string{name, question[0], question[1]})
 	q.mu.Lock()

@@ -2,6 +2,6 @@
 //
 // It owns the HTTP status of each error code, the JSON of results, size limits, the parsing of entity tags, and the
 // adaptations for old clients. A "detail" is the message in an error response, and a "refusal" is a rejection. The
-// package contacts the cluster only through the Names that its callers pass in. It has no global state, and starts no
-// goroutine.
+// package contacts the cluster only through the Names that its callers pass in. It keeps no state between calls, except
+// in the values that callers hold, and starts no goroutine.
 package api

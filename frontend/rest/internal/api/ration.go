@@ -38,7 +38,7 @@ func (r *Ration) Cut(commands []dems.Command) []dems.Command {
 }
 
 // Learn adjusts the ration to results, which belong to the first len(results) commands. It reports whether any of those
-// commands was long work.
+// commands was expensive; see WasLongChange.
 func (r *Ration) Learn(commands []dems.Command, results []dems.Result) (wasLong bool) {
 	changes, mostSeats := 0, 1
 	for i := range results {

@@ -13,8 +13,8 @@ import (
 // which any webhook receiver accepts.
 const fewOrders = 100
 
-// AppendChange appends the JSON of change to dst, in a form that the client of request can use. spill is passed to
-// Change.AppendJSON.
+// AppendChange appends the JSON of change to dst, in a form that the client of request can use. spill is called now and
+// then with the output so far. It may send that output, and returns the buffer in which to continue.
 //
 // The webhook relay (demsctl changes --post) splits a large change into several messages, but versions 0.3.0 to 0.6.0
 // can split only top-level lists. A long list of orders inside "archived" would block such a relay permanently if its

@@ -31,7 +31,7 @@ type lineExecutor struct {
 	caller dems.UserID
 	began  time.Time // when the last call to the cluster began
 
-	ration api.Ration
+	ration api.Ration     // limits the expensive commands in each call to the cluster
 	pass   admission.Pass // closed by each send, so that encoding the answers counts as work
 }
 
@@ -114,9 +114,10 @@ func (e *lineExecutor) execute(taken lines) bool {
 		e.answered = l.number
 		if l.err != nil {
 			refusal := e.refuse(l.number, l.err)
+			// Count the refusal, unless the nodes have returned an error code. In particular, they return RateLimited
+			// only for commands that keep triggering a bug. refusal has a Cause, so the alarm would mistake it for an
+			// ordinary load limit.
 			if response.Code == dems.OK {
-				// If the nodes returned RateLimited because of a bug, keep that response. With a Cause, the alarm would
-				// mistake it for an ordinary load limit.
 				response = refusal
 			}
 		}
@@ -176,8 +177,8 @@ func (e *lineExecutor) begin() (context.Context, context.CancelFunc, error) {
 	e.stream.progress.Add(1)
 	e.began = time.Now()
 
-	// Use alive instead of open. If the stream is ended during the call, the call still completes, so that its lines
-	// get a definite answer.
+	// The context derives from stream.alive, which lasts as long as answers can be written, and not from stream.open.
+	// So a call still completes if the stream is ended meanwhile, and its lines get a definite answer.
 	ctx, cancel := context.WithTimeout(e.stream.alive, e.stream.config.Deadline)
 	return ctx, cancel, context.Cause(e.stream.open)
 }
@@ -190,7 +191,7 @@ func (e *lineExecutor) do(commands []dems.Command) (frontend.Replies, error) {
 		return frontend.Replies{}, err
 	}
 
-	// An operation with a large result needs a slot, so it is executed on its own.
+	// An operation with a large result has to wait for the load limit admission.Large, so it is executed on its own.
 	if commands[0].Op.Describe().Large {
 		commands = commands[:1]
 	}

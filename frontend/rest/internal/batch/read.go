@@ -108,13 +108,15 @@ func (r *lineReader) decode(data []byte) (*dems.Request, error) {
 	}
 
 	op, _ := dems.ParseOp(request.Op)
+	// Only a line whose operation allows a larger body than usual may exceed MaxLineBytes.
 	if limit := api.BodyLimit(op, data); limit == MaxLineBytes || len(data) > limit+lineHeadBytes {
 		return nil, errLongLine
 	}
 	return request, nil
 }
 
-// parsePlan parses a request to upload a seating plan. That is expensive, so it is throttled as long work.
+// parsePlan parses a request to upload a seating plan. That is expensive, so the time counts towards throttling the
+// caller; see admission.Pass.Resume.
 func (r *lineReader) parsePlan(request *dems.Request) (dems.Command, error) {
 	if err := api.CheckPlanUploader(request.By); err != nil {
 		return dems.Command{}, err

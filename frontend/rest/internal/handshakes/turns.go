@@ -15,7 +15,7 @@ const backlogPause = 200 * time.Millisecond
 
 var errNoTurn = errors.New("no turn for a handshake")
 
-// turns limits the number of handshakes that the server computes concurrently.
+// turns limits the number of handshakes that the server computes concurrently. A turn is the permission to compute one.
 //
 // A turn ends as soon as the server has computed its reply to the ClientHello. It never waits for the client, which may
 // be far away or stalled. But new customers must not be admitted faster than the server can serve the earlier ones. So
@@ -25,7 +25,7 @@ var errNoTurn = errors.New("no turn for a handshake")
 type turns struct {
 	config *Config
 	taken  chan struct{} // a semaphore; Go wakes blocked senders in the order of their arrival
-	// ended and returned are the two ends of the pipe.
+	// ended is the writing end of the pipe, and returned is its reading end.
 	ended    io.WriteCloser
 	returned io.ReadCloser
 }

@@ -15,8 +15,8 @@ import (
 const (
 	// earlyCollectionBytes is the memory use of the process below which no collection is forced.
 	earlyCollectionBytes = 288 << 20
-	// garbagePercent is how much the memory use must have grown beyond collector.left before the next collection is
-	// forced.
+	// garbagePercent is how much the memory use must have grown, from its lowest value since the last forced collection,
+	// before the next one is forced.
 	garbagePercent = 15
 	// memoryPeriod is how often the memory use is checked.
 	memoryPeriod = 10 * time.Millisecond

@@ -15,7 +15,7 @@ type HallPreview struct {
 	Places     uint32         `json:"places"`
 	Categories []HallCategory `json:"categories"`
 	FileReport
-	Trial string `json:"trial,omitzero"` // describes the plan that the options in Advice would yield
+	Trial string `json:"trial,omitzero"` // describes the plan that the options suggested in Advice would yield
 }
 
 // HallPlan is a seating plan, in the form of the request body for uploading it.

@@ -35,8 +35,8 @@ const (
 	maxListed     = 100 // listed changes; updates and other changes are counted separately
 	maxExamples   = 10  // example rows for each kind of problem
 	maxNotes      = 50
-	maxCharacters = 200 // the length of a value
-	maxSentence   = 1000
+	maxCharacters = 200  // the length of a value
+	maxSentence   = 1000 // the length of a note or an error message
 )
 
 // fileLimits are chosen so that all concurrent imports together need at most 512 MiB.

@@ -149,7 +149,8 @@ func (r *recorder) Planned(step importer.Step) error {
 	r.planned++
 	r.noteDate(row.Date)
 
-	// token.input already covers the file, so hash only the values that also depend on the cluster's state.
+	// The preview's token has a separate digest of the file (token.input), so hash only the values that also depend on
+	// the cluster's state.
 	fmt.Fprintf(r.digest, "%d %s %s %q\n", step.Index, step.Expected, step.Command.Event, changes)
 	for _, item := range step.Command.OrderItems() {
 		fmt.Fprintf(r.digest, "%s %d %q%s%s\n", item.Event, item.Seats, item.Category, item.Places, string(item.TicketTypes))

@@ -96,7 +96,8 @@ func (s *Server) Import(ctx context.Context, request Request) (summary *Summary,
 	return summary, err
 }
 
-// job is a file that was compared with the cluster.
+// job is a file that was compared with the cluster. Its plan is the list of changes that importing the file would make,
+// and is unrelated to seating plans.
 type job struct {
 	request *Request
 	session *session
@@ -199,8 +200,8 @@ func (j *job) preview(ctx context.Context) (*Preview, error) {
 	return preview, nil
 }
 
-// check returns an error unless j.plan would send exactly the changes of the preview that issued shown. It also accepts
-// a plan that would send nothing, as after an earlier attempt that succeeded.
+// check returns an error unless j.plan would send exactly the changes that the preview has listed. shown is that
+// preview's token. It also accepts a plan that would send nothing, as after an earlier attempt that succeeded.
 func (j *job) check(shown token) error {
 	changed := dems.Errorf(dems.PreconditionFailed, "The cluster's data has changed since the preview, possibly because of an "+
 		"earlier attempt at this import. This request changed nothing. Request a new preview to see what is left to import.")

@@ -17,7 +17,7 @@ import (
 // session gives the importer access to the cluster, with the permissions of one manager. It implements importer.Cluster
 // and importer.Sender.
 type session struct {
-	ration  api.Ration
+	ration  api.Ration // limits the expensive commands in each call to the cluster
 	config  *Config
 	user    dems.UserID
 	verify  func(context.Context) error

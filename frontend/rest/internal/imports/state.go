@@ -134,7 +134,8 @@ func (s *session) browseOnce(ctx context.Context, wanted dems.Browse) (dems.Resu
 	return reply.Result, err
 }
 
-// readLists replaces export at feature level 1, which has no export. It lists the events of each built-in type instead.
+// readLists is the fallback for feature level 1, which has neither exports nor a change feed. It lists the events of
+// each built-in type instead.
 func (s *session) readLists(ctx context.Context, query importer.Query, each func(dems.ExportLine) error) error {
 	for _, eventType := range dems.EventTypes {
 		list, err := s.read(ctx, dems.Command{Op: dems.ListEventAvailability, Event: dems.EventKey{Type: eventType}})

@@ -10,8 +10,9 @@ import (
 	"dems"
 )
 
-// In the source, the schema of a response can begin with one of these fields, whose value is a key of answers. The
-// schema is then derived from that Go type, and its "properties" only add what Go doesn't know, such as descriptions.
+// In the source (the handwritten openapi_source.json), the schema of a response can begin with one of these fields,
+// whose value is a key of answers. The schema is then derived from that Go type, and its "properties" only add what Go
+// doesn't know, such as descriptions.
 const (
 	allOfType  = "$all"  // include every field; by default, those without omitzero or another option are required
 	someOfType = "$some" // include only the fields that are listed in "required" or "properties"

@@ -11,7 +11,7 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// responseTexts is what the source says about a response.
+// responseTexts is what the source (the handwritten openapi_source.json) says about a response.
 type responseTexts struct {
 	Body    bodyTexts `json:",embed"`
 	Headers []string  `json:"headers"` // in addition to those from resultHeaders

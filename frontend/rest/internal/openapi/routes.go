@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// routeTexts is what the source says about a route.
+// routeTexts is what the source (the handwritten openapi_source.json) says about a route.
 type routeTexts struct {
 	OperationID string `json:"operationId"` // only for routes that aren't a dems.Op
 	Tag         string `json:"tag"`         // the default is "operations"

@@ -9,8 +9,9 @@ import (
 	"dems/internal/field"
 )
 
-// marker is a placeholder field in the source's schemas. Its value is a key of derivations, and the generator replaces
-// it with the fields that this function derives from a Go table.
+// marker is a placeholder field in the schemas of the source (the handwritten openapi_source.json). Its value selects a
+// function in derivations. The generator replaces the marker with the fields that this function derives from a Go
+// table.
 const marker = "$derive"
 
 // derivations return the members that replace a marker.
@@ -116,7 +117,8 @@ func (g *generator) changeParameters() object {
 	var all dems.ParameterSet
 	for _, op := range dems.Ops() {
 		if op.Mutates() {
-			all |= op.LoggedParameters().With(dems.ParamRows).With(dems.ParamDrawing) // the feed has these, unlike logs
+			// The feed also has a seating plan's rows and drawing, which the logs omit.
+			all |= op.LoggedParameters().With(dems.ParamRows).With(dems.ParamDrawing)
 		}
 	}
 

@@ -62,8 +62,8 @@ type Page struct {
 
 // entry is one attempt to fetch a page, which may still be in progress.
 type entry struct {
-	// asked is when the fetch began. isBrief is set if it has the small budget of cost.Briefly, and so may fail with
-	// cost.ErrLong.
+	// asked is when the fetch began. isBrief is set if its context comes from cost.Briefly, so that it fails with
+	// cost.ErrLong if the page would be expensive.
 	asked   time.Time
 	isBrief bool
 	before  *entry // the entry that this one replaces, until this one is ready; guarded by Cache.mu
@@ -170,15 +170,16 @@ func (e *entry) isReady() bool {
 	}
 }
 
-// serves reports whether a request can use the result of e. isBrief says whether the request has the small budget, and
-// can therefore accept cost.ErrLong. A fetch that is still in progress always counts as recent enough.
+// serves reports whether a request can use the result of e. isBrief says whether the request's context comes from
+// cost.Briefly, so that it can accept cost.ErrLong. A fetch that is still in progress always counts as recent enough.
 func (e *entry) serves(isBrief bool) bool {
 	if !e.isReady() {
 		return isBrief || !e.isBrief
 	}
 
 	isDeclined := !isBrief && errors.Is(e.err, cost.ErrLong)
-	mayBeRaised := dems.CodeOf(e.err) == dems.UpgradeRequired // never reuse this error: the level may just have been raised
+	// UpgradeRequired is never reused, because the cluster's feature level may just have been raised.
+	mayBeRaised := dems.CodeOf(e.err) == dems.UpgradeRequired
 	return time.Since(e.asked) < renewalAge && !isDeclined && !mayBeRaised
 }
 
