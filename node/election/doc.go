@@ -34,6 +34,7 @@
 //   - fix_stale_leader.go: a candidate blocks elections for the sake of a dead leader.
 //   - fix_dead_connections.go: a request for a vote is lost on a dead connection.
 //   - fix_election_timeout.go: no leader is elected on slow disks.
+//   - fix_vote_retries.go: a voter that is not ready costs a candidate a whole long election timeout.
 //
 // # Additions
 //

@@ -1,13 +1,11 @@
 package election
 
 import (
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"dems/cluster"
-	"dems/internal/wait"
 
 	"github.com/hashicorp/raft"
 )
@@ -20,8 +18,8 @@ import (
 //     the same three on a voter.
 //  3. Raft's fixed timeout expires before the votes arrive. Every election fails in the same way.
 //
-// The heartbeat timeout stays the same, so a dead leader is noticed just as quickly. That has two side effects,
-// which awaitsOther and insist deal with.
+// The heartbeat timeout stays the same, so a dead leader is noticed just as quickly. The long elections have two side
+// effects, which awaitsOther and fix_vote_retries.go deal with.
 //
 // Library: Raft.runCandidate; it relies on Raft.ReloadConfig.
 // Test: TestLeaderIsElectedOnSlowDisks.
@@ -135,54 +133,6 @@ func (p *patience) awaitsOther(candidate cluster.NodeID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return candidate != p.votedFor && time.Now().Before(p.loyalUntil)
-}
-
-// insist calls ask, which sends a request to one voter, until ask reports a final response, the election timeout is
-// near, or this node is no longer a candidate in term. It pauses for one to two heartbeat timeouts, which is how
-// often Raft would ask on fast disks. Otherwise a voter that is not ready yet would cost a whole long election
-// timeout.
-func (p *patience) insist(term uint64, ask func() (isFinal bool)) {
-	usual, began := p.config.HeartbeatTimeout, time.Now()
-	isCandidate := func() bool {
-		running := p.raft.get()
-		return running != nil && running.State() == raft.Candidate && running.CurrentTerm() == term
-	}
-
-	for !ask() {
-		pause := usual + rand.N(usual)
-		if time.Since(began)+pause >= p.electionTimeout() || !wait.For(p.config.Work, pause) || !isCandidate() {
-			return
-		}
-	}
-}
-
-// RequestPreVote also retries after a rejection, because the voter may not have noticed yet that its leader is gone.
-// A pre-vote request carries the term after the candidate's current one.
-func (r *replication) RequestPreVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestPreVoteRequest,
-	response *raft.RequestPreVoteResponse,
-) (err error) {
-	r.patience.insist(request.Term-1, func() bool {
-		*response = raft.RequestPreVoteResponse{}
-		err = r.raftTransport.RequestPreVote(id, target, request, response)
-		return err == nil && (response.Granted || response.Term > request.Term)
-	})
-	return err
-}
-
-// RequestVote retries after an error, because the voter's writes may have taken longer than messageTimeout.
-func (r *replication) RequestVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestVoteRequest,
-	response *raft.RequestVoteResponse,
-) (err error) {
-	began := time.Now()
-	r.patience.insist(request.Term, func() bool {
-		err = r.raftTransport.RequestVote(id, target, request, response)
-		return err == nil
-	})
-
-	if err == nil && response.Granted {
-		r.patience.answered(time.Since(began))
-	}
-	return err
 }
 
 // observedVotes is a store that tells patience about the terms and votes that Raft writes.

@@ -112,3 +112,43 @@ func TestLeaderIsElectedOnSlowDisks(t *testing.T) {
 		})
 	}
 }
+
+// TestCandidateAsksAgainWithinALongTimeout has the only other voter reject a pre-vote or fail a vote, and be ready
+// immediately afterwards. Both builds have the long election timeout of a slow disk.
+func TestCandidateAsksAgainWithinALongTimeout(t *testing.T) {
+	const write = time.Second
+	for name, first := range map[string]struct {
+		isVote bool
+		err    error
+	}{"rejected pre-vote": {false, errRejected}, "failed vote": {true, errDown}} {
+		t.Run(name, func(t *testing.T) {
+			correction{file: "fix_vote_retries.go", without: "elected: false", with: "elected: true"}.test(t,
+				func(_ *testing.T, b *bench) string {
+					n2, asked := b.network.puppet("n2"), wait.NewSignal()
+					n2.intercept(func(request any) error {
+						if _, isVote := request.(*raft.RequestVoteRequest); isVote != first.isVote {
+							return nil
+						}
+						asked.Set()
+						return first.err
+					})
+
+					b.disk.takes.Store(int64(write))
+					b.start()
+					if b.build == library { // a Member has raised the timeout itself
+						settings := b.raft.ReloadableConfig()
+						settings.ElectionTimeout = electionWrites * write
+						b.must(b.raft.ReloadConfig(settings))
+					}
+					<-asked
+					synctest.Wait()
+					n2.intercept(func(any) error { return nil })
+
+					// This allows for one pause and the candidate's three writes, but not for another campaign.
+					time.Sleep(2*b.settings.HeartbeatTimeout + 3*write)
+					synctest.Wait()
+					return fmt.Sprint("elected: ", b.IsLeader())
+				})
+		})
+	}
+}

@@ -10,7 +10,7 @@ import (
 )
 
 // replication is the transport that Raft calls. It wraps raftTransport, and applies the corrections for outgoing
-// messages that depend on Raft's state. Its methods for votes are in fix_election_timeout.go.
+// messages that depend on Raft's state. Its methods for votes are in fix_vote_retries.go.
 type replication struct {
 	*raftTransport
 	raft          *raftHandle
