@@ -63,6 +63,9 @@ func TestMisledCandidateVotes(t *testing.T) {
 			}
 
 			time.Sleep(10 * b.settings.HeartbeatTimeout)
+			if isMisled := b.raft.State() == raft.Candidate && b.Leader() == "n2"; b.build == corrected && !isMisled {
+				t.Fatalf("n1 is a %v with the leader %q, want a candidate with the leader n2", b.raft.State(), b.Leader())
+			}
 			return fmt.Sprint("pre-vote: ", b.preVotesFor("n3", 4, 3))
 		})
 }

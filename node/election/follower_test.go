@@ -82,8 +82,14 @@ func (b *bench) sendEntries(term, previous, commit uint64, entries ...*raft.Log)
 	})
 }
 
+// heartbeat reports whether the node accepts a heartbeat from leader. The test fails if there is no response.
 func (b *bench) heartbeat(leader string, term uint64) bool {
-	return b.accepts(&raft.AppendEntriesRequest{RPCHeader: headerOf(leader), Term: term})
+	var response raft.AppendEntriesResponse
+	request := &raft.AppendEntriesRequest{RPCHeader: headerOf(leader), Term: term}
+	if err := b.peer.AppendEntries("n1.1", "n1", request, &response); err != nil {
+		b.t.Errorf("heartbeat of term %d: %v", term, err)
+	}
+	return response.Success
 }
 
 func (b *bench) accepts(request *raft.AppendEntriesRequest) bool {
