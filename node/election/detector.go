@@ -78,11 +78,11 @@ func (d *failureDetector) observe() cluster.Suspicion {
 	return d.observed
 }
 
-// join returns the running probe if it is for the leader of, and otherwise requests and returns the next probe.
-func (d *failureDetector) join(of cluster.Suspicion) *probe {
+// join returns the running probe if it is for target, and otherwise requests and returns the next probe.
+func (d *failureDetector) join(target cluster.Suspicion) *probe {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.current != nil && d.current.of == of {
+	if d.current != nil && d.current.of == target {
 		return d.current
 	}
 	if d.next == nil {
@@ -92,14 +92,14 @@ func (d *failureDetector) join(of cluster.Suspicion) *probe {
 	return d.next
 }
 
-// begin makes the next probe the running one, for the leader of. It returns that probe and its timeout.
-func (d *failureDetector) begin(of cluster.Suspicion) (*probe, time.Duration) {
+// begin makes the next probe the running one, and directs it at target. It returns that probe and its timeout.
+func (d *failureDetector) begin(target cluster.Suspicion) (*probe, time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.current, d.next = d.next, nil; d.current == nil {
 		d.current = &probe{decided: make(chan struct{})}
 	}
-	d.current.of = of
+	d.current.of = target
 	return d.current, timeoutAfter(d.slowest.Recent(time.Now()))
 }
 
@@ -160,11 +160,11 @@ func (d *failureDetector) run() {
 // probe probes the leader once. If the timeout expires, it decides that the leader is gone, but keeps waiting in order
 // to measure the response time. It gives up after maxProbe, or when another leader is known.
 func (d *failureDetector) probe() {
-	of := d.observe()
-	p, timeout := d.begin(of)
+	target := d.observe()
+	p, timeout := d.begin(target)
 	var took time.Duration
 	defer func() { d.end(took) }()
-	leader := d.config.peers().Get(of.Leader)
+	leader := d.config.peers().Get(target.Leader)
 	if leader == nil { // no leader is known, or this node is the leader
 		p.decide(false)
 		return
@@ -176,7 +176,7 @@ func (d *failureDetector) probe() {
 	started := time.Now()
 	go func() { // returns when ctx ends; the loop below always waits for it
 		var a answer
-		a.leads, a.came = asksLeader(ctx, leader, of)
+		a.leads, a.came = asksLeader(ctx, leader, target)
 		answers <- a
 	}()
 	timer := time.NewTimer(timeout)
@@ -199,18 +199,18 @@ func (d *failureDetector) probe() {
 				p.decide(true)
 			}
 		case <-ticker.C:
-			if d.observe() != of {
+			if d.observe() != target {
 				cancel()
 			}
 		}
 	}
 }
 
-// asksLeader asks leader whether it leads in the term of the suspicion of, or a newer one. It retries until a response
-// arrives or ctx ends. came reports whether one has arrived.
-func asksLeader(ctx context.Context, leader Peer, of cluster.Suspicion) (leads, came bool) {
+// asksLeader asks leader whether it leads in target.Term or a newer term. It retries until a response arrives or ctx
+// ends. came reports whether one has arrived.
+func asksLeader(ctx context.Context, leader Peer, target cluster.Suspicion) (leads, came bool) {
 	for {
-		opinion, err := leader.Suspect(ctx, of)
+		opinion, err := leader.Suspect(ctx, target)
 		if err == nil {
 			return !opinion.Agrees, true
 		}
