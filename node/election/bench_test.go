@@ -87,8 +87,9 @@ func TestEveryCorrectionIsDocumented(t *testing.T) {
 	}
 }
 
-// bench is one real node, n1, in a cluster of three. The test plays the other two: it sends their requests through
-// peer, and puppets can respond in their place. A test may change the fields below the first group before start.
+// bench is a test bench with one real node, n1, in a cluster of three. The test plays the other two: it sends their
+// requests through peer, and puppets can respond in their place. Before start, a test may change settings, state, log
+// and snapshots.
 type bench struct {
 	*Member // on the library build it has only a raft field, so only methods that read Raft's state work
 	t       *testing.T
@@ -210,7 +211,7 @@ func newNetwork(t *testing.T) *network {
 		for _, id := range []string{"n1", "n2", "n3"} {
 			n.breakStreams(id)
 		}
-		time.Sleep(time.Minute) // a bubble must not end while goroutines sleep
+		time.Sleep(time.Minute) // a synctest bubble must not end while goroutines sleep
 	})
 	return n
 }

@@ -195,8 +195,9 @@ func (e *election) ask(
 	})
 }
 
-// ForceElection makes this node campaign immediately to replace the leader in instead, and waits for the outcome. It
-// does nothing unless this node is a follower in that leader's term. Members vote for it even if they have a leader.
+// ForceElection makes this node campaign immediately, and waits for the outcome. The argument instead has the leader to
+// be replaced and its term, and nothing happens unless this node is a follower in that term. Members vote in such an
+// election even if they have a leader.
 func (m *Member) ForceElection(ctx context.Context, instead cluster.Suspicion) {
 	m.election.force(ctx, instead)
 }

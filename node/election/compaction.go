@@ -11,13 +11,13 @@ import (
 
 // Raft decides by the number of entries when to take a snapshot and how much of the log to keep. An entry has between
 // a few bytes and half a megabyte, so that bounds neither the size of the log nor the time to replay it. Raft's own
-// schedule is therefore turned off, and a compaction decides by both entries and bytes.
+// schedule is therefore turned off, and the type compaction decides by both entries and bytes.
 
-// snapshotRest times the duration of a snapshot is the rest before the next one that is due by bytes, unless the log
-// becomes overdue. It leaves most of the processor to a burst of requests.
+// After a snapshot, the compaction rests for snapshotRest times the snapshot's duration, to leave most of the
+// processor to a burst of requests. awaitDue lists the reasons for a snapshot that cut the rest short.
 const snapshotRest = 10
 
-// compactionState is a phase of the goroutine that schedules snapshots, compaction.run, which alone knows it.
+// compactionState is a phase of compaction.run, which schedules snapshots. No other goroutine reads it.
 //
 //	from            to              when
 //	awaitingDue     awaitingTurn    a snapshot is due; see awaitDue

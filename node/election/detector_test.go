@@ -26,7 +26,7 @@ func TestTimeout(t *testing.T) {
 		{30 * time.Millisecond, time.Second, maxTimeout},
 		{answerWindow + time.Millisecond, 20 * time.Millisecond, maxTimeout},
 		{2*answerWindow + 2*time.Millisecond, 0, 80 * time.Millisecond}, // the slow answer is forgotten
-		{5 * answerWindow, 0, maxTimeout},                               // all answers are
+		{5 * answerWindow, 0, maxTimeout},                               // all answers are forgotten
 	} {
 		now := start.Add(step.after)
 		if step.took > 0 {
@@ -74,7 +74,7 @@ func TestAsksLeader(t *testing.T) {
 			})
 		})
 	}
-	synctest.Test(t, func(t *testing.T) { // reached, and never reached
+	synctest.Test(t, func(t *testing.T) { // a leader that responds, and one that cannot be reached
 		ctx, cancel := context.WithTimeout(t.Context(), maxProbe)
 		defer cancel()
 		began := time.Now()

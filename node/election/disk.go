@@ -16,7 +16,7 @@ const (
 // Bootstrap writes the first configuration into an empty log.
 func Bootstrap(log Log, snapshots raft.SnapshotStore, configuration raft.Configuration) error {
 	config := raft.DefaultConfig()
-	config.LocalID = configuration.Servers[0].ID // any: it is checked and not used
+	config.LocalID = configuration.Servers[0].ID // Raft requires an ID, but does not use it here
 	return raft.BootstrapCluster(config, log, log, snapshots, nil, configuration)
 }
 

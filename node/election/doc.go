@@ -63,6 +63,7 @@
 //
 //  1. Change the version, and run this package's tests. The test of each correction runs one scenario twice. Its
 //     subtest "library" uses the bare library and expects the fault, and its subtest "corrected" expects no fault.
+//     bench_test.go has the harness.
 //  2. If "library" fails, the library has changed, and the message says whether the correction can go. Keep the
 //     checks of incoming messages as long as a cluster may include nodes with the old library.
 //  3. Read the library's changes to the functions that the corrections list. Check the assumptions of
@@ -74,8 +75,8 @@
 // # Goroutines
 //
 // Besides Raft's own, Start starts one goroutine each to relay messages, watch for new leaders, probe the leader, act
-// on suspicions, watch the disk, watch the state machine, try a slow disk, schedule snapshots, verify them, and
-// transfer leadership. One more for each peer announces commits. Short-lived ones wait for each call to Raft, read
-// each discarded snapshot, forward the responses of each pipeline, and send probes and the messages of a transfer.
-// Stop waits for all of them.
+// on suspicions, watch the disk, watch the state machine, make trial writes to a slow disk, schedule snapshots,
+// verify them, and transfer leadership. One more for each peer announces commits. Short-lived ones wait for each call
+// to Raft, read each discarded snapshot, forward the responses of each pipeline, and send probes and the messages of
+// a transfer. Stop waits for all of them.
 package election

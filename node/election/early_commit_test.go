@@ -86,8 +86,8 @@ func playGrowthInSnapshot(s *stage) error {
 	return s.overwrite("n3.1")
 }
 
-// growWithoutN2 makes five voters of three. The leader's requests to n2 are refused whole, so n2 knows
-// of no entry that it has to wait for.
+// growWithoutN2 grows the cluster from three voters to five. n2 receives none of the leader's requests, so it
+// knows of no entry that it has to wait for.
 func growWithoutN2(s *stage) {
 	s.listen("n3.1")
 	s.join("n4.1", raft.Voter)
@@ -287,7 +287,7 @@ func TestEarlyCommitOutlastsUnseenGrowth(t *testing.T) {
 	})
 }
 
-// TestEarlyCommitNeedsBothDisks holds what the early commit assumes of Raft: a leader sends nothing
+// TestEarlyCommitNeedsBothDisks checks what the early commit assumes of Raft: a leader sends nothing
 // that it has not stored, and a follower applies nothing that it has not stored.
 func TestEarlyCommitNeedsBothDisks(t *testing.T) {
 	for _, name := range []string{"n1.1", "n2.1"} {

@@ -10,13 +10,14 @@ import (
 //
 // Without it:
 //  1. A follower rejects a pipelined request. Raft's goroutine that consumes the responses returns.
-//  2. The sending goroutine selects between that news and new entries, and may pick the entries several times.
+//  2. The sending goroutine selects between that goroutine's exit and new entries, and may keep picking the entries.
 //  3. The pipeline fills up with responses that nobody consumes, and the sender blocks. Only the sender would close
 //     the pipeline.
 //  4. The follower receives nothing but heartbeats for the rest of the term, and Raft's shutdown never finishes.
 //
 // Library: Raft.pipelineReplicate, Raft.pipelineDecode, netPipeline.AppendEntries.
-// Upstream: https://github.com/hashicorp/raft/issues/612.
+// Upstream: https://github.com/hashicorp/raft/issues/612 reports the symptom, and
+// https://github.com/grafana/pyroscope/pull/5518 describes this cause.
 // Test: TestRejectionDoesNotBlockReplication.
 
 // maxUnconsumed is how many responses may wait for Raft. More than one or two wait only if Raft has stopped

@@ -7,7 +7,7 @@ import "github.com/hashicorp/raft"
 // Without it:
 //  1. A follower has entries 11 and 12 from a deposed leader. They were never committed.
 //  2. The new leader commits different entries at those indexes.
-//  3. It sends a request that matches the follower's log up to entry 10, with the commit index 12.
+//  3. It sends a request that ends at entry 10, because the size of a request is limited, with the commit index 12.
 //  4. Raft limits the commit index only to the end of the follower's log, and applies the two stale entries.
 //
 // Library: Raft.appendEntries.

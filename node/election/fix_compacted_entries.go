@@ -15,7 +15,7 @@ import (
 //  4. The leader tries ever earlier entries. The log lacks those too, so the follower rejects all of them.
 //
 // Library: Raft.appendEntries.
-// Upstream: https://github.com/hashicorp/raft/issues/205.
+// Upstream: https://github.com/hashicorp/raft/issues/205, which is closed although version 1.7.3 has the fault.
 // Test: TestFollowerAcceptsEntriesAfterItsSnapshot.
 
 // skipCompactedEntries rewrites request if its previous entry was applied and is no longer in the log. It removes
@@ -37,6 +37,8 @@ func (in *inbox) skipCompactedEntries(request *raft.AppendEntriesRequest) {
 
 // knowsTermOf reports whether Raft can look up the term of the entry at index.
 func (in *inbox) knowsTermOf(index uint64) bool {
+	// No entry has index 0. A request from the start of the log needs the rewriting too, because Raft would look for
+	// its compacted entries in the log, and reject it.
 	if index == 0 {
 		return false
 	}

@@ -50,7 +50,8 @@ type patience struct {
 	config   *Config
 	watchdog *watchdog
 	raft     *raftHandle
-	// entering is the last term that this node has begun to write. Raft reports a term only after the write.
+	// entering is the last term that this node has begun to write. Raft reports a term only after the write, so on a
+	// slow disk election.follows would otherwise not notice that an election has begun.
 	entering atomic.Uint64
 
 	mu         sync.Mutex

@@ -9,10 +9,12 @@ import "github.com/hashicorp/raft"
 //     lock, and begins to write term 4.
 //  2. A message of term 5 arrives on another connection, and Raft writes term 5.
 //  3. The first write finishes. The node is back in term 4, and follows a deposed leader.
-//  4. If it has stored data of term 5 and then crashes, it refuses to start, because its term is older than its log.
+//  4. If it has installed a snapshot of term 5 and then crashes, it refuses to start, because its stored term is older
+//     than the snapshot's.
 //
 // Library: Raft.processHeartbeat, Raft.setCurrentTerm.
-// Upstream: https://github.com/hashicorp/raft/issues/695 reports another consequence of the same race.
+// Upstream: https://github.com/hashicorp/raft/issues/695 reports that the same unlocked change of the term can make
+// logs diverge.
 // Test: TestTermNeverGoesBack.
 
 // SetHeartbeatHandler implements raft.Transport. It ignores Raft's handler.

@@ -29,7 +29,7 @@ func (b *bench) failFor(follower *puppet, duration time.Duration) {
 	})
 	b.appendEntry()
 	<-failed
-	time.Sleep(2 * b.settings.CommitTimeout) // the next attempt starts by then, with the pause
+	time.Sleep(2 * b.settings.CommitTimeout) // by then, Raft's timer has started the next attempt, which pauses first
 }
 
 // longestBackoff is a little more than Raft's longest pause between two attempts to replicate.
@@ -146,9 +146,9 @@ func (c *closablePipelines) AppendEntriesPipeline(id raft.ServerID, to raft.Serv
 }
 
 // TestRejectionDoesNotBlockReplication has a follower reject a request while two more entries wait. Raft's select
-// then blocks the sender with a probability of at least a half, so the test repeats that until a miss is impossible
-// in practice. It uses the library's default of two requests in flight on both builds, because each further one
-// halves the probability.
+// then blocks the sender with a probability of at least a half, so the library passes all rounds by chance at
+// most once in 2^64 runs. Both builds use the library's default of two requests in flight. With more, the select would
+// have to pick the entries many times in a row.
 func TestRejectionDoesNotBlockReplication(t *testing.T) {
 	const rounds = 64
 	correction{file: "fix_blocked_pipeline.go", without: "replication blocks", with: "replication continues"}.test(t,

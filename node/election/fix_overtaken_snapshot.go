@@ -19,7 +19,8 @@ import (
 
 var errOvertaken = errors.New("a newer snapshot has arrived from the leader")
 
-// forwardSnapshots is a store in which a snapshot succeeds only if no other one has a higher index.
+// forwardSnapshots is a store in which a snapshot succeeds only if no other one has a higher index. The index of
+// Raft's last snapshot therefore only moves forward.
 type forwardSnapshots struct{ raft.SnapshotStore }
 
 func (s forwardSnapshots) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,

@@ -17,6 +17,7 @@ import (
 // compaction.setTrailingLogs therefore keeps the log from restoringFollowers.firstNeeded on, within a limit.
 //
 // Library: Raft.compactLogs, Raft.replicateTo.
+// Upstream: https://github.com/hashicorp/consul/issues/9609 describes the fault as it occurs in Consul.
 // Test: TestSlowRestoreNeedsOneSnapshot.
 
 const (

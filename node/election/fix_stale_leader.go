@@ -7,7 +7,8 @@ import "github.com/hashicorp/raft"
 // Without it:
 //  1. A TimeoutNow message makes a node campaign, but another node wins the term.
 //  2. The winner's heartbeat arrives. Raft records the leader but, because of the TimeoutNow, remains a candidate.
-//  3. The leader fails. Only followers have a heartbeat timeout, so the candidate keeps its record of the leader.
+//  3. The leader fails before that campaign times out. Only followers have a heartbeat timeout, so the candidate keeps
+//     its record of the leader through all later campaigns.
 //  4. It rejects all pre-vote requests because it "has a leader". If its own log is too old to win, and its vote is
 //     needed, no leader is ever elected.
 //

@@ -25,8 +25,8 @@ func (l gaplessLog) IsMonotonic() bool {
 	last, logErr := l.LastIndex()
 	snapshot, snapshotErr := newestSnapshotIndex(l.snapshots)
 	if logErr != nil || snapshotErr != nil {
-		// No valid entry after the snapshot is lost: if the log had one, skipNeedlessSnapshot would have
-		// kept the snapshot from Raft.
+		// When in doubt, delete the log. That loses no valid entry after the snapshot: if the log had one,
+		// skipNeedlessSnapshot would not have passed the snapshot to Raft.
 		return true
 	}
 	return last < snapshot

@@ -20,7 +20,8 @@ import (
 //  3. The followers keep their leader, and nothing is committed for as long as it hangs.
 //
 // The watchdog decides whether the node is stalled. While it is, raftTransport sends no heartbeats, entries or
-// snapshots. Requests for votes need no such check, because the main loop sends them after a successful write.
+// snapshots. Requests for votes need no such check, because only the main loop starts an election, and it
+// has to write the new term first.
 //
 // Library: Raft.heartbeat, Raft.dispatchLogs, Raft.processLogs.
 // Upstream: https://github.com/hashicorp/raft/issues/503.

@@ -29,7 +29,8 @@ import (
 // heartbeat timeouts. On slow disks, each wait is extended by the time of a commit.
 //
 // Library: Raft.leadershipTransfer, Raft.leaderLoop.
-// Upstream: https://github.com/hashicorp/raft/issues/696 reports a transfer that stays in progress permanently.
+// Upstream: https://github.com/hashicorp/raft/issues/696 reports that a transfer also blocks on the replication
+// goroutine, permanently, if the leader steps down in the meantime.
 // Test: TestTransferToDeadNodeDoesNotBlockWrites.
 
 const (
@@ -60,9 +61,9 @@ type handoverRequest struct {
 	done       chan<- error
 }
 
-// Transfer hands leadership to the voter to or, if to is "", to the first voter that has the whole log. It returns
-// when this node is no longer the leader. If the voter does not take over in time, the error is a BadRequest, and
-// this node remains the leader.
+// Transfer hands leadership to another voter. The argument to selects that voter, and "" stands for the first one
+// that has the whole log. Transfer returns when this node is no longer the leader. If the voter does not take over in
+// time, the error is a BadRequest, and this node remains the leader.
 func (m *Member) Transfer(ctx context.Context, to cluster.NodeID) error {
 	var successors []cluster.Incarnation
 	for _, voter := range quorum.VotersOf(Members(m.raft.GetConfiguration().Configuration())) {

@@ -14,7 +14,6 @@ import "github.com/hashicorp/raft"
 // as the current term, and rejects all requests of term 2.
 //
 // Library: Raft.persistVote, Raft.requestVote.
-// Upstream: https://github.com/hashicorp/raft/issues/661.
 // Test: TestCrashGivesNoVoteAway.
 
 // orderedVotes holds back the term of a vote until the candidate is written. Only Raft's main loop writes votes, so

@@ -100,7 +100,7 @@ func TestLeaderIsElectedOnSlowDisks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			correction{file: "fix_election_timeout.go", without: "elected: false", with: "elected: true"}.test(t,
 				func(_ *testing.T, b *bench) string {
-					// The pause is longer than the candidate's own vote takes, and than any unadjusted timeout.
+					// The voter needs three writes, which take longer than any unadjusted election timeout.
 					b.network.puppet("n2").intercept(func(request any) error {
 						if _, isVote := request.(*raft.RequestVoteRequest); isVote {
 							time.Sleep(3 * write)

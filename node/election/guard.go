@@ -5,7 +5,7 @@ import "github.com/hashicorp/raft"
 // Guard protects a node's committed entries. Raft trusts every leader to have them, which is false if data directories
 // were rolled back to an earlier state.
 type Guard interface {
-	// Apart returns an error while the node must take no part in Raft.
+	// Apart returns an error while the node must take no part in Raft, because a majority has a different history.
 	Apart() error
 	// CheckEntries and CheckSnapshot return an error if request, which is of this node's term or a later one,
 	// contradicts committed entries. Raft then does not receive it. applied is the last index that Raft has

@@ -14,7 +14,7 @@ const (
 	recentWrites = 8
 	// A disk counts as slow once more than half of its recent writes have taken at least slowWrite, for a period of
 	// slowSpell. It counts as fast again when at most a quarter of them have. The gap between the two keeps a brief
-	// delay, or a disk near the limit, from changing the verdict back and forth.
+	// delay, or a disk near the limit, from switching between fast and slow.
 	slowWrite = 100 * time.Millisecond
 	slowSpell = 3 * time.Second
 	// An idle disk with a slow recent write gets a trial write after trialRest times the duration of its last write,

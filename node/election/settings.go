@@ -12,8 +12,8 @@ const (
 	// maxAppendEntries is how many entries Raft sends or appends together.
 	maxAppendEntries = 256
 	// logCacheEntries is how many of the last entries stay in memory, for followers and for
-	// applying. It is as many as can be in flight, and no more, because the batch of a streaming client can
-	// exceed 100 KiB.
+	// applying. It matches the node's default limit of proposals in flight, and is no larger because the batch
+	// of a streaming client can exceed 100 KiB.
 	logCacheEntries = 128
 	// messageTimeout bounds one message between members. Raft allows a large snapshot more time.
 	messageTimeout = 5 * time.Second

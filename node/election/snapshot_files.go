@@ -83,8 +83,8 @@ func FindSnapshots(dir string) ([]SnapshotName, error) {
 // NewSnapshotHash returns the hash that Raft computes over a SnapshotStateFile.
 func NewSnapshotHash() hash.Hash { return crc64.New(crc64.MakeTable(crc64.ECMA)) }
 
-// CheckSnapshotMeta returns an error unless data, the content of a SnapshotMetaFile, describes the snapshot name and
-// has the checksum sum, which is from NewSnapshotHash.
+// CheckSnapshotMeta returns an error unless data, the content of a SnapshotMetaFile, has the ID, term and index in
+// name, and a checksum equal to sum. The caller computes sum with NewSnapshotHash.
 func CheckSnapshotMeta(data []byte, name SnapshotName, sum []byte) error {
 	var meta struct {
 		raft.SnapshotMeta

@@ -72,9 +72,9 @@ func newSnapshotStore(t *testing.T) raft.SnapshotStore {
 	return store
 }
 
-// startTurnTakers starts the first members of a cluster at the same moment, and returns them with their leader.
+// startTurnTakers starts the first up of size members at the same moment, and returns them with their leader.
 func startTurnTakers(t *testing.T, size, up int, settings Settings, w *writers) (all []*turnTaker, leader *turnTaker) {
-	t.TempDir() // the folders are then removed after the members have stopped
+	t.TempDir() // registers its cleanup first, so that the directories are removed after the members have stopped
 	work, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	t.Cleanup(func() {
