@@ -115,6 +115,9 @@ func (c *Catalogue) unknownTypes(command *Command) (unknown ParameterSet) {
 
 // Browse is a request for a page of events in chronological order. Filters that are zero match all events. Browse is
 // comparable.
+//
+// After is a cursor (see EventView.Cursor) and not an offset, so adding or removing an event between two pages never
+// causes another event to be repeated or skipped.
 type Browse struct {
 	City        City
 	Type        EventType

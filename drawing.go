@@ -87,6 +87,8 @@ func (p Plan) checkDrawing() error {
 		size += len(name) + len(d.Categories[name].Label)
 	}
 
+	// The rows and the drawing share one limit, so that a plan with a drawing still fits the size limits of log entries
+	// and of released clients.
 	if size > MaxPlanBytes {
 		return newError(MalformedRequest, "The rows and the drawing together exceed 1 MiB.")
 	}

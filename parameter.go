@@ -96,6 +96,17 @@ const (
 
 // parameterDescription is a row of the table. Together with the type of the parameter's field in Command, it decides
 // how a value is parsed, checked and written.
+//
+// For the usual types, a row needs only the following besides its name and advice:
+//
+//	Type    Set in the row       Accepted values
+//	uint32  json: asNumber, max  a number from 1 to max
+//	uint64  json: asNumber       any number from 1 up
+//	bool    json: asValue        true or false
+//	string  valid                a word that valid accepts; it must need no escaping in JSON or a URL
+//	string  json: asText, max    one line of up to max characters (at most 200); only in a request body
+//	string  also stored          either kind of string, converted to its canonical spelling
+//	UserID  code: InvalidUserID  a customer's ID
 type parameterDescription struct {
 	name     string // in paths, queries, bodies and logs
 	json     notation

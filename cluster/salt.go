@@ -17,6 +17,8 @@ const saltHeadBytes = 2 + 8
 // The salt is part of the code of each ticket that the entry issues. After a rollback of the disks, a cluster issues
 // the same ticket numbers again, but under a new salt. The codes of the lost tickets are thus not valid for the new
 // ones.
+//
+// The salt is repeated in every such entry. If it had an entry of its own, a batch could be appended before that entry.
 func Salt(entry []byte, salt uint64) []byte {
 	data := append(make([]byte, 0, saltHeadBytes+len(entry)+crc32.Size), saltedVersion, 0)
 	data = binary.LittleEndian.AppendUint64(data, salt)

@@ -21,6 +21,11 @@ import (
 // results are the model's, the two machines agree in everything, and the digest is that of the
 // records. One of the machines is now and then replaced by one restored from a snapshot, and
 // snapshots are written again long after they were taken.
+//
+// The tests for higher feature levels, from TestLevel2AgainstModel on, build on this one. They compare every result,
+// change and page, also across raises. Without the model, from results and exports alone, they also check that no event
+// is oversold, that no order is applied only in part, that nobody stays on a waiting list while there are suitable
+// seats, and that a rejected command changes nothing.
 func TestAgainstModel(t *testing.T) {
 	operations := 100_000 / max(race.Slowdown, testscale.Of(4, 1))
 	for seed := range *orderSeeds {

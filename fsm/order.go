@@ -58,6 +58,10 @@ func (s *state) revisionOf(o *order) uint64 {
 }
 
 // nextOrderRevision returns a revision that no order has had, or 0 below level 4.
+//
+// Clients send the revision in If-Match. If an order is cancelled and another is created with the same ID, an old
+// revision must not match the new order. One counter for all orders ensures that, without remembering anything about
+// the orders that are gone.
 func (m *Machine) nextOrderRevision() packed.Uint48 {
 	if feature.Has(m.Level(), feature.Tickets) {
 		m.lastOrderRevision++

@@ -27,8 +27,12 @@ func newPlan(put dems.Plan) *plan {
 	return &plan{Plan: put, layout: layout, empty: seating.NewHall(layout)}
 }
 
-// drawnPlan is a plan as the state lists it. Events point to the plan alone, so no rule can read the drawing, and
-// another drawing touches no event.
+// drawnPlan is a plan together with its drawing, as the state stores it. Events point to the plan alone, so no rule can
+// read the drawing, and replacing the drawing changes no event.
+//
+// The drawing is served with its plan, so a client cannot get a drawing that doesn't match the plan. A web page that is
+// already open keeps the drawing that it has loaded. Coordinates are integers, to keep floating point out of the
+// digest.
 type drawnPlan struct {
 	*plan
 	drawing *dems.Drawing // may be nil

@@ -9,8 +9,20 @@ import (
 // (check), role, city, customer, precondition, existence, paid, category, duplicate, sales window,
 // seats per customer, capacity, places, monthly limit.
 
-// operate executes an operation whose syntax was checked. It fills result in; a refusal has only a
+// operate executes a command whose syntax was checked, and fills in result. The result of a rejected command has only a
 // code, and perhaps the item or the ticket that it concerns.
+//
+// The rule for each write must do the following:
+//
+//   - Make all checks before it changes anything, so that a rejected command has no effect.
+//   - Call forbidsSelfService if it books or cancels. Customers may not do either themselves at a paid event.
+//   - Describe any seats that it takes in a seatRequest, and check that with validateSeats.
+//   - Change an event only between openEvent and closeEvent, which keep the digest and the snapshots correct.
+//   - Give the event the next lastRevision if it changes its capacity or details, so that If-Match detects the change.
+//   - Finish with updateWaitlist if it can free seats, so that they go to the waiting list.
+//
+// A read (see Machine.read) must return a version that increases whenever its result changes. If its cost grows with
+// the size of the state, estimate that cost in steps.go.
 func (m *Machine) operate(command *dems.Command, result *dems.Result) {
 	if result.Code = command.Permit(); result.Code != dems.OK {
 		return
@@ -69,8 +81,11 @@ func (e *event) meets(p dems.Precondition) bool {
 	return p.Holds(e.revision)
 }
 
-// hasVersion reports whether the guest list of an event has the version that a command names. 0 names none. The receiver
-// is nil if there is no event.
+// hasVersion reports whether the event's guest list has the given version, or version is 0, which means that the
+// command specifies none. The receiver is nil if there is no event.
+//
+// A manager who has saved the guest list passes its version, to archive the event only if the list is unchanged.
+// If-Match cannot do that, because it checks the event's revision, which sales do not change.
 func (e *event) hasVersion(version uint64) bool {
 	return version == 0 || e != nil && e.version == version
 }

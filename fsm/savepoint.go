@@ -19,8 +19,11 @@ func (m *Machine) Savepoint() *Savepoint {
 	return &Savepoint{Machine{state: taken.state, limits: m.limits, generation: m.generation, pictures: m.pictures}}
 }
 
-// Restore returns a new machine with the state of the savepoint. It builds only the indexes, and shares the records.
-// So it returns an error if a bug has changed those in place. The savepoint's own machine must not run meanwhile.
+// Restore returns a new machine with the state of the savepoint. The savepoint's own machine must not run meanwhile.
+//
+// Restore builds only the indexes, and shares the records. It therefore checks the records first, and returns an error
+// if a bug has changed them in place. The check does not cover the sorted lists of events that browsing uses, so damage
+// to those lists is found only by the next check of the invariants.
 func (p *Savepoint) Restore() (*Machine, error) {
 	m := new(p.machine)
 	if had, has := m.Digest(), m.Recompute(); has != had {

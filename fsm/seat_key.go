@@ -157,7 +157,9 @@ func eventKeys[V any](list *packed.Map[V], from, until uint64) iter.Seq[uint64] 
 	}
 }
 
-// changeMonth gives the bookings, holds and waits of an event the seat keys of its new month.
+// changeMonth moves the bookings, holds and waiting-list entries of e to the seat keys of its new month. former is the
+// event before the change. It has to visit all seats of the event, which is the price of grouping a customer's seats by
+// month for the monthly limit.
 func (m *Machine) changeMonth(former, e *event) {
 	move := func(number uint32) {
 		c, home := m.openCustomer(number)

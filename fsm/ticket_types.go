@@ -10,7 +10,9 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Ticket types are text that travels with a seat. Only putOrder gives them, so a seat that has one is in an order.
+// A seat stores the name of its ticket type, and no reference to the event's list of types. It thus keeps its type if
+// that list changes, or if the seat is rebooked to an event that does not offer the type. Only putOrder assigns types,
+// so a seat that has one is in an order.
 
 // seatTypes has a list for each ticket and each hold of an event that has any type, with one entry for each seat.
 type seatTypes = packed.Map[dems.TicketTypes]

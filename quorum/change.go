@@ -97,8 +97,10 @@ func unsafe(format string, arguments ...any) cluster.Changed {
 	return cluster.Refusef(dems.UnsafeChange, format, arguments...)
 }
 
-// checkRaise demands that every node, and every front end connected to one, says now that it knows
-// the level. The registry is no evidence: a server may have gone back to an older version.
+// checkRaise requires every node, and every front end that is connected to one, to report now that it supports the
+// level to. The registry is no evidence, because a server may have been downgraded since it registered.
+//
+// A raise can skip levels. To clients, it makes no difference whether the cluster went through the levels in between.
 func (v *View) checkRaise(to cluster.Level) cluster.Changed {
 	if to < v.Topology.Level {
 		return LevelNeverFalls(v.Topology.Level, to)

@@ -18,7 +18,8 @@ import (
 //  2. The container is recreated. The existing mappings now lead nowhere, or to another container.
 //  3. An unused mapping would expire. But the peers keep dialling from the same port, which keeps it alive.
 //
-// Datagrams from a new source port get a new mapping, which leads to the new container.
+// Datagrams from a new source port get a new mapping, which leads to the new container. Ordinary connections don't use
+// a new port, because a firewall may allow only the nodes' own ports.
 
 // detourDelay is how long a detour is left unused after it has connected. In that time, connect makes more attempts
 // from the endpoint's socket. If the node was merely down and has come back, one of those succeeds, and the detour is

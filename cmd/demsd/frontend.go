@@ -207,6 +207,13 @@ func isLoopback(listen string) (bool, error) {
 	return host == "localhost" || ip != nil && ip.IsLoopback(), nil
 }
 
+// runFrontEnd runs a front end until ctx is done, for example after SIGTERM. The front end then shuts down in this
+// order:
+//
+//   - It stops accepting requests, and finishes those in progress.
+//   - It stops proposing batches and sending reads, and closes its connections to the nodes (see frontend.Core.Run).
+//   - It writes the rest of the audit trail.
+//   - It closes its UDP socket.
 func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	exitWithSupervisor()
 	ignoreSIGPIPE()

@@ -105,6 +105,9 @@ func (x *exchange) pageKey() pages.Key {
 
 // showPage makes page the response. Only a few large responses may be in progress at a time, so a large page first
 // waits for a slot, as in response.Write.
+//
+// These shared pages are the only API responses that are compressed. The compressed length of another response could
+// reveal a ticket code or a token.
 func (x *exchange) showPage(page *pages.Page) error {
 	if x.isLongFor(page) {
 		if err := x.takeSlot(); err != nil {

@@ -137,6 +137,8 @@ func NewServer(handler http.Handler, config Config) *http.Server {
 		DisableGeneralOptionsHandler: true,
 	}
 
+	// HTTP/2 is enabled even without TLS, because nginx can forward a batch stream in both directions at the same time
+	// only over HTTP/2.
 	server.Protocols = new(http.Protocols)
 	server.Protocols.SetHTTP1(true)
 	server.Protocols.SetHTTP2(true)

@@ -33,6 +33,10 @@ func (c *consoleFiles) routes() []route {
 
 // serveEmbedded serves the scripts of the <dems-hall> element to web pages of any origin. If an origin isn't allowed to
 // use the API, the element can then still load, and display an error that says so.
+//
+// Online shops link to hall.js at a fixed URL, so browsers revalidate it on each visit. A small loader at that URL
+// would not help, because they would revalidate the loader instead. The script includes its styles, so that it works
+// under a strict content security policy.
 func (c *consoleFiles) serveEmbedded(_ context.Context, x *exchange) error {
 	name := fileName(x)
 	if !strings.HasSuffix(name, ".js") {

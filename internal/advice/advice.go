@@ -78,7 +78,9 @@ func (r *Refusal) onSales(event *dems.EventView, details *dems.Details, now time
 	case event.IsOver(now):
 		return "The event is no longer on sale because it is over. Its last day was " + event.LastDay().String() + "."
 	}
-	return r.Plain // closeAtEnd may be the reason, but only the city's zone tells whether the event has ended
+	// The setting closeAtEnd may have closed the sales when the event ended in local time. Checking that would need the
+	// city's time zone, which is not known here, so give only the general advice.
+	return r.Plain
 }
 
 func (r *Refusal) onLimit(event *dems.EventView, limit uint32) string {

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// These bound the search for a party that no gap holds, so its cost does not grow with the hall.
+// These constants limit the search for a party that fits into no single gap, so that its cost does not grow with the
+// hall. In a large hall, the search can therefore overlook adjacent rows that have only a few free seats each.
 const (
 	triedGroups   = 128 // in all the divisions that are compared
 	reachedPlaces = 32  // to either side of a division's first gap

@@ -67,7 +67,9 @@ func (p *Plan) rowBehind(row *Row, rows int) *Row {
 	return &p.rows[p.bySection[turn]]
 }
 
-// offset returns how far a place is to the right of its row's middle.
+// offset returns how far place is to the right of its row's middle, in half places. Places in different rows are
+// compared by this offset, and not by the plan's drawing. That assumes that the middles of consecutive rows are
+// directly behind each other.
 func (p *Plan) offset(place Place) int {
 	z, slot := p.locate(place)
 	return int(z.slots[slot].offset)

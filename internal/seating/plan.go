@@ -28,6 +28,9 @@ const (
 
 // A Line lists places of one row and category. A further line of the same section and row continues
 // the row to the right. It is the underlying type of dems.PlanRow, tags included, so Compile takes those, too.
+//
+// The order in Places determines which seats are adjacent. Their numbers cannot, because many halls do not number seats
+// consecutively.
 type Line = struct {
 	Section  string `json:"section,omitzero"`
 	Row      string `json:"row,omitzero"`

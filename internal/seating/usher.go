@@ -20,7 +20,9 @@ func (h *Hall) Chooser(ushers bool) Chooser {
 	return h
 }
 
-// margin is how many places a party leaves on each side unless it sits at the end of a gap. Most parties fit into them.
+// margin is the least number of places that a party leaves free on each side, unless it sits at the end of a gap. Most
+// later parties fit into that many. Always seating a party in the middle of a gap would leave more single seats, which
+// are hard to sell.
 const margin = 6
 
 // Best returns the best free places for a party of 1 to MaxParty, or nil. The party gets the gap of Hall.Best, and sits

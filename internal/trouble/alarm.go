@@ -31,7 +31,8 @@ type timerKey struct {
 	urgency Urgency
 }
 
-// timer adds up the time for which a server has been unhealthy, until it has been healthy for resetTime.
+// timer adds up the time for which a server has been unhealthy, until it has been healthy for resetTime. Prometheus
+// rules cannot add up interrupted periods like this, so they read the alarm from a metric.
 type timer struct {
 	total        time.Duration
 	healthySince time.Time // zero while the server is unhealthy

@@ -23,10 +23,11 @@ import (
 const recordedTests = "AgainstModel|Transcripts|RefusedCommand|Bug|Buyer|HeldBack|Revocation|Registry|Trim|Archived"
 
 // TestSameStateMachine applies the same log entries to the state machine of the newest release and to the current one,
-// at every level. Results, digests, history, incidents, exports and snapshots must be equal, because nodes that differ
-// convict each other during an upgrade.
+// once starting from each feature level. The results of writes and reads, digests, history, incidents, exports and
+// snapshots must be equal, because nodes that differ convict each other during an upgrade.
 //
-// The entries come from the release's own tests, so a change to the current tests cannot weaken the comparison.
+// The entries come from the release's own tests, so a change to the current tests cannot weaken the comparison. The
+// test fails if the entries for a level lack any kind of entry, incident or operation that the level has.
 func TestSameStateMachine(t *testing.T) {
 	newest := release.All[len(release.All)-1]
 	logs := recordLogs(t, newest)

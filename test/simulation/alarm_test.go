@@ -147,6 +147,10 @@ func (r *alarmRun) rush() {
 
 // TestAlarm checks the alarm against what clients see. It lets each kind of fault last, and also the faults with which
 // some seeds end.
+//
+// Meanwhile, a client writes to each front end. Once all writes to a front end have failed for alarmDeadline, its
+// /healthz/all must return 503. The alarm must clear within clearDeadline after the cluster recovers. Elections, a
+// replacement or a burst of traffic must not raise it.
 func TestAlarm(t *testing.T) {
 	var outages, cleared atomic.Int32
 	run := func(t *testing.T, name string, options Options, fault lastingFault) {

@@ -132,6 +132,9 @@ func cutOffFrontEnds(boards []board, known []cluster.Bulletin) (all []cluster.Bu
 //
 // A permanent front end is one that is expected to keep running. New nodes have never heard from one that is down, and
 // nodes older than 0.9.0 forget it when they restart. It must still be reported.
+//
+// Neither this list nor those of the nodes are replicated. A front end that is down is therefore forgotten after all,
+// once most nodes have been replaced and all other front ends have restarted.
 func remember(heard, known []cluster.Bulletin, elapsed time.Duration) []cluster.Bulletin {
 	newest := newestOfEach(heard)
 	for _, b := range known {

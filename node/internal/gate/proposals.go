@@ -101,8 +101,8 @@ func (p *Proposals) propose(ctx context.Context, entry []byte) (cluster.BatchRep
 	return p.Orderer.Order(ctx, member, entry, &decoded)
 }
 
-// relay has leader append entry for a front end. It returns this node's own vote and results instead of the leader's,
-// because the front end counts the reply as this node's.
+// relay forwards a front end's entry to leader, which hashicorp/raft cannot do itself. It returns this node's own vote
+// and results instead of the leader's, because the front end counts the reply as this node's.
 func (p *Proposals) relay(
 	ctx context.Context, leader cluster.Replica, entry []byte, decoded *cluster.Entry,
 ) (cluster.BatchReply, error) {

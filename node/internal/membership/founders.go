@@ -83,6 +83,9 @@ func (f *Founders) missing() (index uint64, awaited []cluster.NodeID, level clus
 // Finish completes bootstrapping. Once all initial nodes have registered, the node that is the leader calls order with
 // the change that sets the cluster's feature level and ID. Every node runs Finish, because any of them may become the
 // leader. It returns when the change is applied or not needed, or when ctx ends.
+//
+// The change is needed because every log starts at level 1, even in a new cluster. It sets the highest level that all
+// initial nodes allow with --level.
 func (f *Founders) Finish(ctx context.Context, order func(context.Context, cluster.Change) error) {
 	var failure condition.Condition
 	for ctx.Err() == nil {

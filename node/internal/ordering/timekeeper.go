@@ -28,6 +28,9 @@ const maxOwnClockLag = 2 * time.Minute
 // Timekeeper brings the time into the log, for holds, waiting lists and sales windows. On the leader, it stamps batches
 // with the time that the voters confirm, and proposes a time entry when something is due. A cluster that uses none of
 // these features gets only one time entry a day, which tells the state machine which events are over.
+//
+// The timestamps that front ends put on commands are not accurate enough for these features: a front end's clock can be
+// up to five minutes ahead, or any amount behind.
 type Timekeeper struct {
 	Raft  *lifecycle.Raft
 	Clock *clock.Clock

@@ -25,7 +25,8 @@ type pictures struct {
 }
 
 // stamp is the time of an entry according to two clocks, in Unix milliseconds. A new period begins when either clock
-// enters one, so pictures are still renewed if the other clock stands still.
+// enters one, because each of them can stand still. The leader's clock can be faulty. And after one command from a
+// front end whose clock is ahead, the latest command time stays the same until the other clocks catch up.
 type stamp struct {
 	leader   int64  // when the leader appended the entry
 	commands uint64 // the latest time that any front end has put on a command

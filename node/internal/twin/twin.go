@@ -3,6 +3,8 @@
 // them apart. The copy has to find out itself: if it calls the address that the cluster has for the node, the original
 // responds.
 //
+// Without this check, the copy would also direct a front end that was started for it to the original cluster's nodes.
+//
 // The package only sends status requests, which every version of DEMS supports and which change nothing. Its goroutines
 // have exited when its methods return.
 package twin

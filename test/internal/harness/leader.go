@@ -43,7 +43,8 @@ func (c *Cluster) WaitLed(before string) {
 	})
 }
 
-// outages measures the pauses that failures cause while 16 clients write and read.
+// outages measures the pauses that failures cause while 16 clients write and read. A pause is the longest interval in
+// which no client had a write acknowledged.
 type outages struct {
 	members *Cluster
 	Traffic *Traffic
@@ -62,7 +63,8 @@ func (c *Cluster) Outages() *outages {
 // Settle waits until the last failure has no effect any more.
 func (o *outages) Settle() { o.Traffic.WaitFor(settledAfterFailure) }
 
-// Measure measures the pause that one failure causes.
+// Measure measures the pause while fail runs. To cover the whole effect of a failure, fail should cause it, wait until
+// it is over, and then call Settle.
 func (o *outages) Measure(fail func()) {
 	begin := time.Now()
 	fail()

@@ -58,7 +58,8 @@ func (f Failpoints) Disarm(t *testing.T) {
 // in incidents are log times, which stand still between entries.
 type replacementTimes map[string]time.Time
 
-// WaitReplaced waits until a node was convicted, has left, and votes again as another incarnation.
+// WaitReplaced waits until node was convicted, has left, and is a voting member again as another incarnation. It polls
+// a front end for incidents (every 10 ms at the full scale), and times each step by when its incident first appears.
 func (c *Cluster) WaitReplaced(node string, after uint64, within time.Duration) replacementTimes {
 	c.T.Helper()
 	seen := replacementTimes{}

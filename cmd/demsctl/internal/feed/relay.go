@@ -94,8 +94,12 @@ func justBefore(change dems.Position) dems.Position {
 	return dems.Position{Index: change.Index, Place: change.Place - 1}
 }
 
-// webhookID returns the ID by which receivers know a repeated change. A restored cluster uses positions
-// again, so the ID has the cluster's. It has no full stop, which separates the parts of a signed text.
+// webhookID returns the ID by which receivers recognize a change that is sent again. It includes the cluster's ID,
+// because a restored cluster reuses positions. It contains no full stop, because that separates the parts of the signed
+// text.
+//
+// Unlike a bookmark, the ID has no check value. Adding one would change the IDs of changes that older versions have
+// already delivered.
 func webhookID(cluster string, change dems.Position) string {
 	return cluster + "_" + strings.ReplaceAll(change.String(), ".", "_")
 }

@@ -23,8 +23,9 @@ const (
 
 	// futileMark is an empty file in the folder, whose time is that of the last deletion that freed nothing.
 	futileMark = ".dems-deleting-freed-nothing"
-	// futilePause is how long nothing is deleted for room after that. It has an end, because snapshots expire, and
-	// because another writer may have taken the space at just that moment.
+	// futilePause is how long no backup is deleted to make room after such a deletion. The pause is limited because
+	// snapshots expire, and because another writer may have taken the space at just that moment. While the file system
+	// stays full, one backup is therefore deleted in vain after each pause.
 	futilePause = 24 * time.Hour
 )
 

@@ -62,6 +62,9 @@ func ParseNetworks(typed []string) (networks Networks, err error) {
 //
 // A balancer must send the header unless isOptional is true, which is meant for a port that does not use the client's
 // address. Connections from this machine, such as those of demsd health, never need a header.
+//
+// Both exceptions depart from the PROXY specification, which forbids an optional header. Port 80 uses isOptional, so
+// that certificate challenges succeed whether or not the balancer sends a header there.
 func (n Networks) Listen(inner net.Listener, isOptional bool, logger *slog.Logger) net.Listener {
 	if len(n) == 0 {
 		return inner

@@ -134,6 +134,10 @@ func publishedWithOthers(ctx context.Context, c *config, others map[cluster.Node
 
 // GoAlone turns one of several servers into a single-server cluster with the data that it has. It stops the services,
 // and calls rebuild to fill the new data directory dir from the current one, former. The results are as for Restore.
+//
+// With two servers, every commit needs both, so the survivor has every committed entry. Recovering and restoring its
+// data avoids forcing a change of Raft's configuration. It also gives the cluster a new ID, which keeps the lost server
+// out.
 func (h *Host) GoAlone(ctx context.Context, othersStopped bool, rebuild func(former, dir string) error) (*Restored, error) {
 	lock, err := h.lockMachine(ctx)
 	if err != nil {

@@ -44,7 +44,9 @@ type join struct {
 	claim         claim             // whether this machine already is a member, or only appears to be one
 }
 
-// Join reads an invitation, and adds this machine to the invitation's cluster as another server.
+// Join reads an invitation, and adds this machine to the invitation's cluster as another server. It tests the network
+// before it changes the cluster. It asks the nodes directly to add the new node, so it needs neither DNS nor a front
+// end.
 func (h *Host) Join(ctx context.Context, from io.Reader, options JoinOptions) error {
 	invitation, err := readInvitation(from, h.Version)
 	if err != nil {

@@ -88,6 +88,8 @@ type wantedHolder struct {
 	customer dems.UserID
 }
 
+// add notes the rows that the rule for c needs. If a row is left out here, it is not loaded, so the rule does not find
+// it and the mirror stops with an error.
 func (w *wanted) add(c *dems.Change) {
 	w.events[c.Event] = true
 	w.events[c.OldEvent] = true

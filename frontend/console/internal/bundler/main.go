@@ -88,6 +88,8 @@ func checksums(sources fs.FS) (list []byte, err error) {
 	return list, err
 }
 
+// compress compresses content with gzip. Brotli would save a few kilobytes, but would need another dependency and a
+// second copy of each file.
 func compress(content []byte) []byte {
 	var packed bytes.Buffer
 	packer, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // it fails only for an unknown level

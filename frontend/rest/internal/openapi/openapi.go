@@ -2,8 +2,12 @@
 // Go types of responses ("answers"), and the source: the handwritten file openapi_source.json, which adds descriptions,
 // examples and other "texts".
 //
-// It never runs in a server. A test of package rest calls it and writes openapi.json, which servers embed. It reads no
-// files and starts no goroutines.
+// Reflection alone could not produce the schemas: the change feed and exports have handwritten encoders, and Go types
+// have neither the limits on values nor the published schema names. The descriptions are not in the table of
+// operations, because every client links that table.
+//
+// The package never runs in a server. A test of package rest calls it and writes openapi.json, which servers embed. It
+// reads no files and starts no goroutines.
 package openapi
 
 import (
