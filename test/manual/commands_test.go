@@ -3,6 +3,7 @@
 package manual
 
 import (
+	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -28,12 +29,9 @@ func writeProgram(t *testing.T, d *document, program string) {
 	}
 
 	d.paragraph("# " + program)
-	d.table("command", "purpose")
-	for _, c := range all[1:] {
-		d.row(linkTo(c.Line), c.Summary)
-	}
+	writeCommandIndex(d, all)
 	d.paragraph("Each command also accepts the flags of its parent commands, including those in the following top-level help.",
-		"A subcommand's `Usage` line is shown only if it has arguments or required flags.")
+		"Usage lines and examples that would only repeat a heading or another example are left out.")
 	d.fenced("text", all[0].Help)
 
 	flags := findSharedFlags(all[1:])
@@ -41,7 +39,33 @@ func writeProgram(t *testing.T, d *document, program string) {
 		flags.writeDefinitions(d, "Each command lists the ones that it accepts below its help.")
 	}
 	for _, c := range all[1:] {
-		writeCommand(d, c, flags)
+		writeCommand(d, c, subcommands(c, all), flags)
+	}
+}
+
+// subcommands returns the commands among all that are directly below parent.
+func subcommands(parent help.Command, all []help.Command) []help.Command {
+	return slices.DeleteFunc(slices.Clone(all), func(c help.Command) bool {
+		name, isBelow := strings.CutPrefix(c.Line, parent.Line+" ")
+		return !isBelow || strings.Contains(name, " ")
+	})
+}
+
+// writeCommandIndex lists the commands of the program all[0]. It only names their subcommands, because each of those
+// states its purpose in its own section.
+func writeCommandIndex(d *document, all []help.Command) {
+	d.table("command", "purpose")
+	for _, c := range subcommands(all[0], all) {
+		var links []string
+		for _, sub := range subcommands(c, all) {
+			links = append(links, fmt.Sprintf("[%s](#%s)", strings.TrimPrefix(sub.Line, c.Line+" "), anchor(sub.Line)))
+		}
+
+		purpose := c.Summary
+		if len(links) > 0 {
+			purpose += " (" + strings.Join(links, ", ") + ")"
+		}
+		d.row(linkTo(c.Line), purpose)
 	}
 }
 
@@ -67,24 +91,36 @@ func findSharedFlags(commands []help.Command) shared {
 	return findShared("flag", slices.DeleteFunc(uses, func(flag use) bool { return counts[flag] < minCommandsSharingFlag }))
 }
 
-// writeCommand writes the help of c. It only names the shared flags, and omits a usage that repeats the heading.
-func writeCommand(d *document, c help.Command, flags shared) {
+// writeCommand writes the help of c. It only names the shared flags. It omits a usage or a sole example that repeats the
+// heading, and the examples that the commands below c also have.
+func writeCommand(d *document, c help.Command, below []help.Command, flags shared) {
 	plainUsage := regexp.MustCompile(`^Usage:(\n +` + regexp.QuoteMeta(c.Line) + ` \[(flags|command)\])+$`)
+	saysNothing := []string{"Flags:", "Examples:", "Examples:\n  " + c.Line}
+
+	var linesBelow []string
+	for _, sub := range below {
+		linesBelow = append(linesBelow, strings.Split(sub.Help, "\n")...)
+	}
 
 	var sections []string
 	var sharedFlags []use
 	for section := range strings.SplitSeq(strings.TrimSpace(c.Help), "\n\n") {
 		var lines []string
 		for line := range strings.SplitSeq(section, "\n") {
-			if flag, ok := parseFlag(line); ok && flags.has(flag.definition) {
+			flag, isFlag := parseFlag(line)
+			isExample := strings.HasPrefix(section, "Examples:") && line != "Examples:"
+			switch {
+			case isFlag && flags.has(flag.definition):
 				sharedFlags = append(sharedFlags, flag)
-			} else {
+			case isExample && slices.Contains(linesBelow, line):
+				// The subcommand's section shows it.
+			default:
 				lines = append(lines, line)
 			}
 		}
 
 		rest := strings.Join(lines, "\n")
-		if rest != "Flags:" && !plainUsage.MatchString(rest) {
+		if !slices.Contains(saysNothing, rest) && !plainUsage.MatchString(rest) {
 			sections = append(sections, rest)
 		}
 	}

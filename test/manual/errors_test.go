@@ -19,12 +19,12 @@ func writeErrors(t *testing.T, d *document) {
 	})
 
 	d.paragraph("# Error codes")
-	d.paragraph("The API returns each error as a [problem document](../coding/rest.md#errors). Use its `code` to decide how to handle it.",
-		"Its `detail` is a human-readable message, which is often more specific than the default message below.",
+	d.paragraph("The API returns each error as a [problem document](../coding/rest.md#errors).",
+		"Its `detail` is often more specific than the default message below.",
 		"To find out which errors to retry, see [Retries and idempotency keys](../coding/retries.md).",
 		"For the exit statuses of the command-line client, see [demsctl](demsctl.md).")
 
-	d.table("Status", "Code", "Title", "Default message")
+	d.table("Status", "Code", "Default message")
 	for _, c := range codes {
 		if statuses[c.String()] == "" {
 			t.Errorf("openapi.json has no response with the code %s", c)
@@ -35,7 +35,7 @@ func writeErrors(t *testing.T, d *document) {
 			// The domain's sentence is for front ends without authentication only.
 			advice = "Send a valid token in the Authorization header. If authentication is off, send the Dems-User header instead."
 		}
-		d.row(statuses[c.String()], code(c.String()), c.Title(), advice)
+		d.row(statuses[c.String()], code(c.String()), advice)
 	}
 }
 

@@ -19,9 +19,6 @@ var (
 var metricLabelValues = [][3]string{
 	{"`towards`", "`servers`", "The certificate that nodes and front ends use to authenticate each other."},
 	{"`towards`", "`clients`", "The HTTPS certificate that a front end presents to clients."},
-	{"`reason`", "`limit`", "The front end had reached its connection limit."},
-	{"`reason`", "`no_turn`", "The front end was too busy to start the TLS handshake in time."},
-	{"`reason`", "`too_slow`", "The client took too long to complete the TLS handshake."},
 	{"`kind`", "`wrong-answer`", "A node returned its first or second wrong result in a row."},
 	{"`kind`", "`accusation`", "A node returned its third wrong result in a row."},
 	{"`kind`", "`no-majority`", "No majority of the nodes agreed on a result."},
@@ -38,7 +35,7 @@ func writeMetrics(t *testing.T, d *document) {
 	}
 
 	d.paragraph("# Metrics")
-	d.paragraph("This page lists the Prometheus metrics that DEMS exposes. To find out how to scrape them and what to alert on, see",
+	d.paragraph("To find out how to scrape these metrics with Prometheus, and what to alert on, see",
 		"[Monitoring](../operating/monitoring.md). Front ends and nodes also expose the standard `go_` and `process_` metrics.")
 	d.paragraph("## Terms")
 	d.paragraph(
@@ -50,16 +47,18 @@ func writeMetrics(t *testing.T, d *document) {
 		"  [Problems and the alarm](problems.md).",
 		"- The history is stored in parts called *segments*. Each completed segment is a file.",
 		"- Nodes discard [idempotency keys](../coding/retries.md#how-long-keys-are-kept) *early* if they run out of room for them.")
-	d.paragraph("Most labels are self-explanatory. The following table explains the `towards` and `reason` labels, and the",
-		"`kind` label of `dems_frontend_reports_total`:")
+	d.paragraph("For the values of the `reason` label, see [Monitoring](../operating/monitoring.md#metrics-that-explain-slow-sales).",
+		"These are the values of `towards`, and of the `kind` label of `dems_frontend_reports_total`:")
 	d.table("Label", "Value", "Meaning")
 	for _, row := range metricLabelValues {
 		d.row(row[:]...)
 	}
-	d.paragraph("## Front end")
-	writeScrape(d, s.file("frontend"))
-	d.paragraph("## Node")
-	writeScrape(d, s.file("node"))
+
+	frontEnd, node := parseScrape(s.file("frontend")), parseScrape(s.file("node"))
+	inBoth := func(m metric) bool { return slices.Contains(frontEnd, m) && slices.Contains(node, m) }
+	writeMetricTable(d, "Front end and node", frontEnd, inBoth)
+	writeMetricTable(d, "Front end", frontEnd, func(m metric) bool { return !inBoth(m) })
+	writeMetricTable(d, "Node", node, func(m metric) bool { return !inBoth(m) })
 
 	// A metric with labels is not served before it has a value, so a scrape can miss it.
 	for _, name := range sourceFiles(t) {
@@ -74,8 +73,21 @@ func writeMetrics(t *testing.T, d *document) {
 	}
 }
 
-func writeScrape(d *document, scrape string) {
+// metric holds the cells of one row of the reference.
+type metric struct{ name, kind, labels, help string }
+
+func writeMetricTable(d *document, heading string, metrics []metric, include func(metric) bool) {
+	d.paragraph("## " + heading)
 	d.table("Metric", "Type", "Labels", "Meaning")
+	for _, m := range metrics {
+		if include(m) {
+			d.row(m.name, m.kind, m.labels, m.help)
+		}
+	}
+}
+
+func parseScrape(scrape string) []metric {
+	var metrics []metric
 	for _, match := range metricHead.FindAllStringSubmatch(scrape, -1) {
 		name, help, kind, sample := match[1], match[2], match[3], match[4]
 
@@ -84,6 +96,7 @@ func writeScrape(d *document, scrape string) {
 			labels = append(labels, label[1])
 		}
 		labels = slices.DeleteFunc(labels, func(label string) bool { return label == "le" }) // every histogram has it
-		d.row(code(name), kind, code(labels...), help)
+		metrics = append(metrics, metric{code(name), kind, code(labels...), help})
 	}
+	return metrics
 }

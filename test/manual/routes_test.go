@@ -18,19 +18,31 @@ var generalErrors = []string{
 	"malformed_request", "invalid_user_id", "invalid_event_id", "invalid_event_type", "invalid_idempotency_key",
 	"unauthenticated", "forbidden_role", "forbidden_origin", "upgrade_required", "payload_too_large",
 	"unsupported_media_type", "idempotency_key_reused", "rate_limited", "internal", "unavailable", "no_majority",
-	"indeterminate",
+	"indeterminate", "command_failed",
+}
+
+// sentencesAboutRoles maps the roles of a route to the sentences in its description that would only repeat them.
+var sentencesAboutRoles = map[string][]string{
+	"manager":       {"Only managers can use this route.", "Any manager can use this route."},
+	"manager, shop": {"Only managers and shops can use this route."},
+	"manager in the same city": {
+		"Only a manager in the event's city can use this route.",
+		"Only a manager in the plan's city can use this route.",
+	},
+	"door or manager in the event's city": {"Door scanners and managers in the event's city can use this route."},
 }
 
 // writeRoutes writes the routes, headers and bodies of the OpenAPI document.
 func writeRoutes(t *testing.T, d *document) {
 	a := readAPI(t)
 	d.paragraph("# Routes")
-	d.paragraph("This page lists every route in the REST API. For an introduction, see the [REST guide](../coding/rest.md).",
-		"The page is generated from the OpenAPI document, which every front end serves at `/openapi.json`.")
+	d.paragraph("For an introduction to the API, see the [REST guide](../coding/rest.md).",
+		"Each route's section begins with its purpose and the roles that can use it. A manager \"in the same city\" is one",
+		"whose home city is that of the event or seating plan.")
 
-	d.table("Route", "Purpose", "Roles")
+	d.table("Route", "Purpose")
 	for _, r := range a.routes() {
-		d.row(linkTo(r.title), r.Summary, r.roles())
+		d.row(linkTo(r.title), r.Summary)
 	}
 	d.paragraph(a.Info.Description)
 
@@ -96,7 +108,11 @@ func (a api) writeBodies(d *document) {
 func (a api) writeRoute(t *testing.T, d *document, r route, parameters shared) {
 	d.paragraph("## " + r.title)
 	d.paragraph("**" + r.Summary + "** (" + r.roles() + ")")
-	d.paragraph(r.Description)
+	description := r.Description
+	for _, sentence := range sentencesAboutRoles[r.roles()] {
+		description = strings.Replace(description+" ", sentence+" ", "", 1)
+	}
+	d.paragraph(strings.TrimSpace(description))
 	parameters.writeUses(d, a.parameters(r))
 
 	if len(r.RequestBody.Content) > 0 {
