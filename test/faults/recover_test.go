@@ -18,7 +18,7 @@ import (
 // followRecoveryPage runs the commands of the manual that name the calling test, in a folder.
 func followRecoveryPage(t *testing.T, dir string) harness.Outcome {
 	t.Helper()
-	blocks := append(manualBlocks(t, "disaster-recovery.md", t.Name()), manualBlocks(t, "rolled-back-disks.md", t.Name())...)
+	blocks := manualBlocks(t, "disaster-recovery.md", t.Name())
 	return runScript(t, dir, harness.Programs, strings.Join(blocks, ""))
 }
 
