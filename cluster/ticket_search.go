@@ -26,11 +26,16 @@ type TicketSearch struct {
 	Code    dems.TicketCode
 	Ticket  uint64
 	OrderID string
-	Name    string // the text as the console writes a name into a customer ID; long names are shortened
-	Words   string // the words of the unshortened name, in lowercase and separated by hyphens
+
+	// Name is the text in the form that a name has in a customer ID, such as "Zoe-Smith" for "Zoë Smith". If that is
+	// too long for an ID, it is shortened as the console would shorten it; see spelling.Shortened.
+	Name string
+	// Words is like Name, but in lowercase and never shortened, such as "zoe-smith". Nodes split it at the hyphens, and
+	// look for names that contain every word.
+	Words string
 }
 
-// TicketSearchFields encodes or decodes a TicketSearch. A reader allocates it.
+// TicketSearchFields encodes or decodes *search. When c is decoding, it first sets *search to a new TicketSearch.
 func TicketSearchFields(c *Codec, search **TicketSearch) {
 	s := pointee(c, search)
 	c.User(&s.By)

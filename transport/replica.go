@@ -94,8 +94,9 @@ var statusRPC = unary("status", nothingFields, statusFields,
 func (r *Replica) Status(ctx context.Context) (cluster.NodeStatus, error) {
 	status, err := statusRPC.ask(ctx, r, nothing{})
 	if err == nil && r.connector.node != "" && status.Topology.Cluster != r.clusterID() {
-		// This may be a node of another cluster. If it has no cluster ID, it does not reject calls with OtherCluster,
-		// so only its status reveals that.
+		// The status does not have the expected cluster ID, so the connection may lead to the wrong server. A node with
+		// a different ID normally rejects calls with OtherCluster, which also causes a redial. But a node that has no
+		// ID yet accepts this call, so the mismatch shows only in its status.
 		r.Redial()
 	}
 	return status, err

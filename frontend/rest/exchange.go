@@ -37,9 +37,12 @@ type exchange struct {
 	body          any          // nil where the route takes no body
 	isRead        bool         // the body has been read to its end
 	query         url.Values   // the query parameters
-	awaitedQuery  string       // the URL's query when awaitNewPlans waited for its cached page to expire
-	failure       error        // why the request failed, for the audit trail and the alarm; may be nil
-	auditFields   []any        // extra keys and values for the audit trail, from the body or the query
+	// awaitedQuery is the URL's query as awaitNewPlans saw it, when it waited for the cached page of seating plans to
+	// expire. The query is part of the cache key, and readExpand may rewrite it afterwards. browser.plans compares the
+	// two queries to find out whether it must also wait for the page under the new key.
+	awaitedQuery string
+	failure      error // why the request failed, for the audit trail and the alarm; may be nil
+	auditFields  []any // extra keys and values for the audit trail, from the body or the query
 
 	// These are for countOutcome.
 	isCounted  bool            // a batch stream has already counted each of its lines

@@ -35,7 +35,9 @@ func (l *Logs) Run(ctx context.Context) error {
 			_ = l.Close() // some are closed already
 			return err
 		}
-		l.start = l.positions(l.config.State) // the state's positions are final, because no record follows Archive
+		// The next runInDir compares the moved logs with l.start. No record may follow a call of Archive, so the state's
+		// positions no longer advance, and the logs must end exactly there.
+		l.start = l.positions(l.config.State)
 	}
 }
 
@@ -231,7 +233,10 @@ func (l *Logs) setAside(writer *writer, keep int64) error {
 }
 
 // startFetching starts a goroutine that repairs log and appends the missing records, unless one is already running.
-// wanted is the position from which Append continues, or nil if that is not known.
+//
+// wanted is the position that the log must have reached before the next record from Append. If the local repair yields
+// that many records, no peer is asked. Afterwards, resume compares the log with wanted. If wanted is nil, the caller
+// knows only that records are missing, and the peers are always asked.
 func (l *Logs) startFetching(ctx context.Context, log *log, wanted *position) error {
 	writer := log.writer
 	if writer == nil {

@@ -13,8 +13,8 @@ import (
 // a few bytes and half a megabyte, so that bounds neither the size of the log nor the time to replay it. Raft's own
 // schedule is therefore turned off, and the type compaction decides by both entries and bytes.
 
-// After a snapshot, the compaction rests for snapshotRest times the snapshot's duration, to leave most of the
-// processor to a burst of requests. awaitDue lists the reasons for a snapshot that cut the rest short.
+// After a snapshot, the compaction pauses for snapshotRest times the snapshot's duration, to leave most of the
+// processor to a burst of requests. awaitDue lists the reasons for a snapshot that cut the pause short.
 const snapshotRest = 10
 
 // compactionState is a phase of compaction.run, which schedules snapshots. No other goroutine reads it.
@@ -23,7 +23,7 @@ const snapshotRest = 10
 //	awaitingDue     awaitingTurn    a snapshot is due; see awaitDue
 //	awaitingTurn    takingSnapshot  this node's turn begins or the log is urgent, and a snapshot is still needed
 //	awaitingTurn    awaitingDue     the same, but another snapshot, such as the leader's, has made it unnecessary
-//	takingSnapshot  awaitingDue     the snapshot has succeeded; the rest begins
+//	takingSnapshot  awaitingDue     the snapshot has succeeded; the pause begins
 //	takingSnapshot  awaitingRetry   the snapshot has failed
 //	awaitingRetry   awaitingDue     a SnapshotInterval has passed
 //	awaiting...     compactionDone  the node is stopping
@@ -50,7 +50,7 @@ type compaction struct {
 	checked   *checkedSnapshots // wraps snapshots
 	restoring *restoringFollowers
 	wake      wait.Signal // is set when a snapshot may have become due or urgent
-	restUntil time.Time   // the end of the rest after the last snapshot; only run uses it
+	restUntil time.Time   // the end of the pause after the last snapshot; only run uses it
 
 	mu        sync.Mutex
 	sizes     sizes
@@ -112,7 +112,7 @@ func (c *compaction) step(state compactionState) compactionState {
 
 // awaitDue waits until a snapshot is due, and reports false if the node stops first. There are four reasons:
 //
-//	reason                          is checked                  waits for the end of the rest
+//	reason                          is checked                  waits for the end of the pause
 //	the newest snapshot is damaged  when the damage is found    no
 //	many bytes were applied         after each batch            unless the log is overdue
 //	many entries were appended      once in a SnapshotInterval  no
@@ -165,7 +165,7 @@ func (c *compaction) awaitTurn() bool {
 	return true
 }
 
-// isNeeded reports whether any of the reasons of awaitDue holds, regardless of the rest.
+// isNeeded reports whether any of the reasons of awaitDue holds, even during the pause after a snapshot.
 func (c *compaction) isNeeded() bool {
 	return c.currentSizes().isDue(&c.config.Settings) || c.hasManyEntries() || c.checked.isDamaged() || c.mayFreeSpace()
 }

@@ -41,7 +41,8 @@ func (s *sizes) setNewest(snapshot *raft.SnapshotMeta) {
 	}
 }
 
-// SnapshotDue returns how many bytes of entries make a snapshot due if the newest snapshot has state bytes.
+// SnapshotDue returns how many bytes of entries make a snapshot due if the newest snapshot has state bytes. The
+// threshold limits both the replay after a restart and the share of time that is spent on snapshots.
 func (s *Settings) SnapshotDue(state uint64) uint64 { return max(s.SnapshotBytes, state/stateShare) }
 
 // isDue reports whether enough bytes were applied for a snapshot.
@@ -49,7 +50,8 @@ func (s sizes) isDue(settings *Settings) bool {
 	return settings.SnapshotBytes > 0 && s.applied >= settings.SnapshotDue(s.newestBytes)
 }
 
-// isOverdue reports whether the log is too large to wait for the end of the rest after the last snapshot.
+// isOverdue reports whether the log is so large that the next snapshot cannot wait for the end of the pause that
+// follows each snapshot; see snapshotRest.
 func (s sizes) isOverdue(settings *Settings) bool { return s.applied >= s.overdueBytes(settings) }
 
 // isUrgent reports whether the log is too large to wait for this node's turn. With a large state, that is when the

@@ -13,7 +13,8 @@ import (
 //
 // This relies on the order of the leader's writes. Raft sends entries up to its last index, which Raft.dispatchLogs
 // raises only after StoreLogs has returned. raft.LogCache writes through, and storage.Log returns only after bbolt has
-// synced. TestEarlyCommitNeedsBothDisks checks the library's part.
+// synced. TestEarlyCommitNeedsBothDisks checks the library's part. Sending entries to followers before the leader has
+// synced them would make the early commit unsafe, and adds no throughput.
 //
 // docs/internals/decisions/commits.md lists the conditions and proves that they suffice. TestEarlyCommitIsSafe has a
 // scenario for each part of them, and TestPlantedEarlyCommits removes each part to check that its scenario fails. The

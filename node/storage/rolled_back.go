@@ -12,8 +12,9 @@ import (
 	"dems/node/internal/seal"
 )
 
-// earlierPrefix, followed by a number, is the name to which an existing ReplacedFolder is renamed to make room for data
-// with committed entries that the cluster has lost (see hasNote). Only an operator deletes such a directory.
+// earlierPrefix, followed by a number, is the name of a directory that was ReplacedFolder in an earlier replacement. If
+// the node's current data has committed entries that the cluster has lost, keepRolledBack saves that data as
+// ReplacedFolder, and first renames the existing one. Only an operator deletes the renamed directory.
 const earlierPrefix = ReplacedFolder + "-"
 
 // RolledBack returns the names of the subdirectories of dir that hold committed entries which the cluster has lost,
@@ -97,9 +98,11 @@ func freeEarlierName(dir string) string {
 // incarnation doesn't mistake them for its own.
 func forgetLostHistory(dir string) error {
 	note, isNoted := ownNote(dir)
-	// topology.json may come from entries that the cluster has lost. The next incarnation still needs its addresses.
-	// But a node accepts only a topology with a higher index, so lower the index to one at which this node's log and
-	// the cluster's differ. The cluster's topology can then replace it.
+	// topology.json may come from entries that the cluster has lost. The next incarnation still needs its addresses,
+	// so the file stays. But a node adopts only a topology with a higher index than its own, and the cluster's index
+	// may now be lower. So lower the stored index to note.Differs, which the cluster's log has already reached. The
+	// entry that makes the next incarnation a voter comes later in that log. Like every configuration change, it gives
+	// the cluster's topology its own index, so that topology then replaces the stored one.
 	if topology, err := StoredTopology(dir); isNoted && err == nil && topology.Index > note.Differs {
 		topology.Index = note.Differs
 		if err := replaceFile(dir, topologyFile, seal.Add(encodeJSON(&topology))); err != nil {

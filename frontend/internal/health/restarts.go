@@ -22,8 +22,8 @@ const (
 	loopRestarts = 6
 	loopGap      = time.Minute
 	// restartMemory is how long a server in a loop has the problem Restarting after each restart. It is short so that a
-	// brief loop does not raise the alarm. For example, ten restarts in a row cause the problem for at most two and a
-	// half minutes, and the alarm waits for five.
+	// brief loop does not raise the alarm, which takes five minutes of problems in total. Of ten restarts in a row, for
+	// example, the sixth to the tenth cause the problem, for at most 5 * 30 seconds.
 	restartMemory = 30 * time.Second
 )
 

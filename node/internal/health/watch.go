@@ -149,8 +149,9 @@ func (w *Watch) observe(progress *quorum.Progress) []cluster.Problem {
 		Short: w.Shortage.Last(), Members: configuration.Members,
 	}}}
 
-	// A silent peer is assumed to have applied as much as the most advanced one. It may be a working leader, from which
-	// only this node is cut off.
+	// This node is measured against the index that a majority has applied. The outdated index of a silent peer would
+	// hold that index down. If this node were cut off from a working leader, it would then not notice that it is
+	// falling behind. A silent peer is therefore assumed to have applied as much as the most advanced peer.
 	statuses, silent := w.Heard()
 	var furthest uint64
 	for _, status := range statuses {

@@ -36,8 +36,9 @@ type Record struct {
 // cluster there. It returns an error if folder is outdated; see checkNotAlone.
 func (r *Record) Load(folder *storage.Folder, peers map[cluster.NodeID]string) error {
 	r.recorded, r.restored = memberfile.Read(r.Path), folder.Marker.Backup.Index
-	// The server now runs a node with a different ID, so its flags are newer than the file. The file still shows that a
-	// cluster exists.
+	// If the file has another node's ID, the server was reconfigured after the file was written. The recorded members
+	// are then ignored in favour of the node's flags. Exists is kept, so that checkNew still prevents the node from
+	// bootstrapping an empty cluster.
 	if r.recorded.Node != r.Self {
 		r.recorded = memberfile.Record{Exists: r.recorded.Exists}
 	}

@@ -42,10 +42,12 @@ type formerRun struct {
 	//
 	// records maps the hash of each record in the city logs to its entry's index, or to 0 once the replay has produced
 	// it too.
-	records   map[uint64]uint64
-	refused   []uint64 // entries with a write that the replay rejects, although no file shows that rejection
-	replayed  uint64   // the last entry that was replayed
-	confirmed uint64   // the last entry of the latest segment that both binaries sealed identically
+	records map[uint64]uint64
+	// refused lists the entries with a write that the replay rejects, although no file shows that the other binary did.
+	// These are ordinary rejections, as for a sold-out event, and unrelated to package refusals.
+	refused   []uint64
+	replayed  uint64 // the last entry that was replayed
+	confirmed uint64 // the last entry of the latest segment that both binaries sealed identically
 }
 
 // formerRunIn returns the formerRun for a replay of dir that starts after the entry at index begin. It returns nil
@@ -95,8 +97,9 @@ func (f *formerRun) compare(index uint64, applied *fsm.Applied) {
 	}
 }
 
-// compareRecords marks the city log records that the entry at index has reproduced. A rejected write without a matching
-// record is suspicious, because the other binary may have accepted it before its city logs were written.
+// compareRecords marks the city log records that the entry at index has reproduced. If the replay rejects a write for
+// which the city logs have no matching record, it adds index to f.refused. The other binary may have accepted that
+// write, and then stopped before it wrote the record.
 func (f *formerRun) compareRecords(index uint64, applied *fsm.Applied) {
 	take := func(line []byte) (wasRecorded bool) {
 		hash := hashRecord(string(line))

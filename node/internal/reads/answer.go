@@ -72,12 +72,13 @@ func (s *Server) answer(ctx context.Context, a *answering) error {
 	return nil
 }
 
-// newPause returns the function that throttles a long answer between its steps.
+// newPause returns the function that a long query calls regularly, so that it pauses and leaves the processor to other
+// work.
 //
-// A pace.Pacer normally pauses only while entries are being applied. This one is given a counter that always advances,
-// so it always pauses. That matters where nodes share processors, because they all run the same search simultaneously.
-// If they did not pause, the first booking to arrive would wait for a time slice at each of its steps, until the nodes
-// had applied its entry and began to pause.
+// A pace.Pacer normally pauses only if entries were applied recently. This one gets a counter that always advances, so
+// it pauses on an idle node too. That matters where nodes share processors, because they all run the same query
+// simultaneously, and could occupy every processor. A booking that arrived then would have to wait for the scheduler
+// at each stage of its way through the cluster. An ordinary Pacer would react only after that booking was applied.
 func newPause() func() {
 	var calls uint64
 	pacer := pace.New(func() uint64 { calls++; return calls })

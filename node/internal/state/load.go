@@ -41,9 +41,10 @@ func (a *Applier) Load() error {
 		a.State.applied.advance(machine.Index())
 	}
 
-	// The record of failures may say that the node has never voted on an entry, which allows it to help refuse a
-	// command of that entry (see trial.go). But the file may be an outdated copy. If other files show that the node has
-	// executed the entry since, the record is dropped. The snapshot's index was checked in the same way above.
+	// IsUnvoted says that the node has published no vote (digest of its results) for the failed entry or a later one.
+	// Only then may it help to refuse a command of that entry; see mayHaveVoted. But the record of failures may be an
+	// outdated copy. If other files prove that the node has finished executing the entry, it may also have voted, so
+	// the failure is deleted. A failure of an entry that the snapshot covers was already deleted above.
 	switch last := a.Record.Entry(); {
 	case last.IsUnvoted && storage.HasExecuted(a.Dir, last.Index):
 		a.forgetFailureUpTo(last.Index)

@@ -6,9 +6,10 @@ import (
 	"net/http"
 )
 
-// IsClientBeforeLevel6 reports whether request comes from a Go client of version 0.3.0 to 0.5.0. It is false for even
-// older ones (see IsClientBeforeLevel3). demsctl in these versions would copy the field capacityFollows into an export,
-// and then reject it on import.
+// IsClientBeforeLevel6 reports whether request comes from a Go client of version 0.3.0 to 0.5.0. Such a client must not
+// receive the field capacityFollows: demsctl 0.3.0 to 0.5.0 would copy it into an export, and then reject it on import.
+//
+// Despite the name, the result is false for versions 0.1.0 and 0.2.0, which IsClientBeforeLevel3 detects.
 func IsClientBeforeLevel6(request *http.Request) bool {
 	agent := request.UserAgent()
 	return IsLevel3Client(request) || agent == "dems-client/0.4.0" || agent == "dems-client/0.5.0"
