@@ -37,7 +37,7 @@ type exchange struct {
 	body          any          // nil where the route takes no body
 	isRead        bool         // the body has been read to its end
 	query         url.Values   // the query parameters
-	// awaitedQuery is the URL's query as awaitNewPlans saw it, when it waited for the cached page of seating plans to
+	// awaitedQuery is the URL's query as joinNewPlans saw it, when it waited for the cached page of seating plans to
 	// expire. The query is part of the cache key, and readExpand may rewrite it afterwards. browser.plans compares the
 	// two queries to find out whether it must also wait for the page under the new key.
 	awaitedQuery string

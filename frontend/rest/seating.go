@@ -18,9 +18,9 @@ func (b *browser) seatingRoutes() []route {
 		{method: http.MethodGet, path: "/v1/events/{eventType}/{eventID}/places", may: known, public: true,
 			serve: b.places, join: b.join},
 		{method: http.MethodGet, path: "/v1/plans", may: known, public: true, parameters: []string{"city"},
-			serve: b.plans, join: b.awaitNewPlans},
+			serve: b.plans, join: b.joinNewPlans},
 		{method: http.MethodGet, path: "/v1/plans/{planID}", may: known, public: true, parameters: []string{"expand"},
-			serve: b.plans, join: b.awaitNewPlans},
+			serve: b.plans, join: b.joinNewPlans},
 	}
 }
 
@@ -40,15 +40,17 @@ func (b *browser) places(ctx context.Context, x *exchange) error {
 	return b.servePage(ctx, x, browse)
 }
 
-// awaitNewPlans implements route.join for seating plans, but never serves the request. The response must reflect every
-// acknowledged change, so a page that was requested earlier can't be used, and awaitNewPlans waits until it has
-// expired.
+// joinNewPlans implements route.join for seating plans. The response must reflect every acknowledged change, so a page
+// that was requested earlier can't be used, and joinNewPlans first waits until it has expired.
 //
-// The wait comes before the load limits, which admit only a few requests per caller at a time. All visitors behind one
-// address can therefore wait together, and then share the next page.
-func (b *browser) awaitNewPlans(x *exchange) (isServed bool, err error) {
+// The wait comes before the load limits. When a crowd opens a seat map, one request then fetches the next page, and the
+// others share it without counting as reads in progress.
+func (b *browser) joinNewPlans(x *exchange) (isServed bool, err error) {
 	x.awaitedQuery = x.request.URL.RawQuery
-	return false, b.pages.AwaitExpiry(x.request.Context(), x.pageKey())
+	if err := b.pages.AwaitExpiry(x.request.Context(), x.pageKey()); err != nil {
+		return false, err
+	}
+	return b.join(x)
 }
 
 // plans serves a seating plan, or a list of them. It shows every change that was acknowledged before the request.

@@ -125,9 +125,9 @@ func (p *Cache) Get(ctx context.Context, key Key, browse dems.Browse) (*Page, er
 	return found.await(ctx)
 }
 
-// AwaitExpiry waits until the cached page for key has expired (see costRatio), and removes it. A later Get therefore
-// returns a page whose fetch began after AwaitExpiry was called. All requests that have waited together share that new
-// page.
+// AwaitExpiry waits until the cached page for key has expired (see costRatio), and removes it. A later Get or Join
+// therefore returns a page whose fetch began after AwaitExpiry was called. All requests that have waited together share
+// that new page.
 func (p *Cache) AwaitExpiry(ctx context.Context, key Key) error {
 	p.mu.Lock()
 	found := p.held[key]
@@ -221,12 +221,16 @@ func (p *Cache) makeRoomLocked() bool {
 	return false
 }
 
-// forget removes old from the cache, unless another entry has replaced it.
+// forget removes old from the cache. If another entry is replacing it, Join no longer returns old in the meantime.
 func (p *Cache) forget(key Key, old *entry) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.held[key] == old {
+
+	switch current := p.held[key]; {
+	case current == old:
 		delete(p.held, key)
+	case current != nil && current.before == old:
+		current.before = nil
 	}
 }
 

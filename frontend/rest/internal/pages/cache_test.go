@@ -164,3 +164,27 @@ func TestThoseWhoOutlastAPageShareTheNext(t *testing.T) {
 		}
 	})
 }
+
+// A page can be renewed while a request awaits its expiry. Join must not give that request the old page.
+func TestJoinAfterExpiryGetsNoOlderPage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cache, _ := newCache(func(context.Context) error {
+			time.Sleep(renewalAge / 2)
+			return nil
+		})
+		old, _ := cache.Get(t.Context(), hot, browse)
+		awaited := cache.held[hot]
+
+		time.Sleep(renewalAge / 2)
+		go func() { _, _ = cache.Get(t.Context(), hot, browse) }()
+		synctest.Wait()
+		if cache.atHand(hot) != old {
+			t.Fatal("the old page is not served during its renewal")
+		}
+
+		cache.forget(hot, awaited) // the last step of AwaitExpiry
+		if page, err := cache.Join(t.Context(), hot); page == nil || page == old {
+			t.Errorf("Join returns %v, %v, want the new page", page, err)
+		}
+	})
+}
