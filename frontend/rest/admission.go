@@ -3,11 +3,13 @@ package rest
 import (
 	"context"
 	"net"
+	"net/http"
 	"strconv"
 	"strings"
 	"time"
 
 	"dems"
+	"dems/access"
 	"dems/frontend/rest/internal/admission"
 	"dems/internal/harmless"
 )
@@ -59,6 +61,12 @@ func (h *Handler) admit(ctx context.Context, x *exchange) error {
 		return x.closeAfter(err)
 	}
 	return err
+}
+
+// isPoll reports whether the request is of a kind that crowds send, and that therefore lets writes go first: a request
+// for a cached page, or a customer's read.
+func (x *exchange) isPoll() bool {
+	return x.route.join != nil || x.who.Role == access.Customer && x.route.method == http.MethodGet
 }
 
 // serveOpenAPI serves the OpenAPI document. The route has no load limits, but sending the document costs as much as a

@@ -16,10 +16,6 @@ import (
 )
 
 const (
-	// backlog is the number of requests in progress at which new TLS handshakes are slowed down. That many requests
-	// already fill the batches, so more would only make each order and ticket scan wait longer. It exceeds the limit
-	// for one customer or address, so neither can cause a backlog alone.
-	backlog = 640
 	// slowWarningPeriod is the minimum time between warnings about stalled handshakes. It is long because on the
 	// internet, there are always clients that connect and send nothing.
 	slowWarningPeriod = 24 * time.Hour
@@ -55,7 +51,7 @@ func newArrivals(config Config, inFlight func() float64) *arrivals {
 		}
 	}
 	return &arrivals{
-		waiting: waiting, isBacklogged: func() bool { return inFlight() >= backlog },
+		waiting: waiting, isBacklogged: func() bool { return inFlight() >= admission.Backlog },
 		beyondLimit: turnedAway.WithLabelValues("limit").Inc, // connlimit logs these itself
 		noTurn:      logged("no_turn", time.Minute, "new connections wait too long for their TLS handshake, and are closed"),
 		tooSlow:     logged("too_slow", slowWarningPeriod, "connections that stall in their TLS handshake are closed"),

@@ -207,11 +207,12 @@ func (h *Handler) dispatch(x *exchange) error {
 	if err := h.identify(x); err != nil {
 		return err
 	}
-	if x.route.join != nil {
-		// The route serves cached pages, which crowds poll. Poll may delay the request so that writes go first.
+	if x.isPoll() {
 		if err := h.gate.Poll(x.request.Context()); err != nil {
 			return err
 		}
+	}
+	if x.route.join != nil {
 		if isServed, err := x.route.join(x); isServed || err != nil {
 			return err
 		}

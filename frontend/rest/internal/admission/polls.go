@@ -7,8 +7,12 @@ import (
 	"time"
 )
 
-// A poll is a request for a cached page, which browsers repeat regularly. While writes are in progress, polls are
-// admitted in rounds of limited size; see rounds.
+// A poll is a read that a crowd of browsers makes: a request for a cached page, or any read of a customer. While writes
+// are in progress, polls are admitted in rounds of limited size; see rounds.
+
+// Backlog is the number of requests in progress that fills the batches, so that more would only make each order and
+// ticket scan wait longer. It exceeds the limit for one customer or address, so neither can cause a backlog alone.
+const Backlog = 640
 
 const (
 	// pollsPerThread is the size of a round for each of GOMAXPROCS. Serving that many polls takes tens of milliseconds.
@@ -33,7 +37,14 @@ const (
 // Go reads sockets in the order in which they became ready. If every poll were served on arrival, a crowd of clients
 // would keep that queue of sockets long, and each packet from the nodes would wait behind all of them. So while writes
 // are in progress, polls are admitted in rounds of at most roundSize. The excess waits here, and its clients send
-// nothing more in the meantime. A round ends when a write that began in it completes. The zero value is ready to use.
+// nothing more in the meantime. A round ends when a write that began in it completes.
+//
+// When sales open, each poll of the seat map is followed by an order, and full rounds would let more orders in than the
+// nodes can apply. So once Backlog writes are in progress, the rounds are strict until the queue is empty: new polls
+// can't overtake the queue, and a round admits one group, or none while that many writes are in progress. The crowd
+// then waits here, where it is not rejected and doesn't delay a door scanner.
+//
+// The zero value is ready to use.
 type rounds struct {
 	mu      sync.Mutex
 	number  uint64
@@ -41,6 +52,9 @@ type rounds struct {
 	room    int // how many more polls this round admits
 	writes  int // the number of writes in progress
 	waiting []*group
+
+	isStrict   bool
+	progressAt time.Time // when a write last completed in a strict round
 }
 
 // group is a set of queued polls that are admitted together, by closing begun.
@@ -52,7 +66,7 @@ type group struct {
 
 var roundSize = pollsPerThread * runtime.GOMAXPROCS(0)
 
-// Poll waits until a request for a cached page may proceed. It never rejects a poll, but returns the error of ctx if
+// Poll waits until a poll may proceed. It never rejects a poll, but returns the error of ctx if
 // that is done after the wait.
 func (g *Gate) Poll(ctx context.Context) error {
 	begun := g.rounds.join()
@@ -70,7 +84,7 @@ func (r *rounds) join() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	if r.writes == 0 || r.room > 0 {
+	if r.writes == 0 && !r.isStrict || r.room > 0 {
 		r.room--
 		return nil
 	}
@@ -95,6 +109,10 @@ func (r *rounds) beginWrite() uint64 {
 		r.advanceLocked()
 	}
 	r.writes++
+	if r.writes >= Backlog {
+		r.isStrict = true
+		r.room = 0
+	}
 	return r.number
 }
 
@@ -104,21 +122,38 @@ func (r *rounds) endWrite(number uint64) {
 	defer r.mu.Unlock()
 
 	r.writes--
+	if r.isStrict {
+		r.progressAt = time.Now()
+	}
 	if number == r.number {
 		r.advanceLocked()
 	}
 }
 
-// advanceLocked starts the next round. It admits the oldest group, and any others that have waited for longestWait.
+// advanceLocked starts the next round. It admits the oldest group, unless there is a backlog. A group that has waited
+// for longestWait is admitted in spite of a backlog, so that a busy shop can't lock visitors out.
 func (r *rounds) advanceLocked() {
 	r.number++
-	r.began, r.room = time.Now(), roundSize
+	r.began = time.Now()
+	r.room = roundSize
+
+	// While a backlog is being worked off, admitting all overdue groups together would only create the next one.
+	isBacklogged := r.writes >= Backlog
+	isDraining := r.isStrict && r.began.Sub(r.progressAt) < longestWait
 	for i, next := range r.waiting {
-		if i > 0 && r.began.Sub(next.since) < longestWait {
+		isOverdue := r.began.Sub(next.since) >= longestWait
+		hasTurn := i == 0 && (!isBacklogged || isOverdue)
+		if !hasTurn && (!isOverdue || isDraining) {
 			break
 		}
 		close(next.begun)
-		r.room, r.waiting = r.room-next.size, r.waiting[1:]
+		r.room -= next.size
+		r.waiting = r.waiting[1:]
+	}
+
+	r.isStrict = isBacklogged || r.isStrict && len(r.waiting) > 0
+	if r.isStrict {
+		r.room = 0
 	}
 	if len(r.waiting) > 0 {
 		r.watchLocked()

@@ -78,3 +78,83 @@ func TestPollsDoNotPileUpBehindAStuckWrite(t *testing.T) {
 		}
 	})
 }
+
+// queue adds groups of polls, and returns the channel of each group. It fails if a poll does not have to wait.
+func queue(t *testing.T, r *rounds, groups int) (begun []<-chan struct{}) {
+	t.Helper()
+	for range groups {
+		var last <-chan struct{}
+		for range roundSize / waitingShare {
+			if last = r.join(); last == nil {
+				t.Fatal("a poll has overtaken the queue")
+			}
+		}
+		begun = append(begun, last)
+	}
+	return begun
+}
+
+func expectAdmitted(t *testing.T, when string, groups []<-chan struct{}, want int) {
+	t.Helper()
+	synctest.Wait()
+	got := 0
+	for _, begun := range groups {
+		select {
+		case <-begun:
+			got++
+		default:
+		}
+	}
+	if got != want {
+		t.Errorf("%s: %d groups are admitted, want %d", when, got, want)
+	}
+}
+
+func backloggedRounds() *rounds {
+	r := new(rounds)
+	for range Backlog {
+		r.beginWrite()
+	}
+	return r
+}
+
+func TestPollsWaitInOrderDuringABacklog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := backloggedRounds()
+		groups := queue(t, r, 2)
+		time.Sleep(3 * longestRound)
+		expectAdmitted(t, "during the backlog", groups, 0)
+
+		r.endWrite(0)
+		time.Sleep(longestRound)
+		expectAdmitted(t, "one round after the backlog", groups, 1)
+		groups = append(groups, queue(t, r, 1)...)
+		time.Sleep(2 * longestRound)
+		expectAdmitted(t, "two rounds later", groups, 3)
+
+		if r.join() != nil {
+			t.Error("a poll has to wait although the queue is empty")
+		}
+	})
+}
+
+func TestLastingBacklogLocksNobodyOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := backloggedRounds()
+		groups := queue(t, r, 10)
+		time.Sleep(longestWait - longestRound/2)
+		r.beginWrite()
+		r.endWrite(0)
+
+		time.Sleep(2 * longestRound)
+		expectAdmitted(t, "while writes complete", groups, 2)
+	})
+}
+
+func TestStuckBacklogDelaysPollsOnlyForLongestWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		groups := queue(t, backloggedRounds(), 10)
+		time.Sleep(longestWait + longestRound)
+		expectAdmitted(t, "while no write completes", groups, 10)
+	})
+}
