@@ -22,6 +22,10 @@ const (
 	// followInterval is how often the nodes are asked for new changes while consumers are waiting for some. Each
 	// waiting consumer wakes once per interval, however many changes there are.
 	followInterval = 100 * time.Millisecond
+	// gatherStep and longestGather determine the pause after a refresh that several callers of fresh have shared. See
+	// gatherTime.
+	gatherStep    = 5 * time.Millisecond
+	longestGather = 40 * time.Millisecond
 	// refreshTimeout is how long the follower tries to have the history confirmed before consumers get an error.
 	refreshTimeout = 4 * time.Second
 	// firstPatience is how long the first round of a refresh waits for the remaining nodes, if a majority has responded
@@ -53,8 +57,9 @@ type Follower struct {
 
 // refresh is one attempt to learn the history up to every write that was acknowledged when it began.
 type refresh struct {
-	done chan struct{}
-	err  error // set before done is closed
+	done    chan struct{}
+	err     error        // set before done is closed
+	callers atomic.Int64 // how many calls of fresh have joined it
 }
 
 // Require returns UpgradeRequired if the cluster's feature level is too low for needed, or another error if no majority
@@ -78,6 +83,7 @@ func NewFollower(
 // fresh returns the history with every write that was acknowledged before the call.
 func (f *Follower) fresh(ctx context.Context) (*knownHistory, error) {
 	next := f.join()
+	next.callers.Add(1)
 	f.urgent.Set()
 	return f.await(ctx, next)
 }
@@ -124,7 +130,18 @@ func (f *Follower) Run(ctx context.Context) {
 
 		r.err = crash.Catch(f.logger, "the feed", func() error { return f.refresh(ctx) })
 		close(r.done)
+
+		if pause := gatherTime(r.callers.Load()); pause > 0 {
+			wait.For(ctx, pause)
+		}
 	}
+}
+
+// gatherTime returns the pause after a refresh that was shared by a number of callers of fresh. Thousands of open pages
+// poll for their customers' changes, and without a pause nearly each poll would ask all nodes. With it, the next refresh
+// gathers more callers, which keeps the pause going for as long as the crowd polls. A lone consumer never waits.
+func gatherTime(callers int64) time.Duration {
+	return min(time.Duration(max(callers-1, 0))*gatherStep, longestGather)
 }
 
 // awaitConsumer waits until a consumer wants a refresh. It empties the segment cache if that takes longer than

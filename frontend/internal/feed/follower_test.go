@@ -1,0 +1,14 @@
+package feed
+
+import (
+	"testing"
+	"time"
+)
+
+func TestOnlySharedRefreshesAreFollowedByAPause(t *testing.T) {
+	for callers, want := range map[int64]time.Duration{0: 0, 1: 0, 2: gatherStep, 3: 2 * gatherStep, 8000: longestGather} {
+		if got := gatherTime(callers); got != want {
+			t.Errorf("%d callers: %v, want %v", callers, got, want)
+		}
+	}
+}
