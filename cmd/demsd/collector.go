@@ -37,11 +37,22 @@ func nodePercent(m heapSizes) int { return collectorPercent(m.live, m.scanned) }
 const (
 	frontEndBytes      = 640 << 20
 	minFrontEndPercent = 15
+	// spareFactor times the memory in use must be free before the bound is given up. Most of that is left for a node on
+	// the same machine.
+	spareFactor = 4
 )
 
 // frontEndPercent returns the GOGC with which heap and stacks stay within frontEndBytes.
-func frontEndPercent(m heapSizes) int {
+//
+// If they exceed it already, as they do when thousands of open pages order together, no GOGC can keep the bound. At
+// minFrontEndPercent, collections would then follow each other without a pause, and take a third of the processor time
+// when it is scarcest. So the default applies again, provided that fits reports enough free memory for the garbage.
+func frontEndPercent(m heapSizes, fits func(bytes uint64) bool) int {
 	used := max(1, m.live+m.stacks)
+	if used > frontEndBytes && fits(spareFactor*used) {
+		return 100
+	}
+
 	room := frontEndBytes - min(used, frontEndBytes)
 	return int(min(max(100*room/used, minFrontEndPercent), 100))
 }

@@ -24,6 +24,7 @@ import (
 	"dems/frontend"
 	"dems/frontend/rest"
 	"dems/internal/program/input"
+	"dems/internal/program/memory"
 	"dems/internal/program/socket"
 	"dems/internal/stored/startcheck"
 	"dems/transport"
@@ -220,7 +221,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	if err := flags.check(); err != nil {
 		return usageError{err}
 	}
-	tuneCollector(frontEndPercent)
+	tuneCollector(func(m heapSizes) int { return frontEndPercent(m, memory.Fits) })
 	logger, registry := slog.With("frontend", flags.id), newRegistry()
 	flags.serving.Logger, flags.serving.Registry = logger, registry
 	registry.MustRegister(backupStamp(flags.backupStamp))
