@@ -2,8 +2,14 @@
 
 import {deadline, either, pause} from './time.js';
 
-/** checkAfter is how many milliseconds a request waits before its connection is checked. */
-const checkAfter = 1000;
+/**
+ * checkAfter is for how many milliseconds a request waits, with nothing else arriving, before its connection is checked.
+ * In a rush, most requests take less. A check by every page would add to the load that has delayed them.
+ */
+const checkAfter = 2000;
+
+/** lookInterval is how often a waiting request looks whether a check is due, in milliseconds. */
+const lookInterval = 250;
 
 /** probeTimeout is in milliseconds. A front end that runs has answered /livez by then. */
 const probeTimeout = 2000;
@@ -37,7 +43,9 @@ export class Connection {
    * @param {boolean} isBulky the request may itself clog the connection, so it is never given up for that
    */
   async fetch(url, init, isBulky = false) {
-    const alarm = setInterval(() => isBulky || this.#check(), checkAfter);
+    const sent = performance.now();
+    const isOverdue = () => !isBulky && performance.now() - Math.max(sent, this.#heardAt) >= checkAfter;
+    const alarm = setInterval(() => isOverdue() && this.#check(), lookInterval);
     try {
       const signal = isBulky ? init.signal : either(init.signal, this.#left.signal);
       const response = await fetch(url, {...init, signal, credentials: this.#kind});
@@ -58,9 +66,14 @@ export class Connection {
     this.#isChecking = true;
     const began = performance.now();
     const other = this.#kind === 'omit' ? 'same-origin' : 'omit';
-    const isSilent = !await this.#probe(this.#kind) && this.#heardAt < began;
+    if (await this.#probe(this.#kind)) {
+      this.#heardAt = performance.now();
+    }
+    const isSilent = this.#heardAt < began;
     if (isSilent && (await this.#probe(other))?.ok) { // a proxy may demand its cookie
       this.#leaveFor(other);
+    } else if (isSilent) {
+      await pause(checkAfter); // no server responds, and probes that fail immediately would be sent in a loop
     }
     this.#isChecking = false;
   }

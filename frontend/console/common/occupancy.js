@@ -19,26 +19,28 @@ export class Occupancy {
 
     /** @type {Load<string, {plan: string, state: string}>} */
     this.places = new Load(question, (key, signal) => api.ask('GET', `/v1/events/${key}/places`, {signal}));
-    /** @type {Load<string, import('./hall.js').Plan>} */
-    this.plan = new Load(() => this.places.value?.plan, (id, signal) => readPlan(api, id, signal));
+    /** @type {Load<string, import('./hall.js').Plan>} The event names it, too, so both requests can be sent together. */
+    this.plan = new Load(() => this.places.value?.plan ?? event()?.plan, (id, signal) => readPlan(api, id, signal));
   }
 
   /**
    * @param {import('./polling.js').Pace} pace
    * @param {AbortSignal} signal
+   * @param {() => boolean} [isPaused] skips a poll
    */
-  watch(pace, signal) {
-    this.places.watch(pace, signal);
+  watch(pace, signal, isPaused = undefined) {
+    this.places.watch(pace, signal, isPaused);
     this.plan.once(signal);
   }
 
   get hall() {
-    return hallOf(this.plan.value);
+    return this.places.value && hallOf(this.plan.value);
   }
 
   /** isLoading is true until the hall is there, or has failed to come. */
   get isLoading() {
-    return this.places.question() !== undefined && this.places.state !== 'failed' && this.plan.state === 'loading';
+    const states = [this.places.state, this.plan.state];
+    return this.places.question() !== undefined && !states.includes('failed') && states.includes('loading');
   }
 
   states() {

@@ -54,7 +54,9 @@ export class Picks {
 
   /** @param {AbortSignal} signal */
   watch(signal) {
-    this.occupancy.watch(this.session.isStaff ? paces.staff : paces.map, signal);
+    // Once an order is on its way, the map no longer matters, and a crowd's polls would only delay the orders.
+    const isOrdering = () => !this.session.isStaff && this.buyer.action.state === 'sending';
+    this.occupancy.watch(this.session.isStaff ? paces.staff : paces.map, signal, isOrdering);
     this.map.watch(signal);
     addEventListener('draw', () => this.#dropTaken(), {signal});
   }

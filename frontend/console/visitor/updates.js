@@ -57,12 +57,11 @@ export class Updates {
   /** afterRequest shows the effect of the user's own request, or the cause of its refusal. */
   async afterRequest() {
     const {listing, schedule, news} = this.view;
-    const page = listing.events.refresh();
     await Promise.all([schedule.refresh(), news.unread.value?.notices.length && news.unread.refresh()]);
     this.#isBehind = Boolean(schedule.failure);
 
-    // The bookings don't wait for the counts of the programme.
-    page.then(async () => {
+    // The counts of the programme come last. In a rush, they then include the request, and one read is enough.
+    listing.events.refresh().then(async () => {
       if ((this.session.api.marks.sequence ?? 0) < (this.scheduleAt ?? Infinity)) {
         await pause(pageAge);
         await listing.events.refresh();

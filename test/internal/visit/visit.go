@@ -26,7 +26,7 @@ type Recording struct {
 	WaitingPoll Poll
 	// MapOpening shows the seat map, once sales are open.
 	MapOpening Step
-	// MapPoll is repeated while the seat map is open, which it is until the order has succeeded.
+	// MapPoll is repeated while the customer looks at the seat map.
 	MapPoll Poll
 	// Order books one seat that the customer has selected.
 	Order Step
