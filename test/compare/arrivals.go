@@ -132,8 +132,8 @@ func compareWithAPI(sides []arrivalSide, turns []turn) {
 func measureArrivals(ctx context.Context, s settings, side arrivalSide, visitors int, e *entrance, f figures, stderr io.Writer) error {
 	name := fmt.Sprint(side, ", ", visitors)
 	crowd := arrivals.Crowd{
-		Visitors: visitors, Client: side.client, Arrive: s.arrive, Wait: s.wait, Silent: s.silent, Stalled: s.stalled,
-		Distance: s.distance, Addresses: e.addresses, Office: e.url, Signer: e.signer,
+		Visitors: visitors, Client: side.client, Arrive: s.arrive, Wait: s.wait, Choose: s.choose, Silent: s.silent,
+		Stalled: s.stalled, Distance: s.distance, Addresses: e.addresses, Office: e.url, Signer: e.signer,
 	}
 	if side.client != arrivals.Page && s.wait > 0 {
 		crowd.Arrive = min(s.arrive, longestAPIArrival)

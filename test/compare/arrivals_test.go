@@ -17,7 +17,7 @@ func TestEveryArrivalGetsASeat(t *testing.T) {
 }
 
 func TestWaitingVisitorsPollAndGetASeat(t *testing.T) {
-	table := expectSeatsForAll(t, 1, "-arrive", "1s", "-wait", "20s", "-clients", "page")
+	table := expectSeatsForAll(t, 1, "-arrive", "1s", "-wait", "20s", "-choose", "3s", "-clients", "page")
 	if !strings.Contains(table, string(waitingRate)) || strings.Contains(table, string(waitingRate)+" | 0 (0)") {
 		t.Errorf("the visitors did not poll:\n%s", table)
 	}

@@ -46,6 +46,7 @@ type settings struct {
 	arrivals  counts // of visitors
 	arrive    time.Duration
 	wait      time.Duration
+	choose    time.Duration
 	entrances []string
 	clients   []arrivals.Client
 	silent    int
@@ -155,6 +156,7 @@ func (s *settings) flags() *flag.FlagSet {
 	flags.Var(&s.arrivals, "arrivals", "measure a whole sale over HTTPS, with these `numbers` of visitors")
 	flags.DurationVar(&s.arrive, "arrive", time.Minute, "the time within which the visitors of -arrivals arrive")
 	flags.DurationVar(&s.wait, "wait", 2*time.Minute, "how long they then wait until sales open; 0: they order as they arrive")
+	flags.DurationVar(&s.choose, "choose", 0, "how long each of them looks at the seat map before ordering")
 	flags.Func("entrances", "`what` serves TLS during -arrivals: one front end, three, or nginx (default one)",
 		s.setEntrances)
 	flags.Func("clients", "`what` the visitors of -arrivals use: the console (page), an API client (api), "+
@@ -219,8 +221,8 @@ func (s *settings) validate() error {
 		return errors.New("the peers have no map: leave it out of -shapes")
 	case s.profile != "" && !s.rush && !s.costly && !s.places && s.arrivals == nil:
 		return errors.New("-profile needs -rush, -arrivals, -costly or -places")
-	case s.silent < 0 || s.stalled < 0 || s.distance < 0 || s.arrive < 0 || s.wait < 0:
-		return errors.New("-silent, -stalled, -distance, -arrive and -wait cannot be negative")
+	case s.silent < 0 || s.stalled < 0 || s.distance < 0 || s.arrive < 0 || s.wait < 0 || s.choose < 0:
+		return errors.New("-silent, -stalled, -distance, -arrive, -wait and -choose cannot be negative")
 	case s.arrivals != nil && slices.Max(s.arrivals) > arrivals.MostVisitors:
 		return fmt.Errorf("-arrivals: the hall has seats for %d visitors", arrivals.MostVisitors)
 	case (s.silent > 0 || s.stalled > 0 || s.distance > 0) && s.arrivals == nil:

@@ -51,6 +51,7 @@ type Crowd struct {
 	// Wait is the time from then until sales open. With 0, sales are open from the start, visitors order as soon as
 	// they see the programme, and their wait counts from their arrival.
 	Wait      time.Duration
+	Choose    time.Duration // how long a visitor looks at the seat map before ordering
 	Silent    int           // connections that come first, and send nothing
 	Stalled   int           // connections that come first, and send only their ClientHello
 	Distance  time.Duration // the visitors' round trip
@@ -90,7 +91,7 @@ func (c *Crowd) Run(ctx context.Context) (result Result, err error) {
 		return result, err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, c.Arrive+c.Wait+saleTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.Arrive+c.Wait+c.Choose+saleTimeout)
 	a := c.gather(ctx, s)
 	defer a.running.Wait()
 	defer cancel()

@@ -90,7 +90,7 @@ type stream struct {
 	index    int
 }
 
-// conn speaks HTTP/2 over TLS with less processor time than net/http needs. It never retries.
+// conn speaks HTTP/2 over TLS with less processor time than net/http needs.
 type conn struct {
 	secure *tls.Conn
 	frames *http2.Framer // reads from secure; writes into output, which does not fail
@@ -135,16 +135,21 @@ func connect(ctx context.Context, readers *sync.WaitGroup, address string, round
 	return c, nil
 }
 
-// ask sends one request with a token, and returns the body of its response. A status from 400 on is an error.
+// ask sends one request with a token, and returns the body of its response. It retries a request that is turned away, as
+// the console does. Any other status from 400 on is an error.
 func (c *conn) ask(method, path, token, body string) ([]byte, error) {
 	fields := [][2]string{{"authorization", "Bearer " + token}}
 	if body != "" {
 		fields = append(fields, [2]string{"content-type", "application/json"}, [2]string{"idempotency-key", rand.Text()})
 	}
 
-	x := c.send(request{method: method, path: path, body: body, fields: fields, keepsBody: true})
-	<-x.done
-	return x.responses[0].body, x.failure()
+	for giveUpAt := time.Now().Add(retryTimeout); ; time.Sleep(retryInterval) {
+		x := c.send(request{method: method, path: path, body: body, fields: fields, keepsBody: true})
+		<-x.done
+		if err := x.failure(); !isTurnedAway(err) || time.Now().After(giveUpAt) {
+			return x.responses[0].body, err
+		}
+	}
 }
 
 // send writes requests in one piece, and does not wait for their responses.
@@ -187,11 +192,11 @@ func (c *conn) queueLocked(r request) {
 	c.next += 2
 }
 
-// hasHeardSince reports whether a response has begun to arrive after moment.
-func (c *conn) hasHeardSince(moment time.Time) bool {
+// lastHeard returns when the last response began to arrive.
+func (c *conn) lastHeard() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.heardAt.After(moment)
+	return c.heardAt
 }
 
 // read receives frames until the connection is closed.

@@ -15,11 +15,13 @@ import (
 	"dems/test/internal/visit"
 )
 
-// The console reacts to a slow server in ways that a recording cannot show. These values are from connection.js, time.js
-// and action.js in frontend/console/common.
+// The console reacts to a slow server in ways that a recording cannot show. These values are from connection.js, time.js,
+// action.js and polling.js in frontend/console/common.
 const (
-	// probeAfter is how long a request waits before the page asks for /livez, and how often it asks again.
-	probeAfter = time.Second
+	// probeAfter is how long a request waits, with nothing else arriving, before the page asks for /livez.
+	probeAfter = 2 * time.Second
+	// A poll that takes longer than usualResponse delays the next one by backOff times the excess.
+	usualResponse, backOff = 700 * time.Millisecond, 4
 	// probeTimeout is how long the page waits for /livez before it tries another connection.
 	probeTimeout = 2 * time.Second
 	// requestTimeout is how long the page waits for any other response before it sends the request again.
@@ -66,8 +68,8 @@ func (t *tab) load(ctx context.Context) error {
 	return t.play(ctx, t.script.Arrival, retryTimeout)
 }
 
-// poll repeats a step in the background until ctx ends. The next poll replaces one that was turned away. Unlike the
-// console, it keeps its pace when the server is slow. report gets any other failure.
+// poll repeats a step in the background until ctx ends. The next poll replaces one that was turned away. report gets
+// any other failure.
 func (t *tab) poll(ctx context.Context, next func() visit.Poll, report func(error)) {
 	if !t.script.isPage {
 		return
@@ -76,7 +78,8 @@ func (t *tab) poll(ctx context.Context, next func() visit.Poll, report func(erro
 		for began := time.Now(); ; {
 			// The console's intervals vary by 5% around the recorded average.
 			interval := time.Duration(float64(next().IntervalMilliseconds) * (0.95 + 0.1*rand.Float64()) * float64(time.Millisecond))
-			if !wait.For(ctx, interval-time.Since(began)) {
+			took := time.Since(began)
+			if !wait.For(ctx, interval+backOff*max(took-usualResponse, 0)-took) {
 				return
 			}
 			began = time.Now()
@@ -169,17 +172,23 @@ func (t *tab) exchange(requests []request) *exchange {
 
 // await waits for x. A page meanwhile checks that its connection still works, with one probe at a time.
 func (t *tab) await(x *exchange) {
-	ticker := time.NewTicker(probeAfter)
-	defer ticker.Stop()
+	alarm := time.NewTimer(probeAfter)
+	defer alarm.Stop()
 	for {
 		select {
 		case <-x.done:
 			return
-		case <-ticker.C:
-			if t.script.isPage && t.isProbing.CompareAndSwap(false, true) {
-				t.background.Go(t.probe)
-			}
+		case <-alarm.C:
 		}
+
+		if left := probeAfter - time.Since(t.conn.lastHeard()); left > 0 {
+			alarm.Reset(left)
+			continue
+		}
+		if t.script.isPage && t.isProbing.CompareAndSwap(false, true) {
+			t.background.Go(t.probe)
+		}
+		alarm.Reset(probeAfter)
 	}
 }
 
@@ -192,7 +201,7 @@ func (t *tab) probe() {
 	select {
 	case <-x.done:
 	case <-time.After(probeTimeout):
-		if !t.conn.hasHeardSince(began) {
+		if t.conn.lastHeard().Before(began) {
 			t.tally.overdue.Add(1)
 		}
 	}

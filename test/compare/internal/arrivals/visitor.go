@@ -82,13 +82,18 @@ func (c *Crowd) attend(ctx context.Context, s *script, a *audience, number int) 
 	}, report)
 
 	clicked := receive(ctx, v.click)
-	choosing, closeMap := context.WithCancel(ctx)
-	t.poll(choosing, func() visit.Poll { return s.MapPoll }, report)
-	if v.err = t.play(ctx, s.MapOpening, retryTimeout); v.err == nil {
+	v.err = t.play(ctx, s.MapOpening, retryTimeout)
+	if v.err == nil && c.Choose > 0 {
+		choosing, stop := context.WithTimeout(ctx, c.Choose)
+		t.poll(choosing, func() visit.Poll { return s.MapPoll }, report)
+		<-choosing.Done()
+		stop()
+		clicked = clicked.Add(c.Choose) // that time is not spent waiting
+	}
+	if v.err == nil {
 		v.err = t.play(ctx, s.Order, retryTimeout)
 	}
 	v.waited = time.Since(clicked)
-	closeMap()
 	if v.err != nil {
 		return
 	}
