@@ -3,8 +3,8 @@
 import {deadline, either, pause} from './time.js';
 
 /**
- * checkAfter is for how many milliseconds a request waits, with nothing else arriving, before its connection is checked.
- * In a rush, most requests take less. A check by every page would add to the load that has delayed them.
+ * checkAfter is for how many milliseconds a request waits, with nothing else arriving, before its connection is
+ * checked. It is not shorter, because in a rush, a check by every page adds to the load that has delayed them.
  */
 const checkAfter = 2000;
 

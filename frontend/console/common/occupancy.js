@@ -19,7 +19,7 @@ export class Occupancy {
 
     /** @type {Load<string, {plan: string, state: string}>} */
     this.places = new Load(question, (key, signal) => api.ask('GET', `/v1/events/${key}/places`, {signal}));
-    /** @type {Load<string, import('./hall.js').Plan>} The event names it, too, so both requests can be sent together. */
+    /** @type {Load<string, import('./hall.js').Plan>} The event names it, so both are requested together. */
     this.plan = new Load(() => this.places.value?.plan ?? event()?.plan, (id, signal) => readPlan(api, id, signal));
   }
 
