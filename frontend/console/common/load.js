@@ -55,12 +55,11 @@ export class Load {
    * watch polls, and loads at once when the question changes. When the signal ends, it forgets the answer.
    * @param {import('./polling.js').Pace} pace
    * @param {AbortSignal} signal
-   * @param {() => boolean} isPaused skips a poll
    */
-  watch(pace, signal, isPaused = () => false) {
+  watch(pace, signal) {
     addEventListener('draw', () => this.#isCurrent() || this.refresh(), {signal});
     signal.addEventListener('abort', () => this.#forget());
-    poll(pace, signal, async () => isPaused() ? undefined : this.refresh());
+    poll(pace, signal, () => this.refresh());
   }
 
   /**

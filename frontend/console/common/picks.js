@@ -54,9 +54,7 @@ export class Picks {
 
   /** @param {AbortSignal} signal */
   watch(signal) {
-    // Once an order is on its way, the map no longer matters, and a crowd's polls would only delay the orders.
-    const isOrdering = () => !this.session.isStaff && this.buyer.action.state === 'sending';
-    this.occupancy.watch(this.session.isStaff ? paces.staff : paces.map, signal, isOrdering);
+    this.occupancy.watch(this.session.isStaff ? paces.staff : paces.map, signal);
     this.map.watch(signal);
     addEventListener('draw', () => this.#dropTaken(), {signal});
   }

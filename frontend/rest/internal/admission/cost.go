@@ -57,7 +57,7 @@ func (p *Pass) Do(ctx context.Context, commands []dems.Command, call Call) (err 
 
 	var wasLong bool
 	if first.Mutates() {
-		// While a write is in progress, requests for cached pages are admitted in limited rounds; see rounds.
+		// While a write is in progress, polls are admitted in limited rounds; see rounds.
 		defer p.gate.rounds.endWrite(p.gate.rounds.beginWrite())
 		wasLong, err = call(ctx)
 	} else {

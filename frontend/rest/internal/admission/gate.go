@@ -21,7 +21,7 @@ type Gate struct {
 	refusals [limitCount]quota // counts each caller's rejections per second, for noteRefusal
 	arrivals atomic.Uint64     // see Arrivals
 	writes   writeWatch
-	rounds   rounds // admits requests for cached pages while writes are in progress
+	rounds   rounds // admits polls while writes are in progress
 	long     *pacer // throttles expensive ("long") work while the cluster is busy
 	bulk     *pacer // throttles bulk writes while this front end receives small writes
 }

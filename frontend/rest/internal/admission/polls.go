@@ -21,12 +21,17 @@ const (
 	// polls without queuing them. Queuing makes a poll a fifth more expensive, so it is better for a few to wait long
 	// than for all to wait briefly.
 	waitingShare = 3
+	// groupsPerRound is the number of groups into which that part is divided. During a backlog, a round admits only one.
+	groupsPerRound = 8
 	// longestRound is the maximum duration of a round. If writes are stuck, for example because there is no leader,
 	// pages are still served.
 	longestRound = 200 * time.Millisecond
 	// longestWait is the time after which a queued poll joins the next round even if that exceeds the round's size.
 	// Otherwise, polls would pile up while writes are stuck.
 	longestWait = 5 * time.Second
+	// longestStrictWait replaces longestWait in strict rounds, where admitting many polls together would cause the next
+	// backlog. It is below the 15 seconds after which the console sends a request again.
+	longestStrictWait = 10 * time.Second
 	// idleRound is how often a round with queued polls is checked. If no write is in progress then, the round ends. It
 	// is roughly how long a busy Go process takes to notice that another write has arrived.
 	idleRound = 10 * time.Millisecond
@@ -40,9 +45,9 @@ const (
 // nothing more in the meantime. A round ends when a write that began in it completes.
 //
 // When sales open, each poll of the seat map is followed by an order, and full rounds would let more orders in than the
-// nodes can apply. So once Backlog writes are in progress, the rounds are strict until the queue is empty: new polls
-// can't overtake the queue, and a round admits one group, or none while that many writes are in progress. The crowd
-// then waits here, where it is not rejected and doesn't delay a door scanner.
+// nodes can apply. So once Backlog writes are in progress, the rounds are strict until the backlog and the queue are
+// gone: every poll is queued, and while the backlog lasts, a round admits only a few. The crowd then waits here in order,
+// instead of filling the limit on requests, at which orders and ticket scans are rejected.
 //
 // The zero value is ready to use.
 type rounds struct {
@@ -52,9 +57,8 @@ type rounds struct {
 	room    int // how many more polls this round admits
 	writes  int // the number of writes in progress
 	waiting []*group
-
-	isStrict   bool
-	progressAt time.Time // when a write last completed in a strict round
+	// isStrict implies that room is 0.
+	isStrict bool
 }
 
 // group is a set of queued polls that are admitted together, by closing begun.
@@ -64,10 +68,13 @@ type group struct {
 	begun chan struct{}
 }
 
-var roundSize = pollsPerThread * runtime.GOMAXPROCS(0)
+var (
+	roundSize = pollsPerThread * runtime.GOMAXPROCS(0)
+	groupSize = roundSize / waitingShare / groupsPerRound
+)
 
-// Poll waits until a poll may proceed. It never rejects a poll, but returns the error of ctx if
-// that is done after the wait.
+// Poll waits until a poll may proceed. It never rejects a poll, but returns the error of ctx if that is
+// done after the wait.
 func (g *Gate) Poll(ctx context.Context) error {
 	begun := g.rounds.join()
 	if begun == nil {
@@ -92,7 +99,7 @@ func (r *rounds) join() <-chan struct{} {
 		r.watchLocked()
 	}
 
-	if len(r.waiting) == 0 || r.waiting[len(r.waiting)-1].size == roundSize/waitingShare {
+	if len(r.waiting) == 0 || r.waiting[len(r.waiting)-1].size == groupSize {
 		r.waiting = append(r.waiting, &group{since: time.Now(), begun: make(chan struct{})})
 	}
 	last := r.waiting[len(r.waiting)-1]
@@ -122,28 +129,27 @@ func (r *rounds) endWrite(number uint64) {
 	defer r.mu.Unlock()
 
 	r.writes--
-	if r.isStrict {
-		r.progressAt = time.Now()
-	}
 	if number == r.number {
 		r.advanceLocked()
 	}
 }
 
-// advanceLocked starts the next round. It admits the oldest group, unless there is a backlog. A group that has waited
-// for longestWait is admitted in spite of a backlog, so that a busy shop can't lock visitors out.
+// advanceLocked starts the next round. It admits the oldest groups, and any others that have waited too long.
 func (r *rounds) advanceLocked() {
 	r.number++
 	r.began = time.Now()
 	r.room = roundSize
 
-	// While a backlog is being worked off, admitting all overdue groups together would only create the next one.
-	isBacklogged := r.writes >= Backlog
-	isDraining := r.isStrict && r.began.Sub(r.progressAt) < longestWait
+	groups := groupsPerRound
+	if r.writes >= Backlog {
+		groups = 1
+	}
+	patience := longestWait
+	if r.isStrict {
+		patience = longestStrictWait
+	}
 	for i, next := range r.waiting {
-		isOverdue := r.began.Sub(next.since) >= longestWait
-		hasTurn := i == 0 && (!isBacklogged || isOverdue)
-		if !hasTurn && (!isOverdue || isDraining) {
+		if i >= groups && r.began.Sub(next.since) < patience {
 			break
 		}
 		close(next.begun)
@@ -151,7 +157,7 @@ func (r *rounds) advanceLocked() {
 		r.waiting = r.waiting[1:]
 	}
 
-	r.isStrict = isBacklogged || r.isStrict && len(r.waiting) > 0
+	r.isStrict = r.writes >= Backlog || r.isStrict && len(r.waiting) > 0
 	if r.isStrict {
 		r.room = 0
 	}

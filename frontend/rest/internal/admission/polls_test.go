@@ -84,7 +84,7 @@ func queue(t *testing.T, r *rounds, groups int) (begun []<-chan struct{}) {
 	t.Helper()
 	for range groups {
 		var last <-chan struct{}
-		for range roundSize / waitingShare {
+		for range groupSize {
 			if last = r.join(); last == nil {
 				t.Fatal("a poll has overtaken the queue")
 			}
@@ -121,40 +121,43 @@ func backloggedRounds() *rounds {
 func TestPollsWaitInOrderDuringABacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := backloggedRounds()
-		groups := queue(t, r, 2)
-		time.Sleep(3 * longestRound)
-		expectAdmitted(t, "during the backlog", groups, 0)
-
-		r.endWrite(0)
+		groups := queue(t, r, 2*groupsPerRound)
 		time.Sleep(longestRound)
-		expectAdmitted(t, "one round after the backlog", groups, 1)
-		groups = append(groups, queue(t, r, 1)...)
-		time.Sleep(2 * longestRound)
-		expectAdmitted(t, "two rounds later", groups, 3)
+		expectAdmitted(t, "after one round", groups, 1)
 
+		r.endWrite(0) // that was the backlog, but the queue is left
+		time.Sleep(longestRound)
+		groups = append(groups, queue(t, r, 1)...)
+		expectAdmitted(t, "after two rounds", groups, 1+groupsPerRound)
+
+		time.Sleep(longestRound)
+		expectAdmitted(t, "after three rounds", groups, len(groups))
 		if r.join() != nil {
-			t.Error("a poll has to wait although the queue is empty")
+			t.Error("a poll has to wait although the backlog and the queue are gone")
 		}
 	})
 }
 
-func TestLastingBacklogLocksNobodyOut(t *testing.T) {
+func TestLastingBacklogDelaysALonePollByOneRound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := backloggedRounds()
-		groups := queue(t, r, 10)
-		time.Sleep(longestWait - longestRound/2)
-		r.beginWrite()
-		r.endWrite(0)
-
-		time.Sleep(2 * longestRound)
-		expectAdmitted(t, "while writes complete", groups, 2)
+		for range 3 {
+			began := time.Now()
+			<-r.join()
+			if waited := time.Since(began); waited > longestRound {
+				t.Errorf("the poll has waited for %v", waited)
+			}
+		}
 	})
 }
 
-func TestStuckBacklogDelaysPollsOnlyForLongestWait(t *testing.T) {
+func TestPollsDoNotPileUpBehindABacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		groups := queue(t, backloggedRounds(), 10)
-		time.Sleep(longestWait + longestRound)
-		expectAdmitted(t, "while no write completes", groups, 10)
+		const rounds = int(longestStrictWait / longestRound)
+		groups := queue(t, backloggedRounds(), 2*rounds)
+		time.Sleep(longestStrictWait - longestRound)
+		expectAdmitted(t, "before the longest wait", groups, rounds-1)
+		time.Sleep(longestRound)
+		expectAdmitted(t, "after the longest wait", groups, len(groups))
 	})
 }
