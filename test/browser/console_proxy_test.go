@@ -325,7 +325,6 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"waiting customer", testCustomerWaitsCheaply},
 		{"idle customer", testIdleCustomerGetsOffer},
 		{"opening of sales", testSalesOpenOnTime},
-		{"map during an order", testMapRestsDuringOrder},
 		{"busy server", testPollsBackOff},
 		{"map during a sale", testMapDuringSale},
 		{"pace of staff screens", testStaffScreensKeepPace},

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -173,33 +172,6 @@ func testSalesOpenOnTime(t *testing.T, p *consoleProxy) {
 	requests := evaluate[[]request](w, `requests`)
 	if at := slices.IndexFunc(requests, func(r request) bool { return r.Method == http.MethodPut }); at != 2 || len(requests) > 5 {
 		t.Errorf("want the map, the plan, the order, the programme and the bookings, but got %v", requests)
-	}
-}
-
-// testMapRestsDuringOrder runs in real time, because virtual time stands still while a request is under way.
-func testMapRestsDuringOrder(t *testing.T, p *consoleProxy) {
-	p.stageHall(smallHall)
-	p.put(concert, eventFields{"plan": "TOR:main"})
-	var polls atomic.Int64
-	p.on("/places", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
-		polls.Add(1)
-		frontEnd.ServeHTTP(w, r)
-	})
-	ordered := make(chan int64, 1)
-	p.on("PUT /v1/customers/", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
-		before := polls.Load()
-		time.Sleep(4500 * time.Millisecond) // more than two intervals
-		ordered <- polls.Load() - before
-		frontEnd.ServeHTTP(w, r)
-	})
-
-	w := p.open(visitor, desk)
-	w.clickOn(".ev [data-do=book]")
-	w.click("Stalls, row B, seat 2, available")
-	w.click("Book a seat")
-	w.has(1, ".ticket")
-	if during := <-ordered; during > 1 { // one may have been sent just before the order
-		t.Errorf("the map is read %d times during the order", during)
 	}
 }
 

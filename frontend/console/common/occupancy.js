@@ -26,10 +26,9 @@ export class Occupancy {
   /**
    * @param {import('./polling.js').Pace} pace
    * @param {AbortSignal} signal
-   * @param {() => boolean} [isPaused] skips a poll
    */
-  watch(pace, signal, isPaused = undefined) {
-    this.places.watch(pace, signal, isPaused);
+  watch(pace, signal) {
+    this.places.watch(pace, signal);
     this.plan.once(signal);
   }
 
