@@ -47,7 +47,7 @@ func TestVisitIsRecorded(t *testing.T) {
 	}
 }
 
-// linesOfVisit leaves out how requests are grouped into rounds, because that depends on which response arrives first.
+// linesOfVisit leaves out the rounds of the arrival, because those depend on which of several responses comes first.
 func linesOfVisit(r visit.Recording) (lines []string) {
 	for name, poll := range map[string]visit.Poll{
 		"arrival": {Step: r.Arrival}, "map opening": {Step: r.MapOpening}, "order": {Step: r.Order},
@@ -56,11 +56,12 @@ func linesOfVisit(r visit.Recording) (lines []string) {
 		if poll.IntervalMilliseconds > 0 {
 			lines = append(lines, fmt.Sprintf("%s: every %d ms", name, poll.IntervalMilliseconds))
 		}
-		after := 0
-		for _, round := range poll.Step {
-			after += round.PauseMilliseconds
+		for number, round := range poll.Step {
+			if name == "arrival" {
+				number = 0
+			}
 			for _, request := range round.Requests {
-				lines = append(lines, fmt.Sprintf("%s: after %d ms %v", name, after, request))
+				lines = append(lines, fmt.Sprintf("%s: round %d, after %d ms: %v", name, number, round.PauseMilliseconds, request))
 			}
 		}
 	}

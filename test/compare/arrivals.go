@@ -29,6 +29,7 @@ const (
 	lastWait      figure = "longest wait, s"
 	lastOfAPI     figure = "longest wait, % of that of api"
 	medianOfLast  figure = "median, % of the longest"
+	lastTicket    figure = "longest wait until the ticket is shown, s"
 	requestsEach  figure = "requests a visitor"
 	retries       figure = "requests turned away"
 	overdue       figure = "requests that the console would give up"
@@ -45,8 +46,8 @@ const (
 
 var arrivalFigures = []figure{
 	waitingRate, waitingCost, waitingNodes, waitingScanP99, unseated, refusalWait, connectRate, medianWait, lastWait, lastOfAPI,
-	medianOfLast, requestsEach, retries, overdue, openOrderP99, openScanP99, interruptions, nodesMissed, entranceCost,
-	buyerNodeCost, loadCost, loadShare, frontEndPeak,
+	medianOfLast, lastTicket, requestsEach, retries, overdue, openOrderP99, openScanP99, interruptions, nodesMissed,
+	entranceCost, buyerNodeCost, loadCost, loadShare, frontEndPeak,
 }
 
 // Clients other than the page make no requests while they wait, so a front end would close their idle connections. They
@@ -190,6 +191,7 @@ func noteArrivals(crowd *arrivals.Crowd, got *arrivals.Result, f figures) {
 	f[medianWait] = percentile(got.Seated, 0.5) / 1000
 	f[lastWait] = percentile(got.Seated, 1) / 1000
 	f[medianOfLast] = 100 * f[medianWait] / f[lastWait]
+	f[lastTicket] = percentile(got.Shown, 1) / 1000
 	f[requestsEach] = float64(got.SellingRequests) / float64(crowd.Visitors)
 	f[retries] = float64(got.TurnedAway)
 	f[overdue] = float64(got.Overdue)

@@ -26,11 +26,12 @@ type Recording struct {
 	WaitingPoll Poll
 	// MapOpening shows the seat map, once sales are open.
 	MapOpening Step
-	// MapPoll is repeated while the customer looks at the seat map.
+	// MapPoll is repeated while the seat map is open, which it is until the ticket is shown.
 	MapPoll Poll
 	// Order books one seat that the customer has selected.
 	Order Step
-	// Confirmation shows the ticket. It is recorded with a programme that lags behind the order, as it does in a rush.
+	// Confirmation shows the ticket with its first round, and then updates the programme. It is recorded with a programme
+	// that lags behind the order, which takes an additional request.
 	Confirmation Step
 	// BookedPoll replaces WaitingPoll after the order.
 	BookedPoll Poll

@@ -65,6 +65,7 @@ type Crowd struct {
 // Result has sorted durations.
 type Result struct {
 	Seated, Failed []time.Duration // each visitor's wait
+	Shown          []time.Duration // until each seated visitor sees the ticket
 	Failure        error           // of one visitor who got no seat
 	Connecting     time.Duration   // from the first arrival to the end of the last handshake
 
@@ -187,12 +188,14 @@ func (r *Result) count(a *audience) {
 		if v.err == nil {
 			r.Connecting = max(r.Connecting, v.connected.Sub(a.visitors[0].arrived))
 			r.Seated = append(r.Seated, v.waited)
+			r.Shown = append(r.Shown, v.shown)
 		} else {
 			r.Failed = append(r.Failed, v.waited)
 			r.Failure = v.err
 		}
 	}
 	slices.Sort(r.Seated)
+	slices.Sort(r.Shown)
 	slices.Sort(r.Failed)
 
 	r.TurnedAway = a.tally.turnedAway.Load()

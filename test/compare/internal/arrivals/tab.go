@@ -20,7 +20,8 @@ import (
 const (
 	// probeAfter is how long a request waits, with nothing else arriving, before the page asks for /livez.
 	probeAfter = 2 * time.Second
-	// A poll that takes longer than usualResponse delays the next one by backOff times the excess.
+	// A poll that takes longer than usualResponse delays the next one by backOff times the excess. The interval grows
+	// to at most backOff times its usual length, which is no more than the console allows.
 	usualResponse, backOff = 700 * time.Millisecond, 4
 	// probeTimeout is how long the page waits for /livez before it tries another connection.
 	probeTimeout = 2 * time.Second
@@ -68,20 +69,14 @@ func (t *tab) load(ctx context.Context) error {
 	return t.play(ctx, t.script.Arrival, retryTimeout)
 }
 
-// poll repeats a step in the background until ctx ends. The next poll replaces one that was turned away. report gets
-// any other failure.
-func (t *tab) poll(ctx context.Context, next func() visit.Poll, report func(error)) {
+// poll repeats a step in the background until ctx ends, as if the last one had taken from began until now. The next poll
+// replaces one that was turned away. report gets any other failure.
+func (t *tab) poll(ctx context.Context, began time.Time, next func() visit.Poll, report func(error)) {
 	if !t.script.isPage {
 		return
 	}
 	t.background.Go(func() {
-		for began := time.Now(); ; {
-			// The console's intervals vary by 5% around the recorded average.
-			interval := time.Duration(float64(next().IntervalMilliseconds) * (0.95 + 0.1*rand.Float64()) * float64(time.Millisecond))
-			took := time.Since(began)
-			if !wait.For(ctx, interval+backOff*max(took-usualResponse, 0)-took) {
-				return
-			}
+		for wait.For(ctx, pauseAfter(next(), time.Since(began))) {
 			began = time.Now()
 			if err := t.play(ctx, next().Step, 0); err != nil && !isTurnedAway(err) && ctx.Err() == nil {
 				report(err)
@@ -89,6 +84,14 @@ func (t *tab) poll(ctx context.Context, next func() visit.Poll, report func(erro
 			}
 		}
 	})
+}
+
+// pauseAfter returns how long the console waits after a poll that took so long.
+func pauseAfter(poll visit.Poll, took time.Duration) time.Duration {
+	interval := time.Duration(poll.IntervalMilliseconds) * time.Millisecond
+	interval = min(interval+backOff*max(took-usualResponse, 0), backOff*interval)
+	jitter := 0.95 + 0.1*rand.Float64()
+	return time.Duration(jitter*float64(interval)) - took
 }
 
 // play sends the rounds of step. It retries requests that are turned away, until patience has passed.

@@ -18,7 +18,7 @@ type audience struct {
 
 	prepared  sync.WaitGroup // has a token, and keys for the handshake
 	loaded    sync.WaitGroup // sees the programme
-	confirmed sync.WaitGroup // sees the ticket
+	confirmed sync.WaitGroup // has the ticket, and an updated programme
 	running   sync.WaitGroup // counts goroutines, which end with the context
 
 	pollFailure atomic.Pointer[error] // of any visitor
@@ -29,7 +29,8 @@ type visitor struct {
 	arrival, click chan time.Time
 
 	arrived, connected time.Time
-	waited             time.Duration // from the click to the order's response
+	waited             time.Duration // from the click to the order's response, without the time to choose
+	shown              time.Duration // the same, until the page shows the ticket
 	err                error
 }
 
@@ -73,34 +74,50 @@ func (c *Crowd) attend(ctx context.Context, s *script, a *audience, number int) 
 	}
 
 	var hasBooked atomic.Bool
-	report := func(err error) { a.pollFailure.Store(&err) }
-	t.poll(ctx, func() visit.Poll {
+	t.poll(ctx, time.Now(), func() visit.Poll {
 		if hasBooked.Load() {
 			return s.BookedPoll
 		}
 		return s.WaitingPoll
-	}, report)
+	}, a.report)
 
-	clicked := receive(ctx, v.click)
-	v.err = t.play(ctx, s.MapOpening, retryTimeout)
-	if v.err == nil && c.Choose > 0 {
-		choosing, stop := context.WithTimeout(ctx, c.Choose)
-		t.poll(choosing, func() visit.Poll { return s.MapPoll }, report)
-		<-choosing.Done()
-		stop()
-		clicked = clicked.Add(c.Choose) // that time is not spent waiting
-	}
-	if v.err == nil {
-		v.err = t.play(ctx, s.Order, retryTimeout)
-	}
-	v.waited = time.Since(clicked)
+	c.buy(ctx, t, v, a.report)
 	if v.err != nil {
 		return
 	}
-
 	hasBooked.Store(true)
-	if err := t.play(ctx, s.Confirmation, retryTimeout); err != nil {
-		report(err)
+	if len(s.Confirmation) > 0 {
+		a.report(t.play(ctx, s.Confirmation[1:], retryTimeout))
+	}
+}
+
+// buy waits for the visitor's click, and returns when the ticket is shown. It sets the results in v.
+func (c *Crowd) buy(ctx context.Context, t *tab, v *visitor, report func(error)) {
+	clicked := receive(ctx, v.click)
+	if v.err = t.play(ctx, t.script.MapOpening, retryTimeout); v.err != nil {
+		v.waited = time.Since(clicked)
+		return
+	}
+
+	mapIsOpen, closeMap := context.WithCancel(ctx)
+	defer closeMap()
+	t.poll(mapIsOpen, clicked, func() visit.Poll { return t.script.MapPoll }, report)
+	if c.Choose > 0 {
+		wait.For(ctx, c.Choose)
+	}
+
+	v.err = t.play(ctx, t.script.Order, retryTimeout)
+	v.waited = time.Since(clicked) - c.Choose
+	if v.err == nil && len(t.script.Confirmation) > 0 {
+		report(t.play(ctx, t.script.Confirmation[:1], retryTimeout))
+	}
+	v.shown = time.Since(clicked) - c.Choose
+}
+
+// report keeps err as the failure of a request that a visitor's seat does not depend on, unless it is nil.
+func (a *audience) report(err error) {
+	if err != nil {
+		a.pollFailure.Store(&err)
 	}
 }
 
