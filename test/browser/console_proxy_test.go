@@ -325,6 +325,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"waiting customer", testCustomerWaitsCheaply},
 		{"idle customer", testIdleCustomerGetsOffer},
 		{"opening of sales", testSalesOpenOnTime},
+		{"order to an overloaded server", testOrderBacksOff},
 		{"busy server", testPollsBackOff},
 		{"map during a sale", testMapDuringSale},
 		{"pace of staff screens", testStaffScreensKeepPace},

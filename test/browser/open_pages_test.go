@@ -175,6 +175,24 @@ func testSalesOpenOnTime(t *testing.T, p *consoleProxy) {
 	}
 }
 
+func testOrderBacksOff(t *testing.T, p *consoleProxy) {
+	p.raise()
+	p.put(friday, eventFields{"capacity": 1})
+	w := p.openInVirtualTime(visitor)
+	p.on("POST /v1/customers/", answerProblem(http.StatusTooManyRequests, "rate_limited"))
+	w.clickOn(".ev [data-do=book]")
+
+	// The pauses are 1 to 2 s, 2 to 4 s, and then 4 to 8 s each.
+	retries := slices.DeleteFunc(w.pass(30*time.Second), func(r request) bool { return r.Method != http.MethodPost })
+	if len(retries) < 5 || len(retries) > 8 {
+		t.Errorf("the booking is retried %d times in 30 s, want 5 to 8", len(retries))
+	}
+
+	p.on("POST /v1/customers/", passOn)
+	w.pass(8 * time.Second)
+	w.has(1, ".ticket")
+}
+
 func testPollsBackOff(t *testing.T, p *consoleProxy) {
 	p.stageOperaHouse()
 	w := p.openInVirtualTime(visitor)

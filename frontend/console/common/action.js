@@ -6,6 +6,9 @@ import {deadline, pause} from './time.js';
 
 const retryInterval = 1000;
 
+/** slowestRetry is the interval in milliseconds up to which retries slow down while the server is overloaded. */
+const slowestRetry = 8000;
+
 /** retryTimeout is for how many milliseconds a request is repeated. Then the user decides whether to go on. */
 const retryTimeout = 60_000;
 
@@ -123,7 +126,7 @@ export class Action {
     const headers = once ? conditions : {...conditions, 'Idempotency-Key': this.#key};
     const giveUpAt = Date.now() + (patience?.all ?? retryTimeout);
 
-    while (!this.api.ended.aborted) {
+    for (let rejections = 0; !this.api.ended.aborted;) {
       const signal = patience && deadline(patience.attempt);
       const answer = await this.api.ask(method, path, {body, file, headers, as, signal}).catch(asFailure);
       if (!(answer instanceof Failure)) {
@@ -145,7 +148,8 @@ export class Action {
       }
 
       changed();
-      await pause(retryInterval);
+      rejections = answer.status === 429 && !patience ? rejections + 1 : 0;
+      await pause(retryPause(rejections));
     }
   }
 
@@ -158,6 +162,16 @@ export class Action {
     const turnedAway = failure.isOutage || failure.status === 401 || failure.status === 403;
     return !failure.changedNothing || (this.state === 'unknown' && turnedAway);
   }
+}
+
+/**
+ * retryPause doubles with each rejection in a row, and is partly random. A crowd that retried every second would itself
+ * keep the server overloaded.
+ * @param {number} rejections
+ */
+function retryPause(rejections) {
+  const longest = Math.min(retryInterval * 2 ** rejections, slowestRetry);
+  return Math.max(longest * (1 - Math.random() / 2), retryInterval);
 }
 
 /** @param {Order | undefined} order */

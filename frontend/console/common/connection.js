@@ -8,6 +8,9 @@ import {deadline, either, pause} from './time.js';
  */
 const checkAfter = 2000;
 
+/** calmTime is for how many milliseconds there is no further check once a slow server has answered one. */
+const calmTime = 10_000;
+
 /** lookInterval is how often a waiting request looks whether a check is due, in milliseconds. */
 const lookInterval = 250;
 
@@ -66,14 +69,11 @@ export class Connection {
     this.#isChecking = true;
     const began = performance.now();
     const other = this.#kind === 'omit' ? 'same-origin' : 'omit';
-    if (await this.#probe(this.#kind)) {
-      this.#heardAt = performance.now();
-    }
-    const isSilent = this.#heardAt < began;
+    const isSilent = !await this.#probe(this.#kind) && this.#heardAt < began;
     if (isSilent && (await this.#probe(other))?.ok) { // a proxy may demand its cookie
       this.#leaveFor(other);
-    } else if (isSilent) {
-      await pause(checkAfter); // no server responds, and probes that fail immediately would be sent in a loop
+    } else {
+      await pause(isSilent ? checkAfter : calmTime);
     }
     this.#isChecking = false;
   }
