@@ -25,10 +25,13 @@ const (
 	usualResponse, backOff = 700 * time.Millisecond, 4
 	// probeTimeout is how long the page waits for /livez before it tries another connection.
 	probeTimeout = 2 * time.Second
+	// calmTime is how long there is no further probe after one that has found the server alive.
+	calmTime = 10 * time.Second
 	// requestTimeout is how long the page waits for any other response before it sends the request again.
 	requestTimeout = 15 * time.Second
-	// retryInterval and retryTimeout are how often and for how long a rejected request is retried.
-	retryInterval, retryTimeout = time.Second, time.Minute
+	// retryInterval and retryTimeout are how often and for how long a rejected request is retried. The interval doubles
+	// with each attempt, up to slowestRetry.
+	retryInterval, slowestRetry, retryTimeout = time.Second, 8 * time.Second, time.Minute
 )
 
 // tally counts the requests of all visitors.
@@ -45,11 +48,11 @@ type tab struct {
 	tally                 *tally
 	background            *sync.WaitGroup
 	customer, token, seat string
-	isProbing             atomic.Bool
 
-	mu       sync.Mutex
-	etags    map[string]string // by path
-	bookmark string
+	mu        sync.Mutex
+	etags     map[string]string // by path
+	bookmark  string
+	nextProbe time.Time // the earliest
 }
 
 // load fetches the console's files, if the script has any, and shows the programme.
@@ -103,19 +106,25 @@ func (t *tab) play(ctx context.Context, step visit.Step, patience time.Duration)
 		}
 
 		requests := t.fillIn(round.Requests)
-		for {
+		for rejections := 1; ; rejections++ {
 			x := t.exchange(requests)
 			err := x.failure()
 			if err == nil {
 				break
 			}
-			if !isTurnedAway(err) || time.Now().After(giveUpAt) || !wait.For(ctx, retryInterval) {
+			if !isTurnedAway(err) || time.Now().After(giveUpAt) || !wait.For(ctx, retryPause(rejections)) {
 				return err
 			}
 			requests = x.failedRequests()
 		}
 	}
 	return nil
+}
+
+// retryPause returns how long the console waits after a number of rejections in a row.
+func retryPause(rejections int) time.Duration {
+	longest := min(retryInterval<<min(rejections, 10), slowestRetry)
+	return max(longest-rand.N(longest/2), retryInterval)
 }
 
 // fillIn returns this visitor's version of recorded requests.
@@ -188,24 +197,39 @@ func (t *tab) await(x *exchange) {
 			alarm.Reset(left)
 			continue
 		}
-		if t.script.isPage && t.isProbing.CompareAndSwap(false, true) {
+		if t.script.isPage && t.beginProbe() {
 			t.background.Go(t.probe)
 		}
 		alarm.Reset(probeAfter)
 	}
 }
 
+// beginProbe reports whether a probe is due. If so, no other is until that one has set the time for the next.
+func (t *tab) beginProbe() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if time.Now().Before(t.nextProbe) {
+		return false
+	}
+	t.nextProbe = time.Now().Add(probeTimeout + calmTime)
+	return true
+}
+
 func (t *tab) probe() {
-	defer t.isProbing.Store(false)
 	began := time.Now()
 	t.tally.sent.Add(1)
 	x := t.conn.send(request{method: http.MethodGet, path: "/livez", fields: browserFields})
-
 	select {
 	case <-x.done:
 	case <-time.After(probeTimeout):
-		if t.conn.lastHeard().Before(began) {
-			t.tally.overdue.Add(1)
-		}
 	}
+
+	pause := calmTime
+	if t.conn.lastHeard().Before(began) {
+		t.tally.overdue.Add(1)
+		pause = probeTimeout + probeAfter // the console meanwhile tries another connection
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.nextProbe = time.Now().Add(pause)
 }
