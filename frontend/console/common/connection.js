@@ -69,11 +69,12 @@ export class Connection {
     this.#isChecking = true;
     const began = performance.now();
     const other = this.#kind === 'omit' ? 'same-origin' : 'omit';
-    const isSilent = !await this.#probe(this.#kind) && this.#heardAt < began;
+    const isAnswered = await this.#probe(this.#kind);
+    const isSilent = !isAnswered && this.#heardAt < began;
     if (isSilent && (await this.#probe(other))?.ok) { // a proxy may demand its cookie
       this.#leaveFor(other);
     } else {
-      await pause(isSilent ? checkAfter : calmTime);
+      await pause(isAnswered ? calmTime : checkAfter);
     }
     this.#isChecking = false;
   }

@@ -219,16 +219,17 @@ func (t *tab) probe() {
 	began := time.Now()
 	t.tally.sent.Add(1)
 	x := t.conn.send(request{method: http.MethodGet, path: "/livez", fields: browserFields})
+	pause := calmTime
 	select {
 	case <-x.done:
 	case <-time.After(probeTimeout):
+		pause = probeAfter
+		if t.conn.lastHeard().Before(began) {
+			t.tally.overdue.Add(1)
+			pause += probeTimeout // the console meanwhile tries another connection
+		}
 	}
 
-	pause := calmTime
-	if t.conn.lastHeard().Before(began) {
-		t.tally.overdue.Add(1)
-		pause = probeTimeout + probeAfter // the console meanwhile tries another connection
-	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.nextProbe = time.Now().Add(pause)
