@@ -29,7 +29,7 @@ var (
 )
 
 // TestCostsOfSize restores a year of real sales on one node, and a year with ten times the tickets on another. It
-// compares everyday work on the two in turns, and logs the figures of docs/performance.md.
+// compares everyday work on the two in turns, and logs the figures.
 //
 //	DEMS_RELIABILITY=full go test ./test/reliability -v -run CostsOfSize
 func TestCostsOfSize(t *testing.T) {
