@@ -93,6 +93,7 @@ func testPageImport(t *testing.T, p *consoleProxy) {
 	w.tabTo("Import Poster as")
 	w.fill("[name=Poster]", "description") // typing a word would depend on the time between its keys
 	w.typeInto("Default event type", "Gig"+kb.Enter)
+	w.shows("Add the new types") // this question moves the controls below it, so Tab must not be among them yet
 	w.typeInto("Add the new types", " ")
 	w.typeInto("The day", " ")
 	w.typeInto("Default number of seats", "80"+kb.Enter)
