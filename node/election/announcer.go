@@ -24,7 +24,8 @@ const settleTime = time.Second
 // AppendEntries request that Raft would send after CommitTimeout. Both its previous entry and its commit index are the
 // committed entry. That statement stays true forever, so a late or repeated request does no harm. A follower that does
 // not have the entry yet rejects the request, and learns of the commit from Raft. Unlike a barrier, an announcement
-// writes to no disk.
+// writes to no disk. It also bypasses the checks of raftTransport: a leader that they have silenced commits no new
+// entries, so it soon has nothing to announce.
 //
 // A follower that is expected to commit early (see earlyCommit) gets no announcement. If it does not commit early
 // after all, for example after its restart, it also learns of the commit from Raft.
@@ -165,7 +166,7 @@ func (a *announcer) announceTo(ctx context.Context, peer cluster.NodeID) {
 		request := raft.AppendEntriesRequest{
 			RPCHeader:    a.config.header(),
 			Term:         committed.term,
-			Leader:       leader, //lint:ignore SA1019 older members still read it
+			Leader:       leader, //lint:ignore SA1019 Raft's own requests set it too
 			PrevLogEntry: committed.index, PrevLogTerm: committed.term, LeaderCommitIndex: committed.index,
 		}
 		var response raft.AppendEntriesResponse

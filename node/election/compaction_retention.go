@@ -27,7 +27,7 @@ func (c *compaction) currentRetention() retention {
 }
 
 // Compact takes a snapshot immediately, and deletes all entries that it covers. A node that starts empty then
-// receives the snapshot instead of those entries.
+// receives the snapshot instead of those entries. If TrailingBytes is 0, the last TrailingLogs entries stay.
 func (m *Member) Compact() error {
 	m.compaction.setKeepsNothing(true)
 	defer m.compaction.setKeepsNothing(false)

@@ -1,6 +1,7 @@
-// Package election runs hashicorp/raft for a node. All code that depends on the library's internals is here. The
-// package wraps the library's transport, stores and state machine, and changes no network or disk format. It never
-// decides which node is wrong or is replaced.
+// Package election runs hashicorp/raft for a node. The code that depends on the library's internals is here, except
+// that package storage relies on how the library stores entries and snapshots. This package wraps the library's
+// transport, stores and state machine, and changes no network or disk format. It never decides which node is wrong or
+// is replaced.
 //
 // Begin with Start, which assembles the wrappers. Incoming messages then pass through inbox.deliver, and outgoing
 // ones through replication and raftTransport. In comments, "Raft" is the library.
@@ -8,7 +9,7 @@
 // # Corrections of the library
 //
 // Each fix_ file corrects one fault. Its first comment gives the events that go wrong without it, the library's
-// functions, the upstream report if one is known, and the test. These faults can lose or corrupt data:
+// functions, and the test. If it has no line "Upstream", no report is known. These faults can lose or corrupt data:
 //
 //   - fix_commit_index.go: a follower applies a deposed leader's entries.
 //   - fix_needless_snapshot.go: a snapshot rolls back a follower's state or configuration.
@@ -61,16 +62,20 @@
 //
 // # Upgrading the library
 //
-//  1. Change the version, and run this package's tests. The test of each correction runs one scenario twice. Its
+//  1. Look up the library's known version conflicts in docs/internals/decisions/dependencies.md.
+//  2. Change the version, and run this package's tests. The test of each correction runs one scenario twice. Its
 //     subtest "library" uses the bare library and expects the fault, and its subtest "corrected" expects no fault.
 //     bench_test.go has the harness.
-//  2. If "library" fails, the library has changed, and the message says whether the correction can go. Keep the
-//     checks of incoming messages as long as a cluster may include nodes with the old library.
-//  3. Read the library's changes to the functions that the corrections list. Check the assumptions of
-//     early_commit.go and announcer.go, the errors in errors.go, the keys of Raft.Stats in campaign.go, the names in
-//     disk.go and snapshot_files.go, the messages in logger.go, and the order of Member.Stop.
-//  4. Run the simulation and "make planted", and then update TestLibraryVersions in test/structure, which fails
-//     until you do.
+//  3. If "library" fails or hangs, the library has changed. A failure's message says whether the fault is gone.
+//  4. Before you remove a correction, read its paragraph "Removal", if it has one. It lists what the test doesn't
+//     cover, and what else needs the file. Keep the checks of incoming messages as long as a cluster may include nodes
+//     with the old library.
+//  5. Read the library's changes to the functions that the corrections list. Check the assumptions of
+//     early_commit.go, announcer.go, inbox.settle and replicationPipeline.AppendEntries. Also check the errors in
+//     errors.go, the keys of Raft.Stats in campaign.go, the names in disk.go and snapshot_files.go, the messages in
+//     logger.go, the order of Member.Stop, and snapshotSink in package storage.
+//  6. Run "make test-simulation" and, as root, "make planted". Then update TestLibraryVersions in test/structure,
+//     which fails until you do.
 //
 // # Goroutines
 //

@@ -15,6 +15,9 @@ import (
 //     the pipeline.
 //  4. The follower receives nothing but heartbeats for the rest of the term, and Raft's shutdown never finishes.
 //
+// Removal: drainedPipeline also reports responses to the pacer of pace_followers.go, and delivers the finalRejection
+// that fix_failed_log.go needs.
+//
 // Library: Raft.pipelineReplicate, Raft.pipelineDecode, netPipeline.AppendEntries.
 // Upstream: https://github.com/hashicorp/raft/issues/612 reports the symptom, and
 // https://github.com/grafana/pyroscope/pull/5518 describes this cause.

@@ -15,7 +15,8 @@ import (
 //  4. Raft also compares candidates with the stale entry 8, and may vote for one that lacks entries of the snapshot.
 //
 // This package only detects the conflict. Package state then stops the node before it acknowledges the snapshot,
-// and package storage deletes the log at the next start.
+// and package storage deletes the log at the next start. Their tests are TestSnapshotThatTheLogContradicts and
+// TestLogThatContradictsTheSnapshot.
 //
 // Library: Raft.installSnapshot.
 // Upstream: https://github.com/hashicorp/raft/issues/697.

@@ -81,8 +81,7 @@ func TestLeaderSendsNoEntriesFromBeforeItsSnapshot(t *testing.T) {
 		})
 }
 
-// TestLogThatConflictsWithASnapshotIsDetected acts on Contradicts as packages state and storage do. Their own tests
-// are TestSnapshotThatTheLogContradicts and TestLogThatContradictsTheSnapshot.
+// TestLogThatConflictsWithASnapshotIsDetected acts on Contradicts as packages state and storage do.
 func TestLogThatConflictsWithASnapshotIsDetected(t *testing.T) {
 	correction{file: "fix_conflicting_log.go", without: "accepted: false", with: "accepted: true"}.test(t,
 		func(t *testing.T, b *bench) string {

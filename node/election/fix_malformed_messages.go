@@ -18,6 +18,9 @@ import (
 //  3. Raft panics when it decodes the configuration, or the node stops when it applies the command.
 //  4. The entry is still in the log, so the same happens after every restart.
 //
+// Removal: the test covers only a configuration in the log, not one in a snapshot or entries that are out of order.
+// Keep the check of commands in any case, because the library cannot decode them.
+//
 // Library: Raft.appendEntries, Raft.installSnapshot, DecodeConfiguration.
 // Test: TestMalformedConfigurationIsNotStored.
 

@@ -10,6 +10,8 @@ import "github.com/hashicorp/raft"
 //  3. Raft installs the snapshot. That rolls back the configuration and, if entry 5 was applied, the state.
 //  4. The leader sends entry 5 again. Raft skips it, because it is in the log, so the member is never removed here.
 //
+// Removal: fix_stale_log.go relies on this correction when it deletes a log that it cannot read.
+//
 // Library: Raft.installSnapshot.
 // Test: TestSnapshotDoesNotUndoALaterConfiguration.
 

@@ -20,8 +20,10 @@ import (
 //  3. The followers keep their leader, and nothing is committed for as long as it hangs.
 //
 // The watchdog decides whether the node is stalled. While it is, raftTransport sends no heartbeats, entries or
-// snapshots. Requests for votes need no such check, because only the main loop starts an election, and it
-// has to write the new term first.
+// snapshots. Requests for votes need no such check: the main loop has to write the new term before it sends them, and
+// a pre-vote changes nothing.
+//
+// Removal: the test covers a hanging disk, but not a hanging state machine. The node's status uses Member.Stalled.
 //
 // Library: Raft.heartbeat, Raft.dispatchLogs, Raft.processLogs.
 // Upstream: https://github.com/hashicorp/raft/issues/503.

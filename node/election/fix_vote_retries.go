@@ -18,6 +18,9 @@ import (
 //  3. Raft asks each voter only once per campaign. The voter is ready a moment later, but the candidate waits for the
 //     whole election timeout.
 //
+// Removal: the test sets a long election timeout itself, so it keeps showing the fault even if
+// fix_election_timeout.go is gone. Nothing needs this correction then.
+//
 // Library: Raft.preElectSelf, Raft.electSelf, Raft.runCandidate.
 // Test: TestCandidateAsksAgainWithinALongTimeout.
 
@@ -63,6 +66,7 @@ func (r *replication) RequestVote(id raft.ServerID, target raft.ServerAddress, r
 		return err == nil
 	})
 
+	// The time includes the retries, because the election timeout has to last until the vote finally arrives.
 	if err == nil && response.Granted {
 		r.patience.answered(time.Since(began))
 	}

@@ -25,7 +25,7 @@ func (g guarding) apart() error {
 }
 
 // candidateGuard is a Guard that also checks a candidate, which may be this node, by the term and index of the
-// candidate's last entry.
+// candidate's last entry. It is a separate interface because a new method in Guard would break existing implementations.
 type candidateGuard interface {
 	CheckCandidate(term, index uint64) error
 }

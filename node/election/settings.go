@@ -27,7 +27,7 @@ const (
 
 // Settings are Raft's timeouts and limits. They are the same on every node.
 type Settings struct {
-	// HeartbeatTimeout, times 1 to 2, is how long a follower waits for the leader before it
+	// HeartbeatTimeout, times 1 to 3, is how long a follower waits for the leader before it
 	// campaigns. The leader sends up to ten heartbeats in it. Default 500 ms. Danger: if the
 	// machine ever pauses for longer (disk, scheduling, garbage collection), leaders are replaced
 	// without need. It is also the election timeout, unless the disks need more.
