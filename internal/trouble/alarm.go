@@ -80,13 +80,18 @@ func (t *timer) advance(before, now time.Time, isUnhealthy bool) {
 		return
 	}
 
-	elapsed := now.Sub(before)
+	end := now
 	if !isUnhealthy {
-		// Nobody saw when the server recovered. If this process was suspended meanwhile, that must not count as a failure.
-		elapsed = min(elapsed, NoteInterval)
-		t.healthySince = before.Add(elapsed)
+		end = recoveryTime(before, now)
+		t.healthySince = end
 	}
-	t.total += elapsed
+	t.total += end.Sub(before)
+}
+
+// recoveryTime returns when a server counts as recovered if it was failing at before and is healthy at now. Nobody saw
+// the moment. If this process was suspended in between, that time must not count as a failure.
+func recoveryTime(before, now time.Time) time.Time {
+	return before.Add(min(now.Sub(before), NoteInterval))
 }
 
 // delay returns how much unhealthy time raises the alarm.

@@ -41,7 +41,7 @@ func (o *outages) note(before, now time.Time, isDown bool) {
 	case o.isDown && isDown:
 		o.spans[len(o.spans)-1].to = now
 	case o.isDown:
-		o.spans[len(o.spans)-1].to = before.Add(min(now.Sub(before), NoteInterval)) // as in timer.advance
+		o.spans[len(o.spans)-1].to = recoveryTime(before, now)
 	case isDown:
 		o.spans = append(o.spans, span{now, now})
 	}
