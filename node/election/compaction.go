@@ -13,9 +13,9 @@ import (
 // a few bytes and half a megabyte, so that bounds neither the size of the log nor the time to replay it. Raft's own
 // schedule is therefore turned off, and the type compaction decides by both entries and bytes.
 
-// After a snapshot, the compaction pauses for snapshotRest times the snapshot's duration, to leave most of the
+// After a snapshot, the compaction pauses for pauseFactor times the snapshot's duration, to leave most of the
 // processor to a burst of requests. awaitDue lists the reasons for a snapshot that cut the pause short.
-const snapshotRest = 10
+const pauseFactor = 10
 
 // compactionState is a phase of compaction.run, which schedules snapshots. No other goroutine reads it.
 //
@@ -50,7 +50,7 @@ type compaction struct {
 	checked   *checkedSnapshots // wraps snapshots
 	restoring *restoringFollowers
 	wake      wait.Signal // is set when a snapshot may have become due or urgent
-	restUntil time.Time   // the end of the pause after the last snapshot; only run uses it
+	pauseEnds time.Time   // the end of the pause after the last snapshot; only run uses it
 
 	mu        sync.Mutex
 	sizes     sizes
@@ -99,7 +99,7 @@ func (c *compaction) step(state compactionState) compactionState {
 		if err := c.raft.get().Snapshot().Error(); err != nil { // Raft has logged it
 			return awaitingRetry
 		}
-		c.restUntil = time.Now().Add(snapshotRest * time.Since(start))
+		c.pauseEnds = time.Now().Add(pauseFactor * time.Since(start))
 		return awaitingDue
 
 	case awaitingRetry:
@@ -124,8 +124,8 @@ func (c *compaction) awaitDue() bool {
 			return true
 		}
 
-		rest, current := time.Until(c.restUntil), c.currentSizes()
-		if current.isDue(&c.config.Settings) && (rest <= 0 || current.isOverdue(&c.config.Settings)) {
+		pauseLeft, current := time.Until(c.pauseEnds), c.currentSizes()
+		if current.isDue(&c.config.Settings) && (pauseLeft <= 0 || current.isOverdue(&c.config.Settings)) {
 			return true
 		}
 
@@ -133,17 +133,17 @@ func (c *compaction) awaitDue() bool {
 			if c.hasManyEntries() {
 				return true
 			}
-			if rest <= 0 && c.mayFreeSpace() {
+			if pauseLeft <= 0 && c.mayFreeSpace() {
 				return true
 			}
 			nextCheck = time.Now().Add(c.config.SnapshotInterval)
 		}
 
-		pause := time.Until(nextCheck)
-		if rest > 0 {
-			pause = min(pause, rest)
+		sleep := time.Until(nextCheck)
+		if pauseLeft > 0 {
+			sleep = min(sleep, pauseLeft)
 		}
-		c.wake.Wait(c.config.Work, pause)
+		c.wake.Wait(c.config.Work, sleep)
 	}
 	return false
 }

@@ -51,7 +51,7 @@ func (s sizes) isDue(settings *Settings) bool {
 }
 
 // isOverdue reports whether the log is so large that the next snapshot cannot wait for the end of the pause that
-// follows each snapshot; see snapshotRest.
+// follows each snapshot; see pauseFactor.
 func (s sizes) isOverdue(settings *Settings) bool { return s.applied >= s.overdueBytes(settings) }
 
 // isUrgent reports whether the log is too large to wait for this node's turn. With a large state, that is when the

@@ -25,7 +25,7 @@ var errNotReady = errors.New("the front end is not ready")
 func (n *Name) startCheck() <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.restUntil.IsZero() || time.Now().Before(n.restUntil) {
+	if n.pauseEnds.IsZero() || time.Now().Before(n.pauseEnds) {
 		return n.checking
 	}
 
@@ -38,7 +38,7 @@ func (n *Name) startCheck() <-chan struct{} {
 		c.isHeard.Store(false)
 	}
 
-	n.checking, n.restUntil = make(chan struct{}), time.Time{}
+	n.checking, n.pauseEnds = make(chan struct{}), time.Time{}
 	address := n.address
 	go n.checkAll(address, inUse)
 	return n.checking
@@ -53,7 +53,7 @@ func (n *Name) checkAll(address string, inUse map[string]bool) {
 
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.restUntil = time.Now().Add(checkPause)
+	n.pauseEnds = time.Now().Add(checkPause)
 	close(n.checking)
 }
 

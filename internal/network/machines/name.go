@@ -30,7 +30,7 @@ type Name struct {
 	preferred string // IP:PORT that the next connection tries first
 	open      map[*conn]struct{}
 	checking  chan struct{} // closed when the latest check ends
-	restUntil time.Time     // no check begins before then; zero while one runs
+	pauseEnds time.Time     // no check begins before then; zero while one runs
 }
 
 type nameKey struct{}
@@ -41,7 +41,7 @@ func NewName(endpoint string, roots *x509.CertPool) *Name {
 	if err != nil || parsed.Hostname() == "localhost" || net.ParseIP(parsed.Hostname()) != nil {
 		return nil
 	}
-	return &Name{endpoint: endpoint, roots: roots, network: system, open: map[*conn]struct{}{}, restUntil: time.Now()}
+	return &Name{endpoint: endpoint, roots: roots, network: system, open: map[*conn]struct{}{}, pauseEnds: time.Now()}
 }
 
 // Outcome is how a request has ended.
