@@ -61,10 +61,7 @@ func (p *consoleProxy) watchTraffic(frontEnd http.Handler) *traffic {
 		response := httptest.NewRecorder()
 		frontEnd.ServeHTTP(response, r)
 		seen.note(r, response)
-
-		maps.Copy(w.Header(), response.Header())
-		w.WriteHeader(response.Code)
-		_, _ = response.Body.WriteTo(w) // the browser may have gone
+		forward(w, response)
 	})
 	return seen
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -187,6 +188,13 @@ func (p *consoleProxy) must(user, method, path, body string) string {
 		p.t.Fatalf("%s %s: %s", method, path, answer.Body)
 	}
 	return answer.Body.String()
+}
+
+// forward sends a recorded response to the browser.
+func forward(w http.ResponseWriter, response *httptest.ResponseRecorder) {
+	maps.Copy(w.Header(), response.Header())
+	w.WriteHeader(response.Code)
+	_, _ = response.Body.WriteTo(w) // the browser may have gone
 }
 
 // add adds an event such as seminar/TORM200533. Customers of its city book it, from number 1 on.

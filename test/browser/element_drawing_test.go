@@ -4,7 +4,6 @@ package browser
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -122,9 +121,7 @@ func testElementPollsLittle(t *testing.T, p *consoleProxy) {
 		if guarded(answer, r, frontEnd); answer.Code != http.StatusNotModified {
 			bodies.Add(1)
 		}
-		maps.Copy(w.Header(), answer.Header())
-		w.WriteHeader(answer.Code)
-		_, _ = answer.Body.WriteTo(w) // the browser may have gone
+		forward(w, answer)
 	})
 
 	w.until(`window.keepsPace = true, performance.clearResourceTimings(), true`)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"dems/test/internal/visit"
 )
 
 //go:embed testdata/virtualtime.js
@@ -211,14 +213,10 @@ func testPollsBackOff(t *testing.T, p *consoleProxy) {
 
 // testMapDuringSale sells half of 20,000 seats at random, which is the map that compresses worst.
 func testMapDuringSale(t *testing.T, p *consoleProxy) {
-	rows := make([]string, 200)
-	for row := range rows {
-		rows[row] = fmt.Sprintf(`{"section":"S%d","row":"%d","places":"1-100"}`, row/10, row%10+1)
-	}
 	p.raise()
-	p.must("TORM0001", http.MethodPut, "/v1/plans/TOR:main", `{"rows":[`+strings.Join(rows, ",")+`]}`)
+	p.must("TORM0001", http.MethodPut, "/v1/plans/TOR:main", visit.Plan())
 	p.put(concert, eventFields{"title": "Concert", "date": "2033-05-15", "plan": "TOR:main", "seatsPerCustomer": 100})
-	seats := rand.New(rand.NewPCG(1, 1)).Perm(20_000)[:10_000]
+	seats := rand.New(rand.NewPCG(1, 1)).Perm(visit.Seats)[:visit.Seats/2]
 	for order := range slices.Chunk(seats, 100) {
 		places := make([]string, len(order))
 		for i, seat := range order {

@@ -5,7 +5,6 @@ package browser
 import (
 	"flag"
 	"fmt"
-	"maps"
 	"math"
 	"net/http"
 	"net/http/httptest"
@@ -126,10 +125,8 @@ func recordVisit(p *consoleProxy) (r visit.Recording) {
 func laggingProgramme(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
 	response := httptest.NewRecorder()
 	frontEnd.ServeHTTP(response, r)
-	maps.Copy(w.Header(), response.Header())
-	w.Header().Set("Dems-Sequence", "1")
-	w.WriteHeader(response.Code)
-	_, _ = response.Body.WriteTo(w) // the browser may have gone
+	response.Header().Set("Dems-Sequence", "1")
+	forward(w, response)
 }
 
 // takeRequests returns the requests since its last call.

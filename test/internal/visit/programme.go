@@ -20,17 +20,22 @@ const (
 // Put is a PUT request of the manager.
 type Put struct{ Path, Body string }
 
-// Programme returns the requests that create the seating plan and the events. The events take place within a month of
-// today, and the one at SalePath is listed first.
-func Programme(today time.Time) []Put {
+// Plan returns the seating plan of the event at SalePath, as JSON.
+func Plan() string {
 	rows := make([]string, Seats/100)
 	for row := range rows {
 		rows[row] = fmt.Sprintf(`{"section":"S%d","row":"%d","places":"1-100"}`, row/10, row%10+1)
 	}
+	return `{"rows":[` + strings.Join(rows, ",") + `]}`
+}
+
+// Programme returns the requests that create the seating plan and the events. The events take place within a month of
+// today, and the one at SalePath is listed first.
+func Programme(today time.Time) []Put {
 	inDays := func(days int) string { return today.AddDate(0, 0, days).Format(time.DateOnly) }
 
 	puts := []Put{
-		{"/v1/plans/TOR:arena", `{"rows":[` + strings.Join(rows, ",") + `]}`},
+		{"/v1/plans/TOR:arena", Plan()},
 		{SalePath, fmt.Sprintf(`{"title":"The concert","date":%q,"plan":"TOR:arena","seatsPerCustomer":4}`, inDays(1))},
 	}
 	for number := 1; number < Events; number++ {
