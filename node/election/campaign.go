@@ -197,8 +197,8 @@ func (e *election) ask(
 
 // ForceElection makes this node campaign immediately, and waits for the outcome. The argument instead has the leader to
 // be replaced and its term, and nothing happens unless this node is a follower in that term. Members vote in such an
-// election even if they have a leader. The log and Config.Replaces report the old leader as silent, whatever the
-// caller's reason was.
+// election even if they have a leader. The log message and Config.Replaces describe the old leader as unresponsive,
+// whatever the caller's reason was.
 func (m *Member) ForceElection(ctx context.Context, instead cluster.Suspicion) {
 	m.election.force(ctx, instead)
 }

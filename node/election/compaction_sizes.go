@@ -60,8 +60,8 @@ func (s sizes) isUrgent(settings *Settings) bool {
 	return settings.SnapshotBytes > 0 && s.applied >= urgentShare*s.overdueBytes(settings)
 }
 
-// overdueBytes is stateShare/urgentShare times the size at which a snapshot is due. With a small state, where
-// SnapshotBytes decides, it is stateShare times that size.
+// overdueBytes returns the size at which a snapshot is overdue. That is between stateShare/urgentShare (large state)
+// and stateShare (small state) times the size at which it is due.
 func (s sizes) overdueBytes(settings *Settings) uint64 {
 	return max(stateShare*settings.SnapshotBytes, s.newestBytes/urgentShare)
 }

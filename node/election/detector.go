@@ -65,7 +65,8 @@ func newFailureDetector(config *Config, r *raft.Raft) *failureDetector {
 func (d *failureDetector) observe() cluster.Suspicion {
 	// Raft clears its leader before it enters a term, and records the new one afterwards. So if the term is
 	// the same before and after reading the leader, that leader belongs to the term. The exception is the candidate
-	// described in fix_stale_leader.go. Its wrong result is harmless, because a suspicion needs a majority's agreement.
+	// described in fix_stale_leader.go, which can pair an old leader with a new term. That is harmless, because a
+	// majority must agree before a leader is replaced.
 	term := d.raft.CurrentTerm()
 	address, _ := d.raft.LeaderWithID()
 	d.mu.Lock()

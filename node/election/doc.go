@@ -1,7 +1,8 @@
-// Package election runs hashicorp/raft for a node. The code that depends on the library's internals is here, except
-// that package storage relies on how the library stores entries and snapshots. This package wraps the library's
-// transport, stores and state machine, and changes no network or disk format. It never decides which node is wrong or
-// is replaced.
+// Package election runs hashicorp/raft for a node. It wraps the library's transport, stores and state machine, and
+// changes no network or disk format. It never decides which node is wrong or is replaced.
+//
+// Most code that depends on the library's internals is here. Package storage also relies on how the library stores
+// entries and snapshots, and package rollback on its no-op entries and heartbeats.
 //
 // Begin with Start, which assembles the wrappers. Incoming messages then pass through inbox.deliver, and outgoing
 // ones through replication and raftTransport. In comments, "Raft" is the library.
@@ -9,7 +10,7 @@
 // # Corrections of the library
 //
 // Each fix_ file corrects one fault. Its first comment gives the events that go wrong without it, the library's
-// functions, and the test. If it has no line "Upstream", no report is known. These faults can lose or corrupt data:
+// functions, and the test. If it has no "Upstream" line, no report is known. These faults can lose or corrupt data:
 //
 //   - fix_commit_index.go: a follower applies a deposed leader's entries.
 //   - fix_needless_snapshot.go: a snapshot rolls back a follower's state or configuration.
@@ -67,13 +68,13 @@
 //     subtest "library" uses the bare library and expects the fault, and its subtest "corrected" expects no fault.
 //     bench_test.go has the harness.
 //  3. If "library" fails or hangs, the library has changed. A failure's message says whether the fault is gone.
-//  4. Before you remove a correction, read its paragraph "Removal", if it has one. It lists what the test doesn't
+//  4. Before you remove a correction, read its "Removal" paragraph, if it has one. It lists what the test doesn't
 //     cover, and what else needs the file. Keep the checks of incoming messages as long as a cluster may include nodes
 //     with the old library.
 //  5. Read the library's changes to the functions that the corrections list. Check the assumptions of
 //     early_commit.go, announcer.go, inbox.settle and replicationPipeline.AppendEntries. Also check the errors in
 //     errors.go, the keys of Raft.Stats in campaign.go, the names in disk.go and snapshot_files.go, the messages in
-//     logger.go, the order of Member.Stop, and snapshotSink in package storage.
+//     logger.go, the order of Member.Stop, snapshotSink in package storage, and package rollback.
 //  6. Run "make test-simulation" and, as root, "make planted". Then update TestLibraryVersions in test/structure,
 //     which fails until you do.
 //

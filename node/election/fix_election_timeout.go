@@ -21,8 +21,8 @@ import (
 // The heartbeat timeout stays the same, so a dead leader is noticed just as quickly. The long elections have two side
 // effects, which awaitsOther and fix_vote_retries.go deal with.
 //
-// Removal: fix_vote_retries.go can go with this correction. Keep Member.Patience, which other packages use for their
-// own timeouts.
+// Removal: remove fix_vote_retries.go too. Keep Member.Patience and commitWrites, which extend other timeouts, and
+// patience.entering, which campaign.go needs.
 //
 // Library: Raft.runCandidate; it relies on Raft.ReloadConfig.
 // Test: TestLeaderIsElectedOnSlowDisks.

@@ -20,7 +20,8 @@ import (
 // Instead, the goroutine that meets the failure exits. Package storage has told the node by then, and the node is
 // stopping. The goroutine's deferred calls still run, among them the one that Raft's shutdown waits for.
 //
-// Removal: the tests cover a term and a follower's append. They don't cover a read or a leader's append.
+// Removal: the tests cover a failed write of the term and a failed append on a follower, but not a failed read or a
+// failed append on the leader.
 //
 // Library: Raft.setCurrentTerm, Raft.processLogs, Raft.appendEntries, Raft.dispatchLogs; it relies on
 // raftState.goFunc.

@@ -19,7 +19,7 @@ import (
 //  4. The entry is still in the log, so the same happens after every restart.
 //
 // Removal: the test covers only a configuration in the log, not one in a snapshot or entries that are out of order.
-// Keep the check of commands in any case, because the library cannot decode them.
+// Always keep the checks of commands and of a configuration's time, because they concern DEMS's own formats.
 //
 // Library: Raft.appendEntries, Raft.installSnapshot, DecodeConfiguration.
 // Test: TestMalformedConfigurationIsNotStored.

@@ -23,7 +23,8 @@ import (
 // snapshots. Requests for votes need no such check: the main loop has to write the new term before it sends them, and
 // a pre-vote changes nothing.
 //
-// Removal: the test covers a hanging disk, but not a hanging state machine. The node's status uses Member.Stalled.
+// Removal: the test covers a hanging disk, but not a hanging state machine or a leader that rejects every call.
+// Member.MustLead and the node's status use Member.Stalled.
 //
 // Library: Raft.heartbeat, Raft.dispatchLogs, Raft.processLogs.
 // Upstream: https://github.com/hashicorp/raft/issues/503.

@@ -28,7 +28,8 @@ import (
 // and tells it to campaign. On fast disks, the three waits together take at most settleTimeout plus one and a half
 // heartbeat timeouts. On slow disks, each wait is extended by the time of a commit.
 //
-// Removal: the test doesn't cover the upstream report. Member.Transfer would have to call Raft's transfer instead.
+// Removal: the test doesn't cover the fault in the upstream report. Without this correction, Member.Transfer must call
+// Raft's transfer.
 //
 // Library: Raft.leadershipTransfer, Raft.leaderLoop.
 // Upstream: https://github.com/hashicorp/raft/issues/696 reports that a transfer also blocks on the replication

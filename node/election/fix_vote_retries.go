@@ -18,8 +18,8 @@ import (
 //  3. Raft asks each voter only once per campaign. The voter is ready a moment later, but the candidate waits for the
 //     whole election timeout.
 //
-// Removal: the test sets a long election timeout itself, so it keeps showing the fault even if
-// fix_election_timeout.go is gone. Nothing needs this correction then.
+// Removal: fix_election_timeout.go needs RequestVote to call patience.answered. If that correction is removed, this
+// one is unnecessary too. Its test would still show the fault, because the test sets a long election timeout itself.
 //
 // Library: Raft.preElectSelf, Raft.electSelf, Raft.runCandidate.
 // Test: TestCandidateAsksAgainWithinALongTimeout.

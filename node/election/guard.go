@@ -25,7 +25,7 @@ func (g guarding) apart() error {
 }
 
 // candidateGuard is a Guard that also checks a candidate, which may be this node, by the term and index of the
-// candidate's last entry. It is a separate interface because a new method in Guard would break existing implementations.
+// candidate's last entry. It is separate because Guard is a released interface, which must not gain methods.
 type candidateGuard interface {
 	CheckCandidate(term, index uint64) error
 }
