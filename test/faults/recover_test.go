@@ -73,7 +73,12 @@ func TestRecoveryByTheManual(t *testing.T) {
 		c.Kill(name)
 	}
 	loseTwoDisks(&c.Cluster)
+	// An earlier repair has left a directory behind. If the survivor were moved into it, both could be deleted together.
+	harness.MustSucceed(t, os.Mkdir(filepath.Join(c.DataDir, "n1.old"), 0o700))
 	expectAllRecovered(t, followRecoveryPage(t, dir))
+	if kept, _ := filepath.Glob(filepath.Join(c.DataDir, "n1.*", "raft.db")); len(kept) != 1 {
+		t.Errorf("the surviving directory is kept as %q", kept)
+	}
 
 	for _, name := range c.Processes() {
 		c.Start(name)
