@@ -61,7 +61,8 @@ func noteUnconfirmed(p *cli.Program, view *client.ClusterView) {
 		p.Note("the list of members is not confirmed by a majority. Start the nodes that are down. If servers set " +
 			"up with demsd setup or demsd join have new addresses, run demsd move with those addresses on any of " +
 			"them. Only if they are permanently lost, see demsd go-alone --help. If the nodes of a manually " +
-			"deployed cluster have changed, start the front end with the current ones in --nodes.")
+			"deployed cluster have changed, start the front end with the current ones in --nodes. For other " +
+			"cases, see docs/operating/disaster-recovery.md.")
 	}
 }
 
