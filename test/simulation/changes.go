@@ -35,11 +35,12 @@ func (s *simulation) course() course {
 }
 
 // firstStop returns the level to which the founding or the first raise leads. A later raise goes on from there.
+// A third of the seeds are shared equally among the levels between 3 and the highest.
 func (s *simulation) firstStop() cluster.Level {
 	random := s.stream(stopStream)
 	level := []cluster.Level{cluster.Level2, cluster.Level3, cluster.MaxLevel}[random.IntN(3)]
-	if level == cluster.MaxLevel && random.IntN(3) == 0 {
-		return []cluster.Level{cluster.Level4, cluster.Level5, cluster.Level6}[random.IntN(3)]
+	if random.IntN(3) == 0 {
+		return cluster.Level4 + cluster.Level(random.IntN(int(cluster.MaxLevel-cluster.Level4)))
 	}
 	return level
 }

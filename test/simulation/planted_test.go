@@ -14,10 +14,10 @@ import (
 // are scheduled.
 const mostAttempts = 30
 
-// atLevel3 are seeds whose clusters are founded at level 3 or 4, so that box office and shop work from the start.
+// atLevel3 are seeds whose clusters are founded at level 3 or higher, so that box office and shop work from the start.
 var atLevel3 = []uint64{10, 9, 4, 0}
 
-// atLevel4 are those for level 4.
+// atLevel4 are those for level 4 or higher.
 var atLevel4 = []uint64{18, 23, 15, 0}
 
 // findings are, for each bug, the seeds and the kind of run that find it, and the report of the

@@ -13,11 +13,11 @@ import (
 	"time"
 )
 
-// The flags replay one seed with its whole trace, and play more seeds than usual: go test
-// ./test/simulation -args -seed 7.
 // gateSeeds is how many seeds make test-full plays.
 const gateSeeds = 20
 
+// The flags replay one seed with its whole trace, and play more seeds than usual: go test
+// ./test/simulation -args -seed 7.
 var (
 	replayed = flag.Int64("seed", -1, "play this seed alone and print its trace")
 	nodes    = flag.Int("nodes", 0, "with -seed: how many nodes there are (default: the seed decides)")
@@ -63,8 +63,9 @@ var commonEvents = []string{
 
 var rareEvents = []string{
 	"a node is released", "the founding is interrupted", "most folders are lost", "an answer is lost", "the MTU falls",
-	"stays at level 1", "foundingLevel=3", "foundingLevel=4", "foundingLevel=5", "foundingLevel=6", "foundingLevel=8",
-	"level from 1 to 3", "level from 1 to 8", "level from 4 to 8", "level from 5 to 8", "level from 6 to 8",
+	"stays at level 1", "foundingLevel=3", "foundingLevel=4", "foundingLevel=5", "foundingLevel=6", "foundingLevel=7",
+	"foundingLevel=8", "level from 1 to 3", "level from 1 to 8", "level from 4 to 8", "level from 5 to 8",
+	"level from 6 to 8", "level from 7 to 8",
 	"this node is being removed", "is added as", "is renamed to", "one node is left", "a front end wakes",
 	"nodes are exchanged", "a stream is interrupted", "a consumer begins with an export", "is trimmed",
 	"copies of the folders are started", "an address changes hands", "most folders return", "some folders return",
