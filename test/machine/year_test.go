@@ -193,10 +193,11 @@ func TestAYearInOneGigabyte(t *testing.T) {
 	engine.run(slices.Insert(s.inside(s.CommandOf("fe1")...), 2, "--detach")...)
 	s.connect()
 
+	var backups []string
 	every := testscale.Of(182, 28)
 	for day := range season.Days {
 		if s.sell(day); day%every == 0 {
-			s.backUp(every)
+			backups = s.backUp(every)
 			s.browse()
 		}
 	}
@@ -219,6 +220,7 @@ func TestAYearInOneGigabyte(t *testing.T) {
 	for _, folder := range []string{"snapshots", "history", "logs", "raft.db"} {
 		t.Logf("%s: %d MiB", folder, harness.BytesIn(t, s.file("n1/"+folder))>>20)
 	}
+	t.Logf("the newest backup: %d MiB", harness.BytesIn(t, backups[len(backups)-1])>>20)
 }
 
 // browse asks for the news of some visitors, and catches up with the feed as a new consumer does.
