@@ -21,8 +21,8 @@ import (
 // The heartbeat timeout stays the same, so a dead leader is noticed just as quickly. The long elections have two side
 // effects, which awaitsOther and fix_vote_retries.go deal with.
 //
-// Removal: remove fix_vote_retries.go too. Keep Member.Patience and commitWrites, which extend other timeouts, and
-// patience.entering, which campaign.go needs.
+// Removal: remove fix_vote_retries.go too. Keep Member.Patience and commitWrites, which extend other timeouts.
+// campaign.go needs patience.electionTimeout, and patience.entering, which observedVotes sets.
 //
 // Library: Raft.runCandidate; it relies on Raft.ReloadConfig.
 // Test: TestLeaderIsElectedOnSlowDisks.

@@ -35,7 +35,7 @@ func (s *simulation) course() course {
 }
 
 // firstStop returns the level to which the founding or the first raise leads. A later raise goes on from there.
-// A third of the seeds are shared equally among the levels between 3 and the highest.
+// A third of the seeds are shared equally among the levels above 3 and below the highest.
 func (s *simulation) firstStop() cluster.Level {
 	random := s.stream(stopStream)
 	level := []cluster.Level{cluster.Level2, cluster.Level3, cluster.MaxLevel}[random.IntN(3)]

@@ -47,7 +47,7 @@ func playOne(t *testing.T) {
 }
 
 // commonEvents and rareEvents are texts in the traces. They show that the simulations have covered these situations.
-// A common one is in a quarter of the seeds or more, so the seeds of the gates have it however goroutines are scheduled.
+// A common one is in a tenth of the seeds or more, and the seeds of the gate have it however goroutines are scheduled.
 var commonEvents = []string{
 	"verdict given", "handing leadership over", "step=add-voter", `to="replace`, "installed a snapshot from the leader",
 	"failed to persist snapshot", "a node lies", "a front end accuses", "some folders are lost", "The level is raised",
