@@ -34,6 +34,7 @@ func TestMain(m *testing.M) {
 			panic(err)
 		}
 	}
+	go stopRunaway()
 	os.Exit(m.Run())
 }
 
@@ -182,6 +183,9 @@ func TestManyWrong(t *testing.T) {
 func play(t *testing.T, options Options, then func(*Outcome)) {
 	t.Run(fmt.Sprint(options.Seed), func(t *testing.T) {
 		t.Parallel()
+		playing.Store(options, nil)
+		defer playing.Delete(options)
+
 		outcome := Run(t, options)
 		if outcome.Err != nil {
 			fmt.Print(outcome.Trace) // all of it: the failure may not show again
