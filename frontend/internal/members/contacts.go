@@ -3,6 +3,7 @@ package members
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"dems"
 	"dems/cluster"
@@ -160,7 +161,14 @@ func (m *Tracker) contactLocked(next *View, site cluster.Site) *Node {
 	n := NewNode(site.Address, m.dial(site.Address))
 	n.Learn(func(peer *quorum.Peer) { peer.Hearsay = true })
 	next.Nodes = append(slices.Clone(next.Nodes), n)
-	m.startPolling(n)
+
+	// A response from this address may be the reason why its previous Node was just dropped. Without a pause, the same
+	// response would then cause one new connection after another.
+	var pause time.Duration
+	if slices.ContainsFunc(m.View().Nodes, func(old *Node) bool { return old.Address == n.Address && old.IsDropped() }) {
+		pause = RefreshInterval
+	}
+	m.startPolling(n, pause)
 	return n
 }
 

@@ -30,8 +30,8 @@ func (m *Tracker) checkResponderLocked(n *Node, status *cluster.NodeStatus) erro
 //
 // If that node is a member that cannot be reached otherwise, it gets a Node with this address, because the DNS name
 // under which it is listed may never be updated. The Node of the previous owner is dropped once that owner responds at
-// another address, or is no longer a member. The ID of an existing Node is never changed, because one response could
-// then count for two nodes.
+// another address, or is no longer expected at this one. The ID of an existing Node is never changed, because one
+// response could then count for two nodes.
 func (m *Tracker) followReassignedAddressesLocked(next *View) {
 	for _, n := range next.Nodes {
 		if n.answeredBy == "" {
@@ -44,7 +44,9 @@ func (m *Tracker) followReassignedAddressesLocked(next *View) {
 			m.contactLocked(next, site).Identify(site.Node)
 		}
 
-		isNeedless := next.reaches(n.Name()) || !next.mayBeMember(n.Name())
+		// A joining node is not a member yet. If its Node were dropped, updateNodesLocked would add it again immediately.
+		isExpected := next.mayBeMember(n.Name()) || next.Configuration.Topology.Site(n.Name()).Address == n.Address
+		isNeedless := next.reaches(n.Name()) || !isExpected
 		if isNeedless && slices.ContainsFunc(next.Nodes, func(other *Node) bool { return other.mayBe(site) }) {
 			m.drop(n)
 			next.Nodes = slices.DeleteFunc(slices.Clone(next.Nodes), func(other *Node) bool { return other == n })

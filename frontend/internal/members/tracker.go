@@ -80,7 +80,7 @@ func (m *Tracker) Start() {
 	defer m.mu.Unlock()
 	m.pollers.Open()
 	for _, n := range m.View().Nodes {
-		m.startPolling(n)
+		m.startPolling(n, 0)
 	}
 }
 
@@ -92,8 +92,12 @@ func (m *Tracker) Stop() {
 	}
 }
 
-func (m *Tracker) startPolling(n *Node) {
+// startPolling polls n until it is dropped. The first poll follows after pause.
+func (m *Tracker) startPolling(n *Node, pause time.Duration) {
 	m.pollers.Start(func(ctx context.Context) {
+		if pause > 0 && !wait.For(ctx, pause) {
+			return
+		}
 		for {
 			status, err := AskStatus(ctx, n)
 			if ctx.Err() != nil || n.dropped.Load() {

@@ -3,6 +3,7 @@ package writes
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 
@@ -206,6 +207,7 @@ func (s *session) listen(ctx context.Context) {
 	listening := map[*members.Node]bool{}
 	for {
 		view := s.proposer.members.View()
+		maps.DeleteFunc(listening, func(n *members.Node, _ bool) bool { return n.IsDropped() })
 		for _, n := range view.Nodes {
 			if !listening[n] {
 				listening[n] = true
