@@ -113,7 +113,12 @@ func (s *simulation) slowLeader(ctx context.Context, sync time.Duration) error {
 	leader := s.WaitLeader()
 	s.logger.Info("the leader's disk turns slow", "node", leader, "sync", sync)
 	s.disks.set(sync, leader)
+	return s.awaitRelief(ctx, leader)
+}
 
+// awaitRelief writes until another node has taken over from leader, whose disk is slow. No write may fail. Then it
+// makes the disk fast again.
+func (s *simulation) awaitRelief(ctx context.Context, leader cluster.NodeID) error {
 	var failed error
 	isRelieved := s.await(noticeTime, writeInterval, func() bool {
 		failed = s.write(ctx)

@@ -80,7 +80,7 @@ func TestFoundingOnSlowDisks(t *testing.T) {
 			return err
 		}
 
-		id := s.IDs()[(slices.Index(s.IDs(), s.WaitLeader())+1)%3]
+		id := s.followerOf(s.WaitLeader())
 		s.replace(ctx, id)
 		if !s.await(RecoveryTime, pollInterval, func() bool { return s.statusOf(ctx, id).Incarnation == 2 }) {
 			return fmt.Errorf("%s is not replaced", id)
@@ -122,6 +122,27 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestSlowLeaderWaitsForItsThirdNode has a slow leader while a follower is down. Every write and every election then
+// needs the slow disk, so a handover would only pause the writes.
+func TestSlowLeaderWaitsForItsThirdNode(t *testing.T) {
+	playOnHealthy(t, 3, func(ctx context.Context, s *simulation) error {
+		sync, leader := slices.Max(slowSyncs), s.WaitLeader()
+		s.stop(s.followerOf(leader), true)
+		s.disks.set(sync, leader)
+		for range 3 { // longer than the leader needs to notice its disk
+			if err := s.checkSteady(ctx); err != nil {
+				return err
+			}
+		}
+		if named := s.namedSlow(ctx); !slices.Contains(named, leader) {
+			return fmt.Errorf("the status names the disks of %v", named)
+		}
+
+		s.startAll()
+		return s.awaitRelief(ctx, leader)
+	})
 }
 
 // TestLeadershipComesBack has an operator hand leadership to the one node with a slow disk. That is n1,
@@ -202,4 +223,9 @@ func TestPauseAfterSlowDisks(t *testing.T) {
 		expectWithin(t, "slowest write", pause, 150*time.Millisecond)
 		return nil
 	})
+}
+
+// followerOf returns a node other than leader.
+func (s *simulation) followerOf(leader cluster.NodeID) cluster.NodeID {
+	return s.IDs()[(slices.Index(s.IDs(), leader)+1)%len(s.IDs())]
 }

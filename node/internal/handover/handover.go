@@ -203,15 +203,22 @@ func (f *Followers) HandOver(ctx context.Context, to cluster.NodeID) error {
 	return f.transfer(ctx, f.Raft.Member(), to)
 }
 
-// Relieve transfers leadership whenever this node is the leader, its disk is slow, and another voter's disk is much
-// faster. It returns when ctx ends. Every write waits for the leader's disk, but only for the fastest of the followers,
-// so a slow disk does less harm in a follower. If all disks are slow, the leader stays.
+// Relieve transfers leadership whenever this node is the leader, its disk is slow, another voter's disk is much
+// faster, and the other voters are a majority without it. It returns when ctx ends. Every write waits for the leader's
+// disk, but only for the fastest of the followers, so a slow disk does less harm in a follower. If all disks are slow,
+// the leader stays.
 func (f *Followers) Relieve(ctx context.Context, logger *slog.Logger) {
 	for wait.For(ctx, reliefInterval) {
 		member := f.Raft.Member()
 		for _, faster := range member.FasterFollowers() {
 			if _, err := f.FindSuccessor(ctx, faster); err != nil {
 				continue
+			}
+
+			// If the others need this node, every write would still wait for its disk. So would the election, which
+			// takes three writes on each voter, and can outlast the deadline of a request.
+			if !f.areOthersAMajority(ctx) {
+				break
 			}
 
 			logger.Warn("this node's disk is slow; handing leadership over", "to", faster, "write", member.SlowDisk())
@@ -222,4 +229,16 @@ func (f *Followers) Relieve(ctx context.Context, logger *slog.Logger) {
 			break
 		}
 	}
+}
+
+// areOthersAMajority reports whether the voters that are keeping up with this leader could elect a leader and commit
+// entries without it. A voter that is convicted or is being removed doesn't count, because its removal may already be
+// in the log.
+func (f *Followers) areOthersAMajority(ctx context.Context) bool {
+	roster := f.State.Roster()
+	voters := quorum.VotersOf(roster.Members)
+	staying := slices.DeleteFunc(besides(voters, f.Self), func(voter cluster.Incarnation) bool {
+		return roster.IsConvicted(voter.Node) || roster.Topology.Site(voter.Node).Phase == cluster.Leaving
+	})
+	return f.checkWritable(ctx, staying, voters.Majority()) == nil
 }
