@@ -24,6 +24,9 @@ const (
 	// ownWritesTime is how long a new leader may take to write its barriers and its incident. On the slowest disk, these
 	// alone would use up the deadline of a request that comes after them.
 	ownWritesTime = 2 * time.Second
+	// lateConvictionTime bounds how long after its recovery a cluster may still convict a node that was wrong before
+	// a restart or a snapshot corrected it. A node repeats its verdict every 5 s, and the first repetition may be rejected.
+	lateConvictionTime = 11 * time.Second
 	// steadyWrites is how many writes in a row show that a leader serves.
 	steadyWrites = 4
 )
@@ -99,12 +102,29 @@ func (s *simulation) playSlowDisks(ctx context.Context) error {
 	if random.IntN(slowDiskShare) > 0 {
 		return nil
 	}
+	if err := s.awaitLateConvictions(ctx); err != nil {
+		return err
+	}
 
 	sync := slowSyncs[random.IntN(len(slowSyncs))]
 	if random.IntN(2) == 0 {
 		return s.slowLeader(ctx, sync)
 	}
 	return s.electOnSlowDisks(ctx, sync, upheavals[random.IntN(len(upheavals))], random.IntN(2) == 0)
+}
+
+// awaitLateConvictions waits until no replacement can begin by itself any more. A replacement may change the leader,
+// and on the slowest disk its entries can use up the deadline of a request that comes after them.
+func (s *simulation) awaitLateConvictions(ctx context.Context) error {
+	if !slices.ContainsFunc(s.IDs(), s.isWrong) {
+		return nil
+	}
+
+	time.Sleep(lateConvictionTime)
+	if err := s.awaitHealth(ctx, RecoveryTime); err != nil {
+		return fmt.Errorf("%v after a late conviction: %w", RecoveryTime, err)
+	}
+	return nil
 }
 
 // slowLeader slows the disk of the leader alone. The status has to name it, and another node has to take over.
