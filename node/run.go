@@ -202,7 +202,7 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(func() { n.contact.WatchCallers(n.phase.Work) })
 	background.Go(func() { n.split.Watch(n.phase.Work) })
 	background.Go(func() { n.founders.Finish(n.phase.Work, n.changer.Order) })
-	// Relieve transfers leadership if this node's disk is much slower than another voter's.
+	// Relieve may transfer leadership if this node's disk is much slower than another voter's.
 	background.Go(func() { n.followers.Relieve(n.phase.Work, n.config.Logger) })
 	// Survey compares the voters' clocks. On the leader, the next two update the state's time and UTC offsets.
 	background.Go(func() { n.clock.Survey(n.phase.Work, n.state.Voters) })

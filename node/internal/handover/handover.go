@@ -16,6 +16,7 @@ import (
 
 	"dems/cluster"
 	"dems/internal/peer/ask"
+	"dems/internal/program/condition"
 	"dems/internal/wait"
 	"dems/node/election"
 	"dems/node/internal/directory"
@@ -204,10 +205,11 @@ func (f *Followers) HandOver(ctx context.Context, to cluster.NodeID) error {
 }
 
 // Relieve transfers leadership whenever this node is the leader, its disk is slow, another voter's disk is much
-// faster, and the other voters are a majority without it. It returns when ctx ends. Every write waits for the leader's
-// disk, but only for the fastest of the followers, so a slow disk does less harm in a follower. If all disks are slow,
-// the leader stays.
+// faster, and the other voters are a majority without this node. It returns when ctx ends. Every write waits for the
+// leader's disk, but only for the fastest of the followers, so a slow disk does less harm in a follower. If all disks
+// are slow, the leader stays.
 func (f *Followers) Relieve(ctx context.Context, logger *slog.Logger) {
+	var staying condition.Condition // limits log lines
 	for wait.For(ctx, reliefInterval) {
 		member := f.Raft.Member()
 		for _, faster := range member.FasterFollowers() {
@@ -215,9 +217,14 @@ func (f *Followers) Relieve(ctx context.Context, logger *slog.Logger) {
 				continue
 			}
 
-			// If the others need this node, every write would still wait for its disk. So would the election, which
-			// takes three writes on each voter, and can outlast the deadline of a request.
+			// If the others need this node, every write would still wait for its disk. The election would wait for it
+			// too: a vote takes three writes, which can outlast the deadline of a request.
 			if !f.areOthersAMajority(ctx) {
+				if ctx.Err() == nil {
+					staying.Occur(logger, slog.LevelWarn,
+						"this node's disk is slow, but it remains the leader, because too few other nodes are keeping up",
+						"write", member.SlowDisk())
+				}
 				break
 			}
 
@@ -237,8 +244,8 @@ func (f *Followers) Relieve(ctx context.Context, logger *slog.Logger) {
 func (f *Followers) areOthersAMajority(ctx context.Context) bool {
 	roster := f.State.Roster()
 	voters := quorum.VotersOf(roster.Members)
-	staying := slices.DeleteFunc(besides(voters, f.Self), func(voter cluster.Incarnation) bool {
+	others := slices.DeleteFunc(besides(voters, f.Self), func(voter cluster.Incarnation) bool {
 		return roster.IsConvicted(voter.Node) || roster.Topology.Site(voter.Node).Phase == cluster.Leaving
 	})
-	return f.checkWritable(ctx, staying, voters.Majority()) == nil
+	return f.checkWritable(ctx, others, voters.Majority()) == nil
 }

@@ -85,6 +85,8 @@ func TestOthersAreAMajority(t *testing.T) {
 		"one of three is convicted":  {[]situation{following, convicted}, false},
 		"one of three is leaving":    {[]situation{following, leaving}, false},
 		"one of three is a nonvoter": {[]situation{following, nonvoter}, false},
+		"four nodes":                 {[]situation{following, following, following}, true},
+		"one of four is convicted":   {[]situation{following, following, convicted}, false},
 		"one of five is down":        {[]situation{following, following, following, down}, true},
 		"one of five is convicted":   {[]situation{following, following, following, convicted}, true},
 		"two of five are missing":    {[]situation{following, following, convicted, down}, false},
