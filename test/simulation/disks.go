@@ -25,7 +25,8 @@ const (
 	// alone would use up the deadline of a request that comes after them.
 	ownWritesTime = 2 * time.Second
 	// lateConvictionTime bounds how long after its recovery a cluster may still convict a node that was wrong before
-	// a restart or a snapshot corrected it. A node repeats its verdict every 5 s, and the first repetition may be rejected.
+	// a restart or a snapshot corrected it. A verdict from a clock that is ahead makes the earlier ones expire. Their
+	// nodes repeat them after 5 s, and this allows for two such rounds.
 	lateConvictionTime = 11 * time.Second
 	// steadyWrites is how many writes in a row show that a leader serves.
 	steadyWrites = 4
@@ -113,8 +114,8 @@ func (s *simulation) playSlowDisks(ctx context.Context) error {
 	return s.electOnSlowDisks(ctx, sync, upheavals[random.IntN(len(upheavals))], random.IntN(2) == 0)
 }
 
-// awaitLateConvictions waits until no replacement can begin by itself any more. A replacement may change the leader,
-// and on the slowest disk its entries can use up the deadline of a request that comes after them.
+// awaitLateConvictions gives the cluster time to convict and replace the nodes that were wrong. A replacement may change
+// the leader, and on the slowest disk its entries can use up the deadline of a request that comes after them.
 func (s *simulation) awaitLateConvictions(ctx context.Context) error {
 	if !slices.ContainsFunc(s.IDs(), s.isWrong) {
 		return nil

@@ -124,25 +124,34 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 	}
 }
 
-// TestSlowLeaderWaitsForItsThirdNode has a slow leader while a follower is down. Every write and every election then
+// TestSlowLeaderWaitsForItsThirdNode has a slow leader while a follower is missing. Every write and every election then
 // needs the slow disk, so a handover would only pause the writes.
 func TestSlowLeaderWaitsForItsThirdNode(t *testing.T) {
-	playOnHealthy(t, 3, func(ctx context.Context, s *simulation) error {
-		sync, leader := slices.Max(slowSyncs), s.WaitLeader()
-		s.stop(s.followerOf(leader), true)
-		s.disks.set(sync, leader)
-		for range 3 { // longer than the leader needs to notice its disk
-			if err := s.checkSteady(ctx); err != nil {
-				return err
-			}
-		}
-		if named := s.namedSlow(ctx); !slices.Contains(named, leader) {
-			return fmt.Errorf("the status names the disks of %v", named)
-		}
+	for what, sync := range map[ailment]time.Duration{
+		dead: slices.Max(slowSyncs),
+		// On the slowest disk, the entries that add the node again could use up the deadline of a write.
+		replacing: 300 * time.Millisecond,
+	} {
+		t.Run(string(what), func(t *testing.T) {
+			playOnHealthy(t, 3, func(ctx context.Context, s *simulation) error {
+				leader := s.WaitLeader()
+				term := s.statusOf(ctx, leader).Term
+				s.afflict(ctx, s.followerOf(leader), what)
+				s.disks.set(sync, leader)
+				for began := time.Now(); time.Since(began) < noticeTime; {
+					if err := s.checkSteady(ctx); err != nil {
+						return err
+					}
+				}
+				if now, named := s.statusOf(ctx, leader), s.namedSlow(ctx); now.Term != term || !slices.Contains(named, leader) {
+					return fmt.Errorf("term %d, and the status names the disks of %v; want term %d and %s", now.Term, named, term, leader)
+				}
 
-		s.startAll()
-		return s.awaitRelief(ctx, leader)
-	})
+				s.startAll()
+				return s.awaitRelief(ctx, leader)
+			})
+		})
+	}
 }
 
 // TestLeadershipComesBack has an operator hand leadership to the one node with a slow disk. That is n1,
