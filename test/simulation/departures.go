@@ -12,6 +12,9 @@ import (
 	"dems/node"
 )
 
+// restartedNewNode is in the trace if the operator had to correct the flags of a new node.
+const restartedNewNode = "a new node is started with the present nodes"
+
 // retire checks a node that has ended because it was removed, or that refuses to start for that
 // reason. The log has to say so, and the node must never start again.
 func (s *simulation) retire(id cluster.NodeID) {
@@ -52,9 +55,15 @@ func (s *simulation) helpStranded(ctx context.Context) {
 	}
 
 	for _, id := range s.running() {
-		if topology.Site(id).Phase == cluster.Removed && s.isNodeStranded(ctx, id, &topology) {
+		switch phase := topology.Site(id).Phase; {
+		case phase == cluster.Removed && s.isNodeStranded(ctx, id, &topology):
 			s.logger.Info("a removed node cannot learn of it", "node", id)
 			s.scrap(id)
+		case phase == cluster.Joining && s.isNewNodeStranded(ctx, id, &topology):
+			s.logger.Info(restartedNewNode, "node", id)
+			s.stop(id, false)
+			s.Reconfigure(id)
+			s.start(id)
 		}
 	}
 	for number := range s.frontEnds {
@@ -75,6 +84,19 @@ func (s *simulation) isNodeStranded(ctx context.Context, id cluster.NodeID, pres
 	mayBeWrong := max(1, (len(known.Nodes(cluster.Joined, cluster.Leaving))-1)/2)
 	hasFewWitnesses := len(remaining) <= mayBeWrong && !slices.Equal(known.Nodes(cluster.Joined), remaining)
 	return hasFewWitnesses || !s.reachesAny(addresses, remaining)
+}
+
+// isNewNodeStranded reports whether a node has not been admitted yet, and its flags have become too old for that: no
+// member is at any of their addresses, and fewer than two members are missing from them. Two such members would
+// convince the node by dialling it.
+func (s *simulation) isNewNodeStranded(ctx context.Context, id cluster.NodeID, present *cluster.Topology) bool {
+	if status := s.statusOf(ctx, id); !status.Fresh || status.Topology.HasID() {
+		return false
+	}
+
+	flags, members := s.NodeConfig(id).Peers, present.Nodes(cluster.Joined, cluster.Leaving)
+	unlisted := slices.DeleteFunc(slices.Clone(members), func(member cluster.NodeID) bool { return flags[member] != "" })
+	return len(unlisted) < 2 && !s.reachesAny(slices.Collect(maps.Values(flags)), members)
 }
 
 func (s *simulation) isFrontEndStranded(ctx context.Context, number int, present *cluster.Topology) bool {

@@ -66,6 +66,9 @@ func (j *Joiner) runningPeers(statuses map[cluster.NodeID]cluster.NodeStatus) []
 
 // isCalledByCluster reports whether a running cluster exists although the flags may not list any of its current nodes.
 // An empty node can discover such a cluster only because those nodes dial it.
+//
+// A caller that the flags list is asked only at the listed address, even if it has moved. Otherwise an initial node n2
+// that is waiting for its own n1 and n3 could join another cluster with the same IDs, which still dials a reused address.
 func (j *Joiner) isCalledByCluster(ctx context.Context) bool {
 	for id := range j.Endpoint.CallingNodes() {
 		if j.Flags.Peers[id] == "" && j.Folder.Newest == nil {
