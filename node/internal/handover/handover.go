@@ -222,7 +222,7 @@ func (f *Followers) Relieve(ctx context.Context, logger *slog.Logger) {
 			if !f.areOthersAMajority(ctx) {
 				if ctx.Err() == nil {
 					staying.Occur(logger, slog.LevelWarn,
-						"this node's disk is slow, but it remains the leader, because too few other nodes are keeping up",
+						"this node's disk is slow, but it remains the leader, because the other nodes are not a majority without it",
 						"write", member.SlowDisk())
 				}
 				break
