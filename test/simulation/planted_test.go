@@ -57,7 +57,8 @@ var findings = map[planted.Bug]struct {
 	planted.AnyTitle:    {atLevel3, Options{}, `which is no replacement`},
 	planted.FixedLimit:  {atLevel3, Options{}, `(exceeds|is below) the monthly limit`},
 
-	planted.OversoldCategory: {atLevel3, Options{}, `seats taken of \d+ in|no seat is free for that party`},
+	// Few seeds ask for a category whose last seats are held. This one does so early.
+	planted.OversoldCategory: {[]uint64{77}, Options{}, `seats taken of \d+ in|no seat is free for that party`},
 	planted.PartialOrder:     {atLevel3, Options{}, `is partly released`},
 	planted.BlockedLine:      {atLevel3, Options{}, `free seats while \d+ wait`},
 	planted.SmallestFirst:    {atLevel3, Options{}, `is overtaken`},
