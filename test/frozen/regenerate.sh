@@ -10,7 +10,8 @@ out=$here/testdata/$commit
 work=$(mktemp -d)
 server=
 joiner=
-trap '[[ -z $server ]] || stop; rm -rf "$work"' EXIT
+postgres=
+trap '[[ -z $server ]] || stop; [[ -z $postgres ]] || stop_postgres; rm -rf "$work"' EXIT
 
 table=$here/../internal/release/release.go
 level=$(sed -n "s/.*Commit: \"$commit\", Level: \([0-9]*\).*/\1/p" "$table")
@@ -276,6 +277,65 @@ level7_pages() {
 	page VANS:web /v1/customers/VANC:mia/orders/summer
 }
 
+concert=play/VAN:concert
+
+# level8_snapshots makes what the snapshots have of level 8: closeAtEnd with its offsets, and an order above the limit.
+level8_snapshots() {
+	demsctl settings --close-at-end
+	demsctl --user VANM:eve event add $concert --date 2031-08-01 --start-time 22:00 --end-time 01:00 --capacity 40 --title Études
+	demsctl --user VANM:eve order put trip $concert=12 --customer VANC:school --over-limit
+}
+
+# level8_tails makes what the tails of the logs have of level 8. The new zone needs new offsets.
+level8_tails() {
+	demsctl city add OTW --zone America/Halifax
+	demsctl --user VANM:eve order put trip $concert=14 --customer VANC:school --over-limit
+}
+
+level8_pages() {
+	page VANS:web /v1/customers/VANC:school/orders/trip
+	page VANS:web /v1/events/$concert
+	page VANS:web '/v1/events?q=etudes'
+}
+
+# start_postgres runs a server that listens only on a socket in the directory $postgres. It refuses to run as root.
+start_postgres() {
+	local programs=(/usr/lib/postgresql/*/bin)
+	PATH=${programs[-1]}:$PATH
+	postgres=$(mktemp -d)
+	as_owner=(env -C "$postgres")
+	if ((EUID == 0)); then
+		chown nobody "$postgres"
+		as_owner+=(setpriv --reuid nobody)
+	fi
+
+	"${as_owner[@]}" initdb --pgdata data --username shop --encoding UTF8 --locale C --no-sync --auth trust
+	"${as_owner[@]}" pg_ctl start --pgdata data --log log --options "-h '' -k $postgres"
+	database="host=$postgres user=shop dbname=postgres"
+}
+
+stop_postgres() {
+	"${as_owner[@]}" pg_ctl stop --pgdata data --mode immediate
+	rm -rf "$postgres"
+	postgres=
+}
+
+# mirror brings a SQLite and a PostgreSQL copy up to date.
+mirror() {
+	[[ -n $postgres ]] || start_postgres
+	for target in sales.db "$database"; do
+		DEMS_TOKEN=$(demsd pki token --dir data/pki --user VANS:mirror) DEMS_KEY='' demsmirror "$target"
+	done
+}
+
+# save_copies saves both copies. They lack the changes that follow, so a later demsmirror has something to continue with.
+save_copies() {
+	mirror
+	gzip -9 <sales.db >"$out/sales.db.gz"
+	pg_dump --no-owner --schema dems "$database" | gzip -9 >"$out/sales.sql.gz"
+	stop_postgres
+}
+
 cd "$work"
 mkdir -p "$out" source bin
 git -C "$here/../.." archive "$commit" | tar -x -C source
@@ -306,12 +366,14 @@ demsctl cluster replace n3
 ((level < 5)) || level5_snapshots
 ((level < 6)) || level6_snapshots
 ((level < 7)) || level7_snapshots
+((level < 8)) || level8_snapshots
 for node in "${nodes[@]}"; do await has_snapshot "$node"; done
 stop
 unset DEMSD_SNAPSHOT_INTERVAL DEMSD_SNAPSHOT_THRESHOLD DEMSD_TRAILING_LOGS
 
 # What only the tails of the logs have.
 start
+[[ ! -x bin/demsmirror ]] || mirror
 book OTWC0009 MTLC0007 TORC0008
 demsctl --user TORC0001 cancel seminar/TORM100530
 demsctl --user MTLC0002 swap --from seminar/TORM100530 --to conference/OTWA110530
@@ -320,13 +382,16 @@ demsctl --user MTLC0002 schedule
 ((level < 4)) || level4_tails
 ((level < 5)) || level5_tails
 ((level < 6)) || level6_tails
+[[ ! -x bin/demsmirror ]] || save_copies
 ((level < 7)) || level7_tails
+((level < 8)) || level8_tails
 ((level < 2)) || level2_tails
 ((level < 3)) || level3_pages >>"$out/pages.ndjson"
 ((level < 4)) || level4_pages >>"$out/pages.ndjson"
 ((level < 5)) || level5_pages >>"$out/pages.ndjson"
 ((level < 6)) || level6_pages >>"$out/pages.ndjson"
 ((level < 7)) || level7_pages >>"$out/pages.ndjson"
+((level < 8)) || level8_pages >>"$out/pages.ndjson"
 demsctl -o json snapshot save cluster.backup >"$out/backup.json"
 install -m 644 cluster.backup "$out"
 await all_equal

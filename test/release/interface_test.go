@@ -72,6 +72,7 @@ func TestReleasedInterface(t *testing.T) {
 		return withoutNewLevel(report) + promised.lines.brokenBy(offered.lines)
 	}
 
+	harness.Demsmirror(t) // builds it beside the other programs
 	today := offerOf(t, "../..", harness.Programs, harness.HighestLevel)
 	for _, r := range release.All {
 		t.Run(r.Version+" is kept", func(t *testing.T) {
@@ -220,6 +221,9 @@ func interfaceOf(t *testing.T, source, programs string, level int) promises {
 	p := promises{}
 	p.addCommand(t, programs, "demsd")
 	p.addCommand(t, programs, "demsctl")
+	if _, err := os.Stat(filepath.Join(source, "cmd/demsmirror")); err == nil { // the early releases lack it
+		p.addCommand(t, programs, "demsmirror")
+	}
 	p.addJSONFields(t, source)
 
 	program, metrics := filepath.Join(programs, "demsd"), testport.Address(t)

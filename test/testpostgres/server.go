@@ -7,6 +7,7 @@ package testpostgres
 import (
 	"database/sql"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -160,6 +161,16 @@ func (s *Server) NewDatabase(t testing.TB, options ...string) string {
 	name := fmt.Sprint("shop", s.databases.Add(1))
 	must(t, s.administer("create database "+name+" owner shop template template0 "+strings.Join(options, " ")))
 	return fmt.Sprintf("postgres://shop:%s@%s/%s", Password, s.Address, name)
+}
+
+// Load runs a script of pg_dump in the database at url.
+func (s *Server) Load(t testing.TB, url string, script io.Reader) {
+	t.Helper()
+	psql := s.command("psql", "--no-psqlrc", "--quiet", "--set=ON_ERROR_STOP=1", url)
+	psql.Stdin = script
+	if output, err := psql.CombinedOutput(); err != nil {
+		t.Fatalf("psql: %v\n%s", err, output)
+	}
 }
 
 func must(t testing.TB, err error) {

@@ -1,0 +1,37 @@
+//go:build linux
+
+package release
+
+import (
+	"path/filepath"
+	"testing"
+
+	"dems/test/internal/harness"
+	"dems/test/internal/release"
+)
+
+// TestReleasedMirrorAtTheHighestLevel has the demsmirror of each release copy a cluster that uses what the later levels
+// have added. It takes turns with the current one on the same file, as after an upgrade and a downgrade.
+func TestReleasedMirrorAtTheHighestLevel(t *testing.T) {
+	harness.EachOf(t, harness.BuiltReleasesAt(8, harness.HighestLevel), func(t *testing.T, r release.Release) {
+		old, current := filepath.Join(harness.ReleasedPrograms(t, r), "demsmirror"), harness.Demsmirror(t)
+		c := harness.StartDev(t, t.TempDir())
+		c.ExpectLevel(harness.HighestLevel)
+		shared, fresh := filepath.Join(t.TempDir(), "shared.db"), filepath.Join(t.TempDir(), "fresh.db")
+		run := func(program string, arguments ...string) string {
+			return harness.RunTool(t, "", program, append(arguments, "--endpoint", c.URL, "--timeout", "1m")...)
+		}
+
+		useLevel4(&c.Cluster)
+		run(current, shared)
+		useLevel5(&c.Cluster)
+		run(old, "--verify", shared)
+		run(current, "--verify", shared)
+
+		run(old, fresh)
+		const tickets = "select * from tickets order by number"
+		if got, want := run(old, "--query", tickets, fresh), run(current, "--query", tickets, shared); got != want {
+			t.Errorf("the release has copied\n%s\nwant\n%s", got, want)
+		}
+	})
+}
