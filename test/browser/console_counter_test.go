@@ -110,12 +110,34 @@ func managerPostpones(p *consoleProxy, w *window, event string) {
 	w.until(`document.activeElement.dataset.do === 'postpone'`)
 	p.expectEvent(event, `"booked":1`, `"date":"2033-06-30"`, `"endDate":"2033-07-01"`)
 
+	managerIsWarnedOfClosingTime(w)
+
 	p.add("seminar/TORM100633", 5, 0)
 	w.clickOn(`[value="seminar/TORM100633"]`)
 	w.shows("0 of 5 seats booked")
 	w.click("Postpone")
 	w.shows("The date is part of the event ID TORM100633")
 	w.has(0, "#date")
+}
+
+// managerIsWarnedOfClosingTime gives the open event a closing time, and then moves the event in both forms that can.
+func managerIsWarnedOfClosingTime(w *window) {
+	const warning = `[data-key="note closes"]`
+	w.press("Edit details")
+	w.fill("#closes", "2033-06-30T12:00")
+	w.press("Save")
+	w.shows("Event saved.")
+
+	for _, form := range []string{"Postpone", "Edit details"} {
+		w.press(form)
+		w.fill("#venue", "Attic")
+		w.has(0, warning)
+		w.fill("#date", "2033-07-20")
+		w.has(1, warning)
+		w.fill("#closes", "2033-07-20T12:00")
+		w.has(0, warning)
+		w.press("Discard")
+	}
 }
 
 // testPageCounter sells seats of a paid event to a walk-in and to a named customer.

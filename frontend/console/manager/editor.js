@@ -11,7 +11,7 @@ import {isOwn} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {changed, html} from '../common/markup.js';
 import {blockedIf, note} from '../common/parts.js';
-import {keepLength, postponed, postponement} from './postpone.js';
+import {closingWarning, keepLength, postponed, postponement} from './postpone.js';
 import {count} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
@@ -227,6 +227,7 @@ export class Editor {
         ${step !== 'postpone' && step !== 'ticketTypes' && this.#seatsField(event, texts, !step && save)}
         ${step && html`
           ${this.#stepFields(event, texts)}
+          ${closingWarning(this.base ?? event, this.edits)}
           <p class="row submit" data-key="submit">
             ${save}<button type="button" class="quiet" data-do="discard">Discard</button>
           </p>`}

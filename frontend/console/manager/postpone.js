@@ -5,6 +5,7 @@ import {dateOf, dayLength} from '../common/dates.js';
 import {appointmentFields} from './fields.js';
 import {isOwn} from '../common/ids.js';
 import {html} from '../common/markup.js';
+import {note} from '../common/parts.js';
 import {count} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
@@ -54,8 +55,22 @@ export function postponement(event, texts, endsFrom) {
     <p class="small soft" data-key="effect">
       ${event.booked > 0 &&
         `The tickets stay valid (${count(event.booked, 'seat')}), and the ticket holders will see a notice.`}
-      ${event.closes && `Sales will still close on ${moment(event.closes)}, unless you change that too.`}
     </p>`;
+}
+
+/**
+ * closingWarning warns if edits move an event but not its closing time. Sales would then close too early or too late.
+ * @param {Event} event
+ * @param {import('./fields.js').Texts} edits
+ */
+export function closingWarning({closes}, edits) {
+  const isMoved = ['date', 'endDate', 'startTime', 'endTime'].some((name) => name in edits);
+  return closes && isMoved && !('closes' in edits) && note({
+    key: 'closes',
+    title: 'The closing time does not move with the event.',
+    text: `From ${moment(closes)}, sales are closed. To sell until another time, change “Sales close” too.`,
+    refused: true,
+  });
 }
 
 /**
