@@ -192,17 +192,15 @@ func counterStaysInDoubt(p *consoleProxy, w *window) {
 	w.fill("[data-category=stalls]", "1")
 	w.click("Sell a seat")
 	w.shows("Waiting for confirmation.")
-	w.advance(2 * time.Minute)
-	w.shows("We could not confirm whether that worked.")
-	p.on("PUT", passOn)
 
 	w.click("Back")
 	w.click("Sell at the counter")
 	w.fill("[data-category=stalls]", "1")
 	w.typeKeys(kb.Enter)
 	w.shows("The last request has not been confirmed.")
-	w.click("Try again")
+	w.advance(10 * time.Minute) // the page then finds the order by reading
 	w.shows("Sold a seat to Walk-in (TORC:walk-in-")
+	w.has(1, ".handout .qr")
 	p.expectEvent(opera, `"booked":5`)
 }
 

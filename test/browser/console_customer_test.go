@@ -3,11 +3,14 @@
 package browser
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
+
+	"dems/test/internal/harness"
 )
 
 const bookFriday = "Book: Seminar, Toronto, Fri 20 May, morning"
@@ -56,11 +59,17 @@ func testPageStaysInDoubt(t *testing.T, p *consoleProxy) {
 	w.click(bookFriday)
 	w.shows("Waiting for confirmation.")
 	p.on("POST", unavailable)
-	w.advance(time.Minute)
-	w.shows("We could not confirm whether that worked.")
+	w.advance(9 * time.Minute)
+	before, _ := p.sent()
+	harness.Eventually(t, windowDeadline, "retries in the tenth minute", func() error {
+		if now, _ := p.sent(); now < before+2 {
+			return errors.New("there are none")
+		}
+		return nil
+	})
+	w.shows("Waiting for confirmation.")
 
 	p.on("POST", passOn)
-	w.click("Try again")
 	w.shows("Done.")
 	_, keys := p.sent()
 	if keys != 2 {
@@ -219,6 +228,6 @@ func testPageNextUser(t *testing.T, p *consoleProxy) {
 	w.fill("#customer", "OTWC0001")
 	w.click(bookFriday)
 	w.shows("Waiting for confirmation.")
-	w.advance(time.Minute)
+	w.advance(10 * time.Minute)
 	w.shows("We could not confirm whether that worked.")
 }

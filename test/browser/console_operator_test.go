@@ -130,7 +130,8 @@ func testPageOperatorActions(_ *testing.T, p *consoleProxy) {
 
 	w.click("Wipe and replace n2")
 	w.shows("We could not confirm whether that worked.")
-	w.has(0, "[data-do=retry]")
+	w.has(1, "[data-do=lead][aria-disabled]")
+	w.click("Unblock the form")
 	p.expectChanges(1)
 
 	p.on("POST", passOn)

@@ -1,65 +1,109 @@
-// The one way to send something that a person has asked for.
+// The one way to send something that a person has asked for, and to find out what became of it.
 
 import {Failure, asFailure} from './failure.js';
+import {Journal} from './journal.js';
 import {changed} from './markup.js';
-import {deadline, pause} from './time.js';
+import {pause} from './time.js';
 
 const retryInterval = 1000;
 
-/** slowestRetry is the interval in milliseconds up to which retries slow down while the server is overloaded. */
+/** slowestRetry is the interval in milliseconds up to which retries slow down. */
 const slowestRetry = 8000;
 
-/** retryTimeout is for how many milliseconds a request is repeated. Then the user decides whether to go on. */
-const retryTimeout = 60_000;
+/** outageTimeout is for how many milliseconds a request is retried while it has certainly had no effect. */
+const outageTimeout = 60_000;
+
+/** doubtTimeout is for how many milliseconds a request is retried once its outcome is unknown. */
+const doubtTimeout = 600_000;
 
 /** @typedef {{title: string, text?: string}} Words */
 
 /**
- * @typedef {object} Order
+ * @typedef {object} Request The part of an Order that outlasts a reload.
  * @property {string} what names it for people: "Booking Seminar, Toronto, Mon 10 May, morning"
  * @property {string} method
  * @property {string} path
  * @property {object} [body]
- * @property {Blob} [file] is sent in place of a body. The path must tell it from other files
+ * @property {Blob} [file] is sent in place of a body. It is lost in a reload
  * @property {Record<string, string>} [headers] preconditions, to which check may add
  * @property {'backup'} [as]
- * @property {{attempt: number, all: number}} [patience] in milliseconds, for somebody who cannot wait as long as usual
- * @property {boolean} [once] the route ignores idempotency keys, so the request must not be repeated
+ * @property {boolean} [once] the route ignores idempotency keys, so the request must not be retried
+ * @property {boolean} [creates] the path is that of an order with a fresh ID, which only this request can create
+ * @property {any} [memo] plain data from which a view can show the outcome after a reload
+ */
+
+/**
+ * @typedef {object} Steps
  * @property {() => Promise<boolean>} [check] runs first, and reports whether the request is to be sent
  * @property {(answer: any) => Words | Promise<Words>} done brings the view up to date, and says what has happened
  * @property {(failure: Failure) => boolean | Promise<boolean>} [refused] reports whether the view shows the refusal
  */
 
+/** @typedef {Request & Steps} Order */
+
 /**
- * Action sends the orders of a view: one at a time, and each under one idempotency key.
+ * Action sends the orders of some forms, one at a time. Forms that can repeat each other's requests share an Action.
  *
- *     state    means                          until
- *     idle     there is nothing to say        an order (sending)
- *     sending  no attempt has had an effect   an answer (done, refused), or a lost one (unknown)
- *     unknown  an attempt may have had one    the cluster says what became of the key (done, refused)
- *     done     it had its effect, once        an order (sending), or dismiss (idle)
- *     refused  it certainly had none          the same
+ *     state        means                         until
+ *     idle         there is nothing to say       an order (sending), or a request from before a reload (unknown)
+ *     sending      no attempt has had an effect  a response (done, refused), or a lost one (unknown)
+ *     unknown      an attempt may have had one   a retry gets the result (done, refused), or retries end (unconfirmed)
+ *     unconfirmed  nothing more is sent          the order that it creates is found (done), or unblock (idle)
+ *     done         it had its effect, once       an order (sending), or dismiss (idle)
+ *     refused      it certainly had none         the same
+ *
+ * In the states sending, unknown and unconfirmed, it accepts no other order. A request is in the journal from before
+ * its first attempt, and every retry sends that same request with the same idempotency key. So no edit or click can
+ * turn a retry into a second request.
  */
 export class Action {
-  /** @type {'idle' | 'sending' | 'unknown' | 'done' | 'refused'} */
+  /** @type {'idle' | 'sending' | 'unknown' | 'unconfirmed' | 'done' | 'refused'} */
   state = 'idle';
-  /** busy is true while an order is in flight. */
-  busy = false;
   /** @type {Order | undefined} */
   order = undefined;
   /** @type {Failure | undefined} of the last attempt */
   failure = undefined;
   /** @type {Words} what was done */
   result = {title: ''};
+  /** isLate says that the user may have looked away before the outcome came. It then stays until it is dismissed. */
+  isLate = false;
+  /** isMissing says that the order which an unconfirmed request creates did not exist at the last read. */
+  isMissing = false;
+  /** @type {{memo?: any, answer?: any} | undefined} of a request from before a reload, until a view has shown it */
+  recovered = undefined;
+  /** @type {(memo: any) => Promise<unknown>} brings a view up to date when no step of the order does */
+  catchUp = async () => undefined;
   #key = '';
+  #since = 0;
+  #journal;
 
-  /** @param {import('./api.js').Api} api */
-  constructor(api) {
-    this.api = api;
+  /**
+   * @param {import('./session.js').Session} session
+   * @param {string} name tells it from the session's other Actions, also after a reload
+   */
+  constructor(session, name) {
+    this.api = session.api;
+    this.#journal = new Journal(session, name);
+
+    // The user is known only after some draws. A page that the browser has kept may also have missed a request.
+    const signal = this.api.ended;
+    addEventListener('draw', () => this.#resume(), {signal});
+    addEventListener('pageshow', () => this.#resume(), {signal});
+    signal.addEventListener('abort', () => this.dismiss());
+  }
+
+  /** @returns {boolean} whether the forms are blocked */
+  get busy() {
+    return this.state === 'sending' || this.isInDoubt;
+  }
+
+  /** @returns {boolean} whether the last request may or may not have had its effect */
+  get isInDoubt() {
+    return this.state === 'unknown' || this.state === 'unconfirmed';
   }
 
   /**
-   * send carries out an order, unless one is in flight. An order whose outcome is unknown keeps its key.
+   * send carries out an order, unless the forms are blocked.
    * @param {Order} order
    */
   async send(order) {
@@ -67,100 +111,246 @@ export class Action {
       return;
     }
 
-    const resumes = this.state === 'unknown' && !order.once && requestOf(order) === requestOf(this.order);
-    if (!resumes) {
-      this.#key = crypto.getRandomValues(new Uint32Array(4)).join('-');
-      this.state = 'sending';
-      this.failure = undefined;
-    }
-    this.order = order;
-    this.busy = true;
-    changed();
-
-    try {
-      const wanted = resumes || await this.#check(order);
-      if (wanted) {
-        await this.#deliver(order);
-      }
-    } finally {
-      this.busy = false;
-      changed();
+    this.dismiss();
+    this.#begin(order, crypto.getRandomValues(new Uint32Array(4)).join('-'), 'sending');
+    const wanted = order.check ? await order.check().catch(asFailure) : true;
+    if (wanted === true && !this.api.ended.aborted) {
+      await this.#deliver(order);
+    } else {
+      this.failure = wanted instanceof Failure ? wanted : undefined;
+      this.#end(this.failure ? 'refused' : 'idle');
     }
   }
 
-  /** retry asks again for an unknown outcome. */
-  async retry() {
-    if (this.order && this.state === 'unknown') {
-      await this.send(this.order);
-    }
-  }
-
-  /** dismiss forgets the last order, unless it is in flight. */
+  /** dismiss forgets an outcome that is certain. */
   dismiss() {
-    if (!this.busy) {
-      this.state = 'idle';
+    if (this.state === 'done' || this.state === 'refused') {
+      this.#forget();
     }
   }
 
-  /** moveOn forgets the last order if its outcome is certain. */
+  /** moveOn forgets an outcome that the user has certainly seen. */
   moveOn() {
-    if (this.state !== 'unknown') {
+    if (!this.isLate) {
       this.dismiss();
     }
   }
 
-  /** @param {Order} order */
-  async #check({check}) {
-    const wanted = check ? await check().catch(asFailure) : true;
-    if (wanted instanceof Failure) {
-      this.failure = wanted;
-      this.state = 'refused';
-    } else if (!wanted) {
-      this.state = 'idle';
+  /** unblock forgets an unconfirmed request. Only the user may decide that. */
+  unblock() {
+    if (this.state === 'unconfirmed') {
+      this.#forget();
     }
-    return wanted === true;
+  }
+
+  #forget() {
+    this.state = 'idle';
+    this.recovered = undefined;
+    this.#journal.clear(this.#key);
+  }
+
+  /**
+   * @param {Order} order
+   * @param {string} key
+   * @param {Action['state']} state
+   */
+  #begin(order, key, state) {
+    this.order = order;
+    this.#key = key;
+    this.state = state;
+    this.isLate = state !== 'sending';
+    this.isMissing = false;
+    changed();
+  }
+
+  /** @param {'idle' | 'done' | 'refused'} state */
+  #end(state) {
+    this.state = state;
+    if (this.api.ended.aborted && this.isLate) {
+      return; // nobody sees this outcome, so the user's next session has to ask for it again
+    }
+
+    if (this.isLate && state !== 'idle' && this.order) {
+      const {message = '', status = 0, code = ''} = this.failure ?? {};
+      const outcome = state === 'done' ? {result: this.result} : {failure: {message, status, code}};
+      this.#journal.write({key: this.#key, since: this.#since, request: this.order, ...outcome});
+    } else {
+      this.#journal.clear(this.#key);
+    }
+    changed();
+  }
+
+  /** resume takes over the request that an earlier page or session of the same user has left in the journal. */
+  #resume() {
+    const entry = this.busy ? undefined : this.#journal.read();
+    if (!entry || entry.key === this.#key) {
+      return;
+    }
+
+    const {key, since, request, result, failure} = entry;
+    const {what, memo} = request;
+    /** @type {Order} */
+    const order = {
+      ...request,
+      done: async (answer) => {
+        this.recovered = {memo, answer};
+        await this.catchUp(memo);
+        return {title: 'Done.', text: `${what}.`};
+      },
+      refused: () => this.catchUp(memo).then(() => false),
+    };
+
+    this.#since = since;
+    this.result = result ?? this.result;
+    this.failure = failure && new Failure(failure.message, failure.status, failure.code);
+    if (result || failure) {
+      this.#begin(order, key, result ? 'done' : 'refused');
+    } else {
+      this.recovered = {memo};
+      this.#begin(order, key, 'unknown');
+      this.#retry(order);
+    }
   }
 
   /** @param {Order} order */
-  async #deliver({method, path, body, file, headers: conditions, as, once, patience, done, refused}) {
-    const headers = once ? conditions : {...conditions, 'Idempotency-Key': this.#key};
-    const giveUpAt = Date.now() + (patience?.all ?? retryTimeout);
-
-    for (let rejections = 0; !this.api.ended.aborted;) {
-      const signal = patience && deadline(patience.attempt);
-      const answer = await this.api.ask(method, path, {body, file, headers, as, signal}).catch(asFailure);
-      if (!(answer instanceof Failure)) {
-        // The action stays busy until the view shows its effect, so that nobody presses the same button again.
-        this.result = await done(answer);
-        this.state = 'done';
-        return;
-      }
-
-      const isLast = once || !answer.isOutage || Date.now() >= giveUpAt;
-      this.failure = answer;
-      if (method !== 'GET' && this.#leavesDoubt(answer)) {
-        this.state = 'unknown';
-      } else if (isLast) {
-        this.state = await refused?.(answer) ? 'idle' : 'refused';
-      }
-      if (isLast) {
-        return;
-      }
-
-      changed();
-      rejections = answer.status === 429 && !patience ? rejections + 1 : 0;
-      await pause(retryPause(rejections));
+  async #deliver(order) {
+    this.failure = undefined;
+    this.#since = Date.now();
+    if (order.method !== 'GET') {
+      this.#journal.write({key: this.#key, since: this.#since, request: order});
     }
+
+    // A response can arrive while the browser is loading the next page, which then has to show it.
+    const noteLeaving = () => {
+      this.isLate = true;
+    };
+    addEventListener('beforeunload', noteLeaving);
+    const isOver = await this.#attempt(order);
+    removeEventListener('beforeunload', noteLeaving);
+
+    if (!isOver) {
+      await this.#retry(order);
+    }
+  }
+
+  /** @param {Order} order */
+  async #retry(order) {
+    for (let rejections = 0; this.#mayRetry(order);) {
+      if (this.failure) {
+        changed();
+        rejections = this.failure.status === 429 ? rejections + 1 : 0;
+        await pause(this.#age < outageTimeout ? retryPause(rejections) : retryPause(Infinity));
+      }
+
+      // A phone may have slept through the pause, for longer than the cluster keeps the idempotency key.
+      if (this.#mayRetry(order) && await this.#attempt(order)) {
+        return;
+      }
+    }
+
+    if (this.state === 'sending') {
+      await this.#refuse(order, /** @type {Failure} */ (this.failure));
+    } else if (!this.api.ended.aborted) {
+      await this.#giveUp(order);
+    }
+  }
+
+  /** age also grows if the device's clock is set back, because the request's true age is then unknown. */
+  get #age() {
+    return Math.abs(Date.now() - this.#since);
+  }
+
+  /** @param {Order} order */
+  #mayRetry({once}) {
+    const isTooLarge = this.failure?.status === 413; // for a proxy, which would say so for ten minutes
+    const timeout = this.state === 'unknown' ? doubtTimeout : outageTimeout;
+    return !once && !isTooLarge && !this.api.ended.aborted && this.#age < timeout;
+  }
+
+  /**
+   * attempt sends the request, and reports whether its outcome is now certain.
+   * @param {Order} order
+   */
+  async #attempt(order) {
+    const {method, path, body, file, as, once} = order;
+    const headers = once ? order.headers : {...order.headers, 'Idempotency-Key': this.#key};
+    const answer = await this.api.ask(method, path, {body, file, headers, as}).catch(asFailure);
+    if (!(answer instanceof Failure)) {
+      await this.#succeed(order, answer);
+      return true;
+    }
+
+    this.failure = answer;
+    if (method !== 'GET' && this.#leavesDoubt(answer)) {
+      this.state = 'unknown';
+      this.isLate = true;
+      return false;
+    }
+    if (answer.isOutage) {
+      return false;
+    }
+    await this.#refuse(order, answer);
+    return true;
   }
 
   /**
    * leavesDoubt reports whether any attempt may have had an effect. An attempt that is turned away before the nodes
-   * look up its key says nothing about the earlier ones.
+   * look up its key says nothing about the earlier ones. Only responses from the nodes have a sequence.
    * @param {Failure} failure
    */
-  #leavesDoubt(failure) {
-    const turnedAway = failure.isOutage || failure.status === 401 || failure.status === 403;
-    return !failure.changedNothing || (this.state === 'unknown' && turnedAway);
+  #leavesDoubt({changedNothing, isOutage, status, problem}) {
+    const turnedAway = isOutage || status === 401 || (status === 403 && !problem.sequence);
+    return !changedNothing || (this.state === 'unknown' && turnedAway);
+  }
+
+  /**
+   * succeed keeps the forms blocked until the view shows the effect, so that nobody presses the same button again.
+   * @param {Order} order
+   * @param {any} answer
+   */
+  async #succeed({done}, answer) {
+    try {
+      this.result = await done(answer);
+    } finally {
+      this.isLate ||= this.api.ended.aborted;
+      this.#end('done');
+    }
+  }
+
+  /**
+   * @param {Order} order
+   * @param {Failure} failure
+   */
+  async #refuse({refused}, failure) {
+    this.#end(await refused?.(failure) ? 'idle' : 'refused');
+  }
+
+  /**
+   * giveUp stops sending. Reads can still prove that a request which creates an order has succeeded. They can't prove
+   * the opposite, because the request may still be on its way, or the order may have been cancelled since.
+   * @param {Order} order
+   */
+  async #giveUp(order) {
+    const isOpen = () => this.order === order && this.state === 'unconfirmed' && !this.api.ended.aborted;
+    this.state = 'unconfirmed';
+    changed();
+    await this.catchUp(order.memo);
+
+    while (order.creates && isOpen()) {
+      const answer = await this.api.get(order.path).catch(asFailure);
+      if (!isOpen()) {
+        return;
+      }
+      if (!(answer instanceof Failure)) {
+        this.state = 'unknown'; // the user can't unblock the forms while the view catches up
+        await this.#succeed(order, answer);
+        return;
+      }
+
+      this.isMissing = answer.code === 'order_not_found';
+      changed();
+      await pause(retryPause(Infinity));
+    }
   }
 }
 
@@ -172,9 +362,4 @@ export class Action {
 function retryPause(rejections) {
   const longest = Math.min(retryInterval * 2 ** rejections, slowestRetry);
   return Math.max(longest * (1 - Math.random() / 2), retryInterval);
-}
-
-/** @param {Order | undefined} order */
-function requestOf(order) {
-  return JSON.stringify([order?.method, order?.path, order?.body, order?.headers]);
 }

@@ -34,11 +34,11 @@ const reasons = {
 
 /**
  * note says what has happened, and offers ways to go on.
- * @param {{key: string, title: string, text?: unknown, refused?: boolean, buttons?: unknown}} parts
+ * @param {{key: string, title: string, text?: unknown, refused?: boolean, blocks?: boolean, buttons?: unknown}} parts
  */
-export function note({key, title, text, refused, buttons}) {
+export function note({key, title, text, refused, blocks, buttons}) {
   return html`
-    <div class="note ${refused && 'no'}" data-key="note ${key}" role="${refused ? 'alert' : 'status'}">
+    <div class="note ${refused && 'no'}${blocks && 'blocks'}" data-key="note ${key}" role="${refused ? 'alert' : 'status'}">
       <p><b>${title}</b>${text}</p>
       ${buttons && html`<p class="do">${buttons}</p>`}
     </div>`;
@@ -67,31 +67,36 @@ export function loaded({value, failure}, what, show) {
 }
 
 /**
- * outcome shows the state of an action. The view handles retry and dismiss.
+ * outcome shows the state of an action. The view handles dismiss and unblock.
  * @param {Action} action
  */
-export function outcome({state, busy, order, failure, result}) {
+export function outcome({state, order, failure, result, isLate, isMissing}) {
   const key = 'outcome';
-  const leave = html`<button class="quiet" data-do="dismiss" autofocus>Dismiss</button>`;
+  const unknown = `${order?.what}: the outcome is unknown.`;
+  const leave = (/** @type {boolean} */ takesFocus) => html`
+    <button class="quiet" data-key="dismiss" data-do="dismiss" ${takesFocus && html`autofocus`}>Dismiss</button>`;
 
   switch (state) {
     case 'sending':
       return note({key, title: `${order?.what}.`, text: failure && `Not done yet. ${failure.message} Retrying…`});
     case 'done':
-      return note({key, ...result});
+      return note({key, ...result, buttons: isLate && leave(false)});
     case 'refused': {
       const title = `The request ${failure?.isOutage ? 'failed' : 'was rejected'}. Nothing was changed.`;
-      return note({key, title, text: reasons[failure?.code ?? ''] ?? failure?.message, refused: true, buttons: leave});
+      const text = [isLate && `${order?.what}: `, reasons[failure?.code ?? ''] ?? failure?.message];
+      return note({key, title, text, refused: true, buttons: leave(true)});
     }
     case 'unknown': {
-      const text = `${order?.what}: the outcome is unknown.`;
-      if (busy) {
-        return note({key, title: 'Waiting for confirmation.', text: `${text} Retrying… It will not be done twice.`});
-      }
-      const retry = !order?.once && html`<button class="main" data-do="retry">Try again</button>`;
-      const advice = order?.once ? 'Check the status of the nodes before you try again.' : 'It is safe to try again.';
+      const text = `${unknown} Retrying for up to 10 minutes. Other changes are blocked so that nothing is done twice.`;
+      return note({key, title: 'Waiting for confirmation.', text, blocks: true});
+    }
+    case 'unconfirmed': {
+      const response = failure?.status ? failure.message : '';
+      const finding = isMissing ? 'DEMS has no such order at the moment.' : response;
+      const text = [unknown, finding, 'Other changes are blocked. Check whether it was done before you repeat it.'];
+      const buttons = html`<button data-key="unblock" data-do="unblock">Unblock the form</button>`;
       const title = 'We could not confirm whether that worked.';
-      return note({key, title, text: `${text} ${advice}`, buttons: [retry, leave]});
+      return note({key, title, text: text.join(' '), buttons, blocks: true});
     }
     default:
       return html``;

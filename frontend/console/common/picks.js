@@ -130,7 +130,7 @@ export class Picks {
 
   /** @param {Place} place */
   #toggle(place) {
-    if (!this.#isInDoubt() && !this.usher?.press(place)) {
+    if (!this.buyer.action.busy && !this.usher?.press(place)) {
       const [former] = this.#choice.chosen.keys();
       const replaces = former !== undefined && this.buyer.most() === 1;
       this.#choice.toggle(place, this.buyer.most());
@@ -162,11 +162,6 @@ export class Picks {
     return [...here, ...anywhere, ...typeChoices(this.types.offered())][0];
   }
 
-  /** isInDoubt reports whether the buyer's own request may have taken the places. */
-  #isInDoubt() {
-    return this.buyer.action.busy || this.buyer.action.state === 'unknown';
-  }
-
   /** @param {import('./hallmap.js').State} state */
   #isOpen(state) {
     const {role, homeCity} = this.session;
@@ -176,8 +171,8 @@ export class Picks {
 
   #dropTaken() {
     const {hall} = this.occupancy;
-    if (!hall || this.#isInDoubt()) {
-      return;
+    if (!hall || this.buyer.action.busy) {
+      return; // the buyer's own request may have taken the places
     }
 
     const stateOf = this.occupancy.states();

@@ -1,5 +1,6 @@
 // The time from signing in to signing out.
 
+import {Action} from './action.js';
 import {Api} from './api.js';
 import {Failure, asFailure} from './failure.js';
 import {Halls} from './halls.js';
@@ -38,6 +39,8 @@ export class Session {
   constructor(credentials, rejected) {
     this.credentials = credentials;
     this.api = new Api(credentials, this.#ended.signal, rejected);
+    /** The views of events and of the city share this, because either can repeat a booking that the other has sent. */
+    this.action = new Action(this, 'bookings');
 
     /** @type {Load<boolean, import('./types.js').Identity>} */
     this.identity = new Load(always, () => this.api.get('/v1/identity'));

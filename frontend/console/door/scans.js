@@ -1,6 +1,6 @@
 // The requests of a door: scans and their undoing.
 
-import {Action} from '../common/action.js';
+import {Action} from './action.js';
 import {asFailure} from '../common/failure.js';
 import {changed} from '../common/markup.js';
 import {keyOf} from '../common/words.js';
@@ -109,7 +109,7 @@ export class Scan {
     }
   }
 
-  /** @returns {import('../common/action.js').Order} */
+  /** @returns {import('./action.js').Order} */
   #order() {
     const path = `/v1/events/${keyOf(this.event)}/${this.isOut ? 'check-outs' : 'check-ins'}`;
     const done = (/** @type {{ticket?: Ticket, again?: boolean}} */ {ticket, again = false}) => {

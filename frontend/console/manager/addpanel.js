@@ -171,6 +171,7 @@ export class AddPanel {
       path: `/v1/events/${keyOf(draft)}`,
       headers: isConditional ? precondition : undefined,
       body: draft.details,
+      memo: {key: keyOf(draft)},
       check: existing ? undefined : () => this.#isFree(draft),
       refused: (failure) => failure.code === 'precondition_failed' && this.view.panel === this && isTaken(),
       done: ({outcome, event}) => {

@@ -1,6 +1,5 @@
 // The manager's view: the events of the own city in a month or on a day, and a panel for one task.
 
-import {Action} from '../common/action.js';
 import {AddPanel} from './addpanel.js';
 import {calendar} from './calendar.js';
 import {dateOf, dayInFull, dayOffset} from '../common/dates.js';
@@ -14,6 +13,7 @@ import {changed, html} from '../common/markup.js';
 import {nearestMonths} from './nearest.js';
 import {loaded, note, outcome} from '../common/parts.js';
 import {ProgrammeReader} from './programme.js';
+import {resume} from './resumption.js';
 import {sales} from './sales.js';
 import {hasPaused, searchIn} from '../common/search.js';
 import {either} from '../common/time.js';
@@ -28,6 +28,7 @@ import {paces} from '../common/polling.js';
  * @property {() => unknown} render
  * @property {(signal: AbortSignal) => void} [watch] keeps the panel up to date until the signal ends
  * @property {string} [key] of the event that it is about
+ * @property {string} [customer] whom it is about
  * @property {string} [opener] selects the button that gets the focus back
  * @property {string | false} [unsaved] says what is lost with the panel, if anything is
  * @property {Panel} [former] the panel to which it goes back
@@ -71,7 +72,7 @@ export class CityView {
   /** @param {import('../common/session.js').Session} session */
   constructor(session) {
     this.session = session;
-    this.action = new Action(session.api);
+    this.action = session.action;
     this.reader = new ProgrammeReader(session.api);
     session.keep('city', this, ['month', 'day', 'venue', 'showsSales']);
   }
@@ -132,7 +133,10 @@ export class CityView {
         focusOn(opener ?? addButton);
         catchFocus(addButton);
       },
-      retry: () => this.action.retry(),
+      unblock: () => {
+        this.action.unblock();
+        focusOn(this.panel ? '.city .side h2' : addButton);
+      },
       dismiss: () => {
         this.action.dismiss();
         focusOn(this.panel ? '.city .side h2' : addButton);
@@ -147,6 +151,18 @@ export class CityView {
     this.nearest.watch(paces.staff, signal);
     narrow.addEventListener('change', changed, {signal});
     this.#watchPanel();
+    addEventListener('draw', () => this.#resume(), {signal});
+    signal.addEventListener('abort', () => this.action.moveOn());
+    queueMicrotask(() => this.#resume()); // the draw that starts this view does not call the listener
+  }
+
+  /** resume shows what a request from before a reload was about. */
+  #resume() {
+    const {recovered} = this.action;
+    if (recovered) {
+      this.action.recovered = undefined;
+      resume(this, recovered).then(changed);
+    }
   }
 
   /**
@@ -251,7 +267,8 @@ export class CityView {
    */
   async send(order) {
     const reveal = () => document.querySelector('.city [data-key="note outcome"]')?.scrollIntoView({block: 'nearest'});
-    const sent = this.action.send(order);
+    const memo = {key: this.panel?.key, customer: this.panel?.customer, ...order.memo};
+    const sent = this.action.send({...order, memo});
     reveal();
     await sent;
     reveal();

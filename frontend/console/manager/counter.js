@@ -24,13 +24,14 @@ import {paces} from '../common/polling.js';
 /** @typedef {{customer: string, seats: number}} Excess A sale that exceeds the event's limit for one customer. */
 
 /**
- * CounterPanel sells with an order, so the seats of several categories are booked together or not at all. A sale keeps
- * its name until it is done, so a second attempt for the same customer replaces a first one whose answer was lost.
+ * CounterPanel sells with an order, so the seats of several categories are booked together or not at all. Each sale
+ * has a fresh order ID, so it can never replace another one.
  */
 export class CounterPanel {
   /** @type {Sale | undefined} the one whose tickets are shown */
   sold = undefined;
-  #name = randomName();
+  /** walkIn is the random name for the next customer without one. */
+  #walkIn = randomName();
   /** @type {Excess | undefined} the one that the clerk is asked about */
   #asked = undefined;
   /** @type {Excess | undefined} the one that the clerk has allowed. It outlasts a refusal for another reason. */
@@ -59,7 +60,7 @@ export class CounterPanel {
     print: () => print(),
     nextSale: () => {
       this.sold = undefined;
-      this.view.action.moveOn();
+      this.view.action.dismiss();
     },
     back: () => this.former.comeBack(),
   };
@@ -130,10 +131,8 @@ export class CounterPanel {
 
   /** obstacle says why the wanted seats cannot be sold, if that is known. */
   #obstacle() {
-    // Another customer, or another panel, makes another order. Both would be sold, and only one would be shown.
-    const {state, busy} = this.view.action;
-    if (state === 'unknown' && !busy) {
-      return 'The last request has not been confirmed. Click “Try again” or “Dismiss” first.';
+    if (this.view.action.isInDoubt) {
+      return 'The last request has not been confirmed.';
     }
 
     const {seatsPerCustomer = 1} = this.#event;
@@ -154,20 +153,22 @@ export class CounterPanel {
   /** @param {HTMLFormElement} form */
   async #sell(form) {
     const named = customerIn(form.customer, this.view.session.homeCity);
-    if (this.#obstacle() || named === undefined) {
+    if (this.view.action.busy || this.#obstacle() || named === undefined) {
       return;
     }
 
     const {view} = this;
     const {eventType, eventID} = this.#event;
     const apart = new FormData(form).has('apart') || undefined;
-    const customer = named || `${view.session.homeCity}C:walk-in-${this.#name}`;
-    const sale = {customer, orderID: `counter-${this.#name}`};
+    const customer = named || `${view.session.homeCity}C:walk-in-${this.#walkIn}`;
+    const sale = {customer, orderID: `counter-${randomName()}`};
     const items = this.#parties().map((party) => ({eventType, eventID, ...party, apart}));
 
     const seats = seatsIn(items);
     const overLimit = (this.#allowed?.customer === customer && seats <= this.#allowed.seats) || undefined;
     this.#asked = undefined;
+    const walkIn = this.#walkIn;
+    this.#walkIn = randomName();
 
     const what = `${aSeat(seats)} to ${whoIs(customer)}`;
     await view.send({
@@ -175,23 +176,20 @@ export class CounterPanel {
       method: 'PUT',
       path: orderPath(customer, sale.orderID),
       body: {items, overLimit},
+      creates: true,
+      memo: {customer, sale},
       refused: (failure) => {
         // A panel that was left cannot ask, so the view shows the refusal.
         const asks = failure.code === 'too_many_seats' && view.session.hasDesk && !overLimit && view.panel === this;
         this.#asked = asks ? {customer, seats} : undefined;
+        this.#walkIn = walkIn; // the sale had no effect, and what the clerk allows is for this customer
         return asks || this.picks.refused(failure);
       },
       done: async (/** @type {{order: {items: Booking[]}}} */ {order}) => {
-        this.reseating.close();
-        this.picks.reset();
-        this.sold = sale;
-        this.#allowed = undefined;
-        this.#name = randomName();
-        this.#resetNumbers();
-        await this.receipt.refresh();
-        if (view.panel === this) {
-          focusOn('[data-do=print]');
-        }
+        // The clerk may have opened the counter anew while waiting, and be entering the same sale again.
+        const {panel} = view;
+        await (panel instanceof CounterPanel && panel.key === this.key ? panel : this).showSale(sale);
+
         const splits = order.items.filter(({places = []}) => isSplit(this.picks.occupancy.hall, places));
         const warnings = splits.map(({places}) => `Not together: ${placeWords(places)}. `);
         const types = typeWords(merged(items, () => '')[0]); // the clerk charges by these
@@ -199,6 +197,22 @@ export class CounterPanel {
         return {title: `Sold ${what}.`, text};
       },
     });
+  }
+
+  /**
+   * showSale replaces the form with the tickets of a sale.
+   * @param {Sale} sale
+   */
+  async showSale(sale) {
+    this.reseating.close();
+    this.picks.reset();
+    this.sold = sale;
+    this.#allowed = undefined;
+    this.#resetNumbers();
+    await this.receipt.refresh();
+    if (this.view.panel === this) {
+      focusOn('[data-do=print]');
+    }
   }
 
   /** waitingParty returns the seats of a sale that has found no room, if a waiting list takes them. */
@@ -229,6 +243,7 @@ export class CounterPanel {
       method: 'POST',
       path: `${customerPath(customer)}/waits`,
       body: {eventType, eventID, seats: party.seats, category: party.category || undefined, apart},
+      memo: {customer},
       done: ({wait}) => {
         form.reset();
         this.#resetNumbers();

@@ -47,7 +47,7 @@ export class ImportView {
   constructor(session, showMonth) {
     this.session = session;
     this.showMonth = showMonth;
-    this.action = new Action(session.api);
+    this.action = new Action(session, 'import');
   }
 
   /** @returns {import('../common/types.js').Handlers} */
@@ -78,15 +78,15 @@ export class ImportView {
         focusOn('.import [data-do=askOver]');
       },
       show: (button) => this.showMonth(button.value),
-      retry: async () => {
-        await this.action.retry();
-        catchFocus(verdictHeading);
-      },
       dismiss: () => {
-        const wasInDoubt = this.action.state === 'unknown';
         this.action.dismiss();
-        this.#renew(wasInDoubt ? partlyDone : undefined);
+        this.#renew();
         focusOn(verdictHeading);
+      },
+      unblock: () => {
+        this.action.unblock();
+        this.#renew(partlyDone);
+        focusOn(`${verdictHeading}, .import [data-do=choose]`);
       },
     };
   }
@@ -210,7 +210,7 @@ export class ImportView {
     const {file, action} = this;
     this.isAsked = false;
     const preview = this.answer.value?.preview;
-    if (!file || !preview?.plan) {
+    if (!file || !preview?.plan || action.busy) {
       return;
     }
 
@@ -268,9 +268,8 @@ export class ImportView {
     }
 
     const open = questions(file, preview, this.session);
-    const isLocked = this.action.busy || this.action.state === 'unknown';
     return html`
-      <fieldset class="two" data-key="form ${file.name}" ${isLocked && html`disabled`}>
+      <fieldset class="two" data-key="form ${file.name}" ${this.action.busy && html`disabled`}>
         <section>
           <div class="head"><h2>Columns</h2><span class="soft">${count(preview.rows, 'row')}</span></div>
           ${preview.tables.length > 0 ? columns(file, preview) : html`<p class="soft">Each line is an operation.</p>`}
@@ -305,7 +304,7 @@ export class ImportView {
 
     const rows = changedRows(preview);
     const idle = preview.unfinished ? 'No rows will change' : 'Nothing will change';
-    const isBlocked = this.action.busy || this.action.state === 'unknown';
+    const isBlocked = this.action.busy;
     const question = this.isAsked && confirmation({
       title: `Import ${count(preview.over ?? 0, 'event')} with dates in the past?`,
       text: 'Importing a file from an earlier season recreates archived events. It also moves upcoming events with ' +
@@ -329,7 +328,7 @@ export class ImportView {
 
   #result() {
     if (!this.finished) {
-      return undefined;
+      return outcome(this.action); // of an import from before a reload, whose file is gone
     }
 
     const {summary, month} = this.finished;

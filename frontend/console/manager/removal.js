@@ -190,22 +190,15 @@ export class Removal {
       method: 'DELETE',
       path: `${panel.path}?bookings=${fate}${to}`,
       headers: asked.revision ? {'If-Match': `"${asked.revision}"`} : undefined,
+      memo: {removed: panel.shown},
       check: fate === 'rebook' ? () => this.#hasShownTitles(plan, asked) : undefined,
       done: ({affected = [], released = []}) => {
         const {view, shown} = panel;
-        const lost = affected.filter((/** @type {Affected} */ party) => !isMoved(party));
         const target = onlyTargetOf(plan);
         const explain = (/** @type {Affected} */ party) => fate === 'rebook' ? causeOf(party, target) : '';
 
         panel.editor.edits = {};
-        const moves = movesIn({eventType: shown.eventType, affected});
-        if (lost.length > 0) {
-          view.open(new RefundPanel(view, shown, lost, explain, moves));
-        } else if (moves.length > 0) {
-          view.open(new ReprintPanel(view, undefined, moves));
-        } else if (view.panel === panel) {
-          view.open(undefined);
-        }
+        showAffected(view, shown, affected, explain);
 
         const text = `${report(byCustomer(affected), released)} ${this.#aboutTickets(affected)}`;
         return {title: 'Event removed.', text};
@@ -393,4 +386,23 @@ function report(affected, released) {
     released.length > 0 && `${endings(released)} released.`,
   ];
   return sentences.filter(Boolean).join(' ');
+}
+
+/**
+ * showAffected opens the list of those who need a refund or a new ticket after a removal, if there are any.
+ * @param {import('./city.js').CityView} view
+ * @param {import('../common/types.js').Event} removed
+ * @param {Affected[]} affected
+ * @param {(party: Affected) => string} explain says why some seats were not moved
+ */
+export function showAffected(view, removed, affected, explain) {
+  const lost = affected.filter((party) => !isMoved(party));
+  const moves = movesIn({eventType: removed.eventType, affected});
+  if (lost.length > 0) {
+    view.open(new RefundPanel(view, removed, lost, explain, moves));
+  } else if (moves.length > 0) {
+    view.open(new ReprintPanel(view, undefined, moves));
+  } else if (view.panel?.key === keyOf(removed)) {
+    view.open(undefined);
+  }
 }

@@ -52,12 +52,13 @@ export class Controls {
       done: (content) => ({title: `Saved as ${saveBackup(content)}.`}),
     }),
     dismiss: () => this.action.dismiss(),
+    unblock: () => this.action.unblock(),
   };
 
   /** @param {import('../common/session.js').Session} session */
   constructor(session) {
     this.session = session;
-    this.action = new Action(session.api);
+    this.action = new Action(session, 'controls');
     this.sample = new Sample(session);
   }
 

@@ -42,6 +42,7 @@ export class Topology {
       this.question = undefined;
     },
     dismiss: () => this.action.dismiss(),
+    unblock: () => this.action.unblock(),
   };
 
   /**
@@ -51,7 +52,7 @@ export class Topology {
   constructor(session, status) {
     this.session = session;
     this.status = status;
-    this.action = new Action(session.api);
+    this.action = new Action(session, 'topology');
   }
 
   /** @param {string} level */
@@ -200,7 +201,8 @@ export class Topology {
   /** @param {Status} status */
   render({level, nodes}) {
     const canChange = this.session.changesCluster && (level ?? 0) >= 2;
-    const reply = this.question ? confirmation({...this.question, blocked: this.action.busy}) : outcome(this.action);
+    const question = this.question && confirmation({...this.question, blocked: this.action.busy});
+    const reply = [question, (!question || this.action.isInDoubt) && outcome(this.action)];
     const isOfCity = (this.question?.change ?? this.action.order)?.path.startsWith('/v1/cities/');
 
     return html`

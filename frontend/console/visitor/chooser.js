@@ -253,7 +253,7 @@ export class Chooser {
             <button type="button" data-key="collect" data-do="chosenForOrder" ${blockedIf(isBlocked)}
               >Add to order</button>`}
           ${mayLackNeighbours && !areMade && this.#mayWait(event) && this.picks.couldSitTogether(party) && html`
-            <button type="button" data-key="together" data-do="waitTogether"
+            <button type="button" data-key="together" data-do="waitTogether" ${blockedIf(view.action.busy)}
               >Join the waiting list for ${seats} together</button>`}
           <button type="button" class="quiet" data-key="leave" data-do="dismiss">Cancel</button>
         </p>

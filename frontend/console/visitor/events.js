@@ -1,6 +1,5 @@
 // The customer's view: booking, swapping and cancelling. Managers and shops use it for anybody.
 
-import {Action} from '../common/action.js';
 import {bookingsOf} from './bookings.js';
 import {howToBuy} from '../common/buying.js';
 import {calendarEntry, withRevision} from './calendar.js';
@@ -51,6 +50,7 @@ export class EventsView {
   giving = undefined;
   /** askedAt is the key of the row in which the user last asked for something. */
   askedAt = '';
+  #isShown = false;
 
   /** @type {Load<string, Schedule>} */
   schedule = new Load(() => this.customer || undefined, (customer, signal) => this.#loadSchedule(customer, signal));
@@ -59,7 +59,8 @@ export class EventsView {
   constructor(session) {
     this.session = session;
     this.listing = new Listing(session, () => !this.tickets.areShown);
-    this.action = new Action(session.api);
+    this.action = session.action;
+    this.action.catchUp = (memo) => this.#catchUp(memo);
     this.question = new Question(this);
     this.claims = new Claims(this);
     this.news = new News(this);
@@ -116,7 +117,11 @@ export class EventsView {
         document.getElementById('main')?.focus({preventScroll: true});
       },
       give: () => this.giving && this.#giveBack(this.giving),
-      retry: () => this.action.retry(),
+      unblock: () => {
+        this.dropIntentions();
+        this.action.unblock();
+        focusOn('.bookings h2, .passes h1');
+      },
       dismiss: () => {
         this.nextFree.miss = undefined;
         this.chooser.close();
@@ -150,6 +155,12 @@ export class EventsView {
     this.chooser.picks.watch(signal);
     addEventListener('hashchange', () => scrollTo(0, 0), {signal});
     this.updates.watch(signal);
+
+    this.#isShown = true;
+    signal.addEventListener('abort', () => {
+      this.#isShown = false;
+      this.action.moveOn();
+    });
     watchClock(signal, () => this.#timedParts(), changed);
   }
 
@@ -199,7 +210,6 @@ export class EventsView {
     this.updates.scheduleAt = schedule.sequence;
     const {bookings, holds = [], waits = []} = schedule;
     this.news.remember([...bookings, ...holds, ...waits]);
-    this.order.learn([...holds, ...bookings.flatMap(({tickets = []}) => tickets)]);
 
     const restricted = this.session.actsForOthers ? holds : [...bookings, ...holds];
     const withTerms = restricted.filter(({seats}) => seats); // level 3
@@ -290,6 +300,10 @@ export class EventsView {
    * @param {import('../common/types.js').Party[]} parties none if there was no choice; only picked places make several
    */
   async book(event, parties, collects = false) {
+    if (this.action.busy) {
+      return;
+    }
+
     const party = parties.at(0);
     const isForOrder = (collects || this.order.isOpen) && !this.#isHeldApart(event);
     const {swapping: old, customer} = this;
@@ -339,6 +353,7 @@ export class EventsView {
    * @param {object} [body]
    * @param {object} [steps]
    * @param {Record<string, string>} [steps.headers]
+   * @param {boolean} [steps.creates] the path is that of an order with a fresh ID
    * @param {() => Promise<boolean>} [steps.check] runs first, and reports whether the request is to be sent
    * @param {() => import('../common/action.js').Words} [steps.report] runs once the view shows the effect, and names it
    */
@@ -351,6 +366,8 @@ export class EventsView {
       path: path.startsWith('/') ? path : `${customerPath(this.customer)}/${path}`,
       body,
       headers: steps.headers,
+      creates: steps.creates,
+      memo: {customer: this.bookingFor},
       check: steps.check,
       refused: (failure) => {
         const isOnMap = this.chooser.picks.refused(failure);
@@ -369,6 +386,18 @@ export class EventsView {
   }
 
   /**
+   * catchUp shows the bookings that a request may have changed. A reload has emptied the field "Booking for".
+   * @param {{customer?: string}} memo
+   */
+  async #catchUp({customer = ''} = {}) {
+    if (this.#isShown) {
+      this.bookingFor ||= customer;
+      this.dropIntentions();
+      await this.updates.afterRequest();
+    }
+  }
+
+  /**
    * @param {Captioned} event
    * @param {string} code why it cannot be had
    */
@@ -378,7 +407,7 @@ export class EventsView {
     }
     this.chooser.close();
     this.nextFree.lookBeyond(event, code);
-    this.action.moveOn();
+    this.action.dismiss();
   }
 
   /**
@@ -468,14 +497,15 @@ export class EventsView {
     }
 
     const {actsForOthers} = this.session;
-    const {state, failure} = this.action;
+    const {state, failure, isLate} = this.action;
     const {miss} = this.nextFree;
 
     // A refusal stands under its row. Other answers stay on the screen wherever the user scrolls.
     const refusal = miss ? this.nextFree.render(miss) : state === 'refused' && outcome(this.action);
     const answer = [this.chooser.render(), refusal];
     const hasRow = this.listing.events.value?.events.some((event) => keyOf(event) === this.askedAt);
-    const isEvident = (state === 'sending' && !failure) || (state === 'done' && this.schedule.state !== 'failed');
+    const showsEffect = state === 'done' && !isLate && this.schedule.state !== 'failed';
+    const isEvident = (state === 'sending' && !failure) || showsEffect;
     const listing = this.listing.render((event) => ({
       button: choicesFor(this, event),
       standing: this.claims.standing(event),

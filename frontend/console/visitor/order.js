@@ -36,11 +36,6 @@ export function isOfConsole({orderID = ''}) {
 }
 
 export class Order {
-  /** nextID stays until an order has it, so that a request with an unknown outcome cannot begin two. */
-  #nextID = prefix + randomName();
-  /** @type {Set<string>} the IDs under which a request may have had an effect */
-  #tried = new Set();
-
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
     oneMore: (button) => this.#change(button.value, 1),
@@ -77,17 +72,6 @@ export class Order {
   /** @returns {boolean} whether no other event fits in */
   get isFull() {
     return this.holds.length >= mostItems;
-  }
-
-  /**
-   * learn takes the seats that the cluster has. An ID that was used is never used again: its order may be booked by
-   * then, and a request would exchange its seats.
-   * @param {import('../common/types.js').Party[]} seats held or booked
-   */
-  learn(seats) {
-    if (seats.some(({orderID}) => orderID === this.#nextID)) {
-      this.#nextID = prefix + randomName();
-    }
   }
 
   /**
@@ -135,8 +119,8 @@ export class Order {
     const [first] = added;
     const tickets = view.bookingOf(first)?.tickets ?? [];
     const ours = tickets.filter((ticket) => isOfConsole(ticket) || ticket.orderID?.startsWith('counter-'));
-    const id = (ours.find(({category}) => category === first.category) ?? ours[0])?.orderID ?? this.#nextID;
-    const booked = this.#bookedIn(id);
+    const id = (ours.find(({category}) => category === first.category) ?? ours[0])?.orderID;
+    const booked = id ? this.#bookedIn(id) : [];
 
     const placed = added.map((item) => {
       const grows = booked.some((other) => itemKey(other) === itemKey(item)); // then the cluster finds neighbours
@@ -151,24 +135,21 @@ export class Order {
    * @param {Item} item
    */
   bookHeld(item) {
-    return this.#put(`Booking ${this.#label([item])}`, this.#nextID, {items: [plainItem(item)]}, [], 'booked');
+    return this.#put(`Booking ${this.#label([item])}`, undefined, {items: [plainItem(item)]}, [], 'booked');
   }
 
   /**
-   * put creates or changes an order, unless it differs from what the page shows.
+   * put changes an order, unless it differs from what the page shows. Without an ID, it creates one. No ID is used for
+   * two new orders, because the second request would replace the seats of the first.
    * @param {string} doing
-   * @param {string} id
+   * @param {string | undefined} id
    * @param {object} body
    * @param {Item[]} shown
    * @param {string} shownState
    */
-  async #put(doing, id, body, shown, shownState) {
-    const {view} = this;
-    const steps = ifUnchanged(view, id, shown, shownState, id === this.#nextID && !this.#tried.has(id));
-    await view.send(doing, 'PUT', `orders/${encodeURIComponent(id)}`, body, steps);
-    if (view.action.state === 'done' || view.action.state === 'unknown') {
-      this.#tried.add(id);
-    }
+  #put(doing, id, body, shown, shownState) {
+    const steps = {...ifUnchanged(this.view, id, shown, shownState), creates: !id};
+    return this.view.send(doing, 'PUT', `orders/${encodeURIComponent(id ?? prefix + randomName())}`, body, steps);
   }
 
   /**
@@ -233,9 +214,11 @@ export class Order {
    */
   #hold(doing, items) {
     const {view, holds} = this;
-    return items.length > 0 ?
-      this.#put(doing, this.#id, {items: items.map(plainItem), holdSeconds}, holds, 'held') :
-      view.send(doing, 'DELETE', `${this.#path()}?state=held`, undefined, ifUnchanged(view, this.#id, holds));
+    if (items.length > 0) {
+      return this.#put(doing, this.#id, {items: items.map(plainItem), holdSeconds}, holds, 'held');
+    }
+    const steps = ifUnchanged(view, this.#id, holds);
+    return this.isOpen && view.send(doing, 'DELETE', `${this.#path()}?state=held`, undefined, steps);
   }
 
   async #book() {
@@ -250,12 +233,13 @@ export class Order {
     await view.send('Booking the order', 'PUT', this.#path(), {items: holds.map(plainItem)}, steps);
   }
 
+  /** @returns {string | undefined} */
   get #id() {
-    return this.holds[0]?.orderID ?? this.#nextID;
+    return this.holds[0]?.orderID;
   }
 
   #path() {
-    return `orders/${encodeURIComponent(this.#id)}`;
+    return `orders/${encodeURIComponent(this.#id ?? '')}`;
   }
 
   render() {

@@ -1,6 +1,6 @@
 // The guard of a request that states a whole order. Another tab or a shop may have changed that order.
 
-import {Failure, asFailure} from '../common/failure.js';
+import {Failure} from '../common/failure.js';
 import {orderPath} from '../common/ids.js';
 import {keyOf} from '../common/words.js';
 
@@ -12,11 +12,10 @@ const outdated = 'The order was changed elsewhere, perhaps in another tab. Revie
  * ifUnchanged returns the steps that send a request only while the order is as the page shows it. From level 4 on, the
  * cluster also refuses if the order changes between the look and the request.
  * @param {import('./events.js').EventsView} view
- * @param {string} id of the order
- * @param {Item[]} shown its items; none for a new order
- * @param {boolean} isUntried no request can have created the order, so it needs no look
+ * @param {string | undefined} id of the order; none for a new one
+ * @param {Item[]} shown its items
  */
-export function ifUnchanged({session, customer, schedule}, id, shown, shownState = 'held', isUntried = false) {
+export function ifUnchanged({session, customer, schedule}, id, shown, shownState = 'held') {
   /** @type {Record<string, string>} */
   const headers = {};
 
@@ -31,20 +30,11 @@ export function ifUnchanged({session, customer, schedule}, id, shown, shownState
         throw new Failure(outdated, 412);
       }
     }
-    if (isUntried) {
+    if (!id) {
       return true;
     }
 
-    const answer = await session.api.get(orderPath(customer, id)).catch(asFailure);
-    const isNew = answer.code === 'order_not_found' && shown.length === 0;
-    if (isNew) {
-      return true;
-    }
-    if (answer instanceof Failure) {
-      throw answer;
-    }
-
-    const {state, items, revision} = answer.order;
+    const {order: {state, items, revision}} = await session.api.get(orderPath(customer, id));
     if (state !== shownState || contentOf(items) !== contentOf(shown)) {
       await schedule.refresh();
       throw new Failure(outdated, 412);

@@ -22,8 +22,6 @@ export class Updates {
   #programmeAt = 0;
   /** isBehind says that the schedule may lack the effect of the user's own request. */
   #isBehind = false;
-  /** @type {unknown} the last request whose outcome was unknown */
-  #doubted = undefined;
 
   /** @param {import('./events.js').EventsView} view */
   constructor(view) {
@@ -71,13 +69,7 @@ export class Updates {
 
   /** followOwnRequest reads the schedule until it shows the outcome of a request, so that nobody books twice. */
   async #followOwnRequest() {
-    const {action, schedule} = this.view;
-    if (action.state === 'unknown' && !action.busy && action.order !== this.#doubted) {
-      this.#doubted = action.order;
-      this.#isBehind = true;
-    }
-
-    const failure = this.#isBehind ? await schedule.refresh() : undefined;
+    const failure = this.#isBehind ? await this.view.schedule.refresh() : undefined;
     this.#isBehind = Boolean(failure);
     return failure;
   }
