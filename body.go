@@ -348,7 +348,7 @@ type Problem struct {
 
 	Item *int `json:"item,omitzero"` // the index of the order item that was rejected, counting from 0
 	// If checkIn fails with AlreadyCheckedIn, Ticket, CheckedIn and By report which ticket it is, when it was checked
-	// in, and by whom.
+	// in, and by whom. They are also set for OtherCheckIn.
 	Ticket    uint64    `json:"ticket,omitzero"`
 	CheckedIn time.Time `json:"checkedIn,omitzero"`
 	By        UserID    `json:"by,omitzero"`
@@ -374,7 +374,7 @@ func (p Problem) With(r *Result) Problem {
 		p.EventType, p.EventID = r.Booking.TypeString(), r.Booking.ID
 		p.Detail = "The ticket is valid, but for another event: " + r.Booking.String() + "."
 	}
-	if r.Code == AlreadyCheckedIn && len(r.Tickets) > 0 {
+	if (r.Code == AlreadyCheckedIn || r.Code == OtherCheckIn) && len(r.Tickets) > 0 {
 		p.Ticket, p.CheckedIn, p.By = r.Tickets[0].Number, r.Tickets[0].CheckedIn, r.Tickets[0].By
 	}
 	return p

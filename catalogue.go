@@ -54,6 +54,9 @@ type Settings struct {
 	// CloseAtEnd closes an event's sales at its LocalEndOf in its city's time zone, unless the event has its own Closes
 	// or the city has no zone. It is nil below feature level 8. In an update, nil keeps the current value.
 	CloseAtEnd *bool `json:"closeAtEnd,omitzero"`
+	// OfflineDoors lets door scanners read the DoorList of an event, so that they can admit guests without a network. It
+	// is nil below feature level 9. In an update, nil keeps the current value.
+	OfflineDoors *bool `json:"offlineDoors,omitzero"`
 }
 
 // ClosesWhenOver reports whether CloseWhenOver is on.
@@ -61,6 +64,9 @@ func (s Settings) ClosesWhenOver() bool { return s.CloseWhenOver != nil && *s.Cl
 
 // ClosesAtEnd reports whether CloseAtEnd is on.
 func (s Settings) ClosesAtEnd() bool { return s.CloseAtEnd != nil && *s.CloseAtEnd }
+
+// AllowsOfflineDoors reports whether OfflineDoors is on.
+func (s Settings) AllowsOfflineDoors() bool { return s.OfflineDoors != nil && *s.OfflineDoors }
 
 // DefaultSettings returns the settings of a new cluster.
 func DefaultSettings() Settings { return Settings{MonthlyLimit: new(MaxForeignBookingsPerMonth)} }

@@ -349,7 +349,9 @@ func (c *Change) parameters() ParameterSet {
 	case c.Event == EventKey{} && c.OrderID == "": // they are another customer's
 		return 0
 	case c.isOnTicket():
-		return (seatParameters | c.Op.LoggedParameters()&c.Op.description().Optional) &^ placeParameters
+		// The change has the field checkedIn instead of a late scan's time, which may have been clamped.
+		hidden := placeParameters | 1<<ParamScannedAt | 1<<ParamCheckedIn
+		return (seatParameters | c.Op.LoggedParameters()&c.Op.description().Optional) &^ hidden
 	case c.Timed != "":
 		return seatParameters
 	case c.Revision != 0: // the capacity that it leaves, whether or not that is a parameter

@@ -311,8 +311,8 @@ var descriptions = [opCount]Description{
 		Permission: DoorOfCity,
 		Effect:     Changes, // the door stays open while the nodes are low on space
 		Level:      3,
-		Parameters: setOf(ParamEventID, ParamEventType, ParamTicket, ParamCode),
-		Optional:   setOf(ParamTicket, ParamCode), // it needs one of them
+		Parameters: setOf(ParamEventID, ParamEventType, ParamTicket, ParamCode, ParamScannedAt),
+		Optional:   setOf(ParamTicket, ParamCode, ParamScannedAt), // it needs either the ticket or the code
 		Method:     "POST",
 		Path:       "/v1/events/{eventType}/{eventID}/check-ins",
 		Creates:    UndoCheckIn,
@@ -323,10 +323,11 @@ var descriptions = [opCount]Description{
 		Permission: DoorOfCity,
 		Effect:     Changes,
 		Level:      3,
-		Parameters: setOf(ParamEventID, ParamEventType, ParamTicket),
+		Parameters: setOf(ParamEventID, ParamEventType, ParamTicket, ParamCheckedIn),
+		Optional:   setOf(ParamCheckedIn),
 		Method:     "DELETE",
 		Path:       "/v1/events/{eventType}/{eventID}/check-ins/{ticket}",
-		rules:      []Code{EventNotFound, NotCheckedIn},
+		rules:      []Code{EventNotFound, NotCheckedIn, OtherCheckIn},
 	},
 	GetTicket: {
 		Name:       "getTicket",
@@ -365,12 +366,12 @@ var descriptions = [opCount]Description{
 		Permission: DoorOfCity,
 		Effect:     Changes,
 		Level:      4,
-		Parameters: setOf(ParamEventID, ParamEventType, ParamTicket, ParamCode, ParamAll),
-		Optional:   setOf(ParamTicket, ParamCode, ParamAll), // it needs one of them
+		Parameters: setOf(ParamEventID, ParamEventType, ParamTicket, ParamCode, ParamAll, ParamCheckedIn),
+		Optional:   setOf(ParamTicket, ParamCode, ParamAll, ParamCheckedIn), // it needs one of the first three
 		Method:     "POST",
 		Path:       "/v1/events/{eventType}/{eventID}/check-outs",
 		Creates:    UndoCheckIn,
-		rules:      []Code{EventNotFound, UnknownTicket, WrongEvent, NotInside},
+		rules:      []Code{EventNotFound, UnknownTicket, WrongEvent, OtherCheckIn, NotInside},
 	},
 	PutPlan: {
 		Name:       "putPlan",

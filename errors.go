@@ -79,6 +79,9 @@ const (
 	CommandFailed
 	NotOver
 	UnknownTicketType
+	OtherCheckIn
+	OfflineDoorsDisabled
+	DoorListTooLarge
 	codeCount
 )
 
@@ -224,6 +227,12 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"An event cannot be archived until 12:00 UTC on the day after its last date. To call the event off, use bookings=cancel."},
 	UnknownTicketType: {"unknown_ticket_type", "Unknown ticket type",
 		"Specify one of the event's ticket types, or omit the ticket type."},
+	OtherCheckIn: {"other_check_in", "Different check-in",
+		"The ticket's check-in is not the one specified in checkedIn, so nothing was changed. Another door may have scanned it since."},
+	OfflineDoorsDisabled: {"offline_doors_disabled", "Offline doors disabled",
+		"Doors are not allowed to keep lists of tickets. An operator can allow it with demsctl settings --offline-doors."},
+	DoorListTooLarge: {"door_list_too_large", "Too many tickets for a door list",
+		"The event has more than 100000 tickets, so its doors need a network connection for every scan."},
 }
 
 // Valid reports whether the code exists.

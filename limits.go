@@ -41,6 +41,10 @@ const (
 	MaxDescriptionCharacters = 2000
 	// MaxFoundTickets is the maximum number of tickets that a search returns.
 	MaxFoundTickets = 100
+	// MaxDoorTickets is the maximum number of tickets in a DoorList. A list of that size is about 2.5 MB compressed.
+	MaxDoorTickets = 100_000
+	// MaxScanAge is how long before its request a check-in can have been scanned. An earlier scannedAt is clamped.
+	MaxScanAge = 7 * 24 * time.Hour
 	// MaxHoldSeconds is the longest hold that a customer can request. DefaultHoldSeconds is the default, which leaves
 	// enough time to pay.
 	MaxHoldSeconds     = 3600

@@ -148,6 +148,11 @@ type Command struct {
 
 	// Version makes removeEvent fail unless the event's guest list still has this Result.Version.
 	Version uint64 `json:"version,omitzero"`
+
+	// ScannedAt is for requests that a door scanner sends late, and requires feature level 9. For checkIn, it is the
+	// time of the scan, which becomes the ticket's CheckedIn. For checkOut and undoCheckIn, it is the parameter
+	// checkedIn: the request fails with OtherCheckIn if the ticket's CheckedIn is a different time.
+	ScannedAt time.Time `json:"scannedAt,omitzero"`
 }
 
 // Extensions returns the parameters, including details and preconditions, that the command uses and that were added to
@@ -199,7 +204,18 @@ func (c *Command) Extensions() ParameterSet {
 	if c.OverLimit {
 		set = set.With(ParamOverLimit)
 	}
+	if !c.ScannedAt.IsZero() {
+		set = set.With(c.scanParameter())
+	}
 	return set
+}
+
+// scanParameter returns the parameter that ScannedAt holds in the command.
+func (c *Command) scanParameter() Parameter {
+	if c.Op == CheckIn {
+		return ParamScannedAt
+	}
+	return ParamCheckedIn
 }
 
 // Level returns the feature level that the command requires.
@@ -366,6 +382,8 @@ type Request struct {
 	OnSale  string // for browseEvents: true or false
 
 	OverLimit string // true or false
+
+	ScannedAt, CheckedIn string // in RFC 3339 format
 
 	// later has the details after the first eight. Field and Give reach them.
 	later [field.Later]struct {

@@ -61,6 +61,8 @@ const (
 	ParamDrawing
 	ParamVersion
 	ParamOverLimit
+	ParamScannedAt
+	ParamCheckedIn
 )
 
 // The details after the first eight.
@@ -173,6 +175,8 @@ var parameters = withDetails(parameterTable{
 	ParamDrawing:      {name: "drawing", json: asValue, extends: feature.Drawings, advice: wrongDrawing},
 	ParamVersion:      {name: "version", json: asNumber, extends: feature.Seasons, advice: wrongVersion},
 	ParamOverLimit:    {name: "overLimit", json: asValue, extends: feature.OverLimit, advice: "overLimit must be true or false."},
+	ParamScannedAt:    {name: "scannedAt", extends: feature.LateScans, advice: wrongScannedAt},
+	ParamCheckedIn:    {name: "checkedIn", extends: feature.LateScans, advice: wrongCheckedIn},
 })
 
 // withDetails adds a row for each field of events.
@@ -219,6 +223,9 @@ const (
 
 	wrongFromOrder = `fromOrder must identify another order, such as {"customerID":"TORC:guest-7","orderID":"cart"}.`
 	wrongVersion   = "version must be the value of version from the event's guest list."
+	wrongScannedAt = "scannedAt must be a time in RFC 3339 format, such as 2027-03-05T19:02:07.250Z."
+	wrongCheckedIn = "checkedIn must be the time of the ticket's check-in in RFC 3339 format, such as " +
+		"2027-03-05T19:02:07.250Z. It cannot be used with all."
 )
 
 func (p Parameter) description() *parameterDescription {
@@ -373,6 +380,10 @@ func (p Parameter) fields(r *Request, c *Command) (text *string, value any) {
 		return &r.Version, &c.Version
 	case ParamOverLimit:
 		return &r.OverLimit, &c.OverLimit
+	case ParamScannedAt:
+		return &r.ScannedAt, &c.ScannedAt
+	case ParamCheckedIn:
+		return &r.CheckedIn, &c.ScannedAt
 	}
 
 	if !p.isDetail() {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json"
 )
@@ -59,6 +60,8 @@ func (c *Command) parseValue(p Parameter, field any, text string) (ok bool) {
 		var from *OrderKey
 		ok = json.Unmarshal([]byte(cmp.Or(text, "null")), &from, json.RejectUnknownMembers(true)) == nil
 		c.FromOrder = from
+	case ParamScannedAt, ParamCheckedIn:
+		c.ScannedAt, ok = parseScanTime(text)
 	case ParamPlanID:
 		c.Plan.ID, ok = ParsePlanID(text)
 	case ParamName:
@@ -95,6 +98,22 @@ func (row *parameterDescription) parse(field any, text string) (ok bool) {
 		*value, ok = parseFlag(cmp.Or(text, "false"))
 	}
 	return ok
+}
+
+// parseScanTime parses the time of a scan. A scanner's clock can be wrong by any amount, and its guest is inside all the
+// same. So a time that a log entry cannot hold becomes the nearest one that it can, and the state machine clamps it further.
+func parseScanTime(text string) (time.Time, bool) {
+	parsed, ok := parseInstant(text)
+	if !ok {
+		return time.Time{}, false
+	}
+	if parsed.Year() < 1970 {
+		return time.Unix(0, 0).UTC(), true
+	}
+	if !validInstant(parsed) {
+		return time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC), true
+	}
+	return parsed, true
 }
 
 func lowered(text string) string { return strings.Map(lowerASCII, text) }
@@ -153,6 +172,8 @@ func (c Cities) accepts(command *Command, p Parameter) bool {
 		return command.Places.CanPick(command.Seats)
 	case ParamFromOrder:
 		return command.FromOrder == nil || c.acceptsSource(command)
+	case ParamScannedAt, ParamCheckedIn:
+		return command.ScannedAt.IsZero() || validInstant(command.ScannedAt) && !command.All
 	case ParamPlanID:
 		id := command.plan().ID
 		return id.Valid() && c.allow(id.City())
@@ -291,6 +312,10 @@ func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 	case ParamFromOrder:
 		if c.FromOrder.valid() {
 			return c.FromOrder.appendJSON(dst)
+		}
+	case ParamScannedAt, ParamCheckedIn:
+		if !c.ScannedAt.IsZero() {
+			return instant(c.ScannedAt).AppendFormat(dst, time.RFC3339Nano)
 		}
 	case ParamPlanID:
 		return appendIf(dst, c.plan().ID.Valid(), string(c.plan().ID))

@@ -3,6 +3,7 @@ package client
 import (
 	"bytes"
 	"cmp"
+	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
@@ -71,6 +72,8 @@ type request struct {
 	inspect func(answer *http.Response) *failure
 	// long says that a success may have maxListBytes.
 	long bool
+	// compressed says that the front end may compress a success with gzip. The size limit applies after decompression.
+	compressed bool
 	// quiet is how much longer than usual the front end may be silent. It is for doStream.
 	quiet time.Duration
 	// giveUpAt ends the attempts of doStream, but none that is under way. It is zero for other requests.
@@ -127,6 +130,9 @@ func (c *Client) exchange(ctx context.Context, endpoint string, r *request) (*re
 	if err != nil {
 		return nil, &failure{err: &Error{Code: dems.Unauthenticated, Detail: "There is no token to send.", Err: err}}
 	}
+	if r.compressed {
+		question.Header.Set("Accept-Encoding", "gzip")
+	}
 	answer, err := c.http.Do(question)
 	if err != nil {
 		// Without a connection nothing was sent. With one, anything may have happened.
@@ -150,7 +156,13 @@ func (c *Client) exchange(ctx context.Context, endpoint string, r *request) (*re
 	if success && r.long {
 		most = maxListBytes
 	}
-	body, err := io.ReadAll(io.LimitReader(answer.Body, int64(most)+1))
+	var content io.Reader = answer.Body
+	if r.compressed && answer.Header.Get("Content-Encoding") == "gzip" {
+		if content, err = gzip.NewReader(answer.Body); err != nil {
+			return nil, unreachable(endpoint, err, true)
+		}
+	}
+	body, err := io.ReadAll(io.LimitReader(content, int64(most)+1))
 	switch {
 	case err != nil:
 		return nil, unreachable(endpoint, err, true)

@@ -69,9 +69,8 @@ func (c *Client) Settings(ctx context.Context) (*SettingsView, error) {
 	return view, explainOlder(err, dems.UpgradeRequired)
 }
 
-// PutSettings replaces the cluster's settings. A nil MonthlyLimit removes the limit, whereas a nil CloseWhenOver or
-// CloseAtEnd keeps the current value. Customers keep their existing seats. It requires the operator role, and is safe to
-// retry.
+// PutSettings replaces the cluster's settings. A nil MonthlyLimit removes the limit, whereas any other nil field
+// keeps its current value. Customers keep their existing seats. It requires the operator role, and is safe to retry.
 func (c *Client) PutSettings(ctx context.Context, settings dems.Settings) (*SettingsView, error) {
 	return c.putSettings(ctx, settings)
 }
@@ -86,9 +85,15 @@ func (c *Client) PutCloseAtEnd(ctx context.Context, closes bool) (*SettingsView,
 	return c.putSettings(ctx, map[string]bool{"closeAtEnd": closes})
 }
 
+// PutOfflineDoors is like PutSettings, but changes only OfflineDoors. It requires feature level 9.
+func (c *Client) PutOfflineDoors(ctx context.Context, allows bool) (*SettingsView, error) {
+	return c.putSettings(ctx, map[string]bool{"offlineDoors": allows})
+}
+
 func (c *Client) putSettings(ctx context.Context, body any) (*SettingsView, error) {
 	view, err := fetch[SettingsView](ctx, c, &request{method: http.MethodPut, path: "/v1/settings", body: body})
-	return view, explainOlderField(explainOlder(err, dems.UpgradeRequired), "closeAtEnd")
+	err = explainOlderField(explainOlder(err, dems.UpgradeRequired), "closeAtEnd")
+	return view, explainOlderField(err, "offlineDoors")
 }
 
 // PutCityZone sets a city's time zone, such as America/Vancouver. If name is not empty, it also adds or renames the

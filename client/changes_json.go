@@ -65,6 +65,8 @@ func (b *changeBody) field(name string) any {
 		return &b.ifNoneMatch
 	case "state":
 		return (*heldState)(&b.change.OnlyHeld)
+	case "checkedIn": // the result, not the parameter of the same name
+		return &b.change.CheckedIn
 	case "title", "date", "place":
 		return nil
 	}

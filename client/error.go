@@ -49,7 +49,7 @@ type Error struct {
 	// error.
 	Item *int
 	// If CheckIn fails with AlreadyCheckedIn, Ticket, CheckedIn and By report which ticket it is, when it was checked
-	// in, and by whom.
+	// in, and by whom. They are also set for OtherCheckIn.
 	Ticket    uint64
 	CheckedIn time.Time
 	By        dems.UserID

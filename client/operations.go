@@ -140,6 +140,9 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 	if command.OverLimit {
 		err = explainOlderField(err, dems.ParamOverLimit.String())
 	}
+	if !command.ScannedAt.IsZero() {
+		err = explainOlderScan(err)
+	}
 	return result, err
 }
 

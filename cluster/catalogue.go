@@ -36,10 +36,13 @@ func cityZoneFields(c *Codec, zone *dems.CityZone) {
 	nameFields(c, &zone.Zone, dems.MaxZoneBytes)
 }
 
-// settingsFields encodes or decodes settings. CloseAtEnd and CloseWhenOver were added in later feature levels, so each
-// is present only if it is not nil, and is then preceded by a mark, a byte sequence that announces it (see markFields).
-// The two marks are named after other fields that use them too. The monthly limit always follows.
+// settingsFields encodes or decodes settings. The on/off settings were added in later feature levels, so each is
+// present only if it is not nil, and is then preceded by a mark, a byte sequence that announces it (see markFields).
+// The marks are named after other fields that use them too. The monthly limit always follows.
 func settingsFields(c *Codec, settings *dems.Settings) {
+	if markFields(c, doorMark, settings.OfflineDoors != nil) {
+		c.Flag(pointee(c, &settings.OfflineDoors))
+	}
 	if markFields(c, deskMark, settings.CloseAtEnd != nil) {
 		c.Flag(pointee(c, &settings.CloseAtEnd))
 	}

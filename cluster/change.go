@@ -113,21 +113,24 @@ func (c *Change) Check() error {
 	case PutZone:
 		return checkZone(c.City, c.Zone)
 	case PutSettings:
-		if c.KeepsLimit && !c.hasClosingSetting() {
-			return errors.New("a change of the settings names monthlyLimit, closeWhenOver or closeAtEnd")
+		if c.KeepsLimit && !c.hasSwitch() {
+			return errors.New("a change of the settings names monthlyLimit, closeWhenOver, closeAtEnd or offlineDoors")
 		}
 		return c.Settings.Validate()
 	}
 	return fmt.Errorf("a change of the unknown kind %d", c.Kind)
 }
 
-// hasClosingSetting reports whether a PutSettings includes one of the settings that close sales.
-func (c *Change) hasClosingSetting() bool {
-	return c.Settings.CloseWhenOver != nil || c.Settings.CloseAtEnd != nil
+// hasSwitch reports whether a PutSettings includes one of the on/off settings.
+func (c *Change) hasSwitch() bool {
+	return c.Settings.CloseWhenOver != nil || c.Settings.CloseAtEnd != nil || c.Settings.OfflineDoors != nil
 }
 
 // Needs returns the feature level that a binary must support to apply the change.
 func (c *Change) Needs() Level {
+	if c.Kind == PutSettings && c.Settings.OfflineDoors != nil {
+		return Level(feature.OfflineDoors.Level())
+	}
 	if c.Kind == PutOffsets || c.Kind == PutSettings && c.Settings.CloseAtEnd != nil {
 		return Level(feature.ShowEnds.Level())
 	}
@@ -230,7 +233,7 @@ func ChangeFields(c *Codec, change *Change) {
 		Text(c, &change.Zone, dems.MaxZoneBytes)
 	case PutSettings:
 		settingsFields(c, &change.Settings)
-		if change.hasClosingSetting() {
+		if change.hasSwitch() {
 			c.Flag(&change.KeepsLimit)
 		}
 	case PutOffsets:

@@ -124,6 +124,9 @@ func TestLevelOfEntry(t *testing.T) {
 		if entry.Change.Settings.CloseAtEnd != nil || entry.Change.Kind == cluster.PutOffsets {
 			want = cluster.Level8
 		}
+		if entry.Change.Settings.OfflineDoors != nil {
+			want = cluster.Level9
+		}
 		if entry.Salt != 0 {
 			want = cluster.Level4
 		}

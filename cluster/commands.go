@@ -111,7 +111,8 @@ const extendedOp = 0x80
 // extensionParameters are the parameters that are encoded in a command's extension.
 const extensionParameters = field.Parameters | dems.PreconditionParameters | 1<<dems.ParamTo |
 	1<<dems.ParamSeats | 1<<dems.ParamCategory | 1<<dems.ParamState | 1<<dems.ParamPlaces | 1<<dems.ParamApart |
-	1<<dems.ParamFromOrder | 1<<dems.ParamDrawing | 1<<dems.ParamVersion | 1<<dems.ParamOverLimit
+	1<<dems.ParamFromOrder | 1<<dems.ParamDrawing | 1<<dems.ParamVersion | 1<<dems.ParamOverLimit |
+	1<<dems.ParamScannedAt | 1<<dems.ParamCheckedIn
 
 // The flags in the first byte of an extension. mustExist and onlyHeld are the values of Command.If.Exists and
 // Command.OnlyHeld, and the others say which optional fields follow. Feature level 2 has only mustExist.
@@ -175,9 +176,13 @@ func extensionFields(c *Codec, command *dems.Command) {
 		command.If.Exists, command.OnlyHeld = flags&mustExist != 0, flags&onlyHeld != 0
 	}
 
-	// All bits of flags are in use, so OverLimit is announced by a mark.
+	// All bits of flags are in use, so OverLimit and ScannedAt are announced by marks.
 	if markFields(c, deskMark, command.OverLimit) && c.reading {
 		command.OverLimit = true
+	}
+	if markFields(c, doorMark, !command.ScannedAt.IsZero()) {
+		optionalTimeFields(c, &command.ScannedAt)
+		c.Check(!command.ScannedAt.IsZero(), "an empty time of a scan")
 	}
 	c.Uint(&command.If.Revision)
 	c.Flag(&command.If.Absent)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"dems"
 )
@@ -178,6 +179,7 @@ func (f *Fact) Change() (dems.Change, bool) {
 		Orders: f.Orders, Dropped: f.Dropped, Archived: result.Archived, Regrouped: f.Regrouped,
 	}
 	change.Party, change.Code = f.party(), dems.TicketCode{}
+	change.ScannedAt = time.Time{} // the feed has CheckedIn instead
 
 	switch op := f.Command.Op; {
 	case f.Timed == dems.ExpireHold:

@@ -160,8 +160,9 @@ func drawChange(t *rapid.T) cluster.Change {
 		change.Settings.MonthlyLimit = rapid.Ptr(rapid.IntRange(0, dems.MaxMonthlyLimit), true).Draw(t, "limit")
 		change.Settings.CloseWhenOver = rapid.Ptr(rapid.Bool(), true).Draw(t, "closes")
 		change.Settings.CloseAtEnd = rapid.Ptr(rapid.Bool(), true).Draw(t, "closes at end")
-		hasClosingSetting := change.Settings.CloseWhenOver != nil || change.Settings.CloseAtEnd != nil
-		change.KeepsLimit = hasClosingSetting && rapid.Bool().Draw(t, "keeps")
+		change.Settings.OfflineDoors = rapid.Ptr(rapid.Bool(), true).Draw(t, "offline doors")
+		hasSwitch := change.Settings.CloseWhenOver != nil || change.Settings.CloseAtEnd != nil || change.Settings.OfflineDoors != nil
+		change.KeepsLimit = hasSwitch && rapid.Bool().Draw(t, "keeps")
 	case cluster.PutOffsets:
 		offset := rapid.Int64Range(cluster.MinOffset, cluster.MaxOffset)
 		later := cluster.ZonePeriod{From: rapid.Int64Range(1, 1<<27).Draw(t, "from"), Offset: offset.Draw(t, "later")}

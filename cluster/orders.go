@@ -28,8 +28,8 @@ func byteAndPartyFields[T ~uint8](c *Codec, value *T, party *dems.Party) {
 	}
 }
 
-// The three marks below announce optional fields that were added in later feature levels (see markFields). Each is
-// placed where a varint would otherwise begin. They are the numbers 0, 1 and 2 as two-byte varints. Codec.Uint writes
+// The marks below announce optional fields that were added in later feature levels (see markFields). Each is
+// placed where a varint would otherwise begin. They are the numbers 0 to 3 as two-byte varints. Codec.Uint writes
 // and accepts only the shortest form of a number, so a mark cannot be mistaken for one.
 
 // splitMark is named after the first field that used it, Split, which says that a party's seats are not together.
@@ -42,6 +42,9 @@ var typesMark = []byte{0x81, 0x00}
 
 // deskMark announces one of the box-office features of level 8: OverLimit in a command, or the setting CloseAtEnd.
 var deskMark = []byte{0x82, 0x00}
+
+// doorMark announces one of the door's features of level 9: ScannedAt in a command, or the setting OfflineDoors.
+var doorMark = []byte{0x83, 0x00}
 
 // maxTypeBytes is the maximum length of a ticket type's name.
 const maxTypeBytes = dems.MaxTicketTypeCharacters * utf8.UTFMax

@@ -135,12 +135,15 @@ const (
 	// like a ListQuery. The numbers 9 to 11 are skipped, because package transport uses them for variants of
 	// BrowseQuery.
 	TicketQuery QueryKind = 12
+	// DoorListQuery asks for the DoorList of Command.Event. The nodes answer it at a common index, like a ListQuery. They
+	// don't check who asks, because a front end shares one answer among all doors of the event.
+	DoorListQuery QueryKind = 13
 )
 
 // Meets reports whether the nodes try to answer queries of kind k at the same log index, so that a majority agrees even
 // if the data keeps changing. The timestamps in the log divide it into periods that are the same on every node. Each
 // node waits for the first entry of the next period, and answers from its state after that entry.
-func (k QueryKind) Meets() bool { return k == ListQuery || k == TicketQuery }
+func (k QueryKind) Meets() bool { return k == ListQuery || k == TicketQuery || k == DoorListQuery }
 
 // IsList reports whether q asks for all events of a type, so that its answer can be long.
 func (q *Query) IsList() bool { return q.Command.Op == dems.ListEventAvailability }
@@ -149,7 +152,7 @@ func (q *Query) IsList() bool { return q.Command.Op == dems.ListEventAvailabilit
 type Query struct {
 	Kind    QueryKind
 	Log     bool          // record the operation in the city logs
-	Command dems.Command  // OperationQuery and ListQuery only
+	Command dems.Command  // OperationQuery and ListQuery; a DoorListQuery uses only Event
 	Browse  dems.Browse   // BrowseQuery; a page of a customer's schedule uses only Limit and After
 	Search  *TicketSearch // TicketQuery only; must not be modified
 	// From depends on Kind. For an IncidentsQuery, it is the lowest Incident.Sequence to return. For a BrowseQuery, it
@@ -177,7 +180,7 @@ type QueryBatch struct {
 // zero Answer means that the read failed because of a bug.
 type Answer struct {
 	Version uint64 // index of the last entry that changed the data behind the answer
-	Result  []byte // one result, a registry, a catalogue, incidents or revocations, encoded
+	Result  []byte // one result, a registry, a catalogue, incidents, revocations or a door list, encoded
 	// Declined is the reason why the node did not answer the query, or 0 if it did.
 	Declined Decline
 }

@@ -22,9 +22,10 @@ const (
 	Level6 Level = 6 // commands that hang are skipped; automatic capacities; drawings in seating plans
 	Level7 Level = 7 // ticket types; events that are over can be archived, and are not for sale
 	Level8 Level = 8 // sales close when an event ends; orders may exceed seatsPerCustomer; ticket search
+	Level9 Level = 9 // doors work offline; one rule for the end of an event; a restore skips ticket numbers
 
 	// MaxLevel is the highest level that this binary supports.
-	MaxLevel = Level8
+	MaxLevel = Level9
 )
 
 // ID is a random value that identifies a cluster. It distinguishes clusters whose nodes have the same names and

@@ -217,6 +217,7 @@ func (m *Machine) putSettings(change *cluster.Change) (done string) {
 	next := catalogue{settings: change.Settings}
 	next.settings.CloseWhenOver = cmp.Or(next.settings.CloseWhenOver, former.settings.CloseWhenOver)
 	next.settings.CloseAtEnd = cmp.Or(next.settings.CloseAtEnd, former.settings.CloseAtEnd)
+	next.settings.OfflineDoors = cmp.Or(next.settings.OfflineDoors, former.settings.OfflineDoors)
 	if change.KeepsLimit {
 		next.settings.MonthlyLimit = former.settings.MonthlyLimit
 	}
@@ -237,12 +238,16 @@ func (m *Machine) putSettings(change *cluster.Change) (done string) {
 }
 
 // describeSettings returns a sentence for each setting.
-func (c *catalogue) describeSettings() [3]string {
+func (c *catalogue) describeSettings() [4]string {
 	atEnd := "Sales do not close when an event ends."
 	if c.settings.ClosesAtEnd() {
 		atEnd = "Sales close when an event ends."
 	}
-	return [...]string{c.describeLimit(), c.describeClosing(), atEnd}
+	doors := "Doors do not work offline."
+	if c.settings.AllowsOfflineDoors() {
+		doors = "Doors work offline."
+	}
+	return [...]string{c.describeLimit(), c.describeClosing(), atEnd, doors}
 }
 
 func (c *catalogue) describeLimit() string {

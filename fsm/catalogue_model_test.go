@@ -14,11 +14,12 @@ var firstTypes = []string{"conference", "seminar", "tradeshow"}
 
 // modelCatalogue is what managers and operators have set up.
 type modelCatalogue struct {
-	labels      map[string]string // of all types, by name
-	zones       map[string]string // by city
-	limit       *int              // nil: there is none
-	closes      *bool             // when an event is over; nil below level 7
-	closesAtEnd *bool             // nil below level 8
+	labels       map[string]string // of all types, by name
+	zones        map[string]string // by city
+	limit        *int              // nil: there is none
+	closes       *bool             // when an event is over; nil below level 7
+	closesAtEnd  *bool             // nil below level 8
+	offlineDoors *bool             // nil below level 9
 }
 
 func newModelCatalogue() modelCatalogue {
@@ -41,7 +42,9 @@ func inTypeOrder(a, b string) int { return strings.Compare(typeOrder(a), typeOrd
 
 // answer returns what the query for the catalogue gives.
 func (c *modelCatalogue) answer() dems.Catalogue {
-	answer := dems.Catalogue{Settings: dems.Settings{MonthlyLimit: c.limit, CloseWhenOver: c.closes, CloseAtEnd: c.closesAtEnd}}
+	answer := dems.Catalogue{Settings: dems.Settings{
+		MonthlyLimit: c.limit, CloseWhenOver: c.closes, CloseAtEnd: c.closesAtEnd, OfflineDoors: c.offlineDoors,
+	}}
 	for _, name := range slices.SortedFunc(maps.Keys(c.labels), inTypeOrder) {
 		answer.Types = append(answer.Types, dems.NamedType{Name: name, Label: c.labels[name]})
 	}

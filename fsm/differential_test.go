@@ -124,6 +124,8 @@ type comparison struct {
 
 	drawsTypes bool // events and items have ticket types
 	drawsDesk  bool // orders have overLimit, and the model knows the time zones
+
+	drawsLateScans bool // check-ins have scannedAt, and check-outs and undos have checkedIn
 }
 
 type cityLog struct {

@@ -14,7 +14,7 @@ import (
 
 // checkIn is the first scan that let a ticket in.
 type checkIn struct {
-	time    packed.Uint48 // of the command, in Unix milliseconds
+	time    packed.Uint48 // in Unix milliseconds; see timeOfScan
 	outside bool
 	by      dems.UserID
 }
@@ -67,6 +67,23 @@ func (m *Machine) scannedTicket(command *dems.Command, result *dems.Result) (sea
 	return seatGroup{}, dems.WrongEvent
 }
 
+// timeOfScan returns the time at which the guest of command, a check-in, was admitted. A scanner that was offline says
+// when that was. Its clock may be wrong, so the time is clamped: rejecting it would leave a used ticket valid.
+func timeOfScan(command *dems.Command) uint64 {
+	received := milliseconds(command.Time)
+	if command.ScannedAt.IsZero() {
+		return received
+	}
+	earliest := milliseconds(command.Time.Add(-dems.MaxScanAge))
+	return min(max(milliseconds(command.ScannedAt), earliest), received)
+}
+
+// isMeantBy reports whether command, a check-out or an undo, may change c. A scanner that sends one late specifies the
+// check-in that it knew, because another door may have undone that one and checked the ticket in again meanwhile.
+func (c checkIn) isMeantBy(command *dems.Command) bool {
+	return command.ScannedAt.IsZero() || milliseconds(command.ScannedAt) == c.time.Value()
+}
+
 func (m *Machine) operateCheckIn(command *dems.Command, result *dems.Result) dems.Code {
 	g, code := m.scannedTicket(command, result)
 	if code != dems.OK {
@@ -76,7 +93,7 @@ func (m *Machine) operateCheckIn(command *dems.Command, result *dems.Result) dem
 	scan, isUsed := g.event.checkIns.Get(g.tickets[0])
 	switch {
 	case !isUsed:
-		scan = checkIn{time: packed.NewUint48(milliseconds(command.Time)), by: command.By}
+		scan = checkIn{time: packed.NewUint48(timeOfScan(command)), by: command.By}
 	case scan.outside:
 		scan.outside, result.Again = false, true
 	default:
@@ -100,6 +117,10 @@ func (m *Machine) operateCheckOut(command *dems.Command, result *dems.Result) de
 		return code
 	}
 	scan, isUsed := g.event.checkIns.Get(g.tickets[0])
+	if isUsed && !scan.isMeantBy(command) {
+		m.answerWith(result, &g, &scan)
+		return dems.OtherCheckIn
+	}
 	if !isUsed || scan.outside {
 		return dems.NotInside
 	}
@@ -156,6 +177,10 @@ func (m *Machine) operateUndoCheckIn(command *dems.Command, result *dems.Result)
 	if !found {
 		m.fail("%s has a check-in of %d, which is no ticket", e.key, command.Ticket)
 		return dems.NotCheckedIn
+	}
+	if scan, _ := e.checkIns.Get(command.Ticket); !scan.isMeantBy(command) {
+		m.answerWith(result, &g, &scan)
+		return dems.OtherCheckIn
 	}
 
 	m.setCheckIn(&g, nil)

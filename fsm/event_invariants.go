@@ -189,7 +189,8 @@ func (m *Machine) checkCatalogue() error {
 	}
 
 	fitsLevel := (c.settings.CloseWhenOver != nil) == feature.Has(m.Level(), feature.Seasons) &&
-		(c.settings.CloseAtEnd != nil) == feature.Has(m.Level(), feature.ShowEnds)
+		(c.settings.CloseAtEnd != nil) == feature.Has(m.Level(), feature.ShowEnds) &&
+		(c.settings.OfflineDoors != nil) == feature.Has(m.Level(), feature.OfflineDoors)
 	if c.settings.Validate() != nil || !fitsLevel {
 		return broken("the settings are impossible")
 	}

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 
 	"dems/cluster"
@@ -30,4 +32,19 @@ func (m *Machine) startFromBackup() {
 	for len(m.sessions.open) > 0 {
 		m.forgetSession("")
 	}
+}
+
+// A restored cluster skips from minSkippedNumbers to maxSkippedNumbers ticket numbers.
+const (
+	minSkippedNumbers = 1_000_000
+	maxSkippedNumbers = 100_000_000
+)
+
+// skipTicketNumbers moves the next ticket number beyond those that the previous cluster may have issued after the backup.
+// Otherwise, a shop that refunds such a lost ticket would cancel another customer's new one. The amount comes from the
+// random secret of raise, so that two clusters that are restored from one backup don't issue the same numbers either.
+func (m *Machine) skipTicketNumbers(raise *cluster.Change) {
+	// Ticket numbers are public. The prefix keeps this hash apart from those that derive keys from the same secret.
+	derived := sha256.Sum256(append([]byte("skipped ticket numbers"), raise.Secret[:]...))
+	m.lastBooking += minSkippedNumbers + binary.BigEndian.Uint64(derived[:])%(maxSkippedNumbers-minSkippedNumbers+1)
 }

@@ -92,6 +92,9 @@ func (c *comparison) orderRaise(level cluster.Level) {
 	if c.model.has(feature.ShowEnds) && c.model.catalogue.closesAtEnd == nil {
 		c.model.catalogue.closesAtEnd = new(false)
 	}
+	if c.model.has(feature.OfflineDoors) && c.model.catalogue.offlineDoors == nil {
+		c.model.catalogue.offlineDoors = new(false)
+	}
 }
 
 func (c *comparison) raise(level cluster.Level) {
@@ -171,6 +174,7 @@ func (c *comparison) compareFacts(applied Applied) {
 	for i := range got {
 		c.noteSeasonCoverage(&got[i])
 		c.noteOverLimit(&got[i])
+		c.noteLateScan(&got[i])
 		c.follower.follow(&got[i])
 		c.noteCoverage(&got[i])
 		if c.drawsOrders {

@@ -64,7 +64,7 @@ func (m *Machine) Freeze(queries []cluster.Query) Frozen {
 // concurrently with everything.
 func (f Frozen) Query(q *cluster.Query) cluster.Answer { return f.machine.Query(q) }
 
-// QueryPaced is Query that calls pause after every few thousand tickets of a search.
+// QueryPaced is Query that calls pause after every few thousand tickets of a search or a door list.
 func (f Frozen) QueryPaced(q *cluster.Query, pause func()) cluster.Answer {
 	paced := *f.machine
 	paced.pace = &pace{pause: pause}

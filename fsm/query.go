@@ -23,6 +23,7 @@ const usualAnswerBytes = 64
 //   - a list: the last entry that touched an event of the type
 //   - what a removal would do: the last entry that touched any event or the catalogue, or that brought a time
 //   - a search for tickets: the last entry that touched any event, the catalogue or the keys of codes
+//   - a door list: the last entry that touched its event, the catalogue or the keys of codes
 //   - the registry, the catalogue: its last change
 //   - the incidents, the revocations: the last one
 //   - a refusal that does not depend on the state (syntax, role, another customer): 0
@@ -55,6 +56,9 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 		version := max(m.catalogue.lastTouched(), m.catalogue.version, m.codes.version)
 		found := m.searchTickets(q.Search, m.pace)
 		return cluster.Answer{Version: version, Result: cluster.AppendResults(nil, []dems.Result{found})}
+	case cluster.DoorListQuery:
+		list := m.doorList(q.Command.Event, m.pace)
+		return cluster.Answer{Version: list.Version, Result: cluster.AppendDoorList(nil, &list)}
 	}
 
 	results := make([]dems.Result, 1)

@@ -76,6 +76,9 @@ func (c *comparison) command() dems.Command {
 	if c.drawsDesk && c.model.has(feature.OverLimit) {
 		command = c.oftenOverLimit(command)
 	}
+	if c.drawsLateScans && c.model.has(feature.LateScans) {
+		command = c.oftenLate(command)
+	}
 	command.Time = c.now
 	if c.random.IntN(4) == 0 {
 		command.Key = "key " + strconv.Itoa(c.random.IntN(40))

@@ -249,7 +249,7 @@ func TestRestoreRefusesOtherVersions(t *testing.T) {
 	for version, want := range map[byte]string{
 		0: "version 0, and", 1: "version 1, and", 3: "records are missing", 4: "records are missing", 5: "records are missing",
 		6: "records are missing", 7: "records are missing", 8: "records are missing", 9: "records are missing",
-		10: "a newer version",
+		10: "records are missing", 11: "a newer version",
 	} {
 		data := snapshotBytes(t, New(dems.DefaultCities()).Snapshot())
 		data[len(snapshotMagic)] = version

@@ -35,6 +35,8 @@ func (m *Machine) stepsOfAnswer(q *cluster.Query) int {
 		return 1 + m.revocations.held.Len()
 	case cluster.TicketQuery:
 		return searchSteps
+	case cluster.DoorListQuery:
+		return 1 + m.stepsOfDoorList(q.Command.Event)
 	case cluster.OperationQuery, cluster.ListQuery:
 		return 1 + m.stepsOfRead(q)
 	}

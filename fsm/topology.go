@@ -124,6 +124,11 @@ func (m *Machine) raise(change *cluster.Change) (done, refused string) {
 		}
 	}
 
+	// Only a restored cluster has a level above 1 before it has an ID.
+	if needsID && feature.Has(m.Level(), feature.SkippedNumbers) {
+		m.skipTicketNumbers(change)
+	}
+
 	next.Level = max(change.Level, m.Level())
 	m.beginFeatures(m.Level(), next.Level, change)
 	if needsID {
@@ -174,6 +179,9 @@ func (m *Machine) beginFeatures(from, to cluster.Level, raise *cluster.Change) {
 	}
 	if feature.Begins(from, to, feature.ShowEnds) {
 		m.changeCatalogue(func(c *catalogue) { c.settings.CloseAtEnd = new(false) })
+	}
+	if feature.Begins(from, to, feature.OfflineDoors) {
+		m.changeCatalogue(func(c *catalogue) { c.settings.OfflineDoors = new(false) })
 	}
 }
 

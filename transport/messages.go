@@ -145,7 +145,7 @@ func kindSent(query *cluster.Query) cluster.QueryKind {
 
 func queryFields(c *cluster.Codec, query *cluster.Query) {
 	sent := kindSent(query)
-	cluster.Integer(c, &sent, int(cluster.TicketQuery))
+	cluster.Integer(c, &sent, int(cluster.DoorListQuery))
 
 	kind := sent
 	if sent == searchQuery || sent >= ownBrowseQuery && sent <= onSaleQuery {
@@ -164,6 +164,8 @@ func queryFields(c *cluster.Codec, query *cluster.Query) {
 	case cluster.RegistryQuery, cluster.RevocationsQuery, cluster.CatalogueQuery:
 	case cluster.TicketQuery:
 		cluster.TicketSearchFields(c, &query.Search)
+	case cluster.DoorListQuery:
+		c.Event(&query.Command.Event)
 	case cluster.IncidentsQuery:
 		c.Uint(&query.From)
 	case cluster.BrowseQuery:

@@ -57,7 +57,7 @@ func TestNodeAdmitsOnlyItsCluster(t *testing.T) {
 		"front end":        {fe1.clientTLS("n1"), ""},
 		"no certificate":   {without(n2.clientTLS("")), "tls: certificate required"},
 		"other authority":  {trusting(credentials(t, foreign, "n1").clientTLS(""), n2), "tls: unknown certificate authority"},
-		"unknown protocol": {speaking("dems/9", n2.clientTLS("")), "tls: no application protocol"},
+		"unknown protocol": {speaking("dems/99", n2.clientTLS("")), "tls: no application protocol"},
 		"another protocol": {speaking("http/1.1", n2.clientTLS("")), "application protocol"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -36,18 +36,24 @@ for past events, unless --close-at-end still closes their sales.
 With --close-at-end, the same happens as soon as an event ends in its city's time zone. Check the
 zones with "demsctl registry" first, because a wrong zone would stop sales before the show. An event
 with its own closing time is exempt, and so is a city without a zone. If you turn this setting off,
-sales reopen, unless --close-when-over still closes them.`,
+sales reopen, unless --close-when-over still closes them.
+
+With --offline-doors, door scanners keep a list of their events' tickets, and continue to admit
+guests when they cannot reach the server. Two doors that are offline can then both admit the same
+ticket.`,
 		Example: `  demsctl settings
   demsctl settings --monthly-limit 5
   demsctl settings --monthly-limit none
   demsctl settings --close-when-over
   demsctl settings --close-when-over=false
-  demsctl settings --close-at-end`,
+  demsctl settings --close-at-end
+  demsctl settings --offline-doors`,
 	}
 	flags := command.Flags()
 	flags.String("monthly-limit", "", "set the monthly limit to a `number` from 0 to 1000, or to none for no limit")
 	closes := flags.Bool("close-when-over", false, "stop sales for events that are over")
 	closesAtEnd := flags.Bool("close-at-end", false, "stop sales when an event ends")
+	offlineDoors := flags.Bool("offline-doors", false, "let door scanners admit guests without a network")
 
 	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
 		var settings dems.Settings
@@ -56,6 +62,9 @@ sales reopen, unless --close-when-over still closes them.`,
 		}
 		if flags.Changed("close-at-end") {
 			settings.CloseAtEnd = closesAtEnd
+		}
+		if flags.Changed("offline-doors") {
+			settings.OfflineDoors = offlineDoors
 		}
 
 		text, setsLimit := given(flags, "monthly-limit")
@@ -69,24 +78,36 @@ sales reopen, unless --close-when-over still closes them.`,
 			if setsLimit {
 				return api.PutSettings(ctx, settings)
 			}
-			return putClosing(ctx, api, settings)
+			return putSwitches(ctx, api, settings)
 		}, writeSettings)(command, arguments)
 	}
 	return command
 }
 
-// putClosing changes those of the settings that close sales and are not nil, and returns all settings.
-func putClosing(ctx context.Context, api *client.Client, settings dems.Settings) (*client.SettingsView, error) {
-	if settings.CloseAtEnd != nil { // it needs the higher level, so nothing has changed if the cluster lacks that
-		view, err := api.PutCloseAtEnd(ctx, *settings.CloseAtEnd)
-		if err != nil || settings.CloseWhenOver == nil {
-			return view, err
+// putSwitches changes the on/off settings that are not nil, and returns all settings.
+func putSwitches(ctx context.Context, api *client.Client, settings dems.Settings) (view *client.SettingsView, err error) {
+	// The setting that needs the highest feature level comes first, so nothing has changed if the cluster lacks that level.
+	switches := []struct {
+		value *bool
+		put   func(context.Context, bool) (*client.SettingsView, error)
+	}{
+		{settings.OfflineDoors, api.PutOfflineDoors},
+		{settings.CloseAtEnd, api.PutCloseAtEnd},
+		{settings.CloseWhenOver, api.PutCloseWhenOver},
+	}
+	for _, s := range switches {
+		if s.value == nil {
+			continue
+		}
+		if view, err = s.put(ctx, *s.value); err != nil {
+			return nil, err
 		}
 	}
-	if settings.CloseWhenOver != nil {
-		return api.PutCloseWhenOver(ctx, *settings.CloseWhenOver)
+
+	if view == nil {
+		return api.Settings(ctx)
 	}
-	return api.Settings(ctx)
+	return view, nil
 }
 
 // parseMonthlyLimit returns nil for no limit. It takes JSON's word for that, too.
@@ -108,6 +129,7 @@ func writeSettings(page io.Writer, view *client.SettingsView) {
 
 	writeSwitch(page, "Close when over", view.CloseWhenOver)
 	writeSwitch(page, "Close at end", view.CloseAtEnd)
+	writeSwitch(page, "Offline doors", view.OfflineDoors)
 }
 
 // writeSwitch prints a setting, unless the cluster's level lacks it.

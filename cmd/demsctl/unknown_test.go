@@ -64,7 +64,7 @@ func TestNewerAnswersAreShown(t *testing.T) {
 		"/v1/events":    `{"events":[` + newerEvent + `]}`,
 		"/v1/registry":  `{}`,
 		"/v1/incidents": `{"incidents":[{"sequence":7,"kind":"key-rotation","detail":"Done."}]}`,
-		"/v1/cluster":   `{"level":9,"nodes":[{"id":"n1","state":"resting","problems":[{"code":"hot"}],"zone":"a"}]}`,
+		"/v1/cluster":   `{"level":99,"nodes":[{"id":"n1","state":"resting","problems":[{"code":"hot"}],"zone":"a"}]}`,
 
 		"/v1/customers/TORC0001/bookings":        `{"bookings":[` + newerEvent + `]}`,
 		"/v1/events/seminar/TORM100531":          `{"event":{"eventID":"TORM100531","capacity":3,"sold":true}}`,
@@ -82,7 +82,7 @@ func TestNewerAnswersAreShown(t *testing.T) {
 		{"schedule --customer TORC0001", 0, []string{"play/TOR#hamlet", "does not recognise TOR#hamlet;"}},
 		{"schedule --customer TORC0001 --ics", 0, []string{"left play/TOR#hamlet out of the calendar"}},
 		{"incidents", 0, []string{"7  key-rotation"}},
-		{"cluster status", 0, []string{"resting", "n1: hot", "Level: 9"}},
+		{"cluster status", 0, []string{"resting", "n1: hot", "Level: 99"}},
 
 		{"export events", 0, []string{"TORM100531", "the kinds order;", "the fields sold;"}},
 		{"export events seminar/TORM100531", 0, []string{"TORM100531", "the fields sold;"}},

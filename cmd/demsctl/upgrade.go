@@ -56,6 +56,12 @@ From level 8, sales can close when an event ends. The upgrade leaves this off, b
 zone would stop sales before the show. Check the zones with demsctl registry, and then run
 demsctl settings --close-at-end.`
 	}
+	if feature.Has(level, feature.OfflineDoors) {
+		caveats += `
+From level 9, doors can admit guests without a network. The upgrade leaves this off, because two
+doors that are offline can both admit the same ticket. To accept that, run
+demsctl settings --offline-doors.`
+	}
 	return caveats
 }
 

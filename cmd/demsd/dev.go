@@ -130,7 +130,7 @@ type devMarker struct {
 	// City and Zone are set if the directory was created with --city and --zone.
 	City dems.City `json:"city,omitzero"`
 	Zone string    `json:"zone,omitzero"`
-	// IsPending is true from the creation of such a directory until the cluster has the settings of demsd setup.
+	// IsPending is true from the creation of the directory until the new cluster has its settings.
 	IsPending bool `json:"pending,omitzero"`
 }
 

@@ -17,8 +17,9 @@ import (
 )
 
 // This file implements the flags --city and --zone of demsd dev. They give a new cluster the same settings as demsd
-// setup does; see package production. The settings can only be applied once the cluster is running. Until then they are
-// pending, which dev.json records in case the start is interrupted.
+// setup does; see package production. Without these flags, a new cluster gets only offlineDoors, which changes no booking
+// rule. The settings can only be applied once the cluster is running. Until then they are pending, which dev.json records
+// in case the start is interrupted.
 
 var errLevelLacksZones = fmt.Errorf("--city and --zone need --level %d or higher", feature.Catalogue.Level())
 
@@ -83,7 +84,8 @@ func (d *dev) decidePending(marked devMarker) error {
 		dirs = append(dirs, d.nodeDir(id))
 	}
 
-	d.isPending = d.zone != "" && production.IsPending(marked.IsPending, dirs...)
+	hasSettings := d.zone != "" || feature.Has(cluster.Level(d.initialLevel), feature.OfflineDoors)
+	d.isPending = hasSettings && production.IsPending(marked.IsPending, dirs...)
 	if d.isPending && !d.levelHasZones() { // checkCity has not checked this if the zone came from dev.json
 		return usageError{errLevelLacksZones}
 	}
@@ -110,14 +112,14 @@ func (path pendingMarker) checks() []frontend.Check {
 	if err != nil || json.Unmarshal(data, &marker) != nil || !marker.IsPending {
 		return nil
 	}
-	return []frontend.Check{{Name: "settings", Err: errors.New("demsd dev has not applied the settings for --city and --zone yet")}}
+	return []frontend.Check{{Name: "settings", Err: errors.New("demsd dev has not applied the settings of a new cluster yet")}}
 }
 
-// prepareCity applies the settings of demsd setup, if the cluster was created with --city and --zone and does not have
-// them yet. If an existing cluster differs from these flags, it prints a note on each difference.
+// prepareCity applies the settings of a new cluster, if they are pending. If an existing cluster differs from --city and
+// --zone, it prints a note on each difference.
 func (s *startup) prepareCity(ctx context.Context) error {
 	d := s.dev
-	if d.zone == "" {
+	if d.zone == "" && !d.isPending {
 		return nil
 	}
 
@@ -127,9 +129,14 @@ func (s *startup) prepareCity(ctx context.Context) error {
 	}
 	defer api.Close()
 
-	notes, err := production.Prepare(ctx, api, d.city, d.zone, d.isPending)
+	var notes []string
+	if d.zone == "" {
+		err = production.AllowOfflineDoors(ctx, api)
+	} else {
+		notes, err = production.Prepare(ctx, api, d.city, d.zone, d.isPending)
+	}
 	if err != nil {
-		return fmt.Errorf("apply the settings for --city and --zone: %w; start demsd dev again to retry", err)
+		return fmt.Errorf("apply the settings of a new cluster: %w; start demsd dev again to retry", err)
 	}
 	if d.isPending {
 		d.isPending = false

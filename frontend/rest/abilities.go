@@ -26,6 +26,7 @@ type fullCluster struct {
 	logIndexSource
 	peeker
 	ticketSearcher
+	doorListSource
 	observable
 }
 
@@ -59,6 +60,7 @@ func complete(c frontend.Cluster) *fullCluster {
 		logIndexSource: ability[logIndexSource](c),
 		peeker:         ability[peeker](c),
 		ticketSearcher: ability[ticketSearcher](c),
+		doorListSource: ability[doorListSource](c),
 	}
 
 	if own, has := c.(observable); has {
@@ -142,6 +144,10 @@ func (standIn) ReadSchedule(context.Context, dems.Command, dems.EventKey, int) (
 
 func (standIn) SearchTickets(context.Context, cluster.TicketSearch) (frontend.Reply, error) {
 	return frontend.Reply{}, &dems.Error{Code: dems.UpgradeRequired}
+}
+
+func (standIn) DoorList(context.Context, dems.EventKey) (cluster.DoorList, frontend.Reply, error) {
+	return cluster.DoorList{}, frontend.Reply{}, &dems.Error{Code: dems.UpgradeRequired}
 }
 
 func (standIn) LogIndex() uint64 { return 0 }

@@ -106,8 +106,8 @@ func (x *exchange) pageKey() pages.Key {
 // showPage makes page the response. Only a few large responses may be in progress at a time, so a large page first
 // waits for a slot, as in response.Write.
 //
-// These shared pages are the only API responses that are compressed. The compressed length of another response could
-// reveal a ticket code or a token.
+// These shared pages and door lists are the only API responses that are compressed. The compressed length of another
+// response could reveal a ticket code or a token.
 func (x *exchange) showPage(page *pages.Page) error {
 	if x.isLongFor(page) {
 		if err := x.takeSlot(); err != nil {
@@ -123,7 +123,12 @@ func (x *exchange) showPage(page *pages.Page) error {
 	}
 	x.showTagged(page.Body, page.Tag)
 
-	// The ETag is weak, so it is valid for both the compressed and the uncompressed body.
+	x.compress(page) // the ETag is weak, so it is valid for both the compressed and the uncompressed body
+	return nil
+}
+
+// compress replaces the response, which is page, with its compressed form if the client accepts that.
+func (x *exchange) compress(page *pages.Page) {
 	x.header.Set("Vary", strings.Join(append(x.header["Vary"], "Accept-Encoding"), ", "))
 	if x.status != http.StatusNotModified && acceptsGzip(x.request.Header) {
 		if compressed := page.Gzip(); compressed != nil {
@@ -131,7 +136,6 @@ func (x *exchange) showPage(page *pages.Page) error {
 			x.showShared(compressed)
 		}
 	}
-	return nil
 }
 
 // showTagged makes body, which is JSON, the response of a public route, with tag as its ETag. The response is 304 Not

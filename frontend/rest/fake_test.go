@@ -106,6 +106,12 @@ func (f *restFake) SearchTickets(context.Context, cluster.TicketSearch) (fronten
 	return frontend.Reply{Result: dems.Result{Tickets: found}, Sequence: 812, Agreeing: 2, Asked: 3}, nil
 }
 
+func (f *restFake) DoorList(context.Context, dems.EventKey) (cluster.DoorList, frontend.Reply, error) {
+	f.called("DoorList")
+	listed := []dems.DoorTicket{{Number: 812, Place: "Stalls/A/7"}}
+	return cluster.DoorList{Version: 800, Tickets: listed}, frontend.Reply{Sequence: 812, Agreeing: 2, Asked: 3}, nil
+}
+
 func (f *restFake) Registry(ctx context.Context) (cluster.Registry, error) {
 	f.called("Registry")
 	if f.registry != nil {
@@ -397,6 +403,7 @@ var validCalls = withExamples(map[string]call{
 	"listPlans":     {method: "GET", target: "/v1/plans?city=TOR"},
 	"getPlaces":     {method: "GET", target: "/v1/events/seminar/TORM100519/places"},
 
+	"getDoorList":   {method: "GET", target: "/v1/events/seminar/TORM100519/door-list", user: "TORM2345"},
 	"searchTickets": {method: "POST", target: "/v1/ticket-searches", user: "TORM2345", body: `{"query":"order-1041"}`},
 
 	"batch": {method: "POST", target: "/v1/batch", user: "MTLC0001", contentType: api.LinesType,

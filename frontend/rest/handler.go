@@ -60,6 +60,7 @@ type Handler struct {
 	qrCodes    *qrCodes
 	qrScans    *qrScans
 	searches   *ticketSearches
+	doorLists  *doorLists
 	backups    *backups
 	monitoring *monitoring
 	console    *consoleFiles
@@ -124,6 +125,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		qrCodes:    &qrCodes{authenticator: callers},
 		qrScans:    &qrScans{authenticator: callers},
 		searches:   &ticketSearches{cluster: c, catalogue: names},
+		doorLists:  newDoorLists(c, names, config.Now),
 		backups:    &backups{cluster: c},
 		monitoring: &monitoring{cluster: c, registry: config.Registry, deadline: config.Deadline},
 		console:    &consoleFiles{signIns: config.SignIns},

@@ -61,7 +61,7 @@ var roleTable = map[string]string{
 	"getChanges": "-✓✓✓✓✓--", "export": "--✓✓✓✓--", "trimHistory": "----✓---",
 	"getTypes": "-✓✓✓✓✓✓-", "getSettings": "-✓✓✓✓✓✓-", "putSettings": "----✓---",
 	"getCityLog": "--✓✓✓---", "previewImport": "--✓-----", "import": "--✓-----", "drawQRCodes": "-✓✓--✓--",
-	"scanQRCode": "--✓---✓-", "previewPlan": "--✓-----", "searchTickets": "--✓--✓--",
+	"scanQRCode": "--✓---✓-", "previewPlan": "--✓-----", "searchTickets": "--✓--✓--", "getDoorList": "--✓---✓-",
 	"allHealthy": "✓✓✓✓✓✓✓✓", "getTrouble": "--✓✓✓--✓",
 	"getCluster": "---✓✓--✓", "watchVotes": "---✓✓---", "getIncidents": "---✓✓---", "metrics": "---✓✓--✓", "saveSnapshot": "---✓✓---",
 	"upgradeCluster": "----✓---", "putNode": "----✓---", "removeNode": "----✓---", "putCity": "----✓---",

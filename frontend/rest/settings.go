@@ -82,6 +82,9 @@ func (c *catalogueRoutes) putSettings(ctx context.Context, x *exchange) error {
 	if change.Settings.CloseAtEnd != nil {
 		x.auditFields = append(x.auditFields, "closeAtEnd", *change.Settings.CloseAtEnd)
 	}
+	if change.Settings.OfflineDoors != nil {
+		x.auditFields = append(x.auditFields, "offlineDoors", *change.Settings.OfflineDoors)
+	}
 
 	if _, err := c.admin.change(ctx, x, change); err != nil {
 		return err
@@ -95,6 +98,7 @@ type settingsBody struct {
 	MonthlyLimit  detail[number] `json:"monthlyLimit"`
 	CloseWhenOver *bool          `json:"closeWhenOver"`
 	CloseAtEnd    *bool          `json:"closeAtEnd"`
+	OfflineDoors  *bool          `json:"offlineDoors"`
 }
 
 // change converts the body into a change. It returns an error if the body contains no setting.
@@ -102,18 +106,18 @@ func (b *settingsBody) change() (cluster.Change, error) {
 	text, given := b.MonthlyLimit.content()
 	change := cluster.Change{
 		Kind: cluster.PutSettings, KeepsLimit: !given,
-		Settings: dems.Settings{CloseWhenOver: b.CloseWhenOver, CloseAtEnd: b.CloseAtEnd},
+		Settings: dems.Settings{CloseWhenOver: b.CloseWhenOver, CloseAtEnd: b.CloseAtEnd, OfflineDoors: b.OfflineDoors},
 	}
 	// There is no number to parse if monthlyLimit is null, or if the body has only other settings. An empty body
 	// continues below, and fails there.
-	if text == "" && (given || b.CloseWhenOver != nil || b.CloseAtEnd != nil) {
+	if text == "" && (given || b.CloseWhenOver != nil || b.CloseAtEnd != nil || b.OfflineDoors != nil) {
 		return change, nil
 	}
 
 	limit, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
 		return change, api.Malformed("The body must contain at least one of monthlyLimit (a whole number from 0 to %d, or null "+
-			"for no limit), closeWhenOver and closeAtEnd (true or false).", dems.MaxMonthlyLimit)
+			"for no limit), closeWhenOver, closeAtEnd and offlineDoors (true or false).", dems.MaxMonthlyLimit)
 	}
 
 	change.Settings.MonthlyLimit = new(int(limit))

@@ -3,6 +3,9 @@ package rest
 import (
 	"context"
 	"sync/atomic"
+	"time"
+
+	"dems/internal/wait"
 )
 
 // sharedRead runs a read from the nodes on behalf of many requests, with at most one read in progress. All requests
@@ -10,11 +13,13 @@ import (
 // requests.
 type sharedRead[T any] struct {
 	read  func(ctx context.Context) (T, error)
+	pause time.Duration // the minimum time from the end of a successful read to the start of the next
 	begun atomic.Uint64 // how many reads have started, which also numbers them
 
 	turn   chan struct{} // a lock for the fields below; unlike with a mutex, waiting can be cancelled
 	number uint64        // the number of the last successful read
 	last   T             // its result
+	ended  time.Time     // when it ended
 }
 
 func newSharedRead[T any](read func(ctx context.Context) (T, error)) *sharedRead[T] {
@@ -34,10 +39,15 @@ func (s *sharedRead[T]) fresh(ctx context.Context) (value T, err error) {
 		return s.last, nil
 	}
 
+	// The pause comes before the read is numbered, so requests that arrive meanwhile share this read.
+	if left := s.pause - time.Since(s.ended); left > 0 && !wait.For(ctx, left) {
+		return value, ctx.Err()
+	}
+
 	number := s.begun.Add(1)
 	value, err = s.read(ctx)
 	if err == nil {
-		s.number, s.last = number, value
+		s.number, s.last, s.ended = number, value, time.Now()
 	}
 	return value, err
 }

@@ -68,6 +68,15 @@ const (
 	TicketSearch
 	// LooseSearch means that a search of the events ignores accents and apostrophes, and matches each word separately.
 	LooseSearch
+	// OfflineDoors means that door scanners can read the list of an event's tickets, if a setting allows it.
+	OfflineDoors
+	// LateScans means that a check-in can carry the time of its scan, and that a check-out or an undo can be limited to
+	// one check-in.
+	LateScans
+	// OneEnd means that closing sales, being over, archiving and listing by date all use the same end of an event.
+	OneEnd
+	// SkippedNumbers means that a restored cluster skips a random amount of ticket numbers.
+	SkippedNumbers
 )
 
 // levels has the first level of each feature.
@@ -80,10 +89,13 @@ var levels = [...]uint8{
 	StatedCapacity: 6, SplitParties: 6, SecondTry: 6,
 	Seasons: 7, TicketTypes: 7, Regrouping: 7, DroppedDrawings: 7,
 	ShowEnds: 8, OverLimit: 8, TicketSearch: 8, LooseSearch: 8,
+	OfflineDoors: 9, LateScans: 9, OneEnd: 9, SkippedNumbers: 9,
 }
 
 // versions has the first version of DEMS that knows each level.
-var versions = [...]string{1: "0.1.0", 2: "0.2.0", 3: "0.3.0", 4: "0.4.0", 5: "0.5.0", 6: "0.6.0", 7: "0.7.0", 8: "0.9.0"}
+var versions = [...]string{
+	1: "0.1.0", 2: "0.2.0", 3: "0.3.0", 4: "0.4.0", 5: "0.5.0", 6: "0.6.0", 7: "0.7.0", 8: "0.9.0", 9: "0.10.0",
+}
 
 // FirstVersion returns the first version of DEMS that knows a level, or "" if this program does not know the level.
 func FirstVersion[L ~uint8](level L) string {

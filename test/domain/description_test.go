@@ -168,6 +168,9 @@ func extendedRequests() (requests []dems.Request) {
 			if op.Parameters().Has(p) && isAtDoor(op, p) {
 				scan := draw.ExtendedRequest(op)
 				scan.Code, *scan.Field(p) = "", text
+				if p == dems.ParamAll { // it concerns no single check-in
+					scan.CheckedIn = ""
+				}
 				requests = append(requests, scan)
 			}
 		}

@@ -36,7 +36,7 @@ func TestCodes(t *testing.T) {
 		rate_limited unavailable no_majority indeterminate internal too_many_types too_many_seats unknown_category
 		in_order order_not_found unknown_ticket wrong_event already_checked_in not_checked_in not_inside unknown_plan
 		plan_not_found plan_in_use too_many_plans place_in_use unknown_place place_taken not_together command_failed
-		not_over unknown_ticket_type`) {
+		not_over unknown_ticket_type other_check_in offline_doors_disabled door_list_too_large`) {
 		if !seen[documented] {
 			t.Errorf("%s is missing", documented)
 		}

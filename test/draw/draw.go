@@ -126,6 +126,10 @@ func Command(t *rapid.T) dems.Command {
 			c.Apart = own(t)
 		case dems.ParamOverLimit:
 			c.OverLimit = own(t)
+		case dems.ParamScannedAt, dems.ParamCheckedIn:
+			if own(t) && !c.All {
+				c.ScannedAt = time.UnixMilli(rapid.Int64Range(0, 1<<42).Draw(t, "scanned at")).UTC()
+			}
 		case dems.ParamFromOrder:
 			if own(t) {
 				c.FromOrder = &dems.OrderKey{Customer: User(t, dems.Customer), ID: "guest-cart"}

@@ -50,6 +50,7 @@ func ExtendedRequest(op dems.Op) dems.Request {
 	r.Seats, r.Category, r.State = "2", "stalls", "held"
 	r.Bookings, r.To = "rebook", "conference/TORA110519"
 	r.Version, r.OverLimit = "815", "true"
+	r.ScannedAt, r.CheckedIn = "2019-05-10T08:45:00.25Z", "2019-05-10T08:45:00.25Z"
 	r.Places, r.Apart = `["Stalls/A/1","Stalls/A/2"]`, "true"
 	r.FromOrder = `{"customerID":"MTLC0003","orderID":"guest-cart"}`
 	r.Drawing = `{"positions":[[-25,0],[0,3],[25,0]],"shapes":[{"kind":"text","at":[0,-50],"height":16,"rotation":-5,"text":"<Stage>"},` +

@@ -52,7 +52,7 @@ func playOne(t *testing.T) {
 var commonEvents = []string{
 	"verdict given", "handing leadership over", "step=add-voter", `to="replace`, "installed a snapshot from the leader",
 	"failed to persist snapshot", "a node lies", "a front end accuses", "some folders are lost", "The level is raised",
-	"It has joined", "It moves to", "It is removed", "foundingLevel=2", "level from 2 to 8", "level from 3 to 8",
+	"It has joined", "It moves to", "It is removed", "foundingLevel=2", "level from 2 to 9", "level from 3 to 9",
 	"Its addition is withdrawn", "a removed node has ended", "a node's clock is wrong", "a front end's clock is wrong",
 	"a line of a stream is replayed", "a segment is damaged", "city logs are rotated", "reason=expired",
 	"reason=sales_closed", "reason=event_removed", "reason=waitlist outcome=booked", "reason=waitlist outcome=held",
@@ -65,8 +65,8 @@ var commonEvents = []string{
 var rareEvents = []string{
 	"a node is released", "the founding is interrupted", "most folders are lost", "an answer is lost", "the MTU falls",
 	"stays at level 1", "foundingLevel=3", "foundingLevel=4", "foundingLevel=5", "foundingLevel=6", "foundingLevel=7",
-	"foundingLevel=8", "level from 1 to 3", "level from 1 to 8", "level from 4 to 8", "level from 5 to 8",
-	"level from 6 to 8", "level from 7 to 8",
+	"foundingLevel=8", "level from 1 to 3", "level from 1 to 9", "level from 4 to 9", "level from 5 to 9",
+	"level from 6 to 9", "level from 7 to 9", "foundingLevel=9", "level from 8 to 9",
 	"this node is being removed", "is added as", "is renamed to", "one node is left", "a front end wakes",
 	"nodes are exchanged", "a stream is interrupted", "a consumer begins with an export", "is trimmed",
 	"copies of the folders are started", "an address changes hands", "most folders return", "some folders return",

@@ -28,7 +28,7 @@ func TestWrongUsage(t *testing.T) {
 		{[]string{"dev", "--nodes", "0"}, "--nodes"},
 		{[]string{"dev", "--cities", "Toronto"}, "TOR=Toronto"},
 		{[]string{"dev", "--listen", "0.0.0.0:0", "--data-dir", t.TempDir()}, "can be reached from other machines"},
-		{[]string{"dev", "--level", "99"}, "levels 1 to 8"},
+		{[]string{"dev", "--level", "99"}, "levels 1 to 9"},
 		{append(node, "--level", "0"), "--level 0"},
 		{[]string{"node"}, "required"},
 		{append(node, "--id", "N1"), "--id"},

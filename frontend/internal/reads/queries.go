@@ -176,6 +176,21 @@ func (r *Reader) SearchTickets(ctx context.Context, search cluster.TicketSearch)
 	return reply, err
 }
 
+// DoorList returns the door list of event. Like a search for tickets, it is a long read that never goes through the log.
+func (r *Reader) DoorList(ctx context.Context, event dems.EventKey) (cluster.DoorList, members.Reply, error) {
+	if err := r.Require(ctx, feature.OfflineDoors); err != nil {
+		return cluster.DoorList{}, members.Reply{}, err
+	}
+
+	query := cluster.Query{Kind: cluster.DoorListQuery, Command: dems.Command{Event: event}, Period: firstPeriod}
+	encoded, reply, err := r.readUntilAgreed(ctx, query)
+	if err != nil {
+		return cluster.DoorList{}, members.Reply{}, err
+	}
+	list, err := decodeAnswer(r, &query, encoded, cluster.DecodeDoorList)
+	return list, reply, err
+}
+
 // Registry returns the registered nodes, front ends and cities.
 func (r *Reader) Registry(ctx context.Context) (cluster.Registry, error) {
 	registry, _, err := readAndDecode(ctx, r, cluster.Query{Kind: cluster.RegistryQuery}, cluster.DecodeRegistry)

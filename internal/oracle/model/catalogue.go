@@ -16,7 +16,7 @@ type settings struct {
 	isNamed      bool
 	monthlyLimit int // math.MaxInt for none
 
-	closesWhenOver, closesAtEnd bool
+	closesWhenOver, closesAtEnd, offlineDoors bool
 }
 
 // WithSettings returns the state in which an operator has set the settings.
@@ -25,6 +25,7 @@ func (s State) WithSettings(named *dems.Settings) State {
 		isNamed: true, monthlyLimit: *cmp.Or(named.MonthlyLimit, new(math.MaxInt)),
 		closesWhenOver: *cmp.Or(named.CloseWhenOver, &s.settings.closesWhenOver),
 		closesAtEnd:    *cmp.Or(named.CloseAtEnd, &s.settings.closesAtEnd),
+		offlineDoors:   *cmp.Or(named.OfflineDoors, &s.settings.offlineDoors),
 	}
 	return s
 }

@@ -76,7 +76,8 @@ func (s State) Do(c *dems.Command) (State, dems.Result) {
 		return s, refused(dems.MalformedRequest)
 	case s.level < r.level, isConditionalOrder && !s.has(feature.Tickets), c.FromOrder != nil && !s.has(feature.Ushering),
 		c.Plan != nil && c.Plan.Drawing != nil && !s.has(feature.Drawings),
-		c.Bookings == dems.Archive && !s.has(feature.Seasons), c.OverLimit && !s.has(feature.OverLimit):
+		c.Bookings == dems.Archive && !s.has(feature.Seasons), c.OverLimit && !s.has(feature.OverLimit),
+		!c.ScannedAt.IsZero() && !s.has(feature.LateScans):
 		return s, refused(dems.UpgradeRequired)
 	}
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"dems"
 	"dems/internal/feature"
@@ -212,9 +213,29 @@ func (s State) checkIn(c *dems.Command) (State, dems.Result) {
 
 	t.scanner = c.By
 	if s.observer != nil {
-		t.scanned = instantOf(c.Time)
+		t.scanned = instantOf(admissionTime(c))
 	}
 	return s.withTicket(e, t), t.answer(e.key, dems.CheckedIn)
+}
+
+// admissionTime returns the time that a check-in records: that of its scan, if it lies within the last week.
+func admissionTime(c *dems.Command) time.Time {
+	weekAgo := c.Time.AddDate(0, 0, -7)
+	switch {
+	case c.ScannedAt.IsZero(), c.ScannedAt.After(c.Time):
+		return c.Time
+	case c.ScannedAt.Before(weekAgo):
+		return weekAgo
+	}
+	return c.ScannedAt
+}
+
+// otherCheckIn returns the rejection of a late check-out or undo that is meant for another check-in than that of t. It
+// reports false if there is no reason for one.
+func (t ticket) otherCheckIn(c *dems.Command, event dems.EventKey) (dems.Result, bool) {
+	result := t.answer(event, dems.NoOutcome)
+	result.Code = dems.OtherCheckIn
+	return result, t.isCheckedIn() && !c.ScannedAt.IsZero() && instantOf(c.ScannedAt) != t.scanned
 }
 
 func (s State) undoCheckIn(c *dems.Command) (State, dems.Result) {
@@ -225,6 +246,9 @@ func (s State) undoCheckIn(c *dems.Command) (State, dems.Result) {
 	case e == nil || e.key != c.Event || !t.isCheckedIn():
 		return s, refused(dems.NotCheckedIn)
 	}
+	if rejection, isOther := t.otherCheckIn(c, e.key); isOther {
+		return s, rejection
+	}
 	return s.withTicket(e, t.unscanned()), t.unscanned().answer(e.key, dems.Undone)
 }
 
@@ -234,10 +258,13 @@ func (s State) checkOut(c *dems.Command) (State, dems.Result) {
 	}
 
 	e, t := s.findTicket(c.Ticket)
-	switch refusal := s.atDoor(c, e); {
-	case refusal.Code != dems.OK:
+	if refusal := s.atDoor(c, e); refusal.Code != dems.OK {
 		return s, refusal
-	case !t.isCheckedIn() || t.isOutside:
+	}
+	if rejection, isOther := t.otherCheckIn(c, e.key); isOther {
+		return s, rejection
+	}
+	if !t.isCheckedIn() || t.isOutside {
 		return s, refused(dems.NotInside)
 	}
 

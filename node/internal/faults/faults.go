@@ -172,13 +172,33 @@ func (f *Faults) Halfway(command *dems.Command) {
 // SpoilReply falsifies the results in reply while the fault WrongResults is active. Their versions stay correct.
 func (f *Faults) SpoilReply(queries []cluster.Query, reply *cluster.QueryReply) {
 	for i := range min(len(queries), len(reply.Answers)) {
-		if kind := queries[i].Kind; kind != cluster.OperationQuery && kind != cluster.TicketQuery {
+		kind := queries[i].Kind
+		if kind == cluster.DoorListQuery {
+			f.spoilDoorList(&reply.Answers[i], reply.Node)
+		}
+		if kind != cluster.OperationQuery && kind != cluster.TicketQuery {
 			continue
 		}
 		if results, count := f.takeWrongResults(reply.Answers[i].Result, 1); count > 0 {
 			results[0] = wrongResult(&results[0], reply.Node)
 			reply.Answers[i].Result = cluster.AppendResults(nil, results)
 		}
+	}
+}
+
+// spoilDoorList replaces answer, which holds a door list, with an error while the fault WrongResults is active.
+func (f *Faults) spoilDoorList(answer *cluster.Answer, node cluster.NodeID) {
+	if f == nil { // faults are not enabled, so the list needn't be decoded
+		return
+	}
+	list, err := cluster.DecodeDoorList(answer.Result)
+	if err != nil {
+		return
+	}
+
+	asResult := cluster.AppendResults(nil, []dems.Result{{Code: list.Code}})
+	if results, count := f.takeWrongResults(asResult, 1); count > 0 {
+		answer.Result = cluster.AppendDoorList(nil, &cluster.DoorList{Code: wrongResult(&results[0], node).Code})
 	}
 }
 

@@ -121,5 +121,8 @@ func nameOf(q *cluster.Query) string {
 	if q.Search != nil {
 		parameters = append(parameters, q.Search.Words...)
 	}
+	if q.Kind == cluster.DoorListQuery { // it has no operation, so CommandFields has omitted its event
+		parameters = q.Command.Event.AppendText(parameters)
+	}
 	return fmt.Sprintf("%s%016x", namePrefixOf(q), xxh3.Hash(parameters))
 }

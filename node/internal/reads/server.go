@@ -106,7 +106,8 @@ func checkQueries(queries []cluster.Query) error {
 }
 
 func isKnown(kind cluster.QueryKind) bool {
-	return kind >= cluster.OperationQuery && kind <= cluster.ListQuery || kind == cluster.CatalogueQuery || kind == cluster.TicketQuery
+	return kind >= cluster.OperationQuery && kind <= cluster.ListQuery || kind == cluster.CatalogueQuery ||
+		kind == cluster.TicketQuery || kind == cluster.DoorListQuery
 }
 
 // record writes the reads of a to the cities' logs of reads, if their queries ask for that. Each record has the index

@@ -1,6 +1,6 @@
-// Package production applies the production settings to a new cluster: the city's time zone, no monthly limit, and
-// sales that stop when an event ends. demsd setup and demsd dev --city share it, so that an online shop is developed
-// under the same rules as in production.
+// Package production applies the production settings to a new cluster: the city's time zone, no monthly limit,
+// sales that stop when an event ends, and doors that work offline. demsd setup and demsd dev --city share it, so that an
+// online shop is developed under the same rules as in production.
 //
 // It never changes the settings of an existing or restored cluster, and starts no goroutine.
 package production
@@ -67,7 +67,7 @@ func Prepare(ctx context.Context, api *client.Client, city dems.NamedCity, zone 
 }
 
 // apply turns off the monthly limit on a customer's events outside their home city, unless an operator has changed it
-// from the default. It then sets the zone, and turns on the two settings that stop an event's sales when it ends; see
+// from the default. It then sets the zone, and turns on every on/off setting that the cluster's feature level has; see
 // dems.Settings.
 func apply(ctx context.Context, api *client.Client, city dems.City, zone string) error {
 	settings, err := api.Settings(ctx)
@@ -85,11 +85,23 @@ func apply(ctx context.Context, api *client.Client, city dems.City, zone string)
 			return err
 		}
 	}
+	if err := AllowOfflineDoors(ctx, api); err != nil {
+		return err
+	}
 
 	// Set the zone before turning on closeAtEnd. A sample city starts with its own default zone, and sales must not
 	// close according to that zone's time.
 	if _, err = api.PutCityZone(ctx, city, "", zone); err == nil && settings.CloseAtEnd != nil {
 		_, err = api.PutCloseAtEnd(ctx, true)
+	}
+	return err
+}
+
+// AllowOfflineDoors turns on the setting offlineDoors, if the cluster's feature level has it.
+func AllowOfflineDoors(ctx context.Context, api *client.Client) error {
+	settings, err := api.Settings(ctx)
+	if err == nil && settings.OfflineDoors != nil {
+		_, err = api.PutOfflineDoors(ctx, true)
 	}
 	return err
 }

@@ -26,6 +26,7 @@ const (
 	Uploads
 	Imports
 	Watchers
+	DoorLists
 	Frames
 	FrameRate
 	PublicRate
@@ -97,6 +98,9 @@ var Limits = [limitCount]Row{
 	// A vote stream also counts towards Served. Row.One is lower here than there, so that a caller's streams can't block
 	// all of its other requests.
 	Watchers: {What: "open vote streams", All: 32, One: 4, advice: "Close one, or use another front end"},
+	// These requests mostly wait for a read that they share. Many doors may use one ID, and their scans must not queue
+	// behind those requests in Served.
+	DoorLists: {What: "door lists being read", All: 1024, One: 256, replaces: []Limit{Served}},
 
 	// A caller may have two, because the console may start a new upload before the server has noticed that the previous
 	// one was aborted.

@@ -121,6 +121,8 @@ func (g *generator) changeParameters() object {
 			all |= op.LoggedParameters().With(dems.ParamRows).With(dems.ParamDrawing)
 		}
 	}
+	// A change has the check-in's time as a result instead.
+	all &^= dems.ParameterSet(0).With(dems.ParamScannedAt).With(dems.ParamCheckedIn)
 
 	var properties object
 	for p := range all.All() {

@@ -1,0 +1,216 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+	"dems/frontend/rest/internal/admission"
+	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/doorlist"
+	"dems/frontend/rest/internal/pages"
+)
+
+const (
+	// doorListPause is the minimum time between two reads of one event's list. Every read makes each node visit all of
+	// the event's tickets, so this keeps the load independent of the number of doors.
+	doorListPause = 500 * time.Millisecond
+	// maxKeptDoorTickets limits the memory for the lists of all events to about 60 MB. Each event counts as
+	// ticketsPerKeptEvent more than it has, so that empty lists are limited too.
+	maxKeptDoorTickets  = 250_000
+	ticketsPerKeptEvent = 50
+)
+
+// doorLists serves the lists with which doors admit guests while they are offline.
+type doorLists struct {
+	cluster   doorListSource
+	catalogue *knownCatalogue
+	now       func() time.Time
+
+	mu       sync.Mutex
+	events   map[dems.EventKey]*keptDoorList
+	requests uint64 // counts the calls of keep
+}
+
+// doorListSource is a cluster that lists an event's tickets; see frontend.Core.DoorList.
+type doorListSource interface {
+	DoorList(ctx context.Context, event dems.EventKey) (cluster.DoorList, frontend.Reply, error)
+}
+
+// keptDoorList is what the front end keeps of one event, in order to make updates.
+type keptDoorList struct {
+	reads *sharedRead[*doorListRead]
+	list  *doorlist.List // only the read that is in progress uses it
+
+	// doorLists.mu guards these fields.
+	tickets     int
+	lastRequest uint64
+}
+
+// doorListRead is the result of one read, which several requests share.
+type doorListRead struct {
+	code  dems.Code
+	reply frontend.Reply
+
+	// The remaining fields are set only if code is OK.
+	time time.Time
+	list *doorlist.List
+	// complete returns the complete list as JSON. It is encoded at most once, and only if a door needs it.
+	complete func() (*pages.Page, error)
+}
+
+func newDoorLists(source doorListSource, catalogue *knownCatalogue, now func() time.Time) *doorLists {
+	return &doorLists{cluster: source, catalogue: catalogue, now: now, events: map[dems.EventKey]*keptDoorList{}}
+}
+
+func (d *doorLists) routes() []route {
+	return []route{{
+		method: http.MethodGet, path: "/v1/events/{eventType}/{eventID}/door-list", may: managers | doors,
+		parameters: []string{"since"}, limits: limits{admission.DoorLists}, serve: d.serve,
+	}}
+}
+
+// serve responds with an event's door list, or with an update to it. Either one shows every change that was acknowledged
+// before the request, so a door knows that it includes the door's own confirmed scans.
+func (d *doorLists) serve(ctx context.Context, x *exchange) error {
+	event, err := d.permittedEvent(ctx, x)
+	if err != nil {
+		return err
+	}
+	var since uint64
+	if x.query.Has("since") {
+		if since, err = strconv.ParseUint(x.query.Get("since"), 10, 64); err != nil {
+			return api.Malformed("since must be the version of an earlier door list, such as 1234.")
+		}
+	}
+
+	read, err := d.keep(event).reads.fresh(ctx)
+	if err != nil {
+		return err
+	}
+	x.describe(&read.reply)
+	if read.code != dems.OK {
+		return &dems.Error{Code: read.code}
+	}
+
+	list, isUpdate := read.list.Since(since)
+	if !isUpdate {
+		list = read.list.Complete()
+	}
+	if len(list.Tickets) > dems.MaxPage { // encoding it is long work, and the response occupies memory until it is read
+		if err := x.pass.Enter(ctx, admission.Large); err != nil {
+			return err
+		}
+	}
+
+	var page *pages.Page
+	if isUpdate {
+		page, err = read.pageOf(list)
+	} else {
+		page, err = read.complete()
+	}
+	if err != nil {
+		return err
+	}
+	x.showShared(page.Body)
+	x.compress(page) // a list contains no ticket codes, so its compressed length reveals none
+	return nil
+}
+
+// permittedEvent returns the event in the request's path, or an error unless the caller may check guests in there.
+func (d *doorLists) permittedEvent(ctx context.Context, x *exchange) (dems.EventKey, error) {
+	if err := x.requireUser(); err != nil {
+		return dems.EventKey{}, err
+	}
+
+	known, err := d.catalogue.get(ctx)
+	if err != nil {
+		return dems.EventKey{}, err
+	}
+	request := dems.Request{Op: dems.GetEvent.String(), By: x.by, EventType: x.variables["eventType"], EventID: x.variables["eventID"]}
+	command, err := api.Parse(ctx, &known, d.catalogue, &request)
+	if err != nil {
+		return dems.EventKey{}, err
+	}
+
+	command.Op = dems.CheckIn
+	if code := command.Permit(); code != dems.OK {
+		return dems.EventKey{}, dems.Errorf(code, "Only door staff and managers in the event's city can read its door list.")
+	}
+	return command.Event, nil
+}
+
+// keep returns what the front end keeps of event, and creates it if necessary.
+func (d *doorLists) keep(event dems.EventKey) *keptDoorList {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	kept := d.events[event]
+	if kept == nil {
+		kept = new(keptDoorList)
+		kept.reads = newSharedRead(func(ctx context.Context) (*doorListRead, error) { return d.read(ctx, event, kept) })
+		kept.reads.pause = doorListPause
+		d.events[event] = kept
+	}
+	d.requests++
+	kept.lastRequest = d.requests
+	return kept
+}
+
+// read fetches the list of event from the nodes, and compares it with the one in kept.
+func (d *doorLists) read(ctx context.Context, event dems.EventKey, kept *keptDoorList) (*doorListRead, error) {
+	defer d.account(kept)
+
+	fetched, reply, err := d.cluster.DoorList(ctx, event)
+	if err != nil {
+		return nil, err
+	}
+	if fetched.Code != dems.OK {
+		kept.list = nil
+		return &doorListRead{code: fetched.Code, reply: reply}, nil
+	}
+
+	kept.list = kept.list.Next(fetched.Version, fetched.Tickets)
+	read := &doorListRead{reply: reply, time: d.now().UTC().Truncate(time.Millisecond), list: kept.list}
+	read.complete = sync.OnceValues(func() (*pages.Page, error) { return read.pageOf(read.list.Complete()) })
+	return read, nil
+}
+
+// account records the size of kept. While all lists together are too large, it forgets the one that was requested least
+// recently. A door of that event then gets a complete list instead of an update.
+func (d *doorLists) account(kept *keptDoorList) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	kept.tickets = 0
+	if kept.list != nil {
+		kept.tickets = kept.list.Len()
+	}
+	for {
+		total, oldest, oldestRequest := 0, dems.EventKey{}, d.requests+1
+		for event, other := range d.events {
+			total += other.tickets + ticketsPerKeptEvent
+			if other.lastRequest < oldestRequest {
+				oldest, oldestRequest = event, other.lastRequest
+			}
+		}
+		if total <= maxKeptDoorTickets {
+			return
+		}
+		delete(d.events, oldest)
+	}
+}
+
+// pageOf returns list as JSON, with the time of the read.
+func (r *doorListRead) pageOf(list dems.DoorList) (*pages.Page, error) {
+	list.Time = r.time
+	body, err := json.Marshal(&list)
+	return &pages.Page{Body: body}, err
+}

@@ -1,0 +1,98 @@
+package rest_test
+
+import (
+	"crypto/sha256"
+	"encoding/base32"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"net/url"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+const (
+	pan      = "/v1/events/seminar/TOR:pan"
+	doorList = "GET " + pan + "/door-list"
+	panItem  = `{"eventType":"seminar","eventID":"TOR:pan","seats":2}`
+)
+
+func TestDoorList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newDesk(t, 9)
+		door, tickets := s.as("TORD:gate"), s.buy("/v1/customers/TORC:ann/orders/secret-order", panItem)
+		door.expect(409, doorList, "", "offline_doors_disabled")
+		s.expect(200, "PUT /v1/settings", `{"offlineDoors":true}`, `"monthlyLimit":3`, `"offlineDoors":true`)
+
+		// The hash and the checksum are computed as the API reference describes them.
+		var hashes []string
+		var checksum uint32
+		for i, ticket := range tickets {
+			code, _ := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(ticket.Code)
+			hashes = append(hashes, fmt.Sprintf("%.12x", sha256.Sum256(code)))
+			checksum += crc32.ChecksumIEEE(fmt.Appendf(nil, "%d\n%s\n\n\n\n\n", i+1, hashes[i]))
+		}
+		door.expect(200, doorList, "", `"complete":true`, `"count":2`, fmt.Sprintf(`"checksum":%d`, checksum), hashes[0], hashes[1],
+			"!"+tickets[0].Code, "!ann", "!secret-order")
+
+		var first struct{ Version uint64 }
+		if _, body := door.send(doorList, ""); json.Unmarshal([]byte(body), &first) != nil {
+			t.Fatal(body)
+		}
+		since := fmt.Sprint(doorList, "?since=", first.Version)
+		door.expect(200, since, "", `"complete":false`, `"tickets":[]`, `"removed":[]`)
+		door.expect(201, "POST "+pan+"/check-ins", `{"code":"`+tickets[0].Code+`"}`)
+		s.expect(200, "DELETE /v1/tickets/2", "")
+		door.expect(200, since, "", `"complete":false`, `"count":1`, `"checkedIn"`, `"removed":[2]`, "!"+hashes[1])
+
+		door.expect(400, doorList+"?since=soon", "", "malformed_request")
+		door.expect(404, "GET /v1/events/seminar/TOR:none/door-list", "", "event_not_found")
+		s.expect(200, doorList, "")
+		for user, code := range map[string]string{
+			"MTLD:gate": "forbidden_city", "MTLM0001": "forbidden_city", "TORC:ann": "forbidden_role", "TORS:web": "forbidden_role",
+		} {
+			s.as(user).expect(403, doorList, "", code)
+		}
+		s.as("").expect(401, doorList, "")
+
+		s.expect(200, "PUT /v1/settings", `{"offlineDoors":false}`)
+		door.expect(409, since, "", "offline_doors_disabled")
+	})
+}
+
+func TestLateScans(t *testing.T) {
+	s := newDesk(t, 9)
+	door, tickets := s.as("TORD:gate"), s.buy("/v1/customers/TORC:ann/orders/o", panItem)
+	code := `{"code":"` + tickets[0].Code + `"`
+	in, out, undo := "POST "+pan+"/check-ins", "POST "+pan+"/check-outs", "DELETE "+pan+"/check-ins/1?checkedIn="
+
+	var now struct{ Ticket struct{ CheckedIn time.Time } }
+	if _, body := door.send(in, `{"code":"`+tickets[1].Code+`","scannedAt":"9999-12-31T23:59:59-12:00"}`); json.Unmarshal([]byte(body), &now) != nil ||
+		now.Ticket.CheckedIn.IsZero() || now.Ticket.CheckedIn.Year() > 3000 {
+		t.Fatalf("a time in the future was not clamped: %s", body)
+	}
+	scanned := now.Ticket.CheckedIn.Add(-time.Hour)
+	at, local := scanned.Format(time.RFC3339Nano), scanned.In(time.FixedZone("", 7200)).Format(time.RFC3339Nano)
+	other, checkedIn := scanned.Add(time.Millisecond).Format(time.RFC3339Nano), `"checkedIn":"`+at+`"`
+
+	door.expect(400, in, code+`,"scannedAt":"19:02"}`, "scannedAt")
+	door.expect(201, in, code+`,"scannedAt":"`+local+`"}`, checkedIn)
+	s.expect(200, "GET /v1/export", "", checkedIn)
+	door.expect(409, out, code+`,"checkedIn":"`+other+`"}`, "other_check_in", checkedIn, `"by":"TORD:gate"`)
+	door.expect(409, undo+other, "", "other_check_in", checkedIn)
+	s.expect(400, out, `{"all":true,`+checkedIn+`}`, "checkedIn")
+	door.expect(201, out, code+`,`+checkedIn+`}`)
+	door.expect(200, undo+url.QueryEscape(local), "")
+	door.expectBatch("201", `{"op":"checkIn","eventType":"seminar","eventID":"TOR:pan",`+code[1:]+`,"scannedAt":"1969-01-01T00:00:00Z"}`)
+	s.expect(200, "GET /v1/changes", "", checkedIn, `!"time":"`+at, "!scannedAt", "!1970-")
+}
+
+func TestOfflineDoorsNeedLevel9(t *testing.T) {
+	s := newDesk(t, 8)
+	s.expect(409, doorList, "", "upgrade_required")
+	s.expect(409, "PUT /v1/settings", `{"offlineDoors":true}`, "upgrade_required")
+	s.expect(409, "POST "+pan+"/check-ins", `{"ticket":1,"scannedAt":"2031-06-14T19:00:00Z"}`, "upgrade_required")
+	s.expect(409, "DELETE "+pan+"/check-ins/1?checkedIn=2031-06-14T19:00:00Z", "", "upgrade_required")
+	s.expect(200, "GET /v1/settings", "", "!offlineDoors")
+}
