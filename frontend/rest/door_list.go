@@ -18,6 +18,8 @@ import (
 	"dems/frontend/rest/internal/pages"
 )
 
+const doorListPath = "/v1/events/{eventType}/{eventID}/door-list"
+
 const (
 	// doorListPause is the minimum time between two reads of one event's list. Every read makes each node visit all of
 	// the event's tickets, so this keeps the load independent of the number of doors.
@@ -56,12 +58,10 @@ type keptDoorList struct {
 
 // doorListRead is the result of one read, which several requests share.
 type doorListRead struct {
-	code  dems.Code
+	code  dems.Code // the remaining fields are set only if it is OK
 	reply frontend.Reply
-
-	// The remaining fields are set only if code is OK.
-	time time.Time
-	list *doorlist.List
+	time  time.Time
+	list  *doorlist.List
 	// complete returns the complete list as JSON. It is encoded at most once, and only if a door needs it.
 	complete func() (*pages.Page, error)
 }
@@ -72,7 +72,7 @@ func newDoorLists(source doorListSource, catalogue *knownCatalogue, now func() t
 
 func (d *doorLists) routes() []route {
 	return []route{{
-		method: http.MethodGet, path: "/v1/events/{eventType}/{eventID}/door-list", may: managers | doors,
+		method: http.MethodGet, path: doorListPath, may: managers | doors,
 		parameters: []string{"since"}, limits: limits{admission.DoorLists}, serve: d.serve,
 	}}
 }
@@ -95,7 +95,6 @@ func (d *doorLists) serve(ctx context.Context, x *exchange) error {
 	if err != nil {
 		return err
 	}
-	x.describe(&read.reply)
 	if read.code != dems.OK {
 		return &dems.Error{Code: read.code}
 	}
@@ -119,6 +118,7 @@ func (d *doorLists) serve(ctx context.Context, x *exchange) error {
 	if err != nil {
 		return err
 	}
+	x.describe(&read.reply)
 	x.showShared(page.Body)
 	x.compress(page) // a list contains no ticket codes, so its compressed length reveals none
 	return nil
@@ -174,7 +174,7 @@ func (d *doorLists) read(ctx context.Context, event dems.EventKey, kept *keptDoo
 	}
 	if fetched.Code != dems.OK {
 		kept.list = nil
-		return &doorListRead{code: fetched.Code, reply: reply}, nil
+		return &doorListRead{code: fetched.Code}, nil
 	}
 
 	kept.list = kept.list.Next(fetched.Version, fetched.Tickets)

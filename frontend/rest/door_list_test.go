@@ -8,7 +8,6 @@ import (
 	"hash/crc32"
 	"net/url"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -19,46 +18,44 @@ const (
 )
 
 func TestDoorList(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newDesk(t, 9)
-		door, tickets := s.as("TORD:gate"), s.buy("/v1/customers/TORC:ann/orders/secret-order", panItem)
-		door.expect(409, doorList, "", "offline_doors_disabled")
-		s.expect(200, "PUT /v1/settings", `{"offlineDoors":true}`, `"monthlyLimit":3`, `"offlineDoors":true`)
+	s := newDesk(t, 9)
+	door, tickets := s.as("TORD:gate"), s.buy("/v1/customers/TORC:ann/orders/secret-order", panItem)
+	door.expect(409, doorList, "", "offline_doors_disabled")
+	s.expect(200, "PUT /v1/settings", `{"offlineDoors":true}`, `"monthlyLimit":3`, `"offlineDoors":true`)
 
-		// The hash and the checksum are computed as the API reference describes them.
-		var hashes []string
-		var checksum uint32
-		for i, ticket := range tickets {
-			code, _ := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(ticket.Code)
-			hashes = append(hashes, fmt.Sprintf("%.12x", sha256.Sum256(code)))
-			checksum += crc32.ChecksumIEEE(fmt.Appendf(nil, "%d\n%s\n\n\n\n\n", i+1, hashes[i]))
-		}
-		door.expect(200, doorList, "", `"complete":true`, `"count":2`, fmt.Sprintf(`"checksum":%d`, checksum), hashes[0], hashes[1],
-			"!"+tickets[0].Code, "!ann", "!secret-order")
+	// The hash and the checksum are computed as the API reference describes them.
+	var hashes []string
+	var checksum uint32
+	for i, ticket := range tickets {
+		code, _ := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(ticket.Code)
+		hashes = append(hashes, fmt.Sprintf("%.12x", sha256.Sum256(code)))
+		checksum += crc32.ChecksumIEEE(fmt.Appendf(nil, "%d\n%s\n\n\n\n\n", i+1, hashes[i]))
+	}
+	door.expect(200, doorList, "", `"complete":true`, `"count":2`, fmt.Sprintf(`"checksum":%d`, checksum), hashes[0], hashes[1],
+		"!"+tickets[0].Code, "!ann", "!secret-order")
 
-		var first struct{ Version uint64 }
-		if _, body := door.send(doorList, ""); json.Unmarshal([]byte(body), &first) != nil {
-			t.Fatal(body)
-		}
-		since := fmt.Sprint(doorList, "?since=", first.Version)
-		door.expect(200, since, "", `"complete":false`, `"tickets":[]`, `"removed":[]`)
-		door.expect(201, "POST "+pan+"/check-ins", `{"code":"`+tickets[0].Code+`"}`)
-		s.expect(200, "DELETE /v1/tickets/2", "")
-		door.expect(200, since, "", `"complete":false`, `"count":1`, `"checkedIn"`, `"removed":[2]`, "!"+hashes[1])
+	var first struct{ Version uint64 }
+	if _, body := door.send(doorList, ""); json.Unmarshal([]byte(body), &first) != nil {
+		t.Fatal(body)
+	}
+	since := fmt.Sprint(doorList, "?since=", first.Version)
+	door.expect(200, since, "", `"complete":false`, `"tickets":[]`, `"removed":[]`)
+	door.expect(201, "POST "+pan+"/check-ins", `{"code":"`+tickets[0].Code+`"}`)
+	s.expect(200, "DELETE /v1/tickets/2", "")
+	door.expect(200, since, "", `"complete":false`, `"count":1`, `"checkedIn"`, `"removed":[2]`, "!"+hashes[1])
 
-		door.expect(400, doorList+"?since=soon", "", "malformed_request")
-		door.expect(404, "GET /v1/events/seminar/TOR:none/door-list", "", "event_not_found")
-		s.expect(200, doorList, "")
-		for user, code := range map[string]string{
-			"MTLD:gate": "forbidden_city", "MTLM0001": "forbidden_city", "TORC:ann": "forbidden_role", "TORS:web": "forbidden_role",
-		} {
-			s.as(user).expect(403, doorList, "", code)
-		}
-		s.as("").expect(401, doorList, "")
+	door.expect(400, doorList+"?since=soon", "", "malformed_request")
+	door.expect(404, "GET /v1/events/seminar/TOR:none/door-list", "", "event_not_found")
+	s.expect(200, doorList, "")
+	for user, code := range map[string]string{
+		"MTLD:gate": "forbidden_city", "MTLM0001": "forbidden_city", "TORC:ann": "forbidden_role", "TORS:web": "forbidden_role",
+	} {
+		s.as(user).expect(403, doorList, "", code)
+	}
+	s.as("").expect(401, doorList, "")
 
-		s.expect(200, "PUT /v1/settings", `{"offlineDoors":false}`)
-		door.expect(409, since, "", "offline_doors_disabled")
-	})
+	s.expect(200, "PUT /v1/settings", `{"offlineDoors":false}`)
+	door.expect(409, since, "", "offline_doors_disabled")
 }
 
 func TestLateScans(t *testing.T) {

@@ -50,7 +50,8 @@ func describeRoute(r *route) openapi.Route {
 	described := openapi.Route{
 		Method: r.method, Path: r.path, Op: r.op, Query: r.parameters, Headers: headersOf(r),
 		Body: hasBody(r), MayLackBody: r.mayLackBody, Codes: codesOf(r),
-		AnyToken: r.path == identityPath, Public: r.public, User: r.may == people || r.file || r.path == ticketSearchesPath,
+		AnyToken: r.path == identityPath, Public: r.public,
+		User: r.may == people || r.file || r.path == ticketSearchesPath || r.path == doorListPath,
 	}
 	if r.may == everybody {
 		return described

@@ -82,7 +82,7 @@ func TestEveryParameterIsCarried(t *testing.T) {
 		path, query := op.Describe().Path, url.Values{}
 		for p := range op.Parameters().All() {
 			want, got := *request.Field(p), members[p.String()]
-			if isAtDoor(op, p) && want == "" && got == nil {
+			if (isAtDoor(op, p) || p == dems.ParamCheckedIn) && want == "" && got == nil {
 				continue
 			}
 			_, isNumber := got.(float64)

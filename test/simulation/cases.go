@@ -40,6 +40,13 @@ const (
 	passedCart      = "a cart changes its owner"
 )
 
+// The cases of level 9.
+const (
+	listedGuest  = "a door list has a guest who is inside"
+	lateScan     = "a check-in has the time of its scan"
+	otherCheckIn = "a late request meets another check-in"
+)
+
 var orderCases = []string{
 	fullCategory, laterItem, wholeExpiry, exchange, takeover, removedOrder, unfitParty, passedParty, secondScan,
 	checkInUndone,
@@ -60,6 +67,7 @@ func (r *replay) traceRefusal(fact *cluster.Fact) {
 	r.traceIf(fact.Result.Item != nil && *fact.Result.Item > 0, laterItem)
 	r.traceIf(code == dems.AlreadyCheckedIn && fact.Command.Op == dems.CheckIn, secondScan)
 	r.traceIf(code == dems.PlaceTaken, takenPlace)
+	r.traceIf(code == dems.OtherCheckIn, otherCheckIn)
 }
 
 // refusedItem returns the seats that a refusal is about.
@@ -82,6 +90,7 @@ func (r *replay) traceChange(c *dems.Change) {
 	r.traceIf(c.Exchanged != nil, exchangedPlaces)
 	r.traceIf(c.FromOrder != nil, passedCart)
 	r.traceIf(c.Again, guestReturns)
+	r.traceIf(c.Op == dems.CheckIn && !c.Again && c.CheckedIn.Before(c.Time), lateScan)
 	r.traceIf(c.Timed == dems.OpenSales, openedList)
 	for _, affected := range c.Affected {
 		r.traceIf(affected.Outcome == dems.Rebooked && affected.Places != "", movedPlaces)

@@ -21,6 +21,7 @@ type replay struct {
 	books
 	machine *fsm.Machine
 	reads   []read            // not checked yet, sorted by index
+	lists   []listing         // likewise
 	effects map[string][]byte // the results of requests, by key
 	given   map[string]bool   // the outcomes of everything that was ordered
 
@@ -55,6 +56,7 @@ func (r *replay) run() error {
 		}
 	}
 	slices.SortFunc(r.reads, func(a, b read) int { return cmp.Compare(a.index, b.index) })
+	r.lists = slices.SortedFunc(slices.Values(h.listings), func(a, b listing) int { return cmp.Compare(a.index, b.index) })
 	slices.SortStableFunc(h.exports, func(a, b export) int { return a.position.Compare(b.position) })
 	for _, index := range slices.Sorted(maps.Keys(h.entries)) {
 		if err := r.checkReads(index); err != nil {
@@ -172,7 +174,7 @@ func (r *replay) checkReads(before uint64) error {
 				read.command.Op, read.reply.Result, read.index, read.reply.Sequence, read.floor)
 		}
 	}
-	return nil
+	return r.checkDoorLists(before)
 }
 
 // checkOrdered checks an answer to a command that went through the log: it is the result of the

@@ -28,6 +28,7 @@ type history struct {
 	last     uint64            // the last index that any node has applied
 	present  *fsm.Machine      // the state at that index
 	answers  []answer
+	listings []listing
 	highest  uint64                       // sequence of an answer
 	wrong    map[cluster.Incarnation]bool // incarnations with an injected fault
 	removals []removal

@@ -50,6 +50,7 @@ const (
 	hangStream
 	repairStream
 	testimonyStream
+	doorStream
 
 	changeStreams      = 3000 // and the following ones, one for each step
 	disturbanceStreams = 4000 // the same

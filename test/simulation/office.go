@@ -61,6 +61,7 @@ func (s *simulation) openOffice(ctx context.Context) *office {
 		running.Go(func() { o.consumer.run(working) })
 		running.Go(func() { o.runProgramme(working) })
 		running.Go(func() { o.runShop(working) })
+		running.Go(func() { o.runDoors(working) })
 	}
 
 	o.quit = func() {

@@ -144,6 +144,9 @@ func (o *office) runProgramme(ctx context.Context) {
 		if hasSeasons && random.IntN(2) == 0 {
 			settings.CloseWhenOver = new(random.IntN(3) > 0)
 		}
+		if o.history.has(feature.OfflineDoors) {
+			settings.OfflineDoors = new(round%4 != 3)
+		}
 		o.operate(ctx, "set "+jsonOf(settings), func(ctx context.Context) error {
 			_, err := core.Change(ctx, cluster.Change{Kind: cluster.PutSettings, Settings: settings})
 			return err

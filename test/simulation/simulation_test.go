@@ -73,7 +73,7 @@ var rareEvents = []string{
 	"acknowledged entries are lost", "the servers are far apart", "a disk is slow among", "all disks are slow among",
 	"the leader's disk turns slow", "all disks turn slow", "moves to a named target", "reason=order outcome=left",
 	"reason=too_many_seats", "reason=unknown_category", movedPlaces, codesAfterReturn, archivedTickets, shortenedOrder,
-	notOver, endedSales,
+	notOver, endedSales, listedGuest, lateScan, otherCheckIn,
 	"a command meets a bug", "key=" + hangKey, "key=" + falseHangKey,
 }
 
