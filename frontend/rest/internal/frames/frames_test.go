@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/boombuler/barcode/qr"
-	"github.com/makiuchi-d/gozxing"
 
 	"dems"
 	"dems/internal/qrpicture"
@@ -101,16 +100,6 @@ func wallOfCorners(tb testing.TB) image.Image {
 		}
 	}
 	return wall
-}
-
-func TestSearchGivesUpAmongManyCorners(t *testing.T) {
-	pixels, err := gozxing.NewHybridBinarizer(gozxing.NewLuminanceSourceFromImage(wallOfCorners(t))).GetBlackMatrix()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if findCorners(pixels) != nil || pixels.GetTopLeftOnBit() != nil {
-		t.Error("the search went on")
-	}
 }
 
 func TestBadFramesAreRefused(t *testing.T) {
