@@ -100,6 +100,11 @@ bundle: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
 bundle: ## bundle the console again, after a change in frontend/console; needs only Go
 	go run ./frontend/console/internal/bundler frontend/console frontend/internal/assets/bundle
 
+.PHONY: decoder
+decoder: ## compile the door's QR decoder to WebAssembly again, after a change in its sources; needs only Go
+	go run ./frontend/console/internal/decoderbuilder
+	@$(MAKE) --no-print-directory bundle
+
 .PHONY: screenshot
 screenshot: ## take the pictures of the README and the manual again (needs chromium and pngquant)
 	DEMS_SCREENSHOT=$(CURDIR)/docs go test -count=1 -run '^TestConsole(BehindProxy)?$$/^(guide|operator)$$' ./test/browser
@@ -138,8 +143,9 @@ lint-rest: overlay ## lint what make lint does not compile: the planted bugs, ma
 		$(call LINT,.)
 
 .PHONY: check-generated
-check-generated: ## check that openapi.json, docs/reference and the console's bundle are up to date
-	$(GO_TEST) -run '^(TestOpenAPIIsGenerated|TestReference|TestBundleIsFresh)$$' ./frontend/rest ./test/manual ./frontend/console
+check-generated: ## check that openapi.json, docs/reference, the console's bundle and the QR decoder are up to date
+	$(GO_TEST) -run '^(TestOpenAPIIsGenerated|TestReference|TestBundleIsFresh|TestDecoderIsFresh)$$' \
+		./frontend/rest ./test/manual ./frontend/console ./frontend/console/internal/decoderbuilder
 
 # ---- Which test runs where ----
 #

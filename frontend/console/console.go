@@ -71,7 +71,8 @@ func Find(name string) (file File, found bool) {
 }
 
 // Policy returns the content security policy of the console. It allows scripts, styles and images only from the front
-// end that served the page, and connections only to that front end and to the origins of addresses.
+// end that served the page, and connections only to that front end and to the origins of addresses. It allows
+// WebAssembly for the door's QR decoder, but not JavaScript's eval.
 func Policy(addresses []string) string {
 	speaksTo := []string{"'self'"}
 	for _, address := range addresses {
@@ -82,7 +83,7 @@ func Policy(addresses []string) string {
 		speaksTo = append(speaksTo, parsed.Scheme+"://"+parsed.Host)
 	}
 	slices.Sort(speaksTo)
-	return "default-src 'none'; script-src 'self' " + assets.InlineScript() + "; style-src 'self'; img-src 'self'; " +
-		"connect-src " + strings.Join(slices.Compact(speaksTo), " ") +
+	return "default-src 'none'; script-src 'self' 'wasm-unsafe-eval' " + assets.InlineScript() +
+		"; style-src 'self'; img-src 'self'; connect-src " + strings.Join(slices.Compact(speaksTo), " ") +
 		"; form-action 'none'; frame-ancestors 'none'; base-uri 'none'"
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"dems"
 	"dems/access"
@@ -98,7 +99,19 @@ func (c *consoleFiles) sendFile(x *exchange, name string) error {
 	}
 	x.header.Set("Content-Type", file.Type)
 	x.output = slices.Clip(content())
+	allowSlowDownload(x, file)
 	return nil
+}
+
+// allowSlowDownload extends the write deadline for a large file, such as the door's QR decoder. A download can't be
+// resumed, so on a weak network every attempt would otherwise be cut off.
+func allowSlowDownload(x *exchange, file *assets.File) {
+	const slowestBytesPerSecond = 8000
+
+	if needed := time.Duration(len(file.Gzip())/slowestBytesPerSecond) * time.Second; needed > writeTimeout {
+		deadline := time.Now().Add(writeTimeout + needed)
+		_ = http.NewResponseController(x.writer).SetWriteDeadline(deadline) // some writers don't support deadlines
+	}
 }
 
 // policy returns the Content-Security-Policy, which lets the console call the token endpoints of the identity

@@ -5,13 +5,43 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"dems/access"
 )
+
+// TestDecoderArrivesOnSlowNetwork downloads the console's largest file at 10 kB a second.
+func TestDecoderArrivesOnSlowNetwork(t *testing.T) {
+	names, _ := filepath.Glob("../internal/assets/decoder/*.wasm.gz") // the pattern is well-formed
+	if len(names) != 1 {
+		t.Fatalf("the decoders are %q, want one", names)
+	}
+	address := "http://localhost/console/bundle/" + strings.TrimSuffix(filepath.Base(names[0]), ".gz")
+
+	overBothProtocols(t, plainFake, Config{}, func(s *batchServer) {
+		request, _ := http.NewRequest(http.MethodGet, address, nil)
+		request.Header.Set("Accept-Encoding", "gzip")
+		response, err := s.client.Do(request)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		defer response.Body.Close()
+
+		start := time.Now()
+		for err == nil {
+			time.Sleep(time.Second)
+			_, err = io.CopyN(io.Discard, response.Body, 10_000)
+		}
+		if took := time.Since(start); err != io.EOF || took < 3*writeTimeout {
+			s.t.Errorf("the download ends after %s with %v, want it complete after more than %s", took, err, 3*writeTimeout)
+		}
+	})
+}
 
 // TestConsole loads the page as a browser does when an identity provider redirects it there.
 func TestConsole(t *testing.T) {
@@ -25,8 +55,11 @@ func TestConsole(t *testing.T) {
 	foreign := []string{"Sec-Fetch-Site", "cross-site", "Origin", "https://id.example.org:8443"}
 	response, body := load("/?code=x&state=y&iss=z", foreign...)
 	policy := response.Header.Get("Content-Security-Policy")
-	if response.StatusCode != 200 || !strings.Contains(policy, "connect-src 'self' https://id.example.org:8443;") || strings.Contains(policy, "unsafe") {
+	if response.StatusCode != 200 || !strings.Contains(policy, "connect-src 'self' https://id.example.org:8443;") {
 		t.Errorf("%d, policy %q", response.StatusCode, policy)
+	}
+	if unsafe := regexp.MustCompile(`[\w-]*unsafe[\w-]*`).FindAllString(policy, -1); !slices.Equal(unsafe, []string{"wasm-unsafe-eval"}) {
+		t.Errorf("the policy allows %q, want only wasm-unsafe-eval", unsafe)
 	}
 	files := regexp.MustCompile(`/console/bundle/[\w.-]+`).FindAllString(body, -1)
 	if len(files) < 2 {

@@ -275,6 +275,9 @@ const codeReader = `
   var inSight = [], looks = 0, tracks = [], allowed;
   window.BarcodeDetector = class {
     async detect(video) {
+      if (video instanceof HTMLCanvasElement) { // the sample with which the door tests it
+        return [{rawValue: 'DEMS'}];
+      }
       looks += video.videoWidth > 0;
       return inSight.map((rawValue) => ({rawValue}));
     }
@@ -296,7 +299,10 @@ func (w *window) showCamera(codes ...string) {
 }
 
 // testPageDoorWithCamera reads codes from the camera, and switches it off.
-func testPageDoorWithCamera(_ *testing.T, p *consoleProxy) {
+func testPageDoorWithCamera(t *testing.T, p *consoleProxy) {
+	p.on("GET /console/bundle/decoder-", func(http.ResponseWriter, *http.Request, http.Handler) {
+		t.Error("a door whose built-in decoder works downloads another")
+	})
 	codes := p.stageDoor(3)
 	w := p.openDoor(380)
 	evaluate[bool](w, codeReader)

@@ -86,6 +86,7 @@ func TestOtherEngines(t *testing.T) {
 			e := engine{t, start(t)}
 			e.switchVersion(startConsoleProxy(t, t.Context(), rest.Config{}))
 			e.sellAndScan(p)
+			e.decodePictures(p)
 			e.pickInShop(p)
 		})
 	}

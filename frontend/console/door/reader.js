@@ -1,9 +1,8 @@
-// Finding the codes in a camera's picture: in the browser if it can, and else at the front end.
+// Finding the codes in a camera's picture: on the device if it can, and otherwise at the front end.
 
 import {deadline, either} from '../common/time.js';
-
-/** side is the most pixels a side of a frame that is sent. */
-const side = 480;
+import {decoder} from './decoder.js';
+import {side, squareOf} from './pictures.js';
 
 /** mostCharacters is the longest frame in base64 that fits into a request. */
 const mostCharacters = 64_000;
@@ -11,17 +10,16 @@ const mostCharacters = 64_000;
 /** frameTimeout is in milliseconds. By then the camera shows something else. */
 const frameTimeout = 4000;
 
-/** @type {any} The types of TypeScript lack BarcodeDetector, as many browsers do. */
-const browser = window;
+/** headStart is for how many milliseconds no frames are sent while the decoder is prepared. They slow its download. */
+const headStart = 3000;
 
 export class Reader {
-  /** @type {{detect: (picture: HTMLVideoElement) => Promise<{rawValue: string}[]>} | undefined} */
-  #detector = browser.BarcodeDetector && new browser.BarcodeDetector();
-  #canvas = document.createElement('canvas');
+  #createdAt = performance.now();
 
   /** @param {import('../common/api.js').Api} api */
   constructor(api) {
     this.api = api;
+    decoder.prepare();
   }
 
   /**
@@ -31,30 +29,27 @@ export class Reader {
    * @returns {Promise<string[]>}
    */
   async read(video, signal) {
-    const found = await this.#detector?.detect(video).catch(() => undefined);
+    decoder.prepare();
+    const found = await decoder.find(video);
     if (found) {
-      return [...new Set(found.map(({rawValue}) => rawValue))];
+      return found;
+    }
+    if (decoder.state === 'preparing' && performance.now() - this.#createdAt < headStart) {
+      return [];
     }
 
-    // Some browsers have the class without the system's service behind it.
-    const options = {body: {frame: this.#frameOf(video)}, signal: either(signal, deadline(frameTimeout))};
+    const options = {body: {frame: frameOf(video)}, signal: either(signal, deadline(frameTimeout))};
     const {text} = await this.api.ask('POST', '/v1/qr-scans', options);
     return text ? [text] : [];
   }
+}
 
-  /**
-   * frameOf returns the square in the middle of the picture, as JPEG in base64. A noisy one is made smaller.
-   * @param {HTMLVideoElement} video
-   * @returns {string}
-   */
-  #frameOf(video, size = side) {
-    const {videoWidth: width, videoHeight: height} = video;
-    const square = Math.min(width, height);
-    const canvas = Object.assign(this.#canvas, {width: size, height: size});
-    const [left, top] = [(width - square) / 2, (height - square) / 2];
-    canvas.getContext('2d')?.drawImage(video, left, top, square, square, 0, 0, size, size);
-
-    const [, frame] = canvas.toDataURL('image/jpeg', 0.6).split(',');
-    return frame.length > mostCharacters ? this.#frameOf(video, Math.floor(size * 0.75)) : frame;
-  }
+/**
+ * frameOf returns the square in the middle of the picture, as JPEG in base64. A noisy one is made smaller.
+ * @param {HTMLVideoElement} video
+ * @returns {string}
+ */
+function frameOf(video, size = side) {
+  const [, frame] = squareOf(video, size).canvas.toDataURL('image/jpeg', 0.6).split(',');
+  return frame.length > mostCharacters ? frameOf(video, Math.floor(size * 0.75)) : frame;
 }

@@ -1,6 +1,7 @@
 // Package assets holds the files that a front end serves to browsers. It starts no goroutine.
 //
-// The directory bundle is generated from frontend/console by make bundle, and is already compressed.
+// The directory bundle is generated from frontend/console by make bundle, and the directory decoder by make decoder.
+// Their files are already compressed, and those with a hash in their name are all served under bundle/.
 //
 // console-0.7.0.zip has the files of the last version that served its modules one by one, under names without a hash.
 // During an upgrade, a page of that version gets each module from whichever front end answers. Modules of two versions
@@ -29,7 +30,7 @@ const (
 	Element = "element.js" // <dems-hall>
 )
 
-//go:embed bundle/*.gz
+//go:embed bundle/*.gz decoder/*.gz
 var bundle embed.FS
 
 //go:embed console-0.7.0.zip
@@ -63,9 +64,9 @@ var InlineScript = sync.OnceValue(func() string {
 
 var bundled = sync.OnceValue(func() map[string]*File {
 	files := map[string]*File{}
-	for _, entry := range must(bundle.ReadDir("bundle")) {
-		packed := must(bundle.ReadFile("bundle/" + entry.Name()))
-		name := strings.TrimSuffix(entry.Name(), ".gz")
+	for _, embedded := range must(fs.Glob(bundle, "*/*.gz")) {
+		packed := must(bundle.ReadFile(embedded))
+		name := strings.TrimSuffix(path.Base(embedded), ".gz")
 		file := &File{
 			Type:        mime.TypeByExtension(path.Ext(name)),
 			Tag:         tagOf(packed),

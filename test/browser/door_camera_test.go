@@ -1,0 +1,265 @@
+//go:build linux
+
+package browser
+
+import (
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/boombuler/barcode/qr"
+
+	"dems"
+	"dems/frontend/rest"
+	"dems/internal/qrpicture"
+	"dems/test/internal/harness"
+)
+
+//go:embed testdata/camera.js
+var canvasCamera string
+
+// These patterns match requests.
+const (
+	programRequests = `GET /console/bundle/decoder-\w+\.wasm`
+	frameRequests   = `POST /v1/qr-scans`
+)
+
+// TestDoorCamera runs the committed decoder in Chromium. TestOtherEngines runs it in Firefox and WebKit.
+func TestDoorCamera(t *testing.T) {
+	browser := startBrowser(t)
+	for name, test := range map[string]func(*testing.T, *consoleProxy){
+		"pictures":          testDecoderReadsPictures,
+		"memory":            testDecoderKeepsItsSize,
+		"built-in decoders": testBuiltInDecoderIsTested,
+		"failed downloads":  testDecoderIsDownloadedAgain,
+		"failed worker":     testDecoderIsRestarted,
+		"policy of a proxy": testDecoderIsForbidden,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, startConsoleProxy(t, browser, rest.Config{}))
+		})
+	}
+}
+
+// rowsOf returns the QR codes of texts, as JavaScript for testdata/camera.js.
+func rowsOf(t *testing.T, texts ...string) string {
+	t.Helper()
+	codes := []qrpicture.Rows{}
+	for _, text := range texts {
+		symbol, err := qr.Encode(text, qr.Q, qr.Auto)
+		harness.MustSucceed(t, err)
+		codes = append(codes, qrpicture.Of(symbol))
+	}
+	list, _ := json.Marshal(codes) // it is plain data
+	return string(list)
+}
+
+// count applies a fault to the requests that match a pattern, and counts them.
+func (p *consoleProxy) count(pattern string, fault proxyFault) *atomic.Int32 {
+	requests := new(atomic.Int32)
+	p.on(pattern, func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		requests.Add(1)
+		fault(w, r, frontEnd)
+	})
+	return requests
+}
+
+// openCamera opens a door with a camera that films a canvas. builtIn is the JavaScript for its BarcodeDetector.
+func (p *consoleProxy) openCamera(builtIn string) *window {
+	p.t.Helper()
+	w := p.openDoor(phone)
+	evaluate[bool](w, canvasCamera+`; window.BarcodeDetector = `+builtIn+`; true`)
+	w.click("Use the camera")
+	return w
+}
+
+// admitsByCamera holds a valid ticket in front of that camera, and waits until the guest is inside.
+func (w *window) admitsByCamera(code string, inside int) {
+	w.t.Helper()
+	evaluate[bool](w, `inView = `+rowsOf(w.t, code)+`, true`)
+	w.until(fmt.Sprintf(`document.querySelector('.turnout').innerText.startsWith('%d of ')`, inside))
+}
+
+// pictureTrial returns JavaScript that decodes pictures with the committed decoder, and then sets window.misread to a
+// list of its mistakes. The page needs testdata/camera.js.
+func (p *consoleProxy) pictureTrial() string {
+	// The module's source looks for the decoder beside itself.
+	p.on("GET /sources/", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		if isDecoder, _ := path.Match("decoder-*", path.Base(r.URL.Path)); isDecoder {
+			r.URL.Path = "/console/bundle/" + path.Base(r.URL.Path)
+			frontEnd.ServeHTTP(w, r)
+			return
+		}
+		serveSource(w, r, frontEnd)
+	})
+
+	pictures := ""
+	add := func(degrees int, texts ...string) {
+		want, _ := json.Marshal(append([]string{}, slices.Sorted(slices.Values(texts))...)) // it is plain data
+		pictures += fmt.Sprintf("[%s, %d, %s],", rowsOf(p.t, texts...), degrees, want)
+	}
+	for degrees := 0; degrees < 360; degrees += 35 {
+		add(degrees, dems.TicketCode{byte(degrees), 7}.String())
+	}
+	add(0)
+	add(0, "Grüße, 世界")
+	add(90, dems.TicketCode{1}.String(), dems.TicketCode{2}.String())
+
+	return fmt.Sprintf(`delete window.BarcodeDetector, import(%q).then(async ({decoder}) => {
+	  await decoder.prepare();
+	  const mistakes = [];
+	  for (const [codes, degrees, want] of [%s]) {
+	    const got = (await decoder.find(stage(codes, degrees)))?.sort();
+	    if (JSON.stringify(got) !== JSON.stringify(want)) {
+	      mistakes.push('at ' + degrees + ' degrees, a decoder that is ' + decoder.state + ' reads ' + got + ', want ' + want);
+	    }
+	  }
+	  return mistakes;
+	}).catch((error) => [String(error)]).then((mistakes) => { window.misread = mistakes; }), true`,
+		p.url+"/sources/door/decoder.js", pictures)
+}
+
+func testDecoderReadsPictures(t *testing.T, p *consoleProxy) {
+	w := p.open(visitor, phone)
+	evaluate[bool](w, canvasCamera+";"+p.pictureTrial())
+	w.until(`window.misread !== undefined`)
+	for _, mistake := range evaluate[[]string](w, `misread`) {
+		t.Error(mistake)
+	}
+}
+
+// testDecoderKeepsItsSize shows that Go collects garbage, although the program runs only while it is called.
+func testDecoderKeepsItsSize(t *testing.T, p *consoleProxy) {
+	const frames, limit = 200, 32 << 20 // each frame leaves more than 300 kB of garbage
+
+	p.on("GET /gauge.js", answerWith(http.StatusOK, "text/javascript", `onmessage = async ({data}) => {
+	  importScripts('console/bundle/' + data.workerName);
+	  await start(await (await fetch('console/bundle/' + data.programName)).arrayBuffer());
+	  let found = 0;
+	  for (let i = 0; i < data.frames; i++) {
+	    found += find(data.picture).length;
+	  }
+	  postMessage({found, bytes: program.memory.buffer.byteLength});
+	};`))
+	w := p.open(visitor, phone)
+	evaluate[bool](w, canvasCamera+fmt.Sprintf(`; import('./sources/door/decoderfiles.js').then((names) => {
+	  const picture = stage(%s).getContext('2d').getImageData(80, 0, 480, 480);
+	  const gauge = new Worker('gauge.js');
+	  gauge.onmessage = ({data}) => { window.gauged = data; };
+	  gauge.postMessage({...names, picture, frames: %d});
+	}), true`, rowsOf(t, dems.TicketCode{1}.String()), frames))
+
+	w.until(`window.gauged !== undefined`)
+	if got := evaluate[struct{ Found, Bytes int }](w, `gauged`); got.Found != frames || got.Bytes > limit {
+		t.Errorf("the decoder has read %d frames and has %d bytes, want %d and at most %d", got.Found, got.Bytes, frames, limit)
+	}
+}
+
+// testBuiltInDecoderIsTested breaks the browser's decoder in several ways. testPageDoorWithCamera has one that works.
+func testBuiltInDecoderIsTested(t *testing.T, p *consoleProxy) {
+	const failsOnFrames = `picture instanceof HTMLVideoElement ? Promise.reject(new Error()) : [{rawValue: 'DEMS'}]`
+	broken := []string{
+		`class { constructor() { throw new TypeError(); } }`,
+		`class { async detect() { return []; } }`,
+		`class { detect() { return new Promise(() => {}); } }`,
+		`class { async detect(picture) { return ` + failsOnFrames + `; } }`,
+	}
+	codes := p.stageDoor(len(broken))
+	p.on(frameRequests, dropConnection)
+
+	for i, builtIn := range broken {
+		t.Log(builtIn)
+		w := p.openCamera(builtIn)
+		w.admitsByCamera(codes[i], i+1)
+		w.click("Turn off the camera")
+	}
+}
+
+// testDecoderIsDownloadedAgain has the server read frames until a download succeeds.
+func testDecoderIsDownloadedAgain(t *testing.T, p *consoleProxy) {
+	codes := p.stageDoor(2)
+	lost := p.count(programRequests, dropConnection)
+	w := p.openCamera("undefined")
+	w.admitsByCamera(codes[0], 1)
+	awaitRequest(t, lost)
+
+	// The browser may keep this response, as it would keep the real one.
+	damaged := p.count(programRequests, func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
+		answerHTML(http.StatusOK)(w, r, frontEnd)
+	})
+	awaitRequest(t, damaged)
+
+	p.on(frameRequests, dropConnection)
+	w.shows("Cannot read QR codes")
+	p.on(programRequests, passOn)
+	w.admitsByCamera(codes[1], 2)
+}
+
+func awaitRequest(t *testing.T, requests *atomic.Int32) {
+	t.Helper()
+	harness.Eventually(t, windowDeadline, "a request", func() error {
+		if requests.Load() == 0 {
+			return errors.New("there is none")
+		}
+		return nil
+	})
+}
+
+// testDecoderIsRestarted expects one worker however often the camera is used, and another one only if that fails.
+func testDecoderIsRestarted(_ *testing.T, p *consoleProxy) {
+	codes := p.stageDoor(3)
+	p.on(frameRequests, dropConnection)
+	w := p.openCamera("undefined")
+	w.admitsByCamera(codes[0], 1)
+	w.click("Turn off the camera")
+	w.click("Use the camera")
+	w.admitsByCamera(codes[1], 2)
+	w.until(`workers.length === 1`)
+
+	evaluate[bool](w, `workers[0].postMessage(null), true`) // it throws, as it does if the program crashes
+	w.until(`workers.length === 2`)
+	w.admitsByCamera(codes[2], 3)
+}
+
+// forbidWebAssembly acts as a proxy that sets its own content security policy.
+func forbidWebAssembly(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+	response := httptest.NewRecorder()
+	frontEnd.ServeHTTP(response, r)
+	response.Header().Set("Content-Security-Policy", "default-src 'self'")
+	forward(w, response)
+}
+
+// testDecoderIsForbidden has the server read the frames, and downloads nothing that can't run.
+func testDecoderIsForbidden(t *testing.T, p *consoleProxy) {
+	codes := p.stageDoor(1)
+	p.on(`GET /console/bundle/decoder-\w+\.js`, forbidWebAssembly)
+	downloads := p.count(programRequests, passOn)
+
+	w := p.openCamera("undefined")
+	w.admitsByCamera(codes[0], 1)
+	if downloads.Load() > 0 {
+		t.Error("the door has downloaded a decoder that it can't run")
+	}
+}
+
+// decodePictures runs the decoder in Firefox or WebKit, alone and then in the open door, where the server reads no frame.
+func (e engine) decodePictures(p *consoleProxy) {
+	e.must("ExecuteScript", object{"script": canvasCamera + ";" + p.pictureTrial(), "args": []any{}})
+	if mistakes := string(e.until(`window.misread`)); mistakes != "[]" {
+		e.t.Error(mistakes)
+	}
+
+	p.on(frameRequests, dropConnection)
+	e.until(`window.inView = ` + rowsOf(e.t, p.codesOf("TORC:lee")[0]))
+	e.follow("[data-do=camera]")
+	e.shows("Already checked in")
+}
