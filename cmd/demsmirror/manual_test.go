@@ -102,14 +102,20 @@ func TestQueriesOfTheManual(t *testing.T) {
 		row("TORC:48213", 1, "cancelled", cancelled), row("TORC:48213", 2, "cancelled", cancelled))
 
 	edit(t, target, "update tickets set booked_by = customer_id, ended_by = customer_id where number <= 2")
+	edit(t, target, "analyze")
 	edit(t, target, next("Remove a customer's ID"))
 	if all := strings.Join(dump(t, target), "\n"); strings.Contains(all, "48213") {
 		t.Errorf("the ID is still in the copy:\n%s", all)
 	}
 
-	if vacuum := next("Remove a customer's ID"); !isPostgres(target) {
+	if vacuum := next("Remove a customer's ID"); isPostgres(target) {
+		const inStatistics = "select count(*) > 0 from pg_stats where concat(most_common_vals, histogram_bounds) like '%TORC:48213%'"
+		expectRows(t, target, inStatistics, "true")
+		edit(t, target, "analyze dems.orders, dems.tickets")
+		expectRows(t, target, inStatistics, "false")
+	} else {
 		// The connection of rows is still open, as that of a follower would be.
-		edit(t, target, vacuum)
+		edit(t, target, "analyze;"+vacuum)
 		for _, file := range []string{target, target + "-wal"} {
 			if data, err := os.ReadFile(file); err != nil || bytes.Contains(data, []byte("48213")) {
 				t.Errorf("the ID is still in %s: %v", file, err)

@@ -25,6 +25,7 @@ func printQuery(ctx context.Context, db *database.DB, query string, to io.Writer
 	table := tabwriter.NewWriter(buffer, 0, 0, 2, ' ', 0)
 	rows := 0
 	err := db.Read(ctx, func(tx *database.Tx) error {
+		tx.ExpectLongStatements()
 		return tx.UserQuery(query, func(cells []string) error {
 			for i, cell := range cells {
 				// Legible replaces tabs and other control characters, but keeps line breaks, which would begin a new row.

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"unicode"
 
@@ -132,6 +133,42 @@ func TestSQLiteFile(t *testing.T) {
 
 	must(t, os.Remove(s.env["DEMSMIRROR_DATABASE"]))
 	follower.expect(2, "deleted")
+}
+
+// TestAlteredTables expects the error at the start, although there is no change to copy.
+func TestAlteredTables(t *testing.T) {
+	for _, statement := range []string{"alter table tickets drop column place", "drop table cart_items"} {
+		s, target := copiedSite(t)
+		edit(t, target, statement)
+		s.start(target).expect(2, "undo that")
+	}
+}
+
+// TestBackupWhileFollowing copies the file of an idle follower, and runs the manual's statement for a backup.
+func TestBackupWhileFollowing(t *testing.T) {
+	s, directory := newSite(t), t.TempDir()
+	target, copied, saved := filepath.Join(directory, "sales.db"), filepath.Join(directory, "copied.db"), filepath.Join(directory, "saved.db")
+	s.addEvent("TOR:sky", "Night Sky")
+	follower := s.start("--follow", target)
+	follower.awaitNote("up to date")
+	s.sell(1, 3)
+	awaitTickets(follower, target, 3)
+
+	edit(t, target, "vacuum into '"+saved+"'")
+	expectDump(t, saved, dump(t, target))
+
+	// A follower asks for a page only when it has finished the previous one. This one stays unanswered.
+	isIdle, resume := make(chan struct{}), make(chan struct{})
+	defer close(resume)
+	s.beforePage.Store(new(sync.OnceFunc(func() {
+		close(isIdle)
+		<-resume
+	})))
+	<-isIdle
+
+	// Reading the file in this process would release the follower's locks.
+	must(t, exec.Command("sh", "-c", `cp "$0" "$1"`, target, copied).Run())
+	expectDump(t, copied, dump(t, target))
 }
 
 func TestQuery(t *testing.T) {

@@ -1,4 +1,4 @@
 // Package mirror tests demsmirror as a real process, with real clusters and both databases: crashes, full disks, restores,
-// rollbacks, and the data of every release. It needs root and PostgreSQL's server. The rules and the error messages are
-// tested in cmd/demsmirror.
+// rollbacks, failovers, silent connections, and the data of every release. It needs root, PostgreSQL's server and
+// PgBouncer. The rules and the error messages are tested in cmd/demsmirror.
 package mirror

@@ -1,7 +1,8 @@
 //go:build linux
 
 // Package testpostgres runs a real PostgreSQL server for a test, from the programs of Debian's package, on a port of its own.
-// The server is a child process, which ends with the test binary at the latest.
+// A test can add a standby, a PgBouncer and a faulty network. Each server is a child process, which ends
+// with the test binary at the latest.
 package testpostgres
 
 import (
@@ -46,6 +47,35 @@ type Server struct {
 // Start starts a server with an empty data directory. The caller closes it, so several tests can share it.
 func Start(t testing.TB) *Server {
 	t.Helper()
+	s := newServer(t)
+	s.run(t, "initdb", "--pgdata=data", "--username=admin", "--encoding=UTF8", "--locale=C", "--no-sync",
+		"--auth-local=trust", "--auth-host=md5")
+	s.Restart(t)
+	s.Administer(t, "create role shop login password '"+Password+"'")
+	return s
+}
+
+// StartStandby starts a read-only server that follows s by asynchronous streaming replication. The caller closes it.
+func (s *Server) StartStandby(t testing.TB) *Server {
+	t.Helper()
+	standby := newServer(t)
+	_, port, _ := net.SplitHostPort(s.Address)
+	standby.run(t, "pg_basebackup", "--pgdata=data", "--host="+s.directory, "--port="+port, "--username=admin",
+		"--write-recovery-conf", "--checkpoint=fast", "--no-sync")
+	standby.Restart(t)
+	standby.databases.Store(s.databases.Load())
+	return standby
+}
+
+// Promote makes a standby writable.
+func (s *Server) Promote(t testing.TB) {
+	t.Helper()
+	s.run(t, "pg_ctl", "promote", "--pgdata=data")
+}
+
+// newServer returns a server that has no data directory yet.
+func newServer(t testing.TB) *Server {
+	t.Helper()
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
 	if len(found) == 0 {
 		t.Fatal("PostgreSQL's server is missing; on Debian, install the package postgresql")
@@ -59,16 +89,14 @@ func Start(t testing.TB) *Server {
 	if os.Getuid() == 0 { // PostgreSQL refuses to run as root
 		s.runAs(t, "nobody")
 	}
-
-	output, err := s.command("initdb", "--pgdata=data", "--username=admin", "--encoding=UTF8", "--locale=C", "--no-sync",
-		"--auth-local=trust", "--auth-host=md5").CombinedOutput()
-	if err != nil {
-		t.Fatalf("initdb: %v\n%s", err, output)
-	}
-
-	s.Restart(t)
-	s.Administer(t, "create role shop login password '"+Password+"'")
 	return s
+}
+
+func (s *Server) run(t testing.TB, program string, arguments ...string) {
+	t.Helper()
+	if output, err := s.command(program, arguments...).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", program, err, output)
+	}
 }
 
 func (s *Server) runAs(t testing.TB, name string) {

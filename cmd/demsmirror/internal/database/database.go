@@ -1,5 +1,6 @@
 // Package database hides the differences between SQLite and PostgreSQL: how to connect, how to take the write lock, the
-// names of three column types, and what an error means. It knows nothing about events or tickets, and starts no goroutine.
+// names of three column types, and what an error means. It knows nothing about events or tickets. Each transaction in
+// PostgreSQL has a goroutine that watches its connection.
 //
 // Statements use the SQL that both databases share, with parameters such as $1. They write the column types that differ
 // as {id}, {instant} and {day}.
@@ -9,6 +10,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"iter"
 	"regexp"
 	"strings"
 )
@@ -19,15 +21,32 @@ type engine interface {
 	name() string
 	// exists reports whether there is anything to connect to. Only a SQLite file can be missing.
 	exists() (bool, error)
-	// prepare creates what must exist before the first table can be created, and lets readers work beside a writer.
-	prepare(ctx context.Context, db *sql.DB) error
+	// prepare creates what must exist before the first table can be created, and lets readers work beside a writer. Like
+	// lock, it can return errLocked.
+	prepare(ctx context.Context) error
 	// lock begins a transaction that has the write lock. It returns errLocked if it has waited a while in vain.
-	lock(ctx context.Context, db *sql.DB) (*sql.Tx, error)
+	lock(ctx context.Context) (session, error)
 	// read begins a transaction that cannot write.
-	read(ctx context.Context, db *sql.DB) (*sql.Tx, error)
+	read(ctx context.Context) (session, error)
+	checkpoint(ctx context.Context) error
+	close() error
 	dialect() *dialect
 	// explain classifies an error of the driver.
 	explain(err error) *Error
+}
+
+// session is a transaction of an engine.
+type session interface {
+	exec(statement string, arguments []any) (sql.Result, error)
+	// query calls columns once, unless it is nil, and then each for every row.
+	query(query string, arguments []any, columns func([]*sql.ColumnType), each func(Row) error) error
+	// repeat runs statement once for each list of arguments. each is nil if the statement returns no rows.
+	repeat(statement string, arguments iter.Seq[[]any], each func(Row) error) error
+	expectLongStatements()
+	// finish ends a transaction whose work has succeeded, and commits what it has written.
+	finish() error
+	// close rolls the transaction back unless it has finished, and releases its connection.
+	close()
 }
 
 // dialect has the differences in SQL.
@@ -43,6 +62,10 @@ type dialect struct {
 }
 
 var errLocked = errors.New("another program has the write lock")
+
+// undoChanges is the advice for a statement of the mirror that the database rejects.
+const undoChanges = "if somebody has altered the copy's tables, or added a constraint or a trigger, undo that. Otherwise make a new " +
+	"copy in a new database"
 
 // Error is a failure of the database.
 type Error struct {
@@ -72,10 +95,13 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// DB is a database. It connects when it is first used, and again after a failure.
+// DB is a database. It connects when it is first used, and again after a failure. It runs one transaction at a time.
 type DB struct {
 	engine engine
-	pool   *sql.DB
+
+	// Waiting, if set, is called every few seconds while a transaction waits for another program or for a slow server. It
+	// may be called from another goroutine.
+	Waiting func(cause string)
 }
 
 var (
@@ -86,14 +112,26 @@ var (
 
 // Open returns the database that target identifies: a PostgreSQL URL, or else the path of a SQLite file. It creates nothing.
 // With readOnly, the database cannot be changed.
-func Open(target string, readOnly bool) (*DB, error) {
+func Open(target string, readOnly bool) (db *DB, err error) {
+	db = new(DB)
 	switch {
 	case strings.HasPrefix(target, "postgres://"), strings.HasPrefix(target, "postgresql://"), keywords.MatchString(target):
-		return openPostgres(target, readOnly)
+		db.engine, err = openPostgres(target, readOnly, db.noteWait)
 	case scheme.MatchString(target): // as a file name, it could put a password into the directory and into messages
-		return nil, errors.New("the database must be the path of a SQLite file, or a URL that begins with postgres://")
+		err = errors.New("the database must be the path of a SQLite file, or a URL that begins with postgres://")
+	default:
+		db.engine, err = openSQLite(target, readOnly)
 	}
-	return openSQLite(target, readOnly)
+	if err != nil {
+		return nil, err
+	}
+	return db, nil
+}
+
+func (db *DB) noteWait(cause string) {
+	if db.Waiting != nil {
+		db.Waiting(cause)
+	}
 }
 
 // Name identifies the database in messages. It contains no password.
@@ -105,40 +143,57 @@ func (db *DB) Exists() (bool, error) {
 	return exists, db.explain(err)
 }
 
-// Prepare creates the SQLite file or the PostgreSQL schema, unless it exists.
-func (db *DB) Prepare(ctx context.Context) error { return db.explain(db.engine.prepare(ctx, db.pool)) }
+// Prepare creates the SQLite file or the PostgreSQL schema, unless it exists. It fails if a new copy would not work there.
+func (db *DB) Prepare(ctx context.Context) error {
+	return db.awaitLock(func() error { return db.engine.prepare(ctx) })
+}
+
+// Checkpoint moves the committed changes from SQLite's write-ahead log into its main file. It does not wait for readers, and
+// leaves the changes that would disturb them for the next call.
+func (db *DB) Checkpoint(ctx context.Context) error { return db.explain(db.engine.checkpoint(ctx)) }
 
 // Close closes the connections.
-func (db *DB) Close() error { return db.explain(db.pool.Close()) }
+func (db *DB) Close() error { return db.explain(db.engine.close()) }
 
 // Read calls work in a transaction that cannot write. It does not wait for writers.
 func (db *DB) Read(ctx context.Context, work func(*Tx) error) error {
-	begun, err := db.engine.read(ctx, db.pool)
+	begun, err := db.engine.read(ctx)
 	if err != nil {
 		return db.explain(err)
 	}
-	defer begun.Rollback()
-
-	return work(db.newTx(ctx, begun))
+	return db.run(begun, work)
 }
 
 // Write calls work in a transaction that has the write lock, and commits it unless work fails. It waits for the lock until
-// ctx is done, and calls waiting every few seconds meanwhile.
-func (db *DB) Write(ctx context.Context, waiting func(), work func(*Tx) error) error {
-	begun, err := db.engine.lock(ctx, db.pool)
-	for errors.Is(err, errLocked) {
-		waiting()
-		begun, err = db.engine.lock(ctx, db.pool)
-	}
+// ctx is done. If it returns an *Error of the kind Unavailable, the transaction may have been committed.
+func (db *DB) Write(ctx context.Context, work func(*Tx) error) error {
+	var begun session
+	err := db.awaitLock(func() (err error) {
+		begun, err = db.engine.lock(ctx)
+		return err
+	})
 	if err != nil {
-		return db.explain(err)
-	}
-	defer begun.Rollback()
-
-	if err := work(db.newTx(ctx, begun)); err != nil {
 		return err
 	}
-	return db.explain(begun.Commit())
+	return db.run(begun, work)
+}
+
+// awaitLock calls try until it returns something other than errLocked.
+func (db *DB) awaitLock(try func() error) error {
+	for {
+		if err := try(); !errors.Is(err, errLocked) {
+			return db.explain(err)
+		}
+		db.noteWait("waiting for another program to release the database's write lock")
+	}
+}
+
+func (db *DB) run(begun session, work func(*Tx) error) error {
+	defer begun.close()
+	if err := work(&Tx{db: db, session: begun, dialect: db.engine.dialect()}); err != nil {
+		return err
+	}
+	return db.explain(begun.finish())
 }
 
 func (db *DB) explain(err error) error {

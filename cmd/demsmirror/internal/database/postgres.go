@@ -3,13 +3,10 @@ package database
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"database/sql"
 	"errors"
 	"fmt"
-	"net"
-	"slices"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"time"
@@ -31,39 +28,77 @@ var postgresDialect = dialect{
 	bulkRows:        250,
 }
 
-// takeLock begins every transaction that writes.
-//
-// The lock is an advisory one, whose key is "dems" in ASCII, so it exists before the tables do and blocks no reader. The
-// server releases it after five idle minutes, in case the mirror's machine has vanished without closing its connection.
-// The settings last only for the transaction, so a connection pooler does not pass them on to other clients.
-const takeLock = `
-	set local lock_timeout = '3s';
-	select pg_advisory_xact_lock(1684368755);
-	set local lock_timeout = 0;
-	set local statement_timeout = 0;
-	set local idle_in_transaction_session_timeout = '5min';
-	set local jit = off;
-	set local search_path = dems`
+// connectionLifetime is how long a connection is reused. After a failover, the previous server may still accept writes on
+// the connections that it has, and only a new one follows the address.
+const connectionLifetime = 30 * time.Second
 
 // postgresServer is the engine for the schema dems of a PostgreSQL database.
+//
+// It keeps no state in a connection from one transaction to the next, because a pooler gives each transaction another one.
 type postgresServer struct {
-	config   *pgx.ConnConfig
+	target   string
+	config   *pgx.ConnConfig // as it was last read from target
 	readOnly bool
+	pool     *sql.DB
+	waiting  func(cause string)
+
+	marker       int32 // identifies the transactions of this engine on the server; see postgres_locks.go
+	hasConnected bool
 }
 
-func openPostgres(target string, readOnly bool) (*DB, error) {
+func openPostgres(target string, readOnly bool, waiting func(string)) (engine, error) {
+	p := &postgresServer{target: target, readOnly: readOnly, waiting: waiting, marker: rand.Int32()}
+
 	// The parser's own error quotes the URL, and hides the password only where it recognizes it.
-	config, err := pgx.ParseConfig(target)
-	if err != nil || hasAmbiguousPassword(target) {
+	if err := p.readConfig(); err != nil || hasAmbiguousPassword(target) {
 		return nil, errors.New("the PostgreSQL URL is not valid. Use the form postgres://USER@HOST:PORT/DATABASE, and check its " +
 			"parameters and the files that they refer to. Put the password in PGPASSWORD, or percent-encode it in the URL")
+	}
+
+	useCurrentFiles := func(_ context.Context, config *pgx.ConnConfig) error {
+		_ = p.readConfig() // while a password file or a certificate is being replaced, the previous one serves
+		*config = *p.config
+		return nil
+	}
+	// The driver's ping has no time limit. Instead, begin replaces a connection that turns out to be closed.
+	never := func(context.Context, stdlib.ShouldPingParams) bool { return false }
+
+	p.pool = stdlib.OpenDB(*p.config, stdlib.OptionBeforeConnect(useCurrentFiles), stdlib.OptionShouldPing(never))
+	p.pool.SetConnMaxLifetime(connectionLifetime)
+	return p, nil
+}
+
+// readConfig sets p.config from p.target, the environment, and the files that they refer to.
+func (p *postgresServer) readConfig() error {
+	config, err := pgx.ParseConfig(p.target)
+	if err != nil {
+		return err
 	}
 
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, 10*time.Second)
 	config.RuntimeParams["client_encoding"] = "UTF8" // otherwise the server assumes the database's encoding
 	config.RuntimeParams["application_name"] = cmp.Or(config.RuntimeParams["application_name"], "demsmirror")
-	config.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec // a cached statement would outlive the temporary tables
-	return &DB{engine: &postgresServer{config, readOnly}, pool: stdlib.OpenDB(*config)}, nil
+	config.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec // the other modes keep named statements, or guess types
+	if !p.readOnly {
+		config.ValidateConnect = requireWritable
+	}
+	p.config = config
+	return nil
+}
+
+// requireWritable rejects a new connection that cannot write, so that the driver tries the next host in the URL.
+//
+// Unlike the driver's own check, it leaves a transaction open on a rejected connection. That makes a pooler close its
+// connection to the server. Otherwise the pooler would offer the same one again, long after the database is writable.
+func requireWritable(ctx context.Context, conn *pgconn.PgConn) error {
+	results, err := conn.Exec(ctx, "begin; select where current_setting('transaction_read_only') = 'on'").ReadAll()
+	switch {
+	case err != nil:
+		return err
+	case len(results[len(results)-1].Rows) > 0:
+		return errReadOnly
+	}
+	return conn.Exec(ctx, "rollback").Close()
 }
 
 // hasAmbiguousPassword reports whether a URL's password may contain @, / or ?. A part of it would be taken for the host or
@@ -75,128 +110,91 @@ func hasAmbiguousPassword(target string) bool {
 }
 
 func (p *postgresServer) name() string {
-	return fmt.Sprintf("the database %s on %s:%d", cmp.Or(p.config.Database, p.config.User), p.config.Host, p.config.Port)
+	return fmt.Sprintf("the database %s on %s:%d", p.database(), p.config.Host, p.config.Port)
 }
 
-func (p *postgresServer) dialect() *dialect     { return &postgresDialect }
-func (p *postgresServer) exists() (bool, error) { return true, nil }
+func (p *postgresServer) database() string { return cmp.Or(p.config.Database, p.config.User) }
 
-func (p *postgresServer) prepare(ctx context.Context, db *sql.DB) error {
-	// "If not exists" would need the right to create schemas, even if an administrator has created this one.
-	var exists bool
-	err := db.QueryRowContext(ctx, "select to_regnamespace('dems') is not null").Scan(&exists)
-	if err != nil || exists {
+func (p *postgresServer) dialect() *dialect                { return &postgresDialect }
+func (p *postgresServer) exists() (bool, error)            { return true, nil }
+func (p *postgresServer) checkpoint(context.Context) error { return nil }
+func (p *postgresServer) close() error                     { return p.pool.Close() }
+
+// tryNewCopy fails in a database that would let a new copy down later: one whose encoding lacks some characters, or in
+// which the user cannot create the temporary tables for an export. The character is outside the Basic Multilingual Plane.
+const tryNewCopy = "create temporary table dems_trial on commit drop as select '\U0001D11E' as title"
+
+func (p *postgresServer) prepare(ctx context.Context) error {
+	s, err := p.lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.close()
+
+	var hasSchema, hasTables bool
+	err = s.query("select to_regnamespace('dems') is not null, exists ("+postgresDialect.listTables+")", nil, nil,
+		func(row Row) error { return row.Scan(&hasSchema, &hasTables) })
+	if err != nil || hasTables {
 		return err
 	}
 
-	_, err = db.ExecContext(ctx, "create schema dems")
-	if state := sqlState(err); state == duplicateSchema || state == uniqueViolation { // another mirror was faster
-		return nil
+	if _, err := s.exec(tryNewCopy, nil); err != nil {
+		return err
 	}
-	return err
+	// "If not exists" would need the right to create schemas, even if an administrator has created this one.
+	if !hasSchema {
+		if _, err := s.exec("create schema dems", nil); err != nil {
+			return schemaError{err}
+		}
+	}
+	return s.finish()
 }
 
-func (p *postgresServer) lock(ctx context.Context, db *sql.DB) (*sql.Tx, error) {
+// requireSchemaAccess fails if the user may not use the schema. Otherwise the server would leave the schema out of the search
+// path, and report that the tables don't exist.
+const requireSchemaAccess = "select to_regclass('dems.sync');"
+
+func (p *postgresServer) lock(ctx context.Context) (session, error) {
 	// At a stricter isolation level, the transaction would not see what was committed while it waited for the lock.
-	tx, err := begin(ctx, db, &sql.TxOptions{Isolation: sql.LevelReadCommitted}, takeLock)
-	if sqlState(err) == lockNotAvailable {
-		return nil, errLocked
-	}
-	return tx, err
+	return p.begin(ctx, true, "begin isolation level read committed;"+ownLimits+p.takeMarker()+takeWriteLock+requireSchemaAccess+
+		"set local jit = off; set local search_path = dems")
 }
 
-func (p *postgresServer) read(ctx context.Context, db *sql.DB) (*sql.Tx, error) {
+func (p *postgresServer) read(ctx context.Context) (session, error) {
+	limits := ownLimits
+	if p.readOnly { // a user's query keeps the user's limits
+		limits = ""
+	}
+
 	// The user's own schemas stay in the path, so a query can join the copy with a shop's tables.
 	const findCopyFirst = "select set_config('search_path', 'dems, ' || coalesce(nullif(current_setting('search_path'), ''), 'public'), true)"
-	return begin(ctx, db, &sql.TxOptions{ReadOnly: true}, findCopyFirst)
+	return p.begin(ctx, false, "begin read only;"+limits+p.takeMarker()+requireSchemaAccess+findCopyFirst)
 }
 
-// begin begins a transaction, and runs its first statements.
-func begin(ctx context.Context, db *sql.DB, options *sql.TxOptions, statements string) (*sql.Tx, error) {
-	tx, err := db.BeginTx(ctx, options)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := tx.ExecContext(ctx, statements); err != nil {
-		_ = tx.Rollback() // the first error is the cause
-		return nil, err
-	}
-	return tx, nil
-}
-
-// PostgreSQL's error codes.
-const (
-	uniqueViolation       = "23505"
-	readOnlyTransaction   = "25006"
-	wrongPassword         = "28P01"
-	insufficientPrivilege = "42501"
-	duplicateSchema       = "42P06"
-	diskFull              = "53100"
-	objectInUse           = "55006"
-	lockNotAvailable      = "55P03"
-)
-
-func (p *postgresServer) explain(err error) *Error {
-	explained := &Error{Err: err}
-	failed, ok := errors.AsType[*pgconn.PgError](err)
-	switch {
-	case !ok && p.isTLSMistake(err):
-		explained.Advice = "check sslmode and sslrootcert in the URL"
-		return explained
-	case !ok: // the server has not responded
-		explained.Kind, explained.Advice = Unavailable, "check the address, and that the server is running"
-		if cause, ok := errors.AsType[*net.OpError](err); ok { // err repeats it for each attempt
-			explained.Err = cause
+// begin begins a transaction with the statements first. Unless it writes, it is never committed.
+//
+// All of first is sent in one message, so a connection that goes silent cannot leave a transaction without its time limit.
+func (p *postgresServer) begin(ctx context.Context, writes bool, first string) (session, error) {
+	for isRetry := false; ; isRetry = true {
+		conn, err := p.pool.Conn(ctx)
+		if err != nil {
+			return nil, err
 		}
-		return explained
-	}
+		p.hasConnected = true
 
-	explained.Err = failed // a failed connection also lists every other attempt, such as the one with TLS
-	switch failed.Code {
-	case readOnlyTransaction:
-		if p.readOnly { // the user's query has tried to write
-			return explained
+		s := p.newSession(ctx, conn, writes)
+		if _, err = s.exec(first, nil); err == nil {
+			return s, nil
 		}
-	case wrongPassword:
-		explained.Advice = "check the user, and the password in PGPASSWORD, ~/.pgpass or the URL"
-	case insufficientPrivilege:
-		explained.Advice = "demsmirror must own the schema dems or be allowed to create it, and must be allowed to create temporary tables"
-	case objectInUse, lockNotAvailable:
-		explained.Kind = Unavailable
-	case diskFull:
-		explained.Kind, explained.Advice = NoSpace, "free some space on the database server. Nothing has been lost"
-	}
+		if sqlState(err) == lockNotAvailable {
+			s.endAbandonedWriter()
+			err = errLocked
+		}
+		s.close()
 
-	// The first two characters are the class of the error.
-	switch failed.Code[:min(2, len(failed.Code))] {
-	case "08", // the connection failed
-		"25", // the server is read-only during a failover, or the transaction was idle for too long
-		"40", // a deadlock
-		"53", // the server is short of memory or connections
-		"57", // the server is starting or stopping
-		"58": // an I/O error
-		explained.Kind = cmp.Or(explained.Kind, Unavailable)
+		// Servers and poolers close idle connections. That is no outage, as long as a new one works.
+		if isRetry || errors.Is(err, errLocked) || errors.Is(err, errSilent) {
+			return nil, err
+		}
 	}
-	return explained
-}
-
-// isTLSMistake reports whether a connection has failed because the server does not offer the encryption that the URL demands.
-func (p *postgresServer) isTLSMistake(err error) bool {
-	// With sslmode=prefer, err also lists the attempt with TLS when it was the one without TLS that failed.
-	if slices.ContainsFunc(p.config.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.TLSConfig == nil }) {
-		return false
-	}
-
-	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	_, isOfUnknownCA := errors.AsType[x509.UnknownAuthorityError](err)          // with sslmode=verify-ca, the driver does the check
-	isRefused := strings.Contains(err.Error(), "server refused TLS connection") // the driver has no type for this
-	return isUntrusted || isOfUnknownCA || isRefused
-}
-
-// sqlState returns the code of a PostgreSQL error, and "" for other errors.
-func sqlState(err error) string {
-	if failed, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return failed.Code
-	}
-	return ""
 }

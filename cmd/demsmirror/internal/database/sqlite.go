@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -12,7 +13,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sys/unix"
 	"modernc.org/sqlite"
 	codes "modernc.org/sqlite/lib"
 )
@@ -26,11 +26,14 @@ var sqliteDialect = dialect{
 
 // sqliteFile is the engine for a SQLite file.
 type sqliteFile struct {
-	path   string
-	opened fs.FileInfo // the file that was first locked; nil until then
+	path     string
+	readOnly bool
+	pool     *sql.DB
+	opened   fs.FileInfo // the file that was first locked; nil until then
+	unlocked fs.FileInfo // the file as it was opened, if it is read without locks; otherwise nil
 }
 
-func openSQLite(path string, readOnly bool) (*DB, error) {
+func openSQLite(path string, readOnly bool) (engine, error) {
 	absolute, err := filepath.Abs(path)
 	if err != nil {
 		return nil, err
@@ -42,9 +45,16 @@ func openSQLite(path string, readOnly bool) (*DB, error) {
 		"_txlock": {"immediate"},
 		"_pragma": {"busy_timeout(3000)", "synchronous(full)", "cache_size(-16384)", "journal_size_limit(67108864)"},
 	}
+	f := &sqliteFile{path: path, readOnly: readOnly}
 	if readOnly {
 		options.Set("mode", "ro")
 		options.Add("_pragma", "query_only(1)")
+		if f.unlocked, err = mustReadUnlocked(path); err != nil {
+			return nil, err
+		}
+	}
+	if f.unlocked != nil {
+		options.Set("immutable", "1")
 	}
 
 	// Exports and large transactions need temporary files, and the container image has none of SQLite's usual directories.
@@ -53,18 +63,20 @@ func openSQLite(path string, readOnly bool) (*DB, error) {
 		options.Add("_pragma", "temp_store_directory('"+strings.ReplaceAll(own, "'", "''")+"')")
 	}
 
-	pool, err := sql.Open("sqlite", (&url.URL{Scheme: "file", Path: absolute, RawQuery: options.Encode()}).String())
-	return &DB{engine: &sqliteFile{path: path}, pool: pool}, err
+	f.pool, err = sql.Open("sqlite", (&url.URL{Scheme: "file", Path: absolute, RawQuery: options.Encode()}).String())
+	return f, err
 }
-
-func isWritable(directory string) bool { return unix.Access(directory, unix.W_OK|unix.X_OK) == nil }
 
 func (f *sqliteFile) name() string      { return f.path }
 func (f *sqliteFile) dialect() *dialect { return &sqliteDialect }
+func (f *sqliteFile) close() error      { return f.pool.Close() }
 
 func (f *sqliteFile) exists() (bool, error) {
 	info, err := os.Stat(f.path)
 	switch {
+	case f.opened != nil && (err != nil || !os.SameFile(f.opened, info)):
+		// SQLite would continue to write into a file that has been deleted, where nobody can read the changes.
+		return false, errors.New("the file was deleted, moved or replaced while it was in use; start demsmirror again")
 	case errors.Is(err, fs.ErrNotExist):
 		return false, nil
 	case err != nil:
@@ -75,7 +87,7 @@ func (f *sqliteFile) exists() (bool, error) {
 	return true, nil
 }
 
-func (f *sqliteFile) prepare(ctx context.Context, db *sql.DB) error {
+func (f *sqliteFile) prepare(ctx context.Context) error {
 	// The copy has customer IDs, so it is private. SQLite gives its other files the same permissions. An existing file is not
 	// opened here, because closing it would release the locks that SQLite holds on it in this process.
 	file, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -92,48 +104,67 @@ func (f *sqliteFile) prepare(ctx context.Context, db *sql.DB) error {
 	// With a write-ahead log, a long query does not hold up the mirror. Changing the mode fails without waiting if another
 	// mirror is just doing the same.
 	for {
-		_, err = db.ExecContext(ctx, "pragma journal_mode = wal")
+		_, err = f.pool.ExecContext(ctx, "pragma journal_mode = wal")
 		if primaryCode(err) != codes.SQLITE_BUSY {
 			return err
 		}
 	}
 }
 
-func (f *sqliteFile) lock(ctx context.Context, db *sql.DB) (*sql.Tx, error) {
-	// SQLite would continue to write into a file that has been deleted, where nobody can read the changes.
-	current, err := os.Stat(f.path)
+func (f *sqliteFile) lock(ctx context.Context) (_ session, err error) {
 	if f.opened == nil {
-		f.opened = current
+		f.opened, err = os.Stat(f.path)
+	} else {
+		_, err = f.exists()
 	}
-	if err != nil || !os.SameFile(f.opened, current) {
-		return nil, errors.New("the file was deleted, moved or replaced while it was in use; start demsmirror again")
+	if err != nil {
+		return nil, err
 	}
 
-	tx, err := db.BeginTx(ctx, nil)
+	begun, err := f.begin(ctx, nil)
 	if primaryCode(err) == codes.SQLITE_BUSY {
 		return nil, errLocked
 	}
-	return tx, err
+	return begun, err
 }
 
-func (f *sqliteFile) read(ctx context.Context, db *sql.DB) (*sql.Tx, error) {
-	return db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
+func (f *sqliteFile) read(ctx context.Context) (session, error) {
+	return f.begin(ctx, &sql.TxOptions{ReadOnly: true})
+}
+
+func (f *sqliteFile) checkpoint(ctx context.Context) error {
+	_, err := f.pool.ExecContext(ctx, "pragma wal_checkpoint(passive)")
+	return err
 }
 
 func (f *sqliteFile) explain(err error) *Error {
+	if f.hasChangedUnlocked() { // the file may have looked damaged
+		return &Error{Kind: Unavailable, Err: errChangedUnlocked}
+	}
+
 	explained := &Error{Err: err}
 	switch primaryCode(err) {
 	case codes.SQLITE_FULL, codes.SQLITE_IOERR: // SQLite reports some failures on a full disk as I/O errors
 		explained.Kind = NoSpace
 		explained.Advice = "check whether the disk or the directory for temporary files is full. Nothing has been lost"
-	case codes.SQLITE_BUSY:
+	case codes.SQLITE_BUSY, codes.SQLITE_PROTOCOL: // both mean that another program holds a lock
 		explained.Kind = Unavailable
 	case codes.SQLITE_NOTADB:
 		explained.Advice = "it is not a copy made by demsmirror, and has not been changed. Pass the path of a new file"
 	case codes.SQLITE_CORRUPT:
 		explained.Advice = "the file is damaged. Restore it from your backup, or make a new copy in another file"
 	case codes.SQLITE_CANTOPEN, codes.SQLITE_PERM:
-		explained.Advice = "check that you have permission to use the file and its directory, and that any attached file exists"
+		explained.Advice = cmp.Or(f.accessAdvice(),
+			"check that you have permission to use the file and its directory, and that any attached file exists")
+	case codes.SQLITE_READONLY:
+		explained.Advice = f.accessAdvice()
+		if f.readOnly {
+			explained.Advice = cmp.Or(explained.Advice, "--query cannot write, and can attach a copy only from a directory that you can write to")
+		}
+	case codes.SQLITE_ERROR, codes.SQLITE_CONSTRAINT:
+		if !f.readOnly {
+			explained.Advice = undoChanges
+		}
 	}
 	return explained
 }

@@ -1,7 +1,6 @@
 package database
 
 import (
-	"context"
 	"database/sql"
 	"slices"
 	"strings"
@@ -9,17 +8,9 @@ import (
 
 // Tx is a transaction. Its methods return an *Error if the database fails.
 type Tx struct {
-	ctx     context.Context
 	db      *DB
-	tx      *sql.Tx
+	session session
 	dialect *dialect
-
-	// prepared lasts only for the transaction, so PostgreSQL keeps no plan that it made for a much smaller table.
-	prepared map[string]*sql.Stmt
-}
-
-func (db *DB) newTx(ctx context.Context, tx *sql.Tx) *Tx {
-	return &Tx{ctx: ctx, db: db, tx: tx, dialect: db.engine.dialect(), prepared: map[string]*sql.Stmt{}}
 }
 
 // Tables returns the names of the tables and views in the SQLite file or the PostgreSQL schema.
@@ -33,7 +24,7 @@ func (t *Tx) Tables() (names []string, err error) {
 
 // Exec runs a statement, and returns the number of rows that it changed.
 func (t *Tx) Exec(statement string, arguments ...any) (int64, error) {
-	result, err := t.tx.ExecContext(t.ctx, t.dialect.types.Replace(statement), arguments...)
+	result, err := t.session.exec(t.dialect.types.Replace(statement), arguments)
 	if err != nil {
 		return 0, t.db.explain(err)
 	}
@@ -41,6 +32,10 @@ func (t *Tx) Exec(statement string, arguments ...any) (int64, error) {
 	changed, err := result.RowsAffected()
 	return changed, t.db.explain(err)
 }
+
+// ExpectLongStatements declares that the remaining statements can take minutes. The transaction then waits for a response
+// even if it cannot find out whether the server is still working on it.
+func (t *Tx) ExpectLongStatements() { t.session.expectLongStatements() }
 
 // ExpectFullScans tells the database that the rest of the transaction joins whole tables.
 func (t *Tx) ExpectFullScans() (err error) {
@@ -57,8 +52,7 @@ type Row interface {
 
 // Query calls each for every row of a query.
 func (t *Tx) Query(query string, arguments []any, each func(Row) error) error {
-	rows, err := t.tx.QueryContext(t.ctx, t.dialect.types.Replace(query), arguments...)
-	return t.db.explain(eachRow(rows, err, each))
+	return t.db.explain(t.session.query(t.dialect.types.Replace(query), arguments, nil, each))
 }
 
 // Count returns the result of a query that selects one number.
@@ -67,11 +61,17 @@ func (t *Tx) Count(query string, arguments ...any) (count int64, err error) {
 	return count, err
 }
 
-func eachRow(rows *sql.Rows, err error, each func(Row) error) error {
-	if err != nil {
-		return err
-	}
+// readRows calls columns once, unless it is nil, and then each for every row. It closes rows.
+func readRows(rows *sql.Rows, columns func([]*sql.ColumnType), each func(Row) error) error {
 	defer rows.Close()
+
+	if columns != nil {
+		types, err := rows.ColumnTypes()
+		if err != nil {
+			return err
+		}
+		columns(types)
+	}
 
 	for rows.Next() {
 		if err := each(rows); err != nil {
@@ -88,44 +88,33 @@ type Bulk struct {
 }
 
 // ExecBulk runs a statement for some rows of values.
-func (t *Tx) ExecBulk(bulk Bulk, rows [][]any) error {
-	return t.inParts(bulk, rows, func(statement *sql.Stmt, arguments []any) error {
-		_, err := statement.ExecContext(t.ctx, arguments...)
-		return err
-	})
-}
+func (t *Tx) ExecBulk(bulk Bulk, rows [][]any) error { return t.QueryBulk(bulk, rows, nil) }
 
 // QueryBulk runs a query for some rows of values, and calls each for every row of the results.
 func (t *Tx) QueryBulk(bulk Bulk, rows [][]any, each func(Row) error) error {
-	return t.inParts(bulk, rows, func(statement *sql.Stmt, arguments []any) error {
-		found, err := statement.QueryContext(t.ctx, arguments...)
-		return eachRow(found, err, each)
-	})
+	// The full parts share one statement, and the remaining rows need a shorter one.
+	remaining := len(rows) % t.dialect.bulkRows
+	full := len(rows) - remaining
+	if err := t.inParts(bulk, rows[:full], t.dialect.bulkRows, each); err != nil {
+		return err
+	}
+	return t.inParts(bulk, rows[full:], remaining, each)
 }
 
-// inParts calls run with a statement and its arguments for each part of rows that fits into one statement.
-func (t *Tx) inParts(bulk Bulk, rows [][]any, run func(*sql.Stmt, []any) error) error {
-	var statement *sql.Stmt
-	for part := range slices.Chunk(rows, t.dialect.bulkRows) {
-		// All parts but the last have the same length, and share a statement.
-		if statement == nil || len(part) < t.dialect.bulkRows {
-			var err error
-			if statement, err = t.prepare(t.expand(bulk, len(part))); err != nil {
-				return t.db.explain(err)
+// inParts runs a statement for each part of rows. len(rows) is a multiple of size, the number of rows in a part.
+func (t *Tx) inParts(bulk Bulk, rows [][]any, size int, each func(Row) error) error {
+	if len(rows) == 0 {
+		return nil
+	}
+
+	arguments := func(yield func([]any) bool) {
+		for part := range slices.Chunk(rows, size) {
+			if !yield(slices.Concat(part...)) {
+				return
 			}
 		}
-		if err := run(statement, slices.Concat(part...)); err != nil {
-			return t.db.explain(err)
-		}
 	}
-	return nil
-}
-
-func (t *Tx) prepare(text string) (statement *sql.Stmt, err error) {
-	if t.prepared[text] == nil {
-		t.prepared[text], err = t.tx.PrepareContext(t.ctx, text)
-	}
-	return t.prepared[text], err
+	return t.db.explain(t.session.repeat(t.expand(bulk, size), arguments, each))
 }
 
 // expand returns the text of a statement for count rows.

@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"database/sql"
 	"fmt"
 	"strconv"
@@ -14,33 +15,31 @@ const InstantLayout = "2006-01-02T15:04:05.000Z"
 // UserQuery runs a query exactly as a user has written it. It calls each with the names of the columns, and then with the
 // text of every row. NULL is the empty string. The slice is valid only until each returns.
 func (t *Tx) UserQuery(query string, each func(cells []string) error) error {
-	rows, err := t.tx.QueryContext(t.ctx, query)
-	if err != nil {
-		return t.db.explain(err)
+	var (
+		columns         []*sql.ColumnType
+		names, cells    []string
+		values, targets []any
+		stopped         error // of each
+	)
+	describe := func(types []*sql.ColumnType) {
+		columns, cells, values = types, make([]string, len(types)), make([]any, len(types))
+		for i, column := range columns {
+			names, targets = append(names, column.Name()), append(targets, &values[i])
+		}
+		stopped = each(names)
 	}
-	defer rows.Close()
 
-	columns, err := rows.ColumnTypes()
-	if err != nil {
-		return t.db.explain(err)
-	}
-	cells, values, targets := make([]string, len(columns)), make([]any, len(columns)), make([]any, len(columns))
-	for i, column := range columns {
-		cells[i], targets[i] = column.Name(), &values[i]
-	}
-
-	for err = each(cells); err == nil && rows.Next(); err = each(cells) {
-		if err := rows.Scan(targets...); err != nil {
-			return t.db.explain(err)
+	err := t.session.query(query, nil, describe, func(row Row) error {
+		if err := cmp.Or(stopped, row.Scan(targets...)); err != nil {
+			return err
 		}
 		for i, value := range values {
 			cells[i] = cellText(value, columns[i])
 		}
-	}
-	if err != nil {
-		return err
-	}
-	return t.db.explain(rows.Err())
+		stopped = each(cells)
+		return stopped
+	})
+	return cmp.Or(stopped, t.db.explain(err))
 }
 
 func cellText(value any, column *sql.ColumnType) string {

@@ -66,6 +66,8 @@ func (m *Mirror) withExport(ctx context.Context, tx *database.Tx, work func(*cli
 			return err
 		}
 	}
+
+	tx.ExpectLongStatements()
 	if _, err := tx.Exec(completeExportTables); err != nil {
 		return err
 	}

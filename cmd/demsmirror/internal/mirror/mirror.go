@@ -47,6 +47,7 @@ func New(db *database.DB, config client.Config, note func(string)) *Mirror {
 	config.Unattended = true
 	config.Logger = m.progress.clientLogger()
 	m.source.config = config
+	db.Waiting = m.progress.waiting
 	return m
 }
 
@@ -67,38 +68,49 @@ func (m *Mirror) CatchUp(ctx context.Context) error {
 	case isNew && state.cluster == "" && dems.CodeOf(err) == dems.HistoryGone:
 		return m.startFromExport(ctx, state, "its beginning is no longer kept")
 	case isNew && err == nil:
-		_, err = m.verify(ctx)
-		return err
+		if _, err := m.verify(ctx); err != nil {
+			return err
+		}
+		return m.db.Checkpoint(ctx)
 	}
 	return m.explainHistoryGone(ctx, state, err)
 }
 
 // Follow keeps the copy up to date until ctx is done. It outlasts outages, and fails only if a person has to act.
 func (m *Mirror) Follow(ctx context.Context) error {
+	wasRejected := false
 	for {
 		err := m.CatchUp(ctx)
 		if err == nil {
+			wasRejected = false
 			m.progress.following()
 			var state *syncState
 			state, err = m.copyPages(ctx, true)
 			err = m.explainHistoryGone(ctx, state, err)
 		}
 
-		if ctx.Err() != nil {
+		failed, isOfDatabase := errors.AsType[*database.Error](err)
+		isRejected := isOfDatabase && failed.Kind == database.Permanent
+		switch {
+		case ctx.Err() != nil:
 			return nil
-		}
-		if !m.mayClear(ctx, err) {
+		case isRejected && !wasRejected:
+			// During a failover, servers and poolers can report errors that look permanent. A real one will occur again.
+		case isRejected, !isOfDatabase && !m.mayClear(ctx, err):
 			return err
+		default:
+			m.progress.failed(err.Error())
 		}
-		m.progress.failed(err.Error())
+		wasRejected = isRejected
 		wait.For(ctx, retryPause)
 	}
 }
 
-// mayClear reports whether another attempt can succeed after err.
+// mayClear reports whether another attempt can succeed after err, which is not a *database.Error.
 func (m *Mirror) mayClear(ctx context.Context, err error) bool {
-	if failed, ok := errors.AsType[*database.Error](err); ok {
-		return failed.Kind != database.Permanent
+	// After a failover, the database may lack the transactions that created the copy. CatchUp repeats them.
+	if errors.Is(err, errNoCopy) || errors.Is(err, errUnfinished) {
+		return true
 	}
 
 	if dems.CodeOf(err) == dems.Unauthenticated && m.source.api != nil {
@@ -124,7 +136,12 @@ func (m *Mirror) open(ctx context.Context) error {
 	if err := m.db.Prepare(ctx); err != nil {
 		return err
 	}
-	return m.db.Write(ctx, m.progress.waitingForLock, func(tx *database.Tx) error { return createTables(tx, m.db.Name()) })
+	return m.db.Write(ctx, func(tx *database.Tx) error {
+		if err := createTables(tx, m.db.Name()); err != nil {
+			return err
+		}
+		return tryWrites(tx)
+	})
 }
 
 // refreshToken switches to the current token, and reports whether that is a new one.
@@ -141,7 +158,7 @@ func (m *Mirror) refreshToken(ctx context.Context) (isNew bool, err error) {
 
 // write calls work with the write lock and the current state, and commits the state as work has left it.
 func (m *Mirror) write(ctx context.Context, work func(*database.Tx, *syncState) error) error {
-	return m.db.Write(ctx, m.progress.waitingForLock, func(tx *database.Tx) error {
+	return m.db.Write(ctx, func(tx *database.Tx) error {
 		state, err := readState(tx, m.db.Name())
 		if err != nil {
 			return err
@@ -156,6 +173,9 @@ func (m *Mirror) write(ctx context.Context, work func(*database.Tx, *syncState) 
 // errRestart means that reading has to begin again at the stored bookmark.
 var errRestart = errors.New("the bookmark or the token has changed")
 
+// errUnfinished means that a copy that was being followed is back in its first run.
+var errUnfinished = errors.New("the database has lost the end of the copy's first run, as it can in a failover")
+
 // copyPages commits pages of changes until there are no more, or with follow until it fails. It also returns the last state
 // that it has seen committed, if any.
 func (m *Mirror) copyPages(ctx context.Context, follow bool) (*syncState, error) {
@@ -165,6 +185,10 @@ func (m *Mirror) copyPages(ctx context.Context, follow bool) (*syncState, error)
 	}
 
 	for {
+		if follow && state.verifiedAt == "" {
+			return state, errUnfinished
+		}
+
 		cause := m.copyPagesAfter(ctx, state, follow)
 		isGone := dems.CodeOf(cause) == dems.HistoryGone
 		if !isGone && !errors.Is(cause, errRestart) {
@@ -196,6 +220,11 @@ func (m *Mirror) copyPagesAfter(ctx context.Context, state *syncState, follow bo
 			return err
 		}
 		m.Copied += len(page.Changes)
+		if !page.More {
+			if err := m.db.Checkpoint(ctx); err != nil {
+				return err
+			}
+		}
 		m.progress.copied(m.Copied, state.lastChangeAt, page.More)
 
 		if isNew, err := m.refreshToken(ctx); isNew || err != nil {
@@ -219,7 +248,8 @@ func (m *Mirror) commitPage(ctx context.Context, state *syncState, page *client.
 
 	var next *syncState
 	err = m.write(ctx, func(tx *database.Tx, stored *syncState) error {
-		if stored.cluster != state.cluster || stored.bookmark != state.bookmark { // another mirror has been faster
+		// Another mirror may have been faster, or a failover may have lost the last commits.
+		if stored.cluster != state.cluster || stored.bookmark != state.bookmark {
 			return errRestart
 		}
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 )
 
@@ -18,6 +19,7 @@ const (
 type progress struct {
 	note func(string)
 
+	mu           sync.Mutex
 	lastProgress time.Time
 	lastReminder time.Time
 	failingSince time.Time // zero unless there is an outage
@@ -26,6 +28,9 @@ type progress struct {
 
 // copied reports a page that has been committed.
 func (p *progress) copied(changes int, upTo instant, more bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
 	if !p.failingSince.IsZero() {
 		p.note(fmt.Sprintf("continuing after %v", time.Since(p.failingSince).Round(time.Second)))
 		p.failingSince, p.lastReminder = time.Time{}, time.Time{}
@@ -38,25 +43,38 @@ func (p *progress) copied(changes int, upTo instant, more bool) {
 }
 
 func (p *progress) following() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
 	if !p.isFollowing {
 		p.isFollowing = true
 		p.note("the copy is up to date; waiting for new changes")
 	}
 }
 
-func (p *progress) waitingForLock() {
-	p.repeatedly("waiting for another program to release the database's write lock")
-}
-
 // failed reports a failure that will be retried.
 func (p *progress) failed(cause string) {
+	p.waiting("the copy is not being updated, and demsmirror keeps trying: " + cause)
+}
+
+// waiting reports why the copy is falling behind. The next page that is committed reports the end of that.
+func (p *progress) waiting(line string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
 	if p.failingSince.IsZero() {
 		p.failingSince, p.lastReminder = time.Now(), time.Time{}
 	}
-	p.repeatedly("the copy is not being updated, and demsmirror keeps trying: " + cause)
+	p.repeatedlyLocked(line)
 }
 
 func (p *progress) repeatedly(line string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.repeatedlyLocked(line)
+}
+
+func (p *progress) repeatedlyLocked(line string) {
 	if time.Since(p.lastReminder) >= reminderInterval {
 		p.lastReminder = time.Now()
 		p.note(line)

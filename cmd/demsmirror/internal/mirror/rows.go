@@ -53,6 +53,11 @@ func (t table) upsert() database.Bulk {
 	return bulk
 }
 
+// withoutRows returns the text of insert, which is t.insert() or t.upsert(), for no rows at all.
+func (t table) withoutRows(insert database.Bulk) string {
+	return strings.Replace(insert.SQL, "values {rows}", "select "+strings.Join(t.columns, ", ")+" from "+t.name+" where false", 1)
+}
+
 // lookUp selects the rows that have not ended, and match one of some keys. The parts of a key are called column1 and
 // column2 in condition, and row has their types. A cross join makes SQLite start from the keys, even if a user has had it
 // gather statistics while the table was small.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"dems/cmd/demsmirror/internal/database"
 )
@@ -17,7 +18,7 @@ const schemaVersion = 1
 var schema string
 
 // errNoCopy means that the database is missing or empty, so a copy can be created in it.
-var errNoCopy = errors.New("there is no copy")
+var errNoCopy = errors.New("the database has no copy")
 
 // syncState is the row of the table sync.
 type syncState struct {
@@ -118,5 +119,18 @@ func createTables(tx *database.Tx, name string) error {
 	if errors.Is(err, errNoCopy) {
 		_, err = tx.Exec(schema)
 	}
+	return err
+}
+
+// tryWrites runs each kind of statement that changes can need, without changing a row. So a missing right, column or key
+// is reported at the start, and not weeks later at the first change that needs it.
+func tryWrites(tx *database.Tx) error {
+	statements := []string{"update sync set bookmark = bookmark where false", "delete from cart_items where false"}
+	for _, t := range []table{eventTable, orderTable, ticketTable} {
+		statements = append(statements, t.withoutRows(t.upsert()))
+	}
+	statements = append(statements, cartItemTable.withoutRows(cartItemTable.insert()))
+
+	_, err := tx.Exec(strings.Join(statements, ";\n"))
 	return err
 }
