@@ -53,24 +53,39 @@ func NewCluster() (*Cluster, error) {
 		segments: make(map[uint64][]byte),
 		faults:   make(map[cluster.NodeID]cluster.Fault), problems: make(map[cluster.NodeID][]cluster.Problem),
 	}
+	return c, c.bootstrap()
+}
+
+// bootstrap adds the nodes, and opens a session.
+func (c *Cluster) bootstrap() error {
+	if err := c.addNodes(); err != nil {
+		return err
+	}
+	return c.register("fe0", "http://127.0.0.1:9") // opens the session; no server has this address
+}
+
+func (c *Cluster) addNodes() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
 	members := []cluster.Member{
 		{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}, {ID: "n2", Incarnation: 1, Suffrage: cluster.Voter},
 		{ID: down, Incarnation: 2, Suffrage: cluster.Voter},
 	}
 	if err := c.configureLocked(members); err != nil {
-		return nil, err
+		return err
 	}
 	for number, member := range members {
 		registration := cluster.Registration{
 			ID: string(member.ID), Address: fmt.Sprintf("127.0.0.1:%d", 7001+number), Version: "v1", Time: start,
-			Incarnation: member.Incarnation, Cities: dems.DefaultCities().String(),
+			Incarnation: member.Incarnation, Cities: c.machine.Cities().String(),
 		}
 		_, err := c.applyLocked(cluster.Entry{Kind: cluster.RegisterNodeEntry, Registration: registration})
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return c, c.register("fe0", "http://127.0.0.1:9") // opens the session; no server has this address
+	return nil
 }
 
 // register adds a front end to the registry.

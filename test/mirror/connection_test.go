@@ -217,8 +217,8 @@ func TestFailover(t *testing.T) {
 	for _, m := range f.members {
 		m.mirror = m.through(standby.Address)
 	}
-	if got := direct.try("--query", "select count(*) from tickets"); cells(got) == fmt.Sprint(f.sold) {
-		t.Fatalf("the standby has not lost any commits: %v", got)
+	if direct.query("select count(*) from tickets") == fmt.Sprint(f.sold) {
+		t.Fatal("the standby has not lost any commits")
 	}
 
 	// No sale follows, so nothing but the followers' own checks can reveal the loss.
@@ -227,6 +227,14 @@ func TestFailover(t *testing.T) {
 	f.server = standby
 	f.expectExact("the failover")
 	f.expectEqualCopies()
+
+	if testscale.Full { // it takes as long as a connection is reused
+		primary.Restart(t)
+		proxy.Route(primary.Address)
+		direct.mirror, f.members = databases[0], []*member{direct}
+		f.sell(1)
+		f.expectExact("a switch away from a server that is still writable")
+	}
 }
 
 // TestSilentConnections lets connections go silent at each step of a transaction. The server notices nothing, and keeps
@@ -269,6 +277,16 @@ func TestSilentConnections(t *testing.T) {
 	patient := f.follow("the follower that waits for a slow export", f.newDatabase(), f.server.Address)
 	verified := verifyWithSlowExport(patient.mirror, slowness)
 
+	// The query takes the pooler's only connection, so the server cannot be asked about it.
+	crowded, queried := patient.through(f.server.StartPooler(t, f.server.Address, 1).Address), make(chan harness.Outcome, 1)
+	go func() { queried <- crowded.try("--query", fmt.Sprintf("select pg_sleep(%v)", slowness.Seconds())) }()
+
+	blocked := f.follow("the follower whose table is locked", f.newDatabase(), f.server.Address)
+	locking, err := blocked.connect().Begin()
+	harness.MustSucceed(t, err)
+	_, err = locking.Exec("lock table dems.tickets")
+	harness.MustSucceed(t, err)
+
 	f.sell(1)
 	for i, proxy := range proxies {
 		harness.Eventually(t, harness.ReadyDeadline, silenced[i].name, func() error {
@@ -281,6 +299,8 @@ func TestSilentConnections(t *testing.T) {
 	killed := silenced[0]
 	killed.Kill()
 	killed.follower = killed.follow()
+	blocked.awaitLog(blocked.follower, "release its lock")
+	harness.MustSucceed(t, locking.Rollback())
 
 	f.expectExact("the connections went silent")
 	for _, m := range silenced[1:] {
@@ -288,8 +308,10 @@ func TestSilentConnections(t *testing.T) {
 	}
 	slow.awaitLog(slow.follower, "slow to finish")
 	slow.expectNoFailure()
-	if got := <-verified; got.Status != 0 {
-		t.Errorf("the check with a slow export: %v", got)
+	for _, got := range []harness.Outcome{<-verified, <-queried} {
+		if got.Status != 0 {
+			t.Errorf("a command that is only slow has failed: %v", got)
+		}
 	}
 	f.expectEqualCopies()
 }

@@ -4,6 +4,7 @@ package release
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"dems/test/internal/harness"
@@ -25,10 +26,14 @@ func TestReleasedMirrorAtTheHighestLevel(t *testing.T) {
 		useLevel4(&c.Cluster)
 		run(current, shared)
 		useLevel5(&c.Cluster)
+		scannedAt := useLevel9(&c.Cluster)
 		run(old, "--verify", shared)
 		run(current, "--verify", shared)
 
 		run(old, fresh)
+		if got := run(old, "--query", "select checked_in_at from tickets", fresh); !strings.Contains(got, scannedAt) {
+			t.Errorf("the release has not copied the late scan at %s:\n%s", scannedAt, got)
+		}
 		const tickets = "select * from tickets order by number"
 		if got, want := run(old, "--query", tickets, fresh), run(current, "--query", tickets, shared); got != want {
 			t.Errorf("the release has copied\n%s\nwant\n%s", got, want)

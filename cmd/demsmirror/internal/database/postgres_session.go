@@ -48,12 +48,12 @@ func (p *postgresServer) newSession(ctx context.Context, conn *sql.Conn, writes 
 }
 
 // exchange calls talk, which uses the connection, while the watcher limits the wait for the server.
-func (s *postgresSession) exchange(talk func() error) error {
+func (s *postgresSession) exchange(talk func(*sql.Conn) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	s.steps.Add(1)
-	err := talk()
+	err := talk(s.conn)
 	s.steps.Add(1)
 	if err == nil {
 		return nil
@@ -91,16 +91,16 @@ func (s *postgresSession) pausing(each func(Row) error) func(Row) error {
 }
 
 func (s *postgresSession) exec(statement string, arguments []any) (result sql.Result, err error) {
-	err = s.exchange(func() (err error) {
-		result, err = s.conn.ExecContext(s.ctx, statement, arguments...)
+	err = s.exchange(func(conn *sql.Conn) (err error) {
+		result, err = conn.ExecContext(s.ctx, statement, arguments...)
 		return err
 	})
 	return result, err
 }
 
 func (s *postgresSession) query(query string, arguments []any, columns func([]*sql.ColumnType), each func(Row) error) error {
-	return s.exchange(func() error {
-		rows, err := s.conn.QueryContext(s.ctx, query, arguments...)
+	return s.exchange(func(conn *sql.Conn) error {
+		rows, err := conn.QueryContext(s.ctx, query, arguments...)
 		if err != nil {
 			return err
 		}
@@ -111,8 +111,8 @@ func (s *postgresSession) query(query string, arguments []any, columns func([]*s
 // repeat uses the connection's unnamed statement, which the server parses once, and forgets at the next statement.
 // database/sql would prepare a named one. That outlives the transaction, so behind a pooler its name would soon be taken.
 func (s *postgresSession) repeat(statement string, arguments iter.Seq[[]any], each func(Row) error) error {
-	return s.exchange(func() error {
-		return s.conn.Raw(func(raw any) error {
+	return s.exchange(func(pooled *sql.Conn) error {
+		return pooled.Raw(func(raw any) error {
 			conn := raw.(*stdlib.Conn).Conn()
 			description, err := conn.PgConn().Prepare(s.ctx, "", statement, nil)
 			if err != nil {
@@ -171,6 +171,9 @@ func (s *postgresSession) close() {
 	}
 	s.abandon(errClosed)
 	s.watcher.Wait()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
 	// After a failure, the connection may lead to a server that has become a standby. It is closed without a rollback, so
 	// that a pooler closes its own connection to that server, too.
