@@ -3,6 +3,9 @@ package main
 import (
 	"errors"
 	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -160,18 +163,21 @@ func TestExpiredTokensWithARealVerifier(t *testing.T) {
 }
 
 func TestManyEndingTokensMakeOneShortProblem(t *testing.T) {
-	all, w := watchTokens()
-	for i := range maxEndingTokens + 1 {
-		user := fmt.Sprint("TORS:shop-", i)
-		all.issue(user, 90*oneDay, oneDay+time.Duration(i)*time.Minute)
-		_, _ = w.tokens.verify(user)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		all, w := watchTokens()
+		for i := range maxEndingTokens + 1 {
+			user := fmt.Sprint("TORS:shop-", i)
+			all.issue(user, 90*oneDay, oneDay+time.Duration(i)*time.Minute)
+			_, _ = w.tokens.verify(user)
+			time.Sleep(time.Second) // so that the first token is the one that is dropped
+		}
 
-	got := w.bulletin().Problems
-	if len(got) != 1 || !strings.Contains(got[0].Detail, "that of TORS:shop-0 at 20") ||
-		!strings.Contains(got[0].Detail, "those of 994 more") {
-		t.Error(got)
-	}
+		got := w.bulletin().Problems
+		if len(got) != 1 || !strings.Contains(got[0].Detail, "that of TORS:shop-1 at 20") ||
+			!strings.Contains(got[0].Detail, "those of 994 more") {
+			t.Error(got)
+		}
+	})
 }
 
 func TestATokenThatIsNotEndingTakesTheLockOnce(t *testing.T) {
@@ -190,5 +196,86 @@ func TestATokenThatIsNotEndingTakesTheLockOnce(t *testing.T) {
 	case <-verified:
 	case <-time.After(time.Minute):
 		t.Error("the second request waits for the lock")
+	}
+}
+
+func TestTokenWhoseKeyWasRemoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		must := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		sign := func(key, user string, life time.Duration) string {
+			time.Sleep(time.Second) // so that each token is newer than the last
+			signer, err := access.LoadSigner(filepath.Join(dir, key+".key"))
+			must(err)
+			id, _ := dems.ParseUserID(user)
+			token, err := signer.Sign(access.UserIdentity(id), life)
+			must(err)
+			return token
+		}
+		move := func(from, to string) {
+			must(os.Rename(filepath.Join(dir, from), filepath.Join(dir, to)))
+			time.Sleep(2 * time.Second)
+		}
+
+		must(errors.Join(access.CreateKey(dir, dir, "tokens"), access.CreateKey(dir, dir, "tokens-2")))
+		verifier, err := access.NewVerifier(access.VerifierConfig{Dir: dir, Logger: slog.New(slog.DiscardHandler)})
+		must(err)
+		go verifier.Run(t.Context())
+		w := &serverWatch{certificates: &certificates{}, tokens: newEndingTokens(verifier.VerifyAt)}
+		send := func(token, want string) {
+			t.Helper()
+			_, _ = w.tokens.verify(token)
+			wantProblem(t, w, want)
+		}
+
+		shop, quiet := sign("tokens", "TORS:web", 90*oneDay), sign("tokens", "TORS:quiet", 90*oneDay)
+		send(quiet, "")
+		time.Sleep(3 * oneDay)
+		wantProblem(t, w, "")
+		short, person := sign("tokens", "TORS:short", time.Hour), sign("tokens", "TORM:maria", 90*oneDay)
+		neverSeen := sign("tokens", "TORS:web", 90*oneDay)
+		for _, token := range []string{shop, short, person} {
+			send(token, "")
+		}
+
+		move("tokens.pub", "removed")
+		send(person, "")
+		send(neverSeen, "")
+		send(shop, "token_ending")
+		if got := w.bulletin().Problems[0].Detail; !strings.Contains(got, "TORS:web") {
+			t.Errorf("the problem does not name the shop: %s", got)
+		}
+
+		move("removed", "tokens.pub")
+		wantProblem(t, w, "")
+		move("tokens.pub", "removed")
+		send(shop, "token_ending")
+		send(sign("tokens-2", "TORS:web", 90*oneDay), "")
+		send(shop, "") // whoever still has the old token cannot raise the alarm
+
+		send(short, "token_ending")
+		w.tokens.setRevocations(map[string]time.Time{"TORS:short": time.Now()})
+		send(short, "")
+
+		send(quiet, "token_expired") // it was last accepted three days ago
+		time.Sleep(oneDay + time.Second)
+		wantProblem(t, w, "")
+	})
+}
+
+func TestShortLivedTokensDoNotAccumulate(t *testing.T) {
+	all, w := watchTokens()
+	for i := range 10 {
+		token := fmt.Sprint("TORS:web ", i)
+		all.issue(token, time.Hour, time.Hour)
+		_, _ = w.tokens.verify(token)
+	}
+	if len(w.tokens.used) != 1 {
+		t.Errorf("%d tokens are tracked, want only the newest", len(w.tokens.used))
 	}
 }

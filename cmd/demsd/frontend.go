@@ -270,6 +270,7 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		config.Revoked = func(void map[string]time.Time) {
 			endpoint.Revoke(void)
 			verifier.SetRevocations(void)
+			watch.tokens.setRevocations(void)
 		}
 		watch.verifier, watch.tokens = verifier, newEndingTokens(verifier.VerifyAt)
 		flags.serving.Verify, flags.serving.SignIns = watch.tokens.verify, verifier.SignIns
