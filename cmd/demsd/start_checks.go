@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,6 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"dems/access"
+	"dems/cluster"
+	"dems/frontend"
 	"dems/internal/program/commandline"
 	"dems/internal/program/envfile"
 	"dems/internal/program/input"
@@ -63,6 +66,10 @@ func (f *nodeFlags) validate(running *nodeFlags) error {
 		return err
 	}
 
+	if err := errors.Join(checkListen("--listen", "udp", f.listen), checkListen("--metrics-listen", "tcp", f.metricsListen)); err != nil {
+		return err
+	}
+
 	switch {
 	case !isSameDirectory(f.DataDir, running.DataDir): // even a copy would lack the writes since it was taken
 		return fmt.Errorf("--data-dir is %s, but the node's data is in %s: change it back, or move the data while the "+
@@ -93,7 +100,48 @@ func (f *nodeFlags) newVerifier(logger *slog.Logger) (*access.Verifier, error) {
 	return access.NewVerifier(access.VerifierConfig{Dir: f.pkiDir, Logger: logger})
 }
 
-func (f *frontEndFlags) validate(*frontEndFlags) error { return f.check() }
+func (f *frontEndFlags) validate(*frontEndFlags) error {
+	if err := f.check(); err != nil {
+		return err
+	}
+	if err := errors.Join(checkListen("--listen", "tcp", f.listen), checkListen("--redirect-listen", "tcp", f.redirectListen)); err != nil {
+		return err
+	}
+	if f.redirectListen == f.listen && !strings.HasSuffix(f.listen, ":0") {
+		return fmt.Errorf("--listen and --redirect-listen are both %s", f.listen)
+	}
+
+	// NewCore validates the rest. The core does nothing until it is run.
+	_, err := frontend.NewCore(frontend.Config{
+		ID: f.id, Address: input.URL(f.url), Nodes: f.contacts(), Logger: slog.New(slog.DiscardHandler),
+		Dial: func(string) cluster.Replica { return nil },
+	})
+	return err
+}
+
+// checkListen returns an error if a server could not listen on address, the value of flag. An empty address is valid.
+// It does not try the port, which the running server may be using.
+func checkListen(flag, network, address string) error {
+	if address == "" {
+		return nil
+	}
+
+	host, port, err := net.SplitHostPort(address)
+	if err == nil {
+		_, err = net.LookupPort(network, port)
+	}
+	if err == nil {
+		// Only binding shows whether the host is this machine. A UDP socket on a free port accepts no connections.
+		var socket net.PacketConn
+		if socket, err = net.ListenPacket("udp", net.JoinHostPort(host, "0")); err == nil {
+			err = socket.Close()
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%s %s: %w", flag, address, err)
+	}
+	return nil
+}
 
 func (f *frontEndFlags) fileChecks() []startcheck.Check {
 	checks := []startcheck.Check{credentialsCheck(f.pkiDir, transport.RoleFrontEnd, f.id)}

@@ -74,14 +74,23 @@ func TestChangedConfigurationFileIsChecked(t *testing.T) {
 	}
 	checks := environmentChecks(path, []string{"frontend", "--log-level", "debug"}, running, frontEndCommand)
 
+	https := "DEMSD_TLS_CERT=" + running.tlsCert + "\nDEMSD_TLS_KEY=" + running.tlsKey + "\n"
 	for text, fails := range map[string]bool{
-		original:                               false,
-		original + "DEMSD_SITE_NAME=Opera\n":   false,
-		original + "DEMSD_DEADLINE=soon\n":     true,
-		original + "DEMSD_ISSUERS=typo.json\n": true,
-		original + "DEMSD_LOG_FORMAT=xml\n":    true,
-		original + "DEMSD_LOG_LEVEL=loud\n":    false, // the command line overrides it
-		"# no nodes\n":                         true,
+		original:                                                           false,
+		original + "DEMSD_SITE_NAME=Opera\n":                               false,
+		original + "DEMSD_DEADLINE=soon\n":                                 true,
+		original + "DEMSD_ISSUERS=typo.json\n":                             true,
+		original + "DEMSD_LOG_FORMAT=xml\n":                                true,
+		original + "DEMSD_LOG_LEVEL=loud\n":                                false, // the command line overrides it
+		original + "DEMSD_LISTEN=127.0.0.1:80800\n":                        true,
+		original + "DEMSD_LISTEN=127.0.0.1:htps\n":                         true,
+		original + "DEMSD_LISTEN=127.0.0.1:https\n":                        false,
+		original + "DEMSD_LISTEN=192.0.2.1:80\nDEMSD_PLAIN_HTTP=true\n":    true, // not an address of this machine
+		original + https + "DEMSD_REDIRECT_LISTEN=127.0.0.1:8081\n":        false,
+		original + https + "DEMSD_REDIRECT_LISTEN=127.0.0.1:80800\n":       true,
+		original + https + "DEMSD_REDIRECT_LISTEN=" + defaultListen + "\n": true,
+		"DEMSD_NODES=127.0.0.1:7000,127.0.0.1:7000\n":                      true,
+		"# no nodes\n": true,
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -136,6 +145,9 @@ func TestNodeChecksTheConfigurationOfItsNextStart(t *testing.T) {
 		"": "", // the unit supplies the data directory
 		"DEMSD_DATA_DIR=" + running.DataDir + "/": "",
 		"DEMSD_DATA_DIR=" + t.TempDir():           "--data-dir",
+		"DEMSD_LISTEN=127.0.0.1:70000":            "--listen",
+		"DEMSD_METRICS_LISTEN=9100":               "--metrics-listen",
+		"DEMSD_METRICS_LISTEN=127.0.0.1:9100":     "",
 		"DEMSD_ID=n2":                             "--id",
 		"DEMSD_LOG_LEVEL=loud":                    "--log-level",
 		"DEMSD_SNAPSHOT_INTERVAL=0s":              path,
