@@ -89,6 +89,15 @@ func TestSetupTagIsSentOnRequest(t *testing.T) {
 			t.Errorf("the tags are %q, %q and %q, want two equal ones and none", first, joined, unasked)
 		}
 
+		for prefer, want := range map[string]bool{
+			"setup, wait=5": true, "wait=5,SETUP": true, `Setup=""; a=b`: true, `a="\"", setup ;b`: true,
+			"setups": false, "wait=setup": false, "wait; setup": false, `a="b, setup, c"`: false,
+		} {
+			if got := tag("Prefer", prefer); (got == first) != want {
+				t.Errorf("with Prefer: %s, the tag is %q", prefer, got)
+			}
+		}
+
 		askManager(t, h, http.MethodPut, "/v1/events/seminar/TORM210533", `{"capacity":5}`)
 		time.Sleep(time.Second)
 		if later := tag("Prefer", "setup"); later != first {

@@ -75,19 +75,20 @@ func (f *feeds) changes(ctx context.Context, x *exchange) error {
 	}
 
 	x.clearWriteDeadline()
-	ctx, cancel := context.WithCancel(ctx)
+	untilShutdown, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(f.running, cancel)()
 
 	c := &consumer{x: x, authenticator: f.authenticator, running: f.running, feed: f.feed, query: query}
 	if acceptsEvents(x.request.Header) {
-		return c.serveEvents(ctx)
+		return c.serveEvents(untilShutdown)
 	}
-	return c.servePage(ctx)
+	return c.servePage(ctx, untilShutdown)
 }
 
-// servePage answers with one page.
-func (c *consumer) servePage(ctx context.Context) error {
+// servePage answers with one page, even if the server begins to shut down meanwhile. untilShutdown ends at that moment,
+// after which the client has little time left to read the page.
+func (c *consumer) servePage(ctx, untilShutdown context.Context) error {
 	page, err := c.await(ctx)
 	if err != nil {
 		return err
@@ -109,7 +110,7 @@ func (c *consumer) servePage(ctx context.Context) error {
 			c.x.header.Del("Dems-More")
 			return err
 		}
-		if err := c.write(ctx, change, "\n"); err != nil {
+		if err := c.write(untilShutdown, change, "\n"); err != nil {
 			return err
 		}
 	}
@@ -126,11 +127,11 @@ func (x *exchange) describePosition(position dems.Position, check string) {
 }
 
 // await implements long polling. It returns the first page that has a change or has More set. If there is none within
-// the query's Wait, it returns an empty page.
+// the query's Wait, or before the server begins to shut down, it returns an empty page.
 func (c *consumer) await(ctx context.Context) (frontend.ChangePage, error) {
 	deadline := time.Now().Add(c.query.Wait)
 	page, err := c.next(ctx, 0)
-	for err == nil && page.Count == 0 && !page.More && time.Now().Before(deadline) {
+	for err == nil && page.Count == 0 && !page.More && time.Now().Before(deadline) && c.running.Err() == nil {
 		empty := page
 		page, err = c.next(ctx, time.Until(deadline))
 		if err != nil && c.hasLeft() {
@@ -154,7 +155,7 @@ func (c *consumer) next(ctx context.Context, patience time.Duration) (frontend.C
 	}
 
 	switch {
-	case c.running.Err() != nil:
+	case c.running.Err() != nil && ctx.Err() != nil: // a shutdown cancels ctx only for a stream
 		return page, dems.Errorf(dems.Unavailable, "The front end is shutting down. Try another front end.")
 	case err != nil:
 		return page, err

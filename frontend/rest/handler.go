@@ -84,9 +84,13 @@ func assemble(c *fullCluster, config Config) *Handler {
 		Deadline: config.Deadline, Running: running, Now: config.Now, Logger: config.Logger,
 	}, config.Registry)
 
+	// A shutdown waits for requests for about Deadline. An import may use half of that to finish. After that it is
+	// cancelled, so that there is still time to tell its client how far it has got.
+	importing, stopImports := context.WithCancel(context.Background())
+	context.AfterFunc(running, func() { time.AfterFunc(config.Deadline/2, stopImports) })
 	uploads := imports.NewServer(imports.Config{
 		Cluster: c, Adviser: advice, Names: names, Describe: describeCluster(c, names),
-		Deadline: config.Deadline, Running: running, Now: config.Now,
+		Deadline: config.Deadline, Running: importing, Now: config.Now,
 		Requests: gate.Arrivals, InProgress: gate.Gauge(admission.Requests),
 	})
 

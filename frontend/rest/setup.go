@@ -2,7 +2,8 @@ package rest
 
 import (
 	"context"
-	"slices"
+	"regexp"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -59,7 +60,29 @@ func newSetupTags(source frontend.Cluster, catalogue *knownCatalogue) *setupTags
 // wantsSetup reports whether the request asks for Dems-Setup, with "Prefer: setup". Anonymous requests never get the
 // header. A proxy may cache their responses, and would keep the outdated header when it revalidates them.
 func (x *exchange) wantsSetup() bool {
-	return !x.anonymousFrom.IsValid() && slices.Contains(x.request.Header["Prefer"], "setup")
+	return !x.anonymousFrom.IsValid() && hasPreference(x.request.Header["Prefer"], "setup")
+}
+
+// quotedString matches a quoted string of HTTP, in which commas separate nothing.
+var quotedString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+
+// hasPreference reports whether the values of a Prefer header list the preference name (RFC 7240, section 2). Names are
+// case-insensitive, and can be followed by a value and parameters.
+func hasPreference(values []string, name string) bool {
+	for _, value := range values {
+		if strings.Contains(value, `"`) { // the pages send no quotes, and their polls are frequent
+			value = quotedString.ReplaceAllString(value, "")
+		}
+		for preference := range strings.SplitSeq(value, ",") {
+			if end := strings.IndexAny(preference, "=;"); end >= 0 {
+				preference = preference[:end]
+			}
+			if strings.EqualFold(strings.TrimSpace(preference), name) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // recent returns the cached value of the header, or nil if it has to be read again.

@@ -34,7 +34,7 @@ type Config struct {
 	// Describe returns the cluster's current cities, types and time zones, and its feature level.
 	Describe func(ctx context.Context) (dems.Catalogue, uint8, error)
 	Deadline time.Duration    // of each call to the cluster
-	Running  context.Context  // ends when the server begins to shut down
+	Running  context.Context  // ends when a shutdown can no longer wait for imports
 	Now      func() time.Time // stamps commands
 	// Requests returns how many requests the front end has received. While that number is increasing, processing a file
 	// pauses regularly, to leave most of the processor time to other requests.

@@ -1,0 +1,34 @@
+package rest_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"dems/frontend/rest"
+)
+
+// Only streams end with an error when the server shuts down. Other requests are finished.
+func TestRequestsAreFinishedAtShutdown(t *testing.T) {
+	s := newDesk(t, 8)
+	s.handler = rest.NewHandler(s.cluster, rest.Config{Deadline: time.Hour}) // an import gets half of that
+	if err := rest.NewServer(s.handler, rest.Config{}).Shutdown(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	// The server tells the handler in another goroutine. Once the stream has ended, that has happened.
+	stream := httptest.NewRequest(http.MethodGet, "http://localhost/v1/changes", nil)
+	stream.Header.Set("Accept", "text/event-stream")
+	stream.Header.Set("Dems-User", s.user)
+	response := httptest.NewRecorder()
+	s.handler.ServeHTTP(response, stream)
+	if !strings.Contains(response.Body.String(), "unavailable") {
+		t.Fatalf("the stream ends with %s", response.Body)
+	}
+
+	s.expect(200, "GET /v1/changes", "", "TOR:pan")
+	s.expect(200, "GET /v1/changes?after=now&wait=30", "")
+	s.expect(200, s.confirmation("over-limit=true", classList, `"booked":1`), classList, `"booked":1`)
+}
