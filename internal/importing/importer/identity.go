@@ -46,6 +46,7 @@ type target struct {
 	city                 dems.City
 	date                 dems.Date
 	end                  ending
+	closes               int64 // in Unix milliseconds; 0 if the row has no closing time
 	hasCapacity, hasPlan bool
 	capacity             uint32 // that it states, or 0
 	changesSeats         bool   // it has categories, a plan or blocked places
@@ -56,8 +57,12 @@ func targetOf(row *sheet.Row) target {
 	if row.Command.CapacityFollows {
 		stated = 0
 	}
+	var closes int64
+	if !row.Details.Closes.IsZero() {
+		closes = row.Details.Closes.UnixMilli()
+	}
 	return target{
-		index: row.Index, place: row.Place, key: key, named: key.ID.Valid(),
+		closes: closes, index: row.Index, place: row.Place, key: key, named: key.ID.Valid(),
 		city: row.City, date: row.Details.Date, hasCapacity: row.Command.Capacity != 0 || row.Command.CapacityFollows,
 		capacity: stated, end: endingOf(row), hasPlan: row.Details.Plan != "",
 		changesSeats: row.Details.Categories != "" || row.Details.Plan != "" || row.Details.Blocked != "",

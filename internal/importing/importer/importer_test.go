@@ -279,13 +279,43 @@ func TestAdviceNamesEveryFlag(t *testing.T) {
 }
 
 func TestAdviceForCaptionsInTheTypeColumn(t *testing.T) {
-	m := newModel(t, 3)
-	advice, err := m.plan("date,seats,type\n2031-03-04,3,Sold out\n2031-03-05,3,Last tickets\n").Advise(t.Context(), m)
-	m.must(err)
+	for table, want := range map[string]string{
+		"date,seats,type\n2031-03-04,3,Jazz at dusk\n2031-03-05,3,Hamlet\n":    "column=type=title type=event add-types=",
+		"date,seats,type\n2031-03-04 9:00,3,Seminar\n2031-03-05 9:00,3,Play\n": "add-types=",
+		"date,seats,type,title\n2031-03-04,3,Play,Hamlet\n":                    "add-types=",
+		"date,seats,type,artist\n2031-03-04,3,Concert,The Band\n":              "column=artist=title add-types=",
+		"eventID,seats,type\nTORM040331,3,Play\n":                              "add-types=",
+	} {
+		m := newModel(t, 3)
+		advice, err := m.plan(table).Advise(t.Context(), m)
+		m.must(err)
 
-	for _, way := range []string{"type=title", "type=ignore"} {
-		if len(advice.Flags) == 0 || !strings.Contains(advice.Flags[0].Why, way) {
-			t.Errorf("the advice %+v does not offer %s", advice.Flags, way)
+		var flags []string
+		for _, flag := range advice.Flags {
+			flags = append(flags, flag.Name+"="+flag.Value)
+		}
+		if got := strings.Join(flags, " "); got != want {
+			t.Errorf("%q: got %s, want %s", table, got, want)
+		}
+		if got := m.do(m.plan(table, flags...)); !strings.HasPrefix(got, "created") {
+			t.Errorf("%q with %s: %s", table, flags, got)
+		}
+	}
+}
+
+func TestNewDateWithTheOldClosingTimeIsNoted(t *testing.T) {
+	m := newModel(t, 3)
+	m.run("eventID,date,closes\nhamlet,2031-03-04,2031-03-04T18:00:00Z")
+
+	for table, want := range map[string]bool{
+		"eventID,date\nhamlet,2031-04-04":                             true,
+		"eventID,date,closes\nhamlet,2031-04-04,2031-03-04T18:00:00Z": true,
+		"eventID,date,closes\nhamlet,2031-04-04,2031-04-04T18:00:00Z": false,
+		"eventID,date,venue\nhamlet,2031-03-04,Attic":                 false,
+	} {
+		notes := strings.Join(m.plan(table, "type=seminar").Notes(), "\n")
+		if strings.Contains(notes, "sales close") != want {
+			t.Errorf("%q has the notes %q; a warning is wanted: %t", table, notes, want)
 		}
 	}
 }

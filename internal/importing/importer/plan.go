@@ -326,6 +326,7 @@ func (p *Plan) checkDays() error {
 // checkNewEvents refuses the rows whose events are new and lack what a new event needs. It counts the events
 // that the other rows put into the past.
 func (p *Plan) checkNewEvents() {
+	var stillClosing examples
 	for t := range p.validTargets() {
 		var problems []*sheet.Problem
 		isNew := p.events.get(t.key) == nil && p.manages(t.city)
@@ -351,5 +352,22 @@ func (p *Plan) checkNewEvents() {
 			p.usedTypes[t.key.TypeName] = true
 		}
 		p.countPast(t.place, t.key, t.end, p.events.get(t.key))
+		if t.leavesClosingTime(p.events.get(t.key)) {
+			stillClosing.add("%s in %s", t.key, t.place)
+		}
 	}
+
+	if stillClosing.count > 0 {
+		p.note("the date changes, but not the time at which sales close, for %s", &stillClosing)
+	}
+}
+
+// leavesClosingTime reports whether t moves the event present to another day without changing its closing time. present
+// is nil if the event is new.
+func (t *target) leavesClosingTime(present *packedEvent) bool {
+	if present == nil || !t.key.ID.IsOwn() || !t.date.Valid() {
+		return false
+	}
+	before := present.view().Details
+	return t.date != before.Date && !before.Closes.IsZero() && (t.closes == 0 || t.closes == before.Closes.UnixMilli())
 }

@@ -83,6 +83,7 @@ func (f *File) Read(options Options) (*Reading, error) {
 		r.Notes = append(r.Notes, l.notes...)
 		if len(l.problems) == 0 {
 			r.noteIgnored(l)
+			r.suggestTypesAsTitles(l)
 			r.PlaceQuestions = append(r.PlaceQuestions, l.placeQuestions()...)
 			if mapping, found := l.typeMapping(); found {
 				r.TypeColumns = append(r.TypeColumns, mapping)

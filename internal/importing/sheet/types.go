@@ -101,6 +101,27 @@ func (p *rowParser) unknownTypeFlag(c column) *Flag {
 	return flag
 }
 
+// suggestTypesAsTitles suggests reading the column of types as the titles, if nothing else can be the title of the events
+// and the cluster has none of those types. The values are then likely to be captions. The suggestion is also the safer
+// guess, because a title can be changed later, but a type cannot be removed. A table with IDs needs no titles.
+func (r *Reading) suggestTypesAsTitles(l *layout) {
+	at := l.index[colEventType]
+	needsTitles := !l.hasBookings() && !l.has(colEventID) && !l.has(colTitle) && l.find(likeTitle, isPhrase) < 0
+	if at < 0 || !needsTitles || r.addTypesFlag() == nil || l.meanings[at].standing == mapped {
+		return
+	}
+
+	isKnown := func(text string) bool {
+		_, known := r.options.Catalogue.ParseType(typeName(text))
+		return known
+	}
+	if values := &l.profiles[at]; values.filled > 0 && !slices.ContainsFunc(values.samples, isKnown) {
+		flag := l.suggest(at, colTitle)
+		flag.Why += fmt.Sprintf(". If these really are types, pass --%s instead; a type cannot be removed", FlagAddTypes)
+		r.Suggestions = append(r.Suggestions, *flag)
+	}
+}
+
 // typeFlag returns the advice for rows without a type. That for bookings must exist.
 func (r *Reading) typeFlag(bookings bool) *Flag {
 	flag := &Flag{Name: FlagType, Value: "seminar", Why: "the type of rows without one; choose the name"}
