@@ -126,6 +126,19 @@ func TestHealthByStatus(t *testing.T) {
 	w.want(t, "+low_disk +low_memory -waiting -no_vote -catching_up")
 }
 
+func TestRestoredNodeIsNotCalledEmpty(t *testing.T) {
+	for applied, want := range map[uint64]string{0: "empty", 100: "restored"} {
+		w := newWatched(3)
+		for i := range w.peers {
+			w.peers[i].Status = cluster.NodeStatus{Incarnation: 1, Fresh: true, Applied: applied}
+		}
+		got := w.progress.Problems(&w.configuration, w.peers, &w.peers[0], w.now)
+		if len(got) != 1 || got[0].Code != cluster.Waiting || !strings.Contains(got[0].Detail, want) {
+			t.Errorf("at index %d: got %v, want waiting with %q", applied, got, want)
+		}
+	}
+}
+
 func TestHealthOfASupersededNode(t *testing.T) {
 	w := newWatched(3)
 	w.peers[2].Status.Ready, w.peers[2].Status.Leader = false, ""

@@ -139,6 +139,9 @@ func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.T
 		add(cluster.Survivor, "It holds data, but too many nodes are empty to form a majority: %s. Keep its data directory: "+
 			"it may be the only copy. Start the other nodes with their own directories or, if those are lost, "+
 			"use demsd recover.", strings.Join(empty, ", "))
+	case status.Fresh && status.Applied > 0: // only a restored node has a state before it has a leader
+		add(cluster.Waiting, "It was restored from a backup, and is waiting for the other nodes to be restored from the "+
+			"same backup and started.")
 	case status.Fresh:
 		add(cluster.Waiting, "It is new or empty, and is waiting to bootstrap or join the cluster.")
 	case known.isStalled(now):

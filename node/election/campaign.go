@@ -135,7 +135,7 @@ func (e *election) settleSuspicions() {
 		}
 		agreeing := e.agree(ctx, s, own)
 		if agreeing != nil && succession.Next(s, agreeing, e.config.IsConvicted, time.Now()) {
-			e.force(ctx, s)
+			e.replaceSilent(ctx, s)
 		}
 		wait.For(ctx, agreementPause)
 	}
@@ -175,7 +175,8 @@ func (e *election) agree(ctx context.Context, s cluster.Suspicion, own cluster.O
 	if now := lastEntry(e.raft); now.LastIndex != own.LastIndex || now.LastTerm != own.LastTerm {
 		return nil // new entries have arrived, so the leader is alive and the compared logs are out of date
 	}
-	e.silences.Of(s).Occur(e.config.Logger, slog.LevelInfo, "the leader does not respond; electing another one needs a majority",
+	e.silences.Of(s).Occur(e.config.Logger, slog.LevelInfo,
+		"the leader does not respond or cannot write; electing another one needs a majority",
 		"leader", s.Leader, "term", s.Term, "agreeing", len(agreeing), "voters", len(voters))
 	if len(agreeing) < voters.Majority() {
 		return nil
@@ -195,35 +196,40 @@ func (e *election) ask(
 	})
 }
 
-// ForceElection makes this node campaign immediately, and waits for the outcome. The argument instead has the leader to
-// be replaced and its term, and nothing happens unless this node is a follower in that term. Members vote in such an
-// election even if they have a leader. The log message and Config.Replaces describe the old leader as unresponsive,
-// whatever the caller's reason was.
+// ForceElection makes this node campaign immediately against a convicted leader, and waits for the outcome. The argument
+// instead has that leader and its term, and nothing happens unless this node is a follower in that term. Members vote in
+// such an election even if they have a leader.
 func (m *Member) ForceElection(ctx context.Context, instead cluster.Suspicion) {
-	m.election.force(ctx, instead)
+	m.election.force(ctx, instead, "the leader was convicted")
 }
 
-func (e *election) force(ctx context.Context, instead cluster.Suspicion) {
+// replaceSilent campaigns against the leader of s, which a majority has found to be silent or unable to write.
+func (e *election) replaceSilent(ctx context.Context, s cluster.Suspicion) {
+	if elected := e.force(ctx, s, "the leader stopped responding or writing"); elected == e.config.Node.Node {
+		silent := cluster.Incarnation{Node: s.Leader, Number: memberOf(e.raft, s.Leader).Incarnation}
+		e.config.Replaces(silent, s.Term)
+	}
+}
+
+// force campaigns against the leader of instead, and returns the new leader, or "". cause is for the log.
+func (e *election) force(ctx context.Context, instead cluster.Suspicion, cause string) (elected cluster.NodeID) {
 	changes, stop := observeLeaders(e.raft)
 	defer stop()
 	started := time.Now()
 	if !e.campaign(ctx, instead.Term) {
-		return
+		return ""
 	}
 
-	elected := e.awaitLeader(ctx, changes, started)
+	elected = e.awaitLeader(ctx, changes, started)
 	if elected == "" {
 		e.failures.Occur(e.config.Logger, slog.LevelWarn, "an election has failed; sales are paused until there is a new leader",
 			"leader", instead.Leader, "term", instead.Term)
-		return
+		return ""
 	}
 
-	e.config.Logger.Warn("the leader stopped responding, and another node has taken over; sales continue",
+	e.config.Logger.Warn(cause+", and another node has taken over; sales continue",
 		"leader", instead.Leader, "term", instead.Term, "by", elected, "after", time.Since(started))
-	if elected == e.config.Node.Node {
-		silent := cluster.Incarnation{Node: instead.Leader, Number: memberOf(e.raft, instead.Leader).Incarnation}
-		e.config.Replaces(silent, instead.Term)
-	}
+	return elected
 }
 
 // awaitLeader returns the next leader from changes, or "" if the campaign that started at began has timed out. It

@@ -69,7 +69,7 @@ func (e *election) watchWrites() {
 	for wait.For(e.config.Work, max(e.watchdog.remaining(), e.config.StallTimeout/10)) {
 		fault := e.watchdog.fault()
 		if e.raft.State() != raft.Leader || fault == nil {
-			stall.Clear(e.config.Logger, "this node no longer holds up writes: it has recovered, or another node has taken over")
+			stall.Clear(e.config.Logger, endOfStall(e.raft.State() == raft.Leader, e.watchdog.slowest() >= e.config.StallTimeout))
 			continue
 		}
 		term := e.raft.CurrentTerm()
@@ -83,6 +83,18 @@ func (e *election) watchWrites() {
 		}
 		cancel()
 	}
+}
+
+// endOfStall returns the log message for a node that is no longer a stalled leader. The watchdog allows a slow disk more
+// time, so a stall can end although the disk is no faster. wasSlow says that a recent write took StallTimeout or longer.
+func endOfStall(isLeader, wasSlow bool) string {
+	switch {
+	case !isLeader:
+		return "this node is no longer the leader, so it no longer holds up writes"
+	case wasSlow:
+		return "this node is still the leader, and no longer hangs; sales are slow for as long as its disk is"
+	}
+	return "this node is still the leader, and accepts writes again"
 }
 
 // watchExecutor tells the watchdog when this node is the leader and has spent StallTimeout on one entry that a

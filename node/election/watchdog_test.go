@@ -2,6 +2,7 @@ package election
 
 import (
 	"runtime"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -50,4 +51,16 @@ func TestWatchdog(t *testing.T) {
 		time.Sleep(time.Hour)
 		check(false)
 	})
+}
+
+// A stall also ends when the watchdog has got used to a slow disk, which is no recovery.
+func TestEndOfStallMentionsASlowDisk(t *testing.T) {
+	for _, isLeader := range []bool{false, true} {
+		for _, wasSlow := range []bool{false, true} {
+			got := endOfStall(isLeader, wasSlow)
+			if strings.Contains(got, "still the leader") != isLeader || strings.Contains(got, "slow") != (isLeader && wasSlow) {
+				t.Errorf("leader: %t, slow: %t: %q", isLeader, wasSlow, got)
+			}
+		}
+	}
 }

@@ -59,12 +59,14 @@ func (m *Manager) logMajority(log *contactLog, statuses map[cluster.NodeID]clust
 	}
 
 	voters := m.voters(statuses)
-	var unreachable, empty []cluster.NodeID
+	var unreachable, empty, restored []cluster.NodeID
 	for _, id := range voters {
 		switch status, responds := statuses[id]; {
 		case id == m.config.ID:
 		case !responds:
 			unreachable = append(unreachable, id)
+		case status.Fresh && status.Applied > 0: // it has a backup's data, but is still waiting to bootstrap
+			restored = append(restored, id)
 		case status.Fresh: // it has lost its data or is waiting to bootstrap, so it can't help to elect a leader
 			empty = append(empty, id)
 		}
@@ -72,13 +74,16 @@ func (m *Manager) logMajority(log *contactLog, statuses map[cluster.NodeID]clust
 	reachable, needed := len(voters)-len(unreachable), quorum.Majority(len(voters))
 	// Enough voters are reachable, so an election is under way. An outage that was logged isn't over until the election
 	// succeeds.
-	if reachable-len(empty) >= needed {
+	if reachable-len(empty)-len(restored) >= needed {
 		return
 	}
 
 	attributes := []any{"topic", "majority", "unreachable", unreachable, "reachable", reachable, "needed", needed}
 	if len(empty) > 0 {
 		attributes = append(attributes, "withoutData", empty)
+	}
+	if len(restored) > 0 {
+		attributes = append(attributes, "restored", restored)
 	}
 	log.majority.Report(m.logger, slog.LevelError,
 		"this node has lost the majority; sales have stopped, unless the other nodes still reach each other", attributes...)

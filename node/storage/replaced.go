@@ -117,6 +117,10 @@ func keepReplaced(ctx context.Context, config *Config) error {
 	if err := durable.Rename(partial, replaced); err != nil {
 		return err
 	}
+	if !HoldsOperations(ctx, replaced) { // for example, the node was started with an empty directory
+		config.Logger.Info("the node's data directory held no operations, so there is nothing to recover from it")
+		return nil
+	}
 	config.Logger.Info("keeping the node's previous data for a day; demsd recover can create a backup from it",
 		"path", replaced)
 	return nil

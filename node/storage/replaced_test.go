@@ -2,10 +2,12 @@ package storage
 
 import (
 	"errors"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -62,6 +64,23 @@ func TestFormerDataSurvivesEveryCrash(t *testing.T) {
 				expectNew(t, dir, 2)
 				expectKept(t, dir, want)
 			})
+		}
+	}
+}
+
+func TestOnlyDataIsLoggedAsKept(t *testing.T) {
+	empty := t.TempDir()
+	mustClose(t, mustOpen(t, config(empty)))
+
+	for dir, want := range map[string]bool{empty: false, usedFolder(t, 1): true} {
+		var logged strings.Builder
+		logging := config(dir)
+		logging.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+		if err := keepReplaced(t.Context(), &logging); err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(logged.String(), "previous data") != want {
+			t.Errorf("the directory has data: %t, but the log says %s", want, &logged)
 		}
 	}
 }

@@ -75,7 +75,7 @@ func (f *Former) Expire(ctx context.Context) {
 			err = storage.DeleteReplaced(ctx, dir)
 		}
 		if err == nil {
-			logger.Info("the node's previous data was deleted", "replaced", at, "forSpace", needsSpace)
+			logger.Info("the directory replaced/, from the node's last replacement, was deleted", "replaced", at, "forSpace", needsSpace)
 			return
 		}
 		if ctx.Err() == nil {
