@@ -51,9 +51,9 @@ const (
 	BackupOverdue     ProblemCode = "backup_overdue"     // no backup has succeeded for too long
 	RenewalFailing    ProblemCode = "renewal_failing"    // it cannot get an HTTPS certificate from the public CA
 	CertificateEnding ProblemCode = "certificate_ending" // a certificate expires soon, and its renewal is overdue
-	KeysDiffer        ProblemCode = "keys_differ"        // its token keys or ACME account differ from the others'
+	KeysDiffer        ProblemCode = "keys_differ"        // its token keys or ACME account differ; also used for nodes
 	BackupsShort      ProblemCode = "backups_short"      // it lacks the disk space to keep all the backups it should
-	TokenEnding       ProblemCode = "token_ending"       // a shop or monitor uses a token that expires within two weeks
+	TokenEnding       ProblemCode = "token_ending"       // an application's token expires soon, or has just stopped working
 )
 
 // Problems that a running process finds by periodically repeating its startup checks.
@@ -71,7 +71,7 @@ const (
 // Problems that warn of an expiry, or explain its effects. A node can also have CertificateEnding.
 const (
 	CAExpiring   ProblemCode = "ca_expiring"   // the server's copy of the cluster CA expires within 100 days
-	TokenExpired ProblemCode = "token_expired" // a client sends an expired token that was not accepted in the last day
+	TokenExpired ProblemCode = "token_expired" // a client sends an old token that was not accepted in the last day
 )
 
 // Problems of the cluster.
@@ -79,6 +79,8 @@ const (
 	TwoServers  ProblemCode = "two_servers"  // the cluster has two nodes, so losing either one stops it
 	TwoClusters ProblemCode = "two_clusters" // abandoned servers have returned, and sell the same seats
 	CrashLoop   ProblemCode = "crash_loop"   // most nodes have seen a front end keep restarting for minutes
+	DuplicateID ProblemCode = "duplicate_id" // two running front ends have the same ID
+	CannotJoin  ProblemCode = "cannot_join"  // the second node of the cluster is faulty, and has to be removed
 )
 
 // ProblemCodes returns all codes that this version can report for a node.
@@ -86,7 +88,7 @@ func ProblemCodes() []ProblemCode {
 	return []ProblemCode{
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
 		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost, RolledBack, SlowDisk, WrongClock,
-		Stuck, BrokenState, WorkFailed, CertificateEnding, CAExpiring, Restarting, CannotRestart, DataDeleted,
+		Stuck, BrokenState, WorkFailed, CertificateEnding, CAExpiring, Restarting, CannotRestart, DataDeleted, KeysDiffer,
 	}
 }
 

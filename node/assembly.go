@@ -213,6 +213,8 @@ func (n *Node) assembleHealth() *health.Reporter {
 		SnapshotFailure: n.applier.SnapshotFailure, Contradiction: n.guard.Note, RolledBack: n.former.Kept,
 		WrongClock: n.clock.Problem, TwoClusters: n.split.Problem, CrashLoop: loops.Problem, Bugs: n.applier.Problems,
 		IsLogDeleted: n.folder.Deletion.Check, IsReplaceable: n.manager.IsReplaceable, CannotRestart: n.restart.Problems,
+		CannotJoin:       n.manager.CannotJoin,
+		BulletinProblems: func() []cluster.Problem { return n.gate.BulletinProblems() }, // the gate is assembled later
 	}
 	return reporter
 }

@@ -323,7 +323,7 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'dems_frontend_server_problem{instance="a",code="two_clusters"}', values: 0x9 1x30}
-      - {series: 'dems_frontend_server_problem{instance="a",code="keys_differ"}', values: 0x9 1x30}
+      - {series: 'dems_frontend_server_problem{instance="a",code="cannot_join"}', values: 0x9 1x30}
       - {series: 'dems_frontend_node_problem{instance="a",node="n2",code="low_disk"}', values: 0x9 1x30}
     alert_rule_test:
       - {alertname: DemsTwoClusters, eval_time: 9m, exp_alerts: []}
@@ -335,8 +335,8 @@ tests:
       - alertname: DemsServerProblem
         eval_time: 10m
         exp_alerts:
-          - exp_labels: {severity: critical, instance: a, code: keys_differ}
-            exp_annotations: {summary: "a reports the problem keys_differ; see demsctl cluster status."}
+          - exp_labels: {severity: critical, instance: a, code: cannot_join}
+            exp_annotations: {summary: "a reports the problem cannot_join; see demsctl cluster status."}
       - alertname: DemsNodeProblem
         eval_time: 10m
         exp_alerts:

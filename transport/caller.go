@@ -32,6 +32,13 @@ func Caller(ctx context.Context) (role Role, name string, ok bool) {
 	return who.role, who.name, ok
 }
 
+// CallerAddress returns the network address of the server whose call is being handled with ctx, or "" for a call from
+// within this process. It tells apart two processes that have the same certificate.
+func CallerAddress(ctx context.Context) string {
+	who, _ := ctx.Value(callerKey{}).(caller)
+	return who.from
+}
+
 // callerOf describes the server at the other end of connection, whose certificate the handshake has verified. If there
 // is no certificate, the result has no role. Caller still reports ok for it, so it cannot be mistaken for a call from
 // within this process.

@@ -249,7 +249,7 @@ func (e *Endpoint) check(connection *quic.Conn, code quic.ApplicationErrorCode) 
 		err = errors.New("the current one has been revoked")
 	}
 	if err != nil {
-		err = fmt.Errorf("issue a new certificate for %s: %w", who.subject(), err)
+		err = fmt.Errorf("%s%s: %w", newCertificateAdvice, who.subject(), err)
 	} else {
 		err = e.checkLevel(who)
 	}

@@ -410,7 +410,7 @@ func resetStream(stream *quic.Stream) {
 func callError(ctx context.Context, kind cluster.ReplicaErrorKind, err error) error {
 	if refused(err) {
 		kind = cluster.NotApplied
-		err = explainExpiry(err)
+		err = markRejection(explainExpiry(err))
 	}
 	if ctx.Err() != nil {
 		err = ctx.Err()

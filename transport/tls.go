@@ -4,8 +4,10 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"strings"
 
 	"dems/cluster"
+	"dems/internal/peer/replica"
 
 	"github.com/quic-go/quic-go"
 )
@@ -29,14 +31,35 @@ func refused(err error) bool {
 		broken.ErrorCode == quic.ConnectionRefused) // it is shutting down
 }
 
-// certificateExpired is the TLS alert certificate_expired (45), as QUIC reports it (RFC 9001, section 4.8).
-const certificateExpired quic.TransportErrorCode = 0x100 + 45
+const (
+	// firstCryptoError is what QUIC adds to the number of a TLS alert (RFC 9001, section 4.8).
+	firstCryptoError quic.TransportErrorCode = 0x100
+	// certificateExpired is the TLS alert certificate_expired.
+	certificateExpired = firstCryptoError + 45
+)
 
 // explainExpiry wraps err if it means that the peer rejected this server's certificate as expired. QUIC's own message
 // sounds as if the peer's certificate had expired.
 func explainExpiry(err error) error {
 	if broken, ok := errors.AsType[*quic.TransportError](err); ok && broken.ErrorCode == certificateExpired {
 		return fmt.Errorf("the node rejects the certificate of this process as expired; run demsd pki renew, or check the clocks (%w)", err)
+	}
+	return err
+}
+
+// newCertificateAdvice begins the reason with which a server closes a connection because the peer's certificate was
+// revoked, or is no longer trusted. Released versions send the same text.
+const newCertificateAdvice = "issue a new certificate for "
+
+// markRejection wraps err in a replica.CertificateRejection if the peer has refused a connection because of this
+// server's certificate. err must satisfy refused.
+func markRejection(err error) error {
+	closed, isClosed := errors.AsType[*quic.ApplicationError](err)
+	if isClosed && strings.HasPrefix(closed.ErrorMessage, newCertificateAdvice) {
+		return &replica.CertificateRejection{Reason: closed.ErrorMessage, Err: err}
+	}
+	if broken, isBroken := errors.AsType[*quic.TransportError](err); isBroken && broken.ErrorCode.IsCryptoError() {
+		return &replica.CertificateRejection{Reason: tls.AlertError(broken.ErrorCode - firstCryptoError).Error(), Err: err}
 	}
 	return err
 }

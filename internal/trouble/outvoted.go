@@ -1,7 +1,9 @@
 package trouble
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
 	"dems/cluster"
 )
@@ -69,6 +71,32 @@ func AdviseOnOutvoted(nodes []cluster.NodeView) {
 			if problem.Code == cluster.BrokenState || problem.Code == cluster.HistoryLost {
 				problems[j] = cluster.Problemf(problem.Code, "This node was outvoted, so the problem says nothing about the "+
 					"cluster's data. Unless it is already being replaced, repair it, then run demsctl cluster replace %s.", node.ID)
+			}
+		}
+		nodes[i].Problems = cluster.NewProblems(problems...)
+	}
+}
+
+// SecondNodeAdvice says what to do about the faulty node id that is being added to a single server. It cannot be
+// replaced, because a node empties its data directory only if two others confirm its removal.
+func SecondNodeAdvice(id cluster.NodeID) string {
+	return fmt.Sprintf("run demsctl cluster remove %s --yes, check the hardware and the DEMS version of both machines, "+
+		"then add a node with a new ID and an empty data directory", id)
+}
+
+// AdviseOnSecondNode corrects the problems of a node that is being added to a single server. Wherever that node or
+// AdviseOnOutvoted advises a replacement, which would be rejected, it gives SecondNodeAdvice instead.
+func AdviseOnSecondNode(nodes []cluster.NodeView) {
+	for i, node := range nodes {
+		if node.Phase != cluster.Joining || Members(nodes) != 1 {
+			continue
+		}
+
+		problems := node.Problems.All()
+		for j, problem := range problems {
+			if strings.Contains(problem.Detail, "demsctl cluster replace") {
+				problems[j] = cluster.Problemf(problem.Code, "Its data is not usable; its log has the details. The second "+
+					"node of a cluster cannot be replaced, so %s.", SecondNodeAdvice(node.ID))
 			}
 		}
 		nodes[i].Problems = cluster.NewProblems(problems...)

@@ -49,3 +49,17 @@ func TestOneWrongNodeIsOnlyOneWrongNode(t *testing.T) {
 		}
 	}
 }
+
+func TestSecondNodeIsNotToBeReplaced(t *testing.T) {
+	joining := cluster.NodeView{
+		ID: "n9", Phase: cluster.Joining, State: cluster.Incorrect, Problems: problemsOf(cluster.BrokenState),
+	}
+	for members, want := range map[int]string{1: "cluster remove n9", 3: "cluster replace n9"} {
+		nodes := append(make([]cluster.NodeView, members), joining)
+		AdviseOnOutvoted(nodes)
+		AdviseOnSecondNode(nodes)
+		if got := nodes[members].Problems.String(); !strings.Contains(got, want) {
+			t.Errorf("beside %d members: got %q, want %q", members, got, want)
+		}
+	}
+}

@@ -37,9 +37,10 @@ const (
 	memoryShort     = "a server is short of memory"
 	backupsFailing  = "backups are not working"
 	backupsShort    = "there is too little room for backups"
-	tokenExpiring   = "the token of a shop or a monitor is about to expire"
+	tokenExpiring   = "a shop or a monitor needs a new token"
 	notRenewed      = "a certificate is not being renewed"
 	keysDiffer      = "the servers have different keys"
+	duplicateID     = "two servers have the same name"
 	twoServers      = "two servers are less safe than one or three"
 	unknownProblems = "a newer server reports a problem"
 )
@@ -85,7 +86,9 @@ var table = []row{
 	{cluster.TokenEnding, Immediate, tokenExpiring},
 	{cluster.CertificateEnding, Immediate, notRenewed},
 	{cluster.CertificateExpired, Immediate, notRenewed},
-	{cluster.KeysDiffer, Immediate, keysDiffer},
+	{cluster.KeysDiffer, Degraded, keysDiffer},   // somebody may be copying a key to one server after another
+	{cluster.DuplicateID, Degraded, duplicateID}, // a new process may overlap with the one that it replaces
+	{cluster.CannotJoin, Immediate, serverFaulty},
 	{cluster.TwoServers, Immediate, twoServers},
 
 	{cluster.RenewalFailing, Notice, ""}, // CertificateEnding joins it when little time is left
@@ -121,7 +124,9 @@ func Codes() []cluster.ProblemCode {
 
 // ServerCodes returns the codes that a front end can report about itself, its server or the whole cluster.
 func ServerCodes() []cluster.ProblemCode {
-	ofBoth := []cluster.ProblemCode{cluster.CertificateExpired, cluster.CertificateEnding, cluster.CAExpiring, cluster.CannotRestart}
+	ofBoth := []cluster.ProblemCode{
+		cluster.CertificateExpired, cluster.CertificateEnding, cluster.CAExpiring, cluster.CannotRestart, cluster.KeysDiffer,
+	}
 	return slices.DeleteFunc(Codes(), func(code cluster.ProblemCode) bool {
 		return slices.Contains(cluster.ProblemCodes(), code) && !slices.Contains(ofBoth, code)
 	})

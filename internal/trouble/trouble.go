@@ -13,6 +13,11 @@ import (
 	"dems/cluster"
 )
 
+// CertificateError begins the detail of the problem Unreachable if a certificate is the cause. The node does respond, so
+// advice for a server that is down or has moved does not apply. The problem has no code of its own, because older
+// servers and clients would not count the node as unreachable.
+const CertificateError = "A certificate error prevents this front end from connecting to it"
+
 // finding is one reason to call somebody, now or if it lasts.
 type finding struct {
 	server string // a node, a front end, or the cluster as a whole
@@ -105,7 +110,7 @@ func Sentence(status cluster.Status) string {
 // alarm, provided that it lasted.
 func Words(status cluster.Status) (words []string) {
 	found := findingsOf(status)
-	for _, r := range slices.Concat(table, []row{{summary: serverFaulty}, unknown}) {
+	for _, r := range slices.Concat(table, []row{unknown}) {
 		isFound := slices.ContainsFunc(found, func(f finding) bool { return f.summary == r.summary })
 		if isFound && !slices.Contains(words, r.summary) {
 			words = append(words, r.summary)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dems/cluster"
@@ -73,6 +74,7 @@ type Manager struct {
 	notes          chan note   // the queue of recordIncidents
 	lastStatuses   lastStatuses
 	deletions      deletions
+	cannotJoin     atomic.Pointer[cluster.Problem] // see CannotJoin
 	// These keep repeated events from flooding the node's log.
 	wrongResults condition.Set[cluster.Incarnation]
 	verdicts     condition.Set[verdictSubject] // a verdict is repeated until it has an effect

@@ -8,6 +8,7 @@ import (
 
 	"dems/cluster"
 	"dems/internal/program/condition"
+	"dems/internal/trouble"
 	"dems/quorum"
 )
 
@@ -52,7 +53,7 @@ func (m *Manager) logMembers(log *replacementLog, roster *quorum.Roster) {
 			log.members[status.Node] = &memberLog{}
 		}
 		if status.Condition != cluster.Correct && isSecondNode(roster, status.Node) {
-			m.logSecondNode(log, status.Node, "it is stuck or faulty")
+			m.reportSecondNode(log, status.Node, "it is stuck or faulty")
 			continue
 		}
 		m.logMember(log.members[status.Node], &status)
@@ -65,6 +66,7 @@ func (m *Manager) logMembers(log *replacementLog, roster *quorum.Roster) {
 		}
 	}
 	if len(roster.Changing()) == 0 {
+		m.cannotJoin.Store(nil)
 		log.second.Clear(m.logger, "the addition of the second node is no longer pending; another node can be added")
 	}
 }
@@ -113,11 +115,18 @@ func (m *Manager) logMember(log *memberLog, status *cluster.MemberStatus) {
 	}
 }
 
-func (m *Manager) logSecondNode(log *replacementLog, id cluster.NodeID, because any) {
+// reportSecondNode logs that the second node, id, is faulty, and records that for CannotJoin.
+func (m *Manager) reportSecondNode(log *replacementLog, id cluster.NodeID, because any) {
+	advice := trouble.SecondNodeAdvice(id)
+	m.cannotJoin.Store(new(cluster.Problemf(cluster.CannotJoin,
+		"The second node, %s, cannot become a voting member, because %v. Sales continue without it. To repair this, %s.",
+		id, because, advice)))
 	log.second.Report(m.logger, slog.LevelError, "the second node cannot become a voting member; sales continue without it",
-		"of", id, "because", because, "advice", fmt.Sprintf("run demsctl cluster remove %s --yes, check the hardware and "+
-			"the DEMS version of both machines, then add a node with a new ID and an empty data directory", id))
+		"of", id, "because", because, "advice", advice)
 }
+
+// CannotJoin returns the problem of a cluster whose second node is faulty, or nil.
+func (m *Manager) CannotJoin() *cluster.Problem { return m.cannotJoin.Load() }
 
 // logStep logs why step has to wait, or that it has failed with err, once that has lasted for stepGrace.
 func (m *Manager) logStep(log *replacementLog, roster *quorum.Roster, step *quorum.Step, err error) {
@@ -128,7 +137,7 @@ func (m *Manager) logStep(log *replacementLog, roster *quorum.Roster, step *quor
 	status, _ := roster.Of(step.Node)
 	switch {
 	case errors.Is(err, errSecondNodeDiffers):
-		m.logSecondNode(log, step.Node, err)
+		m.reportSecondNode(log, step.Node, err)
 	case status.Condition != cluster.Correct && isSecondNode(roster, step.Node): // logMembers has logged advice
 	case err != nil:
 		log.delay.Report(m.logger, slog.LevelWarn, "a step in replacing, adding or removing a node keeps failing",

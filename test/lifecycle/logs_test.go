@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/internal/trouble"
+	"dems/node"
 )
 
 // linesOf returns the lines that server has logged from offset on, and that have all of parts.
@@ -99,6 +102,33 @@ func TestConvictionIsLogged(t *testing.T) {
 	})
 }
 
+// A convicted leader that does not step down still responds, so neither the log nor an incident may call it silent.
+func TestConvictedLeaderIsNotCalledSilent(t *testing.T) {
+	stubborn := func(config *node.Config) {
+		config.Failpoint = func(step string) {
+			if step == "hand-over" {
+				time.Sleep(10 * time.Second)
+			}
+		}
+	}
+	run(t, 3, stubborn, func(s *site) {
+		leader := s.WaitLeader()
+		began := len(s.logged())
+		stop := s.load()
+		s.convict(leader)
+		stop()
+
+		logged := s.logged()[began:]
+		if !strings.Contains(logged, "the leader was convicted, and another node") || strings.Contains(logged, "stopped responding") {
+			s.t.Errorf("the election is not explained by the conviction:\n%s", logged)
+		}
+		incidents, err := s.core.Incidents(s.t.Context(), 0)
+		if err != nil || slices.ContainsFunc(incidents, func(i cluster.Incident) bool { return i.Kind == cluster.SuspicionIncident }) {
+			s.t.Errorf("the incidents are %+v (%v), want no suspicion", incidents, err)
+		}
+	})
+}
+
 func TestClearedFaultsAreNoWarning(t *testing.T) {
 	run(t, 1, nil, func(s *site) {
 		before := len(s.logged())
@@ -147,7 +177,17 @@ func TestFaultySecondNode(t *testing.T) {
 				if advice == nil {
 					s.t.Fatal("the line advises no removal")
 				}
+				status := s.core.Status(s.t.Context())
+				if !status.Problems.Has(cluster.CannotJoin) || !strings.Contains(status.Problems.String(), advice[0]) ||
+					trouble.Words(status) == nil || strings.Contains(fmt.Sprint(status), "cluster replace") {
+					s.t.Errorf("the status does not give the log's advice, or is no trouble: %+v", status)
+				}
+
 				s.remove(cluster.NodeID(advice[1]))
+				time.Sleep(2 * time.Second)
+				if problems := s.core.Status(s.t.Context()).Problems; problems.Has(cluster.CannotJoin) {
+					s.t.Errorf("after the removal: %s", problems)
+				}
 				s.add("n3")
 				s.book(s.core)
 				s.wantLines(1, "n1", began, "level=INFO", "second node", " duration=")

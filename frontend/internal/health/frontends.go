@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"dems/cluster"
@@ -238,35 +237,15 @@ func keyProblems(own cluster.Bulletin, running []cluster.Bulletin) (problems []c
 		}
 	}
 
-	if others := differingFrontEnds(own.TokenKeys, tokenKeys); others != "" {
+	if others := trouble.DifferingKeys(own.TokenKeys, tokenKeys); others != "" {
 		problems = append(problems, cluster.Problemf(cluster.KeysDiffer, "Its token keys differ from those of %s, so a "+
 			"sign-in may work on only some servers. Copy the same tokens*.pub files to every server.", others))
 	}
-	if others := differingFrontEnds(own.Account, accounts); others != "" {
+	if others := trouble.DifferingKeys(own.Account, accounts); others != "" {
 		problems = append(problems, cluster.Problemf(cluster.KeysDiffer, "Its ACME account differs from that of %s, so "+
 			"certificates may not renew. Copy account.key from there into its --acme-dir, and restart it.", others))
 	}
 	return problems
-}
-
-// differingFrontEnds lists the front ends whose entry in keys differs from own, separated by commas. It returns "" if
-// more than half of the keys equal own, because the problem is then reported for the others. Empty keys are ignored.
-func differingFrontEnds(own string, keys map[string]string) string {
-	var others []string
-	same := 0
-	for _, id := range slices.Sorted(maps.Keys(keys)) {
-		switch keys[id] {
-		case "":
-		case own:
-			same++
-		default:
-			others = append(others, id)
-		}
-	}
-	if own == "" || same > len(others) {
-		return ""
-	}
-	return strings.Join(others, ", ")
 }
 
 // clusterProblems returns the problems that belong to the cluster as a whole, and not to one server.

@@ -3,8 +3,10 @@ package health
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync/atomic"
@@ -14,6 +16,7 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
+	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
 	"dems/internal/trouble"
 	"dems/quorum"
@@ -79,13 +82,13 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 		}
 	}
 
-	var shared []cluster.Problem // problems of the cluster as a whole
-	var loops []cluster.Problem  // one from each voter that reports a crash loop
+	var shared []cluster.Problem       // problems of the cluster as a whole
+	var observations []cluster.Problem // what the voters report about other servers; see observedCodes
 	for i, health := range c.Members.Assess(view, peers, reports) {
 		if !peers[i].Answers {
 			health.Problems = append(health.Problems, whyNoAnswer(failures[nodes[i]], view.HasLeader()))
 		}
-		// Nodes report two problems that are not their own, TwoClusters and CrashLoop. Both are moved to the problems
+		// Nodes report problems that are not their own: TwoClusters and observedCodes. These are moved to the problems
 		// of the cluster as a whole.
 		if at := slices.IndexFunc(health.Problems, isTwoClusters); at >= 0 && shared == nil {
 			shared = append(shared, health.Problems[at])
@@ -93,16 +96,13 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 		// TwoClusters must not stay with the node, because its text contains addresses, and the public /readyz shows
 		// the problems of nodes.
 		health.Problems = slices.DeleteFunc(health.Problems, isTwoClusters)
-		if at := slices.IndexFunc(health.Problems, isCrashLoop); at >= 0 && slices.Contains(view.Voters, nodes[i]) {
-			loops = append(loops, health.Problems[at])
+		if slices.Contains(view.Voters, nodes[i]) {
+			observations = append(observations, firstOfEachObserved(health.Problems, 1)...)
 		}
-		// With CrashLoop, it is a front end that crashes, not the node that reports it.
-		health.Problems = slices.DeleteFunc(health.Problems, isCrashLoop)
+		health.Problems = slices.DeleteFunc(health.Problems, isObserved)
 		status.Nodes = append(status.Nodes, c.nodeView(view, nodes[i], &peers[i], health))
 	}
-	if len(loops) >= view.Majority() {
-		shared = append(shared, loops[0])
-	}
+	shared = append(shared, firstOfEachObserved(observations, view.Majority())...)
 
 	if view.Configuration.Topology.HasID() {
 		isOutsideCluster := func(n cluster.NodeView) bool { return n.Phase == "" || n.Phase == cluster.Removed }
@@ -111,6 +111,7 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 	}
 
 	trouble.AdviseOnOutvoted(status.Nodes)
+	trouble.AdviseOnSecondNode(status.Nodes)
 
 	status.Term, status.ID = view.Term, view.Configuration.Topology.Cluster
 	if view.Leader != nil {
@@ -130,7 +131,22 @@ func (c *Checker) Status(ctx context.Context) (status cluster.Status, ready int)
 
 func isTwoClusters(problem cluster.Problem) bool { return problem.Code == cluster.TwoClusters }
 
-func isCrashLoop(problem cluster.Problem) bool { return problem.Code == cluster.CrashLoop }
+// observedCodes are the problems that nodes observe in other servers. One counts only if a majority of the voters
+// reports it, so that a faulty node cannot invent it.
+var observedCodes = []cluster.ProblemCode{cluster.CrashLoop, cluster.DuplicateID, cluster.CannotJoin}
+
+func isObserved(problem cluster.Problem) bool { return slices.Contains(observedCodes, problem.Code) }
+
+// firstOfEachObserved returns the first problem for each of observedCodes that occurs in problems at least atLeast times.
+func firstOfEachObserved(problems []cluster.Problem, atLeast int) (first []cluster.Problem) {
+	for _, code := range observedCodes {
+		same := slices.DeleteFunc(slices.Clone(problems), func(p cluster.Problem) bool { return p.Code != code })
+		if len(same) > 0 && len(same) >= atLeast {
+			first = append(first, same[0])
+		}
+	}
+	return first
+}
 
 // whyNoAnswer returns the problem of a node that has not returned its status. err is the error of that request, and may
 // be nil.
@@ -139,6 +155,11 @@ func whyNoAnswer(err error, hasLeader bool) cluster.Problem {
 	if ok && invalid.Reason == x509.Expired && time.Now().After(invalid.Cert.NotAfter) {
 		return cluster.Problemf(cluster.CertificateExpired, "Its certificate expired at %s, so it cannot be reached.",
 			invalid.Cert.NotAfter.UTC().Format(time.RFC3339))
+	}
+
+	if cause := certificateFailure(err); cause != "" {
+		return cluster.Problemf(cluster.Unreachable, "%s: %s. Check the clocks, and that both have the same ca.crt and a "+
+			"valid certificate from that CA in --pki-dir.", trouble.CertificateError, cause)
 	}
 
 	if kind := cluster.KindOf(err); kind == cluster.NotReady || kind == cluster.OtherCluster {
@@ -152,6 +173,21 @@ func whyNoAnswer(err error, hasLeader bool) cluster.Problem {
 	}
 	return cluster.Problemf(cluster.Unreachable, "It does not respond to this front end. "+
 		"Check its process, its log and its UDP port. %s", advice)
+}
+
+// certificateFailure returns why the node and this front end do not accept each other's certificates, or "" if err has
+// another cause. It does not quote the errors of package x509, which can contain host names.
+func certificateFailure(err error) string {
+	if _, isUnknown := errors.AsType[x509.UnknownAuthorityError](err); isUnknown {
+		return "the node's certificate is signed by an unknown authority"
+	}
+	if _, isUnverified := errors.AsType[*tls.CertificateVerificationError](err); isUnverified {
+		return "the node's certificate is not valid yet, or belongs to another server"
+	}
+	if rejection, isRejected := errors.AsType[*replica.CertificateRejection](err); isRejected {
+		return fmt.Sprintf("the node rejects this front end's certificate (%.200q)", rejection.Reason)
+	}
+	return ""
 }
 
 // nodeView describes n for the cluster status, based on its last status in peer.

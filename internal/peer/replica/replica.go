@@ -37,6 +37,15 @@ const MaxAhead = 5 * time.Minute
 // MaxBulletinProblems is how many problems the encoding of a bulletin holds.
 const MaxBulletinProblems = 8
 
+// CertificateRejection is the error of a call to a node that does not accept the caller's certificate.
+type CertificateRejection struct {
+	Reason string // as the node has given it
+	Err    error
+}
+
+func (e *CertificateRejection) Error() string { return e.Err.Error() }
+func (e *CertificateRejection) Unwrap() error { return e.Err }
+
 // Board is a replica by which front ends learn of each other's problems.
 type Board interface {
 	// Post keeps the bulletin of the front end that calls, and returns the latest of each other one.

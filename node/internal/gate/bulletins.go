@@ -24,7 +24,8 @@ type board struct {
 
 type posted struct {
 	cluster.Bulletin
-	at time.Time
+	at      time.Time
+	senders senders
 }
 
 // Post implements replica.Board. It stores own, the caller's bulletin, and returns those of the other front ends. The
@@ -35,7 +36,7 @@ func (g *Gate) Post(ctx context.Context, own cluster.Bulletin) ([]cluster.Bullet
 		return nil, cluster.NewReplicaError(cluster.BadRequest, errors.New("only front ends have bulletins"))
 	}
 	own.FrontEnd = name
-	return g.board.post(own), nil
+	return g.board.post(own, transport.CallerAddress(ctx)), nil
 }
 
 // RememberFrontEnds loads the list of permanent front ends from the data directory dir, and has the gate keep it up to
@@ -45,15 +46,15 @@ func (g *Gate) RememberFrontEnds(dir string, logger *slog.Logger) {
 	b.permanent.deletion = g.Deletion
 	for id, at := range b.permanent.load(dir, logger) {
 		if len(b.posted) < cluster.MaxBulletins {
-			b.posted = append(b.posted, posted{cluster.Bulletin{FrontEnd: id, IsPermanent: true}, at})
+			b.posted = append(b.posted, posted{Bulletin: cluster.Bulletin{FrontEnd: id, IsPermanent: true}, at: at})
 		}
 	}
 	slices.SortFunc(b.posted, func(a, b posted) int { return a.at.Compare(b.at) })
 }
 
-// post keeps own, and returns the bulletins of the other front ends.
-func (b *board) post(own cluster.Bulletin) (others []cluster.Bulletin) {
-	all, isBack := b.replace(own)
+// post keeps own, which has come from the network address from, and returns the bulletins of the other front ends.
+func (b *board) post(own cluster.Bulletin, from string) (others []cluster.Bulletin) {
+	all, isBack := b.replace(own, from)
 
 	heard := lastHeard{}
 	for _, p := range all {
@@ -73,12 +74,14 @@ func (b *board) post(own cluster.Bulletin) (others []cluster.Bulletin) {
 
 // replace puts own in place of its front end's previous bulletin, and returns a copy of all bulletins. isBack reports
 // whether that previous bulletin was older than silenceThreshold.
-func (b *board) replace(own cluster.Bulletin) (all []posted, isBack bool) {
+func (b *board) replace(own cluster.Bulletin, from string) (all []posted, isBack bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
+	var previous posted
 	if at := slices.IndexFunc(b.posted, func(p posted) bool { return p.FrontEnd == own.FrontEnd }); at >= 0 {
-		isBack = time.Since(b.posted[at].at) > silenceThreshold
+		previous = b.posted[at]
+		isBack = time.Since(previous.at) > silenceThreshold
 		b.posted = slices.Delete(b.posted, at, at+1)
 	}
 	if len(b.posted) == cluster.MaxBulletins {
@@ -88,6 +91,7 @@ func (b *board) replace(own cluster.Bulletin) (all []posted, isBack bool) {
 		b.posted = slices.Delete(b.posted, oldest, oldest+1)
 	}
 
-	b.posted = append(b.posted, posted{own, time.Now()})
+	senders := previous.senders.with(from, own.IsPermanent || previous.IsPermanent)
+	b.posted = append(b.posted, posted{Bulletin: own, at: time.Now(), senders: senders})
 	return slices.Clone(b.posted), isBack
 }

@@ -28,14 +28,14 @@ func TestPermanentFrontEndsOutlastRestart(t *testing.T) {
 		b := restarted(dir)
 		for range 100 {
 			time.Sleep(2 * time.Second)
-			b.post(cluster.Bulletin{FrontEnd: "dead", IsPermanent: true})
+			b.post(cluster.Bulletin{FrontEnd: "dead", IsPermanent: true}, "")
 		}
 		for number := range 2 * cluster.MaxBulletins {
 			time.Sleep(time.Second)
-			b.post(cluster.Bulletin{FrontEnd: fmt.Sprint("pod", number)})
+			b.post(cluster.Bulletin{FrontEnd: fmt.Sprint("pod", number)}, "")
 		}
 
-		others := restarted(dir).post(cluster.Bulletin{FrontEnd: "new"})
+		others := restarted(dir).post(cluster.Bulletin{FrontEnd: "new"}, "")
 		if len(others) != 1 || others[0].FrontEnd != "dead" || !others[0].IsPermanent ||
 			others[0].Age != 2*cluster.MaxBulletins*time.Second {
 			t.Errorf("got %+v", others)
@@ -54,7 +54,7 @@ func TestRunningFrontEndIsSavedOnceAnHour(t *testing.T) {
 		b, saves := restarted(dir), 0
 		for range 900 {
 			time.Sleep(10 * time.Second)
-			b.post(cluster.Bulletin{FrontEnd: "fe1", IsPermanent: true})
+			b.post(cluster.Bulletin{FrontEnd: "fe1", IsPermanent: true}, "")
 			if data, _ := os.ReadFile(path); len(data) > len("damaged") && os.Remove(path) == nil {
 				saves++
 			}

@@ -56,6 +56,8 @@ type Watch struct {
 	IsLogDeleted     func() bool
 	IsReplaceable    func() bool // enough other nodes are intact to replace this one after its log was deleted
 	CannotRestart    func() []cluster.Problem
+	BulletinProblems func() []cluster.Problem // what the front ends' bulletins reveal
+	CannotJoin       func() *cluster.Problem  // nil unless the second node of the cluster is faulty
 
 	observed atomic.Pointer[[]cluster.Problem] // the last result of observe
 }
@@ -70,6 +72,9 @@ func (w *Watch) Health(context.Context) (cluster.Health, error) {
 	if !w.KnowsNothing() && w.IsAwaitedFounder() {
 		problems = append(problems, cluster.Problemf(cluster.Waiting, "It has not registered in the new cluster yet."))
 	}
+	if second := w.CannotJoin(); second != nil { // not among the local problems, because package repair logs it
+		problems = append(problems, *second)
+	}
 
 	_, silent := w.Heard()
 	return cluster.Health{Problems: problems, Silent: silent}, nil
@@ -78,7 +83,7 @@ func (w *Watch) Health(context.Context) (cluster.Health, error) {
 // localProblems returns the problems that only this node can detect. Other servers derive the rest from its status, as
 // observe does.
 func (w *Watch) localProblems() []cluster.Problem {
-	problems := slices.Concat(w.deletionProblems(), w.Certificate(), w.CannotRestart())
+	problems := slices.Concat(w.deletionProblems(), w.Certificate(), w.CannotRestart(), w.BulletinProblems())
 	add := func(code cluster.ProblemCode, format string, arguments ...any) {
 		problems = append(problems, cluster.Problemf(code, format, arguments...))
 	}
