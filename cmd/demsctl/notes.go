@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
+	"time"
 
 	"dems"
 
@@ -12,6 +14,7 @@ import (
 	"dems/cluster"
 	"dems/cmd/internal/cli"
 	"dems/internal/stored/legacy"
+	"dems/internal/trouble"
 )
 
 // noteTwoVoters warns if the addition or removal of a node leaves two voters.
@@ -51,6 +54,8 @@ func noteUnconfirmed(p *cli.Program, view *client.ClusterView) {
 			switch {
 			case problem.Code == cluster.Survivor: // other addresses do not help it
 				return
+			case problem.Code == cluster.CertificateExpired || strings.HasPrefix(problem.Detail, trouble.CertificateError):
+				return // the node is running at its address, and the problem has the right advice
 			case problem.Code == cluster.Unreachable && node.Suffrage == cluster.Voter:
 				unreachable++
 			}
@@ -91,5 +96,18 @@ func noteVoidTickets(p *cli.Program, affected []dems.AffectedBody) {
 	if slices.ContainsFunc(affected, isRenewed) {
 		p.Note("at feature level 3, seats that are moved get new tickets and the printed ones become invalid, so " +
 			"send the new codes to the customers. After demsctl cluster upgrade, moved tickets keep their codes.")
+	}
+}
+
+// noteClosingTime warns if an update moves an event but not its closing time. Sales then close too early or too late.
+func noteClosingTime(p *cli.Program, asked *dems.Command, result *client.Result) {
+	if asked.Op != dems.AddEvent || result.Outcome != dems.Updated || result.Event.Closes.IsZero() {
+		return
+	}
+
+	dates := []dems.Parameter{dems.ParamDate, dems.ParamEndDate, dems.ParamStartTime, dems.ParamEndTime}
+	if slices.ContainsFunc(dates, asked.Patch.Changes) && !asked.Patch.Changes(dems.ParamCloses) {
+		p.Note(fmt.Sprintf("warning: the closing time does not move with the event, so sales are closed from %s. To change "+
+			"that, run event add again with --closes or --clear closes.", result.Event.Closes.UTC().Format(time.RFC3339)))
 	}
 }

@@ -10,8 +10,10 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"dems/client"
 	"dems/cluster"
 	"dems/cmd/internal/cli"
+	"dems/internal/trouble"
 	"dems/test/fakecluster"
 )
 
@@ -89,5 +91,54 @@ func TestConversionIsNoted(t *testing.T) {
 	}
 	if said := notesOf(t, "snapshot", "verify", dir+"/saved/backup"); !strings.Contains(said, "the converted data") {
 		t.Errorf("standard error: %q", said)
+	}
+}
+
+func TestPostponingWarnsOfTheClosingTime(t *testing.T) {
+	t.Parallel()
+	b := newRealBoxOffice(t)
+	const add = "event add seminar/TOR:talk "
+	b.run(cli.ExitDone, add+"--capacity 3 --date 2098-03-04", "")
+
+	for _, step := range []struct {
+		flags string
+		warns bool
+	}{
+		{"--date 2098-03-05", false},
+		{"--closes 2098-03-05T18:00:00Z", false},
+		{"--date 2098-04-05", true},
+		{"--start-time 21:00", true},
+		{"--venue Attic", false},
+		{"--date 2098-04-06 --closes 2098-04-06T18:00:00Z", false},
+		{"--date 2098-04-07 --clear closes", false},
+	} {
+		if _, stderr := b.run(cli.ExitDone, add+step.flags, ""); strings.Contains(stderr, "--closes") != step.warns {
+			t.Errorf("%s prints %q; a warning is wanted: %t", step.flags, stderr, step.warns)
+		}
+	}
+}
+
+// Without its cursor, a relay would send all old changes again.
+func TestHintAfterARestoreLeadsToAnExport(t *testing.T) {
+	t.Parallel()
+	_, stderr := newRealBoxOffice(t).run(cli.ExitRefused, "changes --after 999999.0", "")
+	if !strings.Contains(stderr, "Dems-Bookmark") || strings.Contains(stderr, "omit --after") {
+		t.Error(stderr)
+	}
+}
+
+func TestCertificateErrorIsNoReasonToMove(t *testing.T) {
+	for problem, want := range map[cluster.Problem]bool{
+		{Code: cluster.Unreachable, Detail: "It does not respond."}:             true,
+		{Code: cluster.Unreachable, Detail: trouble.CertificateError + ": why"}: false,
+		{Code: cluster.CertificateExpired}:                                      false,
+	} {
+		var stderr strings.Builder
+		view := new(client.ClusterView)
+		view.Nodes = []cluster.NodeView{{Problems: cluster.NewProblems(problem)}}
+		noteUnconfirmed(&cli.Program{Stderr: &stderr}, view)
+		if strings.Contains(stderr.String(), "demsd move") != want {
+			t.Errorf("with %v, the note is %q", problem, &stderr)
+		}
 	}
 }

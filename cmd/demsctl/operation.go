@@ -254,6 +254,7 @@ func perform(p *cli.Program, ctx context.Context, api *client.Client, asked dems
 		p.NoteUnknown(result.Unknown)
 		noteVoidTickets(p, result.Affected)
 		noteSeatLimit(p, &asked, result)
+		noteClosingTime(p, &asked, result)
 		noteHall(ctx, p, api, &asked, &result.Event, stated)
 		if result.Next == 0 {
 			spellDate(p, asked.Event.ID)

@@ -189,8 +189,9 @@ func complain(p *cli.Program, command *cobra.Command, err error) {
 			"each would do")
 	}
 	if ok && failed.Code == dems.HistoryGone && command.Name() == "changes" {
-		fmt.Fprintln(p.Stderr, "demsctl: to start at the oldest available change, omit --after and do not reuse "+
-			"the old --cursor file")
+		fmt.Fprintln(p.Stderr, "demsctl: to recover, load an export (GET /v1/export) into your application, and continue "+
+			"from its Dems-Bookmark: replace the contents of the --cursor file with that bookmark, or pass it to --after. "+
+			"Do not delete the cursor file: after a restore, a relay would send all old changes again with new IDs")
 	}
 	if ok && failed.Status == http.StatusUnauthorized && !p.HasCredentials() {
 		fmt.Fprintln(p.Stderr, "demsctl: set DEMS_TOKEN or DEMS_TOKEN_FILE to provide a token, or set DEMS_KEY to "+
