@@ -134,8 +134,8 @@ func TestFrontEndKilledDuringAPageBehindNginx(t *testing.T) {
 	}
 }
 
-// startNginx starts nginx with the content of a server block, and returns its URL.
-func startNginx(c *harness.Cluster, server string) string {
+// startNginx starts nginx with the content of a server block, and returns its URL. general goes into the http block.
+func startNginx(c *harness.Cluster, server string, general ...string) string {
 	t, folder, address := c.T, c.T.TempDir(), testport.Address(c.T)
 	t.Helper()
 	program, err := exec.LookPath("nginx")
@@ -148,8 +148,9 @@ func startNginx(c *harness.Cluster, server string) string {
 			access_log off; client_body_temp_path body; proxy_temp_path proxy;
 			fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;
 			proxy_cache_path cache keys_zone=dems:1m;
+			%s
 			server { listen %s; %s }
-		}`, address, strings.ReplaceAll(server, "127.0.0.1:8080", strings.TrimPrefix(c.URL, "http://")))
+		}`, strings.Join(general, "\n"), address, strings.ReplaceAll(server, "127.0.0.1:8080", strings.TrimPrefix(c.URL, "http://")))
 	harness.MustSucceed(t, os.WriteFile(filepath.Join(folder, "nginx.conf"), []byte(config), 0o600))
 
 	nginx := harness.StartChild(t, folder, nil, program, "-p", folder, "-e", "stderr", "-c", "nginx.conf")
@@ -187,35 +188,44 @@ func TestStreamBehindNginx(t *testing.T) {
 	}
 }
 
-// The server behind nginx allows caching as a front end does. A request that bypasses the cache waits for no lock.
+// The server behind nginx allows caching as a front end does. A request with credentials is not cached, so it
+// waits for no lock, and keeps its If-None-Match.
 func TestCacheOfTheManual(t *testing.T) {
 	page, err := os.ReadFile("../../docs/operating/proxies.md")
 	harness.MustSucceed(t, err)
 	manual := regexp.MustCompile("(?s)(location ~ .*?)\\}\n```").FindSubmatch(page)[1]
+	selection := regexp.MustCompile(`(?s)map \$.*?\}`).Find(page)
 
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
-		if r.Header.Get("Authorization") == "" {
+		if r.Header.Get("Authorization")+r.Header.Get("Dems-User") == "" {
 			w.Header().Set("Cache-Control", "public, max-age=600")
+		}
+		if r.Header.Get("If-None-Match") != "" {
+			w.WriteHeader(http.StatusNotModified)
 		}
 	}))
 	defer server.Close()
 	url := startNginx(&harness.Cluster{T: t, URL: server.URL, Client: server.Client()},
-		string(manual)+"add_header Cached $upstream_cache_status; }")
+		string(manual)+"add_header Cached $upstream_cache_status; }", string(selection))
 
 	for _, path := range []string{"events", "events/play/TOR:lear/places", "plans", "plans/TOR:main", "types"} {
-		for _, want := range []string{"BYPASS", "MISS", "HIT", "BYPASS"} {
+		for _, step := range []struct {
+			credentials, cached string
+			status              int
+		}{{"Authorization", "", 304}, {"", "MISS", 200}, {"", "HIT", 200}, {"Authorization", "", 304}, {"Dems-User", "", 304}} {
 			request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url+"/v1/"+path, nil)
 			harness.MustSucceed(t, err)
-			if want == "BYPASS" {
-				request.Header.Set("Authorization", "Bearer token")
+			if step.credentials != "" {
+				request.Header.Set(step.credentials, "somebody")
+				request.Header.Set("If-None-Match", `"tag"`)
 			}
 
 			response, err := server.Client().Do(request)
 			harness.MustSucceed(t, err)
 			response.Body.Close()
-			if got := response.Header.Get("Cached"); got != want {
-				t.Errorf("%s: the cache says %q, want %s", path, got, want)
+			if got := response.Header.Get("Cached"); got != step.cached || response.StatusCode != step.status {
+				t.Errorf("%s: got %d, and the cache says %q, want %+v", path, response.StatusCode, got, step)
 			}
 		}
 	}
