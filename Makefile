@@ -31,6 +31,8 @@ export DEMS_IMAGE ?= dems
 # The CA roots that the image gets: this machine's (Debian, Fedora, SUSE, macOS).
 CA_ROOTS ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt \
 	/etc/ssl/ca-bundle.pem /etc/ssl/cert.pem))
+# The time zones that the image gets: this machine's.
+TIME_ZONES ?= /usr/share/zoneinfo
 COMPOSE = $(shell if docker compose version >/dev/null 2>&1; then echo docker compose; else echo docker-compose; fi)
 # The key that signs tokens is in a volume that only this service sees.
 TOKEN = $(COMPOSE) run --rm -T pki pki token --authority-dir /authority
@@ -59,12 +61,13 @@ dist: ## the files to download, in dist/: Debian packages, archives for Linux an
 # compiled twice. Owner and mode of the folders under volumes are those that the volumes get which are mounted over them.
 .PHONY: image
 image: ## the container image dems, from programs compiled on this machine
-	@rm -rf bin/image/volumes
+	@rm -rf bin/image/volumes bin/image/zoneinfo
 	GOOS=linux go build -buildvcs=auto -ldflags "-s -w" -o bin/image/programs/ ./cmd/...
 	@mkdir -p -m 700 $(addprefix bin/image/volumes/,authority data pki $(addprefix servers/,n1 n2 n3 n4 n5 n6 n7 n8 n9 fe1 fe2))
 	@chmod 755 bin/image/programs/*
 	install -m 644 "$(or $(CA_ROOTS),$(error no CA roots found: install ca-certificates, or name a PEM file in CA_ROOTS))" \
 		bin/image/ca-certificates.crt
+	sh packaging/zones.sh "$(TIME_ZONES)" bin/image/zoneinfo
 	docker build --quiet --tag $(DEMS_IMAGE) --file packaging/Dockerfile.prebuilt bin/image
 
 .PHONY: up

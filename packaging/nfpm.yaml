@@ -10,7 +10,7 @@ description: |-
   Every node executes every request, and clients get what a majority answered.
   A node that answers wrongly is removed, emptied and added again.
 license: Apache-2.0
-depends: [systemd, ca-certificates]
+depends: [systemd, ca-certificates, tzdata]
 scripts:
   postinstall: packaging/postinstall.sh
   preremove: packaging/preremove.sh

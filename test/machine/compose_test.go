@@ -29,8 +29,8 @@ const (
 	// longest.
 	composeDeadline = 5 * time.Minute
 	// maxImageBytes bounds the size of the image: 58 MiB for demsd and demsctl, each with the library for xlsx files,
-	// and 21 MiB for demsmirror with its two drivers.
-	maxImageBytes = (58 + 21) << 20
+	// 21 MiB for demsmirror with its two drivers, and 1 MiB for the time zones.
+	maxImageBytes = (58 + 21 + 1) << 20
 )
 
 // composeCluster is the cluster of docker-compose.yml under its own project name and image, so that
@@ -210,7 +210,7 @@ func TestCompose(t *testing.T) {
 		{"health checks pass", checkHealth}, {"second front end", checkSecondFrontEnd},
 		{"leader killed", checkKilled}, {"leader paused", checkPaused}, {"leader disconnected", checkDisconnected},
 		{"down and up", checkDownAndUp}, {"the image has CA roots", checkRoots},
-		{"a node is added and another removed", checkAddAndRemove},
+		{"a node is added and another removed", checkAddAndRemove}, {"the image has current time zones", checkZones},
 	} {
 		t.Run(part.name, func(t *testing.T) {
 			within := *c

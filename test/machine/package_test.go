@@ -98,6 +98,9 @@ func TestDebianPackage(t *testing.T) {
 	if !strings.Contains(depends.Stdout, "ca-certificates") {
 		t.Errorf("the package brings no CA roots for identity providers: %v", depends)
 	}
+	if !strings.Contains(depends.Stdout, "tzdata") {
+		t.Errorf("the package brings no time zones: %v", depends)
+	}
 
 	c := harness.NewCluster(t, t.TempDir(), 3)
 	t.Cleanup(func() {
