@@ -15,7 +15,8 @@
 // These modules are in common:
 //
 //   - A view reads through Load (load.js), writes through Action (action.js), and shows their progress and errors with
-//     parts.js. Only the operator's stream of votes and sample bookings use the Api class directly.
+//     parts.js. Only the door's scans and lists, and the operator's stream of votes and sample bookings, use the Api
+//     class directly.
 //   - Only ids.js parses IDs. dates.js works out when an event takes place, and seats.js counts seats.
 //   - Only passes.js displays ticket codes. search.js keeps a code that is scanned into a search field out of URLs,
 //     which end up in logs.
@@ -34,6 +35,13 @@
 //     go, the terms of sale, orders, tickets and ticket scanning.
 //   - Level 4 (Session.hasPlaces): seating plans, replacing and transferring tickets, and letting a guest leave and
 //     return.
+//
+// # The door
+//
+// In door, station.js assembles what a door needs apart from its view. scan.js, rules.js and list.js are the rules,
+// and do no I/O. scans.js handles the scans for which a guest is waiting, and uploads.js sends them. journal.js,
+// lists.js and profiles.js keep scans, door lists and the door's setup on the device. install.js and the service worker
+// worker.js make the page open without a network.
 //
 // # Seat maps
 //

@@ -11,7 +11,7 @@ import {Notices} from './notices.js';
 import {loaded} from './common/parts.js';
 import {finishSignIn} from './common/provider.js';
 import {Session} from './common/session.js';
-import {tab} from './common/storage.js';
+import {device, doorsKey, tab} from './common/storage.js';
 import visitorStyles from './visitor.css';
 import {WhoView} from './who.js';
 
@@ -21,6 +21,11 @@ const main = /** @type {HTMLElement} */ (document.getElementById('main'));
 
 /** wishKey names the link to an event with which somebody has come who is not signed in yet. */
 const wishKey = 'dems-wish';
+
+const expired = 'Your session has expired or been revoked. Please sign in again.';
+
+/** hasOfflineDoor reports whether the door works on this device even if the server doesn't confirm the user. */
+const hasOfflineDoor = () => Boolean(device.get(doorsKey));
 
 /** @type {string | undefined} the token of a link, until the user has accepted or declined it */
 let offered = takeToken();
@@ -100,6 +105,7 @@ class Frame {
   end(goesOn) {
     this.#left.abort();
     this.session.end(goesOn);
+    this.#staffViews?.door.end();
   }
 
   /** draw shows the view that the address names, if the user may see it. */
@@ -107,6 +113,11 @@ class Frame {
     this.#addStaffViews();
     offered = takeToken() ?? offered;
     const name = offered ? 'who' : this.#route();
+    if (name !== 'door' && this.session.api.ended.aborted) { // see #reject
+      enter(new Credentials(), expired);
+      return;
+    }
+
     const view = offered ? this.#linkView(offered) : this.views[name];
     if (view !== this.shown) {
       this.#left.abort();
@@ -126,7 +137,8 @@ class Frame {
 
   #addStaffViews() {
     // A manager who starts in the events view would otherwise need the network, or even a reload, in mid-sale.
-    if (this.session.role === 'manager') {
+    // A door uploads its scans whichever view is shown.
+    if (this.#tabs().includes('door')) {
       loadStaff();
     }
     if (staff && !this.#staffViews) {
@@ -143,7 +155,7 @@ class Frame {
       history.replaceState(null, '', wish);
     }
 
-    const [asked, detail] = location.hash.slice(1).split('/');
+    const [asked, detail] = (location.hash.slice(1) || (!role && hasOfflineDoor() ? 'door' : '')).split('/');
     if (asked === 'events' && identity.value && !role) {
       tab.set(wishKey, detail && location.hash);
     }
@@ -171,9 +183,11 @@ class Frame {
 
   /** @param {Failure} failure */
   #reject(failure) {
-    if (!this.session.credentials.areEmpty) {
-      const expired = 'Your session has expired or been revoked. Please sign in again.';
-      const {role, credentials} = this.session;
+    const {role, credentials} = this.session;
+    if (this.shown === this.views.door && hasOfflineDoor()) {
+      this.session.end(true); // the requests stop, but the door keeps admitting guests until its view is left
+      changed();
+    } else if (!credentials.areEmpty) {
       enter(new Credentials(), role || credentials.wereKept ? expired : failure.message);
     }
   }
@@ -185,7 +199,7 @@ class Frame {
       city: role === 'manager',
       import: role === 'manager',
       events: browses,
-      door: role === 'door' || role === 'manager',
+      door: role ? role === 'door' || role === 'manager' : hasOfflineDoor(),
       cluster: seesCluster,
     };
     return Object.entries(allowed).filter(([, may]) => may).map(([name]) => name);
@@ -236,7 +250,9 @@ function enter(credentials, problem = '', user = undefined) {
     const goesOn = token !== undefined && (user === formerUser || token === former.headers.Authorization);
     credentials.stays ||= goesOn && former.stays;
     frame.end(goesOn);
-    history.replaceState(null, '', credentials.areEmpty ? '#who' : '#');
+    if (location.hash !== '#door' || !hasOfflineDoor()) { // another tab may have found the token expired
+      history.replaceState(null, '', credentials.areEmpty ? '#who' : '#');
+    }
   } else if (problem && credentials.areEmpty) {
     history.replaceState(null, '', '#who'); // public events would hide the problem
   }

@@ -35,6 +35,7 @@ export class WhoView {
       this.problem = asFailure(error).message;
     }),
     leave: () => {
+      dispatchEvent(new Event('signout')); // a door deletes its lists
       if (this.session.user) {
         signOuts.postMessage(this.session.user);
       }

@@ -89,6 +89,9 @@ func (c *consoleFiles) sendFile(x *exchange, name string) error {
 	x.header.Set("Cache-Control", lifetime)
 	x.header.Add("Vary", "Accept-Encoding")
 	x.header.Set("Etag", tag)
+	if name == assets.DoorWorker {
+		x.header.Set("Service-Worker-Allowed", "../") // it serves the page, which is above it under any prefix of a proxy
+	}
 	if slices.Contains(api.OriginalTags(x.precondition("If-None-Match")), strings.Trim(file.Tag, `"`)) {
 		x.status = http.StatusNotModified
 		return nil

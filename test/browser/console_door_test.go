@@ -3,9 +3,7 @@
 package browser
 
 import (
-	"bytes"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -58,13 +56,16 @@ func (w *window) scan(code string) {
 	w.do(chromedp.KeyEvent(code + kb.Enter))
 }
 
-// answers waits until the live region has one answer for each text.
-func (w *window) answers(texts ...string) {
+// answers waits until the newest result, which is in a live region, has a text.
+func (w *window) answers(text string) {
 	w.t.Helper()
-	w.has(len(texts), "[aria-live=assertive] > li")
-	for i, text := range texts {
-		w.until(fmt.Sprintf(`document.querySelector('.round').children[%d].innerText.includes(%q)`, i, text))
-	}
+	w.says(".round[aria-live=assertive] > li", text)
+}
+
+// says waits until the first element that matches a selector has a text.
+func (w *window) says(selector, text string) {
+	w.t.Helper()
+	w.until(fmt.Sprintf(`Boolean(document.querySelector(%q)?.innerText.includes(%q))`, selector, text))
 }
 
 // testPageDoor gets every answer, with the keyboard alone.
@@ -119,87 +120,13 @@ func testPageDoor(t *testing.T, p *consoleProxy) {
 	w.advance(time.Minute)
 	w.shows("Ready to scan.")
 
-	kept := evaluate[string](w, `JSON.stringify([location.href, {...sessionStorage}, {...localStorage},
+	kept := w.stored("scans") + evaluate[string](w, `JSON.stringify([location.href, {...sessionStorage}, {...localStorage},
 	  performance.getEntries().map(({name}) => name), document.documentElement.outerHTML, code.value])`)
 	for _, code := range codes {
 		if strings.Contains(strings.ToUpper(kept), code) {
 			t.Errorf("the code %s is in an address, in storage or on the page", code)
 		}
 	}
-}
-
-// testPageDoorInDoubt delays and loses the answers to scans.
-func testPageDoorInDoubt(t *testing.T, p *consoleProxy) {
-	codes := p.stageDoor(5)
-	w := p.openDoor(380)
-
-	// No answer hides another.
-	release := p.delay(doorCheckIns)
-	for _, code := range []string{codes[0], "forged", codes[1], codes[0]} {
-		w.scan(code)
-	}
-	w.has(3, ".round .is-open")
-	release()
-	w.answers("Scanned 2 times. This ticket admits one guest.", "Not valid here", "Admit")
-	w.inspectLooks("door-round", "body")
-
-	// The ticket is checked in, but the door does not hear of it. Later attempts are turned away unseen.
-	p.on(doorCheckIns, afterApplying(dropConnection))
-	w.scan(codes[2])
-	w.answers("Not confirmed yet")
-	p.on(doorCheckIns, answerProblem(http.StatusServiceUnavailable, "unavailable"))
-	w.advance(2 * time.Minute)
-	w.has(1, ".round [data-do=retry]")
-	w.answers("This does not mean that the ticket is invalid.")
-	w.inspectLooks("door-unknown", "body")
-
-	// The next guest does not wait for that one, whose next scan still has the first key.
-	p.on(doorCheckIns, passOn)
-	w.scan(codes[3])
-	w.answers("ticket 4")
-	w.has(1, ".earlier [data-do=retry]")
-	w.scan(strings.ToLower(codes[2]))
-	w.answers("Admit")
-	w.has(0, "[data-do=retry]")
-
-	const undoing = "DELETE .*/check-ins/"
-	p.on(undoing, afterApplying(answerHTML(http.StatusGatewayTimeout)))
-	w.click("Undo check-in of ticket 3")
-	w.answers("Not confirmed yet")
-	w.advance(2 * time.Minute)
-	w.has(1, ".round [data-do=retry]")
-	p.on(undoing, passOn)
-	w.click("Try again")
-	w.answers("Check-in undone")
-	if _, keys := p.sent(); keys != 6 {
-		t.Errorf("five scans and an undo have %d keys", keys)
-	}
-
-	// An outage says nothing about a ticket.
-	p.on(doorCheckIns, answerProblem(http.StatusServiceUnavailable, "unavailable"))
-	p.on("GET /v1/events", dropConnection)
-	w.scan(codes[4])
-	w.answers("The cause. Retrying…")
-	w.advance(2 * time.Minute)
-	w.answers("Not checked\n\nThe cause. Nothing was changed. Scan again.")
-	w.shows("This device is offline.")
-	w.inspectLooks("door-offline", "body")
-
-	// A scan that hangs holds up no other.
-	p.on("GET /v1/events", passOn)
-	p.on(doorCheckIns, func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
-		body, _ := io.ReadAll(r.Body) // the front end refuses one that is cut
-		if strings.Contains(string(body), codes[4]) {
-			<-r.Context().Done()
-			return
-		}
-		r.Body = io.NopCloser(bytes.NewReader(body))
-		frontEnd.ServeHTTP(w, r)
-	})
-	w.scan(codes[4])
-	w.scan(codes[2])
-	w.has(2, ".round > :is(.is-open:first-child, .is-in)")
-	w.has(0, ".note.no")
 }
 
 // testPageDoorOfConvention has a manager find talks among 200 of a day, and check in for two of them.

@@ -16,13 +16,17 @@ import (
 
 // demandTokens lets only those requests of the page pass whose token is a user's ID.
 func (p *consoleProxy) demandTokens() {
-	guarded := rest.NewHandler(p.cluster, rest.Config{Verify: func(token string) (access.Identity, error) {
+	guarded := p.frontEndWithTokens()
+	p.on("/v1/", func(w http.ResponseWriter, r *http.Request, _ http.Handler) { guarded.ServeHTTP(w, r) })
+}
+
+func (p *consoleProxy) frontEndWithTokens() http.Handler {
+	return rest.NewHandler(p.cluster, rest.Config{Verify: func(token string) (access.Identity, error) {
 		if user, valid := dems.ParseUserID(token); valid {
 			return access.UserIdentity(user), nil
 		}
 		return access.Identity{}, &dems.Error{Code: dems.Unauthenticated}
 	}})
-	p.on("/v1/", func(w http.ResponseWriter, r *http.Request, _ http.Handler) { guarded.ServeHTTP(w, r) })
 }
 
 // follow opens a link in the page that is open.

@@ -44,7 +44,7 @@ async function sha256(content) {
  * @param {number} count
  * @param {(prime: number) => number} root
  */
-function fractions(count, root) {
+export function fractions(count, root) {
   /** @type {number[]} */
   const primes = [];
   for (let number = 2; primes.length < count; number++) {
@@ -61,7 +61,7 @@ function fractions(count, root) {
  * @param {Int32Array} constants
  * @param {DataView} blocks
  */
-function compress(state, constants, blocks) {
+export function compress(state, constants, blocks) {
   const words = new Int32Array(64);
 
   for (let start = 0; start < blocks.byteLength; start += blockBytes) {

@@ -55,3 +55,6 @@ class Store {
 
 export const tab = new Store(() => sessionStorage);
 export const device = new Store(() => localStorage);
+
+/** doorsKey has a value on a device where a door can open without the server. See door/profiles.js. */
+export const doorsKey = `dems-doors ${location.pathname}`;

@@ -1,15 +1,22 @@
 // The outcome of a scan in words. Each kind also has a sign and a shape of its own, so none depends on colour.
 
+import {isolated} from '../common/bidi.js';
 import {headingOf, labelOf} from '../common/captions.js';
 import {when} from '../common/dates.js';
 import {placeWords} from '../common/hall.js';
 import {codeLength} from '../common/ids.js';
 import {html} from '../common/markup.js';
-import {clock, count, day} from '../common/words.js';
 import {whoIs} from '../common/names.js';
+import {clock, count, day, eventOf, keyOf} from '../common/words.js';
+import {canUndo, isInside, laterThan} from './rules.js';
+import {eventAsked, hasPassed, isEffect, isTurnedAway, ticketOf} from './scan.js';
 
-/** @typedef {import('./scans.js').Scan} Scan */
+/** @typedef {import('./scan.js').Scan} Scan */
+/** @typedef {import('./station.js').Station} Station */
 /** @typedef {{kind: keyof signs, title: string, text?: string}} Answer */
+
+/** mostEarlier is how many earlier scans are listed. */
+const mostEarlier = 20;
 
 /** signs are paths in a square of 24 units. */
 const signs = {
@@ -22,133 +29,275 @@ const signs = {
 };
 
 /**
- * answerOf says what the door is to do.
- * @param {import('../common/session.js').Session} session
- * @param {Scan} scan
- * @returns {Answer}
+ * results shows the newest result, those that have come late, and one line for the scans that have none.
+ * @param {Station} station
+ * @param {unknown} idle is shown in place of the newest result
  */
-function answerOf(session, scan) {
-  const {state, failure} = scan.action;
-  if (state === 'unknown') {
-    const next = scan.isQueued ? 'Retrying… The scan will not count twice.' : 'It is safe to try again.';
-    return {
-      kind: 'open',
-      title: 'Not confirmed yet',
-      text: `No response was received. This does not mean that the ticket is invalid. ${next}`,
-    };
-  }
-  if (scan.isQueued) {
-    const text = failure && state === 'sending' ? `${failure.message} Retrying…` : '';
-    return {kind: 'open', title: scan.isUndo ? 'Undoing' : 'Checking', text};
-  }
-  return scan.isUndo ? undoAnswer(scan) : checkInAnswer(session, scan);
-}
-
-/**
- * @param {import('../common/session.js').Session} session
- * @param {Scan} scan
- * @returns {Answer}
- */
-function checkInAnswer(session, {action, refusal, ticket, proof, times, isOut, isReturn, rightEvent}) {
-  if (action.state === 'done' && isOut) {
-    const title = proof.all ? 'Everyone checked out' : 'Checked out';
-    return {kind: 'out', title, text: 'Guests can re-enter with the same ticket.'};
-  }
-  if (action.state === 'done') {
-    const title = isReturn ? 'Admit again' : 'Admit';
-    return {kind: 'in', title, text: times > 1 ? `Scanned ${times} times. This ticket admits one guest.` : ''};
-  }
-
-  const invalid = /** @type {const} */ ({kind: 'invalid', title: 'Not valid here'});
-  switch (refusal) {
-    case 'already_checked_in': {
-      const title = `Already checked in: ${sinceOf(ticket?.checkedIn ?? '', session.api.clock.now())}`;
-      const where = ticket?.by === session.user ? 'at this door' : `by ${ticket?.by}`;
-      return {kind: 'used', title, text: `Checked in ${where}.`};
-    }
-    case 'not_inside':
-      return {
-        kind: 'used',
-        title: 'Not inside',
-        text: 'This ticket has not been checked in, or has already been checked out.',
-      };
-    case 'wrong_event':
-      return {...invalid, text: `This ticket is for another event. ${rightEvent ? labelOf(session, rightEvent) : ''}`};
-    case 'unknown_ticket': {
-      const {code} = proof;
-      if (code === undefined) {
-        return {...invalid, text: `There is no ticket ${proof.ticket}. It may have been cancelled or replaced.`};
-      }
-      const length = count(code.length, 'character');
-      const wrongLength = `That is not a ticket code. It has ${length}, but ticket codes have ${codeLength}.`;
-      const unknown = 'Ticket not found. It was cancelled or replaced, or the code is mistyped or forged.';
-      return {...invalid, text: code.length === codeLength ? unknown : wrongLength};
-    }
-    case 'event_not_found':
-      return {kind: 'plain', title: 'Not checked', text: 'The event has been removed. Choose another one.'};
-    default:
-      return {kind: 'plain', title: 'Not checked', text: `${action.failure?.message} Nothing was changed. Scan again.`};
-  }
-}
-
-/**
- * sinceOf returns a time as the browser's clock shows it, with its day if that is not today: 19:05, Fri 10 May.
- * @param {string} time
- * @param {number} now
- */
-function sinceOf(time, now) {
-  const date = new Date(time);
-  const isToday = date.toDateString() === new Date(now).toDateString();
-  const itsDay = day(Date.UTC(date.getFullYear(), date.getMonth(), date.getDate()));
-  return clock(time).slice(0, 5) + (isToday ? '' : `, ${itsDay}`);
-}
-
-/**
- * @param {Scan} scan
- * @returns {Answer}
- */
-function undoAnswer({action, refusal}) {
-  if (action.state === 'done') {
-    return {kind: 'plain', title: 'Check-in undone', text: 'The ticket can be used again.'};
-  }
-  if (refusal === 'not_checked_in') {
-    return {kind: 'plain', title: 'Nothing to undo', text: 'The ticket is no longer checked in.'};
-  }
-  return {kind: 'plain', title: 'Could not undo', text: `${action.failure?.message} Nothing was changed.`};
-}
-
-/**
- * answer shows the outcome of a scan, and what can be done about it. The view handles undo and retry.
- * @param {import('../common/session.js').Session} session
- * @param {Scan} scan
- * @param {{canUndo: boolean, namesEvent: boolean}} options
- */
-export function answer(session, scan, {canUndo, namesEvent}) {
-  const {kind, title, text} = answerOf(session, scan);
-  const {number, ticket, event} = scan;
-  const category = kind === 'in' && session.halls.labelOf(event, ticket?.category);
-  const ticketType = kind === 'in' && ticket?.ticketType;
-  const canRetry = scan.isOpen && !scan.isQueued;
-  const facts = [
-    `Scan ${number}`,
-    ticket && `ticket ${ticket.ticket}`,
-    ticket?.customerID && whoIs(ticket.customerID),
-    ticket && namesEvent && `${headingOf(session, event)}, ${when(event)}`,
-  ];
+export function results(station, idle) {
+  const {newest, late, unconfirmed} = station.scans;
+  const rows = (/** @type {Scan[]} */ scans) => scans.map((scan) => answer(station, scan));
+  const verb = unconfirmed.length === 1 ? 'is' : 'are';
 
   return html`
-    <li class="ruling is-${kind} ${number % 2 === 0 && 'even'}" data-key="${number}">
+    <ol class="round" data-key="round" aria-label="Scan results" aria-live="assertive"
+      >${newest && answer(station, newest)}</ol>
+    ${!newest && html`<div class="ready" data-key="ready">${idle}</div>`}
+    ${late.length > 0 && html`
+      <section class="late" data-key="late" role="status">
+        <p class="lab">Results for earlier guests</p>
+        <ol class="brief">${rows(late)}</ol>
+      </section>`}
+    ${unconfirmed.length > 0 && html`
+      <details class="unconfirmed" data-key="unconfirmed">
+        <summary>${count(unconfirmed.length, 'earlier scan')} ${verb} not confirmed</summary>
+        <ol class="brief">${rows([...unconfirmed].reverse())}</ol>
+        <p class="soft">Scan such a ticket again when its guest returns. If you clear this list, a ticket whose scan
+          did reach the server will show as already checked in.</p>
+        <p class="buttons"><button data-do="dismissUnconfirmed">Clear this list</button></p>
+      </details>`}`;
+}
+
+/** @param {Station} station */
+export function earlierScans(station) {
+  const {newest, late} = station.scans;
+  const earlier = station.journal.all.slice(-2 * mostEarlier).filter((scan) => {
+    return scan.state !== 'open' && !scan.isCorrection && scan !== newest && !late.includes(scan);
+  });
+  return earlier.length > 0 && html`
+    <section data-key="earlier">
+      <div class="head"><h2>Earlier scans</h2></div>
+      <ol class="earlier brief">${earlier.slice(-mostEarlier).reverse().map((scan) => answer(station, scan))}</ol>
+    </section>`;
+}
+
+/**
+ * answer shows the outcome of a scan, and what can be done about it.
+ * @param {Station} station
+ * @param {Scan} scan
+ */
+function answer(station, scan) {
+  const isPending = scan.state === 'open' || station.scans.progressOf(scan).isStoring;
+  const {kind, title, text} = isPending ? pendingAnswer(station, scan) : answerOf(station, scan);
+  const ticket = ticketOf(scan);
+  const category = kind === 'in' && ticket.category && station.labelOf(ticket.event ?? '', ticket.category);
+  const ticketType = kind === 'in' && ticket.ticketType;
+  const isOffline = !isPending && scan.ruling !== undefined && (hasPassed(scan) || !scan.result);
+
+  return html`
+    <li class="ruling is-${kind} ${scan.number % 2 === 0 && 'even'}" data-key="${scan.id}">
       <svg viewBox="0 0 24 24" aria-hidden="true"><path d="${signs[kind]}"/></svg>
-      <div aria-atomic="true">
+      <div class="words" aria-atomic="true">
         <p class="word"><b>${title}</b></p>
         ${ticketType && html`<p class="ticket-type"><b><bdi>${ticketType}</bdi></b></p>`}
-        ${kind === 'in' && ticket?.place && html`<p class="category"><b>${placeWords([ticket.place])}</b></p>`}
-        ${category && html`<p class="category">${category}</p>`}
+        ${kind === 'in' && ticket.place && html`<p class="category"><b>${placeWords([ticket.place])}</b></p>`}
+        ${category && html`<p class="category">${isolated(category)}</p>`}
         ${text && html`<p class="why">${text}</p>`}
-        <p class="facts">${facts.filter(Boolean).join(' · ')}</p>
+        <p class="facts">${factsOf(station, scan)} ${isOffline && html`<small class="tag">offline</small>`}</p>
       </div>
-      ${canUndo && html`
-        <button data-do="undo" value="${number}" aria-label="Undo check-in of ticket ${ticket?.ticket}">Undo</button>`}
-      ${canRetry && html`<button class="main" data-do="retry" value="${number}">Try again</button>`}
+      ${!isChecking(station, scan) && html`<p class="acts">${buttonsFor(station, scan)}</p>`}
     </li>`;
+}
+
+/**
+ * isChecking reports whether a result is expected at any moment.
+ * @param {Station} station
+ * @param {Scan} scan
+ */
+function isChecking({scans}, scan) {
+  const {isAsking, isOverdue, isStoring} = scans.progressOf(scan);
+  return Boolean(isStoring || (scan.state === 'open' && isAsking && !isOverdue));
+}
+
+/**
+ * factsOf returns what tells a scan from the others: Scan 12 · ticket 812 · TORC:alice.
+ * @param {Station} station
+ * @param {Scan} scan
+ */
+export function factsOf({setup, events, clock: doorClock}, scan) {
+  const {ticket, customerID, event: key = eventAsked(scan)} = ticketOf(scan);
+  const event = events.find((other) => keyOf(other) === key) ?? eventOf(key);
+  const namesEvent = (ticket || scan.request.all) && (events.length !== 1 || keyOf(events[0]) !== key);
+  return [
+    `Scan ${scan.number}`,
+    scan.state === 'open' && sinceOf(scan.time, doorClock.now()),
+    ticket && `ticket ${ticket}`,
+    customerID && whoIs(customerID),
+    namesEvent && [headingOf(setup, event), when(event) || event.eventID].join(', '),
+  ].filter(Boolean).join(' · ');
+}
+
+/**
+ * @param {Station} station
+ * @param {Scan} scan
+ */
+function buttonsFor({scans, journal}, scan) {
+  const {id, kind, request} = scan;
+  const {ticket = `of scan ${scan.number}`} = ticketOf(scan);
+  const isRefused = isTurnedAway(scan) || isInside(scan.before);
+  const overrule = {in: isRefused ? 'Admit anyway' : 'Let in', out: 'Let out', undo: ''}[kind];
+
+  // The guest of an older scan may have gone to another door, so only scanning the ticket sends that scan again.
+  const mayRetry = scan === scans.newest || kind === 'undo' || request.all;
+  const canRetry = mayRetry && scan.state === 'open' && !scans.progressOf(scan).isAsking;
+  const isValidAfterAll = isTurnedAway(scan) && isEffect(scan.result) && Boolean(request.code ?? request.ticket) &&
+    laterThan(journal.all, scan).every(({isCorrection}) => isCorrection);
+
+  return html`
+    ${canUndo(journal.all, scan) && html`
+      <button data-do="undo" value="${id}" aria-label="Undo check-in of ticket ${ticket}">Undo</button>`}
+    ${canRetry && html`<button class="main" data-do="retry" value="${id}">Try again</button>`}
+    ${scans.canOverrule(scan) && html`<button data-do="overrule" value="${id}">${overrule}</button>`}
+    ${isValidAfterAll && html`<button class="main" data-do="admitAfterAll" value="${id}">Admit</button>`}`;
+}
+
+/**
+ * @param {Station} station
+ * @param {Scan} scan
+ * @returns {Answer}
+ */
+function pendingAnswer(station, scan) {
+  const {isAsking, failure} = station.scans.progressOf(scan);
+  if (isChecking(station, scan)) {
+    return {kind: 'open', title: scan.kind === 'undo' ? 'Undoing' : 'Checking'};
+  }
+
+  // The door remembers the guests that it has admitted, even without a list.
+  if (scan.kind === 'in' && isInside(scan.before)) {
+    return usedAnswer(station, scan, 'The server has not confirmed this. The guest may have left by another door.');
+  }
+  if (scan !== station.scans.newest) {
+    return {kind: 'open', title: scan.kind === 'undo' ? 'Undo not confirmed' : 'Not confirmed'};
+  }
+
+  const cause = failure?.code ? failure.message : 'No response was received.';
+  const next = isAsking ? 'Retrying… The scan will not count twice.' : 'It is safe to try again.';
+  const text = `${cause} This does not mean that the ticket is invalid. ${next}`;
+  return {kind: 'open', title: 'Not confirmed yet', text};
+}
+
+/**
+ * answerOf says what the door is to do. Once a guest has passed, it stays what staff were told then.
+ * @param {Station} station
+ * @param {Scan} scan
+ * @returns {Answer}
+ */
+function answerOf(station, scan) {
+  const {ruling, result} = scan;
+  if (isTurnedAway(scan) && isEffect(result)) {
+    const text = 'The server has confirmed this ticket after the door turned it away. It can still be used.';
+    return {kind: 'plain', title: 'Valid after all', text};
+  }
+
+  const outcome = (hasPassed(scan) ? ruling ?? result : result ?? ruling)?.outcome;
+  if (isEffect({outcome: outcome ?? ''})) {
+    const success = successAnswer(station, scan, outcome);
+    const text = 'The server has since rejected this scan. See “Needs attention”.';
+    return scan.state === 'conflict' ? {...success, text} : success;
+  }
+  return scan.kind === 'undo' ? failedUndoAnswer(scan, outcome) : rejectionAnswer(station, scan, outcome);
+}
+
+/**
+ * @param {Station} station
+ * @param {Scan} scan
+ * @param {string | undefined} outcome
+ * @returns {Answer}
+ */
+function successAnswer({scans}, scan, outcome) {
+  if (outcome === 'undone') {
+    return {kind: 'plain', title: 'Check-in undone', text: 'The ticket can be used again.'};
+  }
+  if (outcome === 'checkedOut') {
+    const title = scan.request.all ? 'Everyone checked out' : 'Checked out';
+    return {kind: 'out', title, text: 'Guests can re-enter with the same ticket.'};
+  }
+
+  const {times} = scans.progressOf(scan);
+  const repeated = times > 1 ? `Scanned ${times} times. This ticket admits one guest.` : '';
+  const text = scan.ruling?.byStaff ? 'Let in by staff.' : repeated;
+  return {kind: 'in', title: outcome === 'returned' ? 'Admit again' : 'Admit', text};
+}
+
+/**
+ * @param {Station} station
+ * @param {Scan} scan
+ * @param {string | undefined} outcome
+ * @returns {Answer}
+ */
+function rejectionAnswer(station, scan, outcome) {
+  const {ruling, result} = scan;
+  const invalid = /** @type {const} */ ({kind: 'invalid', title: 'Not valid here'});
+  switch (outcome) {
+    case 'already_checked_in':
+      return usedAnswer(station, scan, result ? '' : 'The guest may have left by another door.');
+    case 'not_inside': {
+      const text = 'This ticket has not been checked in, or has already been checked out.';
+      return {kind: 'used', title: 'Not inside', text};
+    }
+    case 'not_listed': {
+      const title = `Not on the list of ${sinceOf(ruling?.listTime ?? 0, station.clock.now())}`;
+      return {kind: 'used', title, text: 'The ticket may be cancelled, forged, for another event, or sold since then.'};
+    }
+    case 'wrong_event': {
+      const rightEvent = result?.rightEvent ? labelOf(station.setup, result.rightEvent) : '';
+      return {...invalid, text: `This ticket is for another event. ${rightEvent}`};
+    }
+    case 'unknown_ticket':
+      return {...invalid, text: whyUnknown(scan)};
+    case 'event_not_found':
+      return {kind: 'plain', title: 'Not checked', text: 'The event has been removed. Choose another one.'};
+    case 'other_check_in':
+      return {kind: 'plain', title: 'Not checked', text: 'The ticket has just been checked in again. Scan again.'};
+    default:
+      return {kind: 'plain', title: 'Not checked', text: `${result?.message} Nothing was changed. Scan again.`};
+  }
+}
+
+/**
+ * @param {Station} station
+ * @param {Scan} scan
+ * @param {string} doubt
+ * @returns {Answer}
+ */
+function usedAnswer({user, clock: doorClock}, scan, doubt) {
+  const {checkedIn = '', by} = ticketOf(scan);
+  const where = by === user ? 'at this door' : `by ${by}`;
+  const text = [by && `Checked in ${where}.`, doubt].filter(Boolean).join(' ');
+  return {kind: 'used', title: `Already checked in: ${sinceOf(checkedIn, doorClock.now())}`, text};
+}
+
+/** @param {Scan} scan */
+function whyUnknown({request: {code, ticket}}) {
+  if (ticket !== undefined) {
+    return `There is no ticket ${ticket}. It may have been cancelled or replaced.`;
+  }
+  if (code !== undefined && code.length !== codeLength) {
+    return `That is not a ticket code. It has ${count(code.length, 'character')}, but ticket codes have ${codeLength}.`;
+  }
+  return 'Ticket not found. It was cancelled or replaced, or the code is mistyped or forged.';
+}
+
+/**
+ * @param {Scan} scan
+ * @param {string | undefined} outcome
+ * @returns {Answer}
+ */
+function failedUndoAnswer({result}, outcome) {
+  if (outcome === 'not_checked_in' || outcome === 'not_listed') {
+    return {kind: 'plain', title: 'Nothing to undo', text: 'The ticket is no longer checked in.'};
+  }
+  const cause = outcome === 'other_check_in' ? 'The ticket has been checked in again since.' : result?.message;
+  return {kind: 'plain', title: 'Could not undo', text: `${cause} Nothing was changed.`};
+}
+
+/**
+ * sinceOf returns a time in the device's time zone, with its day if that is not today: 19:05, Fri 10 May.
+ * @param {string | number} time
+ * @param {number} now
+ */
+export function sinceOf(time, now) {
+  const date = new Date(time);
+  const isToday = date.toDateString() === new Date(now).toDateString();
+  const itsDay = () => day(Date.UTC(date.getFullYear(), date.getMonth(), date.getDate()));
+  return clock(time).slice(0, 5) + (isToday ? '' : `, ${itsDay()}`);
 }

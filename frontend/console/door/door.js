@@ -6,24 +6,29 @@ import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
 import {choices, loaded, note} from '../common/parts.js';
+import {paces, watchClock} from '../common/polling.js';
 import {deadline, either, repeat} from '../common/time.js';
 import {keyOf, today} from '../common/words.js';
-import {answer} from './answers.js';
+import {earlierScans, results} from './answers.js';
+import {attention} from './attention.js';
 import {Camera} from './camera.js';
+import {plainCode} from './codes.js';
 import {Picker, turnout} from './picker.js';
-import {Scans, plainCode} from './scans.js';
-import {paces} from '../common/polling.js';
+import {keptUser, profileOf, replacedUser, signOut, sweep} from './profiles.js';
+import {Station, watchLists} from './station.js';
+import {readiness, statusLine, warnings} from './status.js';
+import {Store} from './store.js';
 
 /** mostEvents bounds the events of one door. A scan may take a request for each. */
 const mostEvents = 8;
 
-/** offlineAfter is for how many milliseconds a front end may be silent until the door says that it is offline. */
-const offlineAfter = 4000;
+/** countTimeout is in milliseconds. The request for the guest count is also how a door notices the network's return. */
+const countTimeout = 10_000;
 
 const directions = {in: 'Entering', out: 'Leaving'};
 
 /** @typedef {import('../common/types.js').Listed} Listed */
-/** @typedef {import('./scans.js').Scan} Scan */
+/** @typedef {import('./scan.js').Scan} Scan */
 
 export class DoorView {
   title = 'Door';
@@ -31,18 +36,36 @@ export class DoorView {
   chosen = [];
   /** @type {'replace' | 'add' | ''} what the choice of an event does, while the events are listed */
   choosing = 'replace';
+  /** @type {'in' | 'out'} */
   direction = 'in';
+  /** @type {Station | undefined} none unless the user may scan tickets */
+  station = undefined;
+  /** @type {Listed[]} */
+  #fromProfile = [];
+  #store = new Store();
+  #ended = new AbortController();
+  /** #resultShown describes the newest result that has been scrolled onto the screen. */
+  #resultShown = '';
 
   /** @type {Load<Listed[], Listed[]>} the chosen events that still exist */
-  current = new Load(() => (this.choosing ? undefined : this.chosen), (events, signal) => this.#load(events, signal));
+  current = new Load(
+    () => (this.choosing || !this.station?.network.canSend ? undefined : this.chosen),
+    (events, signal) => this.#load(events, signal));
 
   /** @param {import('../common/session.js').Session} session */
   constructor(session) {
     this.session = session;
     this.picker = new Picker(session, () => session.hasCatalogue && this.choosing !== '');
-    this.scans = new Scans(session.api);
     this.camera = new Camera(session.api, (code) => this.#scan(code));
     session.keep('door', this, ['chosen', 'choosing', 'direction']);
+
+    const {signal} = this.#ended;
+    addEventListener('draw', () => this.#findStation(), {signal});
+    addEventListener('signout', () => this.#signOut(), {signal});
+    this.#findStation();
+    if (keptUser()) {
+      sweep(this.#store);
+    }
 
     /** @type {import('../common/types.js').Handlers} */
     this.handlers = {
@@ -71,17 +94,30 @@ export class DoorView {
         this.#returnFocus();
       },
       allOut: (button) => {
-        this.chosen.forEach((event) => this.scans.check({all: true}, true, [event]));
+        this.chosen.forEach((event) => this.station?.check({all: true}, 'out', [keyOf(event)]));
         button.closest('details').open = false;
         this.#returnFocus();
       },
       direction: (input) => {
         this.direction = input.value;
-        this.scans.endRound();
+        this.station?.scans.clearScreen();
       },
-      undo: (button) => this.#withScan(button, (scan) => this.scans.undo(scan)),
-      retry: (button) => this.#withScan(button, (scan) => this.scans.enqueue(scan)),
       camera: () => (this.camera.isOn ? this.camera.switchOff() : this.camera.switchOn()),
+      attend: () => focusOn('#attention'),
+      signOut: () => {
+        this.#signOut();
+        location.hash = 'who';
+      },
+      discardWaiting: () => this.station?.journal.remove(this.station.journal.inState('due')),
+      dismissUnconfirmed: () => this.station?.journal.remove(this.station.scans.unconfirmed),
+      undo: this.#withScan(({scans}, scan) => scans.undo(scan)),
+      retry: this.#withScan(({scans}, scan) => scans.ask(scan)),
+      overrule: this.#withScan(({scans}, scan) => scans.overrule(scan)),
+      admitAfterAll: this.#withScan((station, {request: {code, ticket}, events}) => {
+        return station.check({code, ticket}, 'in', events);
+      }),
+      uploadAgain: this.#withScan(({scans}, scan) => scans.uploadAgain(scan)),
+      dismiss: this.#withScan(({scans}, scan) => scans.dismiss(scan)),
     };
   }
 
@@ -89,24 +125,74 @@ export class DoorView {
   start(signal) {
     this.picker.page.watch(paces.staff, signal);
     this.current.watch(paces.staff, signal);
-    repeat(500, signal, () => this.scans.retire());
+    watchLists(signal, () => this.station);
+    repeat(500, signal, () => this.station?.scans.retire());
+    watchClock(signal, () => this.station && [statusLine(this.station), this.station.scans.late.length], changed);
+    addEventListener('draw', () => this.#revealResult(), {signal});
     document.addEventListener('keydown', catchTyping, {signal});
     signal.addEventListener('abort', () => {
       this.camera.switchOff();
-      this.scans.endRound();
+      this.station?.scans.clearScreen();
     });
+  }
+
+  /** end is called when the next session begins. The view outlasts the end of its own session's requests. */
+  end() {
+    this.#ended.abort();
+    this.station?.close();
+  }
+
+  /** findStation gives the view the station of its user, and tells the station which events are valid. */
+  #findStation() {
+    const {role, user: confirmed} = this.session;
+    const scanner = role === 'door' || role === 'manager' ? confirmed : undefined;
+    const user = role ? scanner : this.station?.user ?? keptUser();
+
+    const replaced = role && replacedUser(confirmed);
+    if (replaced) {
+      signOut(this.#store, replaced);
+    }
+    if (user !== this.station?.user) {
+      this.#changeStation(user);
+    }
+
+    // A removed event is left out, or it would hide the reason why the others reject a ticket.
+    const existing = this.current.value ?? [];
+    this.station?.setEvents(existing.length > 0 ? existing : this.chosen);
+  }
+
+  /** @param {string | undefined} user */
+  #changeStation(user) {
+    // The tab's own choice comes first. The profile has that of the last tab, which may have been another user's.
+    if (this.chosen.length === 0 || this.chosen === this.#fromProfile) {
+      this.#fromProfile = profileOf(user ?? '')?.events ?? [];
+      this.chosen = this.#fromProfile;
+      this.choosing = this.chosen.length > 0 ? '' : 'replace';
+    }
+    this.station?.close();
+    this.station = user ? new Station(this.session, user, this.#store) : undefined;
+  }
+
+  #signOut() {
+    const {station} = this;
+    if (station) {
+      station.close();
+      signOut(this.#store, station.user);
+    }
   }
 
   /**
    * load asks for one event after the other, which leaves the browser's other connections to the scans.
    * @param {Listed[]} chosen
    * @param {AbortSignal} signal
+   * @returns {Promise<Listed[]>}
    */
   async #load(chosen, signal) {
     const found = [];
     for (const {eventType, eventID} of chosen) {
-      const timely = either(signal, deadline(offlineAfter));
-      const {events} = await this.session.api.get('/v1/events', {eventType, eventID, limit: 1}, timely);
+      const timely = either(signal, deadline(countTimeout));
+      const query = {eventType, eventID, limit: 1};
+      const {events} = await this.station?.network.ask((api) => api.get('/v1/events', query, timely), signal);
       found.push(...events);
     }
     for (const event of found) {
@@ -121,7 +207,7 @@ export class DoorView {
     if (event) {
       this.chosen = this.choosing === 'add' ? [...this.chosen, event] : [event];
       this.choosing = '';
-      this.scans.endRound();
+      this.station?.scans.clearScreen();
     }
   }
 
@@ -133,25 +219,36 @@ export class DoorView {
     }
   }
 
-  /** @param {import('./scans.js').Proof} proof */
+  /** @param {import('./scan.js').Proof} proof */
   #check(proof) {
-    // A removed event is left out, or it would hide the reason why the others refuse a ticket.
-    const existing = this.current.value ?? [];
-    this.scans.check(proof, this.direction === 'out', existing.length > 0 ? existing : this.chosen);
-    changed();
-    document.querySelector('.round')?.scrollIntoView({block: 'nearest'});
+    this.station?.check(proof, this.direction, this.station.events.map(keyOf));
+  }
+
+  /** revealResult scrolls to the newest result whenever that changes. */
+  #revealResult() {
+    const scan = this.station?.scans.newest;
+    const result = document.querySelector('.round > li');
+    const shown = `${scan?.id} ${scan?.number} ${result?.querySelector('.word')?.textContent}`;
+    if (shown !== this.#resultShown) {
+      this.#resultShown = shown;
+      result?.scrollIntoView({block: 'nearest'});
+    }
   }
 
   /**
-   * @param {HTMLButtonElement} button
-   * @param {(scan: Scan) => void} act
+   * withScan returns the handler for a button whose value is the ID of a scan.
+   * @param {(station: Station, scan: Scan) => unknown} act
    */
-  #withScan(button, act) {
-    const scan = this.scans.all.find(({number}) => number === Number(button.value));
-    if (scan) {
-      act(scan);
-    }
-    this.#returnFocus();
+  #withScan(act) {
+    return (/** @type {HTMLButtonElement} */ button) => {
+      const scan = this.station?.journal.all.find(({id}) => id === button.value);
+      if (this.station && scan) {
+        act(this.station, scan);
+      }
+      if (!button.closest('.attention, .unconfirmed')) { // staff work through those lists without losing their place
+        this.#returnFocus();
+      }
+    };
   }
 
   /** returnFocus leaves the field alone while the camera is on: a phone's keyboard would cover the answer. */
@@ -160,9 +257,11 @@ export class DoorView {
   }
 
   render() {
-    const {session} = this;
-    if (session.hasCatalogue) {
-      return this.choosing ? this.#choice() : this.#scanner();
+    this.#findStation();
+    const {session, station} = this;
+    if (station?.setup.hasCatalogue) {
+      const canChoose = station.network.canSend || this.chosen.length === 0;
+      return this.choosing && canChoose ? this.#choice(station) : this.#scanner(station);
     }
 
     const text = 'Ask your administrator to upgrade the cluster to feature level 3, which adds tickets.';
@@ -170,7 +269,8 @@ export class DoorView {
     return html`<h1>Door</h1>${loaded(session.registry, 'the ticket scanner', tooLow)}`;
   }
 
-  #choice() {
+  /** @param {Station} station */
+  #choice(station) {
     const isAdding = this.choosing === 'add';
     const button = (/** @type {Listed} */ event) => {
       if (isAdding && this.chosen.some((other) => keyOf(other) === keyOf(event))) {
@@ -188,17 +288,16 @@ export class DoorView {
           ${this.chosen.length > 0 && html`<button data-do="back">Back to scanning</button>`}
         </header>
         ${this.picker.render(button)}
+        ${attention(station)}
       </div>`;
   }
 
-  #scanner() {
-    const {session, scans, camera, current} = this;
+  /** @param {Station} station */
+  #scanner(station) {
+    const {camera, current} = this;
+    const {setup: session} = station;
     const events = this.chosen.map((event) => this.#latest(event) ?? event);
-    const show = (/** @type {Scan} */ scan) => answer(session, scan, {
-      canUndo: scans.canUndo(scan),
-      namesEvent: events.length > 1 || keyOf(scan.event) !== keyOf(events[0]),
-    });
-    const earlier = scans.all.filter((scan) => !scans.round.includes(scan)).reverse();
+    const ready = this.direction === 'out' ? 'Ready to check a guest out.' : 'Ready to scan.';
 
     return html`
       <div class="two" data-key="scanner">
@@ -210,12 +309,7 @@ export class DoorView {
             </div>
             <p class="turnout">${current.value && turnout(session, current.value)}</p>
           </header>
-          ${current.failure?.isOutage && note({
-            key: 'offline',
-            title: 'This device is offline.',
-            text: `You cannot check tickets until the connection is restored. ${current.failure.message} Retrying…`,
-            refused: true,
-          })}
+          ${statusLine(station)}
           ${session.hasPlaces && html`
             <p data-key="direction" role="radiogroup" aria-label="Scan direction">
               <span class="pick wide">${choices('direction', directions, this.direction, 'direction')}</span>
@@ -228,30 +322,23 @@ export class DoorView {
             ${camera.button()}
           </form>
           ${camera.render()}
-          <ol class="round" data-key="round" aria-label="Scan results" aria-live="assertive"
-            >${scans.round.map(show)}</ol>
-          ${scans.round.length === 0 && html`<p class="ready" data-key="ready">${this.#readiness()}</p>`}
-          ${current.failure?.isOutage === false && loaded(current, 'the guest count', () => '')}
+          ${results(station, html`<p>${ready}</p>${readiness(station)}`)}
+          ${warnings(station)}
+          ${current.failure?.isOutage === false && !station.network.isSignedOut &&
+            loaded(current, 'the guest count', () => '')}
+          ${attention(station)}
         </div>
-        ${this.#side(events)}
-        ${earlier.length > 0 && html`
-          <section data-key="earlier">
-            <div class="head"><h2>Earlier scans</h2></div>
-            <ol class="earlier">${earlier.map(show)}</ol>
-          </section>`}
+        ${this.#side(station, events)}
+        ${earlierScans(station)}
       </div>`;
   }
 
-  #readiness() {
-    if (this.current.failure?.isOutage) {
-      return 'Offline.';
-    }
-    return this.direction === 'out' ? 'Ready to check a guest out.' : 'Ready to scan.';
-  }
-
-  /** forManagers has its own field for a number. In the field for codes, anybody could show one to a scanner. */
-  #forManagers() {
-    return this.session.hasPlaces && this.session.role === 'manager' && html`
+  /**
+   * forManagers has its own field for a number. In the field for codes, anybody could show one to a scanner.
+   * @param {Station} station
+   */
+  #forManagers({setup}) {
+    return setup.hasPlaces && setup.role === 'manager' && html`
       <form class="by-number" data-submit="admit">
         <label class="lab" for="ticket">Ticket number (if the guest has no code)</label>
         <p class="finder">
@@ -271,11 +358,15 @@ export class DoorView {
     return this.current.value?.find((other) => keyOf(other) === keyOf(event));
   }
 
-  /** @param {Listed[]} events */
-  #side(events) {
+  /**
+   * @param {Station} station
+   * @param {Listed[]} events
+   */
+  #side(station, events) {
+    const {setup, network} = station;
     const rows = events.map((event) => {
-      const name = headingOf(this.session, event);
-      const count = this.#latest(event) ? turnout(this.session, [event]) : html`<b>This event has been removed.</b>`;
+      const name = headingOf(setup, event);
+      const count = this.#latest(event) ? turnout(setup, [event]) : html`<b>This event has been removed.</b>`;
       return html`
         <li data-key="${keyOf(event)}">
           <div><b><bdi>${name}</bdi></b>${timeLine(event)}<p>${this.current.value && count}</p></div>
@@ -289,13 +380,14 @@ export class DoorView {
       <section class="side">
         <div class="head"><h2>Valid at this door</h2></div>
         <ul class="valid">${rows}</ul>
-        <p class="buttons">
-          <button data-do="list" value="replace">Switch event</button>
-          ${events.length < mostEvents ?
-            html`<button data-do="list" value="add">Add an event</button>` :
-            html`<span class="soft">You can scan for up to ${mostEvents} events at one door.</span>`}
-        </p>
-        ${this.#forManagers()}
+        ${network.canSend && html`
+          <p class="buttons">
+            <button data-do="list" value="replace">Switch event</button>
+            ${events.length < mostEvents ?
+              html`<button data-do="list" value="add">Add an event</button>` :
+              html`<span class="soft">You can scan for up to ${mostEvents} events at one door.</span>`}
+          </p>`}
+        ${this.#forManagers(station)}
       </section>`;
   }
 }

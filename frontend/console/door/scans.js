@@ -1,246 +1,412 @@
-// The requests of a door: scans and their undoing.
+// The scans for which a guest is waiting: asking the server, deciding without it, and what is on the screen.
 
-import {Action} from './action.js';
-import {asFailure} from '../common/failure.js';
+import {Failure, asFailure} from '../common/failure.js';
 import {changed} from '../common/markup.js';
-import {keyOf} from '../common/words.js';
+import {pause} from '../common/time.js';
+import {hashOf} from './codes.js';
+import {canUndo, decide, historyOf, laterThan, lookUp, nameOf, overrule, strayCheckIn, toContinue} from './rules.js';
+import {eventAsked, hasPassed, isEffect, isTurnedAway, ticketOf} from './scan.js';
+import {Uploads} from './uploads.js';
 
-/** remembered is how many answers are kept. A request whose outcome is open is kept in any case. */
-const remembered = 20;
+// All times are in milliseconds.
 
-/** patience is short, because a guest is waiting. A scan must not take effect long after the guest has gone. */
-const patience = {attempt: 5000, all: 15_000};
+/** serverFirst is how long a guest waits for the server before the door decides. */
+const serverFirst = 1000;
 
-/** shownFor is for how many milliseconds an answer stays large. The next guest must not pass on it. */
+/** retryFor is short, because a scan must not take effect long after its guest has gone to another door. */
+const retryFor = 15_000;
+
+/** An attempt is followed by another retryInterval after it has failed, or when it has been silent for overlapAfter. */
+const [retryInterval, overlapAfter] = [500, 7000];
+
+/** storeFirst is how long a scan waits for a slow disk. */
+const storeFirst = 300;
+
+/** lookInterval is how often a scan that can't be sent yet looks whether it can. */
+const lookInterval = 50;
+
+/** shownFor is how long a result stays large. The next guest must not pass on it. */
 const shownFor = 6000;
 
-/** @typedef {import('../common/types.js').Captioned} Captioned */
-/**
- * @typedef {{ticket: number, customerID?: string, category?: string, ticketType?: string, place?: string,
- *   checkedIn?: string, by?: string}} Ticket
- */
-/** @typedef {{code?: string, ticket?: number, all?: boolean}} Proof One of the three; it is the body of a request. */
-/** @typedef {{proof: Proof, isOut?: boolean, undo?: Ticket}} Subject */
+/** lateShownFor is how long a result is pointed out that has arrived after the next guest was scanned. */
+const lateShownFor = 15_000;
+
+/** rememberedFor is how long the door remembers whom it has admitted, in case their tickets are passed back. */
+const rememberedFor = 24 * 60 * 60 * 1000;
+
+/** @typedef {import('./scan.js').Scan} Scan */
 
 /**
- * plainCode returns a code without the spaces, dashes and small letters with which people type it.
- * @param {string} text
+ * @typedef {object} Progress What only this page knows about a scan.
+ * @property {number} times how often the code was scanned before its result came
+ * @property {number} until Date.now() at which the retries stop
+ * @property {boolean} [isAsking] the retries have not stopped
+ * @property {boolean} [isOverdue] the server has had its time
+ * @property {boolean} [isStoring] the door has decided, and shows that as soon as it is stored
+ * @property {Failure} [failure] of the last attempt
+ * @property {number} [decidedAt] Date.now() at which its outcome appeared
+ * @property {boolean} [isLate] a newer scan was on the screen then
  */
-export function plainCode(text) {
-  return text.replace(/[\s\p{Pd}]/gu, '').toUpperCase();
-}
 
-/**
- * Scan is a check-in, a check-out or the undoing of a check-in. It has an action of its own, so it keeps its key while
- * later scans are sent.
- */
-export class Scan {
-  /** isQueued is true from when it is asked for until its action rests. */
-  isQueued = false;
-  /** times is how often the code was scanned before its answer came. */
-  times = 1;
-  /** @type {Ticket | undefined} as far as the cluster has told */
-  ticket = undefined;
-  /** @type {Captioned | undefined} the event of a ticket that is not valid here */
-  rightEvent = undefined;
-  /** isReturn is true if the guest had stepped out. */
-  isReturn = false;
-  /** sent settles when the action rests. */
-  sent = Promise.resolve();
-  answeredAt = 0;
-  /** #tried counts the events that the ticket is known not to be for. */
-  #tried = 0;
-
-  /**
-   * @param {import('../common/api.js').Api} api
-   * @param {number} number counts the scans of this page
-   * @param {Captioned[]} events at which the ticket may be valid
-   * @param {Subject} subject
-   */
-  constructor(api, number, events, {proof, isOut = false, undo}) {
-    this.action = new Action(api);
-    this.number = number;
-    this.events = events;
-    this.proof = proof;
-    this.isOut = isOut;
-    this.isUndo = undo !== undefined;
-    this.ticket = undo;
-  }
-
-  /** event is the one that is asked, or that has answered. */
-  get event() {
-    return this.events[this.#tried];
-  }
-
-  /** isOpen reports whether the scan has no certain outcome yet. */
-  get isOpen() {
-    return this.isQueued || this.action.state === 'unknown';
-  }
-
-  /** refusal is the code with which the cluster has refused the scan, if it has. */
-  get refusal() {
-    return this.action.state === 'refused' ? this.action.failure?.code ?? '' : '';
-  }
-
-  /** @param {Proof} proof */
-  isOf(proof) {
-    return JSON.stringify(proof) === JSON.stringify(this.proof);
-  }
-
-  /** send asks each event in turn, because below level 4 a refusal does not say which event a ticket is for. */
-  async send() {
-    do {
-      await this.action.send(this.#order());
-    } while (this.action.state === 'idle'); // the refusal was passed over
-
-    this.isQueued = false;
-    this.answeredAt = Date.now();
-    changed();
-    this.#findRightEvent();
-  }
-
-  /** findRightEvent looks up the event that a refusal names. Its ID has to do if that fails. */
-  async #findRightEvent() {
-    const {eventType, eventID} = this.action.failure?.problem ?? {};
-    if (this.refusal === 'wrong_event' && eventID) {
-      const page = await this.action.api.get('/v1/events', {eventType, eventID}).catch(asFailure);
-      this.rightEvent = page.events?.[0] ?? {eventType, eventID};
-      changed();
-    }
-  }
-
-  /** @returns {import('./action.js').Order} */
-  #order() {
-    const path = `/v1/events/${keyOf(this.event)}/${this.isOut ? 'check-outs' : 'check-ins'}`;
-    const done = (/** @type {{ticket?: Ticket, again?: boolean}} */ {ticket, again = false}) => {
-      this.isReturn = again;
-      this.ticket = ticket;
-      return {title: ''}; // answers.js has the words
-    };
-
-    if (this.isUndo) {
-      return {what: 'Undoing a check-in', method: 'DELETE', path: `${path}/${this.ticket?.ticket}`, patience, done};
-    }
-    const refused = (/** @type {import('../common/failure.js').Failure} */ failure) => this.#goesOnAfter(failure);
-    return {what: 'Checking a ticket', method: 'POST', path, body: this.proof, patience, done, refused};
-  }
-
-  /**
-   * goesOnAfter takes a refusal, and reports whether another event is to be asked.
-   * @param {import('../common/failure.js').Failure} failure
-   */
-  #goesOnAfter({code, problem}) {
-    if (code === 'already_checked_in') {
-      this.ticket = {ticket: problem.ticket, checkedIn: problem.checkedIn, by: problem.by};
-    }
-
-    const mayBeElsewhere = code === 'wrong_event' || code === 'event_not_found';
-    if (!mayBeElsewhere || this.#tried === this.events.length - 1) {
-      return false;
-    }
-    this.#tried++;
-    return true;
-  }
-}
-
-/** Scans sends each scan at once. Only those of the same ticket wait for each other. */
 export class Scans {
-  /** @type {Scan[]} the oldest first */
-  all = [];
-  /**
-   * @type {Scan[]} the latest scan, and those that were under way with it. Their answers come too fast to be read one
-   * after the other, so they are shown together.
-   */
-  round = [];
-  #count = 0;
+  /** @type {Scan | undefined} the scan that is shown large */
+  newest = undefined;
+  /** @type {WeakMap<Scan, Progress>} */
+  #progress = new WeakMap();
 
-  /** @param {import('../common/api.js').Api} api */
-  constructor(api) {
-    this.api = api;
+  /**
+   * @param {import('./journal.js').Journal} journal
+   * @param {import('./network.js').Network} network
+   * @param {{lists: () => import('./rules.js').Knowledge['lists'], hasScanTimes: () => boolean}} door
+   */
+  constructor(journal, network, door) {
+    this.journal = journal;
+    this.network = network;
+    this.door = door;
+    this.uploads = new Uploads(journal, network, (scan) => this.#settled(scan));
   }
 
-  /**
-   * check takes a ticket. If it has no outcome yet, its scan goes on: under a new key, the guest's own
-   * first scan would turn the guest away.
-   * @param {Proof} proof
-   * @param {boolean} isOut
-   * @param {Captioned[]} events
-   */
-  check(proof, isOut, events) {
-    const keys = events.map(keyOf);
-    const last = this.all.filter((scan) => scan.isOf(proof) && keys.includes(keyOf(scan.event))).at(-1);
-    const open = last?.isOpen && !last.isUndo && last.isOut === isOut && last;
-    if (open) {
-      open.times++;
-      this.enqueue(open);
-    } else {
-      this.#add(events, {proof, isOut});
-    }
+  get #knowledge() {
+    return {scans: this.journal.all, lists: this.door.lists()};
+  }
+
+  /** late are the results that have just arrived for guests before the newest, the latest first. */
+  get late() {
+    return this.journal.all.filter((scan) => {
+      const {isLate, decidedAt = 0} = this.#progress.get(scan) ?? {};
+      return isLate && scan !== this.newest && scan.state !== 'open' && Date.now() - decidedAt <= lateShownFor;
+    }).reverse();
+  }
+
+  /** unconfirmed are the scans without a result, apart from the newest. */
+  get unconfirmed() {
+    return this.journal.inState('open').filter((scan) => scan !== this.newest);
   }
 
   /** @param {Scan} scan */
-  undo(scan) {
-    if (this.canUndo(scan)) {
-      this.#add([scan.event], {proof: scan.proof, undo: scan.ticket});
+  progressOf(scan) {
+    const progress = this.#progress.get(scan) ?? {times: 1, until: 0};
+    this.#progress.set(scan, progress);
+    return progress;
+  }
+
+  /**
+   * check takes a ticket that is shown at the door.
+   * @param {import('./scan.js').Proof} proof
+   * @param {'in' | 'out'} kind
+   * @param {string[]} events the keys of those at which it may be valid
+   */
+  check(proof, kind, events) {
+    const hash = proof.code === undefined ? undefined : hashOf(proof.code);
+    const before = lookUp(this.#knowledge, events, {hash, ticket: proof.ticket});
+    const likeliestFirst = [...new Set([before?.event ?? events[0], ...events])].filter((key) => events.includes(key));
+    const fresh = this.#create(kind, likeliestFirst, proof, hash ?? before?.hash, before);
+
+    const earlier = toContinue(this.#knowledge, fresh);
+    if (earlier) {
+      const progress = this.progressOf(earlier);
+      progress.times = progress.isAsking ? progress.times + 1 : 1;
+      earlier.request = {...proof, ...earlier.request}; // the device drops the code of a guest who was turned away
+      earlier.number = fresh.number;
+      earlier.state = 'open';
+      earlier.ruling = undefined;
+    }
+    return this.ask(earlier ?? fresh);
+  }
+
+  /**
+   * undo takes back the check-in that scan has made or found.
+   * @param {Scan} scan
+   */
+  async undo(scan) {
+    if (canUndo(this.journal.all, scan)) {
+      await this.ask(this.#reversal(scan, 'undo', ticketOf(scan)));
     }
   }
 
   /**
-   * canUndo reports whether a scan found its ticket checked in, and is the last word on that ticket. Undoing a return
-   * would also undo the first check-in.
+   * canOverrule reports whether staff may let the guest of scan pass without the consent of the server or the list.
    * @param {Scan} scan
    */
-  canUndo(scan) {
-    const known = this.all.filter(({ticket, isUndo, action, refusal}) => {
-      const hasFailed = isUndo && action.state === 'refused' && refusal !== 'not_checked_in';
-      return ticket && ticket.ticket === scan.ticket?.ticket && !hasFailed;
-    });
-    return !scan.isUndo && !scan.isOut && !scan.isReturn && known.at(-1) === scan;
+  canOverrule(scan) {
+    const {kind, request, ruling, result, hash} = scan;
+    const isUndecided = scan.state === 'open' || (isTurnedAway(scan) && !result);
+    const hasProof = request.ticket !== undefined || (request.code !== undefined && hash !== undefined);
+
+    // A late check-out that names no check-in could cancel a later return through another door.
+    const canBeLate = kind === 'in' || (kind === 'out' && (Boolean(request.checkedIn) || !this.door.hasScanTimes()));
+    const isAhead = (/** @type {Scan} */ later) => hasPassed(later) || (ruling !== undefined && later.kind === kind);
+    return isUndecided && hasProof && canBeLate && !laterThan(this.journal.all, scan).some(isAhead);
+  }
+
+  /** @param {Scan} scan */
+  async overrule(scan) {
+    if (this.canOverrule(scan)) {
+      await this.#rule(scan, overrule(this.#knowledge, scan));
+    }
   }
 
   /**
-   * enqueue has a scan sent. One whose outcome is unknown keeps its key.
+   * dismiss closes a conflict that staff have dealt with, which deletes its code.
    * @param {Scan} scan
    */
-  enqueue(scan) {
-    if (scan.isQueued) {
+  dismiss(scan) {
+    scan.state = 'closed';
+    return this.journal.save(scan);
+  }
+
+  /**
+   * uploadAgain sends a scan again that the server has rejected for a reason other than its ticket. It needs new
+   * idempotency keys, because the server may have stored the rejection.
+   * @param {Scan} scan
+   */
+  async uploadAgain(scan) {
+    await Promise.all([
+      this.journal.save({...scan, id: newID(), state: 'due', result: undefined}),
+      this.journal.remove([scan]),
+    ]);
+    await this.uploads.resume();
+  }
+
+  /**
+   * ask shows an open scan, and has it decided: by the server if that responds in time, and otherwise by the door.
+   * @param {Scan} scan
+   */
+  async ask(scan) {
+    const progress = this.progressOf(scan);
+    this.newest = scan;
+    progress.until = Date.now() + retryFor;
+    progress.isOverdue = false;
+
+    // The server doesn't know the state of a ticket whose earlier scans are still waiting here.
+    const ruling = (this.network.isDown || this.#isBehindUpload(scan)) && decide(this.#knowledge, scan);
+    if (ruling) {
+      await this.#rule(scan, ruling);
       return;
     }
 
-    const isUnderWay = this.round.some(({isQueued}) => isQueued);
-    this.round = [...(isUnderWay ? this.round.filter((other) => other !== scan) : []), scan];
-    scan.isQueued = true;
-
-    const earlier = this.all.filter((other) => other.isOf(scan.proof)).map(({sent}) => sent);
-    scan.sent = Promise.all(earlier).then(() => scan.send());
+    const isRetry = Boolean(scan.isSent);
+    scan.isSent = true;
+    const stored = this.#store(scan);
+    setTimeout(() => this.#giveUpWaiting(scan), serverFirst);
+    if (!progress.isAsking) {
+      progress.isAsking = true;
+      changed();
+      await stored;
+      await this.#keepAsking(scan, isRetry);
+      progress.isAsking = false;
+    }
+    changed();
   }
 
-  /** retire moves the answers that have been shown long enough to the earlier ones. */
+  /** retire takes the newest result off the screen when it has been shown long enough, unless staff can act on it. */
   retire() {
-    const fresh = this.round.filter((scan) => scan.isOpen || Date.now() - scan.answeredAt <= shownFor);
-    if (fresh.length < this.round.length) {
-      this.round = fresh;
+    const scan = this.newest;
+    if (!scan) {
+      return;
+    }
+
+    const progress = this.progressOf(scan);
+    const needsStaff = scan.state === 'open' || this.canOverrule(scan) || (isTurnedAway(scan) && isEffect(scan.result));
+    progress.decidedAt = needsStaff ? Date.now() : progress.decidedAt ?? Date.now(); // another tab may have decided
+    if (Date.now() - progress.decidedAt > shownFor || !this.journal.all.includes(scan)) {
+      this.newest = undefined;
       changed();
     }
   }
 
-  /** endRound moves the latest answers to the earlier ones, unless one is still to come. */
-  endRound() {
-    if (!this.round.some(({isQueued}) => isQueued)) {
-      this.round = [];
+  /** clearScreen takes the newest result off the screen, unless it is still to come. */
+  clearScreen() {
+    if (this.newest && !(this.newest.state === 'open' && this.progressOf(this.newest).isAsking)) {
+      this.newest = undefined;
+    }
+  }
+
+  /** correct takes back the check-ins that the server has made for guests whom the door has turned away. */
+  correct() {
+    const knowledge = this.#knowledge;
+    for (const scan of knowledge.scans.filter(isTurnedAway)) {
+      const ticket = strayCheckIn(knowledge, scan);
+      const kind = scan.result?.outcome === 'returned' ? 'out' : 'undo';
+      if (ticket && (kind === 'undo' || scan.request.code || scan.request.ticket)) {
+        const ruling = {outcome: kind === 'out' ? 'checkedOut' : 'undone'};
+        this.journal.save({...this.#reversal(scan, kind, ticket), state: 'due', ruling, isCorrection: true});
+      }
+    }
+  }
+
+  /** tidy deletes the scans that are no longer needed. While the door is offline, its lists may lack even old ones. */
+  tidy() {
+    const {journal, network} = this;
+    const oldest = network.canSend && !network.isDown ? network.clock.now() - rememberedFor : -Infinity;
+    const isOvertaken = (/** @type {Scan} */ scan) => {
+      return !this.progressOf(scan).isAsking && laterThan(journal.all, scan).some(hasPassed);
+    };
+    return journal.remove([
+      ...journal.inState('closed').filter((scan) => (scan.result?.time ?? scan.time) < oldest),
+      ...journal.inState('open').filter(isOvertaken),
+    ]);
+  }
+
+  /**
+   * create returns a new scan. Its request is complete, so that an upload is the same request as the first attempt.
+   * @param {Scan['kind']} kind
+   * @param {string[]} events
+   * @param {import('./scan.js').Proof} proof
+   * @param {string | undefined} hash
+   * @param {import('./scan.js').Ticket | undefined} before
+   * @returns {Scan}
+   */
+  #create(kind, events, proof, hash, before) {
+    const {user, nextNumber: number} = this.journal;
+    const time = this.network.clock.now();
+    const times = kind === 'in' ? {scannedAt: new Date(time).toISOString()} : {checkedIn: before?.checkedIn};
+    const request = {...proof, ...(this.door.hasScanTimes() && times)};
+    return {id: newID(), number, user, kind, state: 'open', time, events, asked: 0, request, hash, before};
+  }
+
+  /**
+   * reversal returns a new scan that takes back the check-in or the return of scan.
+   * @param {Scan} scan
+   * @param {'undo' | 'out'} kind
+   * @param {import('./scan.js').Ticket} ticket
+   * @returns {Scan}
+   */
+  #reversal(scan, kind, ticket) {
+    const {code} = scan.request;
+    const proof = kind === 'out' && code ? {code} : {ticket: ticket.ticket};
+
+    // A scan that found the ticket used takes back the admission that is waiting for its upload, if there is one.
+    const waiting = historyOf(this.journal.inState('due'), nameOf(scan));
+    const admission = waiting.filter((due) => due.kind === 'in' && !due.before?.checkedIn).at(-1);
+    const events = ticket.event ? [ticket.event] : scan.events;
+    return {...this.#create(kind, events, proof, scan.hash, ticket), undoes: (admission ?? scan).id};
+  }
+
+  /**
+   * keepAsking sends scan until it is decided or its time is up. It never aborts an attempt, so a late response counts.
+   * @param {Scan} scan
+   * @param {boolean} wasSent
+   */
+  async #keepAsking(scan, wasSent) {
+    const progress = this.progressOf(scan);
+    const attempts = [];
+    while (scan.state === 'open' && this.journal.all.includes(scan) && Date.now() < progress.until) {
+      if (!this.network.canSend || this.#isBehindUpload(scan) || this.#isBehindLiveScan(scan)) {
+        await pause(lookInterval);
+        continue;
+      }
+
+      /** @type {Promise<unknown>} */
+      const attempt = this.uploads.attempt(scan, wasSent || attempts.length > 0).then((failure) => {
+        return failure && this.#fail(scan, failure);
+      });
+      attempts.push(attempt);
+      await Promise.race([attempt, pause(overlapAfter)]);
     }
   }
 
   /**
-   * @param {Captioned[]} events
-   * @param {Subject} subject
+   * @param {Scan} scan
+   * @param {Failure} failure
    */
-  #add(events, subject) {
-    this.#count++;
-    const scan = new Scan(this.api, this.#count, events, subject);
-    this.enqueue(scan);
-
-    const isKept = (/** @type {Scan} */ other) => other.number > this.#count - remembered || other.isOpen;
-    this.all = [...this.all, scan].filter((other) => isKept(other) || this.round.includes(other));
+  async #fail(scan, failure) {
+    this.progressOf(scan).failure = failure;
+    if (this.network.isDown) {
+      await this.#giveUpWaiting(scan);
+    }
+    changed();
+    await pause(Math.max(retryInterval, Math.min(failure.retryAfter, overlapAfter)));
   }
+
+  /** @param {Scan} scan */
+  #isBehindUpload(scan) {
+    return historyOf(this.journal.inState('due'), nameOf(scan)).some(({number}) => number < scan.number);
+  }
+
+  /** @param {Scan} scan */
+  #isBehindLiveScan(scan) {
+    return historyOf(this.journal.inState('open'), nameOf(scan)).some((other) => {
+      return other.number < scan.number && this.progressOf(other).isAsking;
+    });
+  }
+
+  /** @param {Scan} scan */
+  async #giveUpWaiting(scan) {
+    const ruling = scan.state === 'open' && this.journal.all.includes(scan) && decide(this.#knowledge, scan);
+    this.progressOf(scan).isOverdue = true;
+    if (ruling) {
+      await this.#rule(scan, ruling);
+    }
+    changed();
+  }
+
+  /**
+   * rule records a decision of the door or its staff. Only one that has an effect is uploaded.
+   * @param {Scan} scan
+   * @param {import('./scan.js').Ruling} ruling
+   */
+  async #rule(scan, ruling) {
+    const progress = this.progressOf(scan);
+    scan.ruling = ruling;
+    scan.state = isEffect(ruling) ? 'due' : 'closed';
+    if (progress.isAsking) {
+      this.uploads.postpone(scan);
+    }
+
+    progress.isStoring = true;
+    await this.#store(scan);
+    progress.isStoring = false;
+    this.#announce(scan);
+    this.uploads.resume();
+  }
+
+  /** @param {Scan} scan */
+  #store(scan) {
+    return Promise.race([this.journal.save(scan), pause(storeFirst)]);
+  }
+
+  /** @param {Scan} scan has just got the server's result */
+  #settled(scan) {
+    const {kind, request, ruling, result} = scan;
+
+    // The door has named a check-in that is outdated. It now knows the current one.
+    if (kind === 'out' && !ruling && result?.outcome === 'other_check_in' && scan === this.newest) {
+      this.check({code: request.code, ticket: request.ticket}, kind, [eventAsked(scan)]);
+      return;
+    }
+
+    this.correct();
+    if (!ruling || (!isEffect(ruling) && isEffect(result))) {
+      this.#announce(scan);
+    }
+    changed();
+    this.#findRightEvent(scan);
+  }
+
+  /** @param {Scan} scan */
+  #announce(scan) {
+    const progress = this.progressOf(scan);
+    progress.decidedAt = Date.now();
+    progress.isLate = scan !== this.newest;
+    changed();
+  }
+
+  /**
+   * findRightEvent looks up the event that a rejection names. Its ID has to do if that fails.
+   * @param {Scan} scan
+   */
+  async #findRightEvent({result}) {
+    if (result?.rightEvent) {
+      const {eventType, eventID} = result.rightEvent;
+      const page = await this.network.ask((api) => api.get('/v1/events', {eventType, eventID})).catch(asFailure);
+      Object.assign(result.rightEvent, page instanceof Failure ? undefined : page.events[0]);
+      changed();
+    }
+  }
+}
+
+/** newID doesn't use crypto.randomUUID, which a page on plain HTTP lacks. */
+function newID() {
+  return crypto.getRandomValues(new Uint32Array(4)).join('-');
 }

@@ -26,8 +26,9 @@ import (
 
 // The files of the bundle whose names have no hash, because their addresses are fixed.
 const (
-	Page    = "index.html"
-	Element = "element.js" // <dems-hall>
+	Page       = "index.html"
+	Element    = "element.js"     // <dems-hall>
+	DoorWorker = "door-worker.js" // the service worker; devices look for updates at this address for years
 )
 
 //go:embed bundle/*.gz decoder/*.gz
@@ -70,7 +71,7 @@ var bundled = sync.OnceValue(func() map[string]*File {
 		file := &File{
 			Type:        mime.TypeByExtension(path.Ext(name)),
 			Tag:         tagOf(packed),
-			IsImmutable: name != Page && name != Element,
+			IsImmutable: name != Page && name != Element && name != DoorWorker,
 			Plain:       sync.OnceValue(func() []byte { return decompress(packed) }),
 			Gzip:        func() []byte { return packed },
 		}

@@ -71,6 +71,11 @@ func bundle(sources string) (map[string][]byte, error) {
 	if files["element.js"], err = buildOne(optionsFor(sources, "hall.js")); err != nil {
 		return nil, err
 	}
+	worker := optionsFor(sources, "door/worker.js")
+	worker.Format = api.FormatIIFE // Firefox runs no module as a service worker
+	if files["door-worker.js"], err = buildOne(worker); err != nil {
+		return nil, err
+	}
 	files["index.html"], err = renderPage(sources, values)
 	return files, err
 }

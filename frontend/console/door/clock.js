@@ -1,0 +1,69 @@
+// The server's time at a door. Unlike common/clock.js, it outlasts a reload and keeps running while a phone sleeps.
+
+/** jump is by how many milliseconds the device's clock must leave the page's timer to count as having been set. */
+const jump = 2000;
+
+/** quickResponse is in milliseconds. Such a response tells the time better than anything that was known before. */
+const quickResponse = 1000;
+
+/** headerError is by how many milliseconds a time from the Date header can be wrong, apart from the round trip. */
+const headerError = 1500;
+
+/**
+ * DoorClock is the device's clock plus an offset. It prefers to be slightly behind, because the server changes the
+ * time of a scan that is in its future.
+ */
+export class DoorClock {
+  #last = {device: Date.now(), timer: performance.now()};
+  /** #mayHaveSlept is true if the page has been hidden since #last. */
+  #mayHaveSlept = document.hidden;
+
+  /**
+   * @param {number} offset the server's time minus the device's, in milliseconds
+   * @param {AbortSignal} signal
+   */
+  constructor(offset, signal) {
+    this.offset = offset;
+    document.addEventListener('visibilitychange', () => {
+      this.#mayHaveSlept = true;
+    }, {signal});
+  }
+
+  /** @returns {number} milliseconds since 1970 */
+  now() {
+    const current = {device: Date.now(), timer: performance.now()};
+    const gained = (current.device - this.#last.device) - (current.timer - this.#last.timer);
+
+    // The timer stops during sleep, which looks like a clock that was set forward.
+    if (gained < -jump || (gained > jump && !this.#mayHaveSlept)) {
+      this.offset -= gained;
+    }
+    this.#last = current;
+    this.#mayHaveSlept = document.hidden;
+    return Math.floor(current.device + this.offset);
+  }
+
+  /**
+   * learn takes the exact time from a response.
+   * @param {number} earliest what the server's clock shows now, if the response took no time to arrive
+   * @param {number} roundTrip in milliseconds
+   */
+  learn(earliest, roundTrip) {
+    const ahead = this.now() - earliest;
+    if (ahead < 0 || ahead > roundTrip || roundTrip < quickResponse) {
+      this.offset -= ahead;
+    }
+  }
+
+  /**
+   * compare takes a time that is based on the Date header, and corrects only an error that this can prove.
+   * @param {number} rough
+   * @param {number} roundTrip in milliseconds
+   */
+  compare(rough, roundTrip) {
+    const ahead = this.now() - rough;
+    if (Math.abs(ahead) > headerError + roundTrip) {
+      this.offset -= ahead;
+    }
+  }
+}

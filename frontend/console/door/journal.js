@@ -1,0 +1,167 @@
+// The scans of one user on this device. Each tab has all of them in memory, and tells the others about its changes.
+
+import {changed} from '../common/markup.js';
+import {needsCode} from './scan.js';
+
+/** @typedef {import('./scan.js').Scan} Scan */
+
+export class Journal {
+  /** @type {Scan[]} the oldest first */
+  all = [];
+  /** @type {Scan[]} the scans of other users that still need them to sign in, as they were when the page opened */
+  ofOthers = [];
+  /** damaged counts the stored scans that could not be read. */
+  damaged = 0;
+  /** canStore is false if the last write has failed. */
+  canStore = true;
+  /** @type {Map<string, Scan | undefined>} the changes that the device has refused, by ID; undefined is a deletion */
+  #unstored = new Map();
+  #tabs = new BroadcastChannel(`dems-scans ${location.pathname}`);
+  #isClosed = false;
+  #isUnread = false;
+
+  /**
+   * @param {import('./store.js').Store} store
+   * @param {string} user
+   * @param {AbortSignal} signal
+   */
+  constructor(store, user, signal) {
+    this.store = store;
+    this.user = user;
+    this.#tabs.onmessage = ({data}) => data.user === user && this.#merge(data.changes);
+    signal.addEventListener('abort', () => {
+      this.#isClosed = true;
+      this.#tabs.close();
+    });
+  }
+
+  async load() {
+    const [stored] = await Promise.all([this.store.read('scans'), this.#write([])]);
+    const scans = /** @type {unknown[]} */ (stored ?? []).filter(isScan);
+    const known = new Set(this.all.map(({id}) => id)); // another tab has sent a newer version meanwhile
+
+    this.#isUnread = stored === null;
+    this.damaged = (stored?.length ?? 0) - scans.length;
+    this.ofOthers = scans.filter(({user, state}) => user !== this.user && (state === 'due' || state === 'conflict'));
+    this.all.push(...scans.filter(({id, user}) => user === this.user && !known.has(id)));
+    this.#sort();
+    if (stored) {
+      changed();
+    }
+  }
+
+  get nextNumber() {
+    return (this.all.at(-1)?.number ?? 0) + 1;
+  }
+
+  /** @param {Scan['state']} state */
+  inState(state) {
+    return this.all.filter((scan) => scan.state === state);
+  }
+
+  /**
+   * save stores scans that are new or have changed. They are in memory at once, even if storing fails.
+   * @param {Scan[]} scans
+   */
+  save(...scans) {
+    this.all.push(...scans.filter((scan) => !this.all.includes(scan)));
+    this.#sort();
+    return this.#publish(scans.map((scan) => [scan.id, storedForm(scan)]));
+  }
+
+  /** @param {Scan[]} scans */
+  async remove(scans) {
+    if (scans.length > 0) {
+      const removed = new Set(scans);
+      this.all = this.all.filter((scan) => !removed.has(scan));
+      await this.#publish(scans.map(({id}) => [id, undefined]));
+    }
+  }
+
+  /** retry repeats the reads and writes that have failed. The storage may only have been slow, or full for a while. */
+  async retry() {
+    if (this.#isUnread) {
+      this.#isUnread = false;
+      await this.load();
+    } else if (!this.canStore) {
+      await this.#write([]);
+    }
+  }
+
+  /** @param {[string, Scan | undefined][]} changes */
+  #publish(changes) {
+    if (!this.#isClosed) {
+      this.#tabs.postMessage({user: this.user, changes});
+    }
+    return this.#write(changes);
+  }
+
+  /**
+   * write stores changes, and those that have failed before. If there are none, it only finds out whether it could.
+   * @param {[string, Scan | undefined][]} changes
+   */
+  async #write(changes) {
+    changes.forEach(([id, scan]) => this.#unstored.set(id, scan));
+    const written = [...this.#unstored];
+    const isStored = await this.store.write(
+      written.length > 0 ? written.map(([id, scan]) => ['scans', id, scan]) : [['leases', 'probe', true]]);
+    if (isStored) {
+      written.filter(([id, scan]) => this.#unstored.get(id) === scan).forEach(([id]) => this.#unstored.delete(id));
+    }
+    if (isStored !== this.canStore) {
+      this.canStore = isStored;
+      changed();
+    }
+  }
+
+  /**
+   * merge takes the changes of another tab. A scan stays the same object, because requests that are under way refer to
+   * it.
+   * @param {[string, Scan | undefined][]} changes
+   */
+  #merge(changes) {
+    for (const [id, scan] of changes) {
+      const known = this.all.find((other) => other.id === id);
+      this.#unstored.delete(id);
+      if (!scan) {
+        this.all = this.all.filter((other) => other !== known);
+      } else if (known) {
+        Object.assign(known, scan);
+      } else {
+        this.all.push(scan);
+      }
+    }
+    this.#sort();
+    changed();
+  }
+
+  #sort() {
+    this.all.sort((one, other) => one.number - other.number || one.time - other.time);
+  }
+}
+
+/**
+ * storedForm returns a copy of scan without what a lost phone should not reveal: its customer, and its code unless that
+ * has yet to be sent.
+ * @param {Scan} scan
+ * @returns {Scan}
+ */
+function storedForm(scan) {
+  const copy = structuredClone(scan);
+  for (const ticket of [copy.before, copy.ruling?.ticket, copy.result?.ticket]) {
+    delete ticket?.customerID;
+  }
+  if (!needsCode(scan)) {
+    delete copy.request.code;
+  }
+  return copy;
+}
+
+/**
+ * @param {any} record
+ * @returns {record is Scan}
+ */
+export function isScan(record) {
+  return typeof record?.id === 'string' && Number.isFinite(record.number + record.time) &&
+    typeof record.events?.[record.asked] === 'string' && record.request instanceof Object;
+}

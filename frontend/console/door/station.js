@@ -1,0 +1,272 @@
+// Everything that one user's door needs apart from its view: its clock, scans, lists and files.
+
+import {overAt} from '../common/dates.js';
+import {categoryWords} from '../common/hall.js';
+import {changed} from '../common/markup.js';
+import {poll} from '../common/polling.js';
+import {keyOf} from '../common/words.js';
+import {DoorClock} from './clock.js';
+import {install} from './install.js';
+import {Journal} from './journal.js';
+import {KeptList} from './lists.js';
+import {Network} from './network.js';
+import {profileOf, removeProfile, saveProfile, sessionOf, sweep} from './profiles.js';
+import {Scans} from './scans.js';
+
+/** offlineLevel is the feature level that has door lists and the times of scans. */
+const offlineLevel = 9;
+
+/** listPace keeps a list at most 10 s old, even if one update is lost. */
+const listPace = {interval: 4000, slowest: 6000};
+
+/** listLanes is how many lists are fetched at once. The browser's other connections are for the scans. */
+const listLanes = 2;
+
+// These are in milliseconds.
+const tickInterval = 500;
+const installInterval = 10_000;
+
+/** offsetStep is the least change of the clock's offset that is worth storing. */
+const offsetStep = 250;
+
+/** @typedef {import('../common/types.js').Listed} Listed */
+
+/** A Station uploads scans from when it is made until it is closed, whichever view is shown. */
+export class Station {
+  /** @type {Listed[]} */
+  events = [];
+  /** @type {Map<string, KeptList>} by the key of their event, for the events that aren't over */
+  lists = new Map();
+  /** @type {import('./install.js').Installation | undefined} none until the first attempt has ended */
+  installation = undefined;
+  /** canStoreProfile is false if the last write has failed. */
+  canStoreProfile = true;
+  /** @type {import('./profiles.js').Profile | undefined} as this tab has last read or saved it */
+  #profile = undefined;
+  /** @type {import('../common/session.js').Session | undefined} */
+  #keptSession = undefined;
+  #installAt = 0;
+  #closed = new AbortController();
+
+  /**
+   * @param {import('../common/session.js').Session} session
+   * @param {string} user
+   * @param {import('./store.js').Store} store
+   */
+  constructor(session, user, store) {
+    const {signal} = this.#closed;
+    this.session = session;
+    this.user = user;
+    this.store = store;
+    this.#profile = profileOf(user);
+    this.#keptSession = this.#profile && sessionOf(this.#profile);
+
+    this.clock = new DoorClock(this.#profile?.clockOffset ?? session.api.clock.now() - Date.now(), signal);
+    this.network = new Network(session, user, this.clock, signal);
+    this.journal = new Journal(store, user, signal);
+    this.scans = new Scans(this.journal, this.network, {
+      lists: () => new Map([...this.lists].map(([key, {list}]) => [key, list])),
+      hasScanTimes: () => this.hasOfflineLevel,
+    });
+    this.loaded = this.journal.load();
+
+    // Uploads continue while the page is hidden, as far as the browser lets them.
+    const ticker = setInterval(() => this.#tick(), tickInterval);
+    signal.addEventListener('abort', () => clearInterval(ticker));
+    document.addEventListener('visibilitychange', () => this.lists.forEach((kept) => kept.load()), {signal});
+  }
+
+  close() {
+    if (!this.#closed.signal.aborted) {
+      this.#closed.abort();
+      sweep(this.store); // the user may have signed out in another tab while this one was storing a list
+    }
+  }
+
+  /** setup is the session, or a stand-in while the session lacks the user, the feature level or the names. */
+  get setup() {
+    const isLoaded = this.network.canSend && this.session.registry.value !== undefined;
+    return isLoaded ? this.session : this.#keptSession ?? this.session;
+  }
+
+  get hasOfflineLevel() {
+    return (this.setup.registry.value?.level ?? 0) >= offlineLevel;
+  }
+
+  /** hasList reports whether the door can decide about any tickets without the server. */
+  get hasList() {
+    return [...this.lists.values()].some(({list}) => list);
+  }
+
+  /** @param {Listed[]} events whose tickets are valid at this door */
+  setEvents(events) {
+    this.events = events;
+    const running = this.hasOfflineLevel ? events.filter((event) => overAt(event) > this.clock.now()) : [];
+    const previous = this.lists;
+    this.lists = new Map(running.map((event) => {
+      const key = keyOf(event);
+      const kept = previous.get(key) ?? new KeptList(this.store, this.network, key);
+      kept.overAt = overAt(event);
+      return [key, kept];
+    }));
+
+    const dropped = [...previous.values()].filter(({event}) => !this.lists.has(event));
+    if (dropped.length > 0) {
+      dropped.forEach((kept) => kept.drop());
+      this.#keepProfile();
+      sweep(this.store);
+    }
+  }
+
+  /**
+   * check takes a ticket, as soon as the door has read what it knows from the device.
+   * @param {import('./scan.js').Proof} proof
+   * @param {'in' | 'out'} kind
+   * @param {string[]} events
+   */
+  async check(proof, kind, events) {
+    await Promise.all([this.loaded, ...[...this.lists.values()].map(({loaded}) => loaded)]);
+    await this.scans.check(proof, kind, events);
+  }
+
+  /**
+   * updateLists fetches what has changed in each list.
+   * @param {AbortSignal} signal
+   */
+  async updateLists(signal) {
+    const waiting = this.network.canSend ? [...this.lists.values()] : [];
+    /** @type {import('../common/failure.js').Failure | undefined} */
+    let failure;
+    const work = async () => {
+      for (let kept = waiting.shift(); kept; kept = waiting.shift()) {
+        failure = await kept.update(signal) ?? failure;
+        this.#keepProfile();
+        this.scans.correct();
+        changed();
+      }
+    };
+    await Promise.all(Array.from({length: listLanes}, work));
+    return failure;
+  }
+
+  /**
+   * labelOf returns what people read for a category of an event, which may be nothing.
+   * @param {string} key of the event
+   * @param {string} category
+   */
+  labelOf(key, category) {
+    const labels = this.#labelsOf(key);
+    return Object.hasOwn(labels, category) ? labels[category] : categoryWords(undefined, category);
+  }
+
+  /**
+   * labelsOf returns the labels that an event's seating plan gives to its categories.
+   * @param {string} key of the event
+   * @returns {Record<string, string>}
+   */
+  #labelsOf(key) {
+    const event = this.events.find((other) => keyOf(other) === key);
+    const hall = event && this.network.canSend && this.session.halls.of(event);
+    if (!hall) {
+      return this.#profile?.labels?.[key] ?? {};
+    }
+    return Object.fromEntries([...hall.categories.keys()].map((name) => [name, categoryWords(hall, name)]));
+  }
+
+  #tick() {
+    this.clock.now(); // notices if the device's clock is set
+    this.setEvents(this.events);
+    this.scans.uploads.resume();
+    this.scans.tidy();
+    this.journal.retry();
+    this.lists.forEach((kept) => kept.isUnread && kept.load());
+    this.#install();
+  }
+
+  /** keepProfile stores what the door needs to open without a network, or deletes it if the setting is off. */
+  #keepProfile() {
+    if (this.#closed.signal.aborted || this.setup !== this.session) {
+      return;
+    }
+    if ([...this.lists.values()].some(({problem}) => problem === 'disabled') && !this.hasList) {
+      if (this.#profile) {
+        this.#profile = undefined;
+        removeProfile(this.user);
+        sweep(this.store);
+      }
+      return;
+    }
+    if (!this.hasList && !this.#profile) {
+      return;
+    }
+
+    const profile = this.#describe();
+    if (JSON.stringify(profile) !== JSON.stringify(this.#profile) || !this.canStoreProfile) {
+      this.#profile = profile;
+      this.#keptSession = sessionOf(profile);
+      this.canStoreProfile = saveProfile(profile);
+    }
+    this.#install();
+  }
+
+  /** @returns {import('./profiles.js').Profile} */
+  #describe() {
+    const {user, events, session, clock} = this;
+    const storedOffset = this.#profile?.clockOffset ?? Infinity;
+    return {
+      user,
+      events,
+      overAt: Math.max(...events.map((event) => overAt(event))),
+      labels: Object.fromEntries(events.map(keyOf).map((key) => [key, this.#labelsOf(key)])),
+      clockOffset: Math.abs(clock.offset - storedOffset) < offsetStep ? storedOffset : Math.floor(clock.offset),
+      registry: session.registry.value,
+      types: session.namedTypes.value ?? this.#profile?.types,
+    };
+  }
+
+  /** install is repeated, because a browser may delete the files at any time. */
+  async #install() {
+    if (!this.hasList || !profileOf(this.user) || performance.now() < this.#installAt) {
+      return;
+    }
+
+    if (this.#installAt === 0) {
+      navigator.storage?.persist?.().catch(() => false); // if it is refused, the data still stays for days
+    }
+    this.#installAt = Infinity;
+    this.installation = await install([]);
+    this.#installAt = performance.now() + installInterval;
+    if (this.#closed.signal.aborted) {
+      await sweep(this.store); // the user may have signed out meanwhile
+    }
+    changed();
+  }
+}
+
+/**
+ * watchLists keeps the lists of a station up to date until the signal ends. It fetches a missing list at once.
+ * @param {AbortSignal} signal
+ * @param {() => Station | undefined} station
+ */
+export function watchLists(signal, station) {
+  let watched = '';
+  let round = new AbortController();
+  const restart = () => {
+    const wanted = station()?.network.canSend ? [...station()?.lists.keys() ?? []].join() : '';
+    if (wanted === watched) {
+      return;
+    }
+
+    watched = wanted;
+    round.abort();
+    round = new AbortController();
+    const ended = round.signal;
+    if (wanted) {
+      poll(listPace, ended, async () => station()?.updateLists(ended));
+    }
+  };
+
+  addEventListener('draw', restart, {signal});
+  signal.addEventListener('abort', () => round.abort());
+  restart();
+}

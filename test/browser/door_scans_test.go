@@ -1,0 +1,325 @@
+//go:build linux
+
+package browser
+
+import (
+	"bytes"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"dems/test/internal/harness"
+)
+
+// awaited returns the value of a JavaScript promise.
+func awaited[T any](w *window, promise string) T {
+	w.t.Helper()
+	evaluate[bool](w, `window.settled = undefined, Promise.resolve(`+promise+`).then(
+	  (value) => { settled = {value}; }, (error) => { settled = {error: String(error)}; }), true`)
+	w.until(`settled !== undefined`)
+
+	settled := evaluate[struct {
+		Value T
+		Error string
+	}](w, `settled`)
+	if settled.Error != "" {
+		w.t.Fatalf("%.200s: %s", promise, settled.Error)
+	}
+	return settled.Value
+}
+
+// inDoorTable is a function that makes a request to a table of the door's database, and returns its result.
+const inDoorTable = `((table, use) => new Promise((resolve, reject) => {
+  const opening = indexedDB.open('dems-door ' + location.pathname);
+  opening.onerror = reject;
+  opening.onsuccess = () => {
+    const transaction = opening.result.transaction(table, 'readwrite');
+    const request = use(transaction.objectStore(table));
+    transaction.oncomplete = () => resolve(request.result);
+    opening.result.close();
+  };
+}))`
+
+// stored returns a table of the door's database as JSON.
+func (w *window) stored(table string) string {
+	w.t.Helper()
+	return awaited[string](w, fmt.Sprintf(`%s(%q, (records) => records.getAll()).then(JSON.stringify)`, inDoorTable, table))
+}
+
+// awaitStored waits until a table of the door's database has a text, or lacks it.
+func (w *window) awaitStored(table, text string, want bool) {
+	w.t.Helper()
+	harness.Eventually(w.t, windowDeadline, fmt.Sprintf("%s has %q: %t", table, text, want), func() error {
+		if content := w.stored(table); strings.Contains(content, text) != want {
+			return fmt.Errorf("it is %.500s", content)
+		}
+		return nil
+	})
+}
+
+// reloadDoor loads the page again, and waits until it takes scans.
+func (w *window) reloadDoor() {
+	w.t.Helper()
+	w.do(chromedp.Reload())
+	w.until(`document.activeElement.id === 'code'`)
+}
+
+// scanLog notes the requests that doors send about tickets.
+type scanLog struct {
+	mu       sync.Mutex
+	requests []scanRequest
+}
+
+type scanRequest struct{ key, line, body string }
+
+// noting returns a fault that notes each request before it passes it to another fault.
+func (l *scanLog) noting(fault proxyFault) proxyFault {
+	return func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		body := peekBody(r)
+		l.mu.Lock()
+		l.requests = append(l.requests, scanRequest{r.Header.Get("Idempotency-Key"), r.Method + " " + r.URL.RequestURI(), body})
+		l.mu.Unlock()
+		fault(w, r, frontEnd)
+	}
+}
+
+// about returns the requests whose bodies have a code.
+func (l *scanLog) about(code string) []scanRequest {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(l.requests), func(r scanRequest) bool { return !strings.Contains(r.body, code) })
+}
+
+// peekBody returns the body of a request, and leaves it there.
+func peekBody(r *http.Request) string {
+	body, _ := io.ReadAll(r.Body) // the front end rejects one that is cut
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	return string(body)
+}
+
+// forCode applies a fault only to the scans of one code.
+func forCode(code string, fault proxyFault) proxyFault {
+	return func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		if strings.Contains(peekBody(r), code) {
+			fault(w, r, frontEnd)
+		} else {
+			frontEnd.ServeHTTP(w, r)
+		}
+	}
+}
+
+func staySilent(_ http.ResponseWriter, r *http.Request, _ http.Handler) {
+	peekBody(r) // the server notices that the client has gone only after the body
+	<-r.Context().Done()
+}
+
+// testPageDoorLateResults delays the responses to some scans past those of later guests.
+func testPageDoorLateResults(t *testing.T, p *consoleProxy) {
+	codes := p.stageDoor(3)
+	w := p.openDoor(phone)
+
+	release := p.delay(doorCheckIns)
+	for _, code := range []string{codes[0], codes[1], codes[0], "forged"} {
+		w.scan(code)
+	}
+	w.says(".unconfirmed summary", "2 earlier scans")
+	w.answers("That is not a ticket code.")
+	w.hasOnScreen(".round .word")
+	w.inspectLooks("door-unconfirmed", ".round")
+
+	release()
+	w.has(2, ".late .is-in")
+	w.says(".late", "Scanned 2 times. This ticket admits one guest.")
+	w.answers("Not valid here")
+	w.has(0, ".unconfirmed")
+	w.inspectLooks("door-late", ".round")
+
+	// Only the first attempt is ever answered, and only after the door has begun another.
+	var log scanLog
+	p.on(doorCheckIns, log.noting(func(rw http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		if len(log.about(codes[2])) > 1 {
+			<-r.Context().Done()
+			return
+		}
+		for len(log.about(codes[2])) == 1 && r.Context().Err() == nil {
+			time.Sleep(20 * time.Millisecond)
+		}
+		frontEnd.ServeHTTP(rw, r)
+	}))
+	w.scan(codes[2])
+	w.answers("Not confirmed yet")
+	w.answers("Admit")
+	if requests := slices.Compact(log.about(codes[2])); len(requests) != 1 {
+		t.Errorf("the attempts of one scan differ: %q", requests)
+	}
+}
+
+// testPageDoorInDoubt loses the responses to scans whose guests are not let in.
+func testPageDoorInDoubt(t *testing.T, p *consoleProxy) {
+	codes := p.stageDoor(4)
+	w := p.openDoor(phone)
+	var log scanLog
+
+	// The first ticket is checked in, but the door doesn't hear of it. The second never reaches the server.
+	p.on(doorCheckIns, log.noting(afterApplying(dropConnection)))
+	w.scan(codes[0])
+	w.answers("This does not mean that the ticket is invalid.")
+	p.expectEventually(doorTonight, `"checkedIn":1`)
+	p.on(doorCheckIns, log.noting(answerProblem(http.StatusServiceUnavailable, "unavailable")))
+	w.scan(codes[1])
+	w.answers("The cause.")
+	w.advance(2 * time.Minute)
+	w.has(1, ".round [data-do=retry]")
+	w.inspectLooks("door-unknown", ".round")
+
+	// Neither is sent again by itself, because their guests may have gone to another door.
+	w.reloadDoor()
+	p.on(doorCheckIns, log.noting(passOn))
+	w.says(".unconfirmed summary", "2 earlier scans")
+	w.scan(codes[2])
+	w.answers("ticket 3")
+	w.shows("2 of 4 inside")
+
+	w.scan(strings.ToLower(codes[0]))
+	w.answers("Admit")
+	if requests := slices.Compact(log.about(codes[0])); len(requests) != 1 {
+		t.Errorf("scanning again has changed the request: %q", requests)
+	}
+
+	// The ticket is passed back, first with a network and then without.
+	w.scan(codes[0])
+	w.answers("Checked in at this door.")
+	p.on(doorCheckIns, dropConnection)
+	w.scan(codes[2])
+	w.answers("The server has not confirmed this.")
+	w.has(1, ".round .is-used")
+	w.advance(2 * time.Minute)
+	w.has(1, ".round [data-do=retry]")
+	p.on(doorCheckIns, passOn)
+
+	const undoing = "DELETE .*/check-ins/"
+	p.on(undoing, afterApplying(answerHTML(http.StatusGatewayTimeout)))
+	w.click("Undo check-in of ticket 1")
+	w.answers("Not confirmed yet")
+	w.advance(2 * time.Minute)
+	w.has(1, ".round [data-do=retry]")
+	p.on(undoing, passOn)
+	w.click("Try again")
+	w.answers("Check-in undone")
+	w.shows("1 of 4 inside")
+
+	w.awaitStored("scans", codes[1], true)
+	w.clickOn(".unconfirmed summary")
+	w.click("Clear this list")
+	w.awaitStored("scans", codes[1], false)
+}
+
+// testPageDoorUploads lets guests in without a result, and then loses the page and the token.
+func testPageDoorUploads(t *testing.T, p *consoleProxy) {
+	codes := p.stageDoor(4)
+	p.must("TORD:gate-2", http.MethodPost, "/v1/events/"+doorTonight+"/check-ins", fmt.Sprintf(`{"code":%q}`, codes[1]))
+	p.demandTokens()
+	w := p.open("", phone)
+	signIn := func(user string) {
+		w.follow("token=" + user)
+		w.click("Sign in as " + user)
+		w.clickOn("[data-do=choose]")
+		w.until(`document.activeElement.id === 'code'`)
+	}
+	signIn("TORD:gate-1")
+
+	guarded := p.frontEndWithTokens()
+	onScans := func(fault proxyFault) { // replaces the fault of demandTokens
+		p.on("/v1/", func(rw http.ResponseWriter, r *http.Request, _ http.Handler) {
+			only("/check-ins", fault)(rw, r, guarded)
+		})
+	}
+	var log scanLog
+	onScans(log.noting(dropConnection))
+	for _, code := range codes[:3] {
+		w.scan(code)
+		w.answers("Not confirmed yet")
+		w.click("Let in")
+		w.answers("Let in by staff.")
+	}
+	w.inspectLooks("door-let-in", ".round")
+	w.clickOn(".round [data-do=undo]")
+	w.answers("Check-in undone")
+	w.scan(codes[0])
+	w.answers("Already checked in")
+
+	w.reloadDoor()
+	w.says(".status", "4 scans waiting")
+	onScans(answerProblem(http.StatusUnauthorized, "unauthenticated"))
+	w.shows("Your session has expired")
+
+	// Another user sees that scans are waiting, and doesn't upload them.
+	onScans(log.noting(passOn))
+	signIn("TORD:gate-3")
+	w.shows("This device has 4 unfinished scans of TORD:gate-1.")
+	w.shows("1 of 4 inside")
+
+	// A live scan overtakes an upload that hangs.
+	onScans(log.noting(forCode(codes[0], staySilent)))
+	signIn("TORD:gate-1")
+	w.scan(codes[3])
+	w.answers("Admit")
+	w.says(".status", "1 scan waiting")
+	onScans(log.noting(passOn))
+	w.reloadDoor()
+	w.shows("3 of 4 inside")
+
+	w.says(".attention", "by TORD:gate-2")
+	w.inspectLooks("door-attention", ".attention")
+	for _, code := range codes {
+		w.awaitStored("scans", code, false)
+		if requests := slices.Compact(log.about(code)); len(requests) != 1 {
+			t.Errorf("the upload differs from the first attempt: %q", requests)
+		}
+	}
+	w.clickOn(".attention [data-do=dismiss]")
+	w.has(0, ".attention")
+}
+
+// testPageDoorExpiredKeys uploads a scan that has had its effect, to a server that has forgotten its idempotency key.
+func testPageDoorExpiredKeys(_ *testing.T, p *consoleProxy) {
+	codes := p.stageDoor(1)
+	w := p.openDoor(phone)
+	p.on(doorCheckIns, afterApplying(dropConnection))
+	w.scan(codes[0])
+	w.click("Let in")
+	w.says(".status", "1 scan waiting")
+	p.expectEventually(doorTonight, `"checkedIn":1`)
+
+	p.on(doorCheckIns, func(rw http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		r.Header.Set("Idempotency-Key", rand.Text())
+		frontEnd.ServeHTTP(rw, r)
+	})
+	w.awaitUploads()
+	w.has(0, ".attention")
+}
+
+// awaitUploads waits until the door is online and has no waiting scan.
+func (w *window) awaitUploads() {
+	w.t.Helper()
+	w.until(`/^Online(?![^]*waiting)/.test(document.querySelector('.status').innerText)`)
+}
+
+// expectEventually waits until the JSON of an event has a text.
+func (p *consoleProxy) expectEventually(event, text string) {
+	p.t.Helper()
+	harness.Eventually(p.t, windowDeadline, event+" has "+text, func() error {
+		if body := p.must("TORM0001", http.MethodGet, "/v1/events/"+event, ""); !strings.Contains(body, text) {
+			return fmt.Errorf("it is %s", body)
+		}
+		return nil
+	})
+}
