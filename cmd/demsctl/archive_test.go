@@ -401,12 +401,12 @@ func TestSalesEndWithTheEvent(t *testing.T) {
 	t.Parallel()
 	s := newPastSeason(t)
 
-	s.want(cli.ExitDone, "settings --close-when-over", "Monthly limit: 3\nClose when over: yes\nClose at end: no\n")
-	s.want(cli.ExitDone, "settings --monthly-limit none", "Monthly limit: none\nClose when over: yes\nClose at end: no\n")
+	s.want(cli.ExitDone, "settings --close-when-over", "Monthly limit: 3\nClose when over: yes\nClose at end: no\nOffline doors: no\n")
+	s.want(cli.ExitDone, "settings --monthly-limit none", "Monthly limit: none\nClose when over: yes\nClose at end: no\nOffline doors: no\n")
 	wantAll(t, s.run(cli.ExitRefused, nil, "book", "seminar/TOR:gala", "--user", "TORC:bob"), "sales_closed")
 	s.do(cli.ExitDone, "book seminar/TOR:gala --customer TORC:bob")
 
-	s.want(cli.ExitDone, "settings --close-when-over=false", "Monthly limit: none\nClose when over: no\nClose at end: no\n")
+	s.want(cli.ExitDone, "settings --close-when-over=false", "Monthly limit: none\nClose when over: no\nClose at end: no\nOffline doors: no\n")
 	if listed := s.do(cli.ExitDone, "event list --on-sale"); !strings.Contains(listed, "TOR:next") || strings.Contains(listed, "TOR:gala") {
 		t.Errorf("on sale are:\n%s", listed)
 	}

@@ -60,7 +60,7 @@ func TestTicketFind(t *testing.T) {
 func TestCloseAtEnd(t *testing.T) {
 	t.Parallel()
 	s := newPastSeason(t)
-	s.want(cli.ExitDone, "settings --close-at-end", "Monthly limit: 3\nClose when over: no\nClose at end: yes\n")
+	s.want(cli.ExitDone, "settings --close-at-end", "Monthly limit: 3\nClose when over: no\nClose at end: yes\nOffline doors: no\n")
 	s.says(cli.ExitRefused, "book seminar/TOR:gala --user TORC:bob", "sales_closed")
-	s.want(cli.ExitDone, "settings --close-at-end=false --close-when-over", "Monthly limit: 3\nClose when over: yes\nClose at end: no\n")
+	s.want(cli.ExitDone, "settings --close-at-end=false --close-when-over", "Monthly limit: 3\nClose when over: yes\nClose at end: no\nOffline doors: no\n")
 }

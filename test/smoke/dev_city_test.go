@@ -35,7 +35,7 @@ func TestDevWithProductionSettings(t *testing.T) {
 	}
 
 	c := harness.StartDevOf(t, 1, dir, "DEMSD_CITY=TOR=Torino", "DEMSD_ZONE=Europe/Rome", "DEMSD_AUTH=true")
-	expect(c.Demsctl("settings"), "Monthly limit: none", "Close when over: yes", "Close at end: yes")
+	expect(c.Demsctl("settings"), "Monthly limit: none", "Close when over: yes", "Close at end: yes", "Offline doors: yes")
 	registry := c.Demsctl("registry")
 	expect(registry, "Torino", "Europe/Rome")
 	if strings.Contains(registry, "Montreal") {
@@ -48,6 +48,21 @@ func TestDevWithProductionSettings(t *testing.T) {
 	c = harness.StartDevOf(t, 1, dir, "DEMSD_CITY=TOR=Torino", "DEMSD_ZONE=Europe/Paris")
 	c.ExpectErrors(`The zone stays "Europe/Rome"`)
 	expect(c.Demsctl("settings"), "Monthly limit: 3", "Close when over: no", "Close at end: no")
+}
+
+// TestDevAllowsOfflineDoors shows that a new cluster has the setting even without --city, and that a restart doesn't turn it
+// on again.
+func TestDevAllowsOfflineDoors(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for _, want := range []string{"Offline doors: yes", "Offline doors: no"} {
+		c := harness.StartDevOf(t, 1, dir)
+		if settings := c.Demsctl("settings"); !strings.Contains(settings, want) || !strings.Contains(settings, "Monthly limit: 3") {
+			t.Errorf("want %q and the default monthly limit in:\n%s", want, settings)
+		}
+		c.Demsctl("settings", "--offline-doors=false")
+		harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
+	}
 }
 
 // TestDevIsReadyOnlyWithProductionSettings waits for /readyz as a shop's tests do, and not for the ready line. It
