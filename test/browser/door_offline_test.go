@@ -135,7 +135,6 @@ func testDoorInOutage(t *testing.T, v *venue) {
 	v.must("TORM0001", http.MethodDelete, "/v1/tickets/4", "")
 	sold := codesIn(v.order("TORC:bob", "1", 0, orderItem(concert, 1, "stalls")))[0]
 
-	w.advance(-time.Hour) // somebody sets the device's clock
 	began := time.Now()
 	w.scan(codes[0])
 	w.answers("Admit\n\nChild\n\nStalls, row")
@@ -155,6 +154,7 @@ func testDoorInOutage(t *testing.T, v *venue) {
 	w.answers("Let in by staff.")
 	w.portray("admitted-anyway")
 
+	w.advance(-time.Hour) // somebody sets the device's clock
 	w.scan(sold)
 	w.answers("Not on the list of")
 	w.portray("not-listed")
@@ -163,8 +163,9 @@ func testDoorInOutage(t *testing.T, v *venue) {
 	w.answers("That is not a ticket code.")
 	w.has(0, ".round [data-do=overrule]")
 	w.portray("no-code")
-	for _, code := range codes[2:] {
+	for i, code := range codes[2:] {
 		w.scan(code)
+		w.answers(fmt.Sprint("ticket ", 3+i))
 		w.has(1, ".round .is-in")
 	}
 	w.clickOn(".round [data-do=undo]")
@@ -191,8 +192,8 @@ func testDoorInOutage(t *testing.T, v *venue) {
 	if first.Before(began.Add(-time.Minute)) || first.After(ended) || !tickets[0].Outside {
 		t.Errorf("ticket 1 is %+v, want it outside, and checked in between %v and %v", tickets[0], began, ended)
 	}
-	if !tickets[3].CheckedIn.IsZero() || tickets[4].CheckedIn.IsZero() {
-		t.Errorf("the tickets are %+v, want 5 unused and 6 used", tickets)
+	if !tickets[3].CheckedIn.IsZero() || !tickets[4].CheckedIn.After(first) {
+		t.Errorf("the tickets are %+v, want 5 unused, and 6 used after 1", tickets)
 	}
 	for _, code := range append(codes, sold) {
 		w.awaitStored("scans", code, false)

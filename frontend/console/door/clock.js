@@ -56,6 +56,15 @@ export class DoorClock {
   }
 
   /**
+   * notBefore takes a time that has certainly passed. A phone whose battery was empty can start in the wrong year.
+   * @param {number} time
+   */
+  notBefore(time) {
+    const behind = time - this.now();
+    this.offset += Math.max(behind, 0);
+  }
+
+  /**
    * compare takes a time that is based on the Date header, and corrects only an error that this can prove.
    * @param {number} rough
    * @param {number} roundTrip in milliseconds

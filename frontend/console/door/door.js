@@ -307,7 +307,10 @@ export class DoorView {
               <h1><bdi>${events.length > 1 ? `${events.length} events` : headingOf(session, events[0])}</bdi></h1>
               ${events.length === 1 && timeLine(events[0])}
             </div>
-            <p class="turnout">${current.value && turnout(session, current.value)}</p>
+            <p class="turnout">
+              ${current.value && turnout(session, current.value)}
+              ${!this.session.role && html`<a href="#who">${station.user}</a>`}
+            </p>
           </header>
           ${statusLine(station)}
           ${session.hasPlaces && html`

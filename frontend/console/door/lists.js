@@ -89,6 +89,7 @@ export class KeptList {
     const list = restore(base, head);
     if (list) {
       this.list = list;
+      this.network.clock.notBefore(list.time);
       this.#base = head.base;
       this.#changes = new Set(numbersIn(head.update));
     } else if (!this.list) {

@@ -6,6 +6,8 @@ import {Failure} from '../common/failure.js';
 const silentAfter = 8000;
 
 export class Network {
+  /** isServerFailing is true if the last response was an error of the cluster itself, such as a lost majority. */
+  isServerFailing = false;
   /** @type {Set<{sent: number}>} */
   #underWay = new Set();
   #heardAt = 0;
@@ -62,12 +64,12 @@ export class Network {
     this.#underWay.add(attempt);
     try {
       const response = await request(api);
-      this.#hear();
+      this.#hear(false);
       this.clock.compare(api.clock.now(), performance.now() - attempt.sent);
       return response;
     } catch (error) {
       if (error instanceof Failure && error.code !== '') {
-        this.#hear();
+        this.#hear(error.status >= 500);
       } else if (!cancelled?.aborted && this.#heardAt <= attempt.sent) { // else the network has worked since
         this.#hasFailed = true;
       }
@@ -77,7 +79,9 @@ export class Network {
     }
   }
 
-  #hear() {
+  /** @param {boolean} isFailing */
+  #hear(isFailing) {
+    this.isServerFailing = isFailing;
     this.#heardAt = performance.now();
     this.#hasFailed = false;
   }

@@ -45,6 +45,7 @@ export class Station {
   #profile = undefined;
   /** @type {import('../common/session.js').Session | undefined} */
   #keptSession = undefined;
+  #hasSaved = false;
   #installAt = 0;
   #closed = new AbortController();
 
@@ -174,7 +175,7 @@ export class Station {
   }
 
   #tick() {
-    this.clock.now(); // notices if the device's clock is set
+    this.#keepClock();
     this.setEvents(this.events);
     this.scans.uploads.resume();
     this.scans.tidy();
@@ -201,24 +202,37 @@ export class Station {
     }
 
     const profile = this.#describe();
-    if (JSON.stringify(profile) !== JSON.stringify(this.#profile) || !this.canStoreProfile) {
-      this.#profile = profile;
-      this.#keptSession = sessionOf(profile);
-      this.canStoreProfile = saveProfile(profile);
+    if (JSON.stringify(profile) !== JSON.stringify(this.#profile) || !this.#hasSaved) {
+      this.#save(profile);
     }
     this.#install();
+  }
+
+  /** keepClock stores a new offset. The device's clock can be set during an outage, too. */
+  #keepClock() {
+    const clockOffset = this.clock.now() - Date.now();
+    if (this.#profile && Math.abs(clockOffset - this.#profile.clockOffset) >= offsetStep && profileOf(this.user)) {
+      this.#save({...this.#profile, clockOffset});
+    }
+  }
+
+  /** @param {import('./profiles.js').Profile} profile */
+  #save(profile) {
+    this.#profile = profile;
+    this.#keptSession = sessionOf(profile);
+    this.canStoreProfile = saveProfile(profile);
+    this.#hasSaved = this.canStoreProfile;
   }
 
   /** @returns {import('./profiles.js').Profile} */
   #describe() {
     const {user, events, session, clock} = this;
-    const storedOffset = this.#profile?.clockOffset ?? Infinity;
     return {
       user,
       events,
       overAt: Math.max(...events.map((event) => overAt(event))),
       labels: Object.fromEntries(events.map(keyOf).map((key) => [key, this.#labelsOf(key)])),
-      clockOffset: Math.abs(clock.offset - storedOffset) < offsetStep ? storedOffset : Math.floor(clock.offset),
+      clockOffset: this.#profile?.clockOffset ?? Math.floor(clock.offset),
       registry: session.registry.value,
       types: session.namedTypes.value ?? this.#profile?.types,
     };

@@ -42,22 +42,30 @@ export function statusLine(station) {
   const {network, journal} = station;
   const waiting = journal.inState('due').length;
   const conflicts = journal.inState('conflict').length;
-  const isCutOff = network.isDown;
-  const outage = network.isSignedOut ? 'Signed out. Scans are not uploaded.' : 'This device is offline.';
+  const outage = outageOf(network);
   const connection = network.canSend ? 'Online' : 'Connecting…';
   const facts = [
     listAge(station),
     waiting > 0 && `${count(waiting, 'scan')} waiting`,
     waiting > 0 && !journal.canStore && 'not stored: keep this page open',
+    !outage && !isTurnedOff(station) && lacksOf(station).length > 0 && 'not ready for an outage',
   ];
 
   return html`
-    <div class="status ${isCutOff && 'is-offline'}" data-key="status">
-      <b role="status">${isCutOff ? outage : connection}</b>
+    <div class="status ${outage && 'is-offline'}" data-key="status">
+      <b role="status">${outage || connection}</b>
       <span>${facts.filter(Boolean).join(' · ')}</span>
       ${conflicts > 0 && html`
         <button data-do="attend">${conflicts} ${conflicts === 1 ? 'needs' : 'need'} attention</button>`}
     </div>`;
+}
+
+/** @param {import('./network.js').Network} network */
+function outageOf({isSignedOut, isDown, isServerFailing}) {
+  if (isSignedOut) {
+    return 'Signed out. Scans are not uploaded.';
+  }
+  return isDown ? 'This device is offline.' : isServerFailing && 'The server is unavailable.';
 }
 
 /** @param {Station} station */
@@ -92,25 +100,36 @@ export function readiness(station) {
   const outlook = (/** @type {string} */ text) => html`<p class="outlook" data-key="outlook">${text}</p>`;
 
   // A site that has chosen to do without offline doors needs no alarm every night.
-  if (!station.hasOfflineLevel) {
-    return outlook('Not ready for an outage. Offline scanning needs feature level 9.');
-  }
-  if (lists.some(({problem}) => problem === 'disabled')) {
-    return outlook(`Not ready for an outage. ${listProblems.disabled}`);
+  if (isTurnedOff(station)) {
+    const cause = station.hasOfflineLevel ? listProblems.disabled : 'Offline scanning needs feature level 9.';
+    return outlook(`Not ready for an outage. ${cause}`);
   }
 
-  const lacks = [...new Set([
-    ...station.events.map((event) => listProblem(station, event)),
-    (!station.journal.canStore || !station.canStoreProfile || lists.some(({canStore}) => !canStore)) &&
-      'This device’s storage is full or blocked, so a reload would lose the ticket list and waiting scans.',
-    station.installation && installationProblems[station.installation],
-  ])].filter(Boolean);
-
+  const lacks = lacksOf(station);
   if (lacks.length > 0) {
     return note({key: 'outlook', title: 'Not ready for an outage.', text: lacks.join(' '), refused: true});
   }
   const isPrepared = station.installation !== undefined && lists.every(({list}) => list);
   return outlook(isPrepared ? 'This door also works without a network.' : 'Preparing to work without a network…');
+}
+
+/** @param {Station} station */
+function isTurnedOff({hasOfflineLevel, lists}) {
+  return !hasOfflineLevel || [...lists.values()].some(({problem}) => problem === 'disabled');
+}
+
+/**
+ * lacksOf returns a sentence for each thing that the door would miss in an outage.
+ * @param {Station} station
+ */
+function lacksOf(station) {
+  const lists = [...station.lists.values()];
+  return [...new Set([
+    ...station.events.map((event) => listProblem(station, event)),
+    (!station.journal.canStore || !station.canStoreProfile || lists.some(({canStore}) => !canStore)) &&
+      'This device’s storage is full or blocked, so a reload would lose the ticket list and waiting scans.',
+    station.installation && installationProblems[station.installation],
+  ])].filter(Boolean);
 }
 
 /**
