@@ -176,7 +176,8 @@ func (p *postgresServer) missingGrant(failed *pgconn.PgError, err error) string 
 	case p.readOnly:
 		return fmt.Sprintf("grant usage on schema dems to %s; grant select on all tables in schema dems to %[1]s", user)
 	}
-	return fmt.Sprintf("grant usage, create on schema dems to %s; grant select, insert, update, delete on all tables in schema dems to %[1]s", user)
+	return fmt.Sprintf("grant usage, create on schema dems to %s; "+
+		"grant select, insert, update, delete on all tables in schema dems to %[1]s", user)
 }
 
 // isTLSMistake reports whether a connection has failed because the server does not offer the encryption that the URL demands,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 )
@@ -13,6 +14,9 @@ const (
 	progressInterval = 2 * time.Second
 	// reminderInterval is the least time between two lines about a condition that lasts.
 	reminderInterval = time.Minute
+	// promptCauses is the number of different causes of one outage that are reported immediately. The first is often just a
+	// lost connection, and the next one says why.
+	promptCauses = 3
 )
 
 // progress tells the user what the mirror is doing, without filling a log when that stays the same for days.
@@ -23,6 +27,7 @@ type progress struct {
 	lastProgress time.Time
 	lastReminder time.Time
 	failingSince time.Time // zero unless there is an outage
+	causes       []string  // those of the outage that have been reported immediately
 	isFollowing  bool
 }
 
@@ -63,7 +68,10 @@ func (p *progress) waiting(line string) {
 	defer p.mu.Unlock()
 
 	if p.failingSince.IsZero() {
-		p.failingSince, p.lastReminder = time.Now(), time.Time{}
+		p.failingSince, p.causes = time.Now(), nil
+	}
+	if len(p.causes) < promptCauses && !slices.Contains(p.causes, line) {
+		p.causes, p.lastReminder = append(p.causes, line), time.Time{}
 	}
 	p.repeatedlyLocked(line)
 }
