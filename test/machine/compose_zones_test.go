@@ -84,7 +84,7 @@ func checkLocalTimeOfMirror(t *testing.T, c *composeCluster) {
 	defer c.try("docker", "volume", "rm", volume)
 	mirror := []string{
 		"docker", "run", "--rm", "--network", "container:" + c.container("fe1"), "--volume", volume + ":/data",
-		"--env", "DEMS_TOKEN=" + c.control("token", "--auditor", "mirror"), "--env", "TZ=America/Vancouver",
+		"--env", "DEMS_TOKEN=" + c.control("token", "--user", "VANS:mirror"), "--env", "TZ=America/Vancouver",
 		"--entrypoint", "demsmirror", c.image, "/data/sales.db",
 	}
 	c.run(mirror...)
