@@ -7,14 +7,19 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"image"
 	"net/http"
 	"net/http/httptest"
 	"path"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"testing"
 
 	"github.com/boombuler/barcode/qr"
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/chromedp"
 
 	"dems"
 	"dems/frontend/rest"
@@ -249,6 +254,47 @@ func testDecoderIsForbidden(t *testing.T, p *consoleProxy) {
 	if downloads.Load() > 0 {
 		t.Error("the door has downloaded a decoder that it can't run")
 	}
+}
+
+func testDoorWithForbiddenDecoder(_ *testing.T, v *venue) {
+	v.stageDoor(1)
+	v.setNetwork(only("/decoder-", forbidWebAssembly))
+	w := v.openDoor(phone)
+	w.says(".ready [role=alert]", "can’t run the QR decoder")
+}
+
+// TestCameraAfterOfflineReload uses Chromium's fake camera for the first time after a reload without a network.
+func TestCameraAfterOfflineReload(t *testing.T) {
+	camera := &night{t: t, video: filepath.Join(t.TempDir(), "camera.y4m")}
+	camera.film(image.White)
+	browser := startBrowser(t, chromedp.Flag("use-file-for-fake-video-capture", camera.video))
+	v := startVenue(t, startConsoleProxy(t, browser, rest.Config{}))
+	symbol, err := qr.Encode(v.stageDoor(1)[0], qr.Q, qr.Auto)
+	harness.MustSucceed(t, err)
+	camera.film(qrpicture.Of(symbol).Image(9))
+
+	v.setNetwork(only(".wasm", dropConnection))
+	w := v.prepare("TORD:gate-1", phone)
+	w.addScript(`delete window.BarcodeDetector`)
+	w.do(chromedp.Navigate(v.url + "/"))
+	w.clickOn("[data-do=choose]")
+	w.says(".ready [role=alert]", "QR decoder has not been downloaded")
+	w.portray("no-decoder")
+	v.setNetwork(passOn)
+	w.shows(doorIsReady)
+
+	// After this, only the service worker has the files.
+	_, err = chromedp.Call(w.page, network.ClearBrowserCache, cdp.Empty{})
+	harness.MustSucceed(t, err)
+
+	v.setNetwork(dropConnection)
+	w.reloadDoor()
+	w.shows(doorIsReady)
+	w.click("Use the camera")
+	w.answers("Admit")
+
+	v.setNetwork(passOn)
+	w.shows("1 of 1 inside")
 }
 
 // decodePictures runs the decoder in Firefox or WebKit, alone and then in the open door, where the server reads no frame.

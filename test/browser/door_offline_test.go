@@ -36,6 +36,7 @@ func TestOfflineDoor(t *testing.T) {
 		"plain HTTP":          testDoorOnPlainHTTP,
 		"service worker":      testDoorServiceWorker,
 		"decides as a server": testDoorDecidesAsServer,
+		"forbidden decoder":   testDoorWithForbiddenDecoder,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

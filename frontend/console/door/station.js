@@ -6,6 +6,7 @@ import {changed} from '../common/markup.js';
 import {poll} from '../common/polling.js';
 import {keyOf} from '../common/words.js';
 import {DoorClock} from './clock.js';
+import {decoder} from './decoder.js';
 import {install} from './install.js';
 import {Journal} from './journal.js';
 import {KeptList} from './lists.js';
@@ -46,7 +47,10 @@ export class Station {
   /** @type {import('../common/session.js').Session | undefined} */
   #keptSession = undefined;
   #hasSaved = false;
+  /** #installAt is the time of the next attempt to install. It is infinite during one. */
   #installAt = 0;
+  /** #installedFiles are those of the decoder at the last attempt to install. */
+  #installedFiles = decoder.files;
   #closed = new AbortController();
 
   /**
@@ -97,6 +101,11 @@ export class Station {
   /** hasList reports whether the door can decide about any tickets without the server. */
   get hasList() {
     return [...this.lists.values()].some(({list}) => list);
+  }
+
+  /** hasDecoder reports whether the camera can decode on the device, and installation covers the files for that. */
+  get hasDecoder() {
+    return decoder.state === 'ready' && this.#installedFiles === decoder.files;
   }
 
   /** @param {Listed[]} events whose tickets are valid at this door */
@@ -181,6 +190,9 @@ export class Station {
     this.scans.tidy();
     this.journal.retry();
     this.lists.forEach((kept) => kept.isUnread && kept.load());
+    if (this.hasList && isSecureContext) { // otherwise there is no offline scanning, or no camera
+      decoder.prepare();
+    }
     this.#install();
   }
 
@@ -240,7 +252,10 @@ export class Station {
 
   /** install is repeated, because a browser may delete the files at any time. */
   async #install() {
-    if (!this.hasList || !profileOf(this.user) || performance.now() < this.#installAt) {
+    const {files} = decoder;
+    const hasNewFiles = files !== this.#installedFiles && this.#installAt !== Infinity;
+    const isDue = hasNewFiles || performance.now() >= this.#installAt;
+    if (!this.hasList || !profileOf(this.user) || !isDue) {
       return;
     }
 
@@ -248,7 +263,8 @@ export class Station {
       navigator.storage?.persist?.().catch(() => false); // if it is refused, the data still stays for days
     }
     this.#installAt = Infinity;
-    this.installation = await install([]);
+    this.installation = await install(files);
+    this.#installedFiles = files;
     this.#installAt = performance.now() + installInterval;
     if (this.#closed.signal.aborted) {
       await sweep(this.store); // the user may have signed out meanwhile

@@ -5,6 +5,7 @@ import {html} from '../common/markup.js';
 import {note} from '../common/parts.js';
 import {count, keyOf} from '../common/words.js';
 import {sinceOf} from './answers.js';
+import {decoder} from './decoder.js';
 
 /** @typedef {import('./station.js').Station} Station */
 
@@ -32,6 +33,15 @@ const installationProblems = {
   unsupported: 'This browser can’t reload the page without a network. Keep it open.',
   outdated: 'DEMS has been upgraded. Reload the page now, so that it can later open without a network.',
   failed: 'The page could not be stored on this device, so it can’t be reloaded without a network. Keep it open.',
+};
+
+/** @type {Record<typeof decoder.state, string>} */
+const decoderProblems = {
+  preparing: '',
+  ready: '',
+  missing: 'The QR decoder has not been downloaded yet, so the camera needs a network. The door keeps trying.',
+  unsupported: 'This browser can’t run the QR decoder, so the camera needs a network. You can still type codes or ' +
+    'use a handheld scanner.',
 };
 
 /**
@@ -109,7 +119,7 @@ export function readiness(station) {
   if (lacks.length > 0) {
     return note({key: 'outlook', title: 'Not ready for an outage.', text: lacks.join(' '), refused: true});
   }
-  const isPrepared = station.installation !== undefined && lists.every(({list}) => list);
+  const isPrepared = station.installation !== undefined && station.hasDecoder && lists.every(({list}) => list);
   return outlook(isPrepared ? 'This door also works without a network.' : 'Preparing to work without a network…');
 }
 
@@ -129,6 +139,7 @@ function lacksOf(station) {
     (!station.journal.canStore || !station.canStoreProfile || lists.some(({canStore}) => !canStore)) &&
       'This device’s storage is full or blocked, so a reload would lose the ticket list and waiting scans.',
     station.installation && installationProblems[station.installation],
+    decoderProblems[decoder.state],
   ])].filter(Boolean);
 }
 
