@@ -5,6 +5,7 @@ package browser
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -15,6 +16,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -88,12 +90,30 @@ func (g *gate) serve(w http.ResponseWriter, r *http.Request, frontEnd http.Handl
 func (g *gate) startBrowser(fragment string) {
 	g.t.Helper()
 	g.browser = startBrowser(g.t, chromedp.UserDataDir(g.profile))
-	w := &window{t: g.t, hosts: []string{g.url}, page: g.browser}
+	w := &window{t: g.t, hosts: []string{g.url}}
+	w.page, _ = chromedp.NewContext(g.browser) // unlike blankWindow, it uses the profile
 	harness.MustSucceed(g.t, chromedp.Listen(w.page, w.watch))
 	g.t.Cleanup(w.close)
 	w.addScript(doorStaff)
 	w.do(chromedp.EmulateViewport(phone, 740), chromedp.Navigate(g.url+"/"+fragment))
 	g.window = w
+}
+
+// restartBrowser ends the browser, and opens the door's address in a new one. At full scale the browser is killed,
+// because it has had the seconds that it takes to write the sign-in to disk.
+func (g *gate) restartBrowser() {
+	g.t.Helper()
+	process := chromedp.FromContext(g.browser).Browser.Process()
+	harness.MustSucceed(g.t, process.Signal(testscale.Of(syscall.SIGINT, syscall.SIGKILL)))
+	harness.Eventually(g.t, windowDeadline, "the end of the browser", func() error {
+		if process.Signal(syscall.Signal(0)) == nil {
+			return errors.New("it is still running")
+		}
+		return nil
+	})
+
+	g.startBrowser("")
+	g.until(`document.activeElement.id === 'code'`)
 }
 
 // evening is a cluster of real processes that demands tokens, and what its doors have told their guests.
@@ -230,9 +250,7 @@ func TestEveningWithoutNetwork(t *testing.T) {
 		case 1:
 			e.gates[0].reloadDoor()
 		case 2:
-			harness.MustSucceed(t, chromedp.Cancel(e.gates[1].browser))
-			e.gates[1].startBrowser("")
-			e.gates[1].until(`document.activeElement.id === 'code'`)
+			e.gates[1].restartBrowser()
 		case 3:
 			e.gates[2].expired.Store(&shortToken)
 			e.gates[2].says(".status", "Signed out")

@@ -241,7 +241,7 @@ export class Station {
     const {user, events, session, clock} = this;
     return {
       user,
-      events,
+      events: events.map(withoutCounts),
       overAt: Math.max(...events.map((event) => overAt(event))),
       labels: Object.fromEntries(events.map(keyOf).map((key) => [key, this.#labelsOf(key)])),
       clockOffset: this.#profile?.clockOffset ?? Math.floor(clock.offset),
@@ -271,6 +271,16 @@ export class Station {
     }
     changed();
   }
+}
+
+/**
+ * withoutCounts returns what stays the same about an event all evening. Browsers delay writing values that change often.
+ * @param {Listed} event
+ * @returns {Listed}
+ */
+function withoutCounts(event) {
+  const none = {held: undefined, waiting: undefined, checkedIn: undefined, inside: undefined, byCategory: undefined};
+  return {...event, ...none, booked: 0, available: 0};
 }
 
 /**
