@@ -289,22 +289,36 @@ func testPageDoorUploads(t *testing.T, p *consoleProxy) {
 	w.has(0, ".attention")
 }
 
-// testPageDoorExpiredKeys uploads a scan that has had its effect, to a server that has forgotten its idempotency key.
-func testPageDoorExpiredKeys(_ *testing.T, p *consoleProxy) {
-	codes := p.stageDoor(1)
+// testPageDoorExpiredKeys uploads scans that have had their effect, to a server that has forgotten their idempotency
+// keys. The first has no time of its own, because that needs level 9.
+func testPageDoorExpiredKeys(t *testing.T, p *consoleProxy) {
+	p.must("", http.MethodPost, "/v1/cluster/upgrade?to=8", "")
+	p.put(doorTonight, eventFields{"date": "2033-05-15", "capacity": 2, "seatsPerCustomer": 2})
+	codes := p.sellCodes(doorTonight, 2, "")
 	w := p.openDoor(phone)
-	p.on(doorCheckIns, afterApplying(dropConnection))
-	w.scan(codes[0])
-	w.click("Let in")
-	w.says(".status", "1 scan waiting")
-	p.expectEventually(doorTonight, `"checkedIn":1`)
 
-	p.on(doorCheckIns, func(rw http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
-		r.Header.Set("Idempotency-Key", rand.Text())
-		frontEnd.ServeHTTP(rw, r)
-	})
-	w.awaitUploads()
-	w.has(0, ".attention")
+	var log scanLog
+	for i, code := range codes {
+		p.on(doorCheckIns, log.noting(afterApplying(dropConnection)))
+		w.scan(code)
+		w.click("Let in")
+		w.says(".status", "1 scan waiting")
+		p.expectEventually(doorTonight, fmt.Sprintf(`"checkedIn":%d`, i+1))
+		if body := log.about(code)[0].body; strings.Contains(body, "scannedAt") != (i == 1) {
+			t.Errorf("at level %d, the door sends %s", 8+i, body)
+		}
+
+		p.on(doorCheckIns, func(rw http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+			r.Header.Set("Idempotency-Key", rand.Text())
+			frontEnd.ServeHTTP(rw, r)
+		})
+		w.awaitUploads()
+		w.has(0, ".attention")
+		if i == 0 {
+			p.raise()
+			w.reloadDoor()
+		}
+	}
 }
 
 // awaitUploads waits until the door is online and has no waiting scan.

@@ -3,8 +3,11 @@
 /** jump is by how many milliseconds the device's clock must leave the page's timer to count as having been set. */
 const jump = 2000;
 
-/** quickResponse is in milliseconds. Such a response tells the time better than anything that was known before. */
+/** quickResponse is in milliseconds. Such a response tells the time better than a stored offset. */
 const quickResponse = 1000;
+
+/** mostDrift is how many milliseconds a device's clock can gain between two lists. */
+const mostDrift = 2;
 
 /** headerError is by how many milliseconds a time from the Date header can be wrong, apart from the round trip. */
 const headerError = 1500;
@@ -17,6 +20,8 @@ export class DoorClock {
   #last = {device: Date.now(), timer: performance.now()};
   /** #mayHaveSlept is true if the page has been hidden since #last. */
   #mayHaveSlept = document.hidden;
+  /** #isBehind is true once the offset is from a list that this page has received, so that it can't be too large. */
+  #isBehind = false;
 
   /**
    * @param {number} offset the server's time minus the device's, in milliseconds
@@ -50,9 +55,12 @@ export class DoorClock {
    */
   learn(earliest, roundTrip) {
     const ahead = this.now() - earliest;
-    if (ahead < 0 || ahead > roundTrip || roundTrip < quickResponse) {
-      this.offset -= ahead;
-    }
+    const isWrong = ahead < 0 || ahead > roundTrip;
+    const isFirstQuick = !this.#isBehind && roundTrip < quickResponse;
+
+    // The response that was fastest so far is the best, as long as the device's clock hasn't drifted since.
+    this.offset -= isWrong || isFirstQuick ? ahead : Math.min(ahead, mostDrift);
+    this.#isBehind ||= isWrong || isFirstQuick;
   }
 
   /**
