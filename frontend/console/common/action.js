@@ -26,7 +26,7 @@ const doubtTimeout = 600_000;
  * @property {object} [body]
  * @property {Blob} [file] is sent in place of a body. It is lost in a reload
  * @property {Record<string, string>} [headers] preconditions, to which check may add
- * @property {'backup'} [as]
+ * @property {import('./api.js').Download} [as]
  * @property {boolean} [once] the route ignores idempotency keys, so the request must not be retried
  * @property {boolean} [creates] the path is that of an order with a fresh ID, which only this request can create
  * @property {any} [memo] plain data from which a view can show the outcome after a reload

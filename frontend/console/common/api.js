@@ -1,6 +1,5 @@
 // The REST interface, which is all that the console knows of the cluster. Views use it through Action and Load.
 
-import {endsWithChecksum} from './checksum.js';
 import {Clock} from './clock.js';
 import {Connection} from './connection.js';
 import {Failure} from './failure.js';
@@ -26,9 +25,11 @@ const mostKept = 64;
  * @property {Blob} [file] is sent as it is, in place of a body
  * @property {Record<string, string>} [headers]
  * @property {AbortSignal} [signal]
- * @property {'json' | 'text' | 'backup' | 'stream' | 'lines' | 'sequenced'} [as] how the answer is read; default json.
+ * @property {'json' | 'text' | 'stream' | 'lines' | 'sequenced' | Download} [as] how the answer is read; default json.
  *   A sequenced one also has sequence, a log index at which it holds
  */
+
+/** @typedef {(response: Response) => Promise<Blob>} Download Reads a large file, and throws if it was cut. */
 
 /** Api sends the requests of one user, and none after that user's session has ended. */
 export class Api {
@@ -172,7 +173,8 @@ export class Api {
    * @param {Options} options
    */
   async #send(method, path, proof, {body, file, headers, signal, as}) {
-    const takesLong = as === 'backup' || as === 'stream';
+    const isDownload = typeof as === 'function';
+    const takesLong = isDownload || as === 'stream';
     try {
       return await connection.fetch(new URL(`.${path}`, root), {
         method,
@@ -180,7 +182,7 @@ export class Api {
         body: file ?? (body && JSON.stringify(body)),
         cache: 'no-store',
         signal: either(this.ended, signal, takesLong ? undefined : deadline(file && fileTimeout)),
-      }, file !== undefined || as === 'backup');
+      }, file !== undefined || isDownload);
     } catch {
       throw new Failure('The server is not responding.');
     }
@@ -206,14 +208,12 @@ async function contentOf(response, {as = 'json'}) {
   switch (as) {
     case 'lines':
       return linesOf(response);
-    case 'backup':
-      return backupOf(response);
     case 'sequenced':
       return {...await response.json(), sequence: sequenceOf(response)};
     case 'stream':
       return response.body;
     default:
-      return response[as]();
+      return typeof as === 'function' ? as(response) : response[as]();
   }
 }
 
@@ -225,15 +225,6 @@ async function linesOf(response) {
     throw new Error('lines are missing');
   }
   return {headers: response.headers, lines: lines.map((line) => JSON.parse(line))};
-}
-
-/** @param {Response} response */
-async function backupOf(response) {
-  const content = await response.blob();
-  if (!await endsWithChecksum(content)) {
-    throw new Error('the checksum is wrong');
-  }
-  return content;
 }
 
 /** @param {Response} response */

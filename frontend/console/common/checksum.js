@@ -1,4 +1,4 @@
-// The checksum of a backup. crypto.subtle cannot compute it: a page without TLS lacks that, and it takes no streams.
+// SHA-256, for backups and doors. crypto.subtle won't do: a page without TLS lacks that, and it takes no streams.
 
 const blockBytes = 64;
 const sumBytes = 32;

@@ -1,6 +1,7 @@
 // The operator's controls of the cluster.
 
 import {Action} from '../common/action.js';
+import {endsWithChecksum} from '../common/checksum.js';
 import {download} from '../common/download.js';
 import {html} from '../common/markup.js';
 import {blockedIf, choices, confirmation, outcome} from '../common/parts.js';
@@ -47,7 +48,7 @@ export class Controls {
       what: 'Saving a backup',
       method: 'GET',
       path: '/v1/snapshot',
-      as: 'backup',
+      as: backupOf,
       once: true,
       done: (content) => ({title: `Saved as ${saveBackup(content)}.`}),
     }),
@@ -171,4 +172,13 @@ function saveBackup(content) {
   const name = `dems-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}.backup`;
   download(name, content);
   return name;
+}
+
+/** @param {Response} response */
+async function backupOf(response) {
+  const content = await response.blob();
+  if (!await endsWithChecksum(content)) {
+    throw new Error('the checksum is wrong');
+  }
+  return content;
 }
