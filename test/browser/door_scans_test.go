@@ -126,6 +126,7 @@ func testPageDoorLateResults(t *testing.T, p *consoleProxy) {
 	codes := p.stageDoor(3)
 	w := p.openDoor(phone)
 
+	evaluate[bool](w, `Date.now = ((now) => () => now)(Date.now()), true`) // so no result leaves the screen
 	release := p.delay(doorCheckIns)
 	for _, code := range []string{codes[0], codes[1], codes[0], "forged"} {
 		w.scan(code)

@@ -61,11 +61,11 @@ const ticketRejections = [
   'event_not_found',
 ];
 
-/**
- * Below level 9, a check-in has the time at which the server got it. That is at most clockError milliseconds before
- * the time of its scan, and at most longestDelivery after it.
- */
-const [clockError, longestDelivery] = [1000, 30_000];
+/** clockError is by how many milliseconds the clock of a door without a list can be ahead of the server's. */
+const clockError = 2500;
+
+/** longestDelivery is how many milliseconds after a scan the server can have got one of its first attempts. */
+const longestDelivery = 30_000;
 
 /** @param {{outcome: string} | undefined} decision */
 export const isEffect = (decision) => effects.includes(decision?.outcome ?? '');
@@ -176,11 +176,12 @@ export function rejectionOf(scan, {code, message, problem}, time, isRetry) {
  * @param {boolean} isRetry
  */
 function isOwnTime({request, time, before}, checkedIn, isRetry) {
-  if (request.scannedAt) {
-    return isSameTime(request.scannedAt, checkedIn);
+  if (isSameTime(request.scannedAt, checkedIn)) {
+    return true;
   }
 
-  // If the door knew of a check-in before this scan, the ticket has been passed back.
+  // The server uses its own time if scannedAt is missing or in its future. If the door knew of a check-in before this
+  // scan, the ticket has been passed back.
   const delay = Date.parse(checkedIn) - time;
-  return isRetry && !before?.checkedIn && delay >= -clockError && delay <= longestDelivery;
+  return isRetry && !before?.checkedIn && delay >= -clockError && delay <= (request.scannedAt ? 0 : longestDelivery);
 }

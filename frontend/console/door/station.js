@@ -274,7 +274,7 @@ export class Station {
 }
 
 /**
- * withoutCounts returns what stays the same about an event all evening. Browsers delay writing values that change often.
+ * withoutCounts returns what stays the same about an event. Browsers delay writing a value that changes often.
  * @param {Listed} event
  * @returns {Listed}
  */
