@@ -51,7 +51,7 @@ type Settings struct {
 	// CloseWhenOver closes an event's sales automatically once the event is over. It is nil below feature level 7. In
 	// an update, nil keeps the current value.
 	CloseWhenOver *bool `json:"closeWhenOver,omitzero"`
-	// CloseAtEnd closes an event's sales at its LocalEndOf in its city's time zone, unless the event has its own Closes
+	// CloseAtEnd closes an event's sales when it ends in its city's time zone, unless the event has its own Closes
 	// or the city has no zone. It is nil below feature level 8. In an update, nil keeps the current value.
 	CloseAtEnd *bool `json:"closeAtEnd,omitzero"`
 	// OfflineDoors lets door scanners read the DoorList of an event, so that they can admit guests without a network. It
@@ -305,7 +305,7 @@ func (d Date) next() Date {
 	return Date{Year: uint8(day.Year() - 2000), Month: uint8(day.Month()), Day: uint8(day.Day())}
 }
 
-// LastDayOf returns the last day on which an event takes place, which is its endDate if it has one. If an event has a
+// LastDayOf returns an event's last day by the rule of feature levels 1 to 8: its endDate if it has one. If an event has a
 // custom ID and no endDate, and ends after midnight, its last day is the day after it starts. The details can be nil.
 func LastDayOf(id EventID, details *Details) Date {
 	first := PlaceOf(id, details).Date
@@ -323,9 +323,9 @@ func LastDayOf(id EventID, details *Details) Date {
 	return first
 }
 
-// LocalEndOf returns what the clocks in an event's city show when the event ends, as a time in UTC. That is the endTime
-// on the endDate, or else on the event's date, and a day later if the endTime is not after the startTime. If either
-// time is missing, it is the end of that day. The details can be nil.
+// LocalEndOf returns what the clocks in an event's city show at its end by the rule of feature level 8, as a time in UTC.
+// That is the endTime on the endDate, or else on the event's date, and a day later if the endTime is not after the
+// startTime. If either time is missing, it is the end of that day. The details can be nil.
 func LocalEndOf(id EventID, details *Details) time.Time {
 	const day = 24 * 60
 	last, minutes := id.Date, day
@@ -345,7 +345,7 @@ func LocalEndOf(id EventID, details *Details) time.Time {
 // Place returns the event's position in chronological order.
 func (e EventView) Place() Place { return PlaceOf(e.Key.ID, e.Details) }
 
-// LastDay returns the last day on which the event takes place.
+// LastDay returns the event's last day by the rule of feature levels 1 to 8.
 func (e EventView) LastDay() Date { return LastDayOf(e.Key.ID, e.Details) }
 
 // FirstDayNotOver returns the earliest date on which an event can end without being over at the time now. An event is
@@ -359,8 +359,8 @@ func FirstDayNotOver(now time.Time) Date {
 	return Date{Year: uint8(min(year-2000, 100)), Month: uint8(month), Day: uint8(day)}
 }
 
-// IsOver reports whether the event is over at the time now. When the cluster decides a request, it uses only its own
-// confirmed time.
+// IsOver reports whether the event is over at the time now, by the rule of feature levels 7 and 8. From level 9 on, the
+// cluster can differ by a day for an event that ends at or after midnight. It also uses only its own confirmed time.
 func (e EventView) IsOver(now time.Time) bool { return e.LastDay().Compare(FirstDayNotOver(now)) < 0 }
 
 // Compare orders events chronologically: date, slot, start time, city, type, ID.

@@ -3,6 +3,7 @@ package fsm
 import (
 	"dems"
 	"dems/cluster"
+	"dems/internal/ending"
 	"dems/internal/field"
 
 	"github.com/zeebo/xxh3"
@@ -117,7 +118,7 @@ func (a *attributes) appointment() dems.Details {
 
 func (e *event) startByAttributes() eventStart { return startOf(dems.PlaceOf(e.key.ID, e.shown())) }
 
-func (e *event) lastDay() dayNumber { return dayOf(dems.LastDayOf(e.key.ID, e.shown())) }
+func (e *event) lastDay(rule ending.Rule) dayNumber { return dayOf(rule.LastDay(e.key.ID, e.shown())) }
 
 func (a *attributes) caption() dems.Caption {
 	if a.details == nil {

@@ -102,7 +102,7 @@ func (m *Machine) addEvent(state *cityState, key dems.EventKey) *event {
 
 // setAttributes replaces the attributes of an open event, and moves it to its new position.
 func (m *Machine) setAttributes(state *cityState, e *event, next attributes) {
-	former := *e
+	former, rule := *e, m.endRule()
 	if e.caption() != next.caption() {
 		e.captioned = m.index
 	}
@@ -111,9 +111,9 @@ func (m *Machine) setAttributes(state *cityState, e *event, next attributes) {
 	e.attributes = next
 	e.start = e.startByAttributes()
 	state.sum.add(e.detailsHash())
-	m.timers.addWindow(e)
+	m.timers.addWindow(e, rule)
 
-	m.relist(state, &former, e)
+	m.relist(state, e, m.events.listingsOf(&former, rule), m.events.listingsOf(e, rule))
 	if former.start.month() != e.start.month() {
 		m.changeMonth(&former, e)
 	}
@@ -122,7 +122,7 @@ func (m *Machine) setAttributes(state *cityState, e *event, next attributes) {
 // dropDetails removes an event's details from the digest and the timers.
 func (m *Machine) dropDetails(state *cityState, e *event) {
 	state.sum.remove(e.detailsHash())
-	m.timers.removeWindow(e)
+	m.timers.removeWindow(e, m.endRule())
 }
 
 // dropEvent removes an event with its check-ins and waits. Its tickets and holds are forgotten already.
@@ -141,7 +141,7 @@ func (m *Machine) dropEvent(state *cityState, dropped *event) {
 	m.timers.removeList(dropped)
 
 	from := m.touchMembership(state, dropped.key)
-	from.unlist(m.events.listingsOf(dropped))
+	from.unlist(m.events.listingsOf(dropped, m.endRule()))
 	from.byID.Remove(m.events.hashOf(dropped.key.ID), dropped.number)
 	m.events.Remove(dropped.number)
 }

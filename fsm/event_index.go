@@ -7,6 +7,7 @@ import (
 
 	"dems"
 	"dems/fsm/internal/packed"
+	"dems/internal/ending"
 
 	"github.com/tidwall/btree"
 )
@@ -86,7 +87,7 @@ func (t *eventTable) titleList(title string) list {
 }
 
 // listingsOf returns the listings that an event has: none before it has a start.
-func (t *eventTable) listingsOf(e *event) (listings []listing) {
+func (t *eventTable) listingsOf(e *event, rule ending.Rule) (listings []listing) {
 	if e.start == 0 {
 		return nil
 	}
@@ -96,7 +97,7 @@ func (t *eventTable) listingsOf(e *event) (listings []listing) {
 	add(t.titleList(e.title()))
 	add(allList(own))
 
-	for first, last := e.start.day()+1, e.lastDay(); first <= last; {
+	for first, last := e.start.day()+1, e.lastDay(rule); first <= last; {
 		size := min(bits.TrailingZeros32(uint32(first)), bits.Len32(uint32(last-first+1))-1)
 		add(spanList(own, size, first))
 		first += 1 << size
@@ -151,9 +152,8 @@ func (m *Machine) openEventIndex(state *cityState, eventType typeID) *eventIndex
 	return state.eventIndexes[at]
 }
 
-// relist moves an event whose attributes have changed in the lists of its event index.
-func (m *Machine) relist(state *cityState, former, e *event) {
-	before, after := m.events.listingsOf(former), m.events.listingsOf(e)
+// relist replaces the listings that e had before with those that it has after a change.
+func (m *Machine) relist(state *cityState, e *event, before, after []listing) {
 	if slices.Equal(before, after) {
 		return
 	}

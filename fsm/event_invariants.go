@@ -76,7 +76,7 @@ func (m *Machine) checkListed(e *event) (int, error) {
 		return 0, broken("%s is not found, or exists twice", e.key)
 	}
 
-	listings := m.events.listingsOf(e)
+	listings := m.events.listingsOf(e, m.endRule())
 	for _, want := range listings {
 		if listed, _ := state.eventIndex(typeOf(e.key)).listings.Get(want); listed != want {
 			return 0, broken("%s is missing in a list", e.key)

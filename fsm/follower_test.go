@@ -42,10 +42,11 @@ func (f *follower) setLimit(limit *int) {
 	f.recent.SetMonthlyLimit(limit)
 }
 
-func (f *follower) setTime(now time.Time, settings dems.Settings) {
+func (f *follower) setTime(now time.Time, settings dems.Settings, level uint8) {
 	for _, l := range []*ledger.Ledger{f.whole, f.recent} {
 		l.SetTime(now, settings.ClosesWhenOver())
 		l.SetClosesAtEnd(settings.ClosesAtEnd())
+		l.SetLevel(level)
 	}
 }
 

@@ -170,7 +170,7 @@ func (c *comparison) compareFacts(applied Applied) {
 		return
 	}
 
-	c.follower.setTime(c.model.AtLeast, c.model.catalogue.answer().Settings)
+	c.follower.setTime(c.model.AtLeast, c.model.catalogue.answer().Settings, c.model.state.Level())
 	for i := range got {
 		c.noteSeasonCoverage(&got[i])
 		c.noteOverLimit(&got[i])

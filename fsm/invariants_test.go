@@ -29,7 +29,7 @@ var damages = map[string]func(m *Machine){
 	},
 	"event in no list": func(m *Machine) {
 		state, e := m.find(key("seminar", "TORM100519"))
-		state.eventIndexes[1].unlist(m.events.listingsOf(e)[:1])
+		state.eventIndexes[1].unlist(m.events.listingsOf(e, m.endRule())[:1])
 	},
 	"event gone":           func(m *Machine) { _, e := m.find(key("seminar", "TORM100519")); m.events.Remove(e.number) },
 	"customer not indexed": func(m *Machine) { m.customers.byID = packed.Index{} },

@@ -110,7 +110,7 @@ func listed(e dems.EventView, isPaged bool) dems.EventView {
 
 func firstDay(e dems.EventView) string { return cmp.Or(shownDetails(e).Date, e.Key.ID.Date).String() }
 
-// lastDay returns the last day that the event touches. One that ends at midnight does not touch the next.
+// lastDay returns the last day that the event touches below level 9. One that ends at midnight does not touch the next.
 func lastDay(e dems.EventView) string {
 	d := shownDetails(e)
 	switch start, end := d.StartTime.String(), d.EndTime.String(); {
@@ -121,6 +121,14 @@ func lastDay(e dems.EventView) string {
 		return day.AddDate(0, 0, 1).Format(time.DateOnly)
 	}
 	return firstDay(e)
+}
+
+// lastsInto reports whether the event touches a day or a later one.
+func (m *modelMachine) lastsInto(e dems.EventView, day dems.Date) bool {
+	if m.has(feature.OneEnd) {
+		return m.state.LastsInto(e.Key, day)
+	}
+	return lastDay(e) >= day.String()
 }
 
 // mentions reports whether the title or the venue has a query. It knows the words of the tests only.
@@ -150,7 +158,7 @@ func (m *modelMachine) browse(b dems.Browse, after dems.EventView) []dems.EventV
 			return page
 		case b.City != (dems.City{}) && b.City != e.Key.ID.City, ofType != "" && ofType != e.Key.TypeString():
 		case b.ID != (dems.EventID{}) && b.ID != e.Key.ID, b.ShortOnly && !isShort:
-		case max(firstDay(e), b.From.String()) > min(lastDay(e), cmp.Or(b.Until.String(), "9999")): // no day in common
+		case max(firstDay(e), b.From.String()) > cmp.Or(b.Until.String(), "9999"), !m.lastsInto(e, b.From): // no day in common
 		case !m.mentions(shownDetails(e), b.Query), model.Compare(e, after) <= 0:
 		case b.OnSale && !m.state.IsOffered(e.Key, m.AtLeast):
 		case !b.Available || hasSeats(e):

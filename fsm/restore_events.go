@@ -184,7 +184,7 @@ func (in *snapshotReader) index() error {
 
 		index := m.openEventIndex(m.city(e.key.ID.City), typeOf(e.key))
 		index.byID.Add(m.events.hashOf(e.key.ID), number)
-		index.list(m.events.listingsOf(e))
+		index.list(m.events.listingsOf(e, m.endRule()))
 	}
 
 	m.timers = timersOf(&m.state)

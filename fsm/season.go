@@ -21,7 +21,7 @@ func (t confirmedTime) firstDayNotOver() dayNumber {
 	return dayOf(dems.FirstDayNotOver(instant(t.atLeast)))
 }
 
-func (s *state) isOver(e *event) bool { return e.lastDay() < s.now.firstDayNotOver() }
+func (s *state) isOver(e *event) bool { return e.lastDay(s.endRule()) < s.now.firstDayNotOver() }
 
 // isClosedBySetting reports whether closeWhenOver or closeAtEnd has ended the sales of e.
 func (s *state) isClosedBySetting(e *event) bool {

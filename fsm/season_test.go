@@ -8,6 +8,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/ending"
 	"dems/internal/feature"
 )
 
@@ -94,9 +95,9 @@ func closingChange(closes bool) cluster.Change {
 
 // mayRest reports whether the list of an event may stay unserved because the event is over, or has ended.
 func (c *comparison) mayRest(event dems.EventKey) bool {
-	view := c.model.event(event)
-	mayHaveEnded := c.drawsDesk && dems.LocalEndOf(event.ID, view.Details).Sub(c.model.AtLeast) <= 14*time.Hour
-	return mayHaveEnded || c.model.has(feature.Seasons) && view.IsOver(c.model.AtLeast)
+	id, details, rule := event.ID, c.model.event(event).Details, ending.RuleAt(c.model.state.Level())
+	mayHaveEnded := c.drawsDesk && rule.LocalEnd(id, details).Sub(c.model.AtLeast) <= 14*time.Hour
+	return mayHaveEnded || c.model.has(feature.Seasons) && rule.IsOver(id, details, c.model.AtLeast)
 }
 
 // restAndWake frees a seat of an event that is over while somebody waits, and then ends the list's rest in one of four

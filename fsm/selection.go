@@ -75,7 +75,7 @@ func (s *state) selectedByID(q *selection) (events []*event) {
 
 	for _, index := range s.eventIndexes(q) {
 		e := s.findIn(index, q.id)
-		if e != nil && e.lastDay() >= q.from && e.start.day() <= q.until && e.compare(&q.after) > 0 {
+		if e != nil && e.lastDay(s.endRule()) >= q.from && e.start.day() <= q.until && e.compare(&q.after) > 0 {
 			events = append(events, e)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/ending"
 	"dems/internal/feature"
 )
 
@@ -15,12 +16,36 @@ import (
 
 func (t confirmedTime) minute() int64 { return int64(t.atLeast / 60_000) }
 
-func (e *event) localEnd() int64 { return dems.LocalEndOf(e.key.ID, e.shown()).Unix() / 60 }
+// endRule returns the rule by which events end at the current level.
+func (s *state) endRule() ending.Rule { return ending.RuleAt(s.Level()) }
+
+// beginOneEnd moves the listings and the timers of the events from the rule of the current level to next. An entry of
+// either is found by the event's end, so one that stayed in place could never be removed.
+func (m *Machine) beginOneEnd(next ending.Rule) {
+	previous := m.endRule()
+	for _, e := range m.events.All() {
+		if e.lastDay(previous) != e.lastDay(next) {
+			m.relist(m.city(e.key.ID.City), e, m.events.listingsOf(e, previous), m.events.listingsOf(e, next))
+		}
+		if e.localEnd(previous) != e.localEnd(next) {
+			m.timers.removeWindow(e, previous)
+			m.timers.addWindow(e, next)
+		}
+	}
+
+	// Previews of removals and searches for tickets depend on the ends, and get the catalogue's new version. That version
+	// also makes the next confirmed time serve the waiting lists of the events that are no longer over.
+	m.changeCatalogue(func(*catalogue) {})
+}
+
+func (e *event) localEnd(rule ending.Rule) int64 {
+	return rule.LocalEnd(e.key.ID, e.shown()).Unix() / 60
+}
 
 // hasEndedSomewhere reports whether closeAtEnd would have closed the sales of e in any time zone.
 func (s *state) hasEndedSomewhere(e *event) bool {
 	_, hasOwnEnd := e.closes()
-	return !hasOwnEnd && e.localEnd()-cluster.MaxOffset <= s.now.minute() && feature.Has(s.Level(), feature.ShowEnds)
+	return !hasOwnEnd && e.localEnd(s.endRule())-cluster.MaxOffset <= s.now.minute() && feature.Has(s.Level(), feature.ShowEnds)
 }
 
 // isClosedAtEnd reports whether closeAtEnd has closed the sales of e. Only on its last day does it look at the zone.
@@ -31,7 +56,7 @@ func (s *state) isClosedAtEnd(e *event) bool {
 
 	for _, zone := range s.catalogue.zones {
 		if zone.City == e.key.ID.City {
-			return s.catalogue.offsetsOf(zone.Zone).MomentOf(e.localEnd()) <= s.now.minute()
+			return s.catalogue.offsetsOf(zone.Zone).MomentOf(e.localEnd(s.endRule())) <= s.now.minute()
 		}
 	}
 	return false
@@ -64,8 +89,8 @@ func (a showEnd) less(b showEnd) bool {
 	return cmp.Or(bytes.Compare(a.city[:], b.city[:]), cmp.Compare(a.local, b.local), cmp.Compare(a.event, b.event)) < 0
 }
 
-func (e *event) showEnd() showEnd {
-	return showEnd{local: e.localEnd(), event: e.number, city: e.key.ID.City}
+func (e *event) showEnd(rule ending.Rule) showEnd {
+	return showEnd{local: e.localEnd(rule), event: e.number, city: e.key.ID.City}
 }
 
 // anyClosesBetween reports whether closeAtEnd closes the sales of some event after one time and by another. It visits

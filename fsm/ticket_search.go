@@ -70,7 +70,7 @@ func (s *state) searchTickets(search *cluster.TicketSearch, p *pace) dems.Result
 	now := search.LocalTime.Unix() / 60
 	for e := range s.selected(searched) {
 		p.count()
-		if e.localEnd() > now {
+		if e.localEnd(s.endRule()) > now {
 			f.visit(e, byWholeName)
 		} else {
 			past = append(past, e)

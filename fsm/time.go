@@ -7,6 +7,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/ending"
 	"dems/internal/feature"
 
 	"github.com/tidwall/btree"
@@ -83,7 +84,7 @@ func timersOf(s *state) timers {
 	t := newTimers()
 	for _, e := range s.events.All() {
 		t.addList(e)
-		t.addWindow(e)
+		t.addWindow(e, s.endRule())
 		for _, h := range e.holds.All() {
 			t.ends.Set(h.timer(e))
 		}
@@ -92,21 +93,21 @@ func timersOf(s *state) timers {
 }
 
 // addWindow adds the moments at which the sales of an event open and close.
-func (t *timers) addWindow(e *event) {
+func (t *timers) addWindow(e *event, rule ending.Rule) {
 	for _, edge := range e.edges() {
 		t.edges.Set(edge)
 	}
 	if _, hasOwnEnd := e.closes(); !hasOwnEnd {
-		t.showEnds.Set(e.showEnd())
+		t.showEnds.Set(e.showEnd(rule))
 	}
 }
 
 // removeWindow undoes addWindow.
-func (t *timers) removeWindow(e *event) {
+func (t *timers) removeWindow(e *event, rule ending.Rule) {
 	for _, edge := range e.edges() {
 		t.edges.Delete(edge)
 	}
-	t.showEnds.Delete(e.showEnd())
+	t.showEnds.Delete(e.showEnd(rule))
 }
 
 // addList adds an event's waiting list, if it has one.

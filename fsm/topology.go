@@ -7,6 +7,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/ending"
 	"dems/internal/feature"
 )
 
@@ -182,6 +183,9 @@ func (m *Machine) beginFeatures(from, to cluster.Level, raise *cluster.Change) {
 	}
 	if feature.Begins(from, to, feature.OfflineDoors) {
 		m.changeCatalogue(func(c *catalogue) { c.settings.OfflineDoors = new(false) })
+	}
+	if feature.Begins(from, to, feature.OneEnd) {
+		m.beginOneEnd(ending.RuleAt(to))
 	}
 }
 

@@ -63,6 +63,7 @@ func (r *replay) checkFacts(e *entry, applied *fsm.Applied) (err error) {
 	}
 
 	r.followSettings(e, applied)
+	r.ledger.SetLevel(uint8(r.machine.Level()))
 	r.ledger.SetTime(e.at, r.closesWhenOver) // the confirmed time is never ahead of the true one
 	for fact, err := range cluster.Facts(applied.Facts) {
 		if err == nil {
@@ -93,7 +94,7 @@ func (r *replay) checkFact(fact *cluster.Fact, now time.Time) error {
 	op, event := fact.Command.Op, refusedItem(fact).Event
 	window := r.ledger.Event(event).Body().Details
 	hasClosed := !window.Closes.IsZero() && !now.Before(window.Closes)
-	hasEnded := r.closesWhenOver && r.ledger.Event(event).IsOver(now)
+	hasEnded := r.closesWhenOver && r.ledger.IsOver(r.ledger.Event(event))
 	isAlone := len(fact.Command.OrderItems()) <= 1 // else the other items count towards the limit, too
 	switch code := fact.Result.Code; {
 	case code == dems.SalesClosed && window.Opens.IsZero() && !hasClosed && !hasEnded:

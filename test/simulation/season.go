@@ -11,7 +11,8 @@ import (
 )
 
 // At level 7 the box office also sells a season. Its events are over before the run, in the middle of it, or never. They
-// share orders, get new dates and are archived, while an operator turns closeWhenOver on and off.
+// share orders, get new dates and are archived, while an operator turns closeWhenOver on and off. Some of them end at or
+// after midnight, so a raise to level 9 changes when they are over.
 
 const (
 	seasonEvents = 3
@@ -44,7 +45,7 @@ func seasonEvent(number int) dems.EventKey {
 // seasonRush returns commands that add or reschedule every event of the season, and then use them.
 func seasonRush(random *rand.Rand) (commands []dems.Command) {
 	for number := range seasonEvents {
-		commands = append(commands, seasonPut(seasonEvent(number), random))
+		commands = append(commands, seasonPut(number, random))
 	}
 	for len(commands) < seasonLines {
 		commands = append(commands, seasonCommand(random))
@@ -52,8 +53,18 @@ func seasonRush(random *rand.Rand) (commands []dems.Command) {
 	return commands
 }
 
-func seasonPut(event dems.EventKey, random *rand.Rand) dems.Command {
+// seasonPut adds or reschedules an event of the season. Below level 9, its last day is the one that is drawn.
+func seasonPut(number int, random *rand.Rand) dems.Command {
 	details := dems.Details{Date: seasonDays[random.IntN(len(seasonDays))], SeatsPerCustomer: 2}
+	switch number {
+	case 1: // from level 9 on, it lasts into the next day
+		details.StartTime, details.EndTime = dems.NewTimeOfDay(10, 0), dems.NewTimeOfDay(10, 0)
+	case 2: // from level 9 on, it ends as the day that is drawn begins, unless that is its first
+		details.Date, details.EndDate = seasonDays[0], details.Date
+		details.StartTime, details.EndTime = dems.NewTimeOfDay(20, 0), dems.NewTimeOfDay(0, 0)
+	}
+
+	event := seasonEvent(number)
 	return dems.Command{Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 3, Patch: dems.NewPatch(details)}
 }
 

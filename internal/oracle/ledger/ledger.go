@@ -23,7 +23,8 @@ type Ledger struct {
 
 	now            time.Time // see SetTime
 	closesWhenOver bool
-	closesAtEnd    bool // see SetClosesAtEnd
+	closesAtEnd    bool  // see SetClosesAtEnd
+	level          uint8 // see SetLevel
 
 	plans          map[dems.PlanID]*plan
 	orderRevisions map[orderKey]uint64 // the last one of each order, also of those that have ended

@@ -1,11 +1,13 @@
 package ledger
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 
 	"dems"
+	"dems/internal/feature"
 )
 
 // SetTime says under which confirmed time and which closeWhenOver the next changes were made, because the feed does not
@@ -18,14 +20,40 @@ func (l *Ledger) SetTime(now time.Time, closesWhenOver bool) {
 // waiting list rest once its event has ended in any.
 func (l *Ledger) SetClosesAtEnd(closes bool) { l.closesAtEnd = closes }
 
+// SetLevel says at which feature level the next changes were made, because that decides when events end.
+func (l *Ledger) SetLevel(level uint8) { l.level = level }
+
+// localEnd returns what the clocks in the city of an event show at its end, as a time in UTC.
+func (l *Ledger) localEnd(id dems.EventID, d *dems.Details) time.Time {
+	end := dems.LocalEndOf(id, d)
+
+	// Below level 9, such an event lasts into the day after its endDate.
+	hasLateEnd := d.EndTime != 0 && d.EndTime <= d.StartTime
+	if hasLateEnd && d.EndDate.Compare(cmp.Or(id.Date, d.Date)) > 0 && feature.Has(l.level, feature.OneEnd) {
+		return end.AddDate(0, 0, -1)
+	}
+	return end
+}
+
+// IsOver reports whether an event is over at the time of SetTime.
+func (l *Ledger) IsOver(event dems.EventView) bool {
+	if !feature.Has(l.level, feature.OneEnd) {
+		return event.IsOver(l.now)
+	}
+
+	// The day that is current in the last time zone must have begun at or after the event's end.
+	dayBegan := l.now.Add(-12 * time.Hour).Truncate(24 * time.Hour)
+	return !dayBegan.Before(l.localEnd(event.Key.ID, cmp.Or(event.Details, &dems.Details{})))
+}
+
 func (l *Ledger) isOver(e *event) bool {
-	return dems.EventView{Key: e.key, Details: &e.details}.IsOver(l.now)
+	return l.IsOver(dems.EventView{Key: e.key, Details: &e.details})
 }
 
 // mayRest reports whether the waiting list of an event may stay as it is while seats are free.
 func (l *Ledger) mayRest(e *event) bool {
 	isEarly := !l.now.IsZero() && l.now.Before(e.details.Opens) // also after a correction of the clocks
-	mayHaveEnded := l.closesAtEnd && e.details.Closes.IsZero() && dems.LocalEndOf(e.key.ID, &e.details).Sub(l.now) <= 14*time.Hour
+	mayHaveEnded := l.closesAtEnd && e.details.Closes.IsZero() && l.localEnd(e.key.ID, &e.details).Sub(l.now) <= 14*time.Hour
 	return e.mayAwaitOpening || isEarly || mayHaveEnded || l.closesWhenOver && l.isOver(e)
 }
 

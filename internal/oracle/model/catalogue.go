@@ -59,9 +59,20 @@ func (e *event) isMisdated() bool {
 	return first == 0 || last != 0 && last < first
 }
 
-// isOver reports whether it is noon in UTC on the day after the event's last one, or later. An own event without an
-// endDate lasts into the next day if it ends after midnight.
-func (e *event) isOver(now instant) bool {
+// isOver reports whether the day of the event's last minute has ended in the westernmost time zone, 12 hours behind UTC.
+func (s State) isOver(e *event) bool {
+	if !s.has(feature.OneEnd) {
+		return e.isOverByDates(s.now)
+	}
+
+	const day = 24 * time.Hour
+	midnightAfter := s.wallEnd(e).Add(day - time.Minute).Truncate(day)
+	return s.now >= instantOf(midnightAfter.Add(12*time.Hour))
+}
+
+// isOverByDates is isOver below level 9: it is noon in UTC on the day after the event's last one, or later. An event with
+// a custom ID and without an endDate lasts into the next day if it ends after midnight.
+func (e *event) isOverByDates(now instant) bool {
 	d, daysAfter := valueOf(e.details), 1
 	last := cmp.Or(d.EndDate, e.date())
 	endsAfterMidnight := d.EndTime > dems.NewTimeOfDay(0, 0) && d.EndTime < d.StartTime
@@ -73,13 +84,13 @@ func (e *event) isOver(now instant) bool {
 
 // hasEnded reports whether the sales of an event have ended because it is over, or with the event itself.
 func (s State) hasEnded(e *event) bool {
-	return s.settings.closesWhenOver && e.isOver(s.now) || s.settings.closesAtEnd && s.hasFinished(e)
+	return s.settings.closesWhenOver && s.isOver(e) || s.settings.closesAtEnd && s.hasFinished(e)
 }
 
 // IsOffered reports whether an event is among those that are listed as on sale at a time.
 func (s State) IsOffered(key dems.EventKey, now time.Time) bool {
 	s, e := s.at(now), s.find(key)
-	return s.isOnSale(e) && !e.isOver(s.now)
+	return s.isOnSale(e) && !s.isOver(e)
 }
 
 // start returns the slot and the start time that count for the order. A short ID has no start time.

@@ -22,18 +22,25 @@ func (s State) WithZone(city dems.City, zone *time.Location) State {
 }
 
 // wallEnd returns what the clocks of the event's city show at its end, as a time in UTC.
-func (e *event) wallEnd() time.Time {
+func (s State) wallEnd(e *event) time.Time {
 	d := valueOf(e.details)
 	day, _ := time.Parse(time.DateOnly, cmp.Or(d.EndDate, e.date()).String())
 	if d.StartTime == 0 || d.EndTime == 0 {
 		return day.AddDate(0, 0, 1)
 	}
 
-	if d.EndTime.String() <= d.StartTime.String() {
+	statesLastMorning := s.has(feature.OneEnd) && dayNumber(d.EndDate) > dayNumber(e.date())
+	if d.EndTime.String() <= d.StartTime.String() && !statesLastMorning {
 		day = day.AddDate(0, 0, 1)
 	}
 	hour, minute := d.EndTime.Clock()
 	return day.Add(time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute)
+}
+
+// LastsInto reports whether an event ends after a day has begun, by the rule of level 9.
+func (s State) LastsInto(key dems.EventKey, day dems.Date) bool {
+	beginning, _ := time.Parse(time.DateOnly, day.String())
+	return s.wallEnd(s.find(key)).After(beginning)
 }
 
 // End returns when closeAtEnd closes the sales of an event, and false if the event is exempt. On a night when the clocks
@@ -50,7 +57,7 @@ func (s State) endOfSales(e *event) (time.Time, bool) {
 		_, seconds := moment.In(zone).Zone()
 		return time.Duration(seconds) * time.Second
 	}
-	wall := e.wallEnd()
+	wall := s.wallEnd(e)
 	before, after := offsetAt(wall.Add(-24*time.Hour)), offsetAt(wall.Add(24*time.Hour))
 	if offsetAt(wall.Add(-after)) == after {
 		return wall.Add(-after), true
@@ -73,7 +80,7 @@ func (s State) SearchTickets(by dems.UserID, query string, ofCode uint64, wall t
 		return refused(dems.ForbiddenRole)
 	}
 
-	isPast := func(e *event) bool { return !e.wallEnd().After(wall) }
+	isPast := func(e *event) bool { return !s.wallEnd(e).After(wall) }
 	past := slices.Clone(without(s.events, func(e *event) bool { return !isPast(e) }))
 	slices.Reverse(past)
 

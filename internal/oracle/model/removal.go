@@ -72,7 +72,7 @@ func (s State) remove(c *dems.Command) (State, dems.Result) {
 
 // archive forgets an event that is over. The orders that have other events go on without it, and are not released.
 func (s State) archive(removed *event) (State, dems.Result) {
-	if !removed.isOver(s.now) {
+	if !s.isOver(removed) {
 		return s, refused(dems.NotOver)
 	}
 
