@@ -107,7 +107,7 @@ func printCalendar(p *cli.Program, command *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	catalogue := dems.Catalogue{Zones: registry.Zones}
+	catalogue, level := dems.Catalogue{Zones: registry.Zones}, cli.LevelOf(registry)
 
 	var entries []calendar.Entry
 	for i, booking := range schedule.Bookings {
@@ -117,7 +117,7 @@ func printCalendar(p *cli.Program, command *cobra.Command) error {
 			continue
 		}
 
-		entry := calendar.Entry{Event: event, Caption: booking.Caption, Zone: catalogue.Zone(event.ID.City)}
+		entry := calendar.Entry{Event: event, Caption: booking.Caption, Zone: catalogue.Zone(event.ID.City), Level: level}
 		if entry.Revision, err = revisionOf(command.Context(), api, &entry, pagesCatchUp); err != nil {
 			return err
 		}

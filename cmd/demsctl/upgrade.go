@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -62,6 +63,11 @@ From level 9, doors can admit guests without a network. The upgrade leaves this 
 doors that are offline can both admit the same ticket. To accept that, run
 demsctl settings --offline-doors.`
 	}
+	if feature.Has(level, feature.OneEnd) {
+		caveats += `
+From level 9, an event whose end date is after its date ends at its end time on that day. A run of
+late shows therefore needs its last morning as its end date.`
+	}
 	return caveats
 }
 
@@ -76,6 +82,9 @@ Every node and front end must be running, and must support the new level. If one
 message identifies it. If the cluster is already at that level, the command says so, lists any
 servers that still run an older version, and exits with status 0.
 
+Before it raises the level, the command lists the upcoming events whose sales will close earlier at
+the new level. To see that list without changing anything, leave out --yes.
+
 ` + upgradeCaveats(cluster.MaxLevel),
 		Example: "  demsctl cluster upgrade --yes\n  demsctl cluster upgrade --yes --to 2",
 	}
@@ -84,12 +93,11 @@ servers that still run an older version, and exits with status 0.
 		"feature level to upgrade to (default: the highest that the front end supports)")
 
 	command.RunE = func(command *cobra.Command, _ []string) error {
+		u := &upgrade{program: p, version: commandline.VersionOf(command), target: cmp.Or(cluster.Level(*to), cluster.MaxLevel)}
 		if !*yes {
-			level := cmp.Or(cluster.Level(*to), cluster.MaxLevel)
-			return errors.New("nothing was changed: confirm the upgrade with --yes.\n" + upgradeCaveats(level))
+			return errors.New("nothing was changed: confirm the upgrade with --yes.\n" + u.preview(command.Context()))
 		}
 
-		u := &upgrade{program: p, version: commandline.VersionOf(command)}
 		if command.Flags().Changed("to") {
 			u.to = new(cluster.Level(*to))
 		}
@@ -103,9 +111,34 @@ type upgrade struct {
 	program *cli.Program
 	version string         // of this demsctl
 	to      *cluster.Level // nil: the highest that the front end knows
+	target  cluster.Level  // to, or else the highest level that this demsctl knows
 
 	isUnchanged bool
 	advice      string // about the servers that run another version; "" if there are none
+}
+
+// previewPatience is how long a preview waits for the cluster's level. The caveats are useful without a cluster, too.
+const previewPatience = 5 * time.Second
+
+// preview returns what the raise would change.
+func (u *upgrade) preview(ctx context.Context) string {
+	caveats := upgradeCaveats(u.target)
+	if !feature.Has(u.target, feature.OneEnd) {
+		return caveats
+	}
+
+	api, err := u.program.Connect()
+	if err != nil {
+		return caveats + "\n\n" + closingsUnknown(err)
+	}
+
+	patient, cancel := context.WithTimeout(ctx, previewPatience)
+	defer cancel()
+	status, err := api.ClusterStatus(patient)
+	if err != nil {
+		return caveats + "\n\n" + closingsUnknown(err)
+	}
+	return strings.TrimSpace(caveats + "\n\n" + describeEarlierClosings(ctx, api, status.Level, u.target))
 }
 
 // run raises the level. A front end reports success also if the cluster had the level already, so that the request is safe
@@ -115,6 +148,10 @@ func (u *upgrade) run(api *client.Client, ctx context.Context) (upgraded *client
 	if err != nil {
 		return nil, err
 	}
+	if closings := describeEarlierClosings(ctx, api, before.Level, u.target); closings != "" {
+		fmt.Fprint(u.program.Stderr, closings, "\n\n")
+	}
+
 	if u.to != nil {
 		upgraded, err = api.UpgradeClusterTo(ctx, *u.to)
 	} else {

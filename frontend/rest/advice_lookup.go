@@ -8,6 +8,7 @@ import (
 	"dems"
 	"dems/frontend/rest/internal/lookups"
 	"dems/internal/advice"
+	"dems/internal/ending"
 )
 
 // peeker is a cluster that offers cheap reads for the front end's own use, which aren't logged. See frontend.Core.Peek.
@@ -46,7 +47,7 @@ func (a *adviser) AdviceFor(ctx context.Context, command *dems.Command, result *
 		key = a.eventOfTicket(ctx, command, result.Sequence)
 	}
 	if event := a.event(ctx, key, result.Sequence); event != nil {
-		return refusal.With(event, command.Time)
+		return refusal.With(event, ending.RuleAt(a.cluster.Standing().Level), command.Time)
 	}
 	return plain
 }

@@ -1,10 +1,12 @@
 package advice
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"dems"
+	"dems/internal/ending"
 )
 
 // The nodes go by a confirmed time, so they can refuse a request at the very moment when sales open.
@@ -20,8 +22,23 @@ func TestEventThatIsStillToComeGetsThePlainAdvice(t *testing.T) {
 
 	refusal := Refusal{Code: dems.SalesClosed, Op: dems.BookEvent, Plain: "plain"}
 	for now, isPlain := range map[time.Time]bool{opens.Add(-time.Second): false, opens: true, opens.AddDate(0, 0, 2): false} {
-		if got := refusal.With(&event, now); (got == refusal.Plain) != isPlain {
+		if got := refusal.With(&event, ending.Rule{}, now); (got == refusal.Plain) != isPlain {
 			t.Errorf("at %s the advice is %q; want the plain one: %t", now, got, isPlain)
+		}
+	}
+}
+
+func TestAdviceNamesTheLastDayOfTheLevel(t *testing.T) {
+	id, _ := dems.ParseEventID("TORE100531")
+	event := dems.EventView{
+		Key:     dems.KeyOf("seminar", id),
+		Details: &dems.Details{StartTime: dems.NewTimeOfDay(19, 0), EndTime: dems.NewTimeOfDay(9, 0)},
+	}
+
+	refusal, now := Refusal{Code: dems.SalesClosed, Op: dems.BookEvent}, time.Date(2031, 6, 1, 0, 0, 0, 0, time.UTC)
+	for level, want := range map[uint8]string{8: "2031-05-10", 9: "2031-05-11"} {
+		if got := refusal.With(&event, ending.RuleAt(level), now); !strings.Contains(got, want) {
+			t.Errorf("at level %d the advice is %q; want one with %s", level, got, want)
 		}
 	}
 }

@@ -67,7 +67,7 @@ var Table = numbered([Count]Field{
 	},
 	EndDate: {
 		Name: "endDate", Kind: Day, After: Date, Caption: true, Feature: feature.Catalogue,
-		Help: "the event's last `day`, if it lasts several days",
+		Help: "the `day` on which the event ends, if it lasts several days",
 	},
 	SeatsPerCustomer: {
 		Name: "seatsPerCustomer", Kind: Number, Min: 1, Max: 100, Unit: "seats", Feature: feature.Orders,

@@ -19,7 +19,7 @@ func (p *Plan) targetOfLine(row *sheet.Row) *target {
 		return nil
 	}
 
-	t := targetOf(&sheet.Row{Command: *c, Details: c.Patch.Apply(dems.Details{})})
+	t := p.targetOf(&sheet.Row{Command: *c, Details: c.Patch.Apply(dems.Details{})})
 	if !t.concernsSeats() && !t.hasCapacity {
 		return nil
 	}

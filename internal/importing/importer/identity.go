@@ -52,7 +52,7 @@ type target struct {
 	changesSeats         bool   // it has categories, a plan or blocked places
 }
 
-func targetOf(row *sheet.Row) target {
+func (p *Plan) targetOf(row *sheet.Row) target {
 	key, stated := row.Command.Event, row.Command.Capacity
 	if row.Command.CapacityFollows {
 		stated = 0
@@ -64,7 +64,7 @@ func targetOf(row *sheet.Row) target {
 	return target{
 		closes: closes, index: row.Index, place: row.Place, key: key, named: key.ID.Valid(),
 		city: row.City, date: row.Details.Date, hasCapacity: row.Command.Capacity != 0 || row.Command.CapacityFollows,
-		capacity: stated, end: endingOf(row), hasPlan: row.Details.Plan != "",
+		capacity: stated, end: p.endingOf(row), hasPlan: row.Details.Plan != "",
 		changesSeats: row.Details.Categories != "" || row.Details.Plan != "" || row.Details.Blocked != "",
 	}
 }
@@ -83,10 +83,10 @@ type wish struct {
 	slotNamed  bool
 }
 
-func newWish(row *sheet.Row) *wish {
+func (p *Plan) newWish(row *sheet.Row) *wish {
 	details := &row.Details
 	w := &wish{
-		target:     targetOf(row),
+		target:     p.targetOf(row),
 		identity:   identity{slot: row.Slot, start: details.StartTime, title: fold(details.Title), venue: fold(details.Venue)},
 		shownTitle: details.Title, customer: row.Command.Customer, detailed: isDetailed(&row.Command), slotNamed: row.SlotNamed,
 	}

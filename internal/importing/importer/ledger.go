@@ -40,8 +40,17 @@ type rules struct {
 	categories    dems.Categories
 	month         int
 	opens, closes time.Time
-	lastDay       dems.Date
-	localEnd      time.Time
+	dates         dates
+}
+
+// dates are the details that decide when an event ends.
+type dates struct {
+	first, last dems.Date // its date and endDate
+	start, end  dems.TimeOfDay
+}
+
+func (d dates) details() *dems.Details {
+	return &dems.Details{Date: d.first, EndDate: d.last, StartTime: d.start, EndTime: d.end}
 }
 
 type customerMonth struct {
@@ -53,22 +62,23 @@ func rulesOf(id dems.EventID, details *dems.Details) rules {
 	return rules{
 		perCustomer: int(max(details.SeatsPerCustomer, 1)), categories: details.Categories,
 		month: cmp.Or(id.Date, details.Date).MonthNumber(), opens: details.Opens, closes: details.Closes,
-		lastDay: dems.LastDayOf(id, details), localEnd: dems.LocalEndOf(id, details),
+		dates: dates{first: details.Date, last: details.EndDate, start: details.StartTime, end: details.EndTime},
 	}
 }
 
-func (p *Plan) isOnSale(city dems.City, r rules) bool {
+func (p *Plan) isOnSale(id dems.EventID, r rules) bool {
 	now := p.options.Today
 	hasClosed := !r.closes.IsZero() && !now.Before(r.closes)
-	hasEnded := p.options.Catalogue.Settings.ClosesWhenOver() && p.isOver(r.lastDay)
-	return !now.Before(r.opens) && !hasClosed && !hasEnded && !p.isClosedAtEnd(city, r)
+	hasEnded := p.options.Catalogue.Settings.ClosesWhenOver() && p.isOver(p.lastDay(id, r.dates.details()))
+	return !now.Before(r.opens) && !hasClosed && !hasEnded && !p.isClosedAtEnd(id, r)
 }
 
 // isClosedAtEnd reports whether closeAtEnd has closed the sales of an event, by this machine's tz database.
-func (p *Plan) isClosedAtEnd(city dems.City, r rules) bool {
+func (p *Plan) isClosedAtEnd(id dems.EventID, r rules) bool {
 	const earliestZone = 14 * time.Hour
-	now, name := p.options.Today, p.options.Catalogue.Zone(city)
-	if !p.options.Catalogue.Settings.ClosesAtEnd() || name == "" || !r.closes.IsZero() || r.localEnd.Sub(now) > earliestZone {
+	now, name := p.options.Today, p.options.Catalogue.Zone(id.City)
+	localEnd := p.options.EndRule().LocalEnd(id, r.dates.details())
+	if !p.options.Catalogue.Settings.ClosesAtEnd() || name == "" || !r.closes.IsZero() || localEnd.Sub(now) > earliestZone {
 		return false
 	}
 
@@ -77,7 +87,7 @@ func (p *Plan) isClosedAtEnd(city dems.City, r rules) bool {
 		return false
 	}
 	_, offset := now.In(zone).Zone()
-	return r.localEnd.Sub(now) <= time.Duration(offset)*time.Second
+	return localEnd.Sub(now) <= time.Duration(offset)*time.Second
 }
 
 // quota returns the seats of a category, and whether the event sells it. One with categories sells no seat without.
@@ -337,7 +347,7 @@ func (p *Plan) take(s *stock, g guest, item dems.Item, command *dems.Command, un
 		return dems.AlreadyHeld
 	case isKept:
 		return dems.OK
-	case !p.options.User.IsManager() && !p.isOnSale(g.event.ID.City, s.rules):
+	case !p.options.User.IsManager() && !p.isOnSale(g.event.ID, s.rules):
 		return dems.SalesClosed
 	case booked+held+seats > perCustomer:
 		return dems.TooManySeats

@@ -23,16 +23,13 @@ func (p *Plan) adviseOnSeats(command *dems.Command, code dems.Code, wanted dems.
 	if s == nil || !refusal.NeedsEvent() {
 		return refusal.Plain
 	}
-	return refusal.With(s.view(wanted.Event), p.options.Today)
+	return refusal.With(s.view(wanted.Event), p.options.EndRule(), p.options.Today)
 }
 
 // view returns the event with the rules and the capacity of the stock.
 func (s *stock) view(key dems.EventKey) *dems.EventView {
-	return &dems.EventView{
-		Key: key, Capacity: uint32(s.capacity),
-		Details: &dems.Details{
-			SeatsPerCustomer: uint32(s.rules.perCustomer), Categories: s.rules.categories,
-			Opens: s.rules.opens, Closes: s.rules.closes, EndDate: s.rules.lastDay,
-		},
-	}
+	details := s.rules.dates.details()
+	details.SeatsPerCustomer, details.Categories = uint32(s.rules.perCustomer), s.rules.categories
+	details.Opens, details.Closes = s.rules.opens, s.rules.closes
+	return &dems.EventView{Key: key, Capacity: uint32(s.capacity), Details: details}
 }

@@ -83,12 +83,19 @@ func (e *pastEvents) notes() (notes []string) {
 func (p *Plan) Over() int { return p.past.created.count + p.past.moved.count }
 
 // endingOf returns the ending of a row of a table.
-func endingOf(row *sheet.Row) ending {
-	lastDay := dems.LastDayOf(dems.EventID{Name: "any"}, &row.Details)
-	if row.LastDay.Compare(lastDay) > 0 {
-		lastDay = row.LastDay
+func (p *Plan) endingOf(row *sheet.Row) ending {
+	details := row.Details
+	if row.LastDay.Compare(details.Date) > 0 {
+		details.EndDate = row.LastDay
 	}
-	return ending{lastDay: lastDay, replacesEnd: row.LastDay.Valid() || row.Details.EndDate.Valid()}
+	return ending{
+		lastDay:     p.lastDay(dems.EventID{Name: "any"}, &details),
+		replacesEnd: row.LastDay.Valid() || row.Details.EndDate.Valid(),
+	}
+}
+
+func (p *Plan) lastDay(id dems.EventID, details *dems.Details) dems.Date {
+	return p.options.EndRule().LastDay(id, details)
 }
 
 func (p *Plan) isOver(lastDay dems.Date) bool {
@@ -108,12 +115,12 @@ func (p *Plan) countPast(place sheet.Place, key dems.EventKey, end ending, prese
 	}
 
 	details := present.view().Details
-	if p.isOver(dems.LastDayOf(key.ID, details)) || details.EndDate.Valid() && !end.replacesEnd {
+	if p.isOver(p.lastDay(key.ID, details)) || details.EndDate.Valid() && !end.replacesEnd {
 		return
 	}
 
 	details.EndDate = dems.Date{}
-	if p.isOver(cmp.Or(end.lastDay, dems.LastDayOf(key.ID, details))) {
+	if p.isOver(cmp.Or(end.lastDay, p.lastDay(key.ID, details))) {
 		p.past.moved.add("%s of %s (%s)", key, details.Date, place)
 	}
 }
@@ -126,7 +133,7 @@ func (p *Plan) seeLine(row *sheet.Row) {
 	}
 
 	details := c.Patch.Apply(dems.Details{})
-	end := ending{lastDay: dems.LastDayOf(c.Event.ID, &details), replacesEnd: c.Patch.Changes(dems.ParamEndDate)}
+	end := ending{lastDay: p.lastDay(c.Event.ID, &details), replacesEnd: c.Patch.Changes(dems.ParamEndDate)}
 	if onlyClearsEnd := end.replacesEnd && !end.lastDay.Valid(); !onlyClearsEnd && !p.isOver(end.lastDay) {
 		return
 	}

@@ -48,7 +48,7 @@ type partyKey struct {
 }
 
 // keyOfParty returns the party that a row belongs to, if it belongs to one.
-func keyOfParty(row *sheet.Row) (key partyKey, belongs bool) {
+func (p *Plan) keyOfParty(row *sheet.Row) (key partyKey, belongs bool) {
 	command := &row.Command
 	switch {
 	case command.Op != dems.BookEvent && command.Op != dems.HoldSeat:
@@ -63,14 +63,14 @@ func keyOfParty(row *sheet.Row) (key partyKey, belongs bool) {
 
 	event := command.Event.String()
 	if !command.Event.ID.Valid() {
-		w := newWish(row)
+		w := p.newWish(row)
 		event = fmt.Sprint(w.day(), w.identity)
 	}
 	return partyKey{customer: command.Customer, event: event, category: command.Category}, true
 }
 
 func (p *Plan) partyOf(row *sheet.Row) *party {
-	if key, belongs := keyOfParty(row); belongs {
+	if key, belongs := p.keyOfParty(row); belongs {
 		return p.parties[key]
 	}
 	return nil
@@ -78,7 +78,7 @@ func (p *Plan) partyOf(row *sheet.Row) *party {
 
 // join adds a row to its party, if it has one.
 func (p *Plan) join(row *sheet.Row) {
-	key, belongs := keyOfParty(row)
+	key, belongs := p.keyOfParty(row)
 	if !belongs {
 		return
 	}

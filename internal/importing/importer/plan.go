@@ -213,9 +213,9 @@ func (p *Plan) collect() error {
 			}
 			p.book(command.Event, command.Customer, isDetailed(command))
 		case command.Event.ID.Valid() && !hasBookings: // no booking can look for the event by its values
-			p.targets = append(p.targets, new(targetOf(row)))
+			p.targets = append(p.targets, new(p.targetOf(row)))
 		default:
-			w := newWish(row)
+			w := p.newWish(row)
 			p.wishes[row.Index] = w
 			if !w.books() {
 				p.targets = append(p.targets, &w.target)

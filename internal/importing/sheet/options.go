@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/ending"
 	"dems/internal/feature"
 	"dems/internal/importing/sheet/when"
 	"dems/internal/program/quote"
@@ -51,6 +52,9 @@ func (o *Options) HasOrders() bool { return feature.Has(o.Level, feature.Orders)
 
 // HasSeating reports whether the cluster knows plans and places.
 func (o *Options) HasSeating() bool { return feature.Has(o.Level, feature.Seating) }
+
+// EndRule returns the rule by which the cluster's events end.
+func (o *Options) EndRule() ending.Rule { return ending.RuleAt(o.Level) }
 
 // Flag is an option as a command line has it.
 type Flag struct {

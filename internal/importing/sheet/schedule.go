@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dems"
+	"dems/internal/feature"
 	"dems/internal/importing/sheet/when"
 )
 
@@ -369,6 +370,9 @@ func (p *rowParser) setEnd(start, end point) {
 		p.fail(end.clockColumn, "the event ends before it begins, at %s", details.StartTime)
 	case last == first: // many programmes give the night to the day before
 		p.row.LastDay = first
+	case timed && end.clock.Time == when.Day && feature.Has(p.options.Level, feature.OneEnd):
+		// 24:00 is stored as 00:00, which would end the event as its last day begins.
+		details.EndDate = cmp.Or(addDays(last, 1), last)
 	case overnight && last == addDays(first, 1):
 		p.row.LastDay = last
 	default:

@@ -14,6 +14,8 @@ import (
 	ics "github.com/arran4/golang-ical"
 
 	"dems"
+	"dems/internal/ending"
+	"dems/internal/feature"
 )
 
 // localTime is the layout of what the clock at a venue shows.
@@ -25,6 +27,7 @@ type Entry struct {
 	dems.Caption
 	Zone     string // of its city, as in America/Toronto
 	Revision uint64 // of the event with this caption
+	Level    uint8  // the feature level of its cluster
 }
 
 // Write writes a calendar with the entries of a customer, made at the time now.
@@ -89,27 +92,22 @@ func newEvent(entry *Entry, customer dems.UserID, now time.Time) *ics.VEvent {
 	return event
 }
 
-// span returns when the event begins and ends. If its end is not known, both are the same.
+// span returns when the event begins and ends. If the entry is to have no end, both are the same.
 func (e *Entry) span() (span, error) {
 	firstDay := cmp.Or(e.Event.ID.Date, e.Date)
-	lastDay := cmp.Or(e.EndDate, firstDay)
-
 	start, err := moment(firstDay, e.StartTime)
 	if err != nil {
 		return span{}, err
 	}
 
-	fillsLastDay := e.StartTime == 0 || e.EndTime == 0 && lastDay != firstDay
-	if fillsLastDay {
-		midnight, err := moment(lastDay, 0)
-		return span{start, midnight.AddDate(0, 0, 1)}, err
+	// Calendar files use the rule of feature.OneEnd at lower levels too, except for an event of one day with an open end.
+	hasOpenEnd := e.StartTime != 0 && cmp.Or(e.EndTime, e.StartTime) == e.StartTime && cmp.Or(e.EndDate, firstDay) == firstDay
+	if hasOpenEnd && !feature.Has(e.Level, feature.OneEnd) {
+		return span{start, start}, nil
 	}
 
-	end, err := moment(lastDay, cmp.Or(e.EndTime, e.StartTime))
-	if end.Before(start) { // it ends after midnight
-		end = end.AddDate(0, 0, 1)
-	}
-	return span{start, end}, err
+	details := e.Details()
+	return span{start, ending.RuleAt(feature.OneEnd.Level()).LocalEnd(e.Event.ID, &details)}, nil
 }
 
 // moment returns a time of a day, or its beginning if there is no time.

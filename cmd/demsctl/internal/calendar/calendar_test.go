@@ -140,6 +140,23 @@ func TestTimesAreThoseAtTheVenue(t *testing.T) {
 	}
 }
 
+func TestEntriesEndWithTheirEventsFromLevel9(t *testing.T) {
+	for _, test := range []struct{ start, end, endDate, want string }{
+		{"", "21:00", "", "DTEND;VALUE=DATE:20320101"},
+		{"19:00", "", "", "DTEND:20320101T000000"},
+		{"19:00", "19:00", "", "DTEND:20320101T190000"},
+		{"22:00", "01:30", "2031-12-31", "DTEND:20320101T013000"},
+		{"18:00", "16:00", "2032-01-02", "DTEND:20320102T160000"},
+	} {
+		got := written(t, Entry{Level: 9, Caption: dems.Caption{
+			StartTime: clock(test.start), EndTime: clock(test.end), EndDate: day(test.endDate),
+		}})
+		if !strings.Contains(got, test.want+"\r\nEND:VEVENT") {
+			t.Errorf("from %q to %q: got\n%s\nwant %s", test.start, test.end, got, test.want)
+		}
+	}
+}
+
 func TestFoldingKeepsEveryTitle(t *testing.T) {
 	characters := rapid.OneOf(rapid.RuneFrom([]rune(`\;,:"<> n東😀`)), rapid.RuneFrom(nil, unicode.L))
 	unescape := strings.NewReplacer(`\\`, `\`, `\;`, `;`, `\,`, `,`)

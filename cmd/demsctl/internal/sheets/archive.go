@@ -14,6 +14,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/internal/cli"
+	"dems/internal/ending"
 	"dems/internal/importing/importer"
 	"dems/internal/importing/sheet"
 	"dems/internal/stored/durable"
@@ -78,7 +79,8 @@ type archiveJob struct {
 	program *cli.Program
 	api     *client.Client
 	meter   *meter
-	doubt   string // names the event whose request has got no definite answer
+	ends    ending.Rule // of the cluster's level
+	doubt   string      // names the event whose request has got no definite answer
 }
 
 // interrupted returns the error of a run that was stopped. It tells people itself, because the cluster is not to blame.
@@ -138,6 +140,12 @@ func (j *archiveJob) run(ctx context.Context) (err error) {
 		}
 	}
 
+	registry, err := j.api.Registry(ctx)
+	if err != nil {
+		return err
+	}
+	j.ends = ending.RuleAt(cli.LevelOf(registry))
+
 	events, err := j.survey(ctx)
 	if err != nil {
 		return err
@@ -162,7 +170,7 @@ func (j *archiveJob) run(ctx context.Context) (err error) {
 
 // isWanted reports whether an event ends before the day that was given.
 func (j *archiveJob) isWanted(event *dems.EventBody) bool {
-	return dems.LastDayOf(event.ID, &event.Details).Compare(j.before) < 0
+	return j.ends.LastDay(event.ID, &event.Details).Compare(j.before) < 0
 }
 
 // survey returns the events to archive. The cluster says which are over, since this machine's clock may be wrong.

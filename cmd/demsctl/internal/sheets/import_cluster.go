@@ -58,11 +58,8 @@ func (c importCluster) describe(ctx context.Context, options *sheet.Options, exa
 
 // levelWithCatalogue tells apart the levels that have own IDs. The registry's level can miss a raise, and a plan cannot.
 func (c importCluster) levelWithCatalogue(ctx context.Context, registry *client.RegistryView) (uint8, error) {
-	var shown struct {
-		Level uint8 `json:"level"`
-	}
-	if json.Unmarshal(registry.Body, &shown) == nil && feature.Has(shown.Level, feature.Seating) {
-		return shown.Level, nil
+	if shown := cli.LevelOf(registry); feature.Has(shown, feature.Seating) {
+		return shown, nil
 	}
 
 	_, err := c.Plan(ctx, dems.PlanID(c.api.User().City.String()+":any"))
