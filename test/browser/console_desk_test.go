@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -12,6 +13,10 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp/kb"
+
+	"dems"
+	"dems/internal/ending"
+	"dems/internal/feature"
 )
 
 const festivalPlay = "play/TOR:peter-pan"
@@ -133,7 +138,8 @@ func testPageDeskRules(t *testing.T, p *consoleProxy) {
 
 	w := p.open("", 1400)
 	w.shows("Choose a role")
-	evaluate[bool](w, `Boolean(Promise.all([import('./sources/common/customer.js'), import('./sources/common/showend.js')])
+	evaluate[bool](w, `Boolean(Promise.all([import('./sources/common/customer.js'), import('./sources/common/showend.js'),
+	  import('./sources/common/dates.js'), import('./sources/visitor/calendar.js')])
 	  .then((modules) => Object.assign(window, ...modules)))`)
 	w.until(`Boolean(window.endOf)`)
 
@@ -154,6 +160,55 @@ func testPageDeskRules(t *testing.T, p *consoleProxy) {
 		got := evaluate[string](w, fmt.Sprintf(`new Date(endOf({eventID: 'TOR:a', %s}, %q)).toISOString()`, test.details, test.zone))
 		if !strings.HasPrefix(got, test.want) {
 			t.Errorf("%s in %s ends at %s, want %s", test.details, test.zone, got, test.want)
+		}
+	}
+
+	for hasOneEnd, want := range map[bool]string{false: "", true: "DTEND:20330601T000000"} {
+		got := awaitCalendarEnd(w, hasOneEnd)
+		if got != want {
+			t.Errorf("the calendar file of an event without an end time has %q, want %q", got, want)
+		}
+	}
+
+	for _, id := range []string{"TOR:gala", "TORE310533"} {
+		compareEndRules(t, w, id, 8)
+		compareEndRules(t, w, id, 9)
+	}
+}
+
+// awaitCalendarEnd returns the DTEND line of an event that starts on 31 May 2033 and has no end time, or "".
+func awaitCalendarEnd(w *window, hasOneEnd bool) string {
+	evaluate[bool](w, fmt.Sprintf(`window.calendarText = '', Boolean(calendarEntry({eventID: 'TORE310533', startTime: '19:00'},
+	  {customer: 'TORC0001', kind: 'Play', now: 0, hasOneEnd: %t}).text().then((text) => window.calendarText = text))`, hasOneEnd))
+	w.until(`window.calendarText !== ''`)
+	return evaluate[string](w, `window.calendarText.match(/DTEND.*/)?.[0] ?? ''`)
+}
+
+// compareEndRules compares the page's end of an event on 31 May 2033 with the cluster's, for each kind of dates and times.
+func compareEndRules(t *testing.T, w *window, eventID string, level uint8) {
+	t.Helper()
+	id, _ := dems.ParseEventID(eventID)
+	rule, date := ending.RuleAt(level), dems.Date{Year: 33, Month: 5, Day: 31}
+	times := []dems.TimeOfDay{0, dems.NewTimeOfDay(0, 0), dems.NewTimeOfDay(3, 0), dems.NewTimeOfDay(22, 0)}
+
+	var events, want []string
+	for _, endDate := range []dems.Date{{}, date, {Year: 33, Month: 6, Day: 1}} {
+		for _, start := range times {
+			for _, end := range times {
+				details := &dems.Details{Date: date, EndDate: endDate, StartTime: start, EndTime: end}
+				event, _ := json.Marshal(details.Caption())
+				events = append(events, string(event))
+				want = append(want, fmt.Sprint(rule.LocalEnd(id, details).UnixMilli(), rule.OverAt(id, details).UnixMilli()))
+			}
+		}
+	}
+
+	got := evaluate[[]string](w, fmt.Sprintf(`[%s].map((caption) => ({...caption, eventID: %q}))
+	  .map((event) => localEndOf(event, %[3]t) + ' ' + overAt(event, %[3]t))`,
+		strings.Join(events, ","), eventID, feature.Has(level, feature.OneEnd)))
+	for i := range want {
+		if got[i] != want[i] {
+			t.Errorf("at level %d, %s with %s ends and is over at %s, want %s", level, id, events[i], got[i], want[i])
 		}
 	}
 }

@@ -25,27 +25,52 @@ export function dateOf({eventID, date}) {
 }
 
 /**
- * lastDayOf returns the day on which an event ends.
+ * localEndOf returns what the city's clocks show when an event ends, as a time in UTC. It is the console's only rule
+ * for the end, and the same as in the Go package internal/ending.
+ * @param {Captioned} event
+ * @param {boolean} [hasOneEnd] false below level 9
+ * @returns {number} milliseconds since 1970, or NaN if the event's date is not known
+ */
+export function localEndOf(event, hasOneEnd = true) {
+  const {startTime, endTime, endDate = dateOf(event)} = event;
+  if (!startTime || !endTime) {
+    return Date.parse(endDate) + dayLength;
+  }
+
+  const endsOnEndDate = hasOneEnd && endDate > dateOf(event);
+  return Date.parse(`${endDate}T${endTime}Z`) + (endTime <= startTime && !endsOnEndDate ? dayLength : 0);
+}
+
+/**
+ * lastDayOf returns the day of an event's last minute, so one that ends at 00:00 has no part of the day that then
+ * begins. It is empty if the event's date is not known.
  * @param {Captioned} event
  */
 export function lastDayOf(event) {
-  const {startTime = '', endTime = ''} = event;
-  const date = dateOf(event);
-  const endsNextDay = date !== '' && endTime > '00:00' && endTime < startTime;
-  return endDateOf(event) ?? (endsNextDay ? dayOffset(date, 1) : date);
+  const end = localEndOf(event);
+  return Number.isNaN(end) ? '' : new Date(end - 1).toISOString().slice(0, 10);
 }
 
 /**
- * endDateOf returns the stated last day. An event that ends at 00:00 has no part of that day.
+ * endDateOf returns the last day of an event that states an end date, without a night that only its times imply.
  * @param {Captioned} event
  */
 export function endDateOf(event) {
-  const {endDate, endTime} = event;
-  return endDate && endDate > dateOf(event) && endTime === '00:00' ? dayOffset(endDate, -1) : endDate;
+  const {endDate} = event;
+  return endDate && endDate > dateOf(event) ? lastDayOf(event) : endDate;
 }
 
 /**
- * lastingInto drops the events that end as a day begins, which the cluster may list for that day.
+ * shownUntil returns the last day on which a manager's calendar has an event. One that only lasts past midnight is on
+ * its first day, and also on today while it may be running.
+ * @param {Captioned} event
+ */
+export function shownUntil(event) {
+  return lastDayOf(event) === today() ? today() : endDateOf(event) ?? dateOf(event);
+}
+
+/**
+ * lastingInto drops the events that end as a day begins, which a cluster below level 9 lists for that day.
  * @template {Captioned} T
  * @param {string} date
  * @param {T[]} events
@@ -91,13 +116,22 @@ export function isPast(event) {
 }
 
 /**
- * overAt returns from when the cluster archives an event: 12:00 UTC on the day after its last date.
+ * overAt returns from when the cluster archives an event: 12:00 UTC on the day after its last day.
  * @param {Captioned} event
+ * @param {boolean} [hasOneEnd] false below level 9
  * @returns {number} milliseconds since 1970
  */
-export function overAt(event) {
-  const lastDate = readShortID(event.eventID) ? dateOf(event) : lastDayOf(event); // only own events go on past midnight
-  return Date.parse(event.endDate ?? lastDate) + 1.5 * dayLength;
+export function overAt(event, hasOneEnd = true) {
+  return Date.parse(hasOneEnd ? lastDayOf(event) : lastDayBelowLevel9(event)) + 1.5 * dayLength;
+}
+
+/**
+ * lastDayBelowLevel9 is dems.LastDayOf. Only an event with a custom ID lasts into a day that it does not state.
+ * @param {Captioned} event
+ */
+function lastDayBelowLevel9(event) {
+  const mayLastLonger = !readShortID(event.eventID) && event.endTime !== event.startTime;
+  return event.endDate ?? (mayLastLonger ? lastDayOf(event) : dateOf(event));
 }
 
 /** @param {Captioned} event */

@@ -282,6 +282,11 @@ export class Session {
     return (this.registry.value?.level ?? 0) >= 8;
   }
 
+  /** @returns {boolean} whether events end by the rule of level 9. A page that cannot read the level assumes so. */
+  get hasOneEnd() {
+    return !this.registry.value || (this.registry.value.level ?? 0) >= 9;
+  }
+
   /** @returns {boolean} whether a view has asked for the settings, or closeAtEnd can affect any event */
   get #readsSettings() {
     const mayCloseAtEnd = this.hasDesk && Boolean(this.registry.value?.cities.some(({zone}) => zone));
@@ -296,7 +301,7 @@ export class Session {
    */
   withClosing(event) {
     const zone = this.settings.value?.closeAtEnd && !event.closes && this.zoneOf(cityOf(event.eventID));
-    const end = zone ? endOf(event, zone) : Infinity;
+    const end = zone ? endOf(event, zone, this.hasOneEnd) : Infinity;
     return end <= this.api.clock.now() ? {...event, closes: new Date(end).toISOString()} : event;
   }
 

@@ -1,6 +1,6 @@
 // The moment at which an event ends in its city. With the setting closeAtEnd, its sales close then.
 
-import {dateOf, dayLength} from './dates.js';
+import {dayLength, localEndOf} from './dates.js';
 
 /** @type {Map<string, number>} by zone and local time. A page asks several times a second, and Intl is slow. */
 const moments = new Map();
@@ -9,25 +9,14 @@ const moments = new Map();
  * endOf returns milliseconds since 1970, or NaN if the event's date or the zone is not known.
  * @param {import('./types.js').Captioned} event
  * @param {string} zone
+ * @param {boolean} [hasOneEnd] false below level 9
  */
-export function endOf(event, zone) {
-  const local = localEndOf(event);
+export function endOf(event, zone, hasOneEnd = true) {
+  const local = localEndOf(event, hasOneEnd);
   const key = `${zone} ${local}`;
   const moment = moments.get(key) ?? momentOf(local, zone);
   moments.set(key, moment);
   return moment;
-}
-
-/**
- * localEndOf is dems.LocalEndOf: what the city's clocks show at the end, as a time in UTC.
- * @param {import('./types.js').Captioned} event
- */
-function localEndOf(event) {
-  const {startTime, endTime, endDate = dateOf(event)} = event;
-  if (!startTime || !endTime) {
-    return Date.parse(endDate) + dayLength;
-  }
-  return Date.parse(`${endDate}T${endTime}Z`) + (endTime <= startTime ? dayLength : 0);
 }
 
 /**

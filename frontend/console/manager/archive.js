@@ -39,7 +39,11 @@ export class Archive {
   }
 
   get #isOver() {
-    return this.panel.view.session.api.clock.now() >= overAt(this.panel.shown);
+    return this.panel.view.session.api.clock.now() >= this.#overAt;
+  }
+
+  get #overAt() {
+    return overAt(this.panel.shown, this.panel.view.session.hasOneEnd);
   }
 
   async #save() {
@@ -88,7 +92,7 @@ export class Archive {
   render(isAsked) {
     const {shown, view} = this.panel;
     if (!this.#isOver) {
-      const from = new Date(overAt(shown)).toLocaleString('en', {dateStyle: 'full', timeStyle: 'short'});
+      const from = new Date(this.#overAt).toLocaleString('en', {dateStyle: 'full', timeStyle: 'short'});
       return html`
         <p class="row" data-key="not over"
           >You can archive it from ${from}, once the event date has passed in every time zone.</p>`;

@@ -1,7 +1,7 @@
 // Reading the events that the manager's view shows: a month, a day, or those that a search finds.
 
 import {pageSize, readEvents} from '../common/browse.js';
-import {endDateOf} from '../common/dates.js';
+import {shownUntil} from '../common/dates.js';
 import {daysOf, keyOf} from '../common/words.js';
 
 /** mostInCell is how many events a day of the month shows. Below level 3, no day has more. */
@@ -106,7 +106,7 @@ async function read(api, {city, month, day, pages, q, isWhole}, signal) {
   if (isWhole) {
     const [from, until] = [`${month}-01`, daysOf(month).at(-1)];
     const {events, next, sequence} = await readEvents(api, {city, from, until}, signal, mostPages);
-    const within = events.filter((event) => (endDateOf(event) ?? event.date) >= from);
+    const within = events.filter((event) => shownUntil(event) >= from);
     return {events: within, hasMore: Boolean(next), sequence};
   }
   return readMonth(api, city, month, signal);
@@ -194,11 +194,10 @@ class Run {
 }
 
 /**
- * eventsOn returns the events of a day. One with an end date is on each of its days, and one that only lasts past
- * midnight is on its first.
+ * eventsOn returns the events of a day.
  * @param {string} date
  * @param {Listed[]} events
  */
 function eventsOn(date, events) {
-  return events.filter((event) => event.date <= date && date <= (endDateOf(event) ?? event.date));
+  return events.filter((event) => event.date <= date && date <= shownUntil(event));
 }

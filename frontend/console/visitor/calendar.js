@@ -1,6 +1,6 @@
 // A booking as a file for calendars.
 
-import {dateOf, dayLength, timeOf} from '../common/dates.js';
+import {dateOf, dayLength, localEndOf, timeOf} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {cityOf, isOwn} from '../common/ids.js';
 import {keyOf} from '../common/words.js';
@@ -33,9 +33,10 @@ export async function withRevision(api, event) {
  * calendarEntry returns a booking as iCalendar (RFC 5545). Its UID and SEQUENCE are those of demsctl schedule --ics, so
  * a calendar that gets both has one entry, with the later times.
  * @param {Captioned & {revision?: number}} booking
- * @param {{customer: string, kind: string, zone?: string, now: number}} about kind stands in for a title
+ * @param {{customer: string, kind: string, zone?: string, now: number, hasOneEnd: boolean}} about kind stands in for
+ *   a title
  */
-export function calendarEntry(booking, {customer, kind, zone, now}) {
+export function calendarEntry(booking, {customer, kind, zone, now, hasOneEnd}) {
   const {eventType, eventID, title, venue, startTime} = booking;
   const slot = !startTime && timeOf(booking) ? `, in the ${timeOf(booking)}` : '';
   const description = `${kind}${slot}, booked for ${customer}. ${eventID}`;
@@ -48,7 +49,7 @@ export function calendarEntry(booking, {customer, kind, zone, now}) {
     `UID:${eventType}-${eventID}-${customer}@dems`,
     `DTSTAMP:${compact(now)}Z`,
     `SEQUENCE:${Math.min(booking.revision ?? 0, maxSequence)}`,
-    ...timesOf(booking, zone),
+    ...timesOf(booking, hasOneEnd, zone),
     `SUMMARY:${calendarText(title ?? kind)}`,
     ...(venue ? [`LOCATION:${calendarText(venue)}`] : []),
     `DESCRIPTION:${calendarText(description)}`,
@@ -59,32 +60,23 @@ export function calendarEntry(booking, {customer, kind, zone, now}) {
 }
 
 /**
- * timesOf returns start and end as the clock at the venue shows them. An event without a start fills its days, and one
- * of several days without an end fills its last day.
+ * timesOf returns start and end as the clock at the venue shows them. An event without a start fills its days.
  * @param {Captioned} event
+ * @param {boolean} hasOneEnd false below level 9, where an event of one day with an open end gets no end
  * @param {string} [zone] that of the city, if it has one
  */
-function timesOf(event, zone) {
-  const {startTime, endTime, endDate} = event;
+function timesOf(event, hasOneEnd, zone) {
   const first = dateOf(event);
-  const last = endDate ?? first;
-  const dayAfter = at(last) + dayLength;
+  const {startTime, endTime = startTime, endDate = first} = event;
+  const end = compact(localEndOf(event));
   if (!startTime) {
-    const [from, until] = [at(first), dayAfter].map((time) => compact(time).slice(0, 8));
-    return [`DTSTART;VALUE=DATE:${from}`, `DTEND;VALUE=DATE:${until}`];
-  }
-
-  const start = at(first, startTime);
-  let end = last > first ? dayAfter : start;
-  if (endTime) {
-    end = at(last, endTime);
-  }
-  if (end < start) { // it ends after midnight
-    end += dayLength;
+    return [`DTSTART;VALUE=DATE:${compact(at(first)).slice(0, 8)}`, `DTEND;VALUE=DATE:${end.slice(0, 8)}`];
   }
 
   const inZone = zone ? `;TZID=${zone}` : '';
-  return [`DTSTART${inZone}:${compact(start)}`, ...(end > start ? [`DTEND${inZone}:${compact(end)}`] : [])];
+  const start = `DTSTART${inZone}:${compact(at(first, startTime))}`;
+  const hasOpenEnd = endTime === startTime && endDate === first;
+  return hasOpenEnd && !hasOneEnd ? [start] : [start, `DTEND${inZone}:${end}`];
 }
 
 /**

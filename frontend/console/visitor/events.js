@@ -224,7 +224,8 @@ export class EventsView {
     const captioned = this.#captioned(event);
     const entry = this.listed(event) ?? await withRevision(session.api, captioned) ?? captioned;
     const zone = session.zoneOf(cityOf(event.eventID));
-    const about = {customer, kind: kindOf(session, event), zone, now: session.api.clock.now()};
+    const {hasOneEnd} = session;
+    const about = {customer, kind: kindOf(session, event), zone, now: session.api.clock.now(), hasOneEnd};
     download(`${event.eventType}-${event.eventID}.ics`, calendarEntry(entry, about));
   }
 
