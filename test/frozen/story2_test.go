@@ -130,9 +130,10 @@ func isOfLevel2(op dems.Op, code dems.Code) bool {
 	return !isOfFrontEnds && !slices.Contains(strings.Fields(laterRefusals[op.String()]), code.String())
 }
 
-// isAboveLevel4 reports whether a level from 5 on has added a refusal to an older operation. Two are of level 7.
+// isAboveLevel4 reports whether a level from 5 on has added a refusal to an older operation. The first two names
+// are of level 7, and the third is of level 9.
 func isAboveLevel4(op dems.Op, code dems.Code) bool {
-	return isOfLevel5(op, code) || code.String() == "not_over" || code.String() == "unknown_ticket_type"
+	return isOfLevel5(op, code) || slices.Contains([]string{"not_over", "unknown_ticket_type", "other_check_in"}, code.String())
 }
 
 // isOfLevel5 reports whether level 5 has added a refusal to an older operation.
