@@ -20,12 +20,13 @@ type browser struct {
 	catalogue     *knownCatalogue
 	authenticator *authenticator
 	setup         *setupTags
+	zones         *publicZones
 }
 
 func newBrowser(source frontend.Cluster, deadline time.Duration, catalogue *knownCatalogue, callers *authenticator) *browser {
 	return &browser{
 		pages: pages.NewCache(source, deadline), catalogue: catalogue, authenticator: callers,
-		setup: newSetupTags(source, catalogue),
+		setup: newSetupTags(source, catalogue), zones: &publicZones{catalogue: catalogue},
 	}
 }
 
@@ -50,6 +51,9 @@ func (b *browser) browse(ctx context.Context, x *exchange) error {
 			x.header["Dems-Setup"] = setup
 		}
 	}
+
+	b.zones.refresh(ctx, x)
+	b.zones.show(x)
 
 	// The oldest clients cannot parse custom IDs or types, so their pages omit such events.
 	browse.ShortOnly = api.IsClientBeforeLevel3(x.request)
@@ -89,6 +93,7 @@ func (b *browser) join(x *exchange) (isServed bool, err error) {
 	if setup != nil {
 		x.header["Dems-Setup"] = setup
 	}
+	b.zones.show(x)
 	return true, x.showPage(page)
 }
 

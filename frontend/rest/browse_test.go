@@ -106,3 +106,27 @@ func TestSetupTagIsSentOnRequest(t *testing.T) {
 		time.Sleep(time.Second)
 	})
 }
+
+func TestZonesAreSentToAnonymousCallers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fake, err := fakecluster.NewCluster()
+		if err != nil {
+			t.Fatal(err)
+		}
+		h := rest.NewHandler(atLevel7{fake}, rest.Config{})
+		askManager(t, h, http.MethodPost, "/v1/cluster/upgrade", "")
+		zones := func(user string) string {
+			return askManager(t, h, http.MethodGet, "/v1/events", "", "Dems-User", user).Header().Get("Dems-Zones")
+		}
+
+		for _, zone := range []string{"America/Toronto", "America/Vancouver"} {
+			askManager(t, h, http.MethodPut, "/v1/cities/TOR", `{"zone":"`+zone+`"}`)
+			time.Sleep(3 * time.Second)
+			want := "MTL=America/Toronto, OTW=America/Toronto, TOR=" + zone
+			if first, joined, named := zones(""), zones(""), zones("TORC0001"); first != want || joined != want || named != "" {
+				t.Errorf("the zones are %q, %q and %q, want %q twice and none", first, joined, named, want)
+			}
+		}
+		time.Sleep(time.Second)
+	})
+}

@@ -30,7 +30,8 @@ type catalogueSource interface {
 // catalogueState is a cluster's types, zones and settings.
 type catalogueState struct {
 	dems.Catalogue
-	isFixed bool // the feature level is below 3, so the cluster has only the defaults
+	isFixed     bool     // the feature level is below 3, so the cluster has only the defaults
+	zonesHeader []string // the value of Dems-Zones; set only in knownCatalogue.last
 }
 
 func newKnownCatalogue(source catalogueSource, cities *knownCities) *knownCatalogue {
@@ -50,7 +51,7 @@ func (k *knownCatalogue) read(ctx context.Context) (catalogueState, error) {
 		return catalogueState{}, err
 	}
 
-	k.last.Store(&catalogueState{Catalogue: catalogue})
+	k.last.Store(&catalogueState{Catalogue: catalogue, zonesHeader: zonesHeader(catalogue.Zones)})
 	return catalogueState{Catalogue: catalogue}, nil
 }
 
