@@ -29,6 +29,7 @@ const defaultWords = {
   noPlaces: 'This event has no numbered seats.',
   notOpen: 'Sales open on {time}.',
   closed: 'Sales are closed.',
+  ended: 'This event has ended.',
   soldOut: 'This event is sold out.',
   noMore: 'No more seats are on sale in: {categories}.',
   noMoreAtAll: 'No more seats are on sale.',
@@ -280,9 +281,9 @@ class HallElement extends HTMLElement {
     this.#watchForm(signal);
     this.#draw();
     poll(paces.map, signal, async () => isShown(this.#root.firstElementChild) ? this.#poll(reader) : undefined);
-    watchClock(signal, () => [reader.sales.opens, reader.sales.closes].map((time = '') => {
-      return this.#now >= Date.parse(time);
-    }), () => this.#draw());
+    const hasCome = (time = '') => this.#now >= Date.parse(time);
+    const timedParts = () => [hasCome(reader.sales.opens), hasCome(reader.sales.closes), reader.hasEnded];
+    watchClock(signal, timedParts, () => this.#draw());
   }
 
   /**
@@ -373,6 +374,9 @@ class HallElement extends HTMLElement {
     }
     if (this.#now >= Date.parse(closes)) {
       return {barred: all, why: words.closed};
+    }
+    if (this.#reader?.hasEnded) {
+      return {barred: all, why: words.ended};
     }
     if (this.#room() <= 0) {
       return {barred: all, why: this.#choice.chosen.size > 0 ? words.noMoreAtAll : words.soldOut};

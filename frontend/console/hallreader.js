@@ -2,7 +2,9 @@
 
 import {Clock} from './common/clock.js';
 import {Connection} from './common/connection.js';
+import {hasEnded, zonesIn} from './common/ended.js';
 import {hallOf} from './common/hall.js';
+import {cityOf} from './common/ids.js';
 import {deadline, either} from './common/time.js';
 
 /** @typedef {'noEvent' | 'noPlaces' | 'notPublic' | 'notAllowed' | 'down'} Problem */
@@ -47,6 +49,8 @@ export class HallReader {
   clock = new Clock();
   #salesAt = -Infinity;
   #plan = '';
+  /** @type {{event: import('./common/types.js').Captioned, zone?: string} | undefined} as it was last read */
+  #timing = undefined;
 
   /**
    * @param {string} endpoint
@@ -58,6 +62,11 @@ export class HallReader {
     this.connection = new Connection(`${this.endpoint}/`);
     this.event = event;
     this.signal = signal;
+  }
+
+  /** @returns {boolean} */
+  get hasEnded() {
+    return this.#timing !== undefined && hasEnded(this.#timing.event, this.#timing.zone, this.clock.now());
   }
 
   async refresh() {
@@ -113,6 +122,7 @@ export class HallReader {
     this.clock.learn(answer.headers.get('Date'), this.#salesAt);
     const event = (await answer.json()).events?.[0];
     this.ticketTypes = event ? event.ticketTypes : this.ticketTypes;
+    this.#timing = event ? {event, zone: zonesIn(answer)[cityOf(event.eventID)]} : this.#timing;
     return event ?? {};
   }
 

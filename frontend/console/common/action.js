@@ -112,6 +112,7 @@ export class Action {
     }
 
     this.dismiss();
+    this.failure = undefined;
     this.#begin(order, crypto.getRandomValues(new Uint32Array(4)).join('-'), 'sending');
     const wanted = order.check ? await order.check().catch(asFailure) : true;
     if (wanted === true && !this.api.ended.aborted) {
@@ -214,7 +215,6 @@ export class Action {
 
   /** @param {Order} order */
   async #deliver(order) {
-    this.failure = undefined;
     this.#since = Date.now();
     if (order.method !== 'GET') {
       this.#journal.write({key: this.#key, since: this.#since, request: order});

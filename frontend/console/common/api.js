@@ -2,6 +2,7 @@
 
 import {Clock} from './clock.js';
 import {Connection} from './connection.js';
+import {zonesIn} from './ended.js';
 import {Failure} from './failure.js';
 import {deadline, either} from './time.js';
 
@@ -36,6 +37,8 @@ export class Api {
   clock = new Clock();
   /** @type {{sequence?: number, setup?: string}} the log index and the setup's tag, from the last page of events */
   marks = {};
+  /** @type {Record<string, string | undefined>} by city, from the same page; only for a visitor who isn't signed in */
+  zones = {};
   /** @type {Map<string, {tag: string, content: any, at: number}>} by path, the one that was used last at the end */
   #kept = new Map();
 
@@ -96,6 +99,8 @@ export class Api {
     if (!isPage) {
       return content;
     }
+
+    this.zones = zonesIn(response);
 
     // The log can grow while the events stay the same.
     this.marks = {sequence: sequenceOf(response), setup: response.headers.get('Dems-Setup') ?? undefined};

@@ -26,7 +26,7 @@ function spelled(typed) {
 }
 
 /**
- * shortened ends a long name with a hash of it, so that names with the same beginning stay apart.
+ * shortened ends a long name with a hash of it. Such IDs are only searched for, and never given to a new customer.
  * @param {string} name
  */
 function shortened(name) {
@@ -67,6 +67,35 @@ function nameOf(typed) {
 }
 
 /**
+ * misfitOf says why a name could not be read back from its ID, and so would not appear on tickets and guest lists or
+ * be found by a search. Otherwise it is empty.
+ * @param {string} typed
+ */
+export function misfitOf(typed) {
+  if (!fits(typed)) {
+    const words = typed.trim().split(/\s+/);
+    const withInitials = (/** @type {number} */ last) => {
+      return words.map((word, index) => index <= last ? `${[...word][0]}.` : word).join(' ');
+    };
+    const example = words.slice(1).map((_, last) => withInitials(last)).find(fits);
+    return `This name is too long for a customer ID. Shorten it${example ? `, for example to “${example}”` : ''}.`;
+  }
+
+  // The number of a letter has no end mark, so it can't stand next to a Latin letter, or before a digit.
+  const isAmbiguous = (/** @type {string} */ word) => {
+    const [letters, name] = [word.replace(/^\d+/, ''), spelled(word)];
+    return !word.includes('_') && name.includes('_') && [...letters].some((one) => /^[a-z0-9]/i.test(spelled(one)));
+  };
+  const mixed = typed.split(/[^\p{L}\p{M}\p{N}._'’]/u).find(isAmbiguous);
+  return mixed ? `A customer ID can't store “${mixed}” as one word. Add a space, or use only the letters A to Z.` : '';
+}
+
+/** @param {string} typed */
+function fits(typed) {
+  return spelled(typed).replace(/^([a-z]{3}c)?:/i, '').length <= longestName;
+}
+
+/**
  * customerIn returns the ID for a whole ID, a number or a name: Zoë Smith is TORC:Zoe-Smith. It is empty for an empty
  * field. If the text cannot be an ID, the field says why, and there is no result.
  * @param {HTMLInputElement} field
@@ -75,7 +104,26 @@ function nameOf(typed) {
  */
 export function customerIn(field, city, ifEmpty = '') {
   const id = customerOf(field.value, city);
-  field.setCustomValidity(id ? faultOf(nameOf(field.value), id, city) : ifEmpty);
+  return accept(field, id, id ? misfitOf(field.value) || faultOf(nameOf(field.value), id, city) : ifEmpty);
+}
+
+/**
+ * soughtIn is customerIn for a search. It accepts any name, because stored IDs can be shortened ones.
+ * @param {HTMLInputElement} field
+ * @param {string} city
+ */
+export function soughtIn(field, city) {
+  const id = customerOf(field.value, city);
+  return accept(field, id, id && faultOf(nameOf(field.value), id, city));
+}
+
+/**
+ * @param {HTMLInputElement} field
+ * @param {string} id
+ * @param {string} fault is shown at the field, unless it is empty
+ */
+function accept(field, id, fault) {
+  field.setCustomValidity(fault);
   const isValid = field.reportValidity();
 
   // The message must not keep the form from being sent later.

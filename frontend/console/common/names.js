@@ -6,8 +6,14 @@ import {html} from './markup.js';
 
 const walkIn = /^walk-in-[0-9a-v]{10}$/;
 
-/** numbered matches letters that an ID has as their numbers. Letter case is lost in that form. */
-const numbered = /^(_[0-9a-z]{2,4})+$/;
+/** numbered matches a word whose letters an ID has as their numbers. Letter case is lost in that form. */
+const numbered = /^\d*(_[0-9a-z]{2,4}\.*)+$/;
+
+/** hashed matches the end of a name that was shortened to fit: a letter that may be cut, and a hash. */
+const hashed = /(_[0-9a-z]{0,4})?-?\.[0-9a-z]{4,7}$/;
+
+/** shortestHashed is the least length of such a name. */
+const shortestHashed = 61;
 
 /**
  * guestName returns the name in an ID. It is empty for an ID that is not a name, such as a number.
@@ -19,28 +25,38 @@ export function guestName(id) {
     return 'Walk-in';
   }
 
-  const name = own.split('-').map((word) => numbered.test(word) ? lettersOf(word) : word).join(' ');
-  return /^\p{L}[\p{L}\p{M} .]*$/u.test(name) ? name : '';
+  const whole = own.length >= shortestHashed ? own.replace(hashed, '') : own;
+  const words = whole.split('-');
+  const name = words.map((word) => numbered.test(word) ? lettersOf(word) : word).join(' ');
+  const isName = /^\p{L}[\p{L}\p{M} .]*$/u.test(name) || (name !== words.join(' ') && !name.includes('_'));
+  return isName ? `${name}${whole === own ? '' : '…'}` : '';
 }
 
 /** @param {string} word */
 function lettersOf(word) {
-  const codes = word.split('_').slice(1).map((digits) => parseInt(digits, 36));
-  if (codes.some((code) => code < 0x80 || code > 0x10ffff)) {
-    return word;
-  }
-  return String.fromCodePoint(...codes).replace(/^[\p{sc=Cyrillic}\p{sc=Greek}\p{sc=Armenian}]/u, (first) => {
-    return first.toUpperCase();
+  const letters = word.replace(/_([0-9a-z]+)/g, (found, digits) => {
+    const code = parseInt(digits, 36);
+    const letter = code >= 0x80 && code <= 0x10ffff ? String.fromCodePoint(code) : '';
+    return /[\p{L}\p{M}\p{N}]/u.test(letter) ? letter : found;
   });
+  return letters.replace(/(^|\.)[\p{sc=Cyrillic}\p{sc=Greek}\p{sc=Armenian}]/gu, (first) => first.toUpperCase());
 }
 
 /**
- * whoIs names a customer in a sentence. An ID that is readable by itself needs no name.
+ * readable returns an ID, or the name in it if people can't read that from the ID.
+ * @param {string} id
+ */
+export function readable(id) {
+  const name = id.includes('_') && guestName(id);
+  return name ? isolated(name) : id;
+}
+
+/**
+ * whoIs names a customer in a sentence. Only the ID tells one walk-in from another.
  * @param {string} id
  */
 export function whoIs(id) {
-  const name = guestName(id);
-  return name && name !== nameIn(id).replaceAll('-', ' ') ? `${isolated(name)} (${id})` : id;
+  return walkIn.test(nameIn(id)) ? `${guestName(id)} (${id})` : readable(id);
 }
 
 /**

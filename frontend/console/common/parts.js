@@ -34,11 +34,13 @@ const reasons = {
 
 /**
  * note says what has happened, and offers ways to go on.
- * @param {{key: string, title: string, text?: unknown, refused?: boolean, blocks?: boolean, buttons?: unknown}} parts
+ * @param {{key: string, title: string, text?: unknown, refused?: boolean, blocks?: boolean,
+ *   buttons?: unknown}} parts
  */
 export function note({key, title, text, refused, blocks, buttons}) {
   return html`
-    <div class="note ${refused && 'no'}${blocks && 'blocks'}" data-key="note ${key}" role="${refused ? 'alert' : 'status'}">
+    <div class="note ${refused && 'no'}${blocks && 'blocks'}" data-key="note ${key}"
+      role="${refused ? 'alert' : 'status'}">
       <p><b>${title}</b>${text}</p>
       ${buttons && html`<p class="do">${buttons}</p>`}
     </div>`;

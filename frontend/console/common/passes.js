@@ -4,6 +4,7 @@ import {moment} from './captions.js';
 import {placeWords} from './hall.js';
 import {Load} from './load.js';
 import {html} from './markup.js';
+import {guestName, readable} from './names.js';
 import {loaded} from './parts.js';
 import {summary} from './summary.js';
 
@@ -76,7 +77,9 @@ export class Passes {
     const {tickets = []} = booking;
     const {code, category, orderID, checkedIn} = ticket;
     const share = tickets.length > 1 ? `1 seat (${tickets.indexOf(ticket) + 1} of ${tickets.length})` : '1 seat';
-    const numbers = [`Ticket ${ticket.ticket}`, orderID && `order ${orderID}`, customer];
+    const isReadable = readable(customer) === customer;
+    const numbers = [`Ticket ${ticket.ticket}`, orderID && `order ${orderID}`, isReadable && customer];
+    const name = guestName(customer);
     const rows = this.pictures.value?.[code];
     const substitute = this.pictures.failure ? 'Door staff can type in the code below.' : 'Loading the QR code…';
 
@@ -84,6 +87,7 @@ export class Passes {
       <li class="pass" data-key="${ticket.ticket}">
         <div class="for-what">
           ${summary(this.session, booking)}
+          ${name && html`<p class="claim"><b><bdi>${name}</bdi></b></p>`}
           ${ticket.ticketType && html`<p class="claim where"><b><bdi>${ticket.ticketType}</bdi></b></p>`}
           ${ticket.place && html`<p class="claim where">${placeWords([ticket.place])}</p>`}
           <p class="claim">${[share, this.session.halls.labelOf(booking, category)].filter(Boolean).join(', ')}</p>

@@ -37,6 +37,17 @@ export class Quantities {
     }
   }
 
+  /**
+   * propose replaces all numbers with those of some seats.
+   * @param {(string | null)[]} types one for each seat
+   */
+  propose(types) {
+    this.reset(0);
+    for (const same of groupBy(types, (type) => type ?? '')) {
+      this.#set({category: '', type: same[0]}, String(same.length));
+    }
+  }
+
   /** @param {HTMLInputElement | HTMLButtonElement} control a field, or one of its two buttons */
   change(control) {
     const field = /** @type {HTMLInputElement} */ (control.closest('.quantity')?.querySelector('input'));

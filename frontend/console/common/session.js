@@ -2,6 +2,7 @@
 
 import {Action} from './action.js';
 import {Api} from './api.js';
+import {hasEnded} from './ended.js';
 import {Failure, asFailure} from './failure.js';
 import {Halls} from './halls.js';
 import {cityOf, roleOf} from './ids.js';
@@ -310,7 +311,12 @@ export class Session {
    * @param {import('./types.js').Captioned} event
    */
   salesOf(event) {
-    return salesAt(this.withClosing(event), this.api.clock.now());
+    return this.hasEnded(event) ? 'closed' : salesAt(event, this.api.clock.now());
+  }
+
+  /** @param {import('./types.js').Captioned} event */
+  hasEnded(event) {
+    return hasEnded(event, this.zoneOf(cityOf(event.eventID)), this.api.clock.now(), this.hasOneEnd);
   }
 
   /** siteName is the name of the venue, or empty. */
@@ -323,6 +329,6 @@ export class Session {
    * @param {string} code
    */
   zoneOf(code) {
-    return this.registry.value?.cities.find(({city}) => city === code)?.zone;
+    return this.registry.value?.cities.find(({city}) => city === code)?.zone ?? this.api.zones[code];
   }
 }

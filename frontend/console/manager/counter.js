@@ -1,7 +1,7 @@
 // The panel in which a manager sells seats of an event, and hands their tickets over. It needs level 3.
 
 import {appointment, headingOf} from '../common/captions.js';
-import {customerIn} from '../common/customer.js';
+import {customerIn, misfitOf} from '../common/customer.js';
 import {isSplit, placeWords} from '../common/hall.js';
 import {handout} from './handout.js';
 import {customerPath, orderPath, randomName} from '../common/ids.js';
@@ -15,6 +15,7 @@ import {Picks, apartField} from '../common/picks.js';
 import {mostSeats, total} from '../common/quantities.js';
 import {Reseating} from './reseating.js';
 import {aSeat, freeByCategory, merged, seatsIn, typeWords} from '../common/seats.js';
+import {rememberTypes} from '../common/waittypes.js';
 import {count, keyOf} from '../common/words.js';
 import {paces} from '../common/polling.js';
 
@@ -57,6 +58,7 @@ export class CounterPanel {
       focusOn('[data-key=sell] .main');
     },
     wait: ({form}) => this.#wait(form),
+    nameTyped: () => {}, // the page is drawn with the advice for the name
     print: () => print(),
     nextSale: () => {
       this.sold = undefined;
@@ -238,6 +240,7 @@ export class CounterPanel {
 
     const {eventType, eventID} = this.#event;
     const apart = new FormData(form).has('apart') || !this.picks.couldSitTogether(party) || undefined;
+    rememberTypes(customer, this.#event, party.ticketTypes);
     await this.view.send({
       what: `Adding ${whoIs(customer)} to the waiting list`,
       method: 'POST',
@@ -301,7 +304,8 @@ export class CounterPanel {
 
     // Several fields wait for the plan, which orders them. They must not take the keys from a name that is being typed.
     const hasOrder = this.#categories().length === 1 || !this.picks.occupancy.isLoading;
-    const takesFocus = document.activeElement?.id !== 'buyer';
+    const buyer = /** @type {HTMLInputElement | null} */ (document.getElementById('buyer'));
+    const takesFocus = document.activeElement !== buyer;
     const rows = this.#categories().map((category, index) => {
       const available = freeByCategory(event).get(category) ?? event.available;
       const isUnplaced = this.picks.occupancy.hall?.categories.has(category) === false;
@@ -324,7 +328,9 @@ export class CounterPanel {
         ${this.picks.types.render(parties, this.picks.map)}
         <div data-key="buyer">
           <label class="lab" for="buyer">Customer name or ID (leave empty for a walk-in)</label>
-          <input id="buyer" name="customer" autocapitalize="off" spellcheck="false" autocomplete="off">
+          <input id="buyer" name="customer" data-input="nameTyped" autocapitalize="off" spellcheck="false"
+            autocomplete="off">
+          <p class="small misfit" role="status">${misfitOf(buyer?.value ?? '')}</p>
         </div>
         ${event.paid && html`<p class="small soft" data-key="paid">This is a paid event. Take payment first.</p>`}
         ${!obstacle && this.#asked?.seats === seatsIn(parties) && this.#question(this.#asked)}

@@ -1,7 +1,7 @@
 // The search for a ticket, an order or a customer among the seats of an event.
 
 import {pageSize} from '../common/browse.js';
-import {customerIn, resembles} from '../common/customer.js';
+import {soughtIn, resembles} from '../common/customer.js';
 import {seatingOf} from '../common/hall.js';
 import {isOwn} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
@@ -75,7 +75,7 @@ export class Finder {
   /** @param {HTMLInputElement} field */
   #find(field) {
     const text = field.value.trim();
-    const customer = this.kind === 'customer' ? customerIn(field, this.panel.view.session.homeCity) : '';
+    const customer = this.kind === 'customer' ? soughtIn(field, this.panel.view.session.homeCity) : '';
     const isWhole = isOwn(text) || !isOwn(customer ?? '');
     if (customer && isWhole) {
       this.panel.showGuest(customer);

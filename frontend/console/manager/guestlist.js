@@ -65,8 +65,19 @@ export class GuestListPanel {
       },
       'Ticket type': ({ticketType}) => ticketType,
       'Order': ({orderID}) => orderID,
-      'Checked in': ({checkedIn, outside}) => checkedIn ? `${moment(checkedIn)}${outside ? ', checked out' : ''}` : '☐',
+      'Checked in': ({checkedIn, outside}) => checkedIn ? checkInCell(moment(checkedIn), Boolean(outside)) : '☐',
     }, {Seat: 'Place'});
     return html`<p>${count(seats.length, 'seat')}, ${used} checked in, as of ${moment(time)}.</p>${table}`;
   }
+}
+
+/**
+ * checkInCell has only a tick on paper, where the time would give every row a second line.
+ * @param {string} time
+ * @param {boolean} isOutside
+ */
+function checkInCell(time, isOutside) {
+  const text = `${time}${isOutside ? ', checked out' : ''}`;
+  const tick = isOutside ? '☑ out' : '☑';
+  return {text, markup: html`<span class="on-screen">${text}</span><span class="on-paper">${tick}</span>`};
 }

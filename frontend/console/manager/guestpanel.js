@@ -2,7 +2,7 @@
 
 import {Cancellations, ordersIn} from './cancellations.js';
 import {appointment, kindOf, labelOf, moment, titleOf} from '../common/captions.js';
-import {customerIn} from '../common/customer.js';
+import {soughtIn} from '../common/customer.js';
 import {seatList} from './finder.js';
 import {placeWords} from '../common/hall.js';
 import {handout} from './handout.js';
@@ -19,7 +19,7 @@ import {TicketSearch, longestQuery} from './ticketsearch.js';
 import {Transfer} from './transfer.js';
 import {keyOf} from '../common/words.js';
 import {paces} from '../common/polling.js';
-import {whoIs} from '../common/names.js';
+import {readable, whoIs} from '../common/names.js';
 
 /** @typedef {import('./cancellations.js').Cancellation} Cancellation */
 /** @typedef {import('../common/terms.js').Terms} Terms */
@@ -121,7 +121,7 @@ export class GuestPanel {
     const text = field.value.trim();
     if (!this.search.takes(text)) {
       this.search.ask(undefined);
-      this.#turnTo(customerIn(field, this.view.session.homeCity) ?? '');
+      this.#turnTo(soughtIn(field, this.view.session.homeCity) ?? '');
       field.value = this.customer || field.value;
       return;
     }
@@ -182,7 +182,7 @@ export class GuestPanel {
     return html`
       <div class="panel" data-key="guest">
         <div class="head">
-          <h2 tabindex="-1">${former ? customer : 'Find a guest'}</h2>
+          <h2 tabindex="-1">${former ? readable(customer) : 'Find a guest'}</h2>
           <button class="quiet" data-do="${former ? 'back' : 'close'}">${former ? 'Back' : 'Close'}</button>
         </div>
         ${!former && html`

@@ -24,7 +24,7 @@ export class Sheet {
    * @template T
    * @param {string} name of the file
    * @param {T[]} rows
-   * @param {Record<string, (row: T) => unknown>} columns by their headings; a cell may be a guestCell
+   * @param {Record<string, (row: T) => unknown>} columns by their headings; a cell may be {text, markup}
    * @param {Record<string, string>} fileHeadings the headings that differ in the file, where scripts depend on them
    */
   render(name, rows, columns, fileHeadings = {}) {

@@ -5,6 +5,7 @@ import {groupBy} from '../common/groups.js';
 import {seatingOf} from '../common/hall.js';
 import {allowance} from './limit.js';
 import {html} from '../common/markup.js';
+import {readable} from '../common/names.js';
 import {isOfConsole} from './order.js';
 import {blockedIf, loaded, note} from '../common/parts.js';
 import {merged} from '../common/seats.js';
@@ -20,7 +21,7 @@ export function bookingsOf(view) {
   return html`
     <section class="bookings" data-key="bookings">
       <div class="head">
-        <h2 tabindex="-1">${bookingFor ? `Bookings for ${bookingFor}` : 'Your bookings'}</h2>
+        <h2 tabindex="-1">${bookingFor ? `Bookings for ${readable(bookingFor)}` : 'Your bookings'}</h2>
         <span class="soft">${schedule.value?.bookings.length}</span>
       </div>
       ${loaded(schedule, 'the bookings', ({bookings}) => {

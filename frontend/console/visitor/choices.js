@@ -106,7 +106,8 @@ function obstacleTo(view, event, hold) {
   if (view.seatsWanted > seatsPerCustomer) {
     return `Limit of ${count(seatsPerCustomer, 'seat')} per customer`;
   }
-  return !hold && {early: 'Not on sale yet', closed: 'Sales closed', open: ''}[view.salesOf(event)];
+  const closed = view.session.hasEnded(event) ? 'Ended' : 'Sales closed';
+  return !hold && {early: 'Not on sale yet', closed, open: ''}[view.salesOf(event)];
 }
 
 /**

@@ -26,7 +26,7 @@ export class Chooser {
     party: (form) => this.#read(form),
     chosen: (form) => this.#submit(form),
     chosenForOrder: ({form}) => form.reportValidity() && this.#submit(form, true),
-    waitTogether: () => this.event && this.view.claims.join(this.event, this.#party(this.event)),
+    waitTogether: () => this.event && this.view.claims.join(this.event, this.#counted(this.event)),
   };
 
   /** @param {import('./events.js').EventsView} view */
@@ -120,12 +120,11 @@ export class Chooser {
       return undefined;
     }
 
-    const party = this.#party(event);
     switch (this.#next(event)) {
       case 'book':
         return view.book(event, this.#items(event), collects);
       case 'wait':
-        return view.claims.join(event, party);
+        return view.claims.join(event, this.#counted(event));
       default:
         return undefined;
     }
@@ -147,8 +146,15 @@ export class Chooser {
    * @param {Event} event
    */
   #items(event) {
-    const {areMade, parties, quantities} = this.picks;
-    return areMade ? parties : [{...this.#party(event), ...(this.#hasQuantities(event) && quantities.partyIn())}];
+    return this.picks.areMade ? this.picks.parties : [this.#counted(event)];
+  }
+
+  /**
+   * counted returns the seats that were entered, with their ticket types.
+   * @param {Event} event
+   */
+  #counted(event) {
+    return {...this.#party(event), ...(this.#hasQuantities(event) && this.picks.quantities.partyIn())};
   }
 
   /**

@@ -11,6 +11,7 @@ import {plainItem} from './order.js';
 import {blockedIf} from '../common/parts.js';
 import {summary} from '../common/summary.js';
 import {ifUnchanged} from './unchanged.js';
+import {rememberTypes} from '../common/waittypes.js';
 import {eventOf, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').EventKey} EventKey */
@@ -96,7 +97,13 @@ export class Claims {
    * @param {import('../common/types.js').Party} [party] if there was a choice
    */
   async join(event, party) {
-    const body = {eventType: event.eventType, eventID: event.eventID, ...party};
+    if (this.view.action.busy) {
+      return;
+    }
+
+    const {ticketTypes, ...seats} = party ?? {};
+    rememberTypes(this.view.customer, event, ticketTypes);
+    const body = {eventType: event.eventType, eventID: event.eventID, ...seats};
     await this.view.send(`Joining the waiting list for ${this.view.label(event, party)}`, 'POST', 'waits', body);
     catchFocus(`.ev button[value="${keyOf(event)}"]`);
   }

@@ -15,6 +15,7 @@ import {catchFocus, focusOn} from '../common/input.js';
 import {Listing} from './listing.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
+import {readable} from '../common/names.js';
 import {News} from './news.js';
 import {NextFree} from './nextfree.js';
 import {Order} from './order.js';
@@ -26,6 +27,7 @@ import {KnownTerms} from '../common/terms.js';
 import {Tickets} from './tickets.js';
 import {either} from '../common/time.js';
 import {Updates} from './updates.js';
+import {forgetOtherTypes} from '../common/waittypes.js';
 import {eventOf, keyOf} from '../common/words.js';
 
 /** Another event is offered after refusals with these codes. */
@@ -195,7 +197,8 @@ export class EventsView {
   #timedParts() {
     const now = this.session.api.clock.now();
     const events = [...this.listing.events.value?.events ?? [], ...this.schedule.value?.bookings ?? []];
-    return [this.claims.holds.length > 0 && Math.floor(now / 500), events.map((event) => this.session.salesOf(event))];
+    const sales = events.map((event) => [this.session.salesOf(event), this.session.hasEnded(event)]);
+    return [this.claims.holds.length > 0 && Math.floor(now / 500), sales];
   }
 
   /**
@@ -210,6 +213,7 @@ export class EventsView {
     this.updates.scheduleAt = schedule.sequence;
     const {bookings, holds = [], waits = []} = schedule;
     this.news.remember([...bookings, ...holds, ...waits]);
+    forgetOtherTypes(customer, [...holds, ...waits]);
 
     const restricted = this.session.actsForOthers ? holds : [...bookings, ...holds];
     const withTerms = restricted.filter(({seats}) => seats); // level 3
@@ -359,7 +363,7 @@ export class EventsView {
    * @param {() => import('../common/action.js').Words} [steps.report] runs once the view shows the effect, and names it
    */
   send(doing, method, path, body, steps = {}) {
-    const what = this.bookingFor ? `${doing} for ${this.bookingFor}` : doing;
+    const what = this.bookingFor ? `${doing} for ${readable(this.bookingFor)}` : doing;
     this.nextFree.miss = undefined;
     return this.action.send({
       what,

@@ -3,6 +3,7 @@
 import {catchFocus, focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {Quantities, total} from '../common/quantities.js';
+import {rememberedTypes} from '../common/waittypes.js';
 import {count, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').EventKey} EventKey */
@@ -42,10 +43,23 @@ export class HoldTypes {
     let choice = this.#choices.get(key);
     if (!choice) {
       choice = new Quantities(() => this.#offered(hold));
-      choice.reset(hold.seats ?? 1);
+      choice.propose(this.#proposal(hold));
       this.#choices.set(key, choice);
     }
     return choice;
+  }
+
+  /**
+   * proposal returns the types of a hold's seats as far as they are known. A guess could book a child as an adult.
+   * @param {Hold} hold
+   */
+  #proposal(hold) {
+    const [offered, seats] = [this.#offered(hold), hold.seats ?? 1];
+    if (offered.length === 1) {
+      return Array(seats).fill(offered[0]);
+    }
+    const chosen = (hold.offer && rememberedTypes(this.view.customer, hold)) || [];
+    return chosen.length === seats ? chosen.filter((type) => offered.includes(type ?? '')) : [];
   }
 
   /**
@@ -58,6 +72,9 @@ export class HoldTypes {
     }
     const choice = this.#choiceFor(hold);
     const [held, entered] = [hold.seats ?? 1, choice.partyIn().seats];
+    if (entered === 0) {
+      return `Choose the ticket ${held === 1 ? 'type' : 'types'} for ${count(held, 'seat')}.`;
+    }
     const mismatch = `You have chosen ${count(entered, 'ticket')} for ${count(held, 'seat')}. Choose exactly ${held}.`;
     return choice.obstacle() || (entered === held ? '' : mismatch);
   }

@@ -7,7 +7,7 @@ import {groupBy} from '../common/groups.js';
 import {cityOf, readShortID} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load, always} from '../common/load.js';
-import {html} from '../common/markup.js';
+import {changed, html} from '../common/markup.js';
 import {loaded, note} from '../common/parts.js';
 import {lastTouch} from '../common/polling.js';
 import {row} from './row.js';
@@ -55,6 +55,8 @@ export class Listing {
   /** checksTypes is false for as long as the page has all coming events, and so shows which types are in use. */
   #checksTypes = false;
   #typesCheckedAt = 0;
+  /** skipsEnded is false once the user has turned back, perhaps to a page that has only events that have ended. */
+  #skipsEnded = true;
 
   /** @type {Load<boolean, {month: string, pastMonth?: string}>} */
   opening = new Load(always, () => this.#findOpening());
@@ -95,6 +97,7 @@ export class Listing {
       toTop();
     },
     earlierPage: () => {
+      this.#skipsEnded = false;
       if (this.cursors.pop() === undefined) {
         this.firstDay = '';
       }
@@ -151,6 +154,26 @@ export class Listing {
     this.opening.once(signal);
     this.later.once(signal);
     this.usedTypes.follow(signal);
+    addEventListener('draw', () => this.#skipEndedPage(), {signal});
+  }
+
+  /** skipEndedPage turns the page if all its events have ended, as in the evening of a large festival. */
+  #skipEndedPage() {
+    const page = this.events.value;
+    if (this.#skipsEnded && page?.next && page.events.length > 0 && this.#inDays(page).length === 0) {
+      this.cursors.push(page.next);
+      changed();
+    }
+  }
+
+  /**
+   * inDays returns the events that are listed under their days. Those that have ended come after all days instead,
+   * unless the user is looking back.
+   * @param {EventPage} [page]
+   */
+  #inDays(page) {
+    const looksBack = this.showsEarlierDays || this.#from() < today();
+    return page?.events.filter((event) => looksBack || !this.session.hasEnded(event)) ?? [];
   }
 
   /** recheckTypes takes a request for each type, so a page that nobody touches does without it. */
@@ -182,6 +205,7 @@ export class Listing {
   #beginAt(date) {
     this.firstDay = date > this.#dates()[0] ? date : '';
     this.cursors = [];
+    this.#skipsEnded = true;
   }
 
   /**
@@ -390,8 +414,8 @@ export class Listing {
   /** strip has a button for each day. Only a day that is wholly on the page can be said to be empty or full. */
   #strip() {
     const page = this.events.value;
-    const byDay = groupByDay(page?.events ?? [], this.#from());
-    const unfinished = page?.next && [...byDay.keys()].at(-1);
+    const byDay = groupByDay(this.#inDays(page), this.#from());
+    const unfinished = page?.next && [...groupByDay(page.events, this.#from()).keys()].at(-1);
     const whole = this.#daysBegun().filter((date) => date !== unfinished);
 
     const buttons = this.#dates().map((date) => dayButton(date, byDay.get(date) ?? [], whole.includes(date)));
@@ -405,7 +429,9 @@ export class Listing {
    * @param {Extras} extras
    */
   #page(page, extras) {
-    const {events, next} = page;
+    const {next} = page;
+    const events = this.#inDays(page);
+    const ended = page.events.filter((event) => !events.includes(event));
     const isFirst = this.cursors.length === 0;
     const earlier = (!isFirst || this.firstDay) && html`
       <button data-do="earlierPage"
@@ -413,10 +439,15 @@ export class Listing {
     const later = next && html`<button data-do="laterPage" value="${next}">Show later events</button>`;
 
     return html`
-      ${this.search ? this.#found(page) : events.length === 0 && this.#nothing()}
+      ${this.search ? this.#found(page) : events.length === 0 && !next && this.#nothing()}
       ${earlier && html`<p class="turn" data-key="before">${earlier}</p>`}
       ${[...groupByDay(events, this.#from())].map(([date, all]) => this.#day({date, all}, extras))}
-      ${later && html`<p class="turn" data-key="after">${later}</p>`}`;
+      ${later && html`<p class="turn" data-key="after">${later}</p>`}
+      ${ended.length > 0 && html`
+        <section class="day" data-key="ended">
+          <h2>Ended</h2>
+          <div>${ended.map((event) => row(this.session, event, '', extras(event)))}</div>
+        </section>`}`;
   }
 
   /** @param {EventPage} page */

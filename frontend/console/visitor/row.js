@@ -16,7 +16,7 @@ import {count, keyOf, slots} from '../common/words.js';
  * row shows what, when and where, and what is left.
  * @param {Session} session
  * @param {Listed} event
- * @param {string} date under which it is listed
+ * @param {string} date under which it is listed, if any
  * @param {Extras} extras
  */
 export function row(session, event, date, {button, standing, below}) {
@@ -24,10 +24,11 @@ export function row(session, event, date, {button, standing, below}) {
   const available = freeIn(event);
   const capacity = booked + held + available; // categories may leave some seats unsold
   const free = html`<b>${available.toLocaleString('en')}</b> of ${capacity.toLocaleString('en')} available`;
+  const isOver = isPast(event) || session.hasEnded(event);
   const days = (hasSeveralDays(event) || event.date !== date) && html`<b class="lasts">${when(event)}</b>`;
 
   return html`
-    <div class="ev ${isBilled(event) && 'billed'} ${!available && 'full'} ${isPast(event) && 'past'}"
+    <div class="ev ${isBilled(event) && 'billed'} ${!available && 'full'} ${isOver && 'past'}"
       data-key="${keyOf(event)}">
       ${isBilled(event) ? byTitle(session, event, days) : byType(session, event, days)}
       <span class="seats">

@@ -3,6 +3,7 @@
 import {isPast} from '../common/dates.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {changed, html} from '../common/markup.js';
+import {readable} from '../common/names.js';
 import {blockedIf, loaded} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
 import {count, keyOf} from '../common/words.js';
@@ -133,7 +134,7 @@ export class Tickets {
     return html`
       <div class="passes" data-key="passes">
         <div class="head">
-          <h1 tabindex="-1">${bookingFor ? `Tickets for ${bookingFor}` : 'Your tickets'}</h1>
+          <h1 tabindex="-1">${bookingFor ? `Tickets for ${readable(bookingFor)}` : 'Your tickets'}</h1>
           <p class="row">
             <button class="quiet" data-do="programme">Back to the events</button>
             <button class="main" data-do="print" ${blockedIf(!this.passes.arePrintable)}>Print</button>

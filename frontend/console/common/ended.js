@@ -1,0 +1,28 @@
+// Whether an event has finished. The pages for visitors don't offer such an event, whatever the cluster's settings.
+
+import {endOf} from './showend.js';
+
+/** lastZone is the last one in which a day ends. The sign of such names is inverted, so this is UTC−12. */
+const lastZone = 'Etc/GMT+12';
+
+/**
+ * hasEnded never guesses from the device's zone, because that could turn away a visitor who books from abroad.
+ * @param {import('./types.js').Captioned} event
+ * @param {string | undefined} zone of its city, if that is known
+ * @param {number} now milliseconds since 1970
+ * @param {boolean} [hasOneEnd] false below level 9
+ */
+export function hasEnded(event, zone, now, hasOneEnd = true) {
+  const isKeptOnSale = now < Date.parse(event.closes ?? ''); // for example at a venue in another zone than its city
+  return !isKeptOnSale && endOf(event, zone ?? lastZone, hasOneEnd) <= now;
+}
+
+/**
+ * zonesIn returns the time zones by city that a page of events has for a visitor without a token.
+ * @param {Response} response
+ * @returns {Record<string, string | undefined>}
+ */
+export function zonesIn({headers}) {
+  const pairs = headers.get('Dems-Zones')?.split(', ') ?? [];
+  return Object.fromEntries(pairs.map((pair) => pair.split('=')));
+}
