@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
 
@@ -278,4 +279,26 @@ func testElementTypes(_ *testing.T, p *consoleProxy) {
 	w.until(field + `.focus(), true`)
 	w.typeKeys("N")
 	w.until(types + ` === '[null,null]'`)
+}
+
+// testPageRemembersTypes joins a waiting list with an adult and a child, and gets the offer on two devices.
+func testPageRemembersTypes(_ *testing.T, p *consoleProxy) {
+	concerts(eventFields{"capacity": 2, "offerSeconds": 3600, "ticketTypes": []string{"Adult", "Child"}})(p)
+	p.order("TORC:bob", "1", 0, orderItem(concert, 2, ""))
+	w := p.open(visitor, phone)
+	w.clickOn("[data-do=join]")
+	w.click("One more: Child")
+	w.clickOn(".chooser .main")
+	w.has(1, ".waits li")
+	p.cancel("TORC:bob", concert)
+
+	other := p.open(visitor, phone)
+	other.until(`[...document.querySelectorAll('.held-types input')].map(({value}) => value).join() === '0,0'`)
+	other.has(1, "[data-do=take][aria-disabled]")
+	other.inspectLooks("offer-asks", ".holds")
+
+	w.do(chromedp.Reload())
+	w.clickOn("[data-do=take]")
+	w.has(1, ".ticket")
+	p.expectBooked(visitor, map[string]int{"Adult": 1, "Child": 1}, nil)
 }
