@@ -34,7 +34,7 @@ func describeEarlierClosings(ctx context.Context, api *client.Client, from, to c
 	case err != nil:
 		return closingsUnknown(err)
 	case len(lines) == 0:
-		return "The upgrade closes the sales of no upcoming event earlier."
+		return "No upcoming event will stop selling earlier after the upgrade."
 	}
 	return fmt.Sprintf("At level %d, the sales of these events close earlier:\n%s"+
 		"If an event really lasts until the next day, move its --end-date there with demsctl event add.",

@@ -1,6 +1,7 @@
 package ending
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -65,5 +66,23 @@ func TestLastNightOfTheCenturyIsNotOverWhileItRuns(t *testing.T) {
 	details := &dems.Details{StartTime: clock("19:00"), EndTime: clock("09:00")}
 	if got, want := RuleAt(uint8(9)).OverAt(id, details), time.Date(2100, 1, 2, 12, 0, 0, 0, time.UTC); !got.Equal(want) {
 		t.Errorf("it is over from %s, want %s", got, want)
+	}
+}
+
+// BenchmarkRule measures what a booking asks of the rule when closeAtEnd and closeWhenOver are both on.
+func BenchmarkRule(b *testing.B) {
+	id, _ := dems.ParseEventID("TOR:gala")
+	for name, end := range map[string]string{"evening": "22:00", "overnight": "03:00"} {
+		details := &dems.Details{Date: day("2031-05-31"), StartTime: clock("19:00"), EndTime: clock(end)}
+		for _, level := range []uint8{8, 9} {
+			b.Run(fmt.Sprintf("%s/level=%d", name, level), func(b *testing.B) {
+				b.ReportAllocs()
+				rule := RuleAt(level)
+				for b.Loop() {
+					rule.LastDay(id, details)
+					rule.LocalEnd(id, details)
+				}
+			})
+		}
 	}
 }
