@@ -11,11 +11,15 @@ import (
 
 // rooms lists every entry of internal/, with the folders of this module that its code may import.
 var rooms = map[string][]string{
-	"advice":    {"."},
-	"feature":   {},
-	"field":     {"internal/feature"},
-	"harmless":  {},
-	"importing": {".", "internal/advice", "internal/feature", "internal/field", "internal/program", "internal/seating", "internal/wait"},
+	"advice":   {".", "internal/ending"},
+	"ending":   {".", "internal/feature"},
+	"feature":  {},
+	"field":    {"internal/feature"},
+	"harmless": {},
+	"importing": {
+		".", "internal/advice", "internal/ending", "internal/feature", "internal/field", "internal/program", "internal/seating",
+		"internal/wait",
+	},
 	"lineage":   {"cluster"},
 	"network":   {},
 	"oneline":   {},
