@@ -32,6 +32,7 @@ var canvasCamera string
 
 // These patterns match requests.
 const (
+	workerRequests  = `GET /console/bundle/decoder-\w+\.js`
 	programRequests = `GET /console/bundle/decoder-\w+\.wasm`
 	frameRequests   = `POST /v1/qr-scans`
 )
@@ -191,10 +192,12 @@ func testBuiltInDecoderIsTested(t *testing.T, p *consoleProxy) {
 // testDecoderIsDownloadedAgain has the server read frames until a download succeeds.
 func testDecoderIsDownloadedAgain(t *testing.T, p *consoleProxy) {
 	codes := p.stageDoor(2)
-	lost := p.count(programRequests, dropConnection)
+	lostWorkers, lostPrograms := p.count(workerRequests, dropConnection), p.count(programRequests, dropConnection)
 	w := p.openCamera("undefined")
 	w.admitsByCamera(codes[0], 1)
-	awaitRequest(t, lost)
+	awaitRequest(t, lostWorkers)
+	p.on(workerRequests, passOn)
+	awaitRequest(t, lostPrograms)
 
 	// The browser may keep this response, as it would keep the real one.
 	damaged := p.count(programRequests, func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
@@ -246,7 +249,7 @@ func forbidWebAssembly(w http.ResponseWriter, r *http.Request, frontEnd http.Han
 // testDecoderIsForbidden has the server read the frames, and downloads nothing that can't run.
 func testDecoderIsForbidden(t *testing.T, p *consoleProxy) {
 	codes := p.stageDoor(1)
-	p.on(`GET /console/bundle/decoder-\w+\.js`, forbidWebAssembly)
+	p.on(workerRequests, forbidWebAssembly)
 	downloads := p.count(programRequests, passOn)
 
 	w := p.openCamera("undefined")
