@@ -186,9 +186,10 @@ func testPageEmptyTypes(_ *testing.T, p *consoleProxy) {
 	w.has(0, ".ev")
 	w.until(options + ` === ',play,seminar'`)
 
-	// The README links to its event of 2019 in this way.
+	// A link leads to a past event. No setting closes its sales, so it can be booked.
 	evaluate[string](w, `location.hash = '#events/seminar/TORM100519'`)
 	w.has(1, `[id="2019-05-10"] .ev`)
+	w.has(1, `[id="2019-05-10"] .ev [data-do=book]`)
 }
 
 // testPageNextUser changes the user in the middle of a swap that is being repeated.

@@ -12,6 +12,7 @@ import {tab} from './storage.js';
 import {defaultTypes} from './words.js';
 import {salesAt} from './captions.js';
 import {endOf} from './showend.js';
+import {dayLength} from './dates.js';
 
 /** sameMoment is for how many milliseconds after reading the setup its first tag is taken to describe what was read. */
 const sameMoment = 5000;
@@ -55,7 +56,7 @@ export class Session {
     this.namedTypes = new Load(() => this.hasCatalogue || this.isStranger || undefined, () => {
       return this.api.get('/v1/types');
     });
-    /** @type {Load<true, {monthlyLimit: number | null, closeAtEnd?: boolean}>} */
+    /** @type {Load<true, {monthlyLimit: number | null, closeAtEnd?: boolean, closeWhenOver?: boolean}>} */
     this.settings = new Load(() => this.#readsSettings || undefined, () => {
       return this.api.get('/v1/settings');
     });
@@ -311,12 +312,18 @@ export class Session {
    * @param {import('./types.js').Captioned} event
    */
   salesOf(event) {
-    return this.hasEnded(event) ? 'closed' : salesAt(event, this.api.clock.now());
+    const now = this.api.clock.now();
+    // A cluster without a setting that closes sales books events of any date, which tutorials and tests rely on. A day
+    // after its end, the programme no longer lists such an event, so only somebody who looks for it can book it.
+    const {closeAtEnd, closeWhenOver} = this.settings.value ?? {};
+    const mayClose = closeAtEnd || closeWhenOver || !this.registry.value;
+    const isEnded = this.hasEnded(event) && (mayClose || !this.hasEnded(event, now - dayLength));
+    return isEnded ? 'closed' : salesAt(event, now);
   }
 
   /** @param {import('./types.js').Captioned} event */
-  hasEnded(event) {
-    return hasEnded(event, this.zoneOf(cityOf(event.eventID)), this.api.clock.now(), this.hasOneEnd);
+  hasEnded(event, at = this.api.clock.now()) {
+    return hasEnded(event, this.zoneOf(cityOf(event.eventID)), at, this.hasOneEnd);
   }
 
   /** siteName is the name of the venue, or empty. */
