@@ -80,6 +80,7 @@ class Frame {
   #link = undefined;
   /** @type {ReturnType<typeof import('./staff.js').viewsFor> | undefined} */
   #staffViews = undefined;
+  #events;
   #left = new AbortController();
 
   /**
@@ -89,12 +90,13 @@ class Frame {
   constructor(credentials, problem) {
     this.session = new Session(credentials, (failure) => this.#reject(failure));
     this.notices = new Notices(this.session);
+    this.#events = new EventsView(this.session);
 
     /** @type {Record<string, import('./common/types.js').View>} */
     this.views = {
       city: placeholder(() => this.session.cityName(this.session.homeCity)),
       import: placeholder(() => 'Import'),
-      events: new EventsView(this.session),
+      events: this.#events,
       door: placeholder(() => 'Door'),
       cluster: placeholder(() => 'Cluster'),
       who: new WhoView(this.session, enter, problem),
@@ -138,12 +140,13 @@ class Frame {
   #addStaffViews() {
     // A manager who starts in the events view would otherwise need the network, or even a reload, in mid-sale.
     // A door uploads its scans whichever view is shown.
-    if (this.#tabs().includes('door')) {
+    if (this.#tabs().includes('door') || this.session.role === 'shop') {
       loadStaff();
     }
     if (staff && !this.#staffViews) {
       this.#staffViews = staff.viewsFor(this.session);
       Object.assign(this.views, this.#staffViews);
+      this.#events.customerIn = staff.customerIn;
     }
   }
 

@@ -6,6 +6,7 @@ import {DoorView} from './door/door.js';
 import {ImportView} from './manager/import.js';
 
 export {default as styles} from './staff.css';
+export {customerIn} from './common/customer.js';
 
 /** @param {import('./common/session.js').Session} session */
 export function viewsFor(session) {

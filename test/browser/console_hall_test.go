@@ -85,7 +85,8 @@ func testPageReadsPlans(t *testing.T, p *consoleProxy) {
 	}
 
 	w := p.open(visitor, desk)
-	evaluate[bool](w, `Boolean(import('./sources/common/hall.js').then((module) => Object.assign(window, module)))`)
+	evaluate[bool](w, `Boolean(Promise.all([import('./sources/common/hall.js'), import('./sources/manager/ranges.js')])
+	  .then((modules) => Object.assign(window, ...modules)))`)
 	w.until(`'hallOf' in window`)
 	got := evaluate[[]string](w, `(window.places = hallOf(`+planOf(rows)+`).places).map((p) => p.name + p.followsAisle)`)
 	if len(got) != plan.Len() {

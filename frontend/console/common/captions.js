@@ -4,8 +4,6 @@ import {isolated} from './bidi.js';
 import {daysInFull, when, whenInFull} from './dates.js';
 import {cityOf, isOwn} from './ids.js';
 import {html} from './markup.js';
-import {merged, tally} from './seats.js';
-import {count} from './words.js';
 
 /** @typedef {import('./types.js').Captioned} Captioned */
 /** @typedef {import('./types.js').Details} Details */
@@ -122,15 +120,6 @@ export function labelOf(session, event) {
 }
 
 /**
- * nameOf names an event for the managers of its city: Night Sky, Seminar, Mon 10 May 2027, morning.
- * @param {import('./session.js').Session} session
- * @param {Captioned} event
- */
-export function nameOf(session, event) {
-  return [isolated(titleOf(event)), session.typeLabel(event.eventType), whenInFull(event)].filter(Boolean).join(', ');
-}
-
-/**
  * timeAndPlace returns times and venue, as far as they are set: 19:00–21:00, Harbour Hall.
  * @param {Details} details
  */
@@ -222,18 +211,4 @@ export function about(details, now) {
       ${isLong ? html`<details><summary>Description</summary>${text}</details>` : description && text}
       ${sales && html`<p class="soft">${sales}</p>`}
     </div>`;
-}
-
-/**
- * endings counts the holds and waits that a removal ends: 2 holds and 1 place on the waiting list. A held order is
- * one hold, and ends with all of its items.
- * @param {import('./types.js').Effect[]} released
- */
-export function endings(released) {
-  const held = released.filter(({outcome}) => outcome === 'released');
-  const holds = merged(held, ({customerID, orderID = ''}) => `${customerID} ${orderID}`);
-  const waits = released.filter(({outcome}) => outcome === 'left').length;
-
-  const parts = [holds.length > 0 && tally(holds, 'hold'), waits && count(waits, 'waiting-list spot')];
-  return parts.filter(Boolean).join(' and ');
 }

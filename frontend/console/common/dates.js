@@ -8,15 +8,6 @@ import {day, slots, today} from './words.js';
 export const dayLength = 86_400_000;
 
 /**
- * dayOffset returns the date that many days later.
- * @param {string} date
- * @param {number} days
- */
-export function dayOffset(date, days) {
-  return new Date(Date.parse(date) + days * dayLength).toISOString().slice(0, 10);
-}
-
-/**
  * dateOf returns the first day. It is empty for an own event of which only the ID is known.
  * @param {Captioned} event
  */

@@ -1,4 +1,4 @@
-// Whether an event has finished. The pages for visitors don't offer such an event, whatever the cluster's settings.
+// Whether an event has finished. The programme doesn't offer such an event, whatever the cluster's settings.
 
 import {endOf} from './showend.js';
 

@@ -125,7 +125,7 @@ function layOut(plan) {
  * labelsOf returns the labels of a range such as 1-16, 18-1, 01-12, W1-W4 or A-F. Anything else is one label.
  * @param {string} item
  */
-function labelsOf(item) {
+export function labelsOf(item) {
   const dash = item.indexOf(item.includes('-') ? '-' : '–');
   if (dash < 0) {
     return [item];
@@ -205,40 +205,9 @@ export function categoryWords(hall, category = '', words = hallWords) {
  * split returns the row of a name, with its last slash, and the label.
  * @param {string} name
  */
-function split(name) {
+export function split(name) {
   const at = name.lastIndexOf('/') + 1;
   return [name.slice(0, at), name.slice(at)];
-}
-
-/**
- * expanded returns the names that names and ranges stand for.
- * @param {string[]} ranges
- */
-export function expanded(ranges) {
-  return ranges.map(split).flatMap(([row, item]) => labelsOf(item).map((label) => row + label));
-}
-
-/**
- * asRanges is the reverse of expanded. It makes whole rows short enough for a request.
- * @param {Set<string>} names
- */
-export function asRanges(names) {
-  return [...names].flatMap((name) => {
-    const [row, label] = split(name);
-    if (!/^(0|[1-9]\d{0,8})$/.test(label)) {
-      return [name];
-    }
-
-    const first = Number(label);
-    if (first > 0 && names.has(row + (first - 1))) {
-      return [];
-    }
-    let last = first;
-    while (names.has(row + (last + 1))) {
-      last++;
-    }
-    return [last > first ? `${name}-${last}` : name];
-  });
 }
 
 /**

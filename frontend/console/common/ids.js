@@ -62,16 +62,6 @@ export function shortEventID(city, date, slot) {
 }
 
 /**
- * ownEventID returns the ID for a name that somebody has typed, with or without its city.
- * @param {string} city
- * @param {string} typed
- */
-export function ownEventID(city, typed) {
-  const id = isOwn(typed) ? typed.trim() : `${city}:${typed.trim()}`;
-  return cityOf(id).toUpperCase() + id.slice(3).toLowerCase();
-}
-
-/**
  * userID returns a typed ID as the cluster writes it. Letter case counts after the colon.
  * @param {string} typed
  */

@@ -2,7 +2,6 @@
 
 import {isolated} from './bidi.js';
 import {isOwn, nameIn} from './ids.js';
-import {html} from './markup.js';
 
 const walkIn = /^walk-in-[0-9a-v]{10}$/;
 
@@ -57,13 +56,4 @@ export function readable(id) {
  */
 export function whoIs(id) {
   return walkIn.test(nameIn(id)) ? `${guestName(id)} (${id})` : readable(id);
-}
-
-/**
- * guestCell is for a Sheet, whose file has only the ID.
- * @param {string} id
- */
-export function guestCell(id) {
-  const name = guestName(id);
-  return {text: id, markup: name ? html`<bdi>${name}</bdi> <span class="id">${id}</span>` : id};
 }

@@ -6,8 +6,6 @@
 /** @type {Record<string, string>} the labels of the types that every cluster has; Session.types has all */
 export const defaultTypes = {conference: 'Conference', seminar: 'Seminar', tradeshow: 'Trade show'};
 export const slots = ['morning', 'afternoon', 'evening'];
-/** @type {Record<string, string>} */
-export const operations = {addEvent: 'saves an event', removeEvent: 'removes an event', bookEvent: 'books a seat', cancelEvent: 'cancels a booking', swapEvent: 'swaps seats', addType: 'saves an event type', holdSeat: 'holds a seat', releaseHold: 'releases a hold', joinWaitlist: 'joins a waiting list', leaveWaitlist: 'leaves a waiting list', putOrder: 'saves an order', cancelOrder: 'cancels an order', cancelTicket: 'cancels a ticket', checkIn: 'checks a ticket in', undoCheckIn: 'undoes a check-in', checkOut: 'checks a guest out', replaceTicket: 'replaces a ticket', reseatTicket: 'moves a guest to another seat', putPlan: 'saves a seating plan', removePlan: 'removes a seating plan'};
 
 const dayFormat = new Intl.DateTimeFormat('en-GB', {weekday: 'short', day: 'numeric', month: 'short', timeZone: 'UTC'});
 const monthFormat = new Intl.DateTimeFormat('en-GB', {month: 'long', year: 'numeric', timeZone: 'UTC'});

@@ -1,7 +1,7 @@
 // The panel in which a manager adds an event.
 
 import {lanes} from './calendar.js';
-import {nameOf, nounOf, salesWindow} from '../common/captions.js';
+import {nounOf, salesWindow} from '../common/captions.js';
 import {CategoryRows} from './categories.js';
 import {isPast, whenInFull} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
@@ -10,11 +10,12 @@ import {
 } from './fields.js';
 import {isLimit, unsold} from './hallnotes.js';
 import {planOptions, plansOf} from './hallspanel.js';
-import {isOwn, ownEventID, patterns, shortEventID} from '../common/ids.js';
+import {isOwn, patterns, shortEventID} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {blockedIf, choices, confirmation, loaded} from '../common/parts.js';
 import {count, defaultTypes, firstDate, keyOf, lastDate} from '../common/words.js';
+import {nameOf, ownEventID} from './eventnames.js';
 
 /**
  * @typedef {import('../common/types.js').EventKey & {capacity: number, details: object}} Draft Its details have no

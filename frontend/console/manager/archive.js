@@ -1,6 +1,5 @@
 // The step in which a manager saves the guest list of an event that is over, and has the cluster forget the event.
 
-import {nameOf} from '../common/captions.js';
 import {dateOf, isPast, overAt, whenInFull} from '../common/dates.js';
 import {readGuests} from './doorlist.js';
 import {download} from '../common/download.js';
@@ -9,6 +8,7 @@ import {changed, html} from '../common/markup.js';
 import {blockedIf, confirmation, note} from '../common/parts.js';
 import {csvFile} from './sheet.js';
 import {count} from '../common/words.js';
+import {nameOf} from './eventnames.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
 /** @typedef {{event: Event, seats: import('../common/types.js').Guest[], version?: number}} Guests */

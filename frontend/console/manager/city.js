@@ -2,7 +2,7 @@
 
 import {AddPanel} from './addpanel.js';
 import {calendar} from './calendar.js';
-import {dateOf, dayInFull, dayOffset} from '../common/dates.js';
+import {dateOf, dayInFull, dayLength} from '../common/dates.js';
 import {EventPanel} from './eventpanel.js';
 import {found} from './found.js';
 import {GuestPanel} from './guestpanel.js';
@@ -375,4 +375,13 @@ export class CityView {
       <button data-do="turn" value="${steps}" aria-label="${this.day ? dayInFull(span) : monthName(span)}"
         ${!canHaveEvents(span.slice(0, 7)) && html`disabled`}>${arrow}</button>`;
   }
+}
+
+/**
+ * dayOffset returns the date that many days later.
+ * @param {string} date
+ * @param {number} days
+ */
+function dayOffset(date, days) {
+  return new Date(Date.parse(date) + days * dayLength).toISOString().slice(0, 10);
 }

@@ -1,6 +1,6 @@
 // The download of everybody who has booked an event.
 
-import {pageSize} from '../common/browse.js';
+import {pageSize} from './pages.js';
 import {download} from '../common/download.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';

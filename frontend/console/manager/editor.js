@@ -1,6 +1,5 @@
 // The form in which a manager changes the seats, details, time or terms of an event, without overwriting a colleague.
 
-import {nameOf} from '../common/captions.js';
 import {CategoryRows} from './categories.js';
 import {dateOf} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
@@ -13,6 +12,7 @@ import {changed, html} from '../common/markup.js';
 import {blockedIf, note} from '../common/parts.js';
 import {closingWarning, keepLength, postponed, postponement} from './postpone.js';
 import {count} from '../common/words.js';
+import {nameOf} from './eventnames.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
 

@@ -1,6 +1,6 @@
 // The search for a ticket, an order or a customer among the seats of an event.
 
-import {pageSize} from '../common/browse.js';
+import {pageSize} from './pages.js';
 import {soughtIn, resembles} from '../common/customer.js';
 import {seatingOf} from '../common/hall.js';
 import {isOwn} from '../common/ids.js';

@@ -7,9 +7,9 @@ import {seatingOf} from '../common/hall.js';
 import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
-import {Sheet} from './sheet.js';
+import {Sheet, guestCell} from './sheet.js';
 import {count} from '../common/words.js';
-import {guestCell, guestName} from '../common/names.js';
+import {guestName} from '../common/names.js';
 
 /** @typedef {{seats: import('../common/types.js').Guest[], time: string}} Guests */
 

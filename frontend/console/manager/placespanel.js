@@ -1,7 +1,7 @@
 // The panel in which a manager gives an event a hall, blocks places, and reseats guests. It needs level 4.
 
 import {appointment, headingOf} from '../common/captions.js';
-import {asRanges, expanded} from '../common/hall.js';
+import {asRanges, expanded} from './ranges.js';
 import {HallMap} from '../common/hallmap.js';
 import {isLimit, unplacedNote, unsoldNote} from './hallnotes.js';
 import {planOptions, plansOf} from './hallspanel.js';

@@ -1,6 +1,6 @@
 // A plan on its way from a file into the cluster: what its columns mean, its preview, and its name.
 
-import {ownEventID, patterns} from '../common/ids.js';
+import {patterns} from '../common/ids.js';
 import {columns} from './importcolumns.js';
 import {ImportFile, contentOf} from './importfile.js';
 import {questions} from './importquestions.js';
@@ -11,6 +11,7 @@ import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {blockedIf, loaded, note} from '../common/parts.js';
 import {count} from '../common/words.js';
+import {ownEventID} from './eventnames.js';
 
 /** @typedef {import('./importfile.js').Answer} Answer */
 

@@ -1,6 +1,6 @@
 // Reading the events that the manager's view shows: a month, a day, or those that a search finds.
 
-import {pageSize, readEvents} from '../common/browse.js';
+import {pageSize, readEvents} from './pages.js';
 import {shownUntil} from '../common/dates.js';
 import {daysOf, keyOf} from '../common/words.js';
 
@@ -18,7 +18,7 @@ const restPerEvent = 1;
 
 /** @typedef {import('../common/api.js').Api} Api */
 /** @typedef {import('../common/types.js').Listed} Listed */
-/** @typedef {import('../common/browse.js').IndexedPage} Page */
+/** @typedef {import('./pages.js').IndexedPage} Page */
 /** @typedef {{city: string, month: string, day: string, pages: number, q: string, isWhole: boolean}} Question */
 
 /** @typedef {{date: string, events: Listed[], hasMore: boolean}} Day */

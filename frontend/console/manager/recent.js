@@ -1,6 +1,6 @@
 // The recent changes of an event as its manager sees them.
 
-import {appointment, moment, nameOf} from '../common/captions.js';
+import {appointment, moment} from '../common/captions.js';
 import {eventsOf, isOfOrder} from '../common/changes.js';
 import {readChanges} from '../common/feed.js';
 import {namedIn} from './fields.js';
@@ -11,6 +11,7 @@ import {loaded} from '../common/parts.js';
 import {aSeat, byCustomer, partyOf, seatsIn, tally} from '../common/seats.js';
 import {count, eventOf, keyOf, list} from '../common/words.js';
 import {whoIs} from '../common/names.js';
+import {nameOf} from './eventnames.js';
 
 const changesShown = 20;
 

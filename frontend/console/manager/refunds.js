@@ -1,11 +1,10 @@
 // The guests who lose their seats in a removal: why, and the list of them for refunds.
 
-import {nameOf} from '../common/captions.js';
 import {html} from '../common/markup.js';
 import {ReprintPanel} from './reprints.js';
 import {typeWords} from '../common/seats.js';
-import {Sheet} from './sheet.js';
-import {guestCell} from '../common/names.js';
+import {Sheet, guestCell} from './sheet.js';
+import {nameOf} from './eventnames.js';
 
 /** @typedef {import('../common/types.js').Affected} Affected */
 /** @typedef {import('../common/types.js').Event} Event */

@@ -1,7 +1,7 @@
 // The step in which a manager removes an event, and first sees what that does to its bookings.
 
 import {Archive} from './archive.js';
-import {endings, haveSameTitle, nameOf, nounOf} from '../common/captions.js';
+import {haveSameTitle, nounOf} from '../common/captions.js';
 import {movesIn} from '../common/changes.js';
 import {isPast, whenBeside, whenInFull} from '../common/dates.js';
 import {groupBy} from '../common/groups.js';
@@ -13,10 +13,11 @@ import {blockedIf, choices, confirmation, loaded} from '../common/parts.js';
 import {RefundPanel, causeOf} from './refunds.js';
 import {ReprintPanel} from './reprints.js';
 import {hasPaused, searchIn} from '../common/search.js';
-import {byCustomer, seatsIn, tally} from '../common/seats.js';
+import {byCustomer, merged, seatsIn, tally} from '../common/seats.js';
 import {Targets} from './targets.js';
 import {count, keyOf, list} from '../common/words.js';
 import {paces} from '../common/polling.js';
+import {nameOf} from './eventnames.js';
 
 /** planLifetime is for how many milliseconds a plan is kept while nothing that the page can see changes. */
 const planLifetime = 10_000;
@@ -405,4 +406,18 @@ export function showAffected(view, removed, affected, explain) {
   } else if (view.panel?.key === keyOf(removed)) {
     view.open(undefined);
   }
+}
+
+/**
+ * endings counts the holds and waits that a removal ends: 2 holds and 1 place on the waiting list. A held order is
+ * one hold, and ends with all of its items.
+ * @param {import('../common/types.js').Effect[]} released
+ */
+function endings(released) {
+  const held = released.filter(({outcome}) => outcome === 'released');
+  const holds = merged(held, ({customerID, orderID = ''}) => `${customerID} ${orderID}`);
+  const waits = released.filter(({outcome}) => outcome === 'left').length;
+
+  const parts = [holds.length > 0 && tally(holds, 'hold'), waits && count(waits, 'waiting-list spot')];
+  return parts.filter(Boolean).join(' and ');
 }

@@ -10,9 +10,8 @@ import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
-import {Sheet} from './sheet.js';
+import {Sheet, guestCell} from './sheet.js';
 import {count, eventOf} from '../common/words.js';
-import {guestCell} from '../common/names.js';
 
 /** changesRead is the most that the feed gives from its end. */
 const changesRead = 1000;

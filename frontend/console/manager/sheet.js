@@ -2,6 +2,7 @@
 
 import {download} from '../common/download.js';
 import {html} from '../common/markup.js';
+import {guestName} from '../common/names.js';
 
 /** mostRows is how many rows are shown and printed at once. The file has all. */
 const mostRows = 2000;
@@ -76,4 +77,13 @@ export function csvFile(rows) {
 function csvCell(text) {
   const guarded = /^\s*[=+\-@']/.test(text) ? `'${text}` : text;
   return /[",;\t\r\n]|^\s|\s$/.test(guarded) ? `"${guarded.replaceAll('"', '""')}"` : guarded;
+}
+
+/**
+ * guestCell is for a Sheet, whose file has only the ID.
+ * @param {string} id
+ */
+export function guestCell(id) {
+  const name = guestName(id);
+  return {text: id, markup: name ? html`<bdi>${name}</bdi> <span class="id">${id}</span>` : id};
 }

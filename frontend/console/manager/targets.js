@@ -1,6 +1,6 @@
 // The events to which a manager can move the bookings of a removed one.
 
-import {readEvents} from '../common/browse.js';
+import {readEvents} from './pages.js';
 import {haveSameTitle} from '../common/captions.js';
 import {firstDayFrom, startOf, whenBeside} from '../common/dates.js';
 import {cityOf, isOwn} from '../common/ids.js';

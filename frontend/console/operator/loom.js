@@ -2,7 +2,7 @@
 
 import {html} from '../common/markup.js';
 import {differs} from './tape.js';
-import {operations} from '../common/words.js';
+import {operations} from './operations.js';
 
 /** @typedef {import('./compare.js').Column} Column */
 

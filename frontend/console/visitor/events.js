@@ -7,7 +7,6 @@ import {kindOf, labelOf} from '../common/captions.js';
 import {choicesFor} from './choices.js';
 import {Chooser} from './chooser.js';
 import {Claims} from './claims.js';
-import {customerIn} from '../common/customer.js';
 import {isPast} from '../common/dates.js';
 import {download} from '../common/download.js';
 import {cityOf, customerPath} from '../common/ids.js';
@@ -46,6 +45,11 @@ export class EventsView {
   title = 'Events';
   /** bookingFor is the customer that a manager or a shop has named. */
   bookingFor = '';
+  /**
+   * customerIn reads the field for that customer. It arrives with the code for staff, because visitors don't need it.
+   * @type {typeof import('../common/customer.js').customerIn | undefined}
+   */
+  customerIn = undefined;
   /** @type {EventKey | undefined} the booking that is to be given for another one */
   swapping = undefined;
   /** @type {EventKey | undefined} the booking that is to be given back, once that is confirmed */
@@ -236,7 +240,7 @@ export class EventsView {
   /** @param {HTMLInputElement} input */
   #bookFor(input) {
     // A field that names nobody must not go on booking for the customer before.
-    this.bookingFor = customerIn(input, this.session.homeCity) ?? '';
+    this.bookingFor = this.customerIn?.(input, this.session.homeCity) ?? '';
     this.dropIntentions();
     this.action.moveOn();
   }
@@ -553,7 +557,7 @@ export class EventsView {
   }
 
   #customerField() {
-    return html`
+    return this.customerIn && html`
       <p class="for">
         <label for="customer">Booking for</label>
         <input id="customer" data-change="customer" value="${this.bookingFor}" placeholder="MTLC0001"

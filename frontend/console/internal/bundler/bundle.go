@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"text/template"
@@ -51,7 +52,6 @@ func bundle(sources string) (map[string][]byte, error) {
 	options.Splitting = true
 	options.Metafile = true
 	options.EntryNames = "[name]-[hash]"
-	options.Plugins = append(options.Plugins, shareConsole())
 	result, err := build(options)
 	if err != nil {
 		return nil, err
@@ -80,16 +80,27 @@ func bundle(sources string) (map[string][]byte, error) {
 	return files, err
 }
 
-// shareConsole puts all code for visitors into one file. esbuild moves the modules that both console.js and staff.js
-// need into a chunk of their own. If staff.js also imports console.js, that chunk has everything, and the entry point
-// only imports it. The page then skips the entry point, which saves every visitor a request.
-func shareConsole() api.Plugin {
+// indentation matches the spaces at the start of a line.
+var indentation = regexp.MustCompile(`(?m)^ +`)
+
+// prepareScripts changes the text of scripts before esbuild parses it, in two ways.
+//
+// It removes indentation. esbuild would keep that inside the templates for markup, where browsers ignore it.
+//
+// It puts all code for visitors into one file. esbuild moves the modules that both console.js and staff.js need into a
+// chunk of their own. If staff.js also imports console.js, that chunk has everything, and the entry point only imports
+// it. The page then skips the entry point, which saves every visitor a request.
+func prepareScripts() api.Plugin {
 	load := func(file api.OnLoadArgs) (api.OnLoadResult, error) {
 		source, err := os.ReadFile(file.Path)
-		return api.OnLoadResult{Contents: new(string(source) + "import './console.js';")}, err
+		text := indentation.ReplaceAllString(string(source), "")
+		if filepath.Base(file.Path) == "staff.js" {
+			text += "import './console.js';"
+		}
+		return api.OnLoadResult{Contents: &text}, err
 	}
-	return api.Plugin{Name: "share the console", Setup: func(plugin api.PluginBuild) {
-		plugin.OnLoad(api.OnLoadOptions{Filter: `[/\\]staff\.js$`}, load)
+	return api.Plugin{Name: "prepare scripts", Setup: func(plugin api.PluginBuild) {
+		plugin.OnLoad(api.OnLoadOptions{Filter: `\.js$`}, load)
 	}}
 }
 
@@ -158,7 +169,7 @@ func optionsFor(sources string, entryPoints ...string) api.BuildOptions {
 		MinifyIdentifiers: true,
 		MinifySyntax:      true,
 		Loader:            map[string]api.Loader{".svg": api.LoaderCopy},
-		Plugins:           []api.Plugin{stylesAsText(sources)},
+		Plugins:           []api.Plugin{stylesAsText(sources), prepareScripts()},
 	}
 }
 

@@ -8,7 +8,6 @@ package main
 
 import (
 	"bytes"
-	"compress/gzip"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -18,6 +17,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/klauspost/compress/gzip"
 )
 
 // checksumsName is the list of sources, by which a test finds a stale bundle without compiling esbuild.
@@ -88,8 +89,8 @@ func checksums(sources fs.FS) (list []byte, err error) {
 	return list, err
 }
 
-// compress compresses content with gzip. Brotli would save a few kilobytes, but would need another dependency and a
-// second copy of each file.
+// compress compresses content with gzip, and does a little better than Go's own package. Brotli would save a few kilobytes,
+// but would need another dependency and a second copy of each file.
 func compress(content []byte) []byte {
 	var packed bytes.Buffer
 	packer, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // it fails only for an unknown level
