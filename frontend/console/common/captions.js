@@ -1,7 +1,7 @@
 // The details of an event in words: title, venue, times, sales window and counts.
 
 import {isolated} from './bidi.js';
-import {daysInFull, when, whenInFull} from './dates.js';
+import {daysInFull, when} from './dates.js';
 import {cityOf, isOwn} from './ids.js';
 import {html} from './markup.js';
 
