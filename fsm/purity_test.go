@@ -46,6 +46,7 @@ func TestImports(t *testing.T) {
 		"time", // for the times in commands; TestDeterministicByConstruction refuses clocks
 		"dems", "dems/cluster", "dems/quorum", "github.com/tidwall/btree", "github.com/zeebo/xxh3",
 		"dems/internal/feature", "dems/internal/field", // tables
+		"dems/internal/ending",        // when events end; test/structure holds that it is pure
 		"dems/internal/seating",       // plans and the choice of places; test/structure holds that it is pure
 		"dems/fsm/internal/packed",    // containers; test/structure holds that they are pure
 		"dems/internal/stored/legacy", // decoders; test/structure holds that they are pure
