@@ -9,6 +9,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/feature"
 	"dems/test/testscale"
 )
 
@@ -75,6 +76,14 @@ func (c *comparison) restore() {
 		c.t.Fatalf("the raise of the restored cluster is refused: %s", applied.Refused)
 	}
 	c.awaitsKey = false
+
+	// The model cannot foresee how many ticket numbers are skipped, so it learns the amount.
+	if c.model.has(feature.SkippedNumbers) {
+		if skipped := c.first.lastBooking - c.model.LastTicket; skipped < 1_000_000 || skipped > 100_000_000 {
+			c.t.Fatalf("the restored cluster skips %d ticket numbers", skipped)
+		}
+		c.model.LastTicket = c.first.lastBooking
+	}
 	c.compareVersions()
 }
 
