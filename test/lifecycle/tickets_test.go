@@ -50,7 +50,16 @@ func (s *site) scan(ticket dems.Ticket, want dems.Code) {
 }
 
 func TestCodesSurviveARestoreAndAreNotIssuedAgain(t *testing.T) {
-	run(t, 1, nil, func(s *site) {
+	testCodesAfterRestore(t, cluster.Level8)
+}
+
+func TestNumbersAreNotIssuedAgainAfterARestore(t *testing.T) {
+	testCodesAfterRestore(t, cluster.Level9)
+}
+
+// testCodesAfterRestore restores a backup of the given level twice. Only below level 9 are ticket numbers reused.
+func testCodesAfterRestore(t *testing.T, level cluster.Level) {
+	run(t, 1, func(config *node.Config) { config.Level = level }, func(s *site) {
 		used, unused := s.sell("used"), s.sell("unused")
 		s.scan(used, dems.OK)
 		saved, booked := s.save(), s.booked
@@ -65,8 +74,8 @@ func TestCodesSurviveARestoreAndAreNotIssuedAgain(t *testing.T) {
 
 			again := s.sell("later")
 			for _, former := range issued {
-				if former.Number != again.Number || former.Code == again.Code {
-					s.t.Errorf("ticket %d has the code of the former %d, or another number", again.Number, former.Number)
+				if isReused := former.Number == again.Number; isReused != (level == cluster.Level8) || former.Code == again.Code {
+					s.t.Errorf("ticket %d follows the lost %d, with the same code: %v", again.Number, former.Number, former.Code == again.Code)
 				}
 				s.scan(former, dems.UnknownTicket)
 			}
