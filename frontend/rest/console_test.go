@@ -65,7 +65,7 @@ func TestConsole(t *testing.T) {
 	if len(files) < 2 {
 		t.Fatalf("the page names %v", files)
 	}
-	for _, file := range append(files, "/", "/embed/hall.js", "/console/console.js", "/console/base.css", "/embed/hallstyles.js") {
+	for _, file := range append(files, "/", "/embed/hall.js", "/console/door-worker.js", "/console/console.js", "/console/base.css", "/embed/hallstyles.js") {
 		response, content := load(file)
 		lifetime := "no-cache"
 		if slices.Contains(files, file) {

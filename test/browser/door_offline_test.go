@@ -250,6 +250,7 @@ func testDoorTurnsAway(_ *testing.T, v *venue) {
 	w.shows("2 of 3 inside")
 	w.reloadDoor()
 	v.setNetwork(passOn)
+	w.says(".late", "Valid after all")
 	w.shows("1 of 3 inside")
 	w.scan(sold[1])
 	w.has(1, ".round .is-in")

@@ -228,9 +228,17 @@ export class Scans {
     for (const scan of knowledge.scans.filter(isTurnedAway)) {
       const ticket = strayCheckIn(knowledge, scan);
       const kind = scan.result?.outcome === 'returned' ? 'out' : 'undo';
-      if (ticket && (kind === 'undo' || scan.request.code || scan.request.ticket)) {
-        const ruling = {outcome: kind === 'out' ? 'checkedOut' : 'undone'};
-        this.journal.save({...this.#reversal(scan, kind, ticket), state: 'due', ruling, isCorrection: true});
+      if (!ticket || (kind === 'out' && !scan.request.code && !scan.request.ticket)) {
+        continue;
+      }
+
+      // If the response was lost, the list has now told the door the same. The guest may still be there.
+      const isNews = !scan.result;
+      scan.result ??= {outcome: 'checkedIn', ticket, time: this.network.clock.now()};
+      const ruling = {outcome: kind === 'out' ? 'checkedOut' : 'undone'};
+      this.journal.save(scan, {...this.#reversal(scan, kind, ticket), state: 'due', ruling, isCorrection: true});
+      if (isNews) {
+        this.#announce(scan);
       }
     }
   }

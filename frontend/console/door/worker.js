@@ -20,7 +20,7 @@ let isPageFromCache = false;
 
 /**
  * networkFirst returns the server's response, even a 404, which makes recovery.js load the server's version of the
- * console. It returns the cached one only if the network fails or is silent, or a proxy can't reach the server.
+ * console. It returns the cached one only if the network fails or is silent, or the server is away or busy.
  * @param {Request} request
  * @param {string} address under which the cache has the response
  */
@@ -35,7 +35,7 @@ async function networkFirst(request, address) {
   const isPage = address === root;
   const silence = new Promise((resolve) => setTimeout(resolve, isPageFromCache && !isPage ? shortPatience : patience));
   const response = await Promise.race([fresh.then(whole).catch(() => undefined), silence]);
-  const works = response instanceof Response && response.status < 500;
+  const works = response instanceof Response && response.status < 500 && response.status !== 429;
   if (isPage) {
     isPageFromCache = !works;
   }
