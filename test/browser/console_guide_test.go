@@ -4,6 +4,7 @@ package browser
 
 import (
 	"fmt"
+	"net/http"
 	"testing"
 	"time"
 
@@ -19,6 +20,7 @@ const (
 // testPageGuide follows docs/box-office/guide.md, from a spreadsheet to the door.
 func testPageGuide(_ *testing.T, p *consoleProxy) {
 	p.raise()
+	p.must("", http.MethodPut, "/v1/settings", `{"offlineDoors":true}`) // as in a new cluster
 	w := p.open("", 1400)
 	w.shows("Choose a role")
 	w.advance(time.Date(2031, 5, 15, 0, 0, 0, 0, time.UTC).Sub(time.Date(2033, 5, 15, 0, 0, 0, 0, time.UTC)))
@@ -184,11 +186,12 @@ func guideOpensDoor(w *window, tea, hamlet string) {
 	w.fill("#door-day", "2031-06-15")
 	w.pressOn(fmt.Sprintf("[data-do=choose][value=%q]", guideTea))
 	w.shows("0 of 4 inside")
+	w.shows(doorIsReady)
 
 	w.scan(tea)
 	w.answers("Admit")
 	w.shows("1 of 4 inside")
-	w.illustrate("box-office/door.png", 390, 632)
+	w.illustrate("box-office/door.png", 390, 700)
 	w.scan(tea)
 	w.answers("Already checked in:")
 	w.scan(hamlet)

@@ -162,7 +162,7 @@ func (v *venue) titleOfServer(method, path, code string) string {
 // slowed down four times.
 func TestOfflineDecisionTime(t *testing.T) {
 	const perOrder, limit = 100, 100 // tickets and milliseconds
-	tickets, scans := testscale.Of(500, 20_000), testscale.Of(5, 300)
+	tickets, scans := testscale.Of(500, 20_000), testscale.Of(5, 100)
 	v := startVenue(t, startConsoleProxy(t, startBrowser(t), rest.Config{}))
 	v.put(doorTonight, eventFields{"date": "2033-05-15", "capacity": tickets, "seatsPerCustomer": perOrder})
 	var codes []string

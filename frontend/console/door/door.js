@@ -253,7 +253,10 @@ export class DoorView {
 
   /** returnFocus leaves the field alone while the camera is on: a phone's keyboard would cover the answer. */
   #returnFocus() {
-    focusOn(this.camera.isOn ? '[data-do=camera]' : '#code');
+    const selector = this.camera.isOn ? '[data-do=camera]' : '#code';
+    if (!document.activeElement?.matches(selector)) { // focusOn draws the page, and a guest is waiting
+      focusOn(selector);
+    }
   }
 
   render() {

@@ -19,8 +19,8 @@ const retryFor = 15_000;
 /** An attempt is followed by another retryInterval after it has failed, or when it has been silent for overlapAfter. */
 const [retryInterval, overlapAfter] = [500, 7000];
 
-/** storeFirst is how long a scan waits for a slow disk. */
-const storeFirst = 300;
+/** A request waits for a slow disk for sendAfter, and a result for showAfter. The write outlasts a reload. */
+const [sendAfter, showAfter] = [300, 15];
 
 /** lookInterval is how often a scan that can't be sent yet looks whether it can. */
 const lookInterval = 50;
@@ -95,8 +95,9 @@ export class Scans {
    * @param {import('./scan.js').Proof} proof
    * @param {'in' | 'out'} kind
    * @param {string[]} events the keys of those at which it may be valid
+   * @param {number} [waited] how long the guest has waited already
    */
-  check(proof, kind, events) {
+  check(proof, kind, events, waited = 0) {
     const hash = proof.code === undefined ? undefined : hashOf(proof.code);
     const before = lookUp(this.#knowledge, events, {hash, ticket: proof.ticket});
     const likeliestFirst = [...new Set([before?.event ?? events[0], ...events])].filter((key) => events.includes(key));
@@ -111,7 +112,7 @@ export class Scans {
       earlier.state = 'open';
       earlier.ruling = undefined;
     }
-    return this.ask(earlier ?? fresh);
+    return this.ask(earlier ?? fresh, waited);
   }
 
   /**
@@ -171,8 +172,9 @@ export class Scans {
   /**
    * ask shows an open scan, and has it decided: by the server if that responds in time, and otherwise by the door.
    * @param {Scan} scan
+   * @param {number} [waited] how long the guest has waited already
    */
-  async ask(scan) {
+  async ask(scan, waited = 0) {
     const progress = this.progressOf(scan);
     this.newest = scan;
     progress.until = Date.now() + retryFor;
@@ -187,8 +189,8 @@ export class Scans {
 
     const isRetry = Boolean(scan.isSent);
     scan.isSent = true;
-    const stored = this.#store(scan);
-    setTimeout(() => this.#giveUpWaiting(scan), serverFirst);
+    const stored = this.#store(scan, sendAfter);
+    setTimeout(() => this.#giveUpWaiting(scan), serverFirst - waited);
     if (!progress.isAsking) {
       progress.isAsking = true;
       changed();
@@ -363,15 +365,18 @@ export class Scans {
     }
 
     progress.isStoring = true;
-    await this.#store(scan);
+    await this.#store(scan, showAfter);
     progress.isStoring = false;
     this.#announce(scan);
     this.uploads.resume();
   }
 
-  /** @param {Scan} scan */
-  #store(scan) {
-    return Promise.race([this.journal.save(scan), pause(storeFirst)]);
+  /**
+   * @param {Scan} scan
+   * @param {number} patience
+   */
+  #store(scan, patience) {
+    return Promise.race([this.journal.save(scan), pause(patience)]);
   }
 
   /** @param {Scan} scan has just got the server's result */

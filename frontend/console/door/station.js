@@ -135,8 +135,9 @@ export class Station {
    * @param {string[]} events
    */
   async check(proof, kind, events) {
+    const scanned = performance.now();
     await Promise.all([this.loaded, ...[...this.lists.values()].map(({loaded}) => loaded)]);
-    await this.scans.check(proof, kind, events);
+    await this.scans.check(proof, kind, events, performance.now() - scanned);
   }
 
   /**
