@@ -12,7 +12,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/performance"
 	"github.com/chromedp/chromedp"
 
 	"dems/frontend/rest"
@@ -182,6 +184,10 @@ func TestOfflineDecisionTime(t *testing.T) {
 	w.says(".status", "List of")
 	t.Logf("the door opens with its list within %.0f ms", evaluate[float64](w, `performance.now()`))
 
+	// Unlike the other times, this one is about the same on a busy machine.
+	_, err = chromedp.Call(w.page, performance.Enable, performance.EnableParams{TimeDomain: "threadTicks"})
+	harness.MustSucceed(t, err)
+
 	var times []float64
 	for i := range scans {
 		result := awaited[doorResult](w, fmt.Sprintf(`scanAs('in', %q)`, codes[i*tickets/scans]))
@@ -189,6 +195,14 @@ func TestOfflineDecisionTime(t *testing.T) {
 			t.Fatalf("scan %d shows %q", i, result.Title)
 		}
 		times = append(times, result.Milliseconds)
+	}
+
+	used, err := chromedp.Call(w.page, performance.GetMetrics, cdp.Empty{})
+	harness.MustSucceed(t, err)
+	for _, metric := range used.Metrics {
+		if slices.Contains([]string{"TaskDuration", "ScriptDuration", "LayoutDuration"}, metric.Name) {
+			t.Logf("processor time of the page for each scan, %s: %.0f ms", metric.Name, 1000*metric.Value/float64(scans))
+		}
 	}
 
 	slices.Sort(times)
