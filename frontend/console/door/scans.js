@@ -209,8 +209,9 @@ export class Scans {
     }
 
     const progress = this.progressOf(scan);
-    const needsStaff = scan.state === 'open' || this.canOverrule(scan) || (isTurnedAway(scan) && isEffect(scan.result));
-    progress.decidedAt = needsStaff ? Date.now() : progress.decidedAt ?? Date.now(); // another tab may have decided
+    const isToCome = scan.state === 'open' || progress.isStoring;
+    const stays = isToCome || this.canOverrule(scan) || (isTurnedAway(scan) && isEffect(scan.result));
+    progress.decidedAt = stays ? Date.now() : progress.decidedAt ?? Date.now(); // another tab may have decided
     if (Date.now() - progress.decidedAt > shownFor || !this.journal.all.includes(scan)) {
       this.newest = undefined;
       changed();
