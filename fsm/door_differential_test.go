@@ -109,7 +109,9 @@ func (c *comparison) noteLateScan(fact *cluster.Fact) {
 func (c *comparison) compareDoorLists(seen map[dems.EventKey]version) {
 	c.t.Helper()
 	for _, e := range c.model.all().Events {
-		seen[e.Key] = seen[e.Key]
+		if _, isKnown := seen[e.Key]; !isKnown {
+			seen[e.Key] = version{}
+		}
 	}
 
 	for event, before := range seen {
