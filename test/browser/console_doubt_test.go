@@ -53,6 +53,30 @@ func testPageRetriesAsSameUser(t *testing.T, p *consoleProxy) {
 	}
 }
 
+// testPageLateRejection edits the form in doubt. The rejection still appears, and its question isn't about the next customer.
+func testPageLateRejection(_ *testing.T, p *consoleProxy) {
+	concerts(nil)(p)
+	p.put(concert, eventFields{"seatsPerCustomer": 1})
+	w := p.open(clerk, desk)
+	p.on("PUT", afterApplying(dropConnection))
+	w.clickOn(concertEntry)
+	w.click("Sell at the counter")
+	w.fill("#sell0", "2")
+	w.fill("#buyer", "Ann")
+	w.click("Sell 2 seats")
+	w.has(1, ".note.blocks")
+
+	w.fill("#buyer", "Ben")
+	p.on("PUT", passOn)
+	w.has(1, `[data-key="note outcome"][role=alert]`)
+	w.has(0, "[data-do=exceedLimit]")
+
+	w.fill("#buyer", "Ann")
+	w.clickOn("[data-do=exceedLimit]")
+	w.has(2, ".handout .qr")
+	p.expectEvent(concert, `"booked":2`)
+}
+
 // testPageGivesUp sends nothing after ten minutes. The lost sale arrives after the next one, and replaces nothing.
 func testPageGivesUp(t *testing.T, p *consoleProxy) {
 	concerts(nil)(p)

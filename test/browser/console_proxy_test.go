@@ -249,6 +249,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"doubt after ten minutes", testPageGivesUp},
 		{"doubt about a removal", testPageKeepsRefunds},
 		{"doubt after a 403", testPageDoubtsRejectedToken},
+		{"doubt ends in a rejection", testPageLateRejection},
 		{"double click", testPageDoubleClick},
 		{"customer's loads", testPageCustomerLoads},
 		{"past days", testPagePastDays},

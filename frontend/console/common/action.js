@@ -322,7 +322,9 @@ export class Action {
    * @param {Failure} failure
    */
   async #refuse({refused}, failure) {
-    this.#end(await refused?.(failure) ? 'idle' : 'refused');
+    // A view shows a refusal as part of its form. By the time of a late one, the form may be about something else.
+    const isShown = await refused?.(failure) && !this.isLate;
+    this.#end(isShown ? 'idle' : 'refused');
   }
 
   /**

@@ -22,7 +22,10 @@ import {paces} from '../common/polling.js';
 /** @typedef {import('../common/types.js').Event} Event */
 /** @typedef {import('../common/types.js').Booking} Booking */
 /** @typedef {{customer: string, orderID: string}} Sale */
-/** @typedef {{customer: string, seats: number}} Excess A sale that exceeds the event's limit for one customer. */
+/**
+ * @typedef {{customer: string, typed: string, seats: number}} Excess A sale that exceeds the event's limit for one
+ * customer. typed is what the clerk has entered for that customer.
+ */
 
 /**
  * CounterPanel sells with an order, so the seats of several categories are booked together or not at all. Each sale
@@ -164,6 +167,7 @@ export class CounterPanel {
     const apart = new FormData(form).has('apart') || undefined;
     const customer = named || `${view.session.homeCity}C:walk-in-${this.#walkIn}`;
     const sale = {customer, orderID: `counter-${randomName()}`};
+    const typed = form.customer.value;
     const items = this.#parties().map((party) => ({eventType, eventID, ...party, apart}));
 
     const seats = seatsIn(items);
@@ -183,7 +187,7 @@ export class CounterPanel {
       refused: (failure) => {
         // A panel that was left cannot ask, so the view shows the refusal.
         const asks = failure.code === 'too_many_seats' && view.session.hasDesk && !overLimit && view.panel === this;
-        this.#asked = asks ? {customer, seats} : undefined;
+        this.#asked = asks ? {customer, typed, seats} : undefined;
         this.#walkIn = walkIn; // the sale had no effect, and what the clerk allows is for this customer
         return asks || this.picks.refused(failure);
       },
@@ -275,6 +279,10 @@ export class CounterPanel {
   /** @param {Sale} sale */
   #tickets({customer}) {
     const next = html`<button data-do="nextSale">Next sale</button>`;
+    if (this.receipt.failure?.code === 'order_not_found') {
+      const title = 'This order has since been cancelled.';
+      return note({key: 'cancelled', title, text: 'It has no valid tickets.', refused: true, buttons: next});
+    }
     return html`
       ${loaded(this.receipt, 'the tickets', () => handout(this.passes, customer, next))}
       ${!this.receipt.value && html`<p data-key="next">${next}</p>`}`;
@@ -306,6 +314,7 @@ export class CounterPanel {
     const hasOrder = this.#categories().length === 1 || !this.picks.occupancy.isLoading;
     const buyer = /** @type {HTMLInputElement | null} */ (document.getElementById('buyer'));
     const takesFocus = document.activeElement !== buyer;
+    const asked = this.#asked;
     const rows = this.#categories().map((category, index) => {
       const available = freeByCategory(event).get(category) ?? event.available;
       const isUnplaced = this.picks.occupancy.hall?.categories.has(category) === false;
@@ -333,7 +342,7 @@ export class CounterPanel {
           <p class="small misfit" role="status">${misfitOf(buyer?.value ?? '')}</p>
         </div>
         ${event.paid && html`<p class="small soft" data-key="paid">This is a paid event. Take payment first.</p>`}
-        ${!obstacle && this.#asked?.seats === seatsIn(parties) && this.#question(this.#asked)}
+        ${!obstacle && asked?.seats === seatsIn(parties) && asked.typed === buyer?.value && this.#question(asked)}
         <p class="row ${event.plan && 'submit'}" data-key="sell">
           ${total(obstacle ? [] : parties, (name) => this.picks.map.nameOf(name))}
           <button class="main" ${blockedIf(this.view.action.busy || obstacle !== '')}
