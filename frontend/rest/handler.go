@@ -87,7 +87,6 @@ func assemble(c *fullCluster, config Config) *Handler {
 	// A shutdown waits for requests for about Deadline. An import may use half of that to finish. After that it is
 	// cancelled, so that there is still time to tell its client how far it has got.
 	importing, stopImports := context.WithCancel(context.Background())
-	context.AfterFunc(running, func() { time.AfterFunc(config.Deadline/2, stopImports) })
 	uploads := imports.NewServer(imports.Config{
 		Cluster: c, Adviser: advice, Names: names, Describe: describeCluster(c, names),
 		Deadline: config.Deadline, Running: importing, Now: config.Now,
@@ -104,6 +103,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 	shutDown := func() {
 		watch.failures.NoteOutage() // requests that fail because of the shutdown must not raise the alarm
 		stop()
+		time.AfterFunc(config.Deadline/2, stopImports)
 	}
 
 	admin := &administration{cluster: c, catalogue: names, now: config.Now}
