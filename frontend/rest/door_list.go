@@ -2,7 +2,9 @@ package rest
 
 import (
 	"context"
+	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -28,6 +30,9 @@ const (
 	// ticketsPerKeptEvent more than it has, so that empty lists are limited too.
 	maxKeptDoorTickets  = 250_000
 	ticketsPerKeptEvent = 50
+	// doorListInUse is for how long after a request a list is kept even beyond that limit. Forgetting it would cost more
+	// than it saves, because each of its doors would then download the complete list again and again.
+	doorListInUse = 30 * time.Second
 )
 
 // doorLists serves the lists with which doors admit guests while they are offline.
@@ -36,9 +41,8 @@ type doorLists struct {
 	catalogue *knownCatalogue
 	now       func() time.Time
 
-	mu       sync.Mutex
-	events   map[dems.EventKey]*keptDoorList
-	requests uint64 // counts the calls of keep
+	mu     sync.Mutex
+	events map[dems.EventKey]*keptDoorList
 }
 
 // doorListSource is a cluster that lists an event's tickets; see frontend.Core.DoorList.
@@ -53,7 +57,7 @@ type keptDoorList struct {
 
 	// doorLists.mu guards these fields.
 	tickets     int
-	lastRequest uint64
+	lastRequest time.Time
 }
 
 // doorListRead is the result of one read, which several requests share.
@@ -159,8 +163,7 @@ func (d *doorLists) keep(event dems.EventKey) *keptDoorList {
 		kept.reads.pause = doorListPause
 		d.events[event] = kept
 	}
-	d.requests++
-	kept.lastRequest = d.requests
+	kept.lastRequest = time.Now()
 	return kept
 }
 
@@ -183,8 +186,8 @@ func (d *doorLists) read(ctx context.Context, event dems.EventKey, kept *keptDoo
 	return read, nil
 }
 
-// account records the size of kept. While all lists together are too large, it forgets the one that was requested least
-// recently. A door of that event then gets a complete list instead of an update.
+// account records the size of kept. While all lists together are too large, it forgets those that aren't in use, beginning
+// with the one that was requested least recently.
 func (d *doorLists) account(kept *keptDoorList) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -193,18 +196,23 @@ func (d *doorLists) account(kept *keptDoorList) {
 	if kept.list != nil {
 		kept.tickets = kept.list.Len()
 	}
-	for {
-		total, oldest, oldestRequest := 0, dems.EventKey{}, d.requests+1
-		for event, other := range d.events {
-			total += other.tickets + ticketsPerKeptEvent
-			if other.lastRequest < oldestRequest {
-				oldest, oldestRequest = event, other.lastRequest
-			}
+
+	excess := -maxKeptDoorTickets
+	for _, other := range d.events {
+		excess += other.tickets + ticketsPerKeptEvent
+	}
+	if excess <= 0 {
+		return
+	}
+
+	byRequest := func(a, b dems.EventKey) int { return d.events[a].lastRequest.Compare(d.events[b].lastRequest) }
+	for _, event := range slices.SortedFunc(maps.Keys(d.events), byRequest) {
+		other := d.events[event]
+		isInUse := other.tickets > 0 && time.Since(other.lastRequest) < doorListInUse
+		if excess > 0 && !isInUse {
+			excess -= other.tickets + ticketsPerKeptEvent
+			delete(d.events, event)
 		}
-		if total <= maxKeptDoorTickets {
-			return
-		}
-		delete(d.events, oldest)
 	}
 }
 
