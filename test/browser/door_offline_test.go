@@ -31,6 +31,7 @@ func TestOfflineDoor(t *testing.T) {
 		"two tabs":            testDoorInTwoTabs,
 		"forbidden storage":   testDoorWithoutStorage,
 		"full storage":        testDoorWithFullStorage,
+		"sign-in when full":   testDoorSignsInWithFullStorage,
 		"damaged list":        testDoorWithDamagedList,
 		"no list":             testDoorWithoutList,
 		"plain HTTP":          testDoorOnPlainHTTP,
@@ -392,6 +393,33 @@ func testDoorWithFullStorage(_ *testing.T, v *venue) {
 	w.reloadDoor()
 	v.setNetwork(passOn)
 	w.shows("1 of 1 inside")
+}
+
+// testDoorSignsInWithFullStorage replaces the session while a scan exists only in the page's memory.
+func testDoorSignsInWithFullStorage(_ *testing.T, v *venue) {
+	codes := v.stageDoor(1)
+	guarded := v.frontEndWithTokens()
+	v.setNetwork(func(rw http.ResponseWriter, r *http.Request, _ http.Handler) { guarded.ServeHTTP(rw, r) })
+	w := v.open("", phone)
+	w.follow("token=TORD:gate-1")
+	w.click("Sign in as TORD:gate-1")
+	w.clickOn("[data-do=choose]")
+	w.shows(doorIsReady)
+
+	v.setNetwork(func(rw http.ResponseWriter, r *http.Request, _ http.Handler) {
+		r.Header.Set("Authorization", "Bearer expired")
+		guarded.ServeHTTP(rw, r)
+	})
+	evaluate[bool](w, `IDBTransaction.prototype.commit = IDBTransaction.prototype.abort, true`)
+	w.scan(codes[0])
+	w.has(1, ".round .is-in")
+	w.shows("This device can’t store scans.")
+	w.click("Sign in again")
+
+	v.setNetwork(func(rw http.ResponseWriter, r *http.Request, _ http.Handler) { guarded.ServeHTTP(rw, r) })
+	w.follow("token=TORD:gate-1")
+	w.click("Sign in as TORD:gate-1")
+	v.expectEventually(doorTonight, `"checkedIn":1`)
 }
 
 // testDoorWithDamagedList changes a list on the device, and then on its way there.

@@ -5,6 +5,13 @@ import {needsCode} from './scan.js';
 
 /** @typedef {import('./scan.js').Scan} Scan */
 
+/**
+ * unstoredByUser has the changes that the device has refused. It outlasts a Journal, because signing in again replaces
+ * that, and must lose no scan.
+ * @type {Map<string, Map<string, Scan | undefined>>}
+ */
+const unstoredByUser = new Map();
+
 export class Journal {
   /** @type {Scan[]} the oldest first */
   all = [];
@@ -14,11 +21,13 @@ export class Journal {
   damaged = 0;
   /** canStore is false if the last write has failed. */
   canStore = true;
+  /** isUnread is true if the last attempt to load the stored scans has failed. */
+  isUnread = false;
   /** @type {Map<string, Scan | undefined>} the changes that the device has refused, by ID; undefined is a deletion */
-  #unstored = new Map();
+  #unstored;
   #tabs = new BroadcastChannel(`dems-scans ${location.pathname}`);
   #isClosed = false;
-  #isUnread = false;
+  #isLoading = false;
 
   /**
    * @param {import('./store.js').Store} store
@@ -28,6 +37,10 @@ export class Journal {
   constructor(store, user, signal) {
     this.store = store;
     this.user = user;
+    this.#unstored = unstoredByUser.get(user) ?? new Map();
+    unstoredByUser.set(user, this.#unstored);
+    this.all = [...this.#unstored.values()].flatMap((scan) => scan ? structuredClone(scan) : []);
+    this.#sort();
     this.#tabs.onmessage = ({data}) => data.user === user && this.#merge(data.changes);
     signal.addEventListener('abort', () => {
       this.#isClosed = true;
@@ -36,16 +49,19 @@ export class Journal {
   }
 
   async load() {
+    this.#isLoading = true;
     const [stored] = await Promise.all([this.store.read('scans'), this.#write([])]);
+    this.#isLoading = false;
     const scans = /** @type {unknown[]} */ (stored ?? []).filter(isScan);
-    const known = new Set(this.all.map(({id}) => id)); // another tab has sent a newer version meanwhile
+    const known = new Set(this.all.map(({id}) => id)); // memory has a newer version, for example from another tab
 
-    this.#isUnread = stored === null;
+    const isNews = stored !== null || !this.isUnread;
+    this.isUnread = stored === null;
     this.damaged = (stored?.length ?? 0) - scans.length;
     this.ofOthers = scans.filter(({user, state}) => user !== this.user && (state === 'due' || state === 'conflict'));
     this.all.push(...scans.filter(({id, user}) => user === this.user && !known.has(id)));
     this.#sort();
-    if (stored) {
+    if (isNews) {
       changed();
     }
   }
@@ -80,8 +96,7 @@ export class Journal {
 
   /** retry repeats the reads and writes that have failed. The storage may only have been slow, or full for a while. */
   async retry() {
-    if (this.#isUnread) {
-      this.#isUnread = false;
+    if (this.isUnread && !this.#isLoading) {
       await this.load();
     } else if (!this.canStore) {
       await this.#write([]);

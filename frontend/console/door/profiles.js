@@ -7,6 +7,7 @@ import {device, doorsKey, tab} from '../common/storage.js';
 import {uninstall} from './install.js';
 import {isScan} from './journal.js';
 import {deletionOf} from './lists.js';
+import {isTurnedAway} from './scan.js';
 
 /** tabKey names the user whose door this tab has been. Tabs can have different users. */
 const tabKey = 'dems-door';
@@ -82,7 +83,14 @@ export function sessionOf({user, registry, types}) {
  */
 export async function signOut(store, user) {
   removeProfile(user);
-  const finished = (await storedScans(store)).filter((scan) => scan.user === user && scan.state === 'closed');
+
+  // The server may have checked in a guest who was turned away. Only this scan lets the door undo that later.
+  const mayHaveEffect = (/** @type {import('./scan.js').Scan} */ scan) => {
+    return isTurnedAway(scan) && scan.isSent && !scan.result;
+  };
+  const finished = (await storedScans(store)).filter((scan) => {
+    return scan.user === user && scan.state === 'closed' && !mayHaveEffect(scan);
+  });
   if (finished.length > 0) {
     await store.write(finished.map(({id}) => ['scans', id, undefined]));
   }

@@ -53,7 +53,7 @@ function isOf(scan, {hash, ticket}) {
  * @param {Scan} scan
  */
 export function laterThan(scans, scan) {
-  return historyOf(scans.slice(scans.indexOf(scan) + 1), nameOf(scan));
+  return historyOf(scans.slice(scans.lastIndexOf(scan) + 1), nameOf(scan));
 }
 
 /**

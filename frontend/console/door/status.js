@@ -179,6 +179,12 @@ export function warnings({network, journal, clock, user, hasList}) {
     text: 'Its storage is full or blocked. Don’t close or reload this page while scans are waiting.',
     refused: true,
   });
+  const unread = journal.isUnread && journal.canStore && note({
+    key: 'unread',
+    title: 'This device can’t read its earlier scans.',
+    text: 'While it is offline, it may admit a ticket a second time. It keeps trying to read them.',
+    refused: true,
+  });
   const damage = journal.damaged > 0 && note({
     key: 'damage',
     title: `${count(journal.damaged, 'stored scan')} could not be read.`,
@@ -190,5 +196,5 @@ export function warnings({network, journal, clock, user, hasList}) {
       This device’s clock is ${spanOf(Math.abs(clock.offset))} ${clock.offset < 0 ? 'ahead' : 'behind'}. Scans use the
       server’s time.
     </p>`;
-  return [signedOut, storage, damage, time];
+  return [signedOut, storage, unread, damage, time];
 }

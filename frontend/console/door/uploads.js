@@ -60,6 +60,9 @@ export class Uploads {
         this.#settle(scan, index, response, isRetry);
         return undefined;
       }
+      if (scan.state === 'closed') {
+        return undefined; // the guest has been turned away, so no other event may check the ticket in
+      }
       index = next;
     }
   }
