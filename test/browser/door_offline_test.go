@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -25,19 +26,20 @@ const doorIsReady = "This door also works without a network."
 func TestOfflineDoor(t *testing.T) {
 	browser := startBrowser(t)
 	for name, test := range map[string]func(*testing.T, *venue){
-		"outage":              testDoorInOutage,
-		"guests turned away":  testDoorTurnsAway,
-		"sign-in":             testDoorOutlastsSignIn,
-		"two tabs":            testDoorInTwoTabs,
-		"forbidden storage":   testDoorWithoutStorage,
-		"full storage":        testDoorWithFullStorage,
-		"sign-in when full":   testDoorSignsInWithFullStorage,
-		"damaged list":        testDoorWithDamagedList,
-		"no list":             testDoorWithoutList,
-		"plain HTTP":          testDoorOnPlainHTTP,
-		"service worker":      testDoorServiceWorker,
-		"decides as a server": testDoorDecidesAsServer,
-		"forbidden decoder":   testDoorWithForbiddenDecoder,
+		"outage":                  testDoorInOutage,
+		"guests turned away":      testDoorTurnsAway,
+		"undo beside a slow scan": testDoorUndoesBesideSlowScan,
+		"sign-in":                 testDoorOutlastsSignIn,
+		"two tabs":                testDoorInTwoTabs,
+		"forbidden storage":       testDoorWithoutStorage,
+		"full storage":            testDoorWithFullStorage,
+		"sign-in when full":       testDoorSignsInWithFullStorage,
+		"damaged list":            testDoorWithDamagedList,
+		"no list":                 testDoorWithoutList,
+		"plain HTTP":              testDoorOnPlainHTTP,
+		"service worker":          testDoorServiceWorker,
+		"decides as a server":     testDoorDecidesAsServer,
+		"forbidden decoder":       testDoorWithForbiddenDecoder,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -256,6 +258,59 @@ func testDoorTurnsAway(_ *testing.T, v *venue) {
 	w.scan(sold[1])
 	w.has(1, ".round .is-in")
 	w.has(0, ".attention")
+}
+
+// testDoorUndoesBesideSlowScan undoes another door's check-in while the scan that has found it is still on its way. In
+// whichever order the two requests arrive, the ticket ends up unused.
+func testDoorUndoesBesideSlowScan(_ *testing.T, v *venue) {
+	codes := v.stageDoor(2)
+	for _, code := range codes {
+		v.must("TORD:gate-2", http.MethodPost, "/v1/events/"+doorTonight+"/check-ins", fmt.Sprintf(`{"code":%q}`, code))
+	}
+	w := v.openReadyDoor()
+
+	for i, methods := range [][]string{{http.MethodPost, http.MethodDelete}, {http.MethodDelete, http.MethodPost}} {
+		released, release := map[string]context.Context{}, map[string]context.CancelFunc{}
+		for _, method := range methods {
+			released[method], release[method] = context.WithCancel(v.t.Context())
+		}
+		served := make(chan struct{}, 100)
+		v.setNetwork(func(rw http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+			// Until it is released, a scan is held up, and an undo is lost.
+			switch {
+			case r.Method == http.MethodDelete && released[r.Method].Err() == nil:
+				dropConnection(rw, r, frontEnd)
+				return
+			case r.Method == http.MethodPost:
+				<-released[r.Method].Done()
+			}
+			frontEnd.ServeHTTP(rw, r)
+			if r.Method != http.MethodGet {
+				served <- struct{}{}
+			}
+		})
+
+		w.says(".status", "Online")
+		w.scan(codes[i])
+		w.answers("Already checked in")
+		w.clickOn(".round [data-do=undo]")
+		w.answers("Check-in undone")
+		for _, method := range methods {
+			release[method]()
+			select {
+			case <-served:
+			case <-time.After(windowDeadline):
+				v.t.Fatalf("the door has sent no %s", method)
+			}
+		}
+		harness.Eventually(v.t, windowDeadline, "an unused ticket", func() error {
+			if ticket := v.tickets(doorTonight)[i]; !ticket.CheckedIn.IsZero() {
+				return fmt.Errorf("after %v, the ticket is %+v", methods, ticket)
+			}
+			return nil
+		})
+		w.awaitUploads()
+	}
 }
 
 // testDoorOutlastsSignIn keeps scanning with an expired token and then with none, and finally signs out.

@@ -122,7 +122,7 @@ export function factsOf({setup, events, clock: doorClock}, scan) {
     scan.state === 'open' && sinceOf(scan.time, doorClock.now()),
     ticket && `ticket ${ticket}`,
     customerID && whoIs(customerID),
-    namesEvent && [headingOf(setup, event), when(event) || event.eventID].join(', '),
+    namesEvent && [...new Set([headingOf(setup, event), when(event) || event.eventID])].join(', '),
   ].filter(Boolean).join(' · ');
 }
 

@@ -269,7 +269,9 @@ export function toContinue({scans, lists}, fresh) {
 export function settle(scans, scan, result) {
   const wasDue = scan.state === 'due';
   const expected = scan.ruling?.ticket?.checkedIn;
-  const waiting = laterThan(scans, scan).filter(({state}) => state === 'due');
+
+  // Later scans don't wait for one whose guest was turned away, and an undo among them is of another door's check-in.
+  const waiting = isTurnedAway(scan) ? [] : laterThan(scans, scan).filter(({state}) => state === 'due');
   scan.result = result;
   scan.state = 'closed';
 
@@ -329,8 +331,13 @@ export function strayCheckIn({scans, lists}, scan) {
 
   const ticket = scan.result ? ticketOf(scan) : listed(lists, scan.events, nameOf(scan));
   const isOwn = scan.result ? isEffect(scan.result) : isSameTime(ticket?.checkedIn, scan.request.scannedAt);
-  const isOvertaken = () => laterThan(scans, scan).some((later) => later.state === 'open' || hasPassed(later));
-  return isOwn && isInside(ticket) && !isOvertaken() ? ticket : undefined;
+
+  // An undo of an earlier check-in can reach the server before scan does. It doesn't take back the check-in of scan.
+  const undoesAnother = (/** @type {Scan} */ {kind, request: {checkedIn}}) => {
+    return kind === 'undo' && Boolean(checkedIn) && !isSameTime(checkedIn, ticket?.checkedIn);
+  };
+  const overtakes = (/** @type {Scan} */ next) => next.state === 'open' || (hasPassed(next) && !undoesAnother(next));
+  return isOwn && isInside(ticket) && !laterThan(scans, scan).some(overtakes) ? ticket : undefined;
 }
 
 /**
