@@ -145,7 +145,7 @@ func testPageDoubtsRejectedToken(t *testing.T, p *consoleProxy) {
 	})
 	<-retried
 	w.advance(10 * time.Minute)
-	w.has(1, "[data-do=unblock]")
+	w.has(1, "[data-do=unblockForm]")
 	w.has(1, ".ticket")
 	w.inspectLooks("doubt-visitor", "body")
 	if text := evaluate[string](w, `document.body.innerText`); strings.Contains(text, "Nothing was changed") {

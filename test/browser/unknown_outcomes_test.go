@@ -253,7 +253,7 @@ func (u *formPlayer) expectOneEffectAtMost() {
 
 // expectSameState clears the page for the next intention, and waits until it shows what the cluster has.
 func (u *formPlayer) expectSameState() {
-	u.until(`document.querySelector('[data-key="note outcome"] :is([data-do=unblock], [data-do=dismiss])')?.click(),
+	u.until(`document.querySelector('[data-key="note outcome"] :is([data-do=unblockForm], [data-do=dismiss])')?.click(),
 	  document.querySelector('[data-do=nextSale]')?.click(), !['open', 'unconfirmed'].includes(report().kind)`)
 	view := u.form.view
 	if view == "import" {

@@ -96,7 +96,7 @@ export function outcome({state, order, failure, result, isLate, isMissing}) {
       const response = failure?.status ? failure.message : '';
       const finding = isMissing ? 'DEMS has no such order at the moment.' : response;
       const text = [unknown, finding, 'Other changes are blocked. Check whether it was done before you repeat it.'];
-      const buttons = html`<button data-key="unblock" data-do="unblock">Unblock the form</button>`;
+      const buttons = html`<button data-key="unblock" data-do="unblockForm">Unblock the form</button>`;
       const title = 'We could not confirm whether that worked.';
       return note({key, title, text: text.join(' '), buttons, blocks: true});
     }

@@ -133,7 +133,7 @@ export class CityView {
         focusOn(opener ?? addButton);
         catchFocus(addButton);
       },
-      unblock: () => {
+      unblockForm: () => {
         this.action.unblock();
         focusOn(this.panel ? '.city .side h2' : addButton);
       },

@@ -83,7 +83,7 @@ export class ImportView {
         this.#renew();
         focusOn(verdictHeading);
       },
-      unblock: () => {
+      unblockForm: () => {
         this.action.unblock();
         this.#renew(partlyDone);
         focusOn(`${verdictHeading}, .import [data-do=choose]`);

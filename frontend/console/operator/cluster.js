@@ -65,7 +65,7 @@ export class ClusterView {
       confirm: shared('confirm'),
       keep: closing('keep'),
       dismiss: closing('dismiss'),
-      unblock: closing('unblock'),
+      unblockForm: closing('unblock'),
       step: (button) => {
         this.player.held = true;
         this.player.step = Number(button.value);

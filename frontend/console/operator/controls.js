@@ -53,7 +53,7 @@ export class Controls {
       done: (content) => ({title: `Saved as ${saveBackup(content)}.`}),
     }),
     dismiss: () => this.action.dismiss(),
-    unblock: () => this.action.unblock(),
+    unblockForm: () => this.action.unblock(),
   };
 
   /** @param {import('../common/session.js').Session} session */

@@ -42,7 +42,7 @@ export class Topology {
       this.question = undefined;
     },
     dismiss: () => this.action.dismiss(),
-    unblock: () => this.action.unblock(),
+    unblockForm: () => this.action.unblock(),
   };
 
   /**

@@ -123,7 +123,7 @@ export class EventsView {
         document.getElementById('main')?.focus({preventScroll: true});
       },
       give: () => this.giving && this.#giveBack(this.giving),
-      unblock: () => {
+      unblockForm: () => {
         this.dropIntentions();
         this.action.unblock();
         focusOn('.bookings h2, .passes h1');
