@@ -65,7 +65,7 @@ export class ClusterView {
       confirm: shared('confirm'),
       keep: closing('keep'),
       dismiss: closing('dismiss'),
-      unblockForm: closing('unblock'),
+      unblockForm: closing('unblockForm'),
       step: (button) => {
         this.player.held = true;
         this.player.step = Number(button.value);
