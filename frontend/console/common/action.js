@@ -321,9 +321,10 @@ export class Action {
    * @param {Order} order
    * @param {Failure} failure
    */
-  async #refuse({refused}, failure) {
+  async #refuse({refused, file}, failure) {
     // A view shows a refusal as part of its form. By the time of a late one, the form may be about something else.
-    const isShown = await refused?.(failure) && !this.isLate;
+    // A file is the exception: an earlier attempt may have imported part of it, which only its view can explain.
+    const isShown = await refused?.(failure) && (!this.isLate || file !== undefined);
     this.#end(isShown ? 'idle' : 'refused');
   }
 
