@@ -28,7 +28,7 @@ func expectSeatsForAll(t *testing.T, columns int, flags ...string) string {
 	t.Helper()
 	var table, log strings.Builder
 	err := run(t.Context(), append(flags, "-arrivals", "300", "-rounds", "1", "-dir", t.TempDir()), nil, &table, &log)
-	for _, row := range []figure{unseated, interruptions} {
+	for _, row := range []figure{unseated, failedScans, failedShop, interruptions} {
 		if err != nil || !strings.Contains(table.String(), string(row)+" |"+strings.Repeat(" 0 (0) |", columns)) {
 			t.Fatalf("%v\n%s\n%s", err, &table, &log)
 		}

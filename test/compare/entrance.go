@@ -43,6 +43,7 @@ type entrance struct {
 	addresses []string // that serve TLS
 	proxies   []int    // process IDs
 	started   []*launch.Process
+	wasKilled bool // a process has run out of -memory
 }
 
 func (s *settings) setEntrances(list string) error {
@@ -180,7 +181,7 @@ func (e *entrance) run(ctx context.Context, program string, args ...string) erro
 
 // start starts a server in the cluster's folder.
 func (e *entrance) start(program string, args ...string) (pid int, err error) {
-	command := exec.Command(program, args...)
+	command := e.group.command(program, args...)
 	command.Dir, command.SysProcAttr = e.dataDir, launch.EndedBy(syscall.SIGTERM) // nginx has to end its workers
 	server, err := launch.Logged(command, e.log())
 	if err != nil {
@@ -192,6 +193,9 @@ func (e *entrance) start(program string, args ...string) (pid int, err error) {
 
 func (e *entrance) stop() (err error) {
 	for _, server := range slices.Backward(e.started) {
+		if e.wasKilled && server.HasEnded() {
+			continue // the table reports it
+		}
 		err = errors.Join(err, server.Stop())
 	}
 	return err

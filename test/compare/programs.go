@@ -29,7 +29,8 @@ const (
 type programs struct {
 	settings
 	stderr io.Writer
-	folder string // of demsd and demsctl
+	folder string       // of demsd and demsctl
+	group  *memoryGroup // in which clusters run
 
 	// generator is the demsctl that makes loads, and streamer the one for batch streams: "" if the version has none.
 	generator, streamer string
@@ -95,7 +96,7 @@ func nodeNames(nodes int) []string {
 func (p *programs) withDEMS(
 	ctx context.Context, dataDir string, nodes int, use func(url string) error, flags ...string,
 ) (err error) {
-	dev := exec.Command(filepath.Join(p.folder, "demsd"), "dev", "--listen", "127.0.0.1:0",
+	dev := p.group.command(filepath.Join(p.folder, "demsd"), "dev", "--listen", "127.0.0.1:0",
 		"--data-dir", dataDir, "--nodes", strconv.Itoa(nodes), "--log-level", "warn")
 	dev.Args = append(dev.Args, flags...)
 	dev.Stderr, dev.SysProcAttr = p.stderr, launch.EndedBy(syscall.SIGTERM)

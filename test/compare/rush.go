@@ -60,8 +60,9 @@ func (f figure) of(name string) figure { return figure(name+": ") + f }
 type service struct {
 	url             string
 	signer          caller.Signer
-	frontEnd, nodes []int  // process IDs
-	dataDir, demsd  string // of DEMS
+	frontEnd, nodes []int        // process IDs
+	dataDir, demsd  string       // of DEMS
+	group           *memoryGroup // of DEMS, with -memory
 }
 
 // system is a version of DEMS, or a peer.
@@ -89,12 +90,19 @@ func versions(ctx context.Context, s settings, dir string, stderr io.Writer, fla
 	return append(systems, other.system(s.against, dir, flags)), nil
 }
 
-// system returns development clusters that demand tokens.
+// system returns development clusters that demand tokens. With -memory, they have one node.
 func (p *programs) system(name, dir string, flags []string) system {
 	dataDir := filepath.Join(dir, "cluster")
-	return system{name, func(ctx context.Context, use func(service) error) error {
-		err := p.withDEMS(ctx, dataDir, members, func(url string) error {
-			running := service{url: url, dataDir: dataDir, demsd: filepath.Join(p.folder, "demsd")}
+	nodes := members
+	if p.memory > 0 {
+		nodes = 1
+	}
+
+	serve := func(ctx context.Context, group *memoryGroup, use func(service) error) error {
+		limited := *p
+		limited.group = group
+		return limited.withDEMS(ctx, dataDir, nodes, func(url string) error {
+			running := service{url: url, dataDir: dataDir, demsd: filepath.Join(p.folder, "demsd"), group: group}
 			var errs [3]error
 			running.signer, errs[0] = caller.LoadSigner(filepath.Join(dataDir, "pki", "tokens.key"))
 			running.frontEnd, errs[1] = serverIDs(dataDir, "fe*")
@@ -104,6 +112,9 @@ func (p *programs) system(name, dir string, flags []string) system {
 			}
 			return use(running)
 		}, append([]string{"--auth"}, flags...)...)
+	}
+	return system{name, func(ctx context.Context, use func(service) error) error {
+		err := withMemoryGroup(p.memory, func(group *memoryGroup) error { return serve(ctx, group, use) })
 		return errors.Join(err, os.RemoveAll(dataDir))
 	}}
 }
@@ -200,11 +211,9 @@ func timeSpent(work func(), groups map[figure][]int) (map[figure]time.Duration, 
 		return nil
 	}
 
-	if err := read(); err != nil {
-		return nil, err
-	}
+	err := read()
 	work()
-	return spent, read()
+	return spent, errors.Join(err, read())
 }
 
 // writeRush prints a table for each system, and the working tree beside each other one.

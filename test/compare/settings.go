@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"dems/test/compare/internal/arrivals"
 	"dems/test/compare/internal/costly"
 	"dems/test/compare/internal/rush"
@@ -47,6 +49,9 @@ type settings struct {
 	arrive    time.Duration
 	wait      time.Duration
 	choose    time.Duration
+	patience  time.Duration
+	looping   int
+	memory    uint64 // bytes; 0: no limit
 	entrances []string
 	clients   []arrivals.Client
 	silent    int
@@ -157,6 +162,12 @@ func (s *settings) flags() *flag.FlagSet {
 	flags.DurationVar(&s.arrive, "arrive", time.Minute, "the time within which the visitors of -arrivals arrive")
 	flags.DurationVar(&s.wait, "wait", 2*time.Minute, "how long they then wait until sales open; 0: they order as they arrive")
 	flags.DurationVar(&s.choose, "choose", 0, "how long each of them looks at the seat map before ordering")
+	flags.DurationVar(&s.patience, "patience", 3*time.Minute, "how long they keep trying once sales are open")
+	flags.IntVar(&s.looping, "looping", 0, "also measure -arrivals while one customer's script keeps so many `requests` in flight")
+	flags.Func("memory", "run -arrivals with one node, which shares this `size` with its front end, such as 1GB", func(size string) (err error) {
+		s.memory, err = humanize.ParseBytes(size)
+		return err
+	})
 	flags.Func("entrances", "`what` serves TLS during -arrivals: one front end, three, or nginx (default one)",
 		s.setEntrances)
 	flags.Func("clients", "`what` the visitors of -arrivals use: the console (page), an API client (api), "+
@@ -227,6 +238,10 @@ func (s *settings) validate() error {
 		return fmt.Errorf("-arrivals: the hall has seats for %d visitors", arrivals.MostVisitors)
 	case (s.silent > 0 || s.stalled > 0 || s.distance > 0) && s.arrivals == nil:
 		return errors.New("-silent, -stalled and -distance need -arrivals")
+	case s.looping < 0 || s.patience <= 0:
+		return errors.New("-looping cannot be negative, and -patience must be above zero")
+	case (s.looping > 0 || s.memory > 0) && s.arrivals == nil:
+		return errors.New("-looping and -memory need -arrivals")
 	case s.roles != nil && !s.costly, s.busy != 0 && !s.costly && s.arrivals == nil:
 		return errors.New("-cases and -busy need -costly; -busy also goes with -arrivals")
 	case s.duration <= 0 || s.connections < 1 || s.events < 1:

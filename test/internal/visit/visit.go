@@ -24,10 +24,14 @@ type Recording struct {
 	Arrival Step
 	// WaitingPoll is repeated until the customer has a booking. It is recorded while other customers are booking.
 	WaitingPoll Poll
+	// Preparation fetches the seating plan, at a random moment before sales open.
+	Preparation Step
 	// MapOpening shows the seat map, once sales are open.
 	MapOpening Step
 	// MapPoll is repeated while the seat map is open, which it is until the ticket is shown.
 	MapPoll Poll
+	// MapRestsDuringOrder says that MapPoll already stops when the order is sent.
+	MapRestsDuringOrder bool
 	// Order books one seat that the customer has selected.
 	Order Step
 	// Confirmation shows the ticket with its first round, and then updates the programme. It is recorded with a programme
@@ -65,8 +69,11 @@ type Request struct {
 var recording []byte
 
 // Recorded returns the recording that is checked in.
-func Recorded() (r Recording, err error) {
-	if err := json.Unmarshal(recording, &r, json.RejectUnknownMembers(true)); err != nil {
+func Recorded() (Recording, error) { return Parse(recording) }
+
+// Parse decodes recording.json of this commit or an earlier one.
+func Parse(text []byte) (r Recording, err error) {
+	if err := json.Unmarshal(text, &r, json.RejectUnknownMembers(true)); err != nil {
 		return r, fmt.Errorf("read the recorded visit: %w", err)
 	}
 	return r, nil

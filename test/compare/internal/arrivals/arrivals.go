@@ -7,7 +7,6 @@ package arrivals
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -22,12 +21,14 @@ import (
 const (
 	// clickSpan is the time within which all visitors open the seat map.
 	clickSpan = time.Second
-	// saleTimeout is how long the sale may take once it has opened. It is above all deadlines of a front end.
-	saleTimeout = 3 * time.Minute
+	// loadGrace is how long the sale is put off for pages that are still loading after the last arrival.
+	loadGrace = 5 * time.Second
 
 	// quietPause is the time between two guests of the shop and the door before the sale, when their own cost should
 	// be small. salePause is that time during the sale, which is short and needs enough samples for a p99.
 	quietPause, salePause = time.Second, 20 * time.Millisecond
+	// newcomerPause replaces salePause for the shop and the door that connect again for each guest.
+	newcomerPause = 250 * time.Millisecond
 
 	// MostVisitors is the number of seats.
 	MostVisitors = visit.Seats
@@ -45,19 +46,24 @@ const (
 
 // Crowd describes the load.
 type Crowd struct {
-	Visitors int
-	Client   Client
-	Arrive   time.Duration // the time within which all visitors arrive
+	Visitors  int
+	Client    Client
+	Recording visit.Recording // of the version that is measured
+	Arrive    time.Duration   // the time within which all visitors arrive
 	// Wait is the time from then until sales open. With 0, sales are open from the start, visitors order as soon as
 	// they see the programme, and their wait counts from their arrival.
 	Wait      time.Duration
 	Choose    time.Duration // how long a visitor looks at the seat map before ordering
+	Patience  time.Duration // how long visitors keep trying once sales are open
+	Loops     int           // how many requests one customer's script keeps in flight during the sale
 	Silent    int           // connections that come first, and send nothing
 	Stalled   int           // connections that come first, and send only their ClientHello
 	Distance  time.Duration // the visitors' round trip
 	Addresses []string      // HOST:PORT with TLS; the visitors use them in turn
 	Office    string        // an http:// URL of the same cluster, for the preparation and the audit
 	Signer    caller.Signer
+	// Crashed is closed if a front end exits. The visitors then stop trying.
+	Crashed <-chan struct{}
 	// Observe calls run, which plays one phase. All visitors stay connected until Observe returns.
 	Observe func(phase Phase, run func()) error
 }
@@ -71,10 +77,14 @@ type Result struct {
 
 	WaitingRequests, SellingRequests int64 // of the visitors
 	TurnedAway                       int64 // requests with a status that asks for a retry
-	Overdue                          int64 // requests for which the console would not have waited any longer
+	GivenUp                          int64 // requests for which a visitor did not wait any longer
+	Lost                             int64 // requests whose connection was refused or closed
+	Reloads, Reconnections           int
+	Looped, LoopedAway               int64 // the script's requests, and those that were turned away
 
-	BeforeSale, DuringSale Latencies
-	Interruption           error // of the shop, the door, or a request that a page makes in the background
+	BeforeSale, DuringSale Service
+	Newcomers              Service // during the sale, with new connections for each guest
+	Interruption           error   // of a request that a page makes in the background
 }
 
 // Run plays the sale, and checks that the cluster has booked what the visitors were told.
@@ -92,18 +102,27 @@ func (c *Crowd) Run(ctx context.Context) (result Result, err error) {
 		return result, err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, c.Arrive+c.Wait+c.Choose+saleTimeout)
+	whole := ctx
+	ctx, cancel := context.WithCancel(ctx)
 	a := c.gather(ctx, s)
 	defer a.running.Wait()
 	defer cancel()
+	a.running.Go(func() {
+		select {
+		case <-c.Crashed:
+		case <-time.After(c.Arrive + c.Wait + c.Choose + c.Patience):
+		case <-ctx.Done():
+		}
+		cancel()
+	})
 
 	r, err := c.openConnections(ctx, &a.running)
 	if err != nil {
 		return result, err
 	}
 	if c.Wait > 0 {
-		opens := time.Now().Add(c.Arrive + c.Wait).Truncate(time.Second)
-		body := fmt.Sprintf(`{"opens":%q}`, opens.Format(time.RFC3339))
+		a.opens = time.Now().Add(c.Arrive + c.Wait).Truncate(time.Second)
+		body := fmt.Sprintf(`{"opens":%q}`, a.opens.Format(time.RFC3339))
 		if err := office.Ask(caller.NewRequest(http.MethodPut, visit.SalePath, manager, body), nil); err != nil {
 			return result, err
 		}
@@ -112,7 +131,7 @@ func (c *Crowd) Run(ctx context.Context) (result Result, err error) {
 		}
 	}
 	err = c.playSelling(ctx, a, r, &result)
-	if err := cmp.Or(ctx.Err(), err); err != nil {
+	if err := cmp.Or(whole.Err(), err); err != nil {
 		return result, err
 	}
 
@@ -125,9 +144,9 @@ func tomorrow() string { return time.Now().AddDate(0, 0, 1).Format(time.DateOnly
 
 // playWaiting lets the visitors arrive and wait.
 func (c *Crowd) playWaiting(ctx context.Context, a *audience, r *regulars, result *Result) (err error) {
-	result.BeforeSale, result.Interruption = r.during(ctx, quietPause, func() {
+	result.BeforeSale = r.during(ctx, quietPause, func() {
 		a.spread(ctx, c.Arrive, func(v *visitor, moment time.Time) { v.arrival <- moment })
-		a.loaded.Wait()
+		a.awaitLoaded(ctx)
 
 		err = c.Observe(Waiting, func() {
 			before := a.tally.sent.Load()
@@ -149,19 +168,34 @@ func (c *Crowd) playSelling(ctx context.Context, a *audience, r *regulars, resul
 		}
 	}
 
-	return c.Observe(Selling, func() {
+	sell := func() {
 		before := a.tally.sent.Load()
-		took, err := r.during(ctx, salePause, func() {
-			a.spread(ctx, span, signal)
-			a.confirmed.Wait()
-		})
+		a.spread(ctx, span, signal)
+		a.confirmed.Wait()
 		result.SellingRequests = a.tally.sent.Load() - before
-		result.DuringSale = took
-		result.Interruption = errors.Join(result.Interruption, err)
+	}
+
+	newcomers := c.regulars(ctx, &a.running, "new")
+	newcomers.areNew = true
+	return c.Observe(Selling, func() {
+		var looped tally
+		result.Newcomers = newcomers.during(ctx, newcomerPause, func() {
+			result.DuringSale = r.during(ctx, salePause, func() { c.whileLooping(ctx, &looped, sell) })
+		})
+		result.Looped = looped.sent.Load()
+		result.LoopedAway = looped.turnedAway.Load()
 	})
 }
 
-// openConnections opens the silent and the stalled connections, and that of the shop and the door.
+// regulars returns a shop and a door with name in their IDs.
+func (c *Crowd) regulars(ctx context.Context, readers *sync.WaitGroup, name string) *regulars {
+	return &regulars{
+		shop: regular{newLink(ctx, readers, c.Addresses[0], 0), c.Signer.Token("TORS:" + name)},
+		door: regular{newLink(ctx, readers, c.Addresses[0], 0), c.Signer.Token("TORD:" + name)},
+	}
+}
+
+// openConnections opens the silent and the stalled connections, and those of the shop and the door.
 func (c *Crowd) openConnections(ctx context.Context, readers *sync.WaitGroup) (*regulars, error) {
 	for i := range c.Silent {
 		if _, err := dial(ctx, c.Addresses[i%len(c.Addresses)]); err != nil {
@@ -174,17 +208,18 @@ func (c *Crowd) openConnections(ctx context.Context, readers *sync.WaitGroup) (*
 		}
 	}
 
-	conn, err := connect(ctx, readers, c.Addresses[0], 0, func() {})
-	if err != nil {
-		return nil, err
-	}
-	r := &regulars{conn: conn, shop: c.Signer.Token("TORS:web"), door: c.Signer.Token("TORD:gate")}
-	_, err = conn.ask(http.MethodGet, "/v1/identity", r.shop, "")
-	return r, err
+	r := c.regulars(ctx, readers, "main")
+	var first Calls
+	r.shop.ask(ctx, &first, http.MethodGet, "/v1/identity", "")
+	r.door.ask(ctx, &first, http.MethodGet, "/v1/identity", "")
+	return r, first.Failure
 }
 
 func (r *Result) count(a *audience) {
 	for _, v := range a.visitors {
+		reloads, reconnections := v.tab.restarts()
+		r.Reloads += reloads
+		r.Reconnections += reconnections
 		if v.err == nil {
 			r.Connecting = max(r.Connecting, v.connected.Sub(a.visitors[0].arrived))
 			r.Seated = append(r.Seated, v.waited)
@@ -199,9 +234,10 @@ func (r *Result) count(a *audience) {
 	slices.Sort(r.Failed)
 
 	r.TurnedAway = a.tally.turnedAway.Load()
-	r.Overdue = a.tally.overdue.Load()
+	r.GivenUp = a.tally.givenUp.Load()
+	r.Lost = a.tally.lost.Load()
 	if failure := a.pollFailure.Load(); failure != nil {
-		r.Interruption = errors.Join(r.Interruption, *failure)
+		r.Interruption = *failure
 	}
 }
 

@@ -46,18 +46,13 @@ type script struct {
 }
 
 // script returns that of c.Client. It finds the console's files in the page of the version that is measured.
-func (c *Crowd) script(ctx context.Context) (*script, error) {
-	recording, err := visit.Recorded()
-	if err != nil {
-		return nil, err
-	}
-
-	s := &script{Recording: recording, fields: browserFields, isPage: true}
+func (c *Crowd) script(ctx context.Context) (_ *script, err error) {
+	s := &script{Recording: c.Recording, fields: browserFields, isPage: true}
 	if c.Client != Page {
 		get := func(path string) visit.Step {
 			return visit.Step{{Requests: []visit.Request{{Method: http.MethodGet, Path: path}}}}
 		}
-		calls := visit.Recording{Arrival: get("/v1/identity"), MapOpening: get(visit.SalePath + "/places"), Order: recording.Order}
+		calls := visit.Recording{Arrival: get("/v1/identity"), MapOpening: get(visit.SalePath + "/places"), Order: c.Recording.Order}
 		s = &script{Recording: calls, fields: apiFields}
 	}
 	s.today = time.Now().Format(time.DateOnly)

@@ -2,86 +2,25 @@ package arrivals
 
 import (
 	"bytes"
-	"context"
-	"crypto/rand"
 	"crypto/tls"
-	"errors"
 	"fmt"
-	"net"
 	"strconv"
 	"sync"
 	"time"
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
-
-	"dems/internal/network/delay"
-	"dems/test/compare/internal/caller"
 )
 
 // windowBytes is more than all responses on one connection, so the window never has to be opened again.
 const windowBytes = 1 << 30
 
-// request is what conn sends.
-type request struct {
-	method, path, body string
-	fields             [][2]string // with lowercase names
-	keepsBody          bool        // otherwise only the body of an error is kept
-}
-
-// response is what the load needs to know of one.
-type response struct {
-	status         int
-	etag, bookmark string
-	body           []byte
-}
-
 // exchange is requests that were sent together. Its other fields may be read once done is closed.
 type exchange struct {
 	requests  []request
 	responses []response
-	err       error // of the connection, or of a stream that was reset
-	missing   int   // how many responses are not complete
+	missing   int // how many responses are not complete
 	done      chan struct{}
-}
-
-// failure returns an error unless all requests have succeeded.
-func (x *exchange) failure() error {
-	if x.err != nil {
-		return x.err
-	}
-	for i, r := range x.responses {
-		if r.status >= 400 {
-			return &statusError{x.requests[i], r}
-		}
-	}
-	return nil
-}
-
-// failedRequests returns the requests whose response is an error.
-func (x *exchange) failedRequests() (failed []request) {
-	for i, r := range x.responses {
-		if r.status >= 400 {
-			failed = append(failed, x.requests[i])
-		}
-	}
-	return failed
-}
-
-// statusError is a response with a status from 400 on.
-type statusError struct {
-	request  request
-	response response
-}
-
-func (e *statusError) Error() string {
-	return fmt.Sprintf("%s %s: status %d: %s", e.request.method, e.request.path, e.response.status, e.response.body)
-}
-
-// isTurnedAway reports whether err asks the client to retry.
-func isTurnedAway(err error) bool {
-	var failure *statusError
-	return errors.As(err, &failure) && caller.TurnedAway(failure.response.status)
 }
 
 // stream is one request of an exchange.
@@ -92,8 +31,10 @@ type stream struct {
 
 // conn speaks HTTP/2 over TLS with less processor time than net/http needs.
 type conn struct {
-	secure *tls.Conn
-	frames *http2.Framer // reads from secure; writes into output, which does not fail
+	secure  *tls.Conn
+	frames  *http2.Framer // reads from secure; writes into output, which does not fail
+	hangUp  func()        // closes the socket
+	greeted chan struct{} // closed when the handshake has succeeded or failed
 
 	mu      sync.Mutex
 	output  bytes.Buffer
@@ -102,54 +43,62 @@ type conn struct {
 	next    uint32 // the ID of the next stream
 	streams map[uint32]stream
 	heardAt time.Time // when the last response began
-	err     error     // why the connection no longer works
+	isReady bool      // the handshake has succeeded; until then, output is held back
+	err     error     // why the connection takes no more requests
 }
 
-// connect shakes hands, and starts a goroutine in readers that ends with ctx. It calls await when it is ready to send its
-// first bytes.
-func connect(ctx context.Context, readers *sync.WaitGroup, address string, roundTrip time.Duration, await func()) (*conn, error) {
-	c := &conn{next: 1, streams: map[uint32]stream{}}
-	c.secure = tls.Client(&lateConn{dial: func() (net.Conn, error) {
-		await()
-		if roundTrip == 0 {
-			return dial(ctx, address)
-		}
-		time.Sleep(roundTrip) // for the handshake of TCP
-		near, err := dial(ctx, address)
-		return &farConn{near, roundTrip, delay.NewLine(0)}, err
-	}}, browserTLS)
-	if err := c.secure.Handshake(); err != nil {
-		return nil, err
-	}
-
+// newConn returns a connection that already takes requests. The caller must call run.
+func newConn(secure *tls.Conn, hangUp func()) *conn {
+	c := &conn{secure: secure, hangUp: hangUp, greeted: make(chan struct{}), next: 1, streams: map[uint32]stream{}}
 	c.frames = http2.NewFramer(&c.output, c.secure)
 	c.frames.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 	c.encoder = hpack.NewEncoder(&c.head)
 	c.output.WriteString(http2.ClientPreface)
-	window := http2.Setting{ID: http2.SettingInitialWindowSize, Val: windowBytes}
-	if err := errors.Join(c.frames.WriteSettings(window), c.frames.WriteWindowUpdate(0, windowBytes)); err != nil {
-		return nil, err
-	}
-
-	readers.Go(c.read)
-	return c, nil
+	_ = c.frames.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: windowBytes})
+	_ = c.frames.WriteWindowUpdate(0, windowBytes)
+	return c
 }
 
-// ask sends one request with a token, and returns the body of its response. It retries a request that is turned away, as
-// the console does. Any other status from 400 on is an error.
-func (c *conn) ask(method, path, token, body string) ([]byte, error) {
-	fields := [][2]string{{"authorization", "Bearer " + token}}
-	if body != "" {
-		fields = append(fields, [2]string{"content-type", "application/json"}, [2]string{"idempotency-key", rand.Text()})
-	}
+func (c *conn) takesRequests() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.err == nil
+}
 
-	for giveUpAt := time.Now().Add(retryTimeout); ; time.Sleep(retryInterval) {
-		x := c.send(request{method: method, path: path, body: body, fields: fields, keepsBody: true})
-		<-x.done
-		if err := x.failure(); !isTurnedAway(err) || time.Now().After(giveUpAt) {
-			return x.responses[0].body, err
+// roundTrip is link.fetch on this connection.
+func (c *conn) roundTrip(giveUpAt time.Time, silent func(*conn), requests ...request) []response {
+	x := c.send(requests...)
+	for pause := probeAfter; ; {
+		select {
+		case <-x.done:
+			return x.responses
+		case <-time.After(min(pause, time.Until(giveUpAt))):
+		}
+
+		if !time.Now().Before(giveUpAt) {
+			c.giveUp(x)
+			return x.responses
+		}
+		if pause = probeAfter - time.Since(c.lastHeard()); pause <= 0 {
+			pause = probeAfter
+			if silent != nil {
+				silent(c)
+			}
 		}
 	}
+}
+
+// giveUp cancels the open requests of x, or all if x is nil.
+func (c *conn) giveUp(x *exchange) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, s := range c.streams {
+		if x == nil || s.exchange == x {
+			_ = c.frames.WriteRSTStream(id, http2.ErrCodeCancel)
+			c.endLocked(id, errGivenUp)
+		}
+	}
+	c.flushLocked()
 }
 
 // send writes requests in one piece, and does not wait for their responses.
@@ -160,15 +109,20 @@ func (c *conn) send(requests ...request) *exchange {
 	defer c.mu.Unlock()
 	for index, r := range requests {
 		c.streams[c.next] = stream{x, index}
+		if c.err != nil {
+			c.endLocked(c.next, errUnprocessed) // the connection was closed just after the link had chosen it
+			continue
+		}
 		c.queueLocked(r)
 	}
-	if c.err == nil {
-		_, c.err = c.output.WriteTo(c.secure)
-	}
-	if c.err != nil {
-		c.failLocked(c.err)
-	}
+	c.flushLocked()
 	return x
+}
+
+func (c *conn) flushLocked() {
+	if c.isReady {
+		_, _ = c.output.WriteTo(c.secure) // run notices a failure, after the responses that have already arrived
+	}
 }
 
 // queueLocked adds the frames of r to the output.
@@ -199,25 +153,61 @@ func (c *conn) lastHeard() time.Time {
 	return c.heardAt
 }
 
-// read receives frames until the connection is closed.
-func (c *conn) read() {
-	for {
-		frame, err := c.frames.ReadFrame()
-		c.mu.Lock()
-		if err != nil {
-			c.failLocked(err)
-			c.mu.Unlock()
-			return
+// run shakes hands, and receives frames until the connection is closed.
+func (c *conn) run() {
+	defer c.hangUp()
+	err := c.shakeHands()
+	for err == nil {
+		var frame http2.Frame
+		if frame, err = c.frames.ReadFrame(); err == nil {
+			c.receive(frame)
 		}
-		c.receiveLocked(frame)
-		c.mu.Unlock()
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.failLocked(0, err)
+}
+
+func (c *conn) shakeHands() error {
+	defer close(c.greeted)
+	if err := c.secure.Handshake(); err != nil {
+		return err
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.isReady = true
+	c.flushLocked()
+	return c.secure.SetDeadline(time.Time{})
+}
+
+func (c *conn) receive(frame http2.Frame) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch frame := frame.(type) {
+	case *http2.SettingsFrame:
+		if size, isSet := frame.Value(http2.SettingHeaderTableSize); isSet {
+			c.encoder.SetMaxDynamicTableSize(size)
+		}
+		if !frame.IsAck() {
+			_ = c.frames.WriteSettingsAck() // goes with the next request
+		}
+	case *http2.PingFrame:
+		_ = c.frames.WritePing(true, frame.Data)
+		c.flushLocked()
+	case *http2.GoAwayFrame:
+		c.failLocked(frame.LastStreamID, errUnprocessed)
+	default:
+		c.continueStreamLocked(frame)
+	}
+
+	if c.err != nil && len(c.streams) == 0 {
+		c.hangUp() // as a browser does after GOAWAY and the last response
 	}
 }
 
-func (c *conn) receiveLocked(frame http2.Frame) {
-	if settings, ok := frame.(*http2.SettingsFrame); ok && !settings.IsAck() {
-		_ = c.frames.WriteSettingsAck() // goes with the next request
-	}
+func (c *conn) continueStreamLocked(frame http2.Frame) {
 	id := frame.Header().StreamID
 	s, isOpen := c.streams[id]
 	if !isOpen {
@@ -237,11 +227,14 @@ func (c *conn) receiveLocked(frame http2.Frame) {
 		}
 		hasEnded = frame.StreamEnded()
 	case *http2.RSTStreamFrame:
-		s.exchange.err = fmt.Errorf("the request was reset: %v", frame.ErrCode)
-		hasEnded = true
+		if frame.ErrCode == http2.ErrCodeRefusedStream {
+			c.endLocked(id, errUnprocessed)
+		} else {
+			c.endLocked(id, fmt.Errorf("the request was reset: %v", frame.ErrCode))
+		}
 	}
 	if hasEnded {
-		c.endLocked(id)
+		c.endLocked(id, nil)
 	}
 }
 
@@ -250,6 +243,9 @@ func (r *response) noteHeaders(frame *http2.MetaHeadersFrame) {
 		switch field.Name {
 		case ":status":
 			r.status, _ = strconv.Atoi(field.Value) // servers send a number
+		case "retry-after":
+			seconds, _ := strconv.Atoi(field.Value) // the console ignores a date, too
+			r.retryAfter = time.Duration(seconds) * time.Second
 		case "etag":
 			r.etag = field.Value
 		case "dems-bookmark":
@@ -258,9 +254,12 @@ func (r *response) noteHeaders(frame *http2.MetaHeadersFrame) {
 	}
 }
 
-// endLocked forgets a stream, and completes its exchange if that has no other.
-func (c *conn) endLocked(id uint32) {
+// endLocked forgets a stream, and completes its exchange if that has no other. err is nil after a whole response.
+func (c *conn) endLocked(id uint32, err error) {
 	x := c.streams[id].exchange
+	if err != nil {
+		x.responses[c.streams[id].index] = response{err: err}
+	}
 	delete(c.streams, id)
 	x.missing--
 	if x.missing == 0 {
@@ -268,11 +267,12 @@ func (c *conn) endLocked(id uint32) {
 	}
 }
 
-// failLocked makes all open and later exchanges fail.
-func (c *conn) failLocked(err error) {
+// failLocked makes the streams with IDs above last fail, and all later ones.
+func (c *conn) failLocked(last uint32, err error) {
 	c.err = err
-	for id, s := range c.streams {
-		s.exchange.err = err
-		c.endLocked(id)
+	for id := range c.streams {
+		if id > last {
+			c.endLocked(id, err)
+		}
 	}
 }

@@ -13,6 +13,9 @@ import (
 	"dems/internal/network/delay"
 )
 
+// connectTimeout limits the handshake of TCP, and then that of TLS.
+const connectTimeout = 30 * time.Second
+
 // browserTLS offers Go's key exchanges, which are those of browsers. Checking the chain would only cost the load time.
 var browserTLS = &tls.Config{InsecureSkipVerify: true, ServerName: "localhost", NextProtos: []string{http2.NextProtoTLS}}
 
@@ -65,7 +68,7 @@ func stall(ctx context.Context, address string) error {
 
 // dial returns a connection that ends with ctx.
 func dial(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := (&net.Dialer{KeepAlive: -1}).DialContext(ctx, "tcp", address)
+	conn, err := (&net.Dialer{KeepAlive: -1, Timeout: connectTimeout}).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}

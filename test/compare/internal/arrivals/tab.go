@@ -7,52 +7,25 @@ import (
 	"net/url"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"dems/internal/wait"
-	"dems/test/compare/internal/caller"
 	"dems/test/internal/visit"
 )
 
-// The console reacts to a slow server in ways that a recording cannot show. These values are from connection.js, time.js,
-// action.js and polling.js in frontend/console/common.
-const (
-	// probeAfter is how long a request waits, with nothing else arriving, before the page asks for /livez.
-	probeAfter = 2 * time.Second
-	// A poll that takes longer than usualResponse delays the next one by backOff times the excess. The interval grows
-	// to at most backOff times its usual length, which is no more than the console allows.
-	usualResponse, backOff = 700 * time.Millisecond, 4
-	// probeTimeout is how long the page waits for /livez before it tries another connection.
-	probeTimeout = 2 * time.Second
-	// calmTime is how long there is no further probe after one that has found the server alive.
-	calmTime = 10 * time.Second
-	// requestTimeout is how long the page waits for any other response before it sends the request again.
-	requestTimeout = 15 * time.Second
-	// retryInterval and retryTimeout are how often and for how long a rejected request is retried. The interval doubles
-	// with each attempt, up to slowestRetry.
-	retryInterval, slowestRetry, retryTimeout = time.Second, 8 * time.Second, time.Minute
-)
-
-// tally counts the requests of all visitors.
-type tally struct {
-	sent       atomic.Int64
-	turnedAway atomic.Int64 // with a status that asks for a retry
-	overdue    atomic.Int64 // for which the console would not have waited any longer
-}
-
 // tab is one visitor's open page or API client. Its methods may be called concurrently.
 type tab struct {
-	conn                  *conn
 	script                *script
 	tally                 *tally
 	background            *sync.WaitGroup
 	customer, token, seat string
 
-	mu        sync.Mutex
-	etags     map[string]string // by path
-	bookmark  string
-	nextProbe time.Time // the earliest
+	mu          sync.Mutex
+	link, spare *link // a page changes to the spare one when the other has fallen silent
+	reloads     int
+	etags       map[string]string // by path
+	bookmark    string
+	nextProbe   time.Time // the earliest
 }
 
 // load fetches the console's files, if the script has any, and shows the programme.
@@ -62,69 +35,89 @@ func (t *tab) load(ctx context.Context) error {
 		for i, path := range paths {
 			requests[i] = request{method: http.MethodGet, path: path, fields: browserFields}
 		}
-		t.tally.sent.Add(int64(len(requests)))
-		x := t.conn.send(requests...)
-		<-x.done
-		if err := x.failure(); err != nil {
-			return err
+		for {
+			var f *failure // the browser's cache keeps the files that have arrived
+			if requests, f = failuresOf(requests, t.tally.fetch(t.currentLink(), loadTimeout, nil, requests...)); f == nil {
+				break
+			}
+			if !f.isOutage() || !wait.For(ctx, reloadPause+rand.N(reloadPause)) {
+				return f
+			}
+			t.mu.Lock()
+			t.reloads++
+			t.mu.Unlock()
 		}
 	}
-	return t.play(ctx, t.script.Arrival, retryTimeout)
+	return t.play(ctx, t.script.Arrival)
+}
+
+func (t *tab) currentLink() *link {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.link
 }
 
 // poll repeats a step in the background until ctx ends, as if the last one had taken from began until now. The next poll
-// replaces one that was turned away. report gets any other failure.
+// replaces one that has met an outage. report gets any other failure.
 func (t *tab) poll(ctx context.Context, began time.Time, next func() visit.Poll, report func(error)) {
 	if !t.script.isPage {
 		return
 	}
 	t.background.Go(func() {
-		for wait.For(ctx, pauseAfter(next(), time.Since(began))) {
+		rejections, requested := 0, time.Duration(0)
+		for wait.For(ctx, max(pollPause(next(), time.Since(began), rejections), requested)) {
 			began = time.Now()
-			if err := t.play(ctx, next().Step, 0); err != nil && !isTurnedAway(err) && ctx.Err() == nil {
-				report(err)
+			switch f := t.try(next().Step); {
+			case f == nil || f.err != nil:
+				rejections, requested = 0, 0
+			case f.isOutage():
+				rejections++
+				requested = requestedPause(f)
+			default:
+				report(f)
 				return
 			}
 		}
 	})
 }
 
-// pauseAfter returns how long the console waits after a poll that took so long.
-func pauseAfter(poll visit.Poll, took time.Duration) time.Duration {
-	interval := time.Duration(poll.IntervalMilliseconds) * time.Millisecond
-	interval = min(interval+backOff*max(took-usualResponse, 0), backOff*interval)
-	jitter := 0.95 + 0.1*rand.Float64()
-	return time.Duration(jitter*float64(interval)) - took
-}
-
-// play sends the rounds of step. It retries requests that are turned away, until patience has passed.
-func (t *tab) play(ctx context.Context, step visit.Step, patience time.Duration) error {
-	giveUpAt := time.Now().Add(patience)
+// try sends the rounds of step until one fails.
+func (t *tab) try(step visit.Step) *failure {
 	for _, round := range step {
-		if round.PauseMilliseconds > 0 && !wait.For(ctx, time.Duration(round.PauseMilliseconds)*time.Millisecond) {
-			return ctx.Err()
-		}
-
-		requests := t.fillIn(round.Requests)
-		for rejections := 1; ; rejections++ {
-			x := t.exchange(requests)
-			err := x.failure()
-			if err == nil {
-				break
-			}
-			if !isTurnedAway(err) || time.Now().After(giveUpAt) || !wait.For(ctx, retryPause(rejections)) {
-				return err
-			}
-			requests = x.failedRequests()
+		if _, f := t.exchange(t.fillIn(round.Requests)); f != nil {
+			return f
 		}
 	}
 	return nil
 }
 
-// retryPause returns how long the console waits after a number of rejections in a row.
-func retryPause(rejections int) time.Duration {
-	longest := min(retryInterval<<min(rejections, 10), slowestRetry)
-	return max(longest-rand.N(longest/2), retryInterval)
+// play sends the rounds of step. It retries requests that meet an outage, until ctx ends.
+func (t *tab) play(ctx context.Context, step visit.Step) error {
+	for _, round := range step {
+		if round.PauseMilliseconds > 0 && !wait.For(ctx, time.Duration(round.PauseMilliseconds)*time.Millisecond) {
+			return ctx.Err()
+		}
+
+		failed, f := t.exchange(t.fillIn(round.Requests))
+		for failures := 1; f != nil; failures++ {
+			if !f.isOutage() || !wait.For(ctx, retryPause(f, failures)) {
+				return f
+			}
+			failed, f = t.exchange(failed)
+		}
+	}
+	return nil
+}
+
+// failuresOf returns the requests that have failed, and the failure of the last one.
+func failuresOf(requests []request, responses []response) (failed []request, last *failure) {
+	for i, r := range responses {
+		if r.hasFailed() {
+			failed = append(failed, requests[i])
+			last = &failure{requests[i], r}
+		}
+	}
+	return failed, last
 }
 
 // fillIn returns this visitor's version of recorded requests.
@@ -138,7 +131,7 @@ func (t *tab) fillIn(recorded []visit.Request) []request {
 		path = strings.Replace(path, visit.Today, t.script.today, 1)
 		path = strings.Replace(path, visit.Bookmark, t.bookmark, 1)
 
-		fields := append(t.script.fields, [2]string{"authorization", "Bearer " + t.token})
+		fields := append(t.script.fields, bearer(t.token))
 		for _, header := range r.Headers {
 			name, value, _ := strings.Cut(header, ": ")
 			switch name {
@@ -156,81 +149,66 @@ func (t *tab) fillIn(recorded []visit.Request) []request {
 	return requests
 }
 
-// exchange sends requests, waits for their responses, and keeps what later requests need from those.
-func (t *tab) exchange(requests []request) *exchange {
-	began := time.Now()
-	t.tally.sent.Add(int64(len(requests)))
-	x := t.conn.send(requests...)
-	t.await(x)
-	if time.Since(began) > requestTimeout {
-		t.tally.overdue.Add(1)
-	}
+// exchange sends requests, keeps what later requests need from their responses, and returns their failures.
+func (t *tab) exchange(requests []request) ([]request, *failure) {
+	responses := t.tally.fetch(t.currentLink(), requestTimeout, t.noteSilence, requests...)
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for i, r := range x.responses {
+	for i, r := range responses {
 		if r.etag != "" {
 			t.etags[requests[i].path] = r.etag
 		}
 		if r.bookmark != "" {
 			t.bookmark = r.bookmark
 		}
-		if r.status != caller.Broken && caller.TurnedAway(r.status) {
-			t.tally.turnedAway.Add(1)
-		}
 	}
-	return x
+	return failuresOf(requests, responses)
 }
 
-// await waits for x. A page meanwhile checks that its connection still works, with one probe at a time.
-func (t *tab) await(x *exchange) {
-	alarm := time.NewTimer(probeAfter)
-	defer alarm.Stop()
-	for {
-		select {
-		case <-x.done:
-			return
-		case <-alarm.C:
-		}
-
-		if left := probeAfter - time.Since(t.conn.lastHeard()); left > 0 {
-			alarm.Reset(left)
-			continue
-		}
-		if t.script.isPage && t.beginProbe() {
-			t.background.Go(t.probe)
-		}
-		alarm.Reset(probeAfter)
-	}
-}
-
-// beginProbe reports whether a probe is due. If so, no other is until that one has set the time for the next.
-func (t *tab) beginProbe() bool {
+// noteSilence lets a page check its connection, unless a check is running or was recent.
+func (t *tab) noteSilence(silent *conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if time.Now().Before(t.nextProbe) {
-		return false
+	if !t.script.isPage || time.Now().Before(t.nextProbe) {
+		return
 	}
-	t.nextProbe = time.Now().Add(probeTimeout + calmTime)
-	return true
+
+	t.nextProbe = time.Now().Add(2*probeTimeout + calmTime)
+	current, spare := t.link, t.spare
+	t.background.Go(func() {
+		pause := t.check(silent, current, spare)
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.nextProbe = time.Now().Add(pause)
+	})
 }
 
-func (t *tab) probe() {
+// check changes to spare if only that responds, and returns the time until the next check. A page cannot close a
+// connection, so both stay open.
+func (t *tab) check(silent *conn, current, spare *link) time.Duration {
+	probe := func(l *link) response {
+		return t.tally.fetch(l, probeTimeout, nil, request{method: http.MethodGet, path: "/livez", fields: browserFields})[0]
+	}
+
 	began := time.Now()
-	t.tally.sent.Add(1)
-	x := t.conn.send(request{method: http.MethodGet, path: "/livez", fields: browserFields})
-	pause := calmTime
-	select {
-	case <-x.done:
-	case <-time.After(probeTimeout):
-		pause = probeAfter
-		if t.conn.lastHeard().Before(began) {
-			t.tally.overdue.Add(1)
-			pause += probeTimeout // the console meanwhile tries another connection
-		}
+	if probe(current).err == nil {
+		return calmTime
+	}
+	if silent.lastHeard().After(began) || probe(spare).status != http.StatusOK {
+		return probeAfter
 	}
 
 	t.mu.Lock()
+	t.link, t.spare = spare, current
+	t.mu.Unlock()
+	silent.giveUp(nil)
+	return 0
+}
+
+// restarts returns how often the visitor has reloaded the page, and how many connections followed the first.
+func (t *tab) restarts() (reloads, reconnections int) {
+	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.nextProbe = time.Now().Add(pause)
+	return t.reloads, t.link.connections() + t.spare.connections() - 1
 }

@@ -3,6 +3,8 @@ package arrivals
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,10 +13,14 @@ import (
 	"dems/test/internal/visit"
 )
 
+// planMargin is how long before the sale a page has asked for the seating plan, at the latest.
+const planMargin = 3 * time.Second
+
 // audience is all visitors of one sale. Its wait groups each count the visitors who have not reached a stage, or failed.
 type audience struct {
 	visitors []visitor
 	tally    tally
+	opens    time.Time // when sales open; set before the first arrival
 
 	prepared  sync.WaitGroup // has a token, and keys for the handshake
 	loaded    sync.WaitGroup // sees the programme
@@ -27,6 +33,7 @@ type audience struct {
 // visitor is one customer. The channels each deliver one moment; a wait counts from then, even if the load is late.
 type visitor struct {
 	arrival, click chan time.Time
+	tab            *tab
 
 	arrived, connected time.Time
 	waited             time.Duration // from the click to the order's response, without the time to choose
@@ -53,20 +60,21 @@ func (c *Crowd) gather(ctx context.Context, s *script) *audience {
 func (c *Crowd) attend(ctx context.Context, s *script, a *audience, number int) {
 	defer a.confirmed.Done()
 	v := &a.visitors[number]
+	address := c.Addresses[number%len(c.Addresses)]
 	t := &tab{
+		link: newLink(ctx, &a.running, address, c.Distance), spare: newLink(ctx, &a.running, address, c.Distance),
 		script: s, tally: &a.tally, background: &a.running, etags: map[string]string{},
 		customer: fmt.Sprint("TORC:visitor-", number), seat: visit.SeatOf(number),
 	}
 	t.token = c.Signer.Token(t.customer)
+	v.tab = t
 
-	t.conn, v.err = connect(ctx, &a.running, c.Addresses[number%len(c.Addresses)], c.Distance, func() {
+	<-t.link.connect(func() {
 		a.prepared.Done()
 		v.arrived = receive(ctx, v.arrival)
-	})
-	if v.err == nil {
-		v.connected = time.Now()
-		v.err = t.load(ctx)
-	}
+	}).greeted
+	v.connected = time.Now()
+	v.err = t.load(ctx)
 	a.loaded.Done()
 	if v.err != nil {
 		v.waited = time.Since(v.arrived)
@@ -81,20 +89,47 @@ func (c *Crowd) attend(ctx context.Context, s *script, a *audience, number int) 
 		return s.WaitingPoll
 	}, a.report)
 
-	c.buy(ctx, t, v, a.report)
+	c.buy(ctx, v, t.prepare(ctx, a.opens), a.report)
 	if v.err != nil {
 		return
 	}
 	hasBooked.Store(true)
 	if len(s.Confirmation) > 0 {
-		a.report(t.play(ctx, s.Confirmation[1:], retryTimeout))
+		a.report(t.play(ctx, s.Confirmation[1:]))
+	}
+}
+
+// prepare plays the preparation at a random moment before opens. The function that it returns gives the step that
+// opens the seat map, which includes the preparation unless that has succeeded.
+func (t *tab) prepare(ctx context.Context, opens time.Time) func() visit.Step {
+	var isPrepared atomic.Bool
+	if len(t.script.Preparation) > 0 {
+		t.background.Go(func() {
+			for !isPrepared.Load() && time.Until(opens) > planMargin {
+				if !wait.For(ctx, rand.N(max(time.Until(opens)-planMargin, retryInterval))) {
+					return
+				}
+				isPrepared.Store(t.try(t.script.Preparation) == nil)
+			}
+		})
+	}
+
+	return func() visit.Step {
+		opening := slices.Clone(t.script.MapOpening)
+		if !isPrepared.Load() {
+			for _, round := range t.script.Preparation {
+				opening[0].Requests = slices.Concat(opening[0].Requests, round.Requests)
+			}
+		}
+		return opening
 	}
 }
 
 // buy waits for the visitor's click, and returns when the ticket is shown. It sets the results in v.
-func (c *Crowd) buy(ctx context.Context, t *tab, v *visitor, report func(error)) {
+func (c *Crowd) buy(ctx context.Context, v *visitor, mapOpening func() visit.Step, report func(error)) {
+	t := v.tab
 	clicked := receive(ctx, v.click)
-	if v.err = t.play(ctx, t.script.MapOpening, retryTimeout); v.err != nil {
+	if v.err = t.play(ctx, mapOpening()); v.err != nil {
 		v.waited = time.Since(clicked)
 		return
 	}
@@ -106,12 +141,25 @@ func (c *Crowd) buy(ctx context.Context, t *tab, v *visitor, report func(error))
 		wait.For(ctx, c.Choose)
 	}
 
-	v.err = t.play(ctx, t.script.Order, retryTimeout)
+	if t.script.MapRestsDuringOrder {
+		closeMap()
+	}
+	v.err = t.play(ctx, t.script.Order)
 	v.waited = time.Since(clicked) - c.Choose
 	if v.err == nil && len(t.script.Confirmation) > 0 {
-		report(t.play(ctx, t.script.Confirmation[:1], retryTimeout))
+		report(t.play(ctx, t.script.Confirmation[:1]))
 	}
 	v.shown = time.Since(clicked) - c.Choose
+}
+
+// awaitLoaded waits until all visitors see the programme. Sales don't wait for those whom a full server turns away.
+func (a *audience) awaitLoaded(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, loadGrace)
+	a.running.Go(func() {
+		defer cancel()
+		a.loaded.Wait()
+	})
+	<-ctx.Done()
 }
 
 // report keeps err as the failure of a request that a visitor's seat does not depend on, unless it is nil.
