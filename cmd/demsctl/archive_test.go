@@ -319,11 +319,8 @@ func TestRemovalAsksAboutUsedTickets(t *testing.T) {
 	s := newPastSeason(t)
 	remove := splitWords("event remove seminar/TOR:gala --bookings cancel")
 
-	wantAll(t, s.run(cli.ExitRefused, typing(t, ""), remove...), "has 1 used ticket", "nothing was changed")
+	wantAll(t, s.run(cli.ExitRefused, typing(t, ""), remove...), "cancel 2 tickets", "has 1 used ticket", "nothing was changed")
 	wantAll(t, s.run(cli.ExitDone, typing(t, "yes"), remove...), "cancelled", "1 used")
-	if unused := s.run(cli.ExitDone, typing(t, "no"), "event", "remove", "seminar/TORM010625"); strings.Contains(unused, "[y/N]") {
-		t.Errorf("it asks without a used ticket:\n%s", unused)
-	}
 }
 
 func TestRemovalAsksBeforeArchivingWithoutList(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"dems"
-	"dems/client"
 	"dems/cmd/internal/cli"
 )
 
@@ -31,8 +30,11 @@ custom ID (such as TOR:hamlet-0115), only events with the same title are conside
 bookings to an event of your choice instead, pass --to.
 
 Any booking that cannot be moved is cancelled. Use --dry-run first to see which event each booking
-would move to. Moved tickets keep their numbers and codes. In a terminal, the command asks for
-confirmation if any tickets have already been used.
+would move to. Moved tickets keep their numbers and codes.
+
+A removal cannot be undone. In a terminal, the command therefore shows how many tickets it will
+cancel or move, and waits 10 seconds so that you can stop it with Ctrl-C. If any tickets have
+already been used, it asks for confirmation instead of waiting.
 
 To clear out past events, use "event archive" instead. It saves their guest lists, and does not move
 or cancel any bookings. You can also archive a single event with --bookings archive, but this does
@@ -47,7 +49,7 @@ tickets.`
 		"move the bookings to this `event` in the same city; its type defaults to that of the removed event")
 	flags.Bool("dry-run", false, "show what would happen to each booking, without changing anything")
 	flags.Bool("yes", false,
-		"do not ask for confirmation before moving or cancelling used tickets, or before archiving tickets")
+		"do not wait or ask for confirmation before moving, cancelling or archiving tickets")
 	addIfRevision(flags, "event")
 	return command
 }
@@ -73,39 +75,6 @@ func readRemoval(c *dems.Command, flags *pflag.FlagSet) (err error) {
 		return readTarget(c, target)
 	}
 	return nil
-}
-
-// confirmRemoval asks on a terminal before a removal moves or cancels tickets that were used. A moved one would admit its
-// guest again, and a shop refunds a cancelled one. It also asks before any tickets are archived, since no list is saved.
-func confirmRemoval(p *cli.Program, command *cobra.Command, api *client.Client, asked *dems.Command) error {
-	yes, _ := command.Flags().GetBool("yes")
-	touchesTickets := asked.Op == dems.RemoveEvent &&
-		(asked.Bookings == dems.Rebook || asked.Bookings == dems.CancelBookings || asked.Bookings == dems.Archive)
-	if !touchesTickets || yes || !cli.IsTerminal(p.Stdin) {
-		return nil
-	}
-
-	found, err := api.GetEvent(command.Context(), asked.Event)
-	switch {
-	case errors.Is(err, dems.EventNotFound): // the removal says so itself, or repeats its first answer
-		return nil
-	case err != nil:
-		return err
-	case asked.Bookings == dems.Archive && found.Event.Booked > 0:
-		return p.Confirm(command.Context(), fmt.Sprintf("%s has %s. Archiving it this way deletes the record of "+
-			"who has them, without saving a guest list. To save one first, use demsctl event archive.\n"+
-			"Archive it without a guest list?",
-			found.Event.Key(), cli.Count(int(found.Event.Booked), "ticket")))
-	case found.Event.CheckedIn == 0:
-		return nil
-	}
-
-	fate := "Tickets that are moved can be used again, and your online shop will refund the others."
-	if asked.Bookings == dems.CancelBookings {
-		fate = "Your online shop will refund the cancelled tickets."
-	}
-	return p.Confirm(command.Context(), fmt.Sprintf("%s has %s. %s For a past event, use demsctl event archive.\nRemove it anyway?",
-		found.Event.Key(), cli.Count(int(found.Event.CheckedIn), "used ticket"), fate))
 }
 
 // readTarget parses --to.

@@ -36,6 +36,11 @@ func (p *Program) Confirm(ctx context.Context, question string) error {
 	case answer == "":
 		return errNoAnswer
 	}
+	return p.Declined()
+}
+
+// Declined tells the user that nothing was changed, and returns the error of a command that the user chose to stop.
+func (p *Program) Declined() error {
 	p.Note("nothing was changed")
 	return &LineError{Err: &VerdictError{Objections: []string{"you did not confirm"}}}
 }
