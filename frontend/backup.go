@@ -6,6 +6,7 @@ import (
 
 	"dems/cluster"
 	"dems/frontend/internal/backups"
+	"dems/internal/stored/logfile"
 )
 
 // Backup describes a backup.
@@ -34,4 +35,10 @@ func (c *Core) Backup(ctx context.Context, begin func(Backup) (io.Writer, error)
 // BackupState implements StateSaver.
 func (c *Core) BackupState(ctx context.Context, begin func(Backup) (io.Writer, error)) error {
 	return c.saver.Save(ctx, false, func(info backups.Backup) (io.Writer, error) { return begin(Backup(info)) })
+}
+
+// ReadLog returns the entries of the Raft log that follow the index after, once a majority of the voters has confirmed
+// them. It serves GET /v1/snapshot/log.
+func (c *Core) ReadLog(ctx context.Context, after uint64) (*logfile.Confirmed, error) {
+	return c.raftLog.Read(ctx, after)
 }

@@ -91,6 +91,7 @@ type Core struct {
 	reader   *reads.Reader
 	follower *feed.Follower
 	saver    *backups.Saver
+	raftLog  *backups.LogReader
 	operator *admin.Operator
 	checker  *health.Checker
 
@@ -145,6 +146,7 @@ func assemble(config Config) *Core {
 		follower: follower,
 		guard:    &guard{members: tracker, reads: asker, writes: writer},
 		sampler:  &sampler{watch: writer.Watch(), members: tracker, workers: group},
+		raftLog:  &backups.LogReader{Members: tracker, Workers: group},
 		saver: &backups.Saver{
 			Members: tracker, LatestIndex: asker.LatestIndex, StrikesOf: strikes.StrikesOf,
 			Workers: group, Logger: logger,

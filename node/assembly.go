@@ -5,11 +5,13 @@ import (
 	"slices"
 
 	"dems/cluster"
+	"dems/internal/stored/logfile"
 	"dems/internal/stored/startcheck"
 	"dems/node/internal/archive"
 	"dems/node/internal/bugs"
 	"dems/node/internal/changes"
 	"dems/node/internal/clock"
+	"dems/node/internal/entries"
 	"dems/node/internal/faults"
 	"dems/node/internal/gate"
 	"dems/node/internal/handover"
@@ -54,7 +56,10 @@ func (n *Node) assemble() error {
 		injectCall:     &faultInjector{self: n.config.ID, faults: n.applier.Faults, logger: n.config.Logger},
 	}
 	n.assembleMembership(orderer)
-	n.assembleGate(orderer, backups)
+	n.assembleGate(orderer, backups, &entries.Server{
+		Version: n.config.Version, Log: n.folder.Log, Past: n.applier.Past, State: n.state,
+		Refusals: n.applier.Agreement.Notes, MayAnswer: reader.MayAnswer,
+	})
 
 	*self = managed{
 		Peer: n.calls, Witness: n.calls, backup: n.folder.Marker.Backup, state: n.state, phase: n.phase, raft: n.raft,
@@ -236,7 +241,7 @@ func (n *Node) assembleMembership(orderer *ordering.Orderer) {
 }
 
 // assembleGate creates the gate, which checks every call from another server before a component handles it.
-func (n *Node) assembleGate(orderer *ordering.Orderer, saver cluster.StateSaver) {
+func (n *Node) assembleGate(orderer *ordering.Orderer, saver cluster.StateSaver, log logfile.Source) {
 	config := n.config
 	authority := &gate.Authority{Verifier: config.Verifier, Clock: n.clock, Phase: n.phase, Logger: config.Logger}
 	proposals := &gate.Proposals{
@@ -252,9 +257,10 @@ func (n *Node) assembleGate(orderer *ordering.Orderer, saver cluster.StateSaver)
 	type guardedCalls struct {
 		calls
 		cluster.StateSaver
+		logfile.Source
 	}
 	n.gate = &gate.Gate{
-		Public: n.calls, Peer: histories, Self: config.ID, Node: guardedCalls{n.calls, saver}, Proposals: proposals,
+		Public: n.calls, Peer: histories, Self: config.ID, Node: guardedCalls{n.calls, saver, log}, Proposals: proposals,
 		Authority: authority, Faults: n.applier.Faults, Raft: n.raft, Peers: n.peers, ReplaceFor: n.changer.ReplaceFor,
 		Deletion: n.folder.Deletion,
 	}

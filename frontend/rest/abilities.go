@@ -8,6 +8,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/internal/stored/logfile"
 )
 
 // fullCluster combines frontend.Cluster with all optional interfaces, which this file calls abilities. Adding a method
@@ -27,6 +28,7 @@ type fullCluster struct {
 	peeker
 	ticketSearcher
 	doorListSource
+	logSource
 	observable
 }
 
@@ -61,6 +63,7 @@ func complete(c frontend.Cluster) *fullCluster {
 		peeker:         ability[peeker](c),
 		ticketSearcher: ability[ticketSearcher](c),
 		doorListSource: ability[doorListSource](c),
+		logSource:      ability[logSource](c),
 	}
 
 	if own, has := c.(observable); has {
@@ -148,6 +151,10 @@ func (standIn) SearchTickets(context.Context, cluster.TicketSearch) (frontend.Re
 
 func (standIn) DoorList(context.Context, dems.EventKey) (cluster.DoorList, frontend.Reply, error) {
 	return cluster.DoorList{}, frontend.Reply{}, &dems.Error{Code: dems.UpgradeRequired}
+}
+
+func (standIn) ReadLog(context.Context, uint64) (*logfile.Confirmed, error) {
+	return nil, &dems.Error{Code: dems.UpgradeRequired}
 }
 
 func (standIn) LogIndex() uint64 { return 0 }

@@ -42,7 +42,7 @@ func newAuditTrail(config Config) *auditTrail {
 // note adds a finished request to the trail if it belongs there.
 func (t *auditTrail) note(x *exchange) {
 	refused := x.token != "" && (x.code == dems.Unauthenticated || x.code == dems.ForbiddenRole) || x.isUnverified()
-	if !refused && (x.route == nil || !x.route.audited) {
+	if !refused && (x.route == nil || !x.route.audited || x.skipsAudit) {
 		return
 	}
 	line := []any{"who", x.caller(), "role", x.who.Role.String(), "token", x.who.TokenID, "address", x.request.RemoteAddr,

@@ -43,6 +43,7 @@ type exchange struct {
 	awaitedQuery string
 	failure      error // why the request failed, for the audit trail and the alarm; may be nil
 	auditFields  []any // extra keys and values for the audit trail, from the body or the query
+	skipsAudit   bool  // the audit trail has recently mentioned such a request of this caller
 
 	// These are for countOutcome.
 	isCounted  bool            // a batch stream has already counted each of its lines

@@ -62,6 +62,7 @@ type Handler struct {
 	searches   *ticketSearches
 	doorLists  *doorLists
 	backups    *backups
+	backupLog  *backupLog
 	monitoring *monitoring
 	console    *consoleFiles
 }
@@ -131,6 +132,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 		searches:   &ticketSearches{cluster: c, catalogue: names},
 		doorLists:  newDoorLists(c, names, config.Now),
 		backups:    &backups{cluster: c},
+		backupLog:  &backupLog{cluster: c},
 		monitoring: &monitoring{cluster: c, registry: config.Registry, deadline: config.Deadline},
 		console:    &consoleFiles{signIns: config.SignIns},
 		watchers:   &watchers{cluster: c, verify: config.Verify, running: running},

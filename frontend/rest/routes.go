@@ -84,7 +84,7 @@ func (h *Handler) routeTable() []route {
 	return slices.Concat(
 		forCustomers, forManagers, h.otherRoutes(), h.feeds.routes(), h.batches.routes(), h.admin.historyRoutes(),
 		h.catalogue.routes(), h.imports.routes(), h.qrCodes.routes(), h.qrScans.routes(), h.browser.seatingRoutes(),
-		h.searches.routes(), h.doorLists.routes(),
+		h.searches.routes(), h.doorLists.routes(), h.backupLog.routes(),
 	)
 }
 

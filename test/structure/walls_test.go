@@ -24,7 +24,7 @@ var rooms = map[string][]string{
 	"network":   {},
 	"oneline":   {},
 	"oracle":    {".", "internal/feature", "internal/seating"},
-	"peer":      {"cluster", "internal/lineage", "internal/wait", "quorum"},
+	"peer":      {"cluster", "internal/lineage", "internal/stored/logfile", "internal/wait", "quorum"},
 	"program":   {".", "internal/network"},
 	"qrpicture": {},
 	"seating":   {},

@@ -14,6 +14,7 @@ import (
 
 	"dems/cluster"
 	"dems/internal/lineage"
+	"dems/internal/stored/logfile"
 )
 
 // Server is all that a node of this version answers.
@@ -29,6 +30,7 @@ type Server interface {
 	Witness
 	Board
 	Atlas
+	logfile.Source
 }
 
 // MaxAhead is how far an entry may be ahead of the nodes' clocks. The leader rejects one that is further ahead.
@@ -112,6 +114,7 @@ func Complete(r cluster.Replica) Full {
 		Witness:        ability[Witness](r),
 		Board:          ability[Board](r),
 		Atlas:          ability[Atlas](r),
+		Source:         ability[logfile.Source](r),
 		expecter:       ability[expecter](r),
 		redialer:       ability[redialer](r),
 		roundTripper:   ability[roundTripper](r),
@@ -137,6 +140,7 @@ type completed struct {
 	Witness
 	Board
 	Atlas
+	logfile.Source
 	expecter
 	redialer
 	roundTripper
@@ -208,6 +212,13 @@ func (unable) Post(context.Context, cluster.Bulletin) ([]cluster.Bulletin, error
 
 func (unable) Offsets(context.Context, []string) ([]cluster.ZoneOffsets, error) {
 	return nil, lack("knows no time zones")
+}
+
+// ErrNoEntries is the error of a node that is too old for logfile.Source. Lacks reports true for it.
+var ErrNoEntries = lack("does not provide its log")
+
+func (unable) Entries(context.Context, logfile.Request) (logfile.Reply, error) {
+	return logfile.Reply{}, ErrNoEntries
 }
 
 func (unable) RoundTrip() (time.Duration, bool) { return 0, false }

@@ -9,8 +9,9 @@ import (
 	"path/filepath"
 )
 
-// Write makes a file, or replaces one. On the way it uses the file's name with .tmp added.
-func Write(path string, mode fs.FileMode, data []byte) error {
+// Write creates or replaces the file at path, whose content is the concatenation of pieces. It uses path with .tmp added
+// as a temporary file.
+func Write(path string, mode fs.FileMode, pieces ...[]byte) error {
 	next := path + ".tmp"
 	if err := os.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -19,7 +20,11 @@ func Write(path string, mode fs.FileMode, data []byte) error {
 	if err != nil {
 		return err
 	}
-	_, err = file.Write(data)
+	for _, piece := range pieces {
+		if _, err = file.Write(piece); err != nil {
+			break
+		}
+	}
 	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return errors.Join(err, os.Remove(next))
 	}

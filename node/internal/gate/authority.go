@@ -25,7 +25,16 @@ type Authority struct {
 // authorize returns the identity of the person on whose behalf a server is calling, or an error unless that person has
 // one of roles. what describes the action, for errors and the log. The call carries the person's token, so the node
 // need not trust the front end.
-func (a *Authority) authorize(ctx context.Context, what string, roles ...access.Role) (who access.Identity, err error) {
+func (a *Authority) authorize(ctx context.Context, what string, roles ...access.Role) (access.Identity, error) {
+	who, err := a.check(ctx, what, roles...)
+	if err == nil && a.Verifier != nil {
+		a.Logger.Info("authorized a request to "+what, "by", via(ctx, who))
+	}
+	return who, err
+}
+
+// check is like authorize, but logs nothing.
+func (a *Authority) check(ctx context.Context, what string, roles ...access.Role) (who access.Identity, err error) {
 	if a.Verifier == nil {
 		return access.Identity{}, nil
 	}
@@ -43,7 +52,6 @@ func (a *Authority) authorize(ctx context.Context, what string, roles ...access.
 	if err != nil {
 		return who, cluster.NewReplicaError(cluster.BadRequest, fmt.Errorf("%s: %w", what, err))
 	}
-	a.Logger.Info("authorized a request to "+what, "by", via(ctx, who))
 	return who, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"dems/cluster"
 	"dems/internal/lineage"
 	"dems/internal/peer/replica"
+	"dems/internal/stored/logfile"
 	"dems/node/internal/faults"
 	"dems/node/internal/lifecycle"
 	"dems/transport"
@@ -47,6 +48,7 @@ type Guarded interface {
 	cluster.FeedSource
 	cluster.SegmentServer
 	cluster.StateSaver
+	logfile.Source
 	replica.ResultsAwaiter
 	Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error)
 	Votes(ctx context.Context, session uint64, send func([]cluster.Vote) error) error

@@ -1,0 +1,162 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/internal/members"
+	"dems/frontend/internal/work"
+	"dems/internal/stored/logfile"
+)
+
+var errOtherEntries = errors.New("its entries differ from those of the other nodes")
+
+// LogReader reads applied Raft entries for the continuous backup. One node provides them, and a majority confirms their
+// hash. It proposes nothing, so it needs no leader.
+type LogReader struct {
+	Members interface{ View() *members.View }
+	Workers *work.Group
+
+	// turn selects the node that is asked first. The nodes take turns, so that one that provides correct entries very
+	// slowly cannot hold the reader back.
+	turn atomic.Uint64
+}
+
+// Read returns the next entries after the index after, or the oldest ones if that is 0. If the log does not continue
+// there, the result is an empty range at the newest entry. That is beyond after if the entries were compacted, and
+// before it if the cluster has gone back in time.
+func (l *LogReader) Read(ctx context.Context, after uint64) (*logfile.Confirmed, error) {
+	view := l.Members.View()
+	if !view.HasVoters() {
+		return nil, &dems.Error{Code: dems.Unavailable}
+	}
+	if !view.Configuration.Topology.HasID() {
+		return nil, dems.Errorf(dems.UpgradeRequired,
+			"The continuous backup needs feature level 2. Run demsctl cluster upgrade --yes.")
+	}
+
+	extents := newSurvey(view)
+	l.ask(ctx, extents, view.Voters, logfile.Request{After: after}, func(reply *logfile.Reply) bool {
+		return reply.Compacted <= after && after <= reply.Applied
+	})
+	if err := extents.checkMajority(); err != nil {
+		return nil, err
+	}
+
+	confirmed, err := l.continueAt(ctx, view, extents, after)
+	if err != nil {
+		return nil, err
+	}
+	confirmed.Cluster = view.Configuration.Topology.Cluster
+	confirmed.Asked = len(view.Voters)
+	_, confirmed.Newest = extents.extent()
+	return confirmed, nil
+}
+
+// continueAt decides from extents, the voters' reports of the entries that they have, what follows the index after.
+func (l *LogReader) continueAt(ctx context.Context, view *members.View, extents *survey,
+	after uint64) (*logfile.Confirmed, error) {
+	compacted, newest := extents.extent()
+	if after == 0 {
+		after = compacted
+	}
+	nothingAfter := func(index uint64) *logfile.Confirmed {
+		head := logfile.Head{After: index, Last: index}
+		if index == after {
+			head.Previous = extents.agreed(previousOf)
+		}
+		return &logfile.Confirmed{Range: logfile.Range{Head: head}, Agreeing: extents.majority}
+	}
+
+	// Each of these conclusions needs a majority. Otherwise one lying node could hide new entries while another is down.
+	behind := extents.count(func(reply *logfile.Reply) bool { return reply.Applied < after })
+	notAhead := extents.count(func(reply *logfile.Reply) bool { return reply.Applied <= after })
+	switch {
+	case behind >= extents.majority:
+		return nothingAfter(newest), nil
+	case notAhead >= extents.majority:
+		return nothingAfter(after), nil
+	case compacted > after && newest > after:
+		return nothingAfter(newest), nil
+	}
+
+	confirmed, err := l.fetchFromAny(ctx, view, extents, after)
+	// The nodes that claim to have the entries disagree, and the node that could decide has compacted them. No retry
+	// would ever confirm them.
+	lacking := extents.count(func(reply *logfile.Reply) bool { return reply.Compacted > after })
+	if dems.CodeOf(err) == dems.NoMajority && lacking > 0 && newest > after {
+		return nothingAfter(newest), nil
+	}
+	return confirmed, err
+}
+
+// fetchFromAny asks one node after another for the entries that follow after, until a majority confirms them.
+func (l *LogReader) fetchFromAny(ctx context.Context, view *members.View, extents *survey,
+	after uint64) (*logfile.Confirmed, error) {
+	_, newest := extents.extent()
+	request := logfile.Request{After: after, Last: max(newest, after+1)}
+	first := l.turn.Add(1) % uint64(len(view.Voters))
+
+	code := dems.Unavailable
+	var failures []string
+	for _, n := range slices.Concat(view.Voters[first:], view.Voters[:first]) {
+		if has := extents.replies[n]; has == nil || has.Compacted > after || has.Applied < request.Last {
+			continue
+		}
+
+		confirmed, err := l.fetch(ctx, view, n, request)
+		if err == nil {
+			return confirmed, nil
+		}
+		failures = append(failures, fmt.Sprintf("%s: %v", n.Name(), err))
+		if errors.Is(err, errOtherEntries) {
+			code = dems.NoMajority
+		}
+	}
+	return nil, dems.Errorf(code, "No node could provide log entries that a majority confirms (%s).",
+		strings.Join(failures, "; "))
+}
+
+// fetch gets entries from provider, and their hash from the other voters.
+func (l *LogReader) fetch(ctx context.Context, view *members.View, provider *members.Node,
+	request logfile.Request) (*logfile.Confirmed, error) {
+	limited, cancel := context.WithTimeout(ctx, ConfirmTimeout)
+	defer cancel()
+	provided, err := provider.Replica.Entries(limited, request)
+	if err != nil {
+		return nil, err
+	}
+	if provided.After != request.After || provided.IsEmpty() || provided.Last > request.Last {
+		return nil, errors.New("it has not sent the requested entries")
+	}
+
+	// The hash is recomputed, so that the provider cannot vote for some entries and send others.
+	provided.Hash = cluster.DigestOf(provided.Encoded)
+	agrees := func(reply *logfile.Reply) bool { return reply.Last == provided.Last && reply.Hash == provided.Hash }
+
+	hashes := newSurvey(view)
+	hashes.replies[provider] = &provided
+	others := slices.DeleteFunc(slices.Clone(view.Voters), func(n *members.Node) bool { return n == provider })
+	l.ask(ctx, hashes, others, logfile.Request{After: request.After, Last: provided.Last, OnlyHash: true}, agrees)
+
+	agreeing := hashes.count(agrees)
+	switch {
+	case agreeing >= hashes.majority:
+	case hashes.count(func(reply *logfile.Reply) bool { return !reply.IsEmpty() }) > agreeing:
+		return nil, errOtherEntries
+	default:
+		return nil, fmt.Errorf("only %d of %d confirm its entries", agreeing, len(view.Voters))
+	}
+
+	// These digests are voted on separately, because a correct node may have forgotten them.
+	confirmed := &logfile.Confirmed{Range: provided.Range, Agreeing: agreeing}
+	confirmed.Previous = hashes.agreed(previousOf)
+	confirmed.State = hashes.agreed(stateOf)
+	return confirmed, nil
+}
