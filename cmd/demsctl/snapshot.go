@@ -51,7 +51,8 @@ func snapshotCommand(p *cli.Program) *cobra.Command {
 		Example: `  demsctl snapshot save tonight.backup
   demsctl snapshot verify tonight.backup`,
 	}
-	command.AddCommand(snapshotSaveCommand(p), snapshotRotateCommand(p), snapshotThinCommand(p), snapshotVerifyCommand(p))
+	command.AddCommand(snapshotSaveCommand(p), snapshotRotateCommand(p), snapshotFollowCommand(p), snapshotThinCommand(p),
+		snapshotVerifyCommand(p))
 	return command
 }
 

@@ -56,6 +56,8 @@ again for 24 hours.`,
 	stamp := command.Flags().String("stamp", "",
 		"the --backup-stamp `file` of the front end on this machine; if disk space is short, the command leaves a note "+
 			"next to this file, and the cluster status reports it")
+	logDir := command.Flags().String("log-archive", "",
+		"the `directory` of snapshot follow; if disk space is short, its oldest hours are deleted before any backup")
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		api, err := connectForBackup(p, command)
@@ -63,7 +65,7 @@ again for 24 hours.`,
 			return err
 		}
 
-		r := &rotation.Rotation{Source: api, Dir: arguments[0], Shortage: shortage.Read(*stamp)}
+		r := &rotation.Rotation{Source: api, Dir: arguments[0], LogDir: *logDir, Shortage: shortage.Read(*stamp)}
 		err = r.Run(command.Context())
 		if failure := shortage.Write(*stamp, r.Shortage); failure != nil {
 			fmt.Fprintf(p.Stderr, "demsctl: warning: the cluster status will not be able to report a lack of disk "+

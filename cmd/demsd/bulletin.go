@@ -8,6 +8,7 @@ import (
 
 	"dems/access"
 	"dems/cluster"
+	"dems/internal/stored/logstamp"
 	"dems/internal/stored/shortage"
 	"dems/internal/stored/startcheck"
 	"dems/transport"
@@ -16,6 +17,10 @@ import (
 const (
 	// backupOverdueAfter is the hour between two backups, plus half an hour for taking one.
 	backupOverdueAfter = 90 * time.Minute
+	// logOverdueAfter is how long a change may wait until the continuous backup has saved and copied it.
+	logOverdueAfter = 5 * time.Minute
+	// logStartGrace lets the continuous backup catch up after the front end's start, because it could not read before.
+	logStartGrace = 15 * time.Second
 	// failedSuffix is appended to --backup-stamp to get the file that the backup job touches after a failure.
 	failedSuffix = ".failed"
 	// expiryNotice is how long before its expiry a certificate for clients is reported as a problem. A regular renewal
@@ -80,7 +85,18 @@ func (w *serverWatch) backupProblems() []cluster.Problem {
 		return []cluster.Problem{cluster.Problemf(cluster.BackupOverdue,
 			"The hourly backup on its server is overdue. %s; see systemctl status 'dems-backup.*' there.", last)}
 	}
-	return nil
+	return w.logProblems()
+}
+
+// logProblems reports a continuous backup that is behind. It uses the code of the hourly backup, because older servers
+// treat an unknown code as critical.
+func (w *serverWatch) logProblems() []cluster.Problem {
+	safeAt, isActive := logstamp.Read(w.backupStamp)
+	if !isActive || time.Since(safeAt) < logOverdueAfter || time.Since(w.started) < logStartGrace {
+		return nil
+	}
+	return []cluster.Problem{cluster.Problemf(cluster.BackupOverdue, "The continuous backup on its server has not saved "+
+		"and copied the changes since %s; see journalctl -u dems-backup-log there.", safeAt.UTC().Format(time.RFC3339))}
 }
 
 func (w *serverWatch) backupSpaceProblems() []cluster.Problem {

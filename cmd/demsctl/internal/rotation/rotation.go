@@ -1,6 +1,6 @@
 // Package rotation keeps a folder of backups: it names them by time and cluster, and thins them out, by age (rule.go)
 // and to leave room for a node on the same disk (room.go, futile.go). It never replaces a backup, and never deletes one of another
-// cluster. It starts no goroutine.
+// cluster. It also prunes the log archive that continues them (log.go). It starts no goroutine.
 package rotation
 
 import (
@@ -16,6 +16,7 @@ import (
 
 	"dems/client"
 	"dems/cluster"
+	"dems/internal/stored/backupname"
 	"dems/internal/stored/durable"
 	"dems/internal/trouble"
 )
@@ -34,6 +35,7 @@ type Source interface {
 type Rotation struct {
 	Source Source
 	Dir    string
+	LogDir string // the log archive, whose oldest hours are deleted before any backup; may be ""
 	// Shortage says in a sentence that the folder has too little room, or is "". The caller passes on that of the last
 	// rotation, and Run updates it. A shortage lasts until the disk has room for all that the rule keeps.
 	Shortage string
@@ -162,6 +164,12 @@ func (r *Rotation) makeRoom(ctx context.Context, goal func(space, uint64) uint64
 	if disk.all == 0 || disk.free >= wanted {
 		return true, nil
 	}
+	if err := r.shrinkLog(wanted); err != nil {
+		return false, err
+	}
+	if disk = r.space(r.Dir); disk.free >= wanted {
+		return true, nil
+	}
 
 	files, err := r.checked(ctx)
 	if err != nil {
@@ -261,7 +269,7 @@ func (r *Rotation) receive(ctx context.Context, path string) (*client.BackupView
 // freeName returns the path for a backup of some time, or of the next second that has none.
 func (r *Rotation) freeName(at time.Time) string {
 	for r.latest = at; ; r.latest = r.latest.Add(time.Second) {
-		path := filepath.Join(r.Dir, nameOf(r.latest, r.cluster))
+		path := filepath.Join(r.Dir, backupname.Of(r.latest, r.cluster))
 		if _, err := os.Lstat(path); err != nil {
 			return path
 		}

@@ -19,6 +19,7 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/stored/backupname"
 )
 
 const (
@@ -469,7 +470,7 @@ func TestUnmarkedBackupsAreCheckedOnce(t *testing.T) {
 			}
 		}
 		for _, data := range slices.Concat(slices.Repeat([][]byte{whole}, 3), slices.Repeat([][]byte{damaged}, keptNewest)) {
-			put(nameOf(time.Now(), s.status.ID), data)
+			put(backupname.Of(time.Now(), s.status.ID), data)
 			time.Sleep(time.Minute)
 		}
 
@@ -520,7 +521,7 @@ func smallBackup(t *testing.T) []byte {
 func TestCopiesAreThinnedByTheRule(t *testing.T) {
 	s, whole := newServer(t, 1), smallBackup(t)
 	put := func(hour int, id byte, data []byte) string {
-		name := nameOf(time.Date(2020, 1, 1, hour, 0, 0, 0, time.UTC), cluster.ID{id})
+		name := backupname.Of(time.Date(2020, 1, 1, hour, 0, 0, 0, time.UTC), cluster.ID{id})
 		if err := os.WriteFile(filepath.Join(s.dir, name), data, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -549,7 +550,7 @@ func TestCopiesAreThinnedByTheRule(t *testing.T) {
 func TestThinningFailsIfAllCopiesAreDamaged(t *testing.T) {
 	s, whole := newServer(t, 1), smallBackup(t)
 	for hour := range 4 * 24 {
-		name := nameOf(time.Date(2020, 1, 1, hour, 0, 0, 0, time.UTC), s.status.ID)
+		name := backupname.Of(time.Date(2020, 1, 1, hour, 0, 0, 0, time.UTC), s.status.ID)
 		if err := os.WriteFile(filepath.Join(s.dir, name), whole[:len(whole)-1], 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -4,18 +4,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
 	"dems/cluster"
+	"dems/internal/stored/backupname"
 )
 
 const (
-	// timeLayout begins the name of a backup. It has no colon, which scp and some file systems would not take.
-	timeLayout = "dems-2006-01-02T150405Z"
-	extension  = ".backup"
-
 	// The rule keeps the last backup of each of so many seconds, days and months. Only periods with a backup count, so
 	// neither a long pause nor a wrong clock empties the folder.
 	keptNewest, keptDays, keptMonths = 48, 30, 12
@@ -56,10 +52,6 @@ type file struct {
 	worth      worth
 }
 
-func nameOf(at time.Time, id cluster.ID) string {
-	return at.UTC().Format(timeLayout) + "-" + id.String() + extension
-}
-
 // list returns the backups in dir, oldest first. It leaves out those that are dated after until: a clock was or is
 // wrong, and they would displace today's.
 func list(dir string, until time.Time) ([]*file, error) {
@@ -70,10 +62,8 @@ func list(dir string, until time.Time) ([]*file, error) {
 
 	var files []*file
 	for _, entry := range entries {
-		stem, isBackup := strings.CutSuffix(entry.Name(), extension)
-		stamp, id, _ := strings.Cut(stem, "Z-")
-		at, err := time.Parse(timeLayout, stamp+"Z")
-		if !isBackup || err != nil || at.After(until) || !entry.Type().IsRegular() {
+		at, id, isBackup := backupname.Parse(entry.Name())
+		if !isBackup || at.After(until) || !entry.Type().IsRegular() {
 			continue
 		}
 		info, err := entry.Info()

@@ -1,0 +1,128 @@
+package logarchive
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"dems/internal/stored/durable"
+	"dems/internal/wait"
+)
+
+const (
+	// backupPause is the shortest time between two full backups for gaps. Gaps come during a rush, when the nodes have
+	// little to spare.
+	backupPause = 15 * time.Minute
+	// backupTimeout ends a command that hangs.
+	backupTimeout = time.Hour
+
+	// These empty files carry the job's state across restarts.
+	neededMark = ".backup-needed"
+	triedMark  = ".backup-tried" // its time is that of the last attempt
+)
+
+// backupJob has a full backup taken when the log does not continue.
+type backupJob struct {
+	config Config
+	wake   wait.Signal
+
+	mu sync.Mutex
+	// requests has an element for each break in the log that no backup covers yet. It is a time before which no change
+	// is missing.
+	requests     []time.Time
+	isNewCluster bool // the next attempt is the first for its cluster, and is exempt from backupPause
+}
+
+func openBackupJob(config Config) *backupJob {
+	j := &backupJob{config: config, wake: wait.NewSignal()}
+	if _, err := os.Stat(j.path(neededMark)); err == nil {
+		j.request(time.Time{}, false)
+	}
+	return j
+}
+
+func (j *backupJob) path(mark string) string { return filepath.Join(j.config.Dir, mark) }
+
+// request asks for a backup, because the log lacks changes that happened after since.
+func (j *backupJob) request(since time.Time, isNewCluster bool) {
+	if j.config.TakeBackup == nil {
+		return
+	}
+
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.requests = append(j.requests, since)
+	j.isNewCluster = j.isNewCluster || isNewCluster
+	j.mark(neededMark, time.Now())
+	j.wake.Set()
+}
+
+// mark creates a mark with the time at. The job continues without it, because it matters only after a restart.
+func (j *backupJob) mark(name string, at time.Time) {
+	if durable.Write(j.path(name), 0o600) == nil {
+		_ = os.Chtimes(j.path(name), time.Time{}, at) // a network file system has a clock of its own
+	}
+}
+
+// limits returns the time after which changes are missing until a backup succeeds, or nothing.
+func (j *backupJob) limits() []time.Time {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if len(j.requests) == 0 {
+		return nil
+	}
+	return []time.Time{j.requests[0]}
+}
+
+func (j *backupJob) run(ctx context.Context) {
+	var tried time.Time
+	if info, err := os.Stat(j.path(triedMark)); err == nil && !info.ModTime().After(time.Now()) {
+		tried = info.ModTime()
+	}
+
+	for ctx.Err() == nil {
+		requests, isExempt := j.next()
+		switch left := time.Until(tried.Add(backupPause)); {
+		case requests == 0:
+			j.wake.Wait(ctx, time.Hour)
+		case isExempt:
+			j.attempt(ctx, requests)
+		case left > 0:
+			j.wake.Wait(ctx, left)
+		default:
+			tried = time.Now()
+			j.mark(triedMark, tried)
+			j.attempt(ctx, requests)
+		}
+	}
+}
+
+// next returns the number of open requests, and uses up the exemption from backupPause if there is one.
+func (j *backupJob) next() (requests int, isExempt bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	isExempt = j.isNewCluster
+	j.isNewCluster = false
+	return len(j.requests), isExempt
+}
+
+// attempt takes a backup, which settles the first count requests. Those that arrive meanwhile need another one.
+func (j *backupJob) attempt(ctx context.Context, count int) {
+	limited, cancel := context.WithTimeout(ctx, backupTimeout)
+	defer cancel()
+	if err := j.config.TakeBackup(limited); err != nil {
+		if ctx.Err() == nil {
+			j.config.Logger.Error("the full backup failed; retrying within 15 minutes", "error", err)
+		}
+		return
+	}
+	j.config.Logger.Info("a full backup was taken")
+
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.requests = j.requests[count:]; len(j.requests) == 0 {
+		_ = os.Remove(j.path(neededMark)) // at worst, the next process takes a needless backup
+	}
+}

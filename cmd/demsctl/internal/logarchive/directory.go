@@ -1,0 +1,90 @@
+package logarchive
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"dems/internal/stored/durable"
+	"dems/internal/stored/logfile"
+)
+
+// unfinishedFile is the file that is being written. It is outside the hours' directories, so it is never copied.
+const unfinishedFile = ".unfinished"
+
+// lockDirectory creates dir if necessary, and locks it until the result is closed.
+func lockDirectory(dir string) (*os.File, error) {
+	if err := durable.MakeFolder(dir); err != nil {
+		return nil, err
+	}
+	// Unlike a lock on the directory itself, this one lets snapshot rotate use the same directory, and proves that the
+	// directory is writable.
+	lock, err := os.OpenFile(filepath.Join(dir, ".lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("the log cannot be saved in %s: %w", dir, errors.Unwrap(err))
+	}
+
+	// Some network file systems have no locks. The backup matters more.
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
+		return nil, errors.Join(fmt.Errorf("another snapshot follow is already saving into %s", dir), lock.Close())
+	}
+	return lock, nil
+}
+
+// writeFile durably saves entries in the directory of hour.
+func writeFile(dir, hour string, entries *logfile.Range) error {
+	name, pieces := entries.Encode()
+	unfinished := filepath.Join(dir, unfinishedFile)
+	if err := durable.MakeSubfolder(filepath.Join(dir, hour)); err != nil {
+		return err
+	}
+	if err := durable.Write(unfinished, 0o600, pieces...); err != nil {
+		return err
+	}
+	return durable.Rename(unfinished, filepath.Join(dir, hour, name.String()))
+}
+
+// lastSaved returns the end of the newest intact file in dir, or the zero position. If a wrong clock makes an earlier
+// file look newest, some entries are saved twice, which is harmless.
+func lastSaved(dir string, logger *slog.Logger) (position, error) {
+	hours, err := logfile.Hours(dir)
+	if err != nil {
+		return position{}, err
+	}
+
+	for _, hour := range slices.Backward(hours) {
+		paths, err := inOrderOfWriting(filepath.Join(dir, hour))
+		if err != nil {
+			return position{}, err
+		}
+		for _, path := range slices.Backward(paths) {
+			entries, err := logfile.Read(path)
+			if err == nil {
+				return endOf(entries), nil
+			}
+			logger.Warn("a file cannot be used, so its entries are saved again if the nodes still have them", "error", err)
+		}
+	}
+	return position{}, nil
+}
+
+// inOrderOfWriting returns the paths of the files in an hour's directory. Their indexes don't show that order after a
+// restore or a rollback.
+func inOrderOfWriting(dir string) (paths []string, err error) {
+	names, err := logfile.Names(dir)
+	written := make(map[string]time.Time)
+	for _, name := range names {
+		path := filepath.Join(dir, name.String())
+		if info, err := os.Stat(path); err == nil {
+			paths = append(paths, path)
+			written[path] = info.ModTime()
+		}
+	}
+	slices.SortStableFunc(paths, func(a, b string) int { return written[a].Compare(written[b]) })
+	return paths, err
+}

@@ -1,0 +1,296 @@
+// Package logarchive implements the continuous backup, demsctl snapshot follow. It saves the cluster's Raft log in
+// files, has them copied, and has a full backup taken whenever the log does not continue.
+//
+// Follow reads and saves on the caller's goroutine. Copying and full backups each have another, so that neither can
+// delay the files. Both have exited when Follow returns.
+package logarchive
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"dems"
+	"dems/client"
+	"dems/cluster"
+	"dems/cmd/internal/cli"
+	"dems/internal/program/condition"
+	"dems/internal/stored/logfile"
+	"dems/internal/stored/logstamp"
+	"dems/internal/wait"
+)
+
+const (
+	// filePeriod is the shortest time between two files.
+	filePeriod = 2 * time.Second
+	// readPeriod is shorter, because the nodes keep only seconds of their log during a rush.
+	readPeriod = filePeriod / 4
+	// readTimeout bounds a request. It leaves the client time to try another front end.
+	readTimeout = 15 * time.Second
+	// outageGrace keeps a restart of the front end out of the log.
+	outageGrace = 10 * time.Second
+)
+
+// Config configures Follow.
+type Config struct {
+	Dir    string
+	Source interface {
+		BackupLog(ctx context.Context, after uint64) (*client.BackupLogView, error)
+	}
+	// Pruner is a *rotation.Log for Dir.
+	Pruner interface {
+		Prune(id cluster.ID) error
+		MakeRoom(id cluster.ID, bytes uint64) error
+	}
+	// Copy copies the directory of an hour to Destination. It may be nil.
+	Copy func(ctx context.Context, dir string) error
+	// Destination is any text that changes when Copy does. All hours are then copied again.
+	Destination string
+	// TakeBackup saves and copies a full backup. It may be nil.
+	TakeBackup func(ctx context.Context) error
+	Stamp      string // see package logstamp; may be ""
+	Logger     *slog.Logger
+}
+
+// position is the last entry that was read. The zero position asks for the oldest entries that the nodes have.
+type position struct {
+	cluster cluster.ID
+	index   uint64
+	hash    cluster.Digest // zero if it is unknown
+}
+
+func endOf(entries *logfile.Range) position {
+	last := entries.LastEntry()
+	return position{entries.Cluster, entries.Last, last.Hash()}
+}
+
+// isRolledBack reports whether next, the response for the entries after p, comes from a log that doesn't contain p.
+func (p position) isRolledBack(next *logfile.Range) bool {
+	var unknown cluster.Digest
+	isComparable := next.After == p.index && p.hash != unknown && next.Previous != unknown
+	return next.After < p.index || isComparable && next.Previous != p.hash
+}
+
+type follower struct {
+	config  Config
+	copier  *copier
+	backups *backupJob
+
+	position position
+	pending  logfile.Range // read, but not saved yet
+	nextFile time.Time     // no file is written before then
+	pruned   string        // the hour of the last pruning
+
+	// Every change before readAt has been read, and every change before savedAt has been saved. Both are zero until the
+	// follower has caught up for the first time.
+	readAt, savedAt time.Time
+
+	isAwaitingUpgrade                   bool
+	cannotRead, cannotSave, cannotStamp condition.Condition
+}
+
+// Follow saves the log until ctx is done, and then returns nil. It waits out outages, older nodes, a full disk and
+// failing commands. It returns an error only for a problem that needs a person, such as a rejected token.
+func Follow(ctx context.Context, config Config) error {
+	lock, err := lockDirectory(config.Dir)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+
+	f := &follower{config: config, backups: openBackupJob(config), cannotRead: condition.Condition{Grace: outageGrace}}
+	// Pages that are never written take no memory, whereas growing the buffer would need it twice.
+	f.pending.Encoded = make([]byte, 0, logfile.MaxEntriesBytes)
+	if f.position, err = lastSaved(config.Dir, config.Logger); err != nil {
+		return err
+	}
+	if f.copier, err = openCopier(config); err != nil {
+		return err
+	}
+
+	var background sync.WaitGroup
+	defer background.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	background.Go(func() { f.copier.run(ctx) })
+	background.Go(func() { f.backups.run(ctx) })
+
+	config.Logger.Info("saving the log", "directory", config.Dir, "after", f.position.index)
+	defer f.save()
+	return f.run(ctx)
+}
+
+func (f *follower) run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		hasMore, err := f.read(ctx)
+		if ctx.Err() == nil && !f.tolerates(err) {
+			return err
+		}
+		if !time.Now().Before(f.nextFile) {
+			f.save()
+		}
+		f.updateStamp()
+
+		if !hasMore {
+			wait.For(ctx, f.pause())
+		}
+	}
+	return nil
+}
+
+// pause returns the time until the next read. One read directly precedes each file, so that the file is up to date.
+func (f *follower) pause() time.Duration {
+	if untilFile := time.Until(f.nextFile); untilFile > 0 {
+		return min(readPeriod, untilFile)
+	}
+	return readPeriod
+}
+
+// tolerates logs err, the result of a read, and reports whether the follower continues.
+func (f *follower) tolerates(err error) bool {
+	logger := f.config.Logger
+	switch {
+	case err == nil:
+		f.isAwaitingUpgrade = false
+		f.cannotRead.Clear(logger, "the log can be read again")
+	case dems.CodeOf(err) == dems.UpgradeRequired:
+		if !f.isAwaitingUpgrade {
+			logger.Info("waiting until the cluster is upgraded", "reason", err)
+		}
+		f.isAwaitingUpgrade = true
+	case cli.Passes(err):
+		f.cannotRead.Report(logger, slog.LevelWarn, "the log cannot be read; retrying", "error", err)
+	default:
+		return false
+	}
+	return true
+}
+
+// read adds the next entries to f.pending. It reports whether another read should follow immediately.
+func (f *follower) read(ctx context.Context) (hasMore bool, err error) {
+	if len(f.pending.Encoded)+logfile.MaxReplyBytes > logfile.MaxEntriesBytes {
+		return false, nil
+	}
+
+	asked := time.Now()
+	view, err := f.fetch(ctx)
+	if err != nil {
+		return false, err
+	}
+	next, err := logfile.Decode(view.File)
+	if err != nil {
+		return false, err
+	}
+
+	at := f.position
+	if next.Cluster != at.cluster || at.index != 0 && (next.After > at.index || at.isRolledBack(next)) {
+		// A file has only consecutive entries. The next read finds the break again, when those before it are saved.
+		if !f.pending.IsEmpty() {
+			return false, nil
+		}
+		f.startAgain(next)
+		return false, nil
+	}
+
+	if !next.IsEmpty() {
+		f.pending.Extend(next)
+		f.position = endOf(next)
+	}
+	if next.Last < view.Newest {
+		return !next.IsEmpty(), nil
+	}
+	f.readAt = asked
+	return false, nil
+}
+
+// fetch asks for the entries after f.position. While the front end is silent, it still saves what was read before.
+func (f *follower) fetch(ctx context.Context) (view *client.BackupLogView, err error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		view, err = f.config.Source.BackupLog(ctx, f.position.index)
+	}()
+
+	select {
+	case <-done:
+	case <-time.After(max(time.Until(f.nextFile), 0) + readPeriod):
+		f.save()
+		<-done
+	}
+	return view, err
+}
+
+// startAgain handles next, which does not continue the saved log. Later entries are useful only with a new backup.
+func (f *follower) startAgain(next *logfile.Range) {
+	at, logger := f.position, f.config.Logger
+	isNewCluster := next.Cluster != at.cluster
+	f.position = position{cluster: next.Cluster}
+
+	switch {
+	case at.cluster.IsZero():
+		logger.Info("beginning a new log; recovery also needs a full backup", "cluster", next.Cluster)
+	case isNewCluster:
+		logger.Warn("the cluster has another ID, as after a restore; its log needs a new full backup",
+			"cluster", next.Cluster, "previous", at.cluster)
+	case at.isRolledBack(next):
+		logger.Warn("the cluster was rolled back, and has lost saved entries; its log needs a new full backup",
+			"index", at.index)
+	default:
+		logger.Warn("the log has a gap, because the nodes have compacted entries before they were saved; later entries "+
+			"need a new full backup", "first", at.index+1, "last", next.After)
+		f.position.index = next.After
+	}
+	f.backups.request(f.savedAt, isNewCluster)
+}
+
+// save writes f.pending to a file. If that fails, the entries stay in memory for the next attempt.
+func (f *follower) save() {
+	if f.pending.IsEmpty() {
+		f.savedAt = f.readAt
+		return
+	}
+
+	logger, hour := f.config.Logger, logfile.HourOf(time.Now())
+	f.nextFile = time.Now().Add(filePeriod)
+	err := f.config.Pruner.MakeRoom(f.pending.Cluster, uint64(len(f.pending.Encoded)))
+	if err == nil {
+		err = writeFile(f.config.Dir, hour, &f.pending)
+	}
+	if err != nil {
+		f.cannotSave.Report(logger, slog.LevelError, "the log cannot be saved; pausing", "error", err)
+		return
+	}
+	f.cannotSave.Clear(logger, "the log can be saved again")
+	f.copier.add(hour, f.savedAt)
+	f.noteStampError(logstamp.Begin(f.config.Stamp))
+
+	if hour != f.pruned {
+		f.pruned = hour
+		if err := f.config.Pruner.Prune(f.pending.Cluster); err != nil {
+			logger.Warn("old files could not be deleted", "error", err)
+		}
+	}
+	f.savedAt = f.readAt
+	f.pending = logfile.Range{Encoded: f.pending.Encoded[:0]}
+}
+
+// updateStamp records the time before which every change is saved and copied.
+func (f *follower) updateStamp() {
+	limits := slices.Concat([]time.Time{f.savedAt}, f.copier.limits(), f.backups.limits())
+	// A zero time stands for work that an earlier process has left. The stamp then stays where that process put it.
+	if safeAt := slices.MinFunc(limits, time.Time.Compare); !safeAt.IsZero() {
+		f.noteStampError(logstamp.Set(f.config.Stamp, safeAt))
+	}
+}
+
+func (f *follower) noteStampError(err error) {
+	if err != nil {
+		f.cannotStamp.Occur(f.config.Logger, slog.LevelWarn,
+			"the stamp cannot be written, so the cluster status may be wrong about this backup", "error", err)
+	}
+}

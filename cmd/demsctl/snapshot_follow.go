@@ -1,0 +1,70 @@
+package main
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/spf13/cobra"
+
+	"dems/cmd/demsctl/internal/logarchive"
+	"dems/cmd/demsctl/internal/rotation"
+	"dems/cmd/internal/cli"
+	"dems/internal/program/commandline"
+)
+
+func snapshotFollowCommand(p *cli.Program) *cobra.Command {
+	command := &cobra.Command{
+		Use:   "follow DIRECTORY",
+		Short: "Save the cluster's log continuously",
+		Long: `Save new Raft log entries in DIRECTORY until you stop the command. With these files and an earlier
+backup, demsd recover can recreate any moment of the last 48 hours. The command needs feature level 2
+and an auditor or operator token. Keep the files as secret as backups.
+
+A majority of the nodes confirms every entry. The command writes at most one file every 2 seconds,
+into a subdirectory for each hour. It waits while the cluster is down or too old, and continues where
+it stopped. If the nodes no longer have the entries that it needs, it continues at the newest entry,
+and you need a new full backup.
+
+Files are deleted after 74 hours, except those from before a restore. If disk space is short, the
+command deletes the oldest hours, and then pauses, so that a node on the same disk can keep selling.
+
+--copy-log runs after new files were saved: one call at a time, oldest hour first. A call is killed
+after a minute, and retried until it succeeds, so it should skip files that it has already copied.`,
+		Example: `  demsctl snapshot follow log
+  demsctl snapshot follow log --copy-log 'rsync --archive "$1" vault.example.org:dems-log/'`,
+	}
+
+	// There must be no flag --copy. It would take the value of DEMSCTL_COPY, a command that may overwrite a backup.
+	set := command.Flags()
+	copyLog := set.String("copy-log", "", "shell `command` that copies the log to another machine; $1 is an hour's directory")
+	takeBackup := set.String("backup-command", "",
+		"shell `command` that saves and copies a full backup; it runs for a new cluster, and at most every 15 minutes "+
+			"after a gap in the log")
+	backups := set.String("backups", "",
+		"the `directory` of snapshot rotate; the log that continues its newest backup is then never deleted")
+	stamp := set.String("stamp", "",
+		"the --backup-stamp `file` of the front end on this machine, which then raises the alarm if the log is 5 "+
+			"minutes behind")
+	commandline.KeepQuotes(command.Flag("copy-log"))
+	commandline.KeepQuotes(command.Flag("backup-command"))
+
+	command.RunE = func(command *cobra.Command, arguments []string) error {
+		api, err := connectForBackup(p, command)
+		if err != nil {
+			return err
+		}
+
+		config := logarchive.Config{
+			Dir: arguments[0], Source: api, Pruner: &rotation.Log{Dir: arguments[0], Backups: *backups},
+			Destination: *copyLog, Stamp: *stamp, Logger: slog.New(slog.NewTextHandler(p.Stderr, nil)),
+		}
+		if *copyLog != "" {
+			config.Copy = func(ctx context.Context, dir string) error { return logarchive.RunScript(ctx, *copyLog, dir) }
+		}
+		if *takeBackup != "" {
+			config.TakeBackup = func(ctx context.Context) error { return logarchive.RunScript(ctx, *takeBackup) }
+		}
+		return logarchive.Follow(command.Context(), config)
+	}
+	return command
+}
