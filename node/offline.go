@@ -9,6 +9,7 @@ import (
 	"dems"
 	"dems/backup"
 	"dems/cluster"
+	"dems/internal/stored/pointintime"
 	"dems/node/internal/offline"
 )
 
@@ -61,10 +62,21 @@ func (o *Obstacle) Error() string { return o.Cause }
 // Recovered.Notes. If before is 0, it leaves out nothing.
 func RecoverBefore(ctx context.Context, dir string, before uint64, to io.Writer) (Recovered, error) {
 	recovered, err := offline.Recover(ctx, dir, before, to)
+	return Recovered(recovered), exportObstacle(err)
+}
+
+// RecoverFrom implements demsd recover. It is like RecoverBefore, but can also stop at a time, and can replay the files
+// of demsctl snapshot follow onto a backup instead of reading a data directory.
+func RecoverFrom(ctx context.Context, request pointintime.Request, to io.Writer) (Recovered, pointintime.Details, error) {
+	recovered, details, err := offline.RecoverFrom(ctx, request, to)
+	return Recovered(recovered), details, exportObstacle(err)
+}
+
+func exportObstacle(err error) error {
 	if obstacle, found := errors.AsType[*offline.Obstacle](err); found {
-		err = (*Obstacle)(obstacle)
+		return (*Obstacle)(obstacle)
 	}
-	return Recovered(recovered), err
+	return err
 }
 
 // Restore fills dir, the data directory for a node of a new cluster, from a backup, and returns the backup's head. dir

@@ -13,6 +13,7 @@ import (
 	"dems/cmd/demsd/internal/host"
 	"dems/internal/program/commandline"
 	"dems/internal/program/memory"
+	"dems/internal/stored/pointintime"
 	"dems/node"
 )
 
@@ -69,16 +70,16 @@ func rebuildFolder(ctx context.Context, former, dir string) (node.Recovered, err
 		return node.Recovered{}, err
 	}
 
-	recovered, err := recoverWithinMemory(ctx, former, 0, file)
+	recovered, err := recoverWithinMemory(ctx, pointintime.Request{DataDir: former}, file)
 	if errors.Is(err, memory.ErrShort) {
-		return recovered, err
+		return recovered.Recovered, err
 	}
 	if err != nil {
-		return recovered, fmt.Errorf("%w\n"+
+		return recovered.Recovered, fmt.Errorf("%w\n"+
 			"Stop the node, and use demsd recover to save as much as possible from %s", err, former)
 	}
 	_, err = restoreFile(ctx, file, nil, dir, checkWhole)
-	return recovered, err
+	return recovered.Recovered, err
 }
 
 func describeAlone(restored *host.Restored, recovered *node.Recovered) string {

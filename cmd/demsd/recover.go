@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,10 +14,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dems/cluster"
+	"dems/internal/oneline"
 	"dems/internal/program/memory"
 	"dems/internal/program/quote"
 	"dems/internal/stored/durable"
+	"dems/internal/stored/pointintime"
 	"dems/node"
 	"dems/node/storage"
 )
@@ -25,17 +27,25 @@ import (
 const damagePage = `"Recover a damaged data directory" in docs/operating/disaster-recovery.md`
 
 func newRecoverCommand() *cobra.Command {
-	var dataDir, to string
-	var before uint64
+	var request pointintime.Request
+	var to, before string
 	command := &cobra.Command{
 		Use:   "recover",
-		Short: "Create a backup from a stopped node's data directory",
-		Long: `Create a backup from the data directory of a stopped node. Use this command if a majority of the
-nodes have lost their disks, or if a single server's data directory is damaged. It reads the node's
-Raft snapshot and the log entries that follow it, without changing anything in the directory. You
-can then create a new cluster from the backup with demsd restore.
+		Short: "Create a backup from the continuous backup, or from a data directory",
+		Long: `Create a backup of the latest moment, or of an earlier one with --before. You can then create a new
+cluster from it with demsd restore. The command changes nothing in the directories that it reads.
 
-Unlike a normal backup, this one is not confirmed by a majority of the nodes. It may lack recent
+With --backups and --log, it applies the files of demsctl snapshot follow to the newest usable
+backup. It prints the time of the last entry, because it cannot know whether later files are lost.
+If a file that it needs is missing or damaged, it stops and shows the --before flag that works. Only
+an incomplete last file is left out, with a warning. If the directories contain several histories,
+as they do after a restore, it lists them so that you can choose one with --history.
+
+With --data-dir, it reads the Raft snapshot of a stopped node, and the log entries that follow it.
+Use that if a majority of the nodes have lost their disks, or if a single server's data directory is
+damaged.
+
+A backup from a data directory is not confirmed by a majority of the nodes. It may lack recent
 operations, and it may include some that were never acknowledged to clients. If a majority is still
 running, use demsctl snapshot save instead.
 
@@ -58,40 +68,60 @@ until you move it elsewhere.
 The command needs as much memory as a node. If there is not enough memory, the command fails and
 tells you how to free some by stopping DEMS on this machine. The backup file appears only after it
 is complete, verified and written to disk, and it never overwrites an existing file.`,
-		Example: `  demsd recover --data-dir data/n1 --to survivor.backup
+		Example: `  demsd recover --backups backups --log log --to now.backup
+  demsd recover --backups backups --log log --before '2031-03-05 14:05' --to then.backup
+  demsd recover --backups backups --log log --check
+  demsd recover --data-dir data/n1 --to survivor.backup
   demsd recover --data-dir data/n1/replaced --to former.backup`,
-		PreRunE: required("data-dir", "to"),
-		RunE: func(command *cobra.Command, _ []string) error {
-			if command.Flag("before").Changed && before == 0 {
-				return usageError{errors.New("--before 0 would omit everything: pass the index that recover prints")}
+		PreRunE: func(command *cobra.Command, _ []string) error { return checkRecoverFlags(command, &request, to) },
+		RunE: func(command *cobra.Command, _ []string) (err error) {
+			if command.Flag("before").Changed {
+				if request.Before, err = parseCut(before, time.Now()); err != nil {
+					return usageError{err}
+				}
 			}
-			return runRecover(command.Context(), dataDir, to, before, command.OutOrStdout())
+			if request.FindSpans {
+				return runRecoverCheck(command.Context(), request, command.OutOrStdout())
+			}
+			return runRecover(command.Context(), request, to, command.OutOrStdout())
 		},
 	}
 
 	set := command.Flags()
-	set.StringVar(&dataDir, "data-dir", "", "data directory of a stopped node (required)")
+	set.StringVar(&request.DataDir, "data-dir", "", "data directory of a stopped node")
+	set.StringVar(&request.Backups, "backups", "", "`directory` with backups; needs --log")
+	set.StringVar(&request.Log, "log", "", "`directory` with the files of demsctl snapshot follow; needs --backups")
+	set.StringVar(&request.History, "history", "", "the history to recover, if there are several: its `ID`, or the start of it")
+	set.BoolVar(&request.FindSpans, "check", false, "replay all of --log, write nothing, and show which times can be recovered")
 	set.StringVar(&to, "to", "",
-		"backup file to create; it must not exist, and must be outside the data directory (required)")
-	set.Uint64Var(&before, "before", 0, "omit the log entry with this `INDEX` and all later entries")
+		"backup file to create; it must not exist, and must be outside the data directory (required without --check)")
+	set.StringVar(&before, "before", "",
+		"omit the log entries from this `INDEX or TIME` on; a time without an offset is in the cities' time zone")
 	return command
 }
 
-func runRecover(ctx context.Context, dataDir, to string, before uint64, stdout io.Writer) error {
+// recoveryResult combines the results of node.RecoverFrom.
+type recoveryResult struct {
+	node.Recovered
+	details pointintime.Details
+}
+
+func runRecover(ctx context.Context, request pointintime.Request, to string, stdout io.Writer) error {
 	if err := checkNameFree(to); err != nil {
 		return err
 	}
-	if liesWithin(filepath.Dir(to), dataDir) {
+	if liesWithin(filepath.Dir(to), request.DataDir) {
 		return usageError{fmt.Errorf("--to %s is inside the data directory, which must not be changed: specify a "+
 			"file outside it", to)}
 	}
 
-	recovered, err := recoverToFile(ctx, dataDir, to, before)
+	recovered, err := recoverToFile(ctx, request, to)
 	if err != nil && ctx.Err() != nil {
 		return errors.New("recover was interrupted, and no backup was written")
 	}
-	hint := replacedHint(ctx, dataDir)
+	hint := replacedHint(ctx, request.DataDir)
 	if err != nil {
+		fmt.Fprint(stdout, describeFindings(recovered.details.Findings))
 		return fmt.Errorf("recover: %w%s", err, hint)
 	}
 
@@ -134,33 +164,31 @@ func liesWithin(inner, outer string) bool {
 	}
 }
 
-// recoverToFile writes a backup of dataDir to a temporary file, and verifies it. Only then does the file get its final
-// path, which is the parameter to. before is the value of --before, or 0.
-func recoverToFile(ctx context.Context, dataDir, to string, before uint64) (node.Recovered, error) {
-	file, err := os.CreateTemp(filepath.Dir(to), filepath.Base(to)+".*.tmp")
+// recoverToFile writes the backup for request to a temporary file, and verifies it. Only then does the file get its
+// final path, which is the parameter to. The result may have findings even if there is an error.
+func recoverToFile(ctx context.Context, request pointintime.Request, to string) (recoveryResult, error) {
+	// The file is hidden, because it may be in one of the directories that are about to be searched for backups.
+	file, err := os.CreateTemp(filepath.Dir(to), "."+filepath.Base(to)+".*.tmp")
 	if err != nil {
-		return node.Recovered{}, fmt.Errorf("%s cannot be written: %w", to, errors.Unwrap(err))
+		return recoveryResult{}, fmt.Errorf("%s cannot be written: %w", to, errors.Unwrap(err))
 	}
 	defer os.Remove(file.Name())
 	defer file.Close() // no error check: Sync below reports failed writes
 
-	recovered, err := recoverWithinMemory(ctx, dataDir, before, file)
-	if obstacle, found := errors.AsType[*node.Obstacle](err); found {
-		return node.Recovered{}, adviseOnBug(obstacle, dataDir, to)
-	}
+	recovered, err := recoverWithinMemory(ctx, request, file)
 	if err != nil {
-		return node.Recovered{}, adviseOnDamage(err, dataDir, file.Name())
+		return recovered, adviseOnRecovery(err, request, to, file.Name())
 	}
 	if err := file.Sync(); err != nil {
-		return node.Recovered{}, err
+		return recoveryResult{}, err
 	}
 
 	contents, err := checkRecovered(ctx, file, checkWhole)
 	if err != nil {
-		return node.Recovered{}, fmt.Errorf("verify %s: %w", to, err)
+		return recoveryResult{}, fmt.Errorf("verify %s: %w", to, err)
 	}
 	if err := ctx.Err(); err != nil {
-		return node.Recovered{}, err
+		return recoveryResult{}, err
 	}
 
 	recovered.Notes = append(recovered.Notes, historyNotes(&contents)...)
@@ -170,85 +198,12 @@ func recoverToFile(ctx context.Context, dataDir, to string, before uint64) (node
 	return recovered, publishBackup(file.Name(), to)
 }
 
-// recoverWithinMemory calls node.RecoverBefore, but fails with memory.ErrShort before the machine runs out of memory.
-func recoverWithinMemory(ctx context.Context, dataDir string, before uint64, to io.Writer) (node.Recovered, error) {
-	return memory.Guard(ctx, func(ctx context.Context) (node.Recovered, error) {
-		return node.RecoverBefore(ctx, dataDir, before, to)
+// recoverWithinMemory calls node.RecoverFrom, but fails with memory.ErrShort before the machine runs out of memory.
+func recoverWithinMemory(ctx context.Context, request pointintime.Request, to io.Writer) (recoveryResult, error) {
+	return memory.Guard(ctx, func(ctx context.Context) (recoveryResult, error) {
+		recovered, details, err := node.RecoverFrom(ctx, request, to)
+		return recoveryResult{recovered, details}, err
 	})
-}
-
-// adviseOnBug returns the error for obstacle, which has stopped the recovery. If a backup can end before the log entry
-// that failed, the error lists the operations that would be lost, and the command that creates such a backup.
-func adviseOnBug(obstacle *node.Obstacle, dataDir, to string) error {
-	if obstacle.Before == 0 {
-		return fmt.Errorf("%w\n"+
-			"Next: keep the data directory, and try the other nodes' directories, or restore the last backup", obstacle)
-	}
-
-	leftOut := "no write"
-	if len(obstacle.LeftOut) > 0 {
-		leftOut = strings.Join(obstacle.LeftOut, "\n  ")
-	}
-
-	warning := `assume that these entries were acknowledged to clients, because nothing in this directory shows otherwise.
-  Their tickets would not be valid, and their seats would be on sale again.`
-	if obstacle.IsUnanswered {
-		warning = "this node returned no result for these entries, but a majority of any other nodes may have " +
-			"acknowledged them."
-	}
-	warning += `
-  If this started after an upgrade, do not omit anything: start the nodes with the previous version instead`
-	if obstacle.IsHang {
-		warning += `
-warning: a slow machine can look like a hang. First start the nodes, which keep retrying with a longer time limit,
-  or run this command on a faster machine`
-	}
-	page := "docs/operating/bugs.md"
-	switch {
-	case obstacle.IsDamage:
-		page = damagePage
-		warning = `these entries may have been acknowledged, and their seats will be on sale again.
-  If you have a backup with a higher sequence number, or another node's data directory, use that instead`
-	case obstacle.IsBreach:
-		warning = `these entries were acknowledged. Their tickets will not be valid, so tell their customers.
-  If you have a version with the bug fixed, start the nodes with it first: it starts only if it computes the same state`
-	case obstacle.MayRecur:
-		warning += `
-warning: what failed was not a request but background work, such as expiring a hold. A restored cluster may stop at the same point.
-  If it does, start the nodes with a version that has the bug fixed`
-	}
-
-	return fmt.Errorf(`%w
-No backup was written. A backup that ends before entry %[2]d would leave out:
-  %[3]s
-warning: %[4]s
-Next: keep the data directory, and see %[7]s. To leave these entries out:
-  demsd recover --data-dir %[5]s --to %[6]s --before %[2]d`,
-		obstacle, obstacle.Before, leftOut, warning, quote.Shell(dataDir), quote.Shell(to), page)
-}
-
-// adviseOnDamage adds advice on repairing dataDir to err, an error from node.RecoverBefore. It returns err unchanged if
-// the cause is not damage, for example a wrong path, missing permissions, or a failure to write the backup. output is
-// the path that the backup was being written to.
-func adviseOnDamage(err error, dataDir, output string) error {
-	others := []error{
-		storage.ErrNoData, storage.ErrAboveNodes, storage.ErrInUse, cluster.ErrNewer, fs.ErrPermission, memory.ErrShort,
-	}
-	for _, other := range others {
-		if errors.Is(err, other) {
-			return err
-		}
-	}
-
-	failed, hasPath := errors.AsType[*fs.PathError](err)
-	folder, missing := os.Stat(dataDir)
-	if hasPath && failed.Path == output || missing != nil || !folder.IsDir() {
-		return err
-	}
-	return fmt.Errorf("%w\n"+
-		"Next: keep the directory, and repair a copy of it: see %s.\n"+
-		"If that fails, restore the last backup with demsd restore; the city logs in %s list what happened since",
-		err, damagePage, filepath.Join(dataDir, storage.CityLogFolder))
 }
 
 // publishBackup gives a finished backup its final path, without overwriting an existing file. It uses a hard link,
@@ -265,27 +220,45 @@ func publishBackup(from, to string) error {
 }
 
 // describeRecovered returns the lines for the operator, without the last line feed.
-func describeRecovered(recovered *node.Recovered, path string) string {
-	last := "none"
-	if !recovered.LastOperation.IsZero() {
-		last = recovered.LastOperation.Format(time.RFC3339)
+func describeRecovered(recovered *recoveryResult, path string) string {
+	source := "the data directory"
+	warning := `warning: no majority has confirmed this state: later operations may be missing,
+  and the last ones may never have been acknowledged`
+	if recovered.details.Base != "" {
+		source = "the backups and the log"
+		warning = recovered.logWarnings()
 	}
 
-	var text strings.Builder
 	id := recovered.Head.ID
-	fmt.Fprintf(&text, "recovered: index %d, digest %s, into %s\n", id.Index, id.Digest, path)
-	fmt.Fprintf(&text, "last operation: %s\nevents: %d\nbookings: %d\n", last, recovered.Events, recovered.Bookings)
-	fmt.Fprintf(&text, "level: %d\n", recovered.Level)
-	for _, note := range recovered.Notes {
+	return fmt.Sprintf("recovered: index %d, digest %s, into %s\n", id.Index, id.Digest, path) + recovered.describe() +
+		fmt.Sprintf(`%s
+Next: keep %s, and restore the backup for every node of a new cluster, each into a new directory:
+  demsd restore --from %[3]s --data-dir DIR
+On a single server set up with demsd setup, run this instead:
+  demsd restore --in-place --from %[3]s`, warning, source, quote.Shell(path))
+}
+
+// describe returns lines about the recovered state, and about what it lacks.
+func (r *recoveryResult) describe() string {
+	var text strings.Builder
+	if moment := r.details.Moment; !moment.IsZero() {
+		fmt.Fprintf(&text, "before: %s (time zone %s), which is %s\n", moment.Format(time.RFC3339),
+			cmp.Or(moment.Location().String(), moment.Format("-07:00")), moment.UTC().Format(time.RFC3339))
+	}
+	if r.details.Base != "" {
+		fmt.Fprintf(&text, "from backup: %s\nlast entry: %s\n", oneline.Of(r.details.Base, oneline.MaxDetailBytes),
+			r.details.LastEntry.Format(time.RFC3339))
+	}
+
+	last := "none"
+	if !r.LastOperation.IsZero() {
+		last = r.LastOperation.Format(time.RFC3339)
+	}
+	fmt.Fprintf(&text, "last operation: %s\nevents: %d\nbookings: %d\nlevel: %d\n", last, r.Events, r.Bookings, r.Level)
+	for _, note := range r.Notes {
 		fmt.Fprintf(&text, "note: %s\n", note)
 	}
-	fmt.Fprintf(&text, `warning: no majority has confirmed this state: later operations may be missing,
-  and the last ones may never have been acknowledged
-Next: keep the data directory, and restore the backup for every node of a new cluster, each into a new directory:
-  demsd restore --from %[1]s --data-dir DIR
-On a single server set up with demsd setup, run this instead:
-  demsd restore --in-place --from %[1]s`, quote.Shell(path))
-	return text.String()
+	return text.String() + describeFindings(r.details.Findings)
 }
 
 // replacedHint returns additional lines of output that point to the data from before the node was replaced, or "" if
@@ -293,7 +266,7 @@ On a single server set up with demsd setup, run this instead:
 func replacedHint(ctx context.Context, dataDir string) string {
 	replaced := filepath.Join(dataDir, storage.ReplacedFolder)
 	at, found := storage.ReplacedAt(dataDir)
-	if !found || !storage.HoldsOperations(ctx, replaced) {
+	if dataDir == "" || !found || !storage.HoldsOperations(ctx, replaced) {
 		return ""
 	}
 	return fmt.Sprintf("\n"+

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"dems/internal/stored/pointintime"
 	"dems/node"
 )
 
@@ -82,10 +83,10 @@ func TestRecoverRefuses(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := runRecover(ctx, "n1", "new", 0, io.Discard); err == nil || !strings.Contains(err.Error(), "interrupted") {
+	if err := runRecover(ctx, pointintime.Request{DataDir: "n1"}, "new", io.Discard); err == nil || !strings.Contains(err.Error(), "interrupted") {
 		t.Errorf("after a signal: %v", err)
 	}
-	if _, err := recoverToFile(t.Context(), "n1", "taken", 0); err == nil {
+	if _, err := recoverToFile(t.Context(), pointintime.Request{DataDir: "n1"}, "taken"); err == nil {
 		t.Error("a name that was taken meanwhile is used")
 	}
 
@@ -112,7 +113,7 @@ func TestDamagedNodeNamesTheCommandThatReplacesIt(t *testing.T) {
 
 func TestRecoverWarnsOfWorkThatIsDueAgain(t *testing.T) {
 	for _, mayRecur := range []bool{false, true} {
-		advice := adviseOnBug(&node.Obstacle{Before: 7, MayRecur: mayRecur}, "n1", "backup").Error()
+		advice := adviseOnBug(&node.Obstacle{Before: 7, MayRecur: mayRecur}, pointintime.Request{DataDir: "n1"}, "backup").Error()
 		if strings.Contains(advice, "version that has the bug fixed") != mayRecur {
 			t.Errorf("MayRecur is %t, and the advice is:\n%s", mayRecur, advice)
 		}

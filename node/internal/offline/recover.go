@@ -22,6 +22,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// acknowledgedNote follows a list of entries that were left out.
+const acknowledgedNote = "assume that the entries that were left out were acknowledged, and tell those customers"
+
 // Recovered has the same fields as node.Recovered, which documents them.
 type Recovered struct {
 	Head             backup.Head
@@ -35,7 +38,7 @@ type Recovered struct {
 // from that index on. node.Recover and node.RecoverBefore document the details.
 func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Recovered, error) {
 	if storage.IsLegacy(dir) && before != 0 {
-		return Recovered{}, fmt.Errorf("data directory %s has a format that does not allow entries to be left out", dir)
+		return Recovered{}, legacyCutError(dir)
 	}
 	if storage.IsLegacy(dir) {
 		return recoverLegacy(ctx, dir, to)
@@ -83,12 +86,11 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 		}
 		switch {
 		case len(lines) == 0:
-		case isUnanswered(dir, r.machine.Index()+1):
+		case failuresIn(dir).isUnanswered(r.machine.Index() + 1):
 			notes = append(notes, "this node returned no result for the entries that were left out, but other nodes "+
 				"may have acknowledged them")
 		default:
-			notes = append(notes, "assume that the entries that were left out were acknowledged, and tell "+
-				"those customers")
+			notes = append(notes, acknowledgedNote)
 		}
 	}
 	if loss := folder.Loss(); loss != nil {
@@ -100,6 +102,10 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 			"use that instead")
 	}
 	return r.finish(ctx, r.machine.Snapshot(), notes, to)
+}
+
+func legacyCutError(dir string) error {
+	return fmt.Errorf("data directory %s has a format that does not allow entries to be left out", dir)
 }
 
 // rebuild recreates the state just before the entry at index before, from a snapshot and the log. If a bug has oversold
@@ -125,27 +131,36 @@ func rebuild(ctx context.Context, dir string, folder *storage.Stopped, before ui
 		err = r.openLogs(ctx)
 	}
 	if err == nil {
-		err = r.replay(ctx, folder, before)
+		err = r.replay(ctx, folder, failuresIn(dir), before)
 	}
 	if err != nil {
 		r.close()
 		return nil, err
 	}
 
-	r.raised = r.machine.RaiseOversold()
-	r.breach = r.machine.CheckInvariants()
+	r.settle()
 	return r, nil
 }
 
-// finish writes the backup of state, and returns its description. That includes notes, and additional notes on missing
-// or damaged history.
-func (r *recovery) finish(ctx context.Context, state *fsm.Snapshot, notes []string, to io.Writer) (Recovered, error) {
+// settle ends a replay. It sets r.raised and r.breach.
+func (r *recovery) settle() {
+	r.raised = r.machine.RaiseOversold()
+	r.breach = r.machine.CheckInvariants()
+}
+
+func describeState(state *fsm.Snapshot, notes []string) Recovered {
 	recovered := Recovered{Head: backup.HeadOf(state), Notes: notes, Level: state.Level()}
 	recovered.Events, recovered.Bookings = state.Counts()
 	if state.Clock() > 0 {
 		recovered.LastOperation = time.UnixMilli(int64(state.Clock())).UTC()
 	}
+	return recovered
+}
 
+// finish writes the backup of state, and returns its description. That includes notes, and additional notes on missing
+// or damaged history.
+func (r *recovery) finish(ctx context.Context, state *fsm.Snapshot, notes []string, to io.Writer) (Recovered, error) {
+	recovered := describeState(state, notes)
 	history := backup.HistoryOf(state)
 	for _, file := range r.logs {
 		isDropped := slices.ContainsFunc(history.Level1, func(l cluster.Level1Log) bool {
@@ -158,17 +173,20 @@ func (r *recovery) finish(ctx context.Context, state *fsm.Snapshot, notes []stri
 		recovered.Head.Parts = recovered.Head.Parts || file.lost != nil
 	}
 
-	notes, err := r.write(ctx, &recovered.Head, state, to)
+	err := writeBackup(&recovered.Head, state, to, func(w *backup.Writer) error {
+		notes, err := r.writeHistory(ctx, w, &recovered.Head, history)
+		recovered.Notes = append(recovered.Notes, notes...)
+		return err
+	})
 	if err != nil {
 		return Recovered{}, err
 	}
-	recovered.Notes = append(recovered.Notes, notes...)
 	return recovered, nil
 }
 
-// recovery holds a state and its history while they are rebuilt from a data directory.
+// recovery holds a state and its history while they are rebuilt from a data directory or a log archive.
 type recovery struct {
-	dir      string
+	dir      string // "" for a log archive
 	machine  *fsm.Machine
 	refusals refusals.Notes // the commands that the replay has to skip
 	logs     []*recordFile  // the city logs of feature level 1, in the order of the cities
@@ -231,18 +249,29 @@ func (r *recovery) apply(entry *raft.Log) error {
 	return nil
 }
 
-// write writes the backup, and returns notes on the segments that were missing or damaged.
-func (r *recovery) write(ctx context.Context, head *backup.Head, state *fsm.Snapshot, to io.Writer) ([]string, error) {
+// writeBackup writes a backup of state. writeHistory adds what follows the state.
+func writeBackup(head *backup.Head, state *fsm.Snapshot, to io.Writer, writeHistory func(*backup.Writer) error) error {
 	buffered := bufio.NewWriterSize(to, recordBuffer)
 	w, err := backup.NewWriter(buffered, *head)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if _, err := state.WriteTo(w.State()); err != nil {
-		return nil, err
+		return err
 	}
+	if err := writeHistory(w); err != nil {
+		return err
+	}
+	if err := w.Close(); err != nil {
+		return err
+	}
+	return buffered.Flush()
+}
 
-	history := backup.HistoryOf(state)
+// writeHistory writes history from the files of the data directory. It returns notes on the segments that were missing
+// or damaged.
+func (r *recovery) writeHistory(ctx context.Context, w *backup.Writer, head *backup.Head,
+	history cluster.History) (notes []string, err error) {
 	for _, log := range backup.Level1Logs(&history) {
 		switch file := r.logOf(log.City); {
 		case !head.Parts:
@@ -255,12 +284,5 @@ func (r *recovery) write(ctx context.Context, head *backup.Head, state *fsm.Snap
 		}
 	}
 
-	notes, err := r.segments.writeTo(ctx, w, history.Sealed)
-	if err == nil {
-		err = w.Close()
-	}
-	if err != nil {
-		return nil, err
-	}
-	return notes, buffered.Flush()
+	return r.segments.writeTo(ctx, w, history.Sealed)
 }

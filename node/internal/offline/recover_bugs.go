@@ -5,11 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
-	"strings"
 	"sync"
-	"time"
 
 	"dems/cluster"
 	"dems/node/internal/bugs"
@@ -17,9 +13,6 @@ import (
 
 	"github.com/hashicorp/raft"
 )
-
-// maxListed is how many omitted commands describeLeftOut lists individually. It only counts the rest.
-const maxListed = 50
 
 // Obstacle is the error for an entry that a recovery cannot get past. It has the same fields as node.Obstacle, which
 // documents them.
@@ -40,9 +33,36 @@ func (o *Obstacle) Error() string { return o.Cause }
 // errEnough stops ReadEntries at the first entry that is to be left out.
 var errEnough = errors.New("enough entries")
 
+func ignoreEnough(err error) error {
+	if errors.Is(err, errEnough) {
+		return nil
+	}
+	return err
+}
+
+// entrySource is a data directory or a log archive.
+type entrySource interface {
+	ReadEntries(ctx context.Context, apply func(*raft.Log) error) error
+}
+
+// formerFailures is what a node has recorded about its attempts to execute the entries.
+type formerFailures struct {
+	known     bugs.Failure // the last failure with this binary
+	undecided uint64       // an entry whose trial the node had not finished, so its peers may have refused a command
+	executed  uint64       // the last entry that the node is known to have executed
+}
+
+func failuresIn(dir string) formerFailures {
+	f := formerFailures{known: bugs.FailureIn(dir), undecided: bugs.UndecidedIn(dir), executed: storage.LastExecuted(dir)}
+	if f.undecided <= f.executed { // the node has got past that entry since, so the record is outdated
+		f.undecided = 0
+	}
+	return f
+}
+
 // replay applies the log entries whose index is less than before. If one panics, hangs or fails, the error is an
 // *Obstacle. After a hang, the goroutine that executes the entry is left running.
-func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before uint64) error {
+func (r *recovery) replay(ctx context.Context, source entrySource, former formerFailures, before uint64) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	ctx, end := context.WithCancelCause(ctx)
@@ -51,24 +71,17 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 	obstacle := func(failure bugs.Failure) *Obstacle {
 		return &Obstacle{
 			Before: failure.Index, Cause: failure.String(), MayRecur: failure.IsOutsideCommand(),
-			IsHang: failure.Cause == bugs.Hangs, IsUnanswered: isUnanswered(r.dir, failure.Index),
+			IsHang: failure.Cause == bugs.Hangs, IsUnanswered: former.isUnanswered(failure.Index),
 		}
 	}
 	watch := bugs.NewWatch(slog.Default())
 	execution := watch.Execute(func(failure bugs.Failure) { end(obstacle(failure)) })
 	watching.Go(func() { watch.Run(ctx) })
 
-	// known is the last failure that this binary has recorded in the directory. undecided is an entry whose trial the
-	// node had not finished, so its peers may have refused one of the commands.
-	known, undecided, executed := bugs.FailureIn(r.dir), bugs.UndecidedIn(r.dir), storage.LastExecuted(r.dir)
-	if undecided <= executed { // the node has got past that entry since, so the record is outdated
-		undecided = 0
-	}
-
 	// An entry that the node has executed is known to finish, but this machine may be slower. It therefore gets the
 	// longer time limit of an entry that has already hung bugs.Chances times.
 	hangsBefore := func(entry *raft.Log) int {
-		if entry.Index <= executed {
+		if entry.Index <= former.executed {
 			return bugs.Chances
 		}
 		return 0
@@ -79,13 +92,13 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 		case entry.Index >= before:
 			return errEnough
 		// A fatal error of the runtime cannot be caught, so an entry that keeps causing one is not tried again.
-		case entry.Index == known.Index && known.Cause == bugs.Crashes && known.IsFinal():
-			return obstacle(known)
+		case entry.Index == former.known.Index && former.known.Cause == bugs.Crashes && former.known.IsFinal():
+			return obstacle(former.known)
 		}
 
 		execution.Begin(entry.Index, hangsBefore(entry))
 		err := execution.Run(r.machine, func() error { return r.apply(entry) })
-		if _, isNoted := r.refusals.Of(entry); err == nil && entry.Index == undecided && !isNoted {
+		if _, isNoted := r.refusals.Of(entry); err == nil && entry.Index == former.undecided && !isNoted {
 			return &Obstacle{Before: entry.Index, Cause: fmt.Sprintf("a command in entry %d may have been rejected, "+
 				"so first try the directories of any other nodes; to execute it anyway, move %s out of the directory",
 				entry.Index, bugs.RecordFile)}
@@ -102,23 +115,19 @@ func (r *recovery) replay(ctx context.Context, folder *storage.Stopped, before u
 	}
 
 	done := make(chan error, 1)
-	go func() { done <- folder.ReadEntries(ctx, apply) }()
+	go func() { done <- source.ReadEntries(ctx, apply) }()
 	select {
 	case err := <-done:
-		if errors.Is(err, errEnough) {
-			return nil
-		}
-		return err
+		return ignoreEnough(err)
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
 
-// isUnanswered reports whether the files in dir prove that the node has not voted on any entry from index on. Without
+// isUnanswered reports whether the records prove that the node has not voted on any entry from index on. Without
 // that proof, the operator has to assume that those entries were acknowledged.
-func isUnanswered(dir string, index uint64) bool {
-	known := bugs.FailureIn(dir)
-	return known.IsUnvoted && known.Index <= index && storage.LastExecuted(dir) < known.Index
+func (f formerFailures) isUnanswered(index uint64) bool {
+	return f.known.IsUnvoted && f.known.Index <= index && f.executed < f.known.Index
 }
 
 // locateBreach is called when the state at index broken has breach, a violated invariant. It searches for an earlier
@@ -151,86 +160,36 @@ func locateBreach(ctx context.Context, dir string, folder *storage.Stopped, brok
 		}
 	}
 
+	sound, err := bisect(sound, broken, isSound)
+	if err != nil {
+		return err
+	}
+
+	// If the log no longer has the entries that follow that snapshot, the search has only checked the snapshot itself
+	// again and again, and no later state can be built.
+	if begin, _ := folder.BeginBefore(sound + 1); !folder.Continues() {
+		sound = begin
+	}
+	return breachObstacle(breach, sound)
+}
+
+// bisect returns an index from sound to broken-1 at which the state is valid, and after which it is not.
+func bisect(sound, broken uint64, isSound func(index uint64) (bool, error)) (uint64, error) {
 	for broken-sound > 1 {
 		middle := sound + (broken-sound)/2
 		switch found, err := isSound(middle); {
 		case err != nil:
-			return err
+			return 0, err
 		case found:
 			sound = middle
 		default:
 			broken = middle
 		}
 	}
+	return sound, nil
+}
 
-	// If the log no longer has the entries that follow that snapshot, the search has only checked the snapshot itself
-	// again and again, and no later state can be built.
-	if begin, _ := folder.BeginBefore(broken); !folder.Continues() {
-		sound = begin
-	}
+func breachObstacle(breach error, sound uint64) *Obstacle {
 	cause := fmt.Sprintf("%v; the last valid index is %d", breach, sound)
 	return &Obstacle{Before: sound + 1, Cause: cause, IsBreach: true}
-}
-
-// describeLeftOut describes the writes in the log from index first on, as lines for the operator.
-func describeLeftOut(ctx context.Context, folder *storage.Stopped, first uint64) (lines []string, err error) {
-	if !folder.Continues() {
-		return []string{fmt.Sprintf("everything from entry %d on; the city logs list those operations, with that seq "+
-			"or a higher one", first)}, nil
-	}
-
-	unlisted := map[string]int{}
-	list := func(entry *raft.Log, kind, details string) {
-		if len(lines) < maxListed {
-			lines = append(lines, fmt.Sprintf("entry %d: %s%s", entry.Index, kind, details))
-		} else {
-			unlisted[kind]++
-		}
-	}
-
-	err = folder.ReadEntries(ctx, func(entry *raft.Log) error {
-		if entry.Index >= first && entry.Type == raft.LogCommand {
-			describeEntry(entry, list)
-		}
-		return nil
-	})
-
-	for _, kind := range slices.Sorted(maps.Keys(unlisted)) {
-		lines = append(lines, fmt.Sprintf("%d more: %s", unlisted[kind], kind))
-	}
-	return lines, err
-}
-
-// describeEntry calls list for each write, revocation or change of the cluster in entry. It ignores reads, and the
-// entries that servers propose for their own purposes.
-func describeEntry(entry *raft.Log, list func(entry *raft.Log, kind, details string)) {
-	decoded, err := cluster.DecodeEntry(entry.Data)
-	switch {
-	case err != nil:
-		list(entry, "an entry that cannot be decoded", "")
-	case decoded.Kind == cluster.RevocationEntry:
-		list(entry, "a revocation", fmt.Sprintf(" of %q", decoded.Revocation.Subject))
-	case decoded.Kind == cluster.ChangeEntry:
-		list(entry, "a change of the cluster", "")
-	}
-
-	for i := range decoded.Batch.Commands {
-		command := &decoded.Batch.Commands[i]
-		if !command.Op.Mutates() {
-			continue
-		}
-
-		var details strings.Builder
-		fmt.Fprintf(&details, " by %s at %s", command.By, command.Time.UTC().Format(time.RFC3339))
-		if command.Customer.IsCustomer() {
-			fmt.Fprintf(&details, ", customer %s", command.Customer)
-		}
-		if command.OrderID != "" {
-			fmt.Fprintf(&details, ", order %q", command.OrderID)
-		}
-		if command.Event.Valid() {
-			fmt.Fprintf(&details, ", event %s", command.Event)
-		}
-		list(entry, command.Op.String(), details.String())
-	}
 }

@@ -20,14 +20,14 @@ const maxSegmentNotes = 10
 // Replaying the Raft log seals some segments again, and the node may have stopped before it wrote their files. Only
 // segments without a valid file are held in memory, so the length of the log limits the memory that they need.
 type segmentFiles struct {
-	dir     string
+	dir     string            // "" if there are no files
 	rebuilt map[uint64][]byte // those segments, compressed, by their number
 }
 
 // add is called with the segments that a replayed entry has sealed. It keeps those that have no valid file.
 func (f *segmentFiles) add(sealed []cluster.SealedSegment) {
 	for _, one := range sealed {
-		if _, _, err := history.ReadFile(f.dir, one.Segment); err == nil {
+		if f.hasFile(one.Segment) {
 			continue
 		}
 
@@ -36,6 +36,14 @@ func (f *segmentFiles) add(sealed []cluster.SealedSegment) {
 		}
 		f.rebuilt[one.Number] = segment.Pack(one.Facts)
 	}
+}
+
+func (f *segmentFiles) hasFile(of cluster.Segment) bool {
+	if f.dir == "" {
+		return false
+	}
+	_, _, err := history.ReadFile(f.dir, of)
+	return err == nil
 }
 
 // writeTo writes the segments that sealed lists to the backup w. It returns notes on the files that were missing or
