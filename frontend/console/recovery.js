@@ -3,6 +3,9 @@
 //
 // A reload loses no seats: the cluster keeps the holds, and the tab keeps the sign-in.
 
+/** slowestRetry is in seconds. Retries slow down, because the files also fail when a crowd has filled the server. */
+const slowestRetry = 8;
+
 /** hasSwitched is true once this page has tried the files of another version. */
 let hasSwitched = false;
 
@@ -16,20 +19,20 @@ function isOwnScript(target) {
   return target instanceof HTMLScriptElement && target.src.startsWith(new URL('./console/', document.baseURI).href);
 }
 
-/** pause waits between a half and one and a half seconds, so that a crowd doesn't retry in step. */
-function pause() {
-  return new Promise((resolve) => setTimeout(resolve, 500 + Math.random() * 1000));
+/** pause waits for about so many seconds. It is partly random, so that a crowd doesn't retry in step. */
+function pause(seconds = 1) {
+  return new Promise((resolve) => setTimeout(resolve, seconds * (500 + Math.random() * 1000)));
 }
 
 /** currentPage returns the page of whichever front end serves the files. It waits for as long as none does. */
 async function currentPage() {
-  for (;;) {
+  for (let failures = 1; ; failures++) {
     const response = await fetch('./console/index.html', {cache: 'no-store'}).catch(() => undefined);
     const text = response?.ok && await response.text().catch(() => undefined);
     if (text) {
       return new DOMParser().parseFromString(text, 'text/html');
     }
-    await pause();
+    await pause(Math.min(failures, slowestRetry));
   }
 }
 

@@ -147,6 +147,14 @@ func answerProblem(status int, code string) proxyFault {
 	return answerWith(status, "application/problem+json", fmt.Sprintf(`{"code":%q,"detail":"The cause."}`, code))
 }
 
+// turnAway is answerProblem with a Retry-After of so many seconds.
+func turnAway(status int, code string, seconds int) proxyFault {
+	return func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+		w.Header().Set("Retry-After", fmt.Sprint(seconds))
+		answerProblem(status, code)(w, r, frontEnd)
+	}
+}
+
 // afterApplying lets a request have its effect, and loses the answer to a fault.
 func afterApplying(fault proxyFault) proxyFault {
 	return func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
@@ -348,6 +356,11 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"idle customer", testIdleCustomerGetsOffer},
 		{"opening of sales", testSalesOpenOnTime},
 		{"order to an overloaded server", testOrderBacksOff},
+		{"rush: preloaded plans", testPlansArePreloaded},
+		{"rush: merged responses", testResponsesAreMerged},
+		{"rush: overtaken poll", testOrderOvertakesPoll},
+		{"rush: full server", testPageOutlastsFullServer},
+		{"rush: held order", testHeldOrderOutlastsFullServer},
 		{"busy server", testPollsBackOff},
 		{"map during a sale", testMapDuringSale},
 		{"pace of staff screens", testStaffScreensKeepPace},

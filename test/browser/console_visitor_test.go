@@ -321,10 +321,11 @@ func testPageOutdatedOrder(_ *testing.T, p *consoleProxy) {
 	p.on(schedule, passOn)
 	w.until(`!document.body.innerText.includes('Could not load')`)
 
-	// The page does not learn of the first item.
+	// The page does not learn of the first item, because it doesn't take the response to a retry for the current state.
 	p.on("PUT", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
 		p.on(schedule, answerHTML(http.StatusBadGateway))
-		frontEnd.ServeHTTP(w, r)
+		p.on("PUT", passOn)
+		afterApplying(dropConnection)(w, r, frontEnd)
 	})
 	w.click("Add to order: " + readingLabel)
 	w.shows("Done.")

@@ -171,9 +171,10 @@ func testSalesOpenOnTime(t *testing.T, p *consoleProxy) {
 	w.click("Stalls, row B, seat 2, available")
 	w.click("Book a seat")
 	w.has(1, ".ticket")
+	w.pass(0)
 	requests := evaluate[[]request](w, `requests`)
-	if at := slices.IndexFunc(requests, func(r request) bool { return r.Method == http.MethodPut }); at != 2 || len(requests) > 5 {
-		t.Errorf("want the map, the plan, the order, the programme and the bookings, but got %v", requests)
+	if len(requests) != 2 || len(with(requests, "/places")) != 1 || requests[1].Method != http.MethodPut {
+		t.Errorf("want only the map and the order, but got %v", requests)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"regexp"
@@ -16,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -50,6 +48,7 @@ func TestVisitIsRecorded(t *testing.T) {
 func linesOfVisit(r visit.Recording) (lines []string) {
 	for name, poll := range map[string]visit.Poll{
 		"arrival": {Step: r.Arrival}, "map opening": {Step: r.MapOpening}, "order": {Step: r.Order},
+		"preparation":  {Step: r.Preparation},
 		"confirmation": {Step: r.Confirmation}, "waiting poll": r.WaitingPoll, "map poll": r.MapPoll, "booked poll": r.BookedPoll,
 	} {
 		if poll.IntervalMilliseconds > 0 {
@@ -64,23 +63,22 @@ func linesOfVisit(r visit.Recording) (lines []string) {
 			}
 		}
 	}
+	lines = append(lines, fmt.Sprint("the map rests during the order: ", r.MapRestsDuringOrder))
 	slices.Sort(lines)
 	return lines
 }
 
-// recordVisit plays a visit in virtual time. Sales open after the third poll, and the order is done before the fourth.
+// recordVisit plays a visit in virtual time. Polls are 17.1 s apart. The plan is fetched between the second and the
+// third, sales open after the fifth, and the order is done before the sixth.
 func recordVisit(p *consoleProxy) (r visit.Recording) {
 	const sale = "seminar/TOR:sale"
 	p.raise()
 	for _, put := range visit.Programme(time.Date(2033, 5, 15, 0, 0, 0, 0, time.UTC)) {
 		p.must(visit.Manager, http.MethodPut, put.Path, put.Body)
 	}
-	p.put(sale, eventFields{"opens": time.Date(2033, 5, 15, 12, 0, 55, 0, time.Local).Format(time.RFC3339)})
+	p.put(sale, eventFields{"opens": time.Date(2033, 5, 15, 12, 1, 27, 0, time.Local).Format(time.RFC3339)})
 
-	w := p.prepare(visitor, desk)
-	w.addScript(virtualTime)
-	w.addScript(`Math.random = () => 0.5;`) // so each poll has its average interval
-	w.do(chromedp.Navigate(p.url + "/"))
+	w := p.openWithAveragePauses(visitor)
 	w.has(visit.Events, ".ev")
 	w.has(1, ".ev .shut")
 	w.pass(time.Second)
@@ -94,7 +92,10 @@ func recordVisit(p *consoleProxy) (r visit.Recording) {
 	}
 	r.WaitingPoll = w.recordPoll(18*time.Second, bookForRival)
 
-	w.pass(20 * time.Second)
+	w.pass(13 * time.Second)
+	r.Preparation = stepOf(w.takeRequests())
+
+	w.pass(39 * time.Second)
 	w.has(0, ".ev .shut")
 	p.put(sale, eventFields{"opens": nil}) // the cluster has the real time
 	w.takeRequests()
@@ -104,29 +105,23 @@ func recordVisit(p *consoleProxy) (r visit.Recording) {
 	r.MapOpening = stepOf(w.takeRequests())
 	r.MapPoll = w.recordPoll(2*time.Second, func() {})
 
-	p.on(`GET /v1/events\?`, laggingProgramme)
 	w.typeKeys(kb.Enter) // the middle of the first row has the focus
 	w.shows("S0, row 1, seat 51")
+	p.on("PUT", turnAway(http.StatusTooManyRequests, "rate_limited", 2)) // so the order takes longer than a poll of the map
 	w.click("Book a seat")
-	w.has(1, ".ticket")
 	w.pass(2 * time.Second)
+	r.MapRestsDuringOrder = len(with(w.takeRequests(), "/places")) == 0
+	p.on("PUT", passOn)
+	w.pass(3 * time.Second)
+	w.has(1, ".ticket")
 	ordering := stepOf(w.takeRequests())
 	r.Order = ordering[:1]
 	r.Confirmation = ordering[1:]
-	p.on(`GET /v1/events\?`, passOn)
 
 	w.pass(9 * time.Second) // the first poll after an order also finds that order in the change feed
 	w.takeRequests()
 	r.BookedPoll = w.recordPoll(18*time.Second, bookForRival)
 	return r
-}
-
-// laggingProgramme claims that a page of events is from the beginning of the log.
-func laggingProgramme(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
-	response := httptest.NewRecorder()
-	frontEnd.ServeHTTP(response, r)
-	response.Header().Set("Dems-Sequence", "1")
-	forward(w, response)
 }
 
 // takeRequests returns the requests since its last call.

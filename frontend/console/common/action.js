@@ -3,6 +3,7 @@
 import {Failure, asFailure} from './failure.js';
 import {Journal} from './journal.js';
 import {changed} from './markup.js';
+import {requestedPause} from './polling.js';
 import {pause} from './time.js';
 
 const retryInterval = 1000;
@@ -10,11 +11,17 @@ const retryInterval = 1000;
 /** slowestRetry is the interval in milliseconds up to which retries slow down. */
 const slowestRetry = 8000;
 
+/** quickRetries is how often a visitor's request is retried before it slows down. An election is over by then. */
+const quickRetries = 5;
+
 /** outageTimeout is for how many milliseconds a request is retried while it has certainly had no effect. */
 const outageTimeout = 60_000;
 
 /** doubtTimeout is for how many milliseconds a request is retried once its outcome is unknown. */
 const doubtTimeout = 600_000;
+
+/** crowdTimeout replaces outageTimeout for a visitor whom the server turns away. A rush can last for minutes. */
+const crowdTimeout = doubtTimeout;
 
 /** @typedef {{title: string, text?: string}} Words */
 
@@ -34,7 +41,8 @@ const doubtTimeout = 600_000;
 
 /**
  * @typedef {object} Steps
- * @property {() => Promise<boolean>} [check] runs first, and reports whether the request is to be sent
+ * @property {() => Promise<boolean>} [check] runs first, and reports whether the request is to be sent. For a
+ *   visitor, it runs again after an outage
  * @property {(answer: any) => Words | Promise<Words>} done brings the view up to date, and says what has happened
  * @property {(failure: Failure) => boolean | Promise<boolean>} [refused] reports whether the view shows the refusal
  */
@@ -76,6 +84,7 @@ export class Action {
   #key = '';
   #since = 0;
   #journal;
+  #session;
 
   /**
    * @param {import('./session.js').Session} session
@@ -83,6 +92,7 @@ export class Action {
    */
   constructor(session, name) {
     this.api = session.api;
+    this.#session = session;
     this.#journal = new Journal(session, name);
 
     // The user is known only after some draws. A page that the browser has kept may also have missed a request.
@@ -114,13 +124,56 @@ export class Action {
     this.dismiss();
     this.failure = undefined;
     this.#begin(order, crypto.getRandomValues(new Uint32Array(4)).join('-'), 'sending');
-    const wanted = order.check ? await order.check().catch(asFailure) : true;
+    const wanted = order.check ? await this.#check(order, order.check) : true;
     if (wanted === true && !this.api.ended.aborted) {
       await this.#deliver(order);
     } else {
       this.failure = wanted instanceof Failure ? wanted : undefined;
       this.#end(this.failure ? 'refused' : 'idle');
     }
+  }
+
+  /**
+   * check keeps trying for a visitor, because a full server turns reads away before it turns orders away.
+   * @param {Order} order
+   * @param {() => Promise<boolean>} check
+   */
+  async #check(order, check) {
+    this.#since = Date.now();
+    for (let failures = 1; ; failures++) {
+      const wanted = await check().catch(asFailure);
+      this.failure = wanted instanceof Failure ? wanted : undefined;
+      if (!this.#isInCrowd) {
+        return wanted;
+      }
+      await this.#pauseAfter(failures);
+      if (!this.#mayRetry(order)) {
+        return wanted;
+      }
+    }
+  }
+
+  /** @returns {boolean} whether the last attempt was a visitor's, and failed as it would at a full server */
+  get #isInCrowd() {
+    const {isBusy, retryAfter, status} = this.failure ?? {};
+    return !this.#session.isStaff && (status === 0 || Boolean(isBusy && retryAfter));
+  }
+
+  /**
+   * pauseAfter shows the last failure, and waits until the next attempt is due.
+   * @param {number} failures in a row
+   */
+  #pauseAfter(failures) {
+    let doublings = 0;
+    if (this.#age >= outageTimeout) {
+      doublings = Infinity;
+    } else if (this.failure?.status === 429) {
+      doublings = failures;
+    } else if (!this.#session.isStaff) {
+      doublings = Math.max(failures - quickRetries, 0);
+    }
+    changed();
+    return pause(Math.max(retryPause(doublings), requestedPause(this.failure)));
   }
 
   /** dismiss forgets an outcome that is certain. */
@@ -235,11 +288,9 @@ export class Action {
 
   /** @param {Order} order */
   async #retry(order) {
-    for (let rejections = 0; this.#mayRetry(order);) {
+    for (let failures = 1; this.#mayRetry(order); failures++) {
       if (this.failure) {
-        changed();
-        rejections = this.failure.status === 429 ? rejections + 1 : 0;
-        await pause(this.#age < outageTimeout ? retryPause(rejections) : retryPause(Infinity));
+        await this.#pauseAfter(failures);
       }
 
       // A phone may have slept through the pause, for longer than the cluster keeps the idempotency key.
@@ -263,7 +314,8 @@ export class Action {
   /** @param {Order} order */
   #mayRetry({once}) {
     const isTooLarge = this.failure?.status === 413; // for a proxy, which would say so for ten minutes
-    const timeout = this.state === 'unknown' ? doubtTimeout : outageTimeout;
+    const patience = this.#isInCrowd ? crowdTimeout : outageTimeout;
+    const timeout = this.state === 'unknown' ? doubtTimeout : patience;
     return !once && !isTooLarge && !this.api.ended.aborted && this.#age < timeout;
   }
 
@@ -358,11 +410,10 @@ export class Action {
 }
 
 /**
- * retryPause doubles with each rejection in a row, and is partly random. A crowd that retried every second would itself
- * keep the server overloaded.
- * @param {number} rejections
+ * retryPause grows, and is partly random. A crowd that retried every second would itself keep the server overloaded.
+ * @param {number} doublings
  */
-function retryPause(rejections) {
-  const longest = Math.min(retryInterval * 2 ** rejections, slowestRetry);
+function retryPause(doublings) {
+  const longest = Math.min(retryInterval * 2 ** doublings, slowestRetry);
   return Math.max(longest * (1 - Math.random() / 2), retryInterval);
 }

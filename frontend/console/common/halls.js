@@ -19,6 +19,8 @@ const [lifetime, pause] = [60_000, 3000];
 export class Halls {
   /** @type {Map<string, {answer?: {plan: any}, due: number}>} by path */
   #known = new Map();
+  /** @type {Map<string, {plan: import('./hall.js').Plan, revision?: number, due: number}>} by event */
+  #preloaded = new Map();
   #isReading = false;
 
   /** @param {import('./session.js').Session} session */
@@ -35,6 +37,34 @@ export class Halls {
   /** @param {string | undefined} id of a plan */
   planned(id) {
     return id ? hallOf(this.#planAt(`/v1/plans/${id}`)) : undefined;
+  }
+
+  /**
+   * preload reads the plan of an event ahead of its use, and returns the failure if there is one.
+   * @param {import('./types.js').Event} event
+   * @param {number} span for how many milliseconds the plan is not read again
+   */
+  async preload(event, span) {
+    const path = `/v1/plans/${event.plan}`;
+    const answer = await this.session.api.get(path).catch(asFailure);
+    if (answer instanceof Failure) {
+      return answer;
+    }
+
+    const due = performance.now() + span;
+    this.#known.set(path, {answer, due});
+    this.#preloaded.set(keyOf(event), {plan: answer.plan, revision: event.revision, due});
+    return undefined;
+  }
+
+  /**
+   * preloaded returns the plan that preload has read. Its rows can't change while an event uses it, so they are
+   * current unless the event has been edited.
+   * @param {import('./types.js').EventKey & {revision?: number}} event
+   */
+  preloaded(event) {
+    const {plan, revision, due = 0} = this.#preloaded.get(keyOf(event)) ?? {};
+    return revision === event.revision && performance.now() < due ? plan : undefined;
   }
 
   /**

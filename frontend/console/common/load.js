@@ -3,6 +3,7 @@
 import {asFailure} from './failure.js';
 import {changed} from './markup.js';
 import {paces, poll} from './polling.js';
+import {either} from './time.js';
 
 /**
  * Load is the newest answer to a question that may change, such as "the events of the chosen month".
@@ -55,11 +56,11 @@ export class Load {
    * watch polls, and loads at once when the question changes. When the signal ends, it forgets the answer.
    * @param {import('./polling.js').Pace} pace
    * @param {AbortSignal} signal
+   * @param {() => boolean} mayRest reports whether the last answer is good enough for now
    */
-  watch(pace, signal) {
-    addEventListener('draw', () => this.#isCurrent() || this.refresh(), {signal});
+  watch(pace, signal, mayRest = () => false) {
     signal.addEventListener('abort', () => this.#forget());
-    poll(pace, signal, () => this.refresh());
+    this.#poll(pace, signal, () => this.value !== undefined && mayRest());
   }
 
   /**
@@ -76,9 +77,38 @@ export class Load {
    * @param {AbortSignal} signal
    */
   once(signal) {
-    addEventListener('draw', () => this.#isCurrent() || this.refresh(), {signal});
-    const isSettled = () => this.value !== undefined || (this.#underWay > 0 && this.#isCurrent());
-    poll(paces.retry, signal, async () => isSettled() ? undefined : this.refresh());
+    this.#poll(paces.retry, signal, () => this.value !== undefined || (this.#underWay > 0 && this.#isCurrent()));
+  }
+
+  /**
+   * poll starts over with each question. The second request then keeps its distance from the first, also if that is
+   * slow or is turned away.
+   * @param {import('./polling.js').Pace} pace
+   * @param {AbortSignal} signal
+   * @param {() => boolean} skips
+   */
+  #poll(pace, signal, skips) {
+    let polls = new AbortController();
+    const start = () => {
+      polls.abort();
+      polls = new AbortController();
+      poll(pace, either(signal, polls.signal), async () => skips() ? undefined : this.refresh());
+    };
+
+    // A hidden page doesn't poll, but it still loads each answer once.
+    addEventListener('draw', () => this.#isCurrent() || (document.hidden ? this.refresh() : start()), {signal});
+    start();
+  }
+
+  /**
+   * amend replaces a loaded answer. It drops the responses that are on their way, because they may be older.
+   * @param {T} value
+   */
+  amend(value) {
+    this.#sent++;
+    this.#answered = this.#sent;
+    this.#result = {...this.#result, value};
+    changed();
   }
 
   /**

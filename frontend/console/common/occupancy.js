@@ -8,10 +8,10 @@ import {keyOf} from './words.js';
 /** Occupancy loads the plan once. It polls the state, which is sent only if it has changed. */
 export class Occupancy {
   /**
-   * @param {import('./api.js').Api} api
+   * @param {import('./session.js').Session} session
    * @param {() => import('./types.js').Captioned | undefined} event returns the one whose map is shown
    */
-  constructor(api, event) {
+  constructor({api, halls}, event) {
     const question = () => {
       const shown = event();
       return shown?.plan ? keyOf(shown) : undefined;
@@ -20,15 +20,19 @@ export class Occupancy {
     /** @type {Load<string, {plan: string, state: string}>} */
     this.places = new Load(question, (key, signal) => api.ask('GET', `/v1/events/${key}/places`, {signal}));
     /** @type {Load<string, import('./hall.js').Plan>} The event names it, so both are requested together. */
-    this.plan = new Load(() => this.places.value?.plan ?? event()?.plan, (id, signal) => readPlan(api, id, signal));
+    this.plan = new Load(() => this.places.value?.plan ?? event()?.plan, async (id, signal) => {
+      const shown = event();
+      return (shown?.plan === id && halls.preloaded(shown)) || readPlan(api, id, signal);
+    });
   }
 
   /**
    * @param {import('./polling.js').Pace} pace
    * @param {AbortSignal} signal
+   * @param {() => boolean} [mayRest] reports whether the map need not be updated for now
    */
-  watch(pace, signal) {
-    this.places.watch(pace, signal);
+  watch(pace, signal, mayRest) {
+    this.places.watch(pace, signal, mayRest);
     this.plan.once(signal);
   }
 

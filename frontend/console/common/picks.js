@@ -34,7 +34,7 @@ export class Picks {
   constructor(session, buyer) {
     this.session = session;
     this.buyer = buyer;
-    this.occupancy = new Occupancy(session.api, buyer.event);
+    this.occupancy = new Occupancy(session, buyer.event);
     this.map = new HallMap(() => this.occupancy.hall, (place) => this.#toggle(place));
     this.types = new TicketTypes(() => buyer.event()?.ticketTypes);
     this.quantities = new Quantities(this.types.offered);
@@ -54,7 +54,12 @@ export class Picks {
 
   /** @param {AbortSignal} signal */
   watch(signal) {
-    this.occupancy.watch(this.session.isStaff ? paces.staff : paces.map, signal);
+    if (this.session.isStaff) {
+      this.occupancy.watch(paces.staff, signal);
+    } else {
+      // Nothing can be selected while an order is being sent, and a crowd's polls would only delay the orders.
+      this.occupancy.watch(paces.map, signal, () => ['sending', 'unknown'].includes(this.buyer.action.state));
+    }
     this.map.watch(signal);
     addEventListener('draw', () => this.#dropTaken(), {signal});
   }

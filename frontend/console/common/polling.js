@@ -7,6 +7,8 @@ import {either, repeat} from './time.js';
  * @property {number} interval from the start of one poll to that of the next, at most
  * @property {number} [idle] replaces the interval while the page is idle
  * @property {number} slowest the interval up to which polls back off from a slow or busy server
+ * @property {boolean} [yields] a crowd polls this fast, so it also backs off when a full server closes connections,
+ *   and obeys a Retry-After beyond slowest
  */
 
 /** paces leave a second or two of each promise for the response, which may itself be a second old. */
@@ -18,7 +20,7 @@ export const paces = {
   /** A staff screen is at most 3 s old. */
   staff: {interval: 1500, slowest: 6000},
   /** So is a seat map that a visitor is using. */
-  map: {interval: 1900, idle: 18_000, slowest: 15_000},
+  map: {interval: 1900, idle: 18_000, slowest: 15_000, yields: true},
   /** The rest of a visitor's page is at most 20 s old. A minute never has more than four of these polls. */
   programme: {interval: 18_000, idle: 60_000, slowest: 72_000},
   /** A customer can get an offer at any time. */
@@ -26,7 +28,7 @@ export const paces = {
   /** This is for a search that reads a whole guest list. */
   search: {interval: 60_000, slowest: 60_000},
   /** This is for something that has not loaded yet. It backs off after any failure. */
-  retry: {interval: 1000, slowest: 8000},
+  retry: {interval: 1000, slowest: 8000, yields: true},
 };
 
 /** idleAfter is after how many milliseconds without a touch a page is idle. */
@@ -37,6 +39,9 @@ const jitter = 0.1;
 
 /** usualResponse is in milliseconds. A server that takes longer is slow. */
 const usualResponse = 700;
+
+/** longestRetryAfter is in milliseconds. A proxy that asks for hours must not stop the page for so long. */
+const longestRetryAfter = 60_000;
 
 /** clockInterval is how often watchClock looks, in milliseconds. */
 const clockInterval = 250;
@@ -69,7 +74,16 @@ export function onWake(signal, task) {
   touches.addEventListener('wake', () => document.hidden || task(), {signal});
 }
 
-/** @typedef {Pick<import('./failure.js').Failure, 'isBusy' | 'retryAfter'>} Trouble */
+/** @typedef {Pick<import('./failure.js').Failure, 'isBusy' | 'retryAfter'> & {status?: number}} Trouble */
+
+/**
+ * requestedPause returns the milliseconds of Retry-After, and up to half as many again, so that a crowd that was turned
+ * away together doesn't return together.
+ * @param {Trouble} [trouble]
+ */
+export function requestedPause(trouble) {
+  return Math.min(trouble?.retryAfter ?? 0, longestRetryAfter) * (1 + Math.random() / 2);
+}
 
 /**
  * poll calls a task until the signal ends, and never while the page is hidden. It slows down for an idle page, and for
@@ -79,7 +93,7 @@ export function onWake(signal, task) {
  * @param {() => Promise<Trouble | undefined>} task returns its failure
  */
 export async function poll(pace, signal, task, startsNow = true) {
-  const {interval, idle = interval, slowest} = pace;
+  const {interval, idle = interval, slowest, yields} = pace;
   let failures = 0;
 
   for (let isDue = startsNow; !signal.aborted; isDue = true) {
@@ -91,10 +105,11 @@ export async function poll(pace, signal, task, startsNow = true) {
     const began = performance.now();
     const failure = isDue ? await task() : undefined;
     const took = performance.now() - began;
-    failures = failure?.isBusy || (failure && pace === paces.retry) ? failures + 1 : 0;
+    const isTurnedAway = failure?.isBusy || (yields && failure?.status === 0);
+    failures = isTurnedAway || (failure && pace === paces.retry) ? failures + 1 : 0;
 
     const backedOff = Math.min(interval * 2 ** failures + 4 * Math.max(took - usualResponse, 0), slowest);
-    const wanted = took + Math.min(failure?.retryAfter ?? 0, slowest);
+    const wanted = took + Math.min(requestedPause(failure), yields ? Infinity : slowest);
     const share = 1 - jitter * Math.random();
     const [longest, shortest] = [Math.max(backedOff, isIdle() ? idle : 0), interval].map((span) => {
       return Math.max(span * share, wanted) - took;

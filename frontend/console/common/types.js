@@ -62,6 +62,7 @@
 /** @typedef {{bookings: Booking[], holds?: Hold[], waits?: Wait[]}} Schedule */
 /** @typedef {EventKey & Party & {customerID: string, outcome: string, reason: string, expires?: string}} Effect */
 /** @typedef {EventKey & Party} Item */
+/** @typedef {{orderID: string, expires?: string, items: (Item & {tickets?: Ticket[]})[]}} Order Held if it expires. */
 
 /**
  * @typedef {object} Change A line of the change feed. It also has the other parameters of its operation.

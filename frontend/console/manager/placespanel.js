@@ -32,7 +32,7 @@ export class PlacesPanel {
     this.view = former.view;
     this.key = former.key;
     this.plans = plansOf(this.view.session);
-    this.occupancy = new Occupancy(this.view.session.api, () => this.current.value?.event);
+    this.occupancy = new Occupancy(this.view.session, () => this.current.value?.event);
     this.reseating = new Reseating(former, this.occupancy);
     this.map = new HallMap(() => this.occupancy.hall, (place, row) => this.#toggle(place, row));
 

@@ -368,6 +368,8 @@ export class EventsView {
    */
   send(doing, method, path, body, steps = {}) {
     const what = this.bookingFor ? `${doing} for ${readable(this.bookingFor)}` : doing;
+    const takesSeats = steps.creates || path === 'bookings';
+    const listedBefore = this.listing.events.value?.events ?? [];
     this.nextFree.miss = undefined;
     return this.action.send({
       what,
@@ -385,9 +387,9 @@ export class EventsView {
         }
         return isOnMap;
       },
-      done: async ({wait}) => {
+      done: async ({wait, order, booking}) => {
         this.dropIntentions();
-        await this.updates.afterRequest();
+        await (takesSeats ? this.updates.afterNewSeats({order, booking}, listedBefore) : this.updates.afterRequest());
         const text = path === 'waits' ? `${what}. Position ${wait.position}.` : `${what}.`;
         return steps.report?.() ?? {title: 'Done.', text};
       },

@@ -19,9 +19,12 @@ export function ifUnchanged({session, customer, schedule}, id, shown, shownState
   /** @type {Record<string, string>} */
   const headers = {};
 
+  // A poll can repair the schedule between two runs of check, but the user has decided on this one.
+  const wasStale = Boolean(schedule.failure);
+  const before = JSON.stringify(schedule.value);
+
   const check = async () => {
-    if (schedule.failure) { // the next poll may be far off
-      const before = JSON.stringify(schedule.value);
+    if (wasStale) { // the next poll may be far off
       const failure = await schedule.refresh();
       if (failure) {
         throw failure;

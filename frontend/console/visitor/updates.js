@@ -2,7 +2,10 @@
 
 import {isIdle, onWake, paces, poll} from '../common/polling.js';
 import {asFailure} from '../common/failure.js';
+import {eventWith, scheduleWith} from './merge.js';
+import {preloadPlans} from './preload.js';
 import {pause} from '../common/time.js';
+import {keyOf} from '../common/words.js';
 
 /** pageAge is how many milliseconds a page of events can lag behind a change. */
 const pageAge = 1000;
@@ -22,6 +25,8 @@ export class Updates {
   #programmeAt = 0;
   /** isBehind says that the schedule may lack the effect of the user's own request. */
   #isBehind = false;
+  /** isMerged says that the page has added an order to the schedule itself, so the next poll has to read it. */
+  #isMerged = false;
 
   /** @param {import('./events.js').EventsView} view */
   constructor(view) {
@@ -49,7 +54,58 @@ export class Updates {
       poll(paces.retry, signal, () => this.#followOwnRequest(), false);
       poll(paces.offers, signal, () => this.#catchUp(), false);
       onWake(signal, () => this.#catchUp());
+      preloadPlans(this.view, signal);
     }
+  }
+
+  /**
+   * afterNewSeats shows a new order or booking. A whole crowd gets here at once, so it leaves every read that it can
+   * to the next poll.
+   * @param {{order?: import('../common/types.js').Order, booking: import('../common/types.js').Item}} response has one
+   * @param {import('../common/types.js').Event[]} listedBefore the programme when the request was sent
+   */
+  async afterNewSeats({order, booking}, listedBefore) {
+    const {listing, schedule, news} = this.view;
+    const items = order?.items ?? [booking];
+    const page = listing.events.value;
+    const event = page?.events.find((one) => items.every((item) => keyOf(item) === keyOf(one)));
+    if (!page || !event || !schedule.value || !this.#isResponseEnough(event)) {
+      await this.afterRequest();
+      return;
+    }
+
+    // Counts that a poll has changed meanwhile may already include these seats.
+    const before = listedBefore.find((one) => keyOf(one) === keyOf(event));
+    if (before?.available === event.available) {
+      const counted = eventWith(event, items, order?.expires ? 'held' : 'booked');
+      listing.events.amend({...page, events: page.events.map((one) => one === event ? counted : one)});
+    }
+
+    if (order) {
+      const next = scheduleWith(schedule.value, event, order);
+      news.remember([event]);
+      this.session.halls.markSplits(next.bookings);
+      schedule.amend(next);
+      this.#isMerged = true;
+    } else {
+      this.#isBehind = Boolean(await schedule.refresh()); // the response to a plain booking has no ticket codes
+    }
+  }
+
+  /**
+   * isResponseEnough reports whether a response that grants seats at an event describes all that has changed.
+   * @param {import('../common/types.js').EventKey} event
+   */
+  #isResponseEnough(event) {
+    const {view} = this;
+    if (this.session.isStaff) {
+      return false; // the page may show another customer by now
+    }
+    if (view.action.isLate) {
+      return false; // a retry gets the original response, although the seats may have been cancelled since
+    }
+    // New seats can use up a hold, replace a waiting-list entry, or join a booking.
+    return !view.claims.holdOn(event) && !view.claims.waitOn(event) && !view.bookingOf(event);
   }
 
   /** afterRequest shows the effect of the user's own request, or the cause of its refusal. */
@@ -119,7 +175,9 @@ export class Updates {
     const seen = unread.failure ? undefined : unread.value?.changes;
     const hasClaims = [own?.bookings, own?.holds, own?.waits].some((all) => all?.length);
     const hasLogGrown = sequence === undefined || sequence !== this.scheduleAt;
-    if (schedule.failure || (seen ?? 0) !== this.#changesSeen || ((hasClaims || seen === undefined) && hasLogGrown)) {
+    const isOutdated = schedule.failure || this.#isMerged || (seen ?? 0) !== this.#changesSeen;
+    if (isOutdated || ((hasClaims || seen === undefined) && hasLogGrown)) {
+      this.#isMerged = false;
       await schedule.refresh();
       this.#changesSeen = seen ?? 0;
     }

@@ -34,8 +34,8 @@ type Recording struct {
 	MapRestsDuringOrder bool
 	// Order books one seat that the customer has selected.
 	Order Step
-	// Confirmation shows the ticket with its first round, and then updates the programme. It is recorded with a programme
-	// that lags behind the order, which takes an additional request.
+	// Confirmation follows the order, and the ticket is shown after its first round. It is empty for a console that
+	// shows the ticket from the order's response.
 	Confirmation Step
 	// BookedPoll replaces WaitingPoll after the order.
 	BookedPoll Poll

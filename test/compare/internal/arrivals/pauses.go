@@ -3,6 +3,7 @@ package arrivals
 import (
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"time"
 
 	"dems/test/internal/visit"
@@ -24,14 +25,16 @@ const (
 	requestTimeout = 15 * time.Second
 	// The pause before a retry doubles from retryInterval up to slowestRetry.
 	retryInterval, slowestRetry = time.Second, 8 * time.Second
+	// For a seat map, it doubles from mapInterval up to slowestMap.
+	mapInterval, slowestMap = 1900 * time.Millisecond, 15 * time.Second
 	// quickRetries is how often an order is retried before its pauses grow, unless it gets 429.
 	quickRetries = 5
 	// longestRetryAfter is the most of a Retry-After header that the page obeys.
 	longestRetryAfter = time.Minute
 )
 
-// A visitor waits for up to loadTimeout for the console's files. If they fail, no script runs that could retry, and the
-// visitor reloads the page after one to two times reloadPause.
+// A visitor waits for up to loadTimeout for the console's files. If they fail, the visitor reloads the page
+// after one to two times reloadPause.
 const loadTimeout, reloadPause = 30 * time.Second, 5 * time.Second
 
 // pollPause returns how long the console waits after a poll that took so long, and was the last of rejections in a row.
@@ -49,12 +52,17 @@ func retryPause(f *failure, failures int) time.Duration {
 		failures = max(failures-quickRetries, 0)
 	}
 	longest := min(retryInterval<<min(failures, 10), slowestRetry)
+	if f.request.isForMap() {
+		longest = min(mapInterval<<min(failures, 10), slowestMap)
+	}
 	jitter := longest / 2
 	if isRead {
 		jitter = longest / 10
 	}
 	return max(longest-rand.N(jitter), retryInterval, requestedPause(f))
 }
+
+func (r *request) isForMap() bool { return strings.HasSuffix(r.path, "/places") }
 
 // requestedPause returns the Retry-After of f, and up to half as much again.
 func requestedPause(f *failure) time.Duration {

@@ -68,7 +68,7 @@ func (t *tab) poll(ctx context.Context, began time.Time, next func() visit.Poll,
 		for wait.For(ctx, max(pollPause(next(), time.Since(began), rejections), requested)) {
 			began = time.Now()
 			switch f := t.try(next().Step); {
-			case f == nil || f.err != nil:
+			case f == nil, f.err != nil && !f.request.isForMap(): // only a map's polls back off from a lost connection
 				rejections, requested = 0, 0
 			case f.isOutage():
 				rejections++
