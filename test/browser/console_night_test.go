@@ -137,10 +137,11 @@ func (n *night) race(ann, bob *window) {
 	bob.click("Book 2 seats")
 	bob.until(`window.isHeld === true`)
 	ann.click("Book 2 seats")
-	bob.has(1, `[aria-label="Stalls, row A, seat 5, taken"]`)
+	ann.has(1, ".ticket")
 	evaluate[bool](bob, `letGo(), true`)
 
 	bob.shows("No longer available: Stalls, row A, seat 6.\nAny other seats that you selected are still selected")
+	bob.has(1, `[aria-label="Stalls, row A, seat 5, taken"]`)
 	bob.has(1, `[aria-label="Stalls, row A, seat 7, selected"]`)
 	bob.inspectLooks("night-race", ".chooser", n.width)
 	bob.click("Book a seat")
