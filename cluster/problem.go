@@ -68,6 +68,9 @@ const (
 	RepeatedOutages ProblemCode = "repeated_outages" // a server has been down several times within an hour
 )
 
+// VisitorsLimited means that a front end has recently had more visitors than fit into its memory.
+const VisitorsLimited ProblemCode = "visitors_limited"
+
 // Problems that warn of an expiry, or explain its effects. A node can also have CertificateEnding.
 const (
 	CAExpiring   ProblemCode = "ca_expiring"   // the server's copy of the cluster CA expires within 100 days

@@ -201,7 +201,7 @@ groups:
           summary: "{{ $labels.instance }} reports the problem {{ $labels.code }}; see demsctl cluster status."
 
       - alert: DemsServerProblem
-        expr: dems_frontend_server_problem{code=~"renewal_failing|ca_expiring|token_expired|cannot_restart|keys_differ|duplicate_id"} == 1
+        expr: dems_frontend_server_problem{code=~"renewal_failing|ca_expiring|token_expired|visitors_limited|cannot_restart|keys_differ|duplicate_id"} == 1
         for: 30m
         labels: {severity: warning}
         annotations:

@@ -47,9 +47,10 @@ func asOperator(server *http.Server, pkiDir string) error {
 	if _, err := sign(); err != nil {
 		return err
 	}
-	server.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
+	inner := server.ConnContext // from rest.NewServer
+	server.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
 		token, _ := sign() // the same call succeeded above
-		return access.WithBearer(ctx, token)
+		return access.WithBearer(inner(ctx, conn), token)
 	}
 	return nil
 }

@@ -29,62 +29,28 @@ func collectorPercent(live, scanned uint64) int {
 	return int(min(garbagePercent, 100*room/max(1, live)))
 }
 
-func nodePercent(m heapSizes) int { return collectorPercent(m.live, m.scanned) }
-
-// A front end uses Go's default GOGC of 100 until its heap could outgrow frontEndBytes, as it can with very many
-// connections. It then lowers GOGC, but never below minFrontEndPercent. Unlike with GOMEMLIMIT, a front end that needs
-// more memory therefore exceeds the bound, instead of spending all its time collecting.
-const (
-	frontEndBytes      = 640 << 20
-	minFrontEndPercent = 15
-	// spareFactor times the memory in use must be free before the bound is given up. Most of that is left for a node on
-	// the same machine.
-	spareFactor = 4
-)
-
-// frontEndPercent returns the GOGC with which heap and stacks stay within frontEndBytes.
-//
-// If they exceed it already, as they do when thousands of open pages order together, no GOGC can keep the bound. At
-// minFrontEndPercent, collections would then follow each other without a pause, and take a third of the processor time
-// when it is scarcest. So the default applies again, provided that fits reports enough free memory for the garbage.
-func frontEndPercent(m heapSizes, fits func(bytes uint64) bool) int {
-	used := max(1, m.live+m.stacks)
-	if used > frontEndBytes && fits(spareFactor*used) {
-		return 100
-	}
-
-	room := frontEndBytes - min(used, frontEndBytes)
-	return int(min(max(100*room/used, minFrontEndPercent), 100))
-}
-
-// heapSizes holds the sizes in bytes after a collection: the live heap, the part of the heap that the collector has to
-// scan for pointers, and the goroutines' stacks.
-type heapSizes struct{ live, scanned, stacks uint64 }
-
 var tuning sync.Once
 
-// tuneCollector sets GOGC to the result of choose, now and after every collection. It does nothing if GOGC is set in
+// tuneCollector sets GOGC for a node, now and after every collection. It does nothing if GOGC is set in
 // the environment.
-func tuneCollector(choose func(heapSizes) int) {
+func tuneCollector() {
 	if os.Getenv("GOGC") == "" {
-		tuning.Do(func() { adjustCollector(choose, 0) })
+		tuning.Do(func() { adjustCollector(0) })
 	}
 }
 
-// adjustCollector sets GOGC to the result of choose, and arranges to be called again after the next collection. present
+// adjustCollector sets GOGC to collectorPercent, and arranges to be called again after the next collection. present
 // is the value that the previous call chose, or 0.
-func adjustCollector(choose func(heapSizes) int, present int) {
-	heap := []metrics.Sample{
-		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"},
-	}
+func adjustCollector(present int) {
+	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 	metrics.Read(heap)
 
-	percent := choose(heapSizes{heap[0].Value.Uint64(), heap[1].Value.Uint64(), heap[2].Value.Uint64()})
+	percent := collectorPercent(heap[0].Value.Uint64(), heap[1].Value.Uint64())
 	if percent != present { // setting it stops all goroutines for a moment
 		debug.SetGCPercent(percent)
 	}
 
 	// The new object is unreachable immediately, so its cleanup runs after the next collection. It contains a pointer
 	// because the runtime packs tiny objects without pointers together, and a live neighbour would delay the cleanup.
-	runtime.AddCleanup(new(*byte), func(percent int) { adjustCollector(choose, percent) }, percent)
+	runtime.AddCleanup(new(*byte), adjustCollector, percent)
 }

@@ -20,13 +20,3 @@ func TestCollectorPercent(t *testing.T) {
 		}
 	}
 }
-
-func TestFrontEndPercent(t *testing.T) {
-	const free = 4000 << 20
-	fits := func(bytes uint64) bool { return bytes <= free }
-	for mebibytes, want := range map[uint64]int{0: 100, 320: 100, 400: 60, 600: 15, 700: 100, 1000: 100, 1100: 15, 5000: 15} {
-		if got := frontEndPercent(heapSizes{live: mebibytes << 19, stacks: mebibytes << 19}, fits); got != want {
-			t.Errorf("%d MiB: %d %%, want %d", mebibytes, got, want)
-		}
-	}
-}

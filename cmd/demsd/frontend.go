@@ -24,7 +24,6 @@ import (
 	"dems/frontend"
 	"dems/frontend/rest"
 	"dems/internal/program/input"
-	"dems/internal/program/memory"
 	"dems/internal/program/socket"
 	"dems/internal/stored/startcheck"
 	"dems/transport"
@@ -221,7 +220,6 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	if err := flags.check(); err != nil {
 		return usageError{err}
 	}
-	tuneCollector(func(m heapSizes) int { return frontEndPercent(m, memory.Fits) })
 	logger, registry := slog.With("frontend", flags.id), newRegistry()
 	flags.serving.Logger, flags.serving.Registry = logger, registry
 	registry.MustRegister(backupStamp(flags.backupStamp))
@@ -295,26 +293,36 @@ func (f *frontEndFlags) serveClients(
 	background []func(context.Context),
 ) error {
 	f.serving.SharedAddress = f.plainHTTP && len(f.balancers) == 0 // all clients have the reverse proxy's address
+	budget := newMemoryBudget()
+	f.serving.Memory = budget.bytes.Load
 	handler := rest.NewHandler(core, f.serving)
 	defer handler.Flush()
-	server := rest.NewServer(handler, f.serving)
-	if f.noAuthentication {
-		if err := asOperator(server, f.pkiDir); err != nil {
-			return err
-		}
+	server, err := f.newServer(handler)
+	if err != nil {
+		return err
 	}
 	if f.socket != "" {
-		local := rest.NewServer(handler, f.serving)
-		local.ConnContext = server.ConnContext
+		local, err := f.newServer(handler)
+		if err != nil {
+			return err
+		}
 		background = append(background, func(ctx context.Context) { f.serveSocket(ctx, local) })
 	}
-	defer startAll(append(background, handler.Watch))()
+	defer startAll(append(background, handler.Watch, budget.run))()
 
 	listener = f.balancers.Listen(directtcp.Listener(listener), false, f.serving.Logger)
 	if secure != nil {
 		listener = handler.ListenTLS(server, listener, secure)
 	}
 	return serveUntil(ctx, server, listener, f.serving.Deadline+time.Second)
+}
+
+func (f *frontEndFlags) newServer(handler *rest.Handler) (*http.Server, error) {
+	server := rest.NewServer(handler, f.serving)
+	if f.noAuthentication {
+		return server, asOperator(server, f.pkiDir)
+	}
+	return server, nil
 }
 
 // serveSocket serves the Unix socket of --socket. A failure is only logged, and does not stop the front end, because

@@ -18,20 +18,20 @@ import (
 // would undercharge, because overlapping requests of one caller are charged only once.
 const documentCost = 2 * time.Millisecond
 
+// refreshAfterSeconds is the Retry-After of errTooManyVisitors. It is the longest that the console obeys.
+const refreshAfterSeconds = "60"
+
+var errTooManyVisitors = dems.Errorf(dems.RateLimited,
+	"This front end has more visitors than fit into its memory. Keep using the list that you have, and retry in a minute.")
+
 // admit counts the request towards the load limits of its route, and records them in x.pass. It may wait, and returns
 // an error if a limit is exceeded. It also sets x.takeSlot, with which the request later waits for a slot: the
 // permission to send a large response. Routes outside /v1, such as health checks and the console, have no limits.
-func (h *Handler) admit(ctx context.Context, x *exchange) error {
+func (h *Handler) admit(ctx context.Context, x *exchange, who admission.Caller) error {
 	if !strings.HasPrefix(x.route.path, "/v1/") {
 		return nil
 	}
 
-	// A request counts as running the cluster if its route is closed to users, or if its caller is an operator, an
-	// auditor or a monitor. Part of the capacity is reserved for such requests.
-	user, isUser := dems.ParseUserID(x.by)
-	who := admission.Caller{
-		Name: x.tenantName(), IsShop: isUser && user.IsShop(), RunsCluster: x.route.may&people == 0 || observers.has(x.who.Role),
-	}
 	x.pass = h.gate.Pass(who)
 	x.takeSlot = func() error {
 		err := x.pass.TakeSlot(ctx)
@@ -44,10 +44,16 @@ func (h *Handler) admit(ctx context.Context, x *exchange) error {
 		return err
 	}
 
-	all := limits{admission.Reads, admission.Requests, admission.Served}
-	if who.RunsCluster || !x.route.onlyReads() {
-		all = all[1:] // admission.Reads applies only to the reads of users
+	all := make(limits, 0, 8) // a constant capacity keeps it off the heap
+	if x.route.onlyReads() {
+		switch who.Rank {
+		case admission.Visitor:
+			all = append(all, admission.VisitorReads, admission.Reads)
+		case admission.Staff:
+			all = append(all, admission.Reads)
+		}
 	}
+	all = append(all, admission.Requests, admission.Served)
 	switch {
 	case x.route.limits != nil:
 		all = append(all, x.route.limits...)
@@ -63,10 +69,36 @@ func (h *Handler) admit(ctx context.Context, x *exchange) error {
 	return err
 }
 
-// isPoll reports whether the request is of a kind that crowds send, and that therefore lets writes go first: a request
-// for a cached page, or a customer's read.
-func (x *exchange) isPoll() bool {
-	return x.route.join != nil || x.who.Role == access.Customer && x.route.method == http.MethodGet
+// sender returns the caller, as the load limits see it.
+func (x *exchange) sender() admission.Caller {
+	user, _ := dems.ParseUserID(x.by) // anybody but a user gets the zero ID, which has no role
+	who := admission.Caller{Name: x.tenantName(), IsShop: user.IsShop(), IsAddress: x.by == ""}
+	switch {
+	case observers.has(x.who.Role), x.route.may&people == 0: // without authentication, only the route shows an operator
+		who.Rank = admission.Operator
+	case user.IsDoor():
+		who.Rank = admission.Door
+	case user.IsShop(), user.IsManager():
+		who.Rank = admission.Staff
+	}
+	return who
+}
+
+// prioritize applies the rules for a crowd. A visitor's poll waits for its round, and anybody who is not a visitor
+// gets to keep the connection.
+func (h *Handler) prioritize(x *exchange, who admission.Caller) error {
+	switch {
+	case who.Rank != admission.Visitor:
+		noteStaff(x.request)
+	case x.route.path == eventsPath && x.request.Header["If-None-Match"] != nil && h.arrivals.isThrashing():
+		// This page already shows the events. Each of its polls needs a new connection, which delays somebody who wants
+		// to order. Serving the poll would be cheap, but only a rejection makes the next one come later.
+		x.header.Set("Retry-After", refreshAfterSeconds)
+		return errTooManyVisitors
+	case x.route.join != nil, x.who.Role == access.Customer && x.route.method == http.MethodGet:
+		return h.gate.Poll(x.request.Context(), who)
+	}
+	return nil
 }
 
 // serveOpenAPI serves the OpenAPI document. The route has no load limits, but sending the document costs as much as a

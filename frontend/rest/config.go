@@ -3,6 +3,7 @@ package rest
 import (
 	"cmp"
 	"log/slog"
+	"math"
 	"net/http"
 	"strings"
 	"time"
@@ -40,6 +41,9 @@ const (
 	// idempotency keys. net/http queues a stream's window updates behind its response, so a client that sends a whole
 	// batch before it reads the response can send no more than this.
 	streamWindowBytes = 3 << 20
+	// noHeaderTable is a size for HTTP/2's table of response headers into which none fits; 0 would select the default.
+	// Each connection's table would fill up with dates and request IDs, which never repeat.
+	noHeaderTable = 1
 	// retryAfterSeconds is the value of Retry-After. It is roughly the duration of a leader election, after which a
 	// retry is likely to succeed.
 	retryAfterSeconds = "1"
@@ -88,6 +92,9 @@ type Config struct {
 	// Origins lists the origins, besides the front end's own, whose web pages may use the API. An example is
 	// https://desk.example.org. Default: none.
 	Origins []string
+	// Memory returns how many bytes the process may use, which decides how many visitors stay connected. It is called
+	// for every new connection, so it must be fast. Default: memory is not a limit.
+	Memory func() int64
 	// Now is the clock that stamps commands and measures requests. Default time.Now.
 	Now func() time.Time
 }
@@ -108,6 +115,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.SignIns == nil {
 		c.SignIns = func() []access.SignIn { return nil }
+	}
+	if c.Memory == nil {
+		c.Memory = func() int64 { return math.MaxInt64 }
 	}
 	if c.Now == nil {
 		c.Now = time.Now
@@ -145,6 +155,7 @@ func NewServer(handler http.Handler, config Config) *http.Server {
 	server.Protocols.SetUnencryptedHTTP2(true)
 	server.HTTP2 = &http.HTTP2Config{
 		MaxConcurrentStreams:          maxStreamsOfConnection,
+		MaxEncoderHeaderTableSize:     noHeaderTable,
 		MaxReadFrameSize:              api.PieceBytes,
 		MaxReceiveBufferPerStream:     streamWindowBytes,
 		MaxReceiveBufferPerConnection: connectionWindowBytes,
@@ -153,7 +164,7 @@ func NewServer(handler http.Handler, config Config) *http.Server {
 
 	if h, ok := handler.(*Handler); ok {
 		server.RegisterOnShutdown(h.stop)
-		server.ConnState = connlimit.EnforceWith(limits, config.Logger, h.arrivals.hooks())
+		h.arrivals.limit(server, limits, config.Logger)
 	}
 	return server
 }

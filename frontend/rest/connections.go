@@ -3,8 +3,8 @@ package rest
 import "dems/internal/network/connlimit"
 
 const (
-	// maxConnections is the most connections that a server keeps open, provided it has enough file descriptors. Each
-	// connection needs one descriptor and about 20 KiB, or 40 KiB with TLS and HTTP/2.
+	// maxConnections is the most connections that a server keeps open, provided it has enough file descriptors and
+	// memory (see capacity).
 	maxConnections = 16384
 	// maxOfAddress is how many connections one address may have.
 	maxOfAddress = 1024

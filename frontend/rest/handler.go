@@ -14,6 +14,7 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
@@ -71,7 +72,8 @@ type Handler struct {
 func assemble(c *fullCluster, config Config) *Handler {
 	running, stop := context.WithCancel(context.Background())
 	protection, _ := newOrigins(config.Origins) // the caller has checked config with Validate
-	cities, gate := newKnownCities(c), admission.New(c.LogIndex)
+	room := newCapacity(config)
+	cities, gate := newKnownCities(c), admission.New(c.LogIndex, room.visitors)
 	names := newKnownCatalogue(c, cities)
 	advice := &adviser{cluster: c, catalogue: names}
 	callers := &authenticator{
@@ -100,7 +102,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 	consumers.register(config.Registry, gate)
 
 	watch := newTroubleWatch(c.Status, config)
-	c.Observe(watch.observe)
+	c.Observe(func(canWrite bool) []cluster.Problem { return append(watch.observe(canWrite), room.problems()...) })
 	shutDown := func() {
 		watch.failures.NoteOutage() // requests that fail because of the shutdown must not raise the alarm
 		stop()
@@ -116,7 +118,7 @@ func assemble(c *fullCluster, config Config) *Handler {
 			named: config.Origins, protection: protection, authenticates: config.Verify != nil,
 		},
 		authenticator: callers, public: newPublicAccess(&config, gate), gate: gate, adviser: advice,
-		arrivals: newArrivals(config, gate.Gauge(admission.Requests)),
+		arrivals: newArrivals(config, room),
 
 		operations: &operations{cluster: c.Cluster, schedules: c, catalogue: names, adviser: advice},
 		browser:    newBrowser(c, config.Deadline, names, callers),
@@ -215,10 +217,10 @@ func (h *Handler) dispatch(x *exchange) error {
 	if err := h.identify(x); err != nil {
 		return err
 	}
-	if x.isPoll() {
-		if err := h.gate.Poll(x.request.Context()); err != nil {
-			return err
-		}
+	who := x.sender()
+	x.savesMemory = who.Rank == admission.Visitor && x.request.ProtoMajor == 2
+	if err := h.prioritize(x, who); err != nil {
+		return err
 	}
 	if x.route.join != nil {
 		if isServed, err := x.route.join(x); isServed || err != nil {
@@ -241,7 +243,7 @@ func (h *Handler) dispatch(x *exchange) error {
 	}
 	timely, cancel := context.WithTimeout(ctx, h.config.Deadline)
 	defer cancel()
-	if err := h.admit(timely, x); err != nil {
+	if err := h.admit(timely, x, who); err != nil {
 		return err
 	}
 	if !x.route.stream {

@@ -68,13 +68,13 @@ func TestPlacesOfOneIdentity(t *testing.T) {
 
 var (
 	inProgress = admission.Limits[admission.Requests]
-	webShop    = admission.Caller{Name: "TORS:web", IsShop: true}
+	webShop    = admission.Caller{Name: "TORS:web", Rank: admission.Staff, IsShop: true}
 )
 
 // takeAll uses up count units of limit, with requests from different callers that never finish.
 func takeAll(h *Handler, limit admission.Limit, count int) {
 	for i := range count {
-		pass := h.gate.Pass(admission.Caller{Name: strconv.Itoa(i), RunsCluster: true})
+		pass := h.gate.Pass(admission.Caller{Name: strconv.Itoa(i), Rank: admission.Operator})
 		_ = pass.Enter(context.Background(), limit)
 	}
 }

@@ -16,7 +16,7 @@ func (x *exchange) problem(detail string, refusal *dems.Result) {
 		code = dems.Internal
 	}
 	x.code = code
-	if code == dems.Unavailable || code == dems.RateLimited {
+	if (code == dems.Unavailable || code == dems.RateLimited) && x.header["Retry-After"] == nil {
 		x.header.Set("Retry-After", retryAfterSeconds)
 	}
 	problem := code.Problem(x.status, detail).With(refusal)

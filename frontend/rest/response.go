@@ -17,6 +17,10 @@ import (
 	"dems/internal/harmless"
 )
 
+// smallFrameBytes is the size of the HTTP/2 frames for visitors. Until a connection is closed, net/http keeps a buffer
+// for the largest frame that it has sent, which would be 18 KiB for each open page.
+const smallFrameBytes = 4 << 10
+
 // response is an http.ResponseWriter that buffers up to api.PieceBytes. Until the buffer is first sent, an error or
 // even a panic can still replace it with an error response. Longer responses are sent in pieces while they are being
 // generated.
@@ -29,6 +33,8 @@ type response struct {
 	output []byte // not sent yet
 	begun  bool   // the header is sent
 	sent   int64  // bytes of the body sent so far
+	// savesMemory makes send use pieces of smallFrameBytes.
+	savesMemory bool
 
 	// pass records the load limits that the request counts towards. Only a few large responses may be in progress at a
 	// time, and each holds a slot. takeSlot waits for one, and is nil if no limits apply.
@@ -94,7 +100,11 @@ func (r *response) send() error {
 		r.begun = true
 		r.writer.WriteHeader(r.status)
 	}
-	for piece := range slices.Chunk(r.output, api.PieceBytes) {
+	pieceBytes := api.PieceBytes
+	if r.savesMemory {
+		pieceBytes = smallFrameBytes
+	}
+	for piece := range slices.Chunk(r.output, pieceBytes) {
 		if err := r.sendPiece(piece); err != nil {
 			return wrapWriteError(err)
 		}

@@ -66,6 +66,8 @@ func (r *route) onlyReads() bool {
 	return r.method == http.MethodGet || r.path == qrCodesPath || r.path == qrScansPath || r.path == ticketSearchesPath
 }
 
+const eventsPath = "/v1/events"
+
 // faultsPath is served only if Config.EnableFaults is set.
 const faultsPath = "/v1/faults"
 
@@ -91,7 +93,7 @@ func (h *Handler) routeTable() []route {
 // otherRoutes returns the routes that no dems.Op describes.
 func (h *Handler) otherRoutes() []route {
 	return []route{
-		{method: http.MethodGet, path: "/v1/events", may: known, public: true, serve: h.browser.browse,
+		{method: http.MethodGet, path: eventsPath, may: known, public: true, serve: h.browser.browse,
 			join:       h.browser.join,
 			parameters: []string{"city", "eventType", "eventID", "from", "until", "available", "onSale", "q", "limit", "after"}},
 		{method: http.MethodGet, path: "/v1/registry", may: known, serve: h.overview.registry},

@@ -304,7 +304,7 @@ func TestPanic(t *testing.T) {
 			return agreed(command), nil
 		}}
 		h := newRESTTest(fake, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
-		takeAll(h, admission.Requests, inProgress.All-inProgress.Reserved-1)
+		takeAll(h, admission.Requests, inProgress.All-int(admission.Operator)*inProgress.Reserved-1)
 		w := serveHandler(t, h, Config{})()
 		for range 2 {
 			w.write(bookText())

@@ -77,6 +77,8 @@ const (
 	OneEnd
 	// SkippedNumbers means that a restored cluster skips a random amount of ticket numbers.
 	SkippedNumbers
+	// VisitorNotices means that every front end knows that the problem visitors_limited raises no alarm.
+	VisitorNotices
 )
 
 // levels has the first level of each feature.
@@ -89,7 +91,7 @@ var levels = [...]uint8{
 	StatedCapacity: 6, SplitParties: 6, SecondTry: 6,
 	Seasons: 7, TicketTypes: 7, Regrouping: 7, DroppedDrawings: 7,
 	ShowEnds: 8, OverLimit: 8, TicketSearch: 8, LooseSearch: 8,
-	OfflineDoors: 9, LateScans: 9, OneEnd: 9, SkippedNumbers: 9,
+	OfflineDoors: 9, LateScans: 9, OneEnd: 9, SkippedNumbers: 9, VisitorNotices: 9,
 }
 
 // versions has the first version of DEMS that knows each level.

@@ -91,9 +91,10 @@ var table = []row{
 	{cluster.CannotJoin, Immediate, serverFaulty},
 	{cluster.TwoServers, Immediate, twoServers},
 
-	{cluster.RenewalFailing, Notice, ""}, // CertificateEnding joins it when little time is left
-	{cluster.CAExpiring, Notice, ""},     // it turns into CertificateEnding when little time is left
-	{cluster.TokenExpired, Notice, ""},   // anybody who finds an old token can cause it
+	{cluster.RenewalFailing, Notice, ""},  // CertificateEnding joins it when little time is left
+	{cluster.CAExpiring, Notice, ""},      // it turns into CertificateEnding when little time is left
+	{cluster.TokenExpired, Notice, ""},    // anybody who finds an old token can cause it
+	{cluster.VisitorsLimited, Notice, ""}, // a rush is no alarm, and anybody can open connections
 	{cluster.HistoryMissing, Notice, ""},
 	{cluster.WorkFailed, Notice, ""},
 	{cluster.SlowDisk, Notice, ""},

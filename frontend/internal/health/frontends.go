@@ -8,6 +8,7 @@ import (
 
 	"dems/cluster"
 	"dems/frontend/internal/members"
+	"dems/internal/feature"
 	"dems/internal/oneline"
 	"dems/internal/peer/replica"
 	"dems/internal/trouble"
@@ -57,7 +58,7 @@ type board = map[string]cluster.Bulletin
 // post sends this front end's bulletin to all nodes. It returns the boards of the voters that have responded.
 func (c *Checker) post(ctx context.Context, view *members.View) (boards []board) {
 	own, _ := c.ownBulletin()
-	own.Problems = trouble.MostUrgent(own.Problems, replica.MaxBulletinProblems)
+	own.Problems = problemsToPost(own.Problems, view.Configuration.Topology.Level)
 	post := func(ctx context.Context, n *members.Node) ([]cluster.Bulletin, error) {
 		ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
 		defer cancel()
@@ -71,6 +72,15 @@ func (c *Checker) post(ctx context.Context, view *members.View) (boards []board)
 		}
 	}
 	return boards
+}
+
+// problemsToPost returns those of problems that the other front ends of a cluster at level get to see.
+func problemsToPost(problems []cluster.Problem, level cluster.Level) []cluster.Problem {
+	if !feature.Has(level, feature.VisitorNotices) {
+		// An older front end may still run, and would raise the alarm for a code that it doesn't know.
+		problems = slices.DeleteFunc(problems, func(p cluster.Problem) bool { return p.Code == cluster.VisitorsLimited })
+	}
+	return trouble.MostUrgent(problems, replica.MaxBulletinProblems)
 }
 
 // confirmed returns the bulletins that a majority of the voters has, each with the lowest age that a majority confirms.

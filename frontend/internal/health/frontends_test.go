@@ -119,3 +119,12 @@ func TestOneNodeCannotFalsifyFrontEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestOlderFrontEndsDoNotHearOfLimitedVisitors(t *testing.T) {
+	for level, want := range map[cluster.Level]bool{cluster.Level8: false, cluster.Level9: true} {
+		posted := cluster.NewProblems(problemsToPost([]cluster.Problem{{Code: cluster.VisitorsLimited}, {Code: cluster.CannotWrite}}, level)...)
+		if posted.Has(cluster.VisitorsLimited) != want || !posted.Has(cluster.CannotWrite) {
+			t.Errorf("at level %d, the bulletin has %q", level, posted)
+		}
+	}
+}

@@ -1,5 +1,5 @@
 // Package connlimit bounds the connections of an HTTP server, so they never take the last file
-// descriptors of the process. It starts no goroutine.
+// descriptors of the process, or more memory than it has. It starts no goroutine.
 package connlimit
 
 import (
@@ -14,6 +14,12 @@ import (
 // warningPeriod is the least time between two warnings that a limit is reached.
 const warningPeriod = time.Minute
 
+// These end the warning that a limit is reached.
+const (
+	idleAreClosed = ": idle ones are closed for new ones"
+	newAreClosed  = ", and none is idle: new ones are closed"
+)
+
 // Limits are the limits of one server.
 type Limits struct {
 	// Total is how many connections the server keeps. One more takes the place of the one that has
@@ -27,15 +33,20 @@ type Limits struct {
 // Enforce returns the http.Server.ConnState that enforces limits. The server calls it before it accepts
 // the next connection, so it never has more than one descriptor beyond the total.
 func Enforce(limits Limits, logger *slog.Logger) func(net.Conn, http.ConnState) {
-	return EnforceWith(limits, logger, Hooks{IsCrowded: func() bool { return false }, TurnedAway: func() {}})
+	return New(limits, logger, Hooks{IsCrowded: func(bool) bool { return false }, TurnedAway: func() {}}).Note
 }
 
-// Hooks tie the limits to the rest of a server. Both are required.
+// Hooks tie the limits to the rest of a server. The first two are required.
 type Hooks struct {
-	// IsCrowded reports whether new connections have to wait. Then none takes the place of one that is in use.
-	IsCrowded func() bool
+	// IsCrowded reports whether new connections have to wait: those with a staff address (see NoteStaff), or the others.
+	// Then none of that kind takes the place of one that is in use.
+	IsCrowded func(hasStaffAddress bool) bool
 	// TurnedAway is called for each connection that is closed before its first request, or the preface of HTTP/2.
 	TurnedAway func()
+	// Capacity returns how many established connections fit into the memory. If it is nil, any number does.
+	Capacity func() int
+	// OverCapacity is called for each connection that is closed because of Capacity.
+	OverCapacity func()
 }
 
 // Relayed is a connection whose client has an address only after its first bytes, as behind a load balancer.
@@ -44,149 +55,189 @@ type Relayed interface {
 	OnAddress(tell func(net.Addr))
 }
 
-// EnforceWith is Enforce with hooks. A listener may report a connection before the server does.
-func EnforceWith(limits Limits, logger *slog.Logger, hooks Hooks) func(net.Conn, http.ConnState) {
-	c := &connections{
+// New returns a Limiter without connections.
+func New(limits Limits, logger *slog.Logger, hooks Hooks) *Limiter {
+	return &Limiter{
 		limits: limits, hooks: hooks, warnings: &Warnings{Logger: logger}, all: &pool{limit: limits.Total},
-		open: map[net.Conn]*connection{}, addresses: map[netip.Prefix]*pool{},
+		established: &pool{limit: limits.Total},
+		open:        map[net.Conn]*connection{}, addresses: map[netip.Prefix]*pool{}, staffSeen: map[netip.Prefix]time.Time{},
 	}
-	return c.note
 }
 
-// connections are the open connections of a server.
-type connections struct {
+// Limiter keeps the open connections of a server within their limits. It is safe for concurrent use.
+type Limiter struct {
 	limits   Limits
 	hooks    Hooks
 	warnings *Warnings
 
-	mu        sync.Mutex
-	open      map[net.Conn]*connection
-	all       *pool
-	addresses map[netip.Prefix]*pool
+	mu          sync.Mutex
+	open        map[net.Conn]*connection
+	all         *pool
+	established *pool
+	addresses   map[netip.Prefix]*pool
+	staffSeen   map[netip.Prefix]time.Time // when each address last had a request of staff
+	unwanted    []net.Conn                 // see releaseLocked
 }
 
 type connection struct {
-	conn      net.Conn
-	ofAll     member
-	ofAddress member    // without a pool while its address is not counted
-	since     time.Time // it is idle
-	served    bool      // it has had an answer, or has begun HTTP/2
+	conn          net.Conn
+	address       netip.Prefix // zero while it is unknown
+	ofAll         member
+	ofAddress     member    // without a pool while its address is not counted
+	ofEstablished member    // without a pool while it is pending
+	since         time.Time // it is idle
+	served        bool      // it has had an answer, or has begun HTTP/2
+	isStaff       bool      // see NoteStaff
 }
 
-// note is an http.Server.ConnState.
-func (c *connections) note(conn net.Conn, state http.ConnState) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	known := c.open[conn]
+func (c *connection) members() [3]*member {
+	return [...]*member{&c.ofAll, &c.ofAddress, &c.ofEstablished}
+}
+
+// Note is an http.Server.ConnState. A listener may report a connection before the server does.
+func (l *Limiter) Note(conn net.Conn, state http.ConnState) {
+	l.mu.Lock()
+	defer l.releaseLocked()
+	known := l.open[conn]
 	switch {
 	case known == nil && state == http.StateNew:
-		c.addLocked(conn)
+		l.addLocked(conn)
 	case known == nil: // was refused
 	case state == http.StateIdle, state == http.StateNew:
 		known.served = known.served || state == http.StateIdle
 		if known.ofAll.idle == nil { // HTTP/2 may say so twice
 			known.since = time.Now()
-			known.ofAll.rest(known)
-			known.ofAddress.rest(known)
+			for _, m := range known.members() {
+				m.rest(known)
+			}
 		}
-	case state == http.StateActive:
-		known.ofAll.wake()
-		known.ofAddress.wake()
+	case state == http.StateActive, state == StateQueued:
+		for _, m := range known.members() {
+			m.wake()
+		}
+		if state == StateQueued {
+			l.makeRoomLocked(0)
+		} else if known.ofEstablished.pool == nil {
+			l.establishLocked(known)
+		}
 	default:
-		c.removeLocked(known)
+		l.removeLocked(known)
 	}
 }
 
 // addLocked adds a new connection, which is idle until its first request. Its address makes room first, so an address
 // at its limit never takes the place of another's connection.
-func (c *connections) addLocked(conn net.Conn) {
+func (l *Limiter) addLocked(conn net.Conn) {
 	known := &connection{conn: conn, since: time.Now()}
 	if relayed, ok := innermost(conn).(Relayed); ok {
 		relayed.OnAddress(func(remote net.Addr) {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			if c.open[conn] == known {
-				c.countAddressLocked(known, remote)
+			l.mu.Lock()
+			defer l.releaseLocked()
+			if l.open[conn] == known {
+				l.countAddressLocked(known, remote)
 			}
 		})
-	} else if !c.countAddressLocked(known, conn.RemoteAddr()) {
+	} else if !l.countAddressLocked(known, conn.RemoteAddr()) {
 		return
 	}
 
-	if c.enterLocked(known, &known.ofAll, c.all) {
-		c.open[conn] = known
+	l.resizeLocked()
+	if l.enterLocked(known, &known.ofAll, l.all) {
+		l.open[conn] = known
 	}
 }
 
-// countAddressLocked counts known towards the limit of remote, and reports whether it stays open.
-func (c *connections) countAddressLocked(known *connection, remote net.Addr) bool {
+// countAddressLocked counts known towards the limit of remote, and reports whether it stays open. Loopback
+// addresses have no limit.
+func (l *Limiter) countAddressLocked(known *connection, remote net.Addr) bool {
 	address := networkOf(remote)
-	if !address.IsValid() || c.limits.OfAddress == 0 {
+	known.address = address
+	if !address.IsValid() || address.Addr().IsLoopback() || l.limits.OfAddress == 0 {
 		return true
 	}
 
-	own := c.addresses[address]
+	own := l.addresses[address]
 	if own == nil {
-		own = &pool{limit: c.limits.OfAddress, address: address}
+		own = &pool{limit: l.limits.OfAddress, address: address}
 	}
-	if !c.enterLocked(known, &known.ofAddress, own) {
+	if !l.enterLocked(known, &known.ofAddress, own) {
 		return false
 	}
-	c.addresses[address] = own
+	l.addresses[address] = own
 	return true
 }
 
 // enterLocked makes known a member of p, and reports whether it has. If p is full, it closes an idle connection of p, or
 // else known.
-func (c *connections) enterLocked(known *connection, as *member, p *pool) bool {
+func (l *Limiter) enterLocked(known *connection, as *member, p *pool) bool {
 	if p.size >= p.limit {
-		spare := p.spare(c.hooks.IsCrowded)
+		spare := l.spareForLocked(known, p)
 		if spare == nil {
-			c.turnAwayLocked(known, p, ", and none is idle: new ones are closed")
+			l.turnAwayLocked(known, p, newAreClosed)
 			return false
 		}
 
-		effect := ": idle ones are closed for new ones"
+		effect := idleAreClosed
 		if !spare.served {
 			effect += ", so clients are turned away before their first request"
 		}
-		c.turnAwayLocked(spare, p, effect)
+		l.turnAwayLocked(spare, p, effect)
 	}
 	as.enter(p, known)
 	return true
 }
 
-// turnAwayLocked closes known because p is full. It does without a farewell, for which TLS could wait.
-func (c *connections) turnAwayLocked(known *connection, p *pool, effect string) {
-	if p.address.IsValid() {
-		c.warnings.Log(warningPeriod, "an address has too many connections"+effect, "address", p.address, "limit", p.limit)
-	} else {
-		c.warnings.Log(warningPeriod, "the limit on connections is reached"+effect, "limit", p.limit)
+// turnAwayLocked removes known because p is full, and leaves it to releaseLocked.
+func (l *Limiter) turnAwayLocked(known *connection, p *pool, effect string) {
+	switch {
+	case p.address.IsValid():
+		l.warnings.Log(warningPeriod, "an address has too many connections"+effect, "address", p.address, "limit", p.limit)
+	case p == l.established || p.limit < l.limits.Total:
+		l.warnings.Log(warningPeriod, "there is no memory for more connections"+effect, "capacity", l.hooks.Capacity())
+		l.hooks.OverCapacity()
+	default:
+		l.warnings.Log(warningPeriod, "the limit on connections is reached"+effect, "limit", p.limit)
 	}
 	if !known.served {
-		c.hooks.TurnedAway()
+		l.hooks.TurnedAway()
 	}
-	c.removeLocked(known)
-	_ = innermost(known.conn).Close()
+	l.removeLocked(known)
+	l.unwanted = append(l.unwanted, known.conn)
+}
+
+// releaseLocked unlocks mu, and then closes the connections that were turned away. Closing waits for the goroutine
+// that reads a connection, and every request needs mu. It does without a farewell, for which TLS could wait.
+func (l *Limiter) releaseLocked() {
+	unwanted := l.unwanted
+	l.unwanted = nil
+	l.mu.Unlock()
+
+	for _, conn := range unwanted {
+		_ = innermost(conn).Close()
+	}
 }
 
 // removeLocked forgets a connection.
-func (c *connections) removeLocked(known *connection) {
+func (l *Limiter) removeLocked(known *connection) {
 	if own := known.ofAddress.pool; own != nil && own.size == 1 {
-		delete(c.addresses, own.address)
+		delete(l.addresses, own.address)
 	}
-	known.ofAll.leave()
-	known.ofAddress.leave()
-	delete(c.open, known.conn)
+	for _, m := range known.members() {
+		m.leave()
+	}
+	delete(l.open, known.conn)
 }
 
 // networkOf returns the address by which a connection is counted. Of IPv6, one network of 64 bits
-// counts as one, because it often belongs to one machine. Loopback addresses are not counted.
+// counts as one, because it often belongs to one machine.
 func networkOf(remote net.Addr) netip.Prefix {
 	parsed, err := netip.ParseAddrPort(remote.String())
 	address := parsed.Addr().Unmap().WithZone("")
-	if err != nil || address.IsLoopback() {
+	switch {
+	case err != nil:
 		return netip.Prefix{}
+	case address.IsLoopback(): // the first 64 bits of ::1 would not be a loopback address
+		return netip.PrefixFrom(address, address.BitLen())
 	}
 	prefix, _ := address.Prefix(min(address.BitLen(), 64))
 	return prefix

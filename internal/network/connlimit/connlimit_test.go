@@ -78,8 +78,8 @@ type lobby struct {
 
 func newLobby(total int, isCrowded bool) *lobby {
 	l := &lobby{open: map[string]net.Conn{}}
-	hooks := Hooks{IsCrowded: func() bool { return isCrowded }, TurnedAway: func() { l.turnedAway++ }}
-	l.note = EnforceWith(Limits{Total: total}, slog.New(slog.NewTextHandler(&l.log, nil)), hooks)
+	hooks := Hooks{IsCrowded: func(bool) bool { return isCrowded }, TurnedAway: func() { l.turnedAway++ }}
+	l.note = New(Limits{Total: total}, slog.New(slog.NewTextHandler(&l.log, nil)), hooks).Note
 	return l
 }
 
@@ -173,8 +173,8 @@ func (r *relayed) OnAddress(tell func(net.Addr)) { r.tell = tell }
 func TestAnAddressMakesRoomAmongItsOwn(t *testing.T) {
 	for _, isRelayed := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			inARush := Hooks{IsCrowded: func() bool { return true }, TurnedAway: func() {}}
-			note := EnforceWith(Limits{Total: 5, OfAddress: 3}, slog.New(slog.DiscardHandler), inARush)
+			inARush := Hooks{IsCrowded: func(bool) bool { return true }, TurnedAway: func() {}}
+			note := New(Limits{Total: 5, OfAddress: 3}, slog.New(slog.DiscardHandler), inARush).Note
 			connect := func(host byte, states ...http.ConnState) *remote {
 				r := &remote{from: &net.TCPAddr{IP: net.IPv4(192, 0, 2, host)}}
 				var conn net.Conn = r

@@ -6,7 +6,7 @@
 //   - Long work is work that is expensive for the nodes or the front end, such as a large read or an export.
 //   - A slot is one unit of a limit on long work and large responses (Large, Backups or Exports).
 //   - A rest is the pause that throttles a caller after long work, if others are writing at the time. See pacer.
-//   - A poll is a request for a cached page of events or seats, or any read of a customer. See rounds.
+//   - A poll is a visitor's read. While writes are in progress, polls are admitted in rounds. See rounds.
 //
 // The package never authenticates a caller or contacts a node. It starts timers, but no other goroutines.
 package admission

@@ -8,11 +8,23 @@ import (
 	"dems/internal/wait"
 )
 
+// Rank says who still gets in when a limit is nearly reached; see Row.Reserved.
+type Rank uint8
+
+// The ranks, from the lowest.
+const (
+	Visitor  Rank = iota // a customer, or a caller without a token
+	Staff                // a manager or a shop
+	Door                 // a door scanner
+	Operator             // a caller that operates or monitors the cluster
+)
+
 // Caller identifies the sender of a request.
 type Caller struct {
-	Name        string // the caller's identity or, if that is unknown, its address
-	IsShop      bool
-	RunsCluster bool // the caller operates or monitors the cluster, and may use Row.Reserved
+	Name      string // the caller's identity or, if that is unknown, its address
+	Rank      Rank
+	IsShop    bool
+	IsAddress bool // Name is an address
 }
 
 // Gate admits the requests of one front end. It is safe for concurrent use.
@@ -26,9 +38,11 @@ type Gate struct {
 	bulk     *pacer // throttles bulk writes while this front end receives small writes
 }
 
-// New returns a Gate. logIndex must return the approximate index of the cluster's newest log entry.
-func New(logIndex func() uint64) *Gate {
+// New returns a Gate. logIndex must return the approximate index of the cluster's newest log entry, and capacity
+// the number of visitors that fit into the memory.
+func New(logIndex func() uint64, capacity func() int) *Gate {
 	g := &Gate{long: newPacer((&logWatch{logIndex: logIndex}).isBusy)}
+	g.rounds = rounds{capacity: capacity, isBacklogged: g.IsBacklogged, admitted: map[string]int{}, waiting: map[string]int{}}
 	g.bulk = newPacer(g.writes.isBusy)
 	for limit := range Limits {
 		g.refusals[limit].row = &Limits[limit]

@@ -17,6 +17,7 @@ const (
 	Requests
 	Served
 	Reads
+	VisitorReads
 	Large
 	Queued
 	Backups
@@ -31,6 +32,8 @@ const (
 	FrameRate
 	PublicRate
 	PublicPolls
+	Polls
+	WaitingPolls
 	Handshakes
 	limitCount
 )
@@ -47,7 +50,7 @@ const (
 	StallTimeout = time.Second
 )
 
-// Row describes a limit, either on concurrent requests or on requests per second. A count of zero means no limit.
+// Row describes a limit on concurrent requests, or on requests per second or per round. Zero means no limit.
 //
 // A request that does expensive work or sends a large response holds one unit of a limit with isSlot. That unit is
 // called its slot.
@@ -56,7 +59,8 @@ type Row struct {
 	What     string
 	All, One int           // the limit for the whole front end, and for one caller
 	Shop     int           // replaces One for a shop, which sends the requests of all its customers
-	Reserved int           // the part of All kept for operators, because user requests pile up in an outage
+	Address  int           // replaces One for an address, which many visitors may share
+	Reserved int           // the part of All that each Rank keeps from those below it; needs a Patience of 0
 	Patience time.Duration // how long a request beyond the limit waits; 0: it is rejected immediately
 
 	// advice ends the error message. It has a default.
@@ -76,7 +80,9 @@ var Limits = [limitCount]Row{
 	// A caller's additional requests wait here, so that other callers' requests don't queue behind all of them.
 	Served: {What: "requests being served", One: 8, Shop: 3584, Patience: UntilDeadline},
 	// Reads may use only half of Requests, so that a crowd of readers can't prevent bookings or ticket scans.
-	Reads: {What: "reads in progress for users", All: 2048, Patience: 2 * time.Second},
+	Reads: {What: "reads in progress for visitors and staff", All: 2048, Patience: 2 * time.Second},
+	// Visitors wait here instead of in Reads, where a shop's reads would have to queue behind them.
+	VisitorReads: {What: "reads in progress for visitors", All: 1536, Patience: 2 * time.Second},
 
 	// This bounds memory: a list of 320,000 events occupies 10 MB until the client has read it.
 	Large: {What: "long requests", All: 16, One: 4, Shop: 8, Patience: UntilDeadline, isSlot: true},
@@ -88,7 +94,7 @@ var Limits = [limitCount]Row{
 
 	Consumers: {
 		What: "change feed consumers", All: 4096, One: 512, Shop: 3584, Reserved: 64,
-		advice: "Close one, or use another front end", replaces: []Limit{Requests, Served, Reads},
+		advice: "Close one, or use another front end", replaces: []Limit{Requests, Served, Reads, VisitorReads},
 	},
 	// Each stream may buffer 16 MiB of responses.
 	Streams: {
@@ -122,15 +128,33 @@ var Limits = [limitCount]Row{
 	PublicRate:  {What: "different requests per second without a token", One: 50},
 	PublicPolls: {What: "requests per second without a token", One: 2000},
 
+	// Serving a full round takes tens of milliseconds. The patience is below the 15 seconds after which the console sends
+	// a request again. See rounds for both limits.
+	Polls: {What: "polls per round", All: 768 * runtime.GOMAXPROCS(0), One: 8, Address: 256, Patience: 10 * time.Second},
+	// The total is the number of visitors that fit into the memory.
+	WaitingPolls: {What: "waiting polls", One: 512, Address: 2000},
+
 	// A higher limit would delay requests on open connections. A lower one would admit new customers more slowly on a
-	// machine that has other work. Package handshakes enforces this limit.
-	Handshakes: {What: "TLS handshakes", All: 8 * runtime.GOMAXPROCS(0), Patience: time.Minute},
+	// machine that has other work. Chromium gives up after 30 seconds, so with more patience, a long queue would serve only
+	// clients that have left. Package handshakes enforces this limit.
+	Handshakes: {What: "TLS handshakes", All: 8 * runtime.GOMAXPROCS(0), Patience: 25 * time.Second},
 }
 
 const importAdvice = "Retry this request later, or use demsctl import"
 
 // These say in an error message whether Row.All or Row.One was exceeded.
 const ofAll, ofCaller = "this front end", "one caller"
+
+// limitFor returns the limit for the one caller who.
+func (r *Row) limitFor(who Caller) int {
+	switch {
+	case who.IsShop:
+		return max(r.One, r.Shop)
+	case who.IsAddress:
+		return max(r.One, r.Address)
+	}
+	return r.One
+}
 
 // refusal returns the error for a request that exceeds the limit most. whose is ofAll or ofCaller.
 func (r *Row) refusal(whose string, most int) error {

@@ -3,6 +3,7 @@ package admission
 import (
 	"context"
 	"fmt"
+	"math"
 	"os"
 	"runtime"
 	"strconv"
@@ -14,7 +15,7 @@ import (
 	"dems"
 )
 
-func newIdleGate() *Gate { return New(func() uint64 { return 0 }) }
+func newIdleGate() *Gate { return New(func() uint64 { return 0 }, func() int { return math.MaxInt }) }
 
 // fill enters limit until a request is rejected. It checks that want requests were admitted, that the error quotes that
 // number, and that everything is released afterwards.
@@ -58,8 +59,9 @@ func TestRefusalsNameTheirTrueLimit(t *testing.T) {
 			fill(t, limit, max(row.One, row.Shop), func(int) Caller { return Caller{IsShop: true} })
 		}
 		if row.All > 0 {
-			fill(t, limit, row.All-row.Reserved, func(n int) Caller { return Caller{Name: strconv.Itoa(n)} })
-			fill(t, limit, row.All, func(n int) Caller { return Caller{Name: strconv.Itoa(n), RunsCluster: true} })
+			for rank, reserves := range map[Rank]int{Visitor: 3, Staff: 2, Door: 1, Operator: 0} {
+				fill(t, limit, row.All-reserves*row.Reserved, func(n int) Caller { return Caller{Name: strconv.Itoa(n), Rank: rank} })
+			}
 		}
 	}
 }
@@ -122,10 +124,12 @@ func TestManualHasTheTable(t *testing.T) {
 		switch {
 		case limit == Frames:
 			all = "1 for every 4 processors"
-		case limit == Handshakes:
+		case limit == WaitingPolls:
+			all = "the visitor capacity"
+		case limit == Handshakes, limit == Polls:
 			all = cell(row.All/runtime.GOMAXPROCS(0)) + " for each processor"
 		case row.Reserved > 0:
-			all += " (" + cell(row.All-row.Reserved) + " for users)"
+			all += " (" + cell(row.All-int(Operator)*row.Reserved) + " for visitors)"
 		}
 		switch {
 		case row.Patience == UntilDeadline:
@@ -133,7 +137,14 @@ func TestManualHasTheTable(t *testing.T) {
 		case row.Patience > 0:
 			more = fmt.Sprintf("waits up to %.0f s", row.Patience.Seconds())
 		}
-		fmt.Fprintf(&table, "| %s | %s | %s | %s | %s |\n", row.What, all, cell(row.One), cell(max(row.One, row.Shop)), more)
+		one, shop := cell(row.One), cell(max(row.One, row.Shop))
+		if row.Address > 0 { // such a limit is only for visitors
+			one, shop = one+" ("+cell(row.Address)+" without a token)", ""
+		}
+		if limit == Polls {
+			more += ", and is then served"
+		}
+		fmt.Fprintf(&table, "| %s | %s | %s | %s | %s |\n", row.What, all, one, shop, more)
 	}
 
 	page, err := os.ReadFile("../../../../docs/reference/limits.md")

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"context"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -10,154 +11,150 @@ import (
 	"dems"
 )
 
-func TestPollsGoInRoundsWhileWritesWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g, group := newIdleGate(), roundSize/waitingShare
-		var served atomic.Int64
-		poll := func(count int) {
-			for range count {
-				go func() {
-					if g.Poll(t.Context()) == nil {
-						served.Add(1)
-					}
-				}()
-			}
-		}
-		write := func() chan struct{} {
-			answer, pass := make(chan struct{}), g.Pass(Caller{})
-			go func() {
-				_ = pass.Do(t.Context(), []dems.Command{{Op: dems.BookEvent}}, func(context.Context) (bool, error) {
-					<-answer
-					return false, nil
-				})
-			}()
-			synctest.Wait()
-			return answer
-		}
-		expect := func(when string, want int) {
-			t.Helper()
-			synctest.Wait()
-			if got := int(served.Swap(0)); got != want {
-				t.Errorf("%s: %d polls went on, want %d", when, got, want)
-			}
-		}
-
-		poll(2 * roundSize)
-		expect("without a write", 2*roundSize)
-
-		first, second, stuck := write(), write(), write()
-		poll(roundSize + 4*group)
-		expect("beside writes", roundSize)
-		close(first)
-		expect("after an answer", group)
-		close(second)
-		expect("after another answer of that round", 0)
-		poll(roundSize)
-		expect("in the rest of the round", roundSize-group)
-
-		time.Sleep(longestRound)
-		expect("while no write is answered", group)
-		close(stuck)
-		time.Sleep(3 * idleRound)
-		expect("after the last write", 3*group)
-	})
+// crowd sends polls to a gate, and counts their outcomes.
+type crowd struct {
+	t                *testing.T
+	gate             *Gate
+	visitors         int
+	served, rejected atomic.Int64
 }
 
-func TestPollsDoNotPileUpBehindAStuckWrite(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var r rounds
-		r.beginWrite()
-		for range 100 * roundSize {
-			r.join()
-		}
-
-		began := time.Now()
-		<-r.join()
-		if waited := time.Since(began); waited > longestWait+longestRound {
-			t.Errorf("the last poll has waited for %v", waited)
-		}
-	})
+func withCrowd(t *testing.T, test func(c *crowd)) {
+	synctest.Test(t, func(t *testing.T) { test(&crowd{t: t, gate: newIdleGate()}) })
 }
 
-// queue adds groups of polls, and returns the channel of each group. It fails if a poll does not have to wait.
-func queue(t *testing.T, r *rounds, groups int) (begun []<-chan struct{}) {
-	t.Helper()
-	for range groups {
-		var last <-chan struct{}
-		for range groupSize {
-			if last = r.join(); last == nil {
-				t.Fatal("a poll has overtaken the queue")
+func (c *crowd) pollAs(ctx context.Context, who Caller, count int) {
+	for range count {
+		go func() {
+			switch err := c.gate.Poll(ctx, who); {
+			case err == nil:
+				c.served.Add(1)
+			case dems.CodeOf(err) == dems.RateLimited:
+				c.rejected.Add(1)
 			}
-		}
-		begun = append(begun, last)
+		}()
 	}
-	return begun
-}
-
-func expectAdmitted(t *testing.T, when string, groups []<-chan struct{}, want int) {
-	t.Helper()
 	synctest.Wait()
-	got := 0
-	for _, begun := range groups {
-		select {
-		case <-begun:
-			got++
-		default:
-		}
-	}
-	if got != want {
-		t.Errorf("%s: %d groups are admitted, want %d", when, got, want)
+}
+
+// poll sends one poll from each of count new visitors.
+func (c *crowd) poll(count int) {
+	for range count {
+		c.visitors++
+		c.pollAs(c.t.Context(), Caller{Name: strconv.Itoa(c.visitors)}, 1)
 	}
 }
 
-func backloggedRounds() *rounds {
-	r := new(rounds)
-	for range Backlog {
-		r.beginWrite()
+// write starts count writes, which last until complete is called.
+func (c *crowd) write(count int) (complete func()) {
+	ctx, complete := context.WithCancel(c.t.Context())
+	for range count {
+		go func() {
+			pass := c.gate.Pass(Caller{IsShop: true})
+			defer pass.Close()
+			_ = pass.Enter(ctx, Requests)
+			_ = pass.Do(ctx, []dems.Command{{Op: dems.BookEvent}}, func(context.Context) (bool, error) {
+				<-ctx.Done()
+				return false, nil
+			})
+		}()
 	}
-	return r
+	synctest.Wait()
+	return complete
 }
 
-func TestPollsWaitInOrderDuringABacklog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := backloggedRounds()
-		groups := queue(t, r, 2*groupsPerRound)
-		time.Sleep(longestRound)
-		expectAdmitted(t, "after one round", groups, 1)
+// expect compares the outcomes since its last call.
+func (c *crowd) expect(when string, served, rejected int) {
+	c.t.Helper()
+	synctest.Wait()
+	if s, r := int(c.served.Swap(0)), int(c.rejected.Swap(0)); s != served || r != rejected {
+		c.t.Errorf("%s: %d polls were served and %d rejected, want %d and %d", when, s, r, served, rejected)
+	}
+}
 
-		r.endWrite(0) // that was the backlog, but the queue is left
-		time.Sleep(longestRound)
-		groups = append(groups, queue(t, r, 1)...)
-		expectAdmitted(t, "after two rounds", groups, 1+groupsPerRound)
+func TestPollsGoInRoundsWhileWritesWait(t *testing.T) {
+	withCrowd(t, func(c *crowd) {
+		round := Limits[Polls].All
+		share := round / waitingShare
+		c.poll(2 * round)
+		c.expect("without a write", 2*round, 0)
+
+		first, second, stuck := c.write(1), c.write(1), c.write(1)
+		c.poll(round + 4*share)
+		c.expect("beside writes", round, 0)
+		first()
+		c.expect("after a response", share, 0)
+		second()
+		c.expect("after another response of that round", 0, 0)
+		c.poll(round)
+		c.expect("in the rest of the round", round-share, 0)
 
 		time.Sleep(longestRound)
-		expectAdmitted(t, "after three rounds", groups, len(groups))
-		if r.join() != nil {
-			t.Error("a poll has to wait although the backlog and the queue are gone")
-		}
+		c.expect("while no write completes", share, 0)
+		stuck()
+		time.Sleep(3 * idleRound)
+		c.expect("after the last write", 3*share, 0)
 	})
 }
 
-func TestLastingBacklogDelaysALonePollByOneRound(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := backloggedRounds()
-		for range 3 {
-			began := time.Now()
-			<-r.join()
-			if waited := time.Since(began); waited > longestRound {
-				t.Errorf("the poll has waited for %v", waited)
-			}
-		}
+func TestBacklogSlowsPollsButStarvesNone(t *testing.T) {
+	withCrowd(t, func(c *crowd) {
+		small, rounds := Limits[Polls].All/backlogShare, int(Limits[Polls].Patience/longestRound)
+		c.write(backlog)
+		c.poll(2 * rounds * small)
+		c.expect("at first", small, 0)
+		time.Sleep(Limits[Polls].Patience - longestRound)
+		c.expect("before the longest wait", (rounds-1)*small, 0)
+		time.Sleep(longestRound)
+		c.expect("after the longest wait", rounds*small, 0)
 	})
 }
 
-func TestPollsDoNotPileUpBehindABacklog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const rounds = int(longestStrictWait / longestRound)
-		groups := queue(t, backloggedRounds(), 2*rounds)
-		time.Sleep(longestStrictWait - longestRound)
-		expectAdmitted(t, "before the longest wait", groups, rounds-1)
+func TestLoopingCallerDelaysOnlyItself(t *testing.T) {
+	for _, who := range []Caller{{Name: "script"}, {Name: "192.0.2.1", IsAddress: true}} {
+		withCrowd(t, func(c *crowd) {
+			perRound, waiting := Limits[Polls].limitFor(who), Limits[WaitingPolls].limitFor(who)
+			c.write(1)
+			c.pollAs(c.t.Context(), who, perRound+waiting+3)
+			c.expect(who.Name, perRound, 3)
+			c.poll(10)
+			c.expect("other visitors", 10, 0)
+			time.Sleep(longestRound)
+			c.expect("in the next round", perRound, 0)
+		})
+	}
+}
+
+func TestVisitorsPassAScriptInTheQueue(t *testing.T) {
+	withCrowd(t, func(c *crowd) {
+		c.write(1)
+		c.poll(Limits[Polls].All)
+		c.pollAs(c.t.Context(), Caller{Name: "script"}, Limits[WaitingPolls].One)
+		c.poll(10)
+		c.expect("in the full round", Limits[Polls].All, 0)
 		time.Sleep(longestRound)
-		expectAdmitted(t, "after the longest wait", groups, len(groups))
+		c.expect("in the next round", Limits[Polls].One+10, 0)
+	})
+}
+
+func TestAbandonedPollsFreeTheirMemory(t *testing.T) {
+	withCrowd(t, func(c *crowd) {
+		const capacity = 5
+		c.gate.rounds.capacity = func() int { return capacity }
+		c.write(1)
+		c.poll(Limits[Polls].All)
+		ctx, abandon := context.WithCancel(c.t.Context())
+		c.pollAs(ctx, Caller{Name: "impatient"}, capacity)
+		c.poll(1)
+		c.expect("at the capacity", Limits[Polls].All, 1)
+
+		abandon()
+		synctest.Wait()
+		c.poll(capacity)
+		time.Sleep(longestRound)
+		c.expect("in their places", capacity, 0)
+		if left := c.gate.rounds.waiting; len(left) > 0 {
+			c.t.Errorf("callers are still counted: %v", left)
+		}
 	})
 }

@@ -107,10 +107,7 @@ func (q *quota) enterAll(ctx context.Context, who Caller) error {
 	q.waiting.Add(1)
 	defer q.waiting.Add(-1)
 
-	most := q.row.All
-	if !who.RunsCluster {
-		most -= q.row.Reserved
-	}
+	most := q.row.All - int(Operator-who.Rank)*q.row.Reserved
 	if q.all.enter(ctx, q.row.Patience) {
 		if len(q.all) <= most {
 			return nil
@@ -135,11 +132,7 @@ func (q *quota) register(who Caller) *share {
 
 	s := q.shares[who.Name]
 	if s == nil {
-		size := q.row.One
-		if who.IsShop {
-			size = max(size, q.row.Shop)
-		}
-		s = &share{own: newSemaphore(size)}
+		s = &share{own: newSemaphore(q.row.limitFor(who))}
 		if q.row.isSlot {
 			s.turn = newSemaphore(1)
 		}

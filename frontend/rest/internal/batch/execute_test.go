@@ -66,7 +66,7 @@ func TestLineBrowsesInItsTurn(t *testing.T) {
 		server := NewServer(Config{
 			Cluster: fake, Adviser: plainAdviser{}, Deadline: time.Minute, Now: time.Now,
 		}, prometheus.NewRegistry())
-		pass := admission.New(func() uint64 { return 0 }).Pass(admission.Caller{})
+		pass := admission.New(func() uint64 { return 0 }, func() int { return 1 }).Pass(admission.Caller{})
 		e := newLineExecutor(newStream(t.Context(), &server.config, server.lines, Request{Pass: &pass, Failures: anyRoute()}))
 		defer e.stream.abort(nil)
 
@@ -130,7 +130,7 @@ func TestStreamsOfOneCallerRestBetweenLongLines(t *testing.T) {
 			Cluster: fake, Adviser: fake, Deadline: time.Minute, Now: time.Now,
 		}, prometheus.NewRegistry())
 		began := time.Now()
-		gate := admission.New(func() uint64 { return uint64(time.Since(began).Milliseconds()) })
+		gate := admission.New(func() uint64 { return uint64(time.Since(began).Milliseconds()) }, func() int { return 1 })
 		request := Request{By: "MTLC0001", Pass: new(gate.Pass(admission.Caller{Name: "MTLC0001"})), Failures: anyRoute()}
 		schedule := draw.Example(t, dems.GetBookingSchedule)
 

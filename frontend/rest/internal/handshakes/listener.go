@@ -1,10 +1,10 @@
-// Package handshakes provides a TLS listener that computes only a few handshakes at a time, in order of arrival.
+// Package handshakes provides a TLS listener that computes only a few handshakes at a time.
 //
 // A handshake costs more than an order. If thousands ran concurrently, the first customer would wait as long as the
 // last, and requests on open connections would be delayed by all of them. So after its ClientHello, a connection waits
 // for a turn: the permission to have the server compute its reply. The package never reads an HTTP request.
 //
-// One goroutine accepts connections, one frees turns, and each handshake runs in its own. The handshake's goroutine
+// One goroutine accepts connections, two free turns, and each handshake runs in its own. The handshake's goroutine
 // exits instead of serving the connection, so the large stack that cryptography needs isn't kept for the connection's
 // lifetime.
 package handshakes
@@ -44,15 +44,20 @@ type Config struct {
 	// before it is closed.
 	Turns    int
 	Patience time.Duration
-	// Waiting counts the connections that wait for a turn.
-	Waiting *atomic.Int64
+	// Waiting and UrgentWaiting count the connections in the two queues.
+	Waiting, UrgentWaiting *atomic.Int64
 	// IsBacklogged reports whether requests are piling up. Turns are then freed later, which slows down new
 	// connections.
 	IsBacklogged func() bool
+	// IsFull reports whether new connections displace others for lack of memory.
+	IsFull func() bool
+	// IsUrgent reports whether a connection goes into a second queue, which has its own turns. It can't simply skip the
+	// first, because behind a proxy, the whole crowd may look urgent.
+	IsUrgent func(net.Conn) bool
 	// Timeout is how long a client may take for its ClientHello, and again for the rest of its handshake.
 	Timeout time.Duration
 	// Note is the server's ConnState hook, which enforces the connection limits. The listener reports each connection
-	// when it arrives. It reports it as active while it waits for a turn, so that it isn't evicted as idle.
+	// when it arrives. It reports it as queued while it waits for a turn, so that it isn't evicted as idle.
 	Note func(net.Conn, http.ConnState)
 	// NoTurn is called for each connection that is closed after Patience, and TooSlow for each that exceeds Timeout.
 	NoTurn, TooSlow func()
@@ -61,12 +66,12 @@ type Config struct {
 
 type listener struct {
 	net.Listener
-	config   Config
-	secure   *tls.Config
-	turns    *turns
-	warnings *connlimit.Warnings
-	results  chan result
-	pending  atomic.Int64 // connections that have not finished their handshake
+	config             Config
+	secure             *tls.Config
+	turns, urgentTurns *turns
+	warnings           *connlimit.Warnings
+	results            chan result
+	pending            atomic.Int64 // connections that have not finished their handshake
 
 	open    context.Context
 	close   context.CancelFunc
@@ -94,15 +99,20 @@ type healthCheckConn interface{ IsCheck() bool }
 // Listen returns a listener whose Accept returns a *tls.Conn after its handshake.
 func Listen(inner net.Listener, config Config) (_ net.Listener, err error) {
 	l := &listener{Listener: inner, config: config, secure: config.TLS.Clone(), results: make(chan result)}
-	if l.turns, err = newTurns(&l.config); err != nil {
+	if l.turns, err = newTurns(&l.config, config.Waiting); err != nil {
+		return nil, err
+	}
+	l.running.Go(l.turns.recycle)
+	if l.urgentTurns, err = newTurns(&l.config, config.UrgentWaiting); err != nil {
+		l.turns.close()
 		return nil, err
 	}
 
 	l.warnings = &connlimit.Warnings{Logger: config.Logger}
 	l.secure.GetConfigForClient = l.awaitTurn
 	l.open, l.close = context.WithCancel(context.Background())
+	l.running.Go(l.urgentTurns.recycle)
 	l.running.Go(l.acceptAll)
-	l.running.Go(l.turns.recycle)
 	return l, nil
 }
 
@@ -120,6 +130,7 @@ func (l *listener) Close() error {
 	defer l.running.Wait()
 	l.close()
 	l.turns.close()
+	l.urgentTurns.close()
 	return l.Listener.Close()
 }
 
@@ -194,21 +205,26 @@ func (l *listener) handshake(a *arrival) (err error) {
 // therefore never takes a turn.
 func (l *listener) awaitTurn(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	a := hello.Context().Value(arrivalKey{}).(*arrival)
-	l.config.Note(a.conn, http.StateActive)
+	l.config.Note(a.conn, connlimit.StateQueued)
 
-	var err error
 	if balancer, ok := a.plain.Conn.(healthCheckConn); !ok || !balancer.IsCheck() {
-		if err = l.turns.await(l.open); err == nil {
-			a.plain.turns = l.turns
+		queue := l.turns
+		if l.config.IsUrgent(a.conn) {
+			queue = l.urgentTurns
 		}
+		if err := queue.await(l.open); err != nil {
+			return nil, err
+		}
+		a.plain.turns = queue
 	}
+	l.config.Note(a.conn, http.StateActive) // from now on, it needs the memory of an established connection
 	l.startTimeout(a.conn)
 	l.config.Note(a.conn, http.StateNew) // if the client stalls from now on, it can be evicted at the connection limit
 
-	if own := l.config.TLS.GetConfigForClient; own != nil && err == nil {
+	if own := l.config.TLS.GetConfigForClient; own != nil {
 		return own(hello)
 	}
-	return nil, err
+	return nil, nil
 }
 
 func (l *listener) startTimeout(conn net.Conn) {

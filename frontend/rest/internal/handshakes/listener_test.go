@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"dems/internal/network/connlimit"
 )
 
 const testTimeout = 100 * time.Millisecond
@@ -75,6 +77,7 @@ func (p *memoryPipe) Close() error {
 type lab struct {
 	pipes
 	waiting         atomic.Int64
+	isUrgent        atomic.Bool
 	noTurn, tooSlow atomic.Int32
 	state           atomic.Int32 // the last http.ConnState passed to Config.Note
 }
@@ -90,6 +93,8 @@ func startLab(t *testing.T, isBacklogged bool) *lab {
 	listener, err := Listen(l.pipes, Config{
 		TLS:   &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}}},
 		Turns: 2, Patience: 900 * time.Millisecond, Waiting: &l.waiting, IsBacklogged: func() bool { return isBacklogged },
+		IsFull:        func() bool { return false },
+		UrgentWaiting: new(atomic.Int64), IsUrgent: func(net.Conn) bool { return l.isUrgent.Load() },
 		Timeout: testTimeout, Note: func(_ net.Conn, state http.ConnState) { l.state.Store(int32(state)) },
 		NoTurn: func() { l.noTurn.Add(1) }, TooSlow: func() { l.tooSlow.Add(1) }, Logger: slog.New(slog.DiscardHandler),
 	})
@@ -151,6 +156,44 @@ func TestArrivalsAreServedInTurnBehindRequests(t *testing.T) {
 	})
 }
 
+func TestFullServerPrefersClientsThatStillWait(t *testing.T) {
+	for isFull, want := range map[bool][]int{false: {0, 1, 2}, true: {0, 2, 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			queue := &turns{config: &Config{Patience: time.Hour, IsFull: func() bool { return isFull }}, waiting: new(atomic.Int64)}
+			served := make(chan int)
+			for client := range want {
+				go func() {
+					if queue.await(t.Context()) == nil {
+						served <- client
+					}
+				}()
+				synctest.Wait()
+			}
+			for _, client := range want {
+				queue.free(1)
+				if got := <-served; got != client {
+					t.Errorf("full %t: client %d is served, want %d", isFull, got, client)
+				}
+				time.Sleep(2 * staleAfter)
+			}
+		})
+	}
+}
+
+func TestUrgentArrivalsHaveTheirOwnQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := startLab(t, true)
+		for range 10 {
+			_ = shake(deaf{l.connect()})
+		}
+		synctest.Wait()
+		l.isUrgent.Store(true)
+		if got, want := l.waits(3), []int64{0, 0, 200}; !slices.Equal(got, want) || l.waiting.Load() == 0 {
+			t.Errorf("waited %v, want %v; %d others are still waiting", got, want, l.waiting.Load())
+		}
+	})
+}
+
 func TestSilentClientsHaveNoTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startLab(t, false)
@@ -169,11 +212,11 @@ func TestSilentClientsHaveNoTurn(t *testing.T) {
 	})
 }
 
-// A connection that is reported as active isn't evicted at the connection limit.
-func TestOnlyWaitingClientsAreActive(t *testing.T) {
+// A connection that is reported as queued isn't evicted at the connection limit.
+func TestOnlyWaitingClientsAreQueued(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startLab(t, true)
-		for i, want := range []http.ConnState{http.StateNew, http.StateNew, http.StateActive} {
+		for i, want := range []http.ConnState{http.StateNew, http.StateNew, connlimit.StateQueued} {
 			_ = shake(deaf{l.connect()})
 			synctest.Wait()
 			if got := http.ConnState(l.state.Load()); got != want {

@@ -1,0 +1,123 @@
+package rest
+
+import (
+	"context"
+	"net/http/httptest"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+	"dems/frontend/rest/internal/admission"
+)
+
+func TestVisitorsBeyondTheMemoryReplaceOnlyVisitors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const visitors = 300
+		config := Config{Memory: func() int64 { return baseBytes + visitors*visitorBytes }}
+		h := NewHandler(new(restFake), config)
+		connect := serveHandler(t, h, config)
+		browse := func(w *wire, user string) *wire {
+			w.write("GET /v1/events HTTP/1.1\r\nHost: localhost\r\nDems-User: " + user + "\r\n\r\n")
+			if status, _, body := w.read("GET"); status != 200 {
+				t.Fatalf("%s: %d %s", user, status, body)
+			}
+			synctest.Wait()
+			return w
+		}
+		expectNotice := func(when string, want bool) {
+			if got := cluster.NewProblems(h.arrivals.capacity.problems()...); got.Has(cluster.VisitorsLimited) != want {
+				t.Errorf("%s: the problems are %q", when, got)
+			}
+		}
+
+		door, first := browse(connect(), "TORD:gate"), browse(connect(), "TORC0001")
+		for range visitors - 2 {
+			browse(connect(), "TORC0002")
+		}
+		expectNotice("at the capacity", false)
+		browse(connect(), "TORC0003")
+		expectNotice("beyond the capacity", true)
+		first.expectEnd()
+		browse(door, "TORD:gate")
+
+		time.Sleep(capacityNotice)
+		expectNotice("later", false)
+	})
+}
+
+func TestOpenPagesPauseWhileOthersWaitToReconnect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newRESTTest(new(restFake))
+		expect := func(when, user string, hasList bool, status int, retryAfter string) {
+			request, response := call{method: "GET", target: eventsPath, user: user}.request(), httptest.NewRecorder()
+			if hasList {
+				request.Header.Set("If-None-Match", `"old"`)
+			}
+			h.ServeHTTP(response, request)
+			if got := response.Header().Get("Retry-After"); response.Code != status || got != retryAfter {
+				t.Errorf("%s: got %d with Retry-After %q, want %d with %q", when, response.Code, got, status, retryAfter)
+			}
+		}
+
+		h.arrivals.capacity.noteExceeded()
+		expect("without a queue", "TORC0001", true, 200, "")
+		h.arrivals.waiting.Add(1)
+		expect("an open page", "TORC0001", true, 429, refreshAfterSeconds)
+		expect("a new page", "TORC0001", false, 200, "")
+		expect("a shop", "TORS:web", true, 200, "")
+		time.Sleep(fullTime)
+		expect("with enough memory", "TORC0001", true, 200, "")
+	})
+}
+
+func TestShopsReadsDoNotWaitBehindTheCrowd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newRESTTest(&restFake{answer: func(_ context.Context, command dems.Command) (frontend.Reply, error) {
+			if command.By.IsCustomer() {
+				<-t.Context().Done()
+			}
+			return agreed(command), nil
+		}})
+		start := func(c call) { go h.ServeHTTP(httptest.NewRecorder(), c.request().WithContext(t.Context())) }
+		for i := range admission.Limits[admission.Reads].All {
+			start(validCalls["getEvent"].with(func(c *call) { c.user = "TORC:v" + strconv.Itoa(i) }))
+		}
+		start(validCalls["bookEvent"])
+		synctest.Wait()
+		for i := range admission.Limits[admission.Polls].All {
+			go func() { _ = h.gate.Poll(t.Context(), admission.Caller{Name: strconv.Itoa(i)}) }()
+		}
+		synctest.Wait()
+
+		began := time.Now()
+		expectStatus(t, h, validCalls["getEvent"].with(func(c *call) { c.user = "TORS:web" }), 200)
+		expectStatus(t, h, call{method: "GET", target: eventsPath, user: "TORS:web"}, 200)
+		if waited := time.Since(began); waited > 0 {
+			t.Errorf("the shop has waited for %v", waited)
+		}
+		expectStatus(t, h, call{method: "GET", target: eventsPath + "?limit=1", user: "TORC0001"}, 429)
+		if waited := time.Since(began); waited <= admission.Limits[admission.VisitorReads].Patience {
+			t.Errorf("a visitor has waited for only %v, so the round was not full", waited)
+		}
+	})
+}
+
+func TestEachRankHasReservedRequests(t *testing.T) {
+	ranked := []call{
+		validCalls["bookEvent"], validCalls["putOrder"].with(func(c *call) { c.user = "TORS:web" }),
+		validCalls["checkIn"].with(func(c *call) { c.user = "TORD:gate" }), validCalls["getCluster"],
+	}
+	for lowest := range ranked {
+		h := newRESTTest(new(restFake))
+		takeAll(h, admission.Requests, inProgress.All-(len(ranked)-lowest)*inProgress.Reserved)
+		for rank, c := range ranked {
+			if response, body := send(t, h, c); (response.StatusCode < 300) != (rank >= lowest) {
+				t.Errorf("with room from rank %d on, rank %d got %d %.200s", lowest, rank, response.StatusCode, body)
+			}
+		}
+	}
+}
