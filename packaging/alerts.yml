@@ -191,7 +191,7 @@ groups:
           or max without (code) (dems_frontend_server_problem{code=~"backup_failing|backup_overdue"}) == 1
         labels: {severity: critical}
         annotations:
-          summary: "The hourly backup on {{ $labels.instance }} has failed or has not run; see systemctl status dems-backup."
+          summary: "The backup on {{ $labels.instance }} has failed or is overdue; see systemctl status dems-backup dems-backup-log."
 
       - alert: DemsServerProblem
         expr: >-

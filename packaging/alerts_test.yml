@@ -238,7 +238,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
-              summary: "The hourly backup on a has failed or has not run; see systemctl status dems-backup."
+              summary: "The backup on a has failed or is overdue; see systemctl status dems-backup dems-backup-log."
       - {alertname: DemsBackupOverdue, eval_time: 125m, exp_alerts: []}
 
   - interval: 1m
@@ -252,7 +252,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
-              summary: "The hourly backup on a has failed or has not run; see systemctl status dems-backup."
+              summary: "The backup on a has failed or is overdue; see systemctl status dems-backup dems-backup-log."
       - {alertname: DemsServerProblem, eval_time: 25m, exp_alerts: []}
       - alertname: DemsServerProblem
         eval_time: 35m

@@ -24,6 +24,7 @@ contents:
   - {src: packaging/dems-mirror.service, dst: /usr/lib/systemd/system/dems-mirror.service, file_info: {mode: 0644}}
   - {src: packaging/dems-backup.service, dst: /usr/lib/systemd/system/dems-backup.service, file_info: {mode: 0644}}
   - {src: packaging/dems-backup.timer, dst: /usr/lib/systemd/system/dems-backup.timer, file_info: {mode: 0644}}
+  - {src: packaging/dems-backup-log.service, dst: /usr/lib/systemd/system/dems-backup-log.service, file_info: {mode: 0644}}
   - {src: packaging/dems-renew.service, dst: /usr/lib/systemd/system/dems-renew.service, file_info: {mode: 0644}}
   - {src: packaging/dems-renew.timer, dst: /usr/lib/systemd/system/dems-renew.timer, file_info: {mode: 0644}}
   - {src: packaging/sysusers.conf, dst: /usr/lib/sysusers.d/dems.conf, file_info: {mode: 0644}}

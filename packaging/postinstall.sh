@@ -16,13 +16,20 @@ fi
 
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
-	if systemctl --quiet is-active dems-node dems-frontend dems-relay dems-mirror; then
+	if systemctl --quiet is-active dems-node dems-frontend dems-relay dems-mirror dems-backup-log; then
 		cat <<END
 DEMS is still running the previous version. To start the new one:
-  systemctl try-restart dems-node dems-frontend dems-relay dems-mirror
+  systemctl try-restart dems-node dems-frontend dems-relay dems-mirror dems-backup-log
 With several servers, restart one at a time, and wait until demsctl cluster status shows every node healthy.
 When all of them run it, turn on its new features. This cannot be undone:
   demsctl cluster upgrade --yes
+END
+	fi
+	if systemctl --quiet is-enabled dems-backup.timer && ! systemctl --quiet is-enabled dems-backup-log; then
+		cat <<END
+This server backs up only once an hour. To also save every change in between:
+  systemctl enable --now dems-backup-log
+To copy those changes to another machine, see /usr/share/doc/dems/docs/operating/backup-and-recovery.md.
 END
 	fi
 fi

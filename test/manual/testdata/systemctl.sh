@@ -34,6 +34,7 @@ stop() { is_active && kill "$@" "$(cat "$root/run/$unit.pid")" && flock "$root/r
 for unit in "${@:2}"; do
 	case $1:$unit in
 	*:--now | *.timer) ;;
+	*:dems-backup-log) ;; # it calls systemctl itself, so only the tests with real systemd run it
 	start:dems-backup) run_unit &>>"$log$unit.out" ;;
 	start:* | enable:*) start ;;
 	stop:*) stop || true ;;

@@ -145,7 +145,7 @@ func (j *join) plan(ctx context.Context) ([]step, error) {
 
 	finish := []step{
 		{"start the front end, now and at every boot", j.startFrontEnd},
-		{"save a backup into " + backupDir + ", now and every hour", j.startBackups},
+		{backupsTitle, j.startBackups},
 	}
 	if j.claim == confirmed { // an earlier run has already made this machine a voting member
 		j.Address = j.topology.Site(j.record.Node).Address
@@ -257,11 +257,10 @@ func (j *join) revokeFormerIdentity(ctx context.Context, api *client.Client) err
 	return err
 }
 
-// startBackups starts the backup and renewal timers, and takes the first backup. If backups are copied to another
-// machine, a failure is only noted. It is expected then, because the invitation does not include the SSH key for
-// copying.
+// startBackups calls startJobs. If backups are copied to another machine, a failure of the first one is only noted. It
+// is expected then, because the invitation does not include the key for copying.
 func (j *join) startBackups(ctx context.Context) error {
-	err := j.startTimers(ctx)
+	err := j.startJobs(ctx)
 	if errors.Is(err, errBackup) && j.invitation.Settings[backupConf]["DEMSCTL_COPY"] != "" {
 		j.invitation.note("The first backup, or copying it, failed: see systemctl status %s.", backupUnit)
 		return nil

@@ -48,9 +48,9 @@ func (h *Host) pack(ctx context.Context, c *config, into *invitation) error {
 		err = h.packKeysOfIssuers(issuers, into)
 	}
 
-	if into.Settings[backupConf]["DEMSCTL_COPY"] != "" {
-		into.note("The SSH key for copying backups is not transferred to this server. Give root here the access "+
-			"that DEMSCTL_COPY in %s needs, and test it: systemctl start %s", backupConf, backupUnit)
+	if settings := into.Settings[backupConf]; settings["DEMSCTL_COPY"] != "" || settings["DEMSCTL_COPY_LOG"] != "" {
+		into.note("The SSH key or rclone configuration for copying backups is not transferred to this server. Give root "+
+			"here the access that the commands in %s need, and test it: systemctl start %s", backupConf, backupUnit)
 	}
 	if settings := into.Settings[frontEndConf]; settings["DEMSD_TLS_CERT"] != "" {
 		into.note("Certificate renewal is not transferred to this server. Copy each new certificate to %s, and "+

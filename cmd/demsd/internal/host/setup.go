@@ -101,7 +101,7 @@ func (s *setup) steps() (steps []step) {
 		{"start both, now and at every boot", s.start},
 		{"wait for " + s.wanted.url() + "; on a new server, set the zone " + s.Zone + " and no monthly limit, and " +
 			"stop sales when an event ends", s.prepareCluster},
-		{"save a backup into " + backupDir + ", now and every hour", s.startTimers},
+		{backupsTitle, s.startJobs},
 	}...)
 }
 
@@ -253,9 +253,10 @@ func (s *setup) printSummary() error {
 	_, err = fmt.Fprintf(s.Out, `ready: %[1]s
 This link signs in the manager %[2]s for 90 days. Anyone who has it can use it, so share it privately:
   %[1]s/#token=%[3]s
-Next: set up copying of backups to another machine (see %[4]s), and import your events:
+Next: copy the backups and the log to another machine (see %[4]s),
+and import your events:
   demsctl --user %[2]s import programme.csv --add-types
-%[5]s`, s.wanted.url(), s.Manager, token, backupConf, s.notes()+s.warnings)
+%[5]s`, s.wanted.url(), s.Manager, token, backupPage, s.notes()+s.warnings)
 	return err
 }
 

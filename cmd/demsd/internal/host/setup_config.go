@@ -85,9 +85,10 @@ func (s *setup) checkMayBootstrap() error {
 	}
 	return fmt.Errorf("this server was set up before, but its data is not in %s: mount its disk, or move the "+
 		"directory back.\n"+
-		"If the data is lost, run demsd restore --in-place with the newest backup. To start without any data, add "+
-		"--start-over",
-		s.dataFolder(s.found))
+		"If the data is lost, run demsd recover --backups %s --log %s --to latest.backup, and then "+
+		"demsd restore --in-place --from latest.backup. If there is no log, restore the newest backup.\n"+
+		"To start without any data, add --start-over",
+		s.dataFolder(s.found), backupDir, archiveDir)
 }
 
 // wantedConfig returns the configuration that this setup will write. Defaults are added only to new files, so running

@@ -37,9 +37,20 @@ func unchanged(cause error) error { return fmt.Errorf("%w\nNothing was changed",
 
 var errBackup = errors.New("DEMS is running, but the backup failed")
 
-// startTimers enables the timers for backups and certificate renewal, and takes the first backup.
-func (h *Host) startTimers(ctx context.Context) error {
+// backupsTitle is the title of the step that calls startJobs.
+const backupsTitle = "save a backup into " + backupDir + ", now and every hour, and every change into " + archiveDir
+
+// startJobs enables the timers for backups and certificate renewal, starts the continuous backup, and takes the first
+// backup. That comes last, so that everything else is running even if it fails.
+func (h *Host) startJobs(ctx context.Context) error {
 	if err := h.systemctl(ctx, "enable", "--now", backupUnit+".timer", renewalUnit+".timer"); err != nil {
+		return err
+	}
+	if err := h.systemctl(ctx, "enable", archiveUnit); err != nil {
+		return err
+	}
+	// If the service is already running, it may have the previous keys, domain or copy command.
+	if err := h.systemctl(ctx, "restart", archiveUnit); err != nil {
 		return err
 	}
 	if err := h.systemctl(ctx, "start", backupUnit); err != nil {
