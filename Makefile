@@ -260,7 +260,12 @@ test-machine:
 
 .PHONY: test-e2e
 test-e2e: ## the end-to-end tests: failures, containers, upgrades, browsers and the manual's examples; needs root
-	+@$(call STAGES,$(addprefix test-e2e-,$(notdir $(END_TO_END:/=))))
+	+@$(call STAGES,$(addprefix test-e2e-,$(notdir $(END_TO_END:/=))) test-e2e-systemd)
+
+# The one test of test/reliability that is short enough for every change.
+.PHONY: test-e2e-systemd
+test-e2e-systemd:
+	$(GO_TEST_SERVERS) -timeout 30m -run '^TestLostServer$$' ./test/reliability
 
 # One suite, for example make test-e2e-browser. Chromium must not run beside containers, so suites never run in parallel.
 test-e2e-%:

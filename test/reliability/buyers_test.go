@@ -32,9 +32,16 @@ type sale struct {
 	network *network
 	token   string // a manager's
 
-	mu   sync.Mutex
-	sold []dems.UserID
-	next int
+	mu      sync.Mutex
+	sold    []dems.UserID
+	tickets []printedTicket // one for each of sold
+	next    int
+}
+
+// printedTicket is a ticket whose order was acknowledged.
+type printedTicket struct {
+	code string
+	at   time.Time
 }
 
 // signIn takes the token of a link that the machine d makes.
@@ -53,7 +60,10 @@ func (s *sale) connect() *client.Client {
 	return api
 }
 
-func (s *sale) order(api *client.Client) error {
+func (s *sale) order(api *client.Client) error { return s.orderUntil(s.t.Context(), api) }
+
+// orderUntil orders a seat for a new customer, and gives up when ctx is done.
+func (s *sale) orderUntil(ctx context.Context, api *client.Client) error {
 	s.mu.Lock()
 	s.next++
 	customer, _ := dems.ParseUserID(fmt.Sprint("BRSC:guest-", s.next))
@@ -61,13 +71,15 @@ func (s *sale) order(api *client.Client) error {
 
 	fair, _ := dems.ParseEventID("BRS:fair")
 	items := []dems.Item{{Event: dems.EventKey{Type: dems.Seminar, ID: fair}, Seats: 1}}
-	if _, err := api.PutOrder(s.t.Context(), customer, "fair", items, 0); err != nil {
+	result, err := api.PutOrder(ctx, customer, "fair", items, 0)
+	if err != nil {
 		return fmt.Errorf("the order of %s at %s: %w", customer, time.Now().Format(time.TimeOnly), err)
 	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sold = append(s.sold, customer)
+	s.tickets = append(s.tickets, printedTicket{code: fmt.Sprint(result.Order.Items[0].Tickets[0].Code), at: time.Now()})
 	return nil
 }
 

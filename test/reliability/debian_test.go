@@ -23,7 +23,7 @@ import (
 func debianRoot(t *testing.T) string {
 	cache, err := os.UserCacheDir()
 	harness.MustSucceed(t, err)
-	root := cmp.Or(os.Getenv("DEMS_DEBIAN_ROOT"), filepath.Join(cache, "dems", "bookworm-ssh"))
+	root := cmp.Or(os.Getenv("DEMS_DEBIAN_ROOT"), filepath.Join(cache, "dems", "bookworm-rclone"))
 	if _, err := os.Stat(root); err == nil {
 		return root
 	}
@@ -31,10 +31,11 @@ func debianRoot(t *testing.T) string {
 	harness.MustSucceed(t, os.MkdirAll(filepath.Dir(root), 0o755))
 	unfinished, err := os.MkdirTemp(filepath.Dir(root), "unfinished-")
 	harness.MustSucceed(t, err)
-	output, err := exec.Command("debootstrap", "--variant=minbase",
-		"--include=systemd,systemd-sysv,dbus,ca-certificates,curl,cron,rsync,openssh-server,sudo", "bookworm", unfinished).CombinedOutput()
+	output, err := exec.Command("mmdebstrap", "--variant=minbase", "--dpkgopt=force-unsafe-io",
+		"--include=systemd,systemd-sysv,dbus,ca-certificates,curl,cron,rsync,rclone,openssh-server,sudo,tzdata",
+		"bookworm", unfinished).CombinedOutput()
 	if err != nil {
-		t.Fatalf("debootstrap into %s: %v\n%s", unfinished, err, output)
+		t.Fatalf("mmdebstrap into %s: %v\n%s", unfinished, err, output)
 	}
 	harness.MustSucceed(t, os.Chmod(unfinished, 0o755))
 	harness.MustSucceed(t, os.Rename(unfinished, root))

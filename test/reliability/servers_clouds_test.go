@@ -108,6 +108,7 @@ func (v *venue) changeAddresses(machines ...*debian) {
 	v.operator().run(script, "moved: n3 is at "+one.address())
 	awaitHealthy(machines...)
 	v.sale.during("after all addresses have changed", func() {})
+	one.expectRecoverable()
 }
 
 // bringBackPair has sole go alone while the two others are off. Then they return, and the alarm's cure is applied.

@@ -82,9 +82,12 @@ func testThreeServers(t *testing.T, files packages) {
 	v.useSudo()
 	first, second, third := v.first, v.add("second", files.current), v.add("third", files.current)
 	first.run(`echo "DEMSCTL_COPY='rsync --archive /var/backups/dems/ /srv/dems/'" >> /etc/dems/backup.conf`)
+	first.run(`echo DEMSCTL_COPY_LOG=\''rsync --archive "$1" /srv/dems-log/'\' >> /etc/dems/backup.conf`)
 
 	v.sale.during("one server becomes three", func() {
-		first.install(files.current, "systemctl try-restart")
+		first.install(files.current, "systemctl try-restart", "systemctl enable --now dems-backup-log")
+		first.fails("systemctl is-enabled dems-backup-log", "disabled")
+		first.run("systemctl enable --now dems-backup-log") // while the previous version is still running
 		v.follow(joinTwo, "Join a third", "SSH key", "Servers: 3", "DNS", "sudo systemctl start")
 		v.publish(first, second, third)
 	})
@@ -186,7 +189,7 @@ func (v *venue) webKey(d *debian) string {
 	return string(conn.ConnectionState().PeerCertificates[0].RawSubjectPublicKeyInfo)
 }
 
-// expectChores has d renew its certificates, and save and copy a backup.
+// expectChores has d renew its certificates, and save and copy a backup and the log.
 func (v *venue) expectChores(d *debian) {
 	before := v.webKey(d)
 	d.run("touch /var/lib/dems-frontend/renew")
@@ -196,6 +199,8 @@ func (v *venue) expectChores(d *debian) {
 		}
 		return nil
 	})
+	d.expectRecoverable()
+	d.run("ls /srv/dems-log/*/*.demslog")
 	d.run("rm -r /srv/dems; systemctl start dems-renew dems-backup; demsctl snapshot verify $(ls /srv/dems/* | tail -1)")
 }
 

@@ -47,7 +47,7 @@ type packages struct {
 }
 
 // TestUnderSystemd follows Going live and From one server to three on machines with real systemd and OpenSSH, with
-// Pebble as the authority. It needs root, and the Debian packages debootstrap, systemd-container, iproute2, nftables and
+// Pebble as the authority. It needs root, and the Debian packages mmdebstrap, systemd-container, iproute2, nftables and
 // openssh-client.
 func TestUnderSystemd(t *testing.T) {
 	const variable = "DEMS_TEST_PACKAGES"
@@ -104,15 +104,27 @@ func goingLiveBlocks(t *testing.T, checkout string) []string {
 	return scriptsOfPage(t, filepath.Join(checkout, goingLive))
 }
 
-// scriptsOfPage returns the scripts of a page of the manual. A folder stands for the second machine.
+// scriptsOfPage returns the scripts of a page of the manual, without the indentation of the lists that they are in.
 func scriptsOfPage(t *testing.T, path string) (blocks []string) {
 	page, err := os.ReadFile(path)
 	harness.MustSucceed(t, err)
-	text := strings.NewReplacer("tickets.example.org", domain, "theatre@vault.example.org:", "/srv/").Replace(string(page))
-	for _, match := range regexp.MustCompile("(?s)```sh[^\n]*\n(.*?)```").FindAllStringSubmatch(text, -1) {
-		blocks = append(blocks, match[1])
+	text := strings.NewReplacer("tickets.example.org", domain, "vault.example.org", vaultName).Replace(string(page))
+	for _, match := range regexp.MustCompile("(?s)( *)```sh[^\n]*(\n.*?)```").FindAllStringSubmatch(text, -1) {
+		blocks = append(blocks, strings.ReplaceAll(match[2], "\n"+match[1], "\n")[1:])
 	}
 	return blocks
+}
+
+// scriptWith returns the first script that contains text in a page of docs/operating.
+func scriptWith(t *testing.T, page, text string) string {
+	t.Helper()
+	for _, script := range scriptsOfPage(t, "../../docs/operating/"+page) {
+		if strings.Contains(script, text) {
+			return script
+		}
+	}
+	t.Fatalf("%s has no script with %q", page, text)
+	return ""
 }
 
 func startAuthority(t *testing.T, lifetime time.Duration) *pebble.Authority {
@@ -149,13 +161,13 @@ func testLifeOfAServer(t *testing.T, file string) {
 	d.await(`test "$(journalctl --unit 'dems-*' | grep --count 'Watchdog timeout')" = 2`)
 	d.await(showsHamlet)
 
-	// The server is lost after the timer's next backup.
+	// The server is lost after the timer's next backup, and only that backup is left. TestLostServer has the log, too.
 	d.run("demsctl --user BRSM:maria order put last play/BRS:hamlet/stalls --customer BRSC:2 > ticket.txt")
 	events := d.run("demsctl --user BRSM:maria event list")
 	d.write("/etc/systemd/system/dems-backup.timer.d/now.conf", "[Timer]\nOnActiveSec=1\nAccuracySec=1\n")
 	d.run("systemctl daemon-reload; systemctl restart dems-backup.timer")
 	d.await("test /var/lib/dems-backup/succeeded -nt ticket.txt")
-	newest := strings.TrimSpace(d.run("ls /srv/dems/* | tail -1"))
+	newest := strings.TrimSpace(d.run("ls /var/backups/dems/* | tail -1"))
 	d.cutPower()
 
 	d = newDebian(t, file, d.root+newest, d.root+"/root/ticket.txt")
@@ -164,6 +176,10 @@ func testLifeOfAServer(t *testing.T, file string) {
 	t.Log(d.run("demsd restore --in-place --from dems-*.backup", "valid again"))
 	d.run("demsctl --user BRSM:maria event list", events)
 	d.run("grep -oE '[A-Z0-9]{26}' ticket.txt | demsctl --user BRSD:front check-in play/BRS:hamlet", "ADMIT")
+	d.expectRecoverable()
+
+	d.run("systemctl stop dems-frontend dems-node; mv /var/lib/dems /var/lib/dems.old;" + setUp + "--start-over")
+	d.expectRecoverable()
 }
 
 // orderDuringRenewals orders until the first certificate has expired. Half of the buyers connect anew for each order,
@@ -249,6 +265,7 @@ func testObstacles(t *testing.T, file string) {
 	})
 	d.run("cat /proc/$(systemctl show --value --property MainPID dems-frontend)/environ", `NAME=Zoë "$5" \ 100%`+"\x00")
 	d.run("demsctl city list; demsctl settings", "Europe/London", "limit: none")
+	d.run("systemctl disable --now dems-backup-log; systemctl start dems-backup") // no backup may begin unasked from here on
 	d.run("systemctl stop dems-backup.timer; demsctl snapshot save empty.backup; head -c -1 empty.backup > cut.backup")
 	d.run(blocks[2])
 
@@ -270,11 +287,7 @@ func testObstacles(t *testing.T, file string) {
 		d.run("mount --bind /var/lib/dems /var/lib/dems")
 		d.keeps(listServers, func() { d.fails("demsd restore --in-place --from empty.backup", "mount point") })
 	})
-	for _, script := range scriptsOfPage(t, "../../docs/operating/restore.md") {
-		if strings.Contains(script, "/var/lib/dems/data") {
-			d.run(script)
-		}
-	}
+	d.run(scriptWith(t, "restore.md", "/var/lib/dems/data"))
 	d.await(showsHamlet)
 	d.keeps(lastBackup, func() {
 		d.fails("echo DEMSCTL_COPY=false >> /etc/dems/backup.conf;"+backUp, "the command that copies it failed")
@@ -329,4 +342,5 @@ func testUpgradeOfAServer(t *testing.T, formerSource, file string) {
 	d.run("systemctl stop dems-frontend;" + setUp)
 	d.await(showsHamlet)
 	d.run("apt remove --yes dems; ls /var/lib/dems/node.json /var/backups/dems/*.backup /etc/dems/authority/tokens.key")
+	d.fails("ls /etc/systemd/system/*.wants/dems-* || systemctl is-active dems-backup-log", "inactive")
 }
