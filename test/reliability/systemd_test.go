@@ -322,7 +322,7 @@ func testUpgradeOfAServer(t *testing.T, formerSource, file string) {
 	d.run(offline + strings.Join(goingLiveBlocks(t, formerSource), ""))
 	harness.RunTool(t, "", "cp", file, d.root+"/root/new.deb")
 
-	d.keeps(listConfig+" | grep -vE '(backup|demsctl).conf|members'", func() {
+	d.keeps(listConfig+" | grep -vE '(backup|demsctl|mirror).conf|members'", func() {
 		// The former programs run on under the new units, and send nothing to the watchdog.
 		d.keeps(listServers, func() { d.run("apt install --yes ./new.deb; sleep 65") })
 		d.run("systemctl try-restart dems-node dems-frontend")
