@@ -54,9 +54,12 @@ after a minute, and retried until it succeeds, so it should skip files that it h
 			return err
 		}
 
+		logger := slog.New(slog.NewTextHandler(p.Stderr, nil))
+		pruner := &rotation.Log{Dir: arguments[0], Backups: *backups, Shortened: func(hour string) {
+			logger.Warn("the disk is short of space, so the oldest hour of the log is deleted", "hour", hour)
+		}}
 		config := logarchive.Config{
-			Dir: arguments[0], Source: api, Pruner: &rotation.Log{Dir: arguments[0], Backups: *backups},
-			Destination: *copyLog, Stamp: *stamp, Logger: slog.New(slog.NewTextHandler(p.Stderr, nil)),
+			Dir: arguments[0], Source: api, Pruner: pruner, Destination: *copyLog, Stamp: *stamp, Logger: logger,
 		}
 		if *copyLog != "" {
 			config.Copy = func(ctx context.Context, dir string) error { return logarchive.RunScript(ctx, *copyLog, dir) }

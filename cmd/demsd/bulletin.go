@@ -92,7 +92,8 @@ func (w *serverWatch) backupProblems() []cluster.Problem {
 // treat an unknown code as critical.
 func (w *serverWatch) logProblems() []cluster.Problem {
 	safeAt, isActive := logstamp.Read(w.backupStamp)
-	if !isActive || time.Since(safeAt) < logOverdueAfter || time.Since(w.started) < logStartGrace {
+	// A stamp in the future is left from a wrong clock. A continuous backup that works would have corrected it.
+	if !isActive || time.Since(safeAt).Abs() < logOverdueAfter || time.Since(w.started) < logStartGrace {
 		return nil
 	}
 	return []cluster.Problem{cluster.Problemf(cluster.BackupOverdue, "The continuous backup on its server has not saved "+

@@ -121,8 +121,7 @@ func runRecover(ctx context.Context, request pointintime.Request, to string, std
 	}
 	hint := replacedHint(ctx, request.DataDir)
 	if err != nil {
-		fmt.Fprint(stdout, describeFindings(recovered.details.Findings))
-		return fmt.Errorf("recover: %w%s", err, hint)
+		return fmt.Errorf("%w%s", recovered.explain(err), hint)
 	}
 
 	_, err = fmt.Fprintln(stdout, describeRecovered(&recovered, to)+hint)

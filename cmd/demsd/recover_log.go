@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,21 +25,30 @@ const (
 func runRecoverCheck(ctx context.Context, request pointintime.Request, stdout io.Writer) error {
 	result, err := recoverWithinMemory(ctx, request, io.Discard)
 	for _, span := range result.details.Spans {
-		fmt.Fprintf(stdout, "recoverable: any moment from %s to %s (entries %d to %d)\n", span.From.Format(time.RFC3339),
-			span.Until.Format(time.RFC3339), span.First, span.Last)
+		// Both times must work for --before, which keeps only the entries before them.
+		from := span.From.Add(time.Millisecond)
+		fmt.Fprintf(stdout, "recoverable: any moment from %s to %s (entries %d to %d)\n", from.Format(time.RFC3339Nano),
+			span.Until.Format(time.RFC3339Nano), span.First, span.Last)
 	}
 	if err != nil && ctx.Err() != nil {
 		return errors.New("recover was interrupted")
 	}
 	if err != nil {
-		fmt.Fprint(stdout, describeFindings(result.details.Findings))
-		return fmt.Errorf("recover: %w", adviseOnRecovery(err, request, "recovered.backup", ""))
+		return result.explain(adviseOnRecovery(err, request, "recovered.backup", ""))
 	}
 
 	id := result.Head.ID
 	_, err = fmt.Fprintf(stdout, "checked: index %d, digest %s; nothing was written\n%s%s\n", id.Index, id.Digest,
 		result.describe(), result.logWarnings())
 	return err
+}
+
+// explain returns the error of the command for err. The findings come first, so that the advice stays at the end.
+func (r *recoveryResult) explain(err error) error {
+	others := slices.DeleteFunc(slices.Clone(r.details.Findings), func(finding string) bool {
+		return strings.Contains(err.Error(), finding)
+	})
+	return fmt.Errorf("recover: %s%w", describeFindings(others), err)
 }
 
 // logWarnings returns the warnings for a recovery from a log archive, without the last line feed.
@@ -55,7 +65,7 @@ func describeFindings(findings []string) string {
 		fmt.Fprintf(&text, "warning: %s\n", oneline.Of(finding, oneline.MaxDetailBytes))
 	}
 	if more := len(findings) - maxFindings; more > 0 {
-		fmt.Fprintf(&text, "warning: %d more files could not be used\n", more)
+		fmt.Fprintf(&text, "warning: %d more files are missing or unusable\n", more)
 	}
 	return text.String()
 }

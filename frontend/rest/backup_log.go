@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"dems/frontend/rest/internal/api"
-	"dems/internal/program/input"
 	"dems/internal/stored/logfile"
 )
 
@@ -44,7 +43,7 @@ func (b *backupLog) serve(ctx context.Context, x *exchange) (err error) {
 	var after uint64
 	if x.query.Has("after") {
 		text := x.query.Get("after")
-		if after, err = strconv.ParseUint(input.Trim(text), 10, 63); err != nil {
+		if after, err = strconv.ParseUint(text, 10, 63); err != nil {
 			return api.Malformed("after must be the index of a log entry, not %s.", api.Shown(text))
 		}
 	}

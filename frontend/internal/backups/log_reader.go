@@ -74,7 +74,8 @@ func (l *LogReader) continueAt(ctx context.Context, view *members.View, extents 
 		return &logfile.Confirmed{Range: logfile.Range{Head: head}, Agreeing: extents.majority}
 	}
 
-	// Each of these conclusions needs a majority. Otherwise one lying node could hide new entries while another is down.
+	// Only a majority can say that nothing is new. Otherwise one lying node could hide entries while another is down.
+	// Such a node can still cause a gap, by refusing to confirm them, but the reader notices that.
 	behind := extents.count(func(reply *logfile.Reply) bool { return reply.Applied < after })
 	notAhead := extents.count(func(reply *logfile.Reply) bool { return reply.Applied <= after })
 	switch {

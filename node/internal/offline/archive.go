@@ -99,6 +99,11 @@ func (a *archive) open(ctx context.Context, request pointintime.Request) error {
 	if len(a.history.Parts) == 0 {
 		a.note("%s contains no log of this cluster, so everything since its last backup is missing", request.Log)
 	}
+	for _, part := range a.history.Parts {
+		if part.Last < a.history.Last() && !a.history.Has(part.Last+1) {
+			a.note("%v", a.gapAfter(part.Last))
+		}
+	}
 	return nil
 }
 
@@ -125,7 +130,7 @@ func (a *archive) end() uint64 {
 
 // rebuild recreates the state after the entry at goal, from the newest backup that is usable for that.
 func (a *archive) rebuild(ctx context.Context, goal uint64) (*archiveReplay, error) {
-	var first error
+	var furthest *Obstacle // of a newer backup that has failed
 	for _, base := range slices.Backward(a.history.Backups) {
 		if base.ID.Index > goal {
 			continue
@@ -140,20 +145,21 @@ func (a *archive) rebuild(ctx context.Context, goal uint64) (*archiveReplay, err
 			a.note("%v", err)
 		case !r.belongsToHistory():
 			a.note("%s was not used, because no digest shows that it belongs to this history", base.Path)
-		// Nothing has confirmed the backup yet, so the difference may be its fault. A gap is not: an older backup would
-		// only get as far.
+		// No digest has confirmed the backup yet, so it may be the cause of the difference, and an older one may work.
 		case r.differs && !r.isConfirmed:
 			a.note("%s was not used: %v", base.Path, err)
-			if first == nil {
-				first = err
+			if furthest == nil && r.hasApplied {
+				furthest, _ = errors.AsType[*Obstacle](err)
 			}
+		case err != nil && furthest != nil && r.reached < furthest.Before:
+			return nil, furthest
 		default:
 			return r, err
 		}
 	}
 
-	if first != nil {
-		return nil, first
+	if furthest != nil {
+		return nil, furthest
 	}
 	return nil, errors.New("there is no usable backup from before that point, and the log is useful only with one: " +
 		"fetch older backups too, or pass --check without --before to see which times can be recovered")
@@ -251,7 +257,7 @@ func (a *archive) findSpans(ctx context.Context) error {
 		if r != nil && r.belongsToHistory() && r.reached > base.ID.Index {
 			covered = r.reached
 			a.details.Spans = append(a.details.Spans,
-				pointintime.Span{First: base.ID.Index, Last: r.reached, From: r.base.clock, Until: r.reachedAt})
+				pointintime.Span{First: base.ID.Index, Last: r.reached, From: r.beganAt, Until: r.reachedAt})
 		}
 	}
 	return nil

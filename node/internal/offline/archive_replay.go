@@ -20,9 +20,11 @@ var errTooLate = errors.New("the backup was taken after the requested moment")
 // archiveReplay is a backup with later entries of a log archive applied to it.
 type archiveReplay struct {
 	recovery
-	history *timeline.History
-	base    *baseBackup
-	goal    uint64
+	history    *timeline.History
+	base       *baseBackup
+	goal       uint64
+	beganAt    time.Time // the time of the backup's last entry, or else of the backup
+	hasApplied bool      // at least one entry was applied
 
 	progress             // how far the state is right, as far as is known
 	verified    progress // where its digest last matched the cluster's, or the backup
@@ -56,7 +58,10 @@ func (a *archive) replayFrom(ctx context.Context, base timeline.Backup, goal uin
 	}
 
 	start := progress{base.ID.Index, loaded.clock}
-	r := &archiveReplay{history: a.history, base: loaded, goal: goal, progress: start, verified: start}
+	if base.At.After(start.reachedAt) {
+		start.reachedAt = base.At
+	}
+	r := &archiveReplay{history: a.history, base: loaded, goal: goal, beganAt: start.reachedAt, progress: start, verified: start}
 	r.machine = machine
 	// A majority has executed every entry in an archive.
 	if err := r.replay(ctx, r, formerFailures{executed: math.MaxUint64}, math.MaxUint64); err != nil {
@@ -77,7 +82,10 @@ func (r *archiveReplay) ReadEntries(ctx context.Context, apply func(*raft.Log) e
 			return errEnough
 		}
 
-		if entry.Index > r.reached {
+		if entry.Index == r.reached {
+			r.beganAt = entry.AppendedAt
+		} else {
+			r.hasApplied = true
 			r.refusals = nil
 			if entry.Refused > 0 {
 				r.refusals = refusals.Notes{{Index: entry.Index, Term: entry.Term, Position: entry.Refused - 1}}
@@ -91,12 +99,12 @@ func (r *archiveReplay) ReadEntries(ctx context.Context, apply func(*raft.Log) e
 	})
 }
 
-// compare returns an *Obstacle if the state doesn't have the digest had, unless that is zero.
-func (r *archiveReplay) compare(had cluster.Digest) error {
-	if had == (cluster.Digest{}) {
+// compare returns an *Obstacle if the state doesn't have the digest want, unless that is zero.
+func (r *archiveReplay) compare(want cluster.Digest) error {
+	if want == (cluster.Digest{}) {
 		return nil
 	}
-	if r.machine.Digest() == had {
+	if r.machine.Digest() == want {
 		r.verified = r.progress
 		r.isConfirmed = true
 		return nil
@@ -104,9 +112,9 @@ func (r *archiveReplay) compare(had cluster.Digest) error {
 
 	path := r.history.From(r.reached)[0].Path
 	cause := fmt.Sprintf("replaying %s gives the digest %s at entry %d, but the cluster had %s", path,
-		r.machine.Digest(), r.reached, had)
+		r.machine.Digest(), r.reached, want)
 	if file, err := logfile.Read(path); err == nil {
-		cause += fmt.Sprintf("; its nodes ran version %q, so try demsd recover of that version", file.Version)
+		cause += fmt.Sprintf("; the node that provided the file reported version %q, so try demsd recover of that version", file.Version)
 	}
 	r.differs = true
 	r.progress = r.verified

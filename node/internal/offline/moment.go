@@ -69,7 +69,11 @@ func cutInDirectory(ctx context.Context, dir string, cut pointintime.Cut) (befor
 
 	// No entry shows that the snapshot before the log is old enough.
 	machine, err := latestState(ctx, dir, folder, cmp.Or(before, math.MaxUint64))
-	if err == nil && !clockOf(machine).Before(moment) {
+	switch {
+	case err != nil:
+	case machine.Clock() == 0:
+		err = fmt.Errorf("data directory %s %w from before %s", dir, storage.ErrNoData, moment.Format(time.RFC3339))
+	case !clockOf(machine).Before(moment):
 		err = fmt.Errorf("data directory %s %w from before %s any more: recover from backups and the log archive instead",
 			dir, storage.ErrNoData, clockOf(machine).In(moment.Location()).Format(time.RFC3339))
 	}

@@ -70,10 +70,11 @@ func (f *family) addFile(path string, file *logfile.Range) {
 	part, hashes := summarize(path, file)
 	var (
 		isMerged bool
+		isBranch bool       // the file begins like some history, and then contradicts it
 		unlinked []*History // those that end before the file begins
 	)
 	branch := &History{Cluster: f.cluster, origin: hashes.hashes[1]}
-	fork := uint64(1)
+	fork := uint64(1) // unless a hash shows where it parts from the others, it may differ from the first entry on
 
 	for _, h := range f.histories {
 		switch shares, differs := h.recent.compare(hashes); {
@@ -84,6 +85,7 @@ func (f *family) addFile(path string, file *logfile.Range) {
 			branch.Parts = h.upTo(part.After)
 			branch.origin = hashes.hashes[differs-hashes.first]
 			fork = differs
+			isBranch = true
 		case differs == 0:
 			unlinked = append(unlinked, h)
 		}
@@ -92,7 +94,6 @@ func (f *family) addFile(path string, file *logfile.Range) {
 		return
 	}
 
-	isBranch := fork > 1
 	if earlier := closestBefore(unlinked, part.After, part.From); len(earlier) > 0 && !isBranch {
 		earlier[0].extend(part, hashes)
 		return
@@ -130,26 +131,55 @@ func (h *History) upTo(index uint64) (parts []Part) {
 }
 
 // addBackup adds backup, whose index must be no lower than that of any backup before it, after all files.
+//
+// Every history that has an entry at the backup's index gets it, because a digest will show whether that is right. If
+// the backup may also hold sales that no log has, and its history is in doubt, it is listed as a history of its own.
+// That leaves the choice to the operator.
 func (f *family) addBackup(backup Backup) {
 	index := backup.ID.Index
-	owners := slices.DeleteFunc(slices.Clone(f.histories), func(h *History) bool { return !h.Has(index) })
-	if len(owners) == 0 {
-		// The time of a backup comes from another clock than that of an entry.
-		owners = closestBefore(f.histories, index, backup.At.Add(replica.MaxAhead))
-	}
-	if len(owners) == 0 { // there is no log, or it is newer than the backup although its indexes are lower
-		owners = []*History{{Cluster: f.cluster, origin: backup.ID.Digest}}
-		f.begin(owners[0], index)
+	logs := f.those(func(h *History) bool { return len(h.Parts) > 0 })
+	owners := f.those(func(h *History) bool { return h.Has(index) || h.Has(index+1) })
+	// The time of a backup comes from another clock than that of an entry.
+	latest, earliest := backup.At.Add(replica.MaxAhead), backup.At.Add(-replica.MaxAhead)
+
+	var isPlaced bool
+	switch isBeyondALog := slices.ContainsFunc(logs, func(h *History) bool { return h.Last() < index }); {
+	case len(logs) > 1 && isBeyondALog:
+		isPlaced = slices.ContainsFunc(owners, func(h *History) bool { return h.From(index)[0].isAbout(backup.At) })
+	case len(owners) > 0: // a backup that is much newer than the entries at its index was taken after a rollback
+		isPlaced = slices.ContainsFunc(owners, func(h *History) bool { return h.From(index)[0].Until.After(earliest) })
+	default:
+		owners = closestBefore(logs, index, latest)
+		isPlaced = len(owners) > 0
 	}
 
+	if !isPlaced {
+		own := closestBefore(f.those(func(h *History) bool { return len(h.Parts) == 0 }), index, backup.At)
+		if len(own) == 0 {
+			own = []*History{{Cluster: f.cluster, origin: backup.ID.Digest}}
+			f.begin(own[0], index)
+		}
+		owners = append(owners, own...)
+	}
 	for _, h := range owners {
 		h.Backups = append(h.Backups, backup)
 	}
 }
 
+func (f *family) those(matches func(*History) bool) []*History {
+	return slices.DeleteFunc(slices.Clone(f.histories), func(h *History) bool { return !matches(h) })
+}
+
+// isAbout reports whether the file of p has entries from about the time at. The margin allows for the name of a backup,
+// which has only whole seconds, and is chosen before the backup's last entry is appended.
+func (p Part) isAbout(at time.Time) bool {
+	const margin = 2 * time.Second
+	return at.After(p.From.Add(-margin)) && at.Before(p.Until.Add(margin))
+}
+
 // closestBefore guesses which of histories reached index at the time at, where no hash shows that. It returns those
-// whose last file or backup up to index is the latest before that time. A wrong guess never mixes two histories in one
-// state, because no replay crosses a gap.
+// whose last file or backup up to index is the latest before that time. A rollback within a gap is therefore taken for
+// a plain gap. Even then, no state mixes two histories, because no replay crosses a gap.
 func closestBefore(histories []*History, index uint64, at time.Time) (closest []*History) {
 	var latest time.Time
 	for _, h := range histories {

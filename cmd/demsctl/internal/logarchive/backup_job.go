@@ -47,7 +47,9 @@ func (j *backupJob) path(mark string) string { return filepath.Join(j.config.Dir
 
 // request asks for a backup, because the log lacks changes that happened after since.
 func (j *backupJob) request(since time.Time, isNewCluster bool) {
-	if j.config.TakeBackup == nil {
+	// Without a command, only the stamp of the scheduled backups can show that a gap is covered. A new log usually
+	// reaches back to an existing backup, so waiting for the next one would raise a false alarm.
+	if j.config.TakeBackup == nil && (j.config.Stamp == "" || isNewCluster) {
 		return
 	}
 
@@ -66,8 +68,8 @@ func (j *backupJob) mark(name string, at time.Time) {
 	}
 }
 
-// limits returns the time after which changes are missing until a backup succeeds, or nothing.
-func (j *backupJob) limits() []time.Time {
+// unsafeSince returns the time after which changes are missing until a backup succeeds, or nothing.
+func (j *backupJob) unsafeSince() []time.Time {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if len(j.requests) == 0 {
@@ -87,7 +89,7 @@ func (j *backupJob) run(ctx context.Context) {
 		switch left := time.Until(tried.Add(backupPause)); {
 		case requests == 0:
 			j.wake.Wait(ctx, time.Hour)
-		case isExempt:
+		case isExempt || j.config.TakeBackup == nil:
 			j.attempt(ctx, requests)
 		case left > 0:
 			j.wake.Wait(ctx, left)
@@ -110,9 +112,7 @@ func (j *backupJob) next() (requests int, isExempt bool) {
 
 // attempt takes a backup, which settles the first count requests. Those that arrive meanwhile need another one.
 func (j *backupJob) attempt(ctx context.Context, count int) {
-	limited, cancel := context.WithTimeout(ctx, backupTimeout)
-	defer cancel()
-	if err := j.config.TakeBackup(limited); err != nil {
+	if err := j.take(ctx); err != nil {
 		if ctx.Err() == nil {
 			j.config.Logger.Error("the full backup failed; retrying within 15 minutes", "error", err)
 		}
@@ -125,4 +125,20 @@ func (j *backupJob) attempt(ctx context.Context, count int) {
 	if j.requests = j.requests[count:]; len(j.requests) == 0 {
 		_ = os.Remove(j.path(neededMark)) // at worst, the next process takes a needless backup
 	}
+}
+
+// take takes a backup, or waits for the next scheduled one if there is no command.
+func (j *backupJob) take(ctx context.Context) error {
+	if j.config.TakeBackup != nil {
+		ctx, cancel := context.WithTimeout(ctx, backupTimeout)
+		defer cancel()
+		return j.config.TakeBackup(ctx)
+	}
+
+	for began := time.Now(); wait.For(ctx, filePeriod); {
+		if info, err := os.Stat(j.config.Stamp); err == nil && info.ModTime().After(began) {
+			return nil
+		}
+	}
+	return ctx.Err()
 }

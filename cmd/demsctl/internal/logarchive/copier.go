@@ -26,6 +26,8 @@ const (
 	maxCopyPause = 8 * time.Second
 	// progressFile holds a hash of Config.Destination, and the oldest hour that may not be completely copied there.
 	progressFile = ".copying"
+	// doneMark exists while no process runs, if the last one had copied everything.
+	doneMark = ".copied"
 )
 
 var errCopyTimeout = errors.New("it was stopped after a minute")
@@ -49,13 +51,23 @@ func openCopier(config Config) (*copier, error) {
 	c.progress = string(stored)
 	first, isSameDestination := strings.CutPrefix(c.progress, c.progressPrefix())
 
+	isDone := os.Remove(filepath.Join(config.Dir, doneMark)) == nil
+
 	hours, err := logfile.Hours(config.Dir)
 	for _, hour := range hours {
-		if !isSameDestination || hour >= first {
+		if !isSameDestination || hour >= first && !isDone {
 			c.add(hour, time.Time{})
 		}
 	}
 	return c, err
+}
+
+// close is called after the last file, when run has returned. Without the mark, an unreachable destination would raise
+// the alarm after a restart, although nothing is waiting.
+func (c *copier) close() {
+	if c.config.Copy != nil && len(c.unsafeSince()) == 0 {
+		_ = os.WriteFile(filepath.Join(c.config.Dir, doneMark), nil, 0o600)
+	}
 }
 
 // progressPrefix is a hash, because a copy command may contain a password.
@@ -77,8 +89,8 @@ func (c *copier) add(hour string, since time.Time) {
 	c.wake.Set()
 }
 
-// limits returns times after which changes may not have been copied. It returns none if everything has.
-func (c *copier) limits() []time.Time {
+// unsafeSince returns times after which changes may not have been copied. It returns none if everything has.
+func (c *copier) unsafeSince() []time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.AppendSeq(slices.Clone(c.copying), maps.Values(c.waiting))

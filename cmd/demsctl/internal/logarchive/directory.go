@@ -49,15 +49,16 @@ func writeFile(dir, hour string, entries *logfile.Range) error {
 	return durable.Rename(unfinished, filepath.Join(dir, hour, name.String()))
 }
 
-// lastSaved returns the end of the newest intact file in dir, or the zero position. If a wrong clock makes an earlier
-// file look newest, some entries are saved twice, which is harmless.
+// lastSaved returns the end of the newest intact file in dir, or the zero position.
 func lastSaved(dir string, logger *slog.Logger) (position, error) {
 	hours, err := logfile.Hours(dir)
 	if err != nil {
 		return position{}, err
 	}
 
-	for _, hour := range slices.Backward(hours) {
+	// Hours in the future are left from a clock that has been corrected since, so they count as the oldest.
+	future, _ := slices.BinarySearch(hours, logfile.HourOf(time.Now().Add(time.Hour)))
+	for _, hour := range slices.Backward(slices.Concat(hours[future:], hours[:future])) {
 		paths, err := inOrderOfWriting(filepath.Join(dir, hour))
 		if err != nil {
 			return position{}, err

@@ -78,10 +78,11 @@ type follower struct {
 	copier  *copier
 	backups *backupJob
 
-	position position
-	pending  logfile.Range // read, but not saved yet
-	nextFile time.Time     // no file is written before then
-	pruned   string        // the hour of the last pruning
+	position     position
+	isNewCluster bool          // the last break in the log was a change of the cluster ID
+	pending      logfile.Range // read, but not saved yet
+	nextFile     time.Time     // no file is written before then
+	pruned       string        // the hour of the last pruning
 
 	// Every change before readAt has been read, and every change before savedAt has been saved. Both are zero until the
 	// follower has caught up for the first time.
@@ -109,6 +110,8 @@ func Follow(ctx context.Context, config Config) error {
 	if f.copier, err = openCopier(config); err != nil {
 		return err
 	}
+
+	defer f.copier.close()
 
 	var background sync.WaitGroup
 	defer background.Wait()
@@ -194,11 +197,17 @@ func (f *follower) read(ctx context.Context) (hasMore bool, err error) {
 		return false, nil
 	}
 
+	// The backup is requested only now that the new beginning of the log is known. An earlier one might end before it.
+	if at.index == 0 && next.Last > 0 {
+		f.position.index = next.After
+		f.backups.request(f.savedAt, f.isNewCluster)
+	}
 	if !next.IsEmpty() {
 		f.pending.Extend(next)
 		f.position = endOf(next)
 	}
-	if next.Last < view.Newest {
+	// Entries beyond the newest one mean that a node has understated how far it is, so there may be more of them.
+	if next.Last < view.Newest || next.Last > view.Newest && !next.IsEmpty() {
 		return !next.IsEmpty(), nil
 	}
 	f.readAt = asked
@@ -228,13 +237,13 @@ func (f *follower) fetch(ctx context.Context) (view *client.BackupLogView, err e
 // startAgain handles next, which does not continue the saved log. Later entries are useful only with a new backup.
 func (f *follower) startAgain(next *logfile.Range) {
 	at, logger := f.position, f.config.Logger
-	isNewCluster := next.Cluster != at.cluster
+	f.isNewCluster = next.Cluster != at.cluster
 	f.position = position{cluster: next.Cluster}
 
 	switch {
 	case at.cluster.IsZero():
 		logger.Info("beginning a new log; recovery also needs a full backup", "cluster", next.Cluster)
-	case isNewCluster:
+	case f.isNewCluster:
 		logger.Warn("the cluster has another ID, as after a restore; its log needs a new full backup",
 			"cluster", next.Cluster, "previous", at.cluster)
 	case at.isRolledBack(next):
@@ -244,8 +253,8 @@ func (f *follower) startAgain(next *logfile.Range) {
 		logger.Warn("the log has a gap, because the nodes have compacted entries before they were saved; later entries "+
 			"need a new full backup", "first", at.index+1, "last", next.After)
 		f.position.index = next.After
+		f.backups.request(f.savedAt, false)
 	}
-	f.backups.request(f.savedAt, isNewCluster)
 }
 
 // save writes f.pending to a file. If that fails, the entries stay in memory for the next attempt.
@@ -281,7 +290,7 @@ func (f *follower) save() {
 
 // updateStamp records the time before which every change is saved and copied.
 func (f *follower) updateStamp() {
-	limits := slices.Concat([]time.Time{f.savedAt}, f.copier.limits(), f.backups.limits())
+	limits := slices.Concat([]time.Time{f.savedAt}, f.copier.unsafeSince(), f.backups.unsafeSince())
 	// A zero time stands for work that an earlier process has left. The stamp then stays where that process put it.
 	if safeAt := slices.MinFunc(limits, time.Time.Compare); !safeAt.IsZero() {
 		f.noteStampError(logstamp.Set(f.config.Stamp, safeAt))

@@ -28,6 +28,8 @@ const (
 type Log struct {
 	Dir     string
 	Backups string // the directory of the backups; "" if it is unknown
+	// Shortened is called with each hour that is deleted early, for lack of space.
+	Shortened func(hour string)
 
 	space func(dir string) space // nil: spaceOf
 }
@@ -74,8 +76,8 @@ func (l *Log) MakeRoom(id cluster.ID, bytes uint64) error {
 		return err
 	}
 
-	// On a short disk, a rotation frees no more than wantedFor. The log may therefore use a part of the room that is
-	// meant for growing until the next rotation, or it would always be paused there.
+	// On a short disk, backups are deleted only until wanted bytes are free, so pausing at that mark would pause the log
+	// nearly always. wanted includes at least disk.share() for the node's growth, and the log may use half of that.
 	if free, needed := l.measure().free, wanted-disk.share()/2; free < needed {
 		return fmt.Errorf("no space left for the log in %s: %d MiB are free, but %d are needed so that a node can keep "+
 			"selling; enlarge the disk", l.Dir, free>>20, needed>>20+1)
@@ -97,6 +99,7 @@ func (l *Log) shrink(backups []*file, wanted uint64) error {
 		if err != nil || l.measure().free >= wanted {
 			break
 		}
+		l.Shortened(hour)
 		err = l.remove(hour, func(logfile.Name) bool { return true })
 	}
 	return err
@@ -154,5 +157,6 @@ func (r *Rotation) shrinkLog(wanted uint64) error {
 	}
 
 	log := &Log{Dir: r.LogDir, Backups: r.Dir, space: func(string) space { return r.space(r.Dir) }}
+	log.Shortened = func(string) { r.hasLost = true }
 	return log.shrink(log.soundBackups(r.cluster), wanted)
 }

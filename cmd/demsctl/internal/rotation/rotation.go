@@ -50,7 +50,7 @@ type Rotation struct {
 	cluster cluster.ID
 	latest  time.Time // later backups have a wrong date
 	size    uint64    // of the next backup, as far as it is known
-	hasLost bool      // a backup that the rule keeps was deleted for room
+	hasLost bool      // a backup or a log that the rule keeps was deleted for room
 
 	isFutile    bool // a deletion of this rotation has freed no space
 	sparesSound bool // the next backup is known to be doubtful, so no sound one makes way for it
