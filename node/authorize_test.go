@@ -13,6 +13,7 @@ import (
 	"dems"
 	"dems/access"
 	"dems/cluster"
+	"dems/internal/stored/logfile"
 	"dems/node"
 	"dems/test/testcluster"
 )
@@ -80,6 +81,10 @@ func TestNodesCheckTokens(t *testing.T) {
 			"Backup": func(ctx context.Context) error {
 				return c.Replica("n1").Backup(ctx, 0, func(cluster.BackupPart) error { return nil })
 			},
+			"Entries": func(ctx context.Context) error {
+				_, err := c.Replica("n1").Entries(ctx, logfile.Request{Last: 1})
+				return err
+			},
 			"revocation": func(ctx context.Context) error { return revoke(ctx, "auditor/nobody") },
 		}
 		customer, _ := dems.ParseUserID("MTLC0001")
@@ -92,7 +97,7 @@ func TestNodesCheckTokens(t *testing.T) {
 				if strings.HasPrefix(who, "a") && who != "a forger" {
 					want = cluster.BadRequest
 				}
-				if err := call(ctx); (err == nil) != (name == "Backup" && who == "an auditor") || err != nil && kind(t, err) != want {
+				if err := call(ctx); (err == nil) != ((name == "Backup" || name == "Entries") && who == "an auditor") || err != nil && kind(t, err) != want {
 					t.Errorf("%s by %s: %v", name, who, err)
 				}
 			}

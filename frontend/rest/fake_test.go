@@ -390,6 +390,7 @@ var validCalls = withExamples(map[string]call{
 	"endFaults":          {method: "DELETE", target: "/v1/faults"},
 	"getCityLog":         {method: "GET", target: "/v1/logs/TOR?from=7"},
 	"saveSnapshot":       {method: "GET", target: "/v1/snapshot"},
+	"getBackupLog":       {method: "GET", target: "/v1/snapshot/log?after=7"},
 	"getIdentity":        {method: "GET", target: "/v1/identity"},
 	"getOpenAPI":         {method: "GET", target: "/openapi.json"},
 	"live":               {method: "GET", target: "/livez"},

@@ -65,7 +65,7 @@ var roleTable = map[string]string{
 	"allHealthy": "✓✓✓✓✓✓✓✓", "getTrouble": "--✓✓✓--✓",
 	"getCluster": "---✓✓--✓", "watchVotes": "---✓✓---", "getIncidents": "---✓✓---", "metrics": "---✓✓--✓", "saveSnapshot": "---✓✓---",
 	"upgradeCluster": "----✓---", "putNode": "----✓---", "removeNode": "----✓---", "putCity": "----✓---",
-	"getRevocations": "----✓---", "revoke": "----✓---",
+	"getRevocations": "----✓---", "revoke": "----✓---", "getBackupLog": "---✓✓---",
 	"transferLeadership": "----✓---", "replaceNode": "----✓---", "injectFault": "----✓---", "endFaults": "----✓---",
 	"putPlan": "--✓-----", "getPlan": "-✓✓✓✓✓✓-", "listPlans": "-✓✓✓✓✓✓-", "getPlaces": "-✓✓✓✓✓✓-",
 }

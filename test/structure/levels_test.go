@@ -13,9 +13,10 @@ import (
 // levelDefinitions are the functions that may ask for a level by its number, by folder and name.
 var levelDefinitions = []string{
 	"cluster.HasBegun", "cluster.HasID",
-	"cmd/demsd.checkLevel", // the range of a flag
-	"frontend/rest.next",   // it passes on the ID of a page, which a failed one lacks
-	"fsm.raise",            // it checks the ID that a raise proposes
+	"cmd/demsd.checkLevel",              // the range of a flag
+	"frontend/rest.next",                // it passes on the ID of a page, which a failed one lacks
+	"fsm.raise",                         // it checks the ID that a raise proposes
+	"node/internal/offline.findBackups", // it matches backups with log files by their cluster IDs
 	// The fields and habits of each protocol between servers.
 	"transport.protocols", "transport.keepsStreams", "transport.useProtocol", "transport.statusFields",
 	"transport.OutdatedFrontEnds",
