@@ -118,7 +118,8 @@ type BookingBody struct {
 	TicketType string `json:"ticketType,omitzero"` // listBookings
 }
 
-// withTickets returns the booking with its tickets. It has a category or an order if they all have the same.
+// withTickets returns b with tickets added and its Party derived from them. Category and OrderID are each set only if
+// all the tickets agree on the value.
 func (b BookingBody) withTickets(tickets []Ticket) BookingBody {
 	if len(tickets) == 0 {
 		return b
@@ -272,7 +273,8 @@ func (r *Result) Body(op Op) ResultBody {
 	return body
 }
 
-// fillTicket adds the ticket of an operation to a body, and one that has made way, each with the place that it has left.
+// fillTicket adds the ticket that op acted on to body. If op exchanged two seats, it also adds the other ticket, whose
+// previous seat is the one that the first ticket has now.
 func (r *Result) fillTicket(body *ResultBody, op Op) {
 	body.Ticket, body.Again = new(r.Tickets[0].Body()), r.Again
 	body.FormerPlaces, body.Ticket.FormerPlaces = r.FormerPlaces, r.FormerPlaces
@@ -282,7 +284,7 @@ func (r *Result) fillTicket(body *ResultBody, op Op) {
 	}
 }
 
-// fillSchedule adds a customer's bookings, holds and waits to a body, each with its caption.
+// fillSchedule adds a customer's bookings, holds and waiting-list entries to body, each with its event's caption.
 func (r *Result) fillSchedule(body *ResultBody) {
 	captions := r.captions()
 
@@ -309,7 +311,8 @@ func (r *Result) fillSchedule(body *ResultBody) {
 	}
 }
 
-// bodies converts a list. The result is never nil, so JSON shows it.
+// bodies converts each element of list with body. The result is never nil, so that an empty list appears in JSON as []
+// instead of being omitted.
 func bodies[T, B any](list []T, body func(*T) B) []B {
 	converted := make([]B, len(list))
 	for i := range list {
@@ -389,19 +392,22 @@ func (c Code) Problem(status int, detail string) Problem {
 		Code: c.String()}
 }
 
-// The API has the name of a type in one member, eventType. Bodies have it in two fields, Type and
-// TypeName, and the methods below translate. They are those of encoding/json/v2 alone: with MarshalJSON, a
-// program's struct that embeds a body would lose its own fields. So encoding/json writes an own type as
-// "eventType":"(own)","typeName":"play", and reads only that.
+// In the API, an event type is one JSON field, eventType. The body structs store it in two fields, Type and TypeName,
+// and the methods below convert between these forms.
+//
+// They implement only the interfaces of encoding/json/v2. A MarshalJSON method would be promoted to any application's
+// struct that embeds a body, and encoding/json would then omit that struct's other fields. As a consequence,
+// encoding/json writes a custom type as "eventType":"(own)","typeName":"play", and reads only that form.
 
-// typed is a body whose two fields are hidden by the one member.
+// typed wraps a body to shadow two of its JSON fields: Name replaces eventType, and Hidden suppresses typeName.
 type typed[B any] struct {
 	Body   *B     `json:",embed"`
 	Name   string `json:"eventType,omitzero"`
 	Hidden string `json:"typeName,omitzero"`
 }
 
-// marshalTyped writes a body that has an own type. It leaves the others to the encoder.
+// marshalTyped encodes body with the custom type typeName as its eventType. If typeName is empty, it returns
+// errors.ErrUnsupported, which makes the encoder fall back to its default encoding.
 func marshalTyped[B any](encoder *jsontext.Encoder, body *B, typeName string) error {
 	if typeName == "" {
 		return errors.ErrUnsupported
@@ -409,7 +415,7 @@ func marshalTyped[B any](encoder *jsontext.Encoder, body *B, typeName string) er
 	return json.MarshalEncode(encoder, &typed[B]{Body: body, Name: typeName})
 }
 
-// unmarshalTyped reads a body, and sets the two fields of its type.
+// unmarshalTyped decodes body, and splits the JSON field eventType into *eventType and *typeName.
 func unmarshalTyped[B any](decoder *jsontext.Decoder, body *B, eventType *EventType, typeName *string) error {
 	read := typed[B]{Body: body}
 	if err := json.UnmarshalDecode(decoder, &read); err != nil || read.Name == "" {
@@ -437,7 +443,7 @@ func (e *EventBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 
 	e.Inside = absent
 	err := unmarshalTyped(decoder, (*plain)(e), &e.Type, &e.TypeName)
-	if e.Inside == absent { // a front end before 0.4.0 has answered, so nobody can have stepped out
+	if e.Inside == absent { // front ends before 0.4.0 send no such field, and cannot check guests out
 		e.Inside = e.CheckedIn
 	}
 	if e.ID.IsOwn() {

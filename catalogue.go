@@ -89,8 +89,8 @@ func (c *Catalogue) ParseType(text string) (EventKey, bool) {
 	return key, true
 }
 
-// resolve gives the own type of a key the name under which the catalogue has it. It reports whether
-// the type is accepted.
+// resolve reports whether the catalogue accepts key's type. If key has the plural of a custom type, such as plays for
+// play, resolve changes it to the singular.
 func (c *Catalogue) resolve(key *EventKey) bool {
 	if key.Type != OwnType || c.has(key.TypeName) {
 		return true
@@ -108,8 +108,8 @@ func (c *Catalogue) has(name string) bool {
 	return slices.ContainsFunc(c.Types, func(t NamedType) bool { return t.Name == name })
 }
 
-// unknownTypes resolves the types of a command, and returns the parameters whose types are not accepted.
-// addType accepts a new one.
+// unknownTypes resolves the event types in command, and returns the parameters whose types the catalogue does not
+// accept. addType is exempt, because its purpose is to add a new type.
 func (c *Catalogue) unknownTypes(command *Command) (unknown ParameterSet) {
 	for p := range (command.Op.Parameters() & typeParameters).All() {
 		if !c.resolve(command.Field(p).(*EventKey)) && command.Op != AddType {
@@ -133,7 +133,7 @@ type Browse struct {
 	Limit       int      // 1 to MaxPage
 	Query       string   // text to find in the title or venue; requires feature level 2, and forgives spelling from level 8
 
-	// The rest needs level 3.
+	// The following fields require feature level 3.
 
 	TypeName  string  // set if Type is OwnType
 	ID        EventID // only the events with this ID
@@ -218,7 +218,7 @@ func (c *Catalogue) ParseBrowse(r Request) (b Browse, _ error) {
 	return b, nil
 }
 
-// isCursor reports whether a page can end with a key.
+// isCursor reports whether key is a valid Browse.After, which must include a chronological position.
 func isCursor(key EventKey) bool { return key.Valid() && key.Place() != Place{} }
 
 const (
@@ -233,7 +233,7 @@ func parseFlag(text string) (value, ok bool) {
 	return value, err == nil
 }
 
-// parseLimit returns how many elements a page has at most, or 0 if the text is wrong.
+// parseLimit parses a page size. It returns DefaultPage if text is empty, and 0 if it is invalid.
 func parseLimit(text string) int {
 	if text == "" {
 		return DefaultPage
@@ -296,7 +296,7 @@ func (d Date) Compare(other Date) int {
 	return cmp.Or(cmp.Compare(d.MonthNumber(), other.MonthNumber()), cmp.Compare(d.Day, other.Day))
 }
 
-// next returns the day after a valid date, or the date itself if it is the last of all.
+// next returns the day after d, which must be valid. The last possible Date, 2099-12-31, is returned unchanged.
 func (d Date) next() Date {
 	day := time.Date(2000+int(d.Year), time.Month(d.Month), int(d.Day)+1, 0, 0, 0, 0, time.UTC)
 	if day.Year() > 2099 {
@@ -388,7 +388,7 @@ func (k EventKey) Place() Place {
 	return PlaceOf(k.ID, nil)
 }
 
-// appendText appends the place as the end of a cursor, as in @2031-01-15T19:30.
+// appendText appends p as the suffix of a cursor, such as @2031-01-15T19:30.
 func (p Place) appendText(dst []byte) []byte {
 	dst = append(append(dst, '@'), p.Date.String()...)
 	if p.Start != 0 {

@@ -71,11 +71,13 @@ type Regrouped struct {
 	Party
 }
 
-// members lists what a change shows beside its command, in the order of its JSON. Front ends write a change by this
-// list, and the client reads it so. The type of a field decides how.
+// members is the single list of a change's JSON fields, other than its command's, in the order in which they are
+// written. Front ends encode changes with it, and the client decodes them with it. The Go type of each field determines
+// its encoding.
 //
-// It appends the members to dst. With isWanted, it returns the field of that member instead. A function that got the
-// fields would move every change to the heap.
+// It has two modes. If isWanted is nil, it appends the JSON fields to dst. Otherwise, it returns a pointer to the
+// struct field whose JSON name isWanted accepts. Passing each pointer to a callback would be simpler, but would make
+// every Change escape to the heap.
 func (c *Change) members(dst []byte, spill func([]byte) []byte, isWanted func(name string) bool) (_ []byte, wanted any) {
 	member := func(name string, field any, isShown bool) {
 		switch {
@@ -122,10 +124,11 @@ func (c *Change) Member(name string) any {
 	return field
 }
 
-// ticketPlace is the place of a command's ticket, which the command may also have as a parameter.
+// ticketPlace is a view of a Command that represents the JSON field place in a change: the seat number of the ticket
+// that the command acted on. That is stored in Places, and also in Place if the operation takes it as a parameter.
 type ticketPlace Command
 
-// UnmarshalText needs the command's operation.
+// UnmarshalText sets the seat number. p.Op must already be set.
 func (p *ticketPlace) UnmarshalText(text []byte) error {
 	p.Places = NewPlaceList(string(text))
 	if p.Op.Parameters().Has(ParamPlace) {
@@ -184,7 +187,8 @@ func (c *Change) SeenBy(customer UserID) Change {
 	return seen
 }
 
-// showTransfer gives a customer its own side of a transfer, and nothing of the other.
+// showTransfer adjusts seen for a ticket that was transferred between two customers. The old ticket and the dropped
+// seats are visible only if customer is the previous holder.
 func (c *Change) showTransfer(seen *Change, customer UserID) {
 	seen.Replaced, seen.Dropped = nil, nil
 	if c.Replaced.Customer == customer {
@@ -192,7 +196,8 @@ func (c *Change) showTransfer(seen *Change, customer UserID) {
 	}
 }
 
-// showExchange gives each customer of an exchange of places the reseating of its own ticket.
+// showExchange adjusts seen for an exchange of seats between two customers. Neither sees the other's ticket. If
+// customer has the second ticket, the change is rewritten as if the request had been to move that one.
 func (c *Change) showExchange(seen *Change, customer UserID) {
 	seen.Exchanged = nil
 	if t := c.Exchanged; t.Customer == customer {
@@ -203,7 +208,7 @@ func (c *Change) showExchange(seen *Change, customer UserID) {
 	}
 }
 
-// kept returns a new list of the elements that meet a condition.
+// kept returns a new slice with the elements of list for which keep returns true.
 func kept[T any](list []T, keep func(T) bool) (some []T) {
 	for _, element := range list {
 		if keep(element) {
@@ -273,7 +278,7 @@ func (f *ChangeFilter) selects(customer UserID, event EventKey) bool {
 		(f.ID == event.ID || f.ID == EventID{})
 }
 
-// seatParameters are those that a timed change or an operation on a ticket shows.
+// seatParameters are the parameters that identify the seats in the JSON of a timed change or an operation on a ticket.
 var seatParameters = setOf(ParamCustomerID, ParamEventID, ParamEventType) | partyParameters
 
 // AppendJSON appends the change to dst in the change feed's JSON format. Removing an event can affect a million
@@ -316,7 +321,7 @@ func (c *Change) appendMember(dst []byte, name string, field any, spill func([]b
 		return (*field).appendObject(appendMemberName(dst, name))
 	case **Ticket:
 		dst = (*field).appendMembers(appendMemberName(dst, name))
-		if c.FormerPlaces != "" { // the command's ticket has moved, so this one has made way
+		if c.FormerPlaces != "" { // an exchange: this ticket's previous seat is the new seat of the command's ticket
 			dst = appendFormerPlaces(dst, c.Places)
 		}
 		return append(dst, '}')
@@ -341,12 +346,12 @@ func (c *Change) appendMember(dst []byte, name string, field any, spill func([]b
 	panic("dems: Change.appendMember lacks the type of " + name)
 }
 
-// parameters returns those that the change shows.
+// parameters returns the parameters of the command that appear in the change's JSON.
 func (c *Change) parameters() ParameterSet {
 	switch {
 	case c.Plan != nil:
 		return planParameters
-	case c.Event == EventKey{} && c.OrderID == "": // they are another customer's
+	case c.Event == EventKey{} && c.OrderID == "": // SeenBy has removed the parameters of another customer's operation
 		return 0
 	case c.isOnTicket():
 		// The change has the field checkedIn instead of a late scan's time, which may have been clamped.
@@ -354,11 +359,12 @@ func (c *Change) parameters() ParameterSet {
 		return (seatParameters | c.Op.LoggedParameters()&c.Op.description().Optional) &^ hidden
 	case c.Timed != "":
 		return seatParameters
-	case c.Revision != 0: // the capacity that it leaves, whether or not that is a parameter
+	case c.Revision != 0: // an event was written: show its resulting capacity, even if that is not a parameter
 		return c.Op.Parameters().With(ParamCapacity)
 	}
 
-	// Most changes lack these, and writing a member only to take it back takes long.
+	// Leaving out unset parameters is only an optimisation. Most changes lack these, and AppendMembers would write each
+	// name only to remove it again.
 	set := c.Op.LoggedParameters() | partyParameters
 	if c.OrderID == "" {
 		set &^= 1 << ParamOrderID
@@ -383,7 +389,7 @@ func (d *Details) appendObject(dst []byte) []byte {
 	return appendObject(dst, command.AppendMembers(nil, allDetails))
 }
 
-// appendObject appends members, each after a comma, as a JSON object.
+// appendObject appends a JSON object to dst. members contains its encoded fields, each preceded by a comma.
 func appendObject(dst, members []byte) []byte {
 	return append(append(append(dst, '{'), bytes.TrimPrefix(members, []byte{','})...), '}')
 }
@@ -431,7 +437,7 @@ func (o *ShortenedOrder) appendJSON(dst []byte) []byte {
 
 func appendNumber(number *uint64, dst []byte) []byte { return strconv.AppendUint(dst, *number, 10) }
 
-// appendRevision appends the member revision, unless it is 0.
+// appendRevision appends the JSON field revision, unless revision is 0.
 func appendRevision(dst []byte, revision uint64) []byte {
 	if revision == 0 {
 		return dst
@@ -462,16 +468,18 @@ func appendList[T any](dst []byte, list []T, element func(*T, []byte) []byte, sp
 	return append(dst, ']')
 }
 
+// appendMemberName begins a JSON field by appending ,"name": to dst. In this package's names, "member" is the JSON
+// standard's term for a field of an object.
 func appendMemberName(dst []byte, name string) []byte {
 	return append(append(append(dst, `,"`...), name...), `":`...)
 }
 
-// appendWordMember appends a member whose text needs no escaping.
+// appendWordMember appends a JSON field whose value is the string word, which must not need escaping.
 func appendWordMember(dst []byte, name, word string) []byte {
 	return append(append(append(appendMemberName(dst, name), '"'), word...), '"')
 }
 
-// appendTextMember appends a member with any text, unless that is empty.
+// appendTextMember appends a JSON field whose value is text, escaped as necessary. It omits the field if text is empty.
 func appendTextMember(dst []byte, name, text string) []byte {
 	if text == "" {
 		return dst
@@ -483,7 +491,7 @@ func appendNumberMember(dst []byte, name string, number uint64) []byte {
 	return strconv.AppendUint(appendMemberName(dst, name), number, 10)
 }
 
-// appendInstantMember appends a time, unless it is zero.
+// appendInstantMember appends a JSON field whose value is t in UTC. It omits the field if t is zero.
 func appendInstantMember(dst []byte, name string, t time.Time) []byte {
 	if t.IsZero() {
 		return dst

@@ -17,7 +17,7 @@ type Description struct {
 	// cannot change after a release, except for the parameters that Command.Extensions reports.
 	Parameters ParameterSet
 	Optional   ParameterSet // the parameters that a request can omit
-	ofManagers ParameterSet // the flags that only managers may set
+	ofManagers ParameterSet // the Boolean parameters that only managers can set to true
 
 	// Method and Path form the HTTP route. Path parameters appear in braces. The other parameters go in the body for
 	// PUT and POST, and in the query string for other methods. Preconditions go in headers.
@@ -32,8 +32,8 @@ type Description struct {
 	// OtherTicket is the name of the JSON field in a change that holds the result's second ticket.
 	OtherTicket string
 
-	rules  []Code          // the refusals that depend on the state
-	advice map[Code]string // for the refusals that mean something else here than elsewhere
+	rules  []Code          // the error codes that depend on the state
+	advice map[Code]string // messages for the codes whose default advice does not fit this operation
 }
 
 // Effect describes how a successful operation affects the size of the state. Front ends use it to decide which requests
@@ -56,11 +56,12 @@ var descriptions = [opCount]Description{
 		Permission: ManagerOfCity,
 		Effect:     AddsOrChanges,
 		Parameters: setOf(ParamEventID, ParamEventType, ParamCapacity) | allDetails | PreconditionParameters,
-		Optional:   setOf(ParamCapacity) | allDetails | PreconditionParameters, // the capacity only beside a detail
-		Method:     "PUT",
-		Path:       "/v1/events/{eventType}/{eventID}",
-		Lookup:     GetEvent,
-		rules:      []Code{PreconditionFailed, UnknownPlan, UnknownCategory, PlaceInUse, UnknownPlace, CapacityBelowBooked},
+		// The capacity can be omitted only if the request changes a detail.
+		Optional: setOf(ParamCapacity) | allDetails | PreconditionParameters,
+		Method:   "PUT",
+		Path:     "/v1/events/{eventType}/{eventID}",
+		Lookup:   GetEvent,
+		rules:    []Code{PreconditionFailed, UnknownPlan, UnknownCategory, PlaceInUse, UnknownPlace, CapacityBelowBooked},
 	},
 	RemoveEvent: {
 		Name:       "removeEvent",
@@ -244,7 +245,7 @@ var descriptions = [opCount]Description{
 	AddType: {
 		Name:       "addType",
 		Permission: AnyManager,
-		Effect:     Changes, // there are few types, and they are small
+		Effect:     Changes, // not Adds, because types are few and small
 		Level:      3,
 		Parameters: setOf(ParamEventType, ParamLabel),
 		Optional:   setOf(ParamLabel),
@@ -299,7 +300,7 @@ var descriptions = [opCount]Description{
 	CancelTicket: {
 		Name:       "cancelTicket",
 		Permission: TicketHolder,
-		Effect:     Changes, // one seat less frees little
+		Effect:     Changes, // not Removes, because cancelling one seat frees little space
 		Level:      3,
 		Parameters: setOf(ParamTicket),
 		Method:     "DELETE",
@@ -309,7 +310,7 @@ var descriptions = [opCount]Description{
 	CheckIn: {
 		Name:       "checkIn",
 		Permission: DoorOfCity,
-		Effect:     Changes, // the door stays open while the nodes are low on space
+		Effect:     Changes, // not Adds, so that guests are still admitted while the nodes are low on space
 		Level:      3,
 		Parameters: setOf(ParamEventID, ParamEventType, ParamTicket, ParamCode, ParamScannedAt),
 		Optional:   setOf(ParamTicket, ParamCode, ParamScannedAt), // it needs either the ticket or the code
@@ -376,7 +377,7 @@ var descriptions = [opCount]Description{
 	PutPlan: {
 		Name:       "putPlan",
 		Permission: ManagerOfCity,
-		Effect:     AddsOrChanges, // without a Lookup it always counts as adding: another plan may be larger
+		Effect:     AddsOrChanges, // has no Lookup, so it always counts as adding: a replacement plan may be larger
 		Level:      4,
 		Parameters: planParameters,
 		Optional:   setOf(ParamName, ParamDrawing),
@@ -387,7 +388,7 @@ var descriptions = [opCount]Description{
 	RemovePlan: {
 		Name:       "removePlan",
 		Permission: ManagerOfCity,
-		Effect:     Changes, // plans are read by browsing, so it has no Lookup
+		Effect:     Changes, // Removes would need a Lookup, but plans are read with Browse, which is not an Op
 		Level:      4,
 		Parameters: setOf(ParamPlanID),
 		Method:     "DELETE",
@@ -476,7 +477,8 @@ func (o Op) Refusals() []Code {
 	}
 
 	d := o.description()
-	codes := append([]Code{InvalidUserID, UpgradeRequired}, d.rules...) // any user may have an own ID
+	// Every operation can fail with UpgradeRequired, because its user may have a custom ID.
+	codes := append([]Code{InvalidUserID, UpgradeRequired}, d.rules...)
 
 	for p := range d.Parameters.All() {
 		codes = append(codes, p.refusal())
@@ -514,7 +516,7 @@ type Places struct {
 	Header            ParameterSet // see Precondition.Headers
 }
 
-// route is a path template, taken apart once so that requests need not search it.
+// route is an operation's path template, parsed in advance so that each request doesn't have to parse it.
 type route struct {
 	segments []segment
 	places   Places

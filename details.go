@@ -47,7 +47,7 @@ type Details struct {
 // Field returns the field that holds a parameter: a *string, *TimeOfDay, *time.Time, *uint32, *Date, *Categories,
 // *bool, *PlanID, *PlaceList or *TicketTypes. It returns nil if p is not a field of Details.
 func (d *Details) Field(p Parameter) any {
-	// This is all that the table of fields cannot say: a function in it would move details to the heap.
+	// This switch cannot be part of field.Table: calling an accessor stored there would make d escape to the heap.
 	switch p {
 	case ParamTitle:
 		return &d.Title
@@ -120,6 +120,7 @@ const (
 	// feature level 2.
 	DetailParameters ParameterSet = 1<<(ParamOfferSeconds+1) - 1<<ParamTitle
 
+	// laterDetails is the one bit that represents all the details after the first eight. See ParameterSet.
 	laterDetails ParameterSet = 1 << field.LaterParameter
 	allDetails                = DetailParameters | laterDetails
 )
@@ -193,7 +194,7 @@ func (d *Details) Text(p Parameter) string {
 	return ""
 }
 
-// take gives a field the value that it has in other details.
+// take copies the field p of from to d.
 func (d *Details) take(p Parameter, from *Details) {
 	switch value := d.Field(p).(type) {
 	case *string:
@@ -229,7 +230,7 @@ func (d *Details) Validate() error {
 	return nil
 }
 
-// parse sets a field and reports whether the text could be read. Empty text leaves it zero.
+// parse sets the field p from text, and reports whether text could be parsed. Empty text leaves the field unchanged.
 func (d *Details) parse(p Parameter, text string) (ok bool) {
 	if text == "" {
 		return true
@@ -269,8 +270,8 @@ func parseInstant(text string) (time.Time, bool) {
 
 func instant(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
 
-// accepts reports whether a field has a valid value. The state machine decides by it, so it uses no
-// Unicode table: those differ between versions of Go.
+// accepts reports whether the field p has a valid value. The state machine's results depend on it, so it must not use
+// Unicode tables, which differ between versions of Go.
 func (d *Details) accepts(p Parameter) bool {
 	row := field.Of(p)
 
@@ -302,7 +303,8 @@ func (d *Details) accepts(p Parameter) bool {
 	return false
 }
 
-// notBefore reports whether the day of a field is not before the one that it must follow.
+// notBefore reports whether value, the date in the field that row describes, is on or after the date in the field
+// row.After, if there is one. For example, endDate must not be before date.
 func (d *Details) notBefore(row *field.Field, value Date) bool {
 	if row.After == 0 {
 		return true
@@ -312,7 +314,8 @@ func (d *Details) notBefore(row *field.Field, value Date) bool {
 	return earlier.Compare(value) <= 0
 }
 
-// acceptsFor is accepts for the details of one event. A short ID has decided the date.
+// acceptsFor is like accepts, but also checks the dates against id. A short ID contains the event's date, so date must
+// equal it, and endDate must not be before it.
 func (d *Details) acceptsFor(id EventID, p Parameter) bool {
 	dated := id.Date != Date{} && d.Has(p)
 	switch {
@@ -324,7 +327,8 @@ func (d *Details) acceptsFor(id EventID, p Parameter) bool {
 	return d.accepts(p)
 }
 
-// inOrder reports whether the instant of a field is later than the one that it must follow, if that is set.
+// inOrder reports whether value, the time in the field that row describes, is later than the time in the field
+// row.After, if that is set. For example, closes must be later than opens.
 func (d *Details) inOrder(row *field.Field, value time.Time) bool {
 	if row.After == 0 {
 		return true
@@ -423,13 +427,13 @@ func NewPatch(d Details, cleared ...Parameter) *Patch {
 	return new(patch)
 }
 
-// laterBit returns the place of a later detail in Patch.Later.
+// laterBit returns the index in Patch.Later and the bit mask for p, which must be a detail after the first eight.
 func laterBit(p Parameter) (word int, bit uint64) {
 	place := int(p - field.LaterParameter)
 	return place / 64, 1 << (place % 64)
 }
 
-// add makes a detail one of those that change.
+// add marks detail as changed by the patch.
 func (p *Patch) add(detail Parameter) {
 	if detail < field.LaterParameter {
 		p.Set = p.Set.With(detail)
@@ -453,7 +457,8 @@ func (p *Patch) Changes(detail Parameter) bool {
 	return p.Later[word]&bit != 0
 }
 
-// parameters returns the details that change, with all later ones if one of them does.
+// parameters returns the details that the patch changes. The details after the first eight share one bit, so the set
+// contains all of them if any of them changes.
 func (p *Patch) parameters() ParameterSet {
 	set := p.Set &^ laterDetails
 	for detail := range laterDetails.All() {
@@ -464,7 +469,7 @@ func (p *Patch) parameters() ParameterSet {
 	return set
 }
 
-// level returns the highest level that a changed detail needs, or 0. The receiver may be nil.
+// level returns the highest feature level that a changed detail requires, or 0. The receiver may be nil.
 func (p *Patch) level() (level uint8) {
 	for detail := range allDetails.All() {
 		if p.Changes(detail) {
@@ -488,11 +493,10 @@ func (p *Patch) Apply(d Details) Details {
 	return d
 }
 
-// shortening clears the details that lists without pages leave out.
+// shortening is a patch that clears the long details, such as the description. Unpaginated lists omit them.
 var shortening = NewPatch(Details{}, field.Long[Parameter]()...)
 
-// appendMember appends a detail as a member of a JSON object, after a comma, if the patch changes it.
-// The receiver may be nil.
+// appendMember appends detail as a JSON field, preceded by a comma, if the patch changes it. The receiver may be nil.
 func (p *Patch) appendMember(dst []byte, detail Parameter) []byte {
 	if !p.Changes(detail) {
 		return dst
@@ -529,8 +533,9 @@ func appendQuoted(dst []byte, text string) []byte {
 	return append(dst, bytes.TrimSuffix(quoted.Bytes(), []byte{'\n'})...)
 }
 
-// adviceForOwnEvent returns why the nodes may have refused a well-formed patch of an event with an own ID. It
-// names only what the patch can get wrong together with the fields that it leaves out. The receiver may be nil.
+// adviceForOwnEvent returns the message for a well-formed patch that the nodes rejected as malformed, for an event with
+// a custom ID. The patch must have conflicted with the event's stored fields, which are not known here, so the message
+// lists every conflict that this patch can cause. The receiver may be nil.
 func (p *Patch) adviceForOwnEvent() string {
 	sets := func(detail Parameter) bool { return p.Changes(detail) && p.Details.Has(detail) }
 	setsAlone := func(detail, other Parameter) bool { return sets(detail) && !p.Changes(other) }
@@ -564,7 +569,7 @@ type Precondition struct {
 	Absent   bool   `json:"absent,omitzero"`   // If-None-Match: *
 }
 
-// noRevision stands for an entity tag that no event can have.
+// noRevision is a revision that no event has. It represents an entity tag that can never match, such as "abc" or "0".
 const noRevision = math.MaxUint64
 
 // Holds reports whether an event with the given revision meets the precondition. An event that does not exist has
@@ -594,8 +599,8 @@ func (p Precondition) Headers() (ifMatch, ifNoneMatch string) {
 // ETag returns the entity tag of a revision.
 func ETag(revision uint64) string { return `"` + strconv.FormatUint(revision, 10) + `"` }
 
-// parseMatch reads If-Match: a star, one entity tag, or a bare revision. It takes a weak tag for a
-// strong one, because proxies that compress weaken the tags that they pass.
+// parseMatch parses an If-Match header: *, one entity tag, or a revision without quotes. It treats a weak tag (W/"7")
+// as a strong one, because proxies mark a tag as weak when they compress the response.
 func (p *Precondition) parseMatch(text string) bool {
 	text = strings.TrimFunc(text, isBlank)
 	if text == "" || text == "*" {

@@ -56,7 +56,8 @@ const (
 	wrongShownText  = "a text or label can have at most 200 characters, without line breaks or other control characters."
 )
 
-// checkDrawing checks all but the number of positions, which only the compiled rows tell.
+// checkDrawing validates the plan's drawing. It doesn't check that there is one position for each seat, because
+// counting the seats requires compiling the rows. Validate does that.
 func (p Plan) checkDrawing() error {
 	d := p.Drawing
 	if d == nil {
@@ -112,7 +113,7 @@ func pointsBytes(points []Point) (size int) {
 	return size
 }
 
-// mistake returns a sentence, or "" for a valid shape.
+// mistake returns a message that says what is wrong with the shape, or "" if it is valid.
 func (s *Shape) mistake() string {
 	switch {
 	case s.At.isFar(), Point{s.Width, s.Height}.isFar(), slices.ContainsFunc(s.Points, Point.isFar):
@@ -184,13 +185,14 @@ func ParseDrawing(text string) (*Drawing, error) {
 	return drawing, nil
 }
 
-// screenDrawing refuses a flood of objects before each takes the memory of a shape. It also refuses null, which
-// JavaScript writes for a number that is not finite, and which would be decoded as 0.
+// screenDrawing scans text before it is decoded. It rejects an excessive number of objects, because decoding would
+// allocate a whole Shape even for {}. It also rejects null, which JavaScript writes for a number that is not finite,
+// and which would be decoded as 0.
 func screenDrawing(text string) error {
 	decoder := jsontext.NewDecoder(strings.NewReader(text))
 	for objects := 0; objects <= 2*MaxShapes; {
 		switch token, err := decoder.ReadToken(); {
-		case err != nil: // the end, or a mistake that decoding finds again
+		case err != nil: // the end of text, or a syntax error that decoding will report
 			return nil
 		case token.Kind() == 'n':
 			return wrongValueAt(decoder.StackPointer())

@@ -85,8 +85,8 @@ const (
 	codeCount
 )
 
-// codes gives each code its name, its title and its advice. No digest depends on them: level 1 has
-// its own copy of the sentences.
+// codes contains each code's name, title and advice. No digest depends on this wording, because the city logs of
+// feature level 1 use a separate copy of the messages.
 var codes = [codeCount]struct{ name, title, advice string }{
 	OK: {"ok", "Done", ""},
 	MalformedRequest: {"malformed_request", "Malformed request",
@@ -238,7 +238,7 @@ var codes = [codeCount]struct{ name, title, advice string }{
 // Valid reports whether the code exists.
 func (c Code) Valid() bool { return c < codeCount }
 
-// text returns what codes has for the code.
+// text returns c's entry in codes, or a placeholder if there is none.
 func (c Code) text() struct{ name, title, advice string } {
 	if c >= codeCount {
 		return struct{ name, title, advice string }{"unknown", "Unknown", ""}
@@ -297,7 +297,7 @@ func (e *Error) Error() string {
 // Is reports whether target is the error's Code, so errors.Is(err, EventFull) works.
 func (e *Error) Is(target error) bool { return target == e.Code }
 
-// newError returns an Error. Without a detail it has the code's advice.
+// newError returns an *Error. If detail is empty, the code's advice applies.
 func newError(code Code, detail string) *Error { return &Error{Code: code, Detail: detail} }
 
 // Errorf returns an *Error with a formatted detail.
@@ -316,7 +316,7 @@ func CodeOf(err error) Code {
 	return Internal
 }
 
-// explain returns the error for a parameter whose text is not valid. Its detail names the cause.
+// explain returns the error for text, an invalid value of the parameter p. Its detail says what is wrong.
 func (c Cities) explain(p Parameter, text string) *Error {
 	code := p.refusal()
 	switch {
@@ -343,8 +343,8 @@ func (c Cities) explainUser(text string) *Error {
 	return invalid(InvalidUserID, text, why)
 }
 
-// invalid returns an error that names a value and why it is not valid. Without a reason it has the
-// code's advice.
+// invalid returns an error that says that value is not valid. why continues that sentence, so it begins with a colon.
+// If why is empty, the code's advice is used.
 func invalid(code Code, value, why string) *Error {
 	if why == "" {
 		why = misspelling(code, value) + ". " + code.Advice()
@@ -352,7 +352,8 @@ func invalid(code Code, value, why string) *Error {
 	return newError(code, fmt.Sprintf("%.40q is not valid%s", value, why))
 }
 
-// misspelling returns why a value that may look right is refused, or "".
+// misspelling explains why value is rejected although it may look correct, such as an ID with a Cyrillic letter or the
+// capacity 10.0. The result begins with a colon, or is "" if there is no such explanation.
 func misspelling(code Code, value string) string {
 	for _, r := range strings.TrimFunc(value, isBlank) {
 		if r > unicode.MaxASCII {
@@ -367,8 +368,9 @@ func misspelling(code Code, value string) string {
 	return ""
 }
 
-// judge reports whether a value is wrong, and why, if more is wrong than its form. Without cities
-// it accepts every city.
+// judge reports whether value is wrong as a user ID, event ID or event type, depending on code. For any other code,
+// wrong is true. why is a reason to pass to invalid, or "" if there is nothing to add to the code's advice. If c is
+// nil, every city is accepted.
 func (c Cities) judge(code Code, value string) (why string, wrong bool) {
 	var city City
 	valid := false
@@ -402,7 +404,7 @@ func (c Cities) judge(code Code, value string) (why string, wrong bool) {
 	return fmt.Sprintf(": the cluster has no city %s. Its cities are %s.", city, c.codes()), true
 }
 
-// codes returns the three letters of each city, as a list in a sentence.
+// codes lists the cities for a message, such as "MTL, OTW, TOR".
 func (c Cities) codes() string {
 	known := make([]string, len(c))
 	for i, named := range c {

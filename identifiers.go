@@ -292,7 +292,7 @@ func (e EventID) MarshalText() ([]byte, error) { return []byte(e.String()), nil 
 // EventKey identifies an event: its type and its ID. It is comparable.
 type EventKey struct {
 	Type     EventType
-	place    Place // of a cursor: see At
+	place    Place // set only in a cursor; see At
 	ID       EventID
 	TypeName string // set if Type is OwnType
 }
@@ -335,6 +335,7 @@ func (k EventKey) Compare(other EventKey) int {
 // Order returns an integer that sorts in the same way as Compare. It is unique only among keys for which IsShort is
 // true. A key without a type sorts before all events with the same ID.
 func (k EventKey) Order() uint64 {
+	// From the highest bits to the lowest: year, month (4 bits), day (5), slot (2), city (24) and type (2).
 	date := uint64(k.ID.Date.Year)<<9 | uint64(k.ID.Date.Month)<<5 | uint64(k.ID.Date.Day)
 	return (date<<2|uint64(k.ID.Slot))<<26 | k.ID.City.order()<<2 | uint64(k.Type&3)
 }
@@ -358,20 +359,20 @@ func (k EventKey) IsForeign(customer UserID) bool { return k.ID.City != customer
 // maxIdentifierBytes is the longest text that is parsed as a short ID, a type, a date or a time.
 const maxIdentifierBytes = 64
 
-// canonical removes spaces around text and changes a to z to capitals. Parsers refuse anything
-// else.
+// canonical trims the blanks around text and converts ASCII letters to uppercase. It leaves other characters for the
+// caller to reject. It returns "" if text is longer than maxIdentifierBytes.
 func canonical(text string) string {
 	if len(text) > maxIdentifierBytes {
 		return ""
 	}
-	if consistsOf(text, isUpperOrDigit) { // as programs send it
+	if consistsOf(text, isUpperOrDigit) { // fast path: applications usually send canonical text
 		return text
 	}
 	return strings.Map(upperASCII, strings.TrimFunc(text, isBlank))
 }
 
-// isBlank reports whether a character is white space or invisible. Text that is copied from a mail or
-// a spreadsheet brings no-break spaces, zero-width spaces and direction marks along.
+// isBlank reports whether r is white space or invisible. Text that is copied from an email or a spreadsheet can contain
+// no-break spaces, zero-width spaces and direction marks.
 func isBlank(r rune) bool {
 	return unicode.IsSpace(r) || r > unicode.MaxASCII && unicode.Is(unicode.Cf, r)
 }
@@ -460,13 +461,14 @@ func (c Cities) Index(city City) int {
 	return slices.IndexFunc(c, func(named NamedCity) bool { return named.City == city })
 }
 
-// An own ID is one that the cluster's owner chooses: TORC:48213 or TOR:hamlet-0115. It has the city and the
-// role of a short ID, a colon, and a name. No character of a name needs escaping in JSON.
+// A custom ID ("own" in Go names) is one that the cluster's owner chooses, such as TORC:48213 or TOR:hamlet-0115. It
+// consists of a city, a role if it is a user's ID, a colon and a name. No character of a name needs escaping in JSON.
 
-// maxOwnIDBytes is the longest text that is parsed as an own ID. It has room for blanks around the ID.
+// maxOwnIDBytes is the longest text that is parsed as a custom ID. It leaves room for blanks around the ID.
 const maxOwnIDBytes = 4 * MaxOwnNameBytes
 
-// cutOwn splits an own ID at its first colon. The prefix is in capitals.
+// cutOwn splits a custom ID at its first colon, and converts the prefix to uppercase. own is false if text has no colon
+// or is too long.
 func cutOwn(text string) (prefix, name string, own bool) {
 	if len(text) > maxOwnIDBytes || strings.IndexByte(text, ':') < 0 {
 		return "", "", false
@@ -563,7 +565,7 @@ var EventTypes = [...]EventType{Conference, Seminar, TradeShow}
 
 var eventTypeNames = [...]string{"", "conference", "seminar", "tradeshow"}
 
-// ownTypeText is the text of OwnType. It is the name of no type.
+// ownTypeText is the text of OwnType. The parentheses keep it distinct from every valid type name.
 const ownTypeText = "(own)"
 
 // ParseEventType parses the name of a built-in event type. It ignores case, spaces, hyphens, underscores and a plural
@@ -578,12 +580,12 @@ func ParseEventType(text string) (EventType, bool) {
 	return 0, false
 }
 
-// foldType returns the name of a type without capitals, spaces, hyphens and underscores.
+// foldType converts a type name to lowercase, and removes its spaces, hyphens and underscores.
 func foldType(text string) string {
 	if len(text) > maxIdentifierBytes {
 		return ""
 	}
-	if consistsOf(text, isLowerOrDigit) { // as programs send it
+	if consistsOf(text, isLowerOrDigit) { // fast path: applications usually send canonical text
 		return text
 	}
 
@@ -608,7 +610,7 @@ func parseAnyType(text string) (EventKey, bool) {
 	return EventKey{Type: OwnType, TypeName: name}, true
 }
 
-// validTypeName reports whether an own type can have a name.
+// validTypeName reports whether name is valid for a custom type. The built-in names and their plurals are reserved.
 func validTypeName(name string) bool {
 	for _, taken := range eventTypeNames[1:] {
 		if strings.TrimSuffix(name, "s") == taken {
@@ -671,7 +673,7 @@ func (k EventKey) SameType(other EventKey) bool {
 	return k.Type == other.Type && k.TypeName == other.TypeName
 }
 
-// compareTypes orders the three types before the own ones, and those by name.
+// compareTypes orders the built-in types first, followed by the custom types by name.
 func compareTypes(a, b EventKey) int {
 	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.TypeName, b.TypeName))
 }

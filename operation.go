@@ -248,7 +248,7 @@ func (c *Command) Level() uint8 {
 	return level
 }
 
-// asksForPlaces reports whether the command or one of its items has places or apart.
+// asksForPlaces reports whether Places or Apart is set in the command or in one of its items.
 func (c *Command) asksForPlaces() bool {
 	items := c.OrderItems()
 	for i := range items {
@@ -270,10 +270,11 @@ func (c *Command) asksForTypes() bool {
 	return false
 }
 
-// hasTarget reports whether To is set. Every command is asked several times, and comparing whole keys is slow.
+// hasTarget reports whether To is set. It checks only two fields, because it is called several times for every command
+// and comparing the whole key is slow.
 func (c *Command) hasTarget() bool { return c.To.Type != 0 || c.To.ID.City != City{} }
 
-// hasOwnNames reports whether the command has an own ID or an own type.
+// hasOwnNames reports whether the command uses a custom ID or a custom event type.
 func (c *Command) hasOwnNames() bool {
 	return c.By.IsOwn() || c.Customer.IsOwn() || !c.Event.IsShort() || !c.OldEvent.IsShort()
 }
@@ -385,7 +386,7 @@ type Request struct {
 
 	ScannedAt, CheckedIn string // in RFC 3339 format
 
-	// later has the details after the first eight. Field and Give reach them.
+	// later holds the event details after the first eight. Use Field and Give to access them.
 	later [field.Later]struct {
 		text  string
 		given bool
@@ -436,7 +437,7 @@ func (c *Catalogue) Parse(r Request) (Command, error) {
 		if p == field.LaterParameter {
 			p = r.wrongLaterDetail(command.Event.ID, command.Patch.Details)
 		}
-		if p == ParamTo && command.canMoveTo() { // only its type is unknown
+		if p == ParamTo && command.canMoveTo() { // the target is well formed, so the error is that its type does not exist
 			return Command{}, c.Cities.explain(ParamEventType, command.To.TypeName)
 		}
 		return Command{}, c.Cities.explain(p, *r.Field(p))
@@ -467,7 +468,8 @@ func (c *Catalogue) Parse(r Request) (Command, error) {
 	return command, nil
 }
 
-// wrongLaterDetail returns the first of the later details that is wrong. A set does not tell them apart.
+// wrongLaterDetail returns the first invalid detail after the first eight, or 0. It has to check them again, because
+// they share one bit in a ParameterSet.
 func (r *Request) wrongLaterDetail(id EventID, parsed Details) Parameter {
 	for p := range laterDetails.All() {
 		if !parsed.parse(p, *r.Field(p)) || !parsed.acceptsFor(id, p) {
@@ -477,7 +479,8 @@ func (r *Request) wrongLaterDetail(id EventID, parsed Details) Parameter {
 	return 0
 }
 
-// firstChecked returns the parameter whose refusal is the answer if several are wrong.
+// firstChecked returns the parameter in wrong whose error is reported. Customer and event IDs take precedence, and
+// otherwise the lowest number does.
 func firstChecked(wrong ParameterSet) Parameter {
 	identifiers := wrong & setOf(ParamCustomerID, ParamEventID, ParamNewEventID, ParamOldEventID)
 	for p := range cmp.Or(identifiers, wrong).All() {
@@ -527,7 +530,7 @@ func (c Cities) CheckParameters(command *Command) Code {
 	return c.checkValues(command, command.Op.Parameters()&^setOf(ParamBookings, ParamLimit, ParamSeconds))
 }
 
-// checkValues returns the refusal of the first wrong parameter in a set, or OK.
+// checkValues returns the error code for the first invalid parameter of command in set, or OK.
 func (c Cities) checkValues(command *Command, set ParameterSet) Code {
 	wrong := c.refused(command, set)
 	if wrong == 0 {
@@ -536,7 +539,7 @@ func (c Cities) checkValues(command *Command, set ParameterSet) Code {
 	return firstChecked(wrong).refusal()
 }
 
-// refused returns the parameters of a set whose values are not valid.
+// refused returns the parameters in set whose values in command are invalid.
 func (c Cities) refused(command *Command, set ParameterSet) ParameterSet {
 	set &^= command.unused() & command.Op.description().Optional
 
@@ -590,6 +593,7 @@ func (c *Command) Permit() Code {
 			return ForbiddenCustomer
 		}
 		return codeOfRole(forAll || by.IsCustomer())
+	// Only the state machine knows whose ticket it is, so only the role is checked here.
 	case TicketHolder:
 		return codeOfRole(forAll || by.IsCustomer())
 	case AnyManager:
@@ -612,6 +616,8 @@ func codeOfRole(allowed bool) Code {
 	return OK
 }
 
+// codeOfCity returns OK if hasRole is true and the user is in the city of the command's event or seating plan.
+// Otherwise, it returns ForbiddenRole or ForbiddenCity.
 func (c *Command) codeOfCity(hasRole bool) Code {
 	city := c.Event.ID.City
 	if c.Op.Parameters().Has(ParamPlanID) {
@@ -624,7 +630,7 @@ func (c *Command) codeOfCity(hasRole bool) Code {
 	return codeOfRole(hasRole)
 }
 
-// isScanWithoutCode reports whether the command checks in or out by number, or all at once.
+// isScanWithoutCode reports whether the command is a check-in or check-out that uses ticket or all instead of code.
 func (c *Command) isScanWithoutCode() bool {
 	return c.Op.Parameters().Has(ParamCode) && (c.Ticket != 0 || c.All)
 }

@@ -86,7 +86,7 @@ func (k *OrderKey) valid() bool {
 
 func (k *OrderKey) appendJSON(dst []byte) []byte { return append(k.appendMembers(dst), '}') }
 
-// appendMembers appends the key as a JSON object that is still open.
+// appendMembers appends the key as a JSON object without the closing brace, so that the caller can add fields.
 func (k *OrderKey) appendMembers(dst []byte) []byte {
 	dst = append(k.Customer.AppendText(append(dst, `{"customerID":"`...)), '"')
 	return appendWordMember(dst, "orderID", k.ID)
@@ -157,7 +157,7 @@ func (i *OrderItem) body() ItemBody {
 	return body
 }
 
-// appendJSON appends the order as a change has it: as its body, but without codes.
+// appendJSON appends the order in the change feed's format, which is that of OrderBody without the ticket codes.
 func (o *Order) appendJSON(dst []byte) []byte {
 	dst = append(append(append(dst, `{"orderID":"`...), o.ID...), '"')
 	dst = append(o.Customer.AppendText(append(dst, `,"customerID":"`...)), '"')
@@ -184,7 +184,7 @@ func appendFormerPlaces(dst []byte, places PlaceList) []byte {
 
 func (i *Item) appendJSON(dst []byte) []byte { return append(i.appendMembers(dst), '}') }
 
-// appendMembers appends the item as a JSON object that is still open.
+// appendMembers appends the item as a JSON object without the closing brace, so that the caller can add fields.
 func (i *Item) appendMembers(dst []byte) []byte {
 	dst = append(append(append(dst, `{"eventType":"`...), i.Event.TypeString()...), '"')
 	dst = append(i.Event.ID.AppendText(append(dst, `,"eventID":"`...)), '"')
@@ -192,7 +192,7 @@ func (i *Item) appendMembers(dst []byte) []byte {
 	return party.appendMembers(dst)
 }
 
-// appendMembers appends the fields that are set as members of a JSON object, each after a comma.
+// appendMembers appends the party's non-zero fields as JSON fields, each preceded by a comma.
 func (p Party) appendMembers(dst []byte) []byte {
 	if p.Seats != 0 {
 		dst = appendNumberMember(dst, "seats", uint64(p.Seats))
@@ -243,12 +243,12 @@ type itemRequest struct {
 
 	TicketTypes *TicketTypes `json:"ticketTypes"`
 
-	// Answers have these, and a shop may send an item back as it came. They are ignored.
+	// These fields of responses are accepted and ignored, so that a shop can send an item back as it received it.
 	Split        jsontext.Value `json:"split"`
 	FormerPlaces jsontext.Value `json:"formerPlaces"`
 }
 
-// parseItems parses the JSON list of an order's items. An error about one item names it.
+// parseItems parses the JSON list of an order's items. If one item is invalid, the error's Item is its index.
 func (c *Catalogue) parseItems(text string) ([]Item, *Error) {
 	var requests []itemRequest
 	if err := json.Unmarshal([]byte(text), &requests, json.RejectUnknownMembers(true)); err != nil {
@@ -275,8 +275,8 @@ func (c *Catalogue) parseItems(text string) ([]Item, *Error) {
 	return items, nil
 }
 
-// explainItems returns the refusal of a list of items that could not be decoded. If one item is the cause, it
-// names the item and its field.
+// explainItems converts err, from decoding a list of items, to the error for the client. If one item is the cause, the
+// result identifies the item and its field.
 func explainItems(err error) *Error {
 	refusal := newError(MalformedRequest, wrongItems)
 	wrong, ok := errors.AsType[*json.SemanticError](err)
@@ -321,21 +321,22 @@ func (c *Catalogue) parseItem(r *itemRequest) (Item, *Error) {
 	if r.Places != nil {
 		item.Places, item.Seats = *r.Places, uint32(r.Places.Len())
 	}
-	if item.Seats == 0 && len(r.Seats) == 0 { // an empty choice is not one seat
+	if item.Seats == 0 && len(r.Seats) == 0 { // "places":[] must not fall back to the default of one seat
 		return Item{}, newError(MalformedRequest, wrongPlaces)
 	}
 	if len(r.Seats) > 0 {
-		item.Seats, _ = parseCount(string(r.Seats)) // checkItems refuses 0
+		item.Seats, _ = parseCount(string(r.Seats)) // checkItems rejects the value that invalid text leaves
 	}
 	if r.TicketTypes != nil {
-		if item.TicketTypes = *r.TicketTypes; item.TicketTypes == "" { // an empty list has no entry for any seat
+		if item.TicketTypes = *r.TicketTypes; item.TicketTypes == "" { // [] lacks the required entry for each seat
 			return Item{}, newError(MalformedRequest, wrongTicketTypes)
 		}
 	}
 	return item, nil
 }
 
-// checkItems returns the first item that an order cannot have, and why. The state machine decides by it.
+// checkItems returns the index of the first invalid item and its error, or a nil error if all are valid. The state
+// machine's results depend on it.
 func (c Cities) checkItems(items []Item) (at int, refusal *Error) {
 	seats := uint64(0)
 	for i, item := range items {
@@ -369,7 +370,7 @@ func (c Cities) acceptsItems(items []Item) bool {
 	return len(items) > 0 && refusal == nil
 }
 
-// allow reports whether the cluster has a city. Without cities it accepts every one.
+// allow is like Has, but accepts every city if c is nil.
 func (c Cities) allow(city City) bool { return c == nil || c.Has(city) }
 
 // foldCategory returns the name of a category as it is stored.

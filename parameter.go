@@ -86,7 +86,7 @@ const (
 	// ExtensionParameters are the optional parameters that level 2 adds to operations of level 1.
 	ExtensionParameters = DetailParameters | PreconditionParameters
 
-	// typeParameters are those that name a type.
+	// typeParameters are the parameters that contain an event type.
 	typeParameters ParameterSet = 1<<ParamEventType | 1<<ParamNewEventType | 1<<ParamOldEventType | 1<<ParamTo
 	// partyParameters are the fields of a Party.
 	partyParameters ParameterSet = 1<<ParamSeats | 1<<ParamCategory | 1<<ParamOrderID | 1<<ParamTicket | placeParameters
@@ -96,8 +96,8 @@ const (
 	planParameters ParameterSet = 1<<ParamPlanID | 1<<ParamName | 1<<ParamRows | 1<<ParamDrawing
 )
 
-// parameterDescription is a row of the table. Together with the type of the parameter's field in Command, it decides
-// how a value is parsed, checked and written.
+// parameterDescription is a row of the parameters table. Together with the type of the parameter's field in Command, it
+// determines how a value is parsed, checked and written.
 //
 // For the usual types, a row needs only the following besides its name and advice:
 //
@@ -112,23 +112,23 @@ const (
 type parameterDescription struct {
 	name     string // in paths, queries, bodies and logs
 	json     notation
-	fallback string // stands for empty text
+	fallback string // the default, which is parsed if the request's text is empty
 
 	max      int                 // the largest uint32, or the most characters of a string that is written asText
-	valid    func(string) bool   // judges a string; without it, max does
-	stored   func(string) string // gives a string its canonical spelling
-	nonEmpty bool                // a request may leave a string out, but not give an empty one
+	valid    func(string) bool   // validates a string; if nil, any one line of up to max characters is valid
+	stored   func(string) string // converts a string to its canonical spelling
+	nonEmpty bool                // a request can omit the string, but must not send an empty one
 
-	extends feature.Feature // that a cluster needs if Command.Extensions reports the parameter
-	code    Code            // refuses a wrong value; without it, MalformedRequest does
-	advice  string          // for MalformedRequest, whose own advice names no parameter
+	extends feature.Feature // the feature that a command requires if Command.Extensions reports the parameter
+	code    Code            // the error code for an invalid value; if zero, MalformedRequest
+	advice  string          // the message for MalformedRequest, whose default advice mentions no parameter
 }
 
-// notation says how JSON has a parameter.
+// notation specifies how a parameter's value is written in JSON.
 type notation uint8
 
 const (
-	asWord   notation = iota // a string that needs no escaping, so a URL can have it, too
+	asWord   notation = iota // a string that needs no escaping, so it can also appear in a URL
 	asText                   // any string
 	asNumber                 // a whole number
 	asValue                  // a list, an object, or true or false
@@ -179,7 +179,7 @@ var parameters = withDetails(parameterTable{
 	ParamCheckedIn:    {name: "checkedIn", extends: feature.LateScans, advice: wrongCheckedIn},
 })
 
-// withDetails adds a row for each field of events.
+// withDetails returns table with a row added for each event detail in field.Table.
 func withDetails(table parameterTable) parameterTable {
 	for _, row := range field.Table {
 		detail := parameterDescription{name: row.Name, json: asText, advice: row.Advice()}
@@ -245,7 +245,7 @@ func (p Parameter) IsNumber() bool { return p.description().json == asNumber }
 // JSON text. All other parameters are either numbers or strings.
 func (p Parameter) IsValue() bool { return p.description().json == asValue }
 
-// refusal returns the code that refuses a wrong value.
+// refusal returns the error code for an invalid value of p.
 func (p Parameter) refusal() Code { return cmp.Or(p.description().code, MalformedRequest) }
 
 // isDetail reports whether the parameter is a field of Details.
@@ -288,8 +288,9 @@ func (s ParameterSet) All() iter.Seq[Parameter] {
 	}
 }
 
-// fields returns where a request and a command hold a parameter. This is all that the table cannot say: a function
-// in it would move every command to the heap.
+// fields returns pointers to the fields of r and c that hold p. value is nil for an event detail, which is in c.Patch.
+// This switch cannot be part of the parameters table: calling an accessor stored there would make every Command escape
+// to the heap.
 func (p Parameter) fields(r *Request, c *Command) (text *string, value any) {
 	switch p {
 	case ParamCustomerID:
@@ -392,7 +393,8 @@ func (p Parameter) fields(r *Request, c *Command) (text *string, value any) {
 	return &r.later[p-field.LaterParameter].text, nil
 }
 
-// These stand in for the argument of fields that a caller does not have. Nothing reads or writes them.
+// Placeholders for callers of Parameter.fields that have only a Command or only a Request. Nothing reads or writes
+// them.
 var (
 	noRequest Request
 	noCommand Command

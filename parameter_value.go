@@ -9,11 +9,11 @@ import (
 	"github.com/go-json-experiment/json"
 )
 
-// A user, an event, a number, a string or a flag is parsed, checked and written by its row and its type. Only a
-// parameter with a syntax or a rule of its own is named in this file.
+// Most parameters are parsed, checked and written generically, according to their row in the parameters table and the
+// Go type of their field. Only those with a special syntax or rule have a case in this file's switches.
 
-// parseValue sets a parameter that is given, and reports whether the text could be read. Cities.accepts judges the
-// value, and refuses one that is missing.
+// parseValue sets the parameter p from text, and reports whether text could be parsed. field is c.Field(p). It is
+// Cities.accepts that validates the value afterwards, and rejects missing parameters.
 func (c *Command) parseValue(p Parameter, field any, text string) (ok bool) {
 	if p.isDetail() {
 		return c.parseDetail(p, text)
@@ -43,7 +43,7 @@ func (c *Command) parseValue(p Parameter, field any, text string) (ok bool) {
 		ok = c.If.parseNoneMatch(text)
 	case ParamTo:
 		ok = c.To.UnmarshalText([]byte(text)) == nil && c.To.Valid()
-	case ParamItems, ParamRows, ParamDrawing: // Catalogue.Parse reads them last, and names the element that is wrong
+	case ParamItems, ParamRows, ParamDrawing: // Catalogue.Parse parses these last, and reports which element is invalid
 		ok = true
 	case ParamState:
 		c.OnlyHeld = text == Held.String()
@@ -72,7 +72,7 @@ func (c *Command) parseValue(p Parameter, field any, text string) (ok bool) {
 	return ok
 }
 
-// parse sets a field by its type. A number is not 0, because that stands for none.
+// parse parses text into the value that field points to. It rejects the number 0, which in a Command means omitted.
 func (row *parameterDescription) parse(field any, text string) (ok bool) {
 	switch value := field.(type) {
 	case *UserID:
@@ -100,8 +100,9 @@ func (row *parameterDescription) parse(field any, text string) (ok bool) {
 	return ok
 }
 
-// parseScanTime parses the time of a scan. A scanner's clock can be wrong by any amount, and its guest is inside all the
-// same. So a time that a log entry cannot hold becomes the nearest one that it can, and the state machine clamps it further.
+// parseScanTime parses the time of a scan. A scanner's clock can be wrong by any amount, but the guest has already been
+// admitted, so the scan must not be rejected. A time that a log entry cannot hold is therefore moved into the valid
+// range, and the state machine clamps it further.
 func parseScanTime(text string) (time.Time, bool) {
 	parsed, ok := parseInstant(text)
 	if !ok {
@@ -118,7 +119,7 @@ func parseScanTime(text string) (time.Time, bool) {
 
 func lowered(text string) string { return strings.Map(lowerASCII, text) }
 
-// canonicalPlace returns the whole name of a place, or "" if text is none.
+// canonicalPlace returns the seat number in text in its full form, section/row/label, or "" if it is invalid.
 func canonicalPlace(text string) string {
 	place, _ := canonicalPlaces([]string{text})
 	return string(place)
@@ -139,8 +140,8 @@ func parseCount(text string) (uint32, bool) {
 	return uint32(count), err == nil
 }
 
-// accepts reports whether a parameter has a valid value. The state machine decides by it, so the
-// answer for a value must never change. Without cities it accepts every city.
+// accepts reports whether the parameter p of command has a valid value. The state machine's results depend on it, so
+// its result for a given value must never change. If c is nil, every city is accepted.
 func (c Cities) accepts(command *Command, p Parameter) bool {
 	if p.isDetail() {
 		return command.Patch == nil || command.Patch.Details.acceptsFor(command.Event.ID, p)
@@ -217,8 +218,8 @@ func (row *parameterDescription) allows(text string) bool {
 	return row.valid(text)
 }
 
-// unused returns those parameters that most bookings lack, and this command does, too. Skipping them is quicker than
-// checking them, or than writing their members only to take them back.
+// unused returns the parameters for seats, category and seat selection if the command doesn't use them, as most
+// bookings don't. It is only an optimisation: skipping them is faster than validating or encoding their empty values.
 func (c *Command) unused() (set ParameterSet) {
 	if c.Places == "" && !c.Apart {
 		set = placeParameters
@@ -231,13 +232,13 @@ func (c *Command) unused() (set ParameterSet) {
 
 func (c *Command) mayOmit(p Parameter) bool { return c.Op.description().Optional.Has(p) }
 
-// canMoveTo reports whether a removal can name its target.
+// canMoveTo reports whether To is a valid target for the bookings of the event that is being removed.
 func (c *Command) canMoveTo() bool {
 	isCursor := c.To.place != Place{}
 	return c.To.Valid() && !isCursor && c.To.ID.City == c.Event.ID.City && c.Bookings == Rebook
 }
 
-// acceptsSource reports whether a putOrder can take over the order that it names.
+// acceptsSource reports whether command.FromOrder is well formed, and differs from the order that command writes.
 func (c Cities) acceptsSource(command *Command) bool {
 	from := command.FromOrder
 	return from.valid() && c.allow(from.Customer.City) && *from != OrderKey{command.Customer, command.OrderID}
@@ -248,7 +249,7 @@ func (c *Command) keepsCapacity() bool {
 	return c.Capacity == 0 && c.Patch != nil && c.Patch.parameters() != 0
 }
 
-// namesGuestsOnce reports whether a command at the door has exactly one of code, ticket and all.
+// namesGuestsOnce reports whether a check-in or check-out has exactly one of the parameters code, ticket and all.
 func (c *Command) namesGuestsOnce() bool {
 	if c.Code != (TicketCode{}) {
 		return c.Ticket == 0 && !c.All
@@ -272,8 +273,8 @@ func (c *Command) plan() Plan {
 	return *c.Plan
 }
 
-// appendValue appends the canonical text of a parameter that is no detail, or nothing for one that is absent or
-// malformed. That is its JSON, but a word has no quotes.
+// appendValue appends the canonical text of p, which must not be an event detail. The text is the JSON value, except
+// that a string in the notation asWord has no quotes. It appends nothing if the value is absent or malformed.
 func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 	switch p {
 	case ParamCapacity:
@@ -333,7 +334,7 @@ func (c *Command) appendValue(dst []byte, p Parameter) []byte {
 	return dst
 }
 
-// append appends a field by its type.
+// append is the generic case of Command.appendValue. It appends the value that field points to.
 func (row *parameterDescription) append(dst []byte, field any) []byte {
 	switch value := field.(type) {
 	case *UserID:
@@ -394,6 +395,7 @@ func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
 
 		switch {
 		case len(dst) == value:
+			// There is no value, so remove the field's name again.
 			dst = dst[:member]
 		case quoted:
 			dst = append(dst, '"')
@@ -402,9 +404,8 @@ func (c *Command) AppendMembers(dst []byte, set ParameterSet) []byte {
 	return dst
 }
 
-// The inverse of the MarshalText methods, with which clients read answers. Each accepts exactly
-// what its parser accepts, and leaves the value alone when it refuses. The error is always an
-// *Error.
+// Clients decode responses with the following methods, which are the inverses of the MarshalText methods. Each accepts
+// exactly what its parser accepts, and leaves its receiver unchanged on failure. The error is always an *Error.
 
 func (c *City) UnmarshalText(text []byte) error {
 	return unmarshal(c, text, ParseCity, newError(MalformedRequest, "A city must be three letters, such as TOR."))
@@ -468,7 +469,7 @@ func (k *EventKey) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// unmarshalType makes the key that of a type without an ID.
+// unmarshalType sets k to a key that has the event type called name, and no ID.
 func (k *EventKey) unmarshalType(name string) error {
 	return unmarshal(k, []byte(name), parseAnyType, newError(InvalidEventType, ""))
 }

@@ -85,7 +85,7 @@ func (p *Plan) Validate() error {
 	return p.checkDrawing()
 }
 
-// rowsBytes returns the least size of rows in JSON.
+// rowsBytes returns a lower bound for the size of rows in JSON.
 func rowsBytes(rows []PlanRow) (size int) {
 	for _, row := range rows {
 		size += len(`{"places":""},`) + len(row.Section) + len(row.Row) + len(row.Category) + len(row.Places)
@@ -110,7 +110,7 @@ func checkRows(rows []PlanRow) *Error {
 	return nil
 }
 
-// parseRows gives the plan the rows of a JSON list, and checks the whole plan.
+// parseRows sets p.Rows from the JSON list in text, and then validates the whole plan.
 func (p *Plan) parseRows(text string) error {
 	if err := json.Unmarshal([]byte(text), &p.Rows, json.RejectUnknownMembers(true)); err != nil {
 		return explainRows(err)
@@ -121,7 +121,8 @@ func (p *Plan) parseRows(text string) error {
 	return p.Validate()
 }
 
-// explainRows returns the refusal of rows that could not be decoded. It names the line and its field, if it can.
+// explainRows converts err, from decoding a plan's rows, to the error for the client. If possible, the message
+// identifies the row and its field.
 func explainRows(err error) error {
 	var path []string
 	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
@@ -228,7 +229,7 @@ func (l PlaceList) CanPick(seats uint32) bool {
 		return false
 	}
 
-	places := make([]string, 0, 8) // a usual party stays on the stack
+	places := make([]string, 0, 8) // avoids an allocation for up to eight seats
 	for place := range l.All() {
 		places = append(places, place)
 	}
@@ -248,9 +249,9 @@ func (l PlaceList) appendJSON(dst []byte) []byte {
 	return append(dst, ']')
 }
 
-// appendPlace appends a place as a JSON string.
+// appendPlace appends the seat number place as a JSON string.
 func appendPlace(dst []byte, place string) []byte {
-	dst, _ = jsontext.AppendQuote(dst, place) // it replaces what is not UTF-8
+	dst, _ = jsontext.AppendQuote(dst, place) // the only error is invalid UTF-8, which is replaced
 	return dst
 }
 

@@ -40,7 +40,7 @@ type TicketCode [16]byte
 
 var ticketCodes = base32.StdEncoding.WithPadding(base32.NoPadding)
 
-// forgedCode stands for a text that is no code, so that it is refused as any other unknown code is.
+// forgedCode replaces scanned text that is not a valid code, so that it is rejected like any other unknown code.
 var forgedCode = TicketCode{15: 1}
 
 // ParseTicketCode parses 26 letters and digits in either case, ignoring spaces and hyphens. Codes never contain the
@@ -64,7 +64,8 @@ func ParseTicketCode(text string) (TicketCode, bool) {
 	}
 
 	code := TicketCode(decoded)
-	return code, code.String() == text // the last letter has bits to spare
+	// 26 characters hold 130 bits, and decoding ignores the last two. Comparing the text leaves one spelling per code.
+	return code, code.String() == text
 }
 
 // ScannedCode returns the code in text that was scanned or typed at the door. If text is not a valid code, it returns a
@@ -126,7 +127,7 @@ func (t *Ticket) Body() TicketBody {
 	}
 }
 
-// appendTickets appends the member tickets without codes, unless there are none.
+// appendTickets appends the JSON field tickets, without ticket codes. It omits the field if tickets is empty.
 func appendTickets(dst []byte, tickets []Ticket) []byte {
 	if len(tickets) == 0 {
 		return dst
@@ -136,7 +137,7 @@ func appendTickets(dst []byte, tickets []Ticket) []byte {
 
 func (t *Ticket) appendJSON(dst []byte) []byte { return append(t.appendMembers(dst), '}') }
 
-// appendMembers appends the ticket as a JSON object that is still open.
+// appendMembers appends the ticket as a JSON object without the closing brace, so that the caller can add fields.
 func (t *Ticket) appendMembers(dst []byte) []byte {
 	dst = strconv.AppendUint(append(dst, `{"ticket":`...), t.Number, 10)
 	if t.Customer.Valid() {
@@ -210,6 +211,7 @@ func (t TicketTypes) All() iter.Seq[string] {
 
 // OrNone returns the list, or an empty list if no seat has a type. Responses list the seats' types in this form.
 func (t TicketTypes) OrNone() TicketTypes {
+	// If every entry is empty, the string consists only of line feeds.
 	if t.Len() == len(t) {
 		return ""
 	}
@@ -230,7 +232,7 @@ func (t TicketTypes) Valid() bool {
 // one entry for each seat.
 func (t TicketTypes) Fit(seats uint32) bool { return t == "" || t.Len() == int(seats) && t.Valid() }
 
-// canBeOffered reports whether an event can have the list.
+// canBeOffered reports whether t is valid as an event's ticket types: at most MaxTicketTypes distinct, non-empty names.
 func (t TicketTypes) canBeOffered() bool {
 	if t == "" {
 		return true
@@ -250,7 +252,7 @@ func (t TicketTypes) String() string {
 	return string(t.appendJSON(nil))
 }
 
-// appendMember appends the member ticketTypes, unless the list is empty.
+// appendMember appends the JSON field ticketTypes, unless the list is empty.
 func (t TicketTypes) appendMember(dst []byte) []byte {
 	if t == "" {
 		return dst
@@ -266,7 +268,7 @@ func (t TicketTypes) appendJSON(dst []byte) []byte {
 		if name == "" {
 			dst = append(dst, "null"...)
 		} else {
-			dst, _ = jsontext.AppendQuote(dst, name) // it replaces what is not UTF-8
+			dst, _ = jsontext.AppendQuote(dst, name) // the only error is invalid UTF-8, which is replaced
 		}
 	}
 	return append(dst, ']')
