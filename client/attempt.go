@@ -25,7 +25,7 @@ import (
 	"dems/internal/program/version"
 )
 
-// Media types of answers.
+// Media types of responses.
 const (
 	jsonType    = "application/json"
 	linesType   = "application/x-ndjson"
@@ -33,19 +33,20 @@ const (
 	problemType = "application/problem+json"
 )
 
-// userAgent has the version, because front ends keep own IDs and types from clients that name none.
+// userAgent includes the version, because front ends hide custom IDs and event types from the old clients that send
+// none.
 const userAgent = "dems-client/" + version.Release
 
 const (
-	// maxResponseBytes is the largest answer that is read, the most that a node sends.
+	// maxResponseBytes is the size limit for a response. It equals the most that a node sends.
 	maxResponseBytes = 64 << 20
-	// maxListBytes takes its place where JSON lists all events of a type, or all seats of an event. The removal
-	// of a million bookings with the longest own IDs takes 250 MB, and more with the titles of their targets.
+	// maxListBytes is the limit for responses that list all events of a type, or all seats of an event. Removing an
+	// event with a million bookings and the longest custom IDs returns 250 MB, and more with the titles of the new
+	// events.
 	maxListBytes = 1 << 30
 )
 
-// maxRetryAfter bounds what a front end may ask to wait, so that a broken one cannot put a client
-// to sleep.
+// maxRetryAfter caps the Retry-After header, so that a broken front end cannot make a client wait indefinitely.
 const maxRetryAfter = time.Minute
 
 // request is one logical operation as it is sent, the same at every attempt.
@@ -54,49 +55,50 @@ type request struct {
 	path   string      // escaped, with the query
 	body   any         // sent as JSON; nil: there is none
 	file   []byte      // sent as it is, in place of a body
-	accept string      // media type of a success; "": jsonType
+	accept string      // the media type of a successful response; "" means jsonType
 	key    string      // idempotency key; "" sends none
-	user   dems.UserID // whose operation it is; zero for everything else
+	user   dems.UserID // the user to pass to Config.Token; zero if the request is not made for a user
 	// condition is sent as If-Match and If-None-Match.
 	condition dems.Precondition
-	// harmless says that the request changes nothing, although it is no GET.
+	// harmless marks a request that changes nothing, although its method is not GET.
 	harmless bool
-	// once says that the request must not be sent again after an attempt that may have arrived: no
-	// key makes a second one harmless.
+	// once forbids a retry after an attempt that may have arrived. It is for requests that an idempotency key cannot
+	// make safe to retry.
 	once bool
-	// take reads a success that is too large for the memory; nil: it is read as a whole.
+	// take, if not nil, consumes a successful response as a stream. Otherwise, the whole body is read into memory.
 	take func(endpoint string, answer *http.Response) *failure
-	// decode reads a success that is in memory. Its error says that the answer was cut; nil: there is no check.
+	// decode, if not nil, is called with a successful response that was read into memory. An error from it means that
+	// the response was cut off.
 	decode func(answer *response) error
-	// inspect sees every answer first, and may refuse it; nil: none is refused.
+	// inspect, if not nil, is called with every response before its body is read, and can fail the attempt.
 	inspect func(answer *http.Response) *failure
-	// long says that a success may have maxListBytes.
+	// long raises the size limit for a successful response to maxListBytes.
 	long bool
-	// compressed says that the front end may compress a success with gzip. The size limit applies after decompression.
+	// compressed lets the front end compress the response with gzip. The size limit applies after decompression.
 	compressed bool
 	// quiet is how much longer than usual the front end may be silent. It is for doStream.
 	quiet time.Duration
-	// giveUpAt ends the attempts of doStream, but none that is under way. It is zero for other requests.
+	// giveUpAt is when doStream stops retrying. It doesn't interrupt a running attempt, and is zero for other requests.
 	giveUpAt time.Time
 }
 
-// mutates reports whether an attempt without an answer may have changed something.
+// mutates reports whether an attempt that got no response may have changed something.
 func (r *request) mutates() bool { return r.method != http.MethodGet && !r.harmless }
 
-// response is a success.
+// response is a successful response that was read into memory.
 type response struct {
 	endpoint string
 	header   http.Header
 	body     []byte
 }
 
-// again says whether asking again can help.
+// again says whether a failed attempt is worth retrying, and where.
 type again uint8
 
 const (
-	never     again = iota // the answer is final
-	elsewhere              // another front end may do better
-	later                  // this one may do better, too, after a pause
+	never     again = iota // the error is final
+	elsewhere              // another front end may succeed
+	later                  // another front end may succeed, and so may this one after a pause
 )
 
 // failure is an attempt that did not succeed.
@@ -104,10 +106,10 @@ type failure struct {
 	err       *Error
 	again     again
 	uncertain bool // whether this attempt may have applied the request
-	refused   bool // whether nobody took the connection
+	refused   bool // whether connecting failed for a reason other than a timeout
 }
 
-// attempt asks one front end once.
+// attempt sends r to endpoint once, while onMachine watches for a server that has stopped responding.
 func (c *Client) attempt(ctx context.Context, endpoint string, r *request) (answer *response, failed *failure) {
 	patience := checkAfter
 	if r.quiet > 0 {
@@ -120,7 +122,7 @@ func (c *Client) attempt(ctx context.Context, endpoint string, r *request) (answ
 	return answer, failed
 }
 
-// exchange sends the request, and judges the answer.
+// exchange does the HTTP round trip for r, and classifies the outcome as a response or a failure.
 func (c *Client) exchange(ctx context.Context, endpoint string, r *request) (*response, *failure) {
 	var connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
@@ -175,7 +177,7 @@ func (c *Client) exchange(ctx context.Context, endpoint string, r *request) (*re
 	return nil, c.judgeRefusal(endpoint, question, answer, body)
 }
 
-// receive returns a success, unless it was cut.
+// receive passes answer to r.decode. It returns answer, or a failure if the body was cut off.
 func (r *request) receive(answer *response) (*response, *failure) {
 	if r.decode != nil {
 		if err := r.decode(answer); err != nil {
@@ -185,7 +187,8 @@ func (r *request) receive(answer *response) (*response, *failure) {
 	return answer, nil
 }
 
-// judgeRefusal judges an answer that is no success.
+// judgeRefusal classifies an unsuccessful response as an error from a front end, an error that was cut off, or a
+// response from something other than DEMS.
 func (c *Client) judgeRefusal(endpoint string, question *http.Request, answer *http.Response, body []byte) *failure {
 	mediaType, _, _ := mime.ParseMediaType(answer.Header.Get("Content-Type"))
 	if answer.StatusCode/100 >= 4 && mediaType == problemType {
@@ -199,8 +202,8 @@ func (c *Client) judgeRefusal(endpoint string, question *http.Request, answer *h
 	return c.nameProxy(question, notDEMS(endpoint, answer.StatusCode, mediaType))
 }
 
-// nameProxy explains an attempt that no front end has answered, if it went through a proxy. The endpoint may be
-// right then.
+// nameProxy rewrites the message of failed, an attempt that got no response from a front end, if the request went
+// through an HTTP proxy. The usual message blames the endpoint, but the proxy may be at fault.
 func (c *Client) nameProxy(question *http.Request, failed *failure) *failure {
 	name := proxy.Of(c.http.Transport, question)
 	if name != "" {
@@ -211,7 +214,7 @@ func (c *Client) nameProxy(question *http.Request, failed *failure) *failure {
 	return failed
 }
 
-// question makes the HTTP request.
+// question builds the HTTP request that sends r to endpoint, including its credentials.
 func (c *Client) question(ctx context.Context, endpoint string, r *request) (*http.Request, error) {
 	body := bytes.NewBuffer(r.file)
 	if r.body != nil {
@@ -259,7 +262,8 @@ func (c *Client) question(ctx context.Context, endpoint string, r *request) (*ht
 	return question, nil
 }
 
-// unreachable is an attempt that got no whole answer.
+// unreachable returns the failure for an attempt that got no complete response. uncertain says whether the request may
+// have arrived.
 func unreachable(endpoint string, err error, uncertain bool) *failure {
 	late := false
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
@@ -277,8 +281,8 @@ func unreachable(endpoint string, err error, uncertain bool) *failure {
 	}}
 }
 
-// notDEMS is an answer that no front end gives. A proxy that lost its front end answers with a
-// status from 502 to 504, and a success in an unknown form may still be a success.
+// notDEMS returns the failure for a response that doesn't look like a front end's. The request may still have been
+// applied if status is 5xx, because a proxy that loses its front end responds with 502 to 504, or if it is 2xx.
 func notDEMS(endpoint string, status int, mediaType string) *failure {
 	failed := &failure{again: elsewhere, uncertain: status/100 == 2 || status/100 == 5, err: &Error{
 		Code: dems.Unavailable, Status: status, Detail: "There is no DEMS front end at this address. Check the endpoints.",
@@ -293,7 +297,7 @@ func notDEMS(endpoint string, status int, mediaType string) *failure {
 	return failed
 }
 
-// judgeProblem reads a problem. It returns nil if the answer is not a problem.
+// judgeProblem converts a response whose body is a dems.Problem to a failure. It returns nil for any other body.
 func judgeProblem(answer *http.Response, body []byte) *failure {
 	var problem dems.Problem
 	if _, err := decode(body, &problem, newNames); err != nil || problem.Code == "" {
@@ -330,8 +334,7 @@ func judgeProblem(answer *http.Response, body []byte) *failure {
 	return failed
 }
 
-// retryAfter reads the header of that name, in seconds. Front ends do not send its form with a
-// date.
+// retryAfter returns the delay in the Retry-After header, or 0. It only parses seconds: front ends never send a date.
 func retryAfter(header http.Header) time.Duration {
 	seconds, err := strconv.ParseUint(strings.TrimSpace(header.Get("Retry-After")), 10, 31)
 	if err != nil {

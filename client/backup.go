@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// maxBroken is how many backups may break off or be damaged before SaveBackup gives up.
+	// maxBroken is the number of incomplete or damaged downloads after which SaveBackup gives up.
 	maxBroken = 3
 	// saveBuffer is how many bytes of a backup are read or written at once.
 	saveBuffer = 1 << 20
@@ -132,7 +132,7 @@ func viewOf(contents *backup.Contents) *BackupView {
 	return view
 }
 
-// checkFree returns an error if a file has the name already and must not be replaced.
+// checkFree returns an error unless a backup can be saved at path. An existing file requires overwrite.
 func checkFree(path string, overwrite bool) error {
 	if path == "" {
 		return errors.New("the backup's file name is empty: specify a file")
@@ -151,9 +151,9 @@ func checkFree(path string, overwrite bool) error {
 	return nil
 }
 
-// publish gives a whole backup its name.
+// publish renames the temporary file of a complete backup to its final name.
 func publish(from, to string, overwrite bool) error {
-	if err := checkFree(to, overwrite); err != nil { // it may have come while the backup did
+	if err := checkFree(to, overwrite); err != nil { // a file may have been created there during the download
 		return err
 	}
 	if err := durable.Rename(from, to); err != nil {
@@ -164,17 +164,17 @@ func publish(from, to string, overwrite bool) error {
 
 func notWritten(err error) error { return fmt.Errorf("the backup cannot be written: %w", err) }
 
-// saving is a backup on its way into a file.
+// saving is the state of one call of SaveBackup or MeasureBackup.
 type saving struct {
 	client  *Client
-	file    *os.File // nil: nothing is kept
+	file    *os.File // nil if the data is discarded
 	options SaveOptions
-	stall   *time.Timer // ends everything where nothing arrives
+	stall   *time.Timer // cancels the download if no data arrives for Config.Timeout
 	to      *bufio.Writer
-	bytes   int64 // of this attempt
-	broken  int   // attempts that broke off
+	bytes   int64 // received in the current attempt
+	broken  int   // the number of incomplete or damaged downloads
 	view    *BackupView
-	err     error // about the file: asking again does not help
+	err     error // an error from writing the file, which a retry would not fix
 }
 
 var errStalled = errors.New("no data is arriving")
@@ -251,7 +251,7 @@ func (s *saving) copy(answer *http.Response) error {
 	}
 	promised := cluster.BackupID{Index: headerNumber(answer.Header, "Dems-Sequence")}
 	promised.Digest, _ = cluster.ParseDigest(answer.Header.Get("Dems-Digest"))
-	if contents.Newer && contents.Head.Cities == nil { // its head cannot be read
+	if contents.Newer && contents.Head.Cities == nil { // the format is too new for this client to read the backup's ID
 		contents.Head.ID = promised
 	}
 	if contents.Head.ID != promised {
@@ -263,7 +263,8 @@ func (s *saving) copy(answer *http.Response) error {
 	return nil
 }
 
-// Write takes what has arrived. A backup may take as long as something arrives.
+// Write writes received data to the file. It restarts the stall timer, so a download has no time limit as long as data
+// keeps arriving.
 func (s *saving) Write(data []byte) (count int, err error) {
 	s.stall.Reset(s.client.config.Timeout)
 	if s.bytes += int64(len(data)); s.options.Progress != nil {

@@ -69,10 +69,11 @@ func (c *Client) BatchLines(ctx context.Context, lines io.Reader) iter.Seq2[Batc
 	return c.batch(ctx, func(w *window, id string) error { return addLines(w, id, lines) })
 }
 
-// sourceTimeout is how long a batch that has ended waits for a source that blocks.
+// sourceTimeout is how long a finished batch waits for the goroutine that reads the caller's commands or lines, which
+// may be blocked.
 const sourceTimeout = time.Second
 
-// errLeft means that the caller has left the loop over the answers.
+// errLeft means that the caller has left the loop over the responses.
 var errLeft = errors.New("the caller stopped reading responses")
 
 // batch is one call of Batch or BatchLines. Its fields belong to the caller's goroutine.
@@ -82,11 +83,12 @@ type batch struct {
 	yield  func(BatchAnswer, error) bool
 
 	answered, refused int
-	doubtful          int  // so many lines from the first on were sent in an attempt of unknown outcome
-	isBuffered        bool // the last request was not answered before its end, as behind some proxies
+	doubtful          int  // the first this many lines may have been applied by an attempt whose outcome is unknown
+	isBuffered        bool // the last response began only after its request had ended, as with a buffering proxy
 }
 
-// batch returns the answers to the lines that fill adds to a window. Keys that it makes begin with id.
+// batch runs fill in a goroutine, sends the lines that it adds to w, and yields the responses. id is the prefix for the
+// idempotency keys that fill generates.
 func (c *Client) batch(ctx context.Context, fill func(w *window, id string) error) iter.Seq2[BatchAnswer, error] {
 	return func(yield func(BatchAnswer, error) bool) {
 		if c.user == (dems.UserID{}) && (c.config.Token == nil || c.config.UserLog != nil) {
@@ -136,7 +138,7 @@ func (b *batch) run(ctx context.Context) error {
 	}
 }
 
-// advance asks front ends until one has answered at least one line, or the time is over.
+// advance tries the front ends in turn until one has responded to at least one line, or Config.Timeout has passed.
 func (b *batch) advance(ctx context.Context) error {
 	c, before := b.client, b.answered
 	deadline := time.Now().Add(c.config.Timeout)
@@ -166,12 +168,14 @@ func (b *batch) advance(ctx context.Context) error {
 			failed.err.Endpoint = endpoint
 			c.config.Logger.LogAttrs(ctx, slog.LevelInfo, "a batch stream broke",
 				slog.Int("line", b.window.first().number), slog.String("error", failed.err.Error()))
+			// The stream made progress before it broke, so continue at the next front end with a new timeout.
 			if b.answered > before {
 				c.endpoints.answered(endpoints[(i+1)%len(endpoints)])
 				return nil
 			}
+			// An attempt that merely hit the deadline doesn't replace an earlier, more informative error.
 			if last == nil || failed.err.Status != 0 || time.Now().Before(deadline) {
-				last = failed.err // an attempt that only ran out of time says less than an earlier answer
+				last = failed.err
 			}
 			if failed.again == never {
 				return explainOlder(b.giveUp(ctx, last), dems.UpgradeRequired)
@@ -201,7 +205,8 @@ func (b *batch) giveUp(ctx context.Context, last *Error) *Error {
 	return failed
 }
 
-// record ends the entry of the user log, which has counts instead of the lines.
+// record completes the batch's entry in the user log. It logs how many lines got a response and how many were rejected,
+// rather than the lines themselves.
 func (b *batch) record(ctx context.Context, entry *logEntry, err error) {
 	failed, _ := errors.AsType[*Error](err)
 	if err == errLeft {

@@ -24,10 +24,10 @@ import (
 )
 
 const (
-	// duplexTimeout is how long a request stays open without a response. A front end responds at
-	// once, so after it a proxy is taken to wait for the end of the request.
+	// duplexTimeout is how long the request body stays open if no response has begun. A front end sends its headers
+	// immediately, so a longer delay suggests a proxy that waits for the whole request. Ending the body unblocks it.
 	duplexTimeout = 250 * time.Millisecond
-	// bufferedTimeout replaces it after such a request.
+	// bufferedTimeout replaces duplexTimeout if the previous request was delayed in that way.
 	bufferedTimeout = 10 * time.Millisecond
 	// batchIdleTimeout is how long a request stays open with every line answered.
 	batchIdleTimeout = 5 * time.Second
@@ -40,13 +40,12 @@ type batchAttempt struct {
 	*batch
 	endpoint string
 	body     *batchBody
-	yielding atomic.Bool // the caller has an answer, so no time counts against the front end
-	left     bool        // the caller takes no more answers
+	yielding atomic.Bool // the caller is handling a response; that time doesn't count towards the timeout
+	left     bool        // the caller has left the loop over the responses
 }
 
-// attempt sends lines to one front end, from the first unanswered one on, and yields the answers. The
-// front end may take so long for the first answer. The failure is nil if it has answered all that
-// was sent.
+// attempt sends lines to endpoint, starting with the first unanswered one, and yields the responses. patience is the
+// timeout for the first response. The failure is nil if every line that was sent got a response.
 func (b *batch) attempt(ctx context.Context, endpoint string, patience time.Duration) (_ *failure, left bool) {
 	a := &batchAttempt{batch: b, endpoint: endpoint, body: &batchBody{window: b.window, sent: b.answered}}
 
@@ -55,7 +54,7 @@ func (b *batch) attempt(ctx context.Context, endpoint string, patience time.Dura
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	watching.Go(func() {
-		defer a.body.Close() // net/http waits for a read of the body
+		defer a.body.Close() // unblocks Read, which net/http waits for even after cancellation
 		cancel(a.watch(ctx, patience))
 	})
 
@@ -68,14 +67,16 @@ func (b *batch) attempt(ctx context.Context, endpoint string, patience time.Dura
 	return failed, a.left
 }
 
-// watch ends the body of an idle request. It returns when ctx ends, or with an error when the front
-// end makes no progress.
+// watch polls the attempt's progress. It returns an error if a response has been due for longer than patience, and nil
+// when ctx is done. If there has been nothing to send for batchIdleTimeout, it ends the request body, and the front end
+// then has patience to end its response.
 func (a *batchAttempt) watch(ctx context.Context, patience time.Duration) error {
 	sentBefore, first := a.body.progress()
 	answeredBefore, since := first, time.Now()
 
 	for wait.For(ctx, watchInterval) {
 		sent, answered := a.body.progress()
+		// The initial patience may have been shortened by earlier attempts. Later responses get the full timeout.
 		if answered > first {
 			patience = a.client.config.Timeout
 			if len(a.client.endpoints.all) > 1 {
@@ -83,6 +84,7 @@ func (a *batchAttempt) watch(ctx context.Context, patience time.Duration) error 
 			}
 		}
 
+		// Restart the clock on a response, while the caller is busy, and on the first line after an idle period.
 		wasIdle := sentBefore == answeredBefore
 		if answered > answeredBefore || a.yielding.Load() || wasIdle && sent > answered {
 			since = time.Now()
@@ -126,11 +128,11 @@ func (a *batchAttempt) exchange(ctx context.Context) *failure {
 		return a.client.nameProxy(question, unreachable(a.endpoint, cmp.Or(context.Cause(ctx), err), connected.Load()))
 	}
 	defer answer.Body.Close()
-	defer a.body.Close() // first, since closing the response waits for it
+	defer a.body.Close() // runs first, because closing the response waits for the request body
 
 	mediaType, _, _ := mime.ParseMediaType(answer.Header.Get("Content-Type"))
 	if answer.StatusCode != http.StatusOK || mediaType != linesType {
-		problem, _ := io.ReadAll(io.LimitReader(answer.Body, maxLineBytes)) // a cut shows in what has come
+		problem, _ := io.ReadAll(io.LimitReader(answer.Body, maxLineBytes)) // judgeRefusal detects truncation
 		return a.client.judgeRefusal(a.endpoint, question, answer, problem)
 	}
 
@@ -148,7 +150,7 @@ type answerLine struct {
 	Body     jsontext.Value `json:"body"`
 }
 
-// readAnswers yields the answers of a response.
+// readAnswers yields a BatchAnswer for each line of response.
 func (a *batchAttempt) readAnswers(ctx context.Context, response io.Reader) *failure {
 	lines := bufio.NewScanner(response)
 	lines.Buffer(make([]byte, 64<<10), maxListBytes)
@@ -174,7 +176,8 @@ func (a *batchAttempt) readAnswers(ctx context.Context, response io.Reader) *fai
 	return unreachable(a.endpoint, cmp.Or(context.Cause(ctx), lines.Err(), io.ErrUnexpectedEOF), true)
 }
 
-// take yields an answer, unless it ends the stream.
+// take yields the response in line, and removes its request line from the window. For an error that is not final for
+// that line, such as status 401, 429 or 5xx, it returns a failure instead, and the line stays in the window.
 func (a *batchAttempt) take(line *answerLine) *failure {
 	answer := BatchAnswer{Status: line.Status, Reply: Reply{
 		Sequence: line.Sequence, Replayed: line.Replayed, Endpoint: a.endpoint, Body: line.Body,
@@ -191,7 +194,7 @@ func (a *batchAttempt) take(line *answerLine) *failure {
 		case failed == nil:
 			return unreachable(a.endpoint, fmt.Errorf("response %d is neither a result nor an error", line.Line), true)
 		case line.Status == http.StatusUnauthorized:
-			failed.again = later // Config.Token may have a new one
+			failed.again = later // Config.Token may return a new token
 			return failed
 		case line.Status == http.StatusTooManyRequests || line.Status >= http.StatusInternalServerError:
 			return failed

@@ -15,7 +15,8 @@ import (
 	"dems/internal/program/input"
 )
 
-// maxLineBytes is the longest line that front ends read. That is a plan's; most others have at most 64 KiB.
+// maxLineBytes is the longest line that front ends accept, which is one with a seating plan. Most other operations are
+// limited to 64 KiB.
 const maxLineBytes = dems.MaxPlanBytes + 1<<10
 
 // batchLine is a line as it is sent, the same at every attempt.
@@ -25,11 +26,11 @@ type batchLine struct {
 	text   string // with its line feed
 }
 
-// lineKey returns the key of a line that has none of its own.
+// lineKey generates an idempotency key from a batch's id and a line's number.
 func lineKey(id string, number int) string { return id + "-" + strconv.Itoa(number) }
 
-// addCommands adds a line for each command, until the window is closed. The front end refuses a
-// malformed command, so that its answer comes in its turn.
+// addCommands adds a line to w for each command, until w is closed. It leaves malformed commands for the front end to
+// reject, so that their errors arrive in order with the other responses.
 func addCommands(w *window, id string, commands iter.Seq[dems.Command]) {
 	var text []byte
 	number := 0
@@ -75,7 +76,8 @@ func addLines(w *window, id string, text io.Reader) error {
 	}
 }
 
-// keyed returns a line with a key. Anything but a JSON object is left for the front end to refuse.
+// keyed returns text as a batchLine, adding an idempotency key if it has none. Anything other than a JSON object is
+// left for the front end to reject.
 func keyed(text []byte, number int, id string) batchLine {
 	line := batchLine{number: number}
 
@@ -85,12 +87,13 @@ func keyed(text []byte, number int, id string) batchLine {
 	object := bytes.TrimSpace(text)
 	switch {
 	case len(object) == 0 || object[0] != '{':
-		// At the start of a request, the first bytes could be taken for a byte order mark.
+		// The space keeps the front end from mistaking the first bytes for a byte order mark if this line begins a
+		// request.
 		line.text = " " + string(text) + "\n"
 	case len(text) > maxLineBytes || json.Unmarshal(text, &members) != nil:
 		line.text = string(text) + "\n"
 	case members.Key != nil:
-		_ = json.Unmarshal(members.Key, &line.key) // the front end refuses what is no string
+		_ = json.Unmarshal(members.Key, &line.key) // the front end rejects a key that is not a string
 		line.text = string(text) + "\n"
 	default:
 		open, comma := bytes.TrimSpace(object[:len(object)-1]), ","

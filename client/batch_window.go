@@ -11,23 +11,24 @@ const (
 	// a front end works on at once, so that it never waits for lines.
 	windowLines = 16384
 	windowBytes = 4 << 20
-	// pieceBytes is the largest request to a front end that has not begun to answer it. A proxy may
-	// wait for the end of a request, and nginx takes 1 MiB by default.
+	// pieceBytes is the request size at which no more lines are sent until the response begins. A proxy may be
+	// buffering the whole request, and nginx accepts only 1 MiB by default.
 	pieceBytes = 768 << 10
 )
 
-// window holds the unanswered lines of a batch. The source adds lines, the body of a request sends
-// them, and the answers remove them.
+// window holds the lines of a batch that have no response yet, so that they can be sent again if the stream breaks. The
+// source (the goroutine that reads the caller's input) adds lines, a batchBody sends them, and each response removes
+// the first one.
 type window struct {
 	mu       sync.Mutex
-	changed  sync.Cond // there is a line to send, or a flag was set, also one of a batchBody
+	changed  sync.Cond // signals a new line, or a change to a flag of the window or of its batchBody
 	hasRoom  sync.Cond
 	lines    []batchLine
 	bytes    int
 	removed  int // lines before lines[0]
 	last     int // number of the last line that was added
 	ended    bool
-	err      error // of the source
+	err      error // the error with which the source ended
 	isClosed bool
 }
 
@@ -56,7 +57,7 @@ func (w *window) add(line batchLine) bool {
 	return true
 }
 
-// update changes the flags of a batchBody.
+// update calls change with the mutex held, and wakes the goroutines that wait for a batchBody's flags to change.
 func (w *window) update(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -70,11 +71,11 @@ func (w *window) end(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	w.ended, w.err = !w.isClosed, err // a source that was stopped may have had more
+	w.ended, w.err = !w.isClosed, err // if close stopped the source, it may not have reached the end of its input
 	w.changed.Broadcast()
 }
 
-// close ends all waiting. No line is added afterwards.
+// close wakes all waiting goroutines. No line is added afterwards.
 func (w *window) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -110,9 +111,9 @@ func (w *window) first() batchLine {
 // guards its fields.
 type batchBody struct {
 	window    *window
-	sent      int    // lines of the batch before the next one to send
-	rest      string // of the line that is being sent
-	bytes     int    // of the lines that were begun
+	sent      int    // the index of the next line to send, counted from the start of the batch
+	rest      string // the unsent part of the current line
+	bytes     int    // the total size of this request's lines so far, including the current one
 	isDuplex  bool   // the response has begun, so any number of lines may follow
 	isLeaving bool   // the body ends as soon as it has nothing to send
 	hasEnded  bool
@@ -139,7 +140,7 @@ func (b *batchBody) Read(buffer []byte) (int, error) {
 	return 0, http.ErrBodyReadAfterClose
 }
 
-// fillLocked copies as much as a body may send now.
+// fillLocked copies as much as b may send now into buffer, and returns the number of bytes.
 func (w *window) fillLocked(b *batchBody, buffer []byte) (count int) {
 	for count < len(buffer) && !b.hasEnded {
 		if b.rest == "" {
@@ -188,7 +189,7 @@ func (b *batchBody) remove() (batchLine, bool) {
 	w.bytes -= len(line.text)
 	w.removed++
 
-	// The source is woken for many lines at once.
+	// Wake the source only once a quarter of the window is free, so that it adds many lines each time.
 	if len(w.lines) <= windowLines*3/4 && w.bytes <= windowBytes*3/4 {
 		w.hasRoom.Signal()
 	}

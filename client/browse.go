@@ -33,7 +33,7 @@ func (c *Client) Browse(ctx context.Context, browse dems.Browse) (*EventPage, er
 
 	query := url.Values{"limit": {strconv.Itoa(cmp.Or(browse.Limit, dems.DefaultPage))}}
 	ofType := dems.EventKey{Type: browse.Type, TypeName: browse.TypeName}
-	if browse.Type == dems.OwnType && !ofType.ValidType() { // without a name, all types would come
+	if browse.Type == dems.OwnType && !ofType.ValidType() { // an empty TypeName would match all types
 		return nil, refusal(dems.InvalidEventType)
 	}
 
@@ -72,8 +72,9 @@ func (c *Client) Browse(ctx context.Context, browse dems.Browse) (*EventPage, er
 	return extendPage(page, query, ask)
 }
 
-// extendPage joins a page with the following ones, up to one whose Next this client can hold. Callers would take
-// a zero Next for the end of the list.
+// extendPage handles a page whose cursor is in a newer format that dems.EventKey cannot represent. Next is then zero,
+// which callers would mistake for the end of the list. It appends the following pages until it reaches a cursor that
+// can be represented, or the real end. ask requests the page that query specifies.
 func extendPage(page *EventPage, query url.Values, ask func() (*EventPage, error)) (*EventPage, error) {
 	var events []jsontext.Value
 	seen := map[string]bool{}
@@ -83,7 +84,7 @@ func extendPage(page *EventPage, query url.Values, ask func() (*EventPage, error
 			Events []jsontext.Value `json:"events"`
 			Other  otherMembers     `json:",embed"`
 		}
-		_ = json.Unmarshal(page.Body, &raw) // it has been read once
+		_ = json.Unmarshal(page.Body, &raw) // the body has already been decoded successfully
 		events = append(events, raw.Events...)
 
 		next := page.Unknown["/next"]

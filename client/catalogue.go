@@ -110,7 +110,7 @@ func (c *Client) PutCityZone(ctx context.Context, city dems.City, name, zone str
 	return c.putCity(ctx, city, body)
 }
 
-// zonesOf returns the zones that a registry has beside its cities.
+// zonesOf extracts the cities' time zones from registry, the JSON body of a Registry response.
 func zonesOf(registry []byte) (zones []dems.CityZone) {
 	var body struct {
 		Cities []struct {
@@ -118,7 +118,7 @@ func zonesOf(registry []byte) (zones []dems.CityZone) {
 			Zone string `json:"zone"`
 		} `json:"cities"`
 	}
-	_ = json.Unmarshal(registry, &body) // it has been read once
+	_ = json.Unmarshal(registry, &body) // the body has already been decoded successfully
 
 	for _, named := range body.Cities {
 		if city, valid := dems.ParseCity(named.City); valid && named.Zone != "" {

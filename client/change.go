@@ -83,7 +83,7 @@ func (c *Client) RemoveNode(ctx context.Context, id cluster.NodeID) (*NodeChange
 }
 
 func (c *Client) changeNode(ctx context.Context, method string, id cluster.NodeID, body any) (*NodeChange, error) {
-	if !cluster.ValidName(string(id)) { // it must not become a part of an address
+	if !cluster.ValidName(string(id)) { // id becomes part of the URL, so it must be checked here
 		return nil, &Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf(
 			"%.40q is not a valid node ID. Use 1 to 32 lowercase letters, digits and hyphens, beginning with a letter.", string(id))}
 	}
@@ -103,7 +103,7 @@ func (c *Client) putCity(ctx context.Context, city dems.City, body map[string]st
 	if !city.Valid() {
 		return nil, &Error{Code: dems.MalformedRequest, Detail: "A city must be three letters, such as VAN."}
 	}
-	if name := body["name"]; !utf8.ValidString(name) { // the encoder would replace its bytes without a word
+	if name := body["name"]; !utf8.ValidString(name) { // the JSON encoder would silently replace the invalid bytes
 		return nil, &Error{Code: dems.MalformedRequest, Detail: fmt.Sprintf("The name %.64q is not valid UTF-8.", name)}
 	}
 
@@ -121,8 +121,9 @@ func (c *Client) TrimHistory(ctx context.Context, before time.Time) (*Trimmed, e
 	return trimmed, explainOlder(err, dems.UpgradeRequired)
 }
 
-// explainOlder replaces the answer of a front end that lacks a route by a refusal with a code. Such an
-// answer has no detail of its own.
+// explainOlder recognises the error of an older front end that lacks the requested route, and replaces it with one that
+// has code and advises an upgrade. That error is NotFound with the default message, whereas a missing resource has a
+// specific message. Any other err is returned unchanged.
 func explainOlder(err error, code dems.Code) error {
 	failed, ok := errors.AsType[*Error](err)
 	if !ok || failed.Code != dems.NotFound || failed.Detail != dems.NotFound.Advice() {
@@ -131,12 +132,12 @@ func explainOlder(err error, code dems.Code) error {
 	return olderFrontEnd(failed, code)
 }
 
-// explainOlderParameter does the same for a front end that lacks a query parameter.
+// explainOlderParameter returns UpgradeRequired if err says that the front end doesn't know the query parameter name.
 func explainOlderParameter(err error, name string) error {
 	return explainUnknown(err, `unknown query parameter "`+name+`"`)
 }
 
-// explainOlderField does the same for a front end that lacks a field of a body.
+// explainOlderField returns UpgradeRequired if err says that the front end doesn't know the body field name.
 func explainOlderField(err error, name string) error {
 	return explainUnknown(err, `unknown field "`+name+`"`)
 }

@@ -20,10 +20,10 @@ import (
 )
 
 const (
-	// pollWait is how long a front end may keep a follower's request while nothing changes. With
-	// Config.AttemptTimeout it bounds how long a dead connection goes unnoticed.
+	// pollWait is how long a front end may hold a request open while nothing changes, if ChangesQuery.Follow is set.
+	// Together with Config.AttemptTimeout, it limits how long a dead connection goes unnoticed.
 	pollWait = 10 * time.Second
-	// followPause is the least pause before a follower asks again after a failure, or in vain.
+	// followPause is the minimum interval between requests after a failure, or after a page that made no progress.
 	followPause = 500 * time.Millisecond
 )
 
@@ -120,7 +120,8 @@ func (c *Client) ChangePages(ctx context.Context, query ChangesQuery) iter.Seq2[
 				return
 			}
 
-			if f.begun && page.Position == *f.query.After { // a front end that does not wait must not be flooded
+			// Don't poll in a tight loop if the front end returns empty pages without waiting.
+			if f.begun && page.Position == *f.query.After {
 				wait.For(ctx, followPause-time.Since(asked))
 			}
 
@@ -134,15 +135,15 @@ func (c *Client) ChangePages(ctx context.Context, query ChangesQuery) iter.Seq2[
 	}
 }
 
-// feed is the place of one reader of changes.
+// feed tracks one reader's position in the change feed.
 type feed struct {
 	client *Client
-	query  ChangesQuery // After, Cluster and Bookmark move on with the pages
-	begun  bool         // a page has come
+	query  ChangesQuery // After, Cluster and Bookmark are updated after each page
+	begun  bool         // at least one page has arrived
 }
 
 func (c *Client) newFeed(query ChangesQuery) (*feed, error) {
-	if query.Type == dems.OwnType && !query.ofType().ValidType() { // without a name, all types would come
+	if query.Type == dems.OwnType && !query.ofType().ValidType() { // an empty TypeName would match all types
 		return nil, refusal(dems.InvalidEventType)
 	}
 
@@ -157,7 +158,7 @@ func (c *Client) newFeed(query ChangesQuery) (*feed, error) {
 	return &feed{client: c, query: query}, nil
 }
 
-// persist asks for a page. A follower asks until the failure is final.
+// persist requests the next page. If the query has Follow set, it keeps retrying after temporary errors.
 func (f *feed) persist(ctx context.Context) (*ChangePage, error) {
 	config := &f.client.config
 	var refusedSince time.Time
@@ -176,7 +177,8 @@ func (f *feed) persist(ctx context.Context) (*ChangePage, error) {
 		case dems.Unavailable, dems.RateLimited, dems.NoMajority, dems.Indeterminate, dems.Internal:
 			refusedSince = time.Time{}
 		case dems.Unauthenticated:
-			// A token that has served may have expired during the request, or be half written to its file.
+			// A token that worked before may have expired during the request, or its file may be only partly rewritten.
+			// Allow Config.Timeout for a valid one to appear.
 			refusedSince = cmp.Or(refusedSince, time.Now())
 			if !f.begun || time.Since(refusedSince) >= config.Timeout {
 				return nil, err
@@ -187,11 +189,11 @@ func (f *feed) persist(ctx context.Context) (*ChangePage, error) {
 
 		config.Logger.LogAttrs(ctx, slog.LevelWarn, "the changes go on as soon as there is an answer",
 			slog.String("error", err.Error()))
-		wait.For(ctx, max(followPause, failed.RetryAfter)) // if ctx has ended, ask says so
+		wait.For(ctx, max(followPause, failed.RetryAfter)) // if ctx is done, the next iteration returns
 	}
 }
 
-// ask asks front ends for a page, for as long as an operation may take.
+// ask requests the next page, with only the retries that every request gets.
 func (f *feed) ask(ctx context.Context) (*ChangePage, error) {
 	values := f.query.values()
 	if f.query.Bookmark == "" {
@@ -200,7 +202,7 @@ func (f *feed) ask(ctx context.Context) (*ChangePage, error) {
 
 	values.Set("after", f.query.Bookmark)
 	page, err := f.askWith(ctx, values)
-	if dems.CodeOf(err) == dems.MalformedRequest { // front ends before 0.3.0 know positions only
+	if dems.CodeOf(err) == dems.MalformedRequest { // front ends before 0.3.0 accept a position, but no bookmark
 		return f.askWith(ctx, f.query.values())
 	}
 	return page, err
@@ -209,7 +211,7 @@ func (f *feed) ask(ctx context.Context) (*ChangePage, error) {
 func (f *feed) askWith(ctx context.Context, values url.Values) (page *ChangePage, err error) {
 	r := &request{method: http.MethodGet, accept: linesType, user: f.client.user, inspect: f.checkCluster}
 
-	if f.query.Follow && f.begun { // the first answer comes at once, to tell the cluster and the position
+	if f.query.Follow && f.begun { // the first request doesn't wait, so the caller learns the cluster and position
 		values.Set("wait", pollWait.String())
 		r.quiet = pollWait
 	}
@@ -245,7 +247,8 @@ func (q *ChangesQuery) values() url.Values {
 	return values
 }
 
-// checkCluster refuses every answer of another cluster, whose positions mean other changes.
+// checkCluster rejects any response from a cluster other than the query's, where the same position would refer to
+// different changes.
 func (f *feed) checkCluster(answer *http.Response) *failure {
 	named := answer.Header.Get("Dems-Cluster")
 	if named == "" || f.query.Cluster == "" || named == f.query.Cluster {
@@ -259,7 +262,7 @@ func (f *feed) checkCluster(answer *http.Response) *failure {
 	}}
 }
 
-// read reads a whole page. Nothing of a page that breaks off reaches the caller.
+// read reads a whole page. If the page is cut off, none of its changes reach the caller.
 func (f *feed) read(endpoint string, answer *http.Response) (*ChangePage, *failure) {
 	page := &ChangePage{More: answer.Header.Get("Dems-More") == "true"}
 
@@ -270,7 +273,8 @@ func (f *feed) read(endpoint string, answer *http.Response) (*ChangePage, *failu
 	}
 
 	page.Bookmark = bookmarkOf(answer.Header, page.Position)
-	if f.query.Bookmark != "" && page.Position == *f.query.After { // also if this front end could not check it
+	// If the position has not moved, keep the caller's bookmark, even if this front end could not check it.
+	if f.query.Bookmark != "" && page.Position == *f.query.After {
 		page.Bookmark = f.query.Bookmark
 	}
 
@@ -291,7 +295,7 @@ func (f *feed) read(endpoint string, answer *http.Response) (*ChangePage, *failu
 	return page, nil
 }
 
-// checkWhole notices a page that was cut. A proxy can end such a page as if it were complete.
+// checkWhole returns an error if the page in body was cut off. A proxy can end such a response as if it were complete.
 func checkWhole(header http.Header, body []byte) error {
 	lines := bytes.Count(body, []byte{'\n'})
 	announced, err := strconv.Atoi(header.Get("Dems-Count"))
@@ -327,7 +331,7 @@ func (p *ChangePage) decode(body []byte, after *dems.Position) error {
 	return nil
 }
 
-// placeOf returns the cluster and the position that an answer names.
+// placeOf returns the cluster ID and the change feed position from a response's header.
 func placeOf(header http.Header) (cluster string, position dems.Position, err error) {
 	cluster = header.Get("Dems-Cluster")
 	if cluster == "" || position.UnmarshalText([]byte(header.Get("Dems-Position"))) != nil {
@@ -336,7 +340,7 @@ func placeOf(header http.Header) (cluster string, position dems.Position, err er
 	return cluster, position, nil
 }
 
-// bookmarkOf returns the bookmark that an answer has for its position, or "".
+// bookmarkOf returns the bookmark in header, or "" if it is missing, invalid or not for position.
 func bookmarkOf(header http.Header, position dems.Position) string {
 	named, check, ok := bookmark.Parse(header.Get("Dems-Bookmark"))
 	if !ok || named != position {
@@ -345,7 +349,7 @@ func bookmarkOf(header http.Header, position dems.Position) string {
 	return bookmark.Text(position, check)
 }
 
-// unreadable is an attempt whose answer is a success that breaks the rules of the interface.
+// unreadable returns the failure for a response that has a successful status, but doesn't conform to the API.
 func unreadable(endpoint string, cause error) *failure {
 	return &failure{again: elsewhere, err: &Error{
 		Code: dems.Internal, Status: http.StatusOK, Err: fmt.Errorf("%s: %w", endpoint, cause),

@@ -17,19 +17,21 @@ import (
 	"dems/internal/field"
 )
 
-// changeBody reads a change. The change names the field of each member, and its command that of each parameter.
+// changeBody decodes a change. Most JSON fields go directly into change, where Change.Member and Command.Field locate
+// them. Those whose meaning depends on other fields are kept here until the complete method converts them.
 type changeBody struct {
 	change dems.Change
 
 	op, ifMatch, ifNoneMatch string
 	eventType, oldType       typeName
-	affected                 []affectedBody // they need eventType
+	affected                 []affectedBody // converting these requires eventType
 
-	other   otherMembers // those that depend on the operation, or are unknown
-	unknown Unknown      // the unknown members of inner objects
+	other   otherMembers // JSON fields that depend on the operation, or are unknown
+	unknown Unknown      // the unknown fields of nested objects
 }
 
-// writtenParameters has the parameters of writes by name, but for details and plans.
+// writtenParameters maps JSON names to the parameters of all writes, except for event details and the fields of a
+// seating plan, which takePatch and takePlan decode.
 var writtenParameters = func() map[string]dems.Parameter {
 	named := map[string]dems.Parameter{}
 	for _, op := range dems.Ops() {
@@ -42,7 +44,8 @@ var writtenParameters = func() map[string]dems.Parameter {
 	return named
 }()
 
-// field returns where a member goes, or nil if that is not known before the operation is.
+// field returns a pointer to decode the JSON field name into. It returns nil if name is unknown, or if its meaning
+// depends on the operation, which may not have been read yet.
 func (b *changeBody) field(name string) any {
 	switch name {
 	case "id":
@@ -77,7 +80,7 @@ func (b *changeBody) field(name string) any {
 	return b.change.Member(name)
 }
 
-// UnmarshalJSONFrom reads the members in any order.
+// UnmarshalJSONFrom decodes the JSON fields in any order.
 func (b *changeBody) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 	token, err := decoder.ReadToken()
 	if err == nil && token.Kind() != '{' {
@@ -132,7 +135,7 @@ func (b *changeBody) readMember(decoder *jsontext.Decoder, name string) (err err
 	return err
 }
 
-// readOrders reads the member orders, or order, which is the first of them.
+// readOrders decodes the JSON field orders or order. If a change has both, order repeats the first element of orders.
 func (b *changeBody) readOrders(decoder *jsontext.Decoder, name string) (err error) {
 	if name == "orders" {
 		b.change.Orders, err = readList(decoder, &b.unknown, name, (*orderBody).order)
@@ -146,7 +149,8 @@ func (b *changeBody) readOrders(decoder *jsontext.Decoder, name string) (err err
 	return err
 }
 
-// readObject reads the member name as a body, notes its unknown members, and returns what of makes of it.
+// readObject decodes the value of the JSON field name into a B, and converts it by calling of. It adds the fields that
+// B doesn't have to unknown. It returns nil for null.
 func readObject[B extensible, T any](decoder *jsontext.Decoder, unknown *Unknown, name string, of func(*B) T) (*T, error) {
 	var body *B
 	if err := json.UnmarshalDecode(decoder, &body); err != nil || body == nil {
@@ -178,11 +182,11 @@ type regroupedBody struct {
 
 type affectedBody struct {
 	affectedMembers
-	Type typeName `json:"eventType"` // if the removed event had another
+	Type typeName `json:"eventType"` // set only if it differs from the removed event's type
 	leaf
 }
 
-// affected returns the booking of a removed event of the type removed.
+// affected converts b to a dems.Affected. removed is the removed event's type, which is the default for the new event.
 func (b *affectedBody) affected(removed typeName) dems.Affected {
 	affected := dems.Affected{
 		Customer: b.Customer, Outcome: b.Outcome, Party: b.Party,
@@ -244,7 +248,8 @@ func ReadChange(data []byte) (dems.Change, Unknown, error) {
 		return dems.Change{}, nil, err
 	}
 
-	// A reader's place is made of the ID and the time, so no version changes them.
+	// Readers track their position by the ID and the time, so no version changes the format of these. An unreadable
+	// value is therefore an error, and not something newer.
 	for _, pointer := range []string{"/id", "/time"} {
 		if text, found := unknown[pointer]; found {
 			return dems.Change{}, nil, fmt.Errorf("a change has the %s %.80q", pointer[1:], text)
@@ -262,7 +267,7 @@ func ReadChange(data []byte) (dems.Change, Unknown, error) {
 	return body.change, unknown, nil
 }
 
-// complete fills in the fields that depend on several members.
+// complete fills in the parts of b.change that depend on several JSON fields.
 func (b *changeBody) complete() {
 	c := &b.change
 	c.Op, _ = dems.ParseOp(b.op)
@@ -270,7 +275,7 @@ func (b *changeBody) complete() {
 		c.Timed = dems.Timed(b.op)
 	}
 	if !slices.Contains([]dems.Timed{"", dems.ExpireHold, dems.CloseSales, dems.OpenSales}, c.Timed) {
-		name, _ := jsontext.AppendQuote(nil, b.op) // the decoder has refused invalid UTF-8
+		name, _ := jsontext.AppendQuote(nil, b.op) // cannot fail: the decoder rejects invalid UTF-8
 		b.unknown.add("/op", name)
 	}
 
@@ -299,15 +304,16 @@ func (b *changeBody) complete() {
 	b.unknown.addMembers("", b.other)
 }
 
-// takeMember removes a member from the others, if it can read it.
+// takeMember decodes the JSON field name into target, and deletes it from members. A field that cannot be decoded stays
+// in members, so that it is reported as unknown.
 func takeMember(members otherMembers, name string, target any) {
 	if value, found := members[name]; found && json.Unmarshal(value, target) == nil {
 		delete(members, name)
 	}
 }
 
-// takePatch removes the details that it can read from the members of addEvent, null ones included. It returns nil
-// if there are none.
+// takePatch moves the event details that it can decode from members into a patch, in which null clears a detail. It
+// returns nil if there are none.
 func takePatch(members otherMembers) *dems.Patch {
 	var (
 		details dems.Details
@@ -337,7 +343,9 @@ type ExportedLine struct {
 	Unknown Unknown // the kind, values and fields that this version doesn't know
 }
 
-// lineParty lies deeper in a line than the details, which so get the member ticketTypes that both have.
+// lineParty embeds Party one level deeper than Details in ReadExportLine's struct. Both have the JSON field
+// ticketTypes, so they would conflict at the same depth. This way Details receives it, and ReadExportLine moves it to
+// Party unless the line is an event.
 type lineParty struct{ dems.Party }
 
 // ReadExportLine decodes a line of an export. The result's JSON field shares memory with data.
@@ -357,7 +365,7 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 		Expires  time.Time       `json:"expires"`
 		Offer    bool            `json:"offer"`
 		Position uint32          `json:"position"`
-		Op       string          `json:"op"` // follows from the kind
+		Op       string          `json:"op"` // implied by Kind; declared so that it isn't reported as unknown
 
 		lineParty
 		Tickets   []ticketBody `json:"tickets"`
@@ -383,7 +391,7 @@ func ReadExportLine(data []byte) (ExportedLine, error) {
 	unknown.addMembers("", body.Other)
 	addOtherMembersOfAll(&unknown, "/tickets", body.Tickets)
 	if body.Kind != "" && body.Kind.Op() == 0 {
-		kind, _ := jsontext.AppendQuote(nil, body.Kind) // the decoder has refused invalid UTF-8
+		kind, _ := jsontext.AppendQuote(nil, body.Kind) // cannot fail: the decoder rejects invalid UTF-8
 		unknown.add("/kind", kind)
 	}
 

@@ -104,7 +104,7 @@ type connection struct {
 	config    Config
 	http      *http.Client
 	endpoints *endpoints
-	names     map[string]*machines.Name // by endpoint
+	names     map[string]*machines.Name // the servers behind each endpoint's host name
 }
 
 // New returns a client for the given configuration. The client doesn't connect until it is first used.
@@ -125,7 +125,7 @@ func New(config Config) (*Client, error) {
 	shared.config = config
 	shared.http = &http.Client{
 		Transport: config.RoundTripper,
-		// Only the configured endpoints get the user's token.
+		// Don't follow redirects, so that only the configured endpoints get the user's token.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	return &Client{connection: shared, user: config.User}, nil
@@ -145,7 +145,9 @@ func (c *Client) Close() error {
 
 func newTransport(config Config) *http.Transport {
 	handshakeTimeout := 5 * time.Second
-	if len(config.Endpoints) == 1 { // in a crowd, giving up would only lose the place in the line
+	// With no other front end to try, abandoning a slow handshake would only send the client to the back of a busy
+	// front end's queue.
+	if len(config.Endpoints) == 1 {
 		handshakeTimeout = max(handshakeTimeout, config.Timeout)
 	}
 	return &http.Transport{
@@ -153,15 +155,15 @@ func newTransport(config Config) *http.Transport {
 		DialContext:            machines.Dial,
 		TLSClientConfig:        &tls.Config{RootCAs: config.RootCAs},
 		TLSHandshakeTimeout:    handshakeTimeout,
-		MaxIdleConns:           0,    // no limit in all: idle connections are few unless operations are many
+		MaxIdleConns:           0,    // no overall limit: only many concurrent operations leave many idle connections
 		MaxIdleConnsPerHost:    4096, // as many as a front end serves at once
 		IdleConnTimeout:        time.Minute,
 		MaxResponseHeaderBytes: 64 << 10,
 		WriteBufferSize:        4 << 10,
 		ReadBufferSize:         16 << 10,
-		DisableCompression:     true, // a small answer could become a huge one
+		DisableCompression:     true, // a small compressed response could expand to a huge one
 		ForceAttemptHTTP2:      true,
-		// Requests share a connection of HTTP/2, so a dead one would be used again and again.
+		// HTTP/2 requests share a connection, so without pings a dead one would keep being reused.
 		HTTP2: &http.HTTP2Config{SendPingTimeout: 5 * time.Second, PingTimeout: 5 * time.Second},
 	}
 }
@@ -172,7 +174,7 @@ func NewKey() string { return rand.Text() }
 // normalEndpoint checks the URL of a front end and returns it without blanks around it and without
 // a slash at the end.
 func normalEndpoint(endpoint string) (string, error) {
-	endpoint = strings.TrimSpace(endpoint) // lists are written with blanks after the commas, too
+	endpoint = strings.TrimSpace(endpoint) // comma-separated lists often have a space after each comma
 	parsed, err := url.Parse(endpoint)
 	if err != nil || parsed.Host == "" || (parsed.Scheme != "http" && parsed.Scheme != "https") {
 		return "", fmt.Errorf("endpoint %q: use an http or https URL with a host, such as http://127.0.0.1:8080",

@@ -17,7 +17,7 @@ func (c *Client) Registry(ctx context.Context) (*RegistryView, error) {
 	return c.registry(ctx, dems.UserID{})
 }
 
-// registry asks with the token of a user.
+// registry is like Registry, but sends user's token.
 func (c *Client) registry(ctx context.Context, user dems.UserID) (*RegistryView, error) {
 	view, err := fetch[RegistryView](ctx, c, &request{method: http.MethodGet, path: "/v1/registry", user: user})
 	if err != nil {
@@ -54,9 +54,10 @@ func (c *Client) Incidents(ctx context.Context, from uint64) (*IncidentList, err
 	list, err := fetch[IncidentList](ctx, c, &request{method: http.MethodGet,
 		path: fmt.Sprintf("/v1/incidents?from=%d", from)})
 
+	// A kind from a newer version decodes as 0 without an error, so a second pass is needed to put its name in Unknown.
 	hasNewKind := func(incident cluster.Incident) bool { return incident.Kind == 0 }
 	if err == nil && slices.ContainsFunc(list.Incidents, hasNewKind) {
-		list.Unknown, _ = decodeEach(list.Body, new(IncidentList), newNames) // it has been read once
+		list.Unknown, _ = decodeEach(list.Body, new(IncidentList), newNames) // the body is known to be decodable
 	}
 	return list, err
 }
@@ -66,7 +67,7 @@ func (c *Client) Incidents(ctx context.Context, from uint64) (*IncidentList, err
 // client doesn't retry it, because that could replace the node twice. The error is then Indeterminate, and you should
 // check the cluster status.
 func (c *Client) ReplaceNode(ctx context.Context, id cluster.NodeID) (*Replacing, error) {
-	if !cluster.ValidName(string(id)) { // it must not become a part of an address
+	if !cluster.ValidName(string(id)) { // id becomes part of the URL, so it must be checked here
 		return nil, &Error{Code: dems.NotFound,
 			Detail: fmt.Sprintf("There is no node %.40q. The cluster status lists the nodes.", string(id))}
 	}

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// endpoints is where front ends are, and which one answered last.
+// endpoints holds the front ends' URLs, and remembers which one responded last.
 type endpoints struct {
 	all []string
 
@@ -13,7 +13,7 @@ type endpoints struct {
 	preferred int // index of the one that the next operation asks first
 }
 
-// newEndpoints takes endpoints that normalEndpoint accepts; duplicates count once.
+// newEndpoints normalises the URLs in given, and drops duplicates and invalid ones.
 func newEndpoints(given []string) *endpoints {
 	e := &endpoints{}
 	for _, endpoint := range given {
@@ -24,15 +24,14 @@ func newEndpoints(given []string) *endpoints {
 	return e
 }
 
-// round returns every endpoint in the order in which one operation tries them: the preferred one
-// and those after it, round and round.
+// round returns every endpoint once, in the order in which to try them: from the preferred one on, wrapping around.
 func (e *endpoints) round() []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return slices.Concat(e.all[e.preferred:], e.all[:e.preferred])
 }
 
-// answered makes an endpoint the one that is asked first.
+// answered makes endpoint the preferred one.
 func (e *endpoints) answered(endpoint string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

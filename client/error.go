@@ -105,5 +105,5 @@ func (e *Error) Unwrap() []error {
 	return unwrapped
 }
 
-// refusal is an error that the client itself gives before anything is sent.
+// refusal returns the error for a request that the client rejects without sending it.
 func refusal(code dems.Code) *Error { return &Error{Code: code, Detail: code.Advice()} }

@@ -24,7 +24,8 @@ const (
 		"The name must be 1 to 64 characters from a-z 0-9 . _ -"
 )
 
-// explainRefusal returns the error for a command that is not well-formed. It names the wrong parameter.
+// explainRefusal returns the error for a command that CheckParameters rejected with code. Its message identifies the
+// invalid parameter.
 func explainRefusal(command *dems.Command, code dems.Code) *Error {
 	switch {
 	case code != dems.MalformedRequest:
@@ -41,13 +42,15 @@ func explainRefusal(command *dems.Command, code dems.Code) *Error {
 	return cmp.Or(explainItems(command), &Error{Code: code, Detail: command.Advice(code)})
 }
 
-// explainItems returns the error for an item that is wrong by itself or is there twice, or nil if there is none.
+// explainItems returns the error for the first invalid or duplicate item in order, or nil if there is none. It checks
+// each item as if it were a bookEvent.
 func explainItems(order *dems.Command) *Error {
 	items := order.OrderItems()
 	for i, item := range items[:min(len(items), dems.MaxOrderItems)] {
 		booking := dems.Command{Op: dems.BookEvent, Customer: order.Customer, Event: item.Event}
 		booking.Category, booking.Places = item.Category, item.Places
-		booking.Seats = cmp.Or(item.Seats, dems.MaxSeats+1) // unlike a booking, an item has no default
+		// A booking with 0 seats gets a default, but such an item is invalid, so substitute a number that fails.
+		booking.Seats = cmp.Or(item.Seats, dems.MaxSeats+1)
 		if code := dems.Cities(nil).CheckParameters(&booking); code != dems.OK {
 			return &Error{Code: code, Detail: booking.Advice(code), Item: &i}
 		}
@@ -63,7 +66,8 @@ func explainItems(order *dems.Command) *Error {
 	return nil
 }
 
-// explainDetails says which detail an event cannot have.
+// explainDetails returns the message for details that were rejected for the event id. If they are valid in themselves,
+// date or endDate must conflict with the date in a short ID.
 func explainDetails(details *dems.Details, id dems.EventID) string {
 	if wrong, ok := errors.AsType[*dems.Error](details.Validate()); ok {
 		return wrong.Detail

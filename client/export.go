@@ -11,7 +11,7 @@ import (
 	"dems"
 )
 
-// maxExportLineBytes is the size of the longest line of an export that is read. That is a plan's.
+// maxExportLineBytes is the size limit for a line of an export. The longest lines are those of seating plans.
 const maxExportLineBytes = 2 * dems.MaxPlanBytes
 
 // Exported describes a completed export. To keep the exported data up to date, read the changes after Position from the
@@ -64,7 +64,7 @@ func (c *Client) ExportLines(ctx context.Context, each func(ExportedLine) error)
 type exporting struct {
 	Exported
 	each    func(ExportedLine) error
-	stopped error // of each
+	stopped error // the error that each returned
 }
 
 // take reads the export of one front end.
@@ -85,6 +85,7 @@ func (e *exporting) take(endpoint string, answer *http.Response) *failure {
 		Code: dems.Unavailable, Status: answer.StatusCode, Err: fmt.Errorf("%s: %w", endpoint, err),
 		Detail: "The export arrived damaged or incomplete. Discard it and try again.",
 	}}
+	// The caller already has part of this export, and a retry would start another one at a different position.
 	if e.Lines > 0 {
 		failed.again = never
 	}

@@ -87,7 +87,7 @@ func (c *Client) Import(ctx context.Context, file *Spreadsheet, plan string) (*I
 	return upload[ImportResult](ctx, c, &request{path: "/v1/import?" + query.Encode()}, file)
 }
 
-// upload posts a file, and returns the answer.
+// upload posts file with the request r, and decodes the response into a T.
 func upload[T any](ctx context.Context, c *Client, r *request, file *Spreadsheet) (*T, error) {
 	var result *T
 

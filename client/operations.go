@@ -42,7 +42,8 @@ func (c *Client) PreviewRemovalTo(ctx context.Context, event, target dems.EventK
 	return c.doWithTarget(ctx, dems.PreviewRemoval, event, target)
 }
 
-// doWithTarget refuses a zero target, with which the bookings would go to other events.
+// doWithTarget runs op with a target event. It rejects a zero target, which would let the cluster choose where the
+// bookings go.
 func (c *Client) doWithTarget(ctx context.Context, op dems.Op, event, target dems.EventKey) (*Result, error) {
 	if target == (dems.EventKey{}) {
 		return nil, &Error{Code: dems.MalformedRequest, Detail: wrongTarget}
@@ -106,15 +107,17 @@ func (c *Client) SwapEvent(
 // an idempotency key if the command has none. If you reuse the key of an earlier operation, the command must be the
 // same, and Do returns the stored outcome.
 func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) {
-	// A malformed parameter would change the address of the request. Only the front end knows the
-	// cities.
+	// Parameters become part of the URL, so a malformed one could select another route. Any city is accepted here,
+	// because only the front end knows which ones exist.
 	if code := dems.Cities(nil).CheckParameters(&command); code != dems.OK {
 		return nil, explainRefusal(&command, code)
 	}
-	if command.Extensions()&^command.Op.Parameters() != 0 { // it would be done without its precondition
+	// Fields that the operation doesn't take are not sent, so a precondition, for example, would be silently ignored.
+	if command.Extensions()&^command.Op.Parameters() != 0 {
 		return nil, &Error{Code: dems.MalformedRequest, Detail: wrongExtension}
 	}
-	if command.TicketTypes != "" { // the seats would get none
+	// The same goes for ticket types outside an order's items: the seats would be booked without their types.
+	if command.TicketTypes != "" {
 		return nil, &Error{Code: dems.MalformedRequest, Detail: wrongTypes}
 	}
 	command.Limit = cmp.Or(command.Limit, dems.DefaultPage)
@@ -134,6 +137,7 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 		asked = command.AppendMembers(nil, command.Op.LoggedParameters())
 	}
 	result, err := record[Result](ctx, c, r, command.Op.String(), id, asked)
+	// An older front end may not know the route or one of the parameters. Report that as UpgradeRequired.
 	if feature.Has(command.Op.Describe().Level, feature.Tickets) {
 		err = explainOlder(err, dems.UpgradeRequired)
 	}
@@ -146,7 +150,8 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 	return result, err
 }
 
-// record is fetch for an operation that the user log records.
+// record is like fetch, but also writes the operation op to the user log, with the given id and the parameters in
+// asked.
 func record[T any, A answer[T]](
 	ctx context.Context, c *Client, r *request, op, id string, asked members,
 ) (*T, error) {
@@ -179,10 +184,10 @@ func requestOf(command *dems.Command) *request {
 	return r
 }
 
-// members are members of a JSON object, each after a comma.
+// members contains encoded JSON fields, each preceded by a comma, such as ,"seats":2,"category":"stalls".
 type members []byte
 
-// object returns the object with these members. It reuses their memory.
+// object returns m as a JSON object. It overwrites m.
 func (m members) object() jsontext.Value {
 	if len(m) == 0 {
 		return jsontext.Value("{}")
@@ -192,23 +197,24 @@ func (m members) object() jsontext.Value {
 	return append(jsontext.Value(m), '}')
 }
 
-// answer is a pointer to what an answer is decoded into.
+// answer is the constraint for a pointer to a result type, which embeds Reply.
 type answer[T any] interface {
 	*T
 	Common() *Reply
 }
 
-// fetch asks for something and decodes the answer. The error is an *Error.
+// fetch sends r, with retries, and decodes the response into a T. Any error is an *Error.
 func fetch[T any, A answer[T]](ctx context.Context, c *Client, r *request) (*T, error) {
 	var (
 		decoded *T
 		unknown Unknown
-		wrong   error // why an answer that is whole cannot be read
+		wrong   error // the error from decoding the last response
 	)
 	r.decode = func(answer *response) error {
 		decoded = new(T)
 		unknown, wrong = decodeAnswer(answer.body, decoded)
 		if wrong != nil {
+			// Fail the attempt only if the response was cut off. A retry would not make a complete one readable.
 			return checkJSONEnd(answer.body)
 		}
 		return nil

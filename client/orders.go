@@ -127,11 +127,11 @@ func (c *Client) SwapSeats(
 
 func seatsCommand(op dems.Op, customer dems.UserID, seats dems.Item) dems.Command {
 	party := dems.Party{Seats: seatsOf(seats), Category: seats.Category, Places: seats.Places, Apart: seats.Apart}
-	party.TicketTypes = seats.TicketTypes // so that Do refuses them
+	party.TicketTypes = seats.TicketTypes // copied so that Do rejects them, rather than dropping them silently
 	return dems.Command{Op: op, Customer: customer, Event: seats.Event, Party: party}
 }
 
-// seatsOf returns the seats of an item, which may leave their number to its places.
+// seatsOf returns item.Seats, or the length of item.Places if Seats is 0.
 func seatsOf(item dems.Item) uint32 { return cmp.Or(item.Seats, uint32(item.Places.Len())) }
 
 // ListHolds is like ListBookings, but lists the held seats.

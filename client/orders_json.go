@@ -10,7 +10,8 @@ import (
 	"dems"
 )
 
-// The objects in a change have the members of those in answers. These types drop the methods that would read them.
+// The objects in a change have the same JSON fields as those in responses. These types reuse the fields without the
+// UnmarshalJSONFrom methods, which would take over the decoding of any struct that embeds them.
 type (
 	itemMembers     dems.ItemBody
 	affectedMembers dems.AffectedBody
@@ -71,7 +72,7 @@ type ticketBody struct {
 	Place     string         `json:"place"`
 	Customer  dems.UserID    `json:"customerID"`
 	OrderID   string         `json:"orderID"`
-	Former    dems.PlaceList `json:"formerPlaces"` // follows from the change
+	Former    dems.PlaceList `json:"formerPlaces"` // implied by the change; declared so that it isn't reported as unknown
 	Split     bool           `json:"split"`
 	Type      string         `json:"ticketType"`
 	leaf
@@ -84,7 +85,7 @@ func (b *ticketBody) ticket() dems.Ticket {
 	}
 }
 
-// leaf is the end of a body that has no objects inside.
+// leaf implements extensible for a body that has no nested objects. Embedding it collects the body's unknown fields.
 type leaf struct {
 	Other otherMembers `json:",embed"`
 }
@@ -93,7 +94,7 @@ func (b leaf) addOtherMembers(unknown *Unknown, at jsontext.Pointer) {
 	unknown.addMembers(at, b.Other)
 }
 
-// heldState is the parameter state, which has one value.
+// heldState decodes the parameter state into Command.OnlyHeld. Its only value in a change is "held".
 type heldState bool
 
 // UnmarshalText accepts held.
@@ -106,19 +107,20 @@ func (s *heldState) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// extensible is a body that may have members which this version does not know.
+// extensible is a body that can have JSON fields that this version doesn't know. addOtherMembers adds them to unknown,
+// given that at is the body's location in the document.
 type extensible interface {
 	addOtherMembers(unknown *Unknown, at jsontext.Pointer)
 }
 
-// addOtherMembersOfAll adds the unknown members of the elements of a list.
+// addOtherMembersOfAll adds the unknown fields of bodies, the elements of the JSON array at list, to unknown.
 func addOtherMembersOfAll[B extensible](unknown *Unknown, list jsontext.Pointer, bodies []B) {
 	for i, body := range bodies {
 		body.addOtherMembers(unknown, list.AppendToken(strconv.Itoa(i)))
 	}
 }
 
-// convert returns what a function makes of each body, or nil if there is none.
+// convert calls of for each element of bodies, and returns the results. It returns nil if bodies is empty.
 func convert[B, T any](bodies []B, of func(*B) T) (list []T) {
 	for i := range bodies {
 		list = append(list, of(&bodies[i]))

@@ -7,7 +7,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// rowBody is a line of a plan in a change or in an export.
+// rowBody is a row of a seating plan in a change or an export.
 type rowBody struct {
 	dems.PlanRow
 	Other otherMembers `json:",embed"`
@@ -19,7 +19,8 @@ func (b rowBody) addOtherMembers(unknown *Unknown, at jsontext.Pointer) {
 	unknown.addMembers(at, b.Other)
 }
 
-// takePlan removes the members of a plan from those of a change or of a line of an export.
+// takePlan decodes a seating plan from members, the remaining JSON fields of a change or an export line, and deletes
+// the fields that it has decoded.
 func takePlan(members otherMembers, unknown *Unknown) *dems.Plan {
 	var (
 		plan dems.Plan
@@ -29,7 +30,8 @@ func takePlan(members otherMembers, unknown *Unknown) *dems.Plan {
 	takeMember(members, "name", &plan.Name)
 	takeMember(members, "rows", &rows)
 
-	// A drawing with a member of a later version stays among the unknown ones, too. Null gives an empty one.
+	// If the drawing has fields from a newer version, decode the known ones, but also leave it in members so that it is
+	// reported as unknown. A drawing of null decodes as an empty Drawing.
 	if value, found := members["drawing"]; found {
 		plan.Drawing = new(dems.Drawing)
 		if json.Unmarshal(value, plan.Drawing, json.RejectUnknownMembers(true)) == nil {

@@ -34,7 +34,7 @@ type Reply struct {
 // them.
 func (r *Reply) Common() *Reply { return r }
 
-// newReply reads the headers of an answer. A header that is absent leaves its field zero.
+// newReply builds a Reply from the headers of answer, the response to r. An absent header leaves its field zero.
 func newReply(r *request, answer *response) Reply {
 	reply := Reply{
 		Replayed: isReplayed(answer.header),

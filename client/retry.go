@@ -12,8 +12,8 @@ import (
 	"dems/internal/wait"
 )
 
-// do asks front ends until one gives a final answer or the time is over. Every attempt is the same
-// request under the same key, so however many of them arrive, one takes effect.
+// do sends r to the front ends in turn, until one returns a final response or the time is up. Every attempt has the
+// same idempotency key, so the request takes effect at most once, however many attempts arrive.
 func (c *Client) do(ctx context.Context, r *request) (*response, error) {
 	r.accept = cmp.Or(r.accept, jsonType)
 	if r.take == nil {
@@ -52,8 +52,9 @@ func (c *Client) do(ctx context.Context, r *request) (*response, error) {
 				return nil, failed.err
 			}
 			uncertain = uncertain || failed.uncertain
+			// An attempt that merely hit the deadline doesn't replace an earlier, more informative error.
 			if last == nil || failed.err.Status != 0 || ctx.Err() == nil {
-				last = failed.err // an attempt that only ran out of time says less than an earlier answer
+				last = failed.err
 			}
 			if r.once && failed.uncertain {
 				return nil, giveUp(ctx, r, last, uncertain)
@@ -70,8 +71,8 @@ func (c *Client) do(ctx context.Context, r *request) (*response, error) {
 	}
 }
 
-// turnedAway reports whether an attempt was refused for its credentials before any node looked up its
-// key. That says nothing about earlier attempts: the token may have expired since.
+// turnedAway reports whether an attempt was rejected for its credentials before any node looked up its idempotency key.
+// An earlier attempt may then still have been applied, for example if the token expired in between.
 func turnedAway(refused *Error) bool {
 	switch refused.Code {
 	case dems.Unauthenticated, dems.ForbiddenRole, dems.ForbiddenOrigin:
@@ -82,7 +83,8 @@ func turnedAway(refused *Error) bool {
 	return false
 }
 
-// attemptFor is attempt with a time limit where another front end can be asked as well.
+// attemptFor calls attempt with the right time limit. Config.AttemptTimeout applies only if others is true, meaning
+// that there are other front ends to try. It doesn't cut short a running stream or a request that cannot be retried.
 func (c *Client) attemptFor(ctx context.Context, endpoint string, r *request, others bool) (*response, *failure) {
 	if !r.giveUpAt.IsZero() {
 		return c.attemptWatched(ctx, endpoint, r, others)

@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// doStream is do for a request with take, whose answer may last as long as something arrives. The
-// request is repeated for Config.Timeout.
+// doStream is like do, for a request that has take set. The response can take any time, as long as data keeps arriving.
+// Failed attempts are retried for r.quiet plus Config.Timeout.
 func (c *Client) doStream(ctx context.Context, r *request) error {
 	r.giveUpAt = time.Now().Add(r.quiet + c.config.Timeout)
 	_, err := c.do(ctx, r)
 	return err
 }
 
-// attemptWatched is attempt for doStream. It ends when the front end has been silent for too long, so it
-// notices a connection that died without being closed. The time that take spends elsewhere is not counted.
+// attemptWatched makes one attempt for doStream. It fails when the front end has been silent for too long, which
+// detects a connection that died without being closed. The time that r.take spends between reads doesn't count.
 func (c *Client) attemptWatched(ctx context.Context, endpoint string, r *request, others bool) (*response, *failure) {
 	patience := c.config.Timeout
 	if others {
@@ -39,7 +39,7 @@ func (c *Client) attemptWatched(ctx context.Context, endpoint string, r *request
 	return c.attempt(ctx, endpoint, &watched)
 }
 
-// watchedBody is a body whose alarm runs during each read.
+// watchedBody is a response body whose alarm fires if a single Read takes longer than patience.
 type watchedBody struct {
 	io.ReadCloser
 	alarm    *time.Timer

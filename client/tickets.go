@@ -21,7 +21,7 @@ func (c *Client) ReplaceTicket(ctx context.Context, ticket uint64) (*Result, err
 // manager role. The new ticket is added to the recipient's booked order orderID, which is created if necessary. If
 // orderID is empty, the order is named after the ticket, such as ticket-813.
 func (c *Client) TransferTicket(ctx context.Context, ticket uint64, to dems.UserID, orderID string) (*Result, error) {
-	if to == (dems.UserID{}) { // the ticket would stay with its customer
+	if to == (dems.UserID{}) { // without a recipient, the request would replace the ticket but not transfer it
 		return nil, refusal(dems.InvalidUserID)
 	}
 

@@ -13,8 +13,7 @@ import (
 	"dems/internal/program/input"
 )
 
-// signedLifetime is how long the tokens are valid that SignedTokens makes. They are replaced when
-// half of it is over.
+// signedLifetime is the lifetime of the tokens that SignedTokens issues. They are renewed halfway through it.
 const signedLifetime = time.Hour
 
 // TokensFromEnvironment returns a function for Config.Token based on environment variables, or nil if none of them is
@@ -85,7 +84,7 @@ func SignedTokens(key, operator string) (func(dems.UserID) (string, error), erro
 		token string
 		made  time.Time
 	}
-	var known sync.Map // from users to signed
+	var known sync.Map // caches a signed for each dems.UserID
 	return func(user dems.UserID) (string, error) {
 		if found, ok := known.Load(user); ok && time.Since(found.(signed).made) < signedLifetime/2 {
 			return found.(signed).token, nil

@@ -6,10 +6,10 @@ import (
 	"dems"
 )
 
-// typeName is the name of a type as front ends write it: one of the three, or an own one.
+// typeName is the name of a built-in or custom event type, as front ends write it.
 type typeName string
 
-// UnmarshalText accepts only the one spelling that a cluster has for a type.
+// UnmarshalText accepts only canonical names, such as tradeshow but not Trade Shows.
 func (n *typeName) UnmarshalText(text []byte) error {
 	if !dems.KeyOf(string(text), dems.EventID{}).ValidType() {
 		return fmt.Errorf("%.40q is not a valid type name", text)
@@ -19,16 +19,17 @@ func (n *typeName) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// key returns the key of the event that has this type, if there is one, and an ID.
+// key returns the key of the event with type n and the given id. If n is empty, the key has no type.
 func (n typeName) key(id dems.EventID) dems.EventKey { return dems.KeyOf(string(n), id) }
 
-// decodeResult reads the result of an operation. The API has one member for its two fields of a type.
+// decodeResult decodes an operation's result, splitting the JSON field eventType into Type and TypeName.
 func decodeResult(data []byte, result *dems.ResultBody) (Unknown, error) {
 	var body struct {
 		dems.ResultBody
 		Name typeName `json:"eventType"`
 	}
 	unknown, err := decode(data, &body, newNames)
+	// Other IDs may be in a newer format, but this one came from the request, so it must be readable.
 	if id, found := unknown["/event/eventID"]; found && err == nil {
 		return nil, fmt.Errorf("%.80q is not the event that was requested", id)
 	}

@@ -52,7 +52,7 @@ func (u *Unknown) add(pointer jsontext.Pointer, value jsontext.Value) {
 	(*u)[string(pointer)] = text
 }
 
-// otherMembers are the members of an object for which its struct has no field.
+// otherMembers holds the fields of a JSON object that its Go struct doesn't declare.
 type otherMembers = map[string]jsontext.Value
 
 func (u *Unknown) addMembers(object jsontext.Pointer, members otherMembers) {
@@ -61,16 +61,19 @@ func (u *Unknown) addMembers(object jsontext.Pointer, members otherMembers) {
 	}
 }
 
-// A tolerance reports whether a value of some kind may be unknown, given the pointer to its field.
+// A tolerance reports whether a JSON value of the given kind goes into Unknown if it cannot be decoded into the pointer
+// field. If not, the value is decoded as usual, and a mismatch is an error.
 type tolerance func(field any, kind jsontext.Kind) bool
 
-// newNames tolerates new names and identifiers. The fields of an answer keep their JSON types in every version.
+// newNames tolerates only unknown names and identifiers. That is enough for responses, whose fields keep their JSON
+// types in every version.
 func newNames(field any, kind jsontext.Kind) bool {
 	_, isText := field.(encoding.TextUnmarshaler)
 	return isText && kind == '"'
 }
 
-// newValues tolerates any value. A new operation or kind of line may give a member's name another meaning.
+// newValues tolerates any value, because a new operation or kind of export line may reuse a field's name with another
+// type. It returns false only for an object or array that is expected, so that its contents are handled one by one.
 func newValues(field any, kind jsontext.Kind) bool {
 	switch field.(type) {
 	case encoding.TextUnmarshaler, *jsontext.Value:
@@ -86,8 +89,8 @@ func newValues(field any, kind jsontext.Kind) bool {
 	return true
 }
 
-// decode reads a JSON object, and returns the values that it has left out. An object without
-// unknown values takes a single plain pass.
+// decode decodes the JSON object in data into target, and returns the values that it had to leave out. It first tries
+// plain decoding, which is faster and succeeds unless there are unknown values.
 func decode[T any](data []byte, target *T, tolerates tolerance) (Unknown, error) {
 	if !hasPluralType(data) && json.Unmarshal(data, target) == nil {
 		return nil, nil
@@ -95,14 +98,16 @@ func decode[T any](data []byte, target *T, tolerates tolerance) (Unknown, error)
 	return decodeEach(data, target, tolerates)
 }
 
-// decodeEach is decode with a look at each value.
+// decodeEach is the slow path of decode. It decodes each tolerated value separately. If that fails, it leaves the field
+// zero and records the value. For example, {"outcome":"refunded"} yields a zero Outcome and the Unknown {"/outcome":
+// "refunded"}.
 func decodeEach[T any](data []byte, target *T, tolerates tolerance) (unknown Unknown, err error) {
 	each := func(decoder *jsontext.Decoder, field any) error {
 		if name, isText := field.(*string); isText && decoder.StackPointer().LastToken() == "eventType" {
-			field = (*typeName)(name) // bodies read their type as text first
+			field = (*typeName)(name) // package dems decodes eventType as a plain string first; validate it here
 		}
 		if decoder.StackDepth() == 0 || !tolerates(field, decoder.PeekKind()) {
-			return errors.ErrUnsupported // the usual decoding goes on
+			return errors.ErrUnsupported // falls back to the default decoding
 		}
 
 		value, err := decoder.ReadValue()
@@ -121,7 +126,8 @@ func decodeEach[T any](data []byte, target *T, tolerates tolerance) (unknown Unk
 	return unknown, err
 }
 
-// isMisread reports whether a parser that forgives has taken a new name for another one.
+// isMisread reports whether a lenient parser decoded value into field without an error, but lost its meaning: it took a
+// type such as seminars for seminar, or turned an unknown kind of incident into 0.
 func isMisread(field any, value jsontext.Value) bool {
 	switch field := field.(type) {
 	case *dems.EventKey:
@@ -132,7 +138,7 @@ func isMisread(field any, value jsontext.Value) bool {
 	return false
 }
 
-// pluralTypes are the plurals of the known types, as a JSON string begins with them.
+// pluralTypes contains the plural of each built-in type, preceded by the opening quote of a JSON string.
 var pluralTypes = func() (plurals [][]byte) {
 	for _, eventType := range dems.EventTypes {
 		plurals = append(plurals, []byte(`"`+eventType.String()+"s"))
@@ -140,13 +146,13 @@ var pluralTypes = func() (plurals [][]byte) {
 	return plurals
 }()
 
-// hasPluralType reports whether JSON may name a type such as seminars. People may write that for seminar,
-// but from a front end it is another type.
+// hasPluralType reports whether data may contain a type such as seminars. The parsers read that as seminar, for the
+// sake of typed input. Front ends send only canonical names, so from them it would be a different type.
 func hasPluralType(data []byte) bool {
 	return slices.ContainsFunc(pluralTypes, func(plural []byte) bool { return bytes.Contains(data, plural) })
 }
 
-// warnOnce returns a function that logs the first time that a caller does not get something unknown.
+// warnOnce returns a function that logs a warning the first time that it is called with unknown values.
 func (c *Client) warnOnce(ctx context.Context) func(Unknown) {
 	warned := false
 	return func(unknown Unknown) {
@@ -158,7 +164,7 @@ func (c *Client) warnOnce(ctx context.Context) func(Unknown) {
 	}
 }
 
-// decodeAnswer reads the answer to a request.
+// decodeAnswer decodes the body of a successful response into target.
 func decodeAnswer[T any](body []byte, target *T) (Unknown, error) {
 	if result, ok := any(target).(*Result); ok {
 		return decodeResult(body, &result.ResultBody)

@@ -16,17 +16,16 @@ import (
 	"dems"
 )
 
-// maxLoggedBytes is the size of the largest answer that a user log contains. Of a larger answer it
-// has only the size.
+// maxLoggedBytes is the size of the largest response that a user log records. For a larger one, it records the size.
 const maxLoggedBytes = 64 << 10
 
 // The statuses of a user log record.
 const (
-	statusSent       = "sent"        // on its way; without a later record of the same id, no response ever came
+	statusSent       = "sent"        // if no later record has the same id, no response ever arrived
 	statusCompleted  = "completed"   // done
-	statusFailed     = "failed"      // refused, or certainly not applied; the response says why
-	statusUnknown    = "unknown"     // a response came, but it may have been applied or not
-	statusNoResponse = "no response" // none came; the code says whether it may have been applied
+	statusFailed     = "failed"      // rejected, or definitely not applied; the response says why
+	statusUnknown    = "unknown"     // a response arrived, but the outcome is unknown
+	statusNoResponse = "no response" // the error code says whether it may have been applied
 )
 
 // UserLog records each user's requests and responses in a directory, with one text file per user, such as TORM2345.log.
@@ -109,7 +108,7 @@ func fileName(user dems.UserID) string {
 // logRecord is one line of a user log.
 type logRecord struct {
 	Time     string `json:"time"` // RFC 3339, UTC
-	ID       string `json:"id"`   // the idempotency key; of a read a random one
+	ID       string `json:"id"`   // the idempotency key, or a random ID for a read
 	Op       string `json:"op"`
 	By       string `json:"by"`
 	Status   string `json:"status"`
@@ -147,12 +146,12 @@ type logEntry struct {
 	record logRecord
 }
 
-// begin records an operation of a user before it is sent. The caller calls end.
+// begin records user's operation op, with the parameters in of, before it is sent. The caller must then call end.
 func (l *UserLog) begin(user dems.UserID, op, id string, of members) (*logEntry, error) {
 	if l == nil || user == (dems.UserID{}) {
 		return nil, nil
 	}
-	if !user.Valid() { // its name could lead out of the folder
+	if !user.Valid() { // the ID becomes a file name, and an invalid one could point outside the directory
 		return nil, refusal(dems.InvalidUserID)
 	}
 
@@ -193,8 +192,8 @@ func (e *logEntry) end(reply *Reply, failed *Error) error {
 	return e.write()
 }
 
-// withoutCodes returns an answer without the codes of its tickets, which would let a reader of the log in.
-// A category may have the name code, too, but its value is no string.
+// withoutCodes returns the JSON in answer without its ticket codes, which anyone who reads the log could use for
+// admission. It removes a field named code only if its value is a string, because a category can have that name too.
 func withoutCodes(answer []byte) []byte {
 	var kept bytes.Buffer
 	decoder, encoder := jsontext.NewDecoder(bytes.NewBuffer(answer)), jsontext.NewEncoder(&kept)
@@ -209,7 +208,7 @@ func withoutCodes(answer []byte) []byte {
 		within, read := decoder.StackIndex(decoder.StackDepth())
 		isName := token.Kind() == '"' && within == '{' && read%2 == 1
 		if isName && token.String() == "code" && decoder.PeekKind() == '"' {
-			_ = decoder.SkipValue() // the answer has been read once
+			_ = decoder.SkipValue() // the response has already been decoded successfully
 		} else {
 			_ = encoder.WriteToken(token)
 		}
@@ -243,9 +242,8 @@ func (e *logEntry) write() error {
 	return nil
 }
 
-// endsInside reports whether the file ends inside a line, because a full disk or a power failure
-// cut the last write short. For some microseconds a line that another client writes looks the same,
-// so it looks again.
+// endsInside reports whether the file ends in the middle of a line, because a full disk or a power failure cut the last
+// write short. A line that another client is writing briefly looks the same, so it checks several times.
 func (e *logEntry) endsInside() bool {
 	for range 10 {
 		if !e.lacksLineFeed() {

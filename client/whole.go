@@ -11,11 +11,11 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// When a front end dies during an answer, a proxy may end that answer as if it were complete. So the end of a
-// body proves nothing. JSON shows its own end, a backup has a checksum, a page of changes has Dems-Count, a batch
-// has an answer for each line, and exports and logs have Dems-Length.
+// If a front end dies while it is responding, a proxy may end the response as if it were complete. Each kind of body
+// therefore has a check for truncation: JSON has its closing bracket, a backup has a checksum, a page of changes has
+// Dems-Count, a batch has a response for each line, and exports and logs have Dems-Length.
 
-// expectLength makes the body of an answer fail if it ends before the length that Dems-Length states.
+// expectLength makes reading answer.Body fail if it is shorter than the Dems-Length header says.
 func expectLength(answer *http.Response) {
 	stated := answer.Header["Dems-Length"]
 	if len(stated) == 0 {
@@ -52,8 +52,8 @@ func checkJSONEnd(body []byte) error {
 	return nil
 }
 
-// checkLogEnd returns an error if a page of a city log ends within a record, or before its first one. It serves
-// front ends that send no Dems-Length. A cut between records does no harm: the next page begins there.
+// checkLogEnd returns an error if a page of a city log was cut off within a record, or before its first one. It is for
+// front ends that send no Dems-Length. A cut between records is harmless, because the next page begins there.
 func checkLogEnd(page *response) error {
 	if page.header.Get("Dems-Length") != "" {
 		return nil
