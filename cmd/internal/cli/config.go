@@ -11,10 +11,11 @@ import (
 	"dems/internal/program/envfile"
 )
 
-// MachineConfig is the default of DEMS_CONFIG. demsd setup writes it, for root alone.
+// MachineConfig is the default for DEMS_CONFIG. demsd setup writes this file, and only root can read it.
 const MachineConfig = "/etc/dems/demsctl.conf"
 
-// Getenv is os.Getenv with this machine's default for DEMS_CONFIG, which tests must not see.
+// Getenv is like os.Getenv, but defaults DEMS_CONFIG to MachineConfig. The default is applied here so that tests, which
+// supply their own function, never read the machine's real configuration.
 func Getenv(name string) string {
 	if name == "DEMS_CONFIG" {
 		return cmp.Or(os.Getenv(name), MachineConfig)

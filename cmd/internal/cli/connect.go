@@ -15,7 +15,7 @@ import (
 	"dems/internal/program/socket"
 )
 
-// Connect returns a client for the user of this invocation, who may be nobody.
+// Connect returns a client that is configured by the global flags. It requires no user, and writes no user log.
 func (p *Program) Connect() (*client.Client, error) {
 	if p.Shared != nil {
 		return p.Shared, nil
@@ -27,7 +27,7 @@ func (p *Program) Connect() (*client.Client, error) {
 	return client.New(config)
 }
 
-// ConnectUser returns a client for the user of this invocation, who must be somebody.
+// ConnectUser is like ConnectLogged, but fails unless --user or the token identifies a user.
 func (p *Program) ConnectUser(ctx context.Context) (*client.Client, error) {
 	api, err := p.ConnectLogged(ctx)
 	if err == nil && api.User() == (dems.UserID{}) {
@@ -37,7 +37,7 @@ func (p *Program) ConnectUser(ctx context.Context) (*client.Client, error) {
 	return api, err
 }
 
-// ConnectLogged is Connect with the user log, if the user is somebody.
+// ConnectLogged is like Connect, but takes the user from the token if there is one, and writes that user's log.
 func (p *Program) ConnectLogged(ctx context.Context) (*client.Client, error) {
 	if p.Shared != nil {
 		return p.Shared, nil
@@ -55,8 +55,8 @@ func (p *Program) ConnectLogged(ctx context.Context) (*client.Client, error) {
 	return client.New(config)
 }
 
-// userLog returns the user log, or nil where none is wanted. If no folder was named and the default
-// one cannot be used, for example without a home directory, it prints a warning and returns nil.
+// userLog opens the user log, or returns nil for --log-dir none. If no directory was specified and the default cannot
+// be used, for example because there is no home directory, it prints a warning and returns nil.
 func (p *Program) userLog() (log *client.UserLog, err error) {
 	folder := p.LogDir
 	switch folder {
@@ -76,7 +76,7 @@ func (p *Program) userLog() (log *client.UserLog, err error) {
 	return nil, nil
 }
 
-// ClientConfig returns the client's configuration by the global flags, without the user log.
+// ClientConfig returns the client configuration that the global flags specify, without the user log.
 func (p *Program) ClientConfig() (client.Config, error) {
 	config := client.DefaultConfig()
 	config.Endpoints = p.Endpoints
@@ -101,8 +101,8 @@ func (p *Program) ClientConfig() (client.Config, error) {
 	return config, err
 }
 
-// readAuthorities reads --ca-file. It reads only once, because the file may be a pipe. SSL_CERT_FILE
-// is no substitute: Go ignores it on macOS.
+// readAuthorities loads the CA certificates in --ca-file into p.Roots. It reads the file only once, because it may be a
+// pipe. SSL_CERT_FILE cannot replace the flag, because Go ignores it on macOS.
 func (p *Program) readAuthorities() error {
 	if p.CAFile == "" || p.Roots != nil {
 		return nil
@@ -121,8 +121,8 @@ func (p *Program) readAuthorities() error {
 	return nil
 }
 
-// logger returns the log of the client: its retries, for people who wait, and the records that are
-// missing in the user log.
+// logger returns the client's logger. It prints warnings, such as a failure to write the user log. If p.Chatty is set,
+// it also prints retries, to show why a command is slow.
 func (p *Program) logger() *slog.Logger {
 	level := slog.LevelWarn
 	if p.Chatty {
@@ -131,11 +131,11 @@ func (p *Program) logger() *slog.Logger {
 	return slog.New(&lineHandler{writer: p.Stderr, level: level})
 }
 
-// lineHandler writes log records as lines for people, each line once.
+// lineHandler writes log records as human-readable lines, and suppresses duplicates.
 type lineHandler struct {
 	writer  io.Writer
 	level   slog.Level
-	printed sync.Map // lines
+	printed sync.Map // the set of lines written so far
 }
 
 func (h *lineHandler) Enabled(_ context.Context, level slog.Level) bool { return level >= h.level }
@@ -158,8 +158,8 @@ func (h *lineHandler) Handle(_ context.Context, record slog.Record) error {
 func (h *lineHandler) WithAttrs([]slog.Attr) slog.Handler { return h }
 func (h *lineHandler) WithGroup(string) slog.Handler      { return h }
 
-// Authenticate asks a front end whom the token names, and makes that the user. An auditor or an
-// operator is no user.
+// Authenticate asks a front end whose token config has, and sets config.User accordingly. The user stays zero for an
+// auditor or operator, who has no user ID. If authentication is off, it clears config.Token instead.
 func Authenticate(ctx context.Context, config *client.Config) error {
 	api, err := client.New(*config)
 	if err != nil {

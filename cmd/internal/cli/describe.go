@@ -11,10 +11,10 @@ import (
 	"dems"
 )
 
-// Instant returns a time as people read it and as flags take it.
+// Instant formats t in RFC 3339 and UTC, which is also the format that flags accept.
 func Instant(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// Until says when something expires, after a space. It returns "" for the zero time.
+// Until returns " until " followed by expires, or "" if expires is zero.
 func Until(expires time.Time) string {
 	if expires.IsZero() {
 		return ""
@@ -22,7 +22,7 @@ func Until(expires time.Time) string {
 	return " until " + Instant(expires)
 }
 
-// ItemText returns an item as order put takes it.
+// ItemText formats item as an argument for demsctl order put.
 func ItemText(item dems.Item) string {
 	if item.Places != "" {
 		return fmt.Sprintf("%s%s@%s", item.Event, Prefixed("/", item.Category), item.Places)
@@ -38,13 +38,13 @@ func Labelled(label string) string {
 	return ", label " + label
 }
 
-// IsPlain reports whether a party is one seat without a category, an order and a place. That goes without saying.
+// IsPlain reports whether party is a single unnumbered seat with no category or order. Output doesn't describe such a
+// party, because it is the default.
 func IsPlain(party dems.Party) bool {
 	return party.Count() == 1 && party.Category == "" && party.OrderID == "" && party.Places == ""
 }
 
-// DescribeParty returns seats, category, places and order, as in 2 seats in stalls, order cart-7. It returns "" for
-// a plain party.
+// DescribeParty returns a description such as "2 seats in stalls, order cart-7", or "" if IsPlain(party).
 func DescribeParty(party dems.Party) string {
 	if IsPlain(party) {
 		return ""
@@ -61,7 +61,8 @@ func DescribeParty(party dems.Party) string {
 		Prefixed("order ", party.OrderID))
 }
 
-// DescribePlaces returns places as flags take them, as in seats Stalls/A/7,Stalls/A/5. It returns "" for none.
+// DescribePlaces returns a description such as "seats Stalls/A/7,Stalls/A/5", or "" if places is empty. The list is in
+// the format that flags accept.
 func DescribePlaces(places dems.PlaceList) string {
 	if places.Len() > 1 {
 		return "seats " + string(places)
@@ -69,7 +70,7 @@ func DescribePlaces(places dems.PlaceList) string {
 	return Prefixed("seat ", string(places))
 }
 
-// DescribeTypes returns the ticket types of some seats, as in types Adult, Child. It returns "" for none.
+// DescribeTypes returns a description such as "types Adult, Child", or "" if types is empty.
 func DescribeTypes(types dems.TicketTypes) string {
 	switch types.Len() {
 	case 0:
@@ -80,7 +81,8 @@ func DescribeTypes(types dems.TicketTypes) string {
 	return "types " + types.String()
 }
 
-// WriteMoves prints the customer and the move, by format, of each ticket that an answer gives another place.
+// WriteMoves prints a line for each ticket that moved to another seat according to answer. format must have two verbs,
+// for the customer and for the description of the move.
 func WriteMoves(page io.Writer, format string, answer *dems.ResultBody) {
 	write := func(customer dems.UserID, former, now dems.PlaceList, tickets ...uint64) {
 		before, after := slices.Collect(former.All()), slices.Collect(now.All())
@@ -115,7 +117,7 @@ func WriteMoves(page io.Writer, format string, answer *dems.ResultBody) {
 	}
 }
 
-// WriteMovesOfChange is WriteMoves for the answer that a change has had.
+// WriteMovesOfChange is like WriteMoves, but for an entry in the change feed.
 func WriteMovesOfChange(page io.Writer, format string, c *dems.Change) {
 	result := dems.Result{Affected: c.Affected, FormerPlaces: c.FormerPlaces}
 	result.Tickets = []dems.Ticket{{Number: c.Ticket, Customer: c.Customer, Place: string(c.Places)}}
@@ -128,7 +130,7 @@ func WriteMovesOfChange(page io.Writer, format string, c *dems.Change) {
 	WriteMoves(page, format, new(result.Body(c.Op)))
 }
 
-// DescribeTickets returns the numbers of some tickets, as in tickets 3 4. It returns "" for nil.
+// DescribeTickets returns a description such as "tickets 3 4", or "" if there are no numbers.
 func DescribeTickets(numbers *[]uint64) string {
 	if numbers == nil {
 		return ""
@@ -141,7 +143,7 @@ func DescribeTickets(numbers *[]uint64) string {
 	return Prefixed("ticket ", text)
 }
 
-// causes say why the last event to which a booking could move has refused it.
+// causes explains, by error code, why the last alternative event rejected a booking of a removed event.
 var causes = map[dems.Code]string{
 	dems.UnknownCategory: "the last event tried does not have the category",
 	dems.AlreadyBooked:   "the customer has already booked the last event tried",
@@ -150,8 +152,8 @@ var causes = map[dems.Code]string{
 	dems.MonthlyLimit:    "a move would exceed the monthly limit",
 }
 
-// DescribeCause says why a removal with a policy cancels a booking. It returns "" if there is no cause, or if the
-// policy is to cancel all.
+// DescribeCause says why a booking is cancelled when its event is removed. It returns "" if cause is empty, or if
+// policy doesn't try to rebook.
 func DescribeCause(cause dems.Cause, policy dems.BookingPolicy) string {
 	switch {
 	case cause == "" || policy != dems.Rebook:
@@ -174,7 +176,7 @@ func DescribeSeats(seats uint32, category string) string {
 // WithParty returns the description of a party after a comma, or "".
 func WithParty(party dems.Party) string { return Prefixed(", ", DescribeParty(party)) }
 
-// Prefixed returns a text after a prefix, or "" if it is empty.
+// Prefixed returns prefix+text, or "" if text is empty.
 func Prefixed(prefix, text string) string {
 	if text == "" {
 		return ""
@@ -198,12 +200,12 @@ func DescribeUsed(used *uint32) string {
 	return fmt.Sprintf("%d used", *used)
 }
 
-// DescribeArchived returns the tickets that were forgotten with an event.
+// DescribeArchived returns how many tickets were deleted with an archived event, and how many of them were used.
 func DescribeArchived(archived *dems.Archived) string {
 	return fmt.Sprintf("%s, %d used", Count(int(archived.Tickets), "ticket"), archived.Used)
 }
 
-// Count returns a number with a noun whose plural ends in s.
+// Count returns number followed by noun, such as "1 seat" or "2 seats". It forms the plural by adding an s.
 func Count(number int, noun string) string {
 	if number == 1 {
 		return "1 " + noun

@@ -13,16 +13,16 @@ import (
 // The exit statuses.
 const (
 	ExitDone = 0
-	// the system refused it: a business rule, the token, or something that does not exist; or a
-	// drill or a check did not pass
+	// ExitRefused means that the request was rejected, because of a booking rule, the token or something that doesn't
+	// exist. It also means that a drill or a check did not pass.
 	ExitRefused       = 1
-	ExitUsage         = 2 // wrong usage; also where a file, the user log or standard output cannot be read or written
-	ExitUnavailable   = 3 // certainly not applied, or no answer has a majority: try again later
-	ExitIndeterminate = 4 // it may have been applied: ask again under the same key
+	ExitUsage         = 2 // wrong usage, or an I/O error on a file, the user log or standard output
+	ExitUnavailable   = 3 // definitely not applied, or no result has a majority: retry later
+	ExitIndeterminate = 4 // it may have been applied: retry with the same idempotency key
 )
 
-// ExitStatus returns the exit status for an error: the only place where that is decided. Errors
-// that do not come from the client are cobra's, and mean wrong usage.
+// ExitStatus returns the exit status for err, and is the only place where that is decided. Anything other than a
+// *client.Error or a *VerdictError, such as an error from cobra, counts as wrong usage.
 func ExitStatus(err error) int {
 	if err == nil {
 		return ExitDone
@@ -36,7 +36,7 @@ func ExitStatus(err error) int {
 	}
 	switch failed.Code {
 	case dems.Unauthenticated:
-		if failed.Status != 0 { // a front end refused it
+		if failed.Status != 0 { // a front end rejected the request; otherwise, the client had no credentials to send
 			return ExitRefused
 		}
 		return ExitUsage
@@ -67,18 +67,18 @@ type VerdictError struct{ Objections []string }
 // Error implements error.
 func (e *VerdictError) Error() string { return "not passed: " + strings.Join(e.Objections, "; ") }
 
-// Passes reports whether a failure may pass by itself.
+// Passes reports whether err may be temporary, so that a retry could succeed.
 func Passes(err error) bool {
 	status := ExitStatus(err)
 	return status == ExitUnavailable || status == ExitIndeterminate
 }
 
-// Failuref returns a failure that demsctl finds itself, with the exit status of its code.
+// Failuref returns an error for a failure that demsctl detects itself. code determines the exit status.
 func Failuref(code dems.Code, format string, arguments ...any) error {
 	return &client.Error{Code: code, Detail: fmt.Sprintf(format, arguments...)}
 }
 
-// LineError is the first error of a shell's lines. It was printed when it happened.
+// LineError wraps the first error among the commands that demsctl shell ran. It has already been printed.
 type LineError struct{ Err error }
 
 func (e *LineError) Error() string { return e.Err.Error() }

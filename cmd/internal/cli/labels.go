@@ -10,28 +10,29 @@ import (
 	"dems/client"
 )
 
-// LabelTimeout is how long output waits for the labels of its categories. Without them it has their IDs.
+// LabelTimeout is how long output waits for its categories' labels. After that, it shows the category names instead.
 const LabelTimeout = 2 * time.Second
 
-// labelPause is how long nothing is asked after a failure, so that a queue at the door does not wait at every scan.
+// labelPause is how long lookups are skipped after one has failed, so that they don't delay every scan at the door.
 const labelPause = time.Minute
 
-// Labels finds the labels that the drawings of plans give their categories. Every role may read those, doors too.
+// Labels looks up and caches the display labels of categories, which are stored in the drawings of seating plans. Every
+// role can read those, including the door role.
 type Labels struct {
 	api    *client.Client
-	plans  map[dems.EventKey]dems.PlanID // "" for an event without one
+	plans  map[dems.EventKey]dems.PlanID // "" for an event without a seating plan
 	styles map[dems.PlanID]map[string]dems.CategoryStyle
-	failed time.Time // when a request last did
+	failed time.Time // when a request last failed
 }
 
-// NewLabels returns Labels that know nothing yet.
+// NewLabels returns Labels with an empty cache.
 func NewLabels(api *client.Client) *Labels {
 	return &Labels{
 		api: api, plans: map[dems.EventKey]dems.PlanID{}, styles: map[dems.PlanID]map[string]dems.CategoryStyle{"": nil},
 	}
 }
 
-// SetPlan saves the request for the plan of event. id is "" for an event without one.
+// SetPlan records that event uses the seating plan id, so that Name doesn't have to request it. "" means no plan.
 func (l *Labels) SetPlan(event dems.EventKey, id dems.PlanID) { l.plans[event] = id }
 
 // KnowsPlan reports whether it is known which plan event has, if any.
@@ -40,11 +41,11 @@ func (l *Labels) KnowsPlan(event dems.EventKey) bool {
 	return known
 }
 
-// ForgetPlan has the labels of a plan read again when they are next needed.
+// ForgetPlan drops the cached labels of the seating plan id.
 func (l *Labels) ForgetPlan(id dems.PlanID) { delete(l.styles, id) }
 
-// Name returns the label of an event's category, or else the category. It asks once for each event and plan, unless
-// that fails.
+// Name returns the label of category at event, or category itself if no label is available. Successful lookups are
+// cached for each event and seating plan.
 func (l *Labels) Name(ctx context.Context, event dems.EventKey, category string) string {
 	if category == "" || !event.Valid() || ctx.Err() != nil {
 		return category

@@ -6,8 +6,8 @@ import (
 	"dems/client"
 )
 
-// LevelOf returns the feature level that a registry shows, or 0 below level 3. The front end can be a moment behind a
-// raise.
+// LevelOf returns the feature level in registry, or 0 below level 3. Just after an upgrade, a front end can still
+// report the previous level.
 func LevelOf(registry *client.RegistryView) uint8 {
 	var shown struct {
 		Level uint8 `json:"level"`

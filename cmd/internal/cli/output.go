@@ -17,10 +17,10 @@ import (
 	"dems/client"
 )
 
-// lineWidth is how wide lines for people are, in characters, as far as it depends on demsctl.
+// lineWidth is the width, in characters, at which demsctl wraps human-readable text.
 const lineWidth = 80
 
-// EmitValue is Emit for a value that demsctl has made itself.
+// EmitValue is like Emit, but encodes value as the JSON body.
 func (p *Program) EmitValue(value any, people func(page io.Writer)) error {
 	body, err := json.Marshal(value)
 	if err != nil {
@@ -29,13 +29,14 @@ func (p *Program) EmitValue(value any, people func(page io.Writer)) error {
 	return p.Emit(body, people)
 }
 
-// Emit writes an answer to standard output. With -o json that is the body as the front end sent it,
-// otherwise the text that people writes, with tabs between the columns of a table.
+// Emit writes a response to standard output. With -o json, it writes body. Otherwise, it calls the function people to
+// write the human-readable form, and aligns the columns that it separates with tabs.
 func (p *Program) Emit(body []byte, people func(page io.Writer)) error {
 	return p.emitAs(body, people, func(text string) string { return p.coloured(Printable(text)) })
 }
 
-// EmitText is Emit for answers with text of users, whose words get no colours.
+// EmitText is like Emit, for output that contains text from users, such as titles. It doesn't colour status words,
+// which such text could contain by chance.
 func (p *Program) EmitText(body []byte, people func(page io.Writer)) error {
 	return p.emitAs(body, people, Legible)
 }
@@ -55,7 +56,7 @@ func (p *Program) emitAs(body []byte, people func(page io.Writer), finish func(t
 
 var blanksAtEnd = regexp.MustCompile(`(?m) +$`)
 
-// Show returns the action of a command that asks a front end and prints the answer.
+// Show returns a command's RunE function, which calls ask and prints the response with Emit.
 func Show[T interface{ Common() *client.Reply }](
 	p *Program, ask func(*client.Client, context.Context) (T, error), people func(page io.Writer, answer T),
 ) func(*cobra.Command, []string) error {
@@ -82,7 +83,7 @@ func (p *Program) Print(text string) error {
 	return nil
 }
 
-// colours are the words that terminals show in colour if they fill a field, by SGR code.
+// colours maps the terminal's SGR codes for green, yellow and red to the whole words that are shown in that colour.
 var colours = map[string]*regexp.Regexp{
 	"32": regexp.MustCompile(`(?m)(^|  )(healthy|readdition|recovery|Passed|ADMIT)(  |$)`),
 	"33": regexp.MustCompile(`(?m)(^|  )(suspected|replacing|accusation|suspicion|RESCAN|UNKNOWN)(  |$)`),
@@ -90,7 +91,7 @@ var colours = map[string]*regexp.Regexp{
 		`(?m)(^|  )(down|incorrect|verdict|conviction|removal|quarantine|no-majority|bug|Not passed|REFUSE)(  |:|$)`),
 }
 
-// coloured returns a text with its colours, where there are colours.
+// coloured returns text with its status words in colour, or unchanged if p.Colour is false.
 func (p *Program) coloured(text string) string {
 	for code, words := range colours {
 		if p.Colour {
@@ -100,8 +101,8 @@ func (p *Program) coloured(text string) string {
 	return text
 }
 
-// Printable replaces what would move the cursor or change the colours of a terminal, but for the
-// ends of lines.
+// Printable replaces the unprintable characters in text, except line feeds, so that it cannot move a terminal's cursor
+// or change its colours.
 func Printable(text string) string {
 	if isPlain(text) {
 		return text
@@ -126,8 +127,8 @@ func isPlain(text string) bool {
 	return true
 }
 
-// Legible is Printable for text of users. It keeps the spaces, joiners and marks that scripts and emoji
-// need, and replaces only what controls a terminal or reverses the text after it.
+// Legible is like Printable, for text from users. It keeps the spaces, joiners and marks that some writing systems and
+// emoji need. It replaces only characters that control a terminal or change the direction of the following text.
 func Legible(text string) string {
 	return strings.Map(func(r rune) rune {
 		reorders := r >= '\u202a' && r <= '\u202e' || r >= '\u2066' && r <= '\u2069'
@@ -141,7 +142,7 @@ func Legible(text string) string {
 // foldedWord matches what Fold keeps on one line: a word, or a short quotation, which may be a command to copy.
 var foldedWord = regexp.MustCompile(`"[^"\pC]{1,60}"\S*|\S+`)
 
-// Fold returns a text after its head, in lines that fit and all begin where the first one does.
+// Fold returns head followed by text, wrapped at lineWidth. Continuation lines are indented by the width of head.
 func Fold(head, text string) string {
 	line, folded := head, ""
 	for _, word := range foldedWord.FindAllString(text, -1) {

@@ -14,14 +14,15 @@ import (
 	"dems/internal/program/input"
 )
 
-// ParseType parses the name of a type. Only a front end knows whether an own one exists, and whether its s is
-// a plural. The key has no ID.
+// ParseType parses the name of an event type, and returns a key without an ID. It accepts any well-formed name, because
+// only a front end knows which custom types exist, and whether a final s is a plural.
 func ParseType(text string) (dems.EventKey, error) {
 	catalogue := dems.Catalogue{AnyType: true}
 	if key, valid := catalogue.ParseType(text); valid {
 		return key, nil
 	}
 
+	// UnmarshalText is called only for its detailed error message.
 	var refused dems.EventType
 	return dems.EventKey{}, cmp.Or(refused.UnmarshalText([]byte(text)), dems.Errorf(dems.InvalidEventType,
 		"%q is not valid. %s", text, dems.InvalidEventType.Advice()))
@@ -62,8 +63,9 @@ func ParseEvent(words ...string) (key dems.EventKey, err error) {
 	return key.WithID(id), err
 }
 
-// findID returns the index of the word that is meant as the ID of an event, or -1. The name of a type may have
-// digits too, so a word with digits counts only if no other is an ID: the one with the most.
+// findID returns the index of the word that is meant as the event ID, or -1. If no word is an ID, it picks the one with
+// the most digits, so that a typo such as TORM10051 is reported as an invalid ID. That is only the fallback, because
+// type names can contain digits too.
 func findID(words []string) int {
 	if at := slices.IndexFunc(words, IsEventID); at >= 0 {
 		return at
@@ -80,13 +82,13 @@ func findID(words []string) int {
 
 var digit = regexp.MustCompile(`\d`)
 
-// IsEventID reports whether a word is a short ID, or has the colon of an own one.
+// IsEventID reports whether word is a valid short ID, or contains a colon as a custom ID does.
 func IsEventID(word string) bool {
 	_, valid := dems.ParseEventID(word)
 	return valid || strings.Contains(word, ":")
 }
 
-// ParseWholeEvent is parseEvent for an event with its type and its ID.
+// ParseWholeEvent is like ParseEvent, but requires both the type and the ID.
 func ParseWholeEvent(words ...string) (dems.EventKey, error) {
 	key, err := ParseEvent(words...)
 	switch {
@@ -101,7 +103,8 @@ func ParseWholeEvent(words ...string) (dems.EventKey, error) {
 	return key, nil
 }
 
-// LacksID returns the error for a text that was read as a type alone. It may be an own ID without its city.
+// LacksID returns the error for text, which was parsed as the type in key and has no event ID. What looks like a custom
+// type may really be a custom ID without its city, so the message then explains the format of IDs.
 func LacksID(key dems.EventKey, text string) error {
 	if key.Type == dems.OwnType {
 		return dems.Errorf(dems.InvalidEventID, "%.80q has no event ID. %s", text, dems.InvalidEventID.Advice())
@@ -116,8 +119,7 @@ func ReadEvent(c *dems.Command, arguments []string) (err error) {
 	return err
 }
 
-// ParseCustomer parses the customer that an operation is for. "" is the user, if that is a
-// customer.
+// ParseCustomer parses text, the value of --customer. If it is empty, the result is user, who must then be a customer.
 func ParseCustomer(text string, user dems.UserID) (customer dems.UserID, err error) {
 	if text == "" && user.IsDoor() {
 		return user, Failuref(dems.ForbiddenRole, "The door role can only browse events and check tickets in.")
@@ -147,7 +149,7 @@ func Names[T fmt.Stringer](values []T) []string {
 	return texts
 }
 
-// FindCity returns the city with these three letters, or with this name in the cluster's registry.
+// FindCity returns the city that text identifies, by its three letters or by its name in the cluster's registry.
 func FindCity(ctx context.Context, api *client.Client, text string) (dems.City, error) {
 	if city, ok := dems.ParseCity(text); ok {
 		return city, nil

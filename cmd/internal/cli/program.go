@@ -19,7 +19,7 @@ type Program struct {
 	Stdout, Stderr io.Writer
 	Getenv         func(string) string
 	Colour         bool // standard output is a terminal that shows colours
-	Chatty         bool // standard error is a terminal: progress is welcome
+	Chatty         bool // standard error is a terminal, so progress can be shown
 
 	User      string
 	Endpoints []string
@@ -29,23 +29,23 @@ type Program struct {
 	LogDir    string
 	CAFile    string
 
-	AllTickets bool // --tickets of the command that is being done
+	AllTickets bool // the current command's --tickets flag
 
-	Roots     *x509.CertPool    // of --ca-file, once ClientConfig has read it
-	Socket    string            // of the front end that the file in DEMS_CONFIG names
-	LacksRoot bool              // this machine has such a file, but only root may read it
-	Place     string            // in a script, the line that is being done, as errors begin with it
-	Shared    *client.Client    // in a shell, the client of all lines
-	Transport http.RoundTripper // nil: the network
+	Roots     *x509.CertPool    // the certificates in --ca-file, once ClientConfig has read it
+	Socket    string            // the front end's Unix socket, from DEMS_SOCKET in the configuration file
+	LacksRoot bool              // MachineConfig could not be read, because that requires root
+	Place     string            // in a script, the prefix for errors, such as "line 3: "
+	Shared    *client.Client    // in a shell, the client that all commands share
+	Transport http.RoundTripper // if not nil, replaces the default HTTP transport
 }
 
-// Variables are the further names that flags have in the environment.
+// Variables maps flags to the additional environment variables that can set them.
 var Variables = map[string][]string{
 	"endpoint": {"DEMS_ENDPOINTS", "DEMS_ENDPOINT"}, "user": {"DEMS_USER"}, "log-dir": {"DEMS_LOG_DIR"},
 	"ca-file": {"DEMS_CA_FILE"},
 }
 
-// Setting returns a variable of the environment that belongs to no flag.
+// Setting returns the value of the environment variable name, for variables that are not read through a flag.
 func (p *Program) Setting(name string) string {
 	return input.Setting(input.Variable(p.Getenv, name))
 }

@@ -7,7 +7,7 @@ import (
 	"dems"
 )
 
-// TypeFlag is the value of a flag that names a type. Its key has no ID.
+// TypeFlag is the value of a flag that specifies an event type. Its key has no ID.
 type TypeFlag struct{ key dems.EventKey }
 
 func (f *TypeFlag) String() string { return f.key.TypeString() }
@@ -19,7 +19,7 @@ func (f *TypeFlag) Set(text string) (err error) {
 	return err
 }
 
-// Apply gives the flag's type to an event that has none. One that has a type must not have another.
+// Apply returns event with the flag's type, if it has none. It fails if event and the flag have different types.
 func (f *TypeFlag) Apply(event dems.EventKey) (dems.EventKey, error) {
 	singular := func(key dems.EventKey) string { return strings.TrimSuffix(key.TypeString(), "s") }
 
