@@ -55,7 +55,7 @@ unsuccessful scan. When it reads from a terminal, unsuccessful scans do not affe
 	out := command.Flags().Bool("out", false, "check the guest out instead of in")
 	command.Flags().Bool("all", false, "with --out: check out everyone who is inside (managers only)")
 
-	// The usual error about too many arguments would repeat a code.
+	// The usual error for too many arguments quotes them, which would reveal a secret ticket code.
 	command.Args = func(command *cobra.Command, arguments []string) error {
 		if len(arguments) == 0 {
 			return fmt.Errorf("EVENT is missing; usage: %s", command.UseLine())
@@ -79,7 +79,7 @@ unsuccessful scan. When it reads from a terminal, unsuccessful scans do not affe
 	return command
 }
 
-// countGuests returns in how many ways a command line says whom it is about.
+// countGuests returns how many of CODE, --undo, --ticket and --all were passed. Each is a way to select the guests.
 func countGuests(flags *pflag.FlagSet, code []string) (count int) {
 	all, _ := flags.GetBool("all") // the flag exists
 	for _, isGiven := range []bool{len(code) > 0, flags.Changed("undo"), flags.Changed("ticket"), all} {
@@ -132,15 +132,15 @@ func readCheckIn(c *dems.Command, arguments []string, command *cobra.Command) er
 	return err
 }
 
-// splitScan returns the event that arguments begin with, and the words of the code. It keeps a code from being
-// taken for a type, which errors and logs would show.
+// splitScan splits arguments into the event and the words of the ticket code. It makes sure that a code is never
+// mistaken for an event type, because types appear in errors and logs.
 func splitScan(arguments []string) (event dems.EventKey, code []string, err error) {
 	isCode := func(word string) bool {
 		_, valid := dems.ParseTicketCode(word)
 		return valid
 	}
 
-	// The first group of a code that has spaces would pass for a type after the ID.
+	// Join a code that was typed with spaces. Otherwise, its first group could be read as a type that follows the ID.
 	afterID := slices.IndexFunc(arguments, cli.IsEventID) + 1
 	if joined := strings.Join(arguments[afterID:], ""); isCode(joined) {
 		arguments = append(slices.Clone(arguments[:afterID]), joined)
@@ -162,7 +162,7 @@ func splitScan(arguments []string) (event dems.EventKey, code []string, err erro
 	return event, nil, err
 }
 
-// describeEarlierScan says when and by whom a refused ticket was checked in, or returns "".
+// describeEarlierScan says when and by whom a rejected ticket was checked in, or returns "".
 func describeEarlierScan(refusal *client.Error) string {
 	if refusal.CheckedIn.IsZero() {
 		return ""

@@ -71,7 +71,9 @@ func clusterStatusCommand(p *cli.Program) *cobra.Command {
 			var troubles []string
 			err := cli.Show(p, func(api *client.Client, ctx context.Context) (*client.ClusterView, error) {
 				view, err := api.ClusterStatus(ctx)
-				if errors.Is(err, dems.ForbiddenRole) && strings.Contains(err.Error(), "manager") { // it names the token's role
+				// A manager can't see the status, but can get a summary. Only the error's text reveals the token's
+				// role.
+				if errors.Is(err, dems.ForbiddenRole) && strings.Contains(err.Error(), "manager") {
 					noteTrouble(p, ctx, api)
 				}
 				if err == nil {
@@ -126,5 +128,5 @@ func writeCluster(page io.Writer, view *client.ClusterView) {
 	}
 }
 
-// nodeLabel returns a node's ID, or the address of one that has never answered.
+// nodeLabel returns node's ID, or its address if it has never responded.
 func nodeLabel(node *cluster.NodeView) string { return cmp.Or(string(node.ID), node.Address, "?") }

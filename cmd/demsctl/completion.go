@@ -19,8 +19,8 @@ import (
 // completionTimeout bounds how long a completion waits for the cluster.
 const completionTimeout = 2 * time.Second
 
-// offerValues registers completions for the arguments and flags of a command and those below it.
-// Cobra never forgets these functions, so only a completion registers them.
+// offerValues registers shell completions for the arguments and flags of command and its subcommands. Cobra keeps these
+// functions in memory permanently, so they are registered only when a completion is requested.
 func offerValues(p *cli.Program, command *cobra.Command) {
 	command.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	command.ValidArgsFunction = func(command *cobra.Command, given []string, _ string) (
@@ -35,7 +35,7 @@ func offerValues(p *cli.Program, command *cobra.Command) {
 		return values(p, command, strings.Trim(wanted[len(given)], "[]"))
 	}
 	command.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-		// The error says that the flag is registered already, as flags that commands share are.
+		// This fails only if the flag is already registered, which happens when commands share a flag.
 		_ = command.RegisterFlagCompletionFunc(flag.Name,
 			func(command *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 				return values(p, command, flag.Name)
@@ -80,8 +80,8 @@ func values(p *cli.Program, command *cobra.Command, name string) ([]string, cobr
 	return known, cobra.ShellCompDirectiveNoFileComp
 }
 
-// nodeIDs returns the IDs of the nodes. Only the status has those that were added and have not come;
-// only the registry is there for every role.
+// nodeIDs returns the IDs of the nodes, from two sources. Every role can read the registry, but only the cluster status
+// lists nodes that were added and have not joined yet.
 func nodeIDs(p *cli.Program, ctx context.Context) (ids []string) {
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
@@ -106,7 +106,7 @@ func nodeIDs(p *cli.Program, ctx context.Context) (ids []string) {
 	return ids
 }
 
-// registered returns the cluster's registry, an empty one if the cluster does not answer.
+// registered returns the cluster's registry, or an empty one if the cluster does not respond.
 func registered(p *cli.Program, ctx context.Context) *client.RegistryView {
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()

@@ -8,8 +8,8 @@ import (
 	"dems/cmd/internal/cli"
 )
 
-// spellDate shows the date of a short ID on a terminal. TORM270115 is valid both as ddmmyy and as
-// yymmdd, so only the user can see the mistake. Output for programs has no such line.
+// spellDate prints the date of a short ID in words, if the output goes to a terminal. An ID such as TORM270115 is valid
+// even if it was meant as yymmdd, so only the user can notice that mistake.
 func spellDate(p *cli.Program, id dems.EventID) {
 	switch {
 	case !id.Valid() || id.IsOwn():

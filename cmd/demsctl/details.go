@@ -94,7 +94,7 @@ func addDetailFlag(flags *pflag.FlagSet, detail *field.Field) {
 	}
 }
 
-// joinedFlag is the value of a flag whose repetitions add up to one list with commas.
+// joinedFlag is the value of a repeatable flag. Its values are joined into one comma-separated list.
 type joinedFlag []string
 
 func (f *joinedFlag) String() string { return strings.Join(*f, ",") }
@@ -106,8 +106,8 @@ func (f *joinedFlag) Set(text string) error {
 	return nil
 }
 
-// takeSwitch reads --paid false as --paid=false, since the other details are written with a space. It returns the
-// arguments without that word.
+// takeSwitch treats "--paid false" as "--paid=false". Users write it that way because the other details take their
+// value after a space, but a Boolean flag leaves the word among the arguments. It returns arguments without it.
 func takeSwitch(flags *pflag.FlagSet, arguments []string) []string {
 	name := field.Of(dems.ParamPaid).Flag()
 	if !flags.Changed(name) {
@@ -128,7 +128,7 @@ func addIfRevision(flags *pflag.FlagSet, subject string) {
 	flags.String("if-revision", "", "fail unless the "+subject+" has this `revision`")
 }
 
-// given returns the text of a flag, and whether it was given.
+// given returns the value of the flag name as text, and whether the flag was set.
 func given(flags *pflag.FlagSet, name string) (string, bool) {
 	flag := flags.Lookup(name)
 	return flag.Value.String(), flag.Changed
@@ -159,7 +159,7 @@ func readAddition(c *dems.Command, flags *pflag.FlagSet) (err error) {
 	}
 
 	seats, err := strconv.ParseUint(capacity, 10, 32)
-	if err != nil || seats == 0 && c.Patch != nil { // there 0 would keep the capacity
+	if err != nil || seats == 0 && c.Patch != nil { // with a patch, 0 would be accepted as "keep the capacity"
 		return dems.Errorf(dems.InvalidCapacity, "--capacity %q: %s", capacity, dems.InvalidCapacity.Advice())
 	}
 	c.Capacity = uint32(seats)
@@ -221,7 +221,7 @@ func readPatch(flags *pflag.FlagSet) (*dems.Patch, error) {
 	return dems.NewPatch(details, named...), details.Validate()
 }
 
-// readCleared parses --clear, which takes the names of flags and those of JSON.
+// readCleared parses --clear, which accepts both flag names (start-time) and JSON field names (startTime).
 func readCleared(flags *pflag.FlagSet) (map[dems.Parameter]bool, error) {
 	parameters := map[string]dems.Parameter{}
 	for _, detail := range field.Table {
@@ -310,11 +310,13 @@ func parseTimeOfDay(text string) (dems.TimeOfDay, error) {
 	return 0, errors.New("specify the hour and minute, such as 19:30 or 7:30 PM")
 }
 
-// parseInstant parses a moment that means the same whenever and wherever demsctl runs: the venue's zone
-// need not be that of this machine.
+// parseInstant parses an absolute time. It rejects text that depends on this machine's clock or time zone, because the
+// venue may be in another zone.
 func parseInstant(text string) (time.Time, error) {
 	moment, err := time.Parse(time.RFC3339, text)
 	if err != nil {
+		// ParseMoment also accepts relative and local times. Detect those by parsing text with two arbitrary values for
+		// the current time and zone: only an absolute time gives the same result for both.
 		moment, err = commandline.ParseMoment(text, time.Unix(0, 0).UTC())
 		elsewhere, _ := commandline.ParseMoment(text, time.Unix(1e6, 0).In(time.FixedZone("", 60)))
 		if err != nil || !moment.Equal(elsewhere) {
@@ -332,8 +334,8 @@ func parseNumber(text, unit string, least, most uint64) (uint32, error) {
 	return uint32(number), nil
 }
 
-// writeDetails prints the details of an event under its first line, with the revision that changes of
-// them can name. An event without details has no such lines.
+// writeDetails prints event's details, followed by its revision for use with --if-revision. It prints nothing if the
+// event has no details.
 func writeDetails(page io.Writer, event *dems.EventBody) {
 	if event.Details == (dems.Details{}) {
 		return
@@ -349,11 +351,10 @@ func writeDetails(page io.Writer, event *dems.EventBody) {
 	fmt.Fprintf(page, "  revision:\t%d\n", event.Revision)
 }
 
-// breaks keeps a description from breaking the columns around it.
+// breaks normalises line breaks and replaces tabs, so that a description doesn't disturb the table's columns.
 var breaks = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\t", " ")
 
-// caption returns title, venue, times and the rest in one line, or "" if none is set. Tables have the date in a
-// column of its own.
+// caption formats c as one line, or returns "" if it is empty. It omits the date, for which tables have a column.
 func caption(c dems.Caption) string {
 	times := c.StartTime.String()
 	switch {

@@ -12,16 +12,17 @@ import (
 	"dems/cmd/internal/cli"
 )
 
-// eventTable prints events a page at a time. It has the columns for holds, waits, check-ins and titles, and room
-// for long IDs, from the first page on that needs them. Such a page has a new head. Categories have rows of their own.
+// eventTable prints events one page at a time, with a row for each category below its event. Optional columns are
+// added, and the first column is widened, on the first page that needs it. The header is then printed again.
 type eventTable struct {
 	keyWidth int // 0 before the first page
-	wide     bool
-	atDoor   bool // it has the column of check-ins
-	inside   bool // it has the column of those who are inside, because some have stepped out
+	// wide adds the columns HELD, WAITING and TITLE.
+	wide   bool
+	atDoor bool // adds the column CHECKED IN
+	inside bool // adds the column INSIDE, once a guest has checked out
 }
 
-// shortKeyWidth is the length of the longest short key.
+// shortKeyWidth is the length of the longest key with a built-in type and a short ID.
 const shortKeyWidth = len("conference/TORM100519")
 
 func (t *eventTable) write(page io.Writer, events []dems.EventBody, unknown client.Unknown) {
@@ -79,7 +80,7 @@ func (t *eventTable) writeCategories(page io.Writer, event *dems.EventBody) {
 	seats := maps.Collect(event.Categories.All())
 
 	for _, category := range categoriesOf(event) {
-		id, _, _ := strings.Cut(category.Name, " ") // a label may follow it
+		id, _, _ := strings.Cut(category.Name, " ") // labels.addTo may have appended a label to the name
 		fmt.Fprintf(page, "%-*s  %20s  %9d %8d  %9d", t.keyWidth, "  "+category.Name, "", seats[id],
 			category.Booked, category.Available)
 		if t.atDoor {

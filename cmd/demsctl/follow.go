@@ -11,14 +11,15 @@ import (
 	"dems/internal/wait"
 )
 
-// following holds the flags of a command that shows a list and can go on with what is new.
+// following holds the flags of a command that prints a list, and with --follow keeps printing new entries.
 type following struct {
 	from     uint64
 	follow   bool
 	interval time.Duration
 }
 
-// addFlags adds the flags for a list of things, of which from names the first one.
+// addFlags adds --from, --follow and --interval to command. from is the help text for --from, and things is the plural
+// noun for the list's entries.
 func (f *following) addFlags(command *cobra.Command, from, things string) {
 	flags := command.Flags()
 	flags.Uint64Var(&f.from, "from", 0, from)
@@ -27,8 +28,8 @@ func (f *following) addFlags(command *cobra.Command, from, things string) {
 		"with --follow: how often to check for new "+things)
 }
 
-// run shows the list, once or until ctx ends, which is no error. With --follow it goes on asking
-// while no front end answers or the nodes have no majority.
+// run calls show once, or with --follow repeatedly until ctx is done, which is not an error. When following, it
+// continues after temporary errors, such as an unreachable front end or nodes without a majority.
 func (f *following) run(ctx context.Context, p *cli.Program, show func(ctx context.Context) error) error {
 	if f.interval <= 0 {
 		return fmt.Errorf("--interval %v: use a positive duration, such as 1s", f.interval)

@@ -1,7 +1,7 @@
 package main
 
-// guesses has what people mean by commands that demsctl lacks; see commandline.Suggest. Mistyped names, the commands of
-// another group and usual synonyms, such as create for add, need no entry.
+// guesses maps real commands to the nonexistent ones for which demsctl suggests them; see commandline.Suggest. Typos,
+// commands of another group and common synonyms, such as create for add, need no entry.
 var guesses = map[string][]string{
 	"cluster status":           {"status", "health", "info", "ping", "node", "nodes", "members", "leader", "servers"},
 	"snapshot save":            {"backup", "backups", "dump", "cluster backup"},

@@ -13,9 +13,11 @@ import (
 	"dems/internal/seating"
 )
 
-// This file has what event add and event show do about an event's plan.
+// This file contains the checks and notes of event add and event show that concern an event's seating plan.
 
-// keepLimit sends the capacity along with a plan if it is a limit. Below level 5 the plan would lift it.
+// keepLimit preserves a deliberately low capacity when asked assigns a seating plan. Below feature level 5, the cluster
+// would recalculate the capacity from the plan. So if the event's capacity is lower than the number of seats in its
+// current plan and categories, keepLimit adds that capacity to asked.
 func keepLimit(ctx context.Context, api *client.Client, asked *dems.Command) error {
 	if asked.Patch == nil || asked.Patch.Details.Plan == "" || asked.Capacity != 0 || asked.CapacityFollows {
 		return nil
@@ -33,7 +35,7 @@ func keepLimit(ctx context.Context, api *client.Client, asked *dems.Command) err
 	}
 
 	present, err := api.Do(ctx, dems.Command{Op: dems.GetEvent, Event: asked.Event})
-	if cli.ExitStatus(err) == cli.ExitRefused { // the event is new, or the request itself will be refused
+	if cli.ExitStatus(err) == cli.ExitRefused { // the event is new, or the request itself will be rejected
 		return nil
 	}
 	if err != nil {
@@ -48,7 +50,7 @@ func keepLimit(ctx context.Context, api *client.Client, asked *dems.Command) err
 	return err
 }
 
-// layoutOf returns nil for no plan.
+// layoutOf fetches and compiles the seating plan id. It returns nil if id is empty.
 func layoutOf(ctx context.Context, api *client.Client, id dems.PlanID) (*seating.Plan, error) {
 	if id == "" {
 		return nil, nil
@@ -61,22 +63,23 @@ func layoutOf(ctx context.Context, api *client.Client, id dems.PlanID) (*seating
 	return seating.Compile(view.Plan.Rows)
 }
 
-// statedCapacity returns the capacity that an event has before a request that gives it a plan and no capacity, unless
-// that follows its seats anyway. It returns 0 for other requests.
+// statedCapacity returns the event's current fixed capacity, if asked assigns a seating plan without setting a
+// capacity. noteHall uses it to report an increase. It returns 0 for other requests, and if the capacity is automatic.
 func statedCapacity(ctx context.Context, api *client.Client, asked *dems.Command) uint32 {
 	if asked.Patch == nil || asked.Patch.Details.Plan == "" || asked.Capacity != 0 || asked.CapacityFollows {
 		return 0
 	}
 
 	present, err := api.GetEvent(ctx, asked.Event)
-	if err != nil || present.Event.CapacityFollows { // the request itself says what is wrong
+	if err != nil || present.Event.CapacityFollows { // leave it to the actual request to report an error
 		return 0
 	}
 	return present.Event.Capacity
 }
 
-// noteHall names the categories of an event that its plan lacks. They are sold on top of the places. It also says if the
-// capacity leaves seats unsold, or is above the one that was stated before the request.
+// noteHall prints notes about event's capacity. It lists the categories that are not in the seating plan, which are
+// sold in addition to the numbered seats. It also says if the capacity leaves seats unsold, or has risen above stated,
+// the result of statedCapacity.
 func noteHall(ctx context.Context, p *cli.Program, api *client.Client, asked *dems.Command, event *dems.EventBody, stated uint32) {
 	note := func(text string) {
 		if text != "" {
@@ -87,7 +90,8 @@ func noteHall(ctx context.Context, p *cli.Program, api *client.Client, asked *de
 		note(importer.LiftedNote(stated, event.Capacity))
 	}
 
-	// Without a plan, categories may well share a capacity that comes with them.
+	// Without a seating plan, a request that sets both categories and a capacity may intend them to share that
+	// capacity, so it gets no note.
 	changesCategories := asked.Patch.Changes(dems.ParamCategories)
 	isWanted := changesCategories && asked.Capacity == 0
 	if event.Plan != "" {

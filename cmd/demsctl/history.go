@@ -74,13 +74,13 @@ that record too, pass "--before now", which deletes the entire history.`,
 	return command
 }
 
-// trimAllAhead is how far ahead the time lies with which trimAll tries again. It is within what the nodes
-// take for the present.
+// trimAllAhead is how far in the future the cut-off of trimAll's second attempt is. It is small enough for the nodes to
+// treat it as the present.
 const trimAllAhead = time.Minute
 
-// trimAll trims up to a time that is not in the past. The nodes pass a record from the future only by
-// dropping everything, and refuse that if a change has come since the time. So it tries again with a
-// time that leaves no doubt.
+// trimAll deletes the entire history, given a time before that is not in the past. If a record has a time in the
+// future, the nodes can get past it only by deleting everything, which they don't do if a change has arrived since
+// before. trimAll then retries with a slightly later time, which covers those changes too.
 func trimAll(ctx context.Context, api *client.Client, before time.Time) (*client.Trimmed, error) {
 	first, err := api.TrimHistory(ctx, before)
 	if err != nil || first.Stopped == "" {
@@ -98,7 +98,7 @@ func trimAll(ctx context.Context, api *client.Client, before time.Time) (*client
 }
 
 func describeTrimTime(before time.Time) string {
-	text := before.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano) // as exact as the trim
+	text := before.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano) // the precision that the trim uses
 	if before.After(time.Now()) {
 		text += " (which is in the future, so this means all history)"
 	}

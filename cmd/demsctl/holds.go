@@ -13,7 +13,8 @@ import (
 // holdRange says for how many seconds seats can be held.
 const holdRange = "from 1 to 3600; shops and managers can use up to 1209600 (14 days)"
 
-// parseHoldSeconds leaves the lower limit of customers to the front end.
+// parseHoldSeconds parses a hold's duration, up to the maximum for shops. The front end enforces the shorter maximum
+// for customers.
 func parseHoldSeconds(text string) (uint32, error) {
 	seconds, err := parseNumber(text, "seconds", 1, dems.MaxShopHoldSeconds)
 	if err != nil {

@@ -54,7 +54,7 @@ such as ×3 shows how many times it happened, and the other columns describe the
 			following.from = list.Incidents[len(list.Incidents)-1].Sequence + 1
 
 			var sent struct {
-				Incidents []jsontext.Value `json:"incidents"` // with the kinds and members of a newer cluster
+				Incidents []jsontext.Value `json:"incidents"` // raw, to preserve a newer cluster's kinds and fields
 			}
 			if err := json.Unmarshal(list.Body, &sent); err != nil {
 				return err
@@ -73,8 +73,8 @@ such as ×3 shows how many times it happened, and the other columns describe the
 	return command
 }
 
-// writeIncidents prints a line for each incident, and its details below. The widths are fixed, so
-// that what comes later lines up with it.
+// writeIncidents prints a line for each incident, with its details below. The column widths are fixed, so that later
+// output from --follow lines up.
 func writeIncidents(page io.Writer, list *client.IncidentList) {
 	for i, incident := range list.Incidents {
 		who := string(incident.Node)

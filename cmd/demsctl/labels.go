@@ -14,8 +14,8 @@ type labels struct{ *cli.Labels }
 
 func newLabels(api *client.Client) labels { return labels{cli.NewLabels(api)} }
 
-// apply replaces the categories of an answer with their labels, unless it is printed as JSON. Those of the event itself
-// keep their IDs, too, because commands need them.
+// apply replaces the category names in result with their labels, unless the output is JSON. An event's list of
+// categories shows both, because users need the names for commands.
 func (l labels) apply(ctx context.Context, p *cli.Program, asked *dems.Command, result *dems.ResultBody) {
 	if p.Output == "json" {
 		return
@@ -31,7 +31,8 @@ func (l labels) apply(ctx context.Context, p *cli.Program, asked *dems.Command, 
 		l.addTo(ctx, &result.Events[i])
 	}
 
-	// Most categories without places have no plan either, so they are not worth a request.
+	// Labels come from seating plans. An event with unnumbered seats rarely has one, so don't spend a request on
+	// finding out unless mayHavePlan is set.
 	relabel := func(event dems.EventKey, category *string, mayHavePlan bool) {
 		if !event.Valid() {
 			event = cmp.Or(result.Event.Key(), asked.Event)
@@ -43,7 +44,7 @@ func (l labels) apply(ctx context.Context, p *cli.Program, asked *dems.Command, 
 	eachCategory(result, relabel)
 }
 
-// addTo writes the labels after the IDs of an event's own categories, with a space between them.
+// addTo appends the label to each name in event.ByCategory, such as "stalls (Orchestra)".
 func (l labels) addTo(ctx context.Context, event *dems.EventBody) {
 	if event.Plan == "" {
 		return
@@ -57,7 +58,8 @@ func (l labels) addTo(ctx context.Context, event *dems.EventBody) {
 	}
 }
 
-// eachCategory calls visit with the category of all seats in an answer, and with their event if the answer repeats that.
+// eachCategory calls visit for the category of every booking, hold, waiting-list entry, ticket and order item in r.
+// event is zero if that part of r doesn't identify it. mayHavePlan says whether a seating plan is worth looking up.
 func eachCategory(r *dems.ResultBody, visit func(event dems.EventKey, category *string, mayHavePlan bool)) {
 	party := func(event dems.EventKey, p *dems.Party) { visit(event, &p.Category, p.Places != "") }
 	booking := func(b *dems.BookingBody) {
@@ -90,7 +92,8 @@ func eachCategory(r *dems.ResultBody, visit func(event dems.EventKey, category *
 	}
 
 	if t := r.Ticket; t != nil {
-		visit(dems.EventKey{Type: t.Type, TypeName: t.TypeName, ID: t.ID}, &t.Category, true) // a door must know a standing area, too
+		// Door staff need the label even if the ticket has no seat number, as in a standing area.
+		visit(dems.EventKey{Type: t.Type, TypeName: t.TypeName, ID: t.ID}, &t.Category, true)
 	}
 	for i, item := range cmp.Or(r.Order, new(dems.OrderBody)).Items {
 		visit(item.Item().Event, &r.Order.Items[i].Category, item.Places != "")

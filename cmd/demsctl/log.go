@@ -52,7 +52,7 @@ of the log.`,
 
 		hasStarted := false
 		return following.run(command.Context(), p, func(ctx context.Context) error {
-			if !hasStarted { // in here, so that --follow outlasts an outage at its start
+			if !hasStarted { // inside the loop, so that --follow also waits out an outage at the start
 				if err := reader.start(ctx, arguments[0]); err != nil {
 					return err
 				}
@@ -82,8 +82,8 @@ func (r *logReader) start(ctx context.Context, city string) (err error) {
 		return err
 	}
 
-	// Sequence numbers never decrease, so a binary search needs only a few pages of a long log. All records before
-	// next are too old, and none from end on is. The first page tells how long the log is.
+	// Sequence numbers never decrease, so a binary search needs only a few pages of a long log. The records before
+	// r.next are below minSeq, and those from end on are not. The first page reveals the length of the log.
 	for probe, end := r.next, ^uint64(0); r.next < end; probe = r.next + (end-r.next)/2 {
 		page, err := r.api.CityLog(ctx, r.city, probe)
 		if err != nil {
@@ -185,7 +185,7 @@ func formatRecord(p *cli.Program, record []byte) string {
 		return cli.Printable(string(record))
 	}
 
-	who := cmp.Or(r.By, "time") // nobody asks for a timed change
+	who := cmp.Or(r.By, "time") // a timed change has no user
 	if r.CustomerID != "" && r.CustomerID != r.By {
 		who += " for " + r.CustomerID
 	}

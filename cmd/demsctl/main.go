@@ -1,6 +1,6 @@
-// Command demsctl is the command line of DEMS: the operations of managers, customers, shops and doors,
-// a look at the cluster and its logs, a load generator, and failure drills. It talks to front ends and,
-// but for drills, to nothing else.
+// Command demsctl is the command-line client for DEMS. It runs the operations of managers, customers, shops and door
+// staff, shows the cluster's status and logs, and runs load tests and failure drills. Except in drills, it reaches the
+// cluster only through front ends.
 package main
 
 import (
@@ -16,6 +16,6 @@ import (
 func main() {
 	crash.BySignal()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	context.AfterFunc(ctx, stop) // a second signal terminates the process immediately
 	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr, cli.Getenv))
 }

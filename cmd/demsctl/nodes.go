@@ -74,8 +74,8 @@ the node remains pending. Run the command again to keep waiting, or withdraw the
 	return command
 }
 
-// noteSoleFounder warns if a node was added to a cluster of one. That one has no peer to tell it that
-// its cluster exists.
+// noteSoleFounder prints a warning if a node was added to a single-node cluster. If the original node still lists only
+// itself and loses its data, no peer can tell it that the cluster exists, and it bootstraps a new one.
 func noteSoleFounder(p *cli.Program, before *client.ClusterView) {
 	if before != nil && len(before.Nodes) == 1 {
 		p.Note(fmt.Sprintf("list all members in the --peers of %s and in the --nodes of the front ends, unless "+
@@ -107,8 +107,8 @@ switch to the new address automatically.`,
 
 func nodeID(argument string) cluster.NodeID { return cluster.NodeID(strings.ToLower(argument)) }
 
-// putNode gives a node an address. One route adds and moves, so check makes sure that a mistyped ID
-// does not turn the one into the other. It gets the present nodes.
+// putNode adds the node id at address, or moves it there. The API uses one route for both, so a mistyped ID could turn
+// one into the other. To prevent that, check is first called with the current cluster status.
 func putNode(p *cli.Program, ctx context.Context, id cluster.NodeID, address string,
 	check func(*cluster.Change, *client.ClusterView) error) (*client.Client, *client.NodeChange, error) {
 	change := cluster.Change{Kind: cluster.PutNode, Node: id, Address: address}
@@ -120,12 +120,12 @@ func putNode(p *cli.Program, ctx context.Context, id cluster.NodeID, address str
 		return nil, nil, err
 	}
 
-	// After a read, the front end knows the present members.
+	// This read brings the front end's list of members up to date, so that the status below is current.
 	if _, err := api.Registry(ctx); err != nil {
 		return nil, nil, err
 	}
 	view, err := api.ClusterStatus(ctx)
-	if err == nil && feature.Has(view.Level, feature.Topology) { // else the refusal names the upgrade
+	if err == nil && feature.Has(view.Level, feature.Topology) { // below that level, PutNode fails and advises an upgrade
 		err = check(&change, view)
 	}
 	if err != nil {
@@ -136,7 +136,8 @@ func putNode(p *cli.Program, ctx context.Context, id cluster.NodeID, address str
 	return api, accepted, err
 }
 
-// checkAdd allows a new node, a repetition, and another address for a node that has not come.
+// checkAdd allows adding a new node, running the same command again, or correcting the address of a node that has not
+// joined yet. node is the existing node with that ID, or nil.
 func checkAdd(change *cluster.Change, node *cluster.NodeView) error {
 	if node == nil || node.Address == change.Address || node.Phase == cluster.Joining && node.Suffrage == cluster.None {
 		return nil
@@ -154,7 +155,7 @@ func checkMove(change *cluster.Change, view *client.ClusterView) error {
 			"or demsctl cluster add to add one.", change.Node)
 }
 
-// awaitJoined waits until an added node votes, and returns its state then.
+// awaitJoined waits until the added node is a healthy voting member, and returns its status.
 func awaitJoined(p *cli.Program, ctx context.Context, api *client.Client,
 	added *client.NodeChange) (*cluster.NodeView, error) {
 	id, progress := added.Node, p.NewProgress()

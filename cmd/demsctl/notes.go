@@ -20,7 +20,7 @@ import (
 // noteTwoVoters warns if the addition or removal of a node leaves two voters.
 func noteTwoVoters(p *cli.Program, ctx context.Context, api *client.Client, changed cluster.NodeID) {
 	view, err := api.ClusterStatus(ctx)
-	if err != nil { // the change has succeeded all the same
+	if err != nil { // the change itself has succeeded, so just skip the note
 		return
 	}
 
@@ -36,7 +36,7 @@ func noteTwoVoters(p *cli.Program, ctx context.Context, api *client.Client, chan
 	}
 }
 
-// noteTrouble tells a manager, who may not see the status, what is wrong.
+// noteTrouble prints the summary of the cluster's problems, for a manager, who is not allowed to see the status.
 func noteTrouble(p *cli.Program, ctx context.Context, api *client.Client) {
 	if view, err := api.Trouble(ctx); err == nil && view.Trouble != "" {
 		p.Note(view.Trouble)
@@ -52,7 +52,7 @@ func noteUnconfirmed(p *cli.Program, view *client.ClusterView) {
 		}
 		for _, problem := range node.Problems.All() {
 			switch {
-			case problem.Code == cluster.Survivor: // other addresses do not help it
+			case problem.Code == cluster.Survivor: // the advice below doesn't apply to this problem
 				return
 			case problem.Code == cluster.CertificateExpired || strings.HasPrefix(problem.Detail, trouble.CertificateError):
 				return // the node is running at its address, and the problem has the right advice
@@ -71,7 +71,8 @@ func noteUnconfirmed(p *cli.Program, view *client.ClusterView) {
 	}
 }
 
-// noteConversion explains the digest of a verified backup, if commit 0efb4f2 wrote it.
+// noteConversion prints a note if the verified backup at path is in the legacy format (commit 0efb4f2). Its digest then
+// differs from the one shown, which is that of the converted data.
 func noteConversion(p *cli.Program, path string) {
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() { // a pipe cannot be read again
@@ -89,8 +90,8 @@ func noteConversion(p *cli.Program, path string) {
 	}
 }
 
-// noteVoidTickets warns if a removal gives new tickets to the seats that it moves. Only level 3 does: below it
-// bookings count no seats, and above it they list the tickets that they keep.
+// noteVoidTickets warns if removing an event issues new tickets for the bookings that it moves. Only feature level 3
+// does that. It is recognisable because Seats is 0 at lower levels, and Tickets is set at higher ones.
 func noteVoidTickets(p *cli.Program, affected []dems.AffectedBody) {
 	isRenewed := func(a dems.AffectedBody) bool { return a.Outcome == dems.Rebooked && a.Seats != 0 && a.Tickets == nil }
 	if slices.ContainsFunc(affected, isRenewed) {

@@ -17,7 +17,7 @@ import (
 	"dems/internal/program/commandline"
 )
 
-// operations returns the commands of the operations. A shell has them as well.
+// operations returns the commands for events and bookings, which are also available in demsctl shell.
 func operations(p *cli.Program) []*cobra.Command {
 	book := seatsOperation(p, dems.BookEvent, "book EVENT", "Book an event", `
   demsctl --user MTLC0001 book TORM100519 seminar
@@ -186,8 +186,8 @@ func readListedType(c *dems.Command, arguments []string) (err error) {
 	return err
 }
 
-// operation returns a command that does one operation as the user of this invocation. Read parses
-// the operation's own arguments and flags.
+// operation returns a command that runs op as the current user. The function read fills in c from the arguments and
+// from the flags that are specific to op.
 func operation(p *cli.Program, op dems.Op, use, short, example string,
 	read func(c *dems.Command, arguments []string) error) *cobra.Command {
 	command := &cobra.Command{Use: use, Short: short, Example: strings.TrimPrefix(example, "\n")}
@@ -203,7 +203,7 @@ func operation(p *cli.Program, op dems.Op, use, short, example string,
 		commandline.KeepQuotes(command.Flags().Lookup("idempotency-key"))
 	}
 	command.RunE = func(command *cobra.Command, arguments []string) error {
-		if key == "" && command.Flags().Changed("idempotency-key") { // as from a variable that is not set
+		if key == "" && command.Flags().Changed("idempotency-key") { // probably an unset shell variable
 			return errors.New("--idempotency-key cannot be empty; omit it to send a new request")
 		}
 		asked := dems.Command{Op: op, Key: key}
@@ -233,7 +233,7 @@ func operation(p *cli.Program, op dems.Op, use, short, example string,
 	return command
 }
 
-// perform does an operation and prints its result, with all further pages.
+// perform runs asked, and prints every page of its result along with any notes.
 func perform(p *cli.Program, ctx context.Context, api *client.Client, asked dems.Command) error {
 	stated, labels := statedCapacity(ctx, api, &asked), newLabels(api)
 	for {
@@ -264,7 +264,8 @@ func perform(p *cli.Program, ctx context.Context, api *client.Client, asked dems
 	}
 }
 
-// do does an operation. A preview takes no precondition, so its answer is judged here as a removal would be.
+// do sends asked. previewRemoval takes no precondition, so do checks that itself, to make a dry run fail where the real
+// removal would.
 func do(ctx context.Context, api *client.Client, asked dems.Command) (*client.Result, error) {
 	if asked.Op != dems.PreviewRemoval {
 		return api.Do(ctx, asked)
@@ -280,8 +281,8 @@ func do(ctx context.Context, api *client.Client, asked dems.Command) (*client.Re
 	return result, err
 }
 
-// noteReplay says on standard error if an answer is the stored one of an earlier request. With -o json,
-// a refusal's problem document stays alone there.
+// noteReplay says on standard error if the response is the stored one of an earlier request. It stays silent for a
+// rejection with -o json, where standard error must contain only the JSON error.
 func noteReplay(p *cli.Program, result *client.Result, err error) {
 	refusal, refused := errors.AsType[*client.Error](err)
 	if err == nil && result.Replayed || refused && refusal.Replayed && p.Output != "json" {
@@ -297,7 +298,7 @@ func showsEvents(command *cobra.Command) bool {
 	return strings.HasSuffix(path, " event list") || strings.HasSuffix(path, " event show")
 }
 
-// browseCommand returns the command by which everybody sees the events that a refused one has named.
+// browseCommand returns an event list command that any role can run, as an alternative to the rejected command refused.
 func browseCommand(refused *cobra.Command) string {
 	event, err := cli.ParseEvent(refused.Flags().Args()...)
 	if err != nil || event.Type == 0 {

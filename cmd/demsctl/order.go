@@ -126,7 +126,7 @@ func readOrder(c *dems.Command, words []string, flags *pflag.FlagSet) error {
 		return err
 	}
 
-	if seconds, isGiven := given(flags, "hold-seconds"); isGiven { // an empty one must not book
+	if seconds, isGiven := given(flags, "hold-seconds"); isGiven { // an empty value must fail, not book the order
 		c.Seconds, err = parseHoldSeconds(seconds)
 		if err != nil {
 			return fmt.Errorf("--hold-seconds %q: %w", seconds, err)
@@ -160,7 +160,8 @@ func readOrder(c *dems.Command, words []string, flags *pflag.FlagSet) error {
 	return err
 }
 
-// dealTypes gives the seats of some items the ticket types of a flag.
+// dealTypes distributes the ticket types in text over the seats of items, in order. If every item has exactly as many
+// seats as there are types, each item gets the whole list.
 func dealTypes(items []dems.Item, text string) error {
 	types, valid := dems.ParseTicketTypes(text)
 	if !valid || types == "" {
@@ -185,8 +186,9 @@ func dealTypes(items []dems.Item, text string) error {
 	return nil
 }
 
-// splitItems returns the items that spaces or commas separate. Words without any slash are one event, as other
-// commands take it. Places have both spaces and commas, so they go on to the end of their word.
+// splitItems splits words into items, at spaces and commas. If there is no slash before the first @, all the words are
+// one item, such as "TORM100519 seminar". Seat numbers can contain spaces and commas, so everything from an @ to the
+// end of its word belongs to one item.
 func splitItems(words []string) (texts []string) {
 	joined := strings.Join(words, " ")
 	if events, _, _ := strings.Cut(joined, "@"); !strings.Contains(events, "/") {
@@ -205,7 +207,7 @@ func splitItems(words []string) (texts []string) {
 
 // parseItems parses the items of order put.
 func parseItems(words []string, defaults dems.Party) (items []dems.Item, err error) {
-	if slices.Contains(words, "") { // as from a variable that is not set; the order would lose that item
+	if slices.Contains(words, "") { // probably an unset shell variable; ignoring it would drop an item from the order
 		return nil, errors.New("an item is empty: specify one, such as play/TOR:gala/stalls=2, or remove it")
 	}
 
@@ -258,7 +260,7 @@ func parseItem(text string, defaults dems.Party) (item dems.Item, err error) {
 	return item, err
 }
 
-// itemError is the refusal of an order because of one item.
+// itemError is the rejection of an order because of one item.
 type itemError struct {
 	item    dems.Item
 	refusal *client.Error
@@ -270,7 +272,8 @@ func (e *itemError) Error() string {
 
 func (e *itemError) Unwrap() error { return e.refusal }
 
-// nameItem returns an error that names the refused item as it was typed. Other errors stay as they are.
+// nameItem replaces the index of a rejected item in err with the item itself, in command-line syntax. It returns other
+// errors unchanged.
 func nameItem(err error, items []dems.Item) error {
 	refusal, ok := errors.AsType[*client.Error](err)
 	if !ok || refusal.Item == nil || *refusal.Item < 0 || *refusal.Item >= len(items) {

@@ -18,11 +18,10 @@ import (
 )
 
 const (
-	// removalInterval is the pause before a refused removal is asked for again. Every attempt is a line
-	// of the audit trail.
+	// removalInterval is the pause before retrying a rejected removal. Every attempt adds a line to the audit trail.
 	removalInterval = time.Second
-	// unexplainedRefusals is how often a removal is asked for again although the status shows no
-	// obstacle. The nodes may have caught up between the refusal and the status.
+	// unexplainedRefusals is how many times a rejected removal is retried although the cluster status shows no
+	// obstacle. The nodes may have caught up between the rejection and the status request.
 	unexplainedRefusals = 3
 )
 
@@ -75,9 +74,10 @@ exit status is 4 and the removal continues in the background.`,
 	return command
 }
 
-// remove has a node removed as soon as that is safe, and waits until it is gone.
+// remove removes the node id as soon as that is safe, and waits until it is gone.
 func remove(p *cli.Program, ctx context.Context, api *client.Client, id cluster.NodeID, limit time.Duration) error {
-	// The limit ends the waiting but no request for the removal, whose outcome would be unknown then.
+	// limit applies only to waiting. RemoveNode gets ctx instead, because interrupting it would leave its outcome
+	// unknown.
 	waiting, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	progress := p.NewProgress()
@@ -122,7 +122,7 @@ func remove(p *cli.Program, ctx context.Context, api *client.Client, id cluster.
 			"background; check demsctl cluster status.", id, progress.Last)
 }
 
-// explainUnknownNode points to a command where the front end points to a route.
+// explainUnknownNode rewords a NotFound error to suggest a demsctl command, where the front end suggests an API route.
 func explainUnknownNode(err error, id cluster.NodeID) error {
 	if dems.CodeOf(err) != dems.NotFound {
 		return err
@@ -130,9 +130,9 @@ func explainUnknownNode(err error, id cluster.NodeID) error {
 	return cli.Failuref(dems.NotFound, "There is no node %s; demsctl cluster status lists the nodes.", id)
 }
 
-// awaitedForRemoval returns the other voters that catch up or fetch history. It reports whether
-// waiting helps: no other change is under way, and a majority is healthy when they are done. That is
-// only a forecast; the leader decides what is safe.
+// awaitedForRemoval returns the voters other than id that are catching up or fetching history. helps reports whether
+// waiting can make the removal safe: no other membership change is in progress, and a majority will be healthy once
+// they have finished. That is only a forecast; the leader decides what is safe.
 func awaitedForRemoval(view *client.ClusterView, id cluster.NodeID) (awaited []string, helps bool) {
 	voters, fit := 0, 0
 	for _, node := range view.Nodes {

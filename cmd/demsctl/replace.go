@@ -19,7 +19,7 @@ import (
 	"dems/internal/wait"
 )
 
-// replacementInterval is how often the cluster is looked at while a node is being replaced.
+// replacementInterval is how often the cluster status is polled while a node is being replaced, added or removed.
 const replacementInterval = 200 * time.Millisecond
 
 // patience holds the flags of a command that waits for a node.
@@ -89,7 +89,7 @@ replacement continues in the background.`,
 	return command
 }
 
-// replace has a node replaced, waits until it votes again, and returns its state then.
+// replace requests the replacement of the node id, waits until it is a voting member again, and returns its status.
 func replace(p *cli.Program, ctx context.Context, api *client.Client, id cluster.NodeID,
 	limit time.Duration) (*cluster.NodeView, error) {
 	least, err := nextIncarnation(ctx, api, id)
@@ -140,9 +140,10 @@ func describeFetching(view *client.ClusterView, replaced *cluster.NodeView) stri
 	return ", while history is being fetched by " + strings.Join(fetching, ", ")
 }
 
-// nextIncarnation returns the least incarnation under which a node can vote after it was replaced.
-// A voter returns as its next incarnation. A removed node may already run as that incarnation. The
-// registry knows nodes that the front end has never reached.
+// nextIncarnation returns the lowest incarnation that the node id can have once it has been replaced, so that replace
+// doesn't mistake the old node for the new one. A voter comes back with its incarnation plus one. A node that is no
+// longer a voter may already have the new incarnation. The registry is consulted too, because it includes nodes that
+// the front end has never reached.
 func nextIncarnation(ctx context.Context, api *client.Client, id cluster.NodeID) (uint64, error) {
 	view, err := api.ClusterStatus(ctx)
 	if err != nil {
@@ -167,7 +168,7 @@ func nextIncarnation(ctx context.Context, api *client.Client, id cluster.NodeID)
 	return newest, nil
 }
 
-// nodeOf returns a node of a view, or nil.
+// nodeOf returns the node id in view, or nil if view is nil or has no such node.
 func nodeOf(view *client.ClusterView, id cluster.NodeID) *cluster.NodeView {
 	if view == nil {
 		return nil
@@ -185,8 +186,8 @@ func describeNode(node *cluster.NodeView) string {
 	}[node.Suffrage])
 }
 
-// watchNode yields the status of a node until ctx ends: nil while the cluster has no such node. It
-// skips failures that may pass, and answers of a front end that does not know the members.
+// watchNode polls and yields the status of the node id until ctx is done. It yields nil while the cluster has no such
+// node. It skips temporary errors, and responses from a front end that doesn't know the members.
 func watchNode(ctx context.Context, api *client.Client, id cluster.NodeID) iter.Seq2[*cluster.NodeView, error] {
 	return func(yield func(*cluster.NodeView, error) bool) {
 		for ctx.Err() == nil {

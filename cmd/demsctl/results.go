@@ -17,7 +17,7 @@ func writeResult(p *cli.Program, page io.Writer, asked *dems.Command, result *cl
 	unknown := result.Unknown
 	outcome := cmp.Or(unknown["/outcome"], result.Outcome.Title())
 
-	// The answer has the type as the cluster spells it, where the command may have a plural.
+	// Prefer the event in the response, which has the canonical type name. The user may have typed a plural.
 	event := cmp.Or(result.New.Key(), result.Hold.Key(), result.Wait.Key(), asked.Event)
 
 	switch asked.Op {
@@ -91,7 +91,7 @@ func writeResult(p *cli.Program, page io.Writer, asked *dems.Command, result *cl
 	cli.WriteMoves(page, reprint, &result.ResultBody)
 }
 
-// writeRemoval prints what a removal does to bookings, holds and waits.
+// writeRemoval prints what removing an event does to its bookings, holds and waiting-list entries.
 func writeRemoval(page io.Writer, asked *dems.Command, result *client.Result) {
 	removed, archived := "Removed", "Archived"
 	be, hold, wait, goesOn := "", "hold released", "waiting-list entry removed", "continues"
@@ -124,7 +124,7 @@ func writeRemoval(page io.Writer, asked *dems.Command, result *client.Result) {
 		}
 
 		at := cli.Element("released", i)
-		other := "" // holds on other events may end, too
+		other := "" // holds for other events can be released too
 		if ended.Key() != result.Event.Key() {
 			other = cli.EventText(result.Unknown, at, ended.Key())
 		}
@@ -142,7 +142,7 @@ func describeTarget(unknown client.Unknown, at string, affected *dems.AffectedBo
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "  ")
 }
 
-// typeTitles are the three types as people head a list of them.
+// typeTitles contains the heading for a list of events of each built-in type.
 var typeTitles = map[dems.EventType]string{
 	dems.Conference: "Conferences", dems.Seminar: "Seminars", dems.TradeShow: "Trade shows",
 }

@@ -142,14 +142,14 @@ func readFlags(p *cli.Program, command *cobra.Command) error {
 	return nil
 }
 
-// complain prints an error and its remedy on standard error. With -o json it prints a front end's
-// answer unchanged.
+// complain prints err on standard error, with hints on what to do. With -o json, it prints a front end's error response
+// unchanged instead.
 func complain(p *cli.Program, command *cobra.Command, err error) {
 	if _, printed := errors.AsType[*cli.LineError](err); printed {
 		return
 	}
 	if _, alone := err.(*cli.VerdictError); alone && p.Output == "table" {
-		return // it is the last line of the report
+		return // the report has already printed it as its last line
 	}
 	failed, ok := errors.AsType[*client.Error](err)
 	if refused, is := errors.AsType[*dems.Error](err); is && !ok {
@@ -210,8 +210,7 @@ func isInterrupted(command *cobra.Command) bool {
 	return command != nil && command.Context() != nil && command.Context().Err() != nil
 }
 
-// problemDocument returns the problem document of an error: the front end's, or one of the same
-// form.
+// problemDocument returns failed as JSON: the front end's response if there was one, or else an equivalent document.
 func problemDocument(failed *client.Error) []byte {
 	if failed.Body != nil {
 		return bytes.TrimSpace(failed.Body)

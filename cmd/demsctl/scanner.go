@@ -15,10 +15,10 @@ import (
 	"dems/internal/wait"
 )
 
-// rescanPause is the time between the calls that ask for the outcome of one scan.
+// rescanPause is the pause between retries of a scan whose outcome is unknown.
 const rescanPause = 200 * time.Millisecond
 
-// scanner checks in or out the codes that a hand scanner types.
+// scanner checks guests in or out with the ticket codes that a handheld scanner writes to standard input.
 type scanner struct {
 	*cli.Program
 	api    *client.Client
@@ -30,7 +30,7 @@ type scanner struct {
 // direction is the way in which guests pass a door.
 type direction struct {
 	op      dems.Op
-	verdict string // of a scan that succeeds
+	verdict string // the word printed for a successful scan
 	done    string
 }
 
@@ -39,7 +39,8 @@ var (
 	outwards = direction{op: dems.CheckOut, verdict: "OUT", done: "checked out"}
 )
 
-// scanAll checks in or out each line of standard input, until that or ctx ends.
+// scanAll checks in the code on each line of standard input, or checks it out if out is set. It stops at the end of the
+// input, or when ctx is done.
 func scanAll(p *cli.Program, ctx context.Context, event dems.EventKey, out bool) error {
 	api, err := p.ConnectUser(ctx)
 	if err != nil {
@@ -62,7 +63,7 @@ func scanAll(p *cli.Program, ctx context.Context, event dems.EventKey, out bool)
 	return err
 }
 
-// run returns a *lineError if it came to the end and some scan was not admitted.
+// run processes lines. At the end of the input, it returns the first unsuccessful scan's error as a *cli.LineError.
 func (s *scanner) run(ctx context.Context, lines *input.Lines) (first error) {
 	for {
 		var number int
@@ -92,8 +93,8 @@ func (s *scanner) run(ctx context.Context, lines *input.Lines) (first error) {
 	}
 }
 
-// settle sends a scan. Once an attempt may have been applied, it asks under the same key until the nodes
-// answer or ctx ends: under a new key, the guest's own scan would count against the guest.
+// settle sends a scan. If the outcome is unknown, it retries with the same idempotency key until it is known or ctx is
+// done. With a new key, a first attempt that had succeeded would get the guest rejected as already checked in.
 func (s *scanner) settle(ctx context.Context, code dems.TicketCode) (*client.Result, error) {
 	command := dems.Command{Op: s.op, Event: s.event, Code: code, Key: client.NewKey()}
 
@@ -120,8 +121,8 @@ func mayBeApplied(err error) bool {
 	return cli.ExitStatus(err) == cli.ExitIndeterminate || errors.Is(err, dems.NoMajority)
 }
 
-// settles reports whether the answer to a repeated request holds for the earlier ones, too. A token may have
-// expired in between.
+// settles reports whether err, the result of a retry, is also the outcome of the earlier attempts. Unauthenticated is
+// not, because the token may have expired in between.
 func settles(err error) bool {
 	failed, answered := errors.AsType[*client.Error](err)
 	if !answered {

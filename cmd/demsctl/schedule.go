@@ -42,7 +42,7 @@ func scheduleCommand(p *cli.Program) *cobra.Command {
 			return printCalendar(p, command)
 		case command.Flags().Changed("limit") && (*limit < 1 || *limit > dems.MaxPage):
 			return fmt.Errorf("--limit must be a whole number from 1 to %d", dems.MaxPage)
-		case command.Flags().Changed("after") && *after == "": // as from a variable that is not set
+		case command.Flags().Changed("after") && *after == "": // probably an unset shell variable
 			return errors.New("--after needs the cursor printed with the previous page; omit it for the first page")
 		case isPage:
 			return printSchedulePage(p, command, *after, *limit)
@@ -131,12 +131,12 @@ func printCalendar(p *cli.Program, command *cobra.Command) error {
 	return p.Print(text.String())
 }
 
-// maxPageAge is how far pages of events can be behind a schedule, with a margin.
+// maxPageAge is how far the results of Browse can lag behind a schedule, plus a margin.
 const maxPageAge = 2 * time.Second
 
-// revisionOf returns the revision at which a booked event has the caption that the schedule shows. Only pages of
-// events show revisions to customers, so it waits for them to catch up. If the event has changed again meanwhile, it
-// returns 0, and any later file replaces the entry.
+// revisionOf returns the revision of entry's event that matches entry's caption. Customers can get revisions only from
+// Browse, which can lag, so it polls until the captions match or the time pagesCatchUp has passed. In the latter case,
+// the event has changed again, and it returns 0 so that any later calendar file supersedes the entry.
 func revisionOf(ctx context.Context, api *client.Client, entry *calendar.Entry, pagesCatchUp time.Time) (uint64, error) {
 	for {
 		isLast := time.Now().After(pagesCatchUp)
@@ -154,7 +154,7 @@ func revisionOf(ctx context.Context, api *client.Client, entry *calendar.Entry, 
 	}
 }
 
-// hasCaption reports whether an event of a page has a caption. Only own IDs have their date in it.
+// hasCaption reports whether event, from Browse, matches caption. A caption includes the date only for a custom ID.
 func hasCaption(event *dems.EventBody, caption dems.Caption) bool {
 	shown := event.Details.Caption()
 	if event.ID.IsOwn() {
@@ -163,7 +163,8 @@ func hasCaption(event *dems.EventBody, caption dems.Caption) bool {
 	return shown == caption
 }
 
-// browseEvent returns an event as pages show it, or nil. It finds a short ID by its day, which every level can.
+// browseEvent finds the event key with Browse, or returns nil. It searches for a short ID by its date, because
+// filtering by ID requires feature level 3.
 func browseEvent(ctx context.Context, api *client.Client, key dems.EventKey) (*dems.EventBody, error) {
 	browse := dems.Browse{City: key.ID.City, Type: key.Type, TypeName: key.TypeName, From: key.ID.Date, Until: key.ID.Date}
 	if key.ID.IsOwn() {
@@ -185,7 +186,7 @@ func browseEvent(ctx context.Context, api *client.Client, key dems.EventKey) (*d
 	}
 }
 
-// writeSchedule prints a customer's bookings, then the holds, then the waits.
+// writeSchedule prints a customer's bookings, followed by the holds and the waiting-list entries.
 func writeSchedule(page io.Writer, customer dems.UserID, result *client.Result) {
 	if len(result.Bookings) == 0 {
 		fmt.Fprintf(page, "%s has no bookings.\n", customer)
@@ -200,7 +201,7 @@ func writeScheduleRows(page io.Writer, result *client.Result) {
 			cli.JoinParts(cli.DescribeParty(party), caption(c)))
 	}
 
-	booked := "" // that goes without saying where there is nothing else
+	booked := "" // omit the state column if there are only bookings
 	if len(result.Holds)+len(result.Waits) > 0 {
 		booked = "booked\t"
 	}

@@ -24,7 +24,7 @@ func scriptReader(source io.Reader) func() (string, error) {
 			return "", cmp.Or(scanner.Err(), io.EOF)
 		}
 
-		line := strings.TrimSuffix(scanner.Text(), "\x1a") // with which the copy command of Windows ends files
+		line := strings.TrimSuffix(scanner.Text(), "\x1a") // the Windows copy command can end a file with Ctrl-Z
 		if strings.ContainsRune(line, 0) {
 			return "", errors.New("it contains NUL bytes, so it may be UTF-16 without a byte order mark; save it " +
 				"as UTF-8")
@@ -33,8 +33,8 @@ func scriptReader(source io.Reader) func() (string, error) {
 	}
 }
 
-// scanLines is bufio.ScanLines with the other line ends of Unicode. A comment would otherwise hide the
-// lines after it.
+// scanLines is like bufio.ScanLines, but also splits at Unicode's other line endings. In a file that uses those, a #
+// comment would otherwise swallow all the following lines.
 func scanLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	end := bytes.IndexAny(data, "\n\u0085\u2028\u2029")
 	if end < 0 {
@@ -45,8 +45,8 @@ func scanLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	return end + width, data[:end], nil
 }
 
-// quotedPattern matches text in quotation marks. Word processors and web pages make those typographic,
-// at times only one of a pair. A pair of straight ones comes first, so it may enclose the others.
+// quotedPattern matches quoted text. Word processors and web pages turn straight quotes into curly ones, sometimes only
+// at one end. The alternatives with two straight quotes come first, so such a pair can enclose curly quotes.
 var quotedPattern = regexp.MustCompile(`^(?:'([^']*)'|"([^"]*)"|['‘]([^'‘’]*)['’]|["“”]([^"“”]*)["“”])`)
 
 // splitWords splits a line at blanks that are not between quotation marks, up to a word that begins

@@ -12,7 +12,7 @@ import (
 	"dems/cmd/internal/cli"
 )
 
-// seatsOperation is operation for one that takes --category, --apart and, if it has them, --seats and --places.
+// seatsOperation is like operation, but adds --category and --apart, as well as --seats and --places if op takes them.
 func seatsOperation(p *cli.Program, op dems.Op, use, short, example string,
 	read func(c *dems.Command, arguments []string) error) *cobra.Command {
 	var command *cobra.Command
@@ -60,7 +60,7 @@ func readParty(flags *pflag.FlagSet) (party dems.Party, err error) {
 		}
 	}
 
-	if flags.Changed("places") { // empty ones must not become the best
+	if flags.Changed("places") { // an empty value must fail, not select the best available seats
 		text, _ := given(flags, "places")
 		party.Places, err = parsePlaces(text)
 		if err != nil {
@@ -79,7 +79,8 @@ func parsePlaces(text string) (dems.PlaceList, error) {
 	return places, nil
 }
 
-// countPlaces makes the number of seats that of some places, if there are any. It refuses another number than 0.
+// countPlaces sets *seats to the length of places, unless that is empty. It fails if *seats is already set to a
+// different number.
 func countPlaces(seats *uint32, places dems.PlaceList) error {
 	count := uint32(places.Len())
 	if count != 0 && *seats != 0 && *seats != count {

@@ -14,7 +14,7 @@ import (
 	"dems/cmd/internal/cli"
 )
 
-// noLimit is how people write and read that there is no monthly limit.
+// noLimit is the word for "no monthly limit", in --monthly-limit and in the output.
 const noLimit = "none"
 
 func settingsCommand(p *cli.Program) *cobra.Command {
@@ -110,7 +110,7 @@ func putSwitches(ctx context.Context, api *client.Client, settings dems.Settings
 	return view, nil
 }
 
-// parseMonthlyLimit returns nil for no limit. It takes JSON's word for that, too.
+// parseMonthlyLimit parses --monthly-limit. It returns nil, meaning no limit, for "none" and "null".
 func parseMonthlyLimit(text string) (*int, error) {
 	if strings.EqualFold(text, noLimit) || strings.EqualFold(text, "null") {
 		return nil, nil
@@ -132,7 +132,7 @@ func writeSettings(page io.Writer, view *client.SettingsView) {
 	writeSwitch(page, "Offline doors", view.OfflineDoors)
 }
 
-// writeSwitch prints a setting, unless the cluster's level lacks it.
+// writeSwitch prints an on/off setting. It prints nothing if isOn is nil, as it is below the setting's feature level.
 func writeSwitch(page io.Writer, name string, isOn *bool) {
 	switch {
 	case isOn == nil:

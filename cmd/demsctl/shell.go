@@ -69,7 +69,7 @@ func (s *shell) input() (read func() (string, error), restore func(), err error)
 	}
 	terminal := int(s.Stdin.(*os.File).Fd())
 	before, err := term.GetState(terminal)
-	restore = func() { _ = term.Restore(terminal, before) } // else there is no terminal any more
+	restore = func() { _ = term.Restore(terminal, before) } // fails only if the terminal is gone
 	editor := term.NewTerminal(struct {
 		io.Reader
 		io.Writer
@@ -85,7 +85,7 @@ func (s *shell) input() (read func() (string, error), restore func(), err error)
 		return longer + line[position:], len(longer), true
 	}
 	return func() (string, error) {
-		defer restore() // while an operation is done, an interrupt ends it
+		defer restore() // leave raw mode while the command runs, so that Ctrl-C can interrupt it
 		if _, err := term.MakeRaw(terminal); err != nil {
 			return "", err
 		}
@@ -96,8 +96,8 @@ func (s *shell) input() (read func() (string, error), restore func(), err error)
 	}, restore, err
 }
 
-// run does lines until the input ends, exit is read or ctx ends. The error is a *lineError where
-// lines failed.
+// run runs one command per line until the input ends, the user enters exit, or ctx is done. If any commands failed, it
+// returns the first error as a *cli.LineError.
 func (s *shell) run(ctx context.Context, read func() (string, error)) (first error) {
 	scripted := !cli.IsTerminal(s.Stdin)
 	for number := 1; ; number++ {
@@ -107,7 +107,7 @@ func (s *shell) run(ctx context.Context, read func() (string, error)) (first err
 
 		line, err := readUntil(ctx, read)
 		words := splitWords(line)
-		if len(words) > 0 && words[0] == "demsctl" { // as examples have it
+		if len(words) > 0 && words[0] == "demsctl" { // allows pasting examples unchanged
 			words = words[1:]
 		}
 		switch {
@@ -124,7 +124,7 @@ func (s *shell) run(ctx context.Context, read func() (string, error)) (first err
 	}
 }
 
-// readUntil returns what read does, or io.EOF once ctx has ended.
+// readUntil returns the result of read, or io.EOF as soon as ctx is done.
 func readUntil(ctx context.Context, read func() (string, error)) (string, error) {
 	type input struct {
 		line string
@@ -132,7 +132,7 @@ func readUntil(ctx context.Context, read func() (string, error)) (string, error)
 	}
 
 	next := make(chan input, 1)
-	go func() { // reading cannot be interrupted: that ends with the process
+	go func() { // read cannot be interrupted, so this goroutine may remain until the process exits
 		line, err := read()
 		next <- input{line, err}
 	}()
@@ -149,7 +149,7 @@ func isExit(word string) bool {
 	return strings.EqualFold(word, "exit") || strings.EqualFold(word, "quit")
 }
 
-// do runs one line. It has its own command tree and flags, so that no flag lasts until the next.
+// do runs one line. It builds a new command tree each time, so that flag values don't carry over to the next line.
 func (s *shell) do(ctx context.Context, words []string, stdout, stderr io.Writer) error {
 	line := s.Program
 	line.Stdout, line.Stderr = stdout, stderr
@@ -165,7 +165,8 @@ func (s *shell) do(ctx context.Context, words []string, stdout, stderr io.Writer
 	return execute(&line, ctx, root, words)
 }
 
-// complete returns the words that can end a line, and the line with the beginning that they share.
+// complete completes the last word of the partial line begun. choice lists the candidates, and longer is begun extended
+// by their common prefix.
 func (s *shell) complete(begun string) (longer string, choice []string) {
 	start := strings.LastIndexByte(begun, ' ') + 1
 	words := append([]string{cobra.ShellCompNoDescRequestCmd}, splitWords(begun[:start])...)
@@ -175,7 +176,7 @@ func (s *shell) complete(begun string) (longer string, choice []string) {
 	}
 	common := ""
 	for word := range strings.FieldsSeq(offered.String()) {
-		if word[0] == ':' || !strings.HasPrefix(word, begun[start:]) { // the last line is for shells
+		if word[0] == ':' || !strings.HasPrefix(word, begun[start:]) { // cobra ends with a directive such as ":4"
 			continue
 		}
 		if choice = append(choice, word); len(choice) == 1 {

@@ -92,12 +92,12 @@ window.`
 	return command
 }
 
-// readReceiver parses the customer and the order that get a ticket.
+// readReceiver parses the recipient and the --order flag of ticket transfer. named holds the arguments after TICKET.
 func readReceiver(c *dems.Command, named []string, command *cobra.Command) (err error) {
 	if text, isGiven := given(command.Flags(), "customer"); isGiven {
 		named = append(slices.Clip(named), text)
 	}
-	if len(named) != 1 || named[0] == "" { // without a receiver, the ticket would only get a new code
+	if len(named) != 1 || named[0] == "" { // without a recipient, the ticket would only get a new code
 		return errors.New("specify exactly one recipient, for example: ticket transfer 812 TORC:50007")
 	}
 
@@ -137,7 +137,7 @@ func writeTicket(page io.Writer, asked *dems.Command, result *client.Result) {
 	}
 }
 
-// parseTicket parses the number of a ticket. The error does not repeat the text, which may be a code.
+// parseTicket parses a ticket number. The error does not quote text, which may be a secret ticket code.
 func parseTicket(text string) (uint64, error) {
 	number, err := strconv.ParseUint(strings.TrimPrefix(text, "#"), 10, 64)
 	if err != nil || number == 0 {
@@ -158,7 +158,7 @@ func ticketCells(ticket *dems.TicketBody) string {
 		describeListed(ticket))
 }
 
-// describeListed returns the type, the seat and the use of a ticket in a list, and says whether its party is split.
+// describeListed returns ticket's type, seat and check-in status for a list, and says if its party is seated apart.
 func describeListed(ticket *dems.TicketBody) string {
 	split := ""
 	if ticket.Split {
@@ -167,12 +167,12 @@ func describeListed(ticket *dems.TicketBody) string {
 	return cli.JoinParts(ticket.TicketType, describeSeat(ticket), split, describeUse(ticket))
 }
 
-// describeSeat returns the category, the place and the order of a ticket.
+// describeSeat returns ticket's category, seat number and order.
 func describeSeat(ticket *dems.TicketBody) string {
 	return cli.JoinParts(ticket.Category, cli.Prefixed("seat ", ticket.Place), cli.Prefixed("order ", ticket.OrderID))
 }
 
-// describeUse says when a ticket was checked in, and whether it has stepped out. It returns "" for an unused one.
+// describeUse says when ticket was checked in, and whether it has been checked out. It returns "" if it is unused.
 func describeUse(ticket *dems.TicketBody) string {
 	if ticket.CheckedIn.IsZero() {
 		return ""
@@ -185,7 +185,7 @@ func describeUse(ticket *dems.TicketBody) string {
 	return text
 }
 
-// describeTicket returns the ticket of an answer in one line. Its type comes first, where a door looks.
+// describeTicket formats the ticket in result as one line. The ticket type comes first, so that door staff notice it.
 func describeTicket(result *client.Result) string {
 	ticket := cmp.Or(result.Ticket, new(dems.TicketBody))
 	event := dems.EventKey{Type: ticket.Type, TypeName: ticket.TypeName, ID: ticket.ID}
@@ -209,7 +209,7 @@ func ticketsOf(booking *dems.BookingBody) []dems.TicketBody {
 	return *booking.Tickets
 }
 
-// needsTickets reports whether there is more to say about a booking than that it is one seat.
+// needsTickets reports whether booking's tickets are worth listing: it is not a plain single seat, or has been used.
 func needsTickets(booking dems.BookingBody) bool {
 	isCheckedIn := func(ticket dems.TicketBody) bool { return !ticket.CheckedIn.IsZero() }
 	return !cli.IsPlain(booking.Party) || slices.ContainsFunc(ticketsOf(&booking), isCheckedIn)

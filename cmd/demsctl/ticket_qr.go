@@ -14,7 +14,7 @@ import (
 	"dems/cmd/internal/cli"
 )
 
-// qrScale is the side of a module of a QR code, in pixels.
+// qrScale is the width of one square (module) of a QR code, in pixels.
 const qrScale = 12
 
 func ticketQRCommand(p *cli.Program) *cobra.Command {
@@ -28,7 +28,7 @@ FILE must not exist yet. It is created so that only you can read it, because any
 code can use the ticket.`,
 		Example: "  demsctl --user TORC:48213 ticket qr K7QF2M4XWJ5TZB3HNC6RDYVPGA ticket.png",
 		Args: func(command *cobra.Command, arguments []string) error {
-			if len(arguments) != 2 { // the usual error would repeat a code
+			if len(arguments) != 2 { // the usual error would quote the secret ticket code
 				return fmt.Errorf("write %s", command.UseLine())
 			}
 			return nil

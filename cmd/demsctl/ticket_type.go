@@ -37,7 +37,8 @@ Pass "" to remove the type. Only tickets that are part of an order can have a ty
 			}
 			if err := perform(p, command.Context(), api, update); err != nil {
 				if failed, ok := errors.AsType[*client.Error](err); ok && cli.ExitStatus(err) == cli.ExitIndeterminate {
-					// A second run sends the order's new revision, so it could not reuse the key. It needs none, either.
+					// Don't advise retrying with the idempotency key. A second run may send a new revision, which makes
+					// it a different request. Setting the same type twice is harmless anyway.
 					failed.Key = ""
 					failed.Detail = fmt.Sprintf("It is not known whether ticket %d has the new type. It is safe to run the same "+
 						"command again.", number)
@@ -52,8 +53,8 @@ Pass "" to remove the type. Only tickets that are part of an order can have a ty
 	}
 }
 
-// retypingOrder returns the command that repeats a ticket's order with another type for that ticket. It fails if the order
-// changes in between, so it cannot undo a refund.
+// retypingOrder returns a putOrder that resubmits the order of ticket number, with that ticket's type set to name. Its
+// precondition makes it fail if the order changes in the meantime, so it cannot undo a refund.
 func retypingOrder(ctx context.Context, api *client.Client, number uint64, name string) (dems.Command, error) {
 	found, err := api.Do(ctx, dems.Command{Op: dems.GetTicket, Party: dems.Party{Ticket: number}})
 	if err != nil {
@@ -73,7 +74,8 @@ func retypingOrder(ctx context.Context, api *client.Client, number uint64, name 
 	var items []dems.Item
 	hasTicket := false
 	for _, body := range current.Order.Items {
-		item := dems.Item{Event: body.Item().Event, Seats: body.Seats, Category: body.Category} // it keeps its places and types
+		// An item without Places and TicketTypes keeps its current seats and types.
+		item := dems.Item{Event: body.Item().Event, Seats: body.Seats, Category: body.Category}
 		if at := slices.IndexFunc(body.Tickets, func(t dems.TicketBody) bool { return t.Number == number }); at >= 0 {
 			names := typesOfTickets(body.Tickets)
 			names[at] = name
@@ -135,8 +137,11 @@ func keepTicketTypes(ctx context.Context, p *cli.Program, api *client.Client, as
 	return nil
 }
 
-// inTicketOrder returns names in the sequence in which as many of tickets as possible keep their types. Other types for the
-// same number of seats are a deliberate change of certain tickets, and stay as they are.
+// inTicketOrder reorders the ticket types in names so that as many of tickets as possible keep their types. For
+// example, if the tickets are Child, Adult, then Adult,Adult,Child becomes Child,Adult,Adult.
+//
+// If the number of seats is unchanged but the mix of types differs, the user is deliberately changing particular
+// tickets, so names is returned as it is.
 func inTicketOrder(names []string, tickets []dems.TicketBody) []string {
 	isRetyping := len(names) == len(tickets) &&
 		!slices.Equal(slices.Sorted(slices.Values(names)), slices.Sorted(slices.Values(typesOfTickets(tickets))))
@@ -144,9 +149,10 @@ func inTicketOrder(names []string, tickets []dems.TicketBody) []string {
 		return names
 	}
 
-	// The cluster keeps used tickets first, then those whose types are asked for, and then the oldest.
+	// Predict which tickets remain if there are now fewer seats. The cluster keeps used tickets first, then those whose
+	// types are requested, and then the oldest. left holds the types that are not assigned yet.
 	left := slices.Clone(names)
-	keepsType := make(map[uint64]bool) // has the numbers of the tickets that stay
+	keepsType := make(map[uint64]bool) // has a key for each remaining ticket; true if it keeps its type
 	keep := func(isPreferred func(*dems.TicketBody) bool) {
 		for i := range tickets {
 			ticket := &tickets[i]

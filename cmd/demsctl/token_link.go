@@ -17,11 +17,11 @@ import (
 	"dems/internal/qrpicture"
 )
 
-// linkLifetime is how long the token of a link is valid by default: it has to outlast an evening.
+// linkLifetime is how long a sign-in link is valid by default. It has to last for a whole evening's event.
 const linkLifetime = 12 * time.Hour
 
-// signUserToken signs a new token for user. It never returns the caller's own token from DEMS_TOKEN, which a link
-// would hand to a volunteer.
+// signUserToken signs a new token for user. It never falls back to the caller's token in DEMS_TOKEN, because a sign-in
+// link would pass that on to someone else, such as a volunteer at the door.
 func signUserToken(p *cli.Program, user dems.UserID, lifetime time.Duration) (string, error) {
 	const incomplete = "--link, --qr and --for sign a new token: specify its user with --user, and set DEMS_KEY " +
 		"to the path of tokens.key"
@@ -31,7 +31,7 @@ func signUserToken(p *cli.Program, user dems.UserID, lifetime time.Duration) (st
 	return signToken(p, access.UserIdentity(user), lifetime, incomplete)
 }
 
-// printLink prints the address of the first endpoint's console with a token, and may draw it first.
+// printLink prints a sign-in link with token for the console at the first endpoint, after its QR code if draws is set.
 func printLink(p *cli.Program, config *client.Config, token string, draws bool) error {
 	if err := config.Validate(); err != nil {
 		return err
@@ -47,7 +47,7 @@ func printLink(p *cli.Program, config *client.Config, token string, draws bool) 
 
 	text := console.String() + "#token=" + token
 	if draws {
-		symbol, err := qr.Encode(text, qr.L, qr.Unicode) // the lowest level fits into 80 columns
+		symbol, err := qr.Encode(text, qr.L, qr.Unicode) // the lowest error correction keeps it within 80 columns
 		if err != nil {
 			return err
 		}

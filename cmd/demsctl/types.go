@@ -61,7 +61,7 @@ func listTypes(p *cli.Program, command *cobra.Command) error {
 	})
 }
 
-// typeNames returns the names of the cluster's types, or the three if it does not say at once.
+// typeNames returns the names of the cluster's event types, or the built-in ones if it doesn't respond quickly.
 func typeNames(p *cli.Program, ctx context.Context) (known []string) {
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
@@ -82,7 +82,7 @@ func typeNames(p *cli.Program, ctx context.Context) (known []string) {
 	return known
 }
 
-// suggestType adds the nearest of the cluster's types to a front end's refusal of a type.
+// suggestType adds a "did you mean" hint to err if a front end rejected an event type that resembles an existing one.
 func suggestType(p *cli.Program, ctx context.Context, err error) {
 	failed, ok := errors.AsType[*client.Error](err)
 	if !ok || failed.Code != dems.InvalidEventType || failed.Status == 0 || p.Output == "json" {

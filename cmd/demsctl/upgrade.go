@@ -19,7 +19,7 @@ import (
 	"dems/internal/program/commandline"
 )
 
-// upgradeCaveats returns what an operator has to know of a raise to a level.
+// upgradeCaveats returns what an operator has to know about upgrading to level.
 func upgradeCaveats(level cluster.Level) string {
 	needed := "a newer version than this demsctl"
 	if first := feature.FirstVersion(level); first != "" {
@@ -120,7 +120,7 @@ type upgrade struct {
 // previewPatience is how long a preview waits for the cluster's level. The caveats are useful without a cluster, too.
 const previewPatience = 5 * time.Second
 
-// preview returns what the raise would change.
+// preview describes what the upgrade would change.
 func (u *upgrade) preview(ctx context.Context) string {
 	caveats := upgradeCaveats(u.target)
 	if !feature.Has(u.target, feature.OneEnd) {
@@ -173,7 +173,7 @@ func (u *upgrade) run(api *client.Client, ctx context.Context) (upgraded *client
 
 func (u *upgrade) checkVersions(ctx context.Context, api *client.Client) string {
 	registry, err := api.Registry(ctx)
-	if err != nil { // the raise has succeeded, so the command must not fail
+	if err != nil { // the upgrade has succeeded, so the command must not fail
 		return fmt.Sprintf("\nThe servers' versions could not be checked (%v). Run demsctl registry to see them.\n", err)
 	}
 	return describeOldServers(u.version, slices.Concat(registry.Nodes, registry.FrontEnds))
@@ -188,8 +188,8 @@ func (u *upgrade) write(page io.Writer, upgraded *client.Upgraded) {
 	fmt.Fprint(page, u.advice)
 }
 
-// describeOldServers lists the servers that do not run the newest version, which is own unless a server has a later
-// release. It returns "" if all run it.
+// describeOldServers lists the servers that do not run the newest version, or returns "" if all do. The newest version
+// is the latest among the servers' versions and own, the version of this demsctl.
 func describeOldServers(own string, servers []cluster.Registration) string {
 	newest := own
 	for _, server := range servers {

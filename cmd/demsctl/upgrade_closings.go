@@ -17,13 +17,14 @@ import (
 	"dems/internal/wait"
 )
 
-// The raise to feature.OneEnd ends some events a day earlier. Their managers may have relied on the later end, so
-// cluster upgrade lists the events whose sales are affected.
+// After the upgrade to feature.OneEnd, some events end a day earlier. Their managers may have relied on the later end,
+// so cluster upgrade lists the events whose sales are affected.
 
-// describeEarlierClosings returns a paragraph on the upcoming events whose sales close earlier after a raise, or "" if the
-// raise cannot affect any. A failure is part of the paragraph, because it is no reason to prevent the raise.
+// describeEarlierClosings returns a paragraph on the upcoming events whose sales close earlier at level to than at
+// level from, or "" if that upgrade cannot affect any. An error is reported in the paragraph, because it is no reason
+// to prevent the upgrade.
 func describeEarlierClosings(ctx context.Context, api *client.Client, from, to cluster.Level) string {
-	// Below feature.Seasons, no setting closes sales, and a raise turns none on.
+	// Below feature.Seasons, no setting closes sales, and an upgrade turns none on.
 	if !feature.Has(from, feature.Seasons) || !feature.Begins(from, to, feature.OneEnd) {
 		return ""
 	}
@@ -45,7 +46,7 @@ func closingsUnknown(cause error) string {
 	return "Could not check whether the sales of any event will close earlier: " + cli.Printable(cause.Error())
 }
 
-// closings compares when sales close before and after a raise.
+// closings compares when sales close before and after an upgrade.
 type closings struct {
 	before, after ending.Rule
 	now           time.Time
@@ -54,7 +55,7 @@ type closings struct {
 	zones    map[dems.City]*time.Location
 }
 
-// list returns a line for each event whose sales have not closed yet, and close earlier after the raise.
+// list returns a line for each event whose sales have not closed yet, and close earlier after the upgrade.
 func (c *closings) list(ctx context.Context, api *client.Client) (lines []string, _ error) {
 	if err := c.readCatalogue(ctx, api); err != nil {
 		return nil, err
@@ -62,9 +63,9 @@ func (c *closings) list(ctx context.Context, api *client.Client) (lines []string
 	if !c.settings.ClosesAtEnd() && !c.settings.ClosesWhenOver() {
 		return nil, nil
 	}
-	wait.For(ctx, importer.MaxPageAge) // pages then have all that came before the command
+	wait.For(ctx, importer.MaxPageAge) // Browse can lag, so wait until it includes all earlier writes
 
-	// Before the raise, closeAtEnd can keep an event on sale for a day after it is over.
+	// Before the upgrade, closeAtEnd can keep an event on sale for a day after it is over.
 	wanted := dems.Browse{From: dems.FirstDayNotOver(c.now.AddDate(0, 0, -1)), Limit: dems.MaxPage}
 	for more := true; more; more = wanted.After != (dems.EventKey{}) {
 		page, err := api.Browse(ctx, wanted)

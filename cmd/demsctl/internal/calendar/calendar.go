@@ -18,24 +18,24 @@ import (
 	"dems/internal/feature"
 )
 
-// localTime is the layout of what the clock at a venue shows.
+// localTime is the iCalendar layout for a local time at the venue.
 const localTime = "20060102T150405"
 
-// Entry is a booked event. Everything but Event may be empty, and an own ID needs a Date.
+// Entry is a booked event. Only Event is required, as well as Date if the event has a custom ID.
 type Entry struct {
 	Event dems.EventKey
 	dems.Caption
-	Zone     string // of its city, as in America/Toronto
-	Revision uint64 // of the event with this caption
+	Zone     string // the time zone of the event's city, such as America/Toronto
+	Revision uint64 // the event's revision at which it had this Caption
 	Level    uint8  // the feature level of its cluster
 }
 
 // Write writes a calendar with the entries of a customer, made at the time now.
 //
-// An entry's UID depends only on event and customer, so a calendar program that reads a later file
-// updates the entry, even if its date has changed. Its SEQUENCE is the event's revision, which tells the
-// program which file is later. Times are those of the clock at the venue, with the zone if there is one.
-// An event without a start fills its days.
+// An entry's UID depends only on the event and the customer, so a calendar application that reads a later file updates
+// the entry, even if its date has changed. Its SEQUENCE is the event's revision, which tells the application which file
+// is later. Times are local to the venue, with the zone if there is one. An event without a start time becomes an
+// all-day entry.
 func Write(w io.Writer, customer dems.UserID, entries []Entry, now time.Time) error {
 	var events []*ics.VEvent
 	zones := map[string]span{}
@@ -55,7 +55,7 @@ func Write(w io.Writer, customer dems.UserID, entries []Entry, now time.Time) er
 		}
 	}
 
-	// A calendar needs a component (RFC 5545, 3.6). A zone is one that shows nothing.
+	// A calendar must have at least one component (RFC 5545, 3.6). A time zone counts as one, and displays nothing.
 	if len(events) == 0 {
 		zones["UTC"] = span{now, now}
 	}
@@ -100,7 +100,8 @@ func (e *Entry) span() (span, error) {
 		return span{}, err
 	}
 
-	// Calendar files use the rule of feature.OneEnd at lower levels too, except for an event of one day with an open end.
+	// The end follows the rule of feature.OneEnd at every feature level. The exception is that below that level, a
+	// one-day event with a start time but no different end time gets no end.
 	hasOpenEnd := e.StartTime != 0 && cmp.Or(e.EndTime, e.StartTime) == e.StartTime && cmp.Or(e.EndDate, firstDay) == firstDay
 	if hasOpenEnd && !feature.Has(e.Level, feature.OneEnd) {
 		return span{start, start}, nil
@@ -110,7 +111,7 @@ func (e *Entry) span() (span, error) {
 	return span{start, ending.RuleAt(feature.OneEnd.Level()).LocalEnd(e.Event.ID, &details)}, nil
 }
 
-// moment returns a time of a day, or its beginning if there is no time.
+// moment returns the time clock on day, or the start of day if clock is zero.
 func moment(day dems.Date, clock dems.TimeOfDay) (time.Time, error) {
 	return time.Parse(time.DateOnly+" 15:04", day.String()+" "+cmp.Or(clock.String(), "00:00"))
 }

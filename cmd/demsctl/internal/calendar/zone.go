@@ -8,10 +8,10 @@ import (
 	ics "github.com/arran4/golang-ical"
 )
 
-// span is a stretch of time on the clocks of a zone, written as if it were UTC.
+// span is an interval of local time, stored as if it were UTC.
 type span struct{ first, last time.Time }
 
-// widen returns the least span that has this one and another. The zero span has nothing.
+// widen returns the smallest span that contains both s and other. If s is zero, that is other.
 func (s span) widen(other span) span {
 	if s.first.IsZero() || other.first.Before(s.first) {
 		s.first = other.first
@@ -22,15 +22,15 @@ func (s span) widen(other span) span {
 	return s
 }
 
-// addZone defines a zone for the span in which the calendar uses it. A zone that is newer than this
-// program gets no definition; most calendar programs know zones by name.
+// addZone adds the definition of the time zone name to calendar, covering the span used. It omits a zone that is not in
+// the tz database here, because most calendar applications know zones by name.
 func addZone(calendar *ics.Calendar, name string, used span) {
 	location, err := time.LoadLocation(name)
 	if err != nil {
 		return
 	}
 
-	const margin = 24 * time.Hour // more than any offset
+	const margin = 24 * time.Hour // used is in local time, and this exceeds any UTC offset
 	zone, at := calendar.AddTimezone(name), used.first.Add(-margin).In(location)
 	_, offset := at.Zone()
 	addObservance(zone, at, offset)
@@ -46,13 +46,13 @@ func addZone(calendar *ics.Calendar, name string, used span) {
 // nextBound returns the next time at which the offset may change, or the zero time if there is none.
 func nextBound(at time.Time) time.Time {
 	_, end := at.ZoneBounds()
-	if !end.IsZero() && !end.After(at) { // package time answers so on the last day of a leap year
+	if !end.IsZero() && !end.After(at) { // on the last day of a leap year, ZoneBounds can fail to advance
 		return at.Add(24 * time.Hour)
 	}
 	return end
 }
 
-// addObservance says that the zone has the offset of a time from then on.
+// addObservance adds a transition to zone: at the time from, the UTC offset changes from offsetBefore to that of from.
 func addObservance(zone *ics.VTimezone, from time.Time, offsetBefore int) {
 	name, offset := from.Zone()
 

@@ -19,7 +19,7 @@ import (
 	"dems/drill/load"
 )
 
-// saleCustomers is so many that nobody orders twice in a sale.
+// saleCustomers is the default for --customers with --mix sale. It is large enough that nobody orders twice.
 const saleCustomers = 100_000_000
 
 func BenchCommand(p *cli.Program) *cobra.Command {
@@ -109,7 +109,7 @@ The exit status is 0 if at least one operation succeeded.`,
 	return command
 }
 
-// players returns the function that signs tokens for the users of a load or a drill; nil where
+// players returns the function that signs tokens for the simulated users of a load test or a drill. It returns nil if
 // authentication is off.
 func players(p *cli.Program, ctx context.Context) (load.Tokens, error) {
 	config, err := p.ClientConfig()

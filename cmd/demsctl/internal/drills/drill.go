@@ -23,7 +23,7 @@ import (
 	"dems/internal/program/quote"
 )
 
-// openTimeout bounds finding the processes of a cluster.
+// openTimeout is the time limit for finding the containers of a Docker Compose project.
 const openTimeout = time.Minute
 
 // drillFlags are the flags of a drill that choose its target.
@@ -54,7 +54,8 @@ func DrillCommand(p *cli.Program) *cobra.Command {
 		"on-sale: number of customers (default: four for each seat, or 20000 at feature level 2)")
 	flags.IntVar(&config.Seats, "seats", drill.DefaultSeats,
 		"on-sale: total seats (default: 50000, or a quarter of --customers if set; at feature level 2, 1000)")
-	// The usage names the defaults, which depend on the level or the scenario. "0" keeps pflag from printing another.
+	// These defaults depend on the feature level or the scenario, so the help texts describe them. A DefValue of "0"
+	// stops pflag from appending a default too.
 	for _, name := range []string{"rounds", "clients", "customers", "seats"} {
 		flags.Lookup(name).DefValue = "0"
 	}
@@ -209,7 +210,7 @@ func runDrill(p *cli.Program, ctx context.Context, config drill.Config, more dri
 	return err
 }
 
-// openTarget returns the processes that the flags name.
+// openTarget returns the cluster that --data-dir or --compose specifies.
 func openTarget(ctx context.Context, more drillFlags) (target.Cluster, error) {
 	if more.project == "" {
 		return target.OpenDev(more.dataDir)
@@ -219,8 +220,8 @@ func openTarget(ctx context.Context, more drillFlags) (target.Cluster, error) {
 	return target.OpenCompose(ctx, more.project)
 }
 
-// notBegun returns the error of a drill that could not begin. Nothing was broken, so an unknown
-// outcome counts as a cluster that cannot be reached.
+// notBegun returns the error for a drill that could not start. No failure has been injected yet, so every temporary
+// error, even an unknown outcome, is reported as Unavailable.
 func notBegun(err error) error {
 	if cli.Passes(err) {
 		return &client.Error{Code: dems.Unavailable, Detail: "The drill could not start. No failure was injected.",
@@ -239,8 +240,8 @@ func repetition(command *cobra.Command, scenario string) string {
 		}
 
 		switch {
-		case flag.Name == "keep": // what was kept is there already
-		case flag.NoOptDefVal != "": // after a space its value would be an argument
+		case flag.Name == "keep": // that directory will already contain this drill's results
+		case flag.NoOptDefVal != "": // a Boolean flag needs "=", or its value would be read as an argument
 			line += " --" + flag.Name + "=" + quote.Shell(value)
 		default:
 			line += " --" + flag.Name + " " + quote.Shell(value)

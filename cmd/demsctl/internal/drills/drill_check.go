@@ -60,7 +60,7 @@ func checkHistory(p *cli.Program, ctx context.Context, path string) error {
 	return err
 }
 
-// readHistory reads a history, or the one in a folder.
+// readHistory reads the history file at path, or history.jsonl in it if path is a directory.
 func readHistory(path string) ([]history.Operation, error) {
 	info, err := os.Stat(path)
 	if err == nil && info.IsDir() {
@@ -75,7 +75,7 @@ func readHistory(path string) ([]history.Operation, error) {
 
 	operations, err := history.Read(file)
 	if err != nil {
-		// Not wrapped: an invalid ID in the file would be printed as a refused request, without its line.
+		// Not wrapped: an invalid ID in the file would be printed as a rejected request, without its line number.
 		return nil, fmt.Errorf("%s is not a history that this demsctl can read: %v", path, err)
 	}
 	return operations, nil

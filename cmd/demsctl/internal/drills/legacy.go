@@ -7,7 +7,8 @@ import (
 	"dems/internal/program/commandline"
 )
 
-// acceptLegacyBenchFlags gives bench the flags of commit 0efb4f2.
+// acceptLegacyBenchFlags keeps --hot and --keys, which bench had in the prototype (commit 0efb4f2), as deprecated
+// flags.
 func acceptLegacyBenchFlags(command *cobra.Command, config *load.Config) {
 	hot := command.Flags().Bool("hot", false, "")
 	commandline.Deprecate(command, "hot", "use --events 1")

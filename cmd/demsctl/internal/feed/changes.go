@@ -21,7 +21,7 @@ type changesFlags struct {
 	post, cursor, secretFile string
 	partBytes                int
 	eventType                cli.TypeFlag
-	query                    client.ChangesQuery // what needs no further parsing
+	query                    client.ChangesQuery // some flags set its fields directly, and read fills in the others
 }
 
 func Command(p *cli.Program) *cobra.Command {
@@ -83,7 +83,7 @@ has been restored from a backup or rolled back.`,
 	return command
 }
 
-// read checks the flags and completes the query, but for the city.
+// read checks the flags and fills in f.query, except for the city, which may have to be looked up in the cluster.
 func (f *changesFlags) read(command *cobra.Command) error {
 	for _, name := range []string{"after", "city", "event", "cursor", "post", "secret-file"} {
 		if flag := command.Flags().Lookup(name); flag.Changed && flag.Value.String() == "" {
@@ -120,8 +120,8 @@ func (f *changesFlags) read(command *cobra.Command) error {
 	return err
 }
 
-// connect returns the client for f. A relay declares itself unattended, so that the expiry of its token is announced
-// whatever its role.
+// connect returns the client for f. A relay declares itself unattended, so that the cluster status warns before its
+// token expires, whatever its role.
 func connect(p *cli.Program, f *changesFlags) (*client.Client, error) {
 	if f.post == "" {
 		return p.Connect()
@@ -176,7 +176,8 @@ func runChanges(p *cli.Program, ctx context.Context, f *changesFlags) (err error
 
 		begun = true
 		query.After, query.Cluster, query.Bookmark = &page.Position, page.Cluster, page.Bookmark
-		// Past the changes that filters left out too, so that trimming them harms nobody.
+		// The page's position is also past the changes that the filters excluded. Saving it means that trimming those
+		// from the history cannot cause history_gone on the next run.
 		return place.save(ctx, page.Cluster, page.Position, page.Bookmark)
 	}
 
@@ -205,7 +206,7 @@ func eachPage(
 	return nil
 }
 
-// changesQuery returns the query of the flags, with their city and the place of the cursor.
+// changesQuery completes f.query with the city, and with the position saved in place, which may be nil.
 func changesQuery(p *cli.Program,
 	ctx context.Context, api *client.Client, f *changesFlags, place *cursor,
 ) (query client.ChangesQuery, err error) {
@@ -216,7 +217,8 @@ func changesQuery(p *cli.Program,
 			p.Note(fmt.Sprintf("resuming after %s, the position in the cursor file; --after is ignored.", query.After))
 		}
 	}
-	if place != nil && place.position == nil && query.Bookmark != "" { // a relay saves it before its first change
+	// Start the cursor at the bookmark from --after, so that a relay saves it before sending its first change.
+	if place != nil && place.position == nil && query.Bookmark != "" {
 		place.position, place.bookmark = query.After, query.Bookmark
 	}
 	if place != nil && place.blank { // it may have been emptied by accident

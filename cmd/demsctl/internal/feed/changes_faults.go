@@ -15,24 +15,25 @@ import (
 	"dems/internal/wait"
 )
 
-// faultPause is the pause before a relay or a follower tries again after a fault of its own machine.
+// faultPause is the pause before retrying after a local fault.
 const faultPause = time.Second
 
-// localFaults keeps a relay or a follower running through the faults of its own machine. Ending would give the
-// status of wrong flags, after which no service manager starts it again.
+// localFaults keeps a command with --post or --follow running through faults on this machine, such as a full disk.
+// Otherwise, it would exit with the status for wrong usage, after which the service manager doesn't restart it.
 type localFaults struct {
 	log    io.Writer // may be on the disk that is full; its errors are ignored
 	logged time.Time
 }
 
-// lacksToken reports whether a request was not sent for want of a token. A token's file is empty if it was
-// renewed while the disk was full.
+// lacksToken reports whether err means that a request was not sent because there was no token. That can be temporary: a
+// token file is empty if it was renewed while the disk was full.
 func lacksToken(err error) bool {
 	failed, ok := errors.AsType[*client.Error](err)
 	return ok && failed.Code == dems.Unauthenticated && failed.Status == 0
 }
 
-// openCursor opens the cursor. Relays and followers run as services, so they wait for a disk that is full.
+// openCursor opens the --cursor file. With --post or --follow, the command runs as a service, so it waits for a disk
+// fault to clear instead of failing.
 func (l *localFaults) openCursor(ctx context.Context, f *changesFlags) (*cursor, error) {
 	isService := f.post != "" || f.query.Follow
 
@@ -53,13 +54,13 @@ func (l *localFaults) openCursor(ctx context.Context, f *changesFlags) (*cursor,
 	return place, nil
 }
 
-// isDiskFault reports whether an error is the machine's, and no mistake in the flags.
+// isDiskFault reports whether err is a problem with the machine, rather than a mistake in the flags.
 func isDiskFault(err error) bool {
 	errno, _ := errors.AsType[syscall.Errno](err)
 	return errno == syscall.ENOSPC || errno == syscall.EDQUOT || errno == syscall.EIO || errno == syscall.ENFILE
 }
 
-// outlast logs a fault, unless it did so in the last minute, and pauses. It reports false if ctx ends first.
+// outlast logs fault, at most once a minute, and then waits for faultPause. It reports false if ctx is done first.
 func (l *localFaults) outlast(ctx context.Context, fault error) bool {
 	if time.Since(l.logged) >= time.Minute {
 		l.logged = time.Now()

@@ -8,8 +8,8 @@ import (
 
 // relabel replaces the categories of the seats in a change with their labels.
 func (c *changePrinter) relabel(ctx context.Context, change *dems.Change) {
-	// The feed shows each event's plan, or that a new event has none. That saves a request for each event, and is also
-	// right for one that has been removed since.
+	// Take each event's seating plan from the feed where possible. That saves a request per event, and also works for
+	// events that have since been removed.
 	if change.Op == dems.AddEvent && (change.Outcome == dems.Created || change.Patch.Changes(dems.ParamPlan)) {
 		c.labels.SetPlan(change.Event, change.Patch.Apply(dems.Details{}).Plan)
 	}

@@ -19,7 +19,7 @@ import (
 type changePrinter struct {
 	program *cli.Program
 	labels  *cli.Labels
-	named   map[string]bool // unknown members that a warning has named
+	named   map[string]bool // the unknown JSON fields that have already been warned about
 }
 
 // print prints a page, a line for each change and for each of its consequences.
@@ -45,14 +45,15 @@ func (c *changePrinter) print(ctx context.Context, page *client.ChangePage, _ *c
 	return p.Print(cli.Legible(text.String()))
 }
 
-// describedMembers are those without which the description of a change would be wrong.
+// describedMembers are the JSON fields that have to be understood to describe a change correctly.
 var describedMembers = []string{
 	"op", "by", "customerID", "eventID", "eventType", "newEventID", "newEventType", "oldEventID", "oldEventType",
 	"outcome", "reason", "affected", "effects", "to", "holders", "orderID", "order", "orders", "state", "items",
 	"dropped",
 }
 
-// canDescribe reports whether a change has nothing unknown but further members. It warns of each of those once.
+// canDescribe reports whether a change can be described although this version could not decode the values in unknown.
+// That is so if none of them is essential. It then warns about each omitted field, once per run.
 func (c *changePrinter) canDescribe(unknown client.Unknown) bool {
 	var names []string
 	for pointer := range unknown {
@@ -80,7 +81,7 @@ func writeNewerChange(text *strings.Builder, c *dems.Change, unknown client.Unkn
 	fmt.Fprintf(text, "%-12s %s  %-8s  %-13s  %s\n", c.ID, cli.Instant(c.Time), unknown.Text("/by", c.By), c.Name(), line)
 }
 
-// writeChange prints a change. nameOf returns the label of a category that the change gives its event.
+// writeChange prints c. nameOf returns the label for a category of c's event.
 func writeChange(text *strings.Builder, c *dems.Change, nameOf func(string) string) {
 	line := fmt.Sprintf("%-12s %s  %-8s  %-13s  %s", c.ID, cli.Instant(c.Time), c.By, c.Name(), changeSubject(c, nameOf))
 	fmt.Fprintln(text, strings.TrimRight(line, " "))
@@ -147,7 +148,8 @@ func describeOrder(order *dems.Order) string {
 		cli.Prefixed(": ", strings.Join(items, " ")))
 }
 
-// changeSubject says what a change did to which event. A customer does not learn that of another's operation.
+// changeSubject says what c did, and to which event. It returns "" for another customer's operation, whose parameters
+// the feed hides.
 func changeSubject(c *dems.Change, nameOf func(string) string) string {
 	switch {
 	case c.Plan != nil && c.Plan.Drawing != nil && c.Plan.Drawing.IsEmpty():
@@ -162,7 +164,7 @@ func changeSubject(c *dems.Change, nameOf func(string) string) string {
 
 	subject, party := c.Event.String(), c.Party
 	switch {
-	case c.Op.Parameters().Has(dems.ParamTicket) && c.Ticket != 0: // the giver does not learn the new number
+	case c.Op.Parameters().Has(dems.ParamTicket) && c.Ticket != 0: // after a transfer, the previous holder sees no number
 		subject = fmt.Sprintf("ticket %d of %s", c.Ticket, c.Event)
 	case c.OrderID != "" && (c.Timed != "" || c.Op.Parameters().Has(dems.ParamOrderID)):
 		subject, party = "order "+c.OrderID, dems.Party{}
@@ -216,7 +218,8 @@ func describeFormer(before *dems.Details, patch *dems.Patch) string {
 	return strings.Join(parts, ", ")
 }
 
-// describePatch lists what a patch changes, each after a comma. Long texts do not fit.
+// describePatch lists the details that patch changes, each after a comma. For long ones, it only says that they are
+// set.
 func describePatch(patch *dems.Patch, nameOf func(string) string) (text string) {
 	for p := range dems.ParameterSet(field.Parameters).All() {
 		if !patch.Changes(p) {

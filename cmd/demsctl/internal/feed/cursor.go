@@ -24,19 +24,19 @@ const maxCursorBytes = 4 << 10
 
 var clusterPattern = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
-// cursor is a file with a reader's place in the changes: a position and the ID of its cluster, in one
-// line. Only one process uses it at a time. A nil cursor stores nothing.
+// cursor is a file that saves a reader's position in the change feed, together with the cluster's ID, on one line. Only
+// one process can use it at a time. A nil cursor stores nothing.
 //
-// The bookmark of the position, and the progress of a change in parts, follow in a comment. So demsctl 0.2.0
-// can read the file too.
+// The bookmark and the progress of a change that is sent in parts follow in a comment, so that demsctl 0.2.0 can still
+// read the file. The full format is "POSITION CLUSTER # bookmark=BOOKMARK parts=ACCEPTED,SIZE,BOOKMARK".
 type cursor struct {
 	path     string
 	lock     *os.File
 	position *dems.Position // nil: there is none yet
-	cluster  string         // "" if people have written the position alone
-	blank    bool           // the file was there without a position
-	bookmark string         // of the position; may be ""
-	parts    partsSent      // of the next change
+	cluster  string         // "" if the file was written by hand with only a position
+	blank    bool           // the file existed, but had no position
+	bookmark string         // the bookmark for position, or ""
+	parts    partsSent      // the progress of the change after position
 	saved    string         // the text that was written last
 
 	// retry is called when saving has failed, and reports whether to try again. Nil: never.
@@ -45,12 +45,12 @@ type cursor struct {
 
 // openCursor locks a cursor and reads it. A file that is missing or empty has no position.
 func openCursor(path string) (*cursor, error) {
-	path = followLinks(path) // else another name would get another lock, and saving would replace the link
+	path = followLinks(path) // so that all names share one lock, and saving doesn't replace a link
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a file", path)
 	}
 
-	// Saving replaces the cursor's own file, so a lock on that would not last.
+	// Lock a separate file, because saving replaces the cursor file, and a lock on that would be lost.
 	lock, err := os.OpenFile(path+".lock", os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("specify a file in a writable directory: %w", err)
@@ -102,7 +102,7 @@ func (c *cursor) read() error {
 		return err
 	}
 
-	// The error does not show the content, since the file may be that of the secret.
+	// The error does not show the content, in case the user passed the webhook secret's file by mistake.
 	if len(data) > maxCursorBytes || !c.parse(string(input.Decode(data))) {
 		return fmt.Errorf("%s is not a cursor file, and was left unchanged: a cursor file is UTF-8 text with a "+
 			"position such as 812.17 and, if known, the cluster ID", c.path)
@@ -140,7 +140,8 @@ func (c *cursor) parse(text string) bool {
 	return len(words) == 2 && clusterPattern.MatchString(c.cluster) && c.parseNotes(notes)
 }
 
-// parseNotes reads the words of the comments. It reports false if one of its own is damaged.
+// parseNotes reads bookmark= and parts= from notes, the words in the file's comments. It reports false if either is
+// malformed, and ignores all other words.
 func (c *cursor) parseNotes(notes []string) bool {
 	for _, note := range notes {
 		if text, found := strings.CutPrefix(note, "bookmark="); found {
@@ -148,7 +149,7 @@ func (c *cursor) parseNotes(notes []string) bool {
 			if !ok {
 				return false
 			}
-			// People may have changed the position or the cluster, and left the comment.
+			// Ignore a stale bookmark: a user may have edited the position or the cluster ID, but not the comment.
 			if position == *c.position && strings.HasPrefix(check, bookmark.OfCluster(c.cluster)) {
 				c.bookmark = bookmark.Text(position, check)
 			}
@@ -179,7 +180,7 @@ func (c *cursor) text() string {
 	return fmt.Sprintf("%s %s%s\n", c.position, c.cluster, notes)
 }
 
-// save stores a place. Its bookmark may be "".
+// save stores a new position in the file. bookmark may be "".
 func (c *cursor) save(ctx context.Context, cluster string, position dems.Position, bookmark string) error {
 	if c == nil {
 		return nil
@@ -192,13 +193,13 @@ func (c *cursor) save(ctx context.Context, cluster string, position dems.Positio
 	return c.write(ctx)
 }
 
-// saveParts stores how far the change after the position has got.
+// saveParts stores how many parts of the next change have been delivered.
 func (c *cursor) saveParts(ctx context.Context, parts partsSent) error {
 	c.parts = parts
 	return c.write(ctx)
 }
 
-// write replaces the file. It has the old place or the new one, whenever the process or the machine dies.
+// write replaces the file atomically, so that it has either the old or the new position after a crash.
 func (c *cursor) write(ctx context.Context) error {
 	for text := c.text(); text != c.saved; {
 		err := durable.Write(c.path, 0o600, []byte(text))
@@ -221,7 +222,8 @@ func (c *cursor) write(ctx context.Context) error {
 // close releases the lock. Its file stays, because another process may have it open already.
 func (c *cursor) close() {
 	if c != nil {
-		// Closing alone leaves the lock with a child process that is between fork and exec.
+		// Unlock explicitly. Just closing the file would leave it locked while a child process is between fork and
+		// exec.
 		_ = syscall.Flock(int(c.lock.Fd()), syscall.LOCK_UN)
 		_ = c.lock.Close() // nothing was written
 	}

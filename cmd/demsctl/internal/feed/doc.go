@@ -1,3 +1,3 @@
-// Package feed has the command changes, which prints the change feed or relays it as webhooks, and
-// keeps its place in a cursor file.
+// Package feed implements demsctl changes, which prints the change feed or relays it as webhooks, and saves its
+// position in a cursor file.
 package feed

@@ -21,7 +21,7 @@ type relay struct {
 	program   *cli.Program
 	sender    *webhook.Sender
 	partBytes int  // larger changes are sent in parts; 0: only after a 413
-	failing   bool // an attempt of the present change has failed
+	failing   bool // an attempt to send the current change has failed
 }
 
 func newRelay(p *cli.Program, url, secretFile string, partBytes int) (*relay, error) {
@@ -46,10 +46,11 @@ func newRelay(p *cli.Program, url, secretFile string, partBytes int) (*relay, er
 	return r, nil
 }
 
-// deliver posts the changes of a page. The cursor passes a change only after the receiver has accepted
-// it, and before the next is sent. So a relay that is killed repeats at most one message.
+// deliver posts the changes in page. It advances the cursor after the receiver has accepted each change, and before it
+// sends the next. A relay that is killed therefore resends at most one message.
 func (r *relay) deliver(ctx context.Context, page *client.ChangePage, place *cursor) error {
-	// If the first change is never accepted, the next run must still notice a trim or another cluster.
+	// On the first run, save the starting point before sending anything. Even if the first change is never accepted,
+	// the next run can then detect that the history was trimmed, or that the cluster is a different one.
 	if place.cluster == "" && len(page.Changes) > 0 {
 		start := justBefore(page.Changes[0].ID)
 		if place.bookmark != "" {
@@ -76,7 +77,7 @@ func (r *relay) deliver(ctx context.Context, page *client.ChangePage, place *cur
 			r.failing = false
 			r.log("%s has accepted the change %s", r.sender.Receiver(), change.ID)
 		}
-		if page.Bookmark == "" { // the front end would refuse it
+		if page.Bookmark == "" { // the front end is older than 0.3.0, and would reject a bookmark
 			mark = ""
 		}
 		if err := place.save(ctx, page.Cluster, change.ID, mark); err != nil {
@@ -86,7 +87,7 @@ func (r *relay) deliver(ctx context.Context, page *client.ChangePage, place *cur
 	return nil
 }
 
-// justBefore returns the last position before a change. No change needs to be there.
+// justBefore returns the position immediately before change. There need not be a change at that position.
 func justBefore(change dems.Position) dems.Position {
 	if change.Place == 0 {
 		return dems.Position{Index: change.Index - 1, Place: math.MaxUint32}

@@ -7,11 +7,11 @@ import (
 	"dems/client"
 )
 
-// ThinCopies applies the rule to a folder of copies, without a cluster. It thins out those of the cluster that has the
-// newest one, and returns how many of them it has kept and deleted.
+// ThinCopies prunes the copies of backups in dir by the retention rule (see rule.go), without contacting a cluster. It
+// considers only the backups of the same cluster as the newest one, and returns how many it has kept and removed.
 //
-// A copy may have broken off, so it checks each, and calls warn for those that are not sound. If all of them are
-// damaged, it deletes nothing and fails.
+// A copy may be incomplete, so it checks each one, and calls warn for each that is doubtful (see checkCopy). If all of
+// them are damaged, it deletes nothing and fails.
 func ThinCopies(dir string, warn func(error)) (kept, removed int, err error) {
 	files, err := list(dir, time.Now())
 	if err != nil {
@@ -43,7 +43,8 @@ func ThinCopies(dir string, warn func(error)) (kept, removed int, err error) {
 	return len(files) - removed, removed, err
 }
 
-// checkCopy returns why the backup at path is doubtful, or nil. A doubtful backup can still be intact.
+// checkCopy returns why the backup at path cannot be fully relied on, or nil if it is sound. A doubtful backup is still
+// intact if it only lacks history, or is too new for this version to verify.
 func checkCopy(path string) (isIntact bool, doubt error) {
 	view, err := client.CheckBackup(path)
 	switch {

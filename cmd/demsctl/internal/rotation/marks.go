@@ -7,8 +7,9 @@ import (
 	"path/filepath"
 )
 
-// An empty file beside a backup says whether it is sound, so that nobody has to read it again. Its name ends in one of
-// these. A backup without a mark was saved by an earlier version, or put there by hand.
+// A mark is an empty hidden file next to a backup, whose name ends in one of these suffixes. It records the result of
+// checking the backup (see checkCopy), so that it doesn't have to be read again. A backup without a mark was saved by
+// an earlier version, or copied there manually.
 const soundMark, doubtfulMark = ".sound", ".doubtful"
 
 func (f *file) markPath(mark string) string {
@@ -41,7 +42,8 @@ func (f *file) removeMarks() error {
 	return nil
 }
 
-// checkOnce reads a backup that has no mark, and marks it. One that cannot be read is doubtful only for now.
+// checkOnce checks and marks the backup, unless it has a mark. After an I/O error, the backup counts as doubtful but is
+// not marked, so the next run checks it again.
 func (f *file) checkOnce() {
 	if f.isChecked {
 		return
@@ -50,6 +52,6 @@ func (f *file) checkOnce() {
 	_, err := checkCopy(f.path)
 	f.isDoubtful, f.isChecked = err != nil, true
 	if _, isUnread := errors.AsType[*fs.PathError](err); !isUnread {
-		_ = f.writeMark() // a disk that is too full for that must still be thinned out
+		_ = f.writeMark() // pruning must continue even if the disk is too full for the mark
 	}
 }

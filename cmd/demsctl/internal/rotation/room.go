@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// space is the bytes of a file system. Some on the network do not know them, and have zeros.
+// space is the free and total size of a file system, in bytes. Some network file systems report only zeros.
 type space struct {
 	free, all uint64
-	unused    uint64 // free, and what is reserved for root: it also grows while free stays at 0
+	unused    uint64 // free plus the unused part of root's reserve, so it can grow while free stays at 0
 }
 
 func spaceOf(dir string) space {
@@ -22,22 +22,24 @@ func spaceOf(dir string) space {
 	return space{free: uint64(disk.Bavail) * block, all: disk.Blocks * block, unused: disk.Bfree * block}
 }
 
-// share is a twentieth of the disk, up to 512 MiB.
+// share returns a twentieth of the disk, up to 512 MiB. The safety margins below are based on it.
 func (s space) share() uint64 { return min(s.all/20, 512<<20) }
 
-// leastFor returns the free bytes below which a node on this disk stops selling, if its backups have size bytes. That is
-// its reserve, and room for its next snapshot, which is smaller than a backup.
+// leastFor returns the free space below which a node on this disk stops selling, if a backup has size bytes. That is
+// the node's reserve, plus room for its next Raft snapshot, which is smaller than a backup.
 func (s space) leastFor(size uint64) uint64 { return max(s.share(), min(s.all/3, 64<<20)) + size }
 
-// wantedFor returns the free bytes that backups leave to that node. It may keep two more snapshots, and it has to grow
-// until the next rotation. A backup that is being saved may borrow its own size from them.
+// wantedFor returns the free space that backups should leave for a node on this disk. It adds room for two more Raft
+// snapshots to leastFor, and for the node's growth until the next rotation. A backup that is being saved may
+// temporarily use size bytes of it.
 func (s space) wantedFor(size uint64) uint64 {
-	// Between snapshots the node overestimates the next three, each by up to five times 8 MiB of entries. On a tiny disk
-	// that is more than the share.
+	// Between Raft snapshots, the node overestimates the size of each of the next three by up to five times the 8 MiB
+	// of new log entries: 3 × 5 × 8 = 120 MiB. On a tiny disk, that is more than s.share().
 	return s.leastFor(size) + 2*size + max(s.share(), min(12*size, 120<<20))
 }
 
-// victims returns the backups of one cluster that have to go for missing bytes, or false if all that may go are too few.
+// victims chooses which of files, the backups of one cluster, to delete in order to free missing bytes. It takes the
+// least valuable first. areEnough is false if even all the dispensable ones would free too little.
 func victims(files []*file, missing uint64) (chosen []*file, areEnough bool) {
 	weigh(files)
 	candidates := dispensable(files, time.Now())
@@ -52,10 +54,13 @@ func victims(files []*file, missing uint64) (chosen []*file, areEnough bool) {
 	return chosen, missing == 0
 }
 
-// dispensable returns the backups that a full disk may lose. It keeps the newest one, the newest sound one, and a sound
-// one of today and of each of the seven days before. Those are days of the calendar: while no new backup fits, the old
-// ones must come free. If the clock is ahead, they come free too early, but are still the last to go. It also keeps
-// those that have another hard link, because deleting them frees nothing.
+// dispensable returns the backups that may be deleted when the disk is full. It protects the newest one, the newest
+// sound one, and a sound one from today and from each of the previous seven days. It also skips those that have another
+// hard link, because deleting them frees nothing.
+//
+// The days are counted back from now, and not among the days that have a backup. Otherwise, old backups would stay
+// protected forever once no new one fits. If the clock is ahead, they lose their protection too early, but are still
+// deleted last.
 func dispensable(files []*file, now time.Time) []*file {
 	var newestSound *file
 	for _, f := range files {
@@ -71,10 +76,11 @@ func dispensable(files []*file, now time.Time) []*file {
 	})
 }
 
-// isExpendable reports whether a backup is no sound one that the rule keeps.
+// isExpendable reports whether the backup is doubtful, or is not needed by the retention rule.
 func (f *file) isExpendable() bool { return f.isDoubtful || f.worth == surplus }
 
-// rank orders the backups that a full disk loses: all doubtful ones go before the first sound one that the rule keeps.
+// rank orders backups for deletion, lowest first. All expendable ones come before the others, and each group is ordered
+// by worth.
 func (f *file) rank() worth {
 	if f.isExpendable() {
 		return f.worth

@@ -79,11 +79,12 @@ type archiveJob struct {
 	program *cli.Program
 	api     *client.Client
 	meter   *meter
-	ends    ending.Rule // of the cluster's level
-	doubt   string      // names the event whose request has got no definite answer
+	ends    ending.Rule // the rule for when an event ends, at the cluster's feature level
+	doubt   string      // the message about an event whose archiving has an unknown outcome, or ""
 }
 
-// interrupted returns the error of a run that was stopped. It tells people itself, because the cluster is not to blame.
+// interrupted returns the error for a run that the user interrupted. Unless the output is JSON, it prints the message
+// itself, because the usual output, such as "unavailable", would suggest a problem with the cluster.
 func (j *archiveJob) interrupted() error {
 	failed := &client.Error{Code: dems.Unavailable, Detail: "Interrupted. No guest list was lost. " + repeatAdvice}
 	if j.doubt != "" {
@@ -134,7 +135,7 @@ func (j *archiveJob) run(ctx context.Context) (err error) {
 		return cli.Failuref(dems.ForbiddenRole, "Only managers can archive events, and only in their own city.")
 	}
 
-	if !j.dryRun { // also if no event is left to archive
+	if !j.dryRun { // clean up first, in case no event is left to archive
 		if err := removeUnfinished(j.folder); err != nil {
 			return fmt.Errorf("--to: %w; nothing was archived", err)
 		}
@@ -168,7 +169,7 @@ func (j *archiveJob) run(ctx context.Context) (err error) {
 	return j.archiveAll(ctx, events)
 }
 
-// isWanted reports whether an event ends before the day that was given.
+// isWanted reports whether event's last day is earlier than --before.
 func (j *archiveJob) isWanted(event *dems.EventBody) bool {
 	return j.ends.LastDay(event.ID, &event.Details).Compare(j.before) < 0
 }
@@ -187,7 +188,7 @@ func (j *archiveJob) survey(ctx context.Context) (events []pastEvent, _ error) {
 		switch dems.CodeOf(err) {
 		case dems.OK:
 			events = append(events, pastEventOf(preview))
-		case dems.EventNotFound: // it is gone since the page was made
+		case dems.EventNotFound: // it was removed after it was listed
 		case dems.NotOver:
 			j.note("%s is not over yet, so it is kept", key)
 		default:
@@ -197,9 +198,9 @@ func (j *archiveJob) survey(ctx context.Context) (events []pastEvent, _ error) {
 	return events, nil
 }
 
-// candidates returns the events of the manager's city that end before the day.
+// candidates returns the events in the manager's city whose last day is earlier than --before.
 func (j *archiveJob) candidates(ctx context.Context) (keys []dems.EventKey, _ error) {
-	wait.For(ctx, importer.MaxPageAge) // pages then have all that came before the command
+	wait.For(ctx, importer.MaxPageAge) // Browse can lag, so wait until it includes all earlier writes
 
 	wanted := dems.Browse{City: j.api.User().City, Until: j.before, Limit: dems.MaxPage}
 	for more := true; more; more = wanted.After != (dems.EventKey{}) {
@@ -217,7 +218,8 @@ func (j *archiveJob) candidates(ctx context.Context) (keys []dems.EventKey, _ er
 	return keys, nil
 }
 
-// confirm names the events that may not have taken place, and asks unless it need not.
+// confirm lists the events that may not have taken place. It then asks for confirmation, unless --yes or --dry-run is
+// set.
 func (j *archiveJob) confirm(ctx context.Context, events []pastEvent) error {
 	tickets := 0
 	for i := range events {
@@ -240,7 +242,8 @@ func (j *archiveJob) confirm(ctx context.Context, events []pastEvent) error {
 		"This cannot be undone.", all, j.folder))
 }
 
-// archiveAll archives the events one by one. It goes on after those that have changed, and after no other failure.
+// archiveAll archives events one by one. It skips those that have changed or been removed, and stops at any other
+// error.
 func (j *archiveJob) archiveAll(ctx context.Context, events []pastEvent) error {
 	if err := durable.MakeFolder(filepath.Clean(j.folder)); err != nil {
 		return fmt.Errorf("--to: %w; nothing was archived", err)
@@ -254,7 +257,7 @@ func (j *archiveJob) archiveAll(ctx context.Context, events []pastEvent) error {
 		case err == nil:
 			err = j.print("Archived", &archived)
 		case errors.Is(err, dems.PreconditionFailed), errors.Is(err, dems.NotOver):
-			if archived.File != "" { // it stays, because another run may have found it and rely on it
+			if archived.File != "" { // don't delete the file: another run may be relying on it
 				j.note("%s is outdated: %s has changed since it was saved", archived.File, events[i].key)
 			}
 			changed, err = append(changed, events[i].key.String()), nil
@@ -276,7 +279,7 @@ func (j *archiveJob) archiveAll(ctx context.Context, events []pastEvent) error {
 	return nil
 }
 
-// archive saves the list of an event, and then has the cluster forget the event if it still is as saved.
+// archive saves the guest list of the event key, and then deletes the event, provided that the list has not changed.
 func (j *archiveJob) archive(ctx context.Context, key dems.EventKey) (pastEvent, error) {
 	first, content, err := j.readList(ctx, key)
 	if err != nil {
@@ -291,7 +294,7 @@ func (j *archiveJob) archive(ctx context.Context, key dems.EventKey) (pastEvent,
 
 	_, err = j.api.ArchiveEvent(ctx, key, first.Version)
 	if failed, ok := errors.AsType[*client.Error](err); ok {
-		failed.Key = "" // the command is repeated without one
+		failed.Key = "" // event archive has no --idempotency-key, so don't advise using it
 		if cli.ExitStatus(err) == cli.ExitIndeterminate || failed.Code == dems.NoMajority {
 			j.doubt = fmt.Sprintf("It is not known whether %s was archived; its guest list is saved in %s. %s",
 				key, event.File, repeatAdvice)
@@ -301,7 +304,8 @@ func (j *archiveJob) archive(ctx context.Context, key dems.EventKey) (pastEvent,
 	return event, err
 }
 
-// readList returns the first page of an event's guest list, and all pages as a file. They have the same version.
+// readList returns the first page of an event's guest list, and the whole list as CSV. It fails with PreconditionFailed
+// if the pages don't all have the same known version, or if the event no longer ends before --before.
 func (j *archiveJob) readList(ctx context.Context, key dems.EventKey) (first *client.Result, content []byte, err error) {
 	var list *sheet.ArchivedList
 	for after, more := uint64(0), true; more; more = after != 0 {

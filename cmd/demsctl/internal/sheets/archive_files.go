@@ -11,8 +11,8 @@ import (
 	"dems/internal/stored/durable"
 )
 
-// removeUnfinished removes what a killed run has left half written in folder, which need not exist. It cannot tell those
-// files from one that another run is writing. That run then writes its file again.
+// removeUnfinished removes the partly written files that a killed run has left in folder, which need not exist. It may
+// also remove a file that a concurrent run is writing, in which case that run writes it again; see create.
 func removeUnfinished(folder string) error {
 	entries, err := os.ReadDir(folder)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -20,7 +20,7 @@ func removeUnfinished(folder string) error {
 	}
 	for _, entry := range entries {
 		if isUnfinished, _ := filepath.Match(durable.UnfinishedPattern, entry.Name()); isUnfinished {
-			_ = os.Remove(filepath.Join(folder, entry.Name())) // a file that stays is no reason to archive nothing
+			_ = os.Remove(filepath.Join(folder, entry.Name())) // a leftover file must not prevent archiving
 		}
 	}
 	return err
@@ -37,8 +37,8 @@ func create(path string, content []byte) (err error) {
 	return err
 }
 
-// saveOnce returns the path of a durable file with the content: name.csv, or else name.2.csv and so on. It replaces no
-// file, and uses one that an earlier run has saved with the same content.
+// saveOnce durably saves content in folder, and returns the path: name.csv, or if that is taken, name.2.csv and so on.
+// It never replaces a file, and reuses one that an earlier run saved with the same content.
 func saveOnce(folder, name string, content []byte) (path string, err error) {
 	for number := 1; ; number++ {
 		path = filepath.Join(folder, name+".csv")
@@ -50,7 +50,8 @@ func saveOnce(folder, name string, content []byte) (path string, err error) {
 			return path, err
 		}
 		if found, err := os.ReadFile(path); err == nil && bytes.Equal(found, content) {
-			return path, errors.Join(durable.SyncFolder(path), durable.SyncFolder(folder)) // that run may have been killed before
+			// The earlier run may have been killed before it synced. SyncFolder works on files too.
+			return path, errors.Join(durable.SyncFolder(path), durable.SyncFolder(folder))
 		}
 	}
 }

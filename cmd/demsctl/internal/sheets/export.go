@@ -116,7 +116,7 @@ func exportTable(p *cli.Program, ctx context.Context, kind dems.ExportKind, argu
 		return err
 	}
 
-	if only.Type == dems.OwnType { // it may be a plural
+	if only.Type == dems.OwnType { // the user may have typed a plural, which would match no line
 		catalogue, err := api.Catalogue(ctx)
 		if err != nil {
 			return err
@@ -138,7 +138,8 @@ func exportTable(p *cli.Program, ctx context.Context, kind dems.ExportKind, argu
 		kinds: map[string]bool{}, fields: map[string]bool{},
 	}
 
-	// Without the settings, the audit only misses the monthly limit, which is no reason to withhold the export.
+	// The audit warns about bookings that could not be imported again. Without the settings, it only skips the monthly
+	// limit, so an error here doesn't fail the export.
 	var settings dems.Settings
 	if kind == dems.ExportBooking {
 		settings, _ = readSettings(ctx, api)
@@ -154,6 +155,7 @@ func exportTable(p *cli.Program, ctx context.Context, kind dems.ExportKind, argu
 	if err == nil {
 		err = writer.Finish()
 	} else if isLong := output.bytes > 0 || writer.HoldsMuch(); isLong && format != sheet.XLSX && writer.Finish() == nil {
+		// The export has failed partway, so mark the output to keep it from being mistaken for a complete file.
 		_, _ = io.WriteString(output, sheet.IncompleteLine) // the first error says more
 	}
 
@@ -174,11 +176,11 @@ func exportTable(p *cli.Program, ctx context.Context, kind dems.ExportKind, argu
 	return table.reportUnknown(p)
 }
 
-// readExported passes on what an export needs: one event, or with the zero key all events.
+// readExported calls each for the lines that an export of kind needs. If only is not zero, it is limited to that event.
 func readExported(ctx context.Context, api *client.Client, kind dems.ExportKind, only dems.EventKey,
 	each func(client.ExportedLine) error) error {
 	bookings := kind == dems.ExportBooking
-	if only.Valid() && api.User() != (dems.UserID{}) && !api.User().IsShop() { // a shop has no guest lists
+	if only.Valid() && api.User() != (dems.UserID{}) && !api.User().IsShop() { // shops cannot read guest lists
 		return readEventLines(ctx, api, only, bookings, each)
 	}
 
@@ -209,14 +211,14 @@ func readExported(ctx context.Context, api *client.Client, kind dems.ExportKind,
 	return err
 }
 
-// browseAll passes on all events. It serves auditors and operators at level 1.
+// browseAll calls each for every event. It is the fallback for auditors and operators at feature level 1.
 func browseAll(ctx context.Context, api *client.Client, each func(client.ExportedLine) error) error {
-	wait.For(ctx, importer.MaxPageAge) // an export must have all that came before it
+	wait.For(ctx, importer.MaxPageAge) // Browse can lag, so wait until it includes all earlier writes
 	return browsePages(ctx, api, dems.Browse{}, 0, each)
 }
 
-// exportOutput counts what is written. It writes the byte order mark with the first bytes, so that
-// a refused export leaves nothing.
+// exportOutput counts the bytes written to target. It delays the byte order mark until the first write, so that a
+// rejected export produces no output.
 type exportOutput struct {
 	target  io.Writer
 	markDue bool

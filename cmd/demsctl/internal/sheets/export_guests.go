@@ -11,15 +11,15 @@ import (
 	"dems/client"
 )
 
-// guestLot names the seats of a guest list that an export has in one line.
+// guestLot identifies the seats in a guest list that an export combines into one line.
 type guestLot struct {
 	Customer string `json:"customerID"`
 	Category string `json:"category"`
 	OrderID  string `json:"orderID"`
 }
 
-// readGuestList passes on the bookings of an event as an export has them. A guest list has a line a seat, and the
-// seats of an order may be pages apart, so nothing is passed on before the last page.
+// readGuestList converts event's guest list to export lines, and calls each for them. A guest list has one entry per
+// seat, and the seats of an order can be on different pages, so it reads all pages first.
 func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey, each func(client.ExportedLine) error) error {
 	type booking struct {
 		first  jsontext.Value
@@ -40,7 +40,7 @@ func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey,
 		var listed struct {
 			Bookings []jsontext.Value `json:"bookings"`
 		}
-		_ = json.Unmarshal(result.Body, &listed) // the client has read it
+		_ = json.Unmarshal(result.Body, &listed) // the client has already decoded it
 
 		for _, seat := range listed.Bookings {
 			var ticket struct {
@@ -70,7 +70,7 @@ func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey,
 			delete(members, name)
 		}
 		if b.places != nil {
-			members["places"], _ = json.Marshal(b.places) // they came as JSON
+			members["places"], _ = json.Marshal(b.places) // cannot fail: they were decoded from JSON
 		}
 		if types := dems.NewTicketTypes(b.types...).OrNone(); types != "" {
 			members["ticketTypes"], _ = types.MarshalJSON()
@@ -86,7 +86,7 @@ func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey,
 	return nil
 }
 
-// readHeldSeats passes on a line for each held seat of an event.
+// readHeldSeats calls each with one line for every held seat of event.
 func readHeldSeats(ctx context.Context, api *client.Client, event dems.EventKey, each func(dems.ExportLine) error) error {
 	for after, more := uint64(0), true; more; more = after != 0 {
 		result, err := api.ListHolds(ctx, event, after, dems.MaxPage)

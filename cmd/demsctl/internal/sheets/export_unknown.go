@@ -16,24 +16,24 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// viewMembers are those of an event's view that its line in an export lacks.
+// viewMembers are the JSON fields that an event has in a response, but not in an export.
 var viewMembers = []string{"city", "slot", "available", "byCategory", "inside"}
 
-// exportTableWriter writes the lines of one kind, and keeps count of what a table cannot show of a newer cluster.
+// exportTableWriter writes the export lines of one kind, and tracks the data from a newer cluster that it has to omit.
 type exportTableWriter struct {
 	*sheet.Writer
-	output io.Writer // of the Writer
+	output io.Writer // where Writer writes to
 	format sheet.Format
 	kind   dems.ExportKind
 
-	hasPlans  bool // events come with their plans
-	usesPlans bool // an event names one
+	hasPlans  bool // the export includes the seating plans along with the events
+	usesPlans bool // an exported event has a seating plan
 
 	rows      int
 	lostRows  int
-	firstLost string          // what could not be read of the first of them
-	kinds     map[string]bool // unknown ones
-	fields    map[string]bool // that rows lack
+	firstLost string          // the unknown values in the first of the lostRows
+	kinds     map[string]bool // the unknown kinds of line that were skipped
+	fields    map[string]bool // the unknown fields that were omitted from rows
 }
 
 func (t *exportTableWriter) write(line client.ExportedLine) error {
@@ -73,7 +73,7 @@ func (t *exportTableWriter) write(line client.ExportedLine) error {
 	return t.Write(line.ExportLine)
 }
 
-// passOn writes a line as an operation, with the values that the cluster has sent.
+// passOn writes line as an NDJSON operation. It works on the raw JSON, to preserve what this version doesn't know.
 func (t *exportTableWriter) passOn(line client.ExportedLine) error {
 	var members map[string]jsontext.Value
 	if err := json.Unmarshal(line.JSON, &members); err != nil {

@@ -26,7 +26,8 @@ func Commands(p *cli.Program) []*cobra.Command {
 	return []*cobra.Command{importCommand(p), exportCommand(p)}
 }
 
-// detailColumns lists the columns of details in words, but for those that name the event.
+// detailColumns lists the columns for event details, for the help text. It omits date and startTime, which that text
+// has already mentioned.
 func detailColumns() string {
 	var names []string
 	for n, detail := range field.Table {
@@ -198,7 +199,7 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 	return j.report.finish(err)
 }
 
-// saveMemory lets the heap of a long import grow less between collections, since the plan keeps something of each row.
+// saveMemory makes the garbage collector run more often for a large import, whose plan keeps data for every row.
 func saveMemory(rows int) {
 	const manyRows, growthPercent = 50_000, 30
 
@@ -230,7 +231,7 @@ func openTable(p *cli.Program, ctx context.Context, path, sheetName string, colu
 	return file, nil
 }
 
-// withSource has a file read, or standard input for "-", and names it in the error.
+// withSource calls read with the file at path, or with standard input for "-". It adds the source's name to any error.
 func withSource(p *cli.Program, path string, read func(io.Reader) error) error {
 	source := p.Stdin
 	if path != "-" {
@@ -267,7 +268,8 @@ func (j *importJob) prepare(ctx context.Context, options importer.Options) (err 
 	defer j.meter.clear()
 
 	j.plan, err = importer.Prepare(ctx, j.file, options, j.cluster)
-	if refusal, ok := err.(*dems.Error); ok { // the plan's own, which no client has wrapped
+	// The importer itself rejected the import. Convert the error, so that its code determines the exit status.
+	if refusal, ok := err.(*dems.Error); ok {
 		return &client.Error{Code: refusal.Code, Detail: refusal.Detail}
 	}
 	return err

@@ -10,7 +10,8 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// explain returns the error of a file that is not imported: its problems, and the command that settles them.
+// explain returns the error for a file that cannot be imported. It lists the problems, and suggests a command line that
+// resolves them.
 func (j *importJob) explain(ctx context.Context) error {
 	problems := &j.plan.Problems
 	lines := []string{fmt.Sprintf("%s: %d of %d rows cannot be imported, so nothing was sent:",
@@ -58,7 +59,7 @@ func (j *importJob) explain(ctx context.Context) error {
 	return errors.New(strings.Join(append(lines, outcome, withFlags(j.commandLine, advice.Flags)), "\n"))
 }
 
-// adviceLines lists the further problems that some flags uncover, and explains the flags.
+// adviceLines explains the suggested flags. further lists the additional problems that appear when they are used.
 func adviceLines(further []string, flags []sheet.Flag) (lines []string) {
 	if len(further) > 0 {
 		lines = append([]string{"", "With the flags below, more problems appear:"}, further...)
@@ -74,7 +75,7 @@ func adviceLines(further []string, flags []sheet.Flag) (lines []string) {
 	return append(lines, "")
 }
 
-// withFlags returns the line that shows a command with further flags.
+// withFlags returns the command line in words, indented and with flags appended.
 func withFlags(words []string, flags []sheet.Flag) string {
 	line := "  " + strings.Join(words, " ")
 	for _, flag := range flags {

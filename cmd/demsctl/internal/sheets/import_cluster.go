@@ -15,10 +15,11 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// importCluster shows a plan the cluster, as far as the user may see it.
+// importCluster implements importer.Cluster with the requests that the user is allowed to make.
 type importCluster struct{ api *client.Client }
 
-// describe enters into options what the cluster has. Levels 1 and 2 are told apart only if exact is set.
+// describe fills in the user, the cluster's catalogue and its feature level in options. It finds the level by trying
+// requests that fail with UpgradeRequired at lower ones. Unless exact is set, it reports level 1 as level 2.
 func (c importCluster) describe(ctx context.Context, options *sheet.Options, exact bool) error {
 	registry, err := c.api.Registry(ctx)
 	if err != nil {
@@ -50,13 +51,14 @@ func (c importCluster) describe(ctx context.Context, options *sheet.Options, exa
 
 	// A search needs level 2.
 	_, err = c.api.Browse(ctx, dems.Browse{City: options.User.City, Query: "e", Limit: 1})
-	if dems.CodeOf(err) == dems.UpgradeRequired { // another error leaves it unknown
+	if dems.CodeOf(err) == dems.UpgradeRequired { // after any other error, keep assuming level 2
 		options.Level = 1
 	}
 	return nil
 }
 
-// levelWithCatalogue tells apart the levels that have own IDs. The registry's level can miss a raise, and a plan cannot.
+// levelWithCatalogue returns the feature level of a cluster that is known to have at least level 3. The registry can
+// lag behind an upgrade, so if it shows less than level 4, a request for an arbitrary seating plan decides.
 func (c importCluster) levelWithCatalogue(ctx context.Context, registry *client.RegistryView) (uint8, error) {
 	if shown := cli.LevelOf(registry); feature.Has(shown, feature.Seating) {
 		return shown, nil
@@ -81,7 +83,8 @@ func readSettings(ctx context.Context, api *client.Client) (dems.Settings, error
 	return view.Settings, nil
 }
 
-// tryOwnID returns the error UpgradeRequired below level 3. The level itself is shown to operators only.
+// tryOwnID fails with UpgradeRequired below feature level 3, by looking up an arbitrary custom ID. The importing user
+// cannot read the level from the cluster status.
 func (c importCluster) tryOwnID(ctx context.Context) error {
 	user := c.api.User()
 	id := dems.EventID{City: user.City, Name: "any"}
@@ -91,7 +94,7 @@ func (c importCluster) tryOwnID(ctx context.Context) error {
 		return err
 	}
 
-	// A page may be a second old, so it can miss a raise. An operation cannot.
+	// Browse can lag by a second, so it may have missed an upgrade. Confirm with an operation, which is always current.
 	customer := user
 	if !user.IsCustomer() {
 		customer = dems.UserID{City: user.City, Role: dems.Customer}
@@ -118,7 +121,7 @@ func (c importCluster) Read(ctx context.Context, query importer.Query, each func
 	for city, days := range query.Days {
 		since, err := c.lastChangeIn(ctx, city)
 		switch {
-		case lacksExport(err): // the feed came with it
+		case lacksExport(err): // feature level 1 has neither exports nor the change feed
 			err = readLists(ctx, c.api, wanted, knownOnly(each))
 		case err == nil:
 			err = browsePages(ctx, c.api, dems.Browse{City: city, From: days.From, Until: days.Until}, since, knownOnly(each))
@@ -140,7 +143,8 @@ func (c importCluster) Read(ctx context.Context, query importer.Query, each func
 	return nil
 }
 
-// lastChangeIn returns the index of a change that pages of city have to show. It is 0 unless the user manages the city.
+// lastChangeIn returns the change feed's current log index, which a page of city's events must have reached to be up to
+// date. It returns 0 unless the user is a manager in city.
 func (c importCluster) lastChangeIn(ctx context.Context, city dems.City) (uint64, error) {
 	if user := c.api.User(); !user.IsManager() || user.City != city {
 		return 0, nil
@@ -155,12 +159,13 @@ func (c importCluster) lastChangeIn(ctx context.Context, city dems.City) (uint64
 	return 0, nil
 }
 
-// Ask reads what the user cannot list.
+// Ask implements importer.Cluster. It sends the reads in questions as one batch, for data that the user cannot list.
 func (c importCluster) Ask(ctx context.Context, questions []dems.Command, found func(*dems.Command, *importer.Answer)) error {
 	for answer, err := range c.api.Batch(ctx, slices.Values(questions)) {
 		if err != nil {
 			return err
 		}
+		// A temporary failure stops the import. A rejection, such as not_booked, only means that nothing was found.
 		if answer.Err != nil && cli.ExitStatus(answer.Err) > cli.ExitUsage {
 			return answer.Err
 		}

@@ -12,7 +12,8 @@ import (
 	"dems/internal/program/quote"
 )
 
-// repeatedFlag has the values of a flag such as --column. It is no list of pflag, since a value may have commas and spaces.
+// repeatedFlag collects the values of a repeatable flag such as --column. It is not a pflag list, because a single
+// value can contain commas and spaces.
 type repeatedFlag []string
 
 func (r *repeatedFlag) Set(text string) error {
@@ -23,10 +24,10 @@ func (r *repeatedFlag) Set(text string) error {
 func (r *repeatedFlag) String() string { return strings.Join(*r, ",") }
 func (r *repeatedFlag) Type() string   { return "mapping" }
 
-// repeatedFlags are those of a command, by name.
+// repeatedFlags holds a command's repeatable flags by name.
 type repeatedFlags map[string]*repeatedFlag
 
-// add returns the value of a flag that may be given several times.
+// add creates and returns the value for the repeatable flag name.
 func (r repeatedFlags) add(name string) *repeatedFlag {
 	r[name] = new(repeatedFlag)
 	return r[name]
@@ -56,7 +57,7 @@ func givenFlags(flags *pflag.FlagSet, repeated repeatedFlags) (given []sheet.Fla
 	return given
 }
 
-// setFlags passes on those of the given flags that have one of some names.
+// setFlags calls set for each flag in given whose name is in names.
 func setFlags(given []sheet.Flag, names []string, set func(sheet.Flag) error) error {
 	for _, flag := range given {
 		if !slices.Contains(names, flag.Name) {
@@ -69,7 +70,7 @@ func setFlags(given []sheet.Flag, names []string, set func(sheet.Flag) error) er
 	return nil
 }
 
-// commandLine returns the command as it was given, in words that a shell reads back.
+// commandLine reconstructs the command that the user ran, quoted for a shell, so that advice can repeat it.
 func commandLine(p *cli.Program, command *cobra.Command, path string, given []sheet.Flag) []string {
 	if strings.HasPrefix(path, "-") && path != "-" {
 		path = "./" + path
@@ -84,7 +85,7 @@ func commandLine(p *cli.Program, command *cobra.Command, path string, given []sh
 	return words
 }
 
-// isFromEnvironment reports whether a flag need not be repeated, because a variable has its value.
+// isFromEnvironment reports whether an environment variable sets flag to value, so that a command line can omit it.
 func isFromEnvironment(p *cli.Program, flag, value string) bool {
 	own := "DEMSCTL_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 	for _, name := range append([]string{own}, cli.Variables[flag]...) {

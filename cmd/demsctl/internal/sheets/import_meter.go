@@ -9,11 +9,11 @@ import (
 	"dems/cmd/internal/cli"
 )
 
-// meter shows progress in one line of a terminal, and nothing elsewhere.
+// meter shows progress on a single, updated line. It shows nothing unless standard error is a terminal.
 type meter struct {
 	writer   io.Writer
 	terminal bool
-	width    int // of the line that is shown; 0: none
+	width    int // the width of the current line, or 0 if none is shown
 	shownAt  time.Time
 }
 

@@ -24,7 +24,7 @@ func (j *importJob) checkRejects() error {
 		return nil
 	}
 
-	source, _ := os.Stat(j.path) // there is none for standard input
+	source, _ := os.Stat(j.path) // nil for standard input
 	target, _ := os.Stat(j.rejects)
 	err := j.file.CheckRejects(rejectsFormat(j.rejects))
 
@@ -49,8 +49,8 @@ func (j *importJob) checkRejects() error {
 	return nil
 }
 
-// writeRejects writes the rows that have problems or were refused. Without any, the file has only the header, so
-// that it never shows those of an earlier run.
+// writeRejects writes the invalid and rejected rows to the --rejects file. If there are none, it still writes the
+// header, so that the file doesn't keep the rows of an earlier run.
 func (j *importJob) writeRejects() error {
 	if j.rejects == "" || len(j.plan.Problems.Headers) > 0 {
 		return nil

@@ -17,8 +17,8 @@ import (
 	"dems/internal/importing/sheet/when"
 )
 
-// importReport prints rows as they come, and the counts at the end. With -o json all of it is one
-// object. The buffer keeps the first error of the output.
+// importReport prints rows as they are processed, and the counts at the end. With -o json, the whole report is one
+// object. Some writes ignore errors, because output remembers the first one and finish reports it.
 type importReport struct {
 	plan      *importer.Plan
 	tally     *importer.Tally
@@ -45,7 +45,7 @@ type reportedRow struct {
 	ID       dems.EventID `json:"eventID,omitzero"`
 	Type     string       `json:"eventType,omitzero"`
 	rowParty
-	Code   string `json:"code,omitzero"` // of a refusal, as is Detail
+	Code   string `json:"code,omitzero"` // like Detail, set if the row was rejected
 	Detail string `json:"detail,omitzero"`
 
 	// What a dry run would do.
@@ -55,7 +55,8 @@ type reportedRow struct {
 	dems.Details
 }
 
-// rowParty lies deeper in a row than the details, which so get the member ticketTypes that both have.
+// rowParty embeds Party one level deeper than Details in reportedRow. Both have the JSON field ticketTypes, so they
+// would conflict at the same depth. This way the one in Details is encoded, and print copies the party's types there.
 type rowParty struct{ dems.Party }
 
 func newImportReport(p *cli.Program, j *importJob) *importReport {
@@ -200,6 +201,7 @@ func (r *importReport) writeJSON(complete bool) {
 		Types    []dems.NamedType  `json:"addedTypes,omitzero"`
 		Problems []*importer.Group `json:"problems,omitzero"`
 	}{r.tally.Counts, r.dryRun, r.isInDoubt, complete, r.notes, r.tally.Types, r.problems.Groups})
+	// Drop the opening brace of rest, so that its fields continue the object that contains the rows.
 	fmt.Fprintf(r.output, "],%s\n", rest[1:])
 }
 
@@ -261,7 +263,7 @@ func outputError(err error) error {
 // plannedVerbs say what a dry run would do.
 var plannedVerbs = map[dems.Outcome]string{dems.Created: "create", dems.Updated: "update", dems.Booked: "book"}
 
-// lastDay keeps the words for a day, because the rows of a guest list all have the same.
+// lastDay caches the most recently formatted date, because all the rows of a guest list have the same one.
 type lastDay struct {
 	place dems.Place
 	text  string

@@ -57,7 +57,7 @@ func replyOf(answer *client.BatchAnswer) importer.Reply {
 	return importer.Reply{Outcome: body.Outcome, Replayed: answer.Replayed}
 }
 
-// send does the plan. The batch gives fresh keys to the steps that have none.
+// send carries out the import plan. Client.Batch generates idempotency keys for the steps that have none.
 func (j *importJob) send(ctx context.Context) error {
 	tally := j.report.tally
 	sender := importSender{api: j.cluster.api, answered: func() { j.meter.update(tally.Total(), j.file.Rows) }}
@@ -69,7 +69,7 @@ func (j *importJob) send(ctx context.Context) error {
 	return j.interrupted(tally.Stopped, err)
 }
 
-// interrupted adds to an error where the import stopped, and how to go on.
+// interrupted extends a temporary error with the row at which the import stopped, and with advice on how to continue.
 func (j *importJob) interrupted(at sheet.Place, err error) error {
 	failed, ok := errors.AsType[*client.Error](err)
 	if !ok || cli.ExitStatus(err) <= cli.ExitUsage {
@@ -86,7 +86,7 @@ func (j *importJob) interrupted(at sheet.Place, err error) error {
 	}
 
 	explained := *failed
-	explained.Key = "" // import takes no key
+	explained.Key = "" // import has no --idempotency-key, so don't advise using it
 	if failed.Code == dems.Indeterminate {
 		explained.Detail = "Some rows got no response, and may have been imported."
 	}

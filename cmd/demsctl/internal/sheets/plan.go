@@ -19,7 +19,7 @@ import (
 	"dems/internal/wait"
 )
 
-// PlanCommand returns the commands for the plans of halls.
+// PlanCommand returns demsctl plan, which manages seating plans.
 func PlanCommand(p *cli.Program) *cobra.Command {
 	list := &cobra.Command{
 		Use: "list", Short: "List seating plans", Example: "  demsctl plan list",
@@ -97,7 +97,7 @@ type shownPlan struct {
 	State string    `json:"state,omitzero"`
 }
 
-// showPlan draws a plan. One of the ID and the event may be zero.
+// showPlan prints the seating plan id, or the seat map of event. One of the two can be zero.
 func showPlan(ctx context.Context, p *cli.Program, id dems.PlanID, event dems.EventKey) error {
 	api, err := p.Connect()
 	if err != nil {
@@ -106,7 +106,7 @@ func showPlan(ctx context.Context, p *cli.Program, id dems.PlanID, event dems.Ev
 
 	state := ""
 	if event.Valid() {
-		wait.For(ctx, importer.MaxPageAge) // so that the map has what the command before has booked
+		wait.For(ctx, importer.MaxPageAge) // Places can lag, so wait until it includes all earlier bookings
 		places, err := api.Places(ctx, event)
 		if err != nil {
 			return err

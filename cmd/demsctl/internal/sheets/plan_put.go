@@ -19,7 +19,7 @@ import (
 	"dems/internal/program/commandline"
 )
 
-// planJob puts the plan of one file.
+// planJob is one run of plan put, which uploads a seating plan from a file.
 type planJob struct {
 	id                dems.PlanID
 	path, sheet, name string
@@ -139,7 +139,7 @@ func (j *planJob) read(ctx context.Context, p *cli.Program) (reading *planfile.R
 func (j *planJob) put(ctx context.Context, p *cli.Program, reading *planfile.Reading) error {
 	command := dems.Command{Op: dems.PutPlan, Plan: &reading.Plan, Key: *j.key}
 	result, err := send(ctx, p, command)
-	if reading.Plan.Drawing != nil && lacksDrawings(err) { // such a refusal does not use up the key
+	if reading.Plan.Drawing != nil && lacksDrawings(err) { // this rejection doesn't use up the idempotency key
 		p.Note(reading.DropDrawing())
 		result, err = send(ctx, p, command)
 	}
@@ -156,14 +156,16 @@ func (j *planJob) put(ctx context.Context, p *cli.Program, reading *planfile.Rea
 	})
 }
 
-// lacksDrawings reports whether a put was refused for the cluster's level, or by a front end that knows no drawings.
+// lacksDrawings reports whether an upload was rejected because of the cluster's feature level, or by a front end that
+// doesn't know drawings.
 func lacksDrawings(err error) bool {
 	code := dems.CodeOf(err)
 	isUnknownField := code == dems.MalformedRequest && strings.Contains(err.Error(), `"drawing"`)
 	return code == dems.UpgradeRequired || isUnknownField
 }
 
-// explain returns the error of a file that gives no plan: its problems, and the command that settles them.
+// explain returns the error for a file that cannot be converted to a seating plan. It lists the problems, and suggests
+// a command line that resolves them.
 func (j *planJob) explain(reading *planfile.Reading) error {
 	lines := append([]string{sourceName(j.path) + ": the seating plan is ambiguous, " +
 		"so nothing was sent:"}, reading.Problems.Lines(nil)...)

@@ -13,14 +13,15 @@ import (
 	"dems/internal/importing/importer"
 )
 
-// readState passes on the events that the caller may export, each before its bookings. A manager
-// gets the own city, also where authentication is off. Bookings may be left out unless wanted.
+// readState calls each for the lines of an export, in which every event comes before its bookings. Managers get only
+// their own city, even if authentication is off. An event's bookings may be omitted if wanted returns false for it.
 func readState(ctx context.Context, api *client.Client, wanted func(dems.EventKey) bool,
 	each func(dems.ExportLine) error) error {
 	return readStateLines(ctx, api, wanted, knownOnly(each))
 }
 
-// knownOnly passes on the lines about the plans, events and customers that this version can name. A file to import has no others.
+// knownOnly wraps each to receive only lines about seating plans, events and customers whose IDs this version can
+// parse. An imported file cannot refer to any others.
 func knownOnly(each func(dems.ExportLine) error) func(client.ExportedLine) error {
 	return func(line client.ExportedLine) error {
 		isNamed := line.Event.Key.Valid() || line.Plan != nil
@@ -31,12 +32,12 @@ func knownOnly(each func(dems.ExportLine) error) func(client.ExportedLine) error
 	}
 }
 
-// readStateLines is readState with all that a newer cluster sends.
+// readStateLines is like readState, but includes the data from a newer cluster that this version doesn't know.
 func readStateLines(ctx context.Context, api *client.Client, wanted func(dems.EventKey) bool,
 	each func(client.ExportedLine) error) error {
 	user := api.User()
 	filtered := func(line client.ExportedLine) error {
-		id := line.Unknown.Text("/eventID", line.Event.Key.ID) // every form begins with the city
+		id := line.Unknown.Text("/eventID", line.Event.Key.ID) // even an unknown form of ID begins with the city
 		if line.Plan != nil {
 			id = string(line.Plan.ID)
 		}
@@ -58,7 +59,8 @@ func lacksExport(err error) bool {
 	return dems.CodeOf(err) == dems.UpgradeRequired || dems.CodeOf(err) == dems.NotFound
 }
 
-// readLists is readState for a manager at level 1, which has no export. Each list is of its own moment.
+// readLists emulates readStateLines for a manager at feature level 1, which has no export. It uses many requests, so
+// the result is not from a single point in time.
 func readLists(ctx context.Context, api *client.Client, wanted func(dems.EventKey) bool,
 	each func(client.ExportedLine) error) error {
 	var events []dems.EventBody
@@ -76,7 +78,8 @@ func readLists(ctx context.Context, api *client.Client, wanted func(dems.EventKe
 	for _, event := range events {
 		var err error
 		bookings := event.Booked > 0 && wanted(event.Key())
-		if bookings || event.Revision != 0 { // after a raise there may be a description, which lists omit
+		// A revision means that the cluster has been upgraded, so the event may have a description, which lists omit.
+		if bookings || event.Revision != 0 {
 			err = readEventLines(ctx, api, event.Key(), bookings, each)
 		} else {
 			err = each(client.ExportedLine{ExportLine: eventLine(event)})
@@ -89,13 +92,13 @@ func readLists(ctx context.Context, api *client.Client, wanted func(dems.EventKe
 	return nil
 }
 
-// readOneEvent passes on an event, and its bookings if they are wanted. It needs a manager.
+// readOneEvent calls each for event, and then for its bookings if bookings is true. It requires the manager role.
 func readOneEvent(ctx context.Context, api *client.Client, event dems.EventKey, bookings bool,
 	each func(dems.ExportLine) error) error {
 	return readEventLines(ctx, api, event, bookings, knownOnly(each))
 }
 
-// readEventLines is readOneEvent with all that a newer cluster sends.
+// readEventLines is like readOneEvent, but includes the data from a newer cluster that this version doesn't know.
 func readEventLines(ctx context.Context, api *client.Client, event dems.EventKey, bookings bool,
 	each func(client.ExportedLine) error) error {
 	result, err := api.GetEvent(ctx, event)
@@ -106,7 +109,7 @@ func readEventLines(ctx context.Context, api *client.Client, event dems.EventKey
 	var shown struct {
 		Event rawObject `json:"event"`
 	}
-	_ = json.Unmarshal(result.Body, &shown) // the client has read it
+	_ = json.Unmarshal(result.Body, &shown) // the client has already decoded it
 	for _, name := range viewMembers {
 		delete(shown.Event, name)
 	}
@@ -119,10 +122,10 @@ func readEventLines(ctx context.Context, api *client.Client, event dems.EventKey
 	return readGuestList(ctx, api, event, each)
 }
 
-// rawObject has the members of a JSON object as they came.
+// rawObject holds the undecoded fields of a JSON object.
 type rawObject map[string]jsontext.Value
 
-// passAsLine passes on an event or a booking of an answer as the line that an export would have.
+// passAsLine converts object, an event or booking from a response, to an export line, and calls each with it.
 func passAsLine(kind dems.ExportKind, event dems.EventKey, object rawObject, each func(client.ExportedLine) error) error {
 	members := map[string]any{"kind": kind, "op": kind.Op(), "eventType": event.TypeString(), "eventID": event.ID}
 	for name, value := range object {
@@ -151,8 +154,8 @@ func eventLine(event dems.EventBody) dems.ExportLine {
 	}}
 }
 
-// browsePages passes on the events of all pages. Each page is of its own moment, up to a second ago, and has the
-// change at the index since.
+// browsePages calls each for every event that matches wanted. Pages are read at different times, and can be up to a
+// second old, but it waits until each includes the log index since.
 func browsePages(ctx context.Context, api *client.Client, wanted dems.Browse, since uint64,
 	each func(client.ExportedLine) error) error {
 	wanted.Limit = dems.MaxPage

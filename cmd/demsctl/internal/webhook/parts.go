@@ -11,13 +11,14 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Split divides a JSON object into parts of at most size bytes. Each part has all members of the object, the
-// members "part", from 1, and "parts", and the next elements of the lists with the given names. A part has at
-// least one element, whatever its size. A name such as "a.b" stands for the list b of the object a.
-// Split returns nil if the object would be a single part.
+// Split divides a JSON object into parts of at most size bytes, by distributing the elements of the lists in names. A
+// name such as "a.b" means the list b in the nested object a. Each part repeats all other fields, and adds "part" and
+// "parts". For example, {"id":7,"a":[x,y,z]} can become {"id":7,"part":1,"parts":2,"a":[x,y]} and
+// {"id":7,"part":2,"parts":2,"a":[z]}. A part has at least one element, even if it then exceeds size. Split returns nil
+// if there would be only one part.
 //
-// No part is larger than the first, unless one element makes it so. A receiver that takes the first therefore
-// takes them all.
+// No part is larger than the first, unless a single element makes it so. A receiver whose size limit admits the first
+// part therefore accepts them all.
 func Split(object []byte, size int, names ...string) ([][]byte, error) {
 	fixed, lists, err := takeApart(object, names)
 	if err != nil {
@@ -31,7 +32,7 @@ func Split(object []byte, size int, names ...string) ([][]byte, error) {
 		}
 	}
 
-	// Later parts have longer numbers than the first.
+	// There are at most as many parts as elements, which bounds the length of the part numbers.
 	digits := len(strconv.Itoa(len(elements)))
 	room := size - len(assemble(fixed, lists, nil, len(elements), len(elements)))
 
@@ -39,6 +40,8 @@ func Split(object []byte, size int, names ...string) ([][]byte, error) {
 	for len(elements) > 0 {
 		count, used := fit(elements, room)
 		if len(groups) == 0 {
+			// Keep the later parts within the size of the first. Allow for their longer numbers, and for fit having
+			// counted a comma after the last element of each list.
 			room = min(room, used) - digits - len(lists)
 		}
 		groups, elements = append(groups, elements[:count]), elements[count:]
@@ -70,9 +73,10 @@ func ListsOver(object []byte, size int) (names []string) {
 	return names
 }
 
-// list is a member whose elements are divided among the parts.
+// list is a JSON field whose elements are divided among the parts.
 type list struct {
-	// opening and closing stand around the list: its name, and the rest of an object that has it.
+	// opening and closing are the JSON text before and after the array: its name and, for a nested list, the rest of
+	// the enclosing object.
 	opening []byte
 	closing string
 	values  []jsontext.Value
@@ -83,7 +87,7 @@ type element struct {
 	value jsontext.Value
 }
 
-// fit returns how many of the first elements fit into some bytes, at least one, and how many bytes they take.
+// fit returns how many of the leading elements fit into room bytes, but at least one, and their size with a comma each.
 func fit(elements []element, room int) (count, used int) {
 	for _, next := range elements {
 		if count > 0 && used+len(next.value)+1 > room {
@@ -94,7 +98,7 @@ func fit(elements []element, room int) (count, used int) {
 	return count, used
 }
 
-// takeApart returns the lists with some names, and the other members as they are, each with a comma after it.
+// takeApart separates object into the lists in names and fixed, the JSON of all other fields, each followed by a comma.
 func takeApart(object []byte, names []string) (fixed []byte, lists []list, err error) {
 	decoder := jsontext.NewDecoder(bytes.NewBuffer(object))
 	if token, err := decoder.ReadToken(); err != nil || token.Kind() != '{' {
@@ -130,7 +134,8 @@ func takeApart(object []byte, names []string) (fixed []byte, lists []list, err e
 	return fixed, lists, nil
 }
 
-// innerList returns the list that one of the names names within a member's value.
+// innerList looks for an entry of the form member.list in names, and extracts that list from value, the object in the
+// JSON field member.
 func innerList(member string, value jsontext.Value, names []string) (_ list, found bool) {
 	for _, name := range names {
 		inner, isWithin := strings.CutPrefix(name, member+".")
@@ -180,6 +185,6 @@ func assemble(fixed []byte, lists []list, elements []element, number, total int)
 }
 
 func appendName(dst []byte, name string) []byte {
-	dst, _ = jsontext.AppendQuote(dst, name) // the decoder has refused invalid UTF-8
+	dst, _ = jsontext.AppendQuote(dst, name) // cannot fail: the decoder rejects invalid UTF-8
 	return append(dst, ':')
 }

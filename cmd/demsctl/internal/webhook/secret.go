@@ -23,12 +23,12 @@ const (
 const secretAdvice = "a secret is whsec_ followed by 24 to 64 random bytes in base64; to generate one, run: echo " +
 	"whsec_$(openssl rand -base64 32)"
 
-// ReadSecrets reads a file with one secret or, while it is being replaced, several. Errors never show
-// the content of the file.
+// ReadSecrets reads the signing secrets in the file at path. There is usually one, but several while a secret is being
+// rotated. Errors never show the content of the file.
 func ReadSecrets(path string) ([][]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
-		if strings.HasPrefix(path, secretPrefix) { // the error would show it
+		if strings.HasPrefix(path, secretPrefix) { // path is the secret itself, which err would reveal
 			return nil, errors.New("specify a file that contains the secret, not the secret itself")
 		}
 		return nil, err
@@ -97,6 +97,7 @@ func splitSecrets(text string) (secrets []writtenSecret, err error) {
 		default:
 			return nil, fmt.Errorf("line %d follows a secret, but does not begin another with %s", i+1, secretPrefix)
 		}
+		// openssl wraps its output at 64 characters and base64 at 76, so such a line may continue on the next.
 		wrapped = len(encoded) == 64 || len(encoded) == 76
 	}
 	return secrets, nil

@@ -1,8 +1,8 @@
-// Package webhook posts messages that are signed as Standard Webhooks describes, and repeats each
+// Package webhook posts messages that are signed according to the Standard Webhooks specification, and retries each
 // until its receiver accepts it.
 //
-// It knows nothing of what it sends. Its errors show neither secrets nor more of a URL than scheme
-// and host, since paths and queries often hold tokens. It starts no goroutine but those of net/http.
+// It doesn't interpret the messages. Its errors never show secrets, and show only the scheme and host of a URL, because
+// paths and queries often contain tokens. It starts no goroutines other than those of net/http.
 package webhook
 
 import (
@@ -30,21 +30,21 @@ const (
 	maxPause   = time.Minute
 	// maxRetryAfter bounds the pause that a receiver may ask for.
 	maxRetryAfter = time.Hour
-	// maxAnswerBytes is how much of an answer is read so that its connection can be used again.
+	// maxAnswerBytes is how much of a response body is read and discarded, so that the connection can be reused.
 	maxAnswerBytes = 64 << 10
 )
 
 // ErrGone is the error for a receiver that asks, with status 410, to get no more messages.
 var ErrGone = errors.New("the receiver responded with 410 Gone: it wants no more messages")
 
-// ErrTooLarge is the error for a message that the receiver refuses with status 413.
+// ErrTooLarge is the error for a message that the receiver rejects with status 413.
 var ErrTooLarge = errors.New("413 Content Too Large")
 
 // Config is the configuration of a Sender.
 type Config struct {
 	// URL is the address of the receiver, with http or https.
 	URL string
-	// Secrets each give one signature. At least one.
+	// Secrets are the signing secrets. Each adds one signature to every message. At least one is required.
 	Secrets [][]byte
 	// Timeout is how long the receiver may take to answer one attempt.
 	Timeout time.Duration
@@ -91,14 +91,14 @@ func (s *Sender) Receiver() string { return origin(s.target) }
 
 func origin(address *url.URL) string { return address.Scheme + "://" + address.Host }
 
-// Send posts a JSON body until the receiver answers with a status of 2xx. Every attempt has the same
-// ID, which must hold no full stop. The error is ErrGone, or that of ctx.
+// Send posts the JSON in body until the receiver responds with a 2xx status. Every attempt has the same id, which must
+// not contain a full stop. The error is ErrGone, or that of ctx.
 func (s *Sender) Send(ctx context.Context, id string, body []byte) error {
 	return s.SendDivisible(ctx, id, body, func() bool { return false })
 }
 
-// SendDivisible is Send for a message that the caller may be able to divide. After status 413 it asks, and
-// returns ErrTooLarge if that is so.
+// SendDivisible is like Send, for a message that the caller may be able to split. After a 413 response, it calls
+// isDivisible. If that reports true, it returns ErrTooLarge instead of retrying.
 func (s *Sender) SendDivisible(ctx context.Context, id string, body []byte, isDivisible func() bool) error {
 	for backoff := firstPause; ; backoff = min(2*backoff, maxPause) {
 		asked, err := s.attempt(ctx, id, body)
@@ -131,8 +131,8 @@ func (s *Sender) attempt(ctx context.Context, id string, body []byte) (time.Dura
 		return 0, err
 	}
 
-	// An http.Client would put the URL into errors. It would also follow most redirects with a GET
-	// without the body, whose success would lose the message.
+	// Use the transport directly, because an http.Client would put the URL into errors. It would also follow most
+	// redirects with a GET that has no body, and if that succeeded, the message would wrongly count as delivered.
 	answer, err := s.config.Transport.RoundTrip(request)
 	if err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("no response within %v", s.config.Timeout)
@@ -146,7 +146,7 @@ func (s *Sender) attempt(ctx context.Context, id string, body []byte) (time.Dura
 	return retryAfter(answer.Header), proxy.Explain(s.config.Transport, request, judge(answer))
 }
 
-// request returns a signed request. Receivers refuse old timestamps, so each attempt is signed anew.
+// request returns a signed request. Receivers reject old timestamps, so each attempt is signed again.
 func (s *Sender) request(ctx context.Context, id string, body []byte) (*http.Request, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, s.target.String(), bytes.NewReader(body))
 	if err != nil {
@@ -174,7 +174,7 @@ func (s *Sender) request(ctx context.Context, id string, body []byte) (*http.Req
 	return request, nil
 }
 
-// judge returns why an answer does not accept the message, or nil.
+// judge returns nil if the response accepts the message, and otherwise an error that says why not.
 func judge(answer *http.Response) error {
 	status := strings.TrimSpace(strconv.Itoa(answer.StatusCode) + " " + http.StatusText(answer.StatusCode))
 	location, err := answer.Location()
@@ -193,7 +193,7 @@ func judge(answer *http.Response) error {
 	return errors.New(status)
 }
 
-// retryAfter reads the header of that name, in seconds or as a date. It returns 0 if there is none.
+// retryAfter returns the delay in the Retry-After header, which is in seconds or a date. It returns 0 if there is none.
 func retryAfter(header http.Header) time.Duration {
 	value := header.Get("Retry-After")
 
@@ -201,6 +201,6 @@ func retryAfter(header http.Header) time.Duration {
 		return min(max(time.Until(date), 0), maxRetryAfter)
 	}
 
-	seconds, _ := strconv.ParseUint(value, 10, 32) // 0 if it is no number, the largest if it is too large
+	seconds, _ := strconv.ParseUint(value, 10, 32) // 0 if not a number; the maximum if too large
 	return min(time.Duration(seconds)*time.Second, maxRetryAfter)
 }
