@@ -267,7 +267,7 @@ func (f *feed) read(endpoint string, answer *http.Response) (*ChangePage, *failu
 	page := &ChangePage{More: answer.Header.Get("Dems-More") == "true"}
 
 	var err error
-	page.Cluster, page.Position, err = placeOf(answer.Header)
+	page.Cluster, page.Position, err = positionOf(answer.Header)
 	if err != nil {
 		return nil, unreadable(endpoint, err)
 	}
@@ -331,8 +331,8 @@ func (p *ChangePage) decode(body []byte, after *dems.Position) error {
 	return nil
 }
 
-// placeOf returns the cluster ID and the change feed position from a response's header.
-func placeOf(header http.Header) (cluster string, position dems.Position, err error) {
+// positionOf returns the cluster ID and the change feed position from a response's header.
+func positionOf(header http.Header) (cluster string, position dems.Position, err error) {
 	cluster = header.Get("Dems-Cluster")
 	if cluster == "" || position.UnmarshalText([]byte(header.Get("Dems-Position"))) != nil {
 		return "", position, errors.New("the Dems-Cluster or Dems-Position header is missing or invalid")

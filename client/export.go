@@ -70,7 +70,7 @@ type exporting struct {
 // take reads the export of one front end.
 func (e *exporting) take(endpoint string, answer *http.Response) *failure {
 	var err error
-	e.Cluster, e.Position, err = placeOf(answer.Header)
+	e.Cluster, e.Position, err = positionOf(answer.Header)
 	if err != nil {
 		return unreadable(endpoint, err)
 	}

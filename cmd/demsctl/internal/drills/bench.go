@@ -98,7 +98,7 @@ The exit status is 0 if at least one operation succeeded.`,
 		}
 		err := config.Validate()
 		if err == nil {
-			config.Token, err = players(p, command.Context())
+			config.Token, err = userTokens(p, command.Context())
 		}
 		if err != nil {
 			return err
@@ -109,9 +109,9 @@ The exit status is 0 if at least one operation succeeded.`,
 	return command
 }
 
-// players returns the function that signs tokens for the simulated users of a load test or a drill. It returns nil if
+// userTokens returns the function that signs tokens for the simulated users of a load test or a drill. It returns nil if
 // authentication is off.
-func players(p *cli.Program, ctx context.Context) (load.Tokens, error) {
+func userTokens(p *cli.Program, ctx context.Context) (load.Tokens, error) {
 	config, err := p.ClientConfig()
 	config.User = dems.UserID{}
 	if err == nil {

@@ -185,7 +185,7 @@ func runDrill(p *cli.Program, ctx context.Context, config drill.Config, more dri
 	if err != nil {
 		return err
 	}
-	if config.Token, err = players(p, ctx); err != nil {
+	if config.Token, err = userTokens(p, ctx); err != nil {
 		return notBegun(err)
 	}
 	config.Target, config.Endpoints, config.Timeout = cluster, p.Endpoints, p.Timeout

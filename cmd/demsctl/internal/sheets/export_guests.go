@@ -11,8 +11,8 @@ import (
 	"dems/client"
 )
 
-// guestLot identifies the seats in a guest list that an export combines into one line.
-type guestLot struct {
+// bookingKey identifies the seats in a guest list that an export combines into one line.
+type bookingKey struct {
 	Customer string `json:"customerID"`
 	Category string `json:"category"`
 	OrderID  string `json:"orderID"`
@@ -28,7 +28,7 @@ func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey,
 		types  []string
 	}
 	var bookings []booking
-	indexes := make(map[guestLot]int)
+	indexes := make(map[bookingKey]int)
 
 	for after, more := uint64(0), true; more; more = after != 0 {
 		result, err := api.ListBookings(ctx, event, after, dems.MaxPage)
@@ -44,17 +44,17 @@ func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey,
 
 		for _, seat := range listed.Bookings {
 			var ticket struct {
-				guestLot
+				bookingKey
 				Place string `json:"place"`
 				Type  string `json:"ticketType"`
 			}
 			_ = json.Unmarshal(seat, &ticket)
 
-			lot := ticket.guestLot
-			if _, seen := indexes[lot]; !seen {
-				indexes[lot], bookings = len(bookings), append(bookings, booking{first: seat})
+			key := ticket.bookingKey
+			if _, seen := indexes[key]; !seen {
+				indexes[key], bookings = len(bookings), append(bookings, booking{first: seat})
 			}
-			b := &bookings[indexes[lot]]
+			b := &bookings[indexes[key]]
 			b.types = append(b.types, ticket.Type)
 			if b.seats++; ticket.Place != "" {
 				b.places = append(b.places, ticket.Place)

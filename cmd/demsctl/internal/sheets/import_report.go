@@ -34,7 +34,7 @@ type importReport struct {
 	meter  *meter
 	rows   int // printed so far
 
-	day lastDay
+	day dayCache
 }
 
 // reportedRow is a row in JSON.
@@ -263,14 +263,14 @@ func outputError(err error) error {
 // plannedVerbs say what a dry run would do.
 var plannedVerbs = map[dems.Outcome]string{dems.Created: "create", dems.Updated: "update", dems.Booked: "book"}
 
-// lastDay caches the most recently formatted date, because all the rows of a guest list have the same one.
-type lastDay struct {
+// dayCache caches the most recently formatted date, because all the rows of a guest list have the same one.
+type dayCache struct {
 	place dems.Place
 	text  string
 }
 
 // describe returns a day and its slot in brackets, or "" without a date.
-func (d *lastDay) describe(place dems.Place) string {
+func (d *dayCache) describe(place dems.Place) string {
 	if !place.Date.Valid() {
 		return ""
 	}
