@@ -9,25 +9,25 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// attributes are what a manager sets of an event. They share only what never changes, so an
-// assignment copies them. This file alone sets, stores, hashes and shows them; TestAttributes fails
-// for a field that one of its functions leaves out.
+// attributes are the properties of an event that a manager sets. They point only to immutable data, so an assignment is
+// a safe copy. Only this file sets, stores, hashes and shows them; TestAttributes fails for a field that one of its
+// functions leaves out.
 type attributes struct {
 	capacity uint32   // seats
-	follows  bool     // the capacity follows the plan and the categories; else it is stated
+	follows  bool     // the capacity is automatic, and follows the plan and the categories; otherwise it is fixed
 	revision uint64   // 0 at level 1
 	details  *details // nil if none is set
 }
 
-// details are those of an event, with what reads derive from them. They never change.
+// details are an event's dems.Details, with the variants of them that reads need. They are immutable.
 type details struct {
 	dems.Details
-	brief    *dems.Details // without the long texts; nil if that is all
+	brief    *dems.Details // without the long texts; nil if nothing else is set
 	browsed  *dems.Details // without the blocked places
 	searched searchedText  // not part of the state
 }
 
-// shortening clears the details that lists without pages leave out.
+// shortening is the patch that clears the long texts, which unpaginated lists leave out.
 var shortening = dems.NewPatch(dems.Details{}, field.Long[dems.Parameter]()...)
 
 // newDetails returns nil if no detail is set.
@@ -62,8 +62,8 @@ func (a *attributes) values() dems.Details {
 	return a.details.Details
 }
 
-// with returns the attributes after an addEvent, but for the revision. A new event starts from the
-// zero attributes.
+// with returns the attributes after command, an addEvent. It leaves the revision to the caller. A new event starts from
+// the zero attributes.
 func (a attributes) with(command *dems.Command) attributes {
 	if command.Capacity != 0 {
 		a.capacity, a.follows = command.Capacity, false
@@ -72,14 +72,15 @@ func (a attributes) with(command *dems.Command) attributes {
 	if command.Patch != nil {
 		values := command.Patch.Apply(a.values())
 		if !command.Event.ID.IsOwn() {
-			values.Date = dems.Date{} // the ID has it
+			values.Date = dems.Date{} // a short ID contains the date
 		}
 		a.details = newDetails(values)
 	}
 	return a
 }
 
-// check returns the refusal of a command that would leave an event with the attributes, or OK.
+// check returns the reason why the event with id cannot have these attributes, or OK. The details must have a date if
+// id is a custom ID, and must have none if it is a short ID.
 func (a *attributes) check(id dems.EventID) dems.Code {
 	isDated := a.details != nil && a.details.Date != dems.Date{}
 
@@ -94,7 +95,7 @@ func (a *attributes) check(id dems.EventID) dems.Code {
 	return dems.OK
 }
 
-// shown returns the details as views have them.
+// shown returns the details for a dems.EventView, or nil if none is set.
 func (a *attributes) shown() *dems.Details {
 	if a.details == nil {
 		return nil
@@ -102,7 +103,8 @@ func (a *attributes) shown() *dems.Details {
 	return &a.details.Details
 }
 
-// title returns the title that makes events a series, to which bookings move.
+// title returns the event's title, or "". When an event with a custom ID is removed, its bookings can move to later
+// events with the same title; see targetsOf.
 func (a *attributes) title() string {
 	if a.details == nil {
 		return ""
@@ -130,7 +132,8 @@ func (a *attributes) caption() dems.Caption {
 // paidOfferSeconds is how long the offers of a paid event last, unless it says otherwise: a day.
 const paidOfferSeconds = 24 * 60 * 60
 
-// offerSeconds returns how long a freed seat is held for the first in line. With 0 it is booked.
+// offerSeconds returns how long a freed seat is held for the first in line. 0 means that the seat is booked
+// immediately, without an offer.
 func (a *attributes) offerSeconds() uint32 {
 	switch {
 	case a.details == nil:
@@ -179,14 +182,14 @@ func (a *attributes) closes() (uint64, bool) {
 	return milliseconds(a.details.Closes), true
 }
 
-// onSale reports whether a time lies in the sales window.
+// onSale reports whether now, in Unix milliseconds, lies in the sales window.
 func (a *attributes) onSale(now uint64) bool {
 	opens, _ := a.opens()
 	closes, set := a.closes()
 	return now >= opens && (!set || now < closes)
 }
 
-// edges returns the timers of the event's sales window.
+// edges returns a timer for the opening of sales and one for their closing, each only if that time is set.
 func (e *event) edges() (edges []timer) {
 	if opens, set := e.opens(); set {
 		edges = append(edges, timer{time: opens, event: e.number})
@@ -197,12 +200,12 @@ func (e *event) edges() (edges []timer) {
 	return edges
 }
 
-// attributeFields are the attributes of level 1, as snapshots have them.
+// attributeFields is the snapshot codec of the attributes that exist at level 1.
 func attributeFields(c *cluster.Codec, a *attributes) {
 	cluster.CapacityFields(c, &a.capacity, &a.follows)
 }
 
-// revisionFields are the attributes that level 2 adds.
+// revisionFields is the snapshot codec of the attributes that level 2 adds.
 func revisionFields(c *cluster.Codec, a *attributes) {
 	values := a.values()
 	c.Uint(&a.revision)
@@ -218,6 +221,7 @@ func (e *event) hash() hash {
 	if e.follows {
 		seats |= 1 << 63
 	}
+	// Only events at level 1 have no revision. That level does not hash the fields that later levels have added.
 	if e.revision == 0 {
 		return hashOf(eventSeed, e.tag, seats, e.version)
 	}
@@ -226,8 +230,8 @@ func (e *event) hash() hash {
 	return hashOf(eventSeed, e.tag, seats, e.version, holdsAndWaits, e.revision, e.captioned)
 }
 
-// detailsHash is the hash of the details, which are a record of their own: a booking does not hash
-// them again. It is zero if there are none.
+// detailsHash returns the hash of the details, or zero if there are none. They are a separate record of the digest, so
+// that a booking does not have to hash them again.
 func (e *event) detailsHash() hash {
 	if e.details == nil {
 		return hash{}
@@ -249,7 +253,7 @@ func (e *event) view() dems.EventView {
 	return view
 }
 
-// browsedView is the view for pages of events.
+// browsedView returns the view for pages of events, which omit the blocked places.
 func (e *event) browsedView() dems.EventView {
 	view := e.view()
 	if e.details != nil {
@@ -258,7 +262,7 @@ func (e *event) browsedView() dems.EventView {
 	return view
 }
 
-// briefView is the view for lists without pages, which omit long texts.
+// briefView returns the view for unpaginated lists, which omit the long texts.
 func (e *event) briefView() dems.EventView {
 	view := e.view()
 	if e.details != nil {

@@ -81,7 +81,8 @@ func (m *Machine) execute(b *cluster.Batch, entry cluster.Digest, applied *Appli
 	}
 }
 
-// executeAt gives the command at a position of the batch its result, and records what it did.
+// executeAt executes or rejects command, which is at position in its batch. It appends the result to x.results, and
+// records what the command did.
 func (m *Machine) executeAt(x *execution, position int, command *dems.Command, applied *Applied) {
 	result := &x.fact.Result
 	*result = dems.Result{Sequence: m.index}
@@ -112,7 +113,7 @@ func (m *Machine) wouldOvertake(x *execution, command *dems.Command) bool {
 	if x.independent || !slices.Contains(x.heldBack, command.By) {
 		return false
 	}
-	return !m.holdsBack(command) // if it is held back itself, it gets that answer
+	return !m.holdsBack(command) // if it is held back itself, it gets RateLimited instead
 }
 
 // recordCommand adds a command that has its result to the log of reads, the city logs or the history.
@@ -124,7 +125,8 @@ func (m *Machine) recordCommand(x *execution, position int, command *dems.Comman
 		x.heldBack = append(x.heldBack, command.By)
 
 	case !command.Op.Mutates():
-		// Reads are logged outside the state. One without a time is a front end's own, and is not logged.
+		// Reads are logged outside the state. A read without a time is one that a front end makes for its own purposes,
+		// and is not logged.
 		if milliseconds(command.Time) > 0 {
 			applied.Reads = append(applied.Reads, cluster.Fact{Command: *command, Result: *result})
 		}
@@ -136,7 +138,7 @@ func (m *Machine) recordCommand(x *execution, position int, command *dems.Comman
 		x.lines = m.addRecord(x.lines, command, result, applied)
 
 	case !isUser(command.By, m.cities):
-		// It was refused for its user ID, and no city has a log for it.
+		// It was rejected for its user ID, and no city has a log for it.
 
 	default:
 		x.fact.ID.Place = m.timedFacts + uint32(position)
@@ -146,7 +148,7 @@ func (m *Machine) recordCommand(x *execution, position int, command *dems.Comman
 	}
 }
 
-// leaveOutOfHistory clears the code of a new ticket, which is secret, and the rows of a plan that was refused, which
+// leaveOutOfHistory clears the code of a new ticket, which is secret, and the rows of a plan that was rejected, which
 // may be many. The result has been encoded by then.
 func leaveOutOfHistory(f *cluster.Fact) {
 	for i := range f.Result.Tickets {
@@ -161,22 +163,23 @@ func leaveOutOfHistory(f *cluster.Fact) {
 // batch of orders.
 const reusedResultBytes = 1 << 20
 
-// admit advances the clock to a command, and returns the refusal that leaves no other trace, or OK.
-// size is that of the batch's results or facts so far.
+// admit advances the clock to the time of command, and returns OK if the command may be executed. A command that it
+// rejects leaves neither an idempotency key nor a fact. size is the number of bytes in the batch's results or facts so
+// far, whichever is larger.
 func (m *Machine) admit(command *dems.Command, size int) dems.Code {
 	if !m.allows(command) {
 		return dems.UpgradeRequired
 	}
 
 	m.clock = max(m.clock, milliseconds(command.Time))
-	if size > m.limits.resultBytes { // the answer to the batch is large enough; a later batch can take the command
+	if size > m.limits.resultBytes { // the batch's response is full; a later batch can take the command
 		return dems.Unavailable
 	}
 	return dems.OK
 }
 
 // executeOne executes one command, fills result in and adds it to results. Results are stored under
-// the command's key, refusals too, unless the syntax is wrong or the user is held back.
+// the command's key, rejections too, unless the syntax is wrong or the user is held back.
 func (m *Machine) executeOne(command *dems.Command, result *dems.Result, results *cluster.Codec, applied *Applied) {
 	result.Code = m.check(command)
 	switch {
@@ -212,7 +215,7 @@ func (m *Machine) executeOnce(command *dems.Command, result *dems.Result, result
 	}
 }
 
-// replay answers a request whose key is stored.
+// replay fills in result for a request whose idempotency key has the record stored. fingerprint is that of the request.
 func (m *Machine) replay(stored keyRecord, fingerprint uint64, result *dems.Result) {
 	if stored.fingerprint != fingerprint { // it is not a retry, but another request with the same key
 		result.Code = dems.IdempotencyKeyReused
@@ -225,7 +228,7 @@ func (m *Machine) replay(stored keyRecord, fingerprint uint64, result *dems.Resu
 	result.Replayed = true
 }
 
-// allows reports whether the level allows a command.
+// allows reports whether the cluster's feature level is high enough for command.
 func (s *state) allows(command *dems.Command) bool {
 	return cluster.LevelOfCommand(command) <= s.Level()
 }

@@ -8,9 +8,9 @@ import (
 	"dems/internal/seating"
 )
 
-// A booked seat is a ticket, and the number of the booking is the ticket's.
+// Each booked seat is a ticket. The number of a booking and the number of its ticket are the same thing.
 
-// hasBooked reports whether the customer has a ticket of an event. The receiver and the event may be nil.
+// hasBooked reports whether the customer has a ticket of an event. Both c and e may be nil.
 func (c *customer) hasBooked(e *event) bool {
 	if c == nil || e == nil {
 		return false
@@ -22,10 +22,10 @@ func (c *customer) hasBooked(e *event) bool {
 	return false
 }
 
-// ticketsOf returns the customer's tickets of an event, oldest first. The receiver and the event may be nil.
+// ticketsOf returns the customer's tickets of an event, oldest first. Both c and e may be nil.
 func (c *customer) ticketsOf(e *event) []uint64 { return c.ticketsIn(nil, e) }
 
-// ticketsIn is ticketsOf that puts them into some memory, if they fit.
+// ticketsIn is like ticketsOf, but reuses memory for the result if it fits.
 func (c *customer) ticketsIn(memory []uint64, e *event) []uint64 {
 	if c == nil || e == nil {
 		return nil
@@ -58,7 +58,8 @@ func (s *state) bookingHash(e *event, number uint64, booking seat, c *customer) 
 	return s.withParty(seatHash(bookingSeed, e, number, c), e, booking, 1)
 }
 
-// book adds seats that the rules allow. It returns the number of the first ticket; the others follow it.
+// book issues a new ticket of e for each of that many seats, to the owner of booking. The caller has checked the rules.
+// It returns the number of the first ticket; the others are numbered consecutively.
 func (m *Machine) book(e *event, booking seat, seats uint32, places []seating.Place) (first uint64) {
 	first = m.lastBooking + 1
 	m.buffers.issued = m.buffers.issued[:0]
@@ -70,7 +71,7 @@ func (m *Machine) book(e *event, booking seat, seats uint32, places []seating.Pl
 	return first
 }
 
-// bookParty is book that returns the seats as results show them.
+// bookParty is like book, but returns the new seats as results show them.
 func (m *Machine) bookParty(e *event, booking seat, seats uint32, places []seating.Place) dems.Party {
 	first := m.book(e, booking, seats, places)
 	party := m.party(e, booking, seats)
@@ -81,7 +82,8 @@ func (m *Machine) bookParty(e *event, booking seat, seats uint32, places []seati
 	return party
 }
 
-// addTickets is book for numbers that no event has: new ones, or those of a removed event.
+// addTickets adds tickets with the given numbers to e and to their customer. The numbers are either new, or come from
+// an event that is being removed.
 func (m *Machine) addTickets(e *event, booking seat, numbers []uint64, places []seating.Place) {
 	state := m.city(e.key.ID.City)
 	e = m.openEvent(state, e)
@@ -126,7 +128,7 @@ func (m *Machine) unbook(g *seatGroup) {
 	m.closeEvent(state, e)
 }
 
-// forgetTickets removes the tickets of a group from everything but its event.
+// forgetTickets removes the tickets of g from their customer, the ticket index and the digest, but leaves them in e.
 func (m *Machine) forgetTickets(state *cityState, e *event, g *seatGroup) {
 	c, home := m.openCustomer(m.customerOf(g.seat))
 	for _, number := range g.tickets {

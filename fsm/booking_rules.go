@@ -8,7 +8,8 @@ import (
 	"dems/internal/feature"
 )
 
-// The operations of this file take seats outside orders, once for each customer and event.
+// This file has the operations that book, hold and cancel seats without an order. A customer can have only one such
+// booking or hold for each event.
 
 func (m *Machine) operateBookEvent(command *dems.Command, result *dems.Result) dems.Code {
 	if code := m.bookFor(command, m.customer(command.Customer), nil, result); code != dems.OK {
@@ -74,7 +75,7 @@ func (m *Machine) bookFor(command *dems.Command, c *customer, old []seatGroup, r
 		return dems.AlreadyCheckedIn
 	}
 
-	// Nothing has changed so far, and nothing can be refused from here on. Seats are given up before the new ones are
+	// Nothing has changed so far, and nothing can be rejected from here on. Seats are given up before the new ones are
 	// booked, so the event is never over its capacity. The waiting lists come last, and get only what is left.
 	customer := m.ensureCustomer(command.Customer, c)
 	for i := range r.freed {
@@ -89,7 +90,7 @@ func (m *Machine) bookFor(command *dems.Command, c *customer, old []seatGroup, r
 	return dems.OK
 }
 
-// wantOf returns the want of a command for some seats of its event.
+// wantOf returns a want for that many seats of e, with the category and the places that command specifies.
 func wantOf(command *dems.Command, e *event, seats uint32) want {
 	return want{
 		event: e, category: e.categoryNamed(command.Category), seats: seats, picked: command.Places, apart: command.Apart,
@@ -99,7 +100,7 @@ func wantOf(command *dems.Command, e *event, seats uint32) want {
 // wantInsteadOfHold completes the want of a customer who has the hold h. The hold supplies the number of seats and the
 // category if w leaves them out.
 //
-// The held seats are kept, and so cannot be refused, if they are exactly what is wanted, or from level 4 on if a part of
+// The held seats are kept, and so cannot be rejected, if they are exactly what is wanted, or from level 4 on if a part of
 // them is. Otherwise the hold counts as released, and all wanted seats are checked as new ones.
 func (s *state) wantInsteadOfHold(w want, h hold) want {
 	held := uint32(h.seats)
@@ -217,7 +218,8 @@ func (m *Machine) operateCancelEvent(command *dems.Command, result *dems.Result)
 	return dems.OK
 }
 
-// commonParty returns all seats of some groups, with their category and their order if they have the same.
+// commonParty describes all seats of groups as one party. The party has a category only if all groups have the same
+// one, and likewise an order.
 func (s *state) commonParty(groups []seatGroup) dems.Party {
 	common, seats := groups[0].seat, uint32(0)
 	for i := range groups {
@@ -233,8 +235,8 @@ func (s *state) commonParty(groups []seatGroup) dems.Party {
 	return s.party(groups[0].event, common, seats)
 }
 
-// findBooked returns an event that a customer has booked. Without a type it is the one with that event
-// ID. The customer may be nil.
+// findBooked returns the event with key if c has booked it. If key has no type, c must have booked exactly one event
+// with that ID. c may be nil.
 func (m *Machine) findBooked(c *customer, key dems.EventKey) (found *event, code dems.Code) {
 	state := m.city(key.ID.City)
 	eventIndexes := state.eventIndexes
@@ -259,7 +261,7 @@ func (m *Machine) findBooked(c *customer, key dems.EventKey) (found *event, code
 	return found, dems.OK
 }
 
-// mayCancel returns the refusal of a user who gives up some groups, or OK.
+// mayCancel returns OK if the user by may cancel groups, and otherwise the reason why not.
 func (s *state) mayCancel(groups []seatGroup, by dems.UserID) dems.Code {
 	switch {
 	case anyForbidsSelfService(groups, by):
@@ -286,7 +288,7 @@ func (s *state) checkInForbidsCancelling(groups []seatGroup, by dems.UserID) boo
 	})
 }
 
-// cancel removes some groups of a customer for good, and gives their seats to those who wait.
+// cancel permanently removes groups, which belong to one customer, and passes their seats to the waiting lists.
 func (m *Machine) cancel(groups []seatGroup) {
 	m.drop(groups)
 	for i := range groups {

@@ -18,7 +18,7 @@ func (b *Breach) Error() string { return fmt.Sprintf("%v: %s", errInvariant, b.t
 
 func (b *Breach) Unwrap() error { return errInvariant }
 
-// broken returns a Breach of the event among the arguments, if there is one.
+// broken returns a Breach with the formatted text. If one of arguments is a dems.EventKey, it becomes Breach.Event.
 func broken(format string, arguments ...any) error {
 	breach := &Breach{text: fmt.Sprintf(format, arguments...)}
 	for _, argument := range arguments {
@@ -56,7 +56,8 @@ func (m *Machine) RaiseOversold() (changes []string) {
 	return changes
 }
 
-// withRoom returns the attributes that have room for the seats that are taken, and describes how they differ.
+// withRoom returns the attributes of e with the capacity and the categories raised to fit the seats that are taken.
+// raised has a sentence for each number that it had to raise.
 func (e *event) withRoom() (next attributes, raised []string) {
 	next = e.attributes
 	if taken := e.booked() + e.held(); taken > e.capacity {

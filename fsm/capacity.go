@@ -5,8 +5,8 @@ import (
 	"dems/internal/feature"
 )
 
-// resolveCapacity gives the next attributes of an event the capacity that follows from their plan p and their categories,
-// unless the capacity is stated. The plan may be nil.
+// resolveCapacity calculates next.capacity from the seating plan p and the categories, if the capacity is automatic.
+// former is the event before command, and next has its attributes afterwards. p may be nil.
 func (s *state) resolveCapacity(command *dems.Command, former *event, p *plan, next *attributes) {
 	if command.Capacity != 0 {
 		return
@@ -20,19 +20,25 @@ func (s *state) resolveCapacity(command *dems.Command, former *event, p *plan, n
 		return
 	}
 
+	// A new plan makes a fixed capacity automatic, unless that capacity was limiting sales. For example, if the old
+	// plan had 300 seats, a capacity of 300 becomes automatic, and one of 250 stays fixed.
 	if isAnotherPlan := p != nil && p != former.plan(); isAnotherPlan && former.capacity >= former.seatsOnSale() {
-		next.follows = true // it has limited nothing
+		next.follows = true
 	}
 	if next.follows && (p != nil || next.categories() != "") {
 		next.capacity = max(onSale, former.booked()+former.held(), 1)
 	}
 }
 
-// seatsOnSale returns the sum of the event's categories, or its places, or 0 if it has neither.
+// seatsOnSale returns how many seats the categories and the seating plan of e provide, whatever its capacity is. It is
+// 0 if e has neither.
 func (e *event) seatsOnSale() uint32 { return e.plan().layoutOrNil().SeatsWithin(e.categories().All()) }
 
-// seemsToFollow reports whether the capacity of an event becomes the sum of its seats, below level 6. One that was set
-// apart from the sum stays until a request names a plan. At level 5, one below the sum is a limit, and stays even then.
+// seemsToFollow guesses whether the capacity of former is automatic, which the levels below 6 do not record.
+//
+// If patch does not set the plan, the capacity is automatic if it equals seatsOnSale. If patch sets the plan, the
+// capacity is always recalculated, except at level 5: there, a capacity below the event's previous number of seats
+// counts as a deliberate limit, and stays.
 func (s *state) seemsToFollow(former *event, patch *dems.Patch) bool {
 	if !patch.Changes(dems.ParamPlan) {
 		return former.capacity == former.seatsOnSale()

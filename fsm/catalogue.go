@@ -12,11 +12,11 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// catalogue is the types, the zones and the settings. Below level 3 it has the three types and the default
-// settings, and only the versions of those types are stored and hashed.
+// catalogue has the event types, the cities' time zones and the settings. Below level 3 it has only the three built-in
+// types and the default settings, and only the versions of those types are stored and hashed.
 type catalogue struct {
 	version  uint64          // index of the last entry that changed it; 0 below level 3
-	types    []eventType     // the three, then the own ones by name
+	types    []eventType     // the three built-in types, then the custom ones by name
 	zones    []dems.CityZone // by city; shared with snapshots, so never changed in place
 	settings dems.Settings
 	offsets  []cluster.ZoneOffsets // of the zones that closeAtEnd has needed; likewise never changed in place
@@ -32,7 +32,7 @@ type eventType struct {
 // typeID names a type. The zero typeID is none.
 type typeID struct {
 	kind dems.EventType
-	name string // of an own type
+	name string // of a custom type
 }
 
 func typeOf(key dems.EventKey) typeID { return typeID{key.Type, key.TypeName} }
@@ -46,7 +46,8 @@ func (t typeID) compare(other typeID) int {
 	return cmp.Or(cmp.Compare(t.kind, other.kind), cmp.Compare(t.name, other.name))
 }
 
-// searchType is a binary search in a list that begins with the three types.
+// searchType returns the index that wanted has in list, or would have. list has the three built-in types at fixed
+// indexes, followed by the custom types in sorted order.
 func searchType[T any](list []T, wanted typeID, idOf func(T) typeID) (at int, found bool) {
 	if wanted.kind.Valid() {
 		return int(wanted.kind - dems.Conference), true
@@ -119,7 +120,8 @@ func (c *catalogue) hash() hash {
 	return xxh3.Hash128Seed(encoded, seedFor(catalogueSeed, c.version))
 }
 
-// versionHash is zero for the three types, whose versions are in the head.
+// versionHash returns the hash of a custom type's version. It is zero for the built-in types, because headDigest hashes
+// their versions.
 func (t *eventType) versionHash() hash {
 	if !t.id.isOwn() {
 		return hash{}
@@ -133,7 +135,7 @@ func (c *catalogue) recompute() sum {
 	return total
 }
 
-// changeCatalogue lets a function change the catalogue.
+// changeCatalogue calls change, gives the catalogue a new version, and keeps the digest up to date.
 func (m *Machine) changeCatalogue(change func(*catalogue)) {
 	m.common.removeSum(m.catalogue.recompute())
 	change(&m.catalogue)
@@ -163,14 +165,14 @@ func (m *Machine) beginCatalogue() {
 	m.changeCatalogue(func(*catalogue) {}) // gives it a version, even if no city has a zone
 }
 
-// beginZone gives a city the zone with which it begins. Only the default cities have one.
+// beginZone sets the initial time zone of city. Only the default cities have one.
 func (m *Machine) beginZone(city dems.City) {
 	if dems.DefaultCities().Has(city) {
 		m.setZone(city, dems.DefaultZone)
 	}
 }
 
-// setZone reports whether the city had another zone, or none.
+// setZone sets the time zone of city, and reports whether that changed anything.
 func (m *Machine) setZone(city dems.City, zone string) (changed bool) {
 	zones, next := slices.Clone(m.catalogue.zones), dems.CityZone{City: city, Zone: zone}
 	at, found := search(zones, city.String(), func(z dems.CityZone) string { return z.City.String() })
@@ -188,7 +190,7 @@ func (m *Machine) setZone(city dems.City, zone string) (changed bool) {
 	return true
 }
 
-// putZone gives a city a zone. With a name, it first adds or renames the city.
+// putZone sets the time zone of city. If city has a name, it first adds or renames the city. Its results are as for raise.
 func (m *Machine) putZone(city dems.NamedCity, zone string) (done, refused string) {
 	if city.Name != "" {
 		done, refused = m.putCity(city)
@@ -203,15 +205,18 @@ func (m *Machine) putZone(city dems.NamedCity, zone string) (done, refused strin
 		return done, ""
 	}
 
-	m.setTopology(m.topology) // front ends wait for its index to read their own change
+	// This only advances the topology's index, for which a front end waits so that it can read its own change.
+	m.setTopology(m.topology)
 	if done != "" {
 		return fmt.Sprintf("%s Its time zone is %s.", done, zone), ""
 	}
 	return fmt.Sprintf("The time zone of %s is %s.", city.City, zone), ""
 }
 
-// putSettings takes no seat away and gives none: whoever the limit has barred is on no waiting list, and lists that
-// were paused wait for the next confirmed time.
+// putSettings applies the settings that change specifies, and returns a sentence for each one that has changed.
+//
+// It neither cancels nor assigns any seat. A higher monthly limit serves nobody, because a customer whom the limit has
+// barred is no longer on the waiting list. Paused waiting lists resume only with the next confirmed time.
 func (m *Machine) putSettings(change *cluster.Change) (done string) {
 	former := &m.catalogue
 	next := catalogue{settings: change.Settings}
@@ -233,7 +238,7 @@ func (m *Machine) putSettings(change *cluster.Change) (done string) {
 	}
 
 	m.changeCatalogue(func(c *catalogue) { c.settings = next.settings })
-	m.setTopology(m.topology) // as for a zone
+	m.setTopology(m.topology) // advances its index; see putZone
 	return done[1:]
 }
 
@@ -264,8 +269,8 @@ func (c *catalogue) describeClosing() string {
 	return "Sales go on when an event is over."
 }
 
-// check returns the refusal of a command for its syntax, or OK. That includes types that the cluster
-// does not have. Below level 3, an own type is refused for the level instead.
+// check checks the syntax of command, and that the cluster has the event types in it. Below level 3 it lets custom
+// types pass, because such a command fails with UpgradeRequired instead.
 func (m *Machine) check(command *dems.Command) dems.Code {
 	code := m.cities.Check(command)
 	if code != dems.OK || command.Op == dems.AddType || !feature.Has(m.Level(), feature.Catalogue) {
@@ -286,8 +291,8 @@ func (m *Machine) check(command *dems.Command) dems.Code {
 	return dems.OK
 }
 
-// operateAddType adds a type, or labels one that exists. The plural of a type that exists means that type,
-// so a name that has been read once is always read alike.
+// operateAddType adds an event type, or changes the label of one that exists. The plural of an existing type refers to
+// that type and does not add another, so a name that was accepted once never changes its meaning.
 func (m *Machine) operateAddType(command *dems.Command, result *dems.Result) dems.Code {
 	id := typeOf(command.Event)
 	view := m.catalogue.view()

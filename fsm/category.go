@@ -8,8 +8,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// category is the number that an event gives one of its categories, for as long as it has it. Like those
-// of events, the numbers are not part of the state.
+// category identifies a seat category within one event, and stays the same as long as the event has that category. Like
+// the numbers of events, these numbers are not part of the replicated state.
 type category uint8
 
 const (
@@ -17,7 +17,8 @@ const (
 	unknownCategory category = 255 // a name that the event lacks
 )
 
-// quota is a category of an event. It follows from the event's details and seats.
+// quota counts the seats of one category of an event: how many there are, and how many are booked and held. It is
+// derived from the event's details, tickets and holds.
 type quota struct {
 	name                string
 	tag                 uint64 // stands for the name in the digest
@@ -27,7 +28,7 @@ type quota struct {
 
 func (q quota) taken() uint32 { return q.booked + q.held }
 
-// quota returns a category of the event, or the zero quota if it has none with that number.
+// quota returns the quota of c, or the zero quota if the event has no such category.
 func (e *event) quota(c category) quota {
 	for i := range e.quotas {
 		if e.quotas[i].number == c {
@@ -51,8 +52,8 @@ func (e *event) categoryNamed(name string) category {
 	return unknownCategory
 }
 
-// sells reports whether a new seat can have a category. An event with categories sells no seat
-// without one, unless its plan has such places.
+// sells reports whether e sells new seats in c. An event with categories sells no seat in noCategory, unless its
+// seating plan has places without a category.
 func (e *event) sells(c category) bool {
 	if c == noCategory {
 		return len(e.quotas) == 0 || e.isNumbered(c)
@@ -60,10 +61,12 @@ func (e *event) sells(c category) bool {
 	return c != unknownCategory
 }
 
-// freeIn returns how many seats a category has left, whatever the capacity.
+// freeIn returns how many seats are left in c. It ignores the event's overall capacity.
 func (e *event) freeIn(c category) uint32 { return e.freeWith(c, 0) }
 
-// freeWith is freeIn for guests who get some blocked places. Those count against the category's seats, too.
+// freeWith is like freeIn, but also counts blocked places that the guests in question may take, for example because a
+// manager has picked them. blocked is their number. They do not raise the category's quota: with 2 free places, 3 such
+// blocked places and 4 seats left in the quota, the result is 4.
 func (e *event) freeWith(c category, blocked uint32) uint32 {
 	q := e.quota(c)
 	if e.isNumbered(c) {
@@ -72,12 +75,12 @@ func (e *event) freeWith(c category, blocked uint32) uint32 {
 	return q.left(c)
 }
 
-// left returns how many seats the quota of a category has left.
+// left returns how many seats are left in q, which is the quota of c. noCategory has no quota, and so no limit.
 func (q quota) left(c category) uint32 {
 	if c == noCategory {
 		return dems.MaxCapacity
 	}
-	if q.taken() > q.seats { // only a bug does that
+	if q.taken() > q.seats { // only a bug can oversell a category
 		return 0
 	}
 	return q.seats - q.taken()
@@ -95,7 +98,8 @@ func (e *event) available() uint32 {
 	return min(e.free(), left)
 }
 
-// fits reports whether the event and the category have the free seats that a party waits for, and a gap if it needs one.
+// fits reports whether the party that waits for d can get its seats now. Both the event and the category must have
+// enough free seats, and numbered seats must be side by side unless d.apart is set.
 func (e *event) fits(d wantedSeats) bool {
 	if uint32(d.seats) > min(e.free(), e.freeIn(d.category)) {
 		return false
@@ -119,7 +123,7 @@ func (e *event) couldFit(d wantedSeats) bool {
 	return uint32(d.seats) <= most
 }
 
-// count adds to the seats that an open event has booked and held of a category.
+// count adds booked and held, which may be negative, to the counters of c. e must be open (see openEvent).
 func (e *event) count(c category, booked, held int) {
 	e.heldSeats += uint32(held)
 	for i := range e.quotas {
@@ -129,8 +133,8 @@ func (e *event) count(c category, booked, held int) {
 	}
 }
 
-// quotasFor returns the quotas that the event would have with other categories. Those that stay keep
-// their numbers. ok is false if some seats that are taken would not fit into them.
+// quotasFor returns the quotas that e would have if categories replaced its current ones. A category that stays keeps
+// its number. ok is false if a category would be removed or too small although its seats are taken.
 func (e *event) quotasFor(categories dems.Categories) (quotas []quota, ok bool) {
 	for name, seats := range categories.All() {
 		q := e.quota(e.categoryNamed(name))

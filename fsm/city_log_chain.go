@@ -9,8 +9,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// At level 1 the text of the city logs is replicated state: each city has the number of its records
-// and a chain digest over them. Both are frozen at the raise.
+// At level 1 the text of the city logs is replicated state: each city has the number of its records and a chain digest
+// over them. Both are frozen when the cluster is raised to level 2.
 
 // recordBytes is the memory reserved for the log line of each command, in bytes. Most fit.
 const recordBytes = 320

@@ -35,7 +35,7 @@ func appendLevel1Text(dst []byte, command *dems.Command, r *dems.Result) []byte 
 	return append(r.Customer.AppendText(dst), '.')
 }
 
-// level1Advice has every refusal that a record of level 1 can have.
+// level1Advice has the sentence for each error code that a record of level 1 can have.
 var level1Advice = [...]string{
 	dems.MalformedRequest: "The request could not be read; correct it and send it again.",
 	dems.InvalidUserID: "A user ID is a city of this cluster, M or C, and four digits, as in TORC0001; " +

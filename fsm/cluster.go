@@ -48,14 +48,14 @@ func (m *Machine) MemberStatuses() []cluster.MemberStatus {
 	return plain
 }
 
-// Incidents returns the incidents from a log index on, in log order: at most MaxIncidents.
+// Incidents returns the incidents at or after the log index from, in log order. There are at most cluster.MaxIncidents.
 func (m *Machine) Incidents(from uint64) []cluster.Incident {
 	at, _ := search(m.cluster.incidents, from, func(i cluster.Incident) uint64 { return i.Sequence })
 	return slices.Clone(m.cluster.incidents[at:])
 }
 
-// LastHealth returns the newest suspicion or recovery of an incarnation of a node after a log
-// index, or false if there is none.
+// LastHealth returns the newest suspicion or recovery of that incarnation of node, among the incidents whose log index
+// is above after. It reports false if there is none.
 func (m *Machine) LastHealth(node cluster.NodeID, incarnation, after uint64) (cluster.Incident, bool) {
 	for i := range slices.Backward(m.cluster.incidents) {
 		incident := &m.cluster.incidents[i]
@@ -77,10 +77,12 @@ func (c *membership) lastIncident() uint64 {
 	return c.incidents[len(c.incidents)-1].Sequence
 }
 
-// logTime returns the time in which verdicts and removals are measured. It never goes back, and
-// comes from the clocks of nodes alone. Commands do not advance it, because a front end stamps
-// them: after one from a month ahead, time would stand still for a month, and the next nodes to be
-// replaced would be quarantined. Keys expire by m.clock, the time of commands, alone.
+// logTime returns the time by which verdicts and the removals of nodes are measured. It never goes back, and comes only
+// from the clocks of nodes.
+//
+// Commands do not advance it, because a front end sets their time. After one command that is dated a month ahead, the
+// log time would stand still for a month. All replacements would then seem to happen within one hour, and lead to
+// quarantine. Idempotency keys, in contrast, expire by m.clock, which is the time of commands.
 func (m *Machine) logTime() uint64 { return m.cluster.time }
 
 // advanceLogTime advances the log time to that of an accepted entry.
@@ -88,7 +90,7 @@ func (m *Machine) advanceLogTime(t time.Time) {
 	m.cluster.time = max(m.cluster.time, uint64(max(0, t.UnixMilli())))
 }
 
-// within reports whether now is at most a period after then.
+// within reports whether now is at most period after then. Both are in Unix milliseconds.
 func within(period time.Duration, then, now uint64) bool {
 	return now-then <= uint64(period/time.Millisecond)
 }
@@ -96,9 +98,8 @@ func within(period time.Duration, then, now uint64) bool {
 // repetitionPeriod is the time within which equal incidents become one with a higher count.
 const repetitionPeriod = time.Minute
 
-// recordIncident adds an incident of the entry that is being applied. It replaces an earlier one that it
-// repeats or, if there are too many, the oldest of its share. So no number of reports, suspicions
-// and leader changes displaces what the cluster found and did, or the verdicts that led to it.
+// recordIncident records an incident of the entry that is being applied. If it repeats an earlier incident, it replaces
+// that one. Otherwise, if its share of the list is full, it replaces the oldest incident of that share.
 func (m *Machine) recordIncident(applied *Applied, incident cluster.Incident) {
 	incident.Sequence, incident.Count = m.index, 1
 	c := &m.cluster
@@ -122,7 +123,8 @@ func (m *Machine) recordIncident(applied *Applied, incident cluster.Incident) {
 	applied.Incidents = append(applied.Incidents, incident)
 }
 
-// share is the part of the list that belongs to some kinds of incident.
+// share is a part of the list of incidents that is reserved for certain kinds. Each share has its own limit, so a flood of
+// reports, suspicions and leader changes cannot displace what the cluster found and did, or the verdicts that led to it.
 type share uint8
 
 const (
@@ -145,7 +147,7 @@ func shareOf(kind cluster.IncidentKind) share {
 	return reportShare
 }
 
-// held returns the number of incidents of a share, and the position of the oldest.
+// held returns how many incidents belong to the share by, and the index of the oldest, or -1.
 func (c *membership) held(by share) (held, oldest int) {
 	oldest = -1
 	for i := range c.incidents {
@@ -178,7 +180,7 @@ func repeats(incident, earlier *cluster.Incident) bool {
 		return false
 	}
 
-	// A conviction by the cluster has evidence, which one that somebody has requested must not replace.
+	// A conviction by the cluster has no By, and carries evidence. A requested conviction must not replace it.
 	if (incident.By == "") != (earlier.By == "") {
 		return false
 	}
@@ -199,7 +201,8 @@ func precedes(a, b *cluster.Incident) bool {
 	return cmp.Or(cmp.Compare(a.Sequence, b.Sequence), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Kind, b.Kind)) < 0
 }
 
-// search returns the position of the first element with at least a key in a list ordered by key.
+// search returns the index of the first element of list whose key is at least key, and whether the two are equal. list
+// must be sorted by keyOf.
 func search[T any, K cmp.Ordered](list []T, key K, keyOf func(T) K) (at int, found bool) {
 	return slices.BinarySearchFunc(list, key, func(element T, key K) int { return cmp.Compare(keyOf(element), key) })
 }

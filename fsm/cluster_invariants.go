@@ -30,6 +30,8 @@ func (m *Machine) checkCluster() error {
 	return m.checkIncidents()
 }
 
+// checkStatus checks that the condition of s agrees with the configuration, and that its removal times are in order.
+// status.go has the transitions.
 func (m *Machine) checkStatus(s *status) error {
 	member := m.cluster.member(s.Node)
 	inside := member != nil && member.Incarnation == s.Incarnation
@@ -40,6 +42,7 @@ func (m *Machine) checkStatus(s *status) error {
 	case cluster.Rejoining:
 		possible = inside && member.Suffrage == cluster.Nonvoter
 	case cluster.Expelled, cluster.Quarantined:
+		// Its removal has advanced the incarnation.
 		possible = s.Incarnation > 1
 	default:
 		possible = false
@@ -68,7 +71,7 @@ func (m *Machine) checkVerdicts() error {
 			return broken("a verdict of %s on %s that cannot be", v.by, v.node)
 		}
 		switch s := c.status(v.node); {
-		case s.isConvictedByCluster(): // verdicts that it is right again
+		case s.isConvictedByCluster(): // the verdicts on such a node say that it is right again
 		case s.Condition != cluster.Correct || v.node == v.by:
 			return broken("a verdict of %s on %s, which is %s", v.by, v.node, s.Condition)
 		}

@@ -14,20 +14,22 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// The code of a ticket is one block of AES: its number and a mark, encrypted with a secret key. So it
-// takes no memory, names its ticket, and a guess is right once in 2^64 times.
-// The mark is the salt of the leader that issued the ticket, or codeMark for a ticket from below level 4.
+// A ticket code is one AES block: the ticket's number and a mark of 8 bytes, encrypted with a secret key. A code is
+// valid if it decrypts to a number and that number's mark. So codes need not be stored, each identifies its ticket, and
+// a guess is right once in 2^64 times.
+//
+// The mark is the salt of the leader that issued the ticket, or codeMark if the ticket was issued below level 4.
 const codeMark = "DEMScode"
 
-// codeKeys are the keys of all tickets. They are empty below level 3. A restored cluster has a further key
-// for the numbers after its backup, which the former cluster may have used as well.
+// codeKeys has the keys and salts of all ticket codes. It is empty below level 3. A restored cluster adds a new key for
+// the ticket numbers after its backup, because the previous cluster may have issued those numbers as well.
 type codeKeys struct {
 	version uint64    // index of the last entry that changed them
-	keys    []codeKey // by first; shared with snapshots, so never changed in place
+	keys    []codeKey // sorted by first; shared with snapshots, so never changed in place
 	salts   []salt    // likewise. A new one changes no code that exists, so it leaves the version alone
 }
 
-// salt is the mark of the tickets from a number on, up to the next salt's.
+// salt has the mark of the tickets whose numbers range from first up to the next salt's first.
 type salt struct{ first, mark uint64 }
 
 func (s *salt) hash() hash { return hashOf(saltSeed, s.first, s.mark) }
@@ -44,7 +46,7 @@ func (k *codeKeys) markOf(number uint64) uint64 {
 	return binary.BigEndian.Uint64([]byte(codeMark))
 }
 
-// useSalt makes a mark that of the next tickets. It replaces one that no ticket has had.
+// useSalt sets the mark of the tickets that are issued from now on. It drops the previous salt if no ticket has used it.
 func (m *Machine) useSalt(mark uint64) {
 	next, salts := salt{first: m.lastBooking + 1, mark: mark}, m.codes.salts
 	if last := len(salts) - 1; last >= 0 {
@@ -78,8 +80,8 @@ func (m *Machine) touchCodes() {
 	m.common.add(m.codes.hash())
 }
 
-// codeKey is the key of the tickets from a number on, up to the next key's. The last key is pending until
-// a raise brings its secret, and meanwhile its tickets have no code.
+// codeKey encrypts the codes of the tickets whose numbers range from first up to the next key's first. The last key is
+// pending until a raise entry supplies its secret, and meanwhile its tickets have no code.
 type codeKey struct {
 	first  uint64
 	secret [16]byte
@@ -106,7 +108,7 @@ func (k *codeKeys) keyOf(number uint64) *codeKey {
 	return &codeKey{}
 }
 
-// fillIn gives some tickets their codes.
+// fillIn sets the Code of each of tickets, unless its key is pending.
 func (k *codeKeys) fillIn(tickets []dems.Ticket) {
 	for i := range tickets {
 		t := &tickets[i]
@@ -118,7 +120,7 @@ func (k *codeKeys) fillIn(tickets []dems.Ticket) {
 	}
 }
 
-// ticketOf returns the number that has a code, or 0 if none has. The ticket need not exist.
+// ticketOf returns the ticket number in code, or 0 if code is invalid. The ticket need not exist.
 func (k *codeKeys) ticketOf(code dems.TicketCode) uint64 {
 	var plain dems.TicketCode
 	for i := range k.keys {
@@ -136,8 +138,8 @@ func (k *codeKeys) ticketOf(code dems.TicketCode) uint64 {
 	return 0
 }
 
-// hash is zero below level 3. Digests are public, and their own hash could be reversed, so the secrets go
-// through SHA-256 first.
+// hash returns the hash of the keys, which is zero below level 3. Digests are public and XXH3 could be reversed, so the
+// secrets go through SHA-256 first.
 func (k *codeKeys) hash() hash {
 	if len(k.keys) == 0 {
 		return hash{}
@@ -147,7 +149,7 @@ func (k *codeKeys) hash() hash {
 	return xxh3.Hash128Seed(hidden[:], codeKeysSeed)
 }
 
-// putCodeKey adds the key of the tickets from its first on. It replaces a key that no ticket has had.
+// putCodeKey makes key the key of all tickets from key.first on. It drops a previous key that no ticket has used.
 func (m *Machine) putCodeKey(key codeKey) {
 	earlier := slices.DeleteFunc(slices.Clone(m.codes.keys), func(k codeKey) bool { return k.first >= key.first })
 
@@ -156,15 +158,15 @@ func (m *Machine) putCodeKey(key codeKey) {
 	m.common.add(m.codes.hash())
 }
 
-// awaitCodeKey ends the present key, if there is one: tickets from a number on get the next.
+// awaitCodeKey adds a pending key for the ticket numbers from first on, unless a key is pending already.
 func (m *Machine) awaitCodeKey(first uint64) {
 	if !m.codes.isPending() {
 		m.putCodeKey(codeKey{first: first})
 	}
 }
 
-// completeCodeKey gives a pending key the secret of a raise. With the cluster's ID in it, two clusters
-// never have the same key, whatever their leaders draw.
+// completeCodeKey derives the secret of the pending key from raise. The cluster ID goes into it, so two clusters never
+// have the same key, even if their leaders generate the same random secret.
 func (m *Machine) completeCodeKey(raise *cluster.Change) {
 	hasSecret := feature.Has(raise.Level, feature.Orders)
 	if !m.codes.isPending() || !hasSecret {

@@ -9,7 +9,7 @@ func (s *state) Counts() (events, bookings int) {
 	return events, bookings
 }
 
-// Claims returns the numbers of holds and of waits in all cities. It visits every event.
+// Claims returns the numbers of holds and of waiting-list entries in all cities. It visits every event.
 func (s *state) Claims() (holds, waits int) {
 	for _, e := range s.events.All() {
 		holds += e.holds.Len()

@@ -8,21 +8,23 @@ import (
 	"dems/fsm/internal/packed"
 )
 
-// customerTable gives each customer a small number, by which events name it. Like those of events, the
-// numbers are not part of the state.
+// customerTable gives each customer a small number, by which events refer to it. Like the numbers of events, these
+// numbers are not part of the replicated state.
 type customerTable struct {
 	// Pictures share the table, and read nothing of a customer but its ID. So only Snapshot and Freeze make
 	// the machine copy a customer.
 	packed.Table[customer]
 
-	// forgottenAt has, for each group of own IDs, the index of the last entry that forgot one of them. It
-	// stands in for their versions, which must never fall. It is empty before level 3.
+	// A customer with a custom ID is forgotten once it has no booking, hold or wait, but the version of its empty
+	// schedule must never decrease. So custom IDs are divided into groups by their tags, and forgottenAt has, for each
+	// group, the index of the last entry that forgot one of them. That index serves as the version of every unknown ID
+	// in the group. forgottenAt is empty below level 3.
 	forgottenAt []uint64
 
-	// Copies do not have the rest.
+	// Snapshots and pictures do not have the remaining fields.
 
 	byID packed.Index
-	seed uint64 // of its hashes; see secret
+	seed uint64 // of the hashes in byID; see secret
 
 	counts seatCounts
 }
@@ -31,8 +33,8 @@ type customerTable struct {
 // rarely changes while the nodes are asked for it.
 const forgottenGroups = 4096
 
-// customer is the bookings, holds and waits of one customer, which the events have, too. Without any, a
-// customer with a short ID is kept for its version, and one with an own ID is forgotten.
+// customer indexes the bookings, holds and waits of one customer. The events store them, too. When none is left, a
+// customer with a short ID is kept for the sake of its version, and one with a custom ID is forgotten.
 type customer struct {
 	id            dems.UserID
 	number        uint32
@@ -43,13 +45,13 @@ type customer struct {
 	holdsAndWaits *holdsAndWaits            // nil if there are none, as most customers have
 }
 
-// holdsAndWaits has those of one customer, by seatKey.
+// holdsAndWaits has the holds and the waiting-list entries of one customer, by seatKey.
 type holdsAndWaits struct {
 	holds packed.Map[hold]
 	waits packed.Map[packed.Uint48] // their numbers
 }
 
-// holds returns the customer's holds, only to read. The receiver may be nil.
+// holds returns the customer's holds, which the caller must not change. The receiver may be nil.
 func (c *customer) holds() *packed.Map[hold] {
 	if c == nil || c.holdsAndWaits == nil {
 		return &noHoldsOrWaits.holds
@@ -57,7 +59,7 @@ func (c *customer) holds() *packed.Map[hold] {
 	return &c.holdsAndWaits.holds
 }
 
-// waits returns the customer's waits, only to read. The receiver may be nil.
+// waits returns the customer's waiting-list entries, which the caller must not change. The receiver may be nil.
 func (c *customer) waits() *packed.Map[packed.Uint48] {
 	if c == nil || c.holdsAndWaits == nil {
 		return &noHoldsOrWaits.waits
@@ -67,7 +69,7 @@ func (c *customer) waits() *packed.Map[packed.Uint48] {
 
 var noHoldsOrWaits holdsAndWaits
 
-// openHoldsAndWaits returns the holds and waits of an open customer to change.
+// openHoldsAndWaits returns the holds and waits of c for writing. c must be open (see openCustomer).
 func (c *customer) openHoldsAndWaits() *holdsAndWaits {
 	if c.holdsAndWaits == nil {
 		c.holdsAndWaits = new(holdsAndWaits)
@@ -88,7 +90,7 @@ func (t *customerTable) add(user dems.UserID, generation uint64) *customer {
 	return added
 }
 
-// reseed builds the index anew.
+// reseed rebuilds byID with seed.
 func (t *customerTable) reseed(seed uint64, p *pace) {
 	t.byID, t.seed = packed.Index{}, seed
 	for number, c := range t.All() {
@@ -97,8 +99,8 @@ func (t *customerTable) reseed(seed uint64, p *pace) {
 	}
 }
 
-// at returns the customer with a number. Only damage makes a number that nobody has. The audit of the
-// state finds that, and until then it is a customer with the zero ID.
+// at returns the customer with number. An unknown number means that the state is corrupt, which the audit of the state
+// detects. Until then, at returns a customer with the zero ID.
 func (t *customerTable) at(number uint32) *customer {
 	if c := t.Get(number); c != nil {
 		return c
@@ -142,7 +144,7 @@ func (m *Machine) customer(user dems.UserID) *customer {
 	return nil
 }
 
-// customerVersion returns the version of what a user has. c is the user's customer, or nil.
+// customerVersion returns the version of the bookings, holds and waits of user. c is the user's customer, or nil.
 func (m *Machine) customerVersion(user dems.UserID, c *customer) uint64 {
 	switch {
 	case c != nil:
@@ -153,7 +155,8 @@ func (m *Machine) customerVersion(user dems.UserID, c *customer) uint64 {
 	return 0
 }
 
-// ensureCustomer returns the number of a user's customer c. If c is nil, it adds the customer.
+// ensureCustomer returns the customer number of user. c is the result of m.customer(user); if it is nil, the
+// customer is added.
 func (m *Machine) ensureCustomer(user dems.UserID, c *customer) uint32 {
 	if c != nil {
 		return c.number
@@ -167,8 +170,9 @@ func (m *Machine) ensureCustomer(user dems.UserID, c *customer) uint32 {
 	return c.number
 }
 
-// openCustomer returns the customer with a number to change, and the sum that has its records. That is
-// the customer itself, or a copy if a snapshot shares it.
+// openCustomer returns the customer with number for writing, and copies it first if a snapshot shares it. It also
+// returns the sum of the customer's home city, from which it has subtracted the customer's hash. The caller passes both
+// to closeCustomer.
 func (m *Machine) openCustomer(number uint32) (*customer, *sum) {
 	c := m.customers.Get(number)
 	if c == nil {
@@ -194,6 +198,7 @@ func (m *Machine) openCustomer(number uint32) (*customer, *sum) {
 	return opened, home
 }
 
+// closeCustomer completes a change that openCustomer began. It gives c a new version, and adds its hash to home.
 func (m *Machine) closeCustomer(c *customer, home *sum) {
 	c.version = m.index
 	home.add(c.hash())
@@ -206,10 +211,10 @@ func (m *Machine) closeCustomer(c *customer, home *sum) {
 	}
 }
 
-// touchCustomer notes that what a customer sees has changed.
+// touchCustomer gives a customer a new version, because something that its reads show has changed.
 func (m *Machine) touchCustomer(number uint32) { m.closeCustomer(m.openCustomer(number)) }
 
-// forgetIdle forgets the customers with own IDs that the entry has left with nothing. It comes last, so
+// forgetIdle forgets the customers with custom IDs that the entry has left with nothing. It comes last, so
 // a number stands for the same customer throughout an entry.
 func (m *Machine) forgetIdle() {
 	t := &m.customers

@@ -93,8 +93,8 @@ const (
 	ticketTypesSeed
 )
 
-// seedFor returns the seed for a record of bytes that belongs to something with a number. The
-// highest byte of the number does not count.
+// seedFor combines kind, which is one of the seeds above, with number, such as the tag of a record's owner. The hash of
+// the record's bytes then depends on number, too. The highest byte of number is lost.
 func seedFor(kind, number uint64) uint64 { return number<<8 | kind }
 
 // hashOf hashes at most ten numbers without allocating.
@@ -113,13 +113,13 @@ func (c *customer) hashWith(bookings int) hash {
 	return hashOf(customerSeed, c.tag, uint64(bookings), c.version)
 }
 
-// seatHash hashes a booking or a wait. Each is hashed once more, with another seed, as the customer has
-// it. So damage on either side changes the digest.
+// seatHash hashes the booking or the wait with number. Each is hashed twice with different seeds, once as the event
+// stores it and once as the customer does. So damage on either side changes the digest.
 func seatHash(seed uint64, e *event, number uint64, c *customer) hash {
 	return hashOf(seed, e.tag, number, c.tag)
 }
 
-// forgottenHash is zero for a group of which nobody was forgotten.
+// forgottenHash returns the hash of forgottenAt[group], or zero if no customer of group was forgotten.
 func (t *customerTable) forgottenHash(group uint64) hash {
 	if t.forgottenAt[group] == 0 {
 		return hash{}
@@ -127,6 +127,8 @@ func (t *customerTable) forgottenHash(group uint64) hash {
 	return hashOf(forgottenSeed, group, t.forgottenAt[group])
 }
 
+// headHash hashes the city's head: the membership versions of its event indexes, and the length and chain
+// digest of its level-1 log.
 func (c *cityState) headHash() hash {
 	city, fixed := dems.UserID{City: c.city}.Order(), c.eventIndexes[:len(dems.EventTypes)]
 
@@ -169,8 +171,9 @@ func (s *state) headDigest(total sum) cluster.Digest {
 		types[2].version, s.registry.version, s.cluster.time, total.high, total.low).Bytes())
 }
 
-// extendedHeadHash returns the hash of the extended head, which changes with nearly every entry. It is computed for
-// each digest and not kept in a sum. The full pieces of the open segment are in the sum, so only the rest is hashed here.
+// extendedHeadHash returns the hash of what level 2 adds to the head (see extendedHeadFields). That changes with nearly
+// every entry, so it is computed for each digest and not kept in a sum. Of the history's open segment, only the
+// incomplete last piece is hashed here; see tailPieceBytes.
 func (s *state) extendedHeadHash() hash {
 	tail := s.history.Tail
 	c := cluster.NewWriter(make([]byte, 0, 256))
@@ -185,12 +188,12 @@ func (s *state) extendedHeadHash() hash {
 // differs from Digest, memory has changed without a command.
 func (s *state) Recompute() cluster.Digest { return s.recompute(nil) }
 
-// RecomputePaced is Recompute that calls pause after every few thousand records.
+// RecomputePaced is like Recompute, but calls pause after every few thousand records.
 func (s *Snapshot) RecomputePaced(pause func()) cluster.Digest {
 	return s.recompute(&pace{pause: pause})
 }
 
-// pace counts the records of a long computation, and lets it pause. Nil never does.
+// pace makes a long computation call pause after every pacedRecords records. A nil pace never pauses.
 type pace struct {
 	pause   func()
 	records int // since the last pause
@@ -266,7 +269,7 @@ func (s *state) sums(p *pace) (cities []sum, common sum) {
 	return cities, common
 }
 
-// eventSum is the sum of an event's records. It computes the tag anew, so a damaged key shows.
+// eventSum is the sum of an event's records. It computes the tag again, so a damaged key shows.
 func (s *state) eventSum(stored *event, p *pace) (total sum) {
 	e := *stored
 	e.tag = eventTag(e.key)

@@ -43,8 +43,8 @@ func (g *seatGroup) used() (count uint32) {
 	return count
 }
 
-// scannedTicket returns the ticket that is shown at a door. It checks in this order: existence of the event, of the
-// ticket, its event.
+// scannedTicket returns the ticket that command specifies by its number or its code. It checks in this order: the event
+// exists, the ticket exists, the ticket is for that event.
 func (m *Machine) scannedTicket(command *dems.Command, result *dems.Result) (seatGroup, dems.Code) {
 	_, e := m.find(command.Event)
 	if e == nil {
@@ -62,6 +62,7 @@ func (m *Machine) scannedTicket(command *dems.Command, result *dems.Result) (sea
 	case g.event == e:
 		return g, dems.OK
 	case feature.Has(m.Level(), feature.Tickets):
+		// The result tells the door staff which event the ticket is for.
 		result.Booking = g.event.key
 	}
 	return seatGroup{}, dems.WrongEvent
@@ -189,7 +190,7 @@ func (m *Machine) operateUndoCheckIn(command *dems.Command, result *dems.Result)
 	return dems.OK
 }
 
-// setCheckIn replaces the check-in of a group of one ticket. With nil the ticket is unused.
+// setCheckIn replaces the check-in of the only ticket in g with scan. A nil scan makes the ticket unused.
 func (m *Machine) setCheckIn(g *seatGroup, scan *checkIn) {
 	state, number := m.city(g.event.key.ID.City), g.tickets[0]
 	e := m.openEvent(state, g.event)

@@ -29,7 +29,8 @@ func (s *state) doorList(key dems.EventKey, p *pace) cluster.DoorList {
 	return list
 }
 
-// findForDoorList returns the event with key, or the reason why it has no door list. Either result has the given version.
+// findForDoorList returns the event with key, or the reason why it has no door list. In both cases, it also returns the
+// version of the response.
 func (s *state) findForDoorList(key dems.EventKey) (_ *event, _ dems.Code, version uint64) {
 	version = s.catalogue.version // the raise to level 9 changes the catalogue, because it adds the setting
 	switch {

@@ -23,13 +23,15 @@ func (m *Machine) Resum() bool {
 	return m.Digest() != before
 }
 
-// Corrupt gives an event that the seed chooses another seat, counts bookings wrongly, and describes
-// what clients may see of it. Drills use it to make a node wrong. The digest matches the changed
-// records and no invariant is broken, so only other nodes can notice. No call undoes another, and
-// two nodes with different seeds hardly ever agree. No other method may run meanwhile.
+// Corrupt makes the state wrong, for drills. It skips some ticket numbers and, if it can, raises the capacity of one
+// event by a seat; seed chooses both. It returns a description of what clients may see.
+//
+// The digest matches the changed records and no invariant is broken, so only other nodes can notice. No call undoes
+// another, and two nodes with different seeds hardly ever agree. No other method may run meanwhile.
 func (m *Machine) Corrupt(seed uint64) string {
 	m.lastBooking += 1 + seed%(1<<18)
 	state, e := m.chooseEvent(seed)
+	// A capacity above the maximum would break an invariant, and so could a free seat while somebody is waiting.
 	if e == nil || e.capacity == dems.MaxCapacity || e.waiting() > 0 {
 		return fmt.Sprintf("the last booking has number %d", m.lastBooking)
 	}

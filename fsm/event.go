@@ -8,15 +8,15 @@ import (
 	"dems/fsm/internal/packed"
 )
 
-// eventTable gives each event a small number, by which customers, event indexes and timers name it. Numbers
-// and seed are not part of the state. They differ between nodes, so no result may depend on them.
+// eventTable gives each event a small number, by which customers, event indexes and timers refer to it. Numbers and
+// seed are not part of the state. They differ between nodes, so no result may depend on them.
 type eventTable struct {
 	packed.Table[event]
 	seed uint64 // of the hashes in event indexes; see secret
 }
 
-// at returns the event with a number. Only damage makes a number that no event has. The audit of the
-// state finds that, and until then it is an event with the zero key.
+// at returns the event with number. An unknown number means that the state is corrupt, which the audit of the state
+// detects. Until then, at returns an event with the zero key.
 func (t *eventTable) at(number uint32) *event {
 	if e := t.Get(number); e != nil {
 		return e
@@ -29,7 +29,7 @@ type event struct {
 	position
 	number     uint32
 	tag        uint64 // see eventTag
-	generation uint64
+	generation uint64 // Machine.pictures when it was created or copied; see openEvent
 	version    uint64 // index of the last entry that touched it
 	captioned  uint64 // index of the last entry that changed what schedules show of it
 	attributes
@@ -40,7 +40,7 @@ type event struct {
 	seating  *eventSeating       // nil without a plan
 	types    *seatTypes          // nil while no seat has a ticket type
 
-	// The rest follows from those.
+	// The remaining fields are derived from those above.
 
 	heldSeats uint32
 	outside   uint32  // tickets that are checked out
@@ -63,6 +63,7 @@ func (e *event) full() bool { return e.booked()+e.held() >= e.capacity }
 func (s *state) holdersOf(e *event) iter.Seq[uint32] {
 	return func(yield func(uint32) bool) {
 		var seen packed.Map[struct{}]
+		// Set reports whether the customer was seen before, in which case it is skipped.
 		visit := func(of seat) bool {
 			customer := s.customerOf(of)
 			return seen.Set(uint64(customer), struct{}{}) || yield(customer)
@@ -125,7 +126,8 @@ func (m *Machine) dropDetails(state *cityState, e *event) {
 	m.timers.removeWindow(e, m.endRule())
 }
 
-// dropEvent removes an event with its check-ins and waits. Its tickets and holds are forgotten already.
+// dropEvent removes an event with its check-ins and waits. The caller has already passed its tickets to forgetTickets,
+// and its holds to forgetHold.
 func (m *Machine) dropEvent(state *cityState, dropped *event) {
 	for number, scan := range dropped.checkIns.All() {
 		state.sum.remove(scan.hash(dropped, number))
@@ -146,7 +148,7 @@ func (m *Machine) dropEvent(state *cityState, dropped *event) {
 	m.events.Remove(dropped.number)
 }
 
-// touchMembership notes that an event is added or removed, and returns its event index to change.
+// touchMembership records that the event with key is being added or removed, and returns its event index for writing.
 func (m *Machine) touchMembership(state *cityState, key dems.EventKey) *eventIndex {
 	opened := m.openEventIndex(state, typeOf(key))
 	opened.membership, state.changed = m.index, true
@@ -154,7 +156,7 @@ func (m *Machine) touchMembership(state *cityState, key dems.EventKey) *eventInd
 	return opened
 }
 
-// current returns an event as it is now. A command may have replaced it with a copy since it found it.
+// current returns the up-to-date form of e. Since the caller found e, openEvent may have replaced it with a copy.
 func (m *Machine) current(e *event) *event {
 	if e.generation == m.pictures {
 		return e
@@ -162,8 +164,8 @@ func (m *Machine) current(e *event) *event {
 	return m.events.at(e.number)
 }
 
-// openEvent returns the event to change: the event itself, or a copy if a snapshot or a picture
-// shares it.
+// openEvent returns e for writing, and copies it first if a snapshot or a picture shares it. It takes the event's hash
+// out of the digest and its waiting list out of the timers, until closeEvent puts them back.
 func (m *Machine) openEvent(state *cityState, e *event) *event {
 	e = m.current(e)
 	m.noteOversold(e, e.quotas)
@@ -189,6 +191,7 @@ func (m *Machine) openEvent(state *cityState, e *event) *event {
 	return opened
 }
 
+// closeEvent completes a change that openEvent or addEvent began, and gives e a new version.
 func (m *Machine) closeEvent(state *cityState, e *event) {
 	e.version = m.index
 	m.touchType(typeOf(e.key))

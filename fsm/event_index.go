@@ -24,10 +24,11 @@ type eventIndex struct {
 	counts   [listKinds]uint32 // of the listings, so that empty lists need no search
 }
 
-// listing is an event in one of the lists of its event index. Each list is in the order of events.
+// listing is the entry of one event in one list. All lists of an event index share one B-tree, which is sorted by list
+// and then chronologically.
 type listing struct {
 	list  list
-	name  string // of an own ID
+	name  string // of a custom ID
 	start eventStart
 	event uint32
 }
@@ -42,19 +43,22 @@ func (a listing) less(b listing) bool {
 	return a.name < b.name
 }
 
-// list names a list: its kind is the highest byte. An event index has these:
+// list identifies a list of events. Its highest byte is its kind. An event index has these lists:
 //
-//   - the events with a title, for each title
+//   - for each title, the events with that title
 //   - all events
-//   - the events that began earlier and last throughout a span of days, for each span
+//   - for each span of days, events that began before the span and last throughout it
 //
-// The last two exist once for short IDs and once for own IDs. A span has 2^n days and begins at a
-// multiple of that. An event is in the fewest spans that make up its days after the first. So a day lies
-// in at most one span of an event, and in one span of each size. The lists of those have exactly the
-// events that continue on that day, however many others there are.
+// The last two exist once for short IDs and once for custom IDs.
+//
+// Spans find the events that are still running on a given day, without visiting all that began earlier. A span has 2^n
+// days and begins at a multiple of 2^n. An event is listed in the fewest spans that make up its days after the first.
+// For example, an event from day 2 to day 9 is in the spans 3, 4-7 and 8-9. A search for day 6 reads the one span of
+// each size that contains that day: 6, 6-7, 4-7, 0-7 and so on. An event's spans do not overlap, so the search finds it
+// exactly once.
 type list uint64
 
-// The kinds of list. Each but the first is followed by the same for own IDs.
+// The kinds of list. Except for titleKind, each takes two numbers: kind for short IDs, and kind+1 for custom IDs.
 const (
 	titleKind = 0
 	allKind   = 1
@@ -76,17 +80,18 @@ func (l list) kind() int { return int(l >> kindShift) }
 
 func allList(own bool) list { return listOf(allKind, own, 0) }
 
-// spanList returns the list of the span of 2^size days in which a day lies.
+// spanList returns the list of the span of 2^size days that contains d. own selects the list for custom IDs.
 func spanList(own bool, size int, d dayNumber) list {
 	return listOf(spanKind+2*size, own, uint64(d>>size))
 }
 
-// titleList returns the list of a title. Rarely, it has the events of another title, too.
+// titleList returns the list of the events with title. The list is identified by a hash, so in rare cases it also has
+// events with another title.
 func (t *eventTable) titleList(title string) list {
 	return listOf(titleKind, false, packed.Hash(t.seed, 0, title)>>(64-kindShift))
 }
 
-// listingsOf returns the listings that an event has: none before it has a start.
+// listingsOf returns the listings of e. A new event has none until setAttributes has set its start.
 func (t *eventTable) listingsOf(e *event, rule ending.Rule) (listings []listing) {
 	if e.start == 0 {
 		return nil
@@ -98,6 +103,7 @@ func (t *eventTable) listingsOf(e *event, rule ending.Rule) (listings []listing)
 	add(allList(own))
 
 	for first, last := e.start.day()+1, e.lastDay(rule); first <= last; {
+		// This is the largest span that can begin at first and does not extend beyond last.
 		size := min(bits.TrailingZeros32(uint32(first)), bits.Len32(uint32(last-first+1))-1)
 		add(spanList(own, size, first))
 		first += 1 << size
@@ -114,7 +120,7 @@ func (c *cityState) searchEventIndex(eventType typeID) (int, bool) {
 	return searchType(c.eventIndexes, eventType, func(x *eventIndex) typeID { return x.eventType })
 }
 
-// eventIndex returns the event index of a type, or nil for an own type of which the city never had an event.
+// eventIndex returns the event index of a type, or nil for a custom type of which the city never had an event.
 func (c *cityState) eventIndex(eventType typeID) *eventIndex {
 	at, found := c.searchEventIndex(eventType)
 	if !found {
@@ -131,8 +137,8 @@ func (c *cityState) membership(eventType typeID) uint64 {
 	return 0
 }
 
-// openEventIndex returns the event index of a type to change: the event index itself, a copy if a snapshot or a picture
-// shares it, or a new one.
+// openEventIndex returns the event index of eventType for writing. It creates the index if there is none, and copies it
+// if a snapshot or a picture shares it.
 func (m *Machine) openEventIndex(state *cityState, eventType typeID) *eventIndex {
 	if state.generation != m.pictures {
 		state.eventIndexes, state.generation = slices.Clone(state.eventIndexes), m.pictures
@@ -191,15 +197,15 @@ func (s *state) findIn(index *eventIndex, id dems.EventID) *event {
 	return nil
 }
 
-// listed returns the events of a listing's list, from that listing on.
+// listed returns the events of from.list, beginning at from.
 func (s *state) listed(index *eventIndex, from listing) iter.Seq[*event] {
 	return func(yield func(*event) bool) {
 		index.listings.Ascend(from, func(l listing) bool { return l.list == from.list && yield(s.events.at(l.event)) })
 	}
 }
 
-// allEvents returns every event with its city, in the order of snapshots: by city, then type, then short
-// IDs before own ones, then order.
+// allEvents returns every event with its city, in the order of snapshots: by city, then type, then short IDs before
+// custom ones, then chronologically.
 func (s *state) allEvents() iter.Seq2[*cityState, *event] {
 	return func(yield func(*cityState, *event) bool) {
 		for i := range s.states {

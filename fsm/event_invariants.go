@@ -85,7 +85,8 @@ func (m *Machine) checkListed(e *event) (int, error) {
 	return len(listings), nil
 }
 
-// checkEventIndexes checks that the event indexes have nothing but the events and their listings.
+// checkEventIndexes checks that the event indexes have no surplus entries. listings is how many listings all events
+// should have together.
 func (m *Machine) checkEventIndexes(listings int) error {
 	events := m.events.Len()
 	for i := range m.states {
@@ -143,7 +144,7 @@ func (m *Machine) checkCustomers() (bookings int, err error) {
 	return bookings, nil
 }
 
-// exceedsLimit reports whether the customer is beyond the default limit in some month.
+// exceedsLimit reports whether the customer is beyond the default monthly limit in some month.
 func (c *customer) exceedsLimit() bool {
 	exceeds := func(seatKey uint64) bool {
 		return seatKey&foreignSeat != 0 && c.countForeignEvents(int(seatKey>>monthShift)) > dems.MaxForeignBookingsPerMonth

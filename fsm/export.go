@@ -7,9 +7,9 @@ import (
 	"dems/internal/feature"
 )
 
-// Export returns the events of a city in chronological order, or those of all cities for the zero
-// City. Each is followed by its bookings, holds and waits, these in the order in which they were made.
-// Before them come the types that managers have added or labelled, and the plans.
+// Export returns the events of city in chronological order, or those of all cities for the zero City. Each event is
+// followed by its bookings, its holds and its waiting list, each oldest first. Before the events come the types that
+// managers have added or labelled, and the seating plans.
 func (s *Snapshot) Export(city dems.City) iter.Seq[dems.ExportLine] { return s.export(city) }
 
 // Export is Snapshot.Export for a picture, which is cheaper to take and to keep.

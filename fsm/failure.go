@@ -9,13 +9,13 @@ import (
 	"dems/internal/feature"
 )
 
-// failure is a command that was refused because it has met a bug.
+// failure records a command that the nodes have refused because it triggered a bug. hold_back.go uses these records.
 type failure struct {
 	cluster.Refusal
 	user        uint64 // see userTag; from level 6 on, buyerTag
 	op          uint64
 	fingerprint uint64
-	time        uint64   // of the command; the machine's clock stands still after a front end's was ahead
+	time        uint64   // of the command, because state.clock stands still after a front end's clock was ahead
 	events      []uint64 // see eventTags; none below level 6
 }
 
@@ -42,8 +42,8 @@ func (m *Machine) ApplyRefusing(refusal cluster.Refusal, data []byte) (Applied, 
 // that was outside a command.
 func (m *Machine) Failed() (position int, inCommand bool) { return m.executing - 1, m.executing > 0 }
 
-// Sabotage has Apply call a function when a command has made its changes, and its key and its fact are still missing.
-// Drills panic in it. No other method may run meanwhile.
+// Sabotage makes Apply call halfway after each command has made its changes, but before its idempotency key and its
+// fact are stored. Drills panic there to simulate a bug. No other method may run meanwhile.
 func (m *Machine) Sabotage(halfway func(*dems.Command)) { m.halfway = halfway }
 
 // Refusals returns the newest cluster.MaxRefusals refusals, in order.
@@ -54,7 +54,7 @@ func (s *state) Refusals() (all []cluster.Refusal) {
 	return all
 }
 
-// isRefusedFrom reports whether the entry has a refusal at or before a position.
+// isRefusedFrom reports whether the current entry refuses the command at position, or an earlier one.
 func (m *Machine) isRefusedFrom(position int) bool {
 	return m.refusal.Index == m.index && position >= m.refusal.Position
 }
@@ -82,7 +82,9 @@ func (m *Machine) refuse(command *dems.Command, result *dems.Result, results *cl
 
 	name := nameOfKey(command.By, command.Key)
 	_, result.Replayed = m.keys.find(m.keyOwner(command.By), name)
-	if result.Replayed || !command.Op.Mutates() { // CommandFailed would deny what the stored result has promised
+	// CommandFailed says that the request had no effect, which could contradict the stored result of an earlier
+	// attempt. So a retry gets Internal, as a read does.
+	if result.Replayed || !command.Op.Mutates() {
 		result.Code = dems.Internal
 		cluster.ResultFields(results, result)
 		return
@@ -119,15 +121,16 @@ func (m *Machine) noteFailure(command *dems.Command, applied *Applied) {
 	})
 }
 
-// oversoldEvent is an event with a category that has more seats taken than it has, at some moment of a command.
+// oversoldEvent is an event that had an oversold category at some moment of the current command.
 type oversoldEvent struct {
 	key    dems.EventKey
-	before []quota // nil if no category had that before the command
+	before []quota // its quotas before the command; nil if none was oversold then
 }
 
 func (q quota) excess() uint32 { return max(q.taken(), q.seats) - q.seats }
 
-// noteOversold notes an event that is opened or closed, if it is oversold for the first time in the command.
+// noteOversold remembers e for checkOversold if one of its categories is oversold. Only the first such call in a
+// command counts. openEvent passes the event's quotas as before, and closeEvent passes nil.
 func (m *Machine) noteOversold(e *event, before []quota) {
 	if !slices.ContainsFunc(e.quotas, func(q quota) bool { return q.excess() > 0 }) {
 		return
@@ -137,8 +140,8 @@ func (m *Machine) noteOversold(e *event, before []quota) {
 	}
 }
 
-// checkOversold fails a command that has oversold a category, or has made that worse. Others go on, so that a breach
-// from a lower level can be ended.
+// checkOversold fails the current command if it has oversold a category, or oversold it further. Other commands on an
+// oversold event succeed, so that a category that was oversold at a lower feature level can be repaired.
 func (m *Machine) checkOversold() {
 	for _, noted := range m.oversold {
 		_, e := m.find(noted.key)

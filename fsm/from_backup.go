@@ -12,10 +12,9 @@ import (
 // errOtherBackup means that a log begins with another backup than this state.
 var errOtherBackup = errors.New("restored from another backup")
 
-// startFromBackup begins a new cluster with the restored state. It removes what belonged to the
-// nodes and front ends of the old one: members, their status, verdicts, registrations and sessions.
-// Events with their seats, idempotency keys, the history, incidents and the level stay. The ID does
-// not, and new tickets get another key.
+// startFromBackup begins a new cluster with the restored state. It removes what belonged to the nodes and front ends of
+// the old one: members, their status, verdicts, registrations and sessions. Events with their seats, idempotency keys,
+// the history, incidents and the level stay. The cluster ID is cleared, and the codes of new tickets get a new key.
 func (m *Machine) startFromBackup() {
 	c := &m.cluster
 	m.replaceMembers(nil)

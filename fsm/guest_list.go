@@ -7,8 +7,8 @@ import (
 	"dems"
 )
 
-// pageOf returns the first elements of a list that have a number above after. If there are more, it also
-// returns the number of its last one.
+// pageOf returns the first limit elements of list whose numbers are above after. If more follow, next is the number of
+// the page's last element, and otherwise 0.
 func pageOf[T any](list iter.Seq2[uint64, T], after uint64, limit int) (page []T, next uint64) {
 	for number, element := range list {
 		switch {
@@ -22,10 +22,10 @@ func pageOf[T any](list iter.Seq2[uint64, T], after uint64, limit int) (page []T
 	return page, 0
 }
 
-// guests returns the booked seats of an event, from a number on.
+// guests returns the booked seats of e whose ticket numbers are at least from.
 func (s *state) guests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
 	return func(yield func(uint64, dems.Seat) bool) {
-		var party seatGroup // of the ticket before, which is mostly that of the next one
+		var party seatGroup // of the previous ticket; the next one usually belongs to it, too
 		var isSplit bool
 		for number, booking := range e.bookings.From(from) {
 			if (party.event == nil || party.seat != booking) && s.showsSplits(e) {
@@ -45,10 +45,11 @@ func (s *state) guests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
 	}
 }
 
-// heldSeatsApart is how many numbers a hold has for its seats in a list. It is above dems.MaxSeats.
+// Pagination needs a number for each seat, but a hold has only one number for all its seats. So seat i of hold n is
+// listed as n*heldSeatsApart+i. heldSeatsApart must be above dems.MaxSeats.
 const heldSeatsApart = 128
 
-// heldGuests is guests for the held seats. It begins with the whole hold that the number belongs to.
+// heldGuests is like guests for the held seats. It begins with the first seat of the hold that from belongs to.
 func (s *state) heldGuests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
 	return func(yield func(uint64, dems.Seat) bool) {
 		for number, h := range e.holds.From(from / heldSeatsApart) {
@@ -76,7 +77,7 @@ func (s *state) guest(e *event, of seat) dems.Seat {
 	return dems.Seat{Customer: s.userOf(of), Category: party.Category, OrderID: party.OrderID}
 }
 
-// waiters returns the waiting list of an event, from a number on.
+// waiters returns the waiting-list entries of e whose numbers are at least from.
 func (s *state) waiters(e *event, from uint64) iter.Seq2[uint64, dems.Wait] {
 	return func(yield func(uint64, dems.Wait) bool) {
 		position := e.waitPosition(from)

@@ -16,8 +16,8 @@ import (
 // Tail and Sealed are only appended to, and the other lists are replaced, so snapshots share them.
 // Open.Cities alone changes in place.
 
-// History returns the history, the zero one at level 1. It stays valid while Apply goes on. The caller
-// must not change its lists.
+// History returns the history, the zero one at level 1. It stays valid during later calls of Apply. The caller must not
+// change its lists.
 func (s *state) History() cluster.History {
 	h := s.history
 	h.Sealed, h.Tail, h.Open.Cities = slices.Clip(h.Sealed), slices.Clip(h.Tail), slices.Clone(h.Open.Cities)
@@ -28,6 +28,7 @@ func (s *state) History() cluster.History {
 func (m *Machine) beginHistory() {
 	h := &m.history
 	*h = cluster.History{Version: m.index, Raised: m.index, Open: cluster.Segment{Number: 1}}
+	// Changes that were made at level 1 have no facts, so the change feed cannot begin before this entry.
 	if m.catalogue.lastTouched() != 0 {
 		h.Floor.Index, h.Open.LastChange.Index = m.index, m.index
 	}
@@ -120,7 +121,7 @@ func (m *Machine) countInOpenSegment(f *cluster.Fact) {
 	open.Last = f.ID
 	open.Bytes = uint64(len(h.Tail))
 	open.Records++
-	if f.Result.Code == dems.OK { // a refusal is a fact, but not a change
+	if f.Result.Code == dems.OK { // a rejection is a fact, but not a change
 		open.LastChange = f.ID
 	}
 
@@ -130,7 +131,7 @@ func (m *Machine) countInOpenSegment(f *cluster.Fact) {
 	}
 }
 
-// sealIfFull ends an entry's work on the history.
+// sealIfFull seals the open segment if it has reached its size limit. It runs at the end of each entry.
 func (m *Machine) sealIfFull(applied *Applied) {
 	if len(m.history.Tail) < m.limits.segmentBytes {
 		return
@@ -158,8 +159,8 @@ func (m *Machine) seal() cluster.SealedSegment {
 	return sealed
 }
 
-// trimHistory drops the oldest segments as long as all their facts are earlier than a time, and the
-// level-1 records if those are. It returns a sentence on what it did, or "".
+// trimHistory drops the oldest segments, as long as all their facts are earlier than before. It drops the level-1
+// records on the same condition. It returns a sentence that says what it did, or "".
 func (m *Machine) trimHistory(before time.Time) (done string) {
 	h := &m.history
 	if h.Level1End.Before(before) {
@@ -173,7 +174,7 @@ func (m *Machine) trimHistory(before time.Time) (done string) {
 		count++
 	}
 	if count == len(h.Sealed) && h.Open.Records > 0 && h.Open.Latest.Before(before) {
-		m.seal() // nobody has to store it
+		m.seal() // it is dropped immediately, so it is not added to Applied.Sealed
 		count++
 	}
 	m.dropSegments(h.FirstKept() + uint64(count))
@@ -184,7 +185,7 @@ func (m *Machine) trimHistory(before time.Time) (done string) {
 	return fmt.Sprintf("The history before %s is trimmed.", before.UTC().Format(time.RFC3339))
 }
 
-// dropSegments drops the sealed segments below a number.
+// dropSegments drops the sealed segments whose numbers are below keepFrom.
 func (m *Machine) dropSegments(keepFrom uint64) {
 	h := &m.history
 	if keepFrom <= h.FirstKept() || len(h.Sealed) == 0 {
@@ -209,11 +210,12 @@ func (m *Machine) dropLevel1Records(city dems.City) {
 	h.Level1[at].Gone = true
 }
 
-// tailPieceBytes is the size of the pieces in which the open segment is hashed. The full ones are
-// records of the digest; the rest belongs to its head, so an entry hashes little more than it adds.
+// tailPieceBytes is the size of the pieces in which the tail, the encoded facts of the open segment, is hashed. Each
+// complete piece is hashed once and added to the sum. Only the incomplete last piece is hashed for every digest, so an
+// entry hashes little more than it appends.
 const tailPieceBytes = 512
 
-// tailSum returns the sum of the full pieces of a tail that end after an offset.
+// tailSum returns the sum of the hashes of those complete pieces of tail that end after offset.
 func tailSum(tail []byte, offset int) (total sum) {
 	for at := offset - offset%tailPieceBytes; at+tailPieceBytes <= len(tail); at += tailPieceBytes {
 		total.add(xxh3.Hash128Seed(tail[at:at+tailPieceBytes], seedFor(tailSeed, uint64(at))))
@@ -259,7 +261,7 @@ func (m *Machine) checkHistory() error {
 	return m.checkTail(last)
 }
 
-// checkTail checks the open segment, whose facts come after a position.
+// checkTail checks that the facts of the open segment come after last, are in order, and match its description.
 func (m *Machine) checkTail(last dems.Position) error {
 	open := &m.history.Open
 	sameCity := func(r cluster.CityRecords, named dems.NamedCity) bool { return r.City == named.City }

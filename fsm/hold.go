@@ -8,8 +8,8 @@ import (
 	"dems/internal/seating"
 )
 
-// hold keeps seats of one category for a customer. The event and the customer both have it. A held order
-// has one for each item. A hold outside orders is the only seats that its customer has of the event.
+// hold reserves seats of one category for a customer. Both the event and the customer store it. A held order has one
+// hold for each item. A customer who has a hold outside an order has no other seats of that event.
 type hold struct {
 	number  uint64
 	expires uint64 // Unix milliseconds of confirmed time
@@ -37,7 +37,7 @@ func (h hold) timer(e *event) timer {
 	return timer{time: h.expires, hold: h.number, event: e.number}
 }
 
-// holdsOf returns the customer's holds of an event, oldest first. The receiver and the event may be nil.
+// holdsOf returns the customer's holds of an event, oldest first. Both c and e may be nil.
 func (c *customer) holdsOf(e *event) (holds []hold) {
 	if c == nil || c.holdsAndWaits == nil || e == nil {
 		return nil
@@ -57,12 +57,12 @@ func (c *customer) plainHold(e *event) (hold, bool) {
 		return hold{}, false
 	}
 
-	h, found := c.holdsAndWaits.holds.Get(e.seatKey(c.id)) // it is alone, so it has the first key
+	h, found := c.holdsAndWaits.holds.Get(e.seatKey(c.id)) // such a hold is the only one, so it has the first key
 	return h, found && !h.inOrder
 }
 
-// inSeconds returns when a hold ends that begins now. It counts from the latest time that it may be, so the
-// hold never ends early.
+// inSeconds returns the expiry of a hold that begins now and lasts for seconds, in Unix milliseconds. It counts from
+// the upper bound of the confirmed time, so the hold never expires early.
 func (s *state) inSeconds(seconds uint32) uint64 { return s.now.atMost + 1000*uint64(seconds) }
 
 func (m *Machine) newHold(of seat, seats uint32, expires uint64) hold {
@@ -70,7 +70,7 @@ func (m *Machine) newHold(of seat, seats uint32, expires uint64) hold {
 	return hold{number: m.lastHoldOrWait, expires: expires, seat: of, seats: uint8(seats)}
 }
 
-// hold adds a hold that the rules allow.
+// hold adds h to e and to its customer. The caller has checked the rules.
 func (m *Machine) hold(e *event, h hold, places []seating.Place) {
 	state := m.city(e.key.ID.City)
 	e = m.openEvent(state, e)
@@ -107,7 +107,7 @@ func (m *Machine) unhold(e *event, h hold) {
 	m.forgetHold(state, e, h)
 }
 
-// forgetHold removes a hold from everything but its event.
+// forgetHold removes h from its customer, the timers and the digest, but leaves it in e.
 func (m *Machine) forgetHold(state *cityState, e *event, h hold) {
 	m.timers.ends.Delete(h.timer(e))
 
@@ -123,7 +123,7 @@ func (m *Machine) forgetHold(state *cityState, e *event, h hold) {
 	home.remove(m.holdHash(holdIndexSeed, e, h, c))
 }
 
-// endingWith returns the groups that end together with a hold: those of its order, or itself.
+// endingWith returns the groups that are released when h is: all groups of its order, or only h if it is in no order.
 func (s *state) endingWith(e *event, h hold) []seatGroup {
 	if o := s.orderOf(h.seat); o != nil {
 		return s.groupsOf(o)
@@ -131,7 +131,7 @@ func (s *state) endingWith(e *event, h hold) []seatGroup {
 	return []seatGroup{h.group(e)}
 }
 
-// release returns the effect of ending the hold of a group.
+// release returns the effect that reports the release of the held group g. It changes nothing.
 func (s *state) release(g *seatGroup, reason dems.Reason) dems.SeatEffect {
 	return dems.SeatEffect{
 		Customer: s.userOf(g.seat), Event: g.event.key, Outcome: dems.Released, Reason: reason,

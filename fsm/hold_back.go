@@ -10,33 +10,36 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Each failure makes all callers wait. So those who keep meeting a bug are held back from its operation for a while.
+// When a command triggers a bug, all callers have to wait while the nodes recover. So if similar commands
+// keep failing, more of them are held back for a while: they get RateLimited without being executed. Each
+// operation is counted separately.
 const (
-	holdBack = time.Minute // after the last failure
+	holdBack = time.Minute // for how long after the last failure
 
-	// A buyer is held back after buyerFailures within buyerMemory. Each further one doubles the time, because a hang
-	// may itself take longer than holdBack.
+	// A buyer (see buyerTag) is held back after buyerFailures failures within buyerMemory. Each additional failure
+	// doubles the time, because a hang may itself take longer than holdBack.
 	buyerFailures = 3
 	buyerMemory   = time.Hour
 
-	// All are held back at an event after failures of eventBuyers within failureMemory.
+	// Everybody is held back at an event once eventBuyers different buyers have failed there within failureMemory.
 	eventBuyers   = 5
 	failureMemory = 10 * time.Minute
 
-	// At level 5, a user is held back from one request after sameFailures within failureMemory, and from all after
-	// userFailures.
+	// At level 5, one request of a user is held back after it has failed sameFailures times within failureMemory. All
+	// the user's requests with that operation are held back after userFailures failures.
 	sameFailures = 3
 	userFailures = 5
 
 	maxEventTags = dems.MaxOrderItems
 )
 
-// isNear reports whether the failure is within some time of a command. The clocks of front ends differ both ways.
+// isNear reports whether f happened within period before or after command. The command can seem to be the earlier one,
+// because the clocks of front ends differ.
 func (f *failure) isNear(command *dems.Command, period time.Duration) bool {
 	return command.Time.Sub(instant(f.time)).Abs() <= period
 }
 
-// holdsBack reports whether a command has to wait, because others like it keep meeting a bug.
+// holdsBack reports whether command has to wait, because others like it keep triggering a bug.
 func (m *Machine) holdsBack(command *dems.Command) bool {
 	if !feature.Has(m.Level(), feature.ContainedBugs) {
 		return m.holdsUserBack(command)
@@ -47,8 +50,8 @@ func (m *Machine) holdsBack(command *dems.Command) bool {
 	return m.holdsBuyerBack(command) || m.holdsEventBack(command)
 }
 
-// buyerTag stands for the one whom a command serves: its customer, whoever sends it. Without a customer, that is the
-// sender at one event or, at a door, with one ticket.
+// buyerTag identifies the buyer, against whom a failure of command counts. That is the command's customer, whoever sends
+// it. For a command without a customer, it is the combination of the sender, the event and any scanned ticket code.
 func buyerTag(command *dems.Command) uint64 {
 	switch {
 	case command.By.IsCustomer():
@@ -59,7 +62,8 @@ func buyerTag(command *dems.Command) uint64 {
 	return hashOf(failureSeed, userTag(command.By), eventTag(command.Event), xxh3.Hash(command.Code[:])).Lo
 }
 
-// eventTags appends the tags of the events that a command names, or else of those of its order.
+// eventTags appends to tags those of the events that command specifies. If it specifies none, the events of its order
+// count instead.
 func (m *Machine) eventTags(tags []uint64, command *dems.Command) []uint64 {
 	if command.Event.ID != (dems.EventID{}) {
 		return append(tags, eventTag(command.Event))
@@ -87,7 +91,7 @@ func (m *Machine) holdsBuyerBack(command *dems.Command) bool {
 		}
 	}
 
-	const mostDoublings = 6 // which exceeds buyerMemory
+	const mostDoublings = 6 // 64 minutes, which is longer than buyerMemory already
 	return count >= buyerFailures && last.isNear(command, holdBack<<min(count-buyerFailures, mostDoublings))
 }
 
@@ -108,7 +112,7 @@ func (m *Machine) holdsEventBack(command *dems.Command) bool {
 }
 
 // firstFailuresAt returns the first recent failure of each buyer with the operation of command at event. Later ones do
-// not count, so one buyer can neither close an event nor keep it closed.
+// not count, so one buyer can neither get everybody held back at an event nor prolong that.
 func (m *Machine) firstFailuresAt(event uint64, command *dems.Command) (met []*failure) {
 	for i := range m.failures {
 		f := &m.failures[i]
@@ -122,8 +126,8 @@ func (m *Machine) firstFailuresAt(event uint64, command *dems.Command) (met []*f
 	return met
 }
 
-// hasCommonEvents reports whether events has all those that the failures have in common. So a sound event stays open,
-// although it was in every cart together with the one that has the bug.
+// hasCommonEvents reports whether events includes every event that all failures have in common. For example, if every
+// failed order had both A and B, the bug may be in B alone, so an order of only A is not held back.
 func hasCommonEvents(events []uint64, failures []*failure) bool {
 	for _, event := range failures[0].events {
 		isCommon := !slices.ContainsFunc(failures, func(f *failure) bool { return !slices.Contains(f.events, event) })
@@ -134,7 +138,7 @@ func hasCommonEvents(events []uint64, failures []*failure) bool {
 	return true
 }
 
-// holdsUserBack is holdsBack at level 5, where a shop is one user.
+// holdsUserBack is the rule of holdsBack at level 5. It counts by sender, so all customers of a shop count as one.
 func (m *Machine) holdsUserBack(command *dems.Command) bool {
 	if last := len(m.failures) - 1; last < 0 || !m.failures[last].isNear(command, holdBack) {
 		return false

@@ -7,9 +7,9 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// A tag stands for a user or an event in the digest. That of a short one is its Order. Any other is a
-// hash of its text, with the highest bit set. Tags are the same on all nodes. Nothing is looked up by
-// them, so it does no harm if users find two names with one tag.
+// A tag represents a user or an event in the digest. The tag of a short ID is the result of its Order method. Any other
+// tag is a hash of the ID's text, with the bit ownTag set. Tags are the same on all nodes. Nothing is identified by its
+// tag alone, so it does no harm if users find two names with the same tag.
 const ownTag = 1 << 63
 
 func userTag(user dems.UserID) uint64 {
@@ -30,8 +30,8 @@ func eventTag(key dems.EventKey) uint64 {
 	return xxh3.Hash(key.AppendText(buffer[:0])) | ownTag
 }
 
-// secret returns a seed for the hashes by which names are looked up. It is the ID of a session: front
-// ends draw them at random, and clients never learn them. So they cannot choose names that collide.
+// secret returns a seed for the hash tables in which names are looked up. It is the ID of an open session. Front ends
+// generate those at random and clients never learn them, so clients cannot choose names that collide.
 func secret(open []session) uint64 {
 	if len(open) == 0 {
 		return 0
@@ -43,7 +43,7 @@ func hashOfUser(seed uint64, user dems.UserID) uint64 {
 	return packed.Hash(seed, user.Order(), user.Name)
 }
 
-// hashOf tells the IDs of one event index apart.
+// hashOf returns the hash of id for eventIndex.byID. It leaves out the city, which is the same throughout an index.
 func (t *eventTable) hashOf(id dems.EventID) uint64 {
 	return packed.Hash(t.seed, uint64(startOf(dems.Place{Date: id.Date, Slot: id.Slot})), id.Name)
 }

@@ -96,6 +96,7 @@ func (m *Machine) checkKeys() error {
 	}
 	for by := range rankingCount {
 		ranked := t.heaps[by].queues
+		// In a heap, no queue precedes its parent, which is at (i-1)/2.
 		for i, q := range ranked {
 			if len(ranked) != t.queues.Len() || q.ranks[by] != i || by.precedes(q, ranked[max(0, i-1)/2]) {
 				return broken("the idempotency keys of %s are out of order", q.owner)
@@ -113,6 +114,7 @@ func (m *Machine) checkKeyList(q *keyList) error {
 		count++
 		size += len(record.whole)
 
+		// The index must lead to this very record, and not to another one with the same name.
 		found, ok := q.find(record.name)
 		if !ok || &found.whole[0] != &record.whole[0] {
 			err = broken("idempotency key %d is not found", count)

@@ -6,8 +6,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// keyIndex finds the records of a queue by their names. It is not part of the state: it follows from
-// the records, and nothing depends on its order.
+// keyIndex finds the records of a keyList by their names. It is not part of the state: it is derived from the records,
+// and nothing depends on its order.
 type keyIndex struct {
 	seed    uint64 // see secret
 	offsets packed.Index
@@ -15,8 +15,8 @@ type keyIndex struct {
 
 func (x *keyIndex) hash(name keyName) uint64 { return xxh3.HashSeed(name[:], x.seed) }
 
-// find returns the offset of a name's record. Names whose hashes begin alike are told apart by the
-// records themselves, which at returns.
+// find returns the offset of the record with name. The index stores only a part of each hash, so find compares name
+// with each candidate. at returns the record at an offset, which begins with its name.
 func (x *keyIndex) find(name keyName, at func(uint32) []byte) (uint32, bool) {
 	for offset := range x.offsets.Candidates(x.hash(name)) {
 		if keyName(at(offset)) == name {

@@ -6,18 +6,18 @@ import (
 	"slices"
 )
 
-// A key has one record: its name (16 bytes), the fingerprint of its request (8 bytes), the log time
-// when it was stored (uvarint, Unix milliseconds), and the length (uvarint) and bytes of the result.
-// Records are in chunks of bytes that are only appended to, so a million keys are little work for the
-// garbage collector, and snapshots share them.
+// An idempotency key is stored as one record: its name (16 bytes), the fingerprint of its request (8 bytes), the value
+// of state.clock when it was stored (uvarint, Unix milliseconds), and the length (uvarint) and bytes of the result.
+// Records are in chunks of bytes that are only appended to, so a million keys are little work for the garbage
+// collector, and snapshots share them.
 
-// keyRecord is a decoded record. It shares memory with the queue.
+// keyRecord is a decoded record. It shares memory with its keyList.
 type keyRecord struct {
 	name        keyName
 	fingerprint uint64
 	time        uint64
 	result      []byte
-	whole       []byte
+	whole       []byte // the encoded record
 }
 
 func appendKeyRecord(dst []byte, name keyName, fingerprint, time uint64, result []byte) []byte {
@@ -42,7 +42,7 @@ func parseKeyRecord(data []byte) keyRecord {
 	return record
 }
 
-// keyList is some keys, oldest first.
+// keyList is a list of idempotency keys, oldest first.
 type keyList struct {
 	chunks []keyChunk
 	count  int
@@ -53,15 +53,15 @@ type keyList struct {
 	index *keyIndex
 }
 
-// keyChunk is some records. The offset of a record is the number of bytes that were pushed before it,
-// modulo 2^32; a queue is much smaller than that.
+// keyChunk holds consecutive records of a keyList. The offset of a record is the number of bytes that were pushed
+// before it, modulo 2^32. A list is much smaller than that, so its offsets are unique.
 type keyChunk struct {
 	offset  uint32 // of the first record
-	dropped uint32 // bytes before it that are still in memory
+	dropped uint32 // bytes of popped records that still occupy the same array
 	records []byte // never empty
 }
 
-// The sizes of a queue's first chunk and of its largest, unless one record is larger.
+// The sizes of a list's first chunk and of its largest, unless one record is larger.
 const (
 	firstKeyChunkBytes = 128
 	keyChunkBytes      = 64 << 10
@@ -80,8 +80,9 @@ func (q *keyList) find(name keyName) (keyRecord, bool) {
 	return parseKeyRecord(q.at(offset)), true
 }
 
-// at returns the bytes from the beginning of a record on.
+// at returns the rest of a chunk, beginning with the record at offset.
 func (q *keyList) at(offset uint32) []byte {
+	// Offsets wrap around, so the search compares their distances from the first one.
 	first := q.chunks[0].offset
 	at, exact := search(q.chunks, offset-first, func(c keyChunk) uint32 { return c.offset - first })
 	if !exact {
@@ -90,8 +91,8 @@ func (q *keyList) at(offset uint32) []byte {
 	return q.chunks[at].records[offset-q.chunks[at].offset:]
 }
 
-// push appends a copy of a record, whose name must be new. Chunks grow with the queue, so a user with
-// few keys takes little memory.
+// push appends a copy of a record, whose name must be new. Chunks grow with the list, so a user with few keys takes
+// little memory.
 func (q *keyList) push(record []byte) {
 	var last keyChunk
 	if q.count > 0 {
@@ -113,7 +114,7 @@ func (q *keyList) push(record []byte) {
 	q.bytes += len(record)
 }
 
-// pop removes the oldest record of a queue that is not empty, and returns it.
+// pop removes the oldest record and returns it. The list must not be empty.
 func (q *keyList) pop() keyRecord {
 	chunk := &q.chunks[0]
 	record := parseKeyRecord(chunk.records)
@@ -128,7 +129,7 @@ func (q *keyList) pop() keyRecord {
 	case len(chunk.records) == 0:
 		*chunk = keyChunk{}
 		q.chunks = q.chunks[1:]
-	case int(chunk.dropped) > 2*q.bytes: // the few keys of a user who had many keep no large chunk
+	case int(chunk.dropped) > 2*q.bytes: // a list that has shrunk must not keep a large array alive
 		chunk.records, chunk.dropped = bytes.Clone(chunk.records), 0
 	}
 

@@ -9,18 +9,19 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// keyQueue is the keys of one user. From level 4 on, those of refusals are a list of their own, which a full table
-// forgets first. Repeating a refused request does no harm, and repeating a successful one may.
+// keyQueue has the idempotency keys of one user. From level 4 on, the keys of rejected requests are in a
+// separate list, which a full table forgets first. Executing a rejected request again does no harm, but
+// executing a successful one again may.
 type keyQueue struct {
 	generation uint64
 	owner      dems.UserID
-	tag        uint64 // of the owner
-	number     uint32 // in the table
-	kept       keyList
+	tag        uint64   // of the owner
+	number     uint32   // in the table
+	kept       keyList  // all keys that are not in refused
 	refused    *keyList // nil if there are none
 
 	// Snapshots do not read the ranks, so they change in place although they share the queue.
-	ranks [rankingCount]int // where each ranking has the queue
+	ranks [rankingCount]int // its index in each of keyTable.heaps
 }
 
 func (q *keyQueue) count() int {
@@ -40,7 +41,8 @@ func (q *keyQueue) bytes() int {
 // since returns the time of the oldest record.
 func (q *keyQueue) since() uint64 { return q.losing(oldestKey).since }
 
-// losing returns the list that loses a key when the queue is the first by a ranking.
+// losing returns the list from which pop(by) removes a key. For oldestKey, that is the list with the oldest record. For
+// the other rankings, which make room in a full table, it is refused if that has any keys.
 func (q *keyQueue) losing(by ranking) *keyList {
 	if q.refused == nil {
 		return &q.kept
@@ -88,7 +90,7 @@ func (q *keyQueue) push(record []byte, isRefusal bool) hash {
 	return keyHash(refusedKeySeed, q.tag, record)
 }
 
-// pop removes the oldest record of the losing list, and returns it with its hash.
+// pop removes the oldest record of q.losing(by), and returns it with its hash.
 func (q *keyQueue) pop(by ranking) (keyRecord, hash) {
 	list := q.losing(by)
 	record := list.pop()

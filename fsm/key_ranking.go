@@ -2,8 +2,8 @@ package fsm
 
 import "slices"
 
-// ranking says by what the queues of keys are ordered. The order is total and follows from the state,
-// so the first queue is the same on all nodes, however their heaps were built.
+// ranking is an order of the keyQueues, which decides whose idempotency key is forgotten next. Each order is total and
+// depends only on the state, so the first queue is the same on all nodes, however their heaps were built.
 type ranking int
 
 const (
@@ -13,8 +13,9 @@ const (
 	rankingCount
 )
 
-// precedes reports whether a queue is to lose a key before another one.
+// precedes reports whether a has to lose a key before b.
 func (r ranking) precedes(a, b *keyQueue) bool {
+	// This compares measure/shares of the two queues without dividing.
 	weightA, weightB := r.measure(a)*b.shares(), r.measure(b)*a.shares()
 
 	switch {
@@ -26,7 +27,7 @@ func (r ranking) precedes(a, b *keyQueue) bool {
 	return a.owner.Compare(b.owner) < 0
 }
 
-// measure returns how much a queue has of what the ranking counts.
+// measure returns the number of keys or bytes in q. It is 0 for oldestKey, so that only age decides.
 func (r ranking) measure(q *keyQueue) int64 {
 	switch r {
 	case mostKeys:
@@ -37,7 +38,8 @@ func (r ranking) measure(q *keyQueue) int64 {
 	return 0
 }
 
-// shopShares is how many users' shares of a full table a shop has. It stands for all its customers.
+// shopShares is how many times as much of a full table a shop may use as another user, because it sends the requests of
+// all its customers.
 const shopShares = 1000
 
 func (q *keyQueue) shares() int64 {

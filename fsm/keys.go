@@ -23,7 +23,8 @@ func nameOfKey(user dems.UserID, key string) keyName {
 	var buffer [256]byte
 	text := binary.LittleEndian.AppendUint64(buffer[:0], user.Order())
 	if user.IsOwn() {
-		// No ID has a space. An Order ends with two zero bytes, so it begins no such text.
+		// Order is not unique for custom IDs, so their text is used. The space separates it from the key, because no ID
+		// contains one. The result cannot equal that of a short ID, whose encoded Order ends with two zero bytes.
 		text = append(user.AppendText(buffer[:0]), ' ')
 	}
 
@@ -43,16 +44,16 @@ func (m *Machine) fingerprintOf(command *dems.Command) uint64 {
 	return xxh3.HashSeed(m.buffers.encoded, keySeed)
 }
 
-// keyTable is the idempotency keys. A full table forgets the oldest key of the user who has most, so
-// nobody loses a key for other people's traffic while below an equal share. A shop has many shares.
-// Keys of level 1 have no known owner and count as one user's.
+// keyTable has all idempotency keys. A full table forgets a key of the user who has the most, so a user with less than
+// an equal share never loses a key to other people's traffic. A shop has shopShares shares. Keys that were stored at
+// level 1 have no known owner, and count as one user's.
 type keyTable struct {
 	queues     packed.Table[keyQueue] // one for each owner; none is empty
 	count      int
 	bytes      int    // of all records
 	generation uint64 // number of copies made; a queue with a lower one is shared with a copy
 
-	// The rest follows from the queues, and copies do not have it.
+	// The remaining fields are derived from the queues. The result of copy does not have them.
 
 	byOwner packed.Index
 	heaps   [rankingCount]keyHeap
@@ -80,7 +81,7 @@ func (t *keyTable) queue(owner dems.UserID) *keyQueue {
 	return nil
 }
 
-// find looks among the keys of an owner and those of level 1.
+// find returns the record with name, from the keys of owner or from those that were stored at level 1.
 func (t *keyTable) find(owner dems.UserID, name keyName) (keyRecord, bool) {
 	record, found := t.queue(owner).find(name)
 	if found || owner == nobody {
@@ -89,7 +90,7 @@ func (t *keyTable) find(owner dems.UserID, name keyName) (keyRecord, bool) {
 	return t.queue(nobody).find(name)
 }
 
-// prepare seeds the indexes while the table is empty.
+// prepare sets the seed of the indexes if the table is empty. Otherwise the seed is in use, and stays.
 func (t *keyTable) prepare(seed uint64) {
 	if t.count == 0 {
 		t.seed = seed
@@ -106,7 +107,7 @@ func (t *keyTable) push(owner dems.UserID, record []byte, isRefusal bool) hash {
 		added := q.push(record, isRefusal)
 		heap.Fix(&t.heaps[mostKeys], q.ranks[mostKeys])
 		heap.Fix(&t.heaps[mostBytes], q.ranks[mostBytes])
-		if isRefusal { // a snapshot has them after the other keys, so one may be the oldest
+		if isRefusal { // Restore pushes these after the other keys, so this one may be the oldest
 			heap.Fix(&t.heaps[oldestKey], q.ranks[oldestKey])
 		}
 		return added
@@ -129,10 +130,10 @@ func (t *keyTable) add(q *keyQueue) {
 	}
 }
 
-// first returns the first queue by a ranking. The table must not be empty.
+// first returns the queue that is first in the ranking by. The table must not be empty.
 func (t *keyTable) first(by ranking) *keyQueue { return t.heaps[by].queues[0] }
 
-// pop removes a record of the first queue by a ranking, and returns it with its hash.
+// pop removes a record from t.first(by), and returns it with its hash.
 func (t *keyTable) pop(by ranking) (keyRecord, hash) {
 	q := t.open(t.first(by))
 	record, removed := q.pop(by)
@@ -153,7 +154,7 @@ func (t *keyTable) pop(by ranking) (keyRecord, hash) {
 	return record, removed
 }
 
-// open returns the queue to change: the queue itself, or a copy if a snapshot shares it.
+// open returns q for writing, and copies it first if a snapshot shares it.
 func (t *keyTable) open(q *keyQueue) *keyQueue {
 	if q.generation == t.generation {
 		return q
@@ -168,7 +169,7 @@ func (t *keyTable) open(q *keyQueue) *keyQueue {
 	return opened
 }
 
-// inOrder returns the queues by their owners.
+// inOrder returns the queues, sorted by owner.
 func (t *keyTable) inOrder() []*keyQueue {
 	queues := make([]*keyQueue, 0, t.queues.Len())
 	for _, q := range t.queues.All() {
@@ -179,7 +180,8 @@ func (t *keyTable) inOrder() []*keyQueue {
 	return queues
 }
 
-// copy returns a table whose keys cannot be searched. Later changes do not affect it.
+// copy returns a read-only copy for a snapshot, which later changes do not affect. It has no indexes, so it
+// cannot be searched.
 func (t *keyTable) copy() keyTable {
 	copied := keyTable{queues: t.queues, count: t.count, bytes: t.bytes}
 	t.generation++
@@ -220,14 +222,14 @@ func (m *Machine) storeKey(user dems.UserID, name keyName, fingerprint uint64, r
 // keyLifetime is dems.KeyLifetime in milliseconds.
 const keyLifetime = uint64(dems.KeyLifetime / time.Millisecond)
 
-// forgetKey forgets a key of the first queue by a ranking, and returns its age in milliseconds.
+// forgetKey forgets a key of the queue that is first in the ranking by, and returns the key's age in milliseconds.
 func (m *Machine) forgetKey(by ranking) (age uint64) {
 	record, removed := m.keys.pop(by)
 	m.common.remove(removed)
 	return m.clock - record.time
 }
 
-// noteForgotten notes a key that a full table has forgotten at an age in milliseconds.
+// noteForgotten counts a key that a full table has forgotten, unless it had expired anyway. milliseconds is its age.
 func (a *Applied) noteForgotten(milliseconds uint64) {
 	if milliseconds > keyLifetime {
 		return
@@ -245,7 +247,7 @@ func (a *Applied) noteForgotten(milliseconds uint64) {
 func (m *Machine) expireKeys() {
 	most := m.limits.expiredKeys
 	if feature.Has(m.Level(), feature.LargeBatches) {
-		most *= 2 // its batches can be larger
+		most *= 2 // larger batches can add more keys
 	}
 
 	for range most {

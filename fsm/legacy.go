@@ -11,8 +11,9 @@ import (
 	"dems/internal/stored/legacy"
 )
 
-// Legacy converts a state of commit 0efb4f2 to level 1: its snapshot, if any, and then the entries that
-// continue it. The booking rules of both are the same. Incidents are merged and bounded as at level 1.
+// Legacy converts data that was written by commit 0efb4f2, a version of DEMS from before feature levels, to level 1. It
+// reads that version's snapshot, if any, and then the entries that follow it. The booking rules of both are the same.
+// Incidents are merged and limited as at level 1.
 type Legacy struct {
 	machine  *Machine
 	restored cluster.BackupID // of the snapshot, with the digest of 0efb4f2
@@ -106,8 +107,8 @@ func (l *Legacy) Apply(index uint64, data []byte) ([]Record, error) {
 	return applied.Records, nil
 }
 
-// openSession opens a session before the machine does. 0efb4f2 had no limit for one front end, so it
-// executed batches of sessions that level 1 would forget.
+// openSession opens the session of r in advance, so that Machine.openSession does not apply its limit per front end.
+// 0efb4f2 had no such limit, so it executed batches of sessions that level 1 would forget.
 func (l *Legacy) openSession(r *cluster.Registration) {
 	m, t := l.machine, &l.machine.sessions
 	if t.find(r.Session) != nil {
@@ -122,8 +123,8 @@ func (l *Legacy) openSession(r *cluster.Registration) {
 	m.common.add(t.open[at].hash())
 }
 
-// reword gives the records of an entry the sentences of 0efb4f2, and chains them anew to the logs as they
-// were before it.
+// reword rewrites records, which one entry has produced, in the wording of 0efb4f2, and recomputes the chain digests.
+// logs describes the city logs before that entry.
 func (l *Legacy) reword(records []Record, logs []CityLog) {
 	m := l.machine
 	for i := range records {

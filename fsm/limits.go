@@ -13,7 +13,7 @@ type limits struct {
 	registrations int // of nodes, and of front ends; also members and former members
 	incidents     int
 	revocations   int
-	// resultBytes is the size of a batch's results beyond which further commands are refused as
+	// resultBytes is the size of a batch's results beyond which further commands are rejected as
 	// unavailable. It keeps replies within what the transport carries. The same bound on the batch's
 	// facts keeps segments below cluster.MaxSealedBytes.
 	resultBytes int
@@ -26,18 +26,22 @@ type limits struct {
 	// expiredKeys is how many old keys one batch forgets: more than it can add, and few enough to
 	// take less than a millisecond.
 	expiredKeys int
-	// timedWork is how many holds and waits one entry ends because their time is over, counting the
-	// waits that it serves. It takes some milliseconds.
+	// timedWork is how many holds and waits may expire in one entry. The waits that get the freed seats count, too.
+	// That much work takes a few milliseconds.
 	timedWork int
 	waiting   int // customers on one waiting list
-	// removedGroups is how many bookings, holds and waits one removal may name, so that its result and its fact
-	// can be stored. Only the other items of held orders can make it more than an event has.
+	// removedGroups is how many bookings, holds and waits the removal of an event may list, so that its result and its
+	// fact can be stored. It is as many as one event can have. A removal can still exceed it, because held orders are
+	// released with their items at other events, and because place names and ticket types count too (see
+	// placesAsGroups).
 	removedGroups int
 	segmentBytes  int // at which the open segment is sealed
-	// places is how many all plans have together. Each takes about 40 bytes, however short the range that names it.
+	// places is how many places all seating plans may have together. Each takes about 40 bytes, even if a short range
+	// in the plan defines many of them.
 	places int
-	// regroupedSeats is how many seats the orders may have that one new plan splits or joins, so that its fact can be
-	// stored. With the longest places and ticket types, they take about as much as removedGroups.
+	// regroupedSeats limits the seats in the orders whose parties a new seating plan splits or joins, so that the fact
+	// of that change can be stored. With the longest place names and ticket types, such a fact is about as large as one
+	// with removedGroups groups.
 	regroupedSeats int
 }
 

@@ -66,7 +66,7 @@ type Applied struct {
 	StateDigest    cluster.Digest     // of the whole state after the entry
 	Topology       uint64             // index of the topology after the entry
 	Records        []Record           // level 1: city log records that the entry produced, in order
-	Refused        string             // all but batches: why the entry was refused; "" if it was accepted
+	Refused        string             // all but batches: why the entry was rejected; "" if it was accepted
 	Incidents      []cluster.Incident // that the entry caused, in order
 
 	// Facts are those that the entry added to the history, for cluster.Facts. Sealed are the segments
@@ -74,8 +74,8 @@ type Applied struct {
 	Facts  []byte
 	Sealed []cluster.SealedSegment
 
-	// Reads are the entry's reads with their results, for the logs of reads. Those without a time are
-	// left out: front ends order them for their own purposes.
+	// Reads are the entry's reads with their results, for the logs of reads. Those without a time are left out: front
+	// ends put them through the log for their own purposes.
 	Reads []cluster.Fact
 
 	// EarlyKeys is how many idempotency keys a full table forgot before their time, and EarlyKeyAge the
@@ -99,7 +99,7 @@ func New(cities dems.Cities) *Machine {
 	return m
 }
 
-// beginWith gives a machine without events its cities.
+// beginWith sets the cities of a machine that has no events yet.
 func (m *Machine) beginWith(cities dems.Cities) {
 	m.cities = slices.Clone(cities)
 	m.states = make([]cityState, len(cities))
@@ -108,11 +108,12 @@ func (m *Machine) beginWith(cities dems.Cities) {
 	}
 }
 
-// Trace has Apply call a function before each command with its operation, and with 0 after the last one. So the caller
-// knows where Apply has failed or hangs. No other method may run meanwhile.
+// Trace makes Apply call command before each command of a batch, with its operation, and with 0 after the last one. The
+// caller thus knows where Apply has failed or hangs. No other method may run meanwhile.
 func (m *Machine) Trace(command func(dems.Op)) { m.trace = command }
 
-// begin notes that the command with a number begins, or with zeros that none runs. A failure stays that of its command.
+// begin records which command of the batch is running. number counts from 1, and begin(0, 0) means that none is. After
+// a failure it does nothing, so that Failed still reports the command that has failed.
 func (m *Machine) begin(number int, op dems.Op) {
 	if m.failure != nil {
 		return
@@ -124,7 +125,7 @@ func (m *Machine) begin(number int, op dems.Op) {
 	}
 }
 
-// Records returns about how many records an entry can visit outside its commands, as the raise of a level does.
+// Records estimates how many records an entry can visit outside its commands, for example to raise the feature level.
 func (m *Machine) Records() int {
 	return m.events.Len() + m.timers.ends.Len() + max(m.tickets.events.Len(), m.customers.Len())
 }
@@ -137,7 +138,7 @@ var errInvariant = errors.New("invariant broken")
 
 // Apply decodes and applies one log entry, as cluster.AppendEntry encodes it. Entries must come in
 // increasing index. After an error, which means that the entry cannot be decoded or that an
-// invariant is broken, the state is undefined and the node must stop. A refused command is a
+// invariant is broken, the state is undefined and the node must stop. A rejected command is a
 // result, not an error.
 //
 // A batch that was applied before has no effect and gives its stored results again. A batch of an
@@ -186,7 +187,7 @@ func (m *Machine) Apply(index uint64, data []byte) (Applied, error) {
 }
 
 // checkCanApply returns an error if this node cannot apply an entry that other nodes can. It must stop then. Merely
-// refusing the entry would leave it with a different state from theirs.
+// rejecting the entry would leave it with a different state from theirs.
 func (m *Machine) checkCanApply(index uint64, entry *cluster.Entry) error {
 	// The log of a restored cluster begins with the ID of its backup. This node was restored from another one.
 	if entry.Kind == cluster.RestoreEntry && entry.Backup != m.BackupID() {
@@ -202,7 +203,7 @@ func (m *Machine) checkCanApply(index uint64, entry *cluster.Entry) error {
 }
 
 // beginEntry makes entry the one that is being applied, and takes over what the leader has stamped on it. The stamps
-// count even if the entry is then refused, or is a batch that was applied before.
+// count even if the entry is then rejected, or is a batch that was applied before.
 func (m *Machine) beginEntry(index uint64, entry *cluster.Entry, applied *Applied) {
 	m.index = index
 	m.timedWork = m.limits.timedWork
@@ -222,7 +223,7 @@ func (m *Machine) beginEntry(index uint64, entry *cluster.Entry, applied *Applie
 	}
 }
 
-// expect returns an error if the machine cannot apply an entry at an index.
+// expect returns an error if the machine has failed, or if index is not above that of the last entry.
 func (m *Machine) expect(index uint64) error {
 	if m.failure != nil {
 		return m.failure
@@ -265,8 +266,8 @@ func (m *Machine) fail(format string, arguments ...any) {
 	}
 }
 
-// writerOf returns a codec that appends to dst, until the next call. Codecs escape to the heap, and
-// each command needs two.
+// writerOf returns a codec that appends to dst, and is valid until the next call. It is reused because a new codec
+// would be allocated on the heap, and each command needs two.
 func (m *Machine) writerOf(dst []byte) *cluster.Codec {
 	m.buffers.writer = *cluster.NewWriter(dst)
 	return &m.buffers.writer

@@ -12,28 +12,29 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// orderTable gives each order a small number, by which its seats name it. Like those of events, the numbers
-// are not part of the state.
+// orderTable gives each order a small number, by which its seats refer to it. Like the numbers of events, these numbers
+// are not part of the replicated state.
 type orderTable struct {
 	packed.Table[order]
 
-	// Copies do not have the rest.
+	// Snapshots and pictures do not have the remaining fields.
 
 	byID packed.Index
-	seed uint64 // of its hashes; see secret
+	seed uint64 // of the hashes in byID; see secret
 }
 
-// order is a name for some seats of a customer, all booked or all held. The events have the seats. An order
-// is never changed in place, because snapshots and pictures share it.
+// order groups seats of one customer under an ID. They are either all booked or all held, and are stored in their
+// events. An order is never changed in place, because snapshots and pictures share it.
 type order struct {
 	id       string
 	tag      uint64 // stands for the customer and the ID in the digest
 	customer uint32
 	number   uint32
-	items    []item // each has a seat
+	items    []item // each has at least one seat
 
-	// These are Unix milliseconds of confirmed time, and 0 if it is booked. offered is the end of the offers that it has
-	// taken over, if there were any.
+	// began is when the order was first held, and expires is when its holds expire. offered is the latest expiry of the
+	// waiting-list offers that it has taken over, if any. All are Unix milliseconds of confirmed time, and 0 in a
+	// booked order.
 	began, expires, offered packed.Uint48
 
 	revision packed.Uint48 // 0 if it has not changed since the raise to level 4
@@ -81,8 +82,8 @@ func (o *order) seat(c category) seat {
 	return seat{owner: packed.NewUint32(o.number), category: c, inOrder: true}
 }
 
-// at returns the order with a number. Only damage makes a number that no order has. The audit of the state
-// finds that, and until then it is an order without an ID.
+// at returns the order with number. An unknown number means that the state is corrupt, which the audit of the state
+// detects. Until then, at returns an order without an ID.
 func (t *orderTable) at(number uint32) *order {
 	if o := t.Get(number); o != nil {
 		return o
@@ -118,7 +119,7 @@ func (t *orderTable) add(o *order, seed uint64) {
 	t.byID.Add(t.hashOf(o.customer, o.id), o.number)
 }
 
-// reseed builds the index anew.
+// reseed rebuilds byID with seed.
 func (t *orderTable) reseed(seed uint64, p *pace) {
 	t.byID = packed.Index{}
 	t.seed = seed
@@ -128,7 +129,7 @@ func (t *orderTable) reseed(seed uint64, p *pace) {
 	}
 }
 
-// ordersInOrder returns the orders in an order that all nodes share.
+// ordersInOrder returns all orders, sorted in the same way on every node.
 func (s *state) ordersInOrder() []*order {
 	all := make([]*order, 0, s.orders.Len())
 	for _, o := range s.orders.All() {
@@ -146,7 +147,8 @@ func (s *state) compareOrders(a, b *order) int {
 	return cmp.Or(s.customers.at(a.customer).id.Compare(s.customers.at(b.customer).id), cmp.Compare(a.id, b.id))
 }
 
-// orderHash needs the events and the categories of the items, so an order changes before those go.
+// orderHash returns the hash of o. It looks up the event and the category of each item, so an item must leave its order
+// before either of those is removed.
 func (s *state) orderHash(o *order) hash {
 	h := hashOf(orderSeed, orderTag(s.customers.at(o.customer), o.id), o.began.Value(), o.expires.Value())
 
@@ -161,7 +163,7 @@ func (s *state) orderHash(o *order) hash {
 	return h
 }
 
-// setOrder adds an order that has items, or replaces the former one, which may be nil.
+// setOrder stores next, which must have items, in place of former. former is nil for a new order.
 func (m *Machine) setOrder(former, next *order) {
 	if former == nil {
 		m.orders.add(next, secret(m.sessions.open))
@@ -243,10 +245,10 @@ func (s *state) orderView(o *order) (view dems.Order) {
 	return view
 }
 
-// usualTickets is more tickets than most customers have of one event.
+// usualTickets is the size of buffers on the stack. Most customers have fewer tickets for one event.
 const usualTickets = 16
 
-// overwriteView makes a view that of an order, without codes. It reuses the view's items and tickets.
+// overwriteView fills view with o, without ticket codes. It reuses the memory of the view's items and tickets.
 func (s *state) overwriteView(view *dems.Order, o *order) {
 	items := slices.Grow(view.Items[:0], len(o.items))[:len(o.items)]
 	*view = dems.Order{ID: o.id, Customer: s.customers.at(o.customer).id, State: dems.Booked, Items: items}
@@ -269,7 +271,7 @@ func (s *state) overwriteView(view *dems.Order, o *order) {
 	}
 }
 
-// showOrder is overwriteView for those who may see the codes. It returns the view.
+// showOrder is like overwriteView, but includes the ticket codes, for users who may see them. It returns view.
 func (s *state) showOrder(view *dems.Order, o *order) *dems.Order {
 	s.overwriteView(view, o)
 	for _, i := range view.Items {
@@ -278,8 +280,8 @@ func (s *state) showOrder(view *dems.Order, o *order) *dems.Order {
 	return view
 }
 
-// withoutCodes clears the codes of some orders, and returns them. A fact shares its order with the
-// result, which has been encoded by then.
+// withoutCodes clears the ticket codes in orders for a fact, and returns orders. They share memory with the command's
+// result, which is safe because the result has been encoded by then.
 func withoutCodes(orders []dems.Order) []dems.Order {
 	for _, o := range orders {
 		for _, i := range o.Items {

@@ -8,7 +8,8 @@ import (
 	"dems/internal/feature"
 )
 
-// checkOrders checks the orders, the keys of codes, and what each event has for categories and tickets.
+// checkOrders checks the orders, the keys of ticket codes, and each event's quotas and check-ins. bookings is the
+// number of tickets in all events.
 func (m *Machine) checkOrders(bookings int) error {
 	if err := m.checkCodeKeys(); err != nil {
 		return err
@@ -122,7 +123,7 @@ func (m *Machine) checkSeat(e *event, of seat, held bool) (*customer, error) {
 	return c, nil
 }
 
-// checkQuotas counts the seats of an event's categories anew.
+// checkQuotas recounts the booked and held seats in each category of e, and compares them with its quotas.
 func (m *Machine) checkQuotas(e *event) error {
 	for _, q := range e.quotas {
 		if q.taken() > q.seats {
@@ -159,7 +160,8 @@ func (m *Machine) checkQuotas(e *event) error {
 	return nil
 }
 
-// checkWaitQueues checks that the queues of an event have its waits, and that none of them fits or never can.
+// checkWaitQueues checks that the queues of e have exactly its waits. No wait may ask for seats that e does not sell,
+// or for seats that it should have been given already.
 func (m *Machine) checkWaitQueues(e *event) error {
 	waits := 0
 	for i := range e.queues {

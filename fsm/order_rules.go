@@ -12,7 +12,7 @@ import (
 //  2. validateOrder decides whether the request is allowed. Nothing has changed up to here.
 //  3. applyOrder (order_apply.go) makes the change, and cannot fail.
 
-// noItem stands for the index of an item in a refusal that concerns the order as a whole, or an item that the command
+// noItem stands for the index of an item in a rejection that concerns the order as a whole, or an item that the command
 // leaves out.
 const noItem = -1
 
@@ -69,7 +69,7 @@ func (r *seatRequest) describeRefusal(code dems.Code, at int, result *dems.Resul
 }
 
 // requestItems fills in the request of an order. It frees the seats of the order as it was and of the cart, and adds one
-// want for each item of the command. A refusal comes with the index of its item.
+// want for each item of the command. A rejection comes with the index of its item.
 func (m *Machine) requestItems(r *seatRequest, former *order) (dems.Code, int) {
 	for _, g := range m.groupsOf(former) {
 		r.free(g)
@@ -132,7 +132,7 @@ func (r *seatRequest) isOfCart(g *seatGroup) bool {
 	return r.cart != nil && g.seat == r.cart.seat(g.category)
 }
 
-// validateOrder returns why r is refused and the index of the item at fault, or OK. It checks in this order: paid,
+// validateOrder returns why r is rejected and the index of the item at fault, or OK. It checks in this order: paid,
 // category, ticket type, whether a booked order would be held, the seatChecks, number of holds, checked in.
 func (m *Machine) validateOrder(r *seatRequest, former *order) (dems.Code, int) {
 	wantsHold := r.command.Seconds != 0
@@ -270,7 +270,7 @@ func (r *seatRequest) ticketsToKeepFirst(w *want, g *seatGroup) []uint64 {
 	return g.event.usedFirst(slices.Concat(repeated, picked, typed, displaced, others))
 }
 
-// usedFirst returns those of some tickets that are checked in, and then the others.
+// usedFirst returns tickets with those that are checked in moved to the front.
 func (e *event) usedFirst(tickets []uint64) []uint64 {
 	var used, unused []uint64
 	for _, number := range tickets {

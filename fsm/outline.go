@@ -14,7 +14,7 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Outline describes a snapshot whose state was not built.
+// Outline describes a snapshot that was checked without building its state in memory.
 type Outline struct {
 	rest             *state // without events, customers, orders, plans and keys
 	id               cluster.BackupID
@@ -57,19 +57,22 @@ func (o *Outline) History() cluster.History { return o.rest.History() }
 // Counts returns the numbers of events and of bookings in all cities.
 func (o *Outline) Counts() (events, bookings int) { return o.events, o.bookings }
 
-// outlineReader is a snapshotReader that adds the numerous kinds of record to a sum, in place of keeping them. Every
-// other kind reaches the machine as in Restore, so a new kind needs no code here. The pass methods decode with the
-// codecs of Restore and hash with the functions of Apply, so a new field of a record needs none either.
+// outlineReader is a snapshotReader that saves memory: for the kinds of record that can be numerous, its pass methods
+// add each record's hash to passed, and discard the record. Every other kind reaches the machine as in Restore, so a
+// new kind needs no code here. The pass methods decode with the codecs of Restore and hash with the functions of Apply,
+// so a new field of a record needs none either.
 //
 // Events stay until the end, because their hashes count their holds and waits. They keep the numbers and categories of
 // their seats, which the records of places leave out.
 //
-// It must refuse by itself what Restore refuses and no hash covers, such as records in another order.
+// Some faults that Restore rejects do not change the digest, such as records in the wrong order. The pass methods must
+// check for those themselves.
 type outlineReader struct {
 	*snapshotReader
 	passed sum
 
-	// These stand for the customer and the order of the present record, and for those of the order before it.
+	// The hash functions look customers and orders up in the machine. holder and order are stand-ins there, which are
+	// overwritten for each record. formerHolder and formerOrder keep the previous order, to check the sorting.
 	holder, formerHolder *customer
 	order, formerOrder   *order
 
@@ -81,8 +84,8 @@ type outlineReader struct {
 	planOf []dems.PlanID // by the number of the event
 	plans  []planOutline // by ID
 
-	// holders has a mark of the customer for each booking, because the hash of a customer counts its bookings. It is
-	// sorted before the first customer.
+	// holders has markOf(customer) once for each booking, because the hash of a customer includes its number of
+	// bookings. passCustomer sorts the list, and counts the equal marks.
 	holders []uint64
 	seed    uint64 // of the marks
 }
@@ -95,7 +98,7 @@ type planOutline struct {
 
 func newOutlineReader(r io.Reader, cities dems.Cities) *outlineReader {
 	in := &outlineReader{snapshotReader: newSnapshotReader(r, cities)}
-	in.indexed = true // nothing is searched
+	in.indexed = true // skips building the indexes, which an outline does not use
 	in.holder, in.order = in.addStandIns()
 	in.formerHolder, in.formerOrder = in.addStandIns()
 
@@ -179,7 +182,7 @@ func (in *outlineReader) passBooking(c *cluster.Codec) error {
 	}
 
 	if len(in.holders) == 0 {
-		in.seed = in.hasher.Sum64() // nobody knew it when the names were chosen
+		in.seed = in.hasher.Sum64() // unpredictable for the users who chose the names
 	}
 	in.holders = append(in.holders, in.markOf(r.user))
 	e.bookings.Set(number, booking)
@@ -188,7 +191,8 @@ func (in *outlineReader) passBooking(c *cluster.Codec) error {
 	return nil
 }
 
-// markOf is like userTag, but nobody can choose two names with one mark. If chance does, the next backup has another seed.
+// markOf hashes user with an unpredictable seed. Unlike with userTag, nobody can choose two names that collide. If two
+// collide by chance, the next backup has another seed.
 func (in *outlineReader) markOf(user dems.UserID) uint64 {
 	var buffer [128]byte
 	return xxh3.HashSeed(user.AppendText(buffer[:0]), in.seed)

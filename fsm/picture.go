@@ -8,8 +8,8 @@ import (
 	"dems/cluster"
 )
 
-// Picture is the events at one index. It shares memory with the machine, copy on write. Its methods
-// only read and may run concurrently with everything.
+// Picture is a read-only view of the events at one log index. It shares memory with the machine, copy on write. Its
+// methods only read and may run concurrently with everything.
 type Picture struct {
 	machine Machine // which has nothing but the level, the time, the catalogue, plans, events, orders, and the IDs of customers
 	last    dems.Position
@@ -29,13 +29,13 @@ func (m *Machine) Picture() *Picture {
 	return p
 }
 
-// Frozen is the state at one index, as far as some queries need it. It shares memory with the machine, as a Picture
-// does.
+// Frozen is a read-only view of the state at one log index, with only what the queries passed to Freeze need. It shares
+// memory with the machine, as a Picture does.
 type Frozen struct{ machine *Machine }
 
-// Freeze keeps what the queries need that take more than one step. It takes some microseconds. After it, the first
-// change of each event copies what it changes, and so does that of each customer if a query reads customers. No other
-// method may run meanwhile.
+// Freeze returns a view that can answer queries while Apply continues. It is meant only for those that take more than
+// one step (see Steps). It takes some microseconds. After it, the first change of each event copies what it changes,
+// and so does that of each customer if a query reads customers. No other method may run meanwhile.
 func (m *Machine) Freeze(queries []cluster.Query) Frozen {
 	frozen := &m.Picture().machine
 	frozen.limits, frozen.codes = m.limits, m.codes
@@ -60,18 +60,19 @@ func (m *Machine) Freeze(queries []cluster.Query) Frozen {
 	return Frozen{frozen}
 }
 
-// Query answers one of the queries that take more than one step, as the machine would have at the index. It may run
-// concurrently with everything.
+// Query answers q as the machine would have when it was frozen. q must have been passed to Freeze, and take more than
+// one step. Query may run concurrently with everything.
 func (f Frozen) Query(q *cluster.Query) cluster.Answer { return f.machine.Query(q) }
 
-// QueryPaced is Query that calls pause after every few thousand tickets of a search or a door list.
+// QueryPaced is like Query, but calls pause after every few thousand tickets of a search or a door list.
 func (f Frozen) QueryPaced(q *cluster.Query, pause func()) cluster.Answer {
 	paced := *f.machine
 	paced.pace = &pace{pause: pause}
 	return paced.Query(q)
 }
 
-// share makes the machine copy what it changes of the events, and of the tables of customers and orders.
+// share makes the machine copy each event, and each part of the tables of events, customers and orders,
+// before it next changes it.
 func (m *Machine) share() {
 	m.pictures++
 	m.events.Share()
@@ -85,12 +86,12 @@ func (p *Picture) Index() uint64 { return p.machine.index }
 // LastChange returns the position of the last change that the picture shows.
 func (p *Picture) LastChange() dems.Position { return p.last }
 
-// HasPlansOf reports whether a machine has the plans of the picture, and has given no event another one since. The
-// machine must not change meanwhile.
+// HasPlansOf reports whether m still has the same seating plans as the picture, and has assigned no other plan to an
+// event since. m must not change meanwhile.
 func (p *Picture) HasPlansOf(m *Machine) bool { return p.machine.planChanges == m.planChanges }
 
 // List answers a query for all events of a type, as the machine did when the picture was taken.
-// It refuses any other query.
+// It rejects any other query.
 func (p *Picture) List(q *cluster.Query) cluster.Answer {
 	if !q.IsList() {
 		return cluster.Answer{Result: cluster.AppendResults(nil, []dems.Result{{Code: dems.MalformedRequest}})}
@@ -102,12 +103,13 @@ func (p *Picture) List(q *cluster.Query) cluster.Answer {
 // version of the answer is the index of the picture.
 func (p *Picture) Browse(b *dems.Browse) cluster.Answer { return p.browse(b, 1<<31-1) }
 
-// BrowseBriefly is Browse that declines as soon as the page has taken as long as a brief query may.
+// BrowseBriefly is like Browse, but declines as soon as the page has cost more than a brief query may (briefSteps).
 func (p *Picture) BrowseBriefly(b *dems.Browse) cluster.Answer {
 	return p.browse(b, briefSteps*skippedPerStep)
 }
 
-// browse declines once it has had the time to pass over so many events.
+// browse answers b, or declines once it has used up budget. Skipping an event costs 1, and listing one costs
+// skippedPerStep.
 func (p *Picture) browse(b *dems.Browse, budget int) cluster.Answer {
 	result, fill := dems.Result{Sequence: p.Index()}, p.machine.browseEvents
 	if b.Subject != dems.BrowseEvents {
@@ -120,7 +122,7 @@ func (p *Picture) browse(b *dems.Browse, budget int) cluster.Answer {
 	return cluster.Answer{Version: p.Index(), Result: cluster.AppendResults(nil, []dems.Result{result})}
 }
 
-// browseEvents fills in a page of events. It reports false if the budget ends before.
+// browseEvents fills result with a page of events. It reports false if budget runs out first.
 func (s *state) browseEvents(b *dems.Browse, budget int, result *dems.Result) bool {
 	wanted := selection{
 		city: b.City, eventType: typeID{b.Type, b.TypeName}, id: b.ID, shortOnly: b.ShortOnly,
@@ -128,7 +130,9 @@ func (s *state) browseEvents(b *dems.Browse, budget int, result *dems.Result) bo
 		after: position{b.After, startOf(b.After.Place())},
 	}
 
-	if b.OnSale { // past years cost nothing. An event that goes on may have begun before until
+	// Events that are over are not on sale, so the search skips the past. But from must not move beyond until, which
+	// would select nothing: an event that began by until may still be running.
+	if b.OnSale {
 		first := s.now.firstDayNotOver()
 		wanted.from = max(wanted.from, min(first, cmp.Or(wanted.until, first)))
 	}

@@ -9,14 +9,15 @@ import (
 	"dems/internal/seating"
 )
 
-// plan is a plan as a manager has put it, with what follows from its rows. It never changes, and has no drawing.
+// plan is a seating plan as a manager has uploaded it, with the layout that is compiled from its rows. It is immutable,
+// and has no drawing; see drawnPlan.
 type plan struct {
 	dems.Plan
 	layout *seating.Plan
 	empty  *seating.Hall // events share it until a place is taken or blocked
 }
 
-// newPlan returns nil if the rows have a mistake.
+// newPlan compiles put. It returns nil if the rows are invalid.
 func newPlan(put dems.Plan) *plan {
 	layout, err := seating.Compile(put.Rows)
 	if err != nil {
@@ -47,7 +48,7 @@ func (p drawnPlan) whole() *dems.Plan {
 
 func (p drawnPlan) hash() hash { return hashFields(planSeed, p.whole(), cluster.PlanFields) }
 
-// fits reports whether the plan has no drawing, or could be put with the one that it has.
+// fits reports whether the drawing, if there is one, is valid and has a position for each place of the plan.
 func (p drawnPlan) fits() bool {
 	if p.drawing == nil {
 		return true
@@ -75,7 +76,7 @@ func (p *plan) hasPlacesOf(other *plan) bool {
 // summary returns the plan without its rows.
 func (p *plan) summary() dems.Plan { return dems.Plan{ID: p.ID, Name: p.Name, Places: p.Places} }
 
-// layoutOrNil is for a receiver that may be nil.
+// layoutOrNil returns p.layout, or nil if p is nil.
 func (p *plan) layoutOrNil() *seating.Plan {
 	if p == nil {
 		return nil
@@ -92,7 +93,7 @@ func (p *plan) has(category string) bool {
 	return found
 }
 
-// find returns the place with a name, if it is of a category. The receiver may be nil.
+// find returns the place called name, and reports whether it exists in category. The receiver may be nil.
 func (p *plan) find(name, category string) (seating.Place, bool) {
 	if p == nil {
 		return 0, false
@@ -101,7 +102,7 @@ func (p *plan) find(name, category string) (seating.Place, bool) {
 	return place, found && p.layout.CategoryOf(place) == category
 }
 
-// names returns some places as results show them. The receiver may be nil if there are none.
+// names returns the names of places, as results show them. The receiver may be nil if places is empty.
 func (p *plan) names(places []seating.Place) dems.PlaceList {
 	if len(places) == 0 {
 		return ""
@@ -129,7 +130,8 @@ func (s *state) findDrawn(id dems.PlanID) drawnPlan {
 	return drawnPlan{}
 }
 
-// isUsed reports whether an event has a plan. It visits every event, and only managers who change a plan ask.
+// isUsed reports whether any event uses p. It visits every event, which is acceptable because it runs only when a
+// manager replaces or removes a plan.
 func (s *state) isUsed(p *plan) bool {
 	for _, e := range s.events.All() {
 		if e.plan() == p {
@@ -139,8 +141,9 @@ func (s *state) isUsed(p *plan) bool {
 	return false
 }
 
-// operatePutPlan accepts the same name and rows even while the plan is in use, so a setup can be repeated and a drawing
-// replaced. Reading the rows takes long, so that comes after the checks that do without.
+// operatePutPlan adds or replaces a seating plan. It accepts an unchanged name and rows even while the plan is in use,
+// so that a setup can be run again and a drawing can be replaced. Compiling the rows is slow, so the checks that do not
+// need it come first.
 func (m *Machine) operatePutPlan(command *dems.Command, result *dems.Result) dems.Code {
 	put, former := command.Plan, m.findDrawn(command.Plan.ID)
 	exists := former.plan != nil
@@ -152,7 +155,7 @@ func (m *Machine) operatePutPlan(command *dems.Command, result *dems.Result) dem
 	case isSame && put.Drawing == nil:
 		result.Outcome, result.Plans = dems.Updated, []dems.Plan{former.summary()}
 		return dems.OK
-	case isSame:
+	case isSame: // only the drawing changes
 	case exists && m.isUsed(former.plan):
 		return dems.PlanInUse
 	default:
@@ -167,6 +170,7 @@ func (m *Machine) operatePutPlan(command *dems.Command, result *dems.Result) dem
 	case !put.Drawing.IsEmpty():
 		next.drawing = put.Drawing
 	case put.Drawing == nil && former.drawing != nil && next.hasPlacesOf(former.plan):
+		// A command without a drawing keeps the old one if that still fits. An empty drawing removes it.
 		next.drawing = former.drawing
 	}
 	if !next.fits() {
@@ -183,7 +187,7 @@ func (m *Machine) operatePutPlan(command *dems.Command, result *dems.Result) dem
 	return dems.OK
 }
 
-// placesBeside returns how many places all plans but one have together. That one may be nil.
+// placesBeside returns the total number of places in all plans other than one, which may be nil.
 func (s *state) placesBeside(one *plan) (places int) {
 	for _, p := range s.plans {
 		if p.plan != one {
@@ -227,7 +231,8 @@ func (s *state) plansOf(city dems.City) []drawnPlan {
 	return slices.DeleteFunc(slices.Clone(s.plans), isOthers)
 }
 
-// browseSeating fills in plans or the places of an event. It reports false if that takes more than some steps.
+// browseSeating fills result with what b asks for: the list of seating plans, one plan, or the seat map of an event. It
+// reports false if that costs more than steps.
 func (s *state) browseSeating(b *dems.Browse, steps int, result *dems.Result) bool {
 	if b.Subject == dems.BrowsePlaces {
 		return s.browsePlaces(dems.EventKey{Type: b.Type, TypeName: b.TypeName, ID: b.ID}, steps, result)

@@ -14,7 +14,8 @@ type position struct {
 	start eventStart
 }
 
-// eventStart is a dems.Place as one number: a day (16 bits), a slot (2) and a start time (11).
+// eventStart is when an event begins (a dems.Place), as one sortable number: a dayNumber (16 bits), a slot (2) and a
+// start time (11).
 type eventStart uint32
 
 // dayNumber is a year (7 bits), a month (4) and a day of it (5). Not every number is a date.

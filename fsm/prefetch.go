@@ -2,19 +2,19 @@ package fsm
 
 import "dems"
 
-// A booking follows a chain of pointers to its customer's seats, and another to its user's keys. Each link
-// is rarely in the processor's cache, so a command mostly waits for memory. The processor can wait for many
-// places at once if they do not depend on each other. So prefetch follows the chains of some commands side
-// by side, one link at a time, before they are executed.
+// A booking follows a chain of pointers to its customer's seats, and another to its user's keys. Each link is rarely in
+// the processor's cache, so a command mostly waits for memory. The processor can wait for many addresses at once if
+// they do not depend on each other. So prefetch follows the chains of some commands side by side, one link at a time,
+// before they are executed.
 //
-// It only reads, and nothing depends on what it finds. It guesses where a search would compare, because the
-// processor stops at a branch that it cannot predict.
+// It only reads, and nothing depends on what it finds. Unlike a real lookup, it takes a likely candidate without
+// comparing IDs, because the processor stalls at a branch that it cannot predict.
 
 // prefetchedCommands is how many commands are prefetched together. Their memory stays in the cache until
 // they are executed.
 const prefetchedCommands = 32
 
-// prefetch reads the memory that the first prefetchedCommands of some commands are likely to need.
+// prefetch reads the memory that commands are likely to need. It looks at no more than prefetchedCommands of them.
 func (m *Machine) prefetch(commands []dems.Command) {
 	commands = commands[:min(len(commands), prefetchedCommands)]
 	if len(commands) > 1 {
@@ -22,7 +22,8 @@ func (m *Machine) prefetch(commands []dems.Command) {
 	}
 }
 
-// prefetchCustomers returns a sum of what it has read.
+// prefetchCustomers reads the customers of commands and their bookings. The result has no meaning, but keeps the
+// compiler from dropping the reads.
 func (m *Machine) prefetchCustomers(commands []dems.Command) (read uint64) {
 	var hashes [prefetchedCommands]uint64
 	for i := range commands {
@@ -40,9 +41,9 @@ func (m *Machine) prefetchCustomers(commands []dems.Command) (read uint64) {
 	return read
 }
 
-// prefetchKeys returns a sum of what it has read.
+// prefetchKeys is like prefetchCustomers for the idempotency keys of the commands' users.
 func (m *Machine) prefetchKeys(commands []dems.Command) (read uint64) {
-	if m.keys.queues.Len() < prefetchedCommands { // so few stay in the cache
+	if m.keys.queues.Len() < prefetchedCommands { // so few queues are in the cache anyway
 		return 0
 	}
 

@@ -14,7 +14,7 @@ const usualAnswerBytes = 64
 //
 //   - a schedule, a booking, an order: the last entry that touched a ticket, a hold, a wait or an order of the
 //     customer; for a schedule also the caption
-//     of one of their events, or an event that it waits for; 0 if none did. For an own ID with none
+//     of one of their events, or an event that it waits for; 0 if none did. For a custom ID with none
 //     of these, the last entry that forgot a customer of its group
 //   - an order or a schedule that shows a party with places: at least its splitVersion
 //   - a ticket: as for its customer; if it is not found, the last entry that touched any event
@@ -22,14 +22,14 @@ const usualAnswerBytes = 64
 //     removed an event of the type in the city
 //   - a list: the last entry that touched an event of the type
 //   - what a removal would do: the last entry that touched any event or the catalogue, or that brought a time
-//   - a search for tickets: the last entry that touched any event, the catalogue or the keys of codes
-//   - a door list: the last entry that touched its event, the catalogue or the keys of codes
+//   - a search for tickets: the last entry that touched any event, the catalogue or the keys of ticket codes
+//   - a door list: the last entry that touched its event, the catalogue or the keys of ticket codes
 //   - the registry, the catalogue: its last change
 //   - the incidents, the revocations: the last one
-//   - a refusal that does not depend on the state (syntax, role, another customer): 0
+//   - a rejection that does not depend on the state (syntax, role, another customer): 0
 //   - a read of level 2: at least the raise
 //   - a read of level 3: at least the last change of the catalogue, which begins with the raise
-//   - a read that shows tickets or parties: at least the last change of the keys of codes, which begin with
+//   - a read that shows tickets or parties: at least the last change of the keys of ticket codes, which begin with
 //     the raise to level 3 and are touched by those to levels 4 to 7
 //
 // Answers with equal versions are equal, because whatever changes an answer raises its version.
@@ -82,7 +82,8 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 		version = m.read(&q.Command, result)
 	}
 
-	// Before a raise, or before its type was added, the answer was another refusal.
+	// Before the cluster had the level or the event type that the command needs, it rejected the command. The current
+	// answer differs from that one, so it needs a higher version.
 	level := q.Command.Level()
 	if feature.Has(level, feature.BoxOffice) {
 		version = max(version, m.history.Raised)
@@ -159,13 +160,13 @@ func (m *Machine) readEvent(command *dems.Command, result *dems.Result) uint64 {
 
 	result.Version = m.listVersion(e)
 	if m.showsSplits(e) || feature.Has(m.Level(), feature.Seasons) {
-		return max(e.version, m.codes.version) // which is at least the index of the raise that has added to the list
+		return max(e.version, m.codes.version) // covers the raises that have added fields to the guest list
 	}
 	return e.version
 }
 
-// listVersion returns the version that the guest list of e shows, or 0. A read that is a command of the entry which
-// has changed e gets none, because a later command of that entry could change the list under the same version.
+// listVersion returns the version that the guest list of e shows, or 0 for none. A read within a batch gets none if
+// that batch has changed e, because a later command of the batch could change the list again under the same version.
 func (m *Machine) listVersion(e *event) uint64 {
 	isChanging := m.executing != 0 && e.version == m.index
 	if isChanging || !feature.Has(m.Level(), feature.Seasons) {

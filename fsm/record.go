@@ -6,10 +6,9 @@ import (
 	"dems/internal/feature"
 )
 
-// AppendRecord appends the line that a city log has for an operation: a JSON object and a line
-// feed. Equal commands and results give equal bytes. It is used for reads, too. The member "seq" is
-// result.Sequence. Parameters that are not well-formed, which only a refusal for the syntax can
-// have, are left out.
+// AppendRecord appends the line that a city log has for an operation: a JSON object and a line feed. Equal commands and
+// results give equal bytes. It is used for reads, too. The field "seq" is result.Sequence. Malformed parameters are
+// left out; they occur only in commands that were rejected for their syntax.
 func AppendRecord(dst []byte, command *dems.Command, result *dems.Result) []byte {
 	if hasLevel1Sentence(command, result.Code) {
 		return cluster.AppendWordedRecord(dst, command, result, appendLevel1Text)
@@ -24,7 +23,7 @@ func hasLevel1Sentence(command *dems.Command, code dems.Code) bool {
 }
 
 // RecordCities appends the cities whose logs have a record of a command: the user's and those of
-// the events that the command names, each once. A request refused for its syntax is recorded in the
+// the events that the command names, each once. A request rejected for its syntax is recorded in the
 // user's city only, or nowhere if the user is invalid. code is the result's.
 func RecordCities(dst []dems.City, cities dems.Cities, command *dems.Command, code dems.Code) []dems.City {
 	if !isUser(command.By, cities) {

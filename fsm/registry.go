@@ -47,7 +47,7 @@ func registrations(list []registration) []cluster.Registration {
 }
 
 // register registers a node or a front end, replaces its earlier registration, and opens the
-// session of a front end. It returns why the entry was refused, or "".
+// session of a front end. It returns why the entry was rejected, or "".
 func (m *Machine) register(kind cluster.EntryKind, r *cluster.Registration) string {
 	if kind == cluster.RegisterNodeEntry {
 		if m.topology.HasID() && m.cluster.status(cluster.NodeID(r.ID)) == nil {

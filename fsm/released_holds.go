@@ -7,12 +7,14 @@ import (
 	"dems/fsm/internal/packed"
 )
 
-// releasedHolds are the seats of other events that a removal releases with their held orders. From level 4 on,
-// bookings move after that. A removal is planned without a change, so this shows the state as it will be then.
+// releasedHolds are the holds at other events that the removal of an event releases, because a held order is released
+// as a whole. From level 4 on, the bookings that move can take those seats. A removal is planned without changing the
+// state, so the methods here show events and customers as they will be once the holds are gone.
 type releasedHolds struct {
 	byEvent, byCustomer packed.Map[endedHolds]
 }
 
+// releasedBeside collects those groups of held that are at events other than removed.
 func (s *state) releasedBeside(removed *event, held []seatGroup) (r releasedHolds) {
 	for i := range held {
 		if g := &held[i]; g.event != removed {
@@ -33,18 +35,19 @@ func (r *releasedHolds) of(customer uint32) endedHolds {
 	return groups
 }
 
-// endedHolds are some of the releasedHolds.
+// endedHolds is a list of held groups that the plan of a removal treats as released.
 type endedHolds []*seatGroup
 
-// from returns an event with the counts and the hall that it has without the holds. The caller may change the hall.
+// from returns e as it will be without the released holds. Only its seat counts and its hall are adjusted. The caller
+// may change the hall.
 func (r *releasedHolds) from(e *event) *event {
 	groups, _ := r.byEvent.Get(uint64(e.number))
 	return groups.from(e)
 }
 
-// from is releasedHolds.from for holds of any events.
+// from is like releasedHolds.from. It ignores the groups of events other than e.
 func (groups endedHolds) from(e *event) *event {
-	if len(groups) == 0 && e.seating == nil { // the plan takes places in the hall, so an event with one is always copied
+	if len(groups) == 0 && e.seating == nil { // planning takes places in the hall, so that always needs a copy
 		return e
 	}
 
@@ -64,7 +67,7 @@ func (groups endedHolds) from(e *event) *event {
 	return after
 }
 
-// duplicateRefusal is customer.duplicateRefusal without some of the customer's holds.
+// duplicateRefusal is like c.duplicateRefusal(e), but ignores groups, which are holds of c.
 func (groups endedHolds) duplicateRefusal(c *customer, e *event) dems.Code {
 	left := c.seatsOf(e)
 	for _, g := range groups {
@@ -79,7 +82,8 @@ func (groups endedHolds) duplicateRefusal(c *customer, e *event) dems.Code {
 	return c.duplicateRefusal(e)
 }
 
-// fewerEventsLike returns how many events a customer loses of those that the monthly limit counts together with one.
+// fewerEventsLike returns how many fewer events count towards the monthly limit of c in the month of e, once
+// groups are released.
 func (groups endedHolds) fewerEventsLike(c *customer, e *event) (fewer int) {
 	for i, g := range groups {
 		// An event is lost if none of its seats is left. It may have several of the holds, and counts only once.

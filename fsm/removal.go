@@ -10,7 +10,7 @@ import (
 )
 
 // removal is the plan of what happens to the seats of an event that is removed. It is made without changing the state, so
-// a preview and the removal itself share it, and a refusal has nothing to undo.
+// a preview and the removal itself share it, and a rejection has nothing to undo.
 type removal struct {
 	booked []seatGroup // the bookings of the event, in the order of their oldest tickets
 	moves  []move      // one for each of booked; none for an archive
@@ -246,10 +246,10 @@ func (s *state) previewArchive(removed *event, result *dems.Result) (removal, de
 	return plan, dems.OK
 }
 
-// placesAsGroups returns how many groups with the longest names take as many bytes as the places and the ticket types of a
-// removal.
+// placesAsGroups converts the bytes of the place names and ticket types in a removal's result into a number of groups,
+// so that limits.removedGroups covers them, too.
 func placesAsGroups(affected []dems.Affected, released []dems.SeatEffect) int {
-	const groupBytes = 256
+	const groupBytes = 256 // about the size of a group with the longest names
 
 	size := 0
 	for i := range affected {

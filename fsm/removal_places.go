@@ -32,7 +32,7 @@ func (b movedBooking) take(places []seating.Place) {
 // one order that were neighbours at the removed event, such as a wheelchair user and a companion in two categories.
 type adjacentBookings []movedBooking
 
-// places returns those that the bookings have in their target so far.
+// places returns the places that the bookings have been given in their target so far.
 func (party adjacentBookings) places() (places []seating.Place) {
 	for _, b := range party {
 		places = append(places, b.to.places...)
@@ -68,8 +68,8 @@ func (r *removal) choosePlaces(hasPartySeating bool) {
 	}
 }
 
-// samePlaces returns the places here that have the names and the category of those that g has at another event, and how
-// many of them are blocked. It returns nil unless g can have them all. The receiver may be nil.
+// samePlaces returns the places in s with the same names and category as the places of g, which is at another event,
+// and how many of them are blocked. It returns nil unless g can have them all. The receiver may be nil.
 func (s *eventSeating) samePlaces(g *seatGroup, hasPartySeating bool) (same []seating.Place, blocked uint32) {
 	former := g.places()
 	if s == nil || len(former) == 0 {
@@ -126,7 +126,7 @@ func groupAdjacent(bookings []movedBooking, hasPartySeating bool) (all []adjacen
 func (b movedBooking) wasBeside(other movedBooking) bool {
 	layout, these, those := b.event.plan().layout, b.places(), other.places()
 
-	// A run is a stretch of neighbours. There are fewer of them together than apart exactly if two runs touch.
+	// A run is a stretch of adjacent places. Combining the two lists reduces the number of runs only if two runs touch.
 	return len(layout.Runs(slices.Concat(these, those))) < len(layout.Runs(these))+len(layout.Runs(those))
 }
 

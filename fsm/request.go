@@ -10,7 +10,7 @@ import (
 
 // seatRequest is a change of one customer's seats: what the customer gives up, and what it wants instead. Every operation
 // that takes a seat builds one: a booking, a hold, a swap, an order. The request is validated against the state that it
-// would leave, before anything changes, so a refusal has nothing to undo.
+// would leave, before anything changes, so a rejection has nothing to undo.
 //
 // Seats that merely stay, or change from held to booked, are both freed and wanted. want.kept says how many those are.
 type seatRequest struct {
@@ -19,7 +19,7 @@ type seatRequest struct {
 	freed    []seatGroup
 	wanted   []want
 	counts   []eventCount   // one for each event in freed and wanted
-	atFault  dems.PlaceList // the places because of which validateSeats has refused it
+	atFault  dems.PlaceList // the places because of which validateSeats has rejected it
 
 	// cart is the held order that a putOrder takes over with fromOrder, or nil. It may be another customer's, as when a
 	// visitor fills a cart and signs in afterwards.
@@ -47,7 +47,7 @@ type want struct {
 
 	// validateSeats fills these in.
 	places  []seating.Place // of all its seats
-	atFault dems.PlaceList  // the picked places because of which it is refused
+	atFault dems.PlaceList  // the picked places because of which it is rejected
 
 	// applyOrder fills these in.
 	formerPlaces dems.PlaceList // of the tickets that an order keeps, if it has moved one
@@ -109,7 +109,7 @@ func (r *seatRequest) freedIn(e *event, c category) (seats uint32) {
 }
 
 // want adds seats that the customer wants. It counts only those that the customer has already. addWant counts the others
-// one want at a time, so a refusal names the first want that exceeds a limit.
+// one want at a time, so a rejection names the first want that exceeds a limit.
 func (r *seatRequest) want(w want) {
 	r.wanted = append(r.wanted, w)
 	count := r.countOf(w.event)
@@ -144,7 +144,7 @@ func (r *seatRequest) indexOfUnsoldCategory() int {
 	return slices.IndexFunc(r.wanted, func(w want) bool { return w.seats > w.kept && !w.event.sells(w.category) })
 }
 
-// seatChecks are the refusals of new seats, in the order of their checks.
+// seatChecks lists the codes with which new seats can be rejected, in order of precedence.
 var seatChecks = []dems.Code{
 	dems.SalesClosed, dems.TooManySeats, dems.EventFull, dems.UnknownPlace, dems.PlaceTaken, dems.NotTogether,
 	dems.MonthlyLimit,
@@ -199,8 +199,9 @@ func (s *state) addWant(r *seatRequest, w *want) dems.Code {
 	return dems.OK
 }
 
-// mostSeatsOf returns how many seats of e the customer may have after the request. Permit has refused overLimit unless
-// the user is a manager. No flag lifts dems.MaxSeats, for which a customer's lists have room.
+// mostSeatsOf returns how many seats of e the customer may have after the request. Permit has rejected overLimit unless
+// the user is a manager. Even then dems.MaxSeats applies, because a customer's lists have limited room for each event
+// (see seatBits).
 func (r *seatRequest) mostSeatsOf(e *event) int {
 	if r.command.OverLimit && r.command.By.City == e.key.ID.City {
 		return dems.MaxSeats

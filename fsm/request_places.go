@@ -7,11 +7,12 @@ import (
 	"dems/internal/seating"
 )
 
-// This file has the check of places, which validateSeats makes after that of the capacity. A request has one want for
-// each event and category, and a gap has one category, so the wants do not compete for places.
+// This file finds and checks the places of a request, which validateSeats does after checking the capacity. A request
+// has one want for each event and category, and a gap (a run of adjacent free places) lies within one category, so the
+// wants do not compete for places.
 
-// former returns the first freed group that matches w, or an empty one. An order frees its own seats first, so if it has
-// tickets for w, these are they.
+// former returns the first freed group that matches w, or an empty one. An order frees its own seats first, so if it
+// has tickets for w, the result has those tickets.
 func (r *seatRequest) former(w *want) seatGroup {
 	for i := range r.freed {
 		if g := &r.freed[i]; w.matches(g) {
@@ -98,7 +99,8 @@ func (r *seatRequest) mayPick(e *event, place seating.Place) bool {
 	return !hall.IsTaken(place) && (mayPickBlocked || !hall.IsBlocked(place))
 }
 
-// pickedBlocked returns how many blocked places a manager picks. They do not count as free, and yet they fit.
+// pickedBlocked returns how many blocked places w picks and may have, which only a manager's request can. The hall does
+// not count them as free, so findRoom has to add them.
 func (r *seatRequest) pickedBlocked(w *want) (count uint32) {
 	if w.picked == "" || !r.command.By.IsManager() {
 		return 0
@@ -160,7 +162,7 @@ func (r *seatRequest) choosePlaces(w *want) []seating.Place {
 	return slices.Concat(own, more)
 }
 
-// movesTickets reports whether a want picks a place that the tickets of a group do not have.
+// movesTickets reports whether w picks other places than the tickets of g have.
 func (w *want) movesTickets(g *seatGroup) bool {
 	if w.picked == "" {
 		return false
@@ -168,8 +170,8 @@ func (w *want) movesTickets(g *seatGroup) bool {
 	return !slices.Equal(slices.Sorted(w.picked.All()), slices.Sorted(g.placeNames().All()))
 }
 
-// reseat moves each ticket of g whose place is not among those of w to one that is, and that no ticket has. It returns
-// the places of w that are left for new tickets, and the previous places of all tickets if one has moved.
+// reseat moves the tickets of g that are outside w.places to unused places in w.places. It returns the places of w that
+// are left for new tickets, and the previous places of all tickets if one has moved.
 func (m *Machine) reseat(g seatGroup, w *want) (left, former []seating.Place) {
 	own := g.places()
 	left = slices.DeleteFunc(slices.Clone(w.places), func(p seating.Place) bool { return slices.Contains(own, p) })
@@ -190,7 +192,7 @@ func (m *Machine) reseat(g seatGroup, w *want) (left, former []seating.Place) {
 	return left[len(moved.tickets):], own
 }
 
-// moveTickets gives each ticket of a group a place that is free, or that one of them leaves.
+// moveTickets moves ticket i of g to places[i]. Each place must be free, or be vacated by one of these tickets.
 func (m *Machine) moveTickets(g seatGroup, places []seating.Place) {
 	state := m.city(g.event.key.ID.City)
 	g.event = m.openEvent(state, g.event)

@@ -7,9 +7,9 @@ import (
 	"dems/internal/seating"
 )
 
-// This file has what putOrder does about ticket types.
+// This file decides which seat of an order gets which ticket type in a putOrder.
 
-// typedSeat is a seat with its type, which may be "". The place of a seat that is only counted is noPlace.
+// typedSeat is a seat with the name of its ticket type, which may be "". An unnumbered seat has noPlace.
 type typedSeat struct {
 	place seating.Place
 	name  string
@@ -17,7 +17,7 @@ type typedSeat struct {
 
 const noPlace = seating.Place(dems.MaxPlaces)
 
-// typedSeats pairs types with the places that have their order. There may be no places.
+// typedSeats pairs the ticket type names[i] with places[i]. places is empty for unnumbered seats.
 func typedSeats(names []string, places []seating.Place) []typedSeat {
 	seats := make([]typedSeat, len(names))
 	for i, name := range names {
@@ -29,7 +29,7 @@ func typedSeats(names []string, places []seating.Place) []typedSeat {
 	return seats
 }
 
-// takeSeat removes the first of some seats that meets a condition, and returns its type.
+// takeSeat removes the first of seats for which meets is true, and returns its ticket type.
 func takeSeat(seats *[]typedSeat, meets func(typedSeat) bool) (name string, found bool) {
 	at := slices.IndexFunc(*seats, meets)
 	if at < 0 {

@@ -26,8 +26,8 @@ func Restore(r io.Reader, cities dems.Cities) (*Machine, error) {
 	return m, err
 }
 
-// Salvage is Restore that also returns a state which breaks an invariant, if it fits its digest. Such a state is
-// not damaged: a bug has made it. It must not serve before CheckInvariants accepts it.
+// Salvage is like Restore, but also returns a state that breaks an invariant, provided that it matches its digest. Such a
+// state was not damaged in storage, but produced by a bug. It must not serve requests until CheckInvariants accepts it.
 func Salvage(r io.Reader, cities dems.Cities) (m *Machine, breach *Breach, err error) {
 	in := newSnapshotReader(r, cities)
 	digest, err := in.readAll()

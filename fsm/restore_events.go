@@ -32,11 +32,11 @@ func (in *snapshotReader) takeEventOrBooking(c *cluster.Codec) error {
 	return nil
 }
 
-// precedesInSnapshot is the order of allEvents.
+// precedesInSnapshot reports whether allEvents returns a before b.
 func precedesInSnapshot(a, b *event) bool {
 	return cmp.Or(
 		a.compareCityAndType(b.key.ID.City, typeOf(b.key)),
-		cmp.Compare(allList(a.key.ID.IsOwn()), allList(b.key.ID.IsOwn())),
+		cmp.Compare(allList(a.key.ID.IsOwn()), allList(b.key.ID.IsOwn())), // short IDs come first
 		compareEvents(a, b),
 	) < 0
 }
@@ -122,7 +122,7 @@ func (in *snapshotReader) takeCustomer(c *cluster.Codec) error {
 	return nil
 }
 
-// customer returns a customer to change.
+// customer returns the customer of user for writing, and adds it if it is new.
 func (in *snapshotReader) customer(user dems.UserID) *customer {
 	m := in.machine
 	if c := m.customer(user); c != nil {
@@ -130,7 +130,7 @@ func (in *snapshotReader) customer(user dems.UserID) *customer {
 	}
 
 	if m.customers.Len() == 0 {
-		m.customers.seed = in.hasher.Sum64() // nobody knew it when the names were chosen
+		m.customers.seed = in.hasher.Sum64() // unpredictable for the users who chose the names
 	}
 	return m.customers.add(user, m.generation)
 }
@@ -139,8 +139,9 @@ func (s *state) isCustomer(user dems.UserID) bool {
 	return user.IsCustomer() && isUser(user, s.cities)
 }
 
-// nextEvent returns the event that a record names. Each kind of record has events in the order of
-// snapshots, which is that of their numbers here. again says whether several records may name one.
+// nextEvent returns the event with key, to which the current record refers. The records of each kind are in the same
+// order as the events, which were numbered as they were read, so the search only moves forward. again says whether the
+// next record may refer to the same event.
 func (in *snapshotReader) nextEvent(key dems.EventKey, again bool) (*event, error) {
 	for ; int(in.named) < in.machine.events.Len(); in.named++ {
 		e := in.machine.events.Get(in.named)
@@ -156,8 +157,9 @@ func (in *snapshotReader) nextEvent(key dems.EventKey, again bool) (*event, erro
 	return nil, bad("a record of an event that does not exist, or is out of order")
 }
 
-// index builds what the state is searched by, once its events are whole: before the first order, or at the
-// end. The hash of the snapshot so far is as secret as its sessions.
+// index builds the lookup indexes, quotas and timers once the events are complete: before the first order, or
+// else at the end. It seeds the indexes with the hash of the snapshot so far, which clients cannot know
+// because it covers the session IDs.
 func (in *snapshotReader) index() error {
 	if in.indexed {
 		return nil
@@ -174,6 +176,7 @@ func (in *snapshotReader) index() error {
 			return bad("%s has a capacity of %d, or impossible details", e.key, e.capacity)
 		}
 
+		// So far, e has only the quotas that readCategory has added for its seats. Its details must list each of them.
 		named := e.quotas
 		e.quotas, _ = e.quotasFor(e.categories())
 		for _, q := range named {

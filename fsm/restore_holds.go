@@ -6,7 +6,7 @@ import (
 	"dems/fsm/internal/packed"
 )
 
-// Holds and waits follow the events and the customers in a snapshot, so those exist.
+// In a snapshot, holds and waits come after the events and the customers, so those have been read already.
 
 // readHold reads a hold into r, and returns its event.
 func (in *snapshotReader) readHold(c *cluster.Codec, r *holdRecord) (*event, error) {
@@ -96,7 +96,8 @@ func (in *snapshotReader) takeWait(c *cluster.Codec) error {
 	return nil
 }
 
-// isNextHoldOrWait reports whether a hold or a wait can follow the one with the last number.
+// isNextHoldOrWait reports whether user and number are valid for a hold or a wait. last is the number of the event's
+// previous one.
 func (in *snapshotReader) isNextHoldOrWait(user dems.UserID, number, last uint64) bool {
 	return in.machine.isCustomer(user) && number > last && number <= min(in.machine.lastHoldOrWait, packed.Max48)
 }

@@ -40,19 +40,19 @@ func (in *snapshotReader) takeKey(c *cluster.Codec) error {
 		return bad("an idempotency key too many")
 	}
 	if m.keys.count == 0 {
-		m.keys.prepare(in.hasher.Sum64()) // which covers the sessions
+		m.keys.prepare(in.hasher.Sum64()) // the hash covers the session IDs, so clients cannot know it
 	}
 	m.keys.push(r.owner, r.whole, in.kind == refusedKeyBlock)
 	return nil
 }
 
-// resultChecker has the memory for checking results.
+// resultChecker checks encoded results, and reuses its memory from one to the next.
 type resultChecker struct {
 	reader cluster.Codec
 	result dems.Result
 }
 
-// check returns the error of cluster.DecodeResult, without its garbage.
+// check returns the error that cluster.DecodeResult would return for encoded, but allocates less.
 func (r *resultChecker) check(encoded []byte) error {
 	r.reader, r.result = *cluster.NewReader(encoded), dems.Result{}
 	cluster.ResultFields(&r.reader, &r.result)

@@ -9,10 +9,10 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Seats name their categories and orders before the records that describe those. So the first seat makes
-// each of them, and index and takeOrder complete it.
+// In a snapshot, tickets and holds can refer to categories and orders before the records that describe those. So the
+// first reference creates a placeholder. snapshotReader.index completes the categories, and takeOrder the orders.
 
-// takeParty returns the seat that holder has in a party of e.
+// takeParty converts the order ID and the category name in party, which holder has at e, to a seat.
 func (in *snapshotReader) takeParty(e *event, holder *customer, party *dems.Party) (of seat, err error) {
 	of = seatOf(holder.number)
 	if party.OrderID != "" {
@@ -37,7 +37,7 @@ func (e *event) readCategory(party *dems.Party) (category, error) {
 	return c, nil
 }
 
-// order returns an order to change.
+// order returns the order of holder with id for writing, and adds a placeholder if it is new.
 func (in *snapshotReader) order(holder *customer, id string) *order {
 	o := in.machine.orders.find(holder, id)
 	if o == nil {

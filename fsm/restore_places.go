@@ -60,7 +60,8 @@ func readTakenPlaces(c *cluster.Codec, e *event, isNumbered func(category) bool,
 	}
 }
 
-// takeTakenPlaces leaves it to CheckInvariants to find places that are taken twice or are of another category.
+// takeTakenPlaces reads which places the tickets and holds of one event have. It leaves it to CheckInvariants to find
+// places that are taken twice or are in the wrong category.
 func (in *snapshotReader) takeTakenPlaces(c *cluster.Codec) error {
 	e, err := in.readTakenPlacesHead(c)
 	if err != nil {

@@ -8,7 +8,8 @@ import (
 	"dems/internal/feature"
 )
 
-// takeInto returns the function that reads the records of a list. CheckInvariants checks them.
+// takeInto returns a function that decodes one record with fields and appends it to list, up to limit records.
+// CheckInvariants checks their contents later.
 func takeInto[T any](list *[]T, limit int, fields func(*cluster.Codec, *T)) func(*cluster.Codec) error {
 	return func(c *cluster.Codec) error {
 		var record T
@@ -23,6 +24,7 @@ func takeInto[T any](list *[]T, limit int, fields func(*cluster.Codec, *T)) func
 func (in *snapshotReader) takeHead(c *cluster.Codec) error {
 	m, text := in.machine, ""
 	headFields(c, &m.state, &text)
+	// From level 2 on, cities can be added to a running cluster, so the snapshot's cities replace the configured ones.
 	if own, err := dems.ParseCities(text); err == nil && feature.Has(in.level, feature.Topology) {
 		m.beginWith(own)
 	}

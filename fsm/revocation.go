@@ -21,8 +21,8 @@ type revocation struct {
 	index uint64 // of its entry
 }
 
-// clockDifference is how much longer than necessary a revocation is kept, so servers whose clocks
-// differ by less agree on what it declares void.
+// clockDifference is how much longer than necessary a revocation is kept, so servers whose clocks differ by less agree
+// on what is revoked.
 const clockDifference = 24 * time.Hour
 
 // NewestRevocation returns the index of the newest revocation, 0 if there is none.
@@ -38,12 +38,12 @@ func (m *Machine) Revocations() []cluster.Revocation {
 	return all
 }
 
-// applyRevocation declares void what was issued to a subject before a moment. It returns why the
-// entry was refused, or "".
+// applyRevocation revokes everything that was issued to r.Subject before r.Before. It returns why the entry was
+// rejected, or "".
 //
-// It forgets a revocation once everything that it declares void has expired. It measures that by
-// the moment of the new revocation, which an operator gives, not by the log time: otherwise a front
-// end whose clock is years ahead could end revocations.
+// It also forgets each older revocation once everything that it revokes has expired. For that it takes r.Before, which
+// comes from an operator, as the current time, and not a time from the log. Otherwise a front end whose clock is years
+// ahead could make the cluster forget revocations.
 func (m *Machine) applyRevocation(r cluster.Revocation) string {
 	held := &m.revocations.held
 	var over []*revocation

@@ -150,8 +150,8 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 	return dems.OK
 }
 
-// noteRescheduling notes the former values and the holders for the next fact, if new attributes change the dates,
-// the times or the venue of an event.
+// noteRescheduling checks whether next changes the dates, the times or the venue of e. If so, it adds their previous
+// values and the customers who have seats to the pending fact.
 func (m *Machine) noteRescheduling(e *event, next *attributes) {
 	before := e.appointment()
 	if !feature.Has(m.Level(), feature.Catalogue) || before == next.appointment() {

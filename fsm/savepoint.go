@@ -33,9 +33,11 @@ func (p *Savepoint) Restore() (*Machine, error) {
 		return nil, err
 	}
 
+	// This copies the lists that change in place and marks the rest as shared, so that m cannot change the savepoint.
 	m.state = m.Snapshot().state
 	m.share()
-	// Later snapshots may still read what the former machine has appended to these lists.
+	// Snapshots that were taken after the savepoint may still read what the previous machine has appended to these
+	// lists. Clipping them keeps m from overwriting that.
 	m.failures, m.cluster.incidents = slices.Clip(m.failures), slices.Clip(m.cluster.incidents)
 
 	m.keys = m.keys.indexed(secret(m.sessions.open))
@@ -43,8 +45,8 @@ func (p *Savepoint) Restore() (*Machine, error) {
 	return m, nil
 }
 
-// checkCounts checks the taken seats and places of each event, and its wait queues. They follow from its records, so the
-// digest lacks them.
+// checkCounts checks the taken seats and places of each event, and its wait queues. They are derived from its records,
+// so the digest does not cover them.
 func (m *Machine) checkCounts() error {
 	for _, e := range m.events.All() {
 		if err := m.checkQuotas(e); err != nil {
@@ -60,6 +62,7 @@ func (m *Machine) checkCounts() error {
 	return nil
 }
 
+// hasHallOfItsPlaces reports whether the hall of e equals one that is rebuilt from its tickets, holds and blocked places.
 func (e *event) hasHallOfItsPlaces() bool {
 	taken := make([]seating.Place, 0, e.seating.tickets.Len())
 	for _, place := range e.seating.tickets.All() {
@@ -75,7 +78,7 @@ func (e *event) hasHallOfItsPlaces() bool {
 	return areFree && anew.hall.Equal(e.seating.hall)
 }
 
-// indexed returns a table with the keys of a copy, which can be searched and changed.
+// indexed returns a table that can be searched and changed, with the keys of t, which is a result of copy.
 func (t *keyTable) indexed(seed uint64) keyTable {
 	made := keyTable{count: t.count, bytes: t.bytes, seed: seed}
 	for _, shared := range t.queues.All() {

@@ -21,8 +21,8 @@ func (m *Machine) readSchedule(user dems.UserID, result *dems.Result) (version u
 	return max(version, m.showSchedule(c, all, result))
 }
 
-// readSchedulePage is readSchedule for the first events after a cursor. If more follow, result.Event has the key and
-// the position of the page's last event.
+// readSchedulePage is like readSchedule, but shows only the first page.Limit events after page.After. If more follow,
+// result.Event has the key and the position of the page's last event.
 func (m *Machine) readSchedulePage(user dems.UserID, page *dems.Browse, result *dems.Result) (version uint64) {
 	result.Customer = user
 	c := m.customer(user)
@@ -31,8 +31,8 @@ func (m *Machine) readSchedulePage(user dems.UserID, page *dems.Browse, result *
 		return version
 	}
 
-	// A customer's lists are in order by month only, so a page is cut from whole months. Any event of those can
-	// move into the page or out of it.
+	// A customer's lists are sorted by month but not within it, so whole months are read to fill a page. Rescheduling
+	// any event of those months can move it into or out of the page, so all of them count towards the version.
 	after := position{page.After, startOf(page.After.Place())}
 	var events []*event
 	month, found := c.firstMonthFrom(after.start.month())
@@ -56,14 +56,14 @@ func (m *Machine) readSchedulePage(user dems.UserID, page *dems.Browse, result *
 	return max(version, m.showSchedule(c, events, result))
 }
 
-// firstMonthFrom returns the first month, from some month on, in which a customer has a ticket, a hold or a wait.
+// firstMonthFrom returns the first month, not before month, in which c has a ticket, a hold or a wait.
 func (c *customer) firstMonthFrom(month int) (first int, found bool) {
 	from := uint64(month) << monthShift
 	key := min(firstKeyFrom(&c.bookings, from), firstKeyFrom(c.holds(), from), firstKeyFrom(c.waits(), from))
 	return int(key >> monthShift), key <= packed.Max48
 }
 
-// firstKeyFrom returns the first key of a list that is not below a key, or one above packed.Max48.
+// firstKeyFrom returns the first key of list that is at least from, or packed.Max48+1 if there is none.
 func firstKeyFrom[V any](list *packed.Map[V], from uint64) uint64 {
 	for key := range list.From(from) {
 		return key
@@ -71,8 +71,8 @@ func firstKeyFrom[V any](list *packed.Map[V], from uint64) uint64 {
 	return packed.Max48 + 1
 }
 
-// scheduleBetween returns the events that a customer has booked, holds or waits for under a range of seat keys, in
-// their order and each once.
+// scheduleBetween returns the events that c has booked, holds or waits for, with seat keys in [from, until). They are
+// in chronological order, and each appears once.
 func (s *state) scheduleBetween(c *customer, from, until uint64) []*event {
 	events := make([]*event, 0, countBetween(&c.bookings, from, until))
 	events = appendEvents(events, s, &c.bookings, from, until)
@@ -90,8 +90,8 @@ func appendEvents[V any](events []*event, s *state, list *packed.Map[V], from, u
 	return events
 }
 
-// showSchedule fills in what a customer has of some events, which are in their order. It returns the last entry that
-// changed what that shows of them.
+// showSchedule fills result with the tickets, holds and waits that c has for events, which are in chronological order.
+// It returns the index of the last entry that changed what the schedule shows of those events.
 func (m *Machine) showSchedule(c *customer, events []*event, result *dems.Result) (version uint64) {
 	result.Bookings = make([]dems.EventKey, 0, len(events))
 	for _, e := range events {
@@ -107,7 +107,7 @@ func (m *Machine) showSchedule(c *customer, events []*event, result *dems.Result
 
 		if number, waits := c.wait(e); waits {
 			w, _ := e.waits.Get(number)
-			version = max(version, e.version) // others move the customer up
+			version = max(version, e.version) // the position in the list changes when others leave it
 			result.Waits = append(result.Waits, m.waitView(e, w, e.waitPosition(number)))
 		}
 	}
@@ -116,7 +116,7 @@ func (m *Machine) showSchedule(c *customer, events []*event, result *dems.Result
 	return version
 }
 
-// shownTickets returns a customer's tickets of some events with their codes, or none below level 3.
+// shownTickets returns the tickets that c has for events, with their codes. It returns none below level 3.
 func (s *state) shownTickets(c *customer, events ...*event) (tickets []dems.Ticket) {
 	if !feature.Has(s.Level(), feature.Orders) {
 		return nil
@@ -141,7 +141,7 @@ func (s *state) shownTickets(c *customer, events ...*event) (tickets []dems.Tick
 	return tickets
 }
 
-// captionsOf sorts some events, and returns the captions of those that have one, each once.
+// captionsOf sorts events in place, and returns the caption of each distinct event that has one.
 func captionsOf(events []*event) (captions []dems.EventCaption) {
 	slices.SortFunc(events, compareEvents)
 	for _, e := range slices.Compact(events) {

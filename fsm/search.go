@@ -19,10 +19,11 @@ import (
 // Searches use Unicode tables, which differ between versions of Go. So nothing in this file may reach
 // the state, a digest or the result of a command. Only pages of events and searches for tickets depend on it.
 
-// searchedText is the title and the venue as searches compare them. Mostly both forms are one string.
+// searchedText has an event's title and venue in the two forms that searches compare: see fold and spelling.Loose.
+// Usually the two are the same string.
 type searchedText struct{ folded, loose string }
 
-// searchedTextOf joins the two with a line feed. No query has that, so none spans both.
+// searchedTextOf joins the title and the venue with a line feed. No query contains one, so no match spans both.
 func searchedTextOf(d *dems.Details) searchedText {
 	folded := fold(d.Title + "\n" + d.Venue)
 	return searchedText{folded, spelling.Loose(folded)}
@@ -42,9 +43,10 @@ func (s *state) eventQueryOf(text string) eventQuery {
 	return query
 }
 
-// neededWords drops the words that another one contains or repeats, because a text with that one has them too. It puts the
-// longest first, which the fewest texts have. No two of the rest begin at the same byte of a text, so the length of the
-// text bounds the comparisons, however long the query is.
+// neededWords drops each word that another one contains or repeats, because a text with the other word has it too. For
+// example, "art", "mozart", "art" becomes "mozart". The longest words come first, because the fewest texts have them.
+// No two remaining words can match at the same byte of a text, so the length of the text limits the number of
+// comparisons, however long the query is.
 func neededWords(words []string) (needed []string) {
 	slices.SortStableFunc(words, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
 	for _, word := range words {
@@ -78,8 +80,8 @@ func containsAll(text string, words []string) bool {
 // nameQuery is a text to search the IDs of customers for. It compares only ASCII, so all nodes find the same.
 type nameQuery struct {
 	words     []nameWord // none if names are not searched
-	whole     string     // the words as one
-	shortened string     // as the counter would put them into an ID
+	whole     string     // all words, joined by hyphens
+	shortened string     // the name as the console's counter would put it into a customer ID
 
 	id       dems.UserID // zero unless the text is an ID
 	isNumber bool        // the text is the four digits of a short ID
@@ -88,7 +90,8 @@ type nameQuery struct {
 	buffer []byte // for a name in lowercase
 }
 
-// nameWord is a word in lowercase. If it ends with a sigma, other has the other form of that letter.
+// nameWord is a word in lowercase. Greek writes a sigma differently at the end of a word, so if text ends with one,
+// other is the same word with the other form of that letter.
 type nameWord struct{ text, other []byte }
 
 func nameQueryOf(search *cluster.TicketSearch) nameQuery {
@@ -100,6 +103,7 @@ func nameQueryOf(search *cluster.TicketSearch) nameQuery {
 	if id, isID := dems.ParseUserID(search.Words); isID {
 		q.id = id
 	}
+	// The text is a customer's number if it forms a short ID after a prefix such as TORC.
 	if id, isID := dems.ParseUserID(search.By.City.String() + "C" + search.Words); isID && !id.IsOwn() {
 		q.isNumber, q.number = true, id.Number
 	}
@@ -125,7 +129,8 @@ func (q *nameQuery) isPartOf(name string) bool {
 			continue
 		}
 
-		// The next name probably lacks it too. Otherwise words that all names share would be looked for in each.
+		// The next name probably lacks this word too, so it is tried first from now on. Otherwise, words that all names
+		// contain would be searched for in every name.
 		if i > 0 {
 			q.words[0], q.words[i] = q.words[i], q.words[0]
 		}
@@ -146,7 +151,7 @@ func (q *nameQuery) lower(name string) []byte {
 	return lower
 }
 
-// fold returns one text for all that differ only in letter case, or in how accents are composed.
+// fold normalizes text, so that texts are equal if they differ only in letter case or in how accents are composed.
 func fold(text string) string {
 	if utf8.RuneCountInString(text) == len(text) {
 		return strings.ToLower(text)

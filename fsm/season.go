@@ -7,7 +7,7 @@ import (
 )
 
 // From level 7 on, an event is over after its last day. That is not stored: it follows from the event's dates and the
-// confirmed time, so a new date or a corrected clock takes it back.
+// confirmed time, so a new date or a corrected clock can make an event current again.
 
 // beginSeasons prepares the state for level 7. The settings, guest lists and previews show more from now on, so they get
 // new versions.
@@ -16,7 +16,7 @@ func (m *Machine) beginSeasons() {
 	m.touchCodes()
 }
 
-// firstDayNotOver returns the earliest last day of the events that are not over.
+// firstDayNotOver returns the day that divides the events at the time t: those whose last day is earlier are over.
 func (t confirmedTime) firstDayNotOver() dayNumber {
 	return dayOf(dems.FirstDayNotOver(instant(t.atLeast)))
 }
@@ -41,14 +41,15 @@ func (s *state) isOffered(e *event) bool {
 	return e.onSale(s.now.atLeast) && !s.isOver(e) && !s.isClosedAtEnd(e)
 }
 
-// isWaitlistPaused reports whether the waiting list of e is not served, because a setting has ended its sales, or
-// may have until a moment ago.
+// isWaitlistPaused reports whether the waiting list of e must not be served. That is so while a setting has closed its
+// sales. It is also so if a setting may have closed them until the catalogue last changed; see awaitsTime.
 func (s *state) isWaitlistPaused(e *event) bool {
 	return s.isClosedBySetting(e) || s.awaitsTime(s.now) && (s.isOver(e) || s.hasEndedSomewhere(e))
 }
 
-// awaitsTime reports whether a setting or a zone may have changed since a time was confirmed. The lists then stay paused
-// until the next one: an operator's change has no time, so the offers that it made could have expired already.
+// awaitsTime reports whether a setting or a time zone may have changed since last was confirmed. Paused waiting lists
+// then stay paused until the next confirmed time. An operator's change brings no such time, so offers that were made
+// during it would count from an old time, and could have expired already.
 func (s *state) awaitsTime(last confirmedTime) bool {
 	return last.version < s.catalogue.version && feature.Has(s.Level(), feature.Seasons)
 }
@@ -83,8 +84,9 @@ func (m *Machine) IsOutdated(now cluster.Time) bool {
 	return isOtherDay || next.atLeast < m.now.atLeast || listsAwaitTime || m.anyClosesBetween(m.now, next)
 }
 
-// needsDay reports whether batches need a time for the events that are over. Unless a setting closes sales, only the
-// batch with the first event does. IsOutdated keeps the day right from then on.
+// needsDay reports whether batches need a time stamp so that the state knows which events are over. If a setting closes
+// sales, all batches do. Otherwise they do only until there is a first event, and IsOutdated keeps the day up to date
+// from then on.
 func (m *Machine) needsDay() bool {
 	isFirst := m.events.Len() == 0 && feature.Has(m.Level(), feature.Seasons)
 	return isFirst || m.catalogue.closesBySetting()

@@ -9,14 +9,14 @@ import (
 	"dems/internal/seating"
 )
 
-// seat says whose a booked or held seat is, and of which category. It takes six bytes.
+// seat has the owner and the category of a booked or held seat. It takes six bytes.
 type seat struct {
 	owner    packed.Uint32 // number of the order, or of the customer if the seat is in none
 	category category
 	inOrder  bool
 }
 
-// seatOf returns the seat of a customer, outside orders and categories.
+// seatOf returns a seat of customer that has no order and no category.
 func seatOf(customer uint32) seat { return seat{owner: packed.NewUint32(customer)} }
 
 func (s seat) in(c category) seat {
@@ -42,7 +42,8 @@ func (s *state) customerOf(of seat) uint32 {
 
 func (s *state) userOf(of seat) dems.UserID { return s.customers.at(s.customerOf(of)).id }
 
-// party returns some seats of an event as results show them. Below level 3 they show nothing.
+// party describes that many seats of e for a result, with the category and the order that of has. Below level 3,
+// results have no party, so it returns the zero value.
 func (s *state) party(e *event, of seat, seats uint32) dems.Party {
 	if !feature.Has(s.Level(), feature.Orders) {
 		return dems.Party{}
@@ -64,8 +65,8 @@ func (s *state) partyOf(g *seatGroup) dems.Party {
 	return party
 }
 
-// withParty returns the hash of a booking, a hold or a wait with its party. One seat outside orders and
-// categories, which is all that levels 1 and 2 have, adds nothing.
+// withParty extends h, the hash of a booking, a hold or a wait, with its number of seats, its category and its order.
+// Levels 1 and 2 have only single seats without a category or an order, and for those it returns h unchanged.
 func (s *state) withParty(h hash, e *event, of seat, seats uint32) hash {
 	if seats == 1 && of.category == noCategory && !of.inOrder {
 		return h
@@ -93,7 +94,7 @@ func (g *seatGroup) isHeld() bool { return g.hold.seats > 0 }
 
 func (g *seatGroup) size() uint32 { return uint32(len(g.tickets)) + uint32(g.hold.seats) }
 
-// item returns some seats of the group as the item of an order.
+// item returns an order item with the event and the category of g, and that many seats.
 func (g *seatGroup) item(seats uint32) dems.Item {
 	return dems.Item{Event: g.event.key, Seats: seats, Category: g.event.quota(g.category).name}
 }

@@ -7,25 +7,28 @@ import (
 	"dems/fsm/internal/packed"
 )
 
-// seatCounts keep the check of a customer's limits from taking longer the more the customer has. They are not part
-// of the state: they follow from the customers.
+// seatCounts caches what the monthly limit and the limit on holds count, so that checking them does not get slower as a
+// customer gets more seats. It is not part of the state, but derived from the customers.
 type seatCounts struct {
-	// foreign has the number of a customer's foreign events in a month, by monthKey, if their tickets and holds are
-	// more than fewEntries. Without a number here, those are counted.
+	// foreign has the number of events outside the home city that a customer has in a month, by monthKey. It has an
+	// entry only if there are more than fewEntries tickets and holds for them. Fewer are counted on demand.
 	foreign packed.Map[uint32]
-	// own has the seats of each customer's holds, by ownKey. It leaves out offers, of which there can be any number.
+	// own has the seat of each hold that a customer has asked for, by ownKey. It leaves out offers from waiting lists,
+	// of which there can be any number.
 	own packed.Map[seat]
 }
 
-// fewEntries is how many tickets and holds are quickly counted. Most customers have no more in a month abroad.
+// fewEntries is how many tickets and holds can be counted quickly. Most customers have no more than that outside their
+// home city in one month.
 const fewEntries = 32
 
 func monthKey(c *customer, month int) uint64 { return uint64(c.number)<<16 | uint64(month) }
 
-// ownKey returns the first key of a customer's holds. MaxHolds orders of MaxOrderItems fit under it.
+// ownKey returns the first of the 1<<seatBits keys that c has in seatCounts.own. They are enough for dems.MaxHolds
+// orders of dems.MaxOrderItems items each.
 func ownKey(c *customer) uint64 { return uint64(c.number) << seatBits }
 
-// seatCountsOf returns the counts that follow from some customers.
+// seatCountsOf computes the counts for all customers in t.
 func seatCountsOf(t *customerTable, p *pace) (counts seatCounts) {
 	for _, c := range t.All() {
 		p.count()
@@ -46,20 +49,20 @@ func seatCountsOf(t *customerTable, p *pace) (counts seatCounts) {
 	return counts
 }
 
-// gained notes that a customer has just got some seats of an event.
+// gained updates the counts after c has received that many seats of e.
 func (s *seatCounts) gained(c *customer, e *event, seats int) {
 	if !e.key.IsForeign(c.id) {
 		return
 	}
 
 	more := 0
-	if c.seatsOf(e) == seats {
+	if c.seatsOf(e) == seats { // they are the customer's first seats of e
 		more = 1
 	}
 	s.changeForeign(c, e.seatKey(c.id), more)
 }
 
-// lost notes that a customer has just lost some seats of an event.
+// lost updates the counts after c has lost seats of e.
 func (s *seatCounts) lost(c *customer, e *event) {
 	if !e.key.IsForeign(c.id) {
 		return
@@ -72,7 +75,8 @@ func (s *seatCounts) lost(c *customer, e *event) {
 	s.changeForeign(c, e.seatKey(c.id), more)
 }
 
-// changeForeign follows a change of the entries under a seat key, after which the customer has so many more events.
+// changeForeign updates s.foreign after the tickets or holds of c under seatKey have changed. more is the change in the
+// customer's number of events: 1, 0 or -1.
 func (s *seatCounts) changeForeign(c *customer, seatKey uint64, more int) {
 	if seatKey&foreignSeat == 0 {
 		return
@@ -92,7 +96,7 @@ func (s *seatCounts) changeForeign(c *customer, seatKey uint64, more int) {
 	}
 }
 
-// hasAtMost reports whether a customer has booked or holds at most so many foreign events in a month.
+// hasAtMost reports whether the number of foreign events that c has booked or holds in month is at most events.
 func (s *seatCounts) hasAtMost(c *customer, events, month int) bool {
 	if c.foreignEntries(month) <= events { // each event has at least one entry
 		return true
@@ -115,8 +119,8 @@ func (s *seatCounts) removeHold(c *customer, h hold) {
 	}
 }
 
-// ownHolds returns how many holds count towards a customer's limit: no offers, and each order once. The
-// customer may be nil.
+// ownHolds returns how many holds of c count towards dems.MaxHolds. Offers do not count, and a held order counts once.
+// c may be nil.
 func (s *state) ownHolds(c *customer) (count int) {
 	if c.holds().Len() == 0 {
 		return 0

@@ -7,12 +7,13 @@ import (
 	"dems/fsm/internal/packed"
 )
 
-// A customer has its bookings, holds and waits under a seat key of 48 bits:
+// A customer's bookings, holds and waits are stored in sorted maps under a seat key of 48 bits:
 //
 //	month of the event (11) · whether it is foreign (1) · number of the event (28) · seat (8)
 //
-// So the events that the monthly limit counts lie side by side. The last part tells the tickets or holds
-// of one event apart. It is the lowest that is free, and says nothing about their order.
+// An event is foreign if it is outside the customer's home city. The events that the monthly limit counts together thus
+// form one range of keys. The seat part tells the tickets or holds of one event apart. A new one gets the lowest free
+// value, so that part says nothing about their age. The key with a seat part of 0 is the event's first key.
 const (
 	seatBits    = 8
 	eventBits   = 28 // the events would take 100 GB before they ran out of numbers
@@ -20,7 +21,7 @@ const (
 	monthShift  = eventBits + seatBits + 1
 )
 
-// seatKey returns the first key under which a user has a seat of the event.
+// seatKey returns the first key of e in the lists of user.
 func (e *event) seatKey(user dems.UserID) uint64 {
 	key := uint64(e.start.month())<<monthShift | uint64(e.number)<<seatBits
 	if e.key.IsForeign(user) {
@@ -34,12 +35,12 @@ func (s *state) eventOf(seatKey uint64) *event {
 	return s.events.at(uint32(seatKey >> seatBits % (1 << eventBits)))
 }
 
-// seatsUnder returns what a customer's list has of the event with a first key.
+// seatsUnder returns the entries that list has for one event. first is the event's first key.
 func seatsUnder[V any](list *packed.Map[V], first uint64) iter.Seq2[uint64, V] {
 	return list.Between(first, first+1<<seatBits)
 }
 
-// addSeat adds a value under the event with a first key, and reports whether there was room.
+// addSeat stores value under the lowest free key of the event whose first key is first. It reports false if none is free.
 func addSeat[V any](list *packed.Map[V], first uint64, value V) bool {
 	free := first
 	for key := range seatsUnder(list, first) {
@@ -56,7 +57,7 @@ func addSeat[V any](list *packed.Map[V], first uint64, value V) bool {
 	return true
 }
 
-// findSeat returns the key of a value under the event with a first key.
+// findSeat returns the key of value among seatsUnder(list, first).
 func findSeat[V comparable](list *packed.Map[V], first uint64, value V) (uint64, bool) {
 	for key, other := range seatsUnder(list, first) {
 		if other == value {
@@ -93,13 +94,13 @@ func (c *customer) seatsOf(e *event) (seats int) {
 	return seats
 }
 
-// countsWith reports whether a user's monthly limit counts the event where it counts another, foreign one.
+// countsWith reports whether e counts towards the monthly limit of user in the month of other.
 func (e *event) countsWith(other *event, user dems.UserID) bool {
 	return e.key.IsForeign(user) && e.start.month() == other.start.month()
 }
 
-// withinLimit reports whether the monthly limit allows a user a seat of an event, in a step after which
-// the user has so many more foreign events in its month. c is the user's customer, or nil.
+// withinLimit reports whether the monthly limit allows user a seat of e. more is by how much the whole request changes
+// the user's number of foreign events in that month, including e. c is the user's customer, or nil.
 func (s *state) withinLimit(user dems.UserID, c *customer, e *event, more int) bool {
 	limit, limited := s.catalogue.monthlyLimit()
 
@@ -132,6 +133,7 @@ func (c *customer) countForeignEvents(month int) (events int) {
 		events++
 	}
 	for key := range eventKeys(c.holds(), first, end) {
+		// A held event counts here only if the customer has no ticket for it, or it would count twice.
 		if c.bookings.Rank(key) == c.bookings.Rank(key+1<<seatBits) {
 			events++
 		}
@@ -139,7 +141,7 @@ func (c *customer) countForeignEvents(month int) (events int) {
 	return events
 }
 
-// eventKeys returns the first key of each event that a customer's list has in a range of keys.
+// eventKeys returns the first key of each event that has entries in list with keys in [from, until).
 func eventKeys[V any](list *packed.Map[V], from, until uint64) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		next := from

@@ -16,9 +16,9 @@ type eventSeating struct {
 	tickets packed.Map[packed.Uint32]   // the place of each ticket, by its number
 	holds   packed.Map[[]seating.Place] // those of each hold; a list is never changed in place
 
-	// The hall knows only which places are free, taken or blocked. It follows from those and from the event's details.
+	// hall knows only which places are free, taken or blocked. It is derived from tickets, holds and the event's details.
 	hall     *seating.Hall
-	ownsHall bool // nothing else reads it
+	ownsHall bool // hall is not shared, so it can be changed in place
 }
 
 func newEventSeating(p *plan) *eventSeating { return &eventSeating{plan: p, hall: p.empty} }
@@ -36,7 +36,7 @@ func (s *eventSeating) copy() *eventSeating {
 	return copied
 }
 
-// openHall returns the hall to change.
+// openHall returns the hall for writing, and copies it first if it is shared.
 func (s *eventSeating) openHall() *seating.Hall {
 	if !s.ownsHall {
 		s.hall, s.ownsHall = s.hall.Clone(), true
@@ -50,7 +50,7 @@ func (s *eventSeating) seatTicket(number uint64, place seating.Place) {
 	s.openHall().Take(place)
 }
 
-// seatHold is seatTicket for a hold. It keeps the list.
+// seatHold assigns places to the hold with number. It keeps the slice, so the caller must not change it.
 func (s *eventSeating) seatHold(number uint64, places []seating.Place) {
 	s.holds.Set(number, places)
 	s.openHall().Take(places...)
@@ -86,10 +86,10 @@ func (e *event) placeName(number uint64) string {
 	return ""
 }
 
-// places returns those of the group in the order of its tickets, or nil. The caller must not change them.
+// places returns the places of g in the order of its tickets, or nil. The caller must not change them.
 func (g *seatGroup) places() []seating.Place { return g.placesIn(nil) }
 
-// placesIn is places that puts those of tickets into some memory, if they fit.
+// placesIn is like places, but reuses memory for the places of tickets if they fit.
 func (g *seatGroup) placesIn(memory []seating.Place) []seating.Place {
 	if g.event.seating == nil {
 		return nil
@@ -117,13 +117,14 @@ func (g *seatGroup) placeNames() dems.PlaceList {
 // party is seated close together, and results say when it is split.
 func (s *state) hasPartySeating() bool { return feature.Has(s.Level(), feature.Ushering) }
 
-// shownPlaces returns some places of an event as results show them, and whether they are split.
+// shownPlaces returns the names of places for a result. From level 5 on, split reports that they are not side by side.
 func (s *state) shownPlaces(e *event, places []seating.Place) (names dems.PlaceList, split bool) {
 	return e.plan().names(places), len(places) > 1 && s.hasPartySeating() && !e.plan().layout.SideBySide(places)
 }
 
-// splitVersion is at least the index of the last entry that changed whether a party at e is split, without
-// touching the party. Another plan does that if it has an aisle between the party's places.
+// splitVersion returns the minimum version of a read that shows a party at e with these seats and places. A new seating
+// plan can split or join the party without touching its customer, by adding or removing an aisle. The result is at
+// least the index of the last such change, or 0 if the party cannot be shown as split.
 func (s *state) splitVersion(e *event, seats uint32, places dems.PlaceList) uint64 {
 	if seats < 2 || places == "" || !s.hasPartySeating() {
 		return 0
@@ -146,7 +147,7 @@ func (g *seatGroup) isSplit() bool {
 	return len(places) > 1 && !g.event.plan().layout.SideBySide(places)
 }
 
-// markSplit notes on some tickets of a customer at e whether their parties are split.
+// markSplit sets Split on each of tickets whose party is split. They are tickets of c for e.
 func (s *state) markSplit(c *customer, e *event, tickets []dems.Ticket) {
 	if !s.showsSplits(e) {
 		return
@@ -189,7 +190,8 @@ func (e *event) placesSum(p *pace) (total sum) {
 	return total
 }
 
-// takePlaces gives a group of an open event the places that the rules allow. Seats that are only counted get none.
+// takePlaces assigns places to g, whose event must be open. The caller has checked the rules. places is empty for
+// unnumbered seats.
 func (m *Machine) takePlaces(state *cityState, g *seatGroup, places []seating.Place) {
 	if len(places) == 0 {
 		return
@@ -209,7 +211,7 @@ func (m *Machine) takePlaces(state *cityState, g *seatGroup, places []seating.Pl
 	}
 }
 
-// leavePlaces undoes occupy.
+// leavePlaces undoes takePlaces.
 func (g *seatGroup) leavePlaces(state *cityState) {
 	e, places := g.event, g.places()
 	if len(places) == 0 {

@@ -9,10 +9,10 @@ import (
 	"dems/internal/seating"
 )
 
-// This file has what addEvent does about plans and blocked places.
+// This file has the part of addEvent that changes an event's seating plan and blocked places.
 
-// planFor returns the plan that an event's next attributes name, or nil. It completes them with the categories
-// that follow from the plan.
+// planFor returns the seating plan that next specifies, or nil if it specifies none. It updates the categories in next
+// to match that plan. former is the event before command.
 func (s *state) planFor(command *dems.Command, former *event, next *attributes) (*plan, dems.Code) {
 	values, patch := next.values(), command.Patch
 	p := s.findPlan(values.Plan)
@@ -25,7 +25,7 @@ func (s *state) planFor(command *dems.Command, former *event, next *attributes) 
 
 	replaced := former.plan()
 	if patch.Changes(dems.ParamCategories) {
-		replaced = nil // they are the request's, so none is left over from a plan
+		replaced = nil // the command lists the categories itself, so none is left over from the old plan
 	}
 	var fit bool
 	values.Categories, fit = s.withCategoriesOf(p, replaced, values.Categories)
@@ -39,8 +39,10 @@ func (s *state) planFor(command *dems.Command, former *event, next *attributes) 
 	return p, dems.OK
 }
 
-// withCategoriesOf returns some categories with those of a plan, and without those of the plan that it replaces. Both
-// may be nil. It reports false if they are too many. From level 5 on, a category keeps fewer seats than it has places.
+// withCategoriesOf returns categories with those of the plan p added, and those of the plan replaced removed. Either
+// plan may be nil. It reports false if there are too many categories.
+//
+// A category of p gets as many seats as it has places. From level 5 on, a lower limit in categories is kept.
 func (s *state) withCategoriesOf(p, replaced *plan, categories dems.Categories) (dems.Categories, bool) {
 	var text []byte
 	add := func(name string, seats int) { text = append(text, name+"="+strconv.Itoa(seats)+","...) }
@@ -61,8 +63,8 @@ func (s *state) withCategoriesOf(p, replaced *plan, categories dems.Categories) 
 	return dems.ParseCategories(string(text))
 }
 
-// seatingFor returns the seating that the event would have with a plan, which may be nil, and some blocked places. A
-// refusal comes with the places at fault.
+// seatingFor returns the seating that e would have with the plan p, which may be nil, and the places in blocked. If
+// that is not allowed, it returns the reason and the names of the places at fault.
 func (e *event) seatingFor(p *plan, blocked dems.PlaceList) (*eventSeating, dems.Code, []string) {
 	if p == e.plan() && blocked == e.values().Blocked {
 		return e.seating.copy(), dems.OK, nil
@@ -83,8 +85,8 @@ func (e *event) seatingFor(p *plan, blocked dems.PlaceList) (*eventSeating, dems
 	return next, dems.OK, nil
 }
 
-// hasCountedSeatsOf reports whether the event has seats without places that rule out another plan: any that were taken
-// without a plan, or those of a category that the plan numbers.
+// hasCountedSeatsOf reports whether e has booked or held unnumbered seats that prevent a change to the plan p. If e has
+// no plan, any seat does. Otherwise, only those in a category for which p has places do.
 func (e *event) hasCountedSeatsOf(p *plan) bool {
 	if e.seating == nil {
 		return e.booked()+e.held() > 0
@@ -94,7 +96,8 @@ func (e *event) hasCountedSeatsOf(p *plan) bool {
 	})
 }
 
-// moveInto returns the seating for another plan with the event's taken places, or those that the plan lacks.
+// moveInto returns a seating with the plan p in which all tickets and holds of e keep their places. If p lacks some of
+// those places, it returns their names, and next is incomplete.
 func (e *event) moveInto(p *plan) (next *eventSeating, lacking []string) {
 	if p != nil {
 		next = newEventSeating(p)
@@ -120,8 +123,8 @@ func (e *event) moveInto(p *plan) (next *eventSeating, lacking []string) {
 	return next, lacking
 }
 
-// sameAs returns the places that have the names and categories of some in another plan, and the names that this one
-// lacks. The receiver may be nil.
+// sameAs translates places from the plan other to p, by name and category. lacking has the names of those that p does
+// not have. The receiver may be nil.
 func (p *plan) sameAs(other *plan, places []seating.Place) (same []seating.Place, lacking []string) {
 	if p == other {
 		return places, nil
@@ -149,6 +152,7 @@ func (s *eventSeating) block(blocked dems.PlaceList) (unknown []string) {
 		return unknown
 	}
 
+	// With nothing to block or unblock, the event continues to share the plan's empty hall.
 	if len(places) > 0 || s.hall != s.plan.empty {
 		s.openHall().SetBlocked(places)
 	}
@@ -157,7 +161,7 @@ func (s *eventSeating) block(blocked dems.PlaceList) (unknown []string) {
 
 // setSeating replaces the seating of an open event with one from seatingFor.
 func (m *Machine) setSeating(state *cityState, e *event, next *eventSeating) {
-	if next != nil && next.plan == e.plan() { // it has the same records
+	if next != nil && next.plan == e.plan() { // the taken places are the same, and so are their hashes
 		e.seating = next
 		return
 	}
@@ -173,7 +177,7 @@ func (m *Machine) setSeating(state *cityState, e *event, next *eventSeating) {
 	state.sum.addSum(e.placesSum(nil))
 }
 
-// atFault returns the places that a refusal names.
+// atFault returns the first dems.MaxSeats of names, for the result of a rejected command.
 func atFault(names []string) dems.PlaceList {
 	return dems.NewPlaceList(names[:min(len(names), dems.MaxSeats)]...)
 }

@@ -28,7 +28,8 @@ func (m *Machine) checkSeating() error {
 	return nil
 }
 
-// checkEventSeating seats everybody anew: each numbered seat has a place of its category, and no place is taken twice.
+// checkEventSeating rebuilds the hall of e, and compares the two. Each numbered seat must have a place in its category,
+// and no place may be taken twice.
 func (m *Machine) checkEventSeating(e *event) error {
 	anew := newEventSeating(e.plan())
 	if unknown := anew.block(e.values().Blocked); unknown != nil {
@@ -58,7 +59,7 @@ func (m *Machine) checkEventSeating(e *event) error {
 		if !anew.openHall().Take(places...) {
 			return broken("a place of %s is taken twice: %q", e.key, g.placeNames())
 		}
-		records += max(len(g.tickets), 1)
+		records += max(len(g.tickets), 1) // one for each ticket, or one for a whole hold
 	}
 
 	if records != e.seating.tickets.Len()+e.seating.holds.Len() || !anew.hall.Equal(e.seating.hall) {

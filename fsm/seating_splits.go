@@ -8,10 +8,11 @@ import (
 	"dems/internal/feature"
 )
 
-// Another plan can put an aisle between the places of a party, or take one away. From level 7 on, its change says so.
+// A new seating plan can put an aisle between the places of a party, or remove one. The party is then regrouped: split
+// or joined. From level 7 on, the change feed reports that.
 
-// regroupedBy returns the bookings and then the holds of e that are split in its seating and not in the next one, or the
-// reverse. It reports false if their orders have more seats than one change may list.
+// regroupedBy returns the bookings and then the holds of e that the seating next would split or join. fit is false if
+// their orders have more seats than one change may list.
 func (m *Machine) regroupedBy(e *event, next *eventSeating) (groups []seatGroup, fit bool) {
 	changesPlan := e.seating != nil && next != nil && next.plan != e.plan()
 	if !changesPlan || !feature.Has(m.Level(), feature.Regrouping) {
@@ -39,7 +40,7 @@ func (m *Machine) regroupedBy(e *event, next *eventSeating) (groups []seatGroup,
 	return groups, seats <= m.limits.regroupedSeats
 }
 
-// ordersOf returns the orders of some groups, each once.
+// ordersOf returns the orders of groups, each once.
 func (s *state) ordersOf(groups []seatGroup) (orders []*order) {
 	var listed packed.Map[struct{}]
 	for i := range groups {

@@ -16,12 +16,14 @@ type selection struct {
 	eventType   typeID
 	id          dems.EventID
 	shortOnly   bool
-	from, until dayNumber // the events touch a day between these
+	from, until dayNumber // an event must run on at least one day of this range, which includes both ends
 	after       position  // of the last event of the page before
 }
 
-// selected returns the selected events in their order. It visits no other event, and needs a few searches
-// on each selected event index to begin.
+// selected returns the events that q selects, in chronological order.
+//
+// They are spread over several sorted lists in each event index. selected merges those with a heap that has one head
+// for each list. So after a few searches in each index, it visits only events that it returns.
 func (s *state) selected(q selection) iter.Seq[*event] {
 	if q.until == 0 {
 		q.until = ^dayNumber(0)
@@ -84,7 +86,7 @@ func (s *state) selectedByID(q *selection) (events []*event) {
 	return events
 }
 
-// seek returns a head for each list that has selected events.
+// seek returns a head for each list that may have selected events, positioned at the first of them.
 func (s *state) seek(q *selection) (heads heads) {
 	rank := 0
 	for city, index := range s.eventIndexes(q) {
@@ -96,12 +98,15 @@ func (s *state) seek(q *selection) (heads heads) {
 				continue
 			}
 
+			// The list of all events supplies those that begin on q.from or later.
 			beginning := listing{start: eventStart(q.from) << dayShift}
 			if beginning.less(resumed) {
 				beginning = resumed
 			}
 			heads.add(index, rank, allList(own), beginning)
 
+			// Events that began earlier and are still running on q.from are in the span lists. Exactly one span of each
+			// size contains that day; see list.
 			for size := range spanSizes {
 				heads.add(index, rank, spanList(own, size, q.from), resumed)
 			}
@@ -110,24 +115,25 @@ func (s *state) seek(q *selection) (heads heads) {
 	return heads
 }
 
-// next returns the least start and name that an event of an event index can have after the position.
+// next returns the listing from which the events after a begin in the event index of city and eventType. Events with
+// the same start are ordered by city, type and name.
 func (a *position) next(city dems.City, eventType typeID) listing {
 	switch order := a.compareCityAndType(city, eventType); {
-	case order < 0:
+	case order < 0: // this index sorts after a, so its events with the same start are still to come
 		return listing{start: a.start}
-	case order > 0:
+	case order > 0: // it sorts before a, so they have been passed
 		return listing{start: a.start + 1}
 	}
 	return listing{start: a.start, name: nameAfter(a.key.ID.Name)}
 }
 
-// nameAfter returns the least text that sorts after a name.
+// nameAfter returns the smallest string that sorts after name.
 func nameAfter(name string) string { return name + "\x00" }
 
-// head stands at an event of a list.
+// head is an iterator over one list of an event index.
 type head struct {
-	at   listing
-	rank int // of the event index
+	at   listing // the current event
+	rank int     // of the event index, by city and type; it orders events with the same start
 	rest btree.IterG[listing]
 }
 
@@ -141,10 +147,10 @@ func (h *head) advance() bool {
 	return true
 }
 
-// heads are ordered by their events, for container/heap.
+// heads implements heap.Interface, with the earliest current event on top.
 type heads []*head
 
-// add adds a head at the first event of a list from a start and name on, if there is one.
+// add adds a head for the list l, at its first event that is not before from. It adds none if there is no such event.
 func (h *heads) add(index *eventIndex, rank int, l list, from listing) {
 	if index.counts[l.kind()] == 0 {
 		return

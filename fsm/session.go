@@ -32,7 +32,7 @@ type session struct {
 // batch is one batch that was applied.
 type batch struct {
 	number, index uint64
-	results       []byte // nil if dropped for the limit; shared with snapshots, so never changed
+	results       []byte // nil if dropped to save memory; shared with snapshots, so never changed
 	digest        cluster.Digest
 }
 
@@ -99,8 +99,8 @@ type StoredBatch struct {
 	Results                []byte
 }
 
-// LastBatches returns the last applied batches, at most so many, in the order of their indexes. The
-// caller must not change the results.
+// LastBatches returns the newest batches whose results are stored, in log order. most limits their number. The caller
+// must not change the results.
 func (m *Machine) LastBatches(most int) []StoredBatch {
 	var all []StoredBatch
 	for i := range m.sessions.open {
@@ -115,9 +115,9 @@ func (m *Machine) LastBatches(most int) []StoredBatch {
 	return all[max(0, len(all)-most):]
 }
 
-// openSession opens a session unless it is open. If the front end has too many, or all have, it
-// first forgets the one unused for longest. Earlier sessions of the front end stay open, because
-// entries of theirs may still come.
+// openSession opens the session id unless it is open. If frontEnd or the whole cluster has reached its limit of
+// sessions, it first forgets the least recently used one. Other sessions of frontEnd stay open, because their entries
+// may still arrive.
 func (m *Machine) openSession(id uint64, frontEnd string) {
 	t := &m.sessions
 	at, found := t.search(id)
@@ -140,7 +140,7 @@ func (m *Machine) openSession(id uint64, frontEnd string) {
 	m.useSession(&t.open[at], 0)
 }
 
-// forgetSession forgets the session unused for longest: of a front end, or of all for "".
+// forgetSession forgets the least recently used session of frontEnd, or of any front end if frontEnd is "".
 func (m *Machine) forgetSession(frontEnd string) {
 	t, oldest := &m.sessions, -1
 	for i := range t.open {
@@ -157,7 +157,7 @@ func (m *Machine) forgetSession(frontEnd string) {
 	t.open = slices.Delete(t.open, oldest, oldest+1)
 }
 
-// useSession records that an entry of the session was applied.
+// useSession records that the current entry belongs to s. number is that of its batch, or 0 for a registration.
 func (m *Machine) useSession(s *session, number uint64) {
 	m.common.remove(s.hash())
 	s.used, s.highest = m.index, max(s.highest, number)

@@ -10,17 +10,17 @@ import (
 	"dems/internal/feature"
 )
 
-// From level 8 on, closeAtEnd closes the sales of an event when it ends in its city. Like being over, that is not stored:
-// it follows from the event, the offsets of the city's zone and the confirmed time. All times here are in minutes since
-// 1970, and a local one is what the city's clocks show.
+// From level 8 on, closeAtEnd closes the sales of an event when it ends in its city. That is not stored, but derived
+// from the event, the offsets of the city's zone and the confirmed time. All times here are in minutes since 1970, and
+// a local one is what the city's clocks show.
 
 func (t confirmedTime) minute() int64 { return int64(t.atLeast / 60_000) }
 
 // endRule returns the rule by which events end at the current level.
 func (s *state) endRule() ending.Rule { return ending.RuleAt(s.Level()) }
 
-// beginOneEnd moves the listings and the timers of the events from the rule of the current level to next. An entry of
-// either is found by the event's end, so one that stayed in place could never be removed.
+// beginOneEnd prepares the state for level 9, which changes the rule for when an event ends to next. It moves the affected
+// listings and timers. Both are looked up by the event's end, so one that stayed under the old end could never be removed.
 func (m *Machine) beginOneEnd(next ending.Rule) {
 	previous := m.endRule()
 	for _, e := range m.events.All() {
@@ -42,13 +42,15 @@ func (e *event) localEnd(rule ending.Rule) int64 {
 	return rule.LocalEnd(e.key.ID, e.shown()).Unix() / 60
 }
 
-// hasEndedSomewhere reports whether closeAtEnd would have closed the sales of e in any time zone.
+// hasEndedSomewhere reports whether closeAtEnd would have closed the sales of e in the time zone that is furthest
+// ahead. The setting does not apply to an event that has its own closing time.
 func (s *state) hasEndedSomewhere(e *event) bool {
 	_, hasOwnEnd := e.closes()
 	return !hasOwnEnd && e.localEnd(s.endRule())-cluster.MaxOffset <= s.now.minute() && feature.Has(s.Level(), feature.ShowEnds)
 }
 
-// isClosedAtEnd reports whether closeAtEnd has closed the sales of e. Only on its last day does it look at the zone.
+// isClosedAtEnd reports whether closeAtEnd has closed the sales of e. It looks up the city's time zone only once
+// hasEndedSomewhere is true.
 func (s *state) isClosedAtEnd(e *event) bool {
 	if !s.catalogue.settings.ClosesAtEnd() || !s.hasEndedSomewhere(e) {
 		return false
@@ -78,7 +80,8 @@ func (s *state) Zones() (zones []dems.CityZone, offsets []cluster.ZoneOffsets, a
 	return s.catalogue.zones, s.catalogue.offsets, s.catalogue.settings.ClosesAtEnd()
 }
 
-// showEnd is the local end of an event without a closes of its own. It stays the same if the zone or the settings change.
+// showEnd is the local time at which an event ends. Only events without a closing time of their own have one. Being
+// local, it stays the same if the time zone or the settings change.
 type showEnd struct {
 	local int64
 	event uint32
@@ -93,8 +96,9 @@ func (e *event) showEnd(rule ending.Rule) showEnd {
 	return showEnd{local: e.localEnd(rule), event: e.number, city: e.key.ID.City}
 }
 
-// anyClosesBetween reports whether closeAtEnd closes the sales of some event after one time and by another. It visits
-// each local end of about a day once, however many events share it.
+// anyClosesBetween reports whether closeAtEnd closes the sales of any event in the interval (before, after]. The timers
+// are in local time, so it widens the interval by the range of possible offsets, which is about a day. It converts each
+// distinct end in that range once, however many events share it.
 func (m *Machine) anyClosesBetween(before, after confirmedTime) bool {
 	if !m.catalogue.settings.ClosesAtEnd() || after.minute() <= before.minute() {
 		return false

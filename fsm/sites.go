@@ -8,9 +8,10 @@ import (
 	"dems/cluster"
 )
 
-// An operator's change sets the phase of a node. The leader then changes Raft's configuration, and
-// followSite ends the phase. cluster.Phase has the transitions.
+// A site is a node's record in the topology. An operator's change sets its phase to Joining or Leaving. The leader then
+// changes Raft's configuration, and followSite advances the phase to Joined or Removed. cluster.Phase has the transitions.
 
+// putNode adds the node id, changes its address, or cancels its pending removal. Its results are as for raise.
 func (m *Machine) putNode(id cluster.NodeID, address string) (done, refused string) {
 	site := m.topology.Site(id)
 	switch {
@@ -52,7 +53,7 @@ func (m *Machine) removeNode(id cluster.NodeID) (done, refused string) {
 	case slices.Equal(m.topology.Nodes(cluster.Joined), []cluster.NodeID{id}):
 		return "", fmt.Sprintf("%s is the last node", id)
 
-	case m.cluster.status(id) == nil: // it never came, so its ID may be used again
+	case m.cluster.status(id) == nil: // it never became a member, so its ID may be used again
 		m.forgetNode(id)
 		m.dropSite(id)
 		return "Its addition is withdrawn.", ""
@@ -71,7 +72,7 @@ func (m *Machine) removeNode(id cluster.NodeID) (done, refused string) {
 func (m *Machine) followSite(id cluster.NodeID, appended time.Time, applied *Applied) {
 	site, member := m.topology.Site(id), m.cluster.member(id)
 	switch {
-	case !m.topology.HasID():
+	case !m.topology.HasID(): // there are no sites yet
 
 	case member == nil:
 		if site.Phase == cluster.Leaving {
@@ -90,13 +91,13 @@ func (m *Machine) followSite(id cluster.NodeID, appended time.Time, applied *App
 	}
 }
 
-// retire removes a node that is no member for good.
+// retire marks the node of site as permanently removed. It must have left Raft's configuration.
 func (m *Machine) retire(site cluster.Site) {
 	m.forgetNode(site.Node)
 	m.putSite(cluster.Site{Node: site.Node, Phase: cluster.Removed})
 }
 
-// forgetNode forgets the status and the registration of a node that is no member.
+// forgetNode forgets the status and the registration of a node that is not a member.
 func (m *Machine) forgetNode(id cluster.NodeID) {
 	if at, found := m.cluster.searchStatus(id); found {
 		m.common.remove(m.cluster.statuses[at].hash())

@@ -11,9 +11,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Snapshot is the state at one index. It shares memory with the machine, copy on write, so it may
-// be used from another goroutine while Apply goes on. Its methods only read and may run
-// concurrently with each other.
+// Snapshot is the state at one index. It shares memory with the machine, copy on write, so it may be used from another
+// goroutine while Apply continues. Its methods only read and may run concurrently with each other.
 type Snapshot struct {
 	state // nothing changes it, and its keys cannot be searched
 }
@@ -36,10 +35,10 @@ func (m *Machine) Snapshot() *Snapshot {
 	return s
 }
 
-// The form of a snapshot is drawn in docs/internals/formats.md: a head, blocks of records, and a trailer.
+// docs/internals/formats.md describes the snapshot format: a head, blocks of records, and a trailer.
 const (
 	snapshotMagic   = "DEMSSNAP"
-	snapshotVersion = 2         // of level 1; each level has the next one
+	snapshotVersion = 2         // at level 1; it increases by one with each level
 	blockBytes      = 256 << 10 // a block ends with the record that reaches this size
 	maxBlockBytes   = 1 << 30
 	blockHeadBytes  = 5 // kind, length
@@ -50,7 +49,8 @@ const (
 // SnapshotHeadBytes is how much of a snapshot LevelOfSnapshot needs.
 const SnapshotHeadBytes = len(snapshotMagic) + 1
 
-// LevelOfSnapshot returns the level of the snapshot that begins with some bytes, 0 if they begin none.
+// LevelOfSnapshot returns the feature level of the snapshot that begins with head, or 0 if head is not the
+// beginning of a snapshot.
 func LevelOfSnapshot(head []byte) cluster.Level {
 	if len(head) < SnapshotHeadBytes || string(head[:len(snapshotMagic)]) != snapshotMagic {
 		return 0
@@ -58,8 +58,8 @@ func LevelOfSnapshot(head []byte) cluster.Level {
 	return cluster.Level(max(0, int(head[len(snapshotMagic)])-snapshotVersion+1))
 }
 
-// blockKind says which records a block has. Blocks are in the order of their kinds. The trailer is
-// no block and comes last.
+// blockKind says which records a block has. Blocks are in the order of their kinds. The trailer is not a block, and
+// comes last despite its number.
 type blockKind byte
 
 const (

@@ -1,6 +1,6 @@
 package fsm
 
-// CheckInvariants returns the Breach for which Restore would refuse the snapshot, or nil. It calls pause after every
+// CheckInvariants returns the Breach for which Restore would reject the snapshot, or nil. It calls pause after every
 // few thousand records.
 //
 // A snapshot has no indexes. The check builds them as Restore does, but shares the records with the machine.
@@ -58,7 +58,7 @@ func (m *Machine) checkStoredKeys() error {
 	return nil
 }
 
-// reindex gives a list that has keys a new index.
+// reindex builds a new index for q, which must not be empty.
 func (q *keyList) reindex(seed uint64, p *pace) {
 	q.index = &keyIndex{seed: seed}
 	offset := q.chunks[0].offset

@@ -29,14 +29,14 @@ type snapshotReader struct {
 	machine *Machine
 	take    [blockKindCount]func(*cluster.Codec) error // reads one record of a kind
 
-	level    cluster.Level // by the version
+	level    cluster.Level // derived from the snapshot's format version
 	kind     blockKind     // of the last block
 	cities   int           // read so far
 	event    *event        // the last one
 	bookings uint64        // of it, still to come
 	number   uint64        // of its last booking
 
-	named          uint32 // number of the first event that the next record of this kind may name
+	named          uint32 // number of the event at which nextEvent continues its search
 	lastCustomer   *customer
 	lastOwner      dems.UserID // of a key
 	lastEventIndex position
@@ -91,7 +91,7 @@ func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 	return in
 }
 
-// newerError says that a snapshot has a level that this program does not know.
+// newerError says that a snapshot has a level that this binary does not know.
 type newerError struct{ level cluster.Level }
 
 func (e newerError) Error() string {
@@ -154,8 +154,8 @@ func truncated(err error) error {
 	return fmt.Errorf("read snapshot: %w", err)
 }
 
-// readBlock reads the next block into payload and checks its checksum. It reads only the kind of
-// the trailer.
+// readBlock reads the next block into payload and checks its checksum. If the trailer comes next, it reads only its
+// first byte, and returns trailerKind.
 func (in *snapshotReader) readBlock() (blockKind, error) {
 	var head [blockHeadBytes]byte
 	if err := in.read(head[:1]); err != nil {
@@ -176,7 +176,7 @@ func (in *snapshotReader) readBlock() (blockKind, error) {
 		return 0, bad("a block of %d bytes", length)
 	}
 	in.payload.Reset()
-	// CopyN grows the buffer as data comes, so a length that is a lie costs nothing.
+	// CopyN grows the buffer as data arrives, so a corrupt length cannot cause a large allocation.
 	if _, err := io.CopyN(&in.payload, in.from, length); err != nil {
 		return 0, truncated(err)
 	}

@@ -54,7 +54,7 @@ func bookingFields(c *cluster.Codec, r *bookingRecord, level cluster.Level) {
 	partyFields(c, &r.party, level)
 }
 
-// partyFields are part of each booking, hold and wait.
+// partyFields encodes the party of a booking, a hold or a wait.
 func partyFields(c *cluster.Codec, p *dems.Party, level cluster.Level) {
 	if !feature.Has(level, feature.Orders) {
 		// Nothing is stored, because every party is one seat without a category or an order.
@@ -78,7 +78,8 @@ func sessionFields(c *cluster.Codec, s *session) {
 	c.Uints(&s.used, &s.highest)
 }
 
-// batchFields has the digest of the results only if they were dropped.
+// batchFields encodes a stored batch. It includes the digest of the results only if they were dropped, because the
+// reader can compute it otherwise.
 func batchFields(c *cluster.Codec, session *uint64, b *batch) {
 	c.Uints(session, &b.number, &b.index)
 	if c.Bytes(&b.results, maxBlockBytes); len(b.results) == 0 {

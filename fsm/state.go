@@ -56,8 +56,8 @@ func (s *state) BackupID() cluster.BackupID {
 	return cluster.BackupID{Index: s.index, Digest: s.Digest()}
 }
 
-// CityLog describes the level-1 records of one city's log. They are frozen at the raise, and History
-// says whether they are still kept.
+// CityLog describes the level-1 records of one city's log. They are frozen at the raise to level 2, and History says
+// whether they are still kept.
 type CityLog struct {
 	City    dems.City
 	Records uint64         // their number
@@ -93,13 +93,13 @@ func (s *state) city(city dems.City) *cityState {
 // cityState is the state that belongs to one city.
 type cityState struct {
 	city         dems.City
-	eventIndexes []*eventIndex  // its events, in the order of their types; each of the three types has one
+	eventIndexes []*eventIndex  // sorted by type; the three built-in types always have one
 	generation   uint64         // of the list of event indexes, as for an event
 	records      uint64         // number of level-1 records in the city's log
 	chain        cluster.Digest // chain digest over them
 	sum          sum            // of the hashes of the city's records and head
-	head         hash           // hash of the head that sum includes
-	changed      bool           // the head has changed since then
+	head         hash           // the result of headHash that sum currently includes
+	changed      bool           // head is out of date; see seal
 }
 
 // newCity returns the state of a city without events.

@@ -8,17 +8,17 @@ import (
 
 // The cost of an answer is counted in steps. A step is one element of the answer, and takes about a microsecond.
 const (
-	// briefSteps is the most that the answer to a brief query takes. A page of the default size fits.
+	// briefSteps is the most that a query with Brief set may cost before it is declined. A page of the default size fits.
 	briefSteps = 256
 	// skippedPerStep is how many events a search or a removal passes over in the time of a step.
 	skippedPerStep = 4
-	// placesPerStep is how many places of a map are written in the time of a step.
+	// placesPerStep is how many places of a seat map are written in the time of a step.
 	placesPerStep = 256
 	// searchSteps stands for the cost of a search for tickets. It visits them all, so it always counts as long.
 	searchSteps = 1 << 20
 )
 
-// Steps returns about how many microseconds Query takes. It is brief itself.
+// Steps estimates how many microseconds Query takes for q. A query that is declined counts as 1. Steps itself is fast.
 func (m *Machine) Steps(q *cluster.Query) int {
 	if steps := m.stepsOfAnswer(q); !q.Brief || steps <= briefSteps {
 		return steps
@@ -26,7 +26,8 @@ func (m *Machine) Steps(q *cluster.Query) int {
 	return 1
 }
 
-// declines reports whether a query is brief and its answer is not. Nodes with the same state decline the same.
+// declines reports whether q has Brief set, but would cost more than briefSteps. Nodes with the same state decline the
+// same queries.
 func (m *Machine) declines(q *cluster.Query) bool { return q.Brief && m.stepsOfAnswer(q) > briefSteps }
 
 func (m *Machine) stepsOfAnswer(q *cluster.Query) int {
@@ -73,6 +74,7 @@ func (m *Machine) stepsOfRead(q *cluster.Query) int {
 	case command.Op == dems.ListWaitlist:
 		return min(command.Limit, int(e.waiting()))
 	}
+	// The preview of a removal lists all guests, and may search the whole event index for targets.
 	return int(e.booked()+e.held()+e.waiting()) + state.eventIndex(typeOf(e.key)).byID.Len()/skippedPerStep
 }
 
@@ -84,8 +86,8 @@ func (c *customer) entries() int {
 	return c.bookings.Len() + c.holds().Len() + c.waits().Len()
 }
 
-// entriesOfPage returns how many entries the months have from which readSchedulePage cuts a page, or more. It visits no
-// more than briefSteps. The receiver may be nil.
+// entriesOfPage returns an upper bound on the tickets, holds and waits that readSchedulePage visits for page. To stay
+// fast, it stops counting beyond briefSteps, and returns the customer's total. The receiver may be nil.
 func (c *customer) entriesOfPage(page *dems.Browse) (entries int) {
 	if c == nil {
 		return 0

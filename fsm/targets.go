@@ -10,12 +10,13 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// targets are the events to which the bookings of a removed event can move, with the seats that each has left as the
-// plan fills it.
+// targets are the events to which the bookings of a removed event can move, with the seats that each has left while the
+// removal is planned.
 //
-// A removal can have a million bookings and many later events, so not every pair is tried. Events are looked at only when
-// the earlier ones do not suffice, and one that has no room for a seatsByCategory is not tried for it again, unless a cart
-// is released. Beyond that, a customer without holds and blocked places skips no more events and months than it has seats.
+// A removal can have a million bookings and many later events, so not every pair is tried. Events are looked at only
+// when the earlier ones do not suffice, and one that has no room for a seatsByCategory is not tried for it again,
+// unless a cart is released. Beyond that, a customer without holds and blocked places skips no more events and months
+// than it has seats.
 type targets struct {
 	state    *state
 	removed  *event
@@ -60,7 +61,7 @@ type seatsByCategory [dems.MaxCategories + 1]uint8
 // candidates are the targets that had room for one seatsByCategory when they were last tried.
 type candidates struct {
 	targets []*target // in order
-	seen    int       // how many of those found were tried
+	seen    int       // how many of targets.found have been added to this list
 }
 
 // targetsAtOnce is how many events extend looks at.
@@ -112,10 +113,11 @@ func (t *targets) beginSeries() {
 	}
 }
 
-// keepsTickets reports whether the removal follows the rules of level 4.
+// keepsTickets reports whether the removal follows the rules from level 4 on, under which moved tickets keep
+// their numbers.
 func (t *targets) keepsTickets() bool { return feature.Has(t.state.Level(), feature.Tickets) }
 
-// add adds an event that is later than the others.
+// add adds e as a target. It must be later than all targets so far.
 func (t *targets) add(e *event) {
 	e = t.released.from(e)
 	added := &target{event: e, turn: len(t.found), most: e.seatsPerCustomer()}
@@ -185,7 +187,8 @@ func (t *targets) take(c *customer, groups []seatGroup) move {
 		seats += groups[i].size()
 	}
 
-	// first knows only the room that everybody has. A customer with room of its own may fit into another target.
+	// t.first considers only the seats that are free for everybody. With its own holds or blocked places, c may fit
+	// into another target.
 	chosen := t.first(c, &wanted, seats)
 	if len(t.reserved) > 0 && mayHaveReserved(c, groups) {
 		chosen = t.chooseWithReserved(chosen, c, groups, &wanted, seats)
@@ -198,7 +201,7 @@ func (t *targets) take(c *customer, groups []seatGroup) move {
 		return move{}
 	}
 
-	// The cause is the refusal of the last target in the series, and first may have stopped before that one.
+	// The cause is the reason why the last target of the series rejects c, and t.first may have stopped before that one.
 	for t.extend() {
 	}
 	if t.last == nil {
@@ -208,8 +211,8 @@ func (t *targets) take(c *customer, groups []seatGroup) move {
 	return move{cause: dems.Cause(t.refusal(&last, c, carts, &wanted, seats).String())}
 }
 
-// refusal returns why a target does not take a customer who gives up some carts, or OK. It checks in the order of
-// a booking: category, duplicate, capacity, monthly limit.
+// refusal returns why c cannot book the wanted seats at the target one even after carts are released, or OK. It checks
+// in the order of a booking: category, duplicate, capacity, monthly limit.
 func (t *targets) refusal(one *target, c *customer, carts endedHolds, wanted *seatsByCategory, seats uint32) dems.Code {
 	e, ended := one.event, slices.Concat(t.released.of(c.number), carts)
 	for number, count := range wanted {
@@ -291,7 +294,7 @@ func (t *targets) addCandidate(list *candidates) bool {
 	return true
 }
 
-// afterMonthOf returns the index of the first candidate in a later month than an event.
+// afterMonthOf returns the index of the first candidate in a later month than e.
 func (l *candidates) afterMonthOf(e *event) int {
 	at, _ := slices.BinarySearchFunc(l.targets, e.start.month()+1, func(t *target, month int) int {
 		return cmp.Compare(t.event.start.month(), month)

@@ -6,9 +6,10 @@ import (
 	"dems"
 )
 
-// This file has the room that a target has for one customer alone: its own carts, and the blocked places that it keeps.
+// When a booking moves, its target may have room that is reserved for this customer alone: the seats that the customer
+// holds there (its carts), and blocked places that it also has at the removed event. This file accounts for that room.
 
-// mayHaveReserved reports whether a customer holds seats anywhere, or has a blocked place in some groups.
+// mayHaveReserved reports whether c holds seats anywhere, or has a blocked place in groups.
 func mayHaveReserved(c *customer, groups []seatGroup) bool {
 	return c.holds().Len() > 0 || hasBlocked(groups)
 }
@@ -98,7 +99,8 @@ func (t *targets) seenBy(one *target, c *customer, groups []seatGroup) (seen tar
 	return seen, carts
 }
 
-// release ends the carts of a customer, so that later customers get their seats. One target has counted them already.
+// release plans the release of carts, which belong to c, so that later customers can get their seats. counted is the
+// target whose free seats include them already.
 func (t *targets) release(carts endedHolds, c *customer, counted *target) {
 	for _, g := range carts {
 		t.released.add(g, c.number)

@@ -7,11 +7,12 @@ import (
 	"dems/fsm/internal/packed"
 )
 
-// ticketIndex finds the event of a ticket. It is not part of the state: it follows from the events. To
-// stay small it has only the low 16 bits of each event's number, so a search tries one of every 65,536.
+// ticketIndex maps ticket numbers to events. It is not part of the state, but derived from the events. To
+// save memory, it stores only the low 16 bits of an event's number. If those are 7, findTicket tries the
+// events 7, 65,543, 131,079 and so on.
 type ticketIndex struct{ events packed.Sparse }
 
-// add reports whether the number is new.
+// add records that the ticket with number belongs to e, and reports whether number is new.
 func (x *ticketIndex) add(number uint64, e *event) bool {
 	return !x.events.Set(number, uint16(e.number))
 }
@@ -65,7 +66,7 @@ func (g *seatGroup) appendTicketViews(views []dems.Ticket, places dems.PlaceList
 	return views
 }
 
-// answerWith makes a group of one ticket the answer of an operation, without its code.
+// answerWith puts the only ticket of g into result, without its code. scan is the check-in to show, or nil.
 func (s *state) answerWith(result *dems.Result, g *seatGroup, scan *checkIn) {
 	party := s.party(g.event, g.seat, 1)
 	ticket := dems.Ticket{
@@ -85,7 +86,7 @@ func (m *Machine) namedTicket(command *dems.Command) (seatGroup, bool) {
 	return g, found && !isHidden
 }
 
-// showTicket is answerWith for those who may see the code.
+// showTicket is like answerWith, but includes the ticket's code, for users who may see it.
 func (s *state) showTicket(result *dems.Result, g *seatGroup) {
 	s.answerWith(result, g, nil)
 	view := g.event.ticketView(g.tickets[0])
@@ -93,7 +94,8 @@ func (s *state) showTicket(result *dems.Result, g *seatGroup) {
 	s.codes.fillIn(result.Tickets)
 }
 
-// readTicket fills a ticket in and returns its version. A number never has another customer.
+// readTicket fills result with a ticket, and returns its version. The customer's version can serve for that, because a
+// ticket number never passes to another customer.
 func (m *Machine) readTicket(command *dems.Command, result *dems.Result) uint64 {
 	g, found := m.namedTicket(command)
 	if !found {

@@ -65,8 +65,8 @@ func (m *Machine) operateReplaceTicket(command *dems.Command, result *dems.Resul
 	return dems.OK
 }
 
-// validateReceiver checks whether a group of one ticket can join an order of a customer, which may be nil. It checks in
-// this order: held order or hold, size of the order, and for another customer the seatChecks.
+// validateReceiver checks whether the only ticket of g can join the order orderID of c. c may be nil. It checks in this
+// order: held order or hold, size of the order, and for another customer the seatChecks.
 func (m *Machine) validateReceiver(command *dems.Command, g *seatGroup, c *customer, orderID string) dems.Code {
 	o := m.orders.find(c, orderID)
 	_, hasHold := c.plainHold(g.event)
@@ -88,7 +88,7 @@ func (m *Machine) validateReceiver(command *dems.Command, g *seatGroup, c *custo
 	return code
 }
 
-// hasRoomFor reports whether an order stays within its limits with another group.
+// hasRoomFor reports whether o stays within the limits on items and seats if g is added.
 func (s *state) hasRoomFor(o *order, g *seatGroup) bool {
 	seats := g.size()
 	for _, other := range s.groupsOf(o) {
@@ -98,8 +98,8 @@ func (s *state) hasRoomFor(o *order, g *seatGroup) bool {
 	return fitsItems && seats <= dems.MaxSeats
 }
 
-// joinOrder gives a booked order of a customer the item of a group, and returns its seat. It begins the order if there is
-// none.
+// joinOrder makes sure that customer has a booked order id with an item for the event and the category of g. It returns
+// the seat with which to book a ticket into that item.
 func (m *Machine) joinOrder(customer uint32, id string, g *seatGroup) seat {
 	c := m.customers.at(customer)
 	former := m.orders.find(c, id)

@@ -35,6 +35,7 @@ func (m *Machine) operateReseatTicket(command *dems.Command, result *dems.Result
 
 	if places := r.wanted[0].places; !slices.Equal(places, former) {
 		result.FormerPlaces = g.placeNames()
+		// The ticket gets the picked place. In an exchange, the other ticket gets the place that it leaves.
 		m.moveTickets(moved, slices.Concat(places, former)[:len(moved.tickets)])
 	}
 	result.Outcome, result.Tickets = dems.Reseated, m.reviseReseated(r.freed)
@@ -42,8 +43,8 @@ func (m *Machine) operateReseatTicket(command *dems.Command, result *dems.Result
 	return dems.OK
 }
 
-// partner returns the other ticket of an exchange of places, if there is one. No index leads from a place to its
-// ticket, because only this rare request of managers would use it.
+// partner returns the other ticket that has the wanted place, if command asks for an exchange. It searches all tickets
+// of the event. There is no index from places to tickets, because only this rare request by managers would use it.
 func (g *seatGroup) partner(command *dems.Command) (seatGroup, bool) {
 	e := g.event
 	wanted, found := e.plan().find(command.Place, e.quota(g.category).name)
@@ -63,7 +64,7 @@ func (g *seatGroup) partner(command *dems.Command) (seatGroup, bool) {
 func (m *Machine) reviseReseated(groups []seatGroup) (tickets []dems.Ticket) {
 	for i, g := range groups {
 		m.touchCustomer(m.customerOf(g.seat))
-		isRevised := i > 0 && g.seat == groups[0].seat
+		isRevised := i > 0 && g.seat == groups[0].seat // both tickets are in the same order
 		if o := m.orderOf(g.seat); o != nil && !isRevised {
 			m.pending.changedOrders = append(m.pending.changedOrders, m.orderView(m.revise(o)))
 		}

@@ -17,7 +17,7 @@ type rank uint8
 const (
 	byNumber rank = iota // or by its code
 	byOrder
-	byWholeName // else nobody could find Li among all the names that contain it
+	byWholeName // ranks higher, or nobody could find Li among all the names that contain it
 	byPartOfName
 	byWholeNameInPast
 	byPartOfNameInPast
@@ -36,7 +36,7 @@ type ticketFinder struct {
 	names  nameQuery
 
 	found [noMatch][]dems.Ticket
-	full  rank // tickets of this rank and of higher ones come too late for the result
+	full  rank // the result has no room for more tickets of this rank or a worse one
 
 	tickets    []bookedSeat // of one event; they are compared next
 	prefetched uint64       // has no meaning, but keeps the compiler from dropping the reads
@@ -47,7 +47,7 @@ type bookedSeat struct {
 	seat   seat
 }
 
-// searchTickets returns the first dems.MaxFoundTickets tickets that match, and one more if there is one.
+// searchTickets returns the best dems.MaxFoundTickets matches. If there are more, it adds one to show that.
 func (s *state) searchTickets(search *cluster.TicketSearch, p *pace) dems.Result {
 	switch by := search.By; {
 	case !by.Valid() || !s.cities.Has(by.City):
@@ -84,7 +84,8 @@ func (s *state) searchTickets(search *cluster.TicketSearch, p *pace) dems.Result
 	return dems.Result{Tickets: all[:min(len(all), dems.MaxFoundTickets+1)]}
 }
 
-// visit adds the tickets of e that match. whole is the rank of a whole name at e, and the next is that of a part.
+// visit adds the tickets of e that match. whole is the rank for a match of the whole name: byWholeName, or
+// byWholeNameInPast if e has ended. A partial match gets whole+1.
 func (f *ticketFinder) visit(e *event, whole rank) {
 	for number, booking := range e.bookings.All() {
 		f.pace.count()

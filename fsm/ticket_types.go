@@ -14,10 +14,12 @@ import (
 // that list changes, or if the seat is rebooked to an event that does not offer the type. Only putOrder assigns types,
 // so a seat that has one is in an order.
 
-// seatTypes has a list for each ticket and each hold of an event that has any type, with one entry for each seat.
+// seatTypes maps the tickets and holds of one event to their ticket types, with one type for each seat. Tickets and
+// holds without any type are left out.
 type seatTypes = packed.Map[dems.TicketTypes]
 
-// ticketKey and holdKey are the keys of seatTypes.
+// ticketKey and holdKey return keys of seatTypes. A ticket and a hold can have the same number, so the lowest
+// bit tells them apart.
 func ticketKey(number uint64) uint64 { return number << 1 }
 
 func holdKey(number uint64) uint64 { return number<<1 | 1 }
@@ -42,7 +44,7 @@ func (e *event) typeOfTicket(number uint64) string {
 	return ""
 }
 
-// types returns those of the group in the order of its places, or none if no seat has one.
+// types returns the ticket types of g in the order of its seats, or "" if no seat has one.
 func (g *seatGroup) types() dems.TicketTypes {
 	if g.event.types == nil {
 		return ""
@@ -66,7 +68,7 @@ func (g *seatGroup) typeNames() []string {
 	return names
 }
 
-// setTypes gives each seat of a group its entry of types, or none if that is empty.
+// setTypes assigns types to the seats of g, in order. If types is empty, it removes their types.
 func (m *Machine) setTypes(g seatGroup, types dems.TicketTypes) {
 	g.event, types = m.current(g.event), types.OrNone()
 	if g.types() == types {
@@ -93,7 +95,8 @@ func (m *Machine) setTypes(g seatGroup, types dems.TicketTypes) {
 	m.closeEvent(state, g.event)
 }
 
-// addTypes adds a record to an open event. It shares the text with the event's list if it can.
+// addTypes stores types under key in e, which must be open. If the same text occurs in the event's list of ticket
+// types, it stores that substring instead, so that the seats share its memory.
 func (e *event) addTypes(key uint64, types dems.TicketTypes) {
 	for rest := e.listedTypes(); len(rest) >= len(types) && types != ""; rest = rest[1:] {
 		if same := rest[:len(types)]; same == types {

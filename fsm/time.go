@@ -13,17 +13,17 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// confirmedTime is the last cluster.Time that an entry brought, in Unix milliseconds. Holds and sales
-// windows go by it alone.
+// confirmedTime is the last cluster.Time that the leader has stamped on an entry: a lower and an upper bound on the
+// real time, in Unix milliseconds. Holds and sales windows depend on no other clock.
 type confirmedTime struct {
-	atLeast uint64 // ends holds, and opens and closes sales
-	atMost  uint64 // new holds last from here
+	atLeast uint64 // decides when holds expire, and when sales open and close
+	atMost  uint64 // the duration of a new hold counts from here
 	version uint64 // index of the entry
 }
 
-// stampDisorder is how far a stamp may lie behind the one before without taking the time back, in
-// milliseconds. Entries are not always ordered as they were stamped, and closed sales must not open
-// for a moment. A larger step means that wrong clocks were set right, and the state follows them.
+// stampDisorder is how far a stamp may lie behind the previous one without moving the confirmed time back, in
+// milliseconds. Entries do not always reach the log in the order of their stamps, and closed sales must not reopen for
+// a moment. A larger step back means that wrong clocks were corrected, and the state follows them.
 const stampDisorder = 10_000
 
 func milliseconds(t time.Time) uint64 { return uint64(max(0, t.UnixMilli())) }
@@ -36,7 +36,7 @@ func (m *Machine) confirm(stamp cluster.Time) {
 	m.now.version = m.index
 }
 
-// after returns the time that follows from a stamp, without a version.
+// after returns what t becomes when an entry with stamp is applied. It does not set the version.
 func (t confirmedTime) after(stamp cluster.Time) confirmedTime {
 	atLeast, atMost := milliseconds(stamp.AtLeast), milliseconds(stamp.AtMost)
 	if t.atLeast <= atMost+stampDisorder {
@@ -48,10 +48,10 @@ func (t confirmedTime) after(stamp cluster.Time) confirmedTime {
 // timer is a moment at which something is due.
 type timer struct {
 	time  uint64
-	hold  uint64 // its number; 0, which sorts first, if the timer is of a window
+	hold  uint64 // number of the hold that expires; 0, which sorts first, if sales open or close
 	event uint32
-	// list is the position of the event, if its waiting list ends. It orders the lists that end together,
-	// which the numbers of events must not.
+	// list is the position of the event if the timer closes its waiting list. It decides the order of lists that close
+	// at the same time. Event numbers must not decide that, because they differ between nodes.
 	list position
 }
 
@@ -64,11 +64,11 @@ func (a timer) less(b timer) bool {
 
 // timers find what is due. They are not part of the state: they follow from the events.
 type timers struct {
-	ends  *btree.BTreeG[timer] // of each hold, and of each waiting list of an event that closes
-	edges *btree.BTreeG[timer] // each opens and closes, past ones too
+	ends  *btree.BTreeG[timer] // when each hold expires, and when each waiting list closes
+	edges *btree.BTreeG[timer] // when the sales of each event open and close, including past times
 	lists int                  // events with a waiting list
 
-	showEnds *btree.BTreeG[showEnd] // past ones too
+	showEnds *btree.BTreeG[showEnd] // for closeAtEnd, including past times
 }
 
 func newTimers() timers {
@@ -158,8 +158,8 @@ func (m *Machine) NextDue() (time.Time, bool) {
 	return instant(next.time), true
 }
 
-// applyTime ends the holds and waiting lists that are due, oldest first, as far as the work of one
-// entry goes. It returns why the entry was refused, or "".
+// applyTime releases the expired holds and closes the waiting lists that are due, oldest first, until m.timedWork is
+// used up. It returns why the entry was rejected, or "".
 func (m *Machine) applyTime(applied *Applied) (refused string) {
 	if !feature.Has(m.Level(), feature.BoxOffice) {
 		return "the cluster has not begun level 2"
@@ -181,7 +181,7 @@ func (m *Machine) applyTime(applied *Applied) (refused string) {
 	return ""
 }
 
-// timedFact returns the beginning of the entry's next timed change.
+// timedFact starts the fact for a change to e that the time causes, and not a command. The caller completes it.
 func (m *Machine) timedFact(e *event) cluster.Fact {
 	fact := cluster.Fact{ID: dems.Position{Place: m.timedFacts}}
 	fact.Command = dems.Command{Time: instant(m.now.atLeast), Event: e.key}
@@ -189,8 +189,8 @@ func (m *Machine) timedFact(e *event) cluster.Fact {
 	return fact
 }
 
-// openSales serves the lists of the events whose sales have opened since a time, or have opened again. It comes first in
-// the entry that brings the time, so no command overtakes those who wait.
+// openSales serves the waiting lists of the events whose sales have opened or reopened after since. It runs before the
+// commands of the entry that brings the new time, so none of them overtakes those who wait.
 func (m *Machine) openSales(since confirmedTime, applied *Applied) {
 	if m.timers.lists == 0 || !feature.Has(m.Level(), feature.Tickets) {
 		return
@@ -217,7 +217,8 @@ func (m *Machine) openSales(since confirmedTime, applied *Applied) {
 	}
 }
 
-// end ends what a timer stands for, and completes the fact. It reports whether there was such a thing.
+// end releases the hold or closes the waiting list that due refers to, and completes fact. It reports false if that
+// hold or list does not exist.
 func (m *Machine) end(due timer, fact *cluster.Fact) bool {
 	e := m.events.Get(due.event)
 	if e == nil {
@@ -242,7 +243,8 @@ func (m *Machine) end(due timer, fact *cluster.Fact) bool {
 	}
 	m.drop(groups)
 
-	// A list that closed before the hold expired has ended already. Any other is served.
+	// Timers are handled in order, so a list that closed before the hold expired is empty already. Any other list gets
+	// the seats, even if its closing time has passed since.
 	for i := range groups {
 		m.serveWaitlist(groups[i].event)
 	}

@@ -17,9 +17,9 @@ func (s *state) Level() cluster.Level { return max(s.topology.Level, cluster.Lev
 // Topology returns the topology, the zero one at level 1. The caller must not change its sites.
 func (s *state) Topology() cluster.Topology { return s.topology }
 
-// FoundingLevel returns the level at which a new or restored cluster begins, once all its founders
-// have registered: the highest that all of them ask for. It returns 0 if the cluster has begun, or
-// stays at level 1.
+// FoundingLevel returns the feature level at which a new or restored cluster starts, once all its initial nodes have
+// registered. That is the lowest level that any of them asks for, but at least the state's own. It returns 0 if the
+// cluster has started already, or stays at level 1.
 func (s *state) FoundingLevel() cluster.Level {
 	if s.topology.HasID() || len(s.registry.frontEnds) > 0 || len(s.registry.nodes) == 0 {
 		return 0
@@ -44,7 +44,8 @@ func (s *state) topologySum() (total sum) {
 	return total
 }
 
-// setTopology replaces the topology. The registry shows its cities and addresses.
+// setTopology replaces the topology, and gives it the current index. The registry gets a new version too, because it
+// shows the topology's cities and addresses.
 func (m *Machine) setTopology(next cluster.Topology) {
 	next.Index, next.Cities = m.index, m.cities.String()
 
@@ -55,7 +56,7 @@ func (m *Machine) setTopology(next cluster.Topology) {
 }
 
 // applyChange changes the topology or the catalogue, or trims the history. It returns why the entry was
-// refused, or "". The leader has checked that the change is safe; these checks keep the state consistent
+// rejected, or "". The leader has checked that the change is safe; these checks keep the state consistent
 // whatever it proposes.
 func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 	if change.Kind != cluster.Raise && !m.topology.HasID() {
@@ -107,8 +108,9 @@ func (m *Machine) noteChange(applied *Applied, at time.Time, node cluster.NodeID
 	})
 }
 
-// raise raises the level, and gives the cluster its ID if it has none, as at level 1 or after a restore.
-// Like the other changes, it returns a sentence on what it did, "" if nothing, or why it refuses.
+// raise raises the feature level, and gives the cluster its ID if it has none, as at level 1 or after a restore. As
+// with the other changes, done is a sentence that says what it did, and refused says why it rejected the change. Both
+// are "" if there was nothing to do.
 func (m *Machine) raise(change *cluster.Change) (done, refused string) {
 	if !feature.Has(change.Level, feature.Topology) || change.Cluster.IsZero() {
 		return "", "a raise names level 2 and a cluster ID"
@@ -189,7 +191,7 @@ func (m *Machine) beginFeatures(from, to cluster.Level, raise *cluster.Change) {
 	}
 }
 
-// dropLacking drops the history that the backup of a restored cluster has lacked.
+// dropLacking makes a restored cluster forget the parts of its history that were missing from its backup.
 func (m *Machine) dropLacking(change *cluster.Change) {
 	m.dropSegments(change.KeepFrom)
 	for _, city := range change.LostLogs {
@@ -206,7 +208,7 @@ func (m *Machine) putCity(city dems.NamedCity) (done, refused string) {
 		cities = slices.Insert(cities, at, city)
 	}
 
-	// Snapshots hold the cities as text.
+	// Snapshots store the cities as text, so the new list must come out of parsing unchanged.
 	parsed, err := dems.ParseCities(cities.String())
 	if err != nil || !slices.Equal(parsed, cities) {
 		return "", fmt.Sprintf("the city is malformed, or there are %d cities already", dems.MaxCities)
@@ -255,7 +257,7 @@ func (m *Machine) checkTopology() error {
 	return nil
 }
 
-// beginRevisions gives every event revision 1. That changes what reads answer, so it touches the events.
+// beginRevisions gives every event revision 1. That changes what reads return, so it touches the events.
 func (m *Machine) beginRevisions() {
 	for state, e := range m.allEvents() {
 		e = m.openEvent(state, e)

@@ -21,14 +21,14 @@ import (
 const verdictLifetime = time.Minute
 
 // applyVerdict counts a verdict. Enough verdicts convict a correct node, or end the conviction of
-// one that could not be replaced. It returns why the verdict was refused, or "".
+// one that could not be replaced. It returns why the verdict was rejected, or "".
 func (m *Machine) applyVerdict(v *cluster.Verdict, applied *Applied) (refused string) {
 	c := &m.cluster
 	if refused := c.refusalOfVerdict(v); refused != "" {
 		return refused
 	}
 
-	// A refused entry must not advance the log time, so now is what the log time will be if the verdict is accepted.
+	// A rejected entry must not advance the log time, so now is what the log time will be if the verdict is accepted.
 	now := max(m.logTime(), uint64(max(0, v.Time.UnixMilli())))
 	added := verdict{node: v.Node, by: v.By, incarnation: v.Incarnation, byIncarnation: v.ByIncarnation, time: now}
 
@@ -149,7 +149,7 @@ func (c *membership) countVerdicts(node cluster.NodeID) (verdicts, voters int) {
 	return verdicts, len(quorum.VotersOf(c.members))
 }
 
-// applyReplacement convicts a node without verdicts, or ends its quarantine. It returns why the entry was refused, or "".
+// applyReplacement convicts a node without verdicts, or ends its quarantine. It returns why the entry was rejected, or "".
 //
 // The request is by an operator, or it is automatic: for example, the node is stuck, or has rejoined with a state that
 // differs from the majority's.
@@ -221,7 +221,7 @@ func (c *membership) otherBeingReplaced(node cluster.NodeID) *status {
 	return nil
 }
 
-// applyIncident records an incident that a node or a front end reports. It returns why the entry was refused, or "".
+// applyIncident records an incident that a node or a front end reports. It returns why the entry was rejected, or "".
 func (m *Machine) applyIncident(incident *cluster.Incident, applied *Applied) (refused string) {
 	if !isReportable(incident.Kind) {
 		return fmt.Sprintf("a %s is found by all nodes together and cannot be reported", incident.Kind)

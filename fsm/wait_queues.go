@@ -6,16 +6,18 @@ import (
 	"dems/fsm/internal/packed"
 )
 
-// waitQueues is the index of an event's waiting list, which finds the first wait that fits. It has one queue for each
-// wantedSeats that somebody waits for, by rank, so a search looks only at their heads, however long the list is.
+// waitQueues is an index of an event's waiting list, for finding the first wait that fits the free seats. Waits that
+// ask for the same seats share a queue, and if its first wait does not fit, none does. So a search looks at one wait in
+// each queue, however long the list is. The queues are sorted by wantedSeats.rank.
 //
-// It is not part of the state: it follows from the waits. The check of a snapshot reads it.
+// It is not part of the state, but derived from the waits. It is still copied on write, because
+// Snapshot.CheckInvariants reads it.
 type waitQueues []waitQueue
 
-// waitQueue is the numbers of the waits that ask for the same. It is never empty.
+// waitQueue has the numbers of the waits with the same wantedSeats. It is never empty.
 type waitQueue struct {
 	wantedSeats
-	head    uint64 // the lowest
+	head    uint64 // the lowest of numbers
 	numbers packed.Map[struct{}]
 }
 
@@ -76,8 +78,8 @@ func (w *waitQueues) remove(number uint64, d wantedSeats) {
 // firstThatFits returns the number of the first wait for which the event has room, or 0.
 func (e *event) firstThatFits() uint64 { return new(e.queueHeads()).next(e) }
 
-// queueHeads has the queues of a list that is being served, by the numbers of their first waits. Serving frees no seat,
-// so a queue that does not fit is left out permanently.
+// queueHeads has the queues that may still fit while a waiting list is being served, sorted by the numbers of their
+// first waits. Serving frees no seat, so a queue that does not fit need not be tried again.
 type queueHeads struct{ heads packed.Map[wantedSeats] }
 
 func (e *event) queueHeads() (t queueHeads) {
@@ -93,7 +95,7 @@ func (e *event) queueHeads() (t queueHeads) {
 	return t
 }
 
-// next is firstThatFits for e, which has only lost waits and free seats since queueHeads was called.
+// next returns the same as e.firstThatFits. e must have gained neither waits nor free seats since t was created.
 func (t *queueHeads) next(e *event) (first uint64) {
 	for t.heads.Len() > 0 {
 		number, d := t.heads.At(0)
@@ -103,6 +105,7 @@ func (t *queueHeads) next(e *event) (first uint64) {
 			return number
 		}
 
+		// Either the queue no longer fits, or its first wait was served and the next one takes its own turn.
 		t.heads.Delete(number)
 		if fits {
 			t.heads.Set(e.queues[at].head, d)

@@ -9,9 +9,13 @@ import (
 	"dems/internal/seating"
 )
 
-// A waiting list is in the order of the numbers of its waits. No wait ever fits: whatever frees a seat
-// ends with updateWaitlist or serveWaitlist. Serving frees no seat, so it never spreads to another event. Nobody
-// waits for an event of which they have a seat. The one exception is a list that awaits the opening of sales.
+// A wait is an entry of a waiting list, which is sorted by the numbers of its waits. These rules hold between commands:
+//
+//   - No wait fits the free seats, because whatever frees a seat finishes with updateWaitlist or serveWaitlist. The one
+//     exception is a list for which awaitsOpening is true.
+//   - No customer waits for an event at which they have a seat.
+//
+// Serving a list frees no seat, so it never affects the list of another event.
 
 // wait is a party on a waiting list, as its event has it.
 type wait struct {
@@ -36,13 +40,13 @@ func (s *state) waitView(e *event, w wait, position uint32) dems.Wait {
 	return dems.Wait{Customer: s.userOf(w.seat()), Event: e.key, Position: position, Party: party}
 }
 
-// waitEffect returns an effect on a party that has waited.
+// waitEffect returns the effect that reports what has happened to w. It changes nothing.
 func (s *state) waitEffect(e *event, w wait, outcome dems.Outcome, reason dems.Reason) dems.SeatEffect {
 	party := s.party(e, w.seat(), uint32(w.seats))
 	return dems.SeatEffect{Customer: s.userOf(w.seat()), Event: e.key, Outcome: outcome, Reason: reason, Party: party}
 }
 
-// wait returns the number of the customer's wait for an event. The receiver and the event may be nil.
+// wait returns the number of the customer's wait for an event. Both c and e may be nil.
 func (c *customer) wait(e *event) (uint64, bool) {
 	if c == nil || c.holdsAndWaits == nil || e == nil {
 		return 0, false
@@ -73,8 +77,9 @@ func (m *Machine) operateJoinWaitlist(command *dems.Command, result *dems.Result
 	return dems.OK
 }
 
-// joinable checks in this order: category, already booked, held or waiting, window, seats per customer,
-// free seats, monthly limit, length of the list. The window binds managers, too: a list ends with it.
+// joinable returns OK if user may join the waiting list of e. It checks in this order: category, already booked, held
+// or waiting, sales window, seats per customer, free seats, monthly limit, length of the list. The sales window applies
+// even to managers, because the list closes when sales do.
 func (m *Machine) joinable(e *event, wanted wantedSeats, user dems.UserID, c *customer) dems.Code {
 	if !e.sells(wanted.category) {
 		return dems.UnknownCategory
@@ -126,7 +131,7 @@ func (m *Machine) cancelWait(e *event, number uint64, reason dems.Reason) {
 	m.pending.effects = append(m.pending.effects, m.waitEffect(e, m.unwait(e, number), dems.Left, reason))
 }
 
-// cancelUnfitWaits ends the waits that could never be served once the event has other attributes.
+// cancelUnfitWaits cancels the waits of e that could never be served after an update. changed is e as it will be then.
 func (m *Machine) cancelUnfitWaits(e, changed *event) {
 	reasonFor := func(d wantedSeats) dems.Reason {
 		switch {
@@ -216,8 +221,8 @@ func (m *Machine) seatParty(e *event, w wait) dems.SeatEffect {
 	return effect
 }
 
-// closeWaitlist ends the waits of an event, as far as the work of one entry goes. It takes them from the
-// end, so nobody is overtaken if a seat is freed before the rest has ended.
+// closeWaitlist cancels the waits of e, as many as m.timedWork allows. If it cannot cancel all, it keeps the front of
+// the list, so nobody is overtaken if a seat is freed before a later entry cancels the rest.
 func (m *Machine) closeWaitlist(e *event) {
 	waiting := m.current(e).waits.Len()
 	count := min(waiting, max(m.timedWork, 0))
@@ -229,7 +234,7 @@ func (m *Machine) closeWaitlist(e *event) {
 	}
 }
 
-// wait adds a wait that the rules allow.
+// wait appends w to the waiting list of e. The caller has checked the rules.
 func (m *Machine) wait(e *event, w wait) {
 	m.lastHoldOrWait++
 	number := m.lastHoldOrWait
@@ -263,7 +268,7 @@ func (m *Machine) unwait(e *event, number uint64) wait {
 	return w
 }
 
-// forgetWait removes a wait from everything but its event.
+// forgetWait removes w from its customer and the digest, but leaves it in e.
 func (m *Machine) forgetWait(state *cityState, e *event, number uint64, w wait) {
 	c, home := m.openCustomer(w.customer.Value())
 	removed, _ := c.openHoldsAndWaits().waits.Delete(e.seatKey(c.id))

@@ -2,9 +2,9 @@ package fsm
 
 import "dems"
 
-// TraceReach has Apply call a function before work that can visit many records, with about how many. One command can
-// have several such parts. Any other command takes about the same time however much is stored. No other method may run
-// meanwhile.
+// TraceReach makes Apply call long before any work that can visit many records, with an estimate of their number. That
+// can happen several times in one command. A command without such a call takes about the same time however large the
+// state is. No other method may run meanwhile.
 func (m *Machine) TraceReach(long func(records int)) { m.traceWork = long }
 
 // reportWork tells the function of TraceReach about work on roughly that many records.
@@ -41,9 +41,11 @@ func (m *Machine) guestsOf(key dems.EventKey) int {
 	return int(e.booked() + e.held() + e.waiting())
 }
 
-// These work out how many records take as long as some other work. BenchmarkWorstCase checks them.
+// These factors convert other work into the number of records that could be visited in the same time.
+// BenchmarkWorstCase checks them.
 const (
-	// The search for the places of a party that no gap holds looks at many gaps, and at the lines of the plan near them.
+	// If no run of free places is long enough for a party, the search looks at many runs, and at the nearby lines of
+	// the seating plan (Plan.Rows).
 	recordsPerPlace = 5
 	linesPerRecord  = 500
 

@@ -14,8 +14,9 @@ func Hash(seed, number uint64, name string) uint64 {
 	return xxh3.HashStringSeed(name, seed+number*odd)
 }
 
-// Index finds numbers by a Hash of what they stand for. It stores half of each hash and no names, so
-// the caller tells the candidates apart. An entry takes 8 bytes, and 13 to 75 % of the room is used.
+// Index maps the Hash of a name to a number, such as that of a value in a Table. It stores only half of each hash and
+// no names, so a lookup returns candidates, which the caller must compare with the name. An entry takes 8 bytes, and 13
+// to 75 % of the slots are in use.
 type Index struct {
 	parts  []part // none, one or manyParts
 	count  uint32
@@ -30,7 +31,8 @@ type part struct {
 	shared bool // a copy has the same slots
 }
 
-// slot is half of a hash and then a number. Only a free one is 0.
+// slot has the upper half of a hash in its upper 32 bits, and a number in the lower 32. The highest bit of a used slot
+// is always set, so 0 means free.
 type slot uint64
 
 // An index gets manyParts when it has more than divideAbove entries, and one again below uniteBelow.
@@ -48,7 +50,7 @@ func (x *Index) Share() { x.shared = true }
 // Len returns the number of entries.
 func (x *Index) Len() int { return int(x.count) }
 
-// Candidates returns the numbers that were added with a hash, and rarely others.
+// Candidates returns the numbers that were added with hash, and in rare cases others.
 func (x *Index) Candidates(hash uint64) iter.Seq[uint32] {
 	return func(yield func(uint32) bool) {
 		if x.count == 0 {
@@ -101,7 +103,7 @@ func (x *Index) Remove(hash uint64, number uint32) {
 
 func (x *Index) partOf(s slot) *part { return &x.parts[int(s>>32)&(len(x.parts)-1)] }
 
-// open returns the part of a slot, which the index then shares with no copy.
+// open returns the part to which s belongs for writing, and copies it first if it is shared.
 func (x *Index) open(s slot) *part {
 	if x.shared {
 		x.parts, x.shared = slices.Clone(x.parts), false
@@ -117,7 +119,7 @@ func (x *Index) open(s slot) *part {
 	return p
 }
 
-// arrange moves the entries to a number of new parts.
+// arrange redistributes all entries over that many new parts.
 func (x *Index) arrange(parts int) {
 	former := x.parts
 	x.parts, x.shared = make([]part, parts), false
@@ -174,7 +176,9 @@ func (p *part) remove(s slot) (found bool) {
 		}
 	}
 
-	// A search ends at a free slot. So each later slot whose search passes the gap moves into it.
+	// A search stops at the first free slot, so the gap could hide later entries. Each entry whose search would pass
+	// the gap therefore moves into it, and leaves a new gap. For example, with a gap at 5, an entry at 6 moves if its
+	// home is 4 or 5, and stays if it is 6. The mask makes the distances wrap around.
 	mask := len(p.slots) - 1
 	for at := p.next(gap); p.slots[at] != 0; at = p.next(at) {
 		if (at-p.home(p.slots[at]))&mask >= (at-gap)&mask {

@@ -9,7 +9,8 @@ import (
 // small map is one array. An entry with a value of six bytes takes twelve.
 type Map[V any] struct{ root node[V] }
 
-// node is a leaf with entries, or has a branch. Its width is the number of entries or children.
+// node is either a leaf, which has entries, or an inner node, which has a branch. Its width is the number of its
+// entries or children.
 type node[V any] struct {
 	entries []entry[V]
 	branch  *branch[V]
@@ -18,17 +19,18 @@ type node[V any] struct {
 }
 
 type branch[V any] struct {
-	bounds   []uint64 // bounds[i] is above the keys of child i, and not above those of the next
+	bounds   []uint64 // keys of child i < bounds[i] <= keys of child i+1
 	children []node[V]
 }
 
+// entry stores its 48-bit key in two fields, so that a small value can use the two bytes that a uint64 would waste.
 type entry[V any] struct {
 	high  uint32
 	low   uint16
 	value V
 }
 
-// A wider node is split, and a narrower one is joined with its neighbour.
+// A node that is wider than maxWidth is split, and one that is narrower than minWidth is joined with its neighbour.
 const (
 	maxWidth = 64
 	minWidth = maxWidth / 4
@@ -56,7 +58,7 @@ func (m *Map[V]) Get(key uint64) (value V, found bool) {
 	return value, found
 }
 
-// Rank returns the number of keys below a key.
+// Rank returns how many keys are less than key.
 func (m *Map[V]) Rank(key uint64) (rank int) {
 	n := &m.root
 	for n.branch != nil {
@@ -71,7 +73,7 @@ func (m *Map[V]) Rank(key uint64) (rank int) {
 	return rank + at
 }
 
-// At returns the entry with a rank, which must be from 0 to Len()-1.
+// At returns the entry at index rank in the order of the keys. rank must be from 0 to Len()-1.
 func (m *Map[V]) At(rank int) (uint64, V) {
 	n := &m.root
 	for n.branch != nil {
@@ -96,12 +98,12 @@ func (m *Map[V]) Last() (key uint64) {
 // All returns the entries in the order of their keys.
 func (m *Map[V]) All() iter.Seq2[uint64, V] { return m.From(0) }
 
-// From is All without the keys below a key.
+// From returns the entries whose keys are at least key, in order.
 func (m *Map[V]) From(key uint64) iter.Seq2[uint64, V] {
 	return m.Between(key, Max48+1)
 }
 
-// Between is From without the keys from until on.
+// Between returns the entries with keys in [from, until), in order.
 func (m *Map[V]) Between(from, until uint64) iter.Seq2[uint64, V] {
 	return func(yield func(uint64, V) bool) { m.root.ascend(from, until, yield) }
 }
@@ -132,8 +134,8 @@ func (n *node[V]) width() int {
 	return len(n.entries)
 }
 
-// search returns the index of a key in a leaf. Numbers are mostly added in order, so it tries the end
-// first.
+// search returns the index that key has in the leaf n, or would have. Keys are usually added in ascending order, so it
+// tries the end first.
 func (n *node[V]) search(key uint64) (at int, found bool) {
 	low, high := 0, len(n.entries)
 	if high == 0 || n.entries[high-1].key() < key {
@@ -178,7 +180,7 @@ func (n *node[V]) ascend(from, until uint64, yield func(uint64, V) bool) bool {
 	return true
 }
 
-// open gives a node memory of its own.
+// open prepares n for writing. If n is shared, it copies its entries or its branch, and marks its children as shared.
 func (n *node[V]) open() {
 	if !n.shared {
 		return
@@ -202,7 +204,7 @@ func withRoom[V any](entries []entry[V]) []entry[V] {
 	return append(slices.Grow([]entry[V](nil), len(entries)+room), entries...)
 }
 
-// set may leave the node one wider than maxWidth.
+// set adds or replaces e in the subtree of n. It may leave n one wider than maxWidth, for the caller to split.
 func (n *node[V]) set(e entry[V]) (replaced bool) {
 	n.open()
 	key := e.key()
@@ -239,8 +241,9 @@ func (n *node[V]) setEntry(e entry[V]) (replaced bool) {
 	return false
 }
 
-// split divides an open child that is too wide since a key was added. If that key is the last of the
-// branch, it begins the new leaf alone: keys that come in order then fill their leaves.
+// split divides b.children[at], which is open and has become too wide through the key added. It normally splits in the
+// middle. But if added is the last key of the branch, it alone goes into the new leaf, so that ascending keys leave
+// full leaves behind, and not half-empty ones.
 func (b *branch[V]) split(at int, added uint64) {
 	wide := b.children[at]
 	middle := wide.width() / 2
@@ -255,7 +258,8 @@ func (b *branch[V]) split(at int, added uint64) {
 	b.bounds = slices.Insert(b.bounds, at, bound)
 }
 
-// divide returns two nodes with the entries or children of an open one, and the bound between them.
+// divide splits the entries or children of n, which must be open, at the index middle. It returns the two new nodes and
+// the bound between them.
 func (n *node[V]) divide(middle int) (left node[V], bound uint64, right node[V]) {
 	if n.branch == nil {
 		left.entries, right.entries = slices.Clone(n.entries[:middle]), slices.Clone(n.entries[middle:])
@@ -274,7 +278,7 @@ func (n *node[V]) divide(middle int) (left node[V], bound uint64, right node[V])
 	return left, bound, right
 }
 
-// delete may leave the node narrower than minWidth.
+// delete removes key from the subtree of n. It may leave n narrower than minWidth, for the caller to join.
 func (n *node[V]) delete(key uint64) (value V, found bool) {
 	n.open()
 
@@ -310,7 +314,7 @@ func (n *node[V]) deleteEntry(key uint64) (value V, found bool) {
 	return value, found
 }
 
-// join makes one node of a child and the next, or two equal ones if that would be too wide.
+// join merges b.children[at] with the next child. If the result is too wide, it divides it into two halves.
 func (b *branch[V]) join(at int) {
 	left, right := &b.children[at], &b.children[at+1]
 	joined := node[V]{count: left.count + right.count}

@@ -19,13 +19,14 @@ type Sparse struct {
 
 const runLength = 64
 
-// run has the values of the numbers that are present among runLength, in their order.
+// run holds the entries for runLength consecutive numbers. present has a bit for each number, and values has an element
+// only for each bit that is set. For example, if present is 0b1010, the number 1 has values[0], and 3 has values[1].
 type run struct {
 	present uint64
 	values  []uint16
 }
 
-// locate returns the bit of a number, and where its value is or belongs.
+// locate returns the bit of number in r.present, and the index that its value has in r.values, or would have.
 func (r *run) locate(number uint64) (bit uint64, at int) {
 	bit = 1 << (number % runLength)
 	return bit, bits.OnesCount64(r.present & (bit - 1))
@@ -62,7 +63,7 @@ func (s *Sparse) Set(number uint64, value uint16) (replaced bool) {
 	return false
 }
 
-// open returns a run, which may be new.
+// open returns the run with key, and adds it if there is none.
 func (s *Sparse) open(key uint64) *run {
 	if s.recent != nil && s.recentKey == key {
 		return s.recent

@@ -15,7 +15,9 @@ type Table[T any] struct {
 	shared bool // a copy has the same books
 }
 
-// A page has this many values, and a book this many pages. Each has a bit for every one.
+// A table is a tree of three levels: it has books, a book has fanOut pages, and a page has fanOut values. So a change
+// after Share copies only the list of books, one book and one page. With a fanOut of 64, a uint64 has one bit for each
+// page of a book.
 const (
 	fanOut    = 64
 	everyBit  = 1<<fanOut - 1
@@ -24,10 +26,10 @@ const (
 
 type book[T any] struct {
 	pages       *[fanOut]*page[T] // nil if there is none
-	present     uint64            // the pages that exist; none is empty
-	full        uint64
-	sharedPages uint64
-	shared      bool // a copy has the same array of pages
+	present     uint64            // a bit for each page that exists; no page is empty
+	full        uint64            // a bit for each page without a free number
+	sharedPages uint64            // a bit for each page that a copy has, too
+	shared      bool              // a copy has the same array of pages
 }
 
 // page has no field but its values, so it fills a size class of the allocator.
@@ -39,7 +41,7 @@ func (t *Table[T]) Share() { t.shared = true }
 // Len returns the number of values.
 func (t *Table[T]) Len() int { return t.count }
 
-// End returns a number that is above all in use.
+// End returns an upper bound: all numbers in use are below it.
 func (t *Table[T]) End() int { return len(t.books) * bookWidth }
 
 // Get returns the value with a number, or nil.
@@ -94,7 +96,7 @@ func (t *Table[T]) Add(value *T) uint32 {
 	return number + uint32(at)
 }
 
-// Replace gives a number that is in use another value, which is not nil.
+// Replace stores value, which must not be nil, under number, which must be in use.
 func (t *Table[T]) Replace(number uint32, value *T) {
 	_, p, _ := t.open(number)
 	p[number%fanOut] = value
@@ -124,8 +126,8 @@ func (t *Table[T]) Remove(number uint32) {
 	}
 }
 
-// open returns the book and the page of a number, which the table then shares with no copy, and the
-// page's bit. The number is at most one book beyond the last.
+// open returns the book and the page of number for writing, and the page's bit in the book's masks. It creates them if
+// they are missing, and copies them if they are shared. number may be at most one book beyond the last.
 func (t *Table[T]) open(number uint32) (*book[T], *page[T], uint64) {
 	if t.shared {
 		t.books, t.shared = slices.Clone(t.books), false

@@ -3,14 +3,15 @@ package packed
 // These methods bring memory into the processor's cache before it is needed. They only read. A Touch
 // returns a number without meaning, which the caller has to keep so that the compiler leaves the reads in.
 
-// Guesses appends the values that an index has under some hashes. It misses a few, and may add others. It
-// overwrites the hashes.
+// Guesses looks up each of hashes in index, and appends the value with the resulting number to dst. It is only good for
+// prefetching, because it misses a few values and may append wrong ones. It overwrites hashes.
 func (t *Table[T]) Guesses(index *Index, hashes []uint64, dst []*T) []*T {
 	if index.count == 0 {
 		return dst
 	}
 
-	// Each loop is short, so the processor waits for several of its rounds at once.
+	// There are two short loops instead of one, so that the processor can wait for the memory of several
+	// iterations at once.
 	for i, hash := range hashes {
 		hashes[i] = uint64(index.guess(hash))
 	}
@@ -22,7 +23,8 @@ func (t *Table[T]) Guesses(index *Index, hashes []uint64, dst []*T) []*T {
 	return dst
 }
 
-// guess returns the number in one of the first two slots of a search. The index must not be empty.
+// guess returns the number that was probably added with hash. It looks only at the first two slots that a search would.
+// The index must not be empty.
 func (x *Index) guess(hash uint64) uint32 {
 	wanted := slotOf(hash, 0)
 	p := x.partOf(wanted)
@@ -44,6 +46,7 @@ func (x *Index) Touch() (read uint64) {
 		return 0
 	}
 
+	// One read loads a whole cache line of 64 bytes.
 	const slotsInLine, lines = 8, 8
 	slots := x.parts[0].slots
 	for at := 0; at < min(len(slots), lines*slotsInLine); at += slotsInLine {
