@@ -1,9 +1,10 @@
-// Package backup owns the form of backups: the state at one index, as fsm writes it, and the history up
-// to there: the records of level 1 and the sealed segments. docs/internals/formats.md draws it.
+// Package backup implements the backup format, which docs/internals/formats.md describes. A backup has the state at one
+// log index, as fsm writes it, and the history up to that index: the city log records from feature level 1, and the
+// sealed segments.
 //
-// It writes and reads streams. Verify finds any damage without a node: everything is under one
-// checksum, the state has to have the digest that the head names, and each log and each segment the
-// digest that the state names. History may be left out; Coverage says which.
+// The package writes and reads streams. Verify detects any damage without a node. One checksum covers everything, the
+// state must match the digest in the header, and each log and segment must match its digest in the state. Parts of the
+// history may be left out; Coverage says which.
 //
 // It opens no files and starts no goroutine.
 package backup

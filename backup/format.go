@@ -12,9 +12,9 @@ import (
 
 const (
 	magic      = "DEMSBACK" // a byte with the version follows
-	headBytes  = 16 << 10   // more than MaxCities of the longest names need
+	headBytes  = 16 << 10   // the limit for the header; enough for dems.MaxCities with the longest names
 	pieceBytes = 256 << 10  // the most that is written at once
-	lineBytes  = 64 << 10   // a record of a city log is shorter
+	lineBytes  = 64 << 10   // the limit for one record of a city log, and the size of the read buffer
 )
 
 // The versions of the format.
@@ -23,21 +23,21 @@ const (
 	partsVersion = 3 // any state, with as much of its history as there is
 )
 
-// ErrDamaged means that the data is not a whole backup as it was written, unless the error
-// also wraps cluster.ErrNewer.
+// ErrDamaged means that the data is not a complete and unchanged backup. If the error also wraps cluster.ErrNewer, the
+// backup is instead too new for this binary.
 var ErrDamaged = errors.New("damaged backup")
 
 func damaged(format string, arguments ...any) error {
 	return fmt.Errorf("%w: %s", ErrDamaged, fmt.Sprintf(format, arguments...))
 }
 
-// newerError says that a backup is too new for this program. It wraps ErrDamaged, too, by which
-// callers tell a backup that they cannot use from a source that has failed.
+// newerError says that a backup is too new for this binary. It also wraps ErrDamaged, because callers use that error to
+// distinguish an unusable backup from a failure to read it.
 type newerError struct{ error }
 
 func (e newerError) Unwrap() []error { return []error{e.error, ErrDamaged} }
 
-// Head describes the content of a backup.
+// Head is the header of a backup, which describes its contents.
 type Head struct {
 	ID     cluster.BackupID
 	Cities dems.Cities
@@ -47,7 +47,7 @@ type Head struct {
 	Parts bool
 }
 
-// HeadOf returns the head of a backup of a snapshot.
+// HeadOf returns the header of a backup of a snapshot.
 func HeadOf(snapshot *fsm.Snapshot) Head {
 	return Head{
 		ID: snapshot.BackupID(), Cities: snapshot.Cities(), Logs: snapshot.Logs(),
@@ -55,7 +55,7 @@ func HeadOf(snapshot *fsm.Snapshot) Head {
 	}
 }
 
-// Describes returns an error unless the head is that of a backup of this state.
+// Describes returns an error unless h matches the state that has id and logs.
 func (h *Head) Describes(id cluster.BackupID, logs []fsm.CityLog) error {
 	if h.ID != id {
 		return damaged("its header identifies it as %s, but it holds %s", h.ID, id)
@@ -68,7 +68,8 @@ func (h *Head) Describes(id cluster.BackupID, logs []fsm.CityLog) error {
 	return nil
 }
 
-// headFields are the cities, then for each city the length of its log and the chain digest.
+// headFields is the codec of the header: the cities, the backup ID, and then the length and chain digest of
+// each city's log.
 func headFields(c *cluster.Codec, h *Head) {
 	text := h.Cities.String()
 	cluster.Text(c, &text, headBytes)
@@ -91,13 +92,14 @@ func headFields(c *cluster.Codec, h *Head) {
 // isRecord reports whether a line, which is not empty, can be a record of a city log.
 func isRecord(line []byte) bool { return len(line) <= lineBytes && line[len(line)-1] == '\n' }
 
-// progress is how far the records of the city logs have come. It checks them against the head.
+// progress tracks the city log records that have been read or written, and checks them against the header.
 type progress struct {
-	logs []fsm.CityLog // those that are not complete
-	done fsm.CityLog   // of the first of them
+	logs []fsm.CityLog // the expected logs that are not complete yet
+	done fsm.CityLog   // the number and chain digest of the records of logs[0] so far
 }
 
-// next returns the city of the next record. It checks the logs that are complete; false: all are.
+// next returns the city to which the next record must belong. more is false once all logs are complete. It returns an
+// error if a completed log has the wrong chain digest.
 func (p *progress) next() (city dems.City, more bool, err error) {
 	for len(p.logs) > 0 && p.done.Records == p.logs[0].Records {
 		if p.done.Chain != p.logs[0].Chain {
@@ -112,7 +114,7 @@ func (p *progress) next() (city dems.City, more bool, err error) {
 	return p.logs[0].City, true, nil
 }
 
-// add takes the next record: a line with its line feed.
+// add counts line, which includes its line feed, as the next record.
 func (p *progress) add(line []byte) {
 	p.done.Records++
 	p.done.Chain = fsm.ChainRecord(p.done.Chain, line)

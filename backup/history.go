@@ -11,16 +11,16 @@ import (
 	"dems/internal/feature"
 )
 
-// The kinds of part that follow the state from version 3 on. Every part but the end has a subject, a
-// length and data.
+// The kinds of part that follow the state from format version 3 on. Every part except endPart has a subject, which says
+// what it belongs to, then a length and data.
 const (
 	endPart     = 0
-	recordsPart = 1 // subject: a city; data: the next level-1 records of it, whole lines
-	voidPart    = 2 // subject: a city; no data. The records of that city so far do not count
+	recordsPart = 1 // subject: a city; data: its next level-1 records, as whole lines
+	voidPart    = 2 // subject: a city; no data. The reader must discard that city's records so far
 	segmentPart = 3 // subject: its number, 8 bytes; data: the packed segment, none if the backup lacks it
 )
 
-// State is a machine or a snapshot of one.
+// State is the part of an fsm.Machine or an fsm.Snapshot that describes its history.
 type State interface {
 	Level() cluster.Level
 	Logs() []fsm.CityLog
@@ -53,16 +53,17 @@ func Level1Logs(history *cluster.History) (logs []fsm.CityLog) {
 
 // Coverage says how much of its state's history a backup holds. The open segment is part of the state.
 type Coverage struct {
-	Segments uint64      // sealed ones that it holds
-	Missing  uint64      // sealed ones that it lacks
-	LostLogs []dems.City // whose level-1 records it lacks
+	Segments uint64      // number of sealed segments in the backup
+	Missing  uint64      // number of sealed segments that are missing
+	LostLogs []dems.City // the cities whose level-1 records are missing
 
-	// A history has no holes, so that of a restored cluster begins after the last missing segment.
+	// A history cannot have gaps, so a restored cluster keeps only what follows the last missing segment. For example,
+	// if a backup has the segments 1, 2, 4 and 5, KeepFrom is 4 and Stranded is 2.
 
-	KeepFrom uint64        // number of the segment after that one; 0 if none is missing
-	Stranded uint64        // segments that the backup holds before it
-	After    dems.Position // the earliest position from which the feed of a restored cluster goes on
-	Oldest   time.Time     // of the first fact that it keeps; zero if there is none
+	KeepFrom uint64        // the segment after the last missing one; 0 if none is missing
+	Stranded uint64        // how many segments of the backup come before KeepFrom
+	After    dems.Position // the earliest position from which a restored cluster's change feed can resume
+	Oldest   time.Time     // time of the first fact that a restored cluster keeps; zero if there is none
 }
 
 // IsWhole reports whether the backup holds all history that its state knows of.
@@ -88,7 +89,7 @@ func (c *Coverage) Lack() string {
 	return text
 }
 
-// add counts the next sealed segment.
+// add counts the sealed segment with number. isHeld says whether the backup has it. Numbers must ascend.
 func (c *Coverage) add(number uint64, isHeld bool) {
 	if isHeld {
 		c.Segments++

@@ -17,14 +17,15 @@ import (
 type Part struct {
 	City  dems.City // zero for a segment
 	Lines []byte    // the next level-1 records of the city
-	Void  bool      // the records of the city so far do not count
+	Void  bool      // the caller must discard the city's records so far; see Writer.Level1
 
 	Segment cluster.Segment
-	Packed  []byte // it has the segment's digest
+	Packed  []byte // the packed segment, which has been checked against its digest
 }
 
-// History reads the rest of a backup, whose state has a history, and calls take with each part. Records
-// may be damaged unless the error is nil. An error of take is returned as it is.
+// History reads the rest of the backup, checks it against history, and calls take with each part. history must be that
+// of the backup's state. The records that take receives can be trusted only once History has returned nil. An error
+// from take is returned unchanged.
 func (r *Reader) History(history *cluster.History, take func(*Part) error) (Coverage, error) {
 	if !r.head.Parts {
 		return Coverage{}, r.eachRecords(take)
@@ -52,7 +53,7 @@ func (r *Reader) History(history *cluster.History, take func(*Part) error) (Cove
 	return check.finish()
 }
 
-// eachRecords is History for a backup without parts, which has all records.
+// eachRecords implements History for a backup without parts. Such a backup always has all records.
 func (r *Reader) eachRecords(take func(*Part) error) error {
 	for {
 		city, lines, err := r.Records()
@@ -68,7 +69,8 @@ func (r *Reader) eachRecords(take func(*Part) error) error {
 	}
 }
 
-// recordsOfParts is Records for a backup with parts.
+// recordsOfParts implements Records for a backup with parts. It fails if a voidPart discards records that it has just
+// returned, because Records cannot tell its caller to do that.
 func (r *Reader) recordsOfParts() (dems.City, []byte, error) {
 	for last := r.part; r.nextPart(); last = r.part {
 		switch {
@@ -89,7 +91,7 @@ type rawPart struct {
 	data   []byte
 }
 
-// nextPart reads a part and reports whether there is one. After the last it checks the end.
+// nextPart reads the next part into r.part, and reports whether there was one. After the last, it verifies the checksum.
 func (r *Reader) nextPart() bool {
 	r.skipState()
 	kind := r.read(1)
@@ -112,6 +114,7 @@ func (r *Reader) nextPart() bool {
 		copy(number[:], r.read(len(number)))
 		r.part.number, limit = binary.LittleEndian.Uint64(number[:]), cluster.MaxPackedSealedBytes
 	default:
+		// A newer feature level may have added kinds of part. Only the checksum can be verified then.
 		if r.level > cluster.MaxLevel {
 			r.skipToChecksum()
 			return false
@@ -123,7 +126,7 @@ func (r *Reader) nextPart() bool {
 	if length > limit {
 		r.err = damaged("it has a part of %d bytes", length)
 	}
-	for r.err == nil && len(r.part.data) < length { // the buffer grows only with what is there
+	for r.err == nil && len(r.part.data) < length { // in steps, so a corrupt length cannot cause a large allocation
 		r.part.data = append(r.part.data, r.read(min(length-len(r.part.data), lineBytes))...)
 	}
 	return r.err == nil
@@ -188,14 +191,14 @@ func (c *historyCheck) acceptSegment(number uint64, packed []byte) (*Part, error
 	return &Part{Segment: described, Packed: packed}, nil
 }
 
-// skipTo counts the segments before a number as missing, unless they have come.
+// skipTo counts the segments from c.next up to, but not including, number as missing.
 func (c *historyCheck) skipTo(number uint64) {
 	for ; c.next < number; c.next++ {
 		c.coverage.add(c.next, false)
 	}
 }
 
-// finish checks that every log is there whole or not at all.
+// finish checks that each city's level-1 records are either complete or absent, and returns the coverage.
 func (c *historyCheck) finish() (Coverage, error) {
 	for _, log := range Level1Logs(c.history) {
 		switch got := *c.logs[log.City]; {

@@ -11,18 +11,19 @@ import (
 	"dems/fsm"
 )
 
-// ErrSource means that a source has failed or has other records than the state. The backup can go on,
-// with the records of another source or without them.
+// ErrSource means that the source passed to Level1 has failed, or that its records do not match the state. The backup
+// can continue, with the records from another source or without them.
 var ErrSource = errors.New("the records are unusable")
 
-// Level1 adds the level-1 records of a city to a backup whose head has Parts. The source yields whole
-// lines from the first record on, and may have more than the log counts. The error wraps ErrSource if
-// it is the source's.
+// Level1 copies the level-1 records that log describes from source. The header must have Parts set. source
+// yields whole lines from the first record on, and any beyond log.Records are ignored. If source is at fault,
+// the error wraps ErrSource.
 func (w *Writer) Level1(log fsm.CityLog, source iter.Seq2[[]byte, error]) error {
 	w.beginPart()
 
 	err := w.copyRecords(log, source)
 	if err != nil {
+		// Some records may have been written already, and a stream cannot be rewound. This tells readers to discard them.
 		w.part(voidPart, log.City[:], nil)
 	}
 
@@ -57,7 +58,7 @@ func (w *Writer) copyRecords(log fsm.CityLog, source iter.Seq2[[]byte, error]) e
 			copied.add(line)
 			if copied.done.Records == log.Records {
 				w.part(recordsPart, log.City[:], piece)
-				_, _, err := copied.next()
+				_, _, err := copied.next() // checks the chain digest
 				return err
 			}
 		}
@@ -65,8 +66,8 @@ func (w *Writer) copyRecords(log fsm.CityLog, source iter.Seq2[[]byte, error]) e
 	return fmt.Errorf("the log of %s ends after %d of %d records", log.City, copied.done.Records, log.Records)
 }
 
-// Segment adds a packed segment to a backup whose head has Parts. Numbers have to ascend. Nil says that
-// the backup lacks the segment, as leaving it out does, but shows a reader that the backup goes on.
+// Segment adds a packed segment. The header must have Parts set, and numbers must ascend. A nil packed marks the segment
+// as missing. Leaving out the call means the same, but the mark shows a reader that the backup is still making progress.
 func (w *Writer) Segment(number uint64, packed []byte) error {
 	w.beginPart()
 	w.part(segmentPart, binary.LittleEndian.AppendUint64(nil, number), packed)

@@ -12,8 +12,8 @@ import (
 	"dems/internal/stored/legacy"
 )
 
-// convertLegacy makes a new reader take a backup of commit 0efb4f2 for the backup of the same state at
-// level 1. It leaves any other source as it is.
+// convertLegacy checks whether the source has format version 1, which commit 0efb4f2 wrote. If so, it inserts a
+// converter, so that r reads a backup of the same state at feature level 1. It must run before anything is read.
 func (r *Reader) convertLegacy() error {
 	start, err := r.from.Peek(len(legacy.BackupMagic))
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -39,12 +39,12 @@ func (r *Reader) sourceSize() int64 {
 	return r.size
 }
 
-// converter converts a backup while it is read. It converts the state at once, because the head has its
-// digest, and streams the city logs.
+// converter converts a backup of format version 1 while it is read. It converts the whole state first, because the new
+// header needs the state's new digest, and then streams the city logs.
 type converter struct {
 	from      *legacy.Backup
 	to        *Writer
-	converted bytes.Buffer // written by to, and not yet read
+	converted bytes.Buffer // the output of c.to that has not been read yet
 	err       error        // io.EOF after the end
 }
 
@@ -90,7 +90,8 @@ func (c *converter) Read(data []byte) (int, error) {
 	return c.converted.Read(data)
 }
 
-// convertRecords converts the next chunk. The writer fails only if the records are not those of the head.
+// convertRecords converts the next chunk of records. c.to writes to memory, so it fails only if the records do not
+// match the header.
 func (c *converter) convertRecords() error {
 	var mismatch error
 	city, lines, err := c.from.Records()
@@ -107,7 +108,7 @@ func (c *converter) convertRecords() error {
 	return err
 }
 
-// legacyError makes damage wrap ErrDamaged.
+// legacyError converts a legacy.DamageError to an error that wraps ErrDamaged, and returns any other err unchanged.
 func legacyError(err error) error {
 	if damage, ok := errors.AsType[legacy.DamageError](err); ok {
 		return damaged("%v (it has version 1 of the format, that of %s)", damage, legacy.Version)

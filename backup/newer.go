@@ -9,11 +9,11 @@ import (
 	"dems/cluster"
 )
 
-// InspectAny is Inspect for a program that only keeps the backup. It accepts one whose format or state is
-// newer than this program if it is whole, and sets Contents.Newer. docs/internals/formats.md says what
-// later formats keep for that.
+// InspectAny is like Inspect, for callers that store a backup but do not restore it. It also accepts a backup whose
+// format or state is newer than this binary, if its checksum is right, and then sets Contents.Newer.
+// docs/internals/formats.md says what later formats must preserve to allow that.
 //
-// It checks the state's digest as the records pass, and so needs little memory. It does not check the invariants.
+// It computes the state's digest while it reads the records, and so needs little memory. It does not check the invariants.
 func InspectAny(from io.Reader) (Contents, error) {
 	r := newReader(from)
 	contents, err := r.inspect(outlineState)
@@ -21,7 +21,9 @@ func InspectAny(from io.Reader) (Contents, error) {
 		return contents, err
 	}
 
-	if r.level == 0 { // the format is newer; a newer state has been read to the end
+	// If only the state is newer, checkState has set r.level and read to the end. If the format is newer, reading has
+	// stopped after the version.
+	if r.level == 0 {
 		r.readNewerHead()
 		r.skipToChecksum()
 	}
@@ -31,7 +33,7 @@ func InspectAny(from io.Reader) (Contents, error) {
 	return Contents{Head: r.head, Bytes: r.size, Level: r.level, Newer: true}, nil
 }
 
-// readNewerHead takes the cities and the ID from the head of a newer format, if it still begins with them.
+// readNewerHead takes the cities and the ID from the header of a newer format, if it still begins with them.
 // It consumes nothing.
 func (r *Reader) readNewerHead() {
 	const lengthBytes = 4
@@ -56,7 +58,7 @@ func (r *Reader) readNewerHead() {
 	}
 }
 
-// skipToChecksum reads bytes of unknown meaning up to the last 32 of the source, and checks the end.
+// skipToChecksum reads the rest of the source without interpreting it, and verifies the checksum in its last 32 bytes.
 func (r *Reader) skipToChecksum() {
 	for r.err == nil {
 		data, err := r.from.Peek(lineBytes)

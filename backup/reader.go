@@ -14,28 +14,27 @@ import (
 	"dems/cluster"
 )
 
-// Reader reads a backup and checks it: the head, then the state, then the history, and that nothing
-// follows. Data that it returned before it found damage may be damaged, too. Only io.EOF of Records, or
-// the success of History, says that everything was right. Errors wrap ErrDamaged, or are those of the
-// source.
+// Reader reads a backup and checks it: the header, then the state, then the history, and that nothing follows. It may
+// return damaged data before it detects the damage. The backup is known to be intact only once Records has returned
+// io.EOF, or History has succeeded. Errors either wrap ErrDamaged or come from the source.
 type Reader struct {
 	from     *bufio.Reader
 	hasher   hash.Hash // of everything read
-	size     int64     // of that, in bytes
+	size     int64     // number of bytes read
 	head     Head
 	progress progress
 	piece    int     // what is left of the current piece of the state, in bytes
-	records  bool    // the state is read
-	lines    []byte  // returned last
-	part     rawPart // read last
+	records  bool    // the whole state has been read
+	lines    []byte  // the last result of Records
+	part     rawPart // the last part that nextPart has read
 	err      error   // the first one; io.EOF after the end
 
-	level cluster.Level // of the state, once checkState has found it newer than this program
+	level cluster.Level // of the state, once checkState has found it newer than this binary
 
 	converter *converter // nil unless the source is a backup of 0efb4f2
 }
 
-// NewReader reads the head. It converts a backup of commit 0efb4f2 to level 1, which changes the digest and
+// NewReader reads the header. It converts a backup of commit 0efb4f2 to level 1, which changes the digest and
 // takes as much memory as the state.
 func NewReader(from io.Reader) (*Reader, error) {
 	r := newReader(from)
@@ -88,7 +87,7 @@ func (r *Reader) readHead() error {
 // Head returns the content that the backup claims to have.
 func (r *Reader) Head() Head { return r.head }
 
-// State returns the source of the state. It ends where the state does.
+// State returns a reader for the snapshot in the backup. It returns io.EOF at the end of the snapshot.
 func (r *Reader) State() io.Reader { return stateReader{r} }
 
 type stateReader struct{ *Reader }
@@ -96,6 +95,7 @@ type stateReader struct{ *Reader }
 // Read implements io.Reader.
 func (s stateReader) Read(data []byte) (int, error) {
 	r := s.Reader
+	// The state is stored in pieces, each preceded by its length. An empty piece marks the end.
 	if !r.records && r.piece == 0 && r.err == nil {
 		r.piece = r.length()
 		r.records = r.piece == 0
@@ -113,7 +113,7 @@ func (s stateReader) Read(data []byte) (int, error) {
 
 // Records returns the next records: whole lines of a city's log, which are valid until the next
 // call. It skips what is left of the state. At the end, if everything was right, it returns io.EOF.
-// If the head has Parts, it returns only records of level 1, and checks them only by the checksum.
+// If the header has Parts, it returns only records of level 1, and checks them only by the checksum.
 func (r *Reader) Records() (city dems.City, lines []byte, err error) {
 	if r.head.Parts {
 		return r.recordsOfParts()
@@ -147,7 +147,7 @@ func (r *Reader) skipState() {
 	}
 }
 
-// line reads a record.
+// line reads one city log record, and appends it to r.lines.
 func (r *Reader) line() {
 	line, err := r.from.ReadSlice('\n')
 	r.take(line, err)
@@ -160,7 +160,7 @@ func (r *Reader) line() {
 	}
 }
 
-// finish checks the end. It sets the error to io.EOF if everything was right.
+// finish verifies the checksum, and that nothing follows it. On success, it sets r.err to io.EOF.
 func (r *Reader) finish() {
 	computed := r.hasher.Sum(nil)
 	if stored := r.read(sha256.Size); r.err != nil {
@@ -187,7 +187,7 @@ func (r *Reader) length() int {
 	return 0
 }
 
-// read returns the next bytes, at most lineBytes. They are valid until the next call.
+// read returns the next count bytes, which are valid until the next call. count must not exceed lineBytes.
 func (r *Reader) read(count int) []byte {
 	if r.err != nil {
 		return nil
@@ -198,7 +198,7 @@ func (r *Reader) read(count int) []byte {
 	return data
 }
 
-// take counts and hashes what was read, and keeps the error.
+// take adds data, which was just read, to the size and the checksum. It records err, the error of that read, in r.err.
 func (r *Reader) take(data []byte, err error) {
 	r.size += int64(len(data))
 	_, _ = r.hasher.Write(data) // never fails

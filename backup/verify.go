@@ -20,24 +20,24 @@ type Contents struct {
 	Level    cluster.Level
 	History  cluster.History // of the state
 	Coverage Coverage
-	// Newer says that the format or the state is newer than this program; only InspectAny accepts that. History
-	// and Coverage are zero then. Of a newer format, so is Level, and Head has at most the ID and the cities.
+	// Newer says that the format or the state is newer than this binary; only InspectAny accepts that. History and
+	// Coverage are zero then. If the format is newer, Level is zero too, and Head has at most the ID and the cities.
 	Newer bool
 
 	Events, Bookings int // in the state; zero if it is newer
 }
 
-// Verify checks all of a backup, and that a cluster can be restored from it. It returns the head
+// Verify checks all of a backup, and that a cluster can be restored from it. It returns the header
 // and the size in bytes. It takes as much memory as the state.
 func Verify(from io.Reader) (Head, int64, error) {
 	contents, err := Inspect(from)
 	return contents.Head, contents.Bytes, err
 }
 
-// Inspect is Verify with a description of the history, which it reads one segment at a time.
+// Inspect is like Verify, but also describes the history. It reads one segment at a time.
 func Inspect(from io.Reader) (Contents, error) { return newReader(from).inspect(buildState) }
 
-// checkedState is a state whose records have its digest.
+// checkedState is a state whose records were found to match its digest.
 type checkedState interface {
 	State
 	BackupID() cluster.BackupID
@@ -45,7 +45,7 @@ type checkedState interface {
 	Counts() (events, bookings int)
 }
 
-// stateCheck is buildState or outlineState.
+// stateCheck reads and checks a snapshot. buildState also checks the invariants, and outlineState needs less memory.
 type stateCheck func(io.Reader, dems.Cities) (checkedState, error)
 
 func buildState(from io.Reader, cities dems.Cities) (checkedState, error) {
@@ -76,7 +76,7 @@ func (r *Reader) inspect(check stateCheck) (Contents, error) {
 	return contents, nil
 }
 
-// checkState reads the state and compares it with the head.
+// checkState reads the state and compares it with the header.
 func (r *Reader) checkState(check stateCheck) (checkedState, error) {
 	state := bufio.NewReader(r.State())
 	start, _ := state.Peek(fsm.SnapshotHeadBytes) // r.err has the error
@@ -94,7 +94,7 @@ func (r *Reader) checkState(check stateCheck) (checkedState, error) {
 		return nil, damaged("its state: %v", err)
 	case err != nil:
 		return nil, err
-	case machine.Cities().String() != r.head.Cities.String(): // from level 2 on, it has its own
+	case machine.Cities().String() != r.head.Cities.String(): // from level 2 on, a snapshot brings its own cities
 		return nil, damaged("its header and its state disagree about the cities")
 	case feature.Has(machine.Level(), feature.History) && !r.head.Parts:
 		return nil, damaged("its state is of level %d, and its format of level 1", machine.Level())

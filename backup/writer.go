@@ -14,20 +14,20 @@ import (
 	"dems/cluster"
 )
 
-// Writer writes a backup: first the state, then the records of each city's log, in the order of the
-// cities. If the head has Parts, Level1 and Segment take the place of Records. It writes a little more
-// than 256 KiB at once at most. After an error it writes nothing more.
+// Writer writes a backup: first the state, then the records of each city's log, in the order of the cities. If the header
+// has Parts, Level1 and Segment take the place of Records. No single write is much larger than 256 KiB. After an error
+// it writes nothing more.
 type Writer struct {
 	to       io.Writer
 	hasher   hash.Hash
 	progress progress
-	parts    bool  // of the head
+	parts    bool  // as Head.Parts
 	state    bool  // some of the state was written
 	records  bool  // the state is complete
 	err      error // the first one
 }
 
-// NewWriter writes the head.
+// NewWriter writes the header.
 func NewWriter(to io.Writer, head Head) (*Writer, error) {
 	w := &Writer{to: to, hasher: sha256.New(), parts: head.Parts}
 	version := byte(partsVersion)
@@ -93,8 +93,8 @@ func (w *Writer) Records(city dems.City, lines []byte) error {
 	return w.err
 }
 
-// Close writes the end. Without Parts, all records that the head names must be there. It does not
-// close what is written to.
+// Close finishes the backup with its checksum. Without Parts, all records that the header counts must have been
+// written. It does not close the underlying writer.
 func (w *Writer) Close() error {
 	w.endState()
 	if city, more, err := w.progress.next(); err != nil {
