@@ -6,22 +6,23 @@ import (
 )
 
 const (
-	// generationBytes is how much memory the tokens of one generation take: 30,000 of the cluster's
-	// own. A cache takes twice that at most.
+	// generationBytes limits the memory of one generation, and is enough for 30,000 tokens from a Signer. A cache takes
+	// at most twice that.
 	generationBytes = 16 << 20
 	// entryBytes is roughly the memory that an entry takes besides the token.
 	entryBytes = 256
 )
 
-// cache remembers what verified tokens say, in two generations: when the young one is full, it
-// becomes the old one, and tokens that nobody used since the last time are forgotten.
+// cache remembers the contents of verified tokens, so that a signature is not checked for every request. When the young
+// generation is full, it replaces the old one. get copies a token from old to young, so only tokens that were not used
+// for a whole generation are forgotten.
 type cache struct {
 	mu         sync.RWMutex
 	young, old map[string]*verified
 	bytes      int // of the young generation
 }
 
-// get returns nil for a token that is not there.
+// get returns the contents of token, or nil if it is not cached.
 func (c *cache) get(token string) *verified {
 	c.mu.RLock()
 	found := c.young[token]
@@ -43,5 +44,5 @@ func (c *cache) put(token string, content *verified) {
 	if c.bytes += size; c.young == nil || c.bytes > generationBytes {
 		c.old, c.young, c.bytes = c.young, map[string]*verified{}, size
 	}
-	c.young[strings.Clone(token)] = content // a token may be part of a longer header
+	c.young[strings.Clone(token)] = content // a substring would keep its whole HTTP header in memory
 }

@@ -1,5 +1,4 @@
-// Package access authenticates callers: it makes and checks the tokens of people and programs. A
-// token is signed, so a server can check it when nothing else works. The package never decides what
-// a caller may do; the list of routes and the nodes do. Its goroutines end before Verifier.Run
-// returns.
+// Package access authenticates callers: it issues and verifies the tokens of people and applications. A token is
+// signed, so a server can verify it without contacting any other. The package never decides what a caller may do; the
+// front end's list of routes and the nodes do that. Its goroutines exit before Verifier.Run returns.
 package access

@@ -13,7 +13,7 @@ import (
 // Role is a role that a token gives its bearer. The zero Role is nobody.
 type Role uint8
 
-// The roles, each with its own row of rights. No role includes another.
+// The roles. Each has its own set of permissions, and none inherits those of another.
 const (
 	Nobody Role = iota
 	Customer
@@ -22,16 +22,16 @@ const (
 	Operator // reads everything and changes the cluster
 	Shop     // books for any customer
 	Door     // checks tickets in
-	Monitor  // reads metrics and the status, and nothing that names a customer or holds a key
+	Monitor  // reads metrics and the cluster status, but nothing that contains a customer or a key
 )
 
-// userRoles are the roles that user IDs have, and namedRoles the others.
+// Callers with one of userRoles are identified by a user ID, and those with one of namedRoles by a name.
 var (
 	userRoles  = []Role{Customer, Manager, Shop, Door}
 	namedRoles = []Role{Auditor, Operator, Monitor}
 )
 
-// String returns the role as tokens and answers name it.
+// String returns the name of the role, as it appears in tokens and responses.
 func (r Role) String() string {
 	return [...]string{"nobody", "customer", "manager", "auditor", "operator", "shop", "door", "monitor"}[r]
 }
@@ -42,7 +42,7 @@ type Identity struct {
 	User    dems.UserID // of customers, managers, shops and doors
 	Name    string      // of auditors, operators and monitors
 	TokenID string      // tells tokens of one subject apart in the audit trail; not secret
-	Issued  time.Time   // in milliseconds; revocations compare it
+	Issued  time.Time   // precise to a millisecond; decides whether a revocation applies
 	Expires time.Time
 }
 
@@ -68,7 +68,7 @@ func (i Identity) Subject() string {
 	return i.Role.String() + "/" + i.Name
 }
 
-// namedSubject matches subjects other than user IDs. Names may be e-mail addresses, and appear in
+// namedSubject matches subjects other than user IDs. Names may be email addresses, and appear in
 // logs unchanged.
 var namedSubject = regexp.MustCompile(`^(operator|auditor|monitor|frontend|node)/[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$`)
 
@@ -93,8 +93,9 @@ func ParseSubject(text string) (string, bool) {
 	return text, namedSubject.MatchString(text)
 }
 
-// foldSubject returns one spelling for all subjects that differ only in case. It is upper case, so
-// that short user IDs need no copy. In the name of an own ID case counts, and no other subject has a colon.
+// foldSubject normalizes subject, so that revocations match in any letter case. It uses uppercase, so that
+// short user IDs need no copy. The name in a custom ID is case-sensitive, and stays unchanged. It follows a
+// colon, which no other subject has.
 func foldSubject(subject string) string {
 	prefix, name, own := strings.Cut(subject, ":")
 	if own {
@@ -103,7 +104,8 @@ func foldSubject(subject string) string {
 	return strings.ToUpper(subject)
 }
 
-// IsVoid reports whether what was issued to a subject at that time has been revoked since.
+// IsVoid reports whether a credential that subject received at the time issued has been revoked. revocations maps each
+// subject to the time before which its credentials are revoked.
 func IsVoid(revocations map[string]time.Time, subject string, issued time.Time) bool {
 	before, revoked := revocations[subject]
 	return revoked && issued.Before(before)
@@ -115,7 +117,7 @@ type bearerKey struct{}
 // type string.
 type bearer string
 
-// WithBearer returns a context whose calls to nodes carry the token of the person who asks.
+// WithBearer returns a context whose calls to nodes carry token, which identifies the original caller.
 func WithBearer(ctx context.Context, token string) context.Context {
 	return context.WithValue(ctx, bearerKey{}, bearer(token))
 }

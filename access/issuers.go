@@ -28,20 +28,20 @@ import (
 const (
 	// defaultScope is what the console asks a provider for, unless the issuer's entry has a scope.
 	defaultScope = "openid"
-	// fetchTimeout bounds one fetch, and maxFetchedBytes each of its two answers.
+	// fetchTimeout limits one call of fetchKeys, and maxFetchedBytes each of its two responses.
 	fetchTimeout    = 10 * time.Second
 	maxFetchedBytes = 1 << 20
 )
 
-// entry is an element of the issuers' file.
+// entry is the configuration of one issuer in the issuers file.
 type entry struct {
 	Issuer   string   `json:"issuer"`   // the claim iss, and where a provider's keys are found
 	Audience string   `json:"audience"` // what the claim aud has to contain
 	User     string   `json:"user"`     // the claim with the user ID
-	Prefix   string   `json:"prefix"`   // the beginning of an own ID, which is put before that claim
+	Prefix   string   `json:"prefix"`   // the start of a custom ID, to which that claim is appended
 	Keys     string   `json:"keys"`     // a file with the issuer's keys, which then needs no network
-	May      []string `json:"may"`      // customer, manager, shop, door; absent: see roles
-	Client   string   `json:"client"`   // under which the console signs people in
+	May      []string `json:"may"`      // the roles that its tokens may have; see roles for the default
+	Client   string   `json:"client"`   // the OAuth client ID with which the console signs people in
 	Scope    string   `json:"scope"`    // what the console asks for, separated by spaces; absent: defaultScope
 }
 
@@ -58,20 +58,21 @@ type SignIn struct {
 	Issuer    string `json:"issuer"`
 	Client    string `json:"client"`
 	Authorize string `json:"authorize"` // the address where people sign in
-	Token     string `json:"token"`     // the address that gives a token for a code
-	Scope     string `json:"scope"`     // the parameter scope of the authorization request
-	Audience  string `json:"audience"`  // its parameter audience, without which some providers give no JWT
+	Token     string `json:"token"`     // the address that exchanges an authorization code for a token
+	Scope     string `json:"scope"`     // the scope parameter of the authorization request
+	Audience  string `json:"audience"`  // its audience parameter, without which some providers issue no JWT
 }
 
-// readIssuers reads the issuers' file and the files with keys that it names. If any of them is
-// wrong, it returns the known issuers.
+// readIssuers reads the issuers file at path, and the key files that it refers to. known has the issuers from the
+// previous call. If any file is invalid, it returns known with the error.
 func readIssuers(path string, known map[string]*issuer) (map[string]*issuer, error) {
 	data, err := input.ReadFile(path)
 	if err != nil {
 		return known, err
 	}
 	var entries []entry
-	// A misspelt or repeated "may" would let an issuer name everybody.
+	// Unknown and duplicate fields are errors. A misspelt or repeated "may" could otherwise allow an issuer more roles
+	// than intended.
 	if err := json.Unmarshal(data, &entries, json.RejectUnknownMembers(true)); err != nil {
 		return known, fileError(path, data, err)
 	}
@@ -93,7 +94,7 @@ func readIssuers(path string, known map[string]*issuer) (map[string]*issuer, err
 	return issuers, nil
 }
 
-// fileError adds the name of a JSON file to an error, and the line if the error has a place.
+// fileError adds path to err, an error from decoding data as JSON. It adds the line number if err has an offset.
 func fileError(path string, data []byte, err error) error {
 	var offset int64
 	if syntactic, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
@@ -126,7 +127,7 @@ func withoutGoTypes(wrong *json.SemanticError) error {
 	return fmt.Errorf("the value at %s must be %s", wrong.JSONPointer, wanted)
 }
 
-// trim removes space that was pasted with a value. With it, the value would silently match no token.
+// trim removes whitespace that was pasted along with a value. Otherwise, the value would silently match no token.
 func (e *entry) trim() {
 	for _, value := range []*string{&e.Issuer, &e.Audience, &e.User, &e.Prefix, &e.Keys, &e.Client} {
 		*value = input.Trim(*value)
@@ -134,7 +135,9 @@ func (e *entry) trim() {
 	e.Scope = strings.Join(strings.FieldsFunc(e.Scope, input.IsSpace), " ")
 }
 
-// findKeys reads the issuer's keys from a file. Without one, they come from a provider.
+// findKeys reads the issuer's keys from file, which may be relative to folder. If file is "", it sets up a provider to
+// fetch them instead. before is the same issuer from the previous load, or nil. Its provider is reused, so that the
+// keys that were already fetched stay.
 func (i *issuer) findKeys(file, folder string, before *issuer) (err error) {
 	if file == "" {
 		i.provider = newKeyProvider()
@@ -178,12 +181,12 @@ func (e *entry) issuer() (*issuer, error) {
 	return issuer, err
 }
 
-// roles returns whom the issuer may name. A shop or a door has to be asked for, by may or by the prefix: an
-// entry that was written before these roles existed does not gain them.
+// roles returns the roles that the issuer's tokens may have. The shop and door roles must be enabled explicitly, with
+// may or prefix, so that an entry that was written before these roles existed does not gain them.
 func (e *entry) roles() (roles []Role, _ error) {
 	switch {
 	case e.May == nil && e.Prefix != "":
-		user, _ := dems.ParseUserID(e.Prefix + "x")
+		user, _ := dems.ParseUserID(e.Prefix + "x") // any name will do, because the prefix determines the role
 		return []Role{UserIdentity(user).Role}, nil
 	case e.May == nil:
 		return []Role{Customer, Manager}, nil
@@ -199,7 +202,7 @@ func (e *entry) roles() (roles []Role, _ error) {
 	return roles, nil
 }
 
-// beginsOwnID reports whether a prefix decides the city and the role of a user, and leaves room for a name.
+// beginsOwnID reports whether prefix becomes a valid custom user ID when a name is appended, as "TORC:" does.
 func beginsOwnID(prefix string) bool {
 	user, valid := dems.ParseUserID(prefix + "x")
 	return valid && user.IsOwn()
@@ -217,7 +220,7 @@ func (i *issuer) withFetchedKeys() *issuer {
 	return &current
 }
 
-// checkAddress refuses addresses whose answers could be changed on the way.
+// checkAddress accepts only HTTPS, or HTTP to this machine. Any other response could be tampered with in transit.
 func checkAddress(address string) error {
 	parsed, err := url.Parse(address)
 	if err != nil {
@@ -232,7 +235,7 @@ func checkAddress(address string) error {
 		"path of a file", address)
 }
 
-// parseKeys returns the keys of a JSON Web Key Set that check signatures.
+// parseKeys returns those keys of a JSON Web Key Set that can verify signatures.
 func parseKeys(data []byte) ([]jose.JSONWebKey, error) {
 	var set struct {
 		Keys []jsontext.Value `json:"keys"`
@@ -241,7 +244,7 @@ func parseKeys(data []byte) ([]jose.JSONWebKey, error) {
 		return nil, err
 	}
 
-	// A set may have keys of kinds that nobody knows yet, so one good key is enough.
+	// A set may include kinds of key that this binary does not support, so one usable key is enough.
 	var keys []jose.JSONWebKey
 	cause := errors.New(`the list "keys" is missing or empty`)
 	for i, text := range set.Keys {

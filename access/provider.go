@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	// refreshInterval is how often the keys of an identity provider are fetched at least.
+	// refreshInterval is the time between scheduled fetches of an identity provider's keys.
 	refreshInterval = 10 * time.Minute
-	// retryInterval is how often tokens with unknown keys cause a fetch at most, because anybody can
-	// send them. It is also the pause after a failure.
+	// retryInterval is the minimum time between fetches that are caused by tokens with unknown keys, because anybody
+	// can send such tokens. It is also the pause after a failed fetch.
 	retryInterval = 30 * time.Second
-	// firstInterval is how soon the keys are fetched again if none has ever come.
+	// firstInterval is the time between attempts until the first fetch succeeds.
 	firstInterval = 5 * time.Second
 	// maxWantedKeys is how many IDs of unknown keys are remembered until the next fetch.
 	maxWantedKeys = 64
@@ -38,8 +38,8 @@ type provider struct {
 	found    discovery
 	keys     []jose.JSONWebKey
 	asked    time.Time // when the last fetch began
-	fetching bool      // it has not ended
-	failed   bool      // it has ended without keys
+	fetching bool      // the last fetch is still running
+	failed   bool      // the last completed fetch has failed
 	demanded time.Time // when a token last demanded a fetch
 	urgent   bool      // that fetch has not begun
 
@@ -55,17 +55,18 @@ func (p *provider) current() (discovery, []jose.JSONWebKey) {
 	return p.found, p.keys
 }
 
-// want returns the error for a token whose key is not among those that were tried. After
-// errFetchingKeys the caller wakes the goroutine that fetches.
+// want records that a token needs the key with id, and returns the error for that token. tried are the keys that have
+// failed to verify it. If the error is errFetchingKeys, the caller must wake Verifier.Run.
 func (p *provider) want(id string, tried []jose.JSONWebKey, now time.Time) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
 	if !reflect.DeepEqual(tried, p.keys) {
-		return harmless.Mark(errFetchingKeys) // others have arrived while the token was checked
+		return harmless.Mark(errFetchingKeys) // new keys have arrived while the token was being checked
 	}
 
-	// Scheduled fetches do not count here: a key may be rotated right after one.
+	// Only fetches that tokens have demanded count towards retryInterval, because a key may be rotated right after a
+	// scheduled fetch.
 	demands := now.Sub(p.demanded) >= retryInterval
 	if demands {
 		p.demanded = now
@@ -85,7 +86,7 @@ func (p *provider) want(id string, tried []jose.JSONWebKey, now time.Time) error
 	}
 }
 
-// wantFirst returns the error for a token that arrives before any key has.
+// wantFirst returns the error for a token that arrives before the first successful fetch.
 func (p *provider) wantFirst() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,8 +8,7 @@ import (
 	"dems"
 )
 
-// These refusals have one and the same text, so that it gives no hints to attackers. Reason tells
-// them apart.
+// These errors all have the same text, so that it gives no hints to attackers. Reason tells them apart.
 var (
 	errTooLong       = invalid()
 	errNotAToken     = invalid()
@@ -20,7 +19,7 @@ var (
 	errSignature     = invalid()
 )
 
-// reasons quote nothing of a token: it is secret, and its claims are not verified.
+// reasons has the texts for Reason. They quote nothing from the token, because it is secret and its claims are unverified.
 var reasons = map[*dems.Error]string{
 	errTooLong:       fmt.Sprintf("The token is too long: it has more than %d bytes.", maxTokenBytes),
 	errNotAToken:     "The token is malformed, or opaque: it is not a signed JWT.",
@@ -31,8 +30,8 @@ var reasons = map[*dems.Error]string{
 	errSignature:     "The token's signature is invalid.",
 }
 
-// ErrKeysNotFetched is the error for a token whose key may be a new one of an identity provider that
-// cannot be asked now. Its code is Unavailable, and a retry within moments does not help.
+// ErrKeysNotFetched is the error for a token with an unknown signing key, when its identity provider cannot be asked
+// yet whether the key is new. Its code is Unavailable, but an immediate retry does not help.
 var ErrKeysNotFetched = dems.Errorf(dems.Unavailable,
 	"The token's signing key is unknown, and it could not be looked up at its issuer yet. Retry in %v.", retryInterval)
 
@@ -47,8 +46,8 @@ func refuse(format string, args ...any) error {
 	return dems.Errorf(dems.Unauthenticated, format, args...)
 }
 
-// Reason returns the cause of a refusal, or "" if err wraps no *dems.Error. It is for the audit
-// trail: it may say more than the client is to know.
+// Reason returns the cause of a rejection, or "" if err wraps no *dems.Error. It is for the audit trail: it may say more
+// than the client should know.
 func Reason(err error) string {
 	refusal, ok := errors.AsType[*dems.Error](err)
 	if !ok {

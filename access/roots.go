@@ -13,7 +13,7 @@ import (
 // maxRedirects bounds the requests for one document of an identity provider.
 const maxRedirects = 10
 
-// checkRedirect keeps a fetch on addresses that checkAddress allows.
+// checkRedirect allows a redirect only to an address that checkAddress accepts.
 func checkRedirect(next *http.Request, before []*http.Request) error {
 	if len(before) >= maxRedirects {
 		return fmt.Errorf("stopped after %d redirects", maxRedirects)
@@ -21,8 +21,8 @@ func checkRedirect(next *http.Request, before []*http.Request) error {
 	return checkAddress(next.URL.String())
 }
 
-// loadRoots makes further fetches trust the certificates in IssuersCAFile and those of the system.
-// If the file cannot be read, its last content stays in force.
+// loadRoots makes later fetches trust the certificates in IssuersCAFile and those of the system. If the file cannot be
+// read, its last content stays in force.
 func (v *Verifier) loadRoots() error {
 	if v.config.IssuersCAFile == "" {
 		return nil

@@ -21,11 +21,11 @@ import (
 	"github.com/go-jose/go-jose/v4"
 )
 
-// Signer makes tokens. It is safe for concurrent use.
+// Signer issues tokens. It is safe for concurrent use.
 type Signer struct{ signer jose.Signer }
 
-// CreateKey makes authorityDir/<name>.key (mode 0600), which signs tokens, unless it is there, and
-// dir/<name>.pub, which servers need to check them. The name begins with tokens.
+// CreateKey creates the token-signing key authorityDir/<name>.key (mode 0600), unless it exists. It writes the public
+// key, which servers need to verify tokens, to dir/<name>.pub. name must begin with "tokens".
 func CreateKey(authorityDir, dir, name string) error {
 	if !strings.HasPrefix(name, "tokens") || name != filepath.Base(name) {
 		return fmt.Errorf("invalid file name %q: servers only find keys whose names begin with tokens", name)
@@ -63,13 +63,13 @@ func LoadSigner(path string) (*Signer, error) {
 	return &Signer{signer}, nil
 }
 
-// keyID returns the name of a key in the tokens that it signs.
+// keyID returns the ID by which tokens refer to the key public, in their kid header.
 func keyID(public ed25519.PublicKey) string {
 	sum := sha256.Sum256(public)
 	return base64.RawURLEncoding.EncodeToString(sum[:9])
 }
 
-// ownClaims is the content of the tokens that Signer makes. They have no issuer.
+// ownClaims is the payload of the cluster's own tokens, which Signer issues. They have no iss claim.
 type ownClaims struct {
 	Subject string  `json:"sub"`
 	Role    string  `json:"role,omitempty"` // of auditors, operators and monitors
@@ -78,8 +78,8 @@ type ownClaims struct {
 	TokenID string  `json:"jti"`
 }
 
-// Sign returns a new token for an identity, of which only the role and the user or name count. It
-// is valid from now on and for at most dems.MaxTokenLifetime.
+// Sign issues a token for identity, of which it uses only Role, and User or Name. The token is valid from now on for
+// lifetime, which must be between a second and dems.MaxTokenLifetime.
 func (s *Signer) Sign(identity Identity, lifetime time.Duration) (string, error) {
 	if lifetime < time.Second || lifetime > dems.MaxTokenLifetime {
 		return "", fmt.Errorf("a token cannot be valid for %v: choose between 1s and %v",

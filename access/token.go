@@ -15,28 +15,29 @@ import (
 	"dems"
 )
 
-// maxTokenBytes has room for some 300 groups, and is little enough to decode for anybody.
+// maxTokenBytes is large enough for a token in which an identity provider lists about 300 groups of its user, and small
+// enough that decoding a token from an unauthenticated caller is cheap.
 const maxTokenBytes = 16 << 10
 
 // maxTokenIDBytes is how much of a token's ID the audit trail gets.
 const maxTokenIDBytes = 64
 
-// algorithms are those with a private and a public key. A key that everybody may read signs
-// nothing.
+// algorithms lists the accepted signature algorithms, which all use a key pair. With a shared-secret algorithm such as
+// HS256, anybody could sign tokens by using the public key as the secret.
 var algorithms = []jose.SignatureAlgorithm{
 	jose.EdDSA, jose.ES256, jose.ES384, jose.ES512,
 	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512,
 }
 
-// issuer is a source of tokens that this cluster believes.
+// issuer is a source of tokens that this cluster trusts.
 type issuer struct {
 	name     string // the claim iss; "" for the cluster's own tokens
-	audience string // one of the claim aud; "" for the cluster's own tokens
+	audience string // what the claim aud must contain; "" for the cluster's own tokens
 	user     string // the claim with the user ID
-	prefix   string // what is put before it
-	roles    []Role // whom it may name
+	prefix   string // prepended to that claim to form the user ID
+	roles    []Role // the roles that its tokens may have
 	keys     []jose.JSONWebKey
-	signIn   SignIn    // without a client, the console signs nobody in there
+	signIn   SignIn    // the console offers it only if Client is set
 	provider *provider // nil: the keys are in files
 }
 
@@ -45,9 +46,10 @@ type verified struct {
 	identity Identity
 	subject  string
 	folded   string // the subject as foldSubject returns it
-	// allowance is how long after a revocation the token must have been issued, by its issuer's clock.
+	// allowance is how long after a revocation the token must have been issued to be valid. It is clockSkew for an
+	// external issuer, whose clock may be ahead, and 0 for the cluster's own tokens.
 	allowance time.Duration
-	from      time.Time // it is not valid before
+	from      time.Time // when it becomes valid: the later of iat and nbf
 }
 
 // claims is the content of a token.
@@ -58,7 +60,7 @@ func (c claims) text(name string) string {
 	return text
 }
 
-// moment returns the zero time if there is none.
+// moment returns the time in the claim called name, or the zero time if it is missing or invalid.
 func (c claims) moment(name string) time.Time {
 	const latest = 253402300800 // the year 10000
 	seconds, ok := c[name].(float64)
@@ -68,8 +70,8 @@ func (c claims) moment(name string) time.Time {
 	return time.UnixMilli(int64(math.Round(seconds * 1000)))
 }
 
-// name returns a claim that is text, or a whole number as shops have for their customers. It returns "" for
-// a number so large that decoding may have rounded it to that of another person.
+// name returns the claim called name as text. It also accepts a whole number, because shops often number their
+// customers. It returns "" for a number so large that decoding may have rounded it to another person's.
 func (c claims) name(name string) string {
 	const exact = 1 << 53
 	if number, ok := c[name].(float64); ok && number >= 0 && number < exact && number == math.Trunc(number) {
@@ -83,8 +85,8 @@ func (c claims) hasAudience(audience string) bool {
 	return c.text("aud") == audience || slices.Contains(several, any(audience))
 }
 
-// parse decodes a token. It accepts one spelling only, so that no changed token is a valid one:
-// decoders of base64 ignore line feeds and the last bits.
+// parse decodes token without verifying it. Base64 decoders normally ignore line breaks and the unused bits of the last
+// character. parse accepts only the canonical encoding, so that a token cannot be altered in those ways and stay valid.
 func parse(token string) (*jose.JSONWebSignature, claims, error) {
 	if len(token) > maxTokenBytes {
 		return nil, nil, errTooLong
@@ -113,11 +115,11 @@ func parse(token string) (*jose.JSONWebSignature, claims, error) {
 	return signed, content, nil
 }
 
-// checkSignature returns an error unless one of the issuer's keys signed the token. Tokens and keys
-// may have no ID.
+// checkSignature returns an error unless one of the issuer's keys has signed token. Key IDs are optional, so a key is
+// skipped only if both it and token have an ID, and the two differ.
 func (i *issuer) checkSignature(token *jose.JSONWebSignature, now time.Time) error {
 	id := token.Signatures[0].Header.KeyID
-	named := false
+	named := false // the issuer has a key with the token's key ID
 	for _, key := range i.keys {
 		if key.KeyID != id && id != "" && key.KeyID != "" {
 			continue
@@ -142,8 +144,8 @@ func (i *issuer) checkSignature(token *jose.JSONWebSignature, now time.Time) err
 	}
 }
 
-// verify checks the signature of a token and what does not change with time. The time only limits
-// how often keys are fetched.
+// verify checks the signature of token, and makes the other checks whose results can be cached. Verifier.current makes
+// the rest. now is used only to limit how often keys are fetched.
 func verify(token string, issuers map[string]*issuer, now time.Time) (*verified, error) {
 	signed, content, err := parse(token)
 	if err != nil {
@@ -185,7 +187,7 @@ func verify(token string, issuers map[string]*issuer, now time.Time) (*verified,
 	return result, nil
 }
 
-// identity returns who a token names.
+// identity returns the caller that content identifies. Only the cluster's own tokens can have one of namedRoles.
 func (i *issuer) identity(content claims) (Identity, error) {
 	if role := content.text("role"); i.name == "" && role != "" {
 		for _, named := range namedRoles {
@@ -208,7 +210,7 @@ func (i *issuer) identity(content claims) (Identity, error) {
 	return identity, nil
 }
 
-// userOf returns the user that a token's claim names.
+// userOf returns the user ID that i.prefix and the claim i.user form.
 func (i *issuer) userOf(content claims) (dems.UserID, error) {
 	if i.prefix == "" {
 		user, ok := parseExactly(strings.Trim(content.text(i.user), " \t\r\n"))
@@ -227,8 +229,8 @@ func (i *issuer) userOf(content claims) (dems.UserID, error) {
 	return user, nil
 }
 
-// parseExactly parses a user ID. ParseUserID forgives invisible characters in what people type. At a provider,
-// a name with such a character is another person's account.
+// parseExactly is like dems.ParseUserID, but rejects the invisible characters that ParseUserID tolerates in typed
+// input. At an identity provider, a name with such a character is another person's account.
 func parseExactly(text string) (dems.UserID, bool) {
 	user, ok := dems.ParseUserID(text)
 	return user, ok && strings.EqualFold(text, user.String())

@@ -28,10 +28,10 @@ import (
 )
 
 const (
-	// clockSkew is how far the clock of an issuer may be ahead. A revocation therefore also voids
-	// the tokens that other issuers date up to that much later.
+	// clockSkew is how far the clock of an issuer may be ahead. A revocation therefore also applies to tokens of
+	// external issuers that are dated up to clockSkew after it.
 	clockSkew = time.Minute
-	// reloadInterval is how soon a changed file counts.
+	// reloadInterval is how often Run reads the files again.
 	reloadInterval = time.Second
 	// reminderInterval is how often the log repeats that a file cannot be read.
 	reminderInterval = time.Minute
@@ -41,22 +41,22 @@ const (
 type VerifierConfig struct {
 	// Dir has the public keys of the cluster's own tokens: every tokens*.pub in it.
 	Dir string
-	// IssuersFile lists others whose tokens count. "": there are none.
+	// IssuersFile lists the external issuers whose tokens are accepted. If it is "", there are none.
 	IssuersFile string
-	// IssuersCAFile has PEM certificates that are trusted for connections to identity providers,
-	// besides those of the system. "": there are none.
+	// IssuersCAFile has PEM certificates that are trusted for connections to identity providers, besides those of the
+	// system. It is optional.
 	IssuersCAFile string
-	// Cities returns the cities of the cluster as soon as they are known. Nil: users of every city
-	// are accepted.
+	// Cities returns the cities of the cluster, or false while they are unknown. If it is nil, users of every
+	// city are accepted.
 	Cities func() (dems.Cities, bool)
 	Logger *slog.Logger     // nil: slog.Default
 	Now    func() time.Time // nil: time.Now
 }
 
-// Verifier checks tokens without asking anybody. It is safe for concurrent use.
+// Verifier verifies tokens locally, without waiting for the network. It is safe for concurrent use.
 type Verifier struct {
 	config      VerifierConfig
-	wake        wait.Signal // a token waits for the keys of a provider
+	wake        wait.Signal // tells Run that a token needs a provider's keys to be fetched
 	trust       atomic.Pointer[trust]
 	revocations atomic.Pointer[map[string]time.Time]
 
@@ -68,15 +68,15 @@ type Verifier struct {
 	reminded time.Time                    // when the log said so
 }
 
-// trust holds the issuers whose tokens count, and a cache of checked tokens. New issuers or keys
-// come with a new trust, so the cache never holds a token of a removed key.
+// trust holds the issuers whose tokens are accepted, and a cache of checked tokens. New issuers or keys come with a new
+// trust, so the cache never holds a token of a removed key.
 type trust struct {
 	issuers map[string]*issuer
 	known   cache
 }
 
-// NewVerifier reads all files, each of which has to be right. Later, a file that cannot be read
-// changes nothing.
+// NewVerifier reads all files in config, and fails if any is invalid. If a file becomes unreadable later, its previous
+// contents stay in use.
 func NewVerifier(config VerifierConfig) (*Verifier, error) {
 	if config.Logger == nil {
 		config.Logger = slog.Default()
@@ -127,7 +127,9 @@ func (v *Verifier) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-v.wake:
-			continue // tokens do not decide how often the files are read
+			// Start the fetch, but skip load. Anybody can cause this signal with a forged token, and must not be able
+			// to make the server read its files each time.
+			continue
 		case <-ticker.C:
 		case result := <-arrived:
 			v.take(result)
@@ -136,7 +138,7 @@ func (v *Verifier) Run(ctx context.Context) {
 	}
 }
 
-// take replaces a provider's keys by the fetched ones. After a failure the old ones stay.
+// take passes result to its provider, and logs a failure or a recovery. After a failure, the old keys stay in use.
 func (v *Verifier) take(result fetched) {
 	provider := result.issuer.provider
 	provider.finish(result)
@@ -158,7 +160,7 @@ func (v *Verifier) take(result fetched) {
 		"issuer", result.issuer.name, "keys", len(result.issuer.keys), "error", err)
 }
 
-// report logs a problem when it is new, and as long as it lasts.
+// report logs err, the result of load, when it is new and then every reminderInterval. It also logs when the error clears.
 func (v *Verifier) report(err error) {
 	now := v.config.Now()
 	switch {
@@ -204,7 +206,8 @@ func (v *Verifier) load() error {
 	return err
 }
 
-// readKeys returns the public keys of the folder. If a file cannot be read, its last key stays.
+// readKeys returns the public keys in config.Dir by file name. For a file that cannot be read, it returns the
+// previous key.
 func (v *Verifier) readKeys() (map[string]ed25519.PublicKey, error) {
 	names, err := fs.Glob(os.DirFS(v.config.Dir), "tokens*.pub")
 	if err == nil && len(names) == 0 {
@@ -233,8 +236,8 @@ func (v *Verifier) KeysDigest() string {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, slices.Compact(ids))))
 }
 
-// SignIns returns the identity providers at which the console signs people in, as far as they have
-// been reached.
+// SignIns returns the identity providers at which the console can sign people in. It leaves out those that have not
+// been reached yet.
 func (v *Verifier) SignIns() (all []SignIn) {
 	issuers := v.trust.Load().issuers
 	for _, name := range slices.Sorted(maps.Keys(issuers)) {
@@ -245,9 +248,9 @@ func (v *Verifier) SignIns() (all []SignIn) {
 	return all
 }
 
-// SetRevocations replaces what is revoked: from a subject to the moment before which everything
-// that was issued to it is void. Names match in any case, except those of own user IDs. While the map
-// is nil, nobody knows what is void, and Verify returns every identity with the code Unavailable.
+// SetRevocations replaces the revocations, which map each subject to the time before which its tokens are revoked.
+// Subjects are not case-sensitive, except for the names in custom user IDs. A nil map means that the revocations are
+// unknown. Verify then returns the identity of an otherwise valid token with the code Unavailable.
 func (v *Verifier) SetRevocations(revocations map[string]time.Time) {
 	if revocations == nil {
 		v.revocations.Store(&revocations)
@@ -264,12 +267,13 @@ func (v *Verifier) SetRevocations(revocations map[string]time.Time) {
 	v.revocations.Store(&folded)
 }
 
-// Verify returns who a token names. The error wraps a *dems.Error with the detail for the client. If
-// the signature is right and the token is not valid any more or not yet, Verify returns the
+// Verify returns the caller that token identifies. The error wraps a *dems.Error with the detail for the
+// client. If the signature is right and the token is not valid any more or not yet, Verify returns the
 // identity as well, for the audit trail.
 func (v *Verifier) Verify(token string) (Identity, error) { return v.VerifyAt(token, v.config.Now()) }
 
-// VerifyAt is Verify for servers that know the time better than their own clock.
+// VerifyAt is like Verify, but checks the validity at now. It is for servers that have a more reliable time
+// than their own clock.
 func (v *Verifier) VerifyAt(token string, now time.Time) (Identity, error) {
 	if token == "" {
 		return Identity{}, refuse("The request has no token. Send one in the header Authorization: Bearer TOKEN.")
@@ -290,7 +294,7 @@ func (v *Verifier) VerifyAt(token string, now time.Time) (Identity, error) {
 	return known.identity, v.current(known, now)
 }
 
-// current checks what changes with time.
+// current makes the checks that cannot be cached: the token's period of validity, revocations, and the user's city.
 func (v *Verifier) current(token *verified, now time.Time) error {
 	revocations := *v.revocations.Load()
 	switch {
@@ -313,11 +317,11 @@ func (v *Verifier) current(token *verified, now time.Time) error {
 	return nil
 }
 
-// void returns the refusal of a token whose subject was revoked at that moment.
+// void returns the error for t when a revocation applies to it. revoked is the time of that revocation.
 func (t *verified) void(revoked time.Time) error {
 	advice := "Get a new token"
 	if t.allowance > 0 {
-		from := revoked.Add(t.allowance + time.Second - 1).Truncate(time.Second) // providers write whole seconds
+		from := revoked.Add(t.allowance + time.Second - 1).Truncate(time.Second) // rounded up, as iat has whole seconds
 		advice += " at " + from.Format(time.RFC3339) + " or later, because its issuer's clock may be ahead"
 	}
 	return refuse("Everything issued to %s before %s has been revoked. %s.", t.subject, revoked.Format(time.RFC3339), advice)
