@@ -135,10 +135,10 @@ func (e *entry) trim() {
 	e.Scope = strings.Join(strings.FieldsFunc(e.Scope, input.IsSpace), " ")
 }
 
-// findKeys reads the issuer's keys from file, which may be relative to folder. If file is "", it sets up a provider to
+// findKeys reads the issuer's keys from file, which may be relative to dir. If file is "", it sets up a provider to
 // fetch them instead. before is the same issuer from the previous load, or nil. Its provider is reused, so that the
 // keys that were already fetched stay.
-func (i *issuer) findKeys(file, folder string, before *issuer) (err error) {
+func (i *issuer) findKeys(file, dir string, before *issuer) (err error) {
 	if file == "" {
 		i.provider = newKeyProvider()
 		if before != nil && before.provider != nil {
@@ -147,7 +147,7 @@ func (i *issuer) findKeys(file, folder string, before *issuer) (err error) {
 		return nil
 	}
 	if !filepath.IsAbs(file) {
-		file = filepath.Join(folder, file)
+		file = filepath.Join(dir, file)
 	}
 	data, err := input.ReadFile(file)
 	if err != nil {

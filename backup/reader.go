@@ -18,16 +18,16 @@ import (
 // return damaged data before it detects the damage. The backup is known to be intact only once Records has returned
 // io.EOF, or History has succeeded. Errors either wrap ErrDamaged or come from the source.
 type Reader struct {
-	from     *bufio.Reader
-	hasher   hash.Hash // of everything read
-	size     int64     // number of bytes read
-	head     Head
-	progress progress
-	piece    int     // what is left of the current piece of the state, in bytes
-	records  bool    // the whole state has been read
-	lines    []byte  // the last result of Records
-	part     rawPart // the last part that nextPart has read
-	err      error   // the first one; io.EOF after the end
+	from       *bufio.Reader
+	hasher     hash.Hash // of everything read
+	size       int64     // number of bytes read
+	head       Head
+	progress   progress
+	piece      int     // what is left of the current piece of the state, in bytes
+	stateEnded bool    // the whole state has been read
+	lines      []byte  // the last result of Records
+	part       rawPart // the last part that nextPart has read
+	err        error   // the first one; io.EOF after the end
 
 	level cluster.Level // of the state, once checkState has found it newer than this binary
 
@@ -96,14 +96,14 @@ type stateReader struct{ *Reader }
 func (s stateReader) Read(data []byte) (int, error) {
 	r := s.Reader
 	// The state is stored in pieces, each preceded by its length. An empty piece marks the end.
-	if !r.records && r.piece == 0 && r.err == nil {
+	if !r.stateEnded && r.piece == 0 && r.err == nil {
 		r.piece = r.length()
-		r.records = r.piece == 0
+		r.stateEnded = r.piece == 0
 	}
 	switch {
 	case r.err != nil:
 		return 0, r.err
-	case r.records:
+	case r.stateEnded:
 		return 0, io.EOF
 	}
 	count := copy(data, r.read(min(len(data), r.piece, lineBytes)))
@@ -142,7 +142,7 @@ func (r *Reader) Records() (city dems.City, lines []byte, err error) {
 }
 
 func (r *Reader) skipState() {
-	if !r.records {
+	if !r.stateEnded {
 		_, _ = io.Copy(io.Discard, r.State()) // r.err has the error
 	}
 }

@@ -18,13 +18,13 @@ import (
 // has Parts, Level1 and Segment take the place of Records. No single write is much larger than 256 KiB. After an error
 // it writes nothing more.
 type Writer struct {
-	to       io.Writer
-	hasher   hash.Hash
-	progress progress
-	parts    bool  // as Head.Parts
-	state    bool  // some of the state was written
-	records  bool  // the state is complete
-	err      error // the first one
+	to         io.Writer
+	hasher     hash.Hash
+	progress   progress
+	parts      bool  // as Head.Parts
+	stateBegun bool  // some of the state was written
+	stateEnded bool  // the state is complete
+	err        error // the first one
 }
 
 // NewWriter writes the header.
@@ -47,11 +47,11 @@ type stateWriter struct{ *Writer }
 
 // Write implements io.Writer.
 func (s stateWriter) Write(data []byte) (int, error) {
-	if s.records {
+	if s.stateEnded {
 		s.fail(errors.New("the state comes before the records"))
 	}
 	for piece := range slices.Chunk(data, pieceBytes) {
-		s.state = true
+		s.stateBegun = true
 		s.piece(piece)
 	}
 	if s.err != nil {
@@ -62,11 +62,11 @@ func (s stateWriter) Write(data []byte) (int, error) {
 
 // endState writes the end of the state, once.
 func (w *Writer) endState() {
-	if !w.state {
+	if !w.stateBegun {
 		w.fail(errors.New("the state comes before the records, and there is no state"))
 	}
-	if !w.records {
-		w.records = true
+	if !w.stateEnded {
+		w.stateEnded = true
 		w.piece(nil)
 	}
 }

@@ -158,7 +158,7 @@ func (m *Machine) operateHoldSeat(command *dems.Command, result *dems.Result) de
 		result.Party.Places = r.atFault
 		return code
 	}
-	if m.ownHolds(c) >= dems.MaxHolds {
+	if m.countedHolds(c) >= dems.MaxHolds {
 		return dems.TooManyHolds
 	}
 

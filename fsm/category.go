@@ -62,12 +62,12 @@ func (e *event) sells(c category) bool {
 }
 
 // freeIn returns how many seats are left in c. It ignores the event's overall capacity.
-func (e *event) freeIn(c category) uint32 { return e.freeWith(c, 0) }
+func (e *event) freeIn(c category) uint32 { return e.freeWithBlocked(c, 0) }
 
-// freeWith is like freeIn, but also counts blocked places that the guests in question may take, for example because a
+// freeWithBlocked is like freeIn, but also counts blocked places that the guests in question may take, for example because a
 // manager has picked them. blocked is their number. They do not raise the category's quota: with 2 free places, 3 such
 // blocked places and 4 seats left in the quota, the result is 4.
-func (e *event) freeWith(c category, blocked uint32) uint32 {
+func (e *event) freeWithBlocked(c category, blocked uint32) uint32 {
 	q := e.quota(c)
 	if e.isNumbered(c) {
 		return min(q.left(c), uint32(e.seating.hall.Free(q.name))+blocked)

@@ -46,18 +46,18 @@ func (s *state) guests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
 }
 
 // Pagination needs a number for each seat, but a hold has only one number for all its seats. So seat i of hold n is
-// listed as n*heldSeatsApart+i. heldSeatsApart must be above dems.MaxSeats.
-const heldSeatsApart = 128
+// listed as n*numbersPerHold+i. numbersPerHold must be above dems.MaxSeats.
+const numbersPerHold = 128
 
 // heldGuests is like guests for the held seats. It begins with the first seat of the hold that from belongs to.
 func (s *state) heldGuests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
 	return func(yield func(uint64, dems.Seat) bool) {
-		for number, h := range e.holds.From(from / heldSeatsApart) {
+		for number, h := range e.holds.From(from / numbersPerHold) {
 			guest, held := s.guest(e, h.seat), h.group(e)
 			places, types := held.places(), slices.Collect(held.types().All())
 			guest.Split = s.showsSplits(e) && held.isSplit()
 			for i := range uint64(h.seats) {
-				guest.Number, guest.Expires = number*heldSeatsApart+i, instant(h.expires)
+				guest.Number, guest.Expires = number*numbersPerHold+i, instant(h.expires)
 				if places != nil {
 					guest.Place = e.plan().layout.Name(places[i])
 				}

@@ -21,8 +21,8 @@ func (m *Machine) checkHoldsAndWaits() error {
 		m.pace.count()
 		holds -= c.holds().Len()
 		waits -= c.waits().Len()
-		if m.ownHolds(c) > dems.MaxHolds {
-			return broken("%s has %d holds", c.id, m.ownHolds(c))
+		if m.countedHolds(c) > dems.MaxHolds {
+			return broken("%s has %d holds", c.id, m.countedHolds(c))
 		}
 	}
 

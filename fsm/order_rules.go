@@ -161,7 +161,7 @@ func (m *Machine) validateOrder(r *seatRequest, former *order) (dems.Code, int) 
 
 	// A held order counts as one hold, however many items it has. So only a new one can exceed the limit.
 	addsHold := wantsHold && former == nil
-	if addsHold && m.ownHolds(r.customer)-r.freedHolds() >= dems.MaxHolds {
+	if addsHold && m.countedHolds(r.customer)-r.freedHolds() >= dems.MaxHolds {
 		return dems.TooManyHolds, noItem
 	}
 

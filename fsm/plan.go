@@ -165,7 +165,7 @@ func (m *Machine) operatePutPlan(command *dems.Command, result *dems.Result) dem
 	switch {
 	case next.plan == nil:
 		return dems.MalformedRequest
-	case m.placesBeside(former.plan)+int(next.Places) > m.limits.places:
+	case m.placesExcept(former.plan)+int(next.Places) > m.limits.places:
 		return dems.TooManyPlans
 	case !put.Drawing.IsEmpty():
 		next.drawing = put.Drawing
@@ -187,8 +187,8 @@ func (m *Machine) operatePutPlan(command *dems.Command, result *dems.Result) dem
 	return dems.OK
 }
 
-// placesBeside returns the total number of places in all plans other than one, which may be nil.
-func (s *state) placesBeside(one *plan) (places int) {
+// placesExcept returns the total number of places in all plans other than one, which may be nil.
+func (s *state) placesExcept(one *plan) (places int) {
 	for _, p := range s.plans {
 		if p.plan != one {
 			places += int(p.Places)

@@ -14,8 +14,8 @@ type releasedHolds struct {
 	byEvent, byCustomer packed.Map[endedHolds]
 }
 
-// releasedBeside collects those groups of held that are at events other than removed.
-func (s *state) releasedBeside(removed *event, held []seatGroup) (r releasedHolds) {
+// releasedElsewhere collects those groups of held that are at events other than removed.
+func (s *state) releasedElsewhere(removed *event, held []seatGroup) (r releasedHolds) {
 	for i := range held {
 		if g := &held[i]; g.event != removed {
 			r.add(g, s.customerOf(g.seat))

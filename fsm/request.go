@@ -218,7 +218,7 @@ func (r *seatRequest) findRoom(w *want, count *eventCount) dems.Code {
 	// Seats that the request frees count as room, so an exchange works at a full event.
 	e := w.event
 	fitsEvent := count.more <= int(e.free())
-	fitsCategory := w.seats <= e.freeWith(w.category, r.pickedBlocked(w))+r.freedIn(e, w.category)
+	fitsCategory := w.seats <= e.freeWithBlocked(w.category, r.pickedBlocked(w))+r.freedIn(e, w.category)
 	if !fitsEvent || !fitsCategory {
 		return dems.EventFull
 	}

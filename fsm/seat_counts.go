@@ -119,9 +119,9 @@ func (s *seatCounts) removeHold(c *customer, h hold) {
 	}
 }
 
-// ownHolds returns how many holds of c count towards dems.MaxHolds. Offers do not count, and a held order counts once.
+// countedHolds returns how many holds of c count towards dems.MaxHolds. Offers do not count, and a held order counts once.
 // c may be nil.
-func (s *state) ownHolds(c *customer) (count int) {
+func (s *state) countedHolds(c *customer) (count int) {
 	if c.holds().Len() == 0 {
 		return 0
 	}

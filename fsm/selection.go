@@ -22,7 +22,7 @@ type selection struct {
 
 // selected returns the events that q selects, in chronological order.
 //
-// They are spread over several sorted lists in each event index. selected merges those with a heap that has one head
+// They are spread over several sorted lists in each event index. selected merges those with a heap that has one listIterator
 // for each list. So after a few searches in each index, it visits only events that it returns.
 func (s *state) selected(q selection) iter.Seq[*event] {
 	if q.until == 0 {
@@ -33,18 +33,18 @@ func (s *state) selected(q selection) iter.Seq[*event] {
 	}
 
 	return func(yield func(*event) bool) {
-		heads := s.seek(&q)
-		heap.Init(&heads)
+		iterators := s.seek(&q)
+		heap.Init(&iterators)
 
-		for len(heads) > 0 && heads[0].at.start.day() <= q.until {
-			if !yield(s.events.at(heads[0].at.event)) {
+		for len(iterators) > 0 && iterators[0].at.start.day() <= q.until {
+			if !yield(s.events.at(iterators[0].at.event)) {
 				return
 			}
 
-			if heads[0].advance() {
-				heap.Fix(&heads, 0)
+			if iterators[0].advance() {
+				heap.Fix(&iterators, 0)
 			} else {
-				heap.Pop(&heads)
+				heap.Pop(&iterators)
 			}
 		}
 	}
@@ -86,8 +86,8 @@ func (s *state) selectedByID(q *selection) (events []*event) {
 	return events
 }
 
-// seek returns a head for each list that may have selected events, positioned at the first of them.
-func (s *state) seek(q *selection) (heads heads) {
+// seek returns an iterator for each list that may have selected events, positioned at the first of them.
+func (s *state) seek(q *selection) (iterators iteratorHeap) {
 	rank := 0
 	for city, index := range s.eventIndexes(q) {
 		rank++
@@ -103,16 +103,16 @@ func (s *state) seek(q *selection) (heads heads) {
 			if beginning.less(resumed) {
 				beginning = resumed
 			}
-			heads.add(index, rank, allList(own), beginning)
+			iterators.add(index, rank, allList(own), beginning)
 
 			// Events that began earlier and are still running on q.from are in the span lists. Exactly one span of each
 			// size contains that day; see list.
 			for size := range spanSizes {
-				heads.add(index, rank, spanList(own, size, q.from), resumed)
+				iterators.add(index, rank, spanList(own, size, q.from), resumed)
 			}
 		}
 	}
-	return heads
+	return iterators
 }
 
 // next returns the listing from which the events after a begin in the event index of city and eventType. Events with
@@ -130,43 +130,43 @@ func (a *position) next(city dems.City, eventType typeID) listing {
 // nameAfter returns the smallest string that sorts after name.
 func nameAfter(name string) string { return name + "\x00" }
 
-// head is an iterator over one list of an event index.
-type head struct {
+// listIterator steps through one list of an event index.
+type listIterator struct {
 	at   listing // the current event
 	rank int     // of the event index, by city and type; it orders events with the same start
 	rest btree.IterG[listing]
 }
 
 // advance goes to the next event, and reports whether the list has one.
-func (h *head) advance() bool {
-	if !h.rest.Next() || h.rest.Item().list != h.at.list {
+func (it *listIterator) advance() bool {
+	if !it.rest.Next() || it.rest.Item().list != it.at.list {
 		return false
 	}
 
-	h.at = h.rest.Item()
+	it.at = it.rest.Item()
 	return true
 }
 
-// heads implements heap.Interface, with the earliest current event on top.
-type heads []*head
+// iteratorHeap implements heap.Interface, with the earliest current event on top.
+type iteratorHeap []*listIterator
 
-// add adds a head for the list l, at its first event that is not before from. It adds none if there is no such event.
-func (h *heads) add(index *eventIndex, rank int, l list, from listing) {
+// add adds an iterator for the list l, at its first event that is not before from. It adds none if there is no such event.
+func (h *iteratorHeap) add(index *eventIndex, rank int, l list, from listing) {
 	if index.counts[l.kind()] == 0 {
 		return
 	}
 
 	from.list = l
-	added := &head{rank: rank, rest: index.listings.Iter()}
+	added := &listIterator{rank: rank, rest: index.listings.Iter()}
 	if added.rest.Seek(from) && added.rest.Item().list == l {
 		added.at = added.rest.Item()
 		*h = append(*h, added)
 	}
 }
 
-func (h *heads) Len() int { return len(*h) }
+func (h *iteratorHeap) Len() int { return len(*h) }
 
-func (h *heads) Less(i, j int) bool {
+func (h *iteratorHeap) Less(i, j int) bool {
 	a, b := (*h)[i], (*h)[j]
 	switch {
 	case a.at.start != b.at.start:
@@ -177,11 +177,11 @@ func (h *heads) Less(i, j int) bool {
 	return a.at.name < b.at.name
 }
 
-func (h *heads) Swap(i, j int) { (*h)[i], (*h)[j] = (*h)[j], (*h)[i] }
+func (h *iteratorHeap) Swap(i, j int) { (*h)[i], (*h)[j] = (*h)[j], (*h)[i] }
 
-func (h *heads) Push(added any) { *h = append(*h, added.(*head)) }
+func (h *iteratorHeap) Push(added any) { *h = append(*h, added.(*listIterator)) }
 
-func (h *heads) Pop() any {
+func (h *iteratorHeap) Pop() any {
 	last := (*h)[len(*h)-1]
 	*h = (*h)[:len(*h)-1]
 	return last

@@ -73,7 +73,7 @@ const targetsAtOnce = 64
 func (s *state) targetsOf(command *dems.Command, removed *event, held []seatGroup) (*targets, dems.Code) {
 	t := &targets{state: s, removed: removed}
 	if t.keepsTickets() {
-		t.released = s.releasedBeside(removed, held)
+		t.released = s.releasedElsewhere(removed, held)
 	}
 
 	isUntitled := removed.key.ID.IsOwn() && removed.values().Title == ""
@@ -142,10 +142,10 @@ func (t *targets) count(one *target) {
 	e := one.event
 	one.left = e.free() - one.arrived
 	if e.sells(noCategory) {
-		one.leftIn[noCategory] = e.freeWith(noCategory, one.keptIn[noCategory]) - one.arrivedIn[noCategory]
+		one.leftIn[noCategory] = e.freeWithBlocked(noCategory, one.keptIn[noCategory]) - one.arrivedIn[noCategory]
 	}
 	for _, q := range t.removed.quotas {
-		one.leftIn[q.number] = e.freeWith(e.categoryNamed(q.name), one.keptIn[q.number]) - one.arrivedIn[q.number]
+		one.leftIn[q.number] = e.freeWithBlocked(e.categoryNamed(q.name), one.keptIn[q.number]) - one.arrivedIn[q.number]
 	}
 }
 
