@@ -11,7 +11,7 @@ import (
 	"dems/internal/stored/legacy"
 )
 
-// Legacy converts data that was written by commit 0efb4f2, a version of DEMS from before feature levels, to level 1. It
+// Legacy converts data that was written by commit 0efb4f2, the prototype that came before version 0.1.0, to level 1. It
 // reads that version's snapshot, if any, and then the entries that follow it. The booking rules of both are the same.
 // Incidents are merged and limited as at level 1.
 type Legacy struct {
