@@ -12,7 +12,7 @@ import (
 	"dems/cluster"
 )
 
-// SharedBug is a scenario that needs level 5, so All does not have it.
+// SharedBug is a scenario that needs level 5, so it is not part of All.
 const SharedBug = "shared-bug"
 
 // hangTimeout is enough for nodes with a million tickets to notice a hang, and to start again.
@@ -29,6 +29,8 @@ type lastSeat struct {
 	event   dems.EventKey
 }
 
+// meetBug runs one round of SharedBug. The order that triggers the bug must fail without taking the event's only seat,
+// which the next order proves by getting it.
 func meetBug(ctx context.Context, r *round) (err error) {
 	seat, err := addLastSeat(ctx, r.frontEnds[0])
 	if err != nil {
@@ -53,7 +55,8 @@ func meetBug(ctx context.Context, r *round) (err error) {
 		r.awaitRepaired, r.endFaults)
 }
 
-// addLastSeat adds an event that the drill's clients do not use. Its users are new, so that none is held back.
+// addLastSeat adds an event that the drill's clients do not use. Its users are new, so the cluster is not holding any
+// of them back for triggering the bug in an earlier round.
 func addLastSeat(ctx context.Context, front *client.Client) (*lastSeat, error) {
 	registry, err := front.Registry(ctx)
 	if err != nil || len(registry.Cities) == 0 {
@@ -67,14 +70,15 @@ func addLastSeat(ctx context.Context, front *client.Client) (*lastSeat, error) {
 	id, _ := dems.ParseEventID(fmt.Sprintf("%s:%s", city, name))
 
 	seat := &lastSeat{manager: front.As(manager), buyer: buyer, event: dems.EventKey{Type: dems.Seminar, ID: id}}
-	details := dems.Details{Title: name, Date: dems.Date{Year: 99, Month: 12, Day: 31}} // no removal moves guests to it
+	// These details keep the removal of another event from moving guests to this one.
+	details := dems.Details{Title: name, Date: dems.Date{Year: 99, Month: 12, Day: 31}}
 	_, err = seat.manager.Do(ctx, dems.Command{
 		Op: dems.AddEvent, Event: seat.event, Capacity: 1, Patch: dems.NewPatch(details, dems.ParamTitle, dems.ParamDate),
 	})
 	return seat, err
 }
 
-// order returns a step that orders the seat, and expects a code.
+// order returns a step that orders the seat with the order ID id, and fails unless the result is want.
 func (s *lastSeat) order(id string, want dems.Code) step {
 	return func(ctx context.Context) error {
 		_, err := s.manager.PutOrder(ctx, s.buyer, id, []dems.Item{{Event: s.event, Seats: 1}}, 0)

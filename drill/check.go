@@ -19,7 +19,8 @@ import (
 const startAdvice = "demsd dev enables faults automatically; start other nodes and front ends with --enable-faults, and " +
 	"containers with DEMSD_ENABLE_FAULTS=true make up"
 
-// check makes sure that the cluster is the target's, whole, and can be broken as scenarios need.
+// check verifies that the endpoints lead to the target, that every node is healthy, and that the cluster supports the
+// failures that the scenarios inject.
 func (d *drill) check(ctx context.Context) error {
 	if err := d.checkSize(); err != nil {
 		return err
@@ -60,7 +61,7 @@ func (d *drill) level() (level cluster.Level) {
 	return level
 }
 
-// followMembers narrows the target to the cluster's nodes, which change from level 2 on.
+// followMembers restricts d.Target to the cluster's current members. From level 2 on, nodes can be added and removed.
 func (d *drill) followMembers() error {
 	var status cluster.Status
 	d.watch.read(func(o *observation) { status = o.view.Status })
@@ -81,11 +82,13 @@ func (d *drill) followMembers() error {
 	return d.checkSize()
 }
 
-// checkWhole ends the faults of earlier drills, and waits for a cluster that has only just started.
+// checkWhole clears the faults of earlier drills, and waits until every node is a healthy voter. That can take a moment
+// if the cluster has only just started.
 func (d *drill) checkWhole(ctx context.Context) error {
 	for {
 		err := d.endFaults(ctx)
-		// A node that hangs may have used up the time, and people should learn which it is.
+		// A node that hangs may have used up ctx. The status gets a separate timeout, so that the error can name that
+		// node.
 		looking, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		err = errors.Join(err, d.watch.readStatus(looking))
 		cancel()
@@ -106,7 +109,8 @@ func (d *drill) checkWhole(ctx context.Context) error {
 	}
 }
 
-// checkFaults makes sure that every node takes faults: one of its answers comes a millisecond late.
+// checkFaults verifies that every node has faults enabled, by injecting a harmless one: a single response is delayed by
+// a millisecond.
 func (d *drill) checkFaults(ctx context.Context) error {
 	for _, id := range d.Target.Nodes() {
 		_, err := d.api.InjectFault(ctx, id, cluster.Fault{Kind: cluster.Slow, Delay: time.Millisecond, Requests: 1})
@@ -120,7 +124,8 @@ func (d *drill) checkFaults(ctx context.Context) error {
 	return d.endFaults(ctx)
 }
 
-// readPast learns the last incident, and how often each node was removed within the last hour.
+// readPast reads the incidents from before the drill, so that the watch starts after them. It also counts each node's
+// removals within the last hour, which makeWrong needs.
 func (d *drill) readPast(ctx context.Context) error {
 	list, err := d.api.Incidents(ctx, 0)
 	if err != nil {

@@ -15,16 +15,18 @@ import (
 	"dems/drill/traffic"
 )
 
+// Config is the configuration of a drill.
 type Config struct {
 	Scenario  string         // one of Scenarios, All, or OnSale
 	Target    target.Cluster // the processes of the cluster that the endpoints lead to
 	Endpoints []string       // URLs of front ends
-	// Token returns the bearer tokens of the users whom the drill plays, and of an operator, as
-	// client.Config has it. Nil where authentication is off.
+	// Token returns the bearer tokens of the users whom the drill plays, and of an operator, like client.Config.Token.
+	// Nil where authentication is off.
 	Token func(dems.UserID) (string, error)
 	// Rounds is how many rounds each scenario has. Default 3, in a sale 1; with a Duration, as many as fit.
 	Rounds int
-	// Duration is how long rounds begin; 0: until there were Rounds. The last one is finished.
+	// Duration is the time during which new rounds start. A round that has started is always finished. If it is 0, only
+	// Rounds limits the drill.
 	Duration time.Duration
 	Seed     uint64 // of the choice of failures and requests; 0: a random one
 	Clients  int    // each with one request at a time; 0: the default of package traffic, in a sale 256
@@ -32,32 +34,32 @@ type Config struct {
 	// if a Duration would have more operations than a history holds.
 	Rate    float64
 	Timeout time.Duration // of one operation with all its retries; default 10 s
-	Keep    string        // the folder for the files of the drill, which must not exist, or be empty
+	Keep    string        // the directory for the files of the drill, which must not exist, or be empty
 	Version string        // of the program, for the report
 	Command string        // the command line that runs the drill again, for the report
-	Doing   func(string)  // called with what the drill does next; nil: it is not
+	Doing   func(string)  // called with what the drill does next; may be nil
 	Round   func(report.Round)
-	RootCAs *x509.CertPool // the authorities of the front ends' certificates; nil: those of the system
+	RootCAs *x509.CertPool // the CAs of the front ends' certificates; nil: those of the system
 	// Customers and Seats are the size of OnSale. Default DefaultCustomers and DefaultSeats; from
 	// level 3 on 200,000 customers, and four customers for each seat.
 	Customers, Seats int
 	// ChangeLimit lets the drill change the cluster's monthly limit before each round. It puts the limit back at
 	// the end. That needs level 3.
 	ChangeLimit bool
-	// Places has OnSale sell numbered seats. That needs level 4.
+	// Places makes OnSale sell numbered seats. That needs level 4.
 	Places bool
-	// Hang has the order of SharedBug hang. All requests wait meanwhile, so Timeout is at least five minutes. That needs
-	// level 6.
+	// Hang makes the order of SharedBug hang. All requests wait meanwhile, so Timeout is at least five minutes. That
+	// needs level 6.
 	Hang bool
 }
 
 const (
-	maxDuration   = 24 * time.Hour // in which rounds begin
+	maxDuration   = 24 * time.Hour // the upper limit of Config.Duration
 	defaultRate   = 400            // operations a second
 	maxRate       = 100_000
 	defaultRounds = 3
-	// maxOfHistory is how many operations a drill with a Duration plans for. The others are for
-	// what comes before and after.
+	// maxOfHistory is how many operations a drill with a Duration plans for. The rest of the history is reserved for
+	// the operations before and after the rounds.
 	maxOfHistory = traffic.MaxOperations * 9 / 10
 )
 
@@ -82,7 +84,8 @@ func (c Config) Validate() error {
 	check(!c.Hang || c.Scenario == SharedBug, "hang: only for %s", SharedBug)
 	check(!c.Places || c.Scenario == OnSale, "places: only for %s; the other scenarios use them at level 4 anyway", OnSale)
 
-	// The level is not known yet, and a sale of orders can have every size that the other one can.
+	// The cluster's level decides the kind of sale, and is not known yet. A sale of orders has the wider limits, so
+	// check those here. prepareSale checks again.
 	_, _, err := c.saleSize(true)
 	check(err == nil, "%v", err)
 	return errors.Join(wrong...)

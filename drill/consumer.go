@@ -19,7 +19,7 @@ import (
 const (
 	// consumerTurn is how long the consumer stays with one front end.
 	consumerTurn = 1500 * time.Millisecond
-	// overdue is how late a hold may end in a whole cluster on a busy machine.
+	// overdue is how long after its expiry time a hold may still exist, in a healthy cluster on a busy machine.
 	overdue = 10 * time.Second
 )
 
@@ -35,13 +35,13 @@ type consumer struct {
 	each    func(*dems.Change)
 	cluster string
 	ledger  *ledger.Ledger
-	keyed   map[string]told // the changes by their keys
-	isLost  bool            // it could not read to the end
+	keyed   map[string]told // the changes, by user ID and idempotency key
+	isLost  bool            // the feed could not be read to its end, so a missing change proves nothing
 
 	missed, rules, differs report.Invariant
 }
 
-// told is what a change and the answer to its operation both say.
+// told holds the values that appear both in a change and in the response to its operation. They must match.
 type told struct {
 	index    uint64
 	outcome  dems.Outcome
@@ -104,7 +104,7 @@ func (c *consumer) run(ctx context.Context) {
 	}
 }
 
-// read applies the changes up to a position, or all that come if there is none.
+// read applies the changes up to the position until. If until is nil, it keeps following the feed.
 func (c *consumer) read(ctx context.Context, from feed, until *dems.Position) error {
 	query := client.ChangesQuery{After: new(c.ledger.Position()), Cluster: c.cluster, Follow: until == nil}
 	for change, err := range from.Changes(ctx, query) {
@@ -116,6 +116,7 @@ func (c *consumer) read(ctx context.Context, from feed, until *dems.Position) er
 	return nil
 }
 
+// take checks that change is not a duplicate, and applies it to the ledger.
 func (c *consumer) take(change *dems.Change) {
 	_, isRepeated := c.keyed[change.By.String()+change.Key]
 	if isRepeated || change.ID.Compare(c.ledger.Position()) <= 0 {
@@ -135,7 +136,8 @@ func (c *consumer) take(change *dems.Change) {
 	}
 }
 
-// compare reads on to the position of a new export, and compares the two. Run has to have ended.
+// compare takes a new export, reads the feed up to its position, and compares the ledger with it. The method run must
+// have returned.
 func (c *consumer) compare(ctx context.Context) error {
 	asked := time.Now()
 	exported, lines, err := c.export(ctx)
@@ -158,7 +160,7 @@ func (c *consumer) compare(ctx context.Context) error {
 	return nil
 }
 
-// findings compares the changes with the answers that clients got, and returns all invariants.
+// findings compares the changes with the responses that clients got, and returns all invariants.
 func (c *consumer) findings(operations []history.Operation) []report.Invariant {
 	for i := 0; i < len(operations) && !c.isLost; i++ {
 		o := &operations[i]
@@ -194,7 +196,7 @@ func (t told) matches(o *history.Operation) bool {
 	return true
 }
 
-// connectEach returns a client for each endpoint. It asks that one first.
+// connectEach returns a client for each endpoint. Each client tries its own endpoint first, and then the others.
 func connectEach(config client.Config) (_ []*client.Client, closeAll func(), err error) {
 	var clients []*client.Client
 	closeAll = func() {
@@ -216,7 +218,7 @@ func connectEach(config client.Config) (_ []*client.Client, closeAll func(), err
 	return clients, closeAll, nil
 }
 
-// follow starts the consumer, if the cluster has changes. Stop ends it and waits for it.
+// follow starts the consumer if the cluster has a change feed. stop cancels the consumer and waits for it.
 func (d *drill) follow(ctx context.Context) (stop func(), err error) {
 	if !feature.Has(d.level(), feature.History) || len(d.feeds) == 0 {
 		return func() {}, nil

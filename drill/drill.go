@@ -1,9 +1,9 @@
 // Package drill breaks a cluster on purpose while clients use it, and reports what they saw.
 //
-// It owns the scenarios, the watch over the cluster, the consumer of its changes, and the verdict.
-// Package traffic has the clients, package target the processes, and package linearizability the check
-// of histories. A drill never breaks two things at once, and breaks nothing before the cluster is whole.
-// Every round repairs what it broke, however it ends.
+// It owns the scenarios, the watch over the cluster, the consumer of its changes, and the verdict. Package traffic has
+// the clients, package target the processes, and package linearizability the check of histories. A drill never breaks
+// two things at once, and breaks nothing before the cluster is whole, which means that every node is a healthy voter
+// and one of them leads. Every round repairs what it broke, however it ends.
 //
 // Run starts goroutines for the clients, the watch and the consumer, and waits for all of them.
 package drill
@@ -26,11 +26,11 @@ import (
 )
 
 const (
-	warmUp        = time.Second     // clients work for so long before anything is broken
-	settleTimeout = 3 * time.Minute // for learning every outcome and reading the last state
+	warmUp        = time.Second     // how long clients work before anything is broken
+	settleTimeout = 3 * time.Minute // for learning every outcome and reading the final state
 	clearTimeout  = 3 * time.Minute // for removing the clients' events
-	healTimeout   = time.Minute     // for mending everything
-	maxFailed     = 3               // rounds in a row, before the drill gives up
+	healTimeout   = time.Minute     // for undoing all failures
+	maxFailed     = 3               // failed rounds in a row before the drill gives up
 )
 
 // load has the methods of traffic.Traffic that a drill uses.
@@ -52,7 +52,7 @@ type drill struct {
 	random    *rand.Rand
 	watch     *watch
 	frontEnds []*client.Client // one for each endpoint, which it asks first
-	feeds     []feed           // the same
+	feeds     []feed           // frontEnds, as the consumer uses them
 
 	settingsAPI  settingsAPI
 	settings     *dems.Settings // as the drill found them; nil below level 3
@@ -66,7 +66,7 @@ type drill struct {
 	byHand   map[cluster.Incarnation]bool // replaced by hand, after a quarantine
 	found    [invariantCount]report.Invariant
 	report   report.Report
-	failed   int // rounds in a row
+	failed   int // failed rounds in a row
 }
 
 // does tells Config.Doing what the drill does next.
@@ -76,10 +76,9 @@ func (d *drill) does(format string, arguments ...any) {
 	}
 }
 
-// Run runs a drill and returns its report, which it also keeps in the folder Config.Keep. When ctx
-// ends, no further round begins: the drill repairs what it broke, lets the clients finish and
-// reports. Without a report, the error says why the drill did not begin. With one, it says which
-// files could not be written.
+// Run runs a drill and returns its report, which it also keeps in the directory Config.Keep. When ctx ends, no further
+// round begins: the drill repairs what it broke, lets the clients finish and reports. Without a report, the error says
+// why the drill did not begin. With one, it says which files could not be written.
 func Run(ctx context.Context, config Config) (*report.Report, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
@@ -295,7 +294,7 @@ func (d *drill) settle(ctx context.Context) {
 		d.found[notDone].Break("clients could not learn every outcome: %v", err)
 	}
 	d.does("comparing the states of all nodes")
-	if err := d.awaitWhole(ctx); err != nil { // the watch compares what it sees of them
+	if err := d.awaitWhole(ctx); err != nil { // meanwhile, the watch compares the nodes' digests
 		d.found[differingStates].Break("at the end: %v", err)
 	}
 	d.unfollow()

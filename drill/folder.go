@@ -14,7 +14,7 @@ import (
 	"dems/drill/report"
 )
 
-const maxViolations = 3 // that have a page of their own
+const maxViolations = 3 // how many violations get an HTML page
 
 // folder keeps the files of a drill. Without a path it keeps nothing.
 type folder struct {
@@ -22,7 +22,7 @@ type folder struct {
 	names []string // of the files, with the path
 }
 
-// newFolder returns a folder that is empty. It makes the folder if necessary.
+// newFolder returns a directory that is empty. It makes the directory if necessary.
 func newFolder(path string) (*folder, error) {
 	if path == "" {
 		return &folder{}, nil
@@ -44,7 +44,7 @@ func (f *folder) history(operations []history.Operation) error {
 	return f.write("history.jsonl", func(w io.Writer) error { return history.Write(w, operations) })
 }
 
-// violations writes pages that show the first violations in time.
+// violations writes an HTML timeline for each of the first maxViolations violations.
 func (f *folder) violations(ctx context.Context, violations []linearizability.Violation) error {
 	var problems []error
 	for _, violation := range violations[:min(len(violations), maxViolations)] {
@@ -54,7 +54,7 @@ func (f *folder) violations(ctx context.Context, violations []linearizability.Vi
 	return errors.Join(problems...)
 }
 
-// report writes the report in both forms. The report names them, too.
+// report writes r as JSON and as HTML. It first adds both files to r.Kept, so that the report lists them.
 func (f *folder) report(r *report.Report) error {
 	if f.path != "" {
 		r.Kept = append(r.Kept, filepath.Join(f.path, "report.json"), filepath.Join(f.path, "report.html"))

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	judgeTimeout = 2 * time.Minute  // for the check of a history, at least
-	judgeTime    = time.Millisecond // for each operation in it
+	judgeTimeout = 2 * time.Minute  // the minimum timeout for checking a history
+	judgeTime    = time.Millisecond // the timeout per operation, for long histories
 	maxIncidents = 20_000           // in the report
 	maxExamples  = 5
 )
@@ -55,7 +55,7 @@ var invariants = [invariantCount]report.Invariant{
 // Judgement is the result of the checks of a history.
 type Judgement struct {
 	Histories  report.Histories
-	Wrong      report.Invariant // no answer is wrong
+	Wrong      report.Invariant // no response is wrong
 	Order      report.Invariant // the log has the order in which clients acted
 	Violations []linearizability.Violation
 }
@@ -98,7 +98,7 @@ func (d *drill) conclude(operations []history.Operation, judged Judgement) {
 	d.report.Measure(operations)
 	d.report.Histories = judged.Histories
 	for i := range operations {
-		// every scenario leaves a majority, so there is no excuse
+		// Every scenario leaves a majority running, so every operation must get a definite result.
 		if o := &operations[i]; o.Outcome != history.Answered {
 			d.found[unanswered].Break("%s (%s)", o, o.Error)
 		}
@@ -138,6 +138,7 @@ func (d *drill) concludeObservation(o *observation) {
 	for _, i := range o.incidents {
 		of := cluster.Incarnation{Node: i.Node, Number: i.Incarnation}
 		accuses := slices.Contains(accusing, i.Kind)
+		// A manual replacement is recorded as a conviction, although nobody has accused the node.
 		wished := d.byHand[of] && i.Kind == cluster.ConvictionIncident
 		switch {
 		case i.Kind == cluster.NoMajorityIncident:

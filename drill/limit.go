@@ -11,7 +11,7 @@ import (
 	"dems/internal/feature"
 )
 
-// monthlyLimits are those that a drill sets in turn, if it may. Nil is no limit.
+// monthlyLimits are the limits that a drill with Config.ChangeLimit sets in turn. Nil means no limit.
 var monthlyLimits = []*int{new(1), nil, new(2), new(0), new(3)}
 
 // settingsAPI is what a drill asks about the settings, as client.Client implements it.
@@ -20,8 +20,8 @@ type settingsAPI interface {
 	PutSettings(ctx context.Context, settings dems.Settings) (*client.SettingsView, error)
 }
 
-// readSettings learns the settings of a cluster that has any. The history begins with them, because its
-// answers depend on them.
+// readSettings learns the settings of a cluster that has any. The history begins with them, because its responses
+// depend on them.
 func (d *drill) readSettings(ctx context.Context) error {
 	if !feature.Has(d.level(), feature.Catalogue) {
 		if d.ChangeLimit {
@@ -40,7 +40,7 @@ func (d *drill) readSettings(ctx context.Context) error {
 	return nil
 }
 
-// changeLimit sets the next monthly limit, if the drill may. The cluster has to be whole: a change has no
+// changeLimit sets the next monthly limit, if Config.ChangeLimit is set. Every node must be healthy: a change has no
 // idempotency key, so an attempt that hangs could take effect after a later change.
 func (d *drill) changeLimit(ctx context.Context) {
 	if !d.ChangeLimit {

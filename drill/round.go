@@ -14,19 +14,19 @@ import (
 )
 
 const (
-	effectTimeout   = 30 * time.Second       // for an election, a conviction, answers
+	effectTimeout   = 30 * time.Second       // for an election, a conviction, responses
 	wholeTimeout    = 2 * time.Minute        // for the cluster to be whole, the copy of a node's state included
 	transferTimeout = 3 * time.Second        // for one try to hand leadership over
-	retryInterval   = 200 * time.Millisecond // after a request that was refused for the moment
+	retryInterval   = 200 * time.Millisecond // after a request that was rejected for the moment
 )
 
-// round is one round of a scenario. Its report.Round has a What as soon as something is broken.
+// round is one round of a scenario. Round.What is empty until the round has injected its failure.
 type round struct {
 	*drill
 	report.Round
-	at    time.Duration // when it was broken
-	led   bool          // the broken node led
-	since uint64        // what happens from then on has a greater log index
+	at    time.Duration // when the failure was injected
+	led   bool          // the broken node was the leader
+	since uint64        // the log index at that time; the round's incidents come after it
 }
 
 type step func(ctx context.Context) error
@@ -46,7 +46,7 @@ func (r *round) do(action target.Action, id cluster.NodeID) step {
 	return func(ctx context.Context) error { return r.Target.Do(ctx, action, id) }
 }
 
-// pause returns a step that takes so long.
+// pause returns a step that waits for length.
 func pause(length time.Duration) step {
 	return func(ctx context.Context) error {
 		if !wait.For(ctx, length) {
@@ -56,7 +56,7 @@ func pause(length time.Duration) step {
 	}
 }
 
-// variant returns which of a number of variants the round has, from 0.
+// variant returns a number from 0 to of-1. Consecutive rounds cycle through these variants of a scenario.
 func (r *round) variant(of int) int { return (r.Number - 1) % of }
 
 func (r *round) leader() cluster.NodeID {
@@ -85,8 +85,8 @@ func (r *round) name(id cluster.NodeID) string {
 	return "the follower " + string(id)
 }
 
-// breaks notes what is about to be broken, and that times count from now on. A %s in what stands
-// for the node; "" is no single one.
+// breaks records that the node id is about to be broken. The round's times are measured from now. what describes the
+// failure, with a %s for the node. If the failure has no single node, id is "" and what has no %s.
 func (r *round) breaks(id cluster.NodeID, what string) {
 	if id != "" {
 		what = fmt.Sprintf(what, r.name(id))
@@ -97,7 +97,7 @@ func (r *round) breaks(id cluster.NodeID, what string) {
 	r.does("%s", what)
 }
 
-// healed notes that everything is mended, unless it was noted before.
+// healed records the time at which the failure was undone. Only the first call counts.
 func (r *round) healed() {
 	if r.HealedAt == 0 {
 		r.HealedAt = r.recorder.Elapsed().Seconds()
@@ -125,7 +125,7 @@ func (r *round) awaitElection(ctx context.Context) error {
 	return err
 }
 
-// awaitDown waits until front ends call the broken node down.
+// awaitDown waits until front ends report the broken node as down.
 func (r *round) awaitDown(ctx context.Context) error {
 	id := cluster.NodeID(r.Node)
 	return r.watch.await(ctx, effectTimeout, notDone, r.Node+" to be reported as down", func(o *observation) string {
@@ -136,8 +136,8 @@ func (r *round) awaitDown(ctx context.Context) error {
 	})
 }
 
-// awaitIncident waits for an incident since the round broke something, about any node or about the
-// given incarnation.
+// awaitIncident waits up to limit for an incident of the given kind that follows the round's failure and concerns
+// about. A zero about matches any node. A timeout counts against the invariant broken.
 func (r *round) awaitIncident(ctx context.Context, limit time.Duration, broken invariant, kind cluster.IncidentKind,
 	about cluster.Incarnation) (found seenIncident, err error) {
 	what := fmt.Sprintf("a %s, after the drill %s", kind, r.What)
@@ -154,8 +154,7 @@ func (r *round) awaitIncident(ctx context.Context, limit time.Duration, broken i
 	return found, err
 }
 
-// awaitRepaired notes that the broken node is mended, and how long it takes until the cluster is
-// whole.
+// awaitRepaired records that the failure is undone, waits until every node is healthy, and records the repair time.
 func (r *round) awaitRepaired(ctx context.Context) error {
 	r.healed()
 	err := r.awaitWhole(ctx)
@@ -165,8 +164,8 @@ func (r *round) awaitRepaired(ctx context.Context) error {
 	return err
 }
 
-// awaitWhole waits until the cluster is whole. Every node has then applied what the first answer
-// about the nodes shows.
+// awaitWhole waits until every node is a healthy voter and has caught up. The log keeps growing, so the goal is fixed:
+// the highest applied index in the first cluster status that is requested after this call.
 func (d *drill) awaitWhole(ctx context.Context) error {
 	index, since := uint64(0), d.recorder.Elapsed()
 	return d.watch.await(ctx, wholeTimeout, notResumed, "every node to be a healthy voting member", func(o *observation) string {
@@ -177,7 +176,7 @@ func (d *drill) awaitWhole(ctx context.Context) error {
 	})
 }
 
-// awaitAnswers waits until clients have got as many answers as in about a quarter of a second.
+// awaitAnswers waits until clients have got as many responses as in about a quarter of a second.
 func (d *drill) awaitAnswers(ctx context.Context) error {
 	first, wanted := d.recorder.Counts().Answered(), uint64(min(max(d.Rate/4, 5), 100))
 	return d.watch.await(ctx, effectTimeout, notResumed, "clients to get responses", func(*observation) string {
@@ -191,7 +190,7 @@ func (d *drill) awaitAnswers(ctx context.Context) error {
 // endFaults ends all faults of nodes that can be reached.
 func (d *drill) endFaults(ctx context.Context) error {
 	_, err := d.api.EndFaults(ctx)
-	if err == nil || dems.CodeOf(err) == dems.NotFound { // a cluster that takes no faults has none
+	if err == nil || dems.CodeOf(err) == dems.NotFound { // NotFound: faults are not enabled
 		return nil
 	}
 	return fmt.Errorf("clear all faults: %w", err)

@@ -15,7 +15,7 @@ import (
 	"dems/internal/wait"
 )
 
-// OnSale is a scenario with a load of its own, so All does not have it.
+// OnSale is a scenario with a load of its own, so it is not part of All.
 const OnSale = "on-sale"
 
 const aboutSale = "simulates many customers competing for a limited number of seats. During the sale, the drill " +
@@ -38,13 +38,13 @@ const (
 	mostOrderSeats     = 100_000
 )
 
-// saleClients is how many clients a sale has, unless the configuration says otherwise. A crowd asks at once.
+// saleClients is how many clients a sale has, unless the configuration says otherwise. It is high to simulate a crowd.
 const saleClients = 256
 
-// saleScenarios returns the failures that strike during a sale.
+// saleScenarios returns the failures that are injected during a sale.
 func saleScenarios() []scenario { return slices.Concat(chosen("leader-kill"), chosen("wrong-results")) }
 
-// sale is a load that sells out, and whose shop follows the drill's consumer.
+// sale is a load that runs until its seats are sold out. The drill's consumer passes every change to Follow.
 type sale interface {
 	load
 	Follow(change *dems.Change)

@@ -19,7 +19,7 @@ const All = "all"
 type scenario struct {
 	name   string
 	about  string // what is done and what has to follow, for people
-	faults bool   // whether nodes and front ends have to be started for drills
+	faults bool   // whether nodes and front ends need --enable-faults
 	// run does one round: it breaks something, waits for the effect, repairs it, and waits until
 	// the cluster is whole.
 	run func(ctx context.Context, r *round) error
@@ -88,7 +88,7 @@ func (r *round) kill(ctx context.Context, id cluster.NodeID) error {
 	return inOrder(ctx, r.do(target.Kill, id), r.awaitElection, r.awaitAnswers, r.do(target.Start, id), r.awaitRepaired)
 }
 
-// stop stops a process, and lets it go on once clients are answered without it.
+// stop freezes a node's process, and resumes it once clients get responses without it.
 func stop(ctx context.Context, r *round) error {
 	id := []cluster.NodeID{r.leader(), r.followers()[0]}[r.variant(2)]
 	r.breaks(id, "paused %s")
@@ -109,9 +109,9 @@ func restart(ctx context.Context, r *round) error {
 }
 
 const (
-	cutTime     = 2 * time.Second // for nodes that no front end can reach to end the fault
-	longestCut  = time.Minute     // for the others, if the drill is killed
-	slowTime    = 2 * time.Second // at least
+	cutTime     = 2 * time.Second // length of a partition that no front end can reach the node to clear
+	longestCut  = time.Minute     // other partitions expire after this, in case the drill is killed
+	slowTime    = 2 * time.Second // the minimum length of a network delay
 	longestSlow = time.Minute
 )
 
@@ -136,9 +136,8 @@ func partition(ctx context.Context, r *round) error {
 	return r.cut(ctx, "cut %s off from the front ends", cluster.BothWays, everybody[:1])
 }
 
-// cut cuts lines of the leader, that to the front ends among them. The fault ends by itself,
-// because no front end can end it. There need not be an election: the leader may be back before it
-// is missed.
+// cut disconnects the leader from peers, which include the front ends. No front end can then clear the fault, so it
+// expires after cutTime. The round does not wait for an election: the leader may be back before it is missed.
 func (r *round) cut(ctx context.Context, what string, direction cluster.Direction, peers []string) error {
 	leader := r.leader()
 	r.breaks(leader, what)
@@ -151,8 +150,8 @@ func (r *round) cut(ctx context.Context, what string, direction cluster.Directio
 	return inOrder(ctx, r.awaitAnswers, r.awaitRepaired)
 }
 
-// cutMinority cuts the leader, with as many followers as make no majority, off from the other
-// nodes. Front ends reach both sides.
+// cutMinority separates the largest possible minority that includes the leader from the other nodes. Of five nodes,
+// that is the leader and one follower. Front ends reach both sides.
 func (r *round) cutMinority(ctx context.Context) error {
 	leader, followers := r.leader(), r.followers()
 	beside, majority := followers[:(len(r.Target.Nodes())-1)/2-1], followers[(len(r.Target.Nodes())-1)/2-1:]
@@ -201,6 +200,7 @@ func wrongState(ctx context.Context, r *round) error {
 func (r *round) makeWrong(ctx context.Context, kind cluster.FaultKind, what string) error {
 	nodes := r.shuffled()
 	slices.SortStableFunc(nodes, func(a, b cluster.NodeID) int { return r.removals[a] - r.removals[b] })
+	// nodes[0] gets the fault. In variant 0 it is also the leader, and in variant 1 another node is.
 	if err := r.transfer(ctx, nodes[r.variant(2)]); err != nil {
 		return err
 	}
@@ -237,7 +237,7 @@ func (r *round) awaitReplaced(ctx context.Context, wrong cluster.Incarnation) er
 	r.removals[wrong.Node]++
 	next := cluster.Incarnation{Node: wrong.Node, Number: wrong.Number + 1}
 	if _, quarantined := r.watch.incident(cluster.QuarantineIncident, wrong, r.since); quarantined {
-		r.byHand[next] = true // the wish of an operator is recorded as a conviction
+		r.byHand[next] = true // a manual replacement is recorded as a conviction
 		r.What += "; " + string(wrong.Node) + " was quarantined, and then replaced manually"
 		if err := r.replaceByHand(ctx, wrong.Node); err != nil {
 			return err

@@ -16,7 +16,7 @@ import (
 const (
 	askInterval = 20 * time.Millisecond
 	askTimeout  = 3 * time.Second // a front end waits half a second for nodes that do not answer
-	maxStates   = 4096            // states that are remembered; nodes that answer are closer together
+	maxStates   = 4096            // digests that are remembered; responding nodes are fewer indexes apart
 )
 
 // api is what a drill asks of front ends, as client.Client implements it.
@@ -46,8 +46,8 @@ func newWatch(api api, clock func() time.Duration) *watch {
 	}}
 }
 
-// run asks until ctx ends: for nodes and for incidents separately, because the answer about nodes
-// waits for those that are dead. Errors do not matter, as drills make them happen.
+// run asks until ctx ends: for nodes and for incidents separately, because the response about nodes waits for those
+// that are dead. Errors do not matter, as drills make them happen.
 func (w *watch) run(ctx context.Context) {
 	var running sync.WaitGroup
 	for _, ask := range []func(context.Context) error{w.readStatus, w.readIncidents} {
@@ -103,7 +103,7 @@ func (w *watch) incident(kind cluster.IncidentKind, of cluster.Incarnation, afte
 
 // lateError says that something did not happen in time.
 type lateError struct {
-	of      invariant // that this breaks
+	of      invariant // the invariant that the timeout violates
 	what    string
 	limit   time.Duration
 	problem string
@@ -141,7 +141,7 @@ type observation struct {
 	asked     time.Duration      // when it was asked for
 	last      uint64             // sequence of the last incident
 	incidents []seenIncident     // of the drill, in log order
-	leaders   []report.Leader    // the last one goes on
+	leaders   []report.Leader    // the last one is the current leader
 	wrong     map[cluster.Incarnation]bool
 	states    map[uint64]seenState // by log index; those of wrong nodes do not count
 	differing map[uint64]string    // where two correct nodes had different states, and which
@@ -159,10 +159,11 @@ type seenState struct {
 	of     cluster.Incarnation
 }
 
-// takeView records an answer about the nodes that was asked for at one time and came at another.
+// takeView records a cluster status, and compares the nodes' digests at equal indexes. asked is the time of the
+// request, and came is that of the response.
 func (o *observation) takeView(view *client.ClusterView, asked, came time.Duration) {
 	o.view, o.asked = *view, asked
-	if len(o.leaders) == 0 || asked.Seconds() >= o.leaders[len(o.leaders)-1].From { // older answers say nothing new
+	if len(o.leaders) == 0 || asked.Seconds() >= o.leaders[len(o.leaders)-1].From { // older responses say nothing new
 		o.takeLeader(string(view.Leader), view.Term, came)
 	}
 	if len(o.states) > maxStates {
@@ -238,8 +239,9 @@ func (o *observation) applied() uint64 {
 	return largest
 }
 
-// unwell returns why the cluster was not whole after a time, or "" if it was: each of the nodes was
-// a healthy voter that had applied an index, and one of them led.
+// unwell returns "" if the latest cluster status shows exactly nodes, all as healthy voters that have applied index,
+// and one as the leader. Otherwise it returns the reason. Unless after is 0, the status must have been requested later
+// than that.
 func (o *observation) unwell(nodes []cluster.NodeID, after time.Duration, index uint64) string {
 	if o.asked <= after && after > 0 {
 		return "no newer status of the nodes has arrived"

@@ -17,27 +17,28 @@ import (
 type Outcome string
 
 const (
-	Answered Outcome = "answered" // there is a definite answer: a success, or a refusal by the rules
+	Answered Outcome = "answered" // there is a definite response: a success, or a rejection by the rules
 	Failed   Outcome = "failed"   // it was certainly not applied, and never will be
 	Unknown  Outcome = "unknown"  // it may have been applied at any time since the call, or may still be
 )
 
-// Operation is one operation as its client saw it. All its attempts have one key, so one effect.
+// Operation is one operation as its client saw it. All its attempts share one idempotency key, so it takes effect at
+// most once.
 type Operation struct {
 	Number uint64        `json:"number"` // in the order of the calls, from 1
-	Group  int           `json:"group"`  // of events and customers; groups never change each other's answers
-	Client int           `json:"client"` // a client waits for one answer at a time
+	Group  int           `json:"group"`  // of events and customers; groups never change each other's responses
+	Client int           `json:"client"` // a client waits for one response at a time
 	Call   time.Duration `json:"call"`   // since the history began, in nanoseconds
-	// Return is when the outcome was known; of an unknown one, when its client gave up.
+	// Return is when the outcome was known; if it is Unknown, when its client gave up.
 	Return  time.Duration `json:"return"`
 	Command dems.Command  `json:"command,omitzero"` // without a time, which the front end sets
 	Outcome Outcome       `json:"outcome"`
 	Result  dems.Result   `json:"result,omitzero"` // lists have the events of the group alone
-	Error   string        `json:"error,omitempty"` // the client's error, if there was no answer
-	Sent    time.Time     `json:"sent,omitzero"`   // the call by the client's clock, which says when holds are due
+	Error   string        `json:"error,omitempty"` // the client's error, if there was no response
+	Sent    time.Time     `json:"sent,omitzero"`   // the client's wall clock at Call; decides when holds can expire
 
-	// Settings, in place of a command, are in force from some instant of the operation on, in all groups.
-	// Before the first such operation the default ones are.
+	// Settings is set instead of Command if the operation sets the cluster's settings. They take effect in all groups
+	// at some instant during the operation. Before the first such operation, the defaults apply.
 	Settings *dems.Settings `json:"settings,omitzero"`
 }
 
@@ -67,12 +68,12 @@ func JSON(value any) string {
 type Counts struct {
 	Tried        uint64 `json:"tried"`
 	Acknowledged uint64 `json:"acknowledged"` // done
-	Refused      uint64 `json:"refused"`      // by the rules, which is an answer too
+	Refused      uint64 `json:"refused"`      // by the rules, which is a response too
 	Failed       uint64 `json:"failed"`       // certainly not applied
 	Unknown      uint64 `json:"unknown"`      // may have been applied
 }
 
-// Answered returns how many operations were done or refused.
+// Answered returns how many operations were done or rejected.
 func (c Counts) Answered() uint64 { return c.Acknowledged + c.Refused }
 
 // Count counts operations that have an outcome.
@@ -84,7 +85,7 @@ func Count(operations []Operation) Counts {
 	return counts
 }
 
-// of returns the count that an operation belongs to besides Tried.
+// of returns the counter for the outcome of o.
 func (c *Counts) of(o *Operation) *uint64 {
 	switch {
 	case o.Outcome == Failed:

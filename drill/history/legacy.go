@@ -9,7 +9,7 @@ import (
 	"dems"
 )
 
-// legacyHead is the first line of a history of commit 0efb4f2.
+// legacyHead is the first line of a history written by the prototype (commit 0efb4f2).
 type legacyHead struct {
 	Format     string `json:"format"`
 	Version    int    `json:"version"`
@@ -21,7 +21,7 @@ func (h *legacyHead) decode(line []byte) bool {
 	return json.Unmarshal(line, h) == nil && h.Format == "dems-history" && h.Version == 1
 }
 
-// legacyOperation is one of the further lines.
+// legacyOperation is any line after the legacyHead.
 type legacyOperation struct {
 	Number  uint64        `json:"number"`
 	Group   int           `json:"group"`

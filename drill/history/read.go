@@ -15,7 +15,7 @@ import (
 // maxLineBytes bounds a line of a file. A list of a thousand events fits many times.
 const maxLineBytes = 1 << 20
 
-// Read reads what Write wrote, or a history of commit 0efb4f2. The error names the line.
+// Read reads what Write wrote, or a history written by the prototype (commit 0efb4f2). The error names the line.
 func Read(r io.Reader) ([]Operation, error) {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, maxLineBytes)
@@ -55,7 +55,7 @@ func decodeOperation(line []byte) (o Operation, err error) {
 	return o, err
 }
 
-// check returns an error if no client can have seen the operation after the one with the number last.
+// check validates an operation that was read from a file. last is the number of the previous operation.
 func (o *Operation) check(last uint64) error {
 	switch {
 	case o.Number <= last:

@@ -22,8 +22,8 @@ type Recorder struct {
 	counts  Counts
 }
 
-// Pending is an operation that has begun. Its client, and nobody else, settles it, and may read the
-// Operation. An answer and a failure are final. An unknown outcome may still become an answer.
+// Pending is an operation that has begun. Its client, and nobody else, settles it, and may read the Operation. A
+// response and a failure are final. An unknown outcome may still become a response.
 type Pending struct {
 	Operation
 	recorder *Recorder
@@ -38,7 +38,7 @@ func (r *Recorder) Begin(group, client int, command dems.Command) *Pending {
 	return r.begin(Operation{Group: group, Client: client, Command: command})
 }
 
-// BeginSettings records that the cluster is about to get some settings, or has been found with them.
+// BeginSettings records that settings are about to be sent to the cluster, or that it had them when the drill began.
 func (r *Recorder) BeginSettings(settings dems.Settings) *Pending {
 	return r.begin(Operation{Settings: &settings})
 }
@@ -55,8 +55,8 @@ func (r *Recorder) begin(o Operation) *Pending {
 	return p
 }
 
-// Settle records the outcome of an attempt: an answer, whose lists must not be changed any more, or
-// an error. The failure of a later attempt leaves an unknown outcome unknown.
+// Settle records the outcome of an attempt: a response, whose lists must not be changed any more, or an error. The
+// failure of a later attempt leaves an unknown outcome unknown.
 func (p *Pending) Settle(outcome Outcome, result dems.Result, err error) {
 	r := p.recorder
 	r.mu.Lock()

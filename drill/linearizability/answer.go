@@ -10,8 +10,8 @@ import (
 	"dems/internal/oracle/model"
 )
 
-// take returns the state after an operation, and reports whether the rules give its answer. An
-// operation without an answer fits where it changes something.
+// take applies o to s, and reports whether the model predicts the recorded response. An operation without a response
+// fits only if it changes the state; see search.step.
 func (o *input) take(s model.State) (model.State, bool) {
 	if o.Settings != nil {
 		next := s.WithSettings(o.Settings)
@@ -25,10 +25,11 @@ func (o *input) take(s model.State) (model.State, bool) {
 
 	next, result := s.Do(&o.timed)
 	if result.Outcome == dems.Replaced {
-		result.Tickets = result.Tickets[:1] // clients do not get the former one
+		result.Tickets = result.Tickets[:1] // clients do not get the replaced ticket
 	}
 
-	isComplete := s.HasSettings() // so the cluster has level 3
+	// Only a history from level 3 or higher has settings. Its responses must include tickets and captions.
+	isComplete := s.HasSettings()
 	namesTargets := isComplete || len(o.Result.Captions) > 0
 	switch {
 	case o.Outcome != history.Answered:
@@ -53,10 +54,10 @@ func targets(removal *dems.Result) map[dems.EventCaption]bool {
 	return seen
 }
 
-// sameAnswer compares what the rules predict of an answer with the answer: not sequences, replays, revisions,
-// the ends of holds, the numbers of tickets and the times of check-ins. The captions of a removal are left to
-// take. Below level 3 an answer has no parties and no tickets. The Go client does not see that an order
-// is new.
+// sameAnswer compares the model's prediction, rules, with the recorded answer. It ignores what the model cannot
+// predict: sequences, replays, revisions, expiry times, ticket numbers and check-in times. take compares the captions
+// of a removal. Below level 3, responses have no parties or tickets. answer.New may be missing, because the Go client
+// does not see that an order is new.
 func sameAnswer(rules, answer *dems.Result) bool {
 	a, b := rules, answer
 	sameListed := func(a, b dems.EventView) bool { return sameView(a, b, false) }
@@ -135,7 +136,8 @@ func sameOrder(a, b *dems.Order) bool {
 		slices.EqualFunc(a.Items, b.Items, sameItem) && (b.State == dems.Held) != b.Expires.IsZero()
 }
 
-// sameTickets compares the tickets of two results. Of the one that a refusal names, clients see only the scan.
+// sameTickets compares the tickets of two results. If a scan is rejected, clients see only the ticket's number and its
+// earlier check-in.
 func sameTickets(rules, answer *dems.Result) bool {
 	if rules.Code != dems.OK {
 		return slices.EqualFunc(rules.Tickets, answer.Tickets, func(a, b dems.Ticket) bool {

@@ -1,22 +1,22 @@
-// Package linearizability checks whether a history is linearizable: whether the operations have an
-// order in which each takes effect at one instant between its call and its return, and the rules
-// explain every answer. It takes the rules from a model that shares no code with the state machine,
-// and explains violations. The search is Porcupine's. Check starts goroutines and waits for them.
+// Package linearizability checks whether a history is linearizable: whether the operations have an ordering in which
+// each takes effect at one instant between its call and its return, and the rules explain every response. It takes the
+// rules from a model that shares no code with the state machine, and explains violations. The search is Porcupine's.
+// Check starts goroutines and waits for them.
 //
-// A history is checked group by group: what happens in one group changes no answer in another one,
-// and a history is linearizable if each group's is. So groups must share no event, no monthly limit
-// of a customer, and no event ID that a customer books, and no booking may move to an event of
-// another group. The traffic takes care of that. Operations on the settings belong to every group.
-// The types that a history names have to exist. Groups share no order, and an operation names only tickets that
-// an answer of its group has shown before. A scan has the ticket's number in place of its code, or 0 for a
-// code that no ticket has. A transfer names its order. Groups share no plan. The cluster may be raised at any time.
+// A history is checked group by group: what happens in one group changes no response in another one, and a history is
+// linearizable if each group's is. So groups must share no event, no monthly limit of a customer, and no event ID that
+// a customer books, and no booking may move to an event of another group. The traffic takes care of that. Operations on
+// the settings belong to every group. The types that a history names have to exist. Groups share no order, and an
+// operation names only tickets that a response of its group has shown before. A scan has the ticket's number in place
+// of its code, or 0 for a code that no ticket has. A transfer names its order. Groups share no plan. The feature level
+// may be raised at any time.
 //
 // A hold may end between any two operations once it is due by the clients' clock, so that clock must
 // not be behind the cluster's. Sales must neither open nor close by themselves during a history.
 //
-// The search is quick where the log's order explains the answers. Operations whose outcome stays
-// unknown make it long: within the default bounds, a group of 300 operations by 8 clients may have
-// about 30 of them, or 15 if it has a violation.
+// The search is quick where the log's order explains the responses. Operations whose outcome stays unknown make it
+// long: within the default bounds, a group of 300 operations by 8 clients may have about 30 of them, or 15 if it has a
+// violation.
 package linearizability
 
 import (
@@ -41,7 +41,7 @@ type Options struct {
 	MemoryBytes  int64         // about what all searches together may remember; default 1 GiB
 }
 
-// maxExplained is how many violations are explained. Further ones have only their group.
+// maxExplained is how many violations are explained. For the others, only the group is reported.
 const maxExplained = 10
 
 // Result is the result of a check. A history is linearizable if there is neither a violation nor
@@ -54,7 +54,7 @@ type Result struct {
 	Duration   time.Duration
 }
 
-// Undecided is a group of which nothing is known.
+// Undecided is a group whose check reached a limit or was cancelled before it had a verdict.
 type Undecided struct {
 	Group      int
 	Operations int
@@ -122,13 +122,13 @@ type group struct {
 // finding is the verdict about a group, or the reason why there is none.
 type finding struct {
 	verdict  verdict
-	alongLog bool // unexplained along the log; of other orders nothing is known
+	alongLog bool // unexplained along the log; of other orderings nothing is known
 	reason   string
 }
 
 // split returns the groups of a history by number.
 func split(operations []history.Operation) []group {
-	sizes := map[int]int{} // operations are large, so no list shall grow
+	sizes := map[int]int{} // operations are large, so each list is allocated only once
 	for i := range operations {
 		sizes[operations[i].Group]++
 	}
@@ -151,15 +151,15 @@ func split(operations []history.Operation) []group {
 	return groups
 }
 
-// withSettings returns the operations of a group and those on the settings that can matter to them, in the
-// order of the calls. An answered one does not if another followed it and ended before the group began.
+// withSettings merges a group's operations with the changes of settings that can affect them, in call order. It omits a
+// change that was sent after the group's last return, or that was certainly overwritten before its first call.
 func withSettings(operations, settings []history.Operation) []history.Operation {
 	if len(settings) == 0 {
 		return operations
 	}
 	began, ended := operations[0].Call, slices.MaxFunc(operations, byReturn).Return
 
-	var replaced time.Duration // what was answered before then is no longer in force
+	var replaced time.Duration // settings that were acknowledged before this time are overwritten
 	for i := range settings {
 		if o := &settings[i]; o.Outcome == history.Answered && o.Return < began {
 			replaced = max(replaced, o.Call)
@@ -187,9 +187,9 @@ func (g group) unknown() int {
 	return count
 }
 
-// check looks for an order along the log first, which is fast, and only then for any order. If the
-// second search does not end, the first one decides, because a correct server leaves an order along
-// the log.
+// check first searches only the orderings in which writes follow their log indexes ("along the log"), which is fast. If
+// none fits, it searches all orderings. If that search is undecided, the first one's verdict stands, because the
+// responses of a correct server always fit the order of its log.
 func (g group) check(ctx context.Context, options Options) finding {
 	operations := relevant(g.operations)
 	alongLog := newSearch(ctx, operations, true, options).run()
@@ -197,7 +197,8 @@ func (g group) check(ctx context.Context, options Options) finding {
 		return finding{verdict: explained}
 	}
 	s := newSearch(ctx, operations, false, options)
-	s.memory /= 16 // it seldom changes the verdict, and a wrong server leaves many groups for it
+	// This search gets less memory: it seldom changes the verdict, and a faulty server makes it run for many groups.
+	s.memory /= 16
 	found := s.run()
 	if found == undecided && alongLog == unexplained {
 		return finding{verdict: unexplained, alongLog: true}
@@ -205,7 +206,7 @@ func (g group) check(ctx context.Context, options Options) finding {
 	return finding{verdict: found, reason: s.reason}
 }
 
-// relevant leaves out what explains nothing: what was not applied, and reads without an answer.
+// relevant leaves out what explains nothing: what was not applied, and reads without a response.
 func relevant(operations []history.Operation) []history.Operation {
 	return slices.DeleteFunc(slices.Clone(operations), func(o history.Operation) bool {
 		isRead := !o.Command.Op.Mutates() && o.Settings == nil
@@ -216,7 +217,7 @@ func relevant(operations []history.Operation) []history.Operation {
 // Disorder is two operations of which the log has the later one first.
 type Disorder struct {
 	Earlier history.Operation // was answered before the later one was sent
-	Later   history.Operation // mutates
+	Later   history.Operation // a write
 }
 
 func (d Disorder) String() string {
@@ -224,15 +225,14 @@ func (d Disorder) String() string {
 		&d.Earlier, &d.Later, d.Earlier.Result.Sequence, d.Later.Result.Sequence)
 }
 
-// CheckSequences compares the log indexes that clients were given with real time, over all groups.
-// It returns the mutations whose index is too low, in the order of the calls, each with an earlier
-// operation that shows it. So it finds a log whose order is not the one in which clients acted,
-// even where no answer shows it.
+// CheckSequences compares the log indexes that clients were given with real time, over all groups. It returns the
+// mutations whose index is too low, in the order of the calls, each with an earlier operation that shows it. So it
+// finds a log whose order is not the one in which clients acted, even where no response shows it.
 //
-// An operation that is answered before a mutation is sent has a smaller sequence: its index is in
-// the log by then, and the mutation's entry comes after. Replayed results follow the same rule,
-// because all attempts of an operation come after its call. Nothing follows for later reads: a
-// read's sequence is any index at which its answer holds, and may be an old one.
+// An operation that is answered before a mutation is sent has a smaller sequence: its index is in the log by then, and
+// the mutation's entry comes after. Replayed results follow the same rule, because all attempts of an operation come
+// after its call. Nothing follows for later reads: a read's sequence is any index at which its response holds, and may
+// be an old one.
 func CheckSequences(operations []history.Operation) []Disorder {
 	var answered []*history.Operation
 	for i := range operations {

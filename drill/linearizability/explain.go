@@ -12,15 +12,15 @@ import (
 	"dems/drill/history"
 )
 
-// Violation is a group whose history no order explains.
+// Violation is a group whose history no ordering explains.
 type Violation struct {
 	Group int
-	// AlongLog: no order along the log's sequences explains it, which a server that is right would
-	// leave; whether another one does could not be decided.
+	// AlongLog means that no ordering that follows the log explains the history, as one would on a correct server. The
+	// search among all other orderings was undecided.
 	AlongLog bool
-	// The others are zero where there are more than maxExplained.
+	// The following fields are set only for the first maxExplained violations.
 	Operations  []history.Operation // that have to be explained
-	Unplaced    history.Operation   // the first answer that does not fit into the order that comes furthest
+	Unplaced    history.Operation   // the first response that does not fit into the ordering that gets furthest
 	Explanation string              // for people
 }
 
@@ -32,7 +32,8 @@ func (v Violation) String() string {
 	return strings.TrimSpace(text + " " + v.Explanation)
 }
 
-// explain finds the order that comes furthest, and says what does not fit into it.
+// explain finds the valid partial ordering that gets furthest into the history, and describes the response at which it
+// fails.
 func (v *Violation) explain(ctx context.Context, g group, options Options) {
 	v.Operations = relevant(g.operations)
 	s := newSearch(ctx, v.Operations, v.AlongLog, options)
@@ -44,7 +45,8 @@ func (v *Violation) explain(ctx context.Context, g group, options Options) {
 		}
 	}
 	at := start()
-	again := newSearch(context.Background(), v.Operations, v.AlongLog, Options{}.withDefaults()) // s may be spent
+	// Replay that ordering to get its state. This needs a new search, because s may have used up its time or memory.
+	again := newSearch(context.Background(), v.Operations, v.AlongLog, Options{}.withDefaults())
 	for _, place := range furthest {
 		at = cmp.Or(again.step(at, &again.operations[place]), at)
 	}
@@ -55,7 +57,7 @@ func (v *Violation) explain(ctx context.Context, g group, options Options) {
 		"The booking rules would return: %s.", at.answered, s.answered, &v.Unplaced, at.possible[0].state, history.JSON(rules))
 }
 
-// firstLeftOut returns the operation that was answered first of those that are missing in an order.
+// firstLeftOut returns the earliest answered operation that is not in order, a list of indexes into s.operations.
 func (s *search) firstLeftOut(order []int) (first history.Operation) {
 	placed := make([]bool, len(s.operations))
 	for _, place := range order {
@@ -73,12 +75,12 @@ func byReturn(a, b history.Operation) int {
 	return cmp.Or(cmp.Compare(a.Return, b.Return), cmp.Compare(a.Number, b.Number))
 }
 
-// WriteHTML writes a page on which the operations of the violation can be seen in time, with the
-// orders that come furthest. ctx bounds the search for those.
+// WriteHTML writes a page on which the operations of the violation are shown on a timeline, with the orderings that get
+// furthest. ctx bounds the search for those.
 func (v Violation) WriteHTML(ctx context.Context, w io.Writer) error {
 	s := newSearch(ctx, v.Operations, false, Options{MemoryBytes: 1 << 27}.withDefaults())
 	_, info := porcupine.CheckOperationsVerbose(s.model(), s.history(), 0)
-	// The page needs the states, so a new search repeats the orders that were found.
+	// The page needs the states, so a new search repeats the orderings that were found.
 	shown := newSearch(context.Background(), v.Operations, false, Options{}.withDefaults())
 	return porcupine.Visualize(shown.model(), info, w)
 }

@@ -11,8 +11,10 @@ import (
 	"dems/internal/oracle/model"
 )
 
-// No client sees a hold end, and a history does not say when its cluster is raised. So an order of operations can lead
-// to several states, and later answers decide.
+// A history does not record when a hold expires, or when the feature level is raised. One ordering of operations can
+// therefore lead to several states, and the search keeps them all until later responses rule some out. For example,
+// once the hold on the last seat is due, the seat may be held or free. A booking that fails with event_full then leaves
+// only the first state.
 
 // instant is a time in milliseconds since 1970.
 type instant = int64
@@ -24,7 +26,7 @@ type possibility struct {
 	since instant // when the last of them was due
 }
 
-// possibilities have different states.
+// possibilities is a set: no two elements have equal states.
 type possibilities []possibility
 
 var hashSeed = maphash.MakeSeed()
@@ -47,8 +49,8 @@ func (p possibilities) index(wanted possibility) int {
 	})
 }
 
-// until returns all states that can be reached by an instant. Holds end oldest first, never early,
-// and perhaps late. The result is incomplete if spent reports true.
+// until returns the states that can exist at the time now, as the holds in p expire. Holds expire in the order in which
+// they are due, possibly late but never early. The result is incomplete if spent reports true.
 func (p possibilities) until(now instant, spent func() bool) possibilities {
 	reached := slices.DeleteFunc(slices.Clone(p), func(one possibility) bool { return one.since > now })
 	for i := 0; i < len(reached) && (i == 0 || !spent()); i++ {
@@ -61,8 +63,9 @@ func (p possibilities) until(now instant, spent func() bool) possibilities {
 	return reached
 }
 
-// after adds the states to which a step can lead, with or without a raise before it. A raise that makes no difference
-// yet is left to a later step. The step is that of an operation, or the end of a hold.
+// after adds the states that step can produce from from.state, either at its feature level or after a raise to a higher
+// one. If a raise makes no difference to this step, it adds no state, because a later step can still try it. step
+// applies the operation op, or expires a hold.
 func (p possibilities) after(from possibility, op dems.Op, step func(model.State) (model.State, bool)) possibilities {
 	next, fits := step(from.state)
 	if fits {

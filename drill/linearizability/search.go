@@ -13,11 +13,11 @@ import (
 	"dems/drill/history"
 )
 
-// verdict is the result of a search for an order.
+// verdict is the result of a search for an ordering of the operations.
 type verdict int
 
 const (
-	explained   verdict = iota + 1 // there is an order that explains every answer
+	explained   verdict = iota + 1 // there is an ordering that explains every response
 	unexplained                    // there is none
 	undecided                      // the search ended before it knew
 )
@@ -28,12 +28,12 @@ const (
 	partyBytes = 64  // of a party in a list
 )
 
-// search looks for an order of the operations of one group. Those without an answer are unknown.
+// search looks for an ordering of the operations of one group. Those without a response are unknown.
 type search struct {
 	operations []input
 	answered   int
-	// alongLog places answered mutations in the order of their sequences, in which a correct server
-	// has applied them. That leaves few orders to try.
+	// alongLog places answered mutations in the order of their sequences, in which a correct server has applied them.
+	// That leaves few orderings to try.
 	alongLog bool
 
 	// The search is bounded in time and memory. Porcupine's own timeout bounds no memory.
@@ -64,12 +64,12 @@ func (s *search) spent() bool {
 type input struct {
 	*history.Operation
 	timed   dems.Command // with the time of the call
-	latest  instant      // at which it takes effect
+	latest  instant      // the latest time at which it can take effect
 	ordered bool         // it is an answered mutation with a sequence
-	earlier int          // ordered ones that have smaller sequences
+	earlier int          // how many ordered operations have smaller sequences
 }
 
-// position is how far an order has come.
+// position is the state of the search after some operations have been put in order.
 type position struct {
 	possible possibilities
 	answered int // how many answered operations are placed
@@ -106,7 +106,8 @@ func newSearch(ctx context.Context, operations []history.Operation, alongLog boo
 	return s
 }
 
-// model returns the search as Porcupine wants it. An operation is an input; its answer is in it.
+// model returns the search as a Porcupine model. Porcupine's outputs are unused, because each input includes its
+// response.
 func (s *search) model() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return start() },
@@ -128,8 +129,7 @@ func (s *search) model() porcupine.Model {
 	}
 }
 
-// step returns the position after an operation that takes effect at a position; nil if the rules
-// answer something else there.
+// step returns the position that follows if o takes effect directly after at. It returns nil if o cannot come next.
 //
 // An unknown operation may never take effect. That is tried at the end, when only unknown
 // operations are left. Before, an unknown operation is placed only where it changes something,

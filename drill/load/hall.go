@@ -9,10 +9,11 @@ import (
 	"dems/client"
 )
 
-// rowPlaces is how many places each row of a hall has. The items of a sale fill it.
+// rowPlaces is the number of seats in each row. It is a multiple of seatsOfItem, so a sale leaves no single seats.
 const rowPlaces = 50
 
-// putHall puts the largest plan that there can be, unless it has done so before. The categories of a sale share it.
+// putHall uploads a seating plan of the maximum size as id, unless it has already done so. Each of saleCategories gets
+// an equal share of the seats.
 func (s *stage) putHall(ctx context.Context, api *client.Client, id dems.PlanID) error {
 	if slices.Contains(s.plans, id) {
 		return nil
@@ -28,7 +29,7 @@ func (s *stage) putHall(ctx context.Context, api *client.Client, id dems.PlanID)
 		}
 	}
 
-	// A plan that is put after the stage was cleared would stay.
+	// The request is never cancelled. Otherwise it might take effect after the cleanup, and leave the plan behind.
 	_, err := api.As(hallManager(id)).PutPlan(context.WithoutCancel(ctx), plan)
 	return err
 }

@@ -1,9 +1,9 @@
 // Package load puts front ends under load and measures them.
 //
-// It makes events of its own, does operations on them over a fixed number of persistent
-// connections, and removes the events. A refusal never counts as a success, and nothing is asked
-// again, because a client that repeats requests hides what is to be counted. Run starts a goroutine
-// for each connection and one for the progress, and waits for all of them.
+// It creates events of its own, does operations on them over a fixed number of persistent connections, and removes the
+// events. A rejection never counts as a success, and no request is retried, because retries would hide the failures
+// that are to be counted. Run starts a goroutine for each connection and one for the progress, and waits for all of
+// them.
 package load
 
 import (
@@ -30,7 +30,7 @@ const (
 	Book  Mix = "book"  // bookings; where every customer has booked an event, cancellations, and so on in turns
 	Read  Mix = "read"  // schedules and single events, half and half
 	Mixed Mix = "mixed" // half of each
-	// Orders is as Book, with orders of four seats, two of each event of a pair. It needs level 3.
+	// Orders is like Book, but each order has two seats at each of two events. It needs level 3.
 	Orders Mix = "orders"
 	// Sale is orders of four seats of one event, two in each of its categories, each by the next customer of any
 	// city. Nothing is cancelled, so an event is full after 250,000 orders. It needs level 3 and OwnIDs.
@@ -54,34 +54,35 @@ type Config struct {
 	Token       Tokens        // of everybody who takes part; nil where authentication is off
 	Connections int           // each with one request at a time
 	Duration    time.Duration // without the warm-up
-	Operations  uint64        // ends the load earlier, warm-up not counted; 0: it does not
+	Operations  uint64        // stop after this many, not counting the warm-up; 0: no limit
 	Warmup      time.Duration // how long operations are done before any is counted
-	// Rate is how many operations begin in a second on all connections together. An operation that
-	// begins late, because all connections wait, is measured from when it was due. 0: each
-	// connection goes on as soon as it has its answer.
+	// Rate is how many operations begin in a second on all connections together. An operation that begins late, because
+	// all connections wait, is measured from when it was due. 0: each connection continues as soon as it has its
+	// response.
 	Rate   float64
 	Mix    Mix
 	Events int
-	// Customers is how many customers of each city take part. With few, bookings and cancellations
-	// of one customer may overtake each other and are then refused.
+	// Customers is how many customers of each city take part. With few, bookings and cancellations of one customer may
+	// overtake each other and are then rejected.
 	Customers int
 	Keep      bool           // the events are not removed afterwards
-	Timeout   time.Duration  // for an answer
+	Timeout   time.Duration  // for a response
 	Seed      uint64         // decides which dates, events and customers are taken; 0: a random one
-	Progress  func(Progress) // called every second; nil: it is not
-	RootCAs   *x509.CertPool // the authorities of the front ends' certificates; nil: those of the system
+	Progress  func(Progress) // called every second; may be nil
+	RootCAs   *x509.CertPool // the CAs of the front ends' certificates; nil: those of the system
 
-	WithoutKeys bool // changes are sent without idempotency keys
-	// Batch has each connection send its operations as one stream, as a manager and with keys, without
-	// waiting for answers. Unlike a single request, a stream that breaks is sent again.
+	WithoutKeys bool // writes are sent without idempotency keys
+	// Batch has each connection send its operations as one stream, as a manager and with keys, without waiting for
+	// responses. Unlike a single request, a stream that breaks is sent again.
 	Batch bool
 	IDs   IDs
 	Shop  bool // one shop sends all operations, also those of streams; that needs level 3
-	// Places gives the events of a Sale a hall of 100,000 numbered seats, and each order the best. It needs level 4.
+	// Places gives the events of a Sale a hall of 100,000 numbered seats, and each order the best available ones. It
+	// needs level 4.
 	Places bool
 }
 
-// Defaults is a load for front ends that are still to be named.
+// Defaults is the default configuration. The caller has to add Endpoints.
 var Defaults = Config{
 	Connections: 64, Duration: 10 * time.Second, Warmup: time.Second, Mix: Book, Events: 1000, Customers: 1000,
 	Timeout: 10 * time.Second, IDs: ShortIDs,
@@ -146,14 +147,14 @@ type load struct {
 	*results
 	begin   time.Time
 	counted time.Time     // operations that begin from then on count
-	end     time.Time     // none begins from then on
-	issued  atomic.Uint64 // operations, with a Rate
-	begun   atomic.Uint64 // operations that count, with a number of Operations
+	end     time.Time     // no operation starts after this
+	issued  atomic.Uint64 // operations scheduled so far; used only with Config.Rate
+	begun   atomic.Uint64 // operations since the warm-up; used only with Config.Operations
 }
 
-// Run makes events, puts the front ends under load, removes the events and returns a report. When
-// ctx ends, the load does, and the report is about what was done until then. The report is nil if
-// there was no load; the error may be about events that could not be read or removed.
+// Run creates events, puts the front ends under load, removes the events and returns a report. When ctx ends, the load
+// does, and the report is about what was done until then. The report is nil if there was no load; the error may be
+// about events that could not be read or removed.
 func Run(ctx context.Context, config Config) (*Report, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
@@ -210,6 +211,7 @@ func (l *load) run(ctx context.Context) *Report {
 	return report
 }
 
+// tell calls Config.Progress every second until ctx ends.
 func (l *load) tell(ctx context.Context) {
 	var before uint64
 	for wait.For(ctx, time.Second) {

@@ -10,16 +10,16 @@ import (
 // seatsOfItem is how many seats an order has in each of its two items.
 const seatsOfItem = 2
 
-// pair is two events of one city, and the order that each of its customers makes of them. They order and cancel
-// in turns, as they would book the first event.
+// pair is two events in one city, and the order that each customer places for them. All customers order, then all
+// cancel, and so on. first.turns counts these operations.
 type pair struct {
 	first   *event
 	orderID string
 	items   []dems.Item
 }
 
-// inPairs reorders the events that next returns, so that each two are in one city. The orders of home customers
-// then meet no monthly limit.
+// inPairs reorders the events that next returns, so that each consecutive pair is in one city. The monthly limit then
+// does not apply to orders from customers of that city.
 func inPairs(next func() (dems.EventKey, bool)) func() (dems.EventKey, bool) {
 	single := make(map[dems.City]dems.EventKey)
 	var ready []dems.EventKey
@@ -45,7 +45,7 @@ func inPairs(next func() (dems.EventKey, bool)) func() (dems.EventKey, bool) {
 	}
 }
 
-// pairUp returns the pairs of an even number of events. No other run has their order IDs.
+// pairUp returns the pairs of an even number of events. run makes the order IDs unique to this load.
 func pairUp(events []*event, run string) (pairs []pair) {
 	for two := range slices.Chunk(events, 2) {
 		pairs = append(pairs, pair{

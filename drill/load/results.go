@@ -23,7 +23,7 @@ type Report struct {
 	IDs         IDs     `json:"ids"`
 	Shop        bool    `json:"shop,omitempty"`   // one shop sent all operations
 	Places      bool    `json:"places,omitempty"` // the seats were numbered
-	Keys        bool    `json:"keys"`             // changes had idempotency keys
+	Keys        bool    `json:"keys"`             // writes had idempotency keys
 	Seed        uint64  `json:"seed"`
 
 	Seconds float64 `json:"seconds"` // from the end of the warm-up to the last answer
@@ -39,9 +39,9 @@ type Report struct {
 	Interrupted        bool    `json:"interrupted"`
 }
 
-// Kind is the part of a load that is of one operation.
+// Kind holds the measurements for one kind of operation.
 type Kind struct {
-	Operation  string  `json:"operation,omitempty"` // absent: of all
+	Operation  string  `json:"operation,omitempty"` // absent in the total
 	Operations uint64  `json:"operations"`
 	PerSecond  float64 `json:"operationsPerSecond"`
 	Latency    Latency `json:"latencyMilliseconds"`
@@ -56,7 +56,7 @@ type Latency struct {
 	Max  float64 `json:"max"`
 }
 
-// isFailure reports whether the system did not do its work. Other codes are refusals.
+// isFailure reports whether the system did not do its work. Other codes are rejections.
 func isFailure(code dems.Code) bool {
 	return slices.Contains([]dems.Code{dems.Unavailable, dems.NoMajority, dems.Indeterminate, dems.Internal,
 		dems.RateLimited}, code)
@@ -81,7 +81,7 @@ func newHistogram() *hdrhistogram.Histogram {
 	return hdrhistogram.New(1, longestLatency.Microseconds(), 3)
 }
 
-// count takes an operation. The warm-up counts only for the progress.
+// count records the outcome of one operation. counts is false during the warm-up, which only shows in the progress.
 func (r *results) count(op dems.Op, code dems.Code, latency time.Duration, counts bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -113,7 +113,7 @@ func (r *results) progress() Progress {
 	return r.all
 }
 
-// report returns the report of a load that took so much processor time.
+// report returns the results of the load. cpu is the processor time that this process used for it.
 func (l *load) report(cpu time.Duration) *Report {
 	report := &Report{
 		Mix: l.Mix, Connections: l.Connections, Rate: l.Rate, Events: len(l.events), Customers: l.Customers,

@@ -10,7 +10,7 @@ import (
 	"dems/client"
 )
 
-// saleCategories are those of every event in a sale. Each may take all its seats.
+// saleCategories are those of every event in a sale. Each has a quota as large as the event's capacity.
 var saleCategories = []string{"balcony", "stalls"}
 
 // Sold is the outcome of a sale, warm-up included. Unless a request has failed or was interrupted, there are four
@@ -20,8 +20,8 @@ type Sold struct {
 	Seats  uint64 `json:"seats"`  // that the events have booked afterwards
 }
 
-// sale makes the orders of the mix Sale. Customers take turns by city, so most are visitors, whom the monthly limit
-// binds.
+// sale makes the orders of the mix Sale. Customers take turns by city, so most book outside their home city, where the
+// monthly limit applies.
 type sale struct {
 	cities dems.Cities
 	prefix string // of the customers' names; no other run has it

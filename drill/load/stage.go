@@ -16,11 +16,14 @@ import (
 )
 
 const (
-	setupParallel  = 12   // requests at once before and after the load
-	minSeeded      = 100  // bookings made beforehand where there are reads
-	customerStride = 7919 // between the first customers of two events: a prime, so that many events share few
+	setupParallel = 12  // requests at once before and after the load
+	minSeeded     = 100 // bookings made beforehand where there are reads
+	// The first customers of consecutive events are this far apart. It is a prime, so few events start with the same
+	// one.
+	customerStride = 7919
 )
 
+// stage is the data that a load sets up and works on: its events, seating plans and initial bookings.
 type stage struct {
 	customers uint64
 	shop      dems.UserID
@@ -36,16 +39,16 @@ type stage struct {
 // begins with another customer.
 type event struct {
 	key     dems.EventKey
-	patch   *dems.Patch   // has the date of an own ID, and the seats that an order needs
+	patch   *dems.Patch   // has the date of a custom ID, and the seats that an order needs
 	items   []dems.Item   // of each order in a sale
 	first   uint64        // number of its first customer
 	seeded  uint64        // customers who have booked it beforehand
-	turns   atomic.Uint64 // of the others, so far
+	turns   atomic.Uint64 // bookings and cancellations by the other customers so far
 	foreign bool          // somebody else made it at the same moment: not to be removed
 }
 
-// prepare makes the events and, where there are reads, bookings to read. The stage has to be
-// cleared, after an error as well.
+// prepare creates the events and, where there are reads, bookings to read. The stage has to be cleared, after an error
+// as well.
 func prepare(ctx context.Context, config Config, api *client.Client) (*stage, error) {
 	s := &stage{customers: uint64(config.Customers)}
 	calendar, err := traffic.NewCalendar(ctx, api, config.Seed)
@@ -53,7 +56,7 @@ func prepare(ctx context.Context, config Config, api *client.Client) (*stage, er
 		return s, fmt.Errorf("load: %w", err)
 	}
 
-	run := strings.ToLower(client.NewKey()[:8]) // no other load has these own IDs
+	run := strings.ToLower(client.NewKey()[:8]) // no other load has these custom IDs
 	if config.Mix == Sale {
 		if s.sale, err = newSale(ctx, api, run); err != nil {
 			return s, fmt.Errorf("load: %w", err)
@@ -100,7 +103,7 @@ func prepare(ctx context.Context, config Config, api *client.Client) (*stage, er
 	}
 
 	err = parallel(ctx, s.events, func(ctx context.Context, e *event) error {
-		// Nobody gives up: an event that is made after the stage was cleared would stay.
+		// The request is never cancelled. Otherwise it might take effect after the cleanup, and leave the event behind.
 		add := dems.Command{Op: dems.AddEvent, Event: e.key, Capacity: dems.MaxCapacity, Patch: e.patch}
 		added, err := api.As(manager(e.key)).Do(context.WithoutCancel(ctx), add)
 		if err == nil && added.Outcome != dems.Created {
@@ -150,7 +153,7 @@ func (s *stage) clear(ctx context.Context, api *client.Client) error {
 	return s.removeHalls(ctx, api)
 }
 
-// parallel does something with everything in a list, a few at a time, until that fails once.
+// parallel calls do for each element of list, setupParallel at a time, and stops at the first error.
 func parallel[T any](ctx context.Context, list []T, do func(context.Context, T) error) error {
 	group, ending := errgroup.WithContext(ctx)
 	group.SetLimit(setupParallel)
@@ -169,7 +172,8 @@ func manager(event dems.EventKey) dems.UserID {
 	return dems.UserID{City: event.ID.City, Role: dems.Manager, Number: 1}
 }
 
-// command returns the next command of a home customer of an event, who has no monthly limit.
+// command returns op for one of the event's customers. before is how many customers come before that one, starting at
+// event.first. They all live in the event's city, so the monthly limit does not apply.
 func (s *stage) command(op dems.Op, event *event, before uint64) dems.Command {
 	number := (event.first + before) % s.customers
 	customer := dems.UserID{City: event.key.ID.City, Role: dems.Customer}

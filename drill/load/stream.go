@@ -11,10 +11,11 @@ import (
 	"dems/internal/wait"
 )
 
-// maxOnTheWay is more operations than a client takes ahead of its answers.
+// maxOnTheWay is more than the number of commands that client.Batch reads ahead of the responses, so recording a sent
+// operation never blocks.
 const maxOnTheWay = 1 << 15
 
-// sent is an operation of a stream that awaits its answer.
+// sent is an operation of a stream that awaits its response.
 type sent struct {
 	op     dems.Op
 	start  time.Time
@@ -33,7 +34,7 @@ func (l *load) stream(ctx context.Context, number int) {
 	}
 	defer api.Close()
 
-	// Each stream has its own manager, because front ends limit the streams of one.
+	// Each stream has its own manager, because front ends limit the number of streams per user.
 	user := manager(l.events[0].key)
 	user.Number = uint16(number % maxCustomers)
 	if l.Shop {
@@ -74,7 +75,7 @@ func (l *load) streamOnce(ctx context.Context, api *client.Client, random *rand.
 
 	for answer, err := range api.Batch(ctx, commands) {
 		if err != nil {
-			cancel() // commands may be waiting for its turn
+			cancel() // commands may be waiting in l.next
 			return err
 		}
 

@@ -23,7 +23,7 @@ import (
 
 const (
 	failurePause = 50 * time.Millisecond // after a failure, so that a dead front end is not hammered
-	maxBodyBytes = 64 << 20              // of an answer
+	maxBodyBytes = 64 << 20              // of a response
 )
 
 // worker does one operation after the other over one persistent connection. Unlike http.Client it
@@ -97,8 +97,8 @@ func (l *load) start(ctx context.Context) (time.Time, bool) {
 	return time.Now(), ok
 }
 
-// do asks for an operation once. Without an answer, the code is what a client would conclude. An
-// answer that neither names the event or the order nor has a known code is Internal.
+// do sends c once, and returns the result's code. That is Unavailable if it cannot connect, and Indeterminate if no
+// response arrives. It is Internal if the response mentions neither the event or order nor a known code.
 func (w *worker) do(ctx context.Context, c *dems.Command) dems.Code {
 	request, err := w.request(c)
 	if err != nil {
@@ -189,13 +189,13 @@ func (w *worker) dial(ctx context.Context, to *url.URL) error {
 	return err
 }
 
-// exchange sends a request and returns the answer. After an error the connection is of no use.
+// exchange sends a request and returns the response. After an error the connection is of no use.
 func (w *worker) exchange(ctx context.Context, request *http.Request) (*http.Response, []byte, error) {
 	conn := w.conn
 	if err := conn.SetDeadline(time.Now().Add(w.Timeout)); err != nil {
 		return nil, nil, err
 	}
-	// SetDeadline fails only on a closed connection.
+	// When ctx ends, a deadline in the past interrupts the exchange. SetDeadline fails only on a closed connection.
 	defer context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })()
 	if err := errors.Join(request.Write(w.buffer), w.buffer.Flush()); err != nil {
 		return nil, nil, err

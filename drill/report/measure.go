@@ -12,10 +12,10 @@ import (
 const (
 	maxSlices    = 600
 	minSlice     = 100 * time.Millisecond
-	pauseTimeout = time.Second // without a waiting client, until a pause is over
+	pauseTimeout = time.Second // a pause is over once no client has been waiting for this long
 )
 
-// Measure fills in Operations, Writes, Reads, Slices, and the lower half of each round.
+// Measure fills in Operations, Writes, Reads, Slices, and each round's fields from WritePauseMS on.
 func (r *Report) Measure(operations []history.Operation) {
 	r.Operations = history.Count(operations)
 	for i := range operations {
@@ -30,7 +30,7 @@ func (r *Report) Measure(operations []history.Operation) {
 	})
 }
 
-// measure measures the writes or the reads, over all and in each round.
+// measure measures the writes or the reads, overall and in each round. of selects the round's fields for the results.
 func (r *Report) measure(operations []history.Operation, writes bool,
 	of func(*Round) (pause, slowest *float64)) Service {
 	var s Service
@@ -70,7 +70,7 @@ func (r *Report) measure(operations []history.Operation, writes bool,
 	return s
 }
 
-// during calls do for each round that has a part of a time.
+// during calls do for each round that overlaps the interval between from and to. part is the length of the overlap.
 func (r *Report) during(from, to time.Duration, do func(round *Round, part time.Duration)) {
 	first, _ := slices.BinarySearchFunc(r.Rounds, from, func(round Round, from time.Duration) int {
 		return cmp.Compare(duration(round.At), from+1)
@@ -88,7 +88,7 @@ type moment struct {
 	kind int
 }
 
-// The kinds, in the order that they have at one time.
+// The kinds of moment. Simultaneous moments are sorted in this order.
 const (
 	called = iota
 	gaveUp
@@ -97,17 +97,16 @@ const (
 
 // pauses calls found with every pause, in the order of time.
 //
-// A pause begins with a call, or with an answer while other clients wait, and ends with the next
-// answer. If no client waits for longer than pauseTimeout, because all gave up, the pause ends when
-// the last one did. So time in which nothing is asked for is no pause, but clients that give up
-// together and ask again do not split one.
+// A pause begins with a call, or with a response while other clients wait, and ends with the next response. If no
+// client waits for longer than pauseTimeout, because all gave up, the pause ends when the last one did. So time in
+// which nothing is asked for is no pause, but clients that give up together and ask again do not split one.
 func pauses(moments []moment, found func(from, to time.Duration)) {
 	slices.SortFunc(moments, func(a, b moment) int {
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.kind, b.kind))
 	})
 	var (
 		waiting     int
-		pausing     bool          // as always while clients wait
+		pausing     bool          // always true while clients wait
 		since, left time.Duration // when the pause began, and when a client gave up last
 	)
 	for _, m := range moments {
@@ -136,7 +135,8 @@ func pauses(moments []moment, found func(from, to time.Duration)) {
 	}
 }
 
-// percentile returns the smallest latency, in milliseconds, that so many of 1000 do not exceed.
+// percentile returns the smallest latency, in milliseconds, that at least of1000 thousandths of sorted do not exceed.
+// For example, of1000 is 990 for p99.
 func percentile(sorted []time.Duration, of1000 int) float64 {
 	if len(sorted) == 0 {
 		return 0
@@ -144,7 +144,8 @@ func percentile(sorted []time.Duration, of1000 int) float64 {
 	return Milliseconds(sorted[max(0, (len(sorted)*of1000+999)/1000-1)])
 }
 
-// slice returns slices of 1, 2 or 5 times a power of ten, as narrow as the limits allow.
+// slice divides the drill into at most maxSlices equal intervals, and sums up the operations that returned in each.
+// Their width is the smallest that suffices of 100 ms, 200 ms, 500 ms, 1 s, and so on.
 func slice(operations []history.Operation, seconds float64) []Slice {
 	width := minSlice
 	for i := 0; width*maxSlices < duration(seconds); i++ {

@@ -43,7 +43,7 @@ var (
 	}).ParseFS(pageFiles, "page/*.html"))
 )
 
-// tile is a figure that is worth being seen at once. A class is good, bad, or nothing.
+// tile is a headline figure on the page. Class is "good", "bad" or "".
 type tile struct{ Name, Value, Remark, Class string }
 
 func longest(name string, of Spread) tile {
@@ -88,8 +88,8 @@ func first[T any](v *view, list []T, most int, name string) []T {
 	return list[:most]
 }
 
-// plain makes a text from elsewhere fit to be shown: without control and formatting characters,
-// which could turn text around, and not too long.
+// plain makes a text from elsewhere fit to be shown: without control and formatting characters, which could reverse its
+// direction, and not too long.
 func plain(text string) string {
 	runes := []rune(strings.ToValidUTF8(text, string(utf8.RuneError)))
 	if len(runes) > maxRunes {
@@ -115,7 +115,7 @@ func number(n any) string {
 	return digits
 }
 
-// share writes a part of a whole; nothing of no whole.
+// share formats part as a percentage of whole. It returns "" if whole is 0.
 func share(part, whole uint64) string {
 	percent := 100 * float64(part) / float64(whole)
 	switch {

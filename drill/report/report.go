@@ -1,6 +1,6 @@
-// Package report is the report of a drill: figures, broken invariants, a timeline. It computes the
-// figures from a history, and owns the report's JSON form and its HTML page; demsctl prints the
-// tables. It never talks to a cluster, it does not check answers, and it starts no goroutine.
+// Package report is the report of a drill: figures, broken invariants, a timeline. It computes the figures from a
+// history, and owns the report's JSON form and its HTML page; demsctl prints the tables. It never talks to a cluster,
+// it does not check responses, and it starts no goroutine.
 package report
 
 import (
@@ -106,12 +106,12 @@ type Histories struct {
 // do not exceed.
 type Service struct {
 	Tried          uint64  `json:"tried"`
-	Answered       uint64  `json:"answered"` // done or refused
+	Answered       uint64  `json:"answered"` // done or rejected
 	P50MS          float64 `json:"p50Milliseconds"`
 	P99MS          float64 `json:"p99Milliseconds"`
 	P999MS         float64 `json:"p99.9Milliseconds"`
 	MaxMS          float64 `json:"maxMilliseconds"`
-	LongestPauseMS float64 `json:"longestPauseMilliseconds"` // without an answer, although some waited
+	LongestPauseMS float64 `json:"longestPauseMilliseconds"` // without a response, although some waited
 }
 
 // Round is one failure and its repair. A time that does not apply, or was not seen, is 0. Rounds
@@ -130,11 +130,11 @@ type Round struct {
 	ConvictMS float64 `json:"convictMilliseconds"` // until the conviction was seen
 	RepairMS  float64 `json:"repairMilliseconds"`  // until the node voted again
 	// Measure fills these:
-	WritePauseMS   float64 `json:"writePauseMilliseconds"`   // the longest part of a pause
+	WritePauseMS   float64 `json:"writePauseMilliseconds"`   // the longest pause, clipped to the round
 	ReadPauseMS    float64 `json:"readPauseMilliseconds"`    // the same
-	SlowestWriteMS float64 `json:"slowestWriteMilliseconds"` // of those on their way that were answered at last
+	SlowestWriteMS float64 `json:"slowestWriteMilliseconds"` // among the answered writes that overlap the round
 	SlowestReadMS  float64 `json:"slowestReadMilliseconds"`  // the same
-	Unanswered     uint64  `json:"unanswered"`               // failed or unknown, of those on their way
+	Unanswered     uint64  `json:"unanswered"`               // failed or unknown operations that overlap it
 }
 
 // Slice is a piece of the timeline. All are equally wide, so the last one may reach beyond the end.
@@ -208,7 +208,7 @@ func (r *Report) RoundEnd(round int) float64 {
 	return cmp.Or(r.Rounds[round].EndedAt, r.Seconds)
 }
 
-// RoundAt returns the round at a time, counted from 1; 0 if there was none.
+// RoundAt returns the number, from 1, of the round that was running at the time seconds, or 0 if none was.
 func (r *Report) RoundAt(seconds float64) int {
 	for i := len(r.Rounds) - 1; i >= 0; i-- {
 		if round := r.Rounds[i]; round.At <= seconds {
@@ -287,7 +287,7 @@ func (r *Report) summarize(scenario string) Summary {
 	return s
 }
 
-// applying leaves out the times that do not apply.
+// applying removes the zeros from times. They stand for rounds to which the measurement does not apply.
 func applying(times []float64) []float64 {
 	return slices.DeleteFunc(times, func(ms float64) bool { return ms == 0 })
 }

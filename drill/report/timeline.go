@@ -11,8 +11,8 @@ import (
 	"dems/cluster"
 )
 
-// Places in the drawing, in units of about a pixel. All parts share the time axis, from plotLeft to
-// plotRight. The template page/timeline.html draws the fixed parts.
+// Coordinates in the drawing, in units of about a pixel. All parts share the time axis, from plotLeft to plotRight. The
+// template page/timeline.html draws the fixed parts.
 const (
 	plotLeft         = 104
 	plotRight        = 1188
@@ -65,16 +65,16 @@ func (t *timeline) X(seconds float64) place {
 	return place(plotLeft + min(1, seconds/max(t.Seconds, minSlice.Seconds()))*(plotRight-plotLeft))
 }
 
-// Rect returns the attributes of a rectangle for a time, not too narrow to be seen.
+// Rect returns the attributes of a rectangle that spans the times from and to, and is wide enough to be visible.
 func (t *timeline) Rect(from, to float64, y, height int) template.HTMLAttr {
 	x := min(t.X(from), plotRight-0.5)
 	return template.HTMLAttr(fmt.Sprintf(`x="%v" y="%d" width="%v" height="%d"`, x, y, max(0.5, t.X(to)-x), height))
 }
 
-// Colour returns the colour of a node. It keeps that, and colours repeat after six.
+// Colour returns the index of node's colour, which is the same throughout the page. Colours repeat after six nodes.
 func (t *timeline) Colour(node string) int { return max(0, slices.Index(t.Nodes, node)) % 6 }
 
-// Fitting returns the first label that fits into a time.
+// Fitting returns the first of labels that fits between the times from and to, or "".
 func (t *timeline) Fitting(from, to float64, labels ...string) string {
 	at := slices.IndexFunc(labels, func(label string) bool {
 		return place(len([]rune(label)))*letterWidth+8 <= t.X(to)-t.X(from)
@@ -125,7 +125,7 @@ func (t *timeline) Ticks() []mark {
 	return ticks
 }
 
-// Throughput returns the answers of each slice as a column.
+// Throughput returns the responses of each slice as a column.
 func (t *timeline) Throughput() plot {
 	most := 1.0
 	for _, s := range t.Slices {
@@ -217,13 +217,14 @@ func decade(exponent int) string {
 	return number(int(math.Pow10(exponent-3))) + " s"
 }
 
-// severities say what to think of a kind of incident.
+// severities maps kinds of incident to the class that decides their colour and shape.
 var severities = map[string]string{
 	"accusation": "wary", "verdict": "wary", "suspicion": "wary", "conviction": "bad", "quarantine": "bad",
 	"no-majority": "bad", "bug": "bad", "recovery": "good", "readdition": "good",
 }
 
-// forms are the marks of incidents by severity, for people who do not see the colours.
+// forms are the SVG paths of the incident markers, by severity. The shapes differ for readers who cannot tell the
+// colours apart.
 var forms = map[string]string{
 	"bad": "m0-6l6 6l-6 6l-6-6z", "wary": "m0-5.5l5.5 10h-11z", "good": "m-5 0a5 5 0 1 0 10 0a5 5 0 1 0-10 0z",
 	"": "m-4-4h8v8h-8z",

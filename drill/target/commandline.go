@@ -37,8 +37,8 @@ func (c commandLine) word(flag string) string {
 	return value
 }
 
-// namesFolder reports whether the value of a flag is an absolute path that leads to a folder. The
-// value may end before anything that looks like a flag.
+// namesFolder reports whether the value of flag is an absolute path to the directory folder. A path can itself contain
+// " --", so each occurrence of that is tried as the end of the value.
 func (c commandLine) namesFolder(flag, folder string) bool {
 	rest := c.after(flag)
 	wanted, err := os.Stat(folder)

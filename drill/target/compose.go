@@ -17,12 +17,12 @@ const (
 	// commandTimeout bounds one command of the container engine. A restart waits 20 s for the node
 	// to end before it kills it: as long as docker-compose.yml gives nodes to hand leadership over.
 	commandTimeout = 50 * time.Second
-	// shown is what the engine says of a container, in fields between bars. A node's service has
-	// its name, and the command node.
+	// shown is the output format for docker ps. A container is a node if its command contains the word "node", and the
+	// name of its service is then the node's ID.
 	shown = `{{.ID}}|{{.Label "com.docker.compose.service"}}|{{.Command}}|{{.Ports}}`
 )
 
-// commands are those of the engine for what is done to a container.
+// commands maps each action to the arguments for docker.
 var commands = map[Action][]string{
 	Kill: {"kill"}, Start: {"start"}, Restart: {"restart", "-t", "20"}, Pause: {"pause"}, Resume: {"unpause"},
 }
@@ -32,7 +32,7 @@ var commands = map[Action][]string{
 type Compose struct {
 	project string
 	nodes   map[cluster.NodeID]string // the IDs of their containers
-	ports   string                    // of this machine that lead to the project, as the engine shows them
+	ports   string                    // the project's published ports, as docker ps prints them
 }
 
 // OpenCompose returns the cluster of a compose project. Its containers exist, but need not run.
@@ -78,7 +78,7 @@ func (c *Compose) Serves(endpoints []string) error {
 	return nil
 }
 
-// Do implements Cluster. The engine leaves a container down that was killed.
+// Do implements Cluster. A killed container stays down until the action Start.
 func (c *Compose) Do(ctx context.Context, action Action, id cluster.NodeID) error {
 	node, known := c.nodes[id]
 	if !known {

@@ -21,10 +21,10 @@ import (
 	"dems/internal/wait"
 )
 
-// checkInterval is how often a process is looked for that demsd dev starts.
+// checkInterval is how often await checks whether a node's process has exited or started.
 const checkInterval = 10 * time.Millisecond
 
-// signals are those that a node's process gets for what is done to it.
+// signals maps each action to the signal for the node's process.
 var signals = map[Action]syscall.Signal{
 	Kill: syscall.SIGKILL, Restart: syscall.SIGTERM, Pause: syscall.SIGSTOP, Resume: syscall.SIGCONT,
 }
@@ -36,7 +36,7 @@ type Dev struct {
 	system string // as runtime.GOOS
 }
 
-// OpenDev returns the cluster that keeps its data in a folder. It need not run.
+// OpenDev returns the cluster that keeps its data in a directory. It need not run.
 func OpenDev(dataDir string) (*Dev, error) {
 	folder, err := filepath.Abs(dataDir)
 	if err != nil {
@@ -70,7 +70,7 @@ func (d *Dev) Description() string {
 
 func (d *Dev) Nodes() []cluster.NodeID { return slices.Clone(d.nodes) }
 
-// Serves implements Cluster. Every endpoint has to be where a front end of the folder listens.
+// Serves implements Cluster. Every endpoint has to be where a front end of the directory listens.
 func (d *Dev) Serves(endpoints []string) error {
 	var ports []string
 	for number := 1; ; number++ {
@@ -104,7 +104,7 @@ func localPort(endpoint string) (port string, local bool) {
 	return parsed.Port(), parsed.Hostname() == "localhost" || address.IsLoopback()
 }
 
-// Do implements Cluster. It waits for demsd dev, which starts what has ended.
+// Do implements Cluster. It waits for demsd dev, which restarts every process that exits.
 func (d *Dev) Do(ctx context.Context, action Action, id cluster.NodeID) error {
 	if !slices.Contains(d.nodes, id) {
 		return unknownNode(id, d.nodes)
@@ -132,7 +132,7 @@ func (d *Dev) Do(ctx context.Context, action Action, id cluster.NodeID) error {
 // Heal implements Cluster.
 func (d *Dev) Heal(ctx context.Context) error { return heal(ctx, d) }
 
-// await waits until the process of a node is the one that is wanted; 0 is none.
+// await waits until wanted accepts the process ID of the node id. That is 0 while the node is not running.
 func (d *Dev) await(ctx context.Context, id cluster.NodeID, wanted func(pid int) bool) error {
 	for {
 		pid := 0
@@ -150,9 +150,8 @@ func (d *Dev) await(ctx context.Context, id cluster.NodeID, wanted func(pid int)
 	}
 }
 
-// find returns the process that a pid file names, with its command line. A pid file may outlive its
-// process, and another process may have got the number. So find checks that the command line names
-// the folder of the pid file.
+// find returns the process that a pid file names, with its command line. A pid file may outlive its process, and
+// another process may have got the number. So find checks that the command line names the directory of the pid file.
 func (d *Dev) find(name string) (*os.Process, commandLine, error) {
 	start := "start demsd dev --data-dir " + quote.Shell(d.folder)
 	folder := filepath.Join(d.folder, name)
@@ -164,7 +163,8 @@ func (d *Dev) find(name string) (*os.Process, commandLine, error) {
 	if err != nil || pid <= 1 {
 		return nil, "", fmt.Errorf("%s/pid contains no process ID; %s again", folder, start)
 	}
-	// before the command line is read: where the system has handles, it stays this process
+	// Get the process before checking its command line. On systems with process handles, a signal then reaches the
+	// checked process even if its ID is reused later.
 	process, err := os.FindProcess(pid)
 	if err != nil {
 		return nil, "", err

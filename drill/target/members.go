@@ -8,8 +8,8 @@ import (
 	"dems/cluster"
 )
 
-// Members returns the part of a cluster's processes that are its members. A removed node leaves its
-// folder or its container behind, and must not be started. The error names a member without a process.
+// Members returns c restricted to the nodes ids. A removed node leaves its directory or container behind, and must not
+// be started. Members fails if c does not control one of ids.
 func Members(c Cluster, ids []cluster.NodeID) (Cluster, error) {
 	for _, id := range ids {
 		if !slices.Contains(c.Nodes(), id) {

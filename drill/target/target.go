@@ -20,7 +20,7 @@ const (
 	Start   Action = "start"   // starts it after Kill; it need not have caught up yet
 	Restart Action = "restart" // asks its process to end, and starts another one
 	Pause   Action = "pause"   // stops its process without ending it
-	Resume  Action = "resume"  // lets a process go on that was stopped
+	Resume  Action = "resume"  // continues its process after Pause
 )
 
 // Cluster is the processes of a cluster. It is safe for concurrent use.
@@ -35,7 +35,7 @@ type Cluster interface {
 	Heal(ctx context.Context) error
 }
 
-// heal has every node run. Starting one that runs changes nothing.
+// heal resumes and starts every node. Starting a node that is running has no effect.
 func heal(ctx context.Context, c Cluster) error {
 	var problems []error
 	for _, id := range c.Nodes() {

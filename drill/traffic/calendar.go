@@ -12,10 +12,11 @@ import (
 	"dems/client"
 )
 
-// Unique events lie before all contended ones, so no booking is ever moved to one of them. A
-// contended group has a span of some days of one month. The groups of a team have ascending spans,
-// after everything that exists, so a removal with rebooking never leaves its group. Nothing else is
-// in their months, so the monthly limit depends on the group alone.
+// The dates keep the groups independent, although removing an event can move its bookings to a later one. The events of
+// unique groups come before all contended ones, so no booking is ever moved to them. Each contended group gets a span
+// of spanDays days within one month. A team's spans ascend and follow all existing events, so its current group has no
+// later events to move bookings to. No other events are in those months, so the monthly limit depends on the group
+// alone.
 const (
 	uniqueYear    = 2050
 	contendedYear = 2070
@@ -28,11 +29,11 @@ const (
 type Calendar struct {
 	cities dems.Cities
 	taken  map[dems.EventKey]bool
-	month  int // the first one of contended groups
+	month  int // the first month for contended groups
 
 	mu   sync.Mutex
-	next int // how many unique events were looked at
-	from int // the day where they begin, so that two runs with different seeds do not meet at once
+	next int // how many candidates Event has tried
+	from int // the first candidate's day; it depends on the seed, so that runs start apart
 }
 
 var errNoRoom = errors.New("traffic: events exist up to December 2099; remove those that earlier drills left behind")
@@ -115,8 +116,8 @@ type moment struct {
 	slot dems.Slot
 }
 
-// span returns the moments of a contended group, in order; false if the dates are used up. The
-// groups that come before it on its types and cities decide.
+// span returns the dates and time slots for a team's next contended group, in order. before is how many groups the team
+// has had. It returns false if the dates are used up.
 func (c *Calendar) span(before int) ([]moment, bool) {
 	month := c.month + before/spansOfMonth
 	if month > lastMonth {

@@ -16,17 +16,17 @@ import (
 // attempt is the outcome of one request.
 type attempt struct {
 	outcome history.Outcome
-	result  dems.Result // the answer, as the state machine gave it, but without codes
+	result  dems.Result // the response, as the state machine gave it, but without ticket codes
 	codes   codes       // of its tickets
-	err     error       // why there is no answer
-	problem string      // why the answer, or the error, is impossible; "" if it is not
+	err     error       // why there is no response
+	problem string      // why the response, or the error, is impossible; "" if it is not
 }
 
-// exchange does an operation under its key, in the name of its user.
+// exchange sends c as the user c.By with its idempotency key, and checks that the response is well-formed.
 func exchange(ctx context.Context, api *client.Client, c *dems.Command) attempt {
 	sent := *c
 	if c.Code != (dems.TicketCode{}) {
-		sent.Ticket = 0 // it only says what to expect
+		sent.Ticket = 0 // the code identifies the ticket; the number is only for checking the response
 	}
 
 	answer, err := api.As(c.By).Do(ctx, sent)
@@ -45,7 +45,8 @@ func exchange(ctx context.Context, api *client.Client, c *dems.Command) attempt 
 	return got
 }
 
-// countAllAsInside completes the events of an older front end, where nobody can step out.
+// countAllAsInside fills in the field inside, which older front ends omit. They have no check-outs, so every guest who
+// has checked in is inside.
 func countAllAsInside(body *dems.ResultBody) {
 	body.Event.Inside = body.Event.CheckedIn
 	for i := range body.Events {
@@ -53,8 +54,8 @@ func countAllAsInside(body *dems.ResultBody) {
 	}
 }
 
-// sameBody reports whether an answer has the expected body. Older front ends leave out the lists of the
-// box office.
+// sameBody reports whether a response has the expected body. Older front ends leave out the lists of holds,
+// waiting-list entries and released seats.
 func sameBody(want, got dems.ResultBody) bool {
 	if len(want.Holds)+len(want.Waits)+len(want.Released)+len(got.Holds)+len(got.Waits)+len(got.Released) == 0 {
 		want.Holds, want.Waits, want.Released = got.Holds, got.Waits, got.Released
@@ -62,8 +63,8 @@ func sameBody(want, got dems.ResultBody) bool {
 	return reflect.DeepEqual(want, got)
 }
 
-// resultOf returns the result from which the front end made an answer. If the answer contradicts
-// itself, or has fields of another operation, the result's body differs from it.
+// resultOf returns the result from which the front end made a response. If the response contradicts itself, or has
+// fields of another operation, the result's body differs from it.
 func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 	view := func(e dems.EventBody) dems.EventView {
 		v := dems.EventView{
@@ -91,7 +92,7 @@ func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 		r.Plans = []dems.Plan{*body.Plan}
 	}
 	if c.Op == dems.SwapEvent {
-		r.Customer = c.Customer // which the answer does not repeat
+		r.Customer = c.Customer // which the response does not repeat
 	}
 	for _, event := range body.Events {
 		r.Events = append(r.Events, view(event))
@@ -105,7 +106,7 @@ func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 	return r
 }
 
-// addAffected adds the bookings of a removed event to its result, and what the answer shows of their targets.
+// addAffected adds the bookings of a removed event to its result, and what the response shows of their targets.
 func addAffected(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 	for _, one := range body.Affected {
 		target := dems.EventKey{Type: one.Type, TypeName: one.TypeName, ID: one.ID}
@@ -124,7 +125,7 @@ func addAffected(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 	}
 }
 
-// addPlaces adds the holds, waits and captions of an answer to its result.
+// addPlaces adds the holds, waiting-list entries and captions of a response to its result.
 func addPlaces(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 	captioned := func(event dems.EventKey, caption dems.Caption) dems.EventKey {
 		one := dems.EventCaption{Event: event, Caption: caption}
@@ -162,8 +163,7 @@ func addPlaces(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 	}
 }
 
-// fits reports whether an answer is about what was asked, and its outcome is one that the operation
-// can have.
+// fits reports whether a response is about what was asked, and its outcome is one that the operation can have.
 func fits(c *dems.Command, r *dems.Result) bool {
 	isEvent, booking := r.Event.Key == c.Event, r.Booking
 	if c.Event.Type == 0 {
@@ -210,9 +210,9 @@ func fits(c *dems.Command, r *dems.Result) bool {
 	return isBooking
 }
 
-// refusals has the codes by which the rules refuse what the traffic asks for.
+// refusals is true for the codes with which the booking rules can legitimately reject the traffic's requests.
 var refusals = func() map[dems.Code]bool {
-	// Requests are well-formed, have fresh keys, fit the cluster's level, add few types and plans, and meet no bug.
+	// Requests are well-formed, have fresh keys, fit the cluster's level, add few types and plans, and trigger no bug.
 	impossible := []dems.Code{
 		dems.IdempotencyKeyReused, dems.UpgradeRequired, dems.TooManyTypes, dems.TooManyPlans, dems.CommandFailed,
 	}
@@ -241,8 +241,7 @@ func attemptOf(c *dems.Command, err error) attempt {
 	case ok && (failure.Code == dems.Unavailable || failure.Code == dems.RateLimited):
 		got.outcome = history.Failed
 	case !ok || failure.Code != dems.Indeterminate && failure.Code != dems.NoMajority:
-		// The front end failed inside, its answer cannot be read, or it refuses a request that
-		// nothing is wrong with.
+		// The front end failed inside, its response cannot be read, or it rejects a request that nothing is wrong with.
 		got.problem = got.err.Error()
 	}
 	if !c.Op.Mutates() {

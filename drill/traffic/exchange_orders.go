@@ -15,10 +15,11 @@ type codes map[uint64]dems.TicketCode
 // codeText matches whatever may be the code of a ticket.
 var codeText = regexp.MustCompile(`[A-Za-z0-9]{26,}`)
 
-// withoutCodes returns a text that may quote an answer, fit for a history or a report.
+// withoutCodes replaces anything in text that looks like a ticket code, so that it can go into a history or a report.
 func withoutCodes(text string) string { return codeText.ReplaceAllString(text, "…") }
 
-// takeCodes removes the codes from a result that nobody else has, and returns them.
+// takeCodes removes the ticket codes from r and returns them. It changes r's slices in place, so they must not be
+// shared.
 func takeCodes(r *dems.Result) (taken codes) {
 	take := func(tickets []dems.Ticket) {
 		for i, ticket := range tickets {
@@ -41,7 +42,7 @@ func takeCodes(r *dems.Result) (taken codes) {
 	return taken
 }
 
-// addTickets adds the order, the tickets and the booked party of an answer to its result.
+// addTickets adds the order, the tickets and the booked party of a response to its result.
 func addTickets(r *dems.Result, body *dems.ResultBody) {
 	if body.Order != nil {
 		r.Order = orderOf(body.Order)
@@ -68,7 +69,7 @@ func addTickets(r *dems.Result, body *dems.ResultBody) {
 	switch {
 	case body.New.Party != dems.Party{}:
 		r.Party = body.New.Party
-	case body.Booking.Tickets == nil: // else its party only sums them up
+	case body.Booking.Tickets == nil: // if tickets are listed, the party is only a summary of them
 		r.Party = body.Booking.Party
 	}
 }
@@ -141,7 +142,7 @@ func fitsTicket(c *dems.Command, r *dems.Result) bool {
 	return r.Outcome == dems.Cancelled
 }
 
-// refusalOf returns a refusal by the rules, with the item, the ticket, the places or the event that it names.
+// refusalOf returns a rejection by the rules, with the item, the ticket, the places or the event that it names.
 func refusalOf(c *dems.Command, failure *client.Error) attempt {
 	result := dems.Result{Code: failure.Code, Sequence: failure.Sequence, Item: failure.Item}
 	result.Party.Places, result.Party.TicketTypes, result.Booking = failure.Places, failure.TicketTypes, failure.Event

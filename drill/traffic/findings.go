@@ -49,7 +49,8 @@ func (t *Traffic) found(of finding, about fmt.Stringer, format string, arguments
 	t.findings[of].Break("%s: %s", about, fmt.Sprintf(format, arguments...))
 }
 
-// inspect looks at an answer by itself, while the events of all groups are in it.
+// inspect makes the checks that need only the single response r. It runs before group.cut removes the events of other
+// groups.
 func (t *Traffic) inspect(k *task, r *dems.Result) {
 	unique := k.group.unique != nil
 	seen := make(map[dems.EventKey]bool)
@@ -114,14 +115,15 @@ func (t *Traffic) inspectCategories(k *task, view *dems.EventView) {
 	}
 }
 
-// fitsAnybody reports whether any free seat of an event goes to anybody who waits.
+// fitsAnybody reports whether any free seat of the event would suit any waiting customer. Only then is it an error to
+// have both a free seat and a waiting list.
 func fitsAnybody(view *dems.EventView) bool {
 	details := cmp.Or(view.Details, &dems.Details{})
 	isOpen := details.Opens.Before(time.Now())
 	return isOpen && details.SeatsPerCustomer <= 1 && details.Categories == "" && details.Plan == ""
 }
 
-// conclude adds what follows from the last state of a group to the findings, once.
+// conclude adds what follows from the final state of a group to the findings, once.
 func (t *Traffic) conclude(g *group) {
 	if g.concluded {
 		return
@@ -161,7 +163,7 @@ func (t *Traffic) concludeUnique(g *group) {
 		}
 		there := slices.Contains(g.last[readSchedule(k.Command.Customer)].Bookings, event)
 		switch code := k.Result.Code; {
-		case k.Outcome == history.Unknown || code == dems.AlreadyBooked: // the latter is among the findings
+		case k.Outcome == history.Unknown || code == dems.AlreadyBooked: // inspect has reported the latter
 			unknown++
 		case k.Outcome == history.Answered && code == dems.OK:
 			if acknowledged++; !there {

@@ -19,7 +19,7 @@ type group struct {
 	operations int          // besides those that make the events
 	unique     *unique      // nil: the group is contended
 	office     *office      // nil: the group has no details, holds and waiting lists
-	programme  *programme   // nil: the group has no own IDs
+	programme  *programme   // nil: the group has no custom IDs
 	shop       *shop        // nil: the group has no parties, categories, orders and doors
 	plans      []*dems.Plan // of its events
 	opened     atomic.Bool
@@ -27,13 +27,14 @@ type group struct {
 
 	// mu guards what follows.
 	mu        sync.Mutex
-	lost      []*task // operations of unknown outcome for which no client asks at the moment
+	lost      []*task // operations of unknown outcome that no client is retrying
 	last      map[dems.Command]dems.Result
 	concluded bool
 }
 
 func (g *group) String() string { return fmt.Sprintf("group %d", g.number) }
 
+// opening returns the command that creates event.
 func (g *group) opening(event dems.EventKey, random *rand.Rand) dems.Command {
 	capacity := uint32(uniqueSeats)
 	if g.unique == nil {
@@ -60,6 +61,7 @@ func (g *group) choose(number int, random *rand.Rand) dems.Command {
 	return g.chooseContended(random)
 }
 
+// learn remembers the result of k, the group's operation with the given number, for later commands and checks.
 func (g *group) learn(number int, k *task) {
 	if g.office != nil {
 		g.office.learn(k)
@@ -95,14 +97,14 @@ func ofGroup[T any](g *group, list []T, event func(T) dems.EventKey) []T {
 	return slices.DeleteFunc(slices.Clone(list), func(one T) bool { return !slices.Contains(g.events, event(one)) })
 }
 
-// leave takes an operation of unknown outcome for which nobody asks any more.
+// leave stores k, whose outcome is unknown and whose client has stopped retrying, so that it can be settled later.
 func (g *group) leave(k *task) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.lost = append(g.lost, k)
 }
 
-// take returns the operations that were left, which belong to the caller from now on.
+// take removes and returns the operations that leave has stored.
 func (g *group) take() []*task {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -125,7 +127,7 @@ func readSchedule(customer dems.UserID) dems.Command {
 	return dems.Command{Op: dems.GetBookingSchedule, By: customer, Customer: customer}
 }
 
-// lastReads returns the reads of the last state that are still to be made.
+// lastReads returns the reads that are still needed to know the group's final state.
 func (g *group) lastReads() []dems.Command {
 	var reads []dems.Command
 	for _, event := range g.events {
@@ -139,8 +141,8 @@ func (g *group) lastReads() []dems.Command {
 	return slices.DeleteFunc(reads, func(read dems.Command) bool { _, made := g.last[read]; return made })
 }
 
-// keep takes the answer to a last read. It reports false if there is none, or none that such a read
-// can have.
+// keep stores the result of k, which has performed read, as part of the final state. It reports false if there was no
+// response, or an unexpected error.
 func (g *group) keep(read dems.Command, k *task) bool {
 	gone := read.Op == dems.GetEvent && k.Result.Code == dems.EventNotFound
 	if k.Outcome != history.Answered || k.Result.Code != dems.OK && !gone {

@@ -15,10 +15,11 @@ var halls = [][]dems.PlanRow{
 	{{Row: "stalls", Category: "stalls", Places: "5-1"}},
 }
 
-// pickedPlaces is how many places of each row are picked from. Not every row has them all.
+// pickedPlaces is the highest seat number that clients select in a row. Some rows are shorter, so some requests are for
+// seats that do not exist.
 const pickedPlaces = 5
 
-// addPlan gives a group with a programme one more plan, which is still to be put.
+// addPlan adds a seating plan to g, which must have a programme. It does not upload the plan.
 func (g *group) addPlan(city dems.City, rows []dems.PlanRow) {
 	id := fmt.Sprintf("%s:%s_%d", city, g.programme.name, len(g.plans)+1)
 	g.plans = append(g.plans, &dems.Plan{ID: dems.PlanID(id), Rows: rows})
@@ -28,7 +29,8 @@ func putPlan(plan *dems.Plan) dems.Command {
 	return dems.Command{Op: dems.PutPlan, By: manager(plan.ID.City(), 1), Plan: plan}
 }
 
-// addHalls lets the shop of a group use level 4, and perhaps level 5.
+// addHalls gives the group's shop its seating plans, which enables the operations of level 4. reseats also enables
+// those of level 5.
 func (g *group) addHalls(reseats bool) {
 	for _, rows := range halls {
 		g.addPlan(g.shop.events[0].ID.City, rows)
@@ -36,7 +38,8 @@ func (g *group) addHalls(reseats bool) {
 	g.shop.plans, g.shop.reseats = g.plans, reseats
 }
 
-// anyPlaces returns some places of a category, or mostly none.
+// anyPlaces returns random seat numbers in category for one call in three. Otherwise it returns "", which leaves the
+// choice to the cluster.
 func anyPlaces(category string, seats uint32, random *rand.Rand) dems.PlaceList {
 	if category == "" || seats > pickedPlaces || random.IntN(3) > 0 {
 		return ""
@@ -49,7 +52,7 @@ func anyPlaces(category string, seats uint32, random *rand.Rand) dems.PlaceList 
 	return dems.NewPlaceList(names...)
 }
 
-// varyInHallLocked adds places and conditions to a command, or puts an operation of level 4 in its place.
+// varyInHallLocked randomly adds seat numbers and preconditions to c, or replaces it with an operation of level 4.
 func (s *shop) varyInHallLocked(c *dems.Command, customer dems.UserID, random *rand.Rand) {
 	switch choice := random.IntN(8); {
 	case c.Op == dems.BookEvent, c.Op == dems.HoldSeat:

@@ -11,12 +11,12 @@ const (
 	contendedCustomers = 9                        // of a group
 	momentsOfGroup     = 4                        // each is an event of each type and city of the group
 	maxSeats           = 4                        // of a contended event
-	managers           = 50                       // of each city that ask
-	customersOfTeam    = 133 * contendedCustomers // of each city, in turn; they come again in another month
+	managers           = 50                       // how many managers of each city send requests
+	customersOfTeam    = 133 * contendedCustomers // customer numbers per team; they are reused in a later month
 )
 
-// contendedGroups returns a function that makes the groups of a team, on types and cities of its
-// own.
+// contendedGroups returns a function that creates the next group for the team with the given number. share lists the
+// pairs of event type and city that only this team uses.
 func (t *Traffic) contendedGroups(share []pair, number int, seed uint64) func() (*group, bool) {
 	random, before := rand.New(rand.NewPCG(seed, 0)), 0
 	return func() (*group, bool) {
@@ -28,7 +28,8 @@ func (t *Traffic) contendedGroups(share []pair, number int, seed uint64) func() 
 		moments = moments[:momentsOfGroup]
 
 		pairs, hasOwn := share, t.Settings != nil && (number+before)%3 != 1
-		if hasOwn && t.hasOwnType { // in a city of the team's own, as there are no more teams than cities
+		// Each team uses the custom type in a different city. There are no more teams than cities.
+		if hasOwn && t.hasOwnType {
 			pairs = append(slices.Clip(share), pair{dems.OwnType, t.calendar.cities[number].City})
 		}
 
@@ -57,7 +58,8 @@ func (t *Traffic) contendedGroups(share []pair, number int, seed uint64) func() 
 	}
 }
 
-// contendedCustomersOf returns the customers of a team's next group: of all cities in turn.
+// contendedCustomersOf returns the customers of a team's next group: they come from all cities in turn. before is how
+// many groups the team has had.
 func contendedCustomersOf(cities dems.Cities, team, before int) []dems.UserID {
 	customers := make([]dems.UserID, contendedCustomers)
 	for i := range customers {
@@ -67,7 +69,7 @@ func contendedCustomersOf(cities dems.Cities, team, before int) []dems.UserID {
 	return customers
 }
 
-// mix is a hundred operations that clients choose from, so that every refusal happens.
+// mix is a hundred operations that clients choose from, so that every rejection happens.
 var mix = slices.Concat(
 	slices.Repeat([]dems.Op{dems.BookEvent}, 35), slices.Repeat([]dems.Op{dems.CancelEvent}, 20),
 	slices.Repeat([]dems.Op{dems.SwapEvent}, 15), slices.Repeat([]dems.Op{dems.AddEvent}, 9),
@@ -123,7 +125,7 @@ func (g *group) chooseContended(random *rand.Rand) dems.Command {
 	if g.shop != nil {
 		g.shop.vary(&command, customer, random)
 	}
-	if random.IntN(12) == 0 { // somebody who mostly may not
+	if random.IntN(12) == 0 { // a random user, who usually lacks permission
 		command.By = g.customers[random.IntN(len(g.customers))]
 		if random.IntN(2) == 0 {
 			command.By = anyManager(command.By.City, random)
@@ -136,6 +138,7 @@ func anyManager(city dems.City, random *rand.Rand) dems.UserID {
 	return manager(city, uint16(1+random.IntN(managers)))
 }
 
+// pair is an event type in a city. Unless a removal specifies its target, it moves bookings only within one pair.
 type pair struct {
 	eventType dems.EventType // OwnType stands for ownType
 	city      dems.City
@@ -174,12 +177,13 @@ const (
 	lastUniqueCustomer  = 9000
 )
 
-// unique is the event of a unique group, which each customer books once. Nobody cancels.
+// unique records the bookings of a unique group, in which each customer books the only event once. Nobody cancels.
 type unique struct {
 	booked [uniqueCustomers]*task // nil: not asked for
 }
 
-// nextUnique returns the next unique group. Its customers are at home, without a monthly limit.
+// nextUnique returns the next unique group. Its customers live in the event's city, so the monthly limit does not
+// apply.
 func (t *Traffic) nextUnique() (*group, bool) {
 	event, free := t.calendar.Event()
 	if !free {
@@ -199,7 +203,8 @@ func (t *Traffic) nextUnique() (*group, bool) {
 	return g, true
 }
 
-// bookingOf returns the customer whose booking an operation is. Every third operation is a read.
+// bookingOf returns the index of the customer who books in the operation with the given number. Every third operation
+// is a read, so operations 0, 1, 3 and 4 belong to customers 0, 1, 2 and 3.
 func bookingOf(number int) int { return number - number/3 }
 
 // chooseUnique returns the booking of the next customer, or a read that shows bookings.

@@ -22,7 +22,7 @@ var officeMix = slices.Concat(
 	slices.Repeat([]dems.Op{dems.ListWaitlist}, 3),
 )
 
-// holdSeconds are the lengths of holds. Most end while their group is at work.
+// holdSeconds are the lengths of holds. Most expire while their group is still in use.
 var holdSeconds = []uint32{1, 1, 2, 30}
 
 // windows are sales windows. None opens or closes while a drill runs, which the model of the rules needs.
@@ -30,17 +30,19 @@ var windows = []dems.Details{
 	{}, {}, {Opens: yearBegins(1990), Closes: yearBegins(9000)}, {Closes: yearBegins(1990)}, {Opens: yearBegins(9000)},
 }
 
-// office is what the clients of a group have seen of its box office. It is safe for concurrent use.
+// office remembers the revisions, holds and waiting-list entries that a group's clients have seen, so that later
+// commands can refer to them. It is safe for concurrent use.
 type office struct {
 	mu        sync.Mutex
 	revisions map[dems.EventKey]uint64
-	hold      dems.Hold // the last one, as is wait; they may have ended
+	hold      dems.Hold // the last hold seen; like wait, it may no longer exist
 	wait      dems.Wait
 }
 
 func newOffice() *office { return &office{revisions: make(map[dems.EventKey]uint64)} }
 
-// furnish gives a new event a title and so few seats that lists form. Every second one makes offers.
+// furnish gives the event that c creates a title, and so few seats that a waiting list forms. Half of the events offer
+// a freed seat instead of booking it.
 func furnish(c *dems.Command, random *rand.Rand) {
 	c.Capacity = 1 + random.Uint32N(2)
 	c.Patch = dems.NewPatch(dems.Details{Title: `Café "Zoë"; 東京`, OfferSeconds: random.Uint32N(2)})
@@ -65,7 +67,8 @@ func (o *office) learn(k *task) {
 	}
 }
 
-// favour returns an event or, every second time, the last one that had a list. So lists get long, and are served.
+// favour returns event or, half of the time, the event of the last waiting-list entry seen. This makes waiting lists
+// grow, and frees seats for them.
 func (o *office) favour(event dems.EventKey, random *rand.Rand) dems.EventKey {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -76,7 +79,7 @@ func (o *office) favour(event dems.EventKey, random *rand.Rand) dems.EventKey {
 	return event
 }
 
-// vary adds the parameters of the box office to a command, or aims it at a known hold or wait.
+// vary adds the parameters of the box office to a command, or aims it at a known hold or waiting-list entry.
 func (o *office) vary(c *dems.Command, random *rand.Rand) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -103,7 +106,7 @@ func (o *office) vary(c *dems.Command, random *rand.Rand) {
 	}
 }
 
-// aim has a customer ask for an event, if that is wanted and there is such a customer.
+// aim turns c into a request by customer for event, if isWanted is true and customer is set.
 func aim(c *dems.Command, customer dems.UserID, event dems.EventKey, isWanted bool) {
 	if isWanted && customer != (dems.UserID{}) {
 		c.By, c.Customer, c.Event = customer, customer, event

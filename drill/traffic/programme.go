@@ -13,12 +13,14 @@ import (
 // ownType is the type that the traffic adds at level 3. No type can be removed, so all drills share this one.
 const ownType = "drill"
 
-// programme is what a group with own IDs has. No other group's event has one of its titles, and an own event
-// never loses its title. So a removal by title stays within the group, wherever the dates are.
+// programme generates the custom IDs, titles and dates of a group that uses custom IDs.
+//
+// Removing an event with a custom ID moves its bookings to an event with the same title. Titles are unique to the
+// group, and such an event always has one, so bookings stay within the group whatever the dates are.
 type programme struct {
-	name   string // of the group, and of no other in any drill; it is valid in every own ID
+	name   string // unique to the group across all drills; valid in any custom ID
 	titles [2]string
-	days   []dems.Date // that its own events move among
+	days   []dems.Date // the possible dates of its events with custom IDs
 }
 
 // addOwnType adds ownType to a cluster that can have it.
@@ -46,20 +48,22 @@ func (t *Traffic) newProgramme(g *group, days ...dems.Date) *programme {
 	return &programme{name: name, titles: [2]string{"Hamlet " + name, "hamlet " + name}, days: days}
 }
 
-// event returns a key with an own ID in place of a short one. Events that shared the short ID share the own one.
+// event returns the key short with a custom ID instead. Events that shared a short ID also share the custom ID.
 func (p *programme) event(short dems.EventKey) dems.EventKey {
 	name := fmt.Sprintf("%s_%d.%d", p.name, short.ID.Date.Day, short.ID.Slot)
 	return short.WithID(dems.EventID{City: short.ID.City, Name: name})
 }
 
-// customer returns the own ID of a number in a city. Those of 2n and 2n+1 differ only in case.
+// customer returns a custom ID for the customer with the given number in city. The IDs for 2n and 2n+1 differ only in
+// case.
 func (p *programme) customer(city dems.City, number int) dems.UserID {
 	name := fmt.Sprintf("%s|%c:%d", p.name, "aA"[number%2], number/2)
 	return dems.UserID{City: city, Role: dems.Customer, Name: name}
 }
 
-// mixOwn gives a contended group own IDs for most of its events and customers. Its own events can move
-// to the next month, where its short customers have no other group.
+// mixOwn gives a contended group custom IDs for most of its events and customers. Events with custom IDs can also be
+// moved to the next month. That affects no other group's monthly limit, because the customers with short IDs are not
+// reused in that month.
 func (t *Traffic) mixOwn(g *group, moments []moment) {
 	days := []dems.Date{monthAfter(moments[0].date)}
 	for _, moment := range moments {
@@ -79,7 +83,7 @@ func (t *Traffic) mixOwn(g *group, moments []moment) {
 	}
 }
 
-// makeOwn gives a group of one event own IDs for that event and for all its customers.
+// makeOwn gives a group of one event custom IDs for that event and for all its customers.
 func (t *Traffic) makeOwn(g *group) {
 	g.programme = t.newProgramme(g, g.events[0].ID.Date)
 	g.events[0] = g.programme.event(g.events[0])
@@ -89,8 +93,7 @@ func (t *Traffic) makeOwn(g *group) {
 	}
 }
 
-// monthAfter returns the same day of the next month, or the date itself in the last month of all. The day is
-// one that every month has.
+// monthAfter returns the same day of the next month, or the date itself in December 2099. The day must be at most 28.
 func monthAfter(date dems.Date) dems.Date {
 	switch {
 	case date.MonthNumber() == lastMonth:
@@ -101,7 +104,8 @@ func monthAfter(date dems.Date) dems.Date {
 	return dems.Date{Year: date.Year, Month: date.Month + 1, Day: date.Day}
 }
 
-// vary adds what level 3 has to a command about some events: dates and titles, a target, or an own manager.
+// vary randomly adds features of level 3 to c: dates and titles, one of events as the target of a removal, or a manager
+// with a custom ID.
 func (p *programme) vary(c *dems.Command, events []dems.EventKey, random *rand.Rand) {
 	if c.By.IsManager() && random.IntN(2) == 0 {
 		c.By = dems.UserID{City: c.By.City, Role: dems.Manager, Name: fmt.Sprint("drill-", c.By.Number)}
@@ -117,8 +121,8 @@ func (p *programme) vary(c *dems.Command, events []dems.EventKey, random *rand.R
 	}
 }
 
-// reschedule adds a title and times to the patch of an addEvent, and dates for an own ID. An update of an
-// event that has to exist sometimes keeps them.
+// reschedule adds a title and times to the patch of an addEvent, and dates for a custom ID. An update of an event that
+// has to exist sometimes keeps them.
 func (p *programme) reschedule(c *dems.Command, random *rand.Rand) {
 	hasToExist := c.If.Exists || c.If.Revision != 0
 	if hasToExist && !c.Patch.Changes(dems.ParamTitle) && random.IntN(2) == 0 {

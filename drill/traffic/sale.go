@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	// saleSeconds is how long holds and offers last. A seat is sold after some rounds of that length.
+	// saleSeconds is how long holds and offers last. Several can expire before a seat is sold.
 	saleSeconds = 2
-	// arrivalTime is the least time over which the customers arrive, so that failures strike meanwhile.
+	// arrivalTime is the least time over which the customers arrive, so that the failures happen during the sale.
 	arrivalTime     = 4 * time.Second
 	customersOfCity = 10_000
 
 	soldOnce = "seats not sold once" // the name of an invariant
 )
 
-// selling is what both kinds of sales have.
+// selling is the part that Sale and OrderSale share.
 type selling struct {
 	traffic *Traffic
 	group   *group
@@ -32,12 +32,11 @@ type selling struct {
 	figures report.Sale
 }
 
-// Sale is the load of a drill in which many customers want the seats of one event. Each asks for a
-// hold, and joins the waiting list if the event is full. The shop learns of holds and offers from the
-// changes. It books them for two customers of three; the others let theirs expire. Meanwhile customers
-// try to get past the list.
+// Sale is the load of a drill in which many customers want the seats of one event. Each asks for a hold, and joins the
+// waiting list if the event is full. The shop learns of holds and offers from the changes. It books them for two
+// customers of three; the others let theirs expire. Meanwhile customers try to jump the queue.
 //
-// Its history is one group, and too long for a search for its order. Follow has to be given all changes.
+// Its history is one group, and too long to check for linearizability. Follow has to be given all changes.
 type Sale struct {
 	selling
 	event     dems.EventKey
@@ -107,7 +106,7 @@ func (s *Sale) Run(ctx context.Context) error {
 	return errors.Join(ended, err)
 }
 
-// openSale makes an event of a sale.
+// openSale creates an event of a sale.
 func (t *Traffic) openSale(u until, g *group, event dems.EventKey, seats uint32, details dems.Details) error {
 	k := t.workers[0].perform(u, g, dems.Command{
 		Op: dems.AddEvent, By: manager(event.ID.City, 1), Event: event, Capacity: seats,
@@ -133,7 +132,7 @@ func (s *Sale) arrive(u until, workers []*worker) {
 	})
 }
 
-// want gets a customer a hold, or a place on the list.
+// want gets customer a hold or a waiting-list entry. If a seat is freed between the two requests, it starts again.
 func (s *Sale) want(u until, w *worker, customer dems.UserID) {
 	for s.ask(u, w, dems.HoldSeat, customer) == dems.EventFull {
 		if s.ask(u, w, dems.JoinWaitlist, customer) != dems.SeatsAvailable {
@@ -156,7 +155,8 @@ func (s *Sale) pay(u until, w *worker) {
 	}
 }
 
-// push has customers look at their place, or ask for a hold again. The rules let nobody past the list.
+// push keeps sending requests from random customers, who read their schedules or try to jump the queue with another
+// hold. The rules must let nobody overtake the waiting list.
 func (s *Sale) push(u until, w *worker) {
 	for s.traffic.pace.wait(u.begin) {
 		customer := s.group.customers[w.random.IntN(len(s.group.customers))]
@@ -168,7 +168,7 @@ func (s *Sale) push(u until, w *worker) {
 	}
 }
 
-// ask returns the code of a customer's operation on the event. It is Unavailable without an answer.
+// ask returns the code of a customer's operation on the event. It is Unavailable without a response.
 func (s *Sale) ask(u until, w *worker, op dems.Op, customer dems.UserID) dems.Code {
 	command := dems.Command{Op: op, By: customer, Customer: customer, Event: s.event}
 	if op == dems.HoldSeat {
@@ -241,7 +241,7 @@ func (s *Sale) IsOver() bool {
 	return f.Arrived == f.Customers && f.Sold >= f.Seats
 }
 
-// Settle asks again for what is unknown, and reads the event.
+// Settle retries the operations with an unknown outcome, and reads the event.
 func (s *Sale) Settle(ctx context.Context) error {
 	u, w := until{ctx, ctx}, s.traffic.workers[0]
 	for _, k := range s.group.take() {
@@ -281,7 +281,7 @@ func (s *Sale) Findings() []report.Invariant {
 	defer s.mu.Unlock()
 
 	f := &s.figures
-	isOver := f.Sold >= f.Seats // an interrupted sale is not
+	isOver := f.Sold >= f.Seats // false if the sale was interrupted
 	if int(s.last.Booked) != acknowledged || f.Sold != acknowledged || isOver && f.Sold != f.Seats {
 		sold.Break("of %d seats, the event shows %d as booked, %d bookings were acknowledged, and the change feed has "+
 			"%d",

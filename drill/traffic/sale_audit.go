@@ -11,8 +11,8 @@ import (
 	"dems/internal/oracle/ledger"
 )
 
-// audit checks a sale of orders. It keeps three accounts, from the answers to the shop, from the changes and from an
-// export, and counts the seats of each itself. It never gets a code. It is safe for concurrent use.
+// audit checks a sale of orders. It keeps three accounts, from the responses to the shop, from the changes and from an
+// export, and counts the seats of each itself. It never sees a ticket code. It is safe for concurrent use.
 type audit struct {
 	stock stock
 
@@ -24,7 +24,7 @@ type audit struct {
 	oversold, partial, door   report.Invariant      // so far
 }
 
-// account is the orders of a sale as one source tells of them.
+// account is the orders of a sale according to one source.
 type account struct {
 	source   string
 	orders   map[string]*dems.Order // held and booked ones, by ID
@@ -56,15 +56,15 @@ func (a *audit) expect(id string, items []dems.Item) {
 	a.asked[id] = items
 }
 
-// see checks an order in any answer.
+// see checks an order in any response.
 func (a *audit) see(order *dems.Order) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.checkWholeLocked(a.answers, order)
 }
 
-// confirm takes an order that the shop was told is booked. A held one would not count: the shop does not learn
-// when it ends.
+// confirm records an order that a response has shown as booked. Held orders are not recorded from responses, because no
+// response says when they expire.
 func (a *audit) confirm(order *dems.Order) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -129,7 +129,7 @@ func (a *audit) export(lines []dems.ExportLine) {
 	}
 }
 
-// scan takes the answers that the doors have got for a ticket.
+// scan takes the responses that the doors have got for a ticket.
 func (a *audit) scan(ticket uint64, answers []dems.Result) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -146,7 +146,7 @@ func (a *audit) scan(ticket uint64, answers []dems.Result) {
 	a.answers.checkIns[ticket] += len(passes)
 
 	switch {
-	case len(answers) < doors: // the drill reports operations without an answer
+	case len(answers) < doors: // the drill reports operations without a response
 	case len(passes) != 1 || len(refusals) != doors-1:
 		a.door.Break("ticket %d was admitted %d times; the door scanners received %s", ticket, len(passes),
 			history.JSON(answers))
@@ -183,7 +183,7 @@ func (a *audit) checkWholeLocked(in *account, order *dems.Order) {
 	}
 }
 
-// enterLocked puts an order in the place of the one with its ID.
+// enterLocked records order in the account, replacing any earlier version, and updates the seat counts.
 func (a *audit) enterLocked(in *account, order *dems.Order) {
 	if before := in.orders[order.ID]; before != nil {
 		for _, item := range before.Items {

@@ -17,7 +17,7 @@ type scan struct {
 	tasks  [doors]*task
 }
 
-// answers returns the answers that the doors have got.
+// answers returns the responses that the doors have got.
 func (s scan) answers() (answers []dems.Result) {
 	for _, k := range s.tasks {
 		if k.Outcome == history.Answered {
@@ -34,7 +34,7 @@ func (s *OrderSale) admit(u until) {
 		s.traffic.note("Both door scanners used the same front end, because the drill has only one endpoint.")
 	}
 
-	lanes := len(workers) / doors // each has a client at every door
+	lanes := len(workers) / doors // a lane is one client per door, which together scan one ticket at a time
 	each(workers[:lanes], len(tickets), func(first *worker, i int) {
 		if u.begin.Err() != nil {
 			return
@@ -55,7 +55,7 @@ func (s *OrderSale) admit(u until) {
 	})
 }
 
-// tickets returns those that the shop was given, with their events and codes.
+// tickets returns the tickets of the confirmed orders, with their events and codes.
 func (s *OrderSale) tickets() (tickets []dems.Ticket) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

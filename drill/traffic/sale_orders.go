@@ -36,14 +36,14 @@ const (
 // fates are given to the customers in turn.
 var fates = []fate{confirmed, released, confirmed, confirmed, expired, confirmed}
 
-// OrderSale is the load of a drill in which one shop sells the seats of two events in orders, and two doors
-// then scan every ticket. It needs level 3. With Config.Places the seats are numbered, and orders get the best.
+// OrderSale is the load of a drill in which one shop sells the seats of two events in orders, and two doors then scan
+// every ticket. It needs level 3. With Config.Places the seats are numbered, and orders get the best available ones.
 //
-// The shop holds an order for each customer. It confirms two in three, and releases the others or lets them
-// expire. A customer whose order is refused joins a waiting list. The shop learns of offers from the changes, and
-// makes orders of them. When all customers have come, some return for the seats that are left.
+// The shop holds an order for each customer. It confirms two in three, and releases the others or lets them expire. A
+// customer whose order is rejected joins a waiting list. The shop learns of offers from the changes, and makes orders
+// of them. When all customers have come, some return for the seats that are left.
 //
-// Its history is one group, and too long for a search for its order. Follow has to be given all changes.
+// Its history is one group, and too long to check for linearizability. Follow has to be given all changes.
 type OrderSale struct {
 	selling
 	shop      dems.UserID
@@ -54,7 +54,7 @@ type OrderSale struct {
 	audit     *audit
 
 	orders   atomic.Int64 // that were asked for
-	joining  atomic.Int64 // customers that were refused
+	joining  atomic.Int64 // customers that were rejected
 	returned atomic.Int64 // customers that came for the last seats
 	isOver   atomic.Bool  // every ticket is scanned
 
@@ -167,8 +167,8 @@ func (s *OrderSale) sell(u until) {
 	serving.Wait()
 }
 
-// arrive has every customer ask once. The first ones take about half of the seats. They come slowly, so that
-// failures strike during a small sale, too.
+// arrive has every customer ask once. The first ones take about half of the seats. They come slowly, so that even a
+// small sale is still running when the failures happen.
 func (s *OrderSale) arrive(u until, workers []*worker) {
 	early := max(1, s.Figures().Seats/4)
 	arrivals := pace{interval: arrivalTime / time.Duration(early)}
@@ -185,7 +185,8 @@ func (s *OrderSale) arrive(u until, workers []*worker) {
 	})
 }
 
-// come has the customer with a number order, or else wait.
+// come places the order of the customer with the given number. If the seats are not available, the customer joins a
+// waiting list.
 func (s *OrderSale) come(u until, w *worker, number int) {
 	customer := s.group.customers[number]
 
@@ -196,7 +197,7 @@ func (s *OrderSale) come(u until, w *worker, number int) {
 	s.count(func(f *report.Sale) { f.Arrived++ })
 }
 
-// wish returns what the customer with a number wants: 1 to mostSeats seats, in up to three items. It depends on
+// wish returns what the customer with the given number wants: 1 to mostSeats seats, in up to three items. It depends on
 // the seed alone.
 func (s *OrderSale) wish(number int) []dems.Item {
 	random := rand.New(rand.NewPCG(s.traffic.Seed, ^uint64(number)))
@@ -216,7 +217,8 @@ func (s *OrderSale) wish(number int) []dems.Item {
 	return items
 }
 
-// order holds a new order, and leads it to its fate. It returns the task of the hold.
+// order holds a new order for items. It then confirms it, releases it or lets it expire, as end says. It returns the
+// task of the hold.
 func (s *OrderSale) order(u until, w *worker, customer dems.UserID, items []dems.Item, end fate) *task {
 	put := dems.Command{Op: dems.PutOrder, By: s.shop, Customer: customer, Items: &items}
 	put.OrderID = fmt.Sprint("order-", s.orders.Add(1))
@@ -232,7 +234,7 @@ func (s *OrderSale) order(u until, w *worker, customer dems.UserID, items []dems
 	about := dems.Command{By: s.shop, Customer: customer, Party: put.Party}
 	switch end {
 	case confirmed:
-		k := s.perform(u, w, put) // after a long failure the hold has expired, and this may be refused
+		k := s.perform(u, w, put) // after a long failure the hold has expired, and this may be rejected
 		s.mu.Lock()
 		s.confirmations = append(s.confirmations, k)
 		s.mu.Unlock()
@@ -246,7 +248,7 @@ func (s *OrderSale) order(u until, w *worker, customer dems.UserID, items []dems
 	return held
 }
 
-// perform does an operation on an order, and checks the order in its answer.
+// perform does an operation on an order, and checks the order in its response.
 func (s *OrderSale) perform(u until, w *worker, command dems.Command) *task {
 	k := w.perform(u, s.group, command)
 	if k.Result.Order != nil {
@@ -255,7 +257,7 @@ func (s *OrderSale) perform(u until, w *worker, command dems.Command) *task {
 	return k
 }
 
-// join has the customer of a refused order wait for the item that did not fit.
+// join has the customer of a rejected order wait for the item that did not fit.
 func (s *OrderSale) join(u until, w *worker, refused *task) {
 	if refused.Result.Item == nil || s.joining.Add(1) > mostJoining {
 		return
@@ -268,7 +270,8 @@ func (s *OrderSale) join(u until, w *worker, refused *task) {
 	})
 }
 
-// serve makes orders of offers and looks at the events, until the sale is sold out.
+// serve turns waiting-list offers into orders until the sale is sold out. It also reads an event at each tick of looks,
+// and sells what is left once all customers have come.
 func (s *OrderSale) serve(u until, w *worker, looks <-chan time.Time) {
 	for {
 		select {
@@ -291,7 +294,7 @@ func (s *OrderSale) serve(u until, w *worker, looks <-chan time.Time) {
 	}
 }
 
-// readEvent reads one of the events. The view is zero without an answer.
+// readEvent reads one of the events. The view is zero without a response.
 func (s *OrderSale) readEvent(u until, w *worker) dems.EventView {
 	event := s.group.events[w.random.IntN(len(s.group.events))]
 	return w.perform(u, s.group, dems.Command{Op: dems.GetEvent, By: s.shop, Event: event}).Result.Event
@@ -361,7 +364,8 @@ func (s *OrderSale) offer(offer dems.SeatEffect) {
 	}
 }
 
-// Settle asks again for what is unknown. It then gives the audit all answers, and an export. Call it once, after Run.
+// Settle retries the operations with an unknown outcome. It then gives the audit all responses, and an export. Call it
+// once, after Run.
 func (s *OrderSale) Settle(ctx context.Context) error {
 	for _, k := range s.group.take() {
 		s.traffic.workers[0].pursue(until{ctx, ctx}, k)

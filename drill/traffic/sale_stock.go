@@ -7,8 +7,8 @@ import (
 	"dems"
 )
 
-// saleCategories are the categories of each event, with their shares of its seats in per cent. They add up to
-// more than all seats, so both the capacity and the categories refuse orders.
+// saleCategories are the categories of each event, with their shares of its seats in per cent. They add up to more than
+// all seats, so both the capacity and the categories reject orders.
 var saleCategories = []struct {
 	name  string
 	share int
@@ -33,7 +33,7 @@ func (s stock) addEvent(event dems.EventKey, seats int) {
 	}
 }
 
-// categories returns those of an event, as its details have them.
+// categories returns the categories of event with their quotas, in the format of dems.Details.
 func (s stock) categories(event dems.EventKey) dems.Categories {
 	var parts []string
 	for _, category := range saleCategories {

@@ -14,30 +14,31 @@ import (
 // remembered is how many of the last tickets and orders the clients of a group use.
 const remembered = 6
 
-// categoryLists are the categories of events. Those of each list have more seats than most events.
+// categoryLists are the categories of events. The quotas of each list add up to more than most events' capacity.
 var categoryLists = []dems.Categories{"stalls=5,student=2", "stalls=4,student=3", "stalls=6,student=2", "stalls=6"}
 
 // shop is what the clients of a group have seen of its orders and tickets. It is safe for concurrent use.
 type shop struct {
 	name    string          // begins the IDs of its orders, so that no other group has them
-	events  []dems.EventKey // most requests go to these. Every second one mostly has categories
-	plans   []*dems.Plan    // of those; nil below level 4
+	events  []dems.EventKey // most requests go to these. Those at even indexes usually have categories
+	plans   []*dems.Plan    // for the events with categories; nil below level 4
 	reseats bool            // the cluster has level 5
 
 	mu      sync.Mutex
-	orders  []dems.Order  // the last ones, as are the tickets; they may be gone
+	orders  []dems.Order  // the most recent ones; like the tickets, they may no longer exist
 	tickets []dems.Ticket // with event, customer and code
 }
 
-// newShop returns the shop of a group with a programme. Its events can replace each other.
+// newShop returns the shop of a group with a programme. Its events have the same type and city, so a removal can move
+// bookings between them.
 func newShop(g *group) *shop {
 	first := g.events[0]
 	isOther := func(e dems.EventKey) bool { return !e.SameType(first) || e.ID.City != first.ID.City }
 	return &shop{name: g.programme.name, events: slices.DeleteFunc(slices.Clone(g.events), isOther)}
 }
 
-// learn remembers the order and the tickets of an answer. The history has that answer by now, which the model of
-// the rules needs before a request names one of the tickets.
+// learn remembers the order and the tickets of a response. The history has that response by now, which the model of the
+// rules needs before a request names one of the tickets.
 func (s *shop) learn(k *task) {
 	if k.Outcome != history.Answered {
 		return
@@ -70,7 +71,7 @@ func appendRecent[T any](list []T, one T) []T {
 	return append(list[max(0, len(list)+1-remembered):], one)
 }
 
-// favour returns an event or, mostly, one of the shop's.
+// favour returns one of the shop's events three times out of four, and otherwise event.
 func (s *shop) favour(event dems.EventKey, random *rand.Rand) dems.EventKey {
 	if random.IntN(4) > 0 {
 		return s.events[random.IntN(len(s.events))]
@@ -91,7 +92,8 @@ func (s *shop) category(event dems.EventKey, random *rand.Rand) string {
 	return ""
 }
 
-// furnish adds the fields of several seats to the patch of an addEvent, and gives it room for parties.
+// furnish adds seatsPerCustomer, paid, categories and possibly a seating plan to the addEvent c. It also makes the
+// capacity large enough for parties.
 func (s *shop) furnish(c *dems.Command, random *rand.Rand) {
 	var details dems.Details
 	named := []dems.Parameter{dems.ParamCategories, dems.ParamPaid}
@@ -122,7 +124,7 @@ func (s *shop) vary(c *dems.Command, customer dems.UserID, random *rand.Rand) {
 	defer s.mu.Unlock()
 
 	switch choice := random.IntN(20); {
-	case c.Op == dems.RemoveEvent: // it is rare enough
+	case c.Op == dems.RemoveEvent: // removals are rare, so they are never replaced
 	case choice < 6:
 		*c = s.orderCommandLocked(customer, random)
 	case choice < 10 && len(s.tickets) > 0:
@@ -143,7 +145,7 @@ func (s *shop) vary(c *dems.Command, customer dems.UserID, random *rand.Rand) {
 	}
 
 	switch choice := random.IntN(32); {
-	case choice == 0: // it may do little
+	case choice == 0: // the door role, which is not permitted to do most operations
 		c.By = anyDoor(customer.City, random)
 	case choice < 12 && (c.By.IsCustomer() || c.Op == dems.GetEvent):
 		c.By = dems.UserID{City: customer.City, Role: dems.Shop, Name: "drill"}
@@ -156,8 +158,8 @@ func anyDoor(city dems.City, random *rand.Rand) dems.UserID {
 	return dems.UserID{City: city, Role: dems.Door, Name: fmt.Sprint("drill-", random.IntN(2))}
 }
 
-// orderCommandLocked returns an operation on an order of a customer, or on a recent one. A putOrder of that keeps
-// most of its items.
+// orderCommandLocked returns an operation on an order of a customer, or on a recent one. An update of a recent order
+// keeps most of its items.
 func (s *shop) orderCommandLocked(customer dems.UserID, random *rand.Rand) dems.Command {
 	order := dems.Order{ID: fmt.Sprint(s.name, ":", random.IntN(2)), Customer: customer}
 	if len(s.orders) > 0 && random.IntN(2) == 0 {
@@ -180,7 +182,8 @@ func (s *shop) orderCommandLocked(customer dems.UserID, random *rand.Rand) dems.
 	return c
 }
 
-// anyItems returns most of some former items, a few with other seats, and perhaps new ones.
+// anyItems returns random items for an order: most of former, a few with a different number of seats, and perhaps new
+// ones.
 func (s *shop) anyItems(former []dems.OrderItem, random *rand.Rand) (items []dems.Item) {
 	for _, item := range former {
 		if random.IntN(3) == 0 {

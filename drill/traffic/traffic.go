@@ -1,11 +1,10 @@
 // Package traffic is the load of a failure drill: clients whose every request differs from every
 // other one, and direct checks of their effects.
 //
-// Events and customers stand in groups. Operations in one group change no answer in another, so the
-// history of each can be judged alone. Contended groups have few seats and few customers that ask
-// for everything there is, so every rule refuses something all the time. Unique groups are one
-// event each, which every customer books once: there it can be counted whether a request was lost
-// or took effect twice, and whether a seat was sold twice.
+// Events and customers are divided into groups. Operations in one group change no response in another, so the history
+// of each can be judged alone. Contended groups have few seats and few customers that ask for everything there is, so
+// every rule rejects something all the time. Unique groups are one event each, which every customer books once: there
+// it can be counted whether a request was lost or took effect twice, and whether a seat was sold twice.
 //
 // The package breaks nothing, and does not judge whether a history is linearizable. Nobody else may
 // make events in the years from 2050 on while it runs. Run, Settle and Clear start goroutines for
@@ -30,9 +29,9 @@ import (
 )
 
 const (
-	MaxOperations = 1_000_000        // before the last reads; they take some hundred megabytes
-	answerTimeout = 15 * time.Second // for Run after its context has ended; Settle asks for the others again
-	teamSize      = 4                // clients that work on one group, where there are so many
+	MaxOperations = 1_000_000        // not counting the final reads; that takes some hundred megabytes
+	answerTimeout = 15 * time.Second // how long Run waits for open requests after ctx ends; Settle retries the rest
+	teamSize      = 4                // clients that work on one group, if there are enough
 	// maxEnded is how many finished groups stay until the end of the drill, so that late losses
 	// show in their last reads. If there are more, the oldest are read and removed earlier.
 	// Otherwise the end would take too long, and lists, which have every event, would grow.
@@ -50,21 +49,21 @@ type Config struct {
 	// Rate is how many operations begin in a second, by all clients together; default 400. Below 0
 	// clients do not pause.
 	Rate            float64
-	Seed            uint64 // decides what is asked for, as far as that does not depend on answers
+	Seed            uint64 // decides what is asked for, as far as that does not depend on responses
 	GroupOperations int    // of a contended group; default 250. Long histories take long to judge
 	MaxOperations   uint64 // default MaxOperations
 	BoxOffice       bool   // every second contended group has details, holds and waiting lists, which need level 2
-	// Settings are those that a cluster of level 3 has at first, and nil below it. With them most groups have own
-	// IDs and an own type, change dates, and remove by title and to a target. With BoxOffice a third also has
-	// parties, categories, orders, shops and doors.
+	// Settings are the cluster's initial settings, or nil below level 3. If they are set, most groups use custom IDs
+	// and a custom type, change dates, and rebook by title or to a specified event. With BoxOffice, a third of them
+	// also use parties, categories, orders, shops and doors.
 	Settings *dems.Settings
 	// Places needs level 4. With it the groups with orders also have plans, places, conditions on orders, replacements
 	// and check-outs, and a sale of orders sells numbered seats.
 	Places bool
 	// Reseating needs level 5, and Places. With it tickets also get other places, and orders take over held ones.
 	Reseating bool
-	// KeysAreFull says that the cluster's table of keys is full. It may then forget a refusal at once, so only
-	// operations that have succeeded are sent again.
+	// KeysAreFull says that the cluster's table of idempotency keys is full. It may then forget a rejection at once, so
+	// only operations that have succeeded are sent again.
 	KeysAreFull bool
 }
 
@@ -83,7 +82,7 @@ func (c Config) withDefaults() (Config, error) {
 type Traffic struct {
 	Config
 	calendar   *Calendar
-	prefix     string // of all idempotency keys and own IDs
+	prefix     string // of all idempotency keys and custom IDs
 	hasOwnType bool
 	pace       pace
 	teams      []*team
@@ -97,11 +96,11 @@ type Traffic struct {
 	most     int      // of ended, before the oldest are removed
 	findings [findingCount]report.Invariant
 	notes    []string
-	issued   map[dems.TicketCode]uint64 // the ticket of each code that an answer has shown
+	issued   map[dems.TicketCode]uint64 // the ticket of each code that a response has shown
 	codes    codes                      // the reverse
 }
 
-// NewSeed returns a random seed that every reader of JSON takes for the same number.
+// NewSeed returns a random seed from 1 to 2^53, so that JSON readers that use floating point read it exactly.
 func NewSeed() uint64 { return rand.Uint64()>>11 + 1 }
 
 // Prepare chooses free dates. It changes nothing, except that it adds the type drill at level 3.
@@ -157,10 +156,11 @@ func (t *Traffic) add(size int, next func() (*group, bool)) {
 	t.teams = append(t.teams, &team{Traffic: t, workers: t.workers[len(t.workers)-size:], next: next})
 }
 
-// until says how long clients begin and repeat operations, and how long calls may take.
+// until holds the two contexts that stop the clients. When begin ends, they start no more operations or retries. When
+// calls ends, the requests in progress are cancelled.
 type until struct{ begin, calls context.Context }
 
-// Run has clients work until ctx ends, or earlier with ErrFull, and waits for the last answers.
+// Run has clients work until ctx ends, or earlier with ErrFull, and waits for the last responses.
 func (t *Traffic) Run(ctx context.Context) error {
 	return t.run(ctx, func(u until) {
 		var running sync.WaitGroup
@@ -195,7 +195,7 @@ func (t *team) run(u until) {
 		}
 		t.work(u, g)
 		t.end(g)
-		// an operation that is still to be applied would disturb the next group
+		// An operation with an unknown outcome may still take effect, and would disturb the team's next group.
 		if g.unique == nil && g.unsettled() > 0 {
 			if u.begin.Err() == nil {
 				t.note("Group %d has operations with an unknown outcome, so %d clients stopped early.", g.number,
@@ -207,7 +207,7 @@ func (t *team) run(u until) {
 	}
 }
 
-// work makes the events of a group and does its operations.
+// work creates the events of a group and does its operations.
 func (t *team) work(u until, g *group) {
 	for _, plan := range g.plans {
 		t.workers[0].perform(u, g, putPlan(plan))
@@ -275,7 +275,7 @@ func (t *Traffic) endedGroups() []*group {
 	return slices.Clone(t.ended)
 }
 
-// Settle asks again for what is unknown, and reads the last state. It may be called again.
+// Settle retries the operations with an unknown outcome, and reads the final state. It may be called again.
 func (t *Traffic) Settle(ctx context.Context) error {
 	var unread atomic.Int64
 	ended := t.endedGroups()

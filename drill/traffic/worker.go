@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	maxBehind     = 100 * time.Millisecond // that is caught up: after an outage not everything may come at once
-	repeatOf      = 16                     // one of so many mutations is sent again, as if its answer was lost
-	maxImpossible = 3                      // answers, until a client stops asking
+	maxBehind     = 100 * time.Millisecond // the most delay that pace makes up for, to avoid a burst after an outage
+	repeatOf      = 16                     // one in this many writes is sent again, as if its response was lost
+	maxImpossible = 3                      // a client stops retrying after this many invalid responses
 )
 
 // pace spreads operations evenly over time.
@@ -71,13 +71,14 @@ type worker struct {
 type task struct {
 	*history.Pending
 	group      *group
-	impossible int // answers so far
+	impossible int // invalid responses so far
 
 	code  dems.TicketCode // of a scan; the history has the number of the ticket in its place
-	codes codes           // of the answer
+	codes codes           // of the response
 }
 
-// perform asks for an operation until its outcome is known. Else it is left to its group.
+// perform records command in the history, and sends it with pursue. Sometimes it then sends a write again, to check
+// that a retry gets the same response.
 func (w *worker) perform(u until, g *group, command dems.Command) *task {
 	if command.Op.Mutates() {
 		w.keys++
@@ -101,7 +102,7 @@ func (w *worker) perform(u until, g *group, command dems.Command) *task {
 	return k
 }
 
-// pursue asks for an operation, again and again, until its outcome is known.
+// pursue retries k until its outcome is known. If it has to give up, it leaves k to its group to be settled later.
 func (w *worker) pursue(u until, k *task) {
 	for {
 		w.ask(u.calls, k)
@@ -123,12 +124,14 @@ func (w *worker) pursue(u until, k *task) {
 // send makes one attempt at an operation.
 func (w *worker) send(ctx context.Context, k *task) attempt {
 	command := k.Command
+	// From level 4 on, managers scan by ticket number instead of by code.
 	if goesByNumber := w.Places && command.By.IsManager() && command.Ticket != 0; !goesByNumber {
 		command.Code = k.code
 	}
 	return exchange(ctx, cmp.Or(w.frontEnd, w.API), &command)
 }
 
+// ask makes one attempt at k, checks the response, and records it in the history.
 func (w *worker) ask(ctx context.Context, k *task) {
 	got := w.send(ctx, k)
 	if got.problem != "" {
@@ -143,12 +146,12 @@ func (w *worker) ask(ctx context.Context, k *task) {
 	w.inspectCodes(k)
 }
 
-// repeat sends an answered operation again under its key. The answer must be the same.
+// repeat sends an answered operation again under its key. The response must be the same.
 func (w *worker) repeat(ctx context.Context, k *task) {
 	got := w.send(ctx, k)
 	again, first := k.group.cut(got.result), k.Result
 	again.Replayed, first.Replayed = false, false
-	if first.Code != dems.OK { // a refusal is not always ordered by the log
+	if first.Code != dems.OK { // a rejection is not always ordered by the log
 		again.Sequence, first.Sequence = 0, 0
 	}
 	if got.problem != "" {
@@ -160,9 +163,9 @@ func (w *worker) repeat(ctx context.Context, k *task) {
 	}
 }
 
-// finish learns the outcome of every operation of a group, reads the group's last state and checks
-// it. It reports whether the state could be read. One client does all of it, one request after the
-// other, which leaves few orders to check.
+// finish learns the outcome of every operation of a group, reads the group's final state and checks it. It reports
+// whether the state could be read. One client does all of it, one request after the other, which leaves few orderings
+// to check.
 func (w *worker) finish(u until, g *group) bool {
 	for _, k := range g.take() {
 		k.impossible = 0
@@ -180,7 +183,8 @@ func (w *worker) finish(u until, g *group) bool {
 }
 
 func (w *worker) clear(ctx context.Context, g *group) error {
-	for _, k := range g.take() { // an event that is still to be made would stay
+	// Settle unknown operations first. An addEvent that took effect after the cleanup would leave its event behind.
+	for _, k := range g.take() {
 		if w.ask(ctx, k); k.Outcome == history.Unknown {
 			g.leave(k)
 		}
@@ -209,6 +213,7 @@ func (w *worker) remove(ctx context.Context, city dems.City, removal dems.Comman
 			return nil
 		}
 
+		// These errors are temporary, so they are retried until ctx ends.
 		passes := code == dems.Unavailable || code == dems.Indeterminate
 		if isHopeless := !passes && attempt >= maxImpossible; isHopeless || !w.backoff.Wait(ctx) {
 			return err
