@@ -1,8 +1,9 @@
-// Package advice words the refusals that depend on an event or a setting, so that they name the limit or the choices
-// that would have worked. Front ends and the dry run of an import share it. It reads nothing, and starts no goroutine.
+// Package advice writes the error messages that depend on an event or a setting, so that they show the limit or the
+// choices that would have worked. Front ends and the dry run of an import share it. It reads nothing, and starts no
+// goroutine.
 //
-// It names only what every user sees in the list of events, the types, the plans and the settings. It names no count of free
-// or taken seats, because the next sale would make that wrong.
+// The messages reveal only what every user can see in the list of events, the types, the plans and the settings. They
+// contain no count of free or taken seats, because the next sale would make that wrong.
 package advice
 
 import (
@@ -22,7 +23,7 @@ const maxChoices = dems.MaxCategories
 const TooFewSeats = "The event or the category does not have enough free seats. Request fewer or different seats, or try again " +
 	"after someone cancels."
 
-// Refusal is a refusal that concerns one event.
+// Refusal is a rejection that concerns one event.
 type Refusal struct {
 	Code   dems.Code
 	Op     dems.Op
@@ -32,7 +33,7 @@ type Refusal struct {
 	OverLimit bool
 }
 
-// Of returns the refusal of a command. item is the refused item of an order, or nil.
+// Of returns the rejection of a command. item is the rejected item of an order, or nil.
 func Of(command *dems.Command, code dems.Code, item *int, plain string) Refusal {
 	wanted := dems.Item{Event: command.Event, Seats: command.Seats, Category: command.Category}
 	if items := command.OrderItems(); item != nil && *item >= 0 && *item < len(items) {
@@ -48,12 +49,12 @@ func (r *Refusal) NeedsEvent() bool {
 	case dems.SalesClosed, dems.TooManySeats:
 		return true
 	case dems.UnknownCategory:
-		return r.Op != dems.AddEvent // which has too many of them
+		return r.Op != dems.AddEvent // for addEvent, the code means that there are too many categories
 	}
 	return false
 }
 
-// With returns the advice for the event as it is at the time now. The event may have changed since the refusal. If it
+// With returns the advice for the event as it is at the time now. The event may have changed since the rejection. If it
 // no longer explains it, the advice is the plain one.
 func (r *Refusal) With(event *dems.EventView, ends ending.Rule, now time.Time) string {
 	if !r.NeedsEvent() {

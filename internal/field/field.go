@@ -2,10 +2,10 @@
 // checks, the codec, JSON, OpenAPI, demsctl and spreadsheets read it.
 // docs/internals/adding-an-operation.md shows how to extend it.
 //
-// Range over Table for all fields in their order, or ask Of for the row of a dems.Parameter. A row has
-// the Name that JSON uses, the Kind, the limit Max, the Level that a cluster needs, and in Caption
-// whether schedules show it. Every field is optional: answers leave out one that is not set, and null
-// clears it in a request. addEvent has every field as a parameter, and no other operation has one.
+// Range over Table for all fields in their order, or ask Of for the row of a dems.Parameter. A row has the Name that
+// JSON uses, the Kind, the limit Max, the Level that a cluster needs, and in Caption whether schedules show it. Every
+// field is optional: responses leave out one that is not set, and null clears it in a request. addEvent has every field
+// as a parameter, and no other operation has one.
 //
 // The package holds no values and does not import the domain, so the domain can use it. It starts no
 // goroutine.
@@ -24,11 +24,13 @@ type Field struct {
 	Kind    Kind
 	Feature feature.Feature // that a cluster needs for it; MoreDetails or a later one after the first eight
 
-	Min   int    // the smallest Number that a request may give
-	Max   int    // the most characters of a Text, the most bytes of Places, or the largest Number
-	Unit  string // what a Number counts, in the plural
-	Long  bool   // lists without pages leave it out, and a Text may have line breaks and tabs
-	After int    // the number of an earlier field that an Instant must be later than and a Day not before, or 0
+	Min  int    // the smallest Number that a request may give
+	Max  int    // the most characters of a Text, the most bytes of Places, or the largest Number
+	Unit string // what a Number counts, in the plural
+	Long bool   // unpaged lists omit it, and a Text may have line breaks and tabs
+	// After is the number of an earlier field that this one must follow, or 0. An Instant must be later than that
+	// field, and a Day must not be before it.
+	After int
 
 	Caption  bool     // schedules show it, so dems.Caption has it, too
 	Help     string   // one line for the flag; the word in back quotes stands for the value
@@ -90,7 +92,7 @@ func Of[P ~uint8](p P) *Field {
 	return nil
 }
 
-// Long returns the parameters of the fields that lists without pages leave out.
+// Long returns the parameters of the fields that unpaged lists omit.
 func Long[P ~uint8]() (long []P) {
 	for _, row := range Table {
 		if row.Long {

@@ -1,8 +1,8 @@
 // Package lineage describes the committed entries of a Raft log by their terms, so that two nodes can
 // compare their histories long after the entries were compacted.
 //
-// Raft never lets two nodes commit different entries at one index. They do all the same if data folders
-// return from an earlier moment. The package is pure.
+// Raft never lets two nodes commit different entries at one index. It can still happen if data directories are rolled
+// back. The package is pure.
 package lineage
 
 import (
@@ -11,14 +11,14 @@ import (
 	"dems/cluster"
 )
 
-// MaxSpans is how many terms a lineage remembers. So many fit into one page of a disk.
+// MaxSpans is how many terms a lineage remembers. That many fit into one disk page.
 const MaxSpans = 128
 
 // Span says that the entries from First to Last are of one term. The term may have more.
 type Span struct {
 	Term, First, Last uint64
-	// Began is the time of the term's first entry in Unix milliseconds, 0 if it is unknown. Nodes that
-	// have forgotten a term use its number again, but at another time.
+	// Began is the time of the term's first entry in Unix milliseconds, 0 if it is unknown. Nodes that were rolled back
+	// can reuse a term's number, and this time tells the two terms apart.
 	Began uint64
 }
 
@@ -46,7 +46,8 @@ func (l Lineage) Contradicts(other Lineage) (index uint64, found bool) {
 	return 0, false
 }
 
-// contradicts relies on two rules: terms never fall along a log, and a term begins once.
+// contradicts relies on two rules: terms never fall along a log, and a term begins once. For example, if one log has
+// term 3 up to index 20, the other cannot have term 4 at index 18.
 func (s Span) contradicts(other Span) bool {
 	switch {
 	case s.Term < other.Term:
@@ -71,7 +72,7 @@ type Report struct {
 	Committed Lineage
 }
 
-// Peer is a node that compares histories. One of an older version answers BadRequest.
+// Peer is a node that compares histories. A node of an older version returns BadRequest.
 type Peer interface {
 	// Lineage returns what the node knows to be committed.
 	Lineage(ctx context.Context) (Report, error)

@@ -24,10 +24,10 @@ func (h *Hall) HasGap(category string, size int) bool {
 
 // Best returns the best free places for a party of 1 to MaxParty, or nil. It does not take them.
 //
-// Gaps count by rank, then by row, then by the distance of their nearest place from the row's middle. The
-// party gets the first gap that it fills or in which it leaves at least two places, because single places
-// are hard to sell. Failing that, it gets the first that is large enough. Failing that, and with apart, it
-// gets the largest gaps. It sits at that end of a gap which is nearer the middle. Ties go to the left.
+// A gap is a run of adjacent free seats. Gaps are ordered by rank, then by row, then by the distance of their nearest
+// place from the row's middle. The party gets the first gap that it fills or in which it leaves at least two places,
+// because single places are hard to sell. Failing that, it gets the first that is large enough. Failing that, and with
+// apart, it gets the largest gaps. It sits at that end of a gap which is nearer the middle. Ties go to the left.
 func (h *Hall) Best(category string, size int, apart bool) []Place {
 	z := h.zoneFor(category, size)
 	if z == nil {
@@ -47,12 +47,14 @@ func (h *Hall) Best(category string, size int, apart bool) []Place {
 	return party
 }
 
-// gapsFor returns the gaps in the order in which they suit a party.
+// gapsFor returns the gaps in the order in which they suit a party of size. For a party of 4, those are the gaps of 4
+// or at least 6 seats, then those of 5, which leave a single seat, and then the smaller ones, largest first.
 func (h *Hall) gapsFor(z *zone, size int) iter.Seq[gap] {
 	return h.gapsBy(z, exactly(size).or(atLeast(size+2)), size+1)
 }
 
-// gapsBy returns the gaps of the preferred sizes, and then those of each size from one downwards, each best first.
+// gapsBy yields the gaps of the preferred sizes, followed by those of the sizes then, then-1, and so on down to 1.
+// Within each of these groups, the best gap comes first.
 func (h *Hall) gapsBy(z *zone, preferred sizes, then int) iter.Seq[gap] {
 	return func(yield func(gap) bool) {
 		goesOn := h.visit(z, preferred, yield)
@@ -65,6 +67,7 @@ func (h *Hall) gapsBy(z *zone, preferred sizes, then int) iter.Seq[gap] {
 // BestInstead is Best for a party whose hold changes its size. The held places count as free. A party that shrinks
 // always gets places. If it confirms the hold, these are among the held ones.
 func (h *Hall) BestInstead(held []Place, category string, size int, apart, confirms bool) []Place {
+	// vacate runs now, and Take restores the held seats on return.
 	defer h.Take(h.vacate(held)...)
 	best := h.Best(category, size, apart)
 
@@ -77,7 +80,8 @@ func (h *Hall) BestInstead(held []Place, category string, size int, apart, confi
 	return best
 }
 
-// Added returns more places for a booked party, or nil: beside its own, or else the best.
+// Added returns extra seats, as many as more, for a party that has booked own: next to those if possible, or else the
+// best available. It returns nil if there are none.
 func (h *Hall) Added(own []Place, category string, more int, apart bool) []Place {
 	if added := h.Beside(own, more); added != nil {
 		return added
@@ -85,7 +89,7 @@ func (h *Hall) Added(own []Place, category string, more int, apart bool) []Place
 	return h.Best(category, more, apart)
 }
 
-// visit yields the gaps of the wanted sizes, best first. It reports whether more are wanted.
+// visit yields the gaps of the wanted sizes, best first. It returns false if yield has stopped it.
 func (h *Hall) visit(z *zone, wanted sizes, yield func(gap) bool) bool {
 	for from := 0; ; {
 		leftmost := h.firstGap(z, from, len(z.slots), wanted)
@@ -115,7 +119,8 @@ func (h *Hall) visit(z *zone, wanted sizes, yield func(gap) bool) bool {
 	}
 }
 
-// distance returns how far a gap is from the middle of its row. No gap is farther than any.
+// distance returns how far a gap is from the middle of its row. For the zero gap it returns the maximum, so that any
+// real gap is nearer.
 func (z *zone) distance(g gap) int32 {
 	if !g.exists() {
 		return math.MaxInt32

@@ -73,7 +73,7 @@ func Compile[L ~Line](lines []L) (*Plan, error) {
 	return plan, nil
 }
 
-// Aisle stands between the labels that Labels returns.
+// Aisle marks an aisle in Line.Places and in the result of Labels.
 const Aisle = "|"
 
 // Labels checks one line by itself, and returns its labels and aisles from left to right. A label may occur twice.
@@ -250,7 +250,7 @@ func (p *Plan) joinLines() error {
 	return nil
 }
 
-// sortLabels makes the index of each row's labels, and refuses a place that occurs twice.
+// sortLabels makes the index of each row's labels, and rejects a place that occurs twice.
 func (p *Plan) sortLabels() error {
 	for i := range p.rows {
 		row := &p.rows[i]

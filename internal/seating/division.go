@@ -14,17 +14,18 @@ const (
 	skippedRows   = 2   // in front of a division, and behind it
 )
 
-// A division is the runs that a party shares. Each gets one group.
+// A division is a way to split a party that fits into no single gap. One group of the party sits in each of its runs.
 type division struct {
 	runs     [][]Place
 	places   int // of all runs
-	skips    int // 0 if the rows are neighbours in one section
-	sideways int // from the first run to each of the others
+	skips    int // how often the search skipped rows; 0 if they are adjacent in one section
+	sideways int // the sum of the sideways distances from the first run to the others
 }
 
 func (d *division) add(run []Place) { d.runs, d.places = append(d.runs, run), d.places+len(run) }
 
-// alone returns how many of a party have no neighbour.
+// alone returns how many guests of a party of size have no neighbour from the party. A guest is alone in a run of one
+// seat, or if there are too few guests for two in each run: 5 guests in 3 runs leave one alone.
 func (d *division) alone(size int) (singles int) {
 	for _, run := range d.runs {
 		if len(run) == 1 {
@@ -61,7 +62,7 @@ func (d *division) seat(p *Plan, size int) []Place {
 	return party
 }
 
-// divide returns the places of a party that is larger than any gap. The zone has enough.
+// divide returns the places of a party that is larger than any gap. z must have at least size free seats.
 func (u Usher) divide(z *zone, size int) []Place {
 	h, p := u.Hall, u.Hall.plan
 
@@ -73,9 +74,11 @@ func (u Usher) divide(z *zone, size int) []Place {
 		}
 	}
 	best := ideal
+	// ideal is the fallback. Its gaps are assumed to be far apart, so any division in adjacent rows beats it.
 	best.skips = math.MaxInt32
 
-	// A division into as few groups has a gap that holds its share of the party, so those are tried first.
+	// To have as few groups as ideal, a division needs a gap of at least the average group size: 10 guests in 3 groups
+	// need a gap of 4. Such gaps are tried first as starting points.
 	share, tried := (size+len(ideal.runs)-1)/len(ideal.runs), 0
 	around := vicinity{hall: h, zone: z, wanted: atLeast(1), bySize: true, reach: reachedPlaces}
 	var next division
@@ -93,8 +96,9 @@ func (u Usher) divide(z *zone, size int) []Place {
 	return best.seat(p, size)
 }
 
-// gather makes d the division that begins with a gap. It may have too few places. It grows by the largest gap in its rows
-// or next to them, and among those that are large enough by the nearest.
+// gather resets d to the gap first, and adds nearby gaps until it has size seats. Each step takes the largest gap in
+// the rows used so far or next to them, or the nearest one if several are large enough. If the nearby gaps run out, d
+// is left with too few seats.
 func (d *division) gather(around *vicinity, first []Place, size int) {
 	*d = division{runs: d.runs[:0]}
 	around.begin(first)

@@ -5,15 +5,20 @@ import (
 	"math/bits"
 )
 
-// A gap is a run of free neighbours of one category that cannot be extended. Each zone has a tree that
-// finds gaps by their size. A leaf stands for a word, and has the sizes of the gaps that start in it. Any
-// other node has the sizes of its children.
+// A gap is a run of free neighbours of one category that cannot be extended. Each zone has a tree that finds gaps by
+// their size. A leaf covers one word of 64 slots, and holds the set of sizes of the gaps that start in it. Any other
+// node holds the union of its children's sets.
+//
+// A search can therefore skip every subtree without a suitable gap. For example, if three leaves hold {1, 2}, {1} and
+// {2, 6}, their parent holds {1, 2, 6}. A search for at least 4 seats reads only the third word, and one for at least 7
+// reads none.
 const (
 	fanOut = 8
-	// longGap stands for all sizes from it on. A change therefore affects only the leaves nearby.
+	// longGap stands for this size and all larger ones. Taking or freeing a seat therefore affects only the leaves
+	// nearby.
 	longGap = 127
-	// boundary is no size. A leaf has it unless a gap runs through its whole word, which lets a search
-	// skip to the end of a long gap.
+	// boundary is a marker in a set of sizes; no gap has the size 0. A leaf has it unless a gap runs through its whole
+	// word, which lets a search skip to the end of a long gap.
 	boundary = 0
 	// none is the result of a search that finds nothing.
 	none = -1
@@ -83,6 +88,7 @@ func (h *Hall) gapBits(z *zone, at int) (starts, continues uint64) {
 // word's result of gapBits.
 func (h *Hall) sizeAt(z *zone, at, bit int, continues uint64) int {
 	size := 1 + bits.TrailingZeros64(^(continues >> (bit + 1)))
+	// While the gap reaches the end of a word, it may continue in the next one.
 	for reach := wordBits - bit; size == reach && size < longGap; reach += wordBits {
 		at++
 		_, continues = h.gapBits(z, at)
@@ -94,7 +100,7 @@ func (h *Hall) sizeAt(z *zone, at, bit int, continues uint64) int {
 // reindexAround updates the tree after places have changed. A place affects the gap that starts up to
 // longGap slots before it, and the one that starts right after it.
 func (h *Hall) reindexAround(places []Place) {
-	doneFirst, doneLast := none, none // in Hall.words; a party mostly shares its words
+	doneFirst, doneLast := none, none // in Hall.words; a party's seats are usually in the same words
 	for _, place := range places {
 		z, slot := h.plan.locate(place)
 		first, last := max(slot-longGap, z.stripOf(slot).first)/wordBits, (slot+1)/wordBits
@@ -132,7 +138,8 @@ func (h *Hall) reindex(z *zone, at int) {
 	}
 }
 
-// nextNode returns the first node of a level, from at on, that has a wanted size, or none.
+// nextNode returns the index of the first node at height, from at on, that has a wanted size, or none. At the start of
+// each group of siblings, it asks the level above, to skip the groups without such a size.
 func (h *Hall) nextNode(z *zone, height, at int, wanted sizes) int {
 	for nodes := h.nodes(z, height); at < len(nodes); at++ {
 		if at%fanOut == 0 && len(nodes) > fanOut {

@@ -6,13 +6,15 @@ import (
 )
 
 // This file says which places are near each other. The rows of a section are centred on one line, and distances are in
-// half places. A run is neighbours from left to right, of any categories.
+// half seats, so that they are whole numbers: the seats of a row of three have the offsets -2, 0 and 2, and those of a
+// row of four -3, -1, 1 and 3. A run is a list of adjacent seats from left to right, of any categories.
 
 const (
-	// rowDistance is that between two rows. The place behind is farther than the one across an aisle, and nearer than
-	// the next but one.
+	// rowDistance is the distance between consecutive rows. It makes the seat directly behind farther than the one
+	// across an aisle (2), and nearer than the next but one in the row (4).
 	rowDistance = 3
-	// maxSeams bounds the search for a party of several categories. A stadium has fewer wheelchair places.
+	// maxSeams limits the length of zone.seams, and so the search for a party of several categories. Even a stadium has
+	// fewer wheelchair spaces than this.
 	maxSeams = 1024
 )
 
@@ -23,6 +25,8 @@ func (p *Plan) sortSections() {
 	}
 }
 
+// findSeams lists each zone's seams: the seats next to a seat of another category. A party of several categories can
+// sit together only across a seam.
 func (p *Plan) findSeams() {
 	for i := range p.zones {
 		z := &p.zones[i]
@@ -58,7 +62,8 @@ func (p *Plan) findBlocks() {
 
 func (p *Plan) rowOf(place Place) *Row { return &p.rows[p.lineOf(place).row] }
 
-// rowBehind returns the row of the same section that is some rows behind another, or in front of it. It may be nil.
+// rowBehind returns the row that is the given number of rows behind row, or in front of it if rows is negative. It
+// returns nil if the section has no such row.
 func (p *Plan) rowBehind(row *Row, rows int) *Row {
 	turn := row.turn + rows
 	if turn < 0 || turn >= len(p.rows) || p.rows[p.bySection[turn]].Section != row.Section {
@@ -75,7 +80,7 @@ func (p *Plan) offset(place Place) int {
 	return int(z.slots[slot].offset)
 }
 
-// column returns how many places the row has to the left of an offset, if it is long enough.
+// column converts offset to an index into r.Places. The index is out of range if the row does not reach that far.
 func (r *Row) column(offset int) int { return (offset + len(r.Places)) >> 1 }
 
 // An extent is the offsets of the leftmost and the rightmost of some places.
@@ -98,7 +103,8 @@ func (p *Plan) runOf(z *zone, g gap) []Place {
 	return row.Places[row.column(int(first.offset)):][:g.size]
 }
 
-// runAround returns a place with its wanted neighbours, up to a number on each side. The caller must not change them.
+// runAround returns the run around place in which isWanted accepts every other seat. It extends by no more than most
+// seats on each side. The caller must not change it.
 func (p *Plan) runAround(place Place, most int, isWanted func(Place) bool) []Place {
 	row := p.rowOf(place)
 	column := row.column(p.offset(place))
@@ -113,7 +119,7 @@ func (p *Plan) runAround(place Place, most int, isWanted func(Place) bool) []Pla
 	return row.Places[first:end]
 }
 
-// Runs divides different places into runs of neighbours, from front to back and from left to right.
+// Runs divides distinct places into runs of neighbours, from front to back and from left to right.
 func (p *Plan) Runs(places []Place) (runs [][]Place) {
 	sorted := slices.SortedFunc(slices.Values(places), func(a, b Place) int {
 		return cmp.Or(p.lineOf(a).row-p.lineOf(b).row, cmp.Compare(a, b))
@@ -128,7 +134,7 @@ func (p *Plan) Runs(places []Place) (runs [][]Place) {
 	return runs
 }
 
-// SideBySide reports whether different places, in any order, are one run.
+// SideBySide reports whether distinct places, in any order, are one run.
 func (p *Plan) SideBySide(places []Place) bool {
 	if len(places) < 2 {
 		return true

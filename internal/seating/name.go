@@ -56,8 +56,8 @@ func ValidName(name string) bool {
 	return label != ""
 }
 
-// validPart reports whether a part has no fault and no blanks around it. Every order asks this of every place on
-// every node, so plain letters and digits take one pass.
+// validPart reports whether a part has no fault and no blanks around it. Every node calls it for every seat of every
+// order, so it has a fast path for ASCII letters and digits.
 func validPart(part string) bool {
 	for i := range len(part) {
 		if part[i] < '0' || part[i] > 'z' {
@@ -81,7 +81,7 @@ func CanonicalName(typed string) string {
 // 18-1, 01-12, W1-W4 or A-F.
 type series struct {
 	kind        seriesKind
-	prefix      string // all of a single label
+	prefix      string // for a single label, the whole label
 	first, last int64
 	width       int // digits that zeros pad a number to
 }

@@ -1,9 +1,9 @@
 // Package seating has the plans of halls, the places that are taken in them, and the choice of the best
 // free places. It knows no events or orders.
 //
-// Nodes run it while they apply entries, so it is deterministic: it has no clock, map, floating point or
-// Unicode table, and starts no goroutines. Answers depend on which places are taken and blocked, and
-// never on the order in which that happened.
+// Nodes run it while they apply entries, so it is deterministic: it has no clock, map, floating point or Unicode table,
+// and starts no goroutines. Results depend on which places are taken and blocked, and never on the order in which that
+// happened.
 package seating
 
 import (
@@ -22,7 +22,8 @@ const (
 	MaxPartCharacters = 32
 	// MaxNameBytes is the length of the longest name of a place.
 	MaxNameBytes = 3*MaxPartCharacters*utf8.UTFMax + 2
-	// MaxParty is the most places that are chosen at once. It must stay two below longGap.
+	// MaxParty is the most places that are chosen at once. It must stay at least two below longGap, because gapsFor
+	// looks for gaps of size+2.
 	MaxParty = 100
 )
 
@@ -57,7 +58,7 @@ type Row struct {
 	Places        []Place // from left to right
 
 	byLabel []Place
-	turn    int // in Plan.bySection
+	turn    int // the row's index in Plan.bySection
 }
 
 // A Plan is the layout of a hall. It never changes, so goroutines may share it. Callers must not change
@@ -251,7 +252,7 @@ func (p *Plan) SeatsWith(categories iter.Seq2[string, uint32]) (total uint32) {
 	return total
 }
 
-// SeatsWithin is SeatsWith where a category of the plan may have fewer seats than places.
+// SeatsWithin is like SeatsWith, but counts a category of the plan only up to its quota in categories.
 func (p *Plan) SeatsWithin(categories iter.Seq2[string, uint32]) uint32 {
 	total := p.SeatsWith(categories)
 	for name, seats := range categories {
@@ -262,8 +263,8 @@ func (p *Plan) SeatsWithin(categories iter.Seq2[string, uint32]) uint32 {
 	return total
 }
 
-// Limited returns the seats of the category in an event: its places, or fewer if the event's categories say so. A
-// number that is only the places of a former plan is no limit. That plan may be nil.
+// Limited returns how many seats of c an event sells: c.Places, or its quota in categories if that is lower. A quota
+// that covered all of the category's seats in the event's previous plan, former, is not a limit. former may be nil.
 func (c Category) Limited(categories iter.Seq2[string, uint32], former *Plan) int {
 	before, wasNumbered := former.Category(c.Name)
 	for name, seats := range categories {

@@ -2,7 +2,8 @@ package seating
 
 import "slices"
 
-// A Chooser finds free places, and does not take them. A Hall is the one of level 4, and an Usher that of later levels.
+// A Chooser finds free places, and does not take them. Hall implements the rules of feature level 4, and Usher those of
+// later levels.
 type Chooser interface {
 	Best(category string, size int, apart bool) []Place
 	BestInstead(held []Place, category string, size int, apart, confirms bool) []Place
@@ -12,7 +13,7 @@ type Chooser interface {
 // An Usher chooses places in a hall so that parties sit in the middle, and close to each other.
 type Usher struct{ Hall *Hall }
 
-// Chooser returns the hall's usher, or the hall itself.
+// Chooser returns an Usher for h if ushers is true, and otherwise h itself.
 func (h *Hall) Chooser(ushers bool) Chooser {
 	if ushers {
 		return Usher{h}
@@ -41,8 +42,8 @@ func (u Usher) Best(category string, size int, apart bool) []Place {
 	return nil
 }
 
-// partOf returns count places of a run: those around an offset if that leaves enough on each side, or else those at
-// the nearer end. Ties go to the left.
+// partOf returns count adjacent seats of run. They are centred on offset if that leaves at least enough seats on each
+// side. Otherwise they are at the end that is nearer to offset. Ties go to the left.
 func (p *Plan) partOf(run []Place, count, offset, enough int) []Place {
 	whole := p.extentOf(run)
 	before := (offset - whole.left - (count - 1)) >> 1
@@ -56,7 +57,7 @@ func (p *Plan) partOf(run []Place, count, offset, enough int) []Place {
 }
 
 // BestInstead is Best for a party whose hold changes its size. One that grows is seated anew, and its places count as
-// free. One that shrinks keeps neighbours among them.
+// free. One that shrinks keeps some of held, adjacent ones if possible.
 func (u Usher) BestInstead(held []Place, category string, size int, apart, _ bool) []Place {
 	if size > len(held) {
 		defer u.Hall.Take(u.Hall.vacate(held)...)
@@ -66,7 +67,7 @@ func (u Usher) BestInstead(held []Place, category string, size int, apart, _ boo
 	return u.Hall.plan.among(held, size)
 }
 
-// among returns some of a party's places, in as few groups as possible.
+// among chooses size of places, in as few groups as possible.
 func (p *Plan) among(places []Place, size int) []Place {
 	runs := p.Runs(places)
 	slices.SortStableFunc(runs, func(a, b []Place) int { return min(len(b), size) - min(len(a), size) })
@@ -78,7 +79,8 @@ func (p *Plan) among(places []Place, size int) []Place {
 	return kept.seat(p, size)
 }
 
-// Joining returns more places for a booked party from some held ones: beside its own, or else beside each other.
+// Joining chooses more of the held seats for a party that has booked own. They form one run with own if possible, or
+// else as few groups as possible.
 func (p *Plan) Joining(own, held []Place, more int) []Place {
 	isOwn := func(place Place) bool { return slices.Contains(own, place) }
 	for _, run := range p.Runs(slices.Concat(own, held)) {
@@ -106,8 +108,8 @@ func (u Usher) Added(own []Place, category string, more int, apart bool) []Place
 	return added
 }
 
-// Near returns the free places that are nearest to the largest group of a party, or nil. They are in the section of
-// that group, and in gaps of a least size.
+// Near returns the size free seats that are nearest to the largest group of party, in the same section, or nil. It
+// skips gaps with fewer seats than least.
 func (u Usher) Near(party []Place, category string, size, least int) (places []Place) {
 	p, z := u.Hall.plan, u.Hall.zoneFor(category, size)
 	if z == nil || !u.Hall.root(z).meets(atLeast(least)) {
@@ -123,7 +125,8 @@ func (u Usher) Near(party []Place, category string, size, least int) (places []P
 			rows = around.skipFullRows(rows)
 		}
 
-		// A gap is the nearest once the rows that are left are farther.
+		// The rows that are not searched yet are at least rows*rowDistance away. Widen the search while one of them
+		// could have a nearer gap.
 		if len(around.gaps) == 0 || around.gaps[nearest].distance() > rows*rowDistance {
 			if inFront, behind := around.look(-rows), around.look(rows); inFront || behind {
 				rows++
@@ -140,8 +143,8 @@ func (u Usher) Near(party []Place, category string, size, least int) (places []P
 	return places
 }
 
-// Mixed returns neighbours for a party of several categories, or nil. categories has that of each seat. The places are
-// free, except for those that the party keeps, which are all among them.
+// Mixed returns adjacent seats for a party of several categories, such as a wheelchair user and a companion, or nil.
+// categories has the category of each seat. The result includes all of kept, and its other seats are free.
 func (u Usher) Mixed(categories []string, kept []Place) []Place {
 	h, p := u.Hall, u.Hall.plan
 	var wanted [MaxCategories]int
@@ -158,6 +161,7 @@ func (u Usher) Mixed(categories []string, kept []Place) []Place {
 		}
 	}
 
+	// The result must contain a seam of each category, so it is enough to search around those of the smallest one.
 	pivots := rarest.seams
 	if len(kept) > 0 {
 		pivots = kept[:1]
@@ -178,7 +182,8 @@ func (u Usher) Mixed(categories []string, kept []Place) []Place {
 	return nil
 }
 
-// partWith returns the first part of a run that has a size, the wanted count of each category, and some places.
+// partWith returns the first size adjacent seats of run that include places and have the wanted count of each category,
+// or nil.
 func (p *Plan) partWith(run []Place, size int, wanted *[MaxCategories]int, places []Place) []Place {
 	var counts [MaxCategories]int
 	for last, place := range run {

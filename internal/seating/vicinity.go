@@ -22,10 +22,11 @@ type vicinity struct {
 type nearby struct {
 	run      []Place
 	sideways int
-	side     // which has the farther ones
+	side     // the slots beyond this gap, where take looks for the next one
 }
 
-// A side is some slots of one row, all to the left of a vicinity's run or all from there on.
+// A side is a range of slots in one row. It lies either left of where the vicinity's run begins, or from there to the
+// right.
 type side struct {
 	behind    int // in rows; negative in front
 	from, end int
@@ -43,13 +44,14 @@ func (n *nearby) isNearer(other *nearby) bool {
 	return cmp.Or(n.rows()-other.rows(), cmp.Compare(n.run[0], other.run[0])) < 0
 }
 
-// begin makes it the vicinity of a run, with the gaps of that row.
+// begin centres v on run, and lists the gaps in its row.
 func (v *vicinity) begin(run []Place) {
 	v.row, v.extent, v.gaps = v.hall.plan.rowOf(run[0]), v.hall.plan.extentOf(run), v.gaps[:0]
 	v.look(0)
 }
 
-// look adds the gaps of the row that is some rows behind, and reports whether the section has that row.
+// look adds the gaps of the row that is behind rows behind v.row, or in front of it if that is negative. It reports
+// whether the section has such a row.
 func (v *vicinity) look(behind int) bool {
 	p := v.hall.plan
 	row := p.rowBehind(v.row, behind)
@@ -62,7 +64,7 @@ func (v *vicinity) look(behind int) bool {
 		place := row.Places[column]
 		z, slot := p.locate(place)
 		count := min(int(p.lineOf(place).end-place), end-column)
-		if most := end - column; count < most && z.isStretch(slot, most) { // the row goes on in other lines
+		if most := end - column; count < most && z.isStretch(slot, most) { // the row continues in other lines
 			count = most
 		}
 
@@ -106,7 +108,7 @@ func (v *vicinity) add(s side, wanted sizes) {
 	}
 }
 
-// take removes one of the gaps, and returns it.
+// take removes and returns v.gaps[at], and lists the next gap on the same side instead.
 func (v *vicinity) take(at int) nearby {
 	taken, last := v.gaps[at], len(v.gaps)-1
 	v.gaps[at], v.gaps = v.gaps[last], v.gaps[:last]
@@ -119,8 +121,8 @@ func (v *vicinity) take(at int) nearby {
 	return taken
 }
 
-// skipFullRows returns how many rows away the nearest wanted gap is, counting from a least number of rows. Without one
-// in the section, that is more than any plan has.
+// skipFullRows returns the distance in rows to the nearest wanted gap, ignoring rows that are nearer than least. If the
+// section has none, it returns more rows than any plan has.
 func (v *vicinity) skipFullRows(least int) int {
 	h, z := v.hall, v.zone
 	behind := func(slot slotInfo) int { return h.plan.rowOf(slot.place).turn - v.row.turn }

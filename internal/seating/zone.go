@@ -25,7 +25,7 @@ type slotInfo struct {
 // A strip is the slots of one row and rank. Those from right on are to the right of the row's middle.
 type strip struct{ first, right, end int }
 
-// A level is a part of Hall.tree.
+// A level is the range of Hall.tree that holds a zone's nodes of one height.
 type level struct{ first, end int }
 
 // joins reports whether a slot exists and is the right neighbour of the slot before.

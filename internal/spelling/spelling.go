@@ -1,4 +1,4 @@
-// Package spelling writes text without the differences that searches ignore, and names as the counter writes them into
+// Package spelling normalises text for searches, and spells names the way that the console's sales counter does in
 // customer IDs. It starts no goroutine.
 //
 // It uses Unicode tables, which differ between versions of Go, so no replicated state may depend on it.
@@ -55,8 +55,9 @@ func withoutAccents(decomposed string) string {
 	}, decomposed))
 }
 
-// Name writes a name in the characters of an ID: Zoë Smith is Zoe-Smith, and a letter of another script becomes its
-// number. It must agree with frontend/console/common/customer.js; testdata/names.json has examples for both.
+// Name writes a name in the characters of an ID: Zoë Smith is Zoe-Smith, and a letter of another script becomes an
+// underscore and its lowercase code point in base 36. It must agree with frontend/console/common/customer.js;
+// testdata/names.json has examples for both.
 func Name(typed string) string {
 	plain := strings.Map(func(r rune) rune {
 		if r == '\'' || r == '’' || unicode.Is(unicode.Cf, r) {

@@ -11,8 +11,8 @@ import (
 // For waits for a duration or until ctx ends. It reports whether ctx is still alive.
 func For(ctx context.Context, duration time.Duration) bool { return Signal(nil).Wait(ctx, duration) }
 
-// While repeats try as long as it returns the transient error, for at most a duration or until ctx
-// ends.
+// While calls try again as long as it returns the error transient, until duration has passed or ctx ends. It returns
+// the result of the last call.
 func While(ctx context.Context, transient error, duration time.Duration, try func() error) error {
 	began, err := time.Now(), try()
 	if !errors.Is(err, transient) { // the usual case needs no timer

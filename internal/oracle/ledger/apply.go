@@ -28,7 +28,7 @@ import (
 //   - A removal moves bookings only to the events that it may move them to, and counts the used tickets.
 //   - An archive moves and cancels nobody, and lists exactly the orders that go on.
 //
-// The ledger goes on after an error, but later errors may be its consequences.
+// The ledger continues after an error, but later errors may be its consequences.
 func (l *Ledger) Apply(c *dems.Change) error {
 	if c.ID.Compare(l.position) <= 0 {
 		return fmt.Errorf("the change %s comes after %s", c.ID, l.position)
@@ -105,7 +105,7 @@ func (l *Ledger) operate(c *dems.Change) {
 	}
 }
 
-// open notes that the list of an event is served because its sales open.
+// open checks a timed change that serves the waiting list of e because its sales have opened.
 func (l *Ledger) open(e *event, now time.Time) {
 	if now.Before(e.details.Opens) {
 		l.objectf("the sales of %s open early", e.key)
@@ -113,11 +113,11 @@ func (l *Ledger) open(e *event, now time.Time) {
 	e.mayAwaitOpening = false
 }
 
-// baseline is what an event had before a step.
+// baseline holds what inspect needs to compare an event with its state before the current change.
 type baseline struct {
 	uncategorised int                   // seats without a category
-	seats         map[dems.UserID]int   // of the customers whose seats have changed since
-	takers        map[seating.Place]int // how many each place has gained since
+	seats         map[dems.UserID]int   // the previous counts of the customers whose seats have changed
+	takers        map[seating.Place]int // how many occupants each numbered seat has gained
 }
 
 // inspect checks the seats of an event after a change.

@@ -56,8 +56,9 @@ func (l *Ledger) put(c *dems.Change) {
 	l.checkRegrouped(e, former, c)
 }
 
-// checkNotice checks the former values and the holders that a change names. Below level 3 it names none, and
-// only an own ID or type tells the ledger that the cluster has that level.
+// checkNotice checks the notice that c must carry if it changes the date, time or venue of e (isMoved): the previous
+// values and the customers with seats. There are no notices below level 3. Changes do not show the level, so a missing
+// notice counts only if the event has a custom ID or type, which needs level 3.
 func (l *Ledger) checkNotice(e *event, c *dems.Change, isMoved bool) {
 	switch {
 	case c.Before == nil && isMoved && !e.key.IsShort():
@@ -70,7 +71,8 @@ func (l *Ledger) checkNotice(e *event, c *dems.Change, isMoved bool) {
 	}
 }
 
-// isSeated reports whether some customers are those with a seat: the booked ones in order, then the held ones.
+// isSeated reports whether customers lists exactly those with a seat at e: first those with tickets, in booking order
+// if that is known, and then those with holds, in any order.
 func (e *event) isSeated(customers []dems.UserID) bool {
 	seated := e.seated()
 	if len(customers) != len(seated) {
@@ -118,7 +120,7 @@ func (l *Ledger) describe(e *event, details dems.Details) {
 
 // displace moves, cancels or forgets the bookings of an event that is removed.
 func (l *Ledger) displace(e *event, c *dems.Change) {
-	isCaptioned := c.Date != dems.Date{} || !e.key.IsShort() // as from level 3 on
+	isCaptioned := c.Date != dems.Date{} || !e.key.IsShort() // removals have a title and a date from level 3 on
 	if isCaptioned && (c.Title != e.details.Title || c.Date != e.place().Date) {
 		l.objectf("%s has another title or date", e.key)
 	}
@@ -180,7 +182,8 @@ func (l *Ledger) displace(e *event, c *dems.Change) {
 	}
 }
 
-// mayMoveTo reports whether the removal of the event may move bookings to a target. The removal may name one.
+// mayMoveTo reports whether removing e may move bookings to target. named is the target that the request specified, or
+// zero.
 func (e *event) mayMoveTo(target *event, named dems.EventKey) bool {
 	if named != (dems.EventKey{}) {
 		return target.key == named
@@ -194,7 +197,7 @@ func (e *event) mayMoveTo(target *event, named dems.EventKey) bool {
 	return isAlike && isLater && !target.key.ID.IsOwn()
 }
 
-// drop forgets a removed event. Its change has to name everybody who had a place.
+// drop forgets a removed event. Its change has to name everybody who had a booking, hold or waiting-list entry.
 func (l *Ledger) drop(key dems.EventKey) {
 	if e := l.events[key]; e != nil && len(e.places) > 0 {
 		l.objectf("%d customers of %s are not told of its removal", len(e.places), key)

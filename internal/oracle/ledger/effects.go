@@ -39,7 +39,7 @@ func (e *event) heldBy(effect *dems.SeatEffect) (_ hold, found bool) {
 	return e.places[effect.Customer].holds[at], true
 }
 
-// misdescribed returns how an effect differs from the hold or the wait that it ends, or "".
+// misdescribed returns how an effect differs from the hold or the waiting-list entry that it ends, or "".
 func (e *event) misdescribed(effect *dems.SeatEffect) string {
 	party := effect.Party
 	if effect.Outcome != dems.Released {
@@ -115,7 +115,7 @@ func (e *event) outOfTurn(effect *dems.SeatEffect) string {
 	return ""
 }
 
-// gives reports whether a reason can have an outcome at the event.
+// gives reports whether an effect at e with this reason can have this outcome.
 func (e *event) gives(reason dems.Reason, outcome dems.Outcome) bool {
 	switch reason {
 	case dems.ReasonWaitlist:

@@ -11,7 +11,7 @@ import (
 type event struct {
 	key        dems.EventKey
 	capacity   uint32
-	follows    bool // the capacity is not stated
+	follows    bool // the capacity is automatic
 	details    dems.Details
 	categories map[string]int // their seats, as the details have them
 
@@ -21,13 +21,14 @@ type event struct {
 	seatCount
 	taken     map[string]seatCount // by category; "" has the seats without one
 	checkedIn int
-	outside   int // of those
+	outside   int // checked-in tickets that are checked out
 
 	hall            *hall // nil without a plan
 	hasMovedTickets bool
 
-	// mayAwaitOpening says that no change has shown sales to be open since they got their time. The list may have to
-	// wait until then, and changes do not tell the time that counts for it.
+	// mayAwaitOpening is true from when an opening time is set or postponed until a change proves that sales are open.
+	// The waiting list need not be served before that. The ledger cannot just compare times, because changes do not
+	// show the cluster's confirmed time.
 	mayAwaitOpening bool
 }
 
@@ -39,7 +40,7 @@ func (c seatCount) all() int { return c.booked + c.held }
 type place struct {
 	tickets []*ticket // oldest first
 	holds   []hold
-	seats   int // of both
+	seats   int // booked and held
 	waits   bool
 }
 
@@ -51,7 +52,8 @@ type ticket struct {
 	place             string
 	kind              string // its ticket type
 
-	// Tickets are as old as their first known numbers, and those without one as the ledger's count.
+	// These sort tickets by age. firstNumber is the number that the ticket had when the ledger first saw it. It is 0
+	// for tickets of level 2, which are sorted by count, the order in which the ledger saw them.
 	firstNumber, count uint64
 }
 
@@ -110,7 +112,7 @@ func (e *event) seatsPerCustomer() int { return max(1, int(e.details.SeatsPerCus
 
 func (e *event) free() int { return int(e.capacity) - e.all() }
 
-// offers reports whether a new seat can name a category, or none.
+// offers reports whether e sells seats in category. "" stands for seats without a category.
 func (e *event) offers(category string) bool {
 	_, exists := e.categories[category]
 	isPlain := category == "" && len(e.categories) == 0
@@ -141,7 +143,7 @@ func (e *event) fits(party dems.Party) bool {
 	return party.Apart || !e.isNumbered(party.Category) || seats <= e.hall.longestGap(party.Category)
 }
 
-// firstThatFits returns the wait whose turn it is, or nil.
+// firstThatFits returns the waiting-list entry whose turn it is, or nil.
 func (e *event) firstThatFits() *wait {
 	at := slices.IndexFunc(e.waits, func(w wait) bool { return e.fits(w.Party) })
 	if at < 0 {
@@ -168,20 +170,20 @@ func (e *event) ticket(customer dems.UserID, number uint64) *ticket {
 	return nil
 }
 
-// holdOf returns where a customer's holds have that of an order and a category, or -1. Outside of orders
-// a customer has one hold at most.
+// holdOf returns the index, among the holds of customer, of the one for party's order and category, or -1. Outside of
+// orders, a customer has at most one hold.
 func (e *event) holdOf(customer dems.UserID, party dems.Party) int {
 	return slices.IndexFunc(e.of(customer).holds, func(h hold) bool {
 		return h.OrderID == party.OrderID && (h.OrderID == "" || h.Category == party.Category)
 	})
 }
 
-// waitOf returns where the list has a customer, or -1.
+// waitOf returns the index of customer in the waiting list, or -1.
 func (e *event) waitOf(customer dems.UserID) int {
 	return slices.IndexFunc(e.waits, func(w wait) bool { return w.customer == customer })
 }
 
-// bookings returns all of them, in the order of their oldest tickets.
+// bookings returns all bookings of e, in the order of their oldest tickets.
 func (e *event) bookings() (all []booking) {
 	for customer, p := range e.places {
 		first := len(all)

@@ -95,7 +95,7 @@ func (l *Ledger) lines() []dems.ExportLine {
 	return lines
 }
 
-// appendSeats appends the lines of an event's bookings, holds and waits.
+// appendSeats appends the lines of an event's bookings, holds and waiting-list entries.
 func (l *Ledger) appendSeats(lines []dems.ExportLine, e *event) []dems.ExportLine {
 	add := func(customer dems.UserID, party dems.Party, line dems.ExportLine) {
 		line.Event.Key, line.Customer = e.key, customer
@@ -153,8 +153,8 @@ func (l *Ledger) Differences(export []dems.ExportLine) []string {
 	return differences
 }
 
-// comparable returns an export in the form of lines: every line has its seats, and every booking its
-// tickets. It leaves out the numbers that the ledger does not know, because no change of level 2 has any.
+// comparable returns a copy of export in the form that Ledger.lines produces: every line has a seat count, and every
+// booking has tickets. It clears the ticket numbers that the ledger cannot know, because changes of level 2 have none.
 func (l *Ledger) comparable(export []dems.ExportLine) []dems.ExportLine {
 	export = slices.Clone(export)
 	for i := range export {
@@ -163,7 +163,7 @@ func (l *Ledger) comparable(export []dems.ExportLine) []dems.ExportLine {
 			line.Seats = line.Count()
 		}
 		if line.Revision == 1 && l.orderRevisions[orderKey{line.Customer, line.OrderID}] == 0 {
-			line.Revision = 0 // the raise to level 4 gave it, which is no change
+			line.Revision = 0 // set by the raise to level 4, which is not in the change feed
 		}
 		if line.Kind != dems.ExportBooking {
 			continue
@@ -179,7 +179,8 @@ func (l *Ledger) comparable(export []dems.ExportLine) []dems.ExportLine {
 	return export
 }
 
-// tally adds a number to the count of each line.
+// tally adds number to counts for each of lines. The key is the line's JSON, plus its position for a booking whose
+// position is known.
 func (l *Ledger) tally(counts map[string]int, lines []dems.ExportLine, number int) {
 	isUnordered := make(map[dems.EventKey]bool)
 	for key, e := range l.events {

@@ -7,7 +7,8 @@ import (
 	"dems/internal/seating"
 )
 
-// plan is a plan as it was put. Package seating reads its rows; the ledger keeps the places and finds the gaps itself.
+// plan is an uploaded seating plan. Package seating parses its rows, but the ledger tracks the taken seats and finds
+// the gaps itself.
 type plan struct {
 	dems.Plan
 	layout *seating.Plan
@@ -17,10 +18,10 @@ type plan struct {
 // hall is the places of an event that has a plan.
 type hall struct {
 	*plan
-	takers  []int          // of each place; within a change there may be several
+	takers  []int          // occupants of each seat; in the middle of a change there may be several
 	blocked []bool         // likewise by place
 	free    map[string]int // by category
-	longest map[string]int // gap of each category, as far as they were asked for since a place changed
+	longest map[string]int // cache of longestGap, by category
 }
 
 func (l *Ledger) putPlan(put *dems.Plan) {
@@ -51,7 +52,8 @@ func (l *Ledger) putPlan(put *dems.Plan) {
 	l.plans[put.ID] = p
 }
 
-// drawingAfter returns the drawing that put leaves, given the layout of its rows. The receiver may be nil.
+// drawingAfter returns the plan's drawing after put is uploaded over p, which may be nil. An upload without a drawing
+// keeps the old one if layout has the same seats in the same order. An empty drawing removes it.
 func (p *plan) drawingAfter(put *dems.Plan, layout *seating.Plan) *dems.Drawing {
 	if !put.Drawing.IsEmpty() {
 		return put.Drawing
@@ -91,7 +93,8 @@ func (l *Ledger) changePlan(c *dems.Change) {
 	}
 }
 
-// furnish gives an event the hall of its details, and seats everybody anew.
+// furnish rebuilds e.hall from the plan and the blocked seats in e.details, and marks the booked and held seats as
+// taken.
 func (l *Ledger) furnish(e *event) {
 	e.hall = nil
 	if p := l.plans[e.details.Plan]; p != nil {
@@ -139,7 +142,7 @@ func (e *event) isNumbered(category string) bool {
 	return e.hall != nil && e.hall.runs[category] != nil
 }
 
-// occupy adds a taker to each place of a party, or with -1 takes one away.
+// occupy adds takers, which is 1 or -1, to the occupants of each of party's numbered seats.
 func (l *Ledger) occupy(e *event, party dems.Party, takers int) {
 	wanted := 0
 	if e.isNumbered(party.Category) {

@@ -85,11 +85,13 @@ func (l *Ledger) begin(by dems.UserID) {
 	}
 }
 
+// objectf records a violation by the current change.
 func (l *Ledger) objectf(format string, arguments ...any) {
 	l.problems = append(l.problems, fmt.Sprintf(format, arguments...))
 }
 
-// event returns an event that the step touches. One that does not exist is a problem, and gets a stand-in.
+// event returns an event and notes that the current change touches it. If it does not exist, that is recorded as a
+// violation, and an empty event is returned so that the checks can continue.
 func (l *Ledger) event(key dems.EventKey) *event {
 	e := l.events[key]
 	if e == nil {

@@ -42,8 +42,8 @@ func (e *event) monthOf(customer dems.UserID) month {
 	return month{customer, date.Year, date.Month}
 }
 
-// MayBeAtLimit reports whether one of the possible limits keeps a customer from a new seat at an event. If none
-// does, a refusal for that reason is wrong.
+// MayBeAtLimit reports whether one of the possible limits keeps a customer from a new seat at an event. If none does, a
+// rejection for that reason is wrong.
 func (l *Ledger) MayBeAtLimit(key dems.EventKey, customer dems.UserID) bool {
 	e := l.events[key]
 	return e != nil && l.isAtLimit(e, customer, l.limit.lowest)
@@ -54,7 +54,8 @@ func (l *Ledger) isAtLimit(e *event, customer dems.UserID, limit int) bool {
 	return customer.City != e.key.ID.City && l.abroad[e.monthOf(customer)] >= limit
 }
 
-// count adds to the seats that the monthly limit counts.
+// count adds seats, from -1 to 1, to the customer's count for the month of e, unless e is in the customer's home city.
+// An event counts once, however many seats the customer has there.
 func (l *Ledger) count(e *event, customer dems.UserID, seats int) {
 	if customer.City == e.key.ID.City {
 		return

@@ -12,7 +12,7 @@ type orderKey struct {
 	id       string
 }
 
-// stock is what an item of an order has seats of.
+// stock identifies an item of an order by its event and category.
 type stock struct {
 	event    dems.EventKey
 	category string
@@ -45,7 +45,7 @@ func (l *Ledger) formerSeats(order orderKey) map[stock]int {
 	return l.orders[order]
 }
 
-// putOrder makes an order what the change of putOrder or cancelOrder says that it is.
+// putOrder applies the change of a putOrder or cancelOrder.
 func (l *Ledger) putOrder(c *dems.Change) {
 	if len(c.Orders) == 0 || c.Orders[0].ID != c.OrderID || c.Orders[0].Customer != c.Customer {
 		l.objectf("it does not have its order")
@@ -116,11 +116,16 @@ func (l *Ledger) clearItem(e *event, c *dems.Change, category string) {
 	}
 }
 
-// keepsRightTickets reports whether the tickets that stay in an item are the used ones, those whose places and types,
-// places, and types it names, and the oldest. Below level 7, places come before use. No change tells the level, unless
-// it has types.
+// keepsRightTickets reports whether an item that is updated to asked keeps the right ones of its tickets. In order of
+// priority, those are the used ones, those that asked specifies by seat number and ticket type, by seat number, and by
+// ticket type, and then the oldest.
+//
+// Below level 7, a specified seat number ranks above use. Changes do not show the level, so both rankings are accepted
+// unless asked has ticket types, which need level 7.
 func keepsRightTickets(tickets []*ticket, stays func(*ticket) bool, asked dems.Item) bool {
 	isPicked := func(t *ticket) bool { return slices.Contains(slices.Collect(asked.Places.All()), t.place) }
+	// keepsBy sorts the tickets by preferences, the most important first, and reports whether exactly the first
+	// asked.Seats of them stay.
 	keepsBy := func(preferences ...func(*ticket) bool) bool {
 		ranked := tickets
 		for _, isPreferred := range slices.Backward(preferences) {
@@ -177,7 +182,8 @@ func (l *Ledger) fillItem(e *event, order *dems.Order, item *dems.OrderItem) {
 	}
 }
 
-// reviseOrders takes the revisions that a change gives the orders that it leaves. Below level 4 it gives none.
+// reviseOrders checks and records the new revisions of the orders that still exist after c. Below level 4, orders have
+// none.
 func (l *Ledger) reviseOrders(c *dems.Change) {
 	given := make(map[orderKey]uint64)
 	for _, order := range c.Orders {

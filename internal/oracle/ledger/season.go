@@ -10,14 +10,15 @@ import (
 	"dems/internal/feature"
 )
 
-// SetTime says under which confirmed time and which closeWhenOver the next changes were made, because the feed does not
-// tell. Without it, a ledger takes any event to be over when it is archived, and no waiting list to rest.
+// SetTime sets the confirmed time and the setting closeWhenOver for the following changes, because the feed shows
+// neither. Without it, the ledger accepts that any archived event is over, and never accepts that as a reason to leave
+// a waiting list unserved.
 func (l *Ledger) SetTime(now time.Time, closesWhenOver bool) {
 	l.now, l.closesWhenOver = now, closesWhenOver
 }
 
-// SetClosesAtEnd says whether closeAtEnd was on for the next changes. A ledger knows no time zones, so it then lets a
-// waiting list rest once its event has ended in any.
+// SetClosesAtEnd says whether closeAtEnd was on for the next changes. A ledger knows no time zones, so it then accepts
+// an unserved waiting list once the event has ended in any of them.
 func (l *Ledger) SetClosesAtEnd(closes bool) { l.closesAtEnd = closes }
 
 // SetLevel says at which feature level the next changes were made, because that decides when events end.
@@ -27,7 +28,8 @@ func (l *Ledger) SetLevel(level uint8) { l.level = level }
 func (l *Ledger) localEnd(id dems.EventID, d *dems.Details) time.Time {
 	end := dems.LocalEndOf(id, d)
 
-	// Below level 9, such an event lasts into the day after its endDate.
+	// If the end time is not after the start time, LocalEndOf puts the end on the day after endDate. From level 9 on,
+	// an event of several days ends on its endDate.
 	hasLateEnd := d.EndTime != 0 && d.EndTime <= d.StartTime
 	if hasLateEnd && d.EndDate.Compare(cmp.Or(id.Date, d.Date)) > 0 && feature.Has(l.level, feature.OneEnd) {
 		return end.AddDate(0, 0, -1)
@@ -53,11 +55,13 @@ func (l *Ledger) isOver(e *event) bool {
 // mayRest reports whether the waiting list of an event may stay as it is while seats are free.
 func (l *Ledger) mayRest(e *event) bool {
 	isEarly := !l.now.IsZero() && l.now.Before(e.details.Opens) // also after a correction of the clocks
+	// The easternmost time zone is 14 hours ahead of UTC.
 	mayHaveEnded := l.closesAtEnd && e.details.Closes.IsZero() && l.localEnd(e.key.ID, &e.details).Sub(l.now) <= 14*time.Hour
 	return e.mayAwaitOpening || isEarly || mayHaveEnded || l.closesWhenOver && l.isOver(e)
 }
 
-// archive forgets the tickets of an event, and the holds of the orders that go on. The effects end the other holds.
+// archive forgets the tickets of an event, and the holds of the orders that also have other events. The effects end the
+// other holds.
 func (l *Ledger) archive(e *event, c *dems.Change) {
 	if c.Bookings != dems.Archive || len(c.Affected) > 0 {
 		l.objectf("%s is archived, and its bookings are told to %s", e.key, c.Bookings)

@@ -8,7 +8,7 @@ import (
 	"dems"
 )
 
-// enter returns the place of a customer, which it makes if there is none.
+// enter returns the record of what customer has at e, and creates it if necessary.
 func (e *event) enter(customer dems.UserID) *place {
 	if e.places[customer] == nil {
 		e.places[customer] = new(place)
@@ -16,14 +16,15 @@ func (e *event) enter(customer dems.UserID) *place {
 	return e.places[customer]
 }
 
-// tidy forgets the place of a customer who has nothing.
+// tidy deletes the record of customer if it has neither seats nor a waiting-list entry.
 func (e *event) tidy(customer dems.UserID) {
 	if p := e.of(customer); p.seats == 0 && !p.waits {
 		delete(e.places, customer)
 	}
 }
 
-// account adds seats, or takes them away, wherever they count.
+// account adds seats, which may be negative, to every count: those of the customer, the monthly limit, the numbered
+// seats, the category, the event and the order.
 func (l *Ledger) account(e *event, customer dems.UserID, party dems.Party, seats seatCount) {
 	p, before := e.enter(customer), l.touched[e]
 	if _, noted := before.seats[customer]; !noted {
@@ -122,7 +123,7 @@ func (l *Ledger) cancel(e *event, customer dems.UserID, t *ticket) {
 	l.account(e, customer, t.party(), seatCount{booked: -1})
 }
 
-// cancelAll cancels the tickets of a customer, who should have so many.
+// cancelAll cancels all tickets of customer at e, and checks that their number is seats.
 func (l *Ledger) cancelAll(e *event, customer dems.UserID, seats uint32) {
 	tickets := slices.Clone(e.of(customer).tickets)
 	if len(tickets) != int(seats) {

@@ -39,7 +39,8 @@ func (l *Ledger) useTicket(e *event, c *dems.Change) {
 	}
 }
 
-// namedTicket returns the ticket that a change describes, or nil. One of level 2 gets its number.
+// namedTicket returns the ticket that a change describes, or nil. A ticket from level 2 has no known number, and takes
+// it from seat.
 func (l *Ledger) namedTicket(e *event, customer dems.UserID, seat dems.Party) *ticket {
 	t := cmp.Or(e.ticket(customer, seat.Ticket), e.ticket(customer, 0))
 	if t == nil || t.party() != seatOf(seat, 0) {

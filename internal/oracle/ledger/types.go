@@ -7,7 +7,7 @@ import (
 	"dems"
 )
 
-// typeOf returns the types of one seat with a type, which may be "". nameOf is its inverse.
+// typeOf returns the list of ticket types for a single seat of the type name, which may be "". nameOf is its inverse.
 func typeOf(name string) dems.TicketTypes { return dems.NewTicketTypes(name).OrNone() }
 
 func nameOf(one dems.TicketTypes) string {
@@ -97,8 +97,8 @@ func (e *event) broughtTypes(c *dems.Change, category string) (types map[string]
 	return countTypes(lists...), seats
 }
 
-// repeatedSeats has the tickets whose places an item picks with their types. The value says whether used and older
-// tickets leave a seat of that type.
+// repeatedSeats returns the tickets that asked specifies exactly, by seat number and current ticket type. The value is
+// false if used or older tickets take up all requested seats of that type.
 func repeatedSeats(tickets []*ticket, asked dems.Item) map[*ticket]bool {
 	names, left, typeAt := slices.Collect(asked.TicketTypes.All()), make(map[string]int), make(map[string]string)
 	for at, place := range slices.Collect(asked.Places.All()) {
@@ -128,8 +128,8 @@ func repeatedSeats(tickets []*ticket, asked dems.Item) map[*ticket]bool {
 	return hasSeat
 }
 
-// namedByType returns a test for the tickets whose types an item names, beside those that it names by their places. Of
-// equal ones it takes those that stay, after the used ones.
+// namedByType returns a predicate for the tickets that asked specifies only by ticket type, and not by seat number. If
+// several tickets have a requested type, it prefers the used ones, and then those that stay.
 func namedByType(tickets []*ticket, stays func(*ticket) bool, asked dems.Item) func(*ticket) bool {
 	wanted, picked := make(map[string]int), slices.Collect(asked.Places.All())
 	for at, name := range slices.Collect(asked.TicketTypes.All()) {
@@ -140,7 +140,7 @@ func namedByType(tickets []*ticket, stays func(*ticket) bool, asked dems.Item) f
 
 	named := make(map[*ticket]bool)
 	for _, isPreferred := range []func(*ticket) bool{(*ticket).isUsed, stays, func(*ticket) bool { return true }} {
-		for _, t := range slices.Backward(tickets) { // an older one may stay for its age
+		for _, t := range slices.Backward(tickets) { // newest first: an older one may stay just because it is older
 			if !named[t] && !slices.Contains(picked, t.place) && wanted[t.kind] > 0 && isPreferred(t) {
 				named[t] = true
 				wanted[t.kind]--

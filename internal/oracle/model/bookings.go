@@ -59,8 +59,8 @@ func (s State) swap(c *dems.Command) (State, dems.Result) {
 	return s.bookAlone(c)
 }
 
-// bookAlone books seats outside of orders, instead of those of an old event if there is one. It judges them on
-// the state that giving up the old seats and the customer's hold leaves.
+// bookAlone handles bookEvent and swapEvent, which book seats outside of orders. It checks the request against a state
+// in which the customer's hold, and in a swap the old seats, are already given up.
 func (s State) bookAlone(c *dems.Command) (State, dems.Result) {
 	e, old := s.find(c.Event), (*event)(nil)
 	if c.Op == dems.SwapEvent {
@@ -116,8 +116,7 @@ func (s State) bookAlone(c *dems.Command) (State, dems.Result) {
 
 func foreign(customer dems.UserID, key dems.EventKey) bool { return customer.City != key.ID.City }
 
-// ExceedsLimit reports whether a customer would have seats of more events in a month than the monthly limit
-// allows, if it had one of an event.
+// ExceedsLimit reports whether a seat at the event key would put customer over the monthly limit.
 func (s State) ExceedsLimit(customer dems.UserID, key dems.EventKey) bool {
 	if !foreign(customer, key) {
 		return false

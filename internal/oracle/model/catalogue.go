@@ -30,7 +30,7 @@ func (s State) WithSettings(named *dems.Settings) State {
 	return s
 }
 
-// HasSettings reports whether they have been set.
+// HasSettings reports whether WithSettings has been called.
 func (s State) HasSettings() bool { return s.settings.isNamed }
 
 func (s settings) limit() int {
@@ -82,7 +82,7 @@ func (e *event) isOverByDates(now instant) bool {
 	return now >= instantOf(time.Date(2000+int(last.Year), time.Month(last.Month), int(last.Day)+daysAfter, 12, 0, 0, 0, time.UTC))
 }
 
-// hasEnded reports whether the sales of an event have ended because it is over, or with the event itself.
+// hasEnded reports whether the setting closeWhenOver or closeAtEnd has closed the sales of e.
 func (s State) hasEnded(e *event) bool {
 	return s.settings.closesWhenOver && s.isOver(e) || s.settings.closesAtEnd && s.hasFinished(e)
 }
@@ -109,7 +109,8 @@ func (e *event) start() (dems.Slot, dems.TimeOfDay) {
 	return dems.Evening, start
 }
 
-// compareEvents orders events by date, slot, start time, city, type and ID. Own types follow the three.
+// compareEvents orders events by date, slot, start time, city, type and ID. Custom types follow the three built-in
+// ones.
 func compareEvents(a, b *event) int {
 	slotA, startA := a.start()
 	slotB, startB := b.start()
@@ -124,10 +125,10 @@ func compareEvents(a, b *event) int {
 
 func sameType(a, b dems.EventKey) bool { return a.Type == b.Type && a.TypeName == b.TypeName }
 
-// replaces reports whether the removal of an event may move bookings to another one. That is the event
-// that the command names. Else it is a later one of the type and city that is on sale: one with a short ID
-// for a short ID, and one with the same title for an own ID. From level 4 on that needs a title, and a free event
-// has no paid replacement.
+// replaces reports whether the removal c may move bookings from removed to e. If c specifies a target, only that
+// qualifies. Otherwise e must be a later event of the same type and city that is on sale. It also needs a short ID if
+// removed has one, and otherwise the same title. From level 4 on, that title must not be empty, and a paid event never
+// replaces a free one.
 func (s State) replaces(e, removed *event, c *dems.Command) bool {
 	if c.To != (dems.EventKey{}) {
 		return e.key == c.To

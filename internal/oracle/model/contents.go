@@ -9,7 +9,7 @@ import (
 	"dems/internal/oracle/naive"
 )
 
-// Contents is all that a state has, in the types of answers.
+// Contents is all that a state has, in the types of responses.
 type Contents struct {
 	Events  []dems.EventView // in chronological order
 	Tickets []dems.Ticket    // by event, oldest first
@@ -19,7 +19,7 @@ type Contents struct {
 	Plans   []*dems.Plan // by ID
 }
 
-// Contents returns those of a state that has an observer.
+// Contents returns everything in s, which must have an observer.
 func (s State) Contents() Contents {
 	all, holds := Contents{Plans: s.plans}, make(map[uint64]dems.Hold)
 	for _, e := range s.events {
@@ -44,7 +44,7 @@ func (s State) Contents() Contents {
 	return all
 }
 
-// Hall returns the places of an event. They are none if it does not exist.
+// Hall returns the numbered seats of the event key, or an empty Hall if the event does not exist.
 func (s State) Hall(key dems.EventKey) naive.Hall { return cmp.Or(s.find(key), &event{}).hall() }
 
 // Compare orders events chronologically.

@@ -70,8 +70,8 @@ func (s State) hasFinished(e *event) bool {
 	return ends && s.now >= instantOf(end)
 }
 
-// SearchTickets returns all tickets that a user finds with a query of ASCII, when the clocks show wall. For a code, the
-// caller passes the number of its ticket.
+// SearchTickets returns all tickets that the user by finds with query, which must be ASCII. wall is the local time. If
+// query is a ticket code, ofCode is the number of its ticket, because the model knows no codes.
 func (s State) SearchTickets(by dems.UserID, query string, ofCode uint64, wall time.Time) dems.Result {
 	switch {
 	case !s.has(feature.TicketSearch):
@@ -113,7 +113,8 @@ func (s State) SearchTickets(by dems.UserID, query string, ofCode uint64, wall t
 	return dems.Result{Tickets: slices.Concat(numbered, ordered, named[false], others[false], named[true], others[true])}
 }
 
-// hasWord reports whether name contains word, with either Greek sigma at its end. Both are in capitals.
+// hasWord reports whether name contains word, with either Greek sigma at its end. Both are uppercase, and spelled as in
+// an ID, where ς is _QQ and σ is _QR.
 func hasWord(name, word string) bool {
 	if strings.HasSuffix(word, "_QQ") || strings.HasSuffix(word, "_QR") {
 		stem := word[:len(word)-1]

@@ -80,7 +80,7 @@ func replace[T any](field *T, value T, isNamed bool) {
 	}
 }
 
-// valueOf returns details that == compares. Those of nil are zero.
+// valueOf returns a copy of details that can be compared with ==, or zero details for nil.
 func valueOf(details *dems.Details) dems.Details {
 	if details == nil {
 		return dems.Details{}

@@ -19,10 +19,10 @@ func (i instant) time() time.Time { return time.UnixMilli(int64(i)).UTC() }
 // hold is seats that are kept for a customer: outside of orders, or as one item of a held order.
 type hold struct {
 	party
-	due    instant // it does not end by itself before
-	shown  bool    // its end is known. Otherwise it may be later than due
+	due    instant // it does not expire before this
+	shown  bool    // due is exact, and not just a lower bound
 	offer  bool
-	number uint64 // an observer counts all holds
+	number uint64 // in order of creation; 0 without an observer
 }
 
 func (h hold) String() string {
@@ -52,7 +52,7 @@ func (s State) hold(c *dems.Command) (State, dems.Result) {
 	return s.withHold(c.Event, h), dems.Result{Outcome: dems.Held, Holds: []dems.Hold{s.shownHold(h, c.Event)}}
 }
 
-// ownHolds counts the holds of a customer that are no offers. A held order is one.
+// ownHolds counts the holds of customer, except for waiting-list offers. A held order counts as one.
 func (s State) ownHolds(customer dems.UserID) int {
 	count := 0
 	for _, e := range s.events {
@@ -81,8 +81,8 @@ func (s State) release(c *dems.Command) (State, dems.Result) {
 	return s.unhold(e.key, h.seat).settle(e.key), dems.Result{Outcome: dems.Released, Holds: []dems.Hold{s.shownHold(h, e.key)}}
 }
 
-// Due returns the holds that may be the next to expire, by a time in milliseconds since 1970. None ends before an
-// earlier one whose end is known.
+// Due returns the holds that could be the next to expire at the time now, in Unix milliseconds. A hold cannot expire
+// before another one that is known to be due earlier.
 func (s State) Due(now int64) (due []dems.Hold) {
 	limit := instant(now)
 	for _, e := range s.events {
@@ -116,7 +116,8 @@ func (s State) Expire(h dems.Hold) State {
 	return s
 }
 
-// heldWith returns the items that end together with some held seats: those of their order, or they alone.
+// heldWith returns the items that are released together with a hold at the event key: all items of its order, or just
+// the hold itself if it has no order.
 func (s State) heldWith(key dems.EventKey, of seat) []item {
 	if o := s.order(of.customer, of.order); o != nil {
 		return o.items
@@ -144,7 +145,7 @@ func (e *event) plainHold(customer dems.UserID) (h hold, found bool) {
 	return e.holds[at], true
 }
 
-// holdOf returns the hold of some seats, or one of no seats.
+// holdOf returns the hold with the given customer, order and category, or the zero hold.
 func (e *event) holdOf(of seat) hold {
 	if at := slices.IndexFunc(e.holds, func(h hold) bool { return h.seat == of }); at >= 0 {
 		return e.holds[at]
@@ -152,7 +153,8 @@ func (e *event) holdOf(of seat) hold {
 	return hold{}
 }
 
-// withHold returns the state with a hold, in place of a former one of those seats. It ends the customer's wait.
+// withHold returns the state with a hold, in place of a former one of those seats. It takes the customer off the
+// waiting list.
 func (s State) withHold(key dems.EventKey, h hold) State {
 	if s.observer != nil {
 		s.observer.lastHold++

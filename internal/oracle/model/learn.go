@@ -9,10 +9,11 @@ import (
 	"dems/internal/feature"
 )
 
-// Learn returns the state after a command, with the open values that its answer shows. Later answers have to agree with
-// them. The answer has what Do predicts on the state before. Learn reports false if it contradicts earlier ones.
+// Learn fills in the values that Do left open (ticket numbers, revisions and times) from answer, the response to c. s
+// is the state after c, and before is the state before it. The rest of answer must match Do's prediction. Learn reports
+// false if answer contradicts values that were learned earlier.
 func (s State) Learn(before State, c *dems.Command, answer *dems.Result) (_ State, fits bool) {
-	if c.Op == dems.RemoveEvent || c.Op == dems.ReleaseHold { // the answer shows what has ended
+	if c.Op == dems.RemoveEvent || c.Op == dems.ReleaseHold { // the response shows what has ended
 		_, fits = before.learn(answer)
 	} else {
 		s, fits = s.learn(answer)
@@ -24,8 +25,8 @@ func (s State) Learn(before State, c *dems.Command, answer *dems.Result) (_ Stat
 	return s.learnTickets(c, answer)
 }
 
-// learn returns the state with the revisions and the ends of holds that an answer shows. It reports
-// false if they contradict earlier answers or the rules. The answer's events and holds exist.
+// learn returns the state with the revisions and the ends of holds that a response shows. It reports false if they
+// contradict earlier responses or the rules. The response's events and holds exist.
 func (s State) learn(answer *dems.Result) (next State, fits bool) {
 	next, fits = s.learnRevision(answer.Event)
 	for i := 0; fits && i < len(answer.Events); i++ {
@@ -74,8 +75,8 @@ func (s State) learnOrderRevision(customer dems.UserID, id string, shown uint64)
 	return s.withOrder(known), shown > o.revision.last
 }
 
-// LearnRemoved learns the numbers that a removal lists from level 4 on, on the state before it. They decide the order of
-// the bookings.
+// LearnRemoved learns the ticket numbers in affected, which the removal of the event key lists from level 4 on. Call it
+// on the state before the removal, because the numbers decide the order in which bookings are moved.
 func (s State) LearnRemoved(key dems.EventKey, affected []dems.Affected) (_ State, fits bool) {
 	for _, a := range affected {
 		if (a.Tickets != nil) != s.has(feature.Tickets) {
@@ -117,8 +118,8 @@ func (s State) learnEnd(key dems.EventKey, of seat, shown time.Time) (State, boo
 	return s, true
 }
 
-// learnTickets returns the state with the numbers of tickets and the times of check-ins that an answer shows.
-// It reports false if they contradict earlier answers. The answer has the tickets that the rules predict.
+// learnTickets returns the state with the numbers of tickets and the times of check-ins that a response shows. It
+// reports false if they contradict earlier responses. The response has the tickets that the rules predict.
 func (s State) learnTickets(c *dems.Command, answer *dems.Result) (next State, fits bool) {
 	next, fits = s, true
 	learn := func(key dems.EventKey, which func(ticket) bool, shown []dems.Ticket) {
@@ -174,7 +175,7 @@ func (s State) learnReplacement(shown dems.Ticket, former uint64) (State, bool) 
 	return s.with(e), isNew && shown.Number > former
 }
 
-// consecutive returns the tickets of a party that has just been booked, or none if the answer names none.
+// consecutive returns the tickets of a party that has just been booked, or none if the response names none.
 func consecutive(p dems.Party) (tickets []dems.Ticket) {
 	for i := uint32(0); p.Ticket != 0 && i < p.Count(); i++ {
 		tickets = append(tickets, dems.Ticket{Number: p.Ticket + uint64(i)})
@@ -182,7 +183,7 @@ func consecutive(p dems.Party) (tickets []dems.Ticket) {
 	return tickets
 }
 
-// learnNumbers learns what an answer shows of some tickets of an event, oldest first. Later tickets have higher
+// learnNumbers learns what a response shows of some tickets of an event, oldest first. Later tickets have higher
 // numbers.
 func (s State) learnNumbers(key dems.EventKey, which func(ticket) bool, shown []dems.Ticket) (State, bool) {
 	e := s.find(key)
@@ -213,7 +214,7 @@ func (s State) learnNumbers(key dems.EventKey, which func(ticket) bool, shown []
 	return s.with(known), true
 }
 
-// learn takes the number and the time of the check-in from an answer. It reports false if they were others before.
+// learn takes the number and the time of the check-in from a response. It reports false if they were others before.
 func (t *ticket) learn(shown dems.Ticket) bool {
 	t.number = cmp.Or(t.number, shown.Number)
 	if !t.isCheckedIn() {

@@ -7,7 +7,7 @@ import (
 	"dems/internal/feature"
 )
 
-// Level returns that of the last raise, or 0.
+// Level returns the feature level that Raised last set, or 0.
 func (s State) Level() uint8 { return s.level }
 
 func (s State) has(f feature.Feature) bool { return feature.Has(s.level, f) }
@@ -33,7 +33,8 @@ func (s State) Raised(level uint8) State {
 	return s
 }
 
-// IsPlain reports whether an operation surely does the same at every level, which saves a search half its work.
+// IsPlain reports whether op is certain to behave the same on s at every feature level. The linearizability check then
+// need not try the other levels, which saves half of its work.
 func (s State) IsPlain(op dems.Op) bool {
 	hasMore := func(e *event) bool { return e.details != nil || slices.ContainsFunc(e.bookings, ticket.isCheckedIn) }
 

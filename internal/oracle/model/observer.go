@@ -7,14 +7,17 @@ import (
 	"dems/internal/feature"
 )
 
-// Observer sees every command of a cluster, and its clock. The states that follow from State count and note in it, so
-// only the newest one may be used. They also do that for a command that changes nothing: the caller then restores a copy.
+// Observer holds the clock and the counters of a cluster whose commands the model sees in full. With it, the model
+// predicts ticket numbers, revisions and times exactly.
+//
+// All states that derive from Observer.State update the same Observer, so only the newest may be used. Even a command
+// that changes nothing can update it, and the caller then restores a copy.
 type Observer struct {
-	AtLeast, AtMost time.Time // the confirmed time
+	AtLeast, AtMost time.Time // the bounds of the confirmed time
 	MaxWaiting      int       // the length of a full waiting list
 	LastTicket      uint64
 
-	Effects []dems.SeatEffect // on holds and waits that no command has named
+	Effects []dems.SeatEffect // side effects on holds and waiting-list entries
 	Orders  []dems.Order      // that have changed or ended, with only customer and ID
 
 	Regrouped []dems.Regrouped
@@ -37,7 +40,7 @@ func (s State) at(now time.Time) State {
 	return s
 }
 
-// after returns the end of something that begins now. Without an observer it is the earliest end.
+// after returns the time that is the given seconds from now. Without an observer, it is only a lower bound.
 func (s State) after(seconds uint32) instant {
 	if s.observer != nil {
 		s.now = instantOf(s.observer.AtMost)
@@ -52,7 +55,7 @@ func (s State) maxWaiting() int {
 	return s.observer.MaxWaiting
 }
 
-// nextTicket returns the number of a new ticket, or 0 if that is open.
+// nextTicket returns the number of a new ticket, or 0 if it has to be learned from a response.
 func (s State) nextTicket() uint64 {
 	if s.observer == nil {
 		return 0
@@ -63,8 +66,8 @@ func (s State) nextTicket() uint64 {
 
 // revision is that of an event or an order.
 type revision struct {
-	last   uint64 // that is known
-	isOpen bool   // there is a higher one, which no answer has shown
+	last   uint64 // the last known revision
+	isOpen bool   // there is a higher one, which no response has shown
 }
 
 func (r revision) known() uint64 {

@@ -8,14 +8,14 @@ import (
 	"dems/internal/oracle/naive"
 )
 
-// order is a name for some seats of a customer. The events have the seats. It is never changed.
+// order groups some seats of a customer under an ID. The seats themselves are stored in the events. It is immutable.
 type order struct {
 	customer dems.UserID
 	id       string
 	items    []item // each has a seat
 	isHeld   bool
-	began    instant  // of a held one: not later than it has
-	offered  instant  // likewise the end of the offers that it has taken over
+	began    instant  // if held: a lower bound for when the hold began
+	offered  instant  // if held: a lower bound for when the offers that it took over expire
 	revision revision // from level 4 on
 }
 
@@ -30,7 +30,7 @@ func (o *order) equal(other *order) bool {
 		o.isHeld == other.isHeld && o.began == other.began && o.offered == other.offered && o.revision == other.revision
 }
 
-// withOrder returns the state in which an order is as given. One that exists keeps its turn.
+// withOrder returns the state with o added, or in the position of the order that it replaces.
 func (s State) withOrder(o order) State {
 	at := slices.Index(s.orders, s.order(o.customer, o.id))
 	s.orders = slices.Clone(s.orders)
@@ -99,8 +99,8 @@ func (s State) endOf(o *order) instant {
 	return s.find(o.items[0].event).holdOf(o.seat(o.items[0])).due
 }
 
-// tidy revises the orders of some tickets that have come, gone or moved, each once. Their items without seats end, and
-// so do orders without items.
+// tidy updates the orders of the changed tickets, which were added, removed or moved. Each order gets one new revision.
+// Items without seats are dropped, and so are orders without items.
 func (s State) tidy(changed ...ticket) State {
 	before := s
 	for _, t := range changed {
@@ -122,7 +122,7 @@ func (s State) tidy(changed ...ticket) State {
 	return s
 }
 
-// vacate returns the state without an order and its seats. Nobody is served yet.
+// vacate returns the state without o and its seats. It does not serve the waiting lists.
 func (s State) vacate(o *order) State {
 	for _, i := range o.items {
 		if s.find(i.event) != nil {
@@ -172,11 +172,11 @@ func (s State) cancelOrder(c *dems.Command) (State, dems.Result) {
 type draft struct {
 	command *dems.Command
 	former  *order // without items if the order is new
-	cart    *order // likewise if it takes over none
+	cart    *order // the held order that it takes over (fromOrder); without items if there is none
 	next    *order
 	claims  []claim // one for each item of next
 	brought []claim // the former items, then those of the cart, then the holds that items take over
-	left    State   // without these seats, and without the waits that items end
+	left    State   // without these seats, and without the waiting-list entries that items end
 }
 
 // putOrder makes an order what the command says, or changes nothing.
@@ -223,7 +223,8 @@ func (s State) putOrder(c *dems.Command) (State, dems.Result) {
 	return next, dems.Result{Outcome: shown.State, Order: shown, New: r.former.items == nil}
 }
 
-// formerPlaces returns those of the tickets that a claim keeps, if its item begins with others.
+// formerPlaces returns the previous seat numbers of the tickets that the claim keeps, or "" if none has moved. now is
+// the item's new seat numbers, with those of the kept tickets first.
 func (s State) formerPlaces(one claim, now dems.PlaceList) dems.PlaceList {
 	if one.booked == 0 || !s.has(feature.Ushering) {
 		return ""
@@ -236,7 +237,7 @@ func (s State) formerPlaces(one claim, now dems.PlaceList) dems.PlaceList {
 	return ""
 }
 
-// refusedItem returns a refusal that names an item, unless at is negative.
+// refusedItem returns a rejection that names an item, unless at is negative.
 func refusedItem(code dems.Code, at int) dems.Result {
 	if at < 0 {
 		return refused(code)
@@ -309,8 +310,8 @@ func (r *draft) bring(e *event, of seat) {
 	r.brought = append(r.brought, claim{event: e.key, party: party{seat: of, seats: seats}, own: e.placesIn(of), had: e.seatsIn(of)})
 }
 
-// offeredUntil returns the end of the offers that a held order takes over, from level 4 on. Earlier ones count while
-// it keeps its events.
+// offeredUntil returns the end of the offers that a held order takes over, from level 4 on. Offers that an order took
+// over earlier still count, unless it gives up one of its events.
 func (s State) offeredUntil(r *draft) (end instant) {
 	items := r.command.OrderItems()
 	isGivenUp := func(key dems.EventKey) bool {
@@ -345,7 +346,7 @@ func (c claim) picksOthers() bool {
 	return slices.ContainsFunc(naive.Names(c.picked), func(place string) bool { return !slices.Contains(c.own, place) })
 }
 
-// judgeOrder returns the refusal of a putOrder or OK, and the item that it names or -1.
+// judgeOrder returns the rejection of a putOrder or OK, and the item that it names or -1.
 func (s State) judgeOrder(r *draft) (dems.Code, int) {
 	c, isNew := r.command, r.former.items == nil
 	for _, i := range slices.Concat(r.next.items, r.former.items) {
@@ -381,7 +382,7 @@ func (s State) judgeOrder(r *draft) (dems.Code, int) {
 	return dems.OK, -1
 }
 
-// carryOut returns the state after a putOrder that the rules allow. Nobody is served yet.
+// carryOut returns the state after a putOrder that the rules allow. It does not serve the waiting lists.
 func (s State) carryOut(r *draft) State {
 	next := r.left
 	for _, i := range r.former.items {
@@ -407,8 +408,9 @@ func (s State) carryOut(r *draft) State {
 	return next
 }
 
-// shrink leaves an item no more tickets than it wants: below level 7 those whose places it picks, those that are checked
-// in, and then the oldest. It also returns the others.
+// shrink removes tickets of an item until at most wanted.seats remain, and returns the removed ones. Below level 7, it
+// prefers to keep those whose seats wanted selects, then those that are checked in, and then the oldest. From level 7
+// on, claim.leaving decides.
 func (s State) shrink(key dems.EventKey, of seat, wanted claim) (_ State, lost []ticket) {
 	e := *s.find(key)
 	e.bookings = slices.Clone(e.bookings)
@@ -431,8 +433,8 @@ func (s State) shrink(key dems.EventKey, of seat, wanted claim) (_ State, lost [
 	return s.with(e), lost
 }
 
-// dueOf returns the earliest end of an order that is to be held. A customer has an hour from its beginning, or
-// the time that others have given it.
+// dueOf returns the earliest end of an order that is to be held. A customer can extend the hold up to an hour after it
+// began, or up to its current expiry time if a shop or manager has set a later one.
 func (s State) dueOf(r *draft) instant {
 	due, latest := s.after(r.command.Seconds), r.former.began+1000*60*60
 	if r.command.By.Role != dems.Customer {

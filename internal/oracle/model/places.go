@@ -75,8 +75,8 @@ func (s State) removePlan(c *dems.Command) (State, dems.Result) {
 	return s, planAnswer(removed, dems.Removed)
 }
 
-// furnish gives an event, which an addEvent has made of a former one, its plan and what follows from that. It reports
-// false if the event's city has no such plan.
+// furnish sets the seating plan of e, and the categories and capacity that follow from it. former is the event before
+// the addEvent c. It reports false if the event's city has no such plan.
 func (s State) furnish(e, former *event, c *dems.Command) bool {
 	e.plan = nil
 	if id := valueOf(e.details).Plan; id != "" {
@@ -97,7 +97,8 @@ func (s State) furnish(e, former *event, c *dems.Command) bool {
 	return true
 }
 
-// state gives an event the capacity of level 6, which is either stated or follows.
+// state sets the capacity of e by the rules of level 6, where it is either fixed or automatic. A fixed capacity becomes
+// automatic when the event gets another plan, unless it was below the number of seats on sale.
 func (e *event) state(former *event, c *dems.Command) {
 	hasMoved := e.plan != nil && valueOf(e.details).Plan != valueOf(former.details).Plan
 	isLifted := hasMoved && former.capacity >= former.planned().OnSale()
@@ -146,7 +147,7 @@ func (e *event) planned() naive.Event {
 	return naive.Event{Plan: e.plan, Details: valueOf(e.details), Capacity: e.capacity}
 }
 
-// place returns that of one seat of the party, counted from 0, or "".
+// place returns the seat number of the party's seat with the index at, or "" if its seats are not numbered.
 func (p party) place(at int) string {
 	if p.places == "" {
 		return ""
@@ -206,7 +207,7 @@ func (s State) hallOf(e *event) naive.Hall {
 	return hall
 }
 
-// isSplit reports whether answers say that some places of an event are not all neighbours.
+// isSplit reports whether responses say that some places of an event are not all neighbours.
 func (s State) isSplit(key dems.EventKey, places dems.PlaceList) bool {
 	return places != "" && s.has(feature.Ushering) && s.find(key).plan.AreApart(naive.Names(places))
 }
@@ -247,11 +248,12 @@ func (e *event) couldFit(p party) bool {
 	return empty.fits(p)
 }
 
-// choose gives a claim its places, or returns its refusal and gives it the places at fault.
+// choose sets wanted.places to the seats that the claim gets. If it returns an error code, they are the seats that
+// caused the error.
 func (s State) choose(wanted *claim, c *dems.Command) dems.Code {
 	by := c.By
 	if s.has(feature.Ushering) && by.City != wanted.event.ID.City {
-		by = dems.UserID{} // who picks no blocked place
+		by = dems.UserID{} // a manager of another city may not select blocked seats
 	}
 
 	code, places := s.hallOf(s.find(wanted.event)).Seat(naive.Want{
@@ -262,7 +264,7 @@ func (s State) choose(wanted *claim, c *dems.Command) dems.Code {
 	return code
 }
 
-// refusal returns that of a claim which has been judged.
+// refusal returns the result for a claim that judge has rejected with code.
 func (c claim) refusal(code dems.Code) dems.Result {
 	result := refused(code)
 	if code == dems.UnknownPlace || code == dems.PlaceTaken {
@@ -309,7 +311,7 @@ func (s State) rehouse(removed *event, all []dems.Affected) {
 	}
 }
 
-// reseatTicket gives a ticket another place, and in an exchange the ticket that has it the former one.
+// reseatTicket moves a ticket to another seat. In an exchange, the ticket on that seat moves to the vacated one.
 func (s State) reseatTicket(c *dems.Command) (State, dems.Result) {
 	e, t := s.namedTicket(c)
 	switch {

@@ -8,9 +8,9 @@ import (
 	"dems/internal/feature"
 )
 
-// remove removes an event. The seats of each customer move together, in booking order, to the first replacement
-// that takes them, if that is what is wanted and there is one. The held orders that have the event end after that,
-// and from level 4 on before.
+// remove removes an event. If c asks for rebooking, each customer's seats move together, in booking order, to the first
+// replacement that can take them. Held orders that include the event are released. From level 4 on that happens first,
+// so their seats at other events are available for rebooking.
 func (s State) remove(c *dems.Command) (State, dems.Result) {
 	removed := s.find(c.Event)
 	switch {
@@ -70,7 +70,7 @@ func (s State) remove(c *dems.Command) (State, dems.Result) {
 	return s.settle(freed...), result
 }
 
-// archive forgets an event that is over. The orders that have other events go on without it, and are not released.
+// archive forgets an event that is over. The orders that have other events continue without it, and are not released.
 func (s State) archive(removed *event) (State, dems.Result) {
 	if !s.isOver(removed) {
 		return s, refused(dems.NotOver)
@@ -107,8 +107,8 @@ func (s State) archive(removed *event) (State, dems.Result) {
 	return next, result
 }
 
-// withoutCarts ends the holds that a customer has of an event, with their orders, from level 5 on. The event need not
-// exist. Nobody is served yet.
+// withoutCarts releases the holds of customer at the event key, together with their whole orders, from level 5 on. The
+// event need not exist. It does not serve the waiting lists.
 func (s State) withoutCarts(customer dems.UserID, key dems.EventKey) (_ State, effects []dems.SeatEffect) {
 	for s.find(key) != nil && s.has(feature.Ushering) {
 		holds := without(s.find(key).holds, func(h hold) bool { return h.customer != customer })
@@ -155,7 +155,7 @@ func (s State) move(removed *event, a *dems.Affected) State {
 	e := *s.find(a.Event)
 	e.bookings = oldestFirst(e.bookings)
 
-	// A customer's tickets stay in their order, even if the numbers of others are open.
+	// A customer's tickets stay in their order, even if the numbers of other tickets are unknown.
 	var turns []int
 	for i, t := range e.bookings {
 		if t.customer == p.customer {
@@ -168,7 +168,7 @@ func (s State) move(removed *event, a *dems.Affected) State {
 	return s.with(e)
 }
 
-// oldestFirst returns tickets by their numbers, if all are known. The answer to a removal shows them. Without one,
+// oldestFirst returns tickets by their numbers, if all are known. The response to a removal shows them. Without one,
 // moved tickets count as booked when they were moved.
 func oldestFirst(tickets []ticket) []ticket {
 	tickets = slices.Clone(tickets)
@@ -192,7 +192,8 @@ func (e *event) parties() (parties []party) {
 }
 
 // decide returns where each customer of a removed event goes, in the order in which that is settled. From level 6 on,
-// those who are cancelled get a second turn. The state does not have that event.
+// those who are cancelled are tried again, because rebooking the others may have released held seats. s must no longer
+// contain removed.
 func (s State) decide(removed *event, c *dems.Command) (decided []dems.Affected) {
 	s.observer = nil
 	parties := removed.parties()
@@ -244,8 +245,8 @@ func (s State) moves(removed *event, decided []dems.Affected) (all []dems.Affect
 	return all
 }
 
-// target counts the parties of one customer into the first replacement that takes them, if there is one. Those where
-// the customer has a cart come last.
+// target books parties, which belong to one customer, into the first replacement that can take them all. Events at
+// which the customer holds seats are tried last, because moving there releases those holds.
 func (s State) target(removed *event, parties []party, c *dems.Command) (State, dems.Affected) {
 	cause := dems.NoTarget
 	for _, endsCarts := range []bool{false, true} {
@@ -267,8 +268,8 @@ func (s State) target(removed *event, parties []party, c *dems.Command) (State, 
 	return s, dems.Affected{Outcome: dems.Cancelled, Cause: cause}
 }
 
-// admit books the parties of one customer into a target, or returns why it does not take them all. Only those that keep
-// their places have any yet.
+// admit books the parties of one customer into a target, or returns why it does not take them all. Only parties that
+// can keep their seat numbers get numbered seats here; rehouse seats the others later.
 func (s State) admit(key dems.EventKey, removed *event, parties []party) (State, dems.Code) {
 	customer := parties[0].customer
 	s, _ = s.withoutCarts(customer, key)
@@ -311,7 +312,7 @@ func (s State) moveItem(of seat, from, to dems.EventKey) State {
 	return s.withOrder(moved)
 }
 
-// released returns the holds, the held orders and the waits that end with an event.
+// released returns the holds, the held orders and the waiting-list entries that end with an event.
 func (s State) released(removed *event) (effects []dems.SeatEffect) {
 	for _, h := range removed.holds {
 		if whole := s.releases(removed.key, h.seat, dems.ReasonEventRemoved); !slices.Contains(effects, whole[0]) {

@@ -1,9 +1,9 @@
-// Package model has the booking rules a second time, to judge the state machine in its tests and in drills. It is
-// meant to be obviously right. It shares no code with the state machine and does not read the table of operations, so
-// their mistakes show. It starts no goroutine.
+// Package model is a second implementation of the booking rules, to judge the state machine in its tests and in drills.
+// It is meant to be obviously right. It shares no code with the state machine and does not read the table of
+// operations, so their mistakes show. It starts no goroutine.
 //
-// Ticket numbers, revisions and times depend on the whole cluster. A state with an [Observer] foresees them. A drill
-// sees only some events and has its own clock, so its states leave them open and [State.Learn] them from answers.
+// Ticket numbers, revisions and times depend on the whole cluster. A state with an [Observer] predicts them. A drill
+// sees only some events and has its own clock, so its states leave them open and [State.Learn] them from responses.
 //
 // The model has no idempotency keys, no catalogue of types, no versions of guest lists and no ticket codes.
 // A scan has the number of the ticket.
@@ -21,7 +21,7 @@ type rule struct {
 	do      func(State, *dems.Command) (State, dems.Result)
 	roles   []dems.Role
 	isLocal bool  // only for users of the city
-	level   uint8 // the first that has it, if that is above 3
+	level   uint8 // the feature level that it needs, if that is above 3
 }
 
 var (
@@ -66,8 +66,8 @@ var rules = map[dems.Op]rule{
 
 func refused(code dems.Code) dems.Result { return dems.Result{Code: code} }
 
-// Do returns the state after a command whose syntax is right, and its answer without a sequence. A refusal and a read
-// return an equal state.
+// Do returns the state after a command whose syntax is right, and its response without a sequence. A rejection and a
+// read return an equal state.
 func (s State) Do(c *dems.Command) (State, dems.Result) {
 	r, isKnown := rules[c.Op]
 	isConditionalOrder := c.OrderID != "" && c.If != dems.Precondition{}

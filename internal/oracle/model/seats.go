@@ -8,7 +8,7 @@ import (
 	"dems"
 )
 
-// seat says whose a seat is, and of which order and category. Both may be "".
+// seat identifies the customer, order and category of a seat. The order and the category may be "".
 type seat struct {
 	customer dems.UserID
 	order    string
@@ -38,7 +38,7 @@ func (s seat) String() string {
 	return text
 }
 
-// party is some seats that are alike.
+// party is a number of seats with the same customer, order and category.
 type party struct {
 	seat
 	seats  int
@@ -109,7 +109,7 @@ func (e *event) bookedBy(customer dems.UserID) bool {
 	return slices.ContainsFunc(e.bookings, ofCustomer(customer))
 }
 
-// duplicate returns the refusal of a customer who has seats already.
+// duplicate returns the rejection of a customer who has seats already.
 func (e *event) duplicate(customer dems.UserID) dems.Code {
 	if e.bookedBy(customer) {
 		return dems.AlreadyBooked
@@ -134,7 +134,7 @@ func (e *event) quota(category string) (int, bool) {
 	return 0, false
 }
 
-// sells reports whether a new seat can have a category, or none.
+// sells reports whether e sells seats in category. "" stands for seats without a category.
 func (e *event) sells(category string) bool {
 	_, exists := e.quota(category)
 	isPlain := category == "" && e.categories() == ""
@@ -159,7 +159,8 @@ func (e *event) fits(p party) bool {
 	return !e.plan.Numbers(p.category) || seated(e.hall(), p).places != ""
 }
 
-// mayHaveFreed reports whether a customer who keeps some of its seats may have left seats or a gap to others.
+// mayHaveFreed reports whether the waiting list has to be checked after a customer went from had to kept seats. With a
+// seating plan it always has, because moving to other seats can open a gap.
 func (e *event) mayHaveFreed(had, kept int) bool { return kept < had || e.plan != nil }
 
 // isOverfull reports whether the event or a category has fewer seats than are taken.
@@ -186,8 +187,8 @@ func (e *event) byCategory() *dems.ByCategory {
 type claim struct {
 	event dems.EventKey
 	party
-	kept     int // of them, those that the customer had before. No rule refuses these
-	received int // of those, the ones that another customer had. Only the limits of this one refuse them
+	kept     int // how many of the seats were already booked or held; no rule rejects these
+	received int // how many of kept come from another customer; per-customer limits still apply
 
 	picked dems.PlaceList
 	own    []string // the places that the customer had before
@@ -214,19 +215,21 @@ func (s State) judgeAlone(c *dems.Command, wanted *claim) dems.Code {
 	return code
 }
 
-// seatChecks are the refusals of judge, in the order of its checks.
+// seatChecks are the rejections of judge, in the order of its checks.
 var seatChecks = []dems.Code{
 	dems.SalesClosed, dems.TooManySeats, dems.EventFull, dems.UnknownPlace, dems.PlaceTaken, dems.NotTogether,
 	dems.MonthlyLimit,
 }
 
-// judge makes the seatChecks on a state without the seats that a request gives up or keeps, and gives the claims their
-// places. The kept seats count first, and the new ones follow in the order of the claims. It returns the first claim
-// that fails the earliest check.
+// judge makes the seatChecks, and assigns numbered seats to claims. s must lack the seats that the request gives up or
+// keeps. The kept seats are counted first, and then the new ones in the order of claims. It returns the earliest check
+// that fails and the index of the first claim that fails it, or OK and -1.
 func (s State) judge(c *dems.Command, claims []claim) (code dems.Code, at int) {
 	s.observer = nil
 	for _, one := range claims {
 		s = s.book(one.event, party{seat: one.seat, seats: one.kept - one.received})
+		// Received seats are booked without a customer for now. They use up capacity, but count towards the customer's
+		// limits only when their claim is checked.
 		s = s.book(one.event, party{seat: seat{category: one.category}, seats: one.received})
 	}
 

@@ -31,7 +31,7 @@ type State struct {
 type event struct {
 	key      dems.EventKey
 	capacity uint32
-	follows  bool          // the capacity is not stated
+	follows  bool          // the capacity is automatic
 	bookings []ticket      // in booking order
 	holds    []hold        // by number, customer, order and category
 	waits    []party       // the first is next
@@ -49,9 +49,9 @@ func (s State) find(key dems.EventKey) *event {
 	return nil
 }
 
-// with returns the state in which an event is as given, whether it existed or not.
+// with returns the state with e added, or in place of the event with the same key.
 func (s State) with(e event) State {
-	if former := s.find(e.key); former != nil && former.details == e.details { // it keeps its turn
+	if former := s.find(e.key); former != nil && former.details == e.details { // same date, so same position
 		s.events = slices.Clone(s.events)
 		s.events[slices.Index(s.events, former)] = &e
 		return s
@@ -63,14 +63,14 @@ func (s State) with(e event) State {
 	return s
 }
 
-// without returns the state without an event, in a list of its own.
+// without returns the state without the event key. Its slice of events is always a new copy.
 func (s State) without(key dems.EventKey) State {
 	s.events = slices.DeleteFunc(slices.Clone(s.events), func(e *event) bool { return e.key == key })
 	return s
 }
 
-// Equal reports whether two states are the same. Most events of states that are the same are one
-// and the same in memory.
+// Equal reports whether two states are the same. Equal states usually share most of their events, so it compares the
+// pointers first.
 func (s State) Equal(other State) bool {
 	if s.level != other.level || !maps.Equal(s.zones, other.zones) || !slices.EqualFunc(s.plans, other.plans, samePlan) {
 		return false
@@ -86,8 +86,8 @@ func (s State) Equal(other State) bool {
 	})
 }
 
-// Hash returns a number that equal states share. Concurrent bookings leave a state for each of
-// their orders, and without it a search compares each of them with all others.
+// Hash returns a number that equal states share. Concurrent bookings leave a state for each of their orderings, and
+// without it a search compares each of them with all others.
 func (s State) Hash(seed maphash.Seed) (sum uint64) {
 	for _, e := range s.events {
 		sum = 31*sum + uint64(e.capacity)

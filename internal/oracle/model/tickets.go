@@ -18,7 +18,7 @@ type ticket struct {
 	scanned instant     // when; 0 until it is known
 
 	isOutside bool
-	isMoved   bool // so it may be older than those before it
+	isMoved   bool // it was rebooked, so it may be older than the tickets before it
 	place     string
 	kind      string // its ticket type
 }
@@ -50,7 +50,7 @@ func (t ticket) brief() dems.Ticket {
 	return shown
 }
 
-// answer returns the result of an operation on the ticket, which it has left as it is now.
+// answer returns the result of an operation after which the ticket is t.
 func (t ticket) answer(key dems.EventKey, outcome dems.Outcome) dems.Result {
 	shown := t.brief()
 	shown.Event, shown.Customer, shown.Category, shown.OrderID, shown.By = key, t.customer, t.category, t.order, t.scanner
@@ -94,7 +94,7 @@ func commonParty(tickets []ticket) dems.Party {
 	return common.shown()
 }
 
-// give returns the state with more tickets of one customer. It ends the customer's wait.
+// give returns the state with more tickets of one customer. It takes the customer off the waiting list.
 func (s State) give(key dems.EventKey, tickets ...ticket) State {
 	if len(tickets) == 0 {
 		return s
@@ -122,14 +122,14 @@ func (s State) issue(key dems.EventKey, p party) (State, dems.Party) {
 	return s, shown
 }
 
-// unbook returns the state without some tickets of an event. Their orders are left to tidy.
+// unbook returns the state without some tickets of an event. The caller updates their orders with tidy.
 func (s State) unbook(key dems.EventKey, which func(ticket) bool) State {
 	e := *s.find(key)
 	e.bookings = without(e.bookings, which)
 	return s.with(e)
 }
 
-// mayCancel returns the refusal of a user who gives up some tickets of an event, or OK.
+// mayCancel returns the rejection of a user who gives up some tickets of an event, or OK.
 func (s State) mayCancel(e *event, tickets []ticket, by dems.UserID) dems.Code {
 	isStranger := s.has(feature.Tickets) && by.City != e.key.ID.City
 	isInCharge := by.Role == dems.Manager && !isStranger
@@ -180,7 +180,8 @@ func (s State) cancelTicket(c *dems.Command) (State, dems.Result) {
 	return s.unbook(e.key, numbered(t.number)).tidy(t).settle(e.key), t.unscanned().answer(e.key, dems.Cancelled)
 }
 
-// atDoor returns the refusal of a scan whose ticket is of an event, or of nil for none. Its code may be OK.
+// atDoor checks that the scan c is for the right event, and returns a result whose code is OK if so. e is the event of
+// the scanned ticket, or nil if the ticket is unknown.
 func (s State) atDoor(c *dems.Command, e *event) dems.Result {
 	switch {
 	case s.find(c.Event) == nil:
@@ -323,7 +324,7 @@ func (s State) replaceTicket(c *dems.Command) (State, dems.Result) {
 	return s.tidy(old, t), result
 }
 
-// judgeReplacing returns the refusal of a user who gives the seat of a ticket to an order, or OK.
+// judgeReplacing returns the rejection of a user who gives the seat of a ticket to an order, or OK.
 func (s State) judgeReplacing(by dems.UserID, e *event, old ticket, to *order) dems.Code {
 	isTransfer := to.customer != old.customer
 	stays := !isTransfer && to.id == old.order

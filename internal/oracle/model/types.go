@@ -15,7 +15,7 @@ func typeAt(types dems.TicketTypes, at int) string {
 	return slices.Collect(types.All())[at]
 }
 
-// typesOf returns the types of some seats as answers show them.
+// typesOf returns the types of some seats as responses show them.
 func typesOf(seats []dems.Seat) dems.TicketTypes {
 	var names []string
 	for _, s := range seats {
@@ -70,8 +70,9 @@ func (s State) asksUnlistedType(c claim) bool {
 	return false
 }
 
-// withTypes gives the seats of a claim the types that it asks for. If it asks for none, those that had no ticket get the
-// types of the seats that were held. Types go by place, and the rest in their order.
+// withTypes gives the seats of a claim the types that it asks for. If it asks for none, those that had no ticket get
+// the types of the seats that were held. Types are matched to seats by seat number where possible, and otherwise in
+// order.
 func (s State) withTypes(c claim) State {
 	e := *s.find(c.event)
 	seats := e.seatsIn(c.seat)
@@ -129,11 +130,15 @@ func (c claim) seatByType(e *event) {
 	}
 }
 
-// leaving returns the positions, in ascending order, of those of all tickets that an item loses from level 7 on.
+// leaving returns the indexes in all, in ascending order, of the tickets that a shrinking item loses from level 7 on.
+//
+// It ranks the item's tickets and keeps the first c.seats. Used tickets rank above all unused ones. Then it matters how
+// the claim specifies a ticket: by seat number and ticket type, by seat number, by type, or not at all. Age breaks
+// ties. For example, if Adult, Child, Adult shrinks to one Child, the second ticket stays unless another one is used.
 func (c claim) leaving(all []ticket, of seat) (positions []int) {
 	const byBoth, byPlace, byType, displaced, notNamed, unused = 0, 1, 2, 3, 4, 5
 
-	turns := map[int]int{} // of staying, by position
+	turns := map[int]int{} // the rank of each ticket, by index; the lowest ones stay
 	for at, t := range all {
 		if t.seat == of {
 			positions, turns[at] = append(positions, at), notNamed
@@ -150,7 +155,8 @@ func (c claim) leaving(all []ticket, of seat) (positions []int) {
 		}
 	}
 
-	// Of equal tickets, a type names a used one, else one that it would keep its turn with, else the oldest.
+	// If several tickets have a requested type, prefer a used one, then one whose position among the kept tickets
+	// matches the type's position in the request, and then the oldest.
 	for round := range 3 {
 		for i, at := range positions {
 			t := all[at]

@@ -62,7 +62,7 @@ func (s State) waitlist(c *dems.Command) (State, dems.Result) {
 	return s, result
 }
 
-// dismiss ends the wait of a customer, if it has one.
+// dismiss takes customer off the waiting list of the event key, if the customer is on it.
 func (s State) dismiss(key dems.EventKey, customer dems.UserID, reason dems.Reason) State {
 	e := s.find(key)
 	if !e.awaitedBy(customer) {
@@ -81,7 +81,8 @@ func (s State) CloseSales(key dems.EventKey) State {
 	return s
 }
 
-// settle follows a command that may have freed seats of some events, as far as they exist.
+// settle serves the waiting lists of the events keys after a command that may have freed seats, or clears them if sales
+// have closed. It skips events that no longer exist.
 func (s State) settle(keys ...dems.EventKey) State {
 	for _, key := range keys {
 		switch e := s.find(key); {
@@ -128,7 +129,7 @@ func (s State) Serve(key dems.EventKey, now time.Time) State {
 
 func (e *event) awaitedBy(customer dems.UserID) bool { return e.placeOf(customer) >= 0 }
 
-// placeOf returns where the waiting list has a customer, or -1.
+// placeOf returns the index of customer in the waiting list, or -1.
 func (e *event) placeOf(customer dems.UserID) int {
 	return slices.IndexFunc(e.waits, func(p party) bool { return p.customer == customer })
 }

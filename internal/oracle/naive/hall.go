@@ -18,7 +18,7 @@ func (h Hall) isFree(name string) bool {
 	return !slices.Contains(h.Taken, name) && !slices.Contains(h.Blocked, name)
 }
 
-// State returns the letters of the event's map.
+// State returns a character for each seat: '.' if it is free, 'x' if it is taken, and '#' if it is blocked.
 func (h Hall) State() string {
 	var letters []byte
 	for _, place := range h.Plan {
@@ -34,7 +34,7 @@ func (h Hall) State() string {
 	return string(letters)
 }
 
-// Seats returns how many places of a category are taken or free. The others are kept back.
+// Seats returns how many places of a category are taken or free. The others are blocked.
 func (h Hall) Seats(category string) (count int) {
 	for _, place := range h.Plan {
 		isKeptBack := slices.Contains(h.Blocked, place.Name) && !slices.Contains(h.Taken, place.Name)
@@ -45,7 +45,7 @@ func (h Hall) Seats(category string) (count int) {
 	return count
 }
 
-// gaps returns those of a category, the best first.
+// gaps returns the runs of adjacent free seats in category, the best first.
 func (h Hall) gaps(category string) [][]Place {
 	fromMiddle := func(gap []Place) int { return slices.MinFunc(gap, nearer).fromMiddle() }
 
@@ -70,7 +70,8 @@ func namesOf(places []Place) (names []string) {
 	return names
 }
 
-// part returns some places of a gap: those around an offset if enough remain on both sides, or else the nearer end.
+// part returns count adjacent seats of gap. They are centred on offset if that leaves at least enough seats on each
+// side. Otherwise they are at the end that is nearer to offset.
 func part(gap []Place, count, offset, enough int) []Place {
 	for first := enough; first+count+enough <= len(gap); first++ {
 		if middle := middleOf(gap[first : first+count]); middle == offset || middle == offset-1 {
@@ -85,7 +86,8 @@ func part(gap []Place, count, offset, enough int) []Place {
 
 func middleOf(run []Place) int { return (run[0].offset + run[len(run)-1].offset) / 2 }
 
-// inner returns those places of a gap that a party gets.
+// inner returns the count seats of gap that a party gets. From level 5 on, they are in the middle of the row if that
+// leaves 6 on each side. Otherwise they are at the end nearer the middle.
 func (h Hall) inner(gap []Place, count int) []string {
 	if h.Ushers {
 		return namesOf(part(gap, count, 0, 6))
@@ -96,6 +98,7 @@ func (h Hall) inner(gap []Place, count int) []string {
 // Best returns the best places for a party, or nil.
 func (h Hall) Best(category string, size int, apart bool) (names []string) {
 	gaps := h.gaps(category)
+	// A gap that would be left with a single free seat is the second choice.
 	for _, mayStrand := range []bool{false, true} {
 		for _, gap := range gaps {
 			if len(gap) >= size && mayStrand == (len(gap) == size+1) {
@@ -147,8 +150,8 @@ func except(names, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
 }
 
-// Seat returns the places of a want, or its refusal with the places at fault. A booked item that shrinks gets all its
-// own, because its tickets decide which stay.
+// Seat returns the seats for w, or an error code and the seats that caused it. For a booked item that shrinks, it
+// returns all of w.Own, because the caller decides which tickets stay.
 func (h Hall) Seat(w Want) (dems.Code, []string) {
 	h.Taken = slices.Concat(h.Taken, w.Own)
 	picked := Names(w.Places)
@@ -213,7 +216,8 @@ func (h Hall) choose(w Want) []string {
 	return best
 }
 
-// Assign puts the places of an item into the order of its tickets. Those that it keeps stay where they are if they can.
+// Assign orders places to match an item's tickets. kept is the previous seats of the tickets that remain. Each of those
+// tickets keeps its seat if places includes it.
 func Assign(kept, places []string) (assigned []string) {
 	left := except(places, kept)
 	for _, place := range kept {

@@ -1,6 +1,6 @@
-// Package naive has the rules of numbered seats a second time, for the model that judges the state machine. It is meant
-// to be obviously right, and not to be fast: places are names, and every question searches the whole plan. It shares
-// no code with the state machine or with package seating on purpose, and starts no goroutine.
+// Package naive is a second implementation of the rules for numbered seats, for the model that judges the state
+// machine. It is meant to be obviously right, and not to be fast: places are names, and every question searches the
+// whole plan. It shares no code with the state machine or with package seating on purpose, and starts no goroutine.
 package naive
 
 import (
@@ -134,7 +134,7 @@ func (p Plan) runsOf(names []string) [][]Place {
 	return runs
 }
 
-// Event is what a plan decides of an event.
+// Event holds the parts of an event that depend on its seating plan.
 type Event struct {
 	Plan     Plan
 	Details  dems.Details
@@ -151,7 +151,7 @@ func (e Event) seats() map[string]uint32 {
 	return seats
 }
 
-// OnSale returns the seats of all categories, or the places. Here the details overrule the plan.
+// OnSale returns the total seats of all categories. Unlike in seats, a quota in the details overrules the plan.
 func (e Event) OnSale() uint32 {
 	limited := e.seats()
 	maps.Insert(limited, e.Details.Categories.All())
@@ -165,8 +165,9 @@ func sum(seats map[string]uint32) (total uint32) {
 	return total
 }
 
-// Completed returns the details and the capacity of an event that an addEvent has made of a former one, with what
-// follows from their plans. From level 5 on, they keep limits.
+// Completed returns the details and the capacity of e, with the values that follow from its seating plan. former is the
+// event before the addEvent c. keepsLimits is true from level 5 on, where a quota or capacity that was set below the
+// plan's seats is kept.
 func (e Event) Completed(former Event, c *dems.Command, keepsLimits bool) (dems.Details, uint32) {
 	if e.Plan == nil && former.Plan == nil {
 		return e.Details, e.Capacity
@@ -207,8 +208,8 @@ func (e Event) Completed(former Event, c *dems.Command, keepsLimits bool) (dems.
 	return e.Details, e.Capacity
 }
 
-// Admits returns the refusal of an event that goes from a former plan to this one, with the places at fault, or OK. Of
-// the taken seats it reads the category and the place.
+// Admits checks whether an event with the taken and blocked seats can switch from the plan former to p. It returns OK,
+// or an error code and the seats that caused it. It reads only Category and Place of taken.
 func (p Plan) Admits(former Plan, taken []dems.Seat, blocked dems.PlaceList) (dems.Code, dems.PlaceList) {
 	var lacking []string
 	needsPlace := p != nil && former == nil && len(taken) > 0

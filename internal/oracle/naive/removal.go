@@ -6,7 +6,7 @@ import (
 	"dems"
 )
 
-// Keeps reports whether a booking of another event can have its places in the hall.
+// Keeps reports whether booking, which is moved here from the hall from, can keep its seat numbers.
 func (h Hall) Keeps(from Hall, booking dems.Party) bool {
 	if h.Ushers {
 		h.Blocked = except(h.Blocked, from.Blocked)
@@ -15,8 +15,8 @@ func (h Hall) Keeps(from Hall, booking dems.Party) bool {
 	return code == dems.OK
 }
 
-// Rehouse gives the bookings that a removal moves into the hall their places, and says who sits apart. They come oldest
-// first, with their places in another hall.
+// Rehouse assigns seats in h to the bookings that a removal moves there, and sets Apart for those that are split.
+// bookings must be oldest first, and have their seats in the hall from.
 func (h Hall) Rehouse(from Hall, bookings []*dems.Affected) {
 	parties := h.parties(from, bookings)
 	for _, b := range bookings {
@@ -60,7 +60,8 @@ func (h Hall) with(bookings []*dems.Affected) Hall {
 	return h
 }
 
-// parties returns each booking alone, but from level 5 on with its neighbours of the same order.
+// parties groups the bookings that are to be seated together. From level 5 on, those are bookings of one order that
+// were adjacent in from. Below it, each booking is a party of its own.
 func (h Hall) parties(from Hall, bookings []*dems.Affected) (parties [][]*dems.Affected) {
 	runs := func(some ...*dems.Affected) int { return len(from.runsOf(placesOf(some...))) }
 	for _, first := range bookings {
@@ -83,7 +84,8 @@ func (h Hall) parties(from Hall, bookings []*dems.Affected) (parties [][]*dems.A
 	return parties
 }
 
-// seatTogether seats a party of several categories side by side, if it can. It may leave places that are not blocked.
+// seatTogether seats a party of several categories side by side, if it can. It first tries to include the seats that
+// the party has kept. Failing that, it gives them up, unless one of them is blocked.
 func (h Hall) seatTogether(party []*dems.Affected) {
 	var categories []string
 	for _, b := range party {

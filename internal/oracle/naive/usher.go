@@ -39,12 +39,13 @@ func (h Hall) gapsNear(run []Place, category string) [][]Place {
 	return gaps
 }
 
-// largestFirst sorts runs by their size, up to enough.
+// largestFirst returns runs sorted by descending size. Sizes of enough or more count as equal.
 func largestFirst(runs [][]Place, enough int) [][]Place {
 	return slices.SortedStableFunc(slices.Values(runs), func(a, b []Place) int { return min(len(b), enough) - min(len(a), enough) })
 }
 
-// near returns the places nearest to a party in its section, in gaps of a least size, or nil.
+// near returns the size free seats that are nearest to party in its section, or nil. It skips gaps with fewer seats
+// than least.
 func (h Hall) near(party []string, category string, size, least int) (names []string) {
 	group := largestFirst(h.runsOf(party), len(party))[0]
 	for _, gap := range h.gapsNear(group, category) {
@@ -84,7 +85,7 @@ func (h Hall) fewer(w Want) []string {
 	return slices.Concat(booked, shared(enough(largestFirst(h.runsOf(w.Own[w.Booked:]), size), size), size))
 }
 
-// windows returns all parts of some runs that have a size.
+// windows returns every stretch of size adjacent seats in runs.
 func windows(runs [][]Place, size int) (all [][]string) {
 	for _, run := range runs {
 		for ; len(run) >= size; run = run[1:] {
@@ -94,7 +95,7 @@ func windows(runs [][]Place, size int) (all [][]string) {
 	return all
 }
 
-// enough returns the first runs that hold a party.
+// enough returns the shortest prefix of runs that has size seats.
 func enough(runs [][]Place, size int) [][]Place {
 	count := 1
 	for len(slices.Concat(runs[:count]...)) < size {
@@ -103,7 +104,7 @@ func enough(runs [][]Place, size int) [][]Place {
 	return runs[:count]
 }
 
-// shares deals a party out to some runs.
+// shares returns how many of size guests sit in each of runs, spread as evenly as the runs allow.
 func shares(runs [][]Place, size int) []int {
 	counts := make([]int, len(runs))
 	for size > 0 {
@@ -130,7 +131,8 @@ func shared(runs [][]Place, size int) (names []string) {
 	return names
 }
 
-// divided returns the places of a party that is larger than any gap.
+// divided returns the places of a party that is larger than any gap. It takes the split with the fewest flaws, which
+// are listed with the worst first. Its limits, and those of gathered, repeat the constants in seating/division.go.
 func (h Hall) divided(category string, size int) []string {
 	flaws := func(runs [][]Place, skips int) []int {
 		alone, spread := 0, 0
@@ -177,8 +179,9 @@ func (h Hall) gathered(first []Place, size int) (runs [][]Place, skips int) {
 	return runs, skips
 }
 
-// mixed returns neighbours with some sorted categories that include the kept places, or nil. The best are those with the
-// best place of the smallest category beside another category.
+// mixed returns adjacent seats, one for each element of the sorted list categories, that include kept. It returns nil
+// if there are none. If kept is empty, they include the best possible seat of the smallest category that borders on
+// another category.
 func (h Hall) mixed(categories, kept []string) []string {
 	places := Event{Plan: h.Plan}.seats()
 	rarest := slices.MinFunc(categories, func(a, b string) int { return cmp.Compare(places[a], places[b]) })

@@ -1,5 +1,5 @@
-// Package ask asks several others the same question at once. Its goroutines end with the loop over
-// the answers.
+// Package ask sends the same request to several peers concurrently. Its goroutines end with the loop over the
+// responses.
 package ask
 
 import (
@@ -8,9 +8,8 @@ import (
 	"sync"
 )
 
-// All asks everybody at once, and yields each answer with its sender, in the order in which the
-// answers come. When the loop ends, so does the context of the questions that are still open, and
-// All waits for them.
+// All calls question concurrently for each element of everybody, and yields the elements with their results as these
+// arrive. When the loop ends, All cancels the remaining calls and waits for them.
 func All[T, A any](ctx context.Context, everybody []T, question func(context.Context, T) A) iter.Seq2[T, A] {
 	type answer struct {
 		from T

@@ -10,7 +10,7 @@ import (
 var errNoResponse = errors.New("no response in time")
 
 // Cause returns why a question to a node has failed with err, for a log. It omits whether the call was applied, which
-// means nothing for a question.
+// is irrelevant for a request that changes nothing.
 func Cause(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return errNoResponse

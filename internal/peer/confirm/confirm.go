@@ -1,7 +1,7 @@
 // Package confirm waits until a majority of the voters reports the same digest of the state at an index.
 //
-// It owns the asking and the waiting. It never decides what a majority is (quorum.DigestCount does), nor what
-// follows from the answer, and it sets no deadline. Its goroutines have ended when a call returns.
+// It owns the asking and the waiting. It never decides what a majority is (quorum.DigestCount does), nor what follows
+// from the result, and it sets no deadline. Its goroutines have ended when a call returns.
 package confirm
 
 import (
@@ -26,15 +26,16 @@ type Voter interface {
 // Retry reports whether a voter is asked again after an error.
 type Retry func(error) bool
 
-// AnyError also waits for voters that cannot be reached.
+// AnyError is a Retry that retries after every error, and so also waits for voters that cannot be reached.
 func AnyError(error) bool { return true }
 
-// NotReady waits only for voters that answer, and have not applied the index yet.
+// NotReady is a Retry that waits only for voters that respond but have not applied the index yet.
 func NotReady(err error) bool { return cluster.KindOf(err) == cluster.NotReady }
 
-// Majority asks all voters at once for their digests at an index and adds them to count, until a majority has the
-// same one. That may be another digest than the count's own: count says which. If every voter has answered or
-// failed before, or ctx ends, Majority reports that nothing is decided, with the errors of those that failed.
+// Majority asks all voters at once for their digests at an index and adds them to count, until a majority has the same
+// one. That need not be the digest that the caller expects, so the caller has to check count. If every voter has
+// answered or failed before, or ctx ends, Majority reports that nothing is decided, with the errors of those that
+// failed.
 func Majority[V Voter](
 	ctx context.Context, count *quorum.DigestCount, voters []V, index uint64, retry Retry,
 ) (decided bool, problems error) {
@@ -57,7 +58,7 @@ func Majority[V Voter](
 	return false, problems
 }
 
-// DigestAt asks one voter for its digest at an index until it gives one, retry refuses, or ctx ends. The error is
+// DigestAt asks one voter for its digest at an index until it gives one, retry returns false, or ctx ends. The error is
 // the voter's last.
 func DigestAt(ctx context.Context, voter Voter, index uint64, retry Retry) (cluster.Digest, error) {
 	for {

@@ -16,9 +16,9 @@ import (
 	"dems/internal/program/version"
 )
 
-// Finish completes a tree of commands. A command without Args takes the arguments that its Use
-// names: [NODE] may be absent, EVENT may be two words, and ITEM... any number but none. A command that does
-// nothing itself needs one of its own commands. Flags take their values as people write them.
+// Finish completes a tree of commands. A command without Args takes the arguments that its Use names: [NODE] may be
+// absent, EVENT may be two words, and ITEM... is one or more. A command that does nothing itself needs one of its
+// subcommands. Flags take their values as people write them.
 func Finish(root *cobra.Command, version string) {
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.RunE = func(command *cobra.Command, _ []string) error { return command.Help() }
@@ -95,7 +95,7 @@ func checkArguments(command *cobra.Command, given []string) error {
 	return fmt.Errorf("%q is one argument too many; usage: %s", given[most], command.UseLine())
 }
 
-// explainFlag gets every error in flags.
+// explainFlag is cobra's handler for flag errors. For an unknown flag, it suggests a similar one.
 func explainFlag(command *cobra.Command, err error) error {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if !ok {
@@ -116,8 +116,8 @@ func explainFlag(command *cobra.Command, err error) error {
 	return fmt.Errorf("%w%s", err, DidYouMean("--"+unknown.GetSpecifiedName(), names...))
 }
 
-// DidYouMean returns the end of an error about an unknown word: a question that has the nearest of
-// the known ones, or "" where none is near.
+// DidYouMean returns a suffix such as "; did you mean list?" for an error about word, or "" if nothing in known is
+// similar. It builds a dummy command in order to use cobra's matching.
 func DidYouMean(word string, known ...string) string {
 	all := &cobra.Command{SuggestionsMinimumDistance: 1 + len(word)/6}
 	for _, name := range known {
@@ -129,9 +129,9 @@ func DidYouMean(word string, known ...string) string {
 	return ""
 }
 
-// FromEnvironment sets each flag that was not given from the variable that has its name in
-// capitals after the prefix, or else from the first of its other variables. A blank variable
-// counts as absent.
+// FromEnvironment sets each flag that was not passed from an environment variable. With the prefix DEMSD_, --data-dir
+// is read from DEMSD_DATA_DIR, or else from the first of others["data-dir"] that is set. A blank variable counts as
+// absent.
 func FromEnvironment(command *cobra.Command, prefix string, others map[string][]string,
 	getenv func(string) string) (wrong error) {
 	command.Flags().VisitAll(func(flag *pflag.Flag) {

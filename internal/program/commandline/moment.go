@@ -18,9 +18,8 @@ var (
 		"3339 time, or an age such as 90d")
 )
 
-// ParseMoment reads a point in time as people write it: a date with or without a time of day and a
-// zone, an age such as "90d" or "2 weeks ago", or one of now, today and yesterday. A date without a
-// zone is in that of now.
+// ParseMoment reads a point in time as people write it: a date with or without a time of day and a zone, an age such as
+// "90d" or "2 weeks ago", or one of now, today and yesterday. A date without a zone is in now.Location().
 func ParseMoment(text string, now time.Time) (time.Time, error) {
 	text = strings.Join(strings.FieldsFunc(input.Unquote(text), input.IsSpace), " ")
 	today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())

@@ -14,8 +14,8 @@ import (
 	"dems/internal/program/input"
 )
 
-// tolerate makes a flag take its value as people write it. Finish calls it for every flag, so commands
-// declare plain flags.
+// tolerate wraps the value of flag so that it accepts surrounding quotes and spaces, "yes" and "no", and durations such
+// as "2 days". Finish calls it for every flag, so commands declare plain flags.
 func tolerate(flag *pflag.Flag) {
 	switch plain := flag.Value.(type) {
 	case *value, *list:
@@ -81,7 +81,7 @@ func (v *value) setOr(text, advice string) error {
 	return nil
 }
 
-// truth returns a word as strconv.ParseBool knows it.
+// truth translates yes, on, no and off into words that strconv.ParseBool accepts.
 func truth(word string) string {
 	word = strings.ToLower(word)
 	switch word {
@@ -103,7 +103,8 @@ type list struct {
 func (l *list) Set(text string) error {
 	text = input.Unquote(text)
 	items := input.List(text)
-	if text != "" && len(items) == 0 { // an empty list may mean everybody
+	// Do not take "," for an empty list, which can mean "all".
+	if text != "" && len(items) == 0 {
 		return errors.New("the list contains only commas")
 	}
 
@@ -151,7 +152,7 @@ func parseDuration(text string) (time.Duration, error) {
 
 		number, err := strconv.ParseFloat(part[1], 64)
 		unit, known := units[strings.ToLower(part[2])]
-		if err != nil || !known || part[2] == "M" { // which may mean months
+		if err != nil || !known || part[2] == "M" { // "M" could mean minutes or months
 			return 0, errDuration
 		}
 

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// printVersion is the command version. It prints JSON if the program has --output and that says so.
+// printVersion runs the command "version". It prints JSON if the program was called with --output json.
 func printVersion(command *cobra.Command, _ []string) error {
 	root, output := command.Root(), command.Flag("output")
 	if output == nil || output.Value.String() != "json" {

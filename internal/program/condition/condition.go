@@ -39,7 +39,7 @@ type Condition struct {
 	loggedAt time.Time     // of the last line that Report or Occur wrote
 	paidAt   time.Time     // each logged beginning moves this on by Interval; see mayBeginLocked
 	unlogged int           // occurrences without a line
-	lasted   time.Duration // of the last of those
+	lasted   time.Duration // the length of the last occurrence
 }
 
 // Report notes that the condition holds, and logs message if a line is due. It reports whether it logged.
@@ -129,7 +129,8 @@ func (c *Condition) Occur(logger *slog.Logger, level slog.Level, message string,
 	return true
 }
 
-// mayBeginLocked reports whether a beginning may be logged now, and if so counts it. This is a token bucket.
+// mayBeginLocked reports whether a beginning may be logged now, and if so counts it. This is a token bucket that holds
+// burst tokens and gains one per Interval. paidAt is the time at which it is full again.
 func (c *Condition) mayBeginLocked(now time.Time) bool {
 	if c.paidAt.Before(now) {
 		c.paidAt = now

@@ -33,6 +33,6 @@ func forbidCoreDumps() {
 	if err != nil {
 		return // not Linux
 	}
-	_, _ = filter.WriteString("0") // the limit remains
+	_, _ = filter.WriteString("0") // if this fails, RLIMIT_CORE still applies
 	_ = filter.Close()
 }

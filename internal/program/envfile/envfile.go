@@ -32,7 +32,7 @@ func Read(path string) (File, error) {
 	return File(text), err
 }
 
-// Values returns the variables. The last line with a name counts.
+// Values returns the variables. If one is assigned several times, the last line wins.
 func (f File) Values() map[string]string {
 	values := map[string]string{}
 	for line := range strings.Lines(string(f)) {

@@ -32,7 +32,7 @@ func Of(ctx context.Context, path string) ([]Command, error) {
 func tree(ctx context.Context, path string, c Command) ([]Command, error) {
 	arguments := strings.Fields(c.Line + " --help")[1:]
 	program := exec.CommandContext(ctx, path, arguments...)
-	program.Env = []string{} // it could change the defaults
+	program.Env = []string{} // environment variables could change the defaults in the help
 	output, err := program.Output()
 	if err != nil {
 		return nil, fmt.Errorf("%s --help: %w", c.Line, err)

@@ -20,9 +20,9 @@ func NewLines(source io.Reader, limit int) *Lines {
 	return &Lines{text: bufio.NewReaderSize(NewReader(bufio.NewReaderSize(source, limit)), limit+1)}
 }
 
-// Next returns the next line without its end, and its number, which counts blank lines, too. The
-// line is valid until the next call. Of a line that is too long it returns one byte more than the
-// limit, as soon as that has come.
+// Next returns the next line without its end, and its number, which counts blank lines, too. The line is valid until
+// the next call. If a line is too long, Next returns its first limit+1 bytes as soon as they have arrived, and skips
+// the rest.
 //
 // The error is io.EOF after the last line, which needs no end. A line that another error cuts short
 // is not returned.

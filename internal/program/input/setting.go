@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// Setting returns the value of a flag or a variable without spaces and quotes around it, and with the
-// home folder for a leading ~/, which neither env files nor --flag=~/path expand.
+// Setting returns the value of a flag or a variable without spaces and quotes around it, and with the home directory
+// for a leading ~/, which neither env files nor --flag=~/path expand.
 //
-// The name of an existing file stays as it is. A node whose folder is called "data\r" must not start
-// with an empty one.
+// The name of an existing file stays as it is. A node whose directory is called "data\r" must not start with an empty
+// one.
 func Setting(value string) string {
 	clean := Unquote(value)
 
@@ -28,9 +28,8 @@ func Setting(value string) string {
 	return clean
 }
 
-// HasStrayCR reports whether a setting contains a CR that belongs neither to a CRLF nor to the name of an
-// existing file or folder. It comes from $BASE/n1 in a script with CRLF, or from an env file whose lines
-// end with CR alone.
+// HasStrayCR reports whether a setting contains a CR that belongs neither to a CRLF nor to the name of an existing file
+// or directory. It comes from $BASE/n1 in a script with CRLF, or from an env file whose lines end with CR alone.
 func HasStrayCR(value string) bool {
 	end := strings.LastIndexByte(value, '\r') + 1
 	if end == 0 || strings.HasPrefix(value[end:], "\n") {

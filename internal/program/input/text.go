@@ -18,7 +18,7 @@ import (
 )
 
 // marks lists the byte order marks. That of UTF-32LE begins with that of UTF-16LE, so it comes first.
-// unicode.BOMOverride does not serve: it lacks UTF-32, and it holds back a stream's first two bytes.
+// unicode.BOMOverride is not suitable: it lacks UTF-32, and it holds back a stream's first two bytes.
 var marks = []struct {
 	bytes    string
 	encoding encoding.Encoding

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// Work goes on for paceSlice, and then rests paceRest times as long. So it takes a
-	// third of one processor, and a request never waits long for it.
+	// Work continues for paceSlice, and then rests paceRest times as long. So it takes a third of one processor, and a
+	// request never waits long for it.
 	paceSlice = time.Millisecond
 	paceRest  = 2
 	// maxRest bounds a rest. A slice that took long has waited for the disk or for other processes.
@@ -24,12 +24,12 @@ type Pacer struct {
 	progress func() uint64
 
 	index  uint64    // the progress at the end of the last slice
-	busy   time.Time // until then
-	began  time.Time // the present slice
+	busy   time.Time // the server counts as busy until then
+	began  time.Time // when the current slice began
 	rested time.Duration
 }
 
-// New returns a pacer for work that begins now. Progress returns a number that changes with the server's other work,
+// New returns a pacer for work that begins now. progress returns a number that changes with the server's other work,
 // such as the index of the last applied entry.
 func New(progress func() uint64) *Pacer {
 	return &Pacer{progress: progress, index: progress(), began: time.Now()}

@@ -1,4 +1,4 @@
-// Package quote writes words of commands that people copy.
+// Package quote quotes the arguments of shell commands that are printed for users to copy.
 package quote
 
 import "strings"
@@ -6,7 +6,7 @@ import "strings"
 // unquoted are the characters, besides letters and digits, that mean nothing to a shell.
 const unquoted = "-_./:,=@"
 
-// Shell returns a word as a shell reads it back unchanged.
+// Shell returns word, quoted if necessary so that a shell reads it as one unchanged argument.
 func Shell(word string) string {
 	special := func(r rune) bool {
 		letter := r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z'

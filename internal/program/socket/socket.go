@@ -1,5 +1,5 @@
-// Package socket connects programs to the front end on their machine by a Unix socket. That way needs neither DNS nor
-// a certificate, so backups go on when those fail. The permissions of the socket's folder take the place of TLS.
+// Package socket connects programs to the front end on their machine by a Unix socket. That way needs neither DNS nor a
+// certificate, so backups continue when those fail. The permissions of the socket's directory take the place of TLS.
 package socket
 
 import (
@@ -49,11 +49,12 @@ func Transport(path string, roots *x509.CertPool) *http.Transport {
 		if err != nil {
 			return nil, err
 		}
-		host, _, _ := net.SplitHostPort(address)                                    // it has just been dialled
-		return tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: host}), nil // the transport shakes hands
+		host, _, _ := net.SplitHostPort(address)                                    // valid, as Dial succeeded
+		return tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: host}), nil // net/http does the handshake
 	}
 	return &http.Transport{DialTLSContext: dial, DisableCompression: true, MaxIdleConnsPerHost: idleConnections}
 }
 
-// idleConnections is as many as a front end serves at once, so that an import or a benchmark keeps its own.
+// idleConnections matches the number of connections that a front end serves at once, so that an import or a benchmark
+// can reuse all of its connections.
 const idleConnections = 4096

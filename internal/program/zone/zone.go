@@ -38,7 +38,7 @@ func isZone(name string) bool {
 	return err == nil
 }
 
-// capitalised returns a text in which each word has a capital and then small letters.
+// capitalised returns text with the first letter of each word in uppercase, and the others in lowercase.
 func capitalised(text string) string {
 	inWord := false
 	return strings.Map(func(r rune) rune {

@@ -1,8 +1,8 @@
 // Package bookmark writes and reads positions that carry a check of their history, as in
 // 812.17-5f0c2a9e41b7d3c08a66.
 //
-// A history that was put back uses positions again, but at other times. So a check has the beginning of
-// the cluster's ID, and a hash of the position and the time of the change there. Consumers store checks:
+// After a rollback, a cluster reuses positions for different changes, which have different times. So a check has the
+// beginning of the cluster's ID, and a hash of the position and the time of the change there. Consumers store checks:
 // their computation must never change.
 package bookmark
 
@@ -35,8 +35,8 @@ func OfChange(cluster string, position dems.Position, at time.Time) string {
 	return OfCluster(cluster) + hex.EncodeToString(hash.Sum(data[:0])[:changeDigits/2])
 }
 
-// OfFloor returns the check for the position up to which the changes are gone. It is not that of the change
-// there, so it fails in a history that is put back to before the trim.
+// OfFloor returns the check for floor, the position up to which the history was trimmed. It differs from the check of
+// the change at that position, so it fails if the history is rolled back to before the trim.
 func OfFloor(cluster string, floor dems.Position) string {
 	return OfChange(cluster, floor, time.Time{})
 }

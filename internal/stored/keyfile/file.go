@@ -12,8 +12,7 @@ import (
 	"dems/internal/stored/durable"
 )
 
-// Write encodes a key and writes the file, which is there whole or not at all. Kind is the type of
-// the PEM block.
+// Write encodes key with encode, and writes it to path atomically. kind is the type of the PEM block.
 func Write(path string, mode fs.FileMode, kind string, encode func(any) ([]byte, error), key any) error {
 	data, err := encode(key)
 	if err != nil {
@@ -22,7 +21,7 @@ func Write(path string, mode fs.FileMode, kind string, encode func(any) ([]byte,
 	return durable.Write(path, mode, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: data}))
 }
 
-// Read reads a file that has a key of a type.
+// Read decodes the first PEM block of the file at path with parse. It fails unless the result has the type Key.
 func Read[Key any](path string, parse func([]byte) (any, error)) (none Key, err error) {
 	data, err := ReadPEM(path)
 	if err != nil {

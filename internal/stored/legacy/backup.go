@@ -35,8 +35,8 @@ type DamageError string
 
 func (e DamageError) Error() string { return string(e) }
 
-// Backup reads the framing of a backup: first the state, then the records. It holds one chunk in memory.
-// Only io.EOF from Records says that everything was as it was written.
+// Backup reads the framing of a backup: first the state, then the records. It holds one chunk in memory. The backup is
+// known to be intact only once Records has returned io.EOF.
 type Backup struct {
 	Head []byte
 	ID   cluster.BackupID // as the head claims it

@@ -33,7 +33,7 @@ func endingOf(level1, legacy string) ending {
 	return ending{level1: []byte(level1 + end), legacy: []byte(legacy + end)}
 }
 
-// Reword returns a record of level 1 as 0efb4f2 wrote it. It does not change its argument.
+// Reword returns a record of level 1 as the prototype wrote it. It does not change its argument.
 func Reword(record []byte) []byte {
 	for _, e := range endings {
 		if start, found := bytes.CutSuffix(record, e.level1); found {
@@ -43,8 +43,8 @@ func Reword(record []byte) []byte {
 	return record
 }
 
-// OrderedRecords returns the whole lines of a city log that record changes. The file has the node's own
-// reads between them. A line that is too long ends it with bufio.ErrBufferFull.
+// OrderedRecords returns the whole lines of a city log that record changes. It skips the lines between them that record
+// reads served by this node. A line that is too long ends it with bufio.ErrBufferFull.
 func OrderedRecords(file io.Reader) io.Reader {
 	return &orderedRecords{lines: bufio.NewReaderSize(file, maxLineBytes)}
 }

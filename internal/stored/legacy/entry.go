@@ -42,12 +42,12 @@ func DecodeEntry(data []byte) (cluster.Entry, error) {
 		return cluster.Entry{}, fmt.Errorf("entry: %w", err)
 	}
 
-	// Level 1 has the flag Right here. Every verdict of 0efb4f2 finds a node wrong.
+	// Level 1 has the flag Right here. Insert it as false, because the prototype's verdicts always find a node wrong.
 	body = slices.Concat(body[:len(body)-len(c.Data())], []byte{0}, c.Data())
 	return cluster.DecodeEntry(binary.LittleEndian.AppendUint32(body, crc32.Checksum(body, castagnoli)))
 }
 
-// IncidentFields are those of an incident in a snapshot. There is no count.
+// IncidentFields decodes an incident in a snapshot of the prototype, which lacks the field Count.
 func IncidentFields(c *cluster.Codec, i *cluster.Incident) {
 	c.Uint(&i.Sequence)
 	cluster.Byte(c, &i.Kind)

@@ -1,5 +1,5 @@
 // Package memberfile reads and writes a server's record that its cluster exists, and of who the members are. The file
-// lies outside the data folder, so it outlasts the loss of that. The package starts no goroutine.
+// lies outside the data directory, so it survives if that is lost. The package starts no goroutine.
 package memberfile
 
 import (
@@ -29,13 +29,15 @@ type Record struct {
 	Former  Former                    `json:"former,omitzero"`
 }
 
-// Former has the members that were given up when the cluster was made from the data of another one.
+// Former lists the members of the previous cluster that were left behind when this cluster was restored from its data.
 type Former struct {
 	Cluster   cluster.ID `json:"cluster"`
 	Addresses []string   `json:"addresses"`
-	Own       string     `json:"own,omitzero"`   // where this server's node was, until it has looked for an original there
-	Index     uint64     `json:"index,omitzero"` // of the last log entry that was taken along
-	Left      time.Time  `json:"left"`
+	// Own is the previous address of this server's node. It is cleared once the node has checked whether the original
+	// is still running there, which would make the restore a rehearsal.
+	Own   string    `json:"own,omitzero"`
+	Index uint64    `json:"index,omitzero"` // of the last log entry in the restored data
+	Left  time.Time `json:"left"`
 }
 
 // Of returns the record of the node self, which knows topology.
@@ -83,7 +85,7 @@ func (r Record) Write(path string) error {
 }
 
 // After returns r as the successor of previous at the time now. If previous is of another cluster, its other members
-// become the former ones, as of the backup with the index restored. Those that have joined again are left out.
+// become the former ones, and restored is the log index of the backup. Members that have joined again are left out.
 func (r Record) After(previous Record, restored uint64, now time.Time) Record {
 	r.Former = previous.Former
 	if others := previous.Others(); previous.Node == r.Node && previous.Cluster != r.Cluster && len(others) > 0 {
@@ -110,5 +112,5 @@ func (r Record) Others() map[cluster.NodeID]string {
 	return others
 }
 
-// IsNewcomer reports whether the node has set out to join a cluster, and has not learned that it votes there.
+// IsNewcomer reports whether the node has set out to join a cluster, and has not learned that it is a voting member.
 func (r Record) IsNewcomer() bool { return len(r.Members) > 0 && r.Members[r.Node] == "" }

@@ -1,5 +1,6 @@
-// Package shortage owns the file in which the job of backups tells a front end that they lack room. The front end cannot
-// look into their folder. The file lies beside the stamp of the last backup, and has one sentence.
+// Package shortage owns the file through which the backup job tells a front end that disk space for backups is short.
+// The front end cannot read the backup directory itself. The file contains one sentence, and is next to the stamp file
+// that records the last backup.
 package shortage
 
 import (
@@ -12,7 +13,8 @@ import (
 const (
 	suffix   = ".short"
 	maxBytes = 300
-	// unknown stands for a sentence for which the disk was too full, or that cannot be read.
+	// unknown is used if the file exists but has no valid sentence, for example because the disk was too full to write
+	// it.
 	unknown = "The disk has too little room for backups."
 )
 

@@ -27,7 +27,8 @@ const (
 type Check struct {
 	// Files says what the step loads, such as "tokens*.pub in --pki-dir". Anybody may see it, so it contains no path.
 	Files string
-	// Load calls the code of the start, and discards the result. It must create, lock and repair nothing.
+	// Load runs the same code as the server does at startup, and discards the result. It must create, lock and repair
+	// nothing.
 	Load func() error
 }
 
