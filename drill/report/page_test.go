@@ -497,7 +497,7 @@ func TestNumbers(t *testing.T) {
 		}
 	}
 	for x, want := range map[float64]string{1: "1", 1.25: "1.2", -0.5: "-0.5", 104: "104"} {
-		if got := place(x).String(); got != want {
+		if got := coordinate(x).String(); got != want {
 			t.Errorf("%v: %q, want %q", x, got, want)
 		}
 	}

@@ -25,10 +25,10 @@ const (
 	incidentHeight   = 18 // for each kind
 )
 
-// place is a coordinate. It has at most one decimal.
-type place float64
+// coordinate is an x or y value in the drawing. It is printed with at most one decimal.
+type coordinate float64
 
-func (p place) String() string {
+func (p coordinate) String() string {
 	return strings.TrimSuffix(strconv.FormatFloat(float64(p), 'f', 1, 64), ".0")
 }
 
@@ -44,9 +44,9 @@ type plot struct {
 	Paths []struct{ Class, D string } // in the order in which they are drawn
 }
 
-// mark is a labelled place on an axis.
+// mark is a labelled point on an axis.
 type mark struct {
-	At    place
+	At    coordinate
 	Label string
 }
 
@@ -61,8 +61,8 @@ func newTimeline(r *Report) *timeline {
 	return t
 }
 
-func (t *timeline) X(seconds float64) place {
-	return place(plotLeft + min(1, seconds/max(t.Seconds, minSlice.Seconds()))*(plotRight-plotLeft))
+func (t *timeline) X(seconds float64) coordinate {
+	return coordinate(plotLeft + min(1, seconds/max(t.Seconds, minSlice.Seconds()))*(plotRight-plotLeft))
 }
 
 // Rect returns the attributes of a rectangle that spans the times from and to, and is wide enough to be visible.
@@ -77,7 +77,7 @@ func (t *timeline) Colour(node string) int { return max(0, slices.Index(t.Nodes,
 // Fitting returns the first of labels that fits between the times from and to, or "".
 func (t *timeline) Fitting(from, to float64, labels ...string) string {
 	at := slices.IndexFunc(labels, func(label string) bool {
-		return place(len([]rune(label)))*letterWidth+8 <= t.X(to)-t.X(from)
+		return coordinate(len([]rune(label)))*letterWidth+8 <= t.X(to)-t.X(from)
 	})
 	if at < 0 {
 		return ""
@@ -135,7 +135,7 @@ func (t *timeline) Throughput() plot {
 	scale := throughputHeight / (math.Ceil(most/step) * step)
 	var p plot
 	for at := 0.0; at*scale <= throughputHeight+0.5; at += step {
-		p.Lines = append(p.Lines, mark{place(throughputBottom - at*scale), number(int(at))})
+		p.Lines = append(p.Lines, mark{coordinate(throughputBottom - at*scale), number(int(at))})
 	}
 	columns := make([]strings.Builder, 3)
 	for _, s := range t.Slices {
@@ -145,7 +145,7 @@ func (t *timeline) Throughput() plot {
 				height := s.rate(count) * scale
 				top -= height
 				seen := max(height, float64(part*2)) // a single failure has to be seen
-				fmt.Fprintf(&columns[part], "M%v %vh%vv%vh-%vz", x, place(top+height-seen), width, place(seen), width)
+				fmt.Fprintf(&columns[part], "M%v %vh%vv%vh-%vz", x, coordinate(top+height-seen), width, coordinate(seen), width)
 			}
 		}
 	}
@@ -176,8 +176,8 @@ func (t *timeline) Latency() plot {
 		}
 	}
 	low, high := math.Floor(math.Log10(least)), math.Ceil(math.Log10(most))
-	y := func(ms float64) place {
-		return place(latencyTop + latencyHeight*min(1, (high-math.Log10(ms))/(high-low)))
+	y := func(ms float64) coordinate {
+		return coordinate(latencyTop + latencyHeight*min(1, (high-math.Log10(ms))/(high-low)))
 	}
 	var p plot
 	for exponent := low; exponent <= high; exponent++ {

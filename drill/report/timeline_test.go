@@ -109,7 +109,7 @@ func TestPositionsInTheTimeline(t *testing.T) {
 	at := func(node *html.Node) string { return attribute(node, "x") + " " + attribute(node, "width") }
 	const second = (plotRight - plotLeft) / 10.0
 	stretch := func(from, to float64) string {
-		return place(plotLeft+from*second).String() + " " + place((to-from)*second).String()
+		return coordinate(plotLeft+from*second).String() + " " + coordinate((to-from)*second).String()
 	}
 	for class, want := range map[string]string{"shades": stretch(2, 6), "broken shades": stretch(2, 3)} {
 		if got := at(byClass(d, class)[0].FirstChild); got != want {
@@ -126,7 +126,7 @@ func TestPositionsInTheTimeline(t *testing.T) {
 	if got := text(byClass(d, "nobody")[0]); !strings.Contains(got, "no leader known") {
 		t.Errorf("no leader is %q", got)
 	}
-	if got := attribute(byClass(d, "wary")[0], "d"); got != "M"+place(plotLeft+5*second).String()+" 457m0-5.5l5.5 10h-11z" {
+	if got := attribute(byClass(d, "wary")[0], "d"); got != "M"+coordinate(plotLeft+5*second).String()+" 457m0-5.5l5.5 10h-11z" {
 		t.Errorf("the incident is drawn as %s", got)
 	}
 	paths := map[string]string{}

@@ -101,7 +101,7 @@ func resultOf(c *dems.Command, body *dems.ResultBody) dems.Result {
 		r.Bookings = append(r.Bookings, booking.Key())
 	}
 	addAffected(&r, c, body)
-	addPlaces(&r, c, body)
+	addHoldsAndWaits(&r, c, body)
 	addTickets(&r, body)
 	return r
 }
@@ -125,8 +125,8 @@ func addAffected(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 	}
 }
 
-// addPlaces adds the holds, waiting-list entries and captions of a response to its result.
-func addPlaces(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
+// addHoldsAndWaits adds the holds, waiting-list entries and captions of a response to its result.
+func addHoldsAndWaits(r *dems.Result, c *dems.Command, body *dems.ResultBody) {
 	captioned := func(event dems.EventKey, caption dems.Caption) dems.EventKey {
 		one := dems.EventCaption{Event: event, Caption: caption}
 		if caption != (dems.Caption{}) && !slices.Contains(r.Captions, one) { // a booking and a hold may share it

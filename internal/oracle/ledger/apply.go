@@ -150,7 +150,7 @@ func (l *Ledger) inspect(e *event, before *baseline) {
 
 // inspectCustomer checks the limits that apply when a customer takes a seat.
 func (l *Ledger) inspectCustomer(e *event, customer dems.UserID, had int) {
-	p := e.places[customer]
+	p := e.customers[customer]
 	if p == nil || p.seats <= had {
 		return
 	}

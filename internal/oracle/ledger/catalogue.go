@@ -80,7 +80,7 @@ func (e *event) isSeated(customers []dems.UserID) bool {
 	}
 
 	booked := 0
-	for booked < len(seated) && len(e.places[seated[booked]].tickets) > 0 {
+	for booked < len(seated) && len(e.customers[seated[booked]].tickets) > 0 {
 		booked++
 	}
 
@@ -121,7 +121,7 @@ func (l *Ledger) describe(e *event, details dems.Details) {
 // displace moves, cancels or forgets the bookings of an event that is removed.
 func (l *Ledger) displace(e *event, c *dems.Change) {
 	isCaptioned := c.Date != dems.Date{} || !e.key.IsShort() // removals have a title and a date from level 3 on
-	if isCaptioned && (c.Title != e.details.Title || c.Date != e.place().Date) {
+	if isCaptioned && (c.Title != e.details.Title || c.Date != e.chronology().Date) {
 		l.objectf("%s has another title or date", e.key)
 	}
 
@@ -190,7 +190,7 @@ func (e *event) mayMoveTo(target *event, named dems.EventKey) bool {
 	}
 
 	isAlike := target.key.SameType(e.key) && target.key.ID.City == e.key.ID.City
-	isLater := target.key.At(target.place()).Compare(e.key.At(e.place())) > 0
+	isLater := target.key.At(target.chronology()).Compare(e.key.At(e.chronology())) > 0
 	if e.key.ID.IsOwn() {
 		return isAlike && isLater && target.details.Title == e.details.Title
 	}
@@ -199,8 +199,8 @@ func (e *event) mayMoveTo(target *event, named dems.EventKey) bool {
 
 // drop forgets a removed event. Its change has to name everybody who had a booking, hold or waiting-list entry.
 func (l *Ledger) drop(key dems.EventKey) {
-	if e := l.events[key]; e != nil && len(e.places) > 0 {
-		l.objectf("%d customers of %s are not told of its removal", len(e.places), key)
+	if e := l.events[key]; e != nil && len(e.customers) > 0 {
+		l.objectf("%d customers of %s are not told of its removal", len(e.customers), key)
 	}
 	delete(l.events, key)
 }

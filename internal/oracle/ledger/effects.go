@@ -36,7 +36,7 @@ func (e *event) heldBy(effect *dems.SeatEffect) (_ hold, found bool) {
 	if at < 0 {
 		return hold{}, false
 	}
-	return e.places[effect.Customer].holds[at], true
+	return e.customers[effect.Customer].holds[at], true
 }
 
 // misdescribed returns how an effect differs from the hold or the waiting-list entry that it ends, or "".

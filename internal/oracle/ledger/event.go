@@ -15,8 +15,8 @@ type event struct {
 	details    dems.Details
 	categories map[string]int // their seats, as the details have them
 
-	places map[dems.UserID]*place // of everybody who has booked, holds or waits
-	waits  []wait                 // the first is next
+	customers map[dems.UserID]*customerRecord // of everybody who has booked, holds or waits
+	waits     []wait                          // the first is next
 
 	seatCount
 	taken     map[string]seatCount // by category; "" has the seats without one
@@ -36,8 +36,8 @@ type seatCount struct{ booked, held int }
 
 func (c seatCount) all() int { return c.booked + c.held }
 
-// place is what one customer has at one event.
-type place struct {
+// customerRecord is what one customer has at one event.
+type customerRecord struct {
 	tickets []*ticket // oldest first
 	holds   []hold
 	seats   int // booked and held
@@ -103,10 +103,11 @@ func isSame(a, b dems.Party) bool {
 }
 
 func newEvent(key dems.EventKey) *event {
-	return &event{key: key, places: make(map[dems.UserID]*place), taken: make(map[string]seatCount)}
+	return &event{key: key, customers: make(map[dems.UserID]*customerRecord), taken: make(map[string]seatCount)}
 }
 
-func (e *event) place() dems.Place { return dems.PlaceOf(e.key.ID, &e.details) }
+// chronology returns the position of e in chronological order, which includes its date.
+func (e *event) chronology() dems.Place { return dems.PlaceOf(e.key.ID, &e.details) }
 
 func (e *event) seatsPerCustomer() int { return max(1, int(e.details.SeatsPerCustomer)) }
 
@@ -152,12 +153,12 @@ func (e *event) firstThatFits() *wait {
 	return &e.waits[at]
 }
 
-// of returns a copy of a customer's place, which is empty if there is none.
-func (e *event) of(customer dems.UserID) place {
-	if p := e.places[customer]; p != nil {
+// of returns a copy of a customer's record, which is empty if there is none.
+func (e *event) of(customer dems.UserID) customerRecord {
+	if p := e.customers[customer]; p != nil {
 		return *p
 	}
-	return place{}
+	return customerRecord{}
 }
 
 // ticket returns the ticket of a customer that has a number, or nil.
@@ -185,7 +186,7 @@ func (e *event) waitOf(customer dems.UserID) int {
 
 // bookings returns all bookings of e, in the order of their oldest tickets.
 func (e *event) bookings() (all []booking) {
-	for customer, p := range e.places {
+	for customer, p := range e.customers {
 		first := len(all)
 		for _, t := range p.tickets {
 			at := slices.IndexFunc(all[first:], func(b booking) bool {
@@ -205,7 +206,7 @@ func (e *event) bookings() (all []booking) {
 // seated returns the customers who have a seat: the booked ones in order, then the others in any order.
 func (e *event) seated() []dems.UserID {
 	var booked, held []dems.UserID
-	for customer, p := range e.places {
+	for customer, p := range e.customers {
 		if len(p.tickets) > 0 {
 			booked = append(booked, customer)
 		} else if p.seats > 0 {
@@ -213,7 +214,7 @@ func (e *event) seated() []dems.UserID {
 		}
 	}
 
-	slices.SortFunc(booked, func(a, b dems.UserID) int { return e.places[a].tickets[0].compare(e.places[b].tickets[0]) })
+	slices.SortFunc(booked, func(a, b dems.UserID) int { return e.customers[a].tickets[0].compare(e.customers[b].tickets[0]) })
 	return append(booked, held...)
 }
 

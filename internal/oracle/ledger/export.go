@@ -115,7 +115,7 @@ func (l *Ledger) appendSeats(lines []dems.ExportLine, e *event) []dems.ExportLin
 		}
 		add(b.customer, b.party(), dems.ExportLine{Kind: dems.ExportBooking, Tickets: &tickets})
 	}
-	for customer, p := range e.places {
+	for customer, p := range e.customers {
 		for _, h := range p.holds {
 			add(customer, h.Party, dems.ExportLine{Kind: dems.ExportHold, Expires: h.expires, Offer: h.offer})
 		}

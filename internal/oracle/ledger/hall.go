@@ -103,7 +103,7 @@ func (l *Ledger) furnish(e *event) {
 		l.objectf("the plan %s of %s does not exist", e.details.Plan, e.key)
 	}
 
-	for _, p := range e.places {
+	for _, p := range e.customers {
 		for _, t := range p.tickets {
 			l.occupy(e, t.party(), 1)
 		}

@@ -38,7 +38,7 @@ func (l *Ledger) SetMonthlyLimit(possible ...*int) {
 }
 
 func (e *event) monthOf(customer dems.UserID) month {
-	date := e.place().Date
+	date := e.chronology().Date
 	return month{customer, date.Year, date.Month}
 }
 

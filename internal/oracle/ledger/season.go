@@ -82,7 +82,7 @@ func (l *Ledger) archive(e *event, c *dems.Change) {
 	}
 
 	var tickets, used uint32
-	for customer, p := range maps.Clone(e.places) {
+	for customer, p := range maps.Clone(e.customers) {
 		tickets, used = tickets+uint32(len(p.tickets)), used+countUsed(p.tickets)
 		for _, t := range slices.Clone(p.tickets) {
 			goesOn(customer, t.orderID)

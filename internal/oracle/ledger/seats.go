@@ -9,17 +9,17 @@ import (
 )
 
 // enter returns the record of what customer has at e, and creates it if necessary.
-func (e *event) enter(customer dems.UserID) *place {
-	if e.places[customer] == nil {
-		e.places[customer] = new(place)
+func (e *event) enter(customer dems.UserID) *customerRecord {
+	if e.customers[customer] == nil {
+		e.customers[customer] = new(customerRecord)
 	}
-	return e.places[customer]
+	return e.customers[customer]
 }
 
 // tidy deletes the record of customer if it has neither seats nor a waiting-list entry.
 func (e *event) tidy(customer dems.UserID) {
 	if p := e.of(customer); p.seats == 0 && !p.waits {
-		delete(e.places, customer)
+		delete(e.customers, customer)
 	}
 }
 
@@ -118,7 +118,7 @@ func (l *Ledger) cancel(e *event, customer dems.UserID, t *ticket) {
 	}
 	e.checkIn(t, time.Time{}, false)
 
-	p := e.places[customer]
+	p := e.customers[customer]
 	p.tickets = slices.DeleteFunc(p.tickets, func(other *ticket) bool { return other == t })
 	l.account(e, customer, t.party(), seatCount{booked: -1})
 }
@@ -159,14 +159,14 @@ func (l *Ledger) release(e *event, customer dems.UserID, party dems.Party) {
 		return
 	}
 
-	p := e.places[customer]
+	p := e.customers[customer]
 	h := p.holds[at]
 	p.holds = slices.Delete(p.holds, at, at+1)
 	l.account(e, customer, h.Party, seatCount{held: -int(h.Count())})
 }
 
 func (l *Ledger) join(e *event, w wait, position uint32) {
-	if e.places[w.customer] != nil {
+	if e.customers[w.customer] != nil {
 		l.objectf("%s has a second place at %s", w.customer, e.key)
 	}
 	e.enter(w.customer).waits = true

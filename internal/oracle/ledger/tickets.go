@@ -57,7 +57,7 @@ func (l *Ledger) checkOutAll(e *event, count uint32) {
 		l.objectf("%d are checked out of %s, and %d are inside", count, e.key, inside)
 	}
 
-	for _, p := range e.places {
+	for _, p := range e.customers {
 		for _, t := range p.tickets {
 			e.checkIn(t, t.checkedIn, t.isUsed())
 		}
@@ -142,7 +142,7 @@ func (e *event) knowsOrder() bool {
 		return true
 	}
 
-	for _, p := range e.places {
+	for _, p := range e.customers {
 		if len(p.tickets) > 0 && p.tickets[0].firstNumber == 0 {
 			return false
 		}

@@ -92,14 +92,14 @@ func (s State) furnish(e, former *event, c *dems.Command) bool {
 		e.details = &details
 	}
 	if s.has(feature.StatedCapacity) {
-		e.state(former, c)
+		e.setCapacity(former, c)
 	}
 	return true
 }
 
-// state sets the capacity of e by the rules of level 6, where it is either fixed or automatic. A fixed capacity becomes
+// setCapacity applies the rules of level 6, where a capacity is either fixed or automatic. A fixed capacity becomes
 // automatic when the event gets another plan, unless it was below the number of seats on sale.
-func (e *event) state(former *event, c *dems.Command) {
+func (e *event) setCapacity(former *event, c *dems.Command) {
 	hasMoved := e.plan != nil && valueOf(e.details).Plan != valueOf(former.details).Plan
 	isLifted := hasMoved && former.capacity >= former.planned().OnSale()
 

@@ -69,7 +69,7 @@ func (s State) dismiss(key dems.EventKey, customer dems.UserID, reason dems.Reas
 		return s
 	}
 
-	s.note(e.waits[e.placeOf(customer)].effect(key, dems.Left, reason))
+	s.note(e.waits[e.waitIndex(customer)].effect(key, dems.Left, reason))
 	return s.with(e.withoutWait(customer))
 }
 
@@ -127,15 +127,15 @@ func (s State) Serve(key dems.EventKey, now time.Time) State {
 	}
 }
 
-func (e *event) awaitedBy(customer dems.UserID) bool { return e.placeOf(customer) >= 0 }
+func (e *event) awaitedBy(customer dems.UserID) bool { return e.waitIndex(customer) >= 0 }
 
-// placeOf returns the index of customer in the waiting list, or -1.
-func (e *event) placeOf(customer dems.UserID) int {
+// waitIndex returns the index of customer in the waiting list, or -1.
+func (e *event) waitIndex(customer dems.UserID) int {
 	return slices.IndexFunc(e.waits, func(p party) bool { return p.customer == customer })
 }
 
 func (e *event) waitOf(customer dems.UserID) dems.Wait {
-	at := e.placeOf(customer)
+	at := e.waitIndex(customer)
 	wait := dems.Wait{Customer: customer, Event: e.key, Position: uint32(1 + at), Party: e.waits[at].shown()}
 	wait.Apart = e.waits[at].apart
 	return wait
