@@ -14,18 +14,19 @@ type Advice struct {
 	Flags []sheet.Flag
 	// Left are the problems that remain with these flags.
 	Left *Problems
-	// Trial is the dry run with them. It is nil without flags, if the columns are still not clear, and if the file
-	// can do without them.
+	// Trial is the dry run with these flags. It is nil if there are no flags, if the header still has problems, or if
+	// the file can be imported without the flags.
 	Trial *Trial
 }
 
-// Advise finds every flag that a blocked plan needs. One flag often uncovers the need for the next, as a year does
-// that for an order of dates, so it plans again with each until no further one helps.
+// Advise finds every flag that a blocked plan needs. One flag often uncovers the need for the next: with --year, for
+// example, the order of day and month may turn out to be ambiguous. So Advise plans again with each new flag, until no
+// other one helps.
 func (p *Plan) Advise(ctx context.Context, cluster Cluster) (*Advice, error) {
 	return p.advise(ctx, cluster, nil)
 }
 
-// advise is Advise with some flags to begin with.
+// advise is like Advise, but tries the flags in first before any others.
 func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) (*Advice, error) {
 	const rounds = 12 // more than there are kinds of flags that depend on each other
 
@@ -79,13 +80,15 @@ func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) 
 		return nil, err
 	}
 
+	// Some bookings have not found their event, so start again with the flag that specifies it. This happens only once.
 	if event := plan.reading.EventFlag; advice.Trial.lacksEvent && event != nil && first == nil {
 		return p.advise(ctx, cluster, []sheet.Flag{*event})
 	}
 	return advice, nil
 }
 
-// tryOut gives advice its trial. It adds the flag for categories, which may be nil, if more rows arrive with it.
+// tryOut sets advice.Trial. If rows are rejected with unknown_category, it also tries the flag categories, which may be
+// nil. It adds that flag to advice if more rows would be imported with it, and the number of invalid rows is the same.
 func (p *Plan) tryOut(ctx context.Context, advice *Advice, categories *sheet.Flag, cluster Cluster) error {
 	try := func(flags []sheet.Flag) (*Trial, error) {
 		blank := slices.ContainsFunc(flags, hasBlank)
@@ -109,8 +112,9 @@ func (p *Plan) tryOut(ctx context.Context, advice *Advice, categories *sheet.Fla
 	return err
 }
 
-// takesOtherEvents reports whether flags make IDs of keys that seem to be those of other events, from another file.
-// The next plan is the one with these flags.
+// takesOtherEvents reports whether flags would use a column of the file as event IDs, although those IDs seem to belong
+// to other events, from another file. The sign of that is that more existing events would get a different title. next
+// is the plan with flags.
 func (p *Plan) takesOtherEvents(flags []sheet.Flag, next *Plan) (bool, error) {
 	if !slices.ContainsFunc(flags, p.isIDFlag) {
 		return false, nil
@@ -163,7 +167,8 @@ func (p *Plan) with(ctx context.Context, flags []sheet.Flag, dryRun bool, cluste
 	return Prepare(ctx, p.file, options, cluster)
 }
 
-// nextFlags returns the flags to try next. Those of columns come first, since the rest depends on them.
+// nextFlags returns the flags to try next, except those in tried. Flags about columns come first, because all other
+// problems depend on how the columns are read.
 func (p *Plan) nextFlags(tried []sheet.Flag) []sheet.Flag {
 	var ofHeaders, ofRows []sheet.Flag
 	for _, problem := range p.Problems.Headers {
@@ -195,7 +200,8 @@ func (p *Plan) nextFlags(tried []sheet.Flag) []sheet.Flag {
 	return nil
 }
 
-// hopelessColumns returns the flags that leave out columns for which too many rows fail. A few rows are better mended.
+// hopelessColumns returns the flags that ignore columns in which too many rows fail. If only a few rows fail, it is
+// better to correct them.
 func (p *Plan) hopelessColumns() (flags []sheet.Flag) {
 	const fewRows = 2
 

@@ -10,23 +10,24 @@ import (
 // Audit finds the bookings of an export that were made under other rules, and that import would refuse today.
 type Audit struct {
 	monthlyLimit *int
-	hasOverLimit bool // the cluster's level has it
+	hasOverLimit bool // the cluster's feature level supports overLimit
 
 	rules  map[dems.EventKey]rules // of the events that have bookings
 	event  dems.EventKey           // of the last booking
-	seats  map[uint64]holding      // that customers have there, by their hashes to save memory
+	seats  map[uint64]holding      // what each customer has at event, by the customer's hash to save memory
 	seed   maphash.Seed
 	abroad map[customerMonth]int
 
 	losses [lossCount]loss
 }
 
+// holding is what one customer has booked at one event.
 type holding struct {
 	seats      uint16
 	hasBooking bool // without an order
 }
 
-// The causes for which import refuses an exported booking.
+// The causes for which import rejects an exported booking.
 const (
 	lacksCategory = iota
 	hasTooManySeats
@@ -46,13 +47,14 @@ var lossAdvice = [lossCount]string{
 		"these rows an orderID",
 }
 
+// loss counts the rows that import would reject for one cause.
 type loss struct {
 	rows  int
 	first guest
 }
 
-// hasOverLimit reports whether a cluster's level has overLimit. It begins with closeAtEnd, and unlike the level that a front
-// end shows, the settings cannot miss a raise.
+// hasOverLimit reports whether the cluster's feature level supports overLimit. The setting closeAtEnd exists from the
+// same level on. It is the safer test, because the level that a front end reports can lag behind an upgrade.
 func hasOverLimit(settings dems.Settings) bool { return settings.CloseAtEnd != nil }
 
 // NewAudit returns an audit under the settings of a cluster.
@@ -108,7 +110,7 @@ func (a *Audit) Add(line *dems.ExportLine) {
 	}
 }
 
-// Warnings say which rows import would refuse, and how to bring them in.
+// Warnings say which rows import would reject, and how to bring them in.
 func (a *Audit) Warnings() (warnings []string) {
 	for cause, lost := range a.losses {
 		if lost.rows > 0 {

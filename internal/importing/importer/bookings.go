@@ -1,6 +1,7 @@
 package importer
 
-// matchBookings finds the events of the bookings that name none, as they will be after the rows of events.
+// matchBookings finds the event of each booking row without an event ID. It searches the events as they will be once
+// the file's event rows are imported.
 func (p *Plan) matchBookings() error {
 	var after map[day][]*event
 
@@ -25,8 +26,9 @@ func (p *Plan) matchBookings() error {
 	return nil
 }
 
-// findBooked gives a booking the event that it fits best. It stays without an ID if it fits none. Where there are no
-// own IDs, that is the event of its slot.
+// findBooked sets w.key to the event that the booking fits best, and rejects the row if several fit equally well. If
+// none fits, w stays without an ID, except at a feature level without custom IDs, where it gets the short ID of its
+// slot.
 func (p *Plan) findBooked(w *wish, events []*event) {
 	for _, least := range []fit{exact, covered, completes} {
 		fitting := p.filter(events, func(e *event) bool { return w.fit(e) >= least })

@@ -44,7 +44,8 @@ func (s *Step) Changes() (changes []Change) {
 // After returns the details that the step's event has afterwards, as far as they are known.
 func (s *Step) After() dems.Details { return s.Command.Patch.Apply(s.Present.Body().Details) }
 
-// changesCapacity reports whether the step gives its event another capacity, states it, or lets it follow.
+// changesCapacity reports whether the step changes the capacity of its event, or switches it between fixed and
+// automatic.
 func (s *Step) changesCapacity() bool {
 	if s.Command.Capacity == 0 {
 		return s.Command.CapacityFollows && !s.Present.CapacityFollows

@@ -7,14 +7,15 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// earlyRows are the bookings without an order that stand below an order of the same guest, as in the export of a ticket
-// that was replaced. The rules allow an order beside such a booking, but not the reverse, so they are sent before it.
+// earlyRows are the rows that must be sent ahead of their turn: bookings without an order that the file lists after an
+// order of the same guest, as an export does when a ticket was replaced. The cluster accepts an order from a guest who
+// has such a booking, but not the reverse, so the booking is sent before the order.
 type earlyRows struct {
 	seed   maphash.Seed
-	orders map[uint64]int // the first row of a guest's orders, by the guest's hash to save memory
+	orders map[uint64]int // the index of each guest's first order row, by the guest's hash to save memory
 
-	before map[int]*sheet.Row // by the index of that row
-	moved  map[int]bool       // by their own indexes
+	before map[int]*sheet.Row // the early rows, by the index of the order row that they must precede
+	moved  map[int]bool       // the indexes of the early rows
 }
 
 func newEarlyRows() earlyRows {
@@ -30,7 +31,7 @@ func (e *earlyRows) see(row *sheet.Row) {
 
 	key := maphash.Comparable(e.seed, guest{command.Event, command.Customer})
 	switch first, hasOrder := e.orders[key]; {
-	case command.Op != dems.BookEvent: // a booking must not pass a line that cancels
+	case command.Op != dems.BookEvent: // it may be a cancellation, which a booking must not overtake
 		delete(e.orders, key)
 	case command.OrderID != "" && !hasOrder:
 		e.orders[key] = row.Index

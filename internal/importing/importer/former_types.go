@@ -39,13 +39,13 @@ func cutAtMarker(listed dems.TicketTypes) (own dems.TicketTypes, marker string) 
 	return dems.NewTicketTypes(names[:at]...), names[at]
 }
 
-// unlistedIn returns those of some names that a list lacks.
+// unlistedIn returns the names that are not in listed.
 func unlistedIn(listed dems.TicketTypes, names []string) []string {
 	offered := slices.Collect(listed.All())
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(offered, name) })
 }
 
-// withTypes adds some seats' types to a sorted set. It stops growing once no event could list them all.
+// withTypes adds types to the sorted set. The set stops growing once no event could list them all.
 func withTypes(set []string, types dems.TicketTypes) []string {
 	for name := range types.All() {
 		if at, found := slices.BinarySearch(set, name); !found && name != "" && len(set) <= 2*dems.MaxTicketTypes {
@@ -200,7 +200,8 @@ func (p *Plan) listingFormerTypes(steps iter.Seq2[Step, error]) iter.Seq2[Step, 
 	}
 }
 
-// pass yields a step with those that it needs. Like the other methods, it reports whether more steps are wanted.
+// pass yields step, surrounded by the steps that list and restore the ticket types that it needs. It reports whether
+// yield wants more steps, as restore does.
 func (l *typeLister) pass(step Step) bool {
 	if step.Unchanged || step.Refusal != nil {
 		return l.yield(step, nil)
@@ -265,7 +266,7 @@ func (l *typeLister) listFor(event dems.EventKey, items []dems.Item) dems.Ticket
 	return dems.NewTicketTypes(slices.Concat(own, []string{marker}, former)...)
 }
 
-// restore gives those of some events that have a temporary list their own list back.
+// restore yields a step that restores the original list for each of events that has a temporary one.
 func (l *typeLister) restore(events ...dems.EventKey) bool {
 	for _, event := range events {
 		if _, isTemporary := l.temporary[event]; !isTemporary {

@@ -14,14 +14,15 @@ type guests struct {
 	own   []namedGuests
 }
 
-// namedGuests are those with own IDs that differ only in their names. Names alone are smaller and faster keys.
+// namedGuests are the guests with custom IDs that share a city and a role. They are keyed by name alone, which is
+// smaller and faster than the whole ID.
 type namedGuests struct {
 	city   dems.City
 	role   dems.Role
 	states map[string]guestState
 }
 
-// groupOf returns where own has a customer, or -1.
+// groupOf returns the index of customer's group in g.own, or -1.
 func (g *guests) groupOf(customer dems.UserID) int {
 	return slices.IndexFunc(g.own, func(n namedGuests) bool { return n.city == customer.City && n.role == customer.Role })
 }

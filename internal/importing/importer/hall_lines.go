@@ -9,8 +9,8 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// This file gives the lines of NDJSON the warnings of hall_notes.go. Unlike rows, several lines may be about one event,
-// and earlier ones may put its plan. So it follows them in their order.
+// This file produces the warnings of hall_notes.go for NDJSON. Unlike the rows of a table, several lines may change the
+// same event, and an earlier line may upload its seating plan. The lines are therefore simulated in order.
 
 // targetOfLine returns the target of a line that sets the seats of an event in the manager's city, or nil.
 func (p *Plan) targetOfLine(row *sheet.Row) *target {
@@ -39,8 +39,8 @@ func (p *Plan) seeSeatsOfLine(row *sheet.Row) {
 	p.halls.ofLines[t.key] = p.halls.ofLines[t.key] || t.changesSeats
 }
 
-// noteHallsOfLines is noteHalls for NDJSON. It only gives advice, so it ends where its layouts would be too large, and
-// keeps none of them.
+// noteHallsOfLines is like noteHalls, for NDJSON. It only produces warnings, so it stops without an error if the
+// layouts exceed Options.MaxKeptBytes. It keeps none of them afterwards.
 func (p *Plan) noteHallsOfLines(ctx context.Context, cluster Cluster) error {
 	events, mayWarn, err := p.readEventsOfLines(ctx, cluster)
 	if err != nil || !mayWarn {
@@ -58,8 +58,8 @@ func (p *Plan) noteHallsOfLines(ctx context.Context, cluster Cluster) error {
 	return err
 }
 
-// readEventsOfLines returns the seats of the events that seeSeatsOfLine has noted. It also reports whether a line or an
-// event has more than a capacity.
+// readEventsOfLines returns the events that seeSeatsOfLine has noted, with no details but their seating plans and
+// categories. mayWarn is false if the lines set only capacities and no event has a seating plan.
 func (p *Plan) readEventsOfLines(ctx context.Context, cluster Cluster) (events keyIndex[*packedEvent], mayWarn bool, err error) {
 	noted := p.halls.ofLines
 	p.halls.ofLines = nil
@@ -84,7 +84,7 @@ func (p *Plan) readEventsOfLines(ctx context.Context, cluster Cluster) (events k
 	return events, mayWarn, err
 }
 
-// followLines warns of each line, and changes events as it does.
+// followLines adds the warnings for each line, and applies the line to events, so that later lines see its effect.
 func (p *Plan) followLines(ctx context.Context, cluster Cluster, events keyIndex[*packedEvent]) error {
 	for row, err := range p.reading.Rows() {
 		switch {

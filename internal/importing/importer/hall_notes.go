@@ -12,7 +12,7 @@ import (
 
 // This file has the warnings about an event's seats that import shares with demsctl event add.
 
-// CountedNote names the categories that a plan lacks. It is "" if there are none.
+// CountedNote returns a warning about the categories for which plan has no numbered seats, or "" if there are none.
 func CountedNote(id dems.PlanID, plan *seating.Plan, categories dems.Categories) string {
 	var counted []string
 	for name := range categories.All() {
@@ -27,8 +27,8 @@ func CountedNote(id dems.PlanID, plan *seating.Plan, categories dems.Categories)
 		"standing area; for guests who need a numbered seat, such as children, use a ticket type instead", id, strings.Join(counted, ", "))
 }
 
-// UnsoldNote says how many seats of a plan and some categories a stated capacity leaves unsold. It is "" if there are
-// none. The plan may be nil.
+// UnsoldNote returns a warning if a fixed capacity is below the number of seats in plan and categories, or else "".
+// plan may be nil.
 func UnsoldNote(capacity uint32, plan *seating.Plan, categories dems.Categories) string {
 	seats := plan.SeatsWithin(categories.All())
 	if capacity >= seats {
@@ -40,7 +40,8 @@ func UnsoldNote(capacity uint32, plan *seating.Plan, categories dems.Categories)
 		capacity, seats-capacity, seats)
 }
 
-// LiftedNote says that a plan raises a capacity which was stated. It is "" unless it does.
+// LiftedNote returns a warning that a seating plan raises a fixed capacity from stated to now, or "" if now is not
+// higher.
 func LiftedNote(stated, now uint32) string {
 	if now <= stated {
 		return ""
@@ -50,7 +51,7 @@ func LiftedNote(stated, now uint32) string {
 		stated, now)
 }
 
-// noteHalls warns of what the rows of events do to categories and capacities.
+// noteHalls warns of what the event rows do to categories and capacities.
 func (p *Plan) noteHalls() {
 	for t := range p.validTargets() {
 		if t.concernsSeats() {
@@ -70,11 +71,11 @@ func viewOrNone(e *packedEvent) dems.EventView {
 	return e.view()
 }
 
-// noteHall warns of a row that leaves its event with the plan id, and names the categories given or none. It returns
-// the categories that the event then has.
+// noteHall adds the warnings for the row t. id is the event's seating plan after the row, and given has the row's
+// categories, or is "". It returns the categories that the event has afterwards.
 func (p *Plan) noteHall(t *target, before *dems.EventView, id dems.PlanID, given dems.Categories) dems.Categories {
 	l, former := p.halls.layouts[id], p.halls.layouts[before.Details.Plan]
-	if id != "" && l == nil { // the row will be refused
+	if id != "" && l == nil { // the row will be rejected
 		return before.Details.Categories
 	}
 
@@ -92,7 +93,8 @@ func (p *Plan) noteHall(t *target, before *dems.EventView, id dems.PlanID, given
 	return categories
 }
 
-// capacityNote returns the warning about the capacity that a row leaves with a layout and some categories, or "".
+// capacityNote returns the warning about the event's capacity after the row t, or "". former is the event's layout
+// before the row; l and categories are what it has afterwards.
 func (p *Plan) capacityNote(t *target, before *dems.EventView, former, l *layout, categories dems.Categories) string {
 	switch {
 	case t.capacity != 0 && l == nil: // categories may well share a capacity
@@ -103,13 +105,13 @@ func (p *Plan) capacityNote(t *target, before *dems.EventView, former, l *layout
 		return ""
 	case p.liftsCapacity(before, former, l):
 		return LiftedNote(before.Capacity, l.plan().SeatsWithin(categories.All()))
-	case !feature.Has(p.options.Level, feature.StatedCapacity): // the capacity may follow without saying so
+	case !feature.Has(p.options.Level, feature.StatedCapacity): // at this level, an automatic capacity is not marked
 		return ""
 	}
 	return UnsoldNote(before.Capacity, l.plan(), categories)
 }
 
-// liftsCapacity reports whether the layout l, in place of former, makes the capacity of an event follow its seats.
+// liftsCapacity reports whether replacing the layout former with l makes the event's capacity automatic.
 func (p *Plan) liftsCapacity(before *dems.EventView, former, l *layout) bool {
 	switch {
 	case l == nil || l == former:

@@ -12,22 +12,22 @@ import (
 	"dems/internal/wait"
 )
 
-// MaxPageAge is how long a page of events or the map of an event can lack a change.
+// MaxPageAge is how far a page of events, or an event's seat map, can lag behind a change.
 const MaxPageAge = time.Second
 
-// halls is what an import knows of numbered seats. A Plan of this package is that of an import, so the plan of a hall
-// is called a layout here.
+// halls is what an import knows about numbered seats. Plan means the plan of an import in this package, so a seating
+// plan is called a layout.
 type halls struct {
-	named     map[int]dems.PlanID     // by the index of a row of events
-	quotas    map[int]dems.Categories // likewise
-	hasPlaces bool                    // a row of bookings has places
-	ofLines   map[dems.EventKey]bool  // the events whose seats lines of NDJSON set: whether by more than a capacity
+	named     map[int]dems.PlanID     // the seating plan that each event row specifies, by row index
+	quotas    map[int]dems.Categories // the categories that each event row specifies, by row index
+	hasPlaces bool                    // a booking row has places
+	ofLines   map[dems.EventKey]bool  // events whose seats NDJSON lines set; true if more than the capacity
 
 	layouts map[dems.PlanID]*layout       // nil for one that the cluster lacks
-	current map[dems.EventKey]dems.PlanID // of the events that rows are about
+	current map[dems.EventKey]dems.PlanID // the seating plans that the rows' events have in the cluster
 }
 
-// layoutAfter returns the layout that an event has once the rows of events are imported, or nil.
+// layoutAfter returns the layout that an event has once the event rows are imported, or nil.
 func (p *Plan) layoutAfter(key dems.EventKey) *layout {
 	if len(p.halls.layouts) == 0 {
 		return nil
@@ -90,8 +90,8 @@ func (p *Plan) readHalls(ctx context.Context, cluster Cluster) error {
 	return p.checkKept()
 }
 
-// findHalls enters the layouts of the manager's city that are wanted, and returns the query for their events. It also returns the
-// events of other cities that may have one.
+// findHalls adds the IDs of the layouts that must be read to p.halls.layouts. It returns the query for the events of
+// the manager's city that have a layout, and the events of other cities that may have one.
 func (p *Plan) findHalls() (own Query, foreign []dems.EventKey) {
 	var keys []dems.EventKey
 	namesPlaces := p.halls.hasPlaces || p.reading.PlaceQuestions != nil
@@ -129,7 +129,8 @@ func (p *Plan) findHalls() (own Query, foreign []dems.EventKey) {
 	return own, foreign
 }
 
-// noteHallLine takes an event or some of its seats, which unlike a map are never out of date.
+// noteHallLine enters the blocked or taken places of an exported line in the ledger. Unlike a seat map, an export is
+// never out of date.
 func (p *Plan) noteHallLine(line dems.ExportLine) error {
 	s := p.seatedStock(line.Event.Key)
 	switch {
@@ -153,7 +154,7 @@ func (p *Plan) readLayout(ctx context.Context, cluster Cluster, id dems.PlanID) 
 }
 
 func (p *Plan) keepLayout(plan *dems.Plan) error {
-	const bytesOfPlace, bytesOfLine = 150, 250 // with the index of loose names
+	const bytesOfPlace, bytesOfLine = 150, 250 // estimates, including the index layout.loose
 
 	compiled, err := seating.Compile(plan.Rows)
 	if err != nil {
@@ -164,7 +165,8 @@ func (p *Plan) keepLayout(plan *dems.Plan) error {
 	return p.checkKept()
 }
 
-// seatedStock returns the stock of an event with a hall, which is empty at first. It returns nil if there is none.
+// seatedStock returns the ledger's stock of an event with numbered seats, and creates its hall, with all places free,
+// on first use. It returns nil if the event has no layout or no stock.
 func (p *Plan) seatedStock(key dems.EventKey) *stock {
 	l := p.halls.layouts[p.halls.current[key]]
 	if l == nil || p.ledger == nil {
@@ -179,7 +181,8 @@ func (p *Plan) seatedStock(key dems.EventKey) *stock {
 	return s
 }
 
-// readForeignHall reads an event that the user cannot export.
+// readForeignHall reads the layout and the taken places of an event from its seat map, because the user cannot export
+// that event.
 func (p *Plan) readForeignHall(ctx context.Context, cluster Cluster, key dems.EventKey) error {
 	places, err := cluster.Places(ctx, key)
 	if err != nil || places == nil {
@@ -200,7 +203,7 @@ func (p *Plan) readForeignHall(ctx context.Context, cluster Cluster, key dems.Ev
 	return p.checkKept()
 }
 
-// placesMarked returns the places that have a letter in the state of a hall.
+// placesMarked returns the places that are marked with letter in state, which has one letter for each place.
 func placesMarked(state string, letter byte) (places []seating.Place) {
 	for i := range len(state) {
 		if state[i] == letter {

@@ -30,25 +30,25 @@ type identity struct {
 	title, venue string // folded
 }
 
-// fold returns a text without what people do not see as a difference.
+// fold normalises letter case, white space and Unicode composition, so that texts that people read as equal are equal.
 func fold(text string) string {
 	return strings.Join(strings.FieldsFunc(strings.ToLower(norm.NFC.String(text)), input.IsSpace), " ")
 }
 
-// target is a row with the event that it is about. A plan has one for each row of events, so it is kept small.
+// target is a row with the event that it is about. A plan has one for each event row, so it is kept small.
 type target struct {
 	index int
 	place sheet.Place
 
 	key   dems.EventKey // without an ID until the event is known
-	named bool          // the row itself says which ID
+	named bool          // the row itself determines the ID
 
 	city                 dems.City
 	date                 dems.Date
 	end                  ending
 	closes               int64 // in Unix milliseconds; 0 if the row has no closing time
 	hasCapacity, hasPlan bool
-	capacity             uint32 // that it states, or 0
+	capacity             uint32 // the fixed capacity in the row, or 0
 	changesSeats         bool   // it has categories, a plan or blocked places
 }
 
@@ -73,7 +73,8 @@ func (t *target) eventKey() dems.EventKey { return t.key }
 
 func (t *target) day() day { return day{t.key.TypeString(), t.city, t.date} }
 
-// wish is a target with all that its row says about which event it is.
+// wish is a target together with the values by which its event is found if the row has no ID. It can be an event row or
+// a booking row.
 type wish struct {
 	target
 	identity
@@ -91,6 +92,7 @@ func (p *Plan) newWish(row *sheet.Row) *wish {
 		shownTitle: details.Title, customer: row.Command.Customer, detailed: isDetailed(&row.Command), slotNamed: row.SlotNamed,
 	}
 
+	// Without a title and a start time, the row can only mean the event with the short ID of its slot.
 	if !w.named && w.title == "" && w.start == 0 {
 		w.key = w.shortKey()
 		w.named = w.key.ID.Valid()
@@ -100,13 +102,14 @@ func (p *Plan) newWish(row *sheet.Row) *wish {
 
 func (w *wish) books() bool { return w.customer.Valid() }
 
-// shortKey returns the key of the short event in the row's slot. It is not valid if the row has no slot.
+// shortKey returns the key with the short ID of the row's slot. It is not valid if the row has no slot.
 func (w *wish) shortKey() dems.EventKey {
 	return w.key.WithID(dems.EventID{City: w.city, Slot: w.slot, Date: w.date})
 }
 
-// ownKey returns the key that is made from the row alone, as TOR:hamlet-20310115-1930-8f3a is. Its end tells apart
-// what the readable part does not. From the second attempt on, it ends with that number.
+// ownKey returns a key with a custom ID that is derived from the row alone, such as TOR:hamlet-20310115-1930-8f3a. The
+// last part is a hash of the title and the venue, for rows whose readable parts are equal. If the ID is taken, the
+// caller increases attempt, which appends ".2", ".3" and so on.
 func (w *wish) ownKey(attempt int) dems.EventKey {
 	const titleBytes = 36
 
@@ -133,7 +136,7 @@ func (w *wish) ownKey(attempt int) dems.EventKey {
 
 var attemptNumber = regexp.MustCompile(`\.\d+$`)
 
-// stemOf returns a key without the number of an attempt.
+// stemOf returns key without the suffix, such as ".2", that ownKey adds for later attempts.
 func stemOf(key dems.EventKey) dems.EventKey {
 	if strings.Contains(key.ID.Name, ".") {
 		key.ID.Name = attemptNumber.ReplaceAllString(key.ID.Name, "")
@@ -163,7 +166,7 @@ type event struct {
 	day day
 }
 
-// newEvent needs a view that has Details.
+// newEvent prepares view for comparison with rows. view.Details must not be nil.
 func newEvent(view dems.EventView) *event {
 	details := view.Details
 	return &event{
@@ -176,7 +179,7 @@ func dayOf(view dems.EventView) day {
 	return day{view.Key.TypeString(), view.Key.ID.City, view.Place().Date}
 }
 
-// isBare reports whether the event has nothing but its slot to be known by.
+// isBare reports whether the event has neither a title nor a start time, so that only its slot identifies it.
 func (e *event) isBare() bool { return e.title == "" && e.start == 0 }
 
 func (e *event) hasSeatsTaken() bool { return e.Booked+e.Held > 0 }
@@ -207,7 +210,7 @@ const (
 	noFit     fit = iota
 	completes     // the row has values that the event lacks
 	covered       // the event has every value of the row
-	exact         // and no other
+	exact         // the row and the event have the same values
 )
 
 func (w *wish) fit(e *event) fit {
@@ -237,8 +240,9 @@ func fitOf[T comparable](row, event T) fit {
 	return noFit
 }
 
-// fitsSlot reports whether the slots agree. That of an own event follows its start time, and a short event may
-// start outside its slot.
+// fitsSlot reports whether the slot of the row is compatible with e. An event with a custom ID takes its slot from its
+// start time, so comparing start times is enough there. An event with a short ID may start outside its slot, so an
+// equal start time is accepted unless the row specifies a slot.
 func (w *wish) fitsSlot(e *event) bool {
 	if e.Key.ID.IsOwn() && w.start != 0 {
 		return true
@@ -246,8 +250,8 @@ func (w *wish) fitsSlot(e *event) bool {
 	return w.slot == 0 || w.slot == e.slot || !w.slotNamed && w.start == e.start
 }
 
-// resembles reports whether an event has the row's title, or its start time and venue. Sure is false if that
-// holds only because one of the two has no venue.
+// resembles reports whether e has the row's title, or its start time and venue. sure is false if that holds only
+// because the row or the event has no venue.
 func (w *wish) resembles(e *event) (similar, sure bool) {
 	sameTitle := w.title != "" && w.title == e.title
 	sameStart := w.start != 0 && w.start == e.start

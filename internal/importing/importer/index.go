@@ -17,7 +17,7 @@ type keyed interface{ eventKey() dems.EventKey }
 // memory. A value must keep its key once it is in the index. A nil keyIndex is empty.
 type keyIndex[V keyed] map[uint64]V
 
-// find returns the value with a key and its position, or else nil and the position for such a value. Values whose
+// find returns the value with key and its position, or else nil and the position at which to store it. Values whose
 // hashes collide take the next free position, and none is ever removed.
 func (x keyIndex[V]) find(key dems.EventKey) (value V, position uint64) {
 	for position = hashOf(key); ; position++ {

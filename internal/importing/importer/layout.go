@@ -11,7 +11,7 @@ import (
 	"dems/internal/seating"
 )
 
-// layout is the plan of a hall. A nil *layout has no places.
+// layout is a compiled seating plan. A nil *layout has no places.
 type layout struct {
 	*seating.Plan
 	styles map[string]dems.CategoryStyle // that its drawing gives the categories
@@ -27,7 +27,7 @@ func (l *layout) has(category string) bool {
 	return found
 }
 
-// findIn returns the place with a name, if it is of a category.
+// findIn returns the place called name, and reports whether it exists and belongs to category.
 func (l *layout) findIn(category, name string) (seating.Place, bool) {
 	if l == nil {
 		return 0, false
@@ -36,7 +36,7 @@ func (l *layout) findIn(category, name string) (seating.Place, bool) {
 	return place, found && l.CategoryOf(place) == category
 }
 
-// findAll returns those of some places that the layout has.
+// findAll returns the places called names. It skips names that the layout lacks.
 func (l *layout) findAll(names dems.PlaceList) (places []seating.Place) {
 	if l == nil {
 		return nil
@@ -49,7 +49,8 @@ func (l *layout) findAll(names dems.PlaceList) (places []seating.Place) {
 	return places
 }
 
-// expandAll returns the places of a list with ranges, or the first of its names that a cluster would not block.
+// expandAll returns the places in names, a list of blocked places that may have ranges. If the cluster would reject the
+// list, unknown is the first name at fault.
 func (l *layout) expandAll(names dems.PlaceList) (places []seating.Place, unknown dems.PlaceList) {
 	if l == nil {
 		return nil, names
@@ -66,6 +67,7 @@ func looseName(name string) string {
 
 // findLoosely returns the place that people mean by "stalls a7" or "A7", unless several fit.
 func (l *layout) findLoosely(name string) (seating.Place, bool) {
+	// No place has this number, so it marks a name that is ambiguous.
 	const several = seating.MaxPlaces
 
 	if l.loose == nil {
@@ -87,8 +89,8 @@ func (l *layout) findLoosely(name string) (seating.Place, bool) {
 	return place, found && place != several
 }
 
-// expandForSeats returns the places of a name that may end with a range, or nil if find misses one. It stops at more
-// than a booking can have.
+// expandForSeats returns the places of name, which may end with a range, as Stalls/A/1-4 does. It returns nil if find
+// misses one. It stops after one place more than a booking can have.
 func expandForSeats(name string, find func(string) (seating.Place, bool)) (places []seating.Place) {
 	at := strings.LastIndexByte(name, '/') + 1
 	for label := range seating.FirstLabels(name[at:], dems.MaxSeats+1) {
@@ -101,8 +103,9 @@ func expandForSeats(name string, find func(string) (seating.Place, bool)) (place
 	return places
 }
 
-// complete spells out the places of a row, and gives it their number and their category unless it has its own. It returns
-// the first name that the layout lacks, or "". Without a layout, the cluster says what is wrong.
+// complete replaces the ranges and abbreviations in item.Places with full names. If item has no number of seats or no
+// category, it takes them from the places. It returns the first name that the layout lacks, or "". If l is nil, the
+// names stay as they are, and the cluster reports the error.
 func (l *layout) complete(item *dems.Item) (unknown string) {
 	var names []string
 	for name := range item.Places.All() {
@@ -122,7 +125,7 @@ func (l *layout) complete(item *dems.Item) (unknown string) {
 		for _, place := range places {
 			names, item.Category = append(names, l.Name(place)), cmp.Or(item.Category, l.CategoryOf(place))
 		}
-		if len(names) > dems.MaxSeats { // checkSize refuses it
+		if len(names) > dems.MaxSeats { // checkSize rejects it
 			break
 		}
 	}
@@ -131,8 +134,9 @@ func (l *layout) complete(item *dems.Item) (unknown string) {
 	return ""
 }
 
-// addCategories returns some categories with those of the layout, and without those of the one that it replaces. It
-// reports false if they are too many.
+// addCategories returns categories with those of l added, and those of the layout replaced removed. With keepsLimits, a
+// category that is limited to fewer seats than it has places keeps that limit. It reports false if there are too many
+// categories.
 func (l *layout) addCategories(categories dems.Categories, replaced *layout, keepsLimits bool) (dems.Categories, bool) {
 	var text strings.Builder
 	for name, seats := range categories.All() {
@@ -151,7 +155,7 @@ func (l *layout) addCategories(categories dems.Categories, replaced *layout, kee
 	return dems.ParseCategories(text.String())
 }
 
-// plan is for a receiver that may be nil.
+// plan returns l.Plan, or nil if l is nil.
 func (l *layout) plan() *seating.Plan {
 	if l == nil {
 		return nil
@@ -166,12 +170,12 @@ func joinPlaces(a, b dems.PlaceList) dems.PlaceList {
 	return a + "," + b
 }
 
-// placesAgree reports whether a row names no places, or those that somebody has.
+// placesAgree reports whether row is empty, or lists the same places as has, in any order.
 func placesAgree(row, has dems.PlaceList) bool {
 	return row == "" || slices.Equal(slices.Sorted(row.All()), slices.Sorted(has.All()))
 }
 
-// namePlaces returns a sentence with the places of a refusal, after a space, or "".
+// namePlaces returns a sentence that lists places, to append to an error's detail. It returns "" if there are none.
 func namePlaces(places dems.PlaceList) string {
 	if places == "" {
 		return ""

@@ -10,23 +10,25 @@ import (
 	"dems/internal/seating"
 )
 
-// ledger follows the seats through a dry run, so that it refuses what the cluster would. Its checks are those of the
-// state machine, in their order. Tests compare the two, and Plan.Doubt names what the ledger does not follow.
+// ledger tracks the seats during a dry run, so that the dry run rejects what the cluster would. Its checks are those of
+// the state machine, in the same order. Tests compare the two, and Plan.Doubt describes what the ledger does not track.
 type ledger struct {
-	stocks map[dems.EventKey]*stock // of the events that rows book or give other seats, if they are known
-	// more has what steps have given guests, beside what Plan.seatsOf says.
+	stocks map[dems.EventKey]*stock // the known events that rows book, or whose seats rows change
+	// more is added to the seats in Plan.seatsOf to get a guest's seats after the steps so far. It can be negative; see
+	// expect.
 	more  map[guest]int
 	holds map[guest][]dems.Party
-	// abroad counts the events that the monthly limit bounds.
+	// abroad counts each customer's events outside the home city, for the monthly limit.
 	abroad map[customerMonth]int
-	// awaited names the first of the stocks that people wait for. The ledger does not follow waiting lists.
+	// awaited is the alphabetically first event in stocks that has a waiting list. The ledger does not track those
+	// lists.
 	awaited string
 }
 
 // stock is the seats of an event.
 type stock struct {
 	capacity, taken int
-	follows         bool           // the capacity is not stated
+	follows         bool           // the capacity is automatic
 	takenIn         map[string]int // by category
 	rules           rules
 
@@ -75,6 +77,7 @@ func (p *Plan) isOnSale(id dems.EventID, r rules) bool {
 
 // isClosedAtEnd reports whether closeAtEnd has closed the sales of an event, by this machine's tz database.
 func (p *Plan) isClosedAtEnd(id dems.EventID, r rules) bool {
+	// No time zone is further ahead of UTC, so the zone need not be loaded for an event that ends later than that.
 	const earliestZone = 14 * time.Hour
 	now, name := p.options.Today, p.options.Catalogue.Zone(id.City)
 	localEnd := p.options.EndRule().LocalEnd(id, r.dates.details())
@@ -90,7 +93,8 @@ func (p *Plan) isClosedAtEnd(id dems.EventID, r rules) bool {
 	return localEnd.Sub(now) <= time.Duration(offset)*time.Second
 }
 
-// quota returns the seats of a category, and whether the event sells it. One with categories sells no seat without.
+// quota returns the seats of category, and whether the event sells it. The category "" is sold only by an event without
+// categories.
 func (r rules) quota(category string) (seats int, sold bool) {
 	for name, seats := range r.categories.All() {
 		if name == category {
@@ -122,8 +126,9 @@ func (p *Plan) monthlyLimit() *int {
 	return p.options.Catalogue.Settings.MonthlyLimit
 }
 
-// openLedger begins the ledger with the events that the plan has read. It returns the questions about what those do
-// not show: other cities, the seats of categories, holds, and what counts towards the monthly limit.
+// openLedger creates the ledger from the events that the plan has read. It returns the queries for what is still
+// unknown: the events of other cities, the taken seats of each category, holds, and what counts towards the monthly
+// limit.
 func (p *Plan) openLedger() (questions []dems.Command) {
 	p.ledger = &ledger{
 		stocks: make(map[dems.EventKey]*stock), more: make(map[guest]int), holds: make(map[guest][]dems.Party),
@@ -182,7 +187,7 @@ func (l *ledger) noteSchedule(customer dems.UserID, answer *Answer) {
 	}
 }
 
-// enterEvent enters a step that adds or changes an event, or returns its refusal with the places at fault.
+// enterEvent enters a step that adds or changes an event, or returns its rejection with the places at fault.
 func (p *Plan) enterEvent(step *Step) (dems.Code, dems.PlaceList) {
 	command, after := &step.Command, step.After()
 	s := p.ledger.stocks[command.Event]
@@ -221,14 +226,15 @@ func (p *Plan) enterEvent(step *Step) (dems.Code, dems.PlaceList) {
 	return dems.OK, ""
 }
 
-// seatChecks are the refusals of seats. Of those that the items of an order meet, the earliest counts.
+// seatChecks are the codes with which seats are rejected, by precedence. If the items of an order fail with several,
+// the earliest in this list is reported.
 var seatChecks = []dems.Code{
 	dems.EventNotFound, dems.UnknownCategory, dems.AlreadyBooked, dems.AlreadyHeld,
 	dems.SalesClosed, dems.TooManySeats, dems.EventFull, dems.UnknownPlace, dems.PlaceTaken, dems.NotTogether, dems.MonthlyLimit,
 }
 
-// expect leaves the new seats of a step to be judged in its turn. Until then, the guest does not have those that
-// compareBooking has counted on.
+// expect saves items, the new seats of step, for enterSeats to check when it is the step's turn. compareBooking has
+// already added a booking's seats to Plan.seatsOf, so they are subtracted until then.
 func (l *ledger) expect(step *Step, items []dems.Item) {
 	step.newSeats = slices.Clone(items)
 	if command := &step.Command; command.Op == dems.BookEvent {
@@ -242,7 +248,7 @@ func (l *ledger) give(g guest, seats int) {
 	}
 }
 
-// enterSeats takes the new seats of a step, or returns its refusal.
+// enterSeats takes the new seats of a step, or returns its rejection.
 func (p *Plan) enterSeats(step *Step) *dems.Error {
 	l, command := p.ledger, &step.Command
 	var undo []func()
@@ -256,7 +262,7 @@ func (p *Plan) enterSeats(step *Step) *dems.Error {
 	}
 
 	placings := make([]placing, 0, 1)
-	for _, item := range step.newSeats { // before any takes over a hold
+	for _, item := range step.newSeats { // first, because take removes the holds that placingOf needs
 		placings = append(placings, p.placingOf(command, item))
 	}
 
@@ -265,7 +271,7 @@ func (p *Plan) enterSeats(step *Step) *dems.Error {
 		code := dems.OK
 		if s := l.stocks[item.Event]; s != nil {
 			code = p.take(s, g, item, command, &undo)
-		} else if !p.options.User.IsCustomer() { // who cannot look at events
+		} else if !p.options.User.IsCustomer() { // a customer's dry run has read no events
 			code = dems.EventNotFound
 		}
 
@@ -286,7 +292,8 @@ func (p *Plan) enterSeats(step *Step) *dems.Error {
 	return &dems.Error{Code: refusal, Detail: step.Explain(refusal, detail, &item)}
 }
 
-// insteadOf returns an item that takes over a hold. Outside orders, the hold fills in what the command leaves out.
+// insteadOf returns item as it is booked in place of hold. Except in an order, the hold supplies the number of seats
+// and the category if the command omits them.
 func insteadOf(hold dems.Party, item dems.Item, command *dems.Command) dems.Item {
 	if command.Op != dems.PutOrder {
 		item.Seats, item.Category = cmp.Or(command.Seats, hold.Count()), cmp.Or(item.Category, hold.Category)
@@ -294,8 +301,9 @@ func insteadOf(hold dems.Party, item dems.Item, command *dems.Command) dems.Item
 	return item
 }
 
-// take enters the seats of an item whatever the rules say, adds how to undo that, and returns what they say. A hold
-// outside orders is taken over.
+// take enters the seats of item in the ledger, and then returns the code with which the cluster would reject them, or
+// OK. It enters them in either case, and appends the functions that revert this to undo. If the guest has a hold that
+// is not part of an order, item replaces it.
 func (p *Plan) take(s *stock, g guest, item dems.Item, command *dems.Command, undo *[]func()) dems.Code {
 	l, isOrder := p.ledger, command.Op == dems.PutOrder
 	add := func(category string, seats int) {
@@ -308,6 +316,7 @@ func (p *Plan) take(s *stock, g guest, item dems.Item, command *dems.Command, un
 		booked += int(lot.Count())
 	}
 
+	// isKept means that item only confirms seats that the guest holds, so most checks do not apply.
 	isKept := false
 	for i, hold := range holds {
 		if hold.OrderID != "" {

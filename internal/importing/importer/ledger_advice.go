@@ -5,7 +5,8 @@ import (
 	"dems/internal/advice"
 )
 
-// adviseOnSeats returns the detail that a front end would give a refusal of some seats, as far as the ledger knows the event.
+// adviseOnSeats returns the detail that a front end would return when it rejects wanted with code, as far as the ledger
+// knows the event.
 func (p *Plan) adviseOnSeats(command *dems.Command, code dems.Code, wanted dems.Item) string {
 	if limit := p.monthlyLimit(); code == dems.MonthlyLimit && limit != nil {
 		return advice.OnMonthlyLimit(*limit)

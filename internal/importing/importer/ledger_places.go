@@ -10,11 +10,11 @@ import (
 
 // This file has what the ledger does about numbered seats.
 
-// ushers reports whether places follow the rules of level 5.
+// ushers reports whether the cluster has feature.Ushering, the rules for numbered seats from feature level 5 on.
 func (p *Plan) ushers() bool { return feature.Has(p.options.Level, feature.Ushering) }
 
-// withLayout returns the stock with the layout, the categories, the capacity and the blocked places that an event has
-// after a step, or the refusal of these with the places at fault. The stock itself stays as it is.
+// withLayout returns a copy of s with the layout l, and with the categories, capacity and blocked places that the event
+// has after command. If the cluster would reject the change, it returns the code and the places at fault.
 func (s *stock) withLayout(
 	l *layout, command *dems.Command, after *dems.Details, ushers bool,
 ) (stock, dems.Code, dems.PlaceList) {
@@ -45,7 +45,8 @@ func (s *stock) withLayout(
 	return next, dems.OK, ""
 }
 
-// follow gives the next stock the capacity that it has without one in the command, from level 6 on.
+// follow decides whether the capacity of next is automatic, by the rules from feature level 6 on, and calculates it if
+// so. Otherwise next keeps the capacity of s. The caller applies command.Capacity afterwards.
 func (s *stock) follow(next *stock, command *dems.Command) {
 	onSale := func(of *stock) int { return int(of.layout.plan().SeatsWithin(of.rules.categories.All())) }
 	isLifted := next.layout != nil && next.layout != s.layout && s.capacity >= onSale(s)
@@ -57,7 +58,7 @@ func (s *stock) follow(next *stock, command *dems.Command) {
 	}
 }
 
-// countPlaces gives the next stock the categories and the capacity that follow from its layout.
+// countPlaces sets the categories and the capacity of next from its layout. s is the stock before command.
 func (s *stock) countPlaces(next *stock, command *dems.Command, ushers bool) dems.Code {
 	l, replaced := next.layout, s.layout
 	if command.Patch.Changes(dems.ParamCategories) {
@@ -82,7 +83,8 @@ func (s *stock) countPlaces(next *stock, command *dems.Command, ushers bool) dem
 	return dems.OK
 }
 
-// moveInto returns a hall of a layout with the places that are taken, or the first one that the layout lacks.
+// moveInto returns a hall with the layout l in which the same places are taken as in s. If l lacks one of them, or has
+// it in another category, it returns that place instead.
 func (s *stock) moveInto(l *layout) (hall *seating.Hall, lacking dems.PlaceList) {
 	if l == s.layout {
 		return s.hall.Clone(), ""
@@ -102,7 +104,7 @@ func (s *stock) moveInto(l *layout) (hall *seating.Hall, lacking dems.PlaceList)
 	return hall, ""
 }
 
-// hasCountedSeatsOf reports whether seats without places keep the event from getting a layout.
+// hasCountedSeatsOf reports whether unnumbered seats are taken that prevent the event from getting the layout l.
 func (s *stock) hasCountedSeatsOf(l *layout) bool {
 	for category, taken := range s.takenIn {
 		if taken > 0 && l.has(category) && !s.layout.has(category) {
@@ -121,7 +123,8 @@ type placing struct {
 	atFault dems.PlaceList
 }
 
-// carryOut frees before it takes, since two items of one event free the same hold.
+// carryOut applies placings to their halls. It frees all places before it takes any: two items for one event free the
+// same hold, so the second could otherwise free a place that the first has just taken.
 func carryOut(placings []placing) {
 	placings = slices.DeleteFunc(placings, func(c placing) bool { return c.hall == nil })
 	for _, c := range placings {
@@ -132,7 +135,7 @@ func carryOut(placings []placing) {
 	}
 }
 
-// placingOf judges the places of one of a command's items.
+// placingOf works out which places item would take and free, or why it would be rejected.
 func (p *Plan) placingOf(command *dems.Command, item dems.Item) placing {
 	s := p.ledger.stocks[item.Event]
 	if s == nil || s.hall == nil && item.Places == "" {
@@ -149,7 +152,8 @@ func (p *Plan) placingOf(command *dems.Command, item dems.Item) placing {
 	return s.findPlaces(item, nil, byManager, p.ushers())
 }
 
-// findPlaces judges the places of an item, and changes nothing. The hold is the one that the item takes over, or nil.
+// findPlaces is like placingOf for a known stock, which it does not change. hold is the hold that item replaces, or
+// nil.
 func (s *stock) findPlaces(item dems.Item, hold *dems.Party, byManager, ushers bool) placing {
 	c := placing{hall: s.hall}
 	var own []seating.Place
@@ -174,7 +178,8 @@ func (s *stock) findPlaces(item dems.Item, hold *dems.Party, byManager, ushers b
 	return c
 }
 
-// pick enters the places that an item names. It returns how many of them only a manager gets.
+// pick enters the places that item specifies in c. own are the places that the customer holds. It returns how many of
+// the picked places are blocked ones, which only a manager can book.
 func (s *stock) pick(c *placing, item dems.Item, own []seating.Place, byManager bool) (blocked int) {
 	var unknown, taken []string
 	for name := range item.Places.All() {
@@ -199,7 +204,7 @@ func (s *stock) pick(c *placing, item dems.Item, own []seating.Place, byManager 
 	return blocked
 }
 
-// choose returns the best places for an item, or nil. The item confirms the hold that has the own places.
+// choose returns the best places for item, or nil. own are the places of the hold that item confirms, if any.
 func choose(chooser seating.Chooser, item dems.Item, own []seating.Place) []seating.Place {
 	size := int(item.Seats)
 	switch len(own) {

@@ -10,8 +10,8 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// matchEvents decides which event each row of events is. A row is the event that its ID names, else the one that
-// it fits, else perhaps one that is similar, and else a new one. No two rows are the same event.
+// matchEvents decides which event each event row refers to: the one with its ID, else the one that it fits, else
+// perhaps a similar one, and else a new one. The row then claims that event, and no other row can have it.
 func (p *Plan) matchEvents() error {
 	var days []day // in the order of the file, so that the result does not depend on that of a map
 	open := make(map[day][]*wish)
@@ -48,14 +48,15 @@ func (p *Plan) matchEvents() error {
 		}
 	}
 
-	// The file's own keys tell such rows apart. But events that came in without them would all be made again.
+	// Using the file's own keys as IDs would distinguish the duplicate rows. That is advised only if no row has matched
+	// an existing event, because events that were imported without those IDs would all be created again.
 	if len(doubled) > 0 && !known {
 		p.Problems.advise(doubled[0], p.reading.IDFlag)
 	}
 	return nil
 }
 
-// validTargets returns the rows of events that have no problem so far.
+// validTargets returns the event rows that have no problem so far.
 func (p *Plan) validTargets() iter.Seq[*target] {
 	return func(yield func(*target) bool) {
 		for _, t := range p.targets {
@@ -79,13 +80,13 @@ func (p *Plan) claimNamed(t *target) {
 	p.claims.put(t)
 }
 
-// isImported reports whether a row without a problem is the event.
+// isImported reports whether a valid row has claimed the event key.
 func (p *Plan) isImported(key dems.EventKey) bool {
 	claim := p.claims.get(key)
 	return claim != nil && !p.invalid[claim.index]
 }
 
-// rejectSecond refuses a row for the event of another row.
+// rejectSecond rejects the row t, because the row first has already claimed the event key.
 func (p *Plan) rejectSecond(t, first *target, key dems.EventKey) {
 	cause := fmt.Sprintf("%s is also for %s", first.place, key)
 	if !t.named && !p.options.HasCatalogue() {
@@ -99,7 +100,7 @@ func (p *Plan) rejectSecond(t, first *target, key dems.EventKey) {
 	p.refuse(t, "eventID", value, "second row", cause)
 }
 
-// refuse leaves a row out for a cause of a kind.
+// refuse rejects the row t because of value in column. Problems of the same kind are reported as one group.
 func (p *Plan) refuse(t *target, column, value, kind, cause string) *sheet.Problem {
 	problem := p.reading.Blame(t.place, column, value, cause)
 	problem.Kind = kind
@@ -112,20 +113,20 @@ func (p *Plan) refuseTitle(w *wish, kind, cause string) *sheet.Problem {
 	return p.refuse(&w.target, "title", w.shownTitle, kind, cause)
 }
 
-// dayMatcher matches the rows without an ID of one day. Rows and events leave it as they are decided.
+// dayMatcher matches one day's rows without an ID to that day's events. rows and events hold those that are undecided.
 type dayMatcher struct {
 	*Plan
 	rows   []*wish
 	events []*event
 }
 
-// sweep drops the rows that are decided, and the events that rows are.
+// sweep removes the rows that are decided, and the events that are claimed.
 func (m *dayMatcher) sweep() {
 	m.rows = slices.DeleteFunc(m.rows, func(w *wish) bool { return w.key.ID.Valid() || m.invalid[w.index] })
 	m.events = slices.DeleteFunc(m.events, func(e *event) bool { return m.claims.get(e.Key) != nil })
 }
 
-// rejectDoubles refuses the rows that nothing tells from an earlier one.
+// rejectDoubles rejects each row that has the same identity as an earlier one.
 func (m *dayMatcher) rejectDoubles() (problems []*sheet.Problem) {
 	first := make(map[identity]*wish)
 	for _, w := range m.rows {
@@ -142,7 +143,7 @@ func (m *dayMatcher) rejectDoubles() (problems []*sheet.Problem) {
 	return problems
 }
 
-// matchPresent decides about the rows that are, or may be, events of the cluster.
+// matchPresent matches rows to existing events, from the strongest evidence to the weakest.
 func (m *dayMatcher) matchPresent() {
 	m.matchMade()
 	for _, least := range []fit{exact, covered, completes} {
@@ -151,8 +152,8 @@ func (m *dayMatcher) matchPresent() {
 	m.matchSimilar()
 }
 
-// matchMade finds the events that the same rows have made before. An own event has no slot of its own, so only its
-// ID shows that it came from a row with a slot and no time.
+// matchMade finds the events that an earlier import of the same rows has created, by their generated IDs. An event with
+// a custom ID stores no slot, so only its ID shows that it came from a row with a slot and no start time.
 func (m *dayMatcher) matchMade() {
 	for _, w := range m.rows {
 		slotless := *w
@@ -171,14 +172,15 @@ func (m *dayMatcher) matchMade() {
 	m.sweep()
 }
 
-// matchFitting gives each row the event that it fits at least so well, if neither has another choice. An event in
-// doubt stays as it is, so that the next import of the file has the same doubts.
+// matchFitting pairs each row with the event for which its fit is least or better, if neither has another candidate. An
+// event with an ambiguous match is withheld from later passes. It thus stays unchanged, and the next import of the file
+// finds the same ambiguity.
 func (m *dayMatcher) matchFitting(least fit) {
 	choices := make([][]*event, len(m.rows))
 	rivals := make(map[*event]int)
 
 	for i, w := range m.rows {
-		// A bare slot agrees with every row in it, so it comes after the events that are similar.
+		// A bare event fits every row in its slot, so events that are similar to the row take precedence.
 		choices[i] = m.filter(m.events, func(e *event) bool {
 			return w.fit(e) >= least && (!e.isBare() || m.options.Similar == Add || len(m.similar(w)) == 0)
 		})
@@ -194,7 +196,7 @@ func (m *dayMatcher) matchFitting(least fit) {
 			m.askForID(w, "fits", events)
 		case rivals[events[0]] == 1:
 			m.claim(w, events[0].Key)
-		case !events[0].isBare(): // a bare slot is none of the rows that want it
+		case !events[0].isBare(): // if several rows fit a bare event, none gets it, and they stay undecided
 			m.refuseContested(w, "fit", events[0])
 		}
 	}
@@ -231,6 +233,7 @@ func (m *dayMatcher) soleChoices(choices func(*wish) []*event) iter.Seq2[*event,
 	}
 }
 
+// askForID rejects the row w, because it could refer to any of events.
 func (p *Plan) askForID(w *wish, verb string, events []*event) {
 	const listed = 3
 
@@ -242,8 +245,10 @@ func (p *Plan) askForID(w *wish, verb string, events []*event) {
 		"one in an eventID column", verb, len(events), strings.Join(names, " and ")))
 }
 
-// matchSimilar decides about the rows that are similar to events that no row is.
+// matchSimilar decides about the rows that are similar to unclaimed events.
 func (m *dayMatcher) matchSimilar() {
+	// A row updates a similar event without --similar if that event has the short ID of the row's slot, and nobody has
+	// a seat in it.
 	unasked := func(w *wish) []*event {
 		return m.filter(m.events, func(e *event) bool {
 			_, sure := w.resembles(e)
@@ -327,7 +332,8 @@ func (m *dayMatcher) nameNew() {
 		mayBeShort := short.Valid() && short.IsShort() && !m.options.OwnIDs
 		onlyShort := mayBeShort && !m.options.HasCatalogue()
 
-		// Where there are no own IDs, a slot has one event, and a row may replace one that nobody has booked.
+		// At a feature level without custom IDs, a slot has only one event, and a row may replace it if nobody has
+		// booked it.
 		switch {
 		case mayBeShort && first == nil && present == nil && wanted[w.slot] == 1:
 			m.claim(w, short)
@@ -359,8 +365,9 @@ func (m *dayMatcher) freeOwnKey(w *wish) dems.EventKey {
 	}
 }
 
-// filter returns the events that meet a condition. Each row is compared with each event of its day, so this is where
-// a plan takes its time. Once the time is over, no event is kept, and File.Proceed tells the caller.
+// filter returns the events for which keep is true. Each row is compared with each event of its day, so a plan spends
+// most of its time here. Once the time limit has passed, filter returns nil, and the caller learns why from
+// File.Proceed.
 func (p *Plan) filter(events []*event, keep func(*event) bool) (kept []*event) {
 	if len(events) == 0 || p.file.Proceed() != nil {
 		return nil

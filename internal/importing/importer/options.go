@@ -13,19 +13,20 @@ type Options struct {
 	sheet.Options
 
 	Similar     Similar
-	OwnIDs      bool // new events get own IDs even where a short one is free
+	OwnIDs      bool // new events get custom IDs even where a short one is free
 	SkipInvalid bool // rows with problems are left out, and the rest is imported
 	OverLimit   bool // orders are exempt from seatsPerCustomer
-	DryRun      bool // the steps will only be shown, so the plan finds out what only sending them would
-	KeepCauses  bool // the plan keeps the cause of each such row
+	DryRun      bool // the steps will only be shown, so the plan predicts what the cluster would reject
+	KeepCauses  bool // fill in Plan.Causes
 
-	// These bound the memory and the time of a plan; 0 is no limit. Beyond one, sheet.IsLimit is true of the error.
+	// These limit the memory and the time of a plan; 0 means no limit. Exceeding one causes an error for which
+	// sheet.IsLimit is true.
 	MaxEvents      int // of the cluster that rows may be about
 	MaxKeptBytes   int // of those events, and of the seats that the customers of the rows have
 	MaxEventsOfDay int // of one type, in the cluster and in the file. Each row is compared with each of them
 }
 
-// CheckFormat refuses the options that cannot change what a line of NDJSON does.
+// CheckFormat rejects the options that cannot change what a line of NDJSON does.
 func (o *Options) CheckFormat(format sheet.Format) error {
 	forCells := o.Type != "" || o.Capacity != 0 || o.DateOrder != "" || o.Year != 0 || o.Columns != nil || o.Shorten ||
 		o.Values != sheet.Values{} || o.Choices != nil || o.Earliest != nil || o.Zones != "" || o.TwoYears
@@ -61,7 +62,7 @@ var Flags = []string{
 	sheet.FlagZones, sheet.FlagTwoYears, FlagOverLimit,
 }
 
-// Set takes a flag. A copy of the options that was made before stays as it is.
+// Set applies flag to o. Earlier copies of o are not affected.
 func (o *Options) Set(flag sheet.Flag) error {
 	value := strings.ToLower(flag.Value)
 

@@ -12,14 +12,14 @@ import (
 )
 
 // Last season's spreadsheet would bring archived events back, and move this season's events of the same IDs into the
-// past, where the next archive voids their tickets. So a plan warns of the events that are over only because of the import.
-// It leaves out short IDs, because those of the examples and of older programmes are in the past.
+// past, where the next archive voids their tickets. So a plan warns of the events that are over only because of the
+// import. It leaves out short IDs, because those of the examples and of older programmes are in the past.
 
-// pastEvents are the events with own IDs that a plan would put into the past.
+// pastEvents are the events with custom IDs that a plan would put into the past.
 type pastEvents struct {
 	created, moved examples
 
-	lines map[dems.EventKey]pastLine // of NDJSON that may put such events, until the cluster's are known
+	lines map[dems.EventKey]pastLine // NDJSON lines that may end an event in the past; see countPastLines
 }
 
 // examples counts events, and names the first.
@@ -45,7 +45,7 @@ func (e *examples) String() string {
 	return fmt.Sprintf("%s, and %d more events", e.first, e.count-1)
 }
 
-// ending is what a row says about the last day of an event with an own ID.
+// ending is what a row says about the last day of an event with a custom ID.
 type ending struct {
 	lastDay     dems.Date // not valid if the row has no date
 	replacesEnd bool      // otherwise an event keeps its endDate
@@ -78,8 +78,8 @@ func (e *pastEvents) notes() (notes []string) {
 	return notes
 }
 
-// Over returns how many events with own IDs the plan would put into the past: new ones that are over, and existing ones
-// that are not over and would be. Notes names the first of each kind.
+// Over returns how many events with custom IDs the plan would put into the past: new ones that are over, and existing
+// ones that are not over and would be. Notes names the first of each kind.
 func (p *Plan) Over() int { return p.past.created.count + p.past.moved.count }
 
 // endingOf returns the ending of a row of a table.
@@ -88,6 +88,7 @@ func (p *Plan) endingOf(row *sheet.Row) ending {
 	if row.LastDay.Compare(details.Date) > 0 {
 		details.EndDate = row.LastDay
 	}
+	// The ID is a placeholder: any custom ID makes lastDay take the date from details.
 	return ending{
 		lastDay:     p.lastDay(dems.EventID{Name: "any"}, &details),
 		replacesEnd: row.LastDay.Valid() || row.Details.EndDate.Valid(),

@@ -17,7 +17,8 @@ type packedEvent struct {
 	details                         string // for each that is set: its parameter, the length of its value, and the value
 }
 
-// pack keeps any value. The encoding of package cluster would refuse those that only a newer cluster allows.
+// pack encodes view without validating it. The encoding of package cluster is not used, because it would reject values
+// that only a newer cluster allows.
 func pack(view dems.EventView) *packedEvent {
 	details := view.Body().Details
 	packed := make([]byte, 0, 256)
@@ -55,7 +56,8 @@ func (e *packedEvent) view() dems.EventView {
 // event unpacks the event to compare rows with it.
 func (e *packedEvent) event() *event { return newEvent(e.view()) }
 
-// packValue encodes a field, given as dems.Details.Field returns it. A test shows that no field has an error.
+// packValue encodes a field, given as dems.Details.Field returns it. It ignores errors, because a test shows that every
+// field can be encoded.
 func packValue(value any) string {
 	var data []byte
 	switch value := value.(type) {

@@ -27,19 +27,19 @@ type party struct {
 	parts     []Part
 	seconds   uint32 // that a held order has left
 	turn      *turn
-	scheduled int // of its parts
+	scheduled int // how many of parts Plan.schedule has seen
 
 	isExported bool // DEMS has written the rows, so their ticket types were valid once
 
-	isImplied bool        // the rows name no order, and have one for their ticket types
+	isImplied bool        // the rows have no order ID, but were given one because ticket types need an order
 	refusal   *dems.Error // see markDoubledGuests
 
 	present  []dems.Item // the order as the cluster has it
-	isHeld   bool        // there
-	revision uint64      // there; 0 without the order, and below level 4
+	isHeld   bool        // the order in the cluster is held
+	revision uint64      // of the order in the cluster; 0 if there is none, and below feature level 4
 }
 
-// partyKey names a party. Only one without an order has an event and a category.
+// partyKey identifies a party. event and category are set only if orderID is empty.
 type partyKey struct {
 	customer dems.UserID
 	orderID  string
@@ -53,7 +53,7 @@ func (p *Plan) keyOfParty(row *sheet.Row) (key partyKey, belongs bool) {
 	switch {
 	case command.Op != dems.BookEvent && command.Op != dems.HoldSeat:
 		return key, false
-	case row.LacksOrder && !command.Customer.Valid(): // all guests have an order of that name, so it links the row to none
+	case row.LacksOrder && !command.Customer.Valid(): // implied orders share one ID, so only the customer identifies one
 		return key, false
 	case command.OrderID != "":
 		return partyKey{customer: command.Customer, orderID: command.OrderID}, true
@@ -107,8 +107,8 @@ func (p *Plan) join(row *sheet.Row) {
 	p.orders = p.orders || key.orderID != ""
 }
 
-// has reports whether a row of the party names the event of item, and asks for the same seats. More rows than an order
-// has seats are refused anyway.
+// has reports whether a row of the party has the event ID of item, and asks for the same seats. It does not search a
+// party that already has dems.MaxSeats rows, because another row gets that party rejected anyway.
 func (o *party) has(item dems.Item) bool {
 	isSame := func(part Part) bool { return part.Item == item }
 	return item.Event.ID.Valid() && len(o.parts) < dems.MaxSeats && slices.ContainsFunc(o.parts, isSame)
@@ -130,7 +130,7 @@ func (p *Plan) rejectBrokenParties() {
 
 	for key, candidate := range p.parties {
 		suspects := candidate.parts
-		if nameless := p.parties[partyKey{orderID: key.orderID}]; nameless != nil { // their customer cannot be read
+		if nameless := p.parties[partyKey{orderID: key.orderID}]; nameless != nil { // rows without a valid customer
 			suspects = append(slices.Clip(suspects), nameless.parts[0])
 		}
 
@@ -172,13 +172,13 @@ func (o *party) noteOrder(answer *Answer) {
 	}
 }
 
-// isAsSaid reports whether an item that an order has is the one that rows ask for.
+// isAsSaid reports whether has, an item of an existing order, matches said, the item that the rows ask for.
 func isAsSaid(has, said dems.Item) bool {
 	hasSeats := has.Event == said.Event && has.Category == said.Category && has.Seats == said.Seats
 	return hasSeats && placesAgree(said.Places, has.Places) && typesAgree(said, has)
 }
 
-// isPresent reports whether the order has an item of the rows.
+// isPresent reports whether the order in the cluster already has the item said.
 func (o *party) isPresent(said dems.Item) bool {
 	return slices.ContainsFunc(o.present, func(has dems.Item) bool { return isAsSaid(has, said) })
 }
@@ -187,8 +187,8 @@ func indexOfItem(items []dems.Item, item dems.Item) int {
 	return slices.IndexFunc(items, func(other dems.Item) bool { return other.Event == item.Event && other.Category == item.Category })
 }
 
-// items adds up the rows by event and category. A ticket or a place that is listed again adds nothing. It stops at more items
-// than an order can have.
+// items adds up the rows by event and category. A ticket or a place that is listed again adds nothing. It stops after
+// one item more than an order can have, which checkSize rejects.
 func (o *party) items() (items []dems.Item) {
 	listed := make(map[Part]bool)
 	for _, part := range o.parts {
@@ -256,7 +256,7 @@ func (p *Plan) partyStep(o *party) Step {
 		p.compareBooking(&step)
 	default:
 		p.compareOrder(o, &step, items)
-		if feature.Has(p.options.Level, feature.Tickets) { // a put replaces all items, so it could undo a refund or a sale
+		if feature.Has(p.options.Level, feature.Tickets) { // putOrder replaces all items, and could undo a refund or sale
 			step.Command.If = dems.Precondition{Revision: o.revision, Absent: o.present == nil}
 		}
 	}
@@ -278,7 +278,8 @@ func (p *Plan) partyStep(o *party) Step {
 	return step
 }
 
-// checkPlaces refuses places that make no command.
+// checkPlaces rejects places that one command cannot express: several categories without an order, or seat numbers for
+// only some of an item's seats.
 func (o *party) checkPlaces(items []dems.Item) *dems.Error {
 	if o.orderID == "" && len(items) > 1 {
 		return &dems.Error{Code: dems.MalformedRequest, Detail: "These seats belong to several categories; give " +
@@ -295,7 +296,7 @@ func (o *party) checkPlaces(items []dems.Item) *dems.Error {
 	return nil
 }
 
-// checkSize refuses more than one command can book.
+// checkSize rejects items if they are more, or have more seats, than one command can book.
 func checkSize(items []dems.Item) *dems.Error {
 	seats := uint32(0)
 	for _, item := range items {
@@ -373,7 +374,8 @@ func (s *Step) Split() iter.Seq[Step] {
 	}
 }
 
-// Explain adds to the detail of the cluster's refusal what the rows can say about it. The item may be nil.
+// Explain returns detail, the cluster's reason for rejecting the step, with advice about the rows. item is the index of
+// the order item at fault, or nil.
 func (s *Step) Explain(code dems.Code, detail string, item *int) string {
 	if code == dems.PreconditionFailed && len(s.Parts) > 0 {
 		return "Order " + s.Command.OrderID + " was created, changed or removed after the import read it, so none " +

@@ -15,9 +15,9 @@ type Cluster interface {
 	// Read passes on at least the events and bookings that a query asks for, each event before its bookings.
 	// Several calls may run at once.
 	Read(ctx context.Context, query Query, each func(dems.ExportLine) error) error
-	// Ask answers commands that read, and passes on the bodies of those that find something.
+	// Ask runs questions, which are read-only commands, and calls found with the response to each that finds something.
 	Ask(ctx context.Context, questions []dems.Command, found func(*dems.Command, *Answer)) error
-	// Plan and Places return the plan of a hall and the map of an event, or nil. The map may be a second old.
+	// Plan returns a seating plan, and Places an event's seat map, or nil. The seat map may be a second old.
 	Plan(ctx context.Context, id dems.PlanID) (*dems.Plan, error)
 	Places(ctx context.Context, event dems.EventKey) (*dems.PlaceMap, error)
 }
@@ -35,15 +35,15 @@ type Plan struct {
 	notes   []string
 
 	invalid   []bool          // for each row
-	targets   []*target       // of the rows of events, in their order
+	targets   []*target       // of the event rows, in their order
 	wishes    []*wish         // for each row; nil unless its values may be compared with others to find an event
-	cancelled int             // rows
-	unchosen  int             // rows
-	usedTypes map[string]bool // the own types of the rows that are imported
+	cancelled int             // rows that the file marks as cancelled
+	unchosen  int             // rows that --only leaves out
+	usedTypes map[string]bool // the custom event types of the rows that are imported
 
 	events keyIndex[*packedEvent] // of the cluster, as far as rows may be about them
 	days   map[day][]*packedEvent // has the days on which rows without an ID are, and no others
-	claims keyIndex[*target]      // the row that each event is
+	claims keyIndex[*target]      // the row that was matched to each event
 
 	keptBytes int // of the cluster's events and seats
 
@@ -62,7 +62,8 @@ type Plan struct {
 	kept []*Step // nil without KeepSteps
 }
 
-// Prepare reads every row and compares it with a cluster. The error is none of rows: those are in Problems.
+// Prepare reads every row of file and compares it with cluster. Problems with rows are not returned as an error, but
+// collected in Plan.Problems.
 func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Cluster) (*Plan, error) {
 	reading, err := file.Read(options.Options)
 	if err != nil {
@@ -166,7 +167,7 @@ func (p *Plan) Blocked() bool {
 // collect keeps what is needed of each row to find its event.
 func (p *Plan) collect() error {
 	hasBookings, isForeignList := p.reading.HasBookings(), p.options.Values.HasEvent()
-	retracted := make(map[guest]sheet.Row) // by the last row that says no after one that said yes
+	retracted := make(map[guest]sheet.Row) // the last row in which a guest declines after having accepted
 
 	for row, err := range p.reading.Rows() {
 		if err != nil {
@@ -226,20 +227,20 @@ func (p *Plan) collect() error {
 	return p.rejectRetracted(retracted)
 }
 
-// isAnswer reports whether a row is all that a customer says about an event, and not one of several orders or tickets.
+// isAnswer reports whether row is a guest's whole reply to an invitation, and not one of several orders or tickets.
 func isAnswer(row *sheet.Row) bool {
 	command := &row.Command
 	namesOrder := command.OrderID != "" && !row.LacksOrder
 	return command.Op == dems.BookEvent && !namesOrder && command.Ticket == 0 && command.Places == ""
 }
 
-// hasAnswered reports whether a row is an answer, and an earlier one books its customer for its event.
+// hasAnswered reports whether isAnswer is true of row, and an earlier row books the same customer for the same event.
 func (p *Plan) hasAnswered(row *sheet.Row) bool {
 	_, found := p.booked[row.Command.Event].get(row.Command.Customer)
 	return found && isAnswer(row)
 }
 
-// rejectRetracted refuses the rows of guests who say no further down, as those do who fill in a form again.
+// rejectRetracted rejects the bookings of guests who decline in a later row, as happens when they fill in a form again.
 func (p *Plan) rejectRetracted(retracted map[guest]sheet.Row) error {
 	if len(retracted) == 0 {
 		return nil
@@ -278,8 +279,8 @@ func (p *Plan) manages(city dems.City) bool {
 	return p.options.User.IsManager() && p.options.User.City == city
 }
 
-// canRead reports whether an event can be asked for by its key. Without its type, or at a level that has no such keys, it
-// cannot exist.
+// canRead reports whether the event key is in the manager's city and can exist. It cannot exist if the cluster lacks
+// its event type, or if the feature level does not support such keys.
 func (p *Plan) canRead(key dems.EventKey) bool {
 	isItsType := func(t dems.NamedType) bool { return t.Name == key.TypeName }
 	hasType := key.Type != dems.OwnType || slices.ContainsFunc(p.options.Catalogue.Types, isItsType)
@@ -293,7 +294,7 @@ func (p *Plan) keepEvent(e *packedEvent) error {
 	return p.checkKept()
 }
 
-// checkKept refuses a plan that has kept too much of the cluster.
+// checkKept rejects a plan that has kept too much of the cluster.
 func (p *Plan) checkKept() error {
 	if most := p.options.MaxKeptBytes; most != 0 && p.keptBytes > most {
 		return sheet.Beyond("the file affects too much of the cluster's data: the limit is %d MiB of events and "+
@@ -302,7 +303,7 @@ func (p *Plan) checkKept() error {
 	return nil
 }
 
-// checkDays refuses a day on which too many rows would be compared with too many events.
+// checkDays rejects a day on which too many rows would be compared with too many events.
 func (p *Plan) checkDays() error {
 	most := p.options.MaxEventsOfDay
 	if most == 0 {
@@ -323,7 +324,7 @@ func (p *Plan) checkDays() error {
 	return nil
 }
 
-// checkNewEvents refuses the rows whose events are new and lack what a new event needs. It counts the events
+// checkNewEvents rejects the rows whose events are new and lack what a new event needs. It counts the events
 // that the other rows put into the past.
 func (p *Plan) checkNewEvents() {
 	var stillClosing examples

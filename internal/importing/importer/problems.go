@@ -24,7 +24,7 @@ type groupKey struct{ column, kind string }
 // Group has the problems of one column that have the same cause.
 type Group struct {
 	Count int `json:"count"`
-	// Examples are the first problems, and the first of each other value.
+	// Examples are the first firstRows problems, and after those the first problem for each new value.
 	Examples []*sheet.Problem `json:"examples"`
 
 	fix *sheet.Flag
@@ -35,7 +35,7 @@ func (g *Group) Fix() *sheet.Flag { return g.fix }
 
 const (
 	maxGroups   = 100
-	firstRows   = 10 // of a group that are listed whatever their values
+	firstRows   = 10 // how many problems of a group become examples even if their values repeat
 	maxExamples = 40
 )
 
@@ -91,7 +91,8 @@ var (
 			"an event with a short ID cannot change its slot: add the new one, then remove the old one with --to"}
 )
 
-// adviseSimilar advises to update only if every similar event has surely just moved.
+// adviseSimilar sets the fix of problem's group. That is --similar update if surelyMoved is true for all of the group's
+// problems, and otherwise --similar add.
 func (p *Problems) adviseSimilar(problem *sheet.Problem, surelyMoved bool) {
 	group := p.groups[keyOf(problem)]
 	if group != nil && surelyMoved && group.fix != &addFlag {
@@ -101,7 +102,7 @@ func (p *Problems) adviseSimilar(problem *sheet.Problem, surelyMoved bool) {
 	}
 }
 
-// Lines describes the problems to people, without those groups that others have as well. Others may be nil.
+// Lines describes the problems to people. It omits those that are also in others, which may be nil.
 func (p *Problems) Lines(others *Problems) (lines []string) {
 	for _, problem := range p.Headers {
 		isSame := func(other *sheet.Problem) bool { return other.Cause == problem.Cause }

@@ -18,13 +18,13 @@ import (
 // A plan asks for each event that its rows are about, so a small file costs the same in a large city as in a small one.
 // Only a large file has the city exported.
 const (
-	// maxListed is how many events a plan asks for one by one, and how many rows a small file has.
+	// maxListed is the most events that a plan requests one by one. A file with more rows than this is large.
 	maxListed = 1000
-	// fewEvents is that number of events for a large file.
+	// fewEvents replaces maxListed as the most events for a large file.
 	fewEvents = 32
-	// readsAtOnce is how many events are asked for side by side, for a cluster that is far away.
+	// readsAtOnce is how many events are requested concurrently, to hide the latency of a distant cluster.
 	readsAtOnce = 8
-	// pagePause is the time between two requests for a page that lacks a change.
+	// pagePause is how long AwaitPage waits before it requests an outdated page again.
 	pagePause = 50 * time.Millisecond
 )
 
@@ -41,7 +41,7 @@ type Query struct {
 	Days map[dems.City]Days
 }
 
-// Days are the days from one to another.
+// Days is a range of dates that includes both ends.
 type Days struct{ From, Until dems.Date }
 
 func (d Days) with(date dems.Date) Days {
@@ -54,7 +54,8 @@ func (d Days) with(date dems.Date) Days {
 	return d
 }
 
-// AwaitPage calls ask until it has got a page of events that has the change at index. ask returns the page's sequence.
+// AwaitPage calls ask, which fetches a page of events and returns its sequence number, until the page includes the
+// change at index. Any page that is requested after MaxPageAge includes it.
 func AwaitPage(ctx context.Context, index uint64, ask func() (sequence uint64, err error)) error {
 	for began := time.Now(); ; wait.For(ctx, pagePause) {
 		isLateEnough := time.Since(began) >= MaxPageAge
@@ -65,17 +66,18 @@ func AwaitPage(ctx context.Context, index uint64, ask func() (sequence uint64, e
 	}
 }
 
-// exportsFor reports whether an export is the cheaper way to so many events.
+// exportsFor reports whether exporting the city is cheaper than requesting that number of events one by one.
 func (p *Plan) exportsFor(events int) bool {
 	return events > maxListed || events > fewEvents && p.file.Rows > maxListed
 }
 
-// read is Cluster.Read as a part of the work on the file.
+// read calls cluster.Read, and stops when File.Proceed returns an error.
 func (p *Plan) read(ctx context.Context, cluster Cluster, query Query, each func(dems.ExportLine) error) error {
 	return cluster.Read(ctx, query, func(line dems.ExportLine) error { return cmp.Or(each(line), p.file.Proceed()) })
 }
 
-// readListed is read for a query that lists events. The lines of several events may come mixed, but one at a time.
+// readListed is like read, for a query that lists events. Lines of different events may be interleaved, but each is
+// never called concurrently.
 func (p *Plan) readListed(ctx context.Context, cluster Cluster, query Query, each func(dems.ExportLine) error) error {
 	if p.exportsFor(len(query.Events)) {
 		query.AllEvents = true
@@ -107,17 +109,17 @@ type eventSearch struct {
 	*Plan
 	cluster Cluster
 
-	// The keys that rows name, and those that rows would make, as hashes to save memory. A collision only keeps one
-	// event more.
+	// named has the keys that rows specify, and stems those that ownKey generates at the first attempt. Both hold
+	// hashes, to save memory. A collision only causes an extra event to be kept.
 	named, stems map[uint64]bool
 
 	listed  map[dems.EventKey]bool // those to ask for, until they are too many
-	unnamed []*wish                // of the manager's city
+	unnamed []*wish                // the rows without an ID in the manager's city
 	foreign map[dems.City]Days     // of the other rows without an ID
 }
 
 // readEvents asks for the events that rows name, and for those of the days of the other rows. Rows about events of
-// another city are refused, so nothing is asked for them.
+// another city are rejected, so nothing is asked for them.
 func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
 	s := &eventSearch{
 		Plan: p, cluster: cluster, named: make(map[uint64]bool), stems: make(map[uint64]bool),
@@ -174,8 +176,8 @@ func (s *eventSearch) readOwn(ctx context.Context) error {
 		return err
 	}
 
-	// An event that a row has once made may have moved to another day, and keeps its ID. So each row asks for its
-	// keys in turn, up to one that is free for it.
+	// An event that an earlier import has created from a row keeps its generated ID even if it moves to another day,
+	// where listDays misses it. So request each row's generated IDs, one attempt in each round, until one is free.
 	tried := make(map[dems.EventKey]int) // attempts, by stem
 	for open := s.unnamed; len(open)+len(s.listed) > 0; clear(s.listed) {
 		keys := make(map[*wish]dems.EventKey)

@@ -17,7 +17,8 @@ type guest struct {
 	customer dems.UserID
 }
 
-// Answer is what a plan reads of the body of getBooking, getOrder, getEvent or getBookingSchedule. It has no codes.
+// Answer has the fields that a plan needs from a response to getBooking, getOrder, getEvent or getBookingSchedule. It
+// omits ticket codes.
 type Answer struct {
 	Booking struct {
 		Tickets []struct {
@@ -63,7 +64,7 @@ type scheduled struct {
 	dems.Party
 }
 
-// isDetailed reports whether a row of bookings says more than that the customer comes.
+// isDetailed reports whether a booking row specifies more than a customer and an event, such as seats or a category.
 func isDetailed(command *dems.Command) bool { return command.Party != dems.Party{} }
 
 func (p *Plan) book(key dems.EventKey, customer dems.UserID, detailed bool) {
@@ -75,7 +76,8 @@ func (p *Plan) book(key dems.EventKey, customer dems.UserID, detailed bool) {
 	p.booked[key].set(customer, guestState{detailed: detailed || state.detailed})
 }
 
-// asksFor reports whether the plan asks for a booking in another city. Otherwise the answer already_booked will do.
+// asksFor reports whether the plan must look up a guest's booking in another city. If not, it just sends the booking,
+// and treats already_booked as unchanged.
 func (p *Plan) asksFor(state guestState) bool {
 	return p.options.DryRun || p.options.HasOrders() && (state.detailed || p.orders)
 }
@@ -213,7 +215,8 @@ func (p *Plan) compareBooking(step *Step) {
 	isInOrder := func(l dems.Party) bool { return l.OrderID != "" }
 	isOfOtherRows := func(l dems.Party) bool { return p.parties[partyKey{customer: g.customer, orderID: l.OrderID}] != nil }
 
-	// A table that knows nothing of an order may list its seats.
+	// The row may describe only the seats outside orders. It may also include the seats of orders that the file does
+	// not mention.
 	step.Unchanged = agrees(command.Party, lots, isInOrder) || agrees(command.Party, lots, isOfOtherRows)
 	if !step.Unchanged {
 		step.Refusal = &dems.Error{Code: dems.AlreadyBooked, Detail: fmt.Sprintf(
@@ -224,7 +227,8 @@ func (p *Plan) compareBooking(step *Step) {
 	}
 }
 
-// agrees reports whether some seats, without those to leave out, are what a row says. An empty cell agrees.
+// agrees reports whether lots, except those for which isLeftOut is true, add up to the seats in row. A value that row
+// omits agrees with anything.
 func agrees(row dems.Party, lots []dems.Party, isLeftOut func(dems.Party) bool) bool {
 	seats, places := uint32(0), dems.PlaceList("")
 	for _, l := range lots {
@@ -235,7 +239,8 @@ func agrees(row dems.Party, lots []dems.Party, isLeftOut func(dems.Party) bool) 
 	return seats > 0 && (row.Seats == 0 || row.Seats == seats) && placesAgree(row.Places, places)
 }
 
-// DescribeSeats is describeSeats with the label of the category, if the plan has read the event's layout.
+// DescribeSeats describes party to people, as in "2 seats (Stalls) in order a1". It uses the category's label if the
+// plan has read the layout of event.
 func (p *Plan) DescribeSeats(event dems.EventKey, party dems.Party) string {
 	if l := p.layoutAfter(event); l != nil {
 		party.Category = cmp.Or(l.styles[party.Category].Label, party.Category)

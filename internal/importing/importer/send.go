@@ -12,7 +12,7 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// Sender has a cluster carry out the commands of a plan.
+// Sender sends the commands of a plan to a cluster.
 type Sender interface {
 	AddType(ctx context.Context, added dems.NamedType) error
 	// Send returns a reply for each command, in their order. An error is the last item: the outcome of its command
@@ -20,28 +20,28 @@ type Sender interface {
 	Send(ctx context.Context, commands iter.Seq[dems.Command]) iter.Seq2[Reply, error]
 }
 
-// Reply is the definite answer to a command.
+// Reply is the result of a command whose outcome is known.
 type Reply struct {
 	Outcome  dems.Outcome
-	Replayed bool // the command's key was used before
+	Replayed bool // the command's idempotency key was used before
 
-	// The rest describes a refusal. Code is OK without one.
+	// The rest describes a rejection. Code is OK without one.
 	Code     dems.Code
-	CodeName string // it may be one of a newer cluster
+	CodeName string // the code as text; a newer cluster may return one that Code cannot represent
 	Detail   string
 	Item     *int
 	Places   dems.PlaceList
 }
 
-// Listener learns of single rows. An error ends the import.
+// Listener is notified of individual rows. If it returns an error, the import stops.
 type Listener interface {
-	// Refused gets a row that is refused, or would be.
+	// Refused gets a row that is rejected, or would be.
 	Refused(row Step, code, detail string) error
 	// Planned gets a row that a preview would send.
 	Planned(row Step) error
 }
 
-// Tally is what became of a file so far.
+// Tally has the results of an import so far.
 type Tally struct {
 	Counts
 	Types   []dems.NamedType // that were added
@@ -56,7 +56,7 @@ func (p *Plan) NewTally(listener Listener) *Tally {
 	return &Tally{Counts: p.Skipped(), listener: listener, extended: make(map[dems.EventKey]bool)}
 }
 
-// refuse counts each row of a step as refused.
+// refuse counts each row of a step as rejected.
 func (t *Tally) refuse(step Step, code, detail string) error {
 	for row := range step.Split() {
 		t.Refused++
@@ -153,7 +153,8 @@ func (p *Plan) Send(ctx context.Context, sender Sender, keyPrefix string, tally 
 	return letFollow(ctx, sender, following)
 }
 
-// letFollow sends the commands that let capacities follow. They need no keys, because a repetition changes nothing.
+// letFollow sends the commands that make capacities automatic. They need no idempotency keys, because a retry changes
+// nothing.
 func letFollow(ctx context.Context, sender Sender, commands []dems.Command) error {
 	for reply, err := range sender.Send(ctx, slices.Values(commands)) {
 		if err != nil {
@@ -167,11 +168,11 @@ func letFollow(ctx context.Context, sender Sender, commands []dems.Command) erro
 	return nil
 }
 
-// stepQueue passes steps from the goroutine that sends them to the one that gets their answers. The
-// sender bounds how many are on their way.
+// stepQueue passes steps from the goroutine that sends them to the one that receives their replies. The Sender limits
+// how many are in flight.
 type stepQueue struct {
 	mu        sync.Mutex
-	steps     []*Step // that were sent, and between them those that are refused without that
+	steps     []*Step // in order: those that await a reply, and those that the plan itself has rejected
 	unchanged int     // rows that were not sent, since the last take
 	err       error   // of the plan
 }
@@ -208,7 +209,8 @@ func (q *stepQueue) put(step Step, err error) {
 	}
 }
 
-// take returns the oldest step without an answer, if there is one. It counts those before it that were not sent.
+// take removes and returns the oldest step that awaits a reply, if there is one. It enters the unchanged rows in tally,
+// and the rejected steps that precede that step.
 func (q *stepQueue) take(tally *Tally) (Step, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"dems"
 )
 
-// eventAfter returns the event of a row as the row will leave it, as far as that tells it from others.
+// eventAfter returns the event of w as it will be after the import. It updates only the fields that identify an event.
 func (p *Plan) eventAfter(w *wish) *event {
 	view := dems.EventView{Key: w.key, Details: new(dems.Details)}
 	if before := p.events.get(w.key); before != nil {
@@ -20,8 +20,9 @@ func (p *Plan) eventAfter(w *wish) *event {
 	return newEvent(view)
 }
 
-// holdIfUnsettled leaves out all rows of a day if importing some would settle the doubts about the others. Those
-// would be skipped now and imported the next time, by a guess that nobody has seen.
+// holdIfUnsettled rejects all rows of the day d if importing the valid ones would change how any of them is matched
+// next time. Otherwise an ambiguous row could be skipped now and imported by the next run, on a guess that nobody has
+// seen.
 func (p *Plan) holdIfUnsettled(d day, rows []*wish) {
 	inDoubt := slices.IndexFunc(rows, func(w *wish) bool { return p.invalid[w.index] })
 	if inDoubt < 0 || p.staysSettled(d, rows) {

@@ -18,24 +18,25 @@ type Step struct {
 	Command dems.Command
 	// Parts are all rows of an order, or those of one booking in a guest list. Other steps have none.
 	Parts []Part
-	// Expected is Created or Updated for a row of events, and Booked for one of bookings. It is 0 for
+	// Expected is Created or Updated for an event row, and Booked for one of bookings. It is 0 for
 	// NDJSON, of which only the items of orders are compared.
 	Expected dems.Outcome
 	// Unchanged says that the cluster is as the row says, or will be after an earlier row.
 	Unchanged bool
-	// Unasked says that any booking of the customer is what the row wants, and that there may be one.
+	// Unasked means that the plan may not have looked up the customer's booking, and that any booking satisfies the
+	// row. already_booked then counts as unchanged.
 	Unasked bool
 	// Present has the key, the capacity, the booked and held seats and the details that the event has now, if they
 	// are known.
 	Present dems.EventView
-	// Refusal is set if the command must not be sent. In a dry run it is also set where the cluster would refuse it.
+	// Refusal is set if the command must not be sent. In a dry run it is also set where the cluster would reject it.
 	Refusal *dems.Error
 
 	categoryFlag   *sheet.Flag // see sheet.Reading
 	lacksCategory  bool        // see sheet.Reading
-	newSeats       []dems.Item // that the ledger has yet to judge
-	mayExceedLimit bool        // of seats per customer
-	followsLater   bool        // once the command has given its event a capacity, another lets that follow
+	newSeats       []dems.Item // the seats that enterSeats has yet to check
+	mayExceedLimit bool        // --over-limit is available but not set, so Explain suggests it
+	followsLater   bool        // Command sets a fixed capacity, and a later command makes it automatic
 
 	exportedItems []dems.Item // new ones, whose ticket types the event may no longer list
 	listing       listing
@@ -138,11 +139,11 @@ func (p *Plan) stepsOfRows() iter.Seq2[Step, error] {
 		}
 
 		turns := newTurns(func(step Step, err error) bool {
-			if err := cmp.Or(p.checkKept(), p.file.Proceed()); err != nil { // the ranges of rows have grown into places
+			if err := cmp.Or(p.checkKept(), p.file.Proceed()); err != nil { // expanded ranges of places use memory
 				yield(Step{}, err)
 				return false
 			}
-			if step.newSeats != nil { // only now is the order that in which they are sent
+			if step.newSeats != nil { // checked here, where the steps are in the order in which they are sent
 				step.Refusal, step.newSeats = p.enterSeats(&step), nil
 			}
 			return yield(step, err)
@@ -193,7 +194,7 @@ func (p *Plan) step(row *sheet.Row) Step {
 	step := Step{Place: row.Place, Index: row.Index, Command: row.Command}
 	step.categoryFlag = p.reading.CategoryFlag
 	step.lacksCategory = p.reading.LacksCategory
-	step.Command.OverLimit = p.options.OverLimit && row.Command.Op == dems.PutOrder // no file lifts a limit by itself
+	step.Command.OverLimit = p.options.OverLimit && row.Command.Op == dems.PutOrder // a file cannot set it
 	w := p.wishes[row.Index]
 	if w != nil {
 		step.Command.Event = w.key
@@ -225,7 +226,7 @@ func (p *Plan) step(row *sheet.Row) Step {
 	return step
 }
 
-// noEvent returns the refusal of a booking that fits no event.
+// noEvent returns the rejection of a booking that fits no event.
 func (w *wish) noEvent() *dems.Error {
 	return &dems.Error{Code: dems.EventNotFound,
 		Detail: fmt.Sprintf("No event on %s matches the row (%s); put its ID in an eventID column, or pass --set "+
@@ -233,7 +234,7 @@ func (w *wish) noEvent() *dems.Error {
 			w.date, w)}
 }
 
-// putEvent completes the step of a row of events. The wish is nil only if the row has an ID.
+// putEvent completes the step of an event row. w is nil only if the row has an ID.
 func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 	command, present := &step.Command, &step.Present
 	exists, named := present.Details != nil, w == nil || w.named
@@ -253,7 +254,8 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 		cleared = append(cleared, dems.ParamEndDate)
 	}
 
-	// Naming its plan again would reset an event's capacity. The cluster adds the plan's categories to those of the row.
+	// Setting the same seating plan again would reset the event's capacity. The cluster adds the seating plan's
+	// categories to those of the row, so the same is done here, before the row is compared with the event.
 	if exists && details.Plan == present.Details.Plan {
 		details.Plan = ""
 	}
@@ -284,8 +286,9 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 	}
 }
 
-// foresee returns the refusal of a step. A real run leaves all to the cluster that this can understand. The items
-// are the new seats of a booking.
+// foresee returns the error with which step would be rejected, or nil. Except in a dry run, it rejects only commands
+// that an older cluster may not understand, and leaves all other checks to the cluster. items are the new seats of a
+// booking.
 func (p *Plan) foresee(step *Step, w *wish, items []dems.Item) *dems.Error {
 	command, user := &step.Command, p.options.User
 	key := command.Event

@@ -13,8 +13,8 @@ import (
 
 // ticketTypes is what an import knows of the types that events list.
 type ticketTypes struct {
-	areAsked bool                               // a row of bookings has types
-	named    map[int]dems.TicketTypes           // by the index of a row of events
+	areAsked bool                               // a booking row has types
+	named    map[int]dems.TicketTypes           // by the index of an event row
 	ofLines  map[dems.EventKey]dems.TicketTypes // that the last line of NDJSON with types gives each event
 	foreign  map[dems.EventKey]dems.TicketTypes // of the booked events that the user does not manage
 }
@@ -57,7 +57,7 @@ func (p *Plan) readForeignTypes(ctx context.Context, cluster Cluster) error {
 	})
 }
 
-// typesAfter returns the types that an event lists once the rows of events are imported, if they are known.
+// typesAfter returns the types that an event lists once the event rows are imported, if they are known.
 func (p *Plan) typesAfter(key dems.EventKey) (listed dems.TicketTypes, known bool) {
 	if p.file.Format == sheet.NDJSON { // its lines of events are not followed
 		return "", false
@@ -134,7 +134,7 @@ func (p *Plan) completeTypes(o *party, part *Part) *dems.Error {
 
 	part.Seats = cmp.Or(part.Seats, uint32(len(names)))
 	if len(names) == 1 {
-		names = slices.Repeat(names, int(min(part.Seats, dems.MaxSeats+1))) // checkSize refuses more
+		names = slices.Repeat(names, int(min(part.Seats, dems.MaxSeats+1))) // checkSize rejects more
 	}
 	for i := range names {
 		names[i], _ = spellType(names[i], listed)
@@ -170,7 +170,7 @@ func spellType(name string, listed dems.TicketTypes) (spelled string, isListed b
 	return alike[0], true
 }
 
-// checkListed refuses new seats with a type that their event is known to lack.
+// checkListed rejects items that have a ticket type which their event is known not to list.
 func (p *Plan) checkListed(items ...dems.Item) *dems.Error {
 	for _, item := range items {
 		if item.TicketTypes == "" {
@@ -188,7 +188,7 @@ func (p *Plan) checkListed(items ...dems.Item) *dems.Error {
 	return nil
 }
 
-// checkRepeatedTypes refuses rows that list one ticket or place with different types.
+// checkRepeatedTypes rejects rows that list one ticket or place with different types.
 func (o *party) checkRepeatedTypes() *dems.Error {
 	first := make(map[Part]*Part)
 	for i := range o.parts {
@@ -210,7 +210,7 @@ func (o *party) checkRepeatedTypes() *dems.Error {
 	return nil
 }
 
-// firstUnlisted returns the first of some seats' types that a list lacks, or "".
+// firstUnlisted returns the first of types that is not in listed, or "".
 func firstUnlisted(types, listed dems.TicketTypes) string {
 	for name := range types.All() {
 		if name != "" && !slices.Contains(slices.Collect(listed.All()), name) {
@@ -235,7 +235,8 @@ func joinTypes(a, b dems.Item) dems.TicketTypes {
 	return dems.NewTicketTypes(slices.Concat(typesOfSeats(a), typesOfSeats(b))...)
 }
 
-// typesAgree reports whether rows name no types, or those that an item has: by place if they name places.
+// typesAgree reports whether said has no ticket types, or the same ones as has. If said lists places, each place must
+// have the same type in both.
 func typesAgree(said, has dems.Item) bool {
 	seats := func(item dems.Item) []string {
 		names := typesOfSeats(item)
@@ -249,8 +250,8 @@ func typesAgree(said, has dems.Item) bool {
 	return said.TicketTypes == "" || slices.Equal(seats(said), seats(has))
 }
 
-// markDoubledGuests finds the orders that only their rows' types have made, and whose guests the cluster has already.
-// That is so if their list was imported before without the types.
+// markDoubledGuests rejects each new implied order (see party.isImplied) whose guest already has seats. That happens if
+// the guest list was imported before without its ticket types, and the order would book the guest twice.
 func (p *Plan) markDoubledGuests() {
 	for _, o := range p.parties {
 		if !o.isImplied || o.present != nil {

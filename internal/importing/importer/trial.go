@@ -12,18 +12,20 @@ import (
 
 // Trial is what a dry run with some advice has shown.
 type Trial struct {
-	// Arriving is how many rows would be in the cluster afterwards. While the event is not known, it is how many can be read.
+	// Arriving is how many rows would be in the cluster afterwards. While the event is not known, it is how many can be
+	// read.
 	Arriving int    `json:"arriving"`
 	Counts   Counts `json:"counts"`
-	// First says how the first of them is read, and Refusal why the first refused row is refused. They may be empty.
+	// First describes the first row that would be sent, and Refusal says why the first rejected row is rejected. Either
+	// may be empty.
 	First   string `json:"first,omitzero"`
 	Refusal string `json:"refusal,omitzero"`
 
 	plan *Plan // while it is previewed
 
-	lacksCategory bool // a row is refused for that
-	lacksEvent    bool // likewise
-	hasBlank      bool // a flag has one, so the event or the day is a stand-in
+	lacksCategory bool // a row is rejected with unknown_category
+	lacksEvent    bool // a row is rejected with event_not_found
+	hasBlank      bool // the trial uses a stand-in for the event or the date; see the function hasBlank
 }
 
 // try previews a plan.
@@ -81,4 +83,5 @@ func (t *Trial) Planned(row Step) error {
 	return nil
 }
 
+// hasBlank reports whether the value of flag has a placeholder that the user must fill in.
 func hasBlank(flag sheet.Flag) bool { return flag.StandIn != "" }

@@ -6,18 +6,21 @@ import (
 	"dems"
 )
 
-// turns passes on steps so that each event gets them in the order of its rows. The rows of an order may be far
-// apart, as an export lists them by event, so a step waits until those before it in all its events are passed on.
+// turns passes on steps so that each event gets them in the order of its rows. The rows of an order may be far apart,
+// as an export lists them by event, so a step waits until those before it in all its events are passed on.
+//
+// For example, if rows 1 and 3 are an order for the events A and B, and row 2 is a booking for A, that booking waits
+// until row 3 has completed the order.
 type turns struct {
 	yield   func(Step, error) bool
 	queues  map[dems.EventKey][]*turn // none is empty
-	waiting []*turn                   // in the order of their first rows, with some that have gone
+	waiting []*turn                   // in the order of their first rows; may include turns that were passed on
 }
 
 // turn is the place of a step in the queues of its events.
 type turn struct {
 	events []dems.EventKey
-	step   *Step // nil before its last row is read, and once it has gone
+	step   *Step // nil until its last row is read, and again once it was passed on
 }
 
 func newTurns(yield func(Step, error) bool) *turns {
@@ -32,13 +35,15 @@ func (t *turns) single(step Step) bool {
 	return t.fill(t.reserve(nil, step.Command.Event), step)
 }
 
-// reserve gives a turn a place in the queue of an event, unless it has one. With nil it makes a new turn.
+// reserve appends reserved to the queue of event, unless it is there already, and returns it. If reserved is nil, it
+// creates a turn.
 func (t *turns) reserve(reserved *turn, event dems.EventKey) *turn {
 	if reserved == nil {
 		reserved = new(turn)
 		t.waiting = append(t.waiting, reserved)
 	}
 
+	// An order with too many events will be rejected, so it need not join any more queues.
 	mayBeSent := len(reserved.events) <= dems.MaxOrderItems
 	if mayBeSent && !slices.Contains(reserved.events, event) {
 		reserved.events = append(reserved.events, event)
@@ -47,7 +52,7 @@ func (t *turns) reserve(reserved *turn, event dems.EventKey) *turn {
 	return reserved
 }
 
-// fill gives a turn its step.
+// fill sets the step of filled, and passes it on if it is first in all its queues.
 func (t *turns) fill(filled *turn, step Step) bool {
 	filled.step = &step
 	return !t.isDue(filled) || t.pass(filled)
@@ -81,7 +86,7 @@ func (t *turns) pass(first *turn) bool {
 	return true
 }
 
-// advance drops the turns that have gone from the front of a queue, and returns the next one or nil.
+// advance removes the turns that were passed on from the front of event's queue, and returns the next one or nil.
 func (t *turns) advance(event dems.EventKey) *turn {
 	queue := t.queues[event]
 	for len(queue) > 0 && queue[0].events == nil {

@@ -6,7 +6,7 @@ import (
 	"dems"
 )
 
-// Doubt says why the run may refuse rows that a dry run counts as done. It is "" if the dry run knows all that matters.
+// Doubt says why the run may reject rows that a dry run counts as done. It is "" if the dry run knows all that matters.
 func (p *Plan) Doubt() string {
 	switch {
 	case !p.options.DryRun || len(p.Problems.Headers) > 0:

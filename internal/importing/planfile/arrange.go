@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// arrange puts rows and places in order, as far as the order of the lines does not, and finds the aisles.
+// arrange sorts the rows and places where the order of the lines does not decide, and finds the aisles.
 func (b *builder) arrange() {
 	b.sortSections(func(rows []*hallRow) {
 		if b.interleaved[rows[0].section] { // the file goes column by column, so its first line may be of any row
@@ -24,7 +24,7 @@ func (b *builder) arrange() {
 		b.partAtJumps()
 	case b.has(position):
 		measure(b.rows)
-		if hasRanges := len(b.places) > len(b.lines); hasRanges { // their positions show no aisle
+		if hasRanges := len(b.places) > len(b.lines); hasRanges { // the places of a range share one position
 			b.partAtJumps()
 		}
 		if needsFront := len(b.rows) > 1 || b.options.front != ""; needsFront && b.hasPoints() {
@@ -48,7 +48,7 @@ func (b *builder) sections() map[string][]*hallRow {
 	return sections
 }
 
-// sortSections has the rows of each section sorted among themselves.
+// sortSections calls sort on the rows of each section. Each section keeps the indexes that it has in b.rows.
 func (b *builder) sortSections(sort func([]*hallRow)) {
 	sections := b.sections()
 	for _, rows := range sections {
@@ -84,8 +84,8 @@ func sortByName(rows []*hallRow) bool {
 	return true
 }
 
-// partAtJumps puts an aisle where numbers or letters jump from one line to the next. The places of one cell stay as they are
-// written, and so do those of a row that states its aisles.
+// partAtJumps puts an aisle where numbers or letters jump from one line to the next. The places of one cell stay as
+// they are written, and so do those of a row that states its aisles.
 func (b *builder) partAtJumps() {
 	const shown = 3
 
@@ -114,13 +114,15 @@ func (b *builder) partAtJumps() {
 	}
 }
 
-// breaks returns the jumps of a row, with those that only its section shows, and where B1 follows A12 without a row.
-// A missing I or O is a jump if the hall has that letter elsewhere.
+// breaks returns the indexes of the seats before which the labels suggest an aisle. To those that jumps finds, it adds
+// a step of two in a section that is mostly numbered by one, a missing I or O if the hall uses that letter elsewhere,
+// and a change such as A12 to B1 in a row without a name.
 func (r *hallRow) breaks(sectionGoesByOne bool, lettersOfHall map[string]bool) []int {
 	labels := r.labels()
 	indexes, steps, hasSides := jumps(labels), stepsOf(labels), namesSides(labels)
 
-	// Odd and even numbers meet only where a row turns, so 1,3,4,6 has gaps.
+	// In a row with an odd and an even side, such as 3,1,2,4, the numbers change direction, and steps of two are
+	// normal. 1,3,4,6 keeps its direction, so its steps of two are gaps.
 	length := 0
 	for _, step := range steps {
 		length += step
@@ -151,7 +153,7 @@ func areOfTwoRows(left, right string, hasSides bool) bool {
 	return leftStem != rightStem && leftStem != "" && rightStem != ""
 }
 
-// isShuffled reports whether the numbers of a row go up by one, and then a line goes back.
+// isShuffled reports whether two consecutive numbers are followed by a lower one from another line, as in 1,10,11,2.
 func (r *hallRow) isShuffled() bool {
 	for i := 2; i < len(r.seats); i++ {
 		left, _ := strconv.Atoi(r.seats[i-1].label)

@@ -14,8 +14,8 @@ import (
 	"dems/internal/seating"
 )
 
-// maxWork bounds the labels and aisles that lines spell out, with those that are left out. maxBrokenRanges lines with a
-// fault use it up, too.
+// maxWork limits how many labels and aisles the lines expand to, including lines that are skipped. A list with an
+// invalid range is charged a fixed share of it, so that at most maxBrokenRanges such lists are read.
 const maxWork, maxBrokenRanges = 4 * dems.MaxPlaces, 100
 
 var errTooManyPlaces = fmt.Errorf("the file has too many seats: a seating plan can have at most %d", dems.MaxPlaces)
@@ -53,7 +53,7 @@ type hallRow struct {
 	statesAisles bool // a line has a |
 }
 
-// isJoined reports whether there is a seat at an index, with a neighbour on its left.
+// isJoined reports whether r.seats[at] exists and has a neighbour on its left, with no aisle between them.
 func (r *hallRow) isJoined(at int) bool { return at > 0 && at < len(r.seats) && !r.seats[at].aisle }
 
 func (r *hallRow) labels() []string {
@@ -82,7 +82,7 @@ func newBuilder(t *table) *builder {
 	}
 }
 
-// build gives the reading its rows, unless lines have problems that may not be skipped.
+// build sets b.Plan.Rows, unless lines have problems that may not be skipped.
 func (b *builder) build() error {
 	for i := range b.texts.Rows[:b.end] {
 		if err := cmp.Or(b.addLine(&b.texts.Rows[i]), b.texts.Proceed()); err != nil {
@@ -112,6 +112,7 @@ func (b *builder) build() error {
 	return b.texts.Proceed()
 }
 
+// isSpoiled reports whether lines have problems that may not be skipped.
 func (b *builder) isSpoiled() bool { return b.Problems.Rows > 0 && !b.options.shared.SkipInvalid }
 
 func (b *builder) writeRows() {
@@ -148,7 +149,7 @@ func (b *builder) addLine(line *sheet.TextRow) error {
 
 	e.section, e.category = b.firstSpelling(section, e.section), b.categoryName(b.firstSpelling(category, e.category))
 	for _, name := range e.rows {
-		if isNumber(name) { // the rows a and A may be two
+		if isNumber(name) { // only numbers are merged, because a and A may be different rows
 			name = b.firstSpelling(row, name)
 		}
 		problem = cmp.Or(problem, b.addPlaces(b.rowNamed(rowName{e.section, name}), &e, line))
@@ -179,13 +180,14 @@ func (b *builder) rowNamed(name rowName) *hallRow {
 		r = &hallRow{rowName: name}
 		b.byName[name], b.rows = r, append(b.rows, r)
 	} else if r != b.last && len(r.seats) == 1 {
+		// The file has left this row after one seat and now returns to it, so it seems to go column by column.
 		b.interleaved[name.section] = true
 	}
 	b.last = r
 	return r
 }
 
-// addPlaces adds the places of an entry that the row does not have yet. It returns the problem of the first other one.
+// addPlaces adds the places of e to r, except those that r already has. It returns a problem for the first duplicate.
 func (b *builder) addPlaces(r *hallRow, e *entry, line *sheet.TextRow) (problem *sheet.Problem) {
 	for _, label := range e.labels {
 		first := b.places[placeName{r, label}]
@@ -197,7 +199,8 @@ func (b *builder) addPlaces(r *hallRow, e *entry, line *sheet.TextRow) (problem 
 			r.seats = append(r.seats, seat{label, e.category, e.stem, e.rank, e.position, r.aisle, line, len(r.seats)})
 			r.aisle, b.hasRepeated = false, false
 		default:
-			// One place that comes again is a slip. Several are another row, under the same name.
+			// A single duplicate is a typing error. Several in succession are another row with the same name, which
+			// skipping them would lose.
 			b.losesPlaces, b.hasRepeated = b.losesPlaces || b.hasRepeated, true
 			r.aisle = r.aisle || r.seats[len(r.seats)-1].label != label // it may be a seat with a wrong label
 			if problem == nil {
@@ -268,7 +271,8 @@ func (b *builder) noteEmptyNames() {
 	}
 }
 
-// checkRanks passes ranks on to the right, and refuses neighbours of one category that have two.
+// checkRanks gives each seat without a rank that of the seat on its left. It rejects adjacent seats that have the same
+// category but different ranks.
 func (b *builder) checkRanks(r *hallRow) *sheet.Problem {
 	for i := range r.seats[1:] {
 		left, s := &r.seats[i], &r.seats[i+1]
@@ -318,7 +322,8 @@ func listPlaces(seats []seat) string {
 	return strings.TrimPrefix(text.String(), " ")
 }
 
-// runLength counts the first seats whose labels are numbers that go on by a step, after their stem.
+// runLength counts the leading seats that form a range: they share a stem, each number is the previous one plus step,
+// and no aisle separates them.
 func runLength(seats []seat, step int) (length int) {
 	stem := seats[0].stem
 	first, err := strconv.ParseUint(seats[0].label[len(stem):], 10, 30)

@@ -37,7 +37,7 @@ func withoutExponent(text string) string {
 	return text
 }
 
-// parseCount reads a whole number from 1 to the places of the largest plan.
+// parseCount parses a whole number from 1 to dems.MaxPlaces.
 func parseCount(text string) (int, bool) {
 	number, err := strconv.Atoi(withoutExponent(width.Fold.String(text)))
 	return number, err == nil && number >= 1 && number <= dems.MaxPlaces
@@ -61,6 +61,8 @@ func numberIn(label string) (float64, bool) {
 	return 0, false
 }
 
+// These match what people type into a cell of places, and what spreadsheets turn it into: mangled matches a range that
+// has become a date, such as 1-Dec.
 var (
 	typedRange  = regexp.MustCompile(`(?i)(\d|\b[a-z]\b) ?(?:to|thru|through|bis|à|al|t/m|\.{2,3}|[~〜—−‑‐…]) ?(\d|\b[a-z]\b)`)
 	typedComma  = regexp.MustCompile(`(?i)(\d|\b[a-z]\b) ?(?:[;&、]|and) ?`)
@@ -110,7 +112,7 @@ var (
 	looseDots   = regexp.MustCompile(`(?i)(?:\.\.|…) ?(?:,|$)|,.*(?:\.\.|…)|, ?[-–.][-–. ]*,|\b(?:etc|usw)\b`)
 )
 
-// isSeries reports whether a list leaves its reader to go on, as 1,3,5...15 does.
+// isSeries reports whether list leaves it to the reader to continue a pattern, as 1,3,5...15 does.
 func isSeries(list string, hasDots bool) bool {
 	for _, match := range seriesStart.FindAllStringSubmatch(list, -1) {
 		step := stepBetween(match[1], match[2])
@@ -121,6 +123,7 @@ func isSeries(list string, hasDots bool) bool {
 	return looseDots.MatchString(list)
 }
 
+// listEveryOther expands a match of everyOther: "1-5 odd" becomes "1,3,5".
 func listEveryOther(text string) string {
 	match := everyOther.FindStringSubmatch(text)
 	all, _ := seating.Labels(seating.Line{Places: match[1] + "-" + match[2]}) // three digits are within its limits

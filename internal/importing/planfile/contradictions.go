@@ -11,8 +11,8 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// findContradiction compares the hall with what its table says beside the cells that were read. Only the owner knows
-// which of the two is right, so no flag is advised.
+// findContradiction checks the hall against the rest of its table, such as unread columns and totals, and looks for
+// labels that seem to be meant as ranges. Only the user knows what is right, so no flag is advised.
 func (b *builder) findContradiction() *sheet.Problem {
 	for _, r := range b.rows {
 		if at, cause := findFalseLabel(r.labels()); at >= 0 && !b.isLabelledAlike(r.seats[at].label) {
@@ -35,7 +35,8 @@ func (b *builder) findContradiction() *sheet.Problem {
 	return b.checkTotals(sizes)
 }
 
-// isLabelledAlike reports whether a label such as B2-1 is one of many in a table with a line for each place.
+// isLabelledAlike reports whether label only looks like a range, as B2-1 does. That is assumed if the table has a line
+// for each place, and too many lines per row for them to be ranges.
 func (b *builder) isLabelledAlike(label string) bool {
 	const linesOfARow = 3
 	return len(b.places) <= len(b.lines) && len(b.places) > linesOfARow*len(b.rows) && likeRange.MatchString(label)
@@ -46,7 +47,7 @@ func (t *table) contradict(line *sheet.TextRow, index int, cause string) *sheet.
 		Cause: fmt.Sprintf("%s; if the column means something else, pass %s", cause, t.flag(index, ignored, ""))}
 }
 
-// scopes are what a number in a line may count the places of.
+// scopes are the parts of the hall whose places a number in a line may count. The constants below are its indexes.
 var scopes = [...]string{"the line", "its row", "its section", "its category", "the hall", "the table up to here"}
 
 const ofLine, ofRow, ofSection, ofCategory, ofHall, soFar = 0, 1, 2, 3, 4, 5
@@ -84,7 +85,9 @@ func (b *builder) countPlaces() sizes {
 	return all
 }
 
-// checkCount refuses a column that counts places, by its heading or in most lines, and fits no scope throughout.
+// checkCount rejects the unread column at index if it counts places, but no single scope explains all its numbers. A
+// column counts places if its heading says so, or if at least two thirds of its numbers equal the places of their
+// lines.
 func (b *builder) checkCount(index int, sizes sizes) *sheet.Problem {
 	name, m := sheet.Fold(b.texts.Headings[index]), b.known[index].meaning
 	hasRanges := len(sizes) < len(b.places)
@@ -106,6 +109,8 @@ func (b *builder) checkCount(index int, sizes sizes) *sheet.Problem {
 		}
 
 		numbers++
+		// The range 1-9 with the count 5 probably means every other number. The count is wrong for the range as it was
+		// read, but it shows that the column counts places.
 		isEveryOther := size[ofLine] > 2 && size[ofLine] == 2*number-1
 		for scope := range scopes {
 			if size[scope] != number {
@@ -119,6 +124,7 @@ func (b *builder) checkCount(index int, sizes sizes) *sheet.Problem {
 
 	scope := slices.Index(fitting[:], slices.Max(fitting[:]))
 	isCount = isCount || fitting[ofLine] > 1 && 3*fitting[ofLine] >= 2*numbers
+	// If lines were left out, a number may include their places, so a difference proves nothing.
 	lacksLines := b.Problems.Rows > 0 || len(b.lines) < b.end
 	isOfOthers := lacksLines && (scope != ofLine || !hasRanges)
 	if !isCount || isOfOthers || slices.Contains(firstWrong[:], nil) {
@@ -155,7 +161,8 @@ var (
 	plainRange = regexp.MustCompile(`^(\pL?\d+) ?[-–] ?(\pL?\d+)$`)
 )
 
-// checkRemarks compares each place with what a column says about steps, aisles, and places that are missing or further.
+// checkRemarks compares each place with what the column at index says about numbering, aisles, and missing or
+// additional places.
 func (b *builder) checkRemarks(index int, sizes sizes) *sheet.Problem {
 	check := b.checkFor(index, sizes)
 	if check == nil {
@@ -254,7 +261,7 @@ func (b *builder) mayAddPlaces(r *hallRow, size [len(scopes)]int, text string) b
 	return isList && slices.ContainsFunc(words, func(label string) bool { return b.places[placeName{r, label}] == nil })
 }
 
-// checkTotals refuses a line of totals that has neither the places since the one before, nor all of them.
+// checkTotals rejects a line of totals whose number is neither the places since the previous total, nor all places.
 func (b *builder) checkTotals(sizes sizes) *sheet.Problem {
 	sum := 0
 	for _, line := range b.lines {

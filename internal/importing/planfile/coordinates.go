@@ -29,7 +29,7 @@ var otherMinus = regexp.MustCompile(`^(?:[−–](.+)|\((.+)\)|(.+)-)$`)
 type coordinate struct {
 	number      float64
 	decimalSign string // "" if the text does not show it
-	isAmbiguous bool   // as 1,250 is; number takes its sign for the decimal one
+	isAmbiguous bool   // as in 1,250; number then treats the separator as a decimal sign
 }
 
 func parseCoordinate(text string) (c coordinate, valid bool) {
@@ -60,7 +60,7 @@ func isCoordinate(text string) bool {
 	return valid
 }
 
-// coordinateOf reads a cell with the signs that findThousands has found.
+// coordinateOf parses text, using the thousands separators that findThousands has found.
 func (t *table) coordinateOf(text string) (float64, bool) {
 	c, valid := parseCoordinate(text)
 	if c.isAmbiguous && strings.Contains(t.thousands, c.decimalSign) {
@@ -83,7 +83,8 @@ func (t *table) setAxes(across, down int) {
 	t.isDownNumeric = down >= 0 && slices.ContainsFunc(t.texts.Samples(down), isCoordinate)
 }
 
-// columnDown returns the unexplained column that has the y for a column of x, or -1.
+// columnDown returns the column that has the y for the x in the column across, or -1. It skips columns that a flag
+// maps.
 func (t *table) columnDown(across int) int {
 	for i := range t.texts.Headings {
 		if !t.mapped[i] && t.areXAndY(across, i) {
@@ -104,7 +105,8 @@ func (t *table) areXAndY(across, down int) bool {
 	return false
 }
 
-// findThousands settles from all positions whether 1,250 is more than a thousand. It refuses a table that leaves it open.
+// findThousands decides from all positions whether a value such as 1,250 means 1250 or 1.25, and sets t.thousands. It
+// rejects the table if that remains ambiguous.
 func (t *table) findThousands() {
 	if len(t.columns[position]) != 1 || t.isAlso(position) {
 		return
@@ -146,7 +148,7 @@ func (t *table) findThousands() {
 		t.thousands = ","
 	case isDecimal[","]:
 		t.thousands = "."
-	case largestWhole >= 100*slices.Min(ambiguous): // 1,025 follows 975
+	case largestWhole >= 100*slices.Min(ambiguous): // next to 975, for example, 1,025 must mean 1025
 		t.thousands = ".,"
 	case !isMixed && largestWhole <= 10*slices.Max(ambiguous): // thousands would only stretch the hall
 	default:

@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// frontFirst sorts rows so that each comes after those between it and focus. Numbers or letters that do so decide.
-// Otherwise the first rows of all stands come first, then the second ones.
+// frontFirst sorts rows so that each comes after those between it and focus. If the rows' numbers or letters give such
+// an order, it is used. Otherwise the rows are sorted by depth: first all that have no row ahead of them, on any side
+// of focus, then those directly behind these, and so on.
 func frontFirst(rows []*hallRow, focus point) {
 	ahead := rowsAhead(rows, focus)
 	isMisnamed := func(r *hallRow) bool {
@@ -21,7 +22,7 @@ func frontFirst(rows []*hallRow, focus point) {
 	var depthOf func(*hallRow) int
 	depthOf = func(r *hallRow) int {
 		if depths[r] == 0 {
-			depths[r] = 1 // rows that cross may be ahead of each other in a circle
+			depths[r] = 1 // ends the recursion, because rows that cross can form a cycle
 			slices.SortFunc(ahead[r], compareNames)
 			for _, other := range ahead[r] {
 				depths[r] = max(depths[r], depthOf(other)+1)
@@ -34,10 +35,11 @@ func frontFirst(rows []*hallRow, focus point) {
 }
 
 const (
-	// rays is how many lines of sight leave the focus. A quarter turn maps them on each other.
+	// rays is how many evenly spaced lines of sight leave the focus. It is a multiple of four, so that rotating a
+	// drawing by 90 degrees does not change the result.
 	rays     = 720
 	rayAngle = 2 * math.Pi / rays
-	// mostCrossings bounds the work for one section, for each of its seats. Only a scribble has more.
+	// mostCrossings limits the crossings per seat, and so the work for a section. No realistic hall has more.
 	mostCrossings = 32
 )
 
@@ -48,8 +50,10 @@ type crossing struct {
 	row      *hallRow
 }
 
-// rowsAhead returns for each row those that are next before it on more lines of sight than behind it. From outside a
-// horseshoe, a few lines meet the tips of the outer rows first.
+// rowsAhead returns, for each row, the rows that are directly ahead of it as seen from focus. It casts rays from focus,
+// and sorts the rows that each ray crosses by distance. Row A is ahead of row B if more rays cross A directly before B
+// than the reverse. A majority decides because, from outside a horseshoe, a few rays meet the tips of the outer rows
+// first.
 func rowsAhead(rows []*hallRow, focus point) map[*hallRow][]*hallRow {
 	var all []crossing
 	room := 4 * rays
@@ -76,7 +80,8 @@ func rowsAhead(rows []*hallRow, focus point) map[*hallRow][]*hallRow {
 	return ahead
 }
 
-// appendCrossings appends at least one crossing, and more while the list is shorter than room.
+// appendCrossings appends the points at which rays from focus cross r, while all is shorter than room. If that adds
+// none, as for a single seat, it appends the seat that is nearest to focus, on the nearest ray.
 func (r *hallRow) appendCrossings(all []crossing, focus point, room int) []crossing {
 	before := len(all)
 	for i, s := range r.seats[1:] {
@@ -86,6 +91,7 @@ func (r *hallRow) appendCrossings(all []crossing, focus point, room int) []cross
 			continue
 		}
 		for ray := math.Ceil(min(from, from+angle) - tiny); ray <= max(from, from+angle)+tiny && len(all) < room; ray++ {
+			// A ray with the direction d meets the line through a and b at the distance (a × b) / (d × (b - a)).
 			sin, cos := math.Sincos(ray * rayAngle)
 			all = append(all, crossing{(int(ray) + 2*rays) % rays, rounded(a.cross(b) / point{cos, sin}.cross(b.minus(a))), r})
 		}

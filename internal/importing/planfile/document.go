@@ -16,10 +16,11 @@ import (
 const documentExample = "use the form {\"name\":\"Main " +
 	"hall\",\"rows\":[{\"section\":\"Stalls\",\"row\":\"A\",\"places\":\"1-16\"}]}, or save the seats as a table"
 
-// maxOwnBytes bounds the JSON of a plan, with any indentation.
+// maxOwnBytes limits a seating plan in DEMS's own JSON format. It leaves room for indentation.
 const maxOwnBytes = 8 * dems.MaxPlanBytes
 
-// readDocument reads the JSON of a plan: as it is put, as an answer or an export has it, or only its rows.
+// readDocument reads a seating plan in JSON: a pretix file, the body of an upload, a response, a line of an export, or
+// just the array of rows.
 func (r *Reading) readDocument() error {
 	if isPretix(r.texts.Document) {
 		return r.readPretix()
@@ -75,8 +76,8 @@ func (r *Reading) readDocument() error {
 	return nil
 }
 
-// checkDocument compares rows with the count of places that their JSON states. Without one, it asks about labels that
-// look like ranges.
+// checkDocument compares lines with stated, the number of places that their JSON specifies. If stated is 0, it rejects
+// labels that look like ranges instead.
 func checkDocument(lines []dems.PlanRow, stated int) error {
 	layout, err := seating.Compile(lines)
 	switch {

@@ -29,7 +29,7 @@ func counted(number int, noun string) string {
 	return fmt.Sprintf("%d %ss", number, noun)
 }
 
-// Outcome says which hall the advice gives, or "" if it gives none.
+// Outcome describes the seating plan that results from the advised flags. It is "" if there are no flags or no plan.
 func (a *Advice) Outcome() string {
 	if a.Trial.Blocked() || len(a.Flags) == 0 {
 		return ""

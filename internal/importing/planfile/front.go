@@ -19,8 +19,8 @@ var fronts = map[string]point{"top": {0, -1}, "bottom": {0, 1}, "left": {-1, 0},
 // alike is the cosine of the largest angle between directions that count as one.
 const alike = 0.75
 
-// face orders the rows of each section from the front, and their seats from the guests' left. It reports false if it
-// has to ask where the front is.
+// face sorts the rows of each section from the front, and their seats from the guests' left. If it cannot tell where
+// the front is, it adds a problem that asks for --front, and reports false.
 func (b *builder) face(drawn signs) bool {
 	foci, unclear := b.findFoci(drawn)
 	if unclear != nil && len(b.rows) > 1 {
@@ -35,6 +35,7 @@ func (b *builder) face(drawn signs) bool {
 	b.sortSections(func(rows []*hallRow) {
 		focus, isKnown := foci[rows[0].section]
 		for _, r := range rows {
+			// Start with the direction that the file has, which remains if the focus does not decide.
 			if r.seats[0].listed > r.seats[len(r.seats)-1].listed {
 				r.reverse()
 			}
@@ -49,14 +50,14 @@ func (b *builder) face(drawn signs) bool {
 	return true
 }
 
-// findFoci takes the focus of each section from the flag, else from the stage, else from the names of rows. It also
-// returns a row of the first section that has none.
+// findFoci takes the focus of each section from --front, else from the stage, else from the names of its rows, else
+// from the other sections. unclear is a row of the first section without a focus, or nil.
 func (b *builder) findFoci(drawn signs) (foci map[string]point, unclear *hallRow) {
 	sections, named := b.sections(), make(map[string]point)
 	var directions []point
 	for _, name := range slices.Sorted(maps.Keys(sections)) {
 		direction, found := frontByNames(sections[name])
-		mayBeMirrored := b.isTable() && direction.dot(fronts["top"]) < alike // its y may grow upwards
+		mayBeMirrored := b.isTable() && direction.dot(fronts["top"]) < alike // a table's y may grow upwards
 		if found && !mayBeMirrored && drawn.behind(sections[name], direction) == nil {
 			named[name], directions = direction, append(directions, direction)
 		}
@@ -80,7 +81,7 @@ func (b *builder) findFoci(drawn signs) (foci map[string]point, unclear *hallRow
 			b.note("the positions do not indicate a single stage, so row 1 or A is taken as the front; if that is "+
 				"wrong, pass --%s", FlagFront)
 		case isCommon && lieAcross(rows, common) && beyond(rows, point{}).minus(middle).dot(common) <= 0:
-			foci[name] = shared // it stands behind the others
+			foci[name] = shared // the section is behind the others, so it faces the same way
 		}
 	}
 
@@ -139,7 +140,8 @@ func frontByNames(rows []*hallRow) (point, bool) {
 			continue
 		}
 
-		// From the nearest seat and back, so that rows of different lengths meet where both have seats.
+		// Measure from the nearest seat of the previous row back to the nearest seat of r. That compares rows of
+		// different lengths where both have seats.
 		ahead := before.nearest(r.middle())
 		step, along := ahead.minus(r.nearest(ahead)).unit(), r.chord()
 		if isBeside := math.Abs(step.dot(along)) > 0.95; !isBeside {
@@ -154,7 +156,8 @@ func frontByNames(rows []*hallRow) (point, bool) {
 
 func compareNames(a, b *hallRow) int { return cmp.Or(len(a.row)-len(b.row), cmp.Compare(a.row, b.row)) }
 
-// agree returns the mean of directions, and reports whether there are some and all are like it.
+// agree returns the mean of directions. agreed is true if there is at least one, and all are close to the mean; see
+// alike.
 func agree(directions []point) (mean point, agreed bool) {
 	for _, d := range directions {
 		mean = mean.plus(d)
@@ -163,11 +166,12 @@ func agree(directions []point) (mean point, agreed bool) {
 	return mean, directions != nil && !slices.ContainsFunc(directions, func(d point) bool { return d.dot(mean) < alike })
 }
 
+// lieAcross reports whether no row runs along direction, so that all of them could face that way.
 func lieAcross(rows []*hallRow, direction point) bool {
 	return !slices.ContainsFunc(rows, func(r *hallRow) bool { return math.Abs(r.chord().dot(direction)) > alike })
 }
 
-// beyond returns a point outside rows in a direction, or their middle without one.
+// beyond returns a point outside rows, in direction from their centre. If direction is zero, it returns the centre.
 func beyond(rows []*hallRow, direction point) point {
 	least, most := bounds(rows)
 	return least.plus(most).times(0.5).plus(direction.times(least.distanceTo(most)))
@@ -209,6 +213,7 @@ func (r *hallRow) sweep(focus point) (angle float64) {
 	return angle
 }
 
+// reverse reverses the seats. A seat records the aisle on its left, so each aisle moves to the seat on its other side.
 func (r *hallRow) reverse() {
 	slices.Reverse(r.seats)
 	for i := len(r.seats) - 1; i > 0; i-- {

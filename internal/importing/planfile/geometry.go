@@ -25,18 +25,18 @@ func (p point) cross(q point) float64 { return p.X*q.Y - p.Y*q.X }
 // angleTo returns how far q is turned clockwise from p, from -π to π.
 func (p point) angleTo(q point) float64 { return math.Atan2(p.cross(q), p.dot(q)) }
 
-// unit returns p with the length 1, unless it has none.
+// unit returns p scaled to the length 1, or zero if p is zero.
 func (p point) unit() point { return p.times(1 / cmp.Or(math.Hypot(p.X, p.Y), 1)) }
 
-// tiny is more than the errors of arithmetic, and less than anything that is drawn.
+// tiny is larger than floating-point errors, and smaller than anything that is drawn.
 const tiny = 1e-6
 
-// rounded makes lengths equal that differ only by such errors.
+// rounded returns length in whole units of tiny, so that comparisons ignore floating-point errors.
 func rounded(length float64) float64 { return math.Round(length / tiny) }
 
 func (p point) distanceTo(q point) float64 { return math.Hypot(p.X-q.X, p.Y-q.Y) }
 
-// isAboveOrBelow reports whether the way to another point is rather vertical.
+// isAboveOrBelow reports whether the line from p to q is more vertical than horizontal.
 func (p point) isAboveOrBelow(q point) bool { return math.Abs(p.Y-q.Y) > math.Abs(p.X-q.X) }
 
 func leftFirst(p, q point) int { return cmp.Or(cmp.Compare(p.X, q.X), cmp.Compare(p.Y, q.Y)) }
@@ -51,12 +51,13 @@ func median[T cmp.Ordered](values []T) (middle T) {
 	return slices.Sorted(slices.Values(values))[(len(values)-1)/2]
 }
 
-// measure takes the order of each row's seats, and its aisles, from their positions.
+// measure takes the order of each row's seats, and its aisles, from their positions. A step is the distance between two
+// adjacent seats, and the usual step is the median.
 func measure(rows []*hallRow) {
 	const (
-		aisleWidth  = 1.5 // times the usual step
-		widestSeats = 3   // times the usual step of their section
-		fewSteps    = 3   // of which most may be aisles
+		aisleWidth  = 1.5 // a step above this multiple of the usual step is an aisle
+		widestSeats = 3   // a row's usual step above this multiple of its section's is not trusted
+		fewSteps    = 3   // with so few steps, most may be aisles, so the shortest is taken as usual
 	)
 
 	steps, ofSection := make([][]float64, len(rows)), make(map[string][]float64)
@@ -119,10 +120,13 @@ func lineUp(seats []seat) []seat {
 	return lined
 }
 
-// chain returns the neighbours of each seat, and the two seats that have only one.
+// chain links seats into one path along their row, which may be curved. It returns the indexes of each seat's
+// neighbours, and of the two seats at the ends.
 //
-// Each seat begins as a chain, and the shortest links join the ends of different chains. A round only halves the number
-// of chains: around a corner, shortLinks may see a neighbour only when the seats of a side are no ends any more.
+// Each seat begins as a chain of its own. The shortest links then join the ends of different chains, until one chain is
+// left. The links are computed again whenever the number of chains has halved. That is because shortLinks compares only
+// ends that are close in its sort orders: at the corner of an L-shaped row, it may find the right neighbour only after
+// the other seats of that side have stopped being ends.
 func chain(seats []seat) (beside [][]int, ends []int) {
 	beside, ends = make([][]int, len(seats)), make([]int, len(seats))
 	for i := range ends {
@@ -151,8 +155,8 @@ type link struct {
 	length float64
 }
 
-// shortLinks returns the pairs of ends that may be neighbours, the nearest first. Most neighbours follow each other
-// closely from the left or from the top, so a few pairs for each end are enough.
+// shortLinks returns the pairs of ends that may be neighbours, the nearest first. Most neighbours are close together
+// when the ends are sorted by x or by y, so each end is paired with only a few others in these two orders.
 func shortLinks(seats []seat, ends []int) []link {
 	const (
 		reach  = 6

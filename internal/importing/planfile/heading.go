@@ -31,7 +31,8 @@ var meaningNames = [meaningCount]string{
 
 func (m meaning) String() string { return meaningNames[m] }
 
-// needsFlag reports whether a meaning makes up labels or neighbours that the file does not state.
+// needsFlag reports whether a column gets this meaning only from a flag, never from its heading. Such a meaning creates
+// labels or neighbours that the file does not state.
 func (m meaning) needsFlag() bool { return m == rows || m == count || m == position }
 
 // usualHeadings are the headings of each meaning, folded, and the likelier first.
@@ -52,7 +53,7 @@ var usualHeadings = [meaningCount]string{
 	rank: `rank`,
 }
 
-// heading is a known heading. Of two with one meaning, that with the lower doubt counts.
+// heading is a known heading. If two columns have the same meaning, the one with the lower doubt is read.
 type heading struct {
 	meaning meaning
 	doubt   int
@@ -68,14 +69,15 @@ var headings = func() map[string]heading {
 	return all
 }()
 
-// decorated matches a heading such as "Seat row", "Row no." or "section_id". Its groups are the core and the word for a key.
+// decorated matches a heading such as "Seat row", "Row no." or "section_id". Its groups are the core and the word for a
+// key.
 var decorated = regexp.MustCompile(`^(?:seat(?:ing)?|numerode|n°(?:de)?)?(.+?)(?:name|label|letter|numbers?|nummer|num|nos?|nr|\(s\)|(id|code|key|index))?$`)
 
 // likeX matches a heading such as "X (m)" or "x_coordinate".
 var likeX = regexp.MustCompile(`^(?:seat|map|svg|pixel|cent(?:er|re)|pos(?:ition)?|[ck]oord\pL*)?x(?:pos(?:ition)?|[ck]oord\pL*)?` +
 	`(?:(?:in)?(?:[mc]?m|px|ft)|[(\[].*)?$`)
 
-// keyDoubt puts the keys of a database after all names that people see.
+// keyDoubt is added to the doubt of a database key such as "section_id", so that a column of names is preferred.
 const keyDoubt = 100
 
 func headingOf(text string) (heading, bool) {
@@ -88,7 +90,8 @@ func headingOf(text string) (heading, bool) {
 		return heading{position, 1}, true
 	}
 
-	// The first try keeps a leading "seat" as the core, as "Seat number" needs.
+	// decorated strips one prefix. The first candidate gives it an extra one to strip, so that "seat" remains as the
+	// core of "Seat number".
 	for _, candidate := range []string{"seating" + folded, folded} {
 		match := decorated.FindStringSubmatch(candidate)
 		if match == nil {

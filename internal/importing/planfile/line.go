@@ -77,7 +77,7 @@ func (t *table) isTotal(line *sheet.TextRow) bool {
 	return line.Problem.IsTotals() || totalName.MatchString(t.cell(line, section)) || totalName.MatchString(t.cell(line, row))
 }
 
-// checkCells refuses a line with a cell that is read and that its spreadsheet could not compute.
+// checkCells rejects a line with a cell that is read and that its spreadsheet could not compute.
 func (t *table) checkCells(line *sheet.TextRow) *sheet.Problem {
 	for m := range ignored {
 		for _, index := range t.columns[m] {
@@ -94,7 +94,7 @@ func (t *table) checkCells(line *sheet.TextRow) *sheet.Problem {
 	return nil
 }
 
-// checkPart refuses a section or a row that cannot be part of a name, unless it may make it fit.
+// checkPart rejects a section or a row that cannot be part of a name, unless it may make it fit.
 func (t *table) checkPart(line *sheet.TextRow, m meaning, part *string) *sheet.Problem {
 	switch {
 	case *part == "" || seating.ValidName("//"+*part):
@@ -140,7 +140,8 @@ func (t *table) readNumbers(line *sheet.TextRow, e *entry) *sheet.Problem {
 	return nil
 }
 
-// readRows gives an entry several rows. A number counts them, unless the column has ranges, too.
+// readRows sets e.rows for a line that describes several rows. A number N means the rows 1 to N, unless the column also
+// has ranges: then it is the name of one row.
 func (t *table) readRows(line *sheet.TextRow, e *entry) *sheet.Problem {
 	if !t.has(rows) {
 		return nil
@@ -165,7 +166,8 @@ func (t *table) readRows(line *sheet.TextRow, e *entry) *sheet.Problem {
 	return nil
 }
 
-// labelsOf spells out a list, and counts the work. A list that is refused may have had long ranges before its fault.
+// labelsOf expands list into labels, and adds the cost to t.work. An invalid list is charged too, because long ranges
+// may have been expanded before the error.
 func (t *table) labelsOf(list string) ([]string, error) {
 	labels, err := seating.Labels(seating.Line{Places: list})
 	if t.work += len(labels); err != nil && strings.ContainsAny(list, "-–") {

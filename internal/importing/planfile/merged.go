@@ -8,9 +8,10 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// fillDown repeats a section or a row that stands only in its first line, as merged cells are saved.
+// fillDown copies a section or a row into the empty cells below it. Merged cells are saved with their value in the
+// first line only.
 func (t *table) fillDown() {
-	// A level that is not read yet may turn out to be a part of the section.
+	// An unread first column such as "Level" may turn out to be part of the section's name.
 	if t.known[0].meaning == section && t.meaningOf(0) == ignored && t.looksMerged(0, nil) {
 		t.fillColumn(0, nil)
 	}
@@ -25,8 +26,8 @@ func (t *table) fillDown() {
 	}
 }
 
-// looksMerged reports whether a column has empty cells below its values, and no value directly below itself. A value
-// reaches only as far as those of the outer columns stay the same.
+// looksMerged reports whether the column at index has empty cells below its values, and never repeats a value in the
+// next line. Lines are compared only if they agree in the columns outer, which for a row are those of its section.
 func (t *table) looksMerged(index int, outer []int) (hasEmpty bool) {
 	all := t.texts.Rows[:t.end]
 	for i := 1; i < len(all); i++ {

@@ -80,7 +80,8 @@ func stepsOf(labels []string) []int {
 	return steps
 }
 
-// leadOfTwos returns how many more steps are of two than of one.
+// leadOfTwos returns the number of steps that are 2, minus the number that are 1. It is positive for a row that is
+// mostly numbered 1,3,5.
 func leadOfTwos(steps []int) (lead int) {
 	for _, step := range steps {
 		switch step {
@@ -93,8 +94,9 @@ func leadOfTwos(steps []int) (lead int) {
 	return lead
 }
 
-// jumps returns the indexes of the labels before which a row's numbers jump. A step of two is no jump among mostly odd
-// or even numbers, and no step is if a longer row has it throughout.
+// jumps returns the indexes of the labels before which a row's numbering has a gap. A step above two is a gap. A step
+// of two is a gap in 1,2,3,5, but not in 5,3,1,2,4, where most steps are two. A row of four or more labels with equal
+// steps, such as 10,20,30,40, has no gaps.
 func jumps(labels []string) (indexes []int) {
 	steps := stepsOf(labels)
 	if len(steps) > 2 && slices.Min(steps) == slices.Max(steps) {
@@ -108,7 +110,7 @@ func jumps(labels []string) (indexes []int) {
 		}
 
 		lead := leadOfTwos(steps[from:to])
-		turns := to-from == 2 && stepBetween(labels[from], labels[to]) == 1 // 3,1,2
+		turns := to-from == 2 && stepBetween(labels[from], labels[to]) == 1 // as in 3,1,2, where odd meets even
 		for i := from; i < to && lead <= 0 && !turns; i++ {
 			if steps[i] == 2 {
 				indexes = append(indexes, i+1)
@@ -129,7 +131,7 @@ var (
 )
 
 // findFalseLabel returns the index of a row's first label that seems to be meant as a range, and the cause. It returns
-// -1 if there is none. A1-12 is a label beside A1-13.
+// -1 if there is none. A1-12 is accepted as a label if the row has another with the same stem, such as A1-13.
 func findFalseLabel(labels []string) (int, string) {
 	const leapYear = 2000
 

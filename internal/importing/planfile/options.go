@@ -35,7 +35,7 @@ type mapping struct {
 	meaning meaning
 }
 
-// Set takes a flag. A copy of the options that was made before stays as it is.
+// Set applies flag to o. Earlier copies of o are not affected.
 func (o *Options) Set(flag sheet.Flag) (err error) {
 	o.anyGiven = true
 	switch flag.Name {

@@ -6,12 +6,12 @@ import (
 	"math"
 )
 
-// leastStep is the distance between places from which whole numbers are fine enough for a drawing.
+// leastStep is the smallest distance between places at which a drawing can round positions to whole numbers.
 const leastStep = 16
 
 // stepOf returns the usual distance between places: along rows, or between them if that is less.
 func stepOf(rows []*hallRow) float64 {
-	const flattest = 2 // rows are never more than so many times closer than their places, unless they overlap
+	const flattest = 2 // rows that are closer than the seat distance divided by this are taken to overlap
 
 	var along, between []float64
 	add := func(steps *[]float64, p, q point) {
@@ -43,7 +43,8 @@ func findOverlap(rows []*hallRow) string {
 		seat *seat
 	}
 
-	// A square gets only places that cover none, so it has few.
+	// squares is a grid of one step, so a place is compared only with those in the nine squares around it. Overlapping
+	// places are not entered, which keeps the list of each square short.
 	step, squares := stepOf(rows), make(map[point][]spot)
 	squareOf := func(p point) point { return point{math.Floor(p.X / step), math.Floor(p.Y / step)} }
 	under := func(above spot) (spot, bool) {

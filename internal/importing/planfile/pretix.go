@@ -65,7 +65,8 @@ func isPretix(text []byte) bool {
 	return false
 }
 
-// decodePretix stops at the first zone, row, seat or shape that is too many for a plan.
+// decodePretix decodes the document. It counts zones, rows, seats and shapes as it goes, and stops as soon as there are
+// too many for a seating plan.
 func (r *Reading) decodePretix() (plan pretixPlan, err error) {
 	text, line, offset := r.texts.Document, 1, int64(0)
 	var zones, rows, seats, drawn int
@@ -75,7 +76,7 @@ func (r *Reading) decodePretix() (plan pretixPlan, err error) {
 		if *count++; *count > dems.MaxPlaces {
 			stop = errTooManyPlaces
 		}
-		return cmp.Or(stop, errors.ErrUnsupported) // which leaves the value to the decoder
+		return cmp.Or(stop, errors.ErrUnsupported) // ErrUnsupported selects the default decoding
 	}
 
 	admitDrawn := func() error {
@@ -114,7 +115,7 @@ func (r *Reading) decodePretix() (plan pretixPlan, err error) {
 	return plan, nil
 }
 
-// refuseNull refuses null for a number. JavaScript writes it for one that is not finite, and it would be read as 0.
+// refuseNull rejects null for a number. JavaScript writes it for one that is not finite, and it would be read as 0.
 func refuseNull(decoder *jsontext.Decoder, _ *float64) error {
 	if decoder.PeekKind() == 'n' {
 		return errors.New("not a number")
@@ -276,7 +277,7 @@ func rangeStem(label string) string {
 	return strings.TrimRight(label, "0123456789")
 }
 
-// rename makes the name of a section or a row fit. It refuses to make one of two.
+// rename turns text into a valid name for a section or a row. It fails if two different texts would get the same name.
 func (c *converter) rename(of meaning, text string) (string, error) {
 	text = strings.Join(strings.Fields(text), " ")
 	name := fitPart(text)
@@ -291,7 +292,8 @@ func (c *converter) rename(of meaning, text string) (string, error) {
 	return name, nil
 }
 
-// noteLookalike warns of a name that differs from an earlier one only in its spelling. The rows a and A may be two.
+// noteLookalike warns of a name that differs from an earlier one only in its spelling. It does not merge them, because
+// a and A may be different rows.
 func (c *converter) noteLookalike(of meaning, name string) {
 	key := spellingOf(of, name)
 	if first, seen := c.spellings[key]; seen {
@@ -311,7 +313,7 @@ func (m meaning) noun() string {
 // shownRenames is how many changed names of each kind get a note.
 const shownRenames = 3
 
-// noteRename returns the new name.
+// noteRename notes that text was changed to name, if they differ. It returns name.
 func (c *converter) noteRename(of meaning, text, name string) string {
 	if name != text {
 		if c.renamed[of]++; c.renamed[of] <= shownRenames {

@@ -67,7 +67,8 @@ type scale float64
 // scaleFor enlarges a hall whose places are so close that rounding would show, as in one that is drawn in metres.
 func scaleFor(rows []*hallRow) scale { return scale(max(1, math.Ceil(leastStep/stepOf(rows)))) }
 
-// length leaves a number that is out of range so, and does not let it wrap around.
+// length scales and rounds number. A result that is out of range becomes math.MaxInt32, so that it cannot wrap around
+// to a valid coordinate.
 func (s scale) length(number float64) int32 {
 	if scaled := math.Round(number * float64(s)); math.Abs(scaled) <= dems.MaxCoordinate {
 		return int32(scaled)
@@ -163,7 +164,7 @@ func (c *converter) draw(categories []pretixCategory) {
 	}
 }
 
-// checkLooks counts what a drawing cannot keep of a text and of colours.
+// checkLooks records an omission if text is too long for a drawing, and for each of colors that it cannot store.
 func (c *converter) checkLooks(text string, colors ...string) {
 	if utf8.RuneCountInString(strings.Join(strings.Fields(text), " ")) > dems.MaxTitleCharacters {
 		c.omit(fmt.Sprintf("text beyond the first %d characters", dems.MaxTitleCharacters), sheet.Excerpt(text))
@@ -200,9 +201,10 @@ func (c *converter) styles(categories []pretixCategory) map[string]dems.Category
 	return styles
 }
 
-// admit leaves out a drawing that is too large for a plan. One with a mistake is a problem.
+// admit adds drawing to the plan. It omits a drawing that is too large, with a note, and reports an invalid one as a
+// problem.
 func (b *builder) admit(drawing *dems.Drawing) {
-	const nameBytes = 1 << 10 // the plan may yet get another name
+	const nameBytes = 1 << 10 // room for a name that the plan may get later
 
 	drawn := b.Plan
 	drawn.Drawing = drawing

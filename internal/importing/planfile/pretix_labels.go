@@ -80,8 +80,8 @@ func (c *converter) applyLabels() {
 	}
 }
 
-// keepersOfNumbers returns the rows whose labels cannot be their names. The number of such a row stays taken, so a row
-// with that number as its label is one, too.
+// keepersOfNumbers returns the rows that keep their numbers as names, because their labels are empty, are not unique or
+// have a placeholder. This spreads: if row 1 keeps its number, a row with the label "1" must keep its own, too.
 func (c *converter) keepersOfNumbers() map[*hallRow]bool {
 	wanted := func(r *hallRow) rowName { return rowName{r.section, fitPart(c.labels[r.rowName])} }
 	claimants := make(map[rowName][]*hallRow)
@@ -109,7 +109,7 @@ func (c *converter) keepersOfNumbers() map[*hallRow]bool {
 	return keepers
 }
 
-// omission is a kind of thing that a file has and a plan has not.
+// omission is a kind of information in the file that a seating plan cannot store.
 type omission struct {
 	kind, example string
 	count         int

@@ -10,7 +10,8 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// ask refuses a table whose columns leave a question open. It asks only the first, since the others depend on it.
+// ask checks whether the columns are ambiguous. Each check that needs a decision from the user adds a problem to
+// Problems.Headers. ask stops at the first, because the later checks depend on that decision.
 func (t *table) ask() {
 	for _, question := range []func(){
 		t.askAboutShape, t.askForPlaces, t.askAboutCounts, t.askAboutRows, t.askAboutSpaces,
@@ -22,7 +23,7 @@ func (t *table) ask() {
 	}
 }
 
-// refuse adds a problem with a column. The fix may be nil.
+// refuse adds a problem with the column at index. fix may be nil.
 func (t *table) refuse(index int, fix *sheet.Flag, cause string) {
 	if fix != nil {
 		cause += fmt.Sprintf(": give %s", fix)
@@ -84,7 +85,7 @@ const expectedShape = "use one line for each seat, range or row, with the column
 
 var likeSide = regexp.MustCompile(`left|right|cent(?:re|er)|middle|odd|even$|links|mitte|rechts|gauche|droit`)
 
-// askAboutShape refuses a table that has the places of a row side by side, in several columns.
+// askAboutShape rejects a table that has the places of a row side by side, in several columns.
 func (t *table) askAboutShape() {
 	stemOf := func(index int) string { return strings.TrimRight(sheet.Fold(t.texts.Headings[index]), "0123456789") }
 	read := slices.Concat(t.columns[place], t.columns[count])
@@ -107,8 +108,9 @@ func (t *table) askAboutShape() {
 	}
 }
 
-// hasLinesOfPlaces reports whether rows have several lines each. Without a column of rows, two others must tell
-// the lines apart as a row and a place would.
+// hasLinesOfPlaces reports whether the rows of the hall have several lines each. If no column is read as the row, it
+// looks for one whose values come in runs, as rows do (A,A,A,B,B,B), and one whose values cycle, as places do
+// (1,2,3,1,2,3).
 func (t *table) hasLinesOfPlaces() bool {
 	if len(t.columns[row]) > 0 {
 		return 2*t.distinct(slices.Concat(t.columns[section], t.columns[row])...) <= len(t.lines)
@@ -156,7 +158,8 @@ var (
 	likePlural = regexp.MustCompile(`s$|^(?:platze|sitze|posti|stoelen)$`)
 )
 
-// askAboutCounts refuses to take the number of a row's seats for the label of one.
+// askAboutCounts asks about a column that seems to count seats, so that a row of 12 seats is not read as the single
+// seat 12.
 func (t *table) askAboutCounts() {
 	if t.has(count) || t.has(lastPlace) && t.has(place) {
 		return
@@ -207,7 +210,8 @@ func (t *table) adviseCount(index int) {
 	t.refuse(index, t.flag(index, count, why), "seems to count seats, without saying how they are numbered")
 }
 
-// askAboutRows refuses to take several rows, such as A-F, for the name of one.
+// askAboutRows asks about a column that seems to have several rows in a cell, so that A-F is not read as the name of
+// one row.
 func (t *table) askAboutRows() {
 	const why = "creates one row for each value in a range, or rows 1 to N for a number; use row instead if these " +
 		"are row names"
@@ -236,18 +240,19 @@ var (
 	likeLastRow  = regexp.MustCompile(`^(?:last|to|end)row$|^row(?:to|end)$`)
 )
 
-// hasLineForEach reports whether the lines are about as many as a column's values, and so are no single places.
+// hasLineForEach reports whether the column at index has, on average, at most two lines for each value in a section.
+// The lines then do not describe single places.
 func (t *table) hasLineForEach(index int) bool {
 	return 2*t.distinct(append([]int{index}, t.columns[section]...)...) >= len(t.lines)
 }
 
-// isSpace reports whether a value says that its line is no seat. That holds only beside the value "seat", since
-// "aisle" beside "window" is a seat.
+// isSpace reports whether text can mean that its line is not a seat. The column's other values decide: "aisle" is a gap
+// if they include "seat", but a kind of seat if they include "window".
 func isSpace(text string) bool {
 	return slices.Contains([]string{"aisle", "gap", "space", "empty", "blank", "void", "stairs", "pillar", "noseat"}, sheet.Fold(text))
 }
 
-// askAboutSpaces refuses to sell the lines of a grid that are no seats.
+// askAboutSpaces asks about a column that marks some lines as gaps, so that those are not sold as seats.
 func (t *table) askAboutSpaces() {
 	for i := range t.known {
 		samples := t.texts.Samples(i)
@@ -265,8 +270,8 @@ func (t *table) askAboutSpaces() {
 
 var likeCell = regexp.MustCompile(`col|index`)
 
-// askAboutNames refuses to choose between two columns that number the places differently, such as a name CCC-102 and
-// the cell of a grid.
+// askAboutNames asks which column to use if two number the places differently, such as one with names like CCC-102 and
+// one with the columns of a grid.
 func (t *table) askAboutNames() {
 	places := t.columns[place]
 	if len(places) == 0 || t.mapped[places[0]] || t.has(count) || t.has(lastPlace) || !t.mostly(places[0], isNumber) {
@@ -299,7 +304,7 @@ func (t *table) askAboutNames() {
 // likeHall matches the folded headings of columns that tell several halls apart, or several performances in one.
 var likeHall = regexp.MustCompile(`^planid|hall|venue|theat|screen|room|auditor|stadium|^field|cinema|saal|sal[al]|event|show|version`)
 
-// askAboutRepeats looks for the column that tells places apart, if too many have the same name to be slips.
+// askAboutRepeats looks for a column that distinguishes places, if too many have the same name for typing errors.
 func (t *table) askAboutRepeats() {
 	name := slices.Concat(t.columns[section], t.columns[row], t.columns[rows], t.columns[place])
 	names := t.distinct(name...)
@@ -308,7 +313,8 @@ func (t *table) askAboutRepeats() {
 		return
 	}
 
-	// A key tells all lines apart, too. But it has a value for each, unless each line is a whole row.
+	// A database key distinguishes all lines too, so columns with mostly unique values are skipped. The exception is a
+	// table in which each line is a whole row, whose name may well be unique.
 	mayBeUnique := t.has(count) && !t.has(row) && !t.has(rows)
 	best, most := -1, names
 	for _, i := range append(t.candidates(), t.columns[category]...) {
@@ -357,7 +363,7 @@ func (t *table) firstRepeat() string {
 	return ""
 }
 
-// askAboutLabels refuses to make one long row of labels such as A1, A2 and B1.
+// askAboutLabels asks whether labels such as A1, A2 and B1 include their rows, so that they do not become one long row.
 func (t *table) askAboutLabels() {
 	if t.has(row) || t.has(rows) || len(t.columns[place]) == 0 || t.mapped[t.columns[place][0]] {
 		return

@@ -1,8 +1,10 @@
-// Package planfile makes the plan of a hall from a file, and draws plans as text.
+// Package planfile converts a file to a seating plan, and draws seating plans as text.
 //
-// A file is a plan's JSON, that of pretix's seating editor, or a table with a line for each place, range or row. Places
-// stand as a table lists them, and the result is compared with the columns that were not read. A line that cannot be read
-// is a problem, and Advise finds the flags that a table needs. The package asks no cluster and starts no goroutine.
+// The file is a seating plan in JSON, the JSON of pretix's seating editor, or a table with a line for each place, range
+// or row. A place is a numbered seat, a row is a row of seats, and a line is a row of the table. By default, places
+// keep the order in which a table lists them, and the result is checked against the columns that were not read. A line
+// that cannot be read is a problem, and Advise finds the flags that a table needs. The package contacts no cluster and
+// starts no goroutine.
 package planfile
 
 import (
@@ -18,7 +20,7 @@ import (
 	"dems/internal/seating"
 )
 
-// Reading is a file as some options make it read.
+// Reading is the result of reading a file with one set of options.
 type Reading struct {
 	// Plan has no ID. It has no rows, and Layout is nil, while the file cannot be used.
 	Plan   dems.Plan
@@ -31,7 +33,7 @@ type Reading struct {
 	texts   *sheet.Texts
 	options Options
 
-	losesPlaces bool // without the lines that have problems, the hall would be another
+	losesPlaces bool // skipping the lines with problems would lose seats, so --skip-invalid is not advised
 }
 
 // Read makes a plan of a file. The error is about the options, or the file as a whole.
@@ -111,7 +113,7 @@ func (r *Reading) Advise() (*Advice, error) {
 			return nil, fmt.Errorf("with %s, %w", flag, err)
 		}
 		if flag.Name == importer.FlagSkipInvalid && trial.Blocked() {
-			advice.Trial = trial // it has the cause
+			advice.Trial = trial // its problems say why skipping does not help
 			break
 		}
 		advice.Flags, advice.Trial = append(advice.Flags, *flag), trial

@@ -54,9 +54,9 @@ func firstOf(list []string, most int) []string {
 	return append(list[:most:most], fmt.Sprintf("and %d more", len(list)-most))
 }
 
-// oddityOf says what is odd about a row among those of a usual length, or returns "".
+// oddityOf says what is odd about the row with places, or returns "". usual is the usual length of its section's rows.
 func oddityOf(layout *seating.Plan, places []seating.Place, usual int) string {
-	const farMore = 4 // times
+	const farMore = 4 // a factor between the lengths of rows
 
 	labels := labelsIn(layout, places)
 	for _, at := range jumps(labels) {

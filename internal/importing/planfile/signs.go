@@ -37,12 +37,13 @@ func (s *signs) add(section, text string, at point) {
 		s.stages[section] = append(s.stages[section], at)
 	}
 	isMention := namesStage(text) || slices.ContainsFunc(words, namesStage) && !besideStage.MatchString(text)
-	if isMention && len(s.mentions) < dems.MaxShapes { // each section looks at all, and no drawing has more
+	if isMention && len(s.mentions) < dems.MaxShapes { // limits the work of behind; no valid drawing has more
 		s.mentions = append(s.mentions, sign{text, at})
 	}
 }
 
-// behind returns the texts that mention a stage behind one of the rows, whose guests look in a direction.
+// behind returns the texts that mention a stage and lie behind the front row, if the guests look in direction. Such a
+// text casts doubt on that direction.
 func (s *signs) behind(rows []*hallRow, direction point) (texts []string) {
 	front := math.Inf(-1)
 	for _, r := range rows {

@@ -15,18 +15,19 @@ import (
 type table struct {
 	*Reading
 	texts            *sheet.Texts // those of the reading, or a copy that is filled down
-	down             int          // the column that has the y beside the position's x, or -1
-	isDownNumeric    bool         // else it has the letters of rows, or nothing
+	down             int          // the column of y, or -1; that of x is in columns[position]
+	isDownNumeric    bool         // down has coordinates, and not row letters or nothing
 	thousands        string       // the signs that separate thousands in a position such as 1,250
-	mayGuessCategory bool         // its empty cells do not look like merged ones
+	mayGuessCategory bool         // the empty cells of the category column do not look like merged ones
 
-	columns [meaningCount][]int // the cells of several are joined
-	mapped  map[int]bool        // columns that a flag has explained
+	columns [meaningCount][]int // the columns of each meaning; the cells of several are joined
+	mapped  map[int]bool        // the columns that a --column flag maps
 	known   []heading           // what each heading means by itself
-	lines   []*sheet.TextRow    // that are chosen
-	unmet   func(*sheet.TextRow) int
-	end     int // of the table in the file's rows; text may follow
-	work    int // see maxWork
+	lines   []*sheet.TextRow    // the lines that --only selects
+	// unmet returns the column because of which --only leaves out a line, or -1.
+	unmet func(*sheet.TextRow) int
+	end   int // of the table in the file's rows; text may follow
+	work  int // see maxWork
 }
 
 func (r *Reading) readTable() (err error) {
@@ -79,7 +80,8 @@ func (t *table) findColumns() error {
 		}
 	}
 
-	// Beside a count or a last place, only a first place will do. A column such as Seats or No. says something else.
+	// With a count or a last place, the place column must have the first place of a range. A column such as Seats or
+	// No. means something else there.
 	if len(added[place]) == 0 && (t.has(count) || t.has(lastPlace)) {
 		if first := t.headedLike(likeFirst, place); first >= 0 {
 			t.columns[place] = []int{first}
@@ -109,14 +111,14 @@ func (t *table) findColumns() error {
 	return nil
 }
 
-// likeliest returns the unexplained column whose heading is likeliest to have a meaning, or none.
+// likeliest returns the unmapped column whose heading most likely means m, as a slice of one index, or nil.
 func (t *table) likeliest(m meaning) (best []int) {
 	for i, found := range t.known {
 		fits := len(t.texts.Samples(i)) > 0
 		switch m {
 		case rank, count:
 			fits = t.mostly(i, isNumber)
-		case position: // an x that cannot be read is a question
+		case position: // an unreadable x counts too, so that the user is asked about it
 			fits = t.mostly(i, isCoordinate) || t.isMeasure(i) && t.mostly(i, hasDigit)
 		}
 		if found.meaning != m || !fits || t.mapped[i] {
@@ -129,7 +131,8 @@ func (t *table) likeliest(m meaning) (best []int) {
 	return best
 }
 
-// headedLike returns the first unexplained column whose folded heading matches and has a meaning by itself, or -1.
+// headedLike returns the first unmapped column whose heading means m and, folded, matches like. It returns -1 if there
+// is none.
 func (t *table) headedLike(like *regexp.Regexp, m meaning) int {
 	for i, text := range t.texts.Headings {
 		if t.known[i].meaning == m && !t.mapped[i] && like.MatchString(sheet.Fold(text)) {
@@ -147,7 +150,7 @@ func (t *table) mostly(index int, test func(string) bool) bool {
 
 func (t *table) has(m meaning) bool { return len(t.columns[m]) > 0 || t.options.values[m] != "" }
 
-// isAlso reports whether the column of the places has another meaning as well.
+// isAlso reports whether the place column also has the meaning m.
 func (t *table) isAlso(m meaning) bool {
 	return len(t.columns[m]) > 0 && slices.Equal(t.columns[m], t.columns[place])
 }
@@ -177,7 +180,7 @@ func (t *table) unread() (indexes []int) {
 	return indexes
 }
 
-// cell returns what a line has for a meaning.
+// cell returns the value of line for the meaning m. A value from --set takes precedence.
 func (t *table) cell(line *sheet.TextRow, m meaning) (text string) {
 	if given := t.options.values[m]; given != "" {
 		return given
@@ -277,7 +280,7 @@ func (t *table) flag(index int, m meaning, why string) *sheet.Flag {
 	return &sheet.Flag{Name: sheet.FlagColumn, Value: t.texts.Describe(index, "").Key + "=" + m.String(), Why: why}
 }
 
-// blame returns the problem of a line with the cell of a meaning.
+// blame returns a problem with the cell of line that has the meaning m.
 func (t *table) blame(line *sheet.TextRow, m meaning, cause string) *sheet.Problem {
 	problem := &sheet.Problem{Place: line.Place, Column: m.String(), Value: t.cell(line, m), Cause: cause}
 	if len(t.columns[m]) > 0 {

@@ -9,8 +9,8 @@ import (
 
 const noPointsWarning = "there is no drawing: it needs one line for each seat, with its own x and y"
 
-// drawTable gives the plan the drawing of a table's x and y, once it has its rows. Without one a map shows the rows, so a
-// drawing in which buyers could not reach each place is left out.
+// drawTable creates the plan's drawing from the table's x and y, once the plan has its rows. A seat map also works
+// without a drawing, so one in which customers could not select every place is left out.
 func (b *builder) drawTable() {
 	if !b.hasPoints() {
 		b.warn(noPointsWarning)
@@ -44,8 +44,9 @@ func (b *builder) drawTable() {
 	b.admit(drawing)
 }
 
-// frontSign returns a text on the side that the guests look at, as a map without a drawing has one. Without the flag, face
-// accepts only a table whose front is at the top. A single row shows no front, and the middle may have no room.
+// frontSign returns the text "Front" on the side that the guests face, which a seat map without a drawing shows too.
+// Without --front that is the top, because face accepts no other table. It returns nil if the front is unknown, as for
+// a single row, or is in the middle, where there may be no room.
 func (b *builder) frontSign(s scale, origin point) []dems.Shape {
 	const distance = 2 // steps from the places
 

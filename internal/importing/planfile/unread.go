@@ -9,8 +9,8 @@ import (
 	"dems/internal/importing/sheet"
 )
 
-// followLines leaves places in the order of the file. It asks if an unread column of positions gives another hall. If x
-// and y give the same one, it keeps them for the drawing.
+// followLines keeps the places in the order of the file. If an unread column of positions would give another order or
+// other aisles, it asks the user which is right. If unread x and y agree with the lines, it keeps them for the drawing.
 func (b *builder) followLines() {
 	index := b.unreadPositions()
 	if index < 0 {
@@ -60,7 +60,8 @@ func (b *builder) noteShuffled() {
 	}
 }
 
-// isMeasure reports whether a column of positions would show an aisle. One called Position or Column may only count.
+// isMeasure reports whether the column at index has coordinates, in which an aisle would show as a gap. A column called
+// Position or Column may just number the seats.
 func (t *table) isMeasure(index int) bool {
 	return t.known[index].meaning == position && sheet.Fold(t.texts.Headings[index]) != position.String()
 }
@@ -86,8 +87,8 @@ func (b *builder) unreadPositions() int {
 	return -1
 }
 
-// sortsIntoSides reports whether a column gives most rows another order, with the odd numbers on one side and the even
-// ones on the other. No key and no price does that.
+// sortsIntoSides reports whether sorting by the column at index reorders most rows so that the odd numbers are on one
+// side and the even ones on the other, as in 5,3,1,2,4,6. It must then have positions: no key or price does that.
 func (b *builder) sortsIntoSides(index int) bool {
 	const fewestSeats = 4 // fewer have two sides by chance
 
@@ -122,8 +123,8 @@ func isAsListed(seats []seat) bool {
 	return slices.IsSortedFunc(seats, func(a, b seat) int { return a.listed - b.listed })
 }
 
-// measureBy returns a copy of the hall as the positions in a column have it, with notes and problems of its own. Its rows
-// lack the places that have no position to themselves.
+// measureBy returns a copy of the hall that is arranged by the positions in the column at index, with separate notes
+// and problems. The copy omits each place whose position is invalid or repeats an earlier one in its row.
 func (b *builder) measureBy(index int) *builder {
 	t := *b.table
 	t.Reading = &Reading{texts: b.texts, options: b.options}
@@ -155,7 +156,7 @@ func (b *builder) measureBy(index int) *builder {
 
 	measure(whole)
 	if needsFront := len(whole) > 1 || t.options.front != ""; needsFront && t.isDownNumeric && trial.isWhole(b) {
-		t.options.front = cmp.Or(t.options.front, "top") // as lines list a hall
+		t.options.front = cmp.Or(t.options.front, "top") // lines list a hall from the front
 		trial.face(signs{})
 	}
 	return trial
@@ -174,8 +175,8 @@ func (b *builder) firstShort(original *builder) *hallRow {
 	return nil
 }
 
-// differenceTo says how a result of measureBy differs from the hall, as the end of a sentence about its column, or
-// returns "". The direction counts: the same neighbours in another order are a mirrored side.
+// differenceTo says how trial, a result of measureBy, differs from b, as the end of a sentence about its column. It
+// returns "" if they agree. A row with the same neighbours in reverse order differs, because it is mirrored.
 func (b *builder) differenceTo(trial *builder) string {
 	for _, r := range b.rows {
 		moved := trial.byName[r.rowName]

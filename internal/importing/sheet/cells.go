@@ -34,12 +34,12 @@ type storedCell struct {
 	format int32 // of a number
 }
 
-// span is the rows of some cells that are merged.
+// span is the first and the last row of a range of merged cells.
 type span struct{ top, bottom int }
 
 // usage counts what the sheets of a workbook have together.
 type usage struct {
-	cells       int // with a value, or before one
+	cells       int // including the empty cells before a value, and one for each row
 	sharedBytes int // that cells get from shared texts
 }
 
@@ -54,7 +54,7 @@ type sheetParser struct {
 	index    int          // of its last cell
 	rowBytes int          // of its text
 
-	hidden int            // rows
+	hidden int            // the number of hidden rows
 	merged map[int][]span // by the index of their first column; nil: they are not wanted
 	ranges int            // in merged
 }

@@ -8,7 +8,7 @@ import (
 	"dems/internal/program/input"
 )
 
-// CityNamed returns the city that has a name, as people write it.
+// CityNamed returns the one of cities that is called name, as people write it.
 func CityNamed(cities dems.Cities, name string) (dems.City, error) {
 	var found dems.Cities
 	for _, city := range cities {
@@ -27,7 +27,7 @@ func CityNamed(cities dems.Cities, name string) (dems.City, error) {
 	return dems.City{}, fmt.Errorf("%q matches several cities: use the three-letter prefix of one of %s", name, found)
 }
 
-// CityFinder returns CityNamed with a memory, because a long table has the same name in every row.
+// CityFinder returns a caching CityNamed, because a long table has the same name in every row.
 func CityFinder(cities dems.Cities) func(name string) (dems.City, error) {
 	known := make(map[string]dems.City)
 

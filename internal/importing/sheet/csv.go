@@ -15,7 +15,7 @@ import (
 // sampleBytes is how much text is looked at to find format and separator.
 const sampleBytes = 256 << 10
 
-// separators are the candidates. The first wins where all give the same, as in a file with one column.
+// separators are the candidates. The first wins a tie, as in a file with one column.
 const separators = ",;\t|"
 
 // separatorLine is the first line by which a file tells Excel its separator.
@@ -49,7 +49,7 @@ func (f *File) findSeparator(sample []byte) byte {
 	return best
 }
 
-// csvReader reads text with separators. encoding/csv does not serve: it either refuses the quote in
+// csvReader reads text with separators. encoding/csv does not serve: it either rejects the quote in
 // `5" disks` or lets an unclosed quote swallow the rest of the file, and it drops CR from cells.
 type csvReader struct {
 	source    *bufio.Reader
@@ -61,9 +61,9 @@ type csvReader struct {
 	buffer []byte // the cell so far
 	width  int    // cells of the row before it
 
-	again []byte // what a stray quote has swallowed; it is read before the source
+	again []byte // input that giveBack has returned; it is read before source
 
-	endsWithCR bool // the last row that had a line end
+	endsWithCR bool // the most recent line end was CR or CRLF
 }
 
 // endOfFile stands for the byte after the last one.
@@ -118,7 +118,7 @@ func (r *csvReader) endRow(row line, end int) {
 	}
 }
 
-// strayQuote is the error of a cell whose quote does not enclose it. It costs only its own row.
+// strayQuote is the error for a cell that opens a quote and does not close it properly. Only that row is invalid.
 type strayQuote string
 
 func (s strayQuote) Error() string { return string(s) }
@@ -128,7 +128,7 @@ const (
 	textAfterQuote strayQuote = "text follows the closing quote; put the whole cell in quotes, and double those in it"
 )
 
-// readCell returns the cell with an index, and the byte that ended it.
+// readCell reads the next cell, which is in the column index. It also returns the byte that ended the cell.
 func (r *csvReader) readCell(index int) (cell, int, error) {
 	r.buffer = r.buffer[:0]
 
@@ -176,7 +176,9 @@ func (r *csvReader) readCell(index int) (cell, int, error) {
 	return r.giveBack(inner, tail, textAfterQuote)
 }
 
-// hasSwallowedRows reports whether the lines of a quoted cell are rather whole rows. In prose, a space follows a comma.
+// hasSwallowedRows reports whether the quoted cell in r.buffer, in the column index, seems to have run on into the
+// following rows: its first line has enough separators to complete this row, and its second enough for the next. A
+// separator before a space is not counted, because commas in prose look like that.
 func (r *csvReader) hasSwallowedRows(index int) bool {
 	const fewestColumns = 3
 
@@ -195,8 +197,8 @@ func (r *csvReader) hasSwallowedRows(index int) bool {
 	return index+count(r.buffer[:end]) >= r.width-1 && count(second) >= wanted
 }
 
-// giveBack ends a row with the line on which a stray quote stands, and has the lines after it read again. The quote has
-// opened so many bytes of the buffer, and the tail was read after them.
+// giveBack recovers from a stray quote. It returns the rest of the quote's line as one cell, and arranges for the
+// following lines to be read again. The first quoted bytes of r.buffer were read inside the quote, and tail after them.
 func (r *csvReader) giveBack(quoted int, tail string, cause strayQuote) (cell, int, error) {
 	r.again = slices.Concat(bytes.ReplaceAll(r.buffer[:quoted], []byte(`"`), []byte(`""`)), []byte(tail), r.again)
 	r.buffer, r.size = append(r.buffer[:0], '"'), 0
@@ -287,7 +289,8 @@ func unguard(text string) string {
 	return text
 }
 
-// needsGuard reports whether CSV has an apostrophe before a text.
+// needsGuard reports whether text is written to CSV with a leading apostrophe, so that a spreadsheet does not treat it
+// as a formula.
 func needsGuard(text string) bool {
 	return text != "" && strings.IndexByte("=+-@'", text[0]) >= 0
 }

@@ -20,8 +20,8 @@ const (
 	saveAsUTF8    = "save the file as UTF-8"
 )
 
-// text is a text file whose encoding is known. It differs from input.NewReader in two points: it
-// knows encodings without a mark, and it keeps line ends, which may be part of a description.
+// text is a text file whose encoding is known. It differs from input.NewReader in two ways: it recognises encodings
+// without a byte order mark, and it keeps line ends, which may be part of a description.
 type text struct {
 	file     *io.SectionReader
 	encoding encoding.Encoding
@@ -54,8 +54,8 @@ func decode(file *io.SectionReader, start []byte) (text, error) {
 	return text{file, narrow}, err
 }
 
-// wideEncoding recognises UTF-16 and UTF-32 by their mark, or UTF-16 by the zero bytes that Latin
-// letters have. It returns nil for anything else.
+// wideEncoding recognises UTF-16 and UTF-32 by their byte order mark, or UTF-16 by the zero bytes that Latin letters
+// have. It returns nil for anything else.
 func wideEncoding(start []byte) encoding.Encoding {
 	var zeros [2]int
 	for i, b := range start {
@@ -95,7 +95,7 @@ var (
 var errTooLong = errors.New("too long")
 
 // narrowEncoding tells UTF-8 from Windows-1252 and Mac Roman. It reads the whole file, since the first accent may
-// be on the last line. A file that has both is refused: one part would be misread.
+// be on the last line. A file that has both is rejected: one part would be misread.
 func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
 	var firstUTF8, firstOther, firstUnknown int
 	accidents, isOfMac := false, false

@@ -35,15 +35,15 @@ type File struct {
 	mappings Mappings     // those that Open was given
 	stopped  func() error // the Err of the context
 	tables   []*table
-	causes   []string // of faults, each once: a file can have millions of faults
+	causes   []string // the distinct causes of faults, stored once because a file can have millions of faults
 	records  spool
 	encoder  *gob.Encoder // writes to records while the file is being read
-	// For Texts: the caller's knowledge of headings, and the file if it is JSON.
+	// Only OpenTexts uses these: isHeading recognises the caller's headings, and document is the file if it is JSON.
 	isHeading func(string) bool
 	document  []byte
-	// The text that cells have got from merged cells above them.
+	// mergedBytes counts the text that was copied down into merged cells.
 	mergedBytes int
-	// Of all records:
+	// cells and textBytes are the totals of all records.
 	cells, textBytes int
 }
 
@@ -54,7 +54,7 @@ type table struct {
 	separator byte // 0 in a workbook
 	rows      int
 	width     int       // of the widest row
-	overlong  int       // rows that have cells beyond the header, and no other sign of a shift
+	overlong  int       // rows with cells beyond the header in which findSplit finds nothing
 	profiles  []profile // for each cell of the header
 }
 
@@ -66,7 +66,8 @@ type record struct {
 	Faults  []fault
 	JSON    string
 	Problem *Problem // of the whole row
-	// Beyond is the index of the first cell after the header's last, if that is all that Problem is about.
+	// Beyond is the index of the first filled cell beyond the header, if such cells are the row's only problem.
+	// Otherwise it is 0.
 	Beyond int
 }
 
@@ -122,7 +123,8 @@ func (f *File) open(ctx context.Context, contents *io.SectionReader, sheet strin
 	return f, nil
 }
 
-// stoppable fails when the reading is to stop. Bytes can take time and give no row.
+// stoppable is a reader that fails once proceed does. Checking between rows is not enough, because a file can have many
+// bytes that yield no row.
 type stoppable struct {
 	source  io.ReaderAt
 	proceed func() error
@@ -135,7 +137,8 @@ func (s stoppable) ReadAt(buffer []byte, offset int64) (int, error) {
 	return s.source.ReadAt(buffer, offset)
 }
 
-// Proceed returns an error once the context of Open has ended. Work on the file calls it between small steps.
+// Proceed calls Limits.Pause, and returns an error once the context of Open is done. Long-running work on the file
+// calls it between small steps.
 func (f *File) Proceed() error {
 	if f.limits.Pause != nil {
 		f.limits.Pause()
@@ -245,7 +248,7 @@ func (f *File) readLines(source io.Reader) error {
 }
 
 func (f *File) readWorkbook(contents *io.SectionReader, wanted string) (err error) {
-	defer func() { // excelize gets number formats that may be malformed
+	defer func() { // excelize may panic on a malformed number format
 		if cause := recover(); cause != nil {
 			err = damaged(fmt.Errorf("%v", cause))
 		}
@@ -278,7 +281,8 @@ func (f *File) readWorkbook(contents *io.SectionReader, wanted string) (err erro
 	return err
 }
 
-// readSheets reads the visible sheets that have a header. With foreign, its headings may be unknown.
+// readSheets reads the visible sheets that have a header. If foreign is true, a header with unknown headings counts
+// too.
 func (f *File) readSheets(book *workbook, foreign bool) error {
 	book.used = usage{}
 
@@ -351,7 +355,7 @@ func addNote(notes *[]string, format string, arguments ...any) {
 	}
 }
 
-// causeOf returns the number of a fault's cause. There are only a few different ones.
+// causeOf returns the index of err in f.causes, and adds it if it is new. There are only a few different causes.
 func (f *File) causeOf(err error) int {
 	if !slices.Contains(f.causes, err.Error()) {
 		f.causes = append(f.causes, err.Error())
@@ -390,7 +394,7 @@ func (f *File) all() iter.Seq2[*record, error] {
 				return
 			}
 
-			*r = record{Cells: r.Cells[:0]} // gob leaves the fields alone that were zero
+			*r = record{Cells: r.Cells[:0]} // gob does not overwrite fields that were zero when encoded
 			if err := decoder.Decode(r); err != nil {
 				yield(nil, fmt.Errorf("read the temporary copy of the rows: %w", err))
 				return

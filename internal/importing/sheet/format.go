@@ -51,7 +51,7 @@ func head(source io.Reader, length int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(source, length))
 }
 
-// isArchive reports whether a file is a zip archive, as workbooks are. It refuses other binary files.
+// isArchive reports whether a file is a zip archive, as workbooks are. It rejects other binary files.
 func isArchive(start []byte) (bool, error) {
 	for _, signature := range signatures {
 		if bytes.HasPrefix(start, []byte(signature.start)) {

@@ -10,7 +10,7 @@ import (
 	"dems/internal/program/input"
 )
 
-// Values have what --set gives each column, or "".
+// Values holds the value that --set assigns to each column, or "".
 type Values [columnCount]string
 
 // set takes a value of --set, such as date=2031-03-04.
@@ -33,15 +33,15 @@ func (v *Values) set(text string) error {
 	return nil
 }
 
-// HasEvent reports whether the event is set, as it is for the guest list of another program.
+// HasEvent reports whether --set specifies the event, as it does for a guest list from another application.
 func (v *Values) HasEvent() bool { return v[colEventID] != "" }
 
-// The blanks stand in advice for what only the user knows.
+// These placeholders appear in advised flags, for values that only the user knows.
 const eventBlank, dateBlank = "TYPE/ID", "YYYY-MM-DD"
 
 // Choice is a value of --only. It chooses the rows that have one of some values in a column.
 type Choice struct {
-	column Mapping // its meaning does not count
+	column Mapping // only its heading is used
 	values []string
 }
 
@@ -75,7 +75,7 @@ func plainValue(text string) string {
 func (t *table) choiceFlag(index int, values []string, why string) *Flag {
 	var list strings.Builder
 	writer := csv.NewWriter(&list)
-	_ = writer.Write(values) // a builder takes everything
+	_ = writer.Write(values) // writing to a strings.Builder cannot fail
 	writer.Flush()
 
 	return &Flag{Name: FlagOnly, Value: t.key(index) + "=" + strings.TrimSuffix(list.String(), "\n"), Why: why}
@@ -92,7 +92,7 @@ func findChosen(header []cell, choices []Choice) map[int][]string {
 	return chosen
 }
 
-// checkChosen refuses a choice that no row meets, since it has a slip.
+// checkChosen rejects an --only that matches no row, because it must be mistyped.
 func (l *layout) checkChosen() {
 	for i := range l.cells {
 		values, wanted := &l.profiles[i], l.chosen[i]

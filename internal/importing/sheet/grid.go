@@ -14,7 +14,7 @@ import (
 type grid interface {
 	// next returns the next row, or io.EOF.
 	next() (line, error)
-	// value returns a cell of a row as the text that the parser of its column reads. It is called for
+	// value returns the cell at index in row, as the text that the parser for the column as expects. It is called for
 	// rows in their order.
 	value(row line, index int, as column) (string, error)
 	// merged returns the indexes of the cells that are merged with those above them.
@@ -83,7 +83,8 @@ func firstRows(source grid) ([]line, error) {
 	return rows, nil
 }
 
-// eachRow passes on some rows that were read, and then the rest of a grid, without blank rows.
+// eachRow calls add for the rows in first, which were already read, and then for the remaining non-blank rows of
+// source.
 func eachRow(source grid, first []line, add func(line) error) error {
 	for _, row := range first {
 		if err := add(row); err != nil {

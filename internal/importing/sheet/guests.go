@@ -16,12 +16,12 @@ var (
 	likeGuestID = regexp.MustCompile(`^(?:attendee|guest|member|participant|customer|client|user|buyer|patron|visitor|` +
 		`ticketholder|registrant|registration|student|person|player|kunden?|teilnehmer|mitglieds?)` +
 		`(id|no|nr|number|nummer|ref|key|code)?$`)
-	likeStaff = regexp.MustCompile(`^(?:registration|person|player|student)`) // a programme may have such IDs, too
+	likeStaff = regexp.MustCompile(`^(?:registration|person|player|student)`) // also found in tables of events
 	likeMail  = regexp.MustCompile(`^(?:attendee|guest|buyer|your|adresse)?(?:e?mail|courriel|correo)` +
 		`(?:address|adresse|id)?$|^username$`)
 	likeName = regexp.MustCompile(`^(?:attendee|guest|participant|your|whatisyour)?(?:first|last|full|given|family|sur|vor|nach)?` +
 		`name$|^(?:prenom|nom|nombre|apellidos?|nome|cognome|naam|attendee|guest|participant)$`)
-	likeHalfName = regexp.MustCompile(`^(?:first|last|[fl]name)$`) // a programme may have these, too
+	likeHalfName = regexp.MustCompile(`^(?:first|last|[fl]name)$`) // also found in tables of events
 	likeGroup    = regexp.MustCompile(`^(?:school|group|party|family)(?:name)?$`)
 
 	likeAnswer = regexp.MustCompile(`^rsvp(?:status|response)?$|^(?:attending|going|coming|response)$|` +
@@ -43,7 +43,7 @@ var (
 
 	likePeople = regexp.MustCompile(likeGuestID.String() + "|" + likeMail.String() + "|" + likeName.String() + "|" + likeAnswer.String())
 
-	// likeAside matches what a guest list says beside who comes, and with how many.
+	// likeAside matches the columns of a guest list that say neither who is coming nor with how many people.
 	likeAside = regexp.MustCompile(`name$|mail|phone|mobile|addres|city|^(?:home|billing|shipping|work|invoice)|zip|postal|` +
 		`country|^state$|company|organi[sz]ation|title|gender|^age$|date|time|stempel|horodat|` +
 		`(?:ed|group)(?:on|at)$|price|fee|tax|^total|` +
@@ -52,8 +52,8 @@ var (
 		`variation|channel|locale|deliverymethod`)
 )
 
-// inBookings returns what a heading means in a table of bookings. Only columns that say which event is meant
-// and which seats are wanted count there.
+// inBookings returns what h, whose folded text is name, means in a table of bookings. Only the columns that identify
+// the event and the wanted seats are read there.
 func (l *layout) inBookings(h heading, name string) heading {
 	describesEvent := h.column > colDetails && !slices.Contains([]column{colVenue, colDate, colStartTime}, h.column)
 	isOpen := h.standing != mapped
@@ -76,7 +76,7 @@ func (l *layout) inBookings(h heading, name string) heading {
 	return h
 }
 
-// columnsLike returns the columns with values whose folded headings match, without those that the user has explained.
+// columnsLike returns the non-empty columns whose folded headings match like, except those that --column maps.
 func (l *layout) columnsLike(like *regexp.Regexp) (indexes []int) {
 	for i, name := range l.folded {
 		if l.meanings[i].standing != mapped && l.profiles[i].filled > 0 && like.MatchString(name) {
@@ -86,7 +86,7 @@ func (l *layout) columnsLike(like *regexp.Regexp) (indexes []int) {
 	return indexes
 }
 
-// columnMeaning returns the first column with values whose heading has a meaning, or -1.
+// columnMeaning returns the index of the first non-empty column whose heading means c, or -1.
 func (l *layout) columnMeaning(c column) int {
 	for i, meaning := range l.meanings {
 		if meaning.column == c && l.profiles[i].filled > 0 {
@@ -116,10 +116,10 @@ func (l *layout) findGuestID() int {
 	return found
 }
 
-// isGuestList reports whether a table without a column of customers is about people. A name or a mail address alone is
-// no sign in a programme, which has dates or seats.
+// isGuestList reports whether a table without a customer column lists people rather than events. Names or email
+// addresses alone do not decide it, because a programme with dates or capacities can have them too.
 func (l *layout) isGuestList() bool {
-	for i, name := range l.folded { // once the user has said that a column is not the customer, these are events
+	for i, name := range l.folded { // a guest ID column that the user maps to something else means events
 		if l.meanings[i].standing == mapped && l.given[colEventID] == "" && likeGuestID.MatchString(name) {
 			return false
 		}
@@ -149,7 +149,7 @@ func (l *layout) isGuestList() bool {
 	case hasGuests && (hasOrders || hasAnswers):
 		return true
 	case gives(colEventID):
-		// Beside a sign of guests, Seats may be the size of a party, which must not replace the event's capacity.
+		// If anything suggests guests, Seats may be the size of a party, which must not replace the event's capacity.
 		hasParties := hasGuests || len(l.columnsLike(likeGroup)) > 0 || len(l.columnsLike(likeOneTicketType)) > 0
 		countsParties := hasParties && slices.ContainsFunc(l.columnsLike(anyHeading), l.mayBeQuantity)
 		return (hasGuests && !gives(colCapacity) || countsParties) && !hasDates && !hasTitles
@@ -160,8 +160,9 @@ func (l *layout) isGuestList() bool {
 		hasGuests && !gives(colStartTime)
 }
 
-// hasOnlyEventDetails reports whether every column with values can only describe an event. Seats and ticket types do not
-// qualify, because a guest list has them, too, and reading a party as an event would replace the event's capacity or types.
+// hasOnlyEventDetails reports whether every column with values can only describe an event. Seats and ticket types do
+// not qualify, because a guest list has them, too, and reading a party as an event would replace the event's capacity
+// or types.
 func (l *layout) hasOnlyEventDetails() bool {
 	for i, meaning := range l.meanings {
 		isLeftOut := l.profiles[i].filled == 0 || meaning.column == colIgnored && meaning.standing == mapped
@@ -179,8 +180,8 @@ func (l *layout) mayBeQuantity(index int) bool {
 	return l.meanings[index].column == colCapacity && !strings.Contains(l.folded[index], "capac")
 }
 
-// findCustomers gives a guest list its customers, or advises how. An ID comes first, then the order, and then an ID
-// that is made from mail address and name.
+// findCustomers chooses the column that identifies the guests, or adds a problem with the flag that would. It prefers a
+// guest ID, then the order ID, and then an ID that is generated from the email address and the name.
 func (l *layout) findCustomers() {
 	const stored = "DEMS stores no names or email addresses"
 
@@ -192,7 +193,7 @@ func (l *layout) findCustomers() {
 		at = l.findID(likeID)
 	}
 
-	// A column such as Guest may count people. As a part of the ID, it would book no seats for them.
+	// A column such as Guest may count people. If it became part of the generated ID, they would get no seats.
 	people := slices.Concat(l.columnsLike(likeMail), l.columnsLike(likeName), l.columnsLike(likeHalfName))
 	people = slices.DeleteFunc(people, func(i int) bool { return l.namesKindOfGuest(i) && l.mayCountPeople(i) })
 
@@ -222,7 +223,7 @@ func (l *layout) personFlag(index int) *Flag {
 	return l.flag(index, colPerson, "identifies guests by this column, and stores only a hash of it as the customer ID")
 }
 
-// adviseAgainstNames finds the advice for a column of customers that has no IDs.
+// adviseAgainstNames sets l.insteadOfNames if the customer column has names or email addresses instead of IDs.
 func (l *layout) adviseAgainstNames() {
 	isID := func(text string) bool { return !strings.ContainsAny(strings.TrimPrefix(text, "user "), "@ ") }
 
@@ -235,14 +236,16 @@ func (l *layout) adviseAgainstNames() {
 	}
 }
 
-// checkUnread refuses to pass over a column of bookings that may say who does not come, or comes with others. In a
-// list of another program, whose event is set, that is any column that is not known to say something else.
+// checkUnread adds a problem for each unread column of bookings that may say who is not coming, or who brings others.
+// If --set specifies the event, the list is from another application, and that applies to every column that is not
+// known to mean something else.
 func (l *layout) checkUnread(options *Options) {
 	hasTypes := feature.Has(options.Level, feature.TicketTypes)
 	hasQuantity := l.has(colSeats)
 	hasAnswer := slices.ContainsFunc(l.statuses, func(s statusColumn) bool { return likeAnswer.MatchString(l.folded[s.index]) })
 	for _, i := range l.unread() {
 		name, values := l.folded[i], &l.profiles[i]
+		// objects means that some value seems to say no, and counts that the values seem to count people.
 		objects := slices.ContainsFunc(values.samples, func(text string) bool {
 			said := judge(text)
 			return !isNumber(text) && (said == unwanted || said == undecided && !mayAgree(text))
@@ -270,7 +273,7 @@ func (l *layout) checkUnread(options *Options) {
 		case objects && values.mostly(isStatus) && slices.ContainsFunc(values.samples, namesCancelling),
 			objects && likeCondition.MatchString(name):
 			fix = l.suggest(i, colStatus)
-		case objects && likeAttending.MatchString(name) && !hasAnswer: // a second question is about a dinner, say
+		case objects && likeAttending.MatchString(name) && !hasAnswer: // a second question is about something else
 			fix, hasAnswer = l.suggest(i, colStatus), true
 		case counts && likeEscorts.MatchString(name), counts && likeOthers.MatchString(name) &&
 			(hasQuantity || countsType && !likeCount.MatchString(name) || slices.Contains(values.samples, "0") || values.filled < l.rows):
@@ -340,7 +343,8 @@ func isFewPeople(text string) bool {
 	return err == nil || slices.Contains([]string{"one", "two", "three", "four", "five", "six"}, strings.ToLower(text))
 }
 
-// person returns the name of a customer that is made from the columns that describe the guest, or "".
+// person returns the name for a generated customer ID: a hash of the columns that describe the guest. It returns "" if
+// they are all empty.
 func (p *rowParser) person() string {
 	var parts []string
 	for i, meaning := range p.meanings {

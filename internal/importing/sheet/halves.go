@@ -9,9 +9,9 @@ import (
 
 const noon = 12 * time.Hour
 
-// clockSurvey is what the times of a file show about those without AM or PM.
+// clockSurvey collects evidence from all times in a file, to decide whether those without AM or PM are ambiguous.
 type clockSurvey struct {
-	fullDay    bool          // some are written for a clock of 24 hours
+	fullDay    bool          // some times use the 24-hour clock
 	marked     bool          // some starts have AM or PM
 	lastMarked time.Duration // the latest of those
 	morning    time.Duration // the earliest start that is known to be before noon, or 0
@@ -19,7 +19,7 @@ type clockSurvey struct {
 	day   string        // the date of the last row
 	first time.Duration // the first start on that day
 
-	flag *Flag // once it was asked for
+	flag *Flag // caches the advised --earliest
 }
 
 func (s *clockSurvey) observeStart(clock when.Clock, day string) {
@@ -42,8 +42,8 @@ func (s *clockSurvey) observeStart(clock when.Clock, day string) {
 	}
 }
 
-// doubts reports whether a start may as well be twelve hours later: few events begin before 8:00, and one at 8:00
-// among others at 9 PM is hardly in the morning.
+// doubts reports whether the start time clock could just as well be twelve hours later. Few events begin before 8:00,
+// and one at 8:00 among others at 9 PM is hardly in the morning.
 func (s *clockSurvey) doubts(clock when.Clock) bool {
 	const usualStart, near = 8 * time.Hour, 2 * time.Hour
 
@@ -58,7 +58,8 @@ func (s *clockSurvey) doubts(clock when.Clock) bool {
 	return clock.Time+noon < s.lastMarked+near && (s.morning == 0 || clock.Time < s.morning)
 }
 
-// settleStart reads a start without AM or PM that nothing in its row settles.
+// settleStart handles a start time without AM or PM when nothing else in its row decides. It applies --earliest, or
+// else reports a problem if the time is in doubt.
 func (p *rowParser) settleStart(start *point) {
 	s, clock := &p.reading.clocks, start.clock
 	if earliest := p.options.Earliest; earliest != nil {

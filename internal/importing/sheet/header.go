@@ -58,7 +58,8 @@ func (ms Mappings) findHeader(rows []line) (int, error) {
 			errNoHeader, rows[best].number, listCells(rows[best].cells))
 	}
 
-	// A fuller header may belong to a second table. Rows of the first are not titles.
+	// The best header may belong to a second table. An earlier header with events below it wins, so that its rows are
+	// not skipped as titles.
 	for i, row := range rows[:best] {
 		if ms.isPlainHeader(row.cells) && namesEvent(rows[i+1:best]) {
 			return i, nil
@@ -70,7 +71,7 @@ func (ms Mappings) findHeader(rows []line) (int, error) {
 // findForeignHeader returns the position of a header whose headings say nothing about events: the first of the
 // widest rows above the first date or time. It returns -1 if there is none.
 func (f *File) findForeignHeader(rows []line) int {
-	// Reading a date takes long. Once the work is to stop, no header is found, and Open gives the cause.
+	// Parsing dates is slow, so check for cancellation. No header is found then, and Open returns the reason.
 	showsEvent := func(c cell) bool { return f.Proceed() == nil && isDateOrID(c) }
 
 	best, most := -1, 1
@@ -92,7 +93,8 @@ func isDateOrID(c cell) bool {
 }
 
 // findUndatedHeader returns the position of the header of a table that need not have dates, as a guest list or the
-// programme of one day: the first of the rows that have the most headings of people or events. It returns -1 if there is none.
+// programme of one day: the first of the rows that have the most headings of people or events. It returns -1 if there
+// is none.
 func (ms Mappings) findUndatedHeader(rows []line) (best, headings int) {
 	best = -1
 	for i, row := range rows[:max(len(rows)-1, 0)] {
@@ -120,13 +122,14 @@ func (ms Mappings) fullestRow(rows []line, eligible func([]cell) bool) int {
 	return best
 }
 
-// isPlainHeader reports whether a row names several columns, one of them for the event, and is no title.
+// isPlainHeader reports whether a row names several columns, one of them for the event, and is not a title.
 func (ms Mappings) isPlainHeader(cells []cell) bool {
 	return ms.identifies(cells) && ms.countKnown(cells) > 1 && !ms.isLabelled(cells)
 }
 
-// isLabelled reports whether a row is a title of labels and values, as "Date:, 4 March, Venue:, Hall"
-// is. A value follows each name of a column, and a colon or a date shows that it is one.
+// isLabelled reports whether cells are a title of labels and values, such as "Date:, 4 March, Venue:, Hall". In such a
+// title, every known heading is followed by a cell that is not one. In addition, at least one label ends with a colon,
+// or one value looks like a date or an event ID.
 func (ms Mappings) isLabelled(cells []cell) bool {
 	shown := false
 	for i, label := range cells {
@@ -144,6 +147,7 @@ func (ms Mappings) isLabelled(cells []cell) bool {
 	return shown
 }
 
+// eventInRow matches a short event ID, a numeric date, or a spreadsheet's serial number for a date.
 var eventInRow = regexp.MustCompile(`(?i)^([a-z]{3}[mae]\d{6}|\d+[-/.]\d+[-/.]\d+|\d{5})$`)
 
 // namesEvent reports whether one of the rows has a cell that looks like an event ID or a date.

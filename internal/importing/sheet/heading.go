@@ -56,7 +56,7 @@ const (
 	colIgnored = columnCount // a column that is not read
 )
 
-// columnNames has the own name of each column, then the other names that always stand for it.
+// columnNames has the canonical name of each column, followed by its synonyms.
 var columnNames = func() [columnCount][]string {
 	names := [columnCount][]string{
 		colEventID:    {"eventID", "event"},
@@ -168,7 +168,7 @@ func (c column) String() string {
 type standing uint8
 
 const (
-	mapped standing = iota // the user has said it
+	mapped standing = iota // set with --column
 	fixed                  // one of the columnNames
 	usual                  // one of the usualNames
 )
@@ -182,14 +182,15 @@ type heading struct {
 
 var headings = func() map[string]heading {
 	all := make(map[string]heading)
-	for c := columnCount - 1; c < columnCount; c-- { // "number of seats" is first of all a capacity
+	// If two columns share a name, the earlier one wins: "number of seats" is a capacity by default.
+	for c := columnCount - 1; c < columnCount; c-- { // counts down until c wraps around
 		for rank, name := range strings.FieldsFunc(usualNames[c], func(r rune) bool { return r == ',' }) {
 			all[foldName(name)] = heading{c, usual, rank + 1}
 		}
 	}
 
 	for c, names := range columnNames {
-		if c == int(colPlace) { // as a heading it is first of all a venue; see findPlaces
+		if c == int(colPlace) { // the heading "place" means the venue by default; see findPlaces
 			continue
 		}
 		for rank, name := range names {
@@ -209,8 +210,8 @@ var headings = func() map[string]heading {
 var formatHint = regexp.MustCompile(`(?i)(?:[(\[](?:[dmyh/.: -]+|(?:in )?(?:min|hour|hr|day)\pL*\.?|(?:utc|gmt)(?:[+-][0:]+)?|local)[)\]]|` +
 	`[ _.](?:(?:utc|gmt)(?:[+-][0:]+)?|local|mins?|minutes|hours))\s*$`)
 
-// foldName removes what names are compared without: letter case, accents, spaces, underscores, hyphens,
-// and the marks that forms put after a heading.
+// foldName normalises name for comparison. It removes letter case, accents, spaces, underscores, hyphens, and the
+// punctuation that forms put after a heading.
 func foldName(name string) string {
 	return strings.Map(func(r rune) rune {
 		if input.IsSpace(r) || strings.ContainsRune(`_-.:*#?"`, r) || unicode.Is(unicode.Mn, r) {
@@ -223,7 +224,7 @@ func foldName(name string) string {
 // maxHeadingBytes is more than any known heading has.
 const maxHeadingBytes = 200
 
-// knownHeading returns the meaning that a heading has by itself.
+// knownHeading returns the meaning of the heading text, regardless of flags and of the column's values.
 func knownHeading(text string) (heading, bool) {
 	if len(text) > maxHeadingBytes {
 		return heading{}, false
@@ -236,7 +237,7 @@ func knownHeading(text string) (heading, bool) {
 	return found, known
 }
 
-// knownMeaning is knownHeading for a word in a flag.
+// knownMeaning is like knownHeading, for a meaning in a flag. There "place" is a numbered seat, not the venue.
 func knownMeaning(text string) (heading, bool) {
 	if foldName(text) == colPlace.String() {
 		return heading{column: colPlace}, true

@@ -9,16 +9,17 @@ import (
 )
 
 var (
-	// A mistyped short ID must not become an own one.
+	// These match attempts at an ID, so that a mistyped one is not accepted as a custom ID.
 	likeShortEventID = regexp.MustCompile(`(?i)^[a-z]{3}[mae]\d{4,8}$|^[A-Z]{4}\d{6}$`)
 	likeUserID       = regexp.MustCompile(`(?i)^[a-z]{3}[cm](?:\d{3,5}$|:)`)
 
 	bareEventID = regexp.MustCompile(`^[a-z0-9._-]{1,64}$`)
 )
 
-// wholeWithPoint matches a whole number as programs write it once its column has an empty cell: 243.0.
+// wholeWithPoint matches a whole number such as 243.0. Some applications write that if the column has an empty cell.
 var wholeWithPoint = regexp.MustCompile(`^\d+\.0$`)
 
+// bareName returns text without the ".0" of a whole number.
 func bareName(text string) string {
 	if whole, hasPoint := strings.CutSuffix(text, ".0"); hasPoint && wholeWithPoint.MatchString(text) {
 		return whole
@@ -37,7 +38,7 @@ func (p *rowParser) splitEvent() (eventType, id string) {
 	return "", text
 }
 
-// writtenEvent reads the column eventID. A bare value such as 243 is an own ID in a city.
+// writtenEvent reads the column eventID. A bare value such as 243 is a custom ID in city.
 func (p *rowParser) writtenEvent(city dems.City) (event dems.EventKey) {
 	eventType, text := p.splitEvent()
 	if text == "" && eventType == "" {
@@ -78,7 +79,8 @@ func (p *rowParser) writtenEvent(city dems.City) (event dems.EventKey) {
 	return event.WithID(id)
 }
 
-// beginsLikeShortID reports whether a text is a city of the cluster, a slot and digits, with gaps or slips.
+// beginsLikeShortID reports whether text is a city of the cluster, a slot and digits, perhaps with separators or with
+// the letter O for a zero.
 func (p *rowParser) beginsLikeShortID(text string) bool {
 	const prefix = len("TORM")
 	if len(text) <= prefix {
@@ -114,7 +116,7 @@ func (p *rowParser) knownType(c column, text string) dems.EventKey {
 	return key
 }
 
-// withType completes an event by the column eventType or by the option.
+// withType returns event with the type from the column eventType. If neither has a type, it uses --type.
 func (p *rowParser) withType(event dems.EventKey) dems.EventKey {
 	text := p.text(colEventType)
 	if text == "" && event.Type == 0 {
@@ -137,7 +139,7 @@ func (p *rowParser) withType(event dems.EventKey) dems.EventKey {
 	return event
 }
 
-// customer reads the column customerID. A bare value such as 243 is an own ID in the user's city.
+// customer reads the column customerID. A bare value such as 243 is a custom ID in the user's city.
 func (p *rowParser) customer() dems.UserID {
 	text := strings.TrimPrefix(p.text(colCustomer), "#")
 	if number, isOfMeetup := strings.CutPrefix(text, "user "); isOfMeetup && isNumber(number) {

@@ -18,13 +18,13 @@ type layout struct {
 	*table
 	meanings   []heading        // of the header's cells
 	folded     []string         // the header's cells: see foldName
-	index      [columnCount]int // of the cell; -1 where the table lacks the column, or it is given
+	index      [columnCount]int // of each column's cell; -1 if the table lacks it, or a flag overrules it
 	given      Values
 	chosen     map[int][]string // see findChosen
 	statuses   []statusColumn
 	bookings   bool
-	placeParts []int // the columns that flags call places, in the order of these
-	// insteadOfNames is the advice for a column of customers that has names or mail addresses, or nil.
+	placeParts []int // the columns that --column maps to place, in the order of those flags
+	// insteadOfNames is the advice for a column of customers that has names or email addresses, or nil.
 	insteadOfNames *Flag
 	opIndex        int // of the column op, or -1
 	weekdayIndex   int // see findWeekdays
@@ -33,7 +33,7 @@ type layout struct {
 	problems []*Problem // of the header
 	notes    []string
 
-	hinted [columnCount]when.Order // that a heading names, as "Date (dd/mm/yyyy)" does
+	hinted [columnCount]when.Order // the date order in the heading, as in "Date (dd/mm/yyyy)"
 	inUTC  [columnCount]bool       // the heading says so
 	unit   time.Duration           // that the heading of the duration names
 
@@ -75,7 +75,7 @@ func newLayout(t *table, options *Options) *layout {
 	l.weekdayIndex = l.findWeekdays()
 	l.adviseAgainstNames()
 
-	// Where orders stand for their customers, they are still orders.
+	// A column of order IDs that is read as the customer also remains the order ID.
 	if at := l.index[colCustomer]; at >= 0 && !l.has(colOrder) && options.HasOrders() {
 		if own, _ := knownHeading(l.cells[at].text); own.column == colOrder {
 			l.index[colOrder] = at
@@ -90,13 +90,13 @@ func newLayout(t *table, options *Options) *layout {
 	return l
 }
 
-// isOverruled reports whether a flag says what a column would.
+// isOverruled reports whether a flag makes the column c unnecessary, so that it is not read.
 func (l *layout) isOverruled(c column, options *Options) bool {
 	namesEvent := slices.Contains([]column{colTitle, colVenue, colDate, colStartTime, colSlot, colCity}, c)
 	return l.given[c] != "" || c == colYear && options.Year != 0 || namesEvent && l.bookings && l.given[colEventID] != ""
 }
 
-// gives reports whether a heading or a flag stands for one of some columns.
+// gives reports whether a heading or --set provides any of columns.
 func (l *layout) gives(columns ...column) bool {
 	return slices.ContainsFunc(columns, func(c column) bool {
 		return l.given[c] != "" || slices.ContainsFunc(l.meanings, func(h heading) bool { return h.column == c })
@@ -107,7 +107,7 @@ func (l *layout) has(c column) bool { return l.index[c] >= 0 || l.given[c] != ""
 
 func (l *layout) hasBookings() bool { return l.bookings }
 
-// isRead reports whether the cells of a column count, or the user has said that they do not.
+// isRead reports whether the column at index is accounted for: it is read, or deliberately ignored.
 func (l *layout) isRead(index int) bool {
 	c := l.meanings[index].column
 	isOneOfSeveral := (c == colStatus || c == colCompanions) && l.index[c] >= 0
@@ -133,7 +133,7 @@ func (t *table) heading(index int) string {
 	return cmp.Or(oneLine(t.cells[index].text), columnLetters(index))
 }
 
-// weighHeadings corrects the meanings that headings have by themselves, by their values and their neighbours.
+// weighHeadings corrects the meaning of each heading in view of its column's values and of the other headings.
 func (l *layout) weighHeadings(options *Options) {
 	bookings, dated, titled := l.bookings, l.gives(colDate, colStartTime), l.gives(colTitle)
 	fromSched := l.headed("eventkey") >= 0
@@ -153,7 +153,7 @@ func (l *layout) weighHeadings(options *Options) {
 		switch {
 		case name == "event" && dated && hasNames:
 			*meaning = heading{column: colTitle, standing: usual}
-		case name == "subject" && fromSched: // there it is a keyword
+		case name == "subject" && fromSched: // in an export from Sched, it is a keyword
 			meaning.standing = usual
 		case meaning.column == colStartTime && onlyDates:
 			meaning.column, meaning.standing = colDate, usual
@@ -163,7 +163,7 @@ func (l *layout) weighHeadings(options *Options) {
 			*meaning = heading{column: colStartTime, standing: usual}
 		case slices.Contains(partyColumns, meaning.column) && !bookings,
 			l.isForeignToLevel(i, options),
-			name == "order" && !values.mostly(isCode), // it may be one of food
+			name == "order" && !values.mostly(isCode), // it may be a food order
 			meaning.column == colEventID && meaning.standing == usual && !options.HasCatalogue(),
 			name == "state" && !slices.ContainsFunc(values.samples, isStatus): // it may be part of an address
 			meaning.column = colIgnored
@@ -171,8 +171,9 @@ func (l *layout) weighHeadings(options *Options) {
 	}
 }
 
-// isForeignToLevel reports whether a column is about what the cluster's level lacks, and may be another program's.
-// One that is spelled as in an export is read, so that its rows are refused.
+// isForeignToLevel reports whether the column at index should be ignored because it needs a higher feature level, and
+// may come from another application. A heading that is spelled exactly as DEMS exports it is still read, so that its
+// rows are rejected.
 func (l *layout) isForeignToLevel(index int, options *Options) bool {
 	c := l.meanings[index].column
 	needsOrders := c == colCategory || c == colOrder || c == colTicket
@@ -182,9 +183,9 @@ func (l *layout) isForeignToLevel(index int, options *Options) bool {
 	return isLacking && l.cells[index].trimmed() != c.String()
 }
 
-// choose returns the index of the cell that gives a column, or -1. Of two columns for one value, as Venue and
-// Room, the user must choose. But an empty one yields, Day beside Date is the day of the week, and Event or
-// Customer beside an ID is a name.
+// choose returns the index of the header cell from which the column c is read, or -1. If two qualify, such as Venue and
+// Room, the user must choose. There are exceptions: an empty column is passed over, Day next to Date is the day of the
+// week, and Event or Customer next to an ID is a name.
 func (l *layout) choose(c column) int {
 	var candidates []int
 	for i, meaning := range l.meanings {
@@ -214,7 +215,7 @@ func (l *layout) choose(c column) int {
 		prefer(func(i int) bool { return l.meanings[i].rank == first.rank })
 	}
 
-	// A guest list has no use for the venue if it has IDs, so that is no reason to refuse it.
+	// A guest list with event IDs does not need the title or the venue, so two such columns are no reason to reject it.
 	mayBeSeveral := c == colPerson || c == colPlace && first.standing == mapped || c == colStatus || c == colCompanions
 	isMinor := first.standing == usual || mayBeSeveral || (c == colTitle || c == colVenue) && l.hasBookings()
 	allEmpty := l.rows > 0 && l.profiles[candidates[0]].filled == 0
@@ -224,8 +225,8 @@ func (l *layout) choose(c column) int {
 	return candidates[0]
 }
 
-// insists reports whether a column counts though its values do not fit. Without a quantity, rows would book one
-// seat, and in an export None may be the name of an order.
+// insists reports whether the column at index is read even if its values do not fit its meaning. Ignoring a quantity
+// would book one seat for each row, and in an export, None may be an order ID.
 func (l *layout) insists(index int) bool {
 	c := l.meanings[index].column
 	isBesidePlan := c == colBlocked && l.has(colPlan)
@@ -267,7 +268,7 @@ func (l *layout) refuse(fix *Flag, format string, arguments ...any) {
 	l.problems = append(l.problems, &Problem{Place: place, Cause: fmt.Sprintf(format, arguments...), Fix: fix})
 }
 
-// flag returns the flag that gives a cell of the header a meaning.
+// flag returns the --column flag that maps the column at index to c.
 func (l *layout) flag(index int, c column, why string) *Flag {
 	return &Flag{Name: FlagColumn, Value: newMapping(l.key(index), c).String(), Why: why}
 }
@@ -304,5 +305,5 @@ func (l *layout) readHint(c column) {
 	}
 }
 
-// field returns the row of a column that is a field of events.
+// field returns the entry of field.Table for c, which must be one of the fields of events.
 func (c column) field() *field.Field { return &field.Table[c-colDetails] }

@@ -19,8 +19,8 @@ const (
 
 	// maxSharedStrings bounds the different texts of a workbook. Each takes 4 bytes of memory.
 	maxSharedStrings = 5_000_000
-	// maxRepeatedBytes bounds the text that cells get from shared texts, and that which they get from merged cells.
-	// The same table would be too large as CSV.
+	// maxRepeatedBytes limits the text that is copied into cells from shared texts, and separately from merged cells. A
+	// table with more would be too large as CSV.
 	maxRepeatedBytes = MaxFileBytes
 	// maxElements bounds the XML elements of the styles, and of each other part that describes a workbook. Excel
 	// has at most 65,490 styles, of a few elements each.
@@ -45,7 +45,7 @@ const (
 
 // The limits of every file.
 const (
-	// maxPacking is how many times its size the XML of a workbook may have. Tables reach 10 to 30.
+	// maxPacking is the highest compression ratio of a workbook's XML. Real tables reach 10 to 30.
 	maxPacking = 200
 	// smallUnpackedBytes is what a workbook may unpack to however small it is.
 	smallUnpackedBytes = 8 << 20
@@ -90,10 +90,10 @@ type Limits struct {
 	Sheets        int
 	Formats       int // of numbers
 	Elements      int // of the styles, and of each other part that describes the workbook
-	Texts         int // that differ
+	Texts         int // shared texts
 }
 
-// fileLimits are those of Open. A limit that it does not need follows from the others.
+// fileLimits are the limits of Open. Those that are math.MaxInt are already bounded by the others.
 var fileLimits = Limits{
 	FileBytes: MaxFileBytes, Rows: MaxRows, RowBytes: maxRowBytes, Columns: math.MaxInt,
 	Cells: maxSheetCells, TextBytes: math.MaxInt,
@@ -102,7 +102,7 @@ var fileLimits = Limits{
 	Texts: maxSharedStrings,
 }
 
-// repeatedBytes bounds the text that cells get from shared texts, and that which they get from merged cells.
+// repeatedBytes is maxRepeatedBytes, or l.TextBytes if that is lower.
 func (l *Limits) repeatedBytes() int { return min(l.TextBytes, maxRepeatedBytes) }
 
 // limitError says that a file is beyond a limit. It need not be damaged.

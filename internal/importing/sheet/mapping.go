@@ -51,7 +51,8 @@ func meanings() string {
 	return strings.Join(names, ", ")
 }
 
-// find returns the indexes of the columns that the mapping is for. Of "id" and "_id" it takes the exact one.
+// find returns the indexes of the columns that m refers to. An exact heading takes precedence over a folded one, which
+// distinguishes "id" from "_id". Column letters come last.
 func (m Mapping) find(header []cell) (indexes []int) {
 	exact := func(i int) bool { return oneLine(header[i].text) == oneLine(m.heading) }
 	alike := func(i int) bool { return m.folded != "" && foldName(header[i].text) == m.folded }
@@ -76,7 +77,7 @@ func (m Mapping) ignoresBeyond(t *table) bool {
 	return err == nil && m.column == colIgnored && number > len(t.cells) && number <= t.width
 }
 
-// Mappings are the values of --column. Of two for one column the later counts.
+// Mappings are the values of --column. If two refer to the same column, the later one wins.
 type Mappings []Mapping
 
 // headingOf returns the meaning of a cell in a row that may be the header.
@@ -121,7 +122,7 @@ func (ms Mappings) ignoresOthers() bool {
 	return slices.Contains(ms, newMapping(otherColumns, colIgnored))
 }
 
-// CheckColumns refuses a mapping or a choice for a column that the file does not have.
+// CheckColumns rejects a mapping or a choice for a column that the file does not have.
 func (f *File) CheckColumns(options *Options) error {
 	for _, choice := range options.Choices {
 		has := func(t *table) bool { return len(choice.column.find(t.cells)) > 0 }

@@ -14,15 +14,15 @@ import (
 	"dems/internal/field"
 )
 
-// parseLine gives a row the command of a line of NDJSON. It refuses what a batch stream would refuse as
-// malformed, so that such a file is not half done. But it takes the lines of an export, too.
+// parseLine parses text, a line of NDJSON, into row.Command. It rejects what a batch stream would reject as malformed,
+// so that such a file is not imported halfway. Unlike a batch stream, it also accepts the lines of an export.
 func (r *Reading) parseLine(text string, row *Row) *Problem {
 	request, exported, err := decodeLine(text)
 	if err != nil {
 		return &Problem{Value: text, Cause: err.Error()}
 	}
 
-	if exported.orderID != "" { // if the line has a problem, its order has one
+	if exported.orderID != "" { // set first, so that a problem with this line rejects its whole order
 		row.Command.Op, row.Command.OrderID = dems.BookEvent, exported.orderID
 		row.Command.Customer, _ = dems.ParseUserID(request.CustomerID)
 	}

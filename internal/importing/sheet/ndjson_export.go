@@ -11,11 +11,12 @@ import (
 	"dems/internal/feature"
 )
 
-// countedMembers are the members of exported lines that the cluster works out, so that no operation takes them.
+// countedMembers are the JSON fields of exported lines that the cluster calculates. No operation accepts them.
 var countedMembers = []string{"booked", "held", "waiting", "checkedIn", "outside", "revision", "tickets", "position", "offer", "split"}
 
-// KeepParameters turns the members of an exported line into those of its operation. It reports whether a second
-// request has to let the capacity follow: a new event without a plan and categories needs its number first.
+// KeepParameters reduces members, the JSON fields of an exported line, to the parameters of its operation. It reports
+// whether a second request must make the capacity automatic: a new event with neither a seating plan nor categories
+// needs a fixed capacity first.
 func KeepParameters(members map[string]jsontext.Value) (followsLater bool) {
 	delete(members, "kind")
 	for _, name := range countedMembers {
@@ -30,7 +31,7 @@ func KeepParameters(members map[string]jsontext.Value) (followsLater bool) {
 	return follows && !hasSeats
 }
 
-// exportedMembers are what import reads of a line of an export, beside the parameters of its operation.
+// exportedMembers are the fields of an exported line that import reads in addition to its operation's parameters.
 type exportedMembers struct {
 	orderID string
 	expires time.Time        // of a hold
@@ -38,7 +39,7 @@ type exportedMembers struct {
 	follows bool             // see KeepParameters
 }
 
-// takeExported removes the members that only an export has from those of a line.
+// takeExported removes the fields that only an export has from members, and returns those that import needs.
 func takeExported(op dems.Op, members map[string]jsontext.Value, hasKey bool) (taken exportedMembers, err error) {
 	var kind dems.ExportKind
 	if json.Unmarshal(members["kind"], &kind) == nil && kind.Op() == op {

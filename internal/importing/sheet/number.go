@@ -20,13 +20,15 @@ var (
 	scientific   = regexp.MustCompile(`^\+?\d(?:[.,]\d+)?[eE]\+?\d{1,2}$`)
 )
 
-// Following stands for a capacity that follows the plan and the categories, in a cell or a flag.
+// Following is how a cell or a flag specifies an automatic capacity, which follows the seating plan and the categories.
 const Following = "auto"
 
-// followingSuffix stands after the number that such a capacity has while there are neither a plan nor categories.
+// followingSuffix marks an automatic capacity of an event with neither a seating plan nor categories, as in "100
+// (auto)".
 const followingSuffix = "(" + Following + ")"
 
-// SpellCapacity returns a capacity as a cell has it. One that follows has 0 seats, unless it has nothing to follow.
+// SpellCapacity formats a capacity for a cell. follows means that it is automatic. seats must then be 0, unless the
+// event has neither a seating plan nor categories.
 func SpellCapacity(seats uint32, follows bool) string {
 	switch {
 	case follows && seats == 0:
@@ -56,7 +58,7 @@ func parseCount(text string, least, most uint32, decimalComma bool) (uint32, err
 	return uint32(number), nil
 }
 
-// parseWhole returns -1 for text that is no whole number.
+// parseWhole returns -1 for text that is not a whole number.
 func parseWhole(text string, decimalComma bool) (float64, error) {
 	if number, err := strconv.ParseUint(text, 10, 32); err == nil {
 		return float64(number), nil

@@ -15,9 +15,9 @@ import (
 	"dems/internal/program/quote"
 )
 
-// Options are what a file need not say itself.
+// Options describe the user and the cluster, and supply what a file leaves out.
 type Options struct {
-	// User is who imports. Rows without a city, and bare IDs, have the user's.
+	// User is the user who imports. Rows without a city, and IDs without a prefix, get this user's city.
 	User dems.UserID
 	// Catalogue has the cities, types and zones of the cluster, and Level is its level.
 	Catalogue dems.Catalogue
@@ -27,7 +27,7 @@ type Options struct {
 	// Today is the present moment.
 	Today time.Time
 
-	// The rest is what Set sets.
+	// The remaining fields come from flags; see Set.
 
 	Type      string     // of rows without one
 	Capacity  uint32     // of all events if a table lacks the column, else of new events with an empty cell
@@ -36,15 +36,15 @@ type Options struct {
 	TwoYears  bool       // those dates run into the next year
 	// Earliest is the time before which a start without AM or PM is twelve hours later. It may be nil.
 	Earliest *time.Duration
-	Zones    string // keep or convert: what becomes of times in another zone than the city's
+	Zones    string // "keep" or "convert" times that are not in the city's time zone
 	Columns  Mappings
-	Values   Values   // of all rows, whatever the file has
-	Choices  []Choice // of rows
-	AddTypes bool     // unknown types are new ones
+	Values   Values   // from --set; they override the file in all rows
+	Choices  []Choice // from --only
+	AddTypes bool     // add the event types that the cluster lacks
 	Shorten  bool     // texts are made to fit
 }
 
-// HasCatalogue reports whether the cluster knows own IDs, own types and end dates.
+// HasCatalogue reports whether the cluster knows custom IDs, custom types and end dates.
 func (o *Options) HasCatalogue() bool { return feature.Has(o.Level, feature.Catalogue) }
 
 // HasOrders reports whether the cluster knows several seats, categories and orders.
@@ -62,7 +62,7 @@ type Flag struct {
 	Value string `json:"value,omitzero"` // "" for a switch
 	Why   string `json:"why,omitzero"`   // for a flag that is advised: what it does to this file
 
-	// StandIn is the value with which advice is tried, if Value has a blank that only the user can fill in.
+	// StandIn replaces Value in a trial run, if Value has a placeholder that only the user can fill in.
 	StandIn string `json:"-"`
 }
 
@@ -88,7 +88,7 @@ const keepZones, convertZones = "keep", "convert"
 // Repeatable has the flags that may be given several times.
 var Repeatable = []string{FlagColumn, FlagSet, FlagOnly}
 
-// Set takes a flag. A copy of the options that was made before stays as it is.
+// Set applies flag to o. Earlier copies of o are not affected.
 func (o *Options) Set(flag Flag) (err error) {
 	switch flag.Name {
 	case FlagType:
@@ -149,7 +149,7 @@ func (o *Options) setYear(text string) error {
 	return nil
 }
 
-// NeedsCatalogue ends the cause of a row that only a higher level can take.
+// NeedsCatalogue is the end of the message for a row that needs feature.Catalogue.
 var NeedsCatalogue = fmt.Sprintf("needs level %d: raise the cluster's feature level with demsctl cluster upgrade",
 	feature.Catalogue.Level())
 

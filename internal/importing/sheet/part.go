@@ -16,7 +16,7 @@ import (
 var errTextSize = Beyond("a text is too large: the limit is %s", spellBytes(maxRowBytes))
 
 // partReader reads the XML of one part of a workbook, token by token. It holds no more than one token and the
-// elements that are open, and refuses those when they get too large.
+// elements that are open, and rejects those when they get too large.
 type partReader struct {
 	name    string
 	source  io.Closer
@@ -45,9 +45,10 @@ func (w *workbook) openPart(part *zip.File) (*partReader, error) {
 	return p, nil
 }
 
-func (p *partReader) close() { _ = p.source.Close() } // only read
+func (p *partReader) close() { _ = p.source.Close() } // the part was only read
 
-// decodeCharset reads XML that names another encoding than UTF-8. Each further declaration would add a decoder.
+// decodeCharset converts XML that declares an encoding other than UTF-8. It rejects a second declaration, because each
+// would add another decoder.
 func (p *partReader) decodeCharset(label string, source io.Reader) (io.Reader, error) {
 	p.decoder.CharsetReader = func(string, io.Reader) (io.Reader, error) {
 		return nil, errors.New("it names its encoding twice")
@@ -159,14 +160,14 @@ var escapes = regexp.MustCompile(`_x[0-9A-Fa-f]{4}_(?:_x[0-9A-Fa-f]{4}_)*`)
 func unescape(text string) string {
 	var units []uint16
 	for ; text != ""; text = text[len("_x000D_"):] {
-		unit, _ := strconv.ParseUint(text[2:6], 16, 16) // it has matched
+		unit, _ := strconv.ParseUint(text[2:6], 16, 16) // escapes has matched four hexadecimal digits
 		units = append(units, uint16(unit))
 	}
 	return string(utf16.Decode(units))
 }
 
-// tokenLimit fails at a text that no cell can have, before a decoder holds all of it in memory. It also fails when
-// the reading is to stop.
+// tokenLimit is a reader that fails when one XML token exceeds maxRowBytes, before the decoder holds all of it in
+// memory. It also fails once proceed does.
 type tokenLimit struct {
 	source     io.Reader
 	proceed    func() error

@@ -20,7 +20,8 @@ func isPartOfPlace(heading string) bool {
 	return slices.ContainsFunc(likePlaceParts[:], func(like *regexp.Regexp) bool { return like.MatchString(heading) })
 }
 
-// isLikePlan reports whether a table has rows and seats, and nothing of events or guests. Seats such as 1-8 pass for dates.
+// isLikePlan reports whether the table seems to be a seating plan: it has rows and seats, but no events or guests. Seat
+// columns are not searched for dates, because a range such as 1-8 looks like one.
 func (l *layout) isLikePlan() bool {
 	hasDates := func(i int) bool { return !isPartOfPlace(l.folded[i]) && l.profiles[i].mostly(isDate) }
 	if l.hasBookings() || l.has(colStartTime) || slices.ContainsFunc(l.columnsLike(anyHeading), hasDates) {
@@ -32,8 +33,8 @@ func (l *layout) isLikePlan() bool {
 // writtenPlace matches the beginning of Stalls/A/7 and of A/7.
 var writtenPlace = regexp.MustCompile(`^[^/,]*/(?:[^/,]*/|\d)`)
 
-// findPlaces decides which columns have numbered seats. Without a flag, only their slashes show that: elsewhere, a
-// place is a venue and places are a number.
+// findPlaces decides which columns have numbered seats. Without a flag, their values must have slashes, as in
+// Stalls/A/7. Otherwise the heading "place" means the venue, and "places" a number of seats.
 func (l *layout) findPlaces(options *Options) {
 	if !l.bookings && l.given[colPlace] != "" {
 		l.given[colVenue], l.given[colPlace] = l.given[colPlace], ""
@@ -97,7 +98,8 @@ func (p *rowParser) bookedPlaces() dems.PlaceList {
 	return p.placeList(colPlace, row, p.cellAt(p.placeParts[last]))
 }
 
-// placeList reads places or ranges. A label alone is of the given row, or of that of the place before it.
+// placeList parses text as places or ranges. A label without a row gets that of the previous place, or at first the
+// prefix row: "Stalls/A/7, 8" are two seats in row A.
 func (p *rowParser) placeList(c column, row, text string) dems.PlaceList {
 	if valueOf(text) == "" || p.failed[c] {
 		return ""
@@ -122,7 +124,7 @@ func (p *rowParser) placeList(c column, row, text string) dems.PlaceList {
 	return list
 }
 
-// planID reads the ID of a plan. A name alone is of the row's city.
+// planID reads the ID of a seating plan. An ID without a prefix gets the row's city.
 func (p *rowParser) planID(c column) dems.PlanID {
 	text := p.text(c)
 	if !strings.Contains(text, ":") {

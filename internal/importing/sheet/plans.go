@@ -19,7 +19,7 @@ var planColumns = []outputColumn{
 	{name: "rank", isNumber: true}, {name: "drawing"},
 }
 
-// planWidths leave out the last column unless a plan has a drawing.
+// planWidths are the possible numbers of columns. The last column is written only if a plan has a drawing.
 var planWidths = []int{len(planColumns) - 1, len(planColumns)}
 
 // drawingCells cuts the JSON of a drawing into pieces that fit into a cell. Each begins with a bracket, so that no
@@ -30,7 +30,7 @@ func drawingCells(drawing *dems.Drawing) (cells []string) {
 	if drawing == nil {
 		return nil
 	}
-	text, _ := json.Marshal(drawing, json.Deterministic(true)) // it has come as JSON
+	text, _ := json.Marshal(drawing, json.Deterministic(true)) // cannot fail, because it was decoded from JSON
 	for len(text) > cellBytes {
 		cut := 1 + max(bytes.LastIndex(text[:cellBytes], []byte(",[")), bytes.LastIndex(text[:cellBytes], []byte(":[")),
 			bytes.LastIndex(text[:cellBytes], []byte(":{")))
@@ -40,7 +40,8 @@ func drawingCells(drawing *dems.Drawing) (cells []string) {
 	return append(cells, string(text))
 }
 
-// writePlan spreads a drawing over the rows of its plan, and over further ones without places if those are too few.
+// writePlan writes the rows of plan, with a piece of its drawing in each. If there are more pieces than rows, it adds
+// rows without places.
 func (w *Writer) writePlan(plan *dems.Plan) error {
 	drawing := drawingCells(plan.Drawing)
 	if drawing != nil {

@@ -29,12 +29,12 @@ type Problem struct {
 	Value  string `json:"value,omitzero"`
 	Cause  string `json:"cause"`
 
-	// Kind is the same for problems whose causes differ only in values. Without it, Cause is.
+	// Kind groups problems whose causes differ only in the values that they quote. If it is empty, Cause is used.
 	Kind string `json:"-"`
 	// Fix is a flag that would settle the problem, or nil.
 	Fix *Flag `json:"-"`
-	// Without is the flag that leaves the column out, or nil. It is advised if more than a share of the rows,
-	// in percent, have such problems.
+	// Without is the flag that ignores the column, or nil. It is advised if more than Tolerance percent of the rows
+	// have such problems.
 	Without   *Flag `json:"-"`
 	Tolerance int   `json:"-"`
 }
@@ -52,7 +52,7 @@ func (p *Problem) Error() string {
 
 const kindTotals = "totals"
 
-// IsTotals reports whether there is a problem, and it is that its row has totals.
+// IsTotals reports whether p is the problem of a row of totals. p may be nil.
 func (p *Problem) IsTotals() bool { return p != nil && p.Kind == kindTotals }
 
 // Excerpt quotes the beginning of a value.
@@ -65,7 +65,7 @@ func Excerpt(value string) string {
 	return fmt.Sprintf("%q", value)
 }
 
-// Cut returns a text that has at most so many characters, and then an ellipsis if there were more.
+// Cut truncates text to the given number of characters, and appends an ellipsis if it was longer.
 func Cut(text string, characters int) string {
 	if utf8.RuneCountInString(text) > characters {
 		return fmt.Sprintf("%.*s…", characters, text)

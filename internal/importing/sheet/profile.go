@@ -19,9 +19,9 @@ import (
 type profile struct {
 	filled   int      // cells with a value
 	samples  []string // the first different values
-	counts   []int    // of the cells with each, until there are maxSamples
+	counts   []int    // how often each sample occurs; counting stops at maxSamples samples
 	repeats  bool     // one of the samples came again
-	numbered int      // cells whose value is their position, from 1
+	numbered int      // samples that equal their position, from 1, as row numbers do
 }
 
 const (
@@ -52,7 +52,7 @@ func (p *profile) add(text string) {
 	}
 }
 
-// mostly reports whether at least half of the samples pass a test. A column without values has none that do.
+// mostly reports whether at least half of the samples pass test. It is false for a column without values.
 func (p *profile) mostly(test func(string) bool) bool {
 	passed := 0
 	for _, sample := range p.samples {
@@ -63,7 +63,7 @@ func (p *profile) mostly(test func(string) bool) bool {
 	return passed > 0 && 2*passed >= len(p.samples)
 }
 
-// fits reports whether the values are like those of a column.
+// fits reports whether the values are plausible for the column c.
 func (p *profile) fits(c column) bool {
 	switch c {
 	case colDate, colEndDate:
@@ -162,7 +162,7 @@ func isWrittenEventID(text string) bool {
 	return valid || likeShortEventID.MatchString(text)
 }
 
-// isCode reports whether a value is rather a key than a name.
+// isCode reports whether text looks more like a key than like a name.
 func isCode(text string) bool {
 	return isWrittenEventID(text) || !strings.Contains(text, " ") && strings.ContainsFunc(text, unicode.IsDigit)
 }

@@ -13,7 +13,7 @@ import (
 	"dems/internal/importing/sheet/when"
 )
 
-// Reading is a file as some options make it read. It is not safe for concurrent use.
+// Reading is a file as it is interpreted with one set of options. It is not safe for concurrent use.
 type Reading struct {
 	// Notes name what is left out or assumed, each once. A pass over the rows may add some.
 	Notes []string
@@ -31,7 +31,7 @@ type Reading struct {
 	LacksCategory bool
 	// EventFlag would replace the one event ID of a guest list, which may be that of another program. It may be nil.
 	EventFlag *Flag
-	// PlaceQuestions are problems of headers if a booked event has a plan.
+	// PlaceQuestions become problems of the header if a booked event turns out to have a seating plan.
 	PlaceQuestions []*Problem
 	// TypeColumns would read the ticket types of a guest list. They apply if a booked event lists types.
 	TypeColumns Mappings
@@ -43,10 +43,10 @@ type Reading struct {
 	catalogue dems.Catalogue // with the new types
 	layouts   []*layout      // of the file's tables
 
-	spans    map[spanKey]parsedSpan // a table has the same few dates and times over and over
+	spans    map[spanKey]parsedSpan // a cache, because a table repeats the same few dates and times
 	types    map[string]dems.EventKey
 	zones    map[string]*time.Location
-	statuses int // unknown ones that were noted
+	statuses int // how many unknown statuses have a note
 	dates    dateSurvey
 	clocks   clockSurvey
 
@@ -63,7 +63,7 @@ type parsedSpan struct {
 	err error
 }
 
-// maxRemembered bounds the cells whose readings are kept. It is more than the days of a century.
+// maxRemembered limits the entries in each cache of parsed cells. It is more than the days of a century.
 const maxRemembered = 1 << 16
 
 // Read gives the columns their meanings, and looks at what only the whole file shows. The error is about the
@@ -207,17 +207,17 @@ type dateSurvey struct {
 
 	timed    [columnCount]bool // the column has a time other than midnight
 	yearless []yearless        // the first dates without a year
-	seasons  [2]season         // of those that begin events, in each order
-	// The lowest and the highest offset from UTC that starts have, if any has one but 0.
+	seasons  [2]season         // of the start dates without a year, indexed like orders
+	// The lowest and the highest non-zero offset from UTC among the start times, or nil if there is none.
 	offsets []time.Duration
 
-	// The earliest and the latest of the dates that depend on the order, with the day first and with the month first.
+	// The earliest and the latest date, when read with the day first and with the month first.
 	first, last [2]dems.Date
 
 	onWeekdays [2]int // counts the dates that fit their column of weekdays only in one order
 
 	yearFlag    *Flag // nil if no year fits
-	hasYearFlag bool  // it was asked for
+	hasYearFlag bool  // yearFlag has been computed
 }
 
 var orders = [2]when.Order{when.DayFirst, when.MonthFirst}
@@ -288,8 +288,8 @@ func (s *dateSurvey) observe(m when.Moment, at Place) {
 	}
 }
 
-// orderFlag returns the advice for dates that have two readings: the order of the weekdays or of the heading, or else the
-// one in which the dates lie closer together.
+// orderFlag returns the --date-order to advise for m, an ambiguous date that is written as text. It prefers the order
+// that fits the weekday column, then hinted, and then the one in which the file's dates lie closer together.
 func (s *dateSurvey) orderFlag(hinted when.Order, text string, m when.Moment) *Flag {
 	length := func(i int) time.Duration { return when.Midnight(s.last[i]).Sub(when.Midnight(s.first[i])) }
 

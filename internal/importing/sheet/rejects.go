@@ -43,7 +43,7 @@ func (f *File) WriteRejects(target io.Writer, format Format, causes map[int]stri
 		return cmp.Or(err, w.Flush())
 	}
 
-	// The separator stays, because it decides how numbers are read. The mark makes Excel show accents.
+	// The separator is kept, because it decides how numbers are read. The byte order mark makes Excel show accents.
 	separator := cmp.Or(f.tables[0].separator, ',')
 	_, _ = w.WriteString(byteOrderMark)
 	_ = writeCSVRow(w, separator, f.tables[0].withCause(f.tables[0].headings(), causeHeading))
@@ -56,12 +56,12 @@ func (f *File) WriteRejects(target io.Writer, format Format, causes map[int]stri
 
 func (f *File) writeRejectedSheets(target io.Writer, causes map[int]string) error {
 	book := excelize.NewFile()
-	defer book.Close() // only its temporary files
+	defer book.Close() // only removes its temporary files
 
 	rows := make(map[string]int) // so far, by sheet
 	add := func(sheet string, cells []string) error {
 		for i, text := range cells {
-			if needsGuard(text) && text[0] == '\'' { // reading removes one
+			if needsGuard(text) && text[0] == '\'' { // import removes one leading apostrophe
 				cells[i] = "'" + text
 			}
 		}
@@ -113,7 +113,7 @@ func (t *table) headings() []string {
 }
 
 // withCause returns the cells of a row with a cause after the header's last column, or in place of an earlier one.
-// Cells beyond the header stay beyond it, so that a shifted row is still refused.
+// Cells beyond the header stay beyond it, so that a shifted row is still rejected.
 func (t *table) withCause(cells []string, cause string) []string {
 	row := slices.Clone(cells)
 	row = append(row, make([]string, max(0, len(t.cells)-len(row)))...)

@@ -27,7 +27,7 @@ type Row struct {
 	// Exported says that the row is an item of an order in a file that DEMS has written.
 	Exported bool
 
-	// The rest is of tables. A field is zero if the row does not have it.
+	// The remaining fields, up to LacksOrder, are set only for tables. A field is zero if the row does not have it.
 
 	City dems.City
 	Slot dems.Slot // that of a short ID, of a cell, or else of the start time
@@ -37,7 +37,8 @@ type Row struct {
 	Details dems.Details
 	LastDay dems.Date
 	Zeros   []dems.Parameter // the details whose cells have the number 0, or say no
-	// LacksOrder says that the row names no order, and has got one for its ticket types or those of its guest's other rows.
+	// LacksOrder means that the row specifies no order, and Command.OrderID was generated. That happens if the row, or
+	// another row of the same guest, has ticket types, which need an order.
 	LacksOrder bool
 
 	// Cancelled says that the row is not wanted, or is a hold that has expired. It has no values but the
@@ -49,7 +50,7 @@ type Row struct {
 	Problems []*Problem
 }
 
-// rowParser makes a row of one record. It goes on after a problem, with zero values.
+// rowParser converts one record to a Row. After a problem it continues with zero values.
 type rowParser struct {
 	reading *Reading
 	options *Options
@@ -102,8 +103,8 @@ func (r *Reading) parse(record *record, row *Row) {
 	}
 }
 
-// Blame returns a problem of a row with one of its columns, which is named as --column names it. The row need only
-// have its place.
+// Blame returns a problem with value in the row at. name is the meaning of the column, as in --column. The problem
+// shows the heading that the file uses for it.
 func (r *Reading) Blame(at Place, name, value, cause string) *Problem {
 	l := r.layouts[slices.IndexFunc(r.layouts, func(l *layout) bool { return l.sheet == at.Sheet })]
 	found, _ := knownHeading(name)
@@ -130,7 +131,8 @@ func (p *rowParser) cellAt(index int) string {
 	return ""
 }
 
-// text returns a cell that is parsed, or "" if it has no value.
+// text returns the cell of the column c, normalised for parsing. It returns "" if the cell has no value, or has a
+// problem.
 func (p *rowParser) text(c column) string {
 	switch {
 	case !p.has(c) || p.failed[c]:
@@ -160,8 +162,8 @@ func (p *rowParser) check(c column, err error) *Problem {
 	return problem
 }
 
-// tolerances has the columns that a table can do without, each with the percentage of rows that may fail for it
-// before it is better left out.
+// tolerances lists the optional columns. If more than this percentage of the rows fail because of one, the advice is to
+// ignore that column.
 var tolerances = map[column]int{
 	colEventID: 50, colEventType: 50, colSlot: 50, colCity: 50, colCapacity: 50, colStartTime: 50,
 	colEndTime: 10, colEndDate: 10, colDuration: 10, colAllDay: 10, colActive: 10,
@@ -190,7 +192,7 @@ func cause(err error) string {
 	return err.Error()
 }
 
-// checkFaults notes the cells that the file itself could not give.
+// checkFaults adds a problem for each cell that is needed but could not be read, such as a formula without a result.
 func (p *rowParser) checkFaults() {
 	for _, fault := range p.record.Faults {
 		if c := slices.Index(p.index[:], fault.Index); c >= 0 {
@@ -199,8 +201,9 @@ func (p *rowParser) checkFaults() {
 	}
 }
 
-// checkShift refuses a row with more cells than the header, unless the user has said that these are remarks. That
-// is advised only if several rows have them and show no other sign of a shift.
+// checkShift returns the problem of the whole record, if any. Cells beyond the header are accepted if the user has
+// ignored their column. That is advised only if several rows have such cells, and no other sign that a stray separator
+// has shifted them.
 func (p *rowParser) checkShift() *Problem {
 	const fewRows = 2
 
@@ -221,8 +224,8 @@ func (p *rowParser) checkShift() *Problem {
 	return problem
 }
 
-// checkOperation refuses a row that names another operation than its table stands for, as a table
-// made from NDJSON or from the changes may. A row that says cancelEvent must not book a seat.
+// checkOperation rejects a row whose op column differs from the operation of its table. That can happen in a table that
+// was converted from NDJSON or from the change feed. A row that says cancelEvent must not book a seat.
 func (p *rowParser) checkOperation() *Problem {
 	if p.opIndex < 0 || p.opIndex >= len(p.record.Cells) {
 		return nil
@@ -247,7 +250,7 @@ func (p *rowParser) boolean(c column) bool {
 func (p *rowParser) readBooking() {
 	event := p.writtenEvent(p.options.User.City)
 
-	// Beside an ID, a date or a city in a list of bookings may be that of the order.
+	// If a booking has an event ID, its date and city are not read, because they may be those of the order.
 	if !event.ID.Valid() && !p.failed[colEventID] {
 		p.row.City = cmp.Or(p.city(), p.options.User.City)
 		p.row.Details.Title, p.row.Details.Venue = p.prose(colTitle), p.prose(colVenue)
@@ -273,7 +276,7 @@ func (p *rowParser) readEvent() {
 	p.readOtherDetails()
 }
 
-// prose reads a text.
+// prose reads a free-text column, such as the title, and checks its length and characters.
 func (p *rowParser) prose(c column) string {
 	text := p.cell(c)
 	if text == "" || p.failed[c] || !p.exported && isPlaceholder(input.Trim(text)) {
@@ -331,7 +334,8 @@ func (p *rowParser) capacity() uint32 {
 	return capacity
 }
 
-// readOtherDetails reads the details that are neither texts nor the schedule. An empty cell stays zero, so it keeps the value.
+// readOtherDetails reads the details that are neither texts nor the schedule. An empty cell stays zero, so it keeps the
+// value.
 func (p *rowParser) readOtherDetails() {
 	for n := range field.Table {
 		row, c := &field.Table[n], colDetails+column(n)
@@ -373,7 +377,8 @@ func (p *rowParser) readOtherDetails() {
 	}
 }
 
-// clear notes that a cell asks for the default. At a level that lacks the field, every event has that.
+// clear records that a cell resets the field row to its default. That is unnecessary at a feature level without the
+// field, where every event has the default.
 func (p *rowParser) clear(row *field.Field) {
 	if row.Level() <= max(p.options.Level, feature.BoxOffice.Level()) {
 		p.row.Zeros = append(p.row.Zeros, dems.Parameter(row.Parameter))

@@ -15,11 +15,11 @@ import (
 type point struct {
 	date    dems.Date
 	clock   when.Clock
-	inUTC   bool // or at an offset from it, and to be converted
+	inUTC   bool // the time is at offset from UTC, and toVenue must convert it
 	offset  time.Duration
-	written when.Moment // that has the time, with its zone
+	written when.Moment // the cell that has the time, with its zone
 
-	dateColumn, clockColumn column // that gave them
+	dateColumn, clockColumn column // the columns from which date and clock were read
 }
 
 // sourced is a moment with the column that has it.
@@ -143,7 +143,7 @@ func (p *rowParser) dropSeconds(clock *when.Clock, isEnd bool) {
 	clock.Time -= seconds
 }
 
-// checkKinds refuses a time in place of a date, and a date in place of a time.
+// checkKinds rejects a time in place of a date, and a date in place of a time.
 func (p *rowParser) checkKinds(dated, timed, endDated, endTimed when.Span) {
 	if p.text(colDate) != "" && !dated.Start.HasDate() {
 		p.check(colDate, when.ErrDate)
@@ -162,7 +162,8 @@ func (p *rowParser) checkKinds(dated, timed, endDated, endTimed when.Span) {
 	}
 }
 
-// start returns the start that the columns date and startTime give. An ID settles the order of its row.
+// start returns the start from the columns date and startTime. If id has a date, that decides the order of day and
+// month.
 func (p *rowParser) start(id dems.EventID, dated, timed sourced, endClock when.Clock) (start point) {
 	start.dateColumn = colDate
 	for _, source := range []sourced{dated, timed} {
@@ -180,7 +181,8 @@ func (p *rowParser) start(id dems.EventID, dated, timed sourced, endClock when.C
 		start.date, start.dateColumn = found, source.column
 	}
 
-	// Midnight after a date is how programs write a date alone, unless the row or the column shows otherwise.
+	// Applications write a date without a time as midnight. So midnight counts as no time, unless the end has a real
+	// time, or the column has other times and this one is in UTC.
 	const lastMinute = when.Day - time.Minute
 	endsAtHour := endClock.Time != 0 && endClock.Time < lastMinute
 	isInstant := p.isUTC(dated) && p.reading.dates.timed[colDate]
@@ -199,7 +201,7 @@ func (p *rowParser) start(id dems.EventID, dated, timed sourced, endClock when.C
 	return start
 }
 
-// end returns the end that some cells give. They must agree.
+// end combines sources, the cells that may specify the end. They must agree.
 func (p *rowParser) end(start point, sources ...sourced) (end point) {
 	for _, source := range sources {
 		if source.HasDate() {
@@ -210,7 +212,7 @@ func (p *rowParser) end(start point, sources ...sourced) (end point) {
 			end.date, end.dateColumn = found, source.column
 		}
 
-		// Beside a date alone, midnight and 23:59 are how programs write an end date alone.
+		// Midnight or 23:59 in the end date column counts as no time, unless the start date column has a time too.
 		atEdge := source.Clock.Time == 0 || source.Clock.Time >= when.Day-time.Minute
 		startsInDateColumn := start.clock.Valid() && start.clockColumn == colDate
 		dateAlone := source.column == colEndDate && atEdge && !startsInDateColumn
@@ -226,7 +228,8 @@ func (p *rowParser) end(start point, sources ...sourced) (end point) {
 	return end
 }
 
-// endDate reads the last day. If it has no year, it may be in the year after that of the option.
+// endDate reads the last day of an event that begins on first. A date without a year and in an earlier month is in the
+// following year.
 func (p *rowParser) endDate(first dems.Date, source sourced) dems.Date {
 	if first.Valid() && source.MayBe(first) {
 		return first
@@ -239,9 +242,10 @@ func (p *rowParser) endDate(first dems.Date, source sourced) dems.Date {
 	return last
 }
 
-// date returns the date of a cell in the order of the file. A heading does not settle the order, since
-// a spreadsheet may rewrite the dates below it. But one mistyped date must not overrule it silently.
-// With anyOrder the caller refuses either reading.
+// date returns the date of source, with day and month in the file's order. A heading such as "dd/mm/yyyy" does not
+// decide that order, because a spreadsheet may have rewritten the dates below it. But a conflict with the heading is
+// reported, so that one mistyped date cannot silently decide. anyOrder means that the caller rejects both readings, so
+// the user need not choose one.
 func (p *rowParser) date(source sourced, anyOrder bool) dems.Date {
 	c, dates, given := source.column, &p.reading.dates, p.options.DateOrder
 
@@ -301,8 +305,8 @@ func addDays(date dems.Date, days int) dems.Date {
 	return when.DateOf(when.Midnight(date).AddDate(0, 0, days))
 }
 
-// settleHalves reads times such as 7:30 by the slot and by each other. The slot of an ID counts for less, since
-// such an event may start at any time.
+// settleHalves decides whether times such as 7:30 are AM or PM, from slot and from each other. The slot of id is used
+// only for an hour with one digit, because an event with a short ID may start outside its slot.
 func (p *rowParser) settleHalves(start, end *point, slot dems.Slot, id dems.EventID) {
 	if start.inUTC || end.inUTC {
 		return
@@ -368,7 +372,7 @@ func (p *rowParser) setEnd(start, end point) {
 		details.EndDate = last
 	case last == first && overnight && end.clock.Time%when.Day > endOfNight:
 		p.fail(end.clockColumn, "the event ends before it begins, at %s", details.StartTime)
-	case last == first: // many programmes give the night to the day before
+	case last == first: // many programmes list the hours after midnight under the previous day
 		p.row.LastDay = first
 	case timed && end.clock.Time == when.Day && feature.Has(p.options.Level, feature.OneEnd):
 		// 24:00 is stored as 00:00, which would end the event as its last day begins.
@@ -380,8 +384,8 @@ func (p *rowParser) setEnd(start, end point) {
 	}
 }
 
-// checkPlaced refuses a row without an ID that does not say when its event is. One with a title needs no time
-// where it can get an own ID.
+// checkPlaced rejects a row without an ID that does not say when its event is. A row with a title needs no time if the
+// cluster supports custom IDs.
 func (p *rowParser) checkPlaced() {
 	if p.failed[colEventID] || p.failed[colDate] || p.failed[colStartTime] || p.failed[colSlot] {
 		return

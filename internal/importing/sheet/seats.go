@@ -13,7 +13,7 @@ import (
 // partyColumns are those that only a table of bookings has.
 var partyColumns = []column{colPerson, colSeats, colCompanions, colCategory, colOrder, colTicket, colTicketType}
 
-// readParty reads which seats a row of bookings is for.
+// readParty reads which seats a booking row is for.
 func (p *rowParser) readParty() {
 	party := &p.row.Command.Party
 
@@ -103,7 +103,7 @@ func (p *rowParser) identifier(c column) string {
 var (
 	// likeQuota matches a text that has a name with a number.
 	likeQuota = regexp.MustCompile(`=|:\s*\d|^\{`)
-	// quota matches a category with its seats, and the separator after them. In 1,200 the comma is none.
+	// quota matches a category with its seats, and the separator after them. The comma in 1,200 is not a separator.
 	quota = regexp.MustCompile(`^([^=:,;|\n]+?)[\s\p{Zs}]*[=:][\s\p{Zs}]*` +
 		`(\d{1,3}(?:[,.'’\p{Zs}]\d{3})+|\d+)[\s\p{Zs}]*(?:[,;|\n]|$)`)
 )

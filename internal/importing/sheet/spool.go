@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// spoolMemory is how many bytes a spool keeps in memory. Small files need no temporary folder.
+// spoolMemory is how many bytes a spool keeps in memory. Small files need no temporary directory.
 const spoolMemory = 4 << 20
 
 // spool stores bytes that are written once and read several times. The zero spool is empty.

@@ -11,11 +11,11 @@ import (
 type verdict uint8
 
 const (
-	foreign   verdict = iota // no word of it is about that
-	undecided                // as pending is, or Paid - refunded
+	foreign   verdict = iota // none of its words is a status
+	undecided                // ambiguous, such as "pending" or "Paid - refunded"
 	wanted
 	unwanted
-	neutral // only a word can be that
+	neutral // a filler word; judge never returns it
 )
 
 // statusWords is the closed list of statuses, folded. Most are words, and some are whole phrases.
@@ -59,7 +59,8 @@ func wordsOf(text string) []string {
 
 var apostrophes = strings.NewReplacer("'", "", "’", "")
 
-// judge reads a whole status. A row is wanted only if every word agrees. A reason may follow the word that cancels it.
+// judge classifies a status. It is wanted only if all its words are wanted or neutral. It can be unwanted despite
+// unknown words, which may be the reason, as in "cancelled due to rain".
 func judge(text string) verdict {
 	words := wordsOf(text)
 	if whole := statusWords[strings.Join(words, "")]; whole != foreign && whole != neutral {
@@ -70,7 +71,7 @@ func judge(text string) verdict {
 	for _, word := range words {
 		if len(word) > len("no") || word == words[0] && strings.HasPrefix(text[min(len(word), len(text)):], ",") {
 			said[statusWords[word]] = true
-		} else if statusWords[word] != neutral { // as in "No 5" or "no refund"
+		} else if statusWords[word] != neutral { // a short word decides nothing in "No 5" or "no refund"
 			said[foreign], said[undecided] = true, said[undecided] || word == "no"
 		}
 	}
@@ -86,7 +87,7 @@ func judge(text string) verdict {
 	return foreign
 }
 
-// mayCancel reports whether a text has a word by which a row is not wanted.
+// mayCancel reports whether text has an unwanted word of more than three letters, such as "cancelled".
 func mayCancel(text string) bool {
 	return slices.ContainsFunc(wordsOf(text), func(word string) bool { return len(word) > 3 && statusWords[word] == unwanted })
 }
@@ -111,7 +112,8 @@ type statusColumn struct {
 	cause    string
 }
 
-// newStatusColumn prepares the question about the values that are not on the list.
+// newStatusColumn classifies the sample values of the column at index, and prepares the message and the flag for rows
+// whose status is unclear.
 func (l *layout) newStatusColumn(index int) statusColumn {
 	s, values := statusColumn{index: index, verdicts: make(map[string]verdict)}, &l.profiles[index]
 
@@ -177,7 +179,8 @@ func (p *rowParser) isCancelled() bool {
 	return false
 }
 
-// saysNo reads a status. One that is not on the list is a problem, unless it only describes an event.
+// saysNo reports whether the row's status in s is unwanted. An unclear status is a problem in a booking. In an event it
+// only gets a note, unless it may mean that the event is cancelled.
 func (p *rowParser) saysNo(s *statusColumn) bool {
 	const notedStatuses = 10
 

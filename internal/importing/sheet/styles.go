@@ -14,11 +14,12 @@ import (
 
 // styles are the number formats of a workbook. Nothing else of its styles matters to a table.
 type styles struct {
-	formats []int32 // of each style of cells
+	formats []int32 // the number format of each cell style
 	custom  map[int32]customFormat
-	defined int // formats, with those that are not kept
+	defined int // how many formats the workbook defines, including those not in custom
 
-	// excelize applies a format only to a cell of a workbook. It gets one of its own, and never sees the file.
+	// excelize can format a number only as a cell of a workbook. scratch is an empty workbook for that, so that
+	// excelize never reads the user's file.
 	scratch       *excelize.File
 	scratchStyles map[int32]int // by format
 }
@@ -28,7 +29,8 @@ type customFormat struct {
 	kind cellKind
 }
 
-// read takes the elements that give cells their formats. Conditional styles have formats too, in which no cell is shown.
+// read handles element if it lists number formats or cell styles. The formats of conditional styles are not applied, so
+// they are skipped.
 func (s *styles) read(part *partReader, element xml.StartElement, limits *Limits) error {
 	switch element.Name.Local {
 	case "numFmts":
@@ -105,7 +107,7 @@ func (s *styles) show(number string, format int32, date1904 bool) (string, error
 	if moment, err := time.Parse(time.RFC3339, number); err == nil {
 		number = strconv.FormatFloat(serialOf(moment, date1904), 'f', -1, 64)
 	}
-	if len(number) > maxNumberBytes { // it is a text, which a format could repeat
+	if len(number) > maxNumberBytes { // not a number but a text, which a format could repeat many times
 		return number, nil
 	}
 

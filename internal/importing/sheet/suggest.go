@@ -44,8 +44,8 @@ func (l *layout) unread() (indexes []int) {
 	return indexes
 }
 
-// find returns the first unread column whose heading matches, unless that is nil, and most of whose values pass
-// a test. It returns -1 if there is none.
+// find returns the first unread column that is not in taken, whose heading matches like, and most of whose values pass
+// test. like may be nil. It returns -1 if there is none.
 func (l *layout) find(like *regexp.Regexp, test func(string) bool, taken ...int) int {
 	for _, i := range l.unread() {
 		name := l.folded[i]
@@ -63,7 +63,7 @@ func (l *layout) suggest(index int, c column) *Flag {
 	return l.flag(index, c, fmt.Sprintf("reads %s as the %s", l.profiles[index].examples(), c))
 }
 
-// checkComplete refuses a table that does not say which events it is about, or whose columns leave questions open.
+// checkComplete rejects a table that does not say which events it is about, or whose columns leave questions open.
 func (l *layout) checkComplete(options *Options) {
 	l.checkChosen()
 	l.checkDated(options)
@@ -92,7 +92,7 @@ func (l *layout) checkDated(options *Options) {
 		return
 	}
 
-	// In a guest list, a date under an unknown heading is rather that of the order.
+	// In a guest list, a date under an unknown heading is more likely that of the order than of the event.
 	var fix *Flag
 	if at := l.find(nil, isDate); at >= 0 && !l.hasBookings() {
 		fix = l.suggest(at, colDate)
@@ -146,8 +146,8 @@ func (l *layout) profileOf(c column) *profile {
 	return &profile{filled: l.rows, samples: []string{l.given[c]}}
 }
 
-// findID returns an unread column whose heading matches, and that may have the owner's IDs of the rows, or -1.
-// Numbers of rows are the last choice.
+// findID returns an unread column whose heading matches like and that may have the user's IDs for the rows, or -1. A
+// column that merely counts 1, 2, 3 is the last choice.
 func (l *layout) findID(like *regexp.Regexp) int {
 	found := -1
 	for _, i := range l.unread() {
@@ -241,7 +241,7 @@ func (r *Reading) noteIgnored(l *layout) {
 	}
 	r.Suggestions = append(r.Suggestions, suggestions...)
 
-	// The advice to ignore a column of weekdays would end its check.
+	// Do not advise ignoring the weekday column, because that would turn off checkWeekday.
 	unread := slices.DeleteFunc(l.unread(), func(index int) bool { return index == l.weekdayIndex })
 	lacksCategory := l.hasBookings() && !l.has(colCategory)
 	r.LacksCategory = r.LacksCategory || lacksCategory

@@ -19,8 +19,8 @@ type tableReader struct {
 	unnamed  map[int]bool // the columns without a heading that were noted
 }
 
-// readTable finds the header of a grid and adds the rows below it. With foreign, a header will do that
-// has no known heading for the event.
+// readTable finds the header of source and adds the rows below it. If foreign is true, the header need not have a known
+// heading that identifies the event.
 func (f *File) readTable(source grid, t *table, foreign bool) error {
 	rows, err := firstRows(source)
 	if err != nil {
@@ -51,7 +51,7 @@ func (f *File) readTable(source grid, t *table, foreign bool) error {
 	}
 	for i, c := range t.cells {
 		r.folded = append(r.folded, foldName(c.text))
-		if f.isHeading != nil { // all cells are names, as the ID of an order is
+		if f.isHeading != nil { // for Texts, every cell is read as an identifier, like an order ID
 			r.meanings[i] = heading{column: colOrder, standing: usual}
 		}
 	}
@@ -133,7 +133,7 @@ var (
 	amount = regexp.MustCompile(`^[-\p{Sc}\p{Zs}\d.,']*(?: \pL+)?$`)
 )
 
-// checkTotals refuses a row that has only a word such as Total, and amounts.
+// checkTotals rejects a row that has only a word such as Total, and amounts.
 func checkTotals(row line) *Problem {
 	const longest = len("grand total tickets :")
 

@@ -22,8 +22,8 @@ func plainDigits(text string) string {
 
 func isControl(r rune) bool { return r < ' ' || r >= 0x7f && r <= 0x9f }
 
-// restoreWindows1252 reads U+0080 to U+009F as the characters that they were before a program took
-// Windows-1252 for Latin-1. Five of them were none, and stay.
+// restoreWindows1252 repairs text in which an application has mistaken Windows-1252 for Latin-1: it maps U+0080 to
+// U+009F back to the intended characters. The five that Windows-1252 does not define are kept.
 func restoreWindows1252(text string) string {
 	return strings.Map(func(r rune) rune {
 		if r < 0x80 || r > 0x9f || charmap.Windows1252.DecodeByte(byte(r)) == utf8.RuneError {

@@ -22,7 +22,7 @@ type Texts struct {
 	Document []byte
 
 	Header   Place
-	Headings []string // the letters of a column stand for a missing one
+	Headings []string // a column without a heading has its letters here
 	Rows     []TextRow
 
 	// Proceed is File.Proceed.
@@ -150,8 +150,8 @@ func (f *File) readDocument(source text) error {
 	return err
 }
 
-// findTextsHeader returns the position of the likeliest header, and its weight. A known heading weighs more than
-// all rows of the same width.
+// findTextsHeader returns the position of the likeliest header, and its weight. A candidate gets one point for each row
+// that has at least two filled cells and is no wider than it. Each known heading adds more than all rows together can.
 func (f *File) findTextsHeader(rows []line) (best, weight int) {
 	widths, ofWidth := make([]int, len(rows)), make(map[int]int)
 	for i, row := range rows {
@@ -170,7 +170,7 @@ func (f *File) findTextsHeader(rows []line) (best, weight int) {
 			}
 		}
 
-		// A word such as "seat" beside numbers is a value.
+		// A row with numbers is data, even if it has a word such as "seat".
 		isData := slices.ContainsFunc(row.cells, func(c cell) bool { return isNumber(c.trimmed()) })
 		if own > weight && !isData {
 			best, weight = i, own
@@ -219,7 +219,7 @@ func (t *Texts) Samples(index int) []string { return t.table.profiles[index].sam
 // Examples quotes the first values of a column.
 func (t *Texts) Examples(index int) string { return t.table.profiles[index].examples() }
 
-// Describe describes a column that has a meaning.
+// Describe describes the column at index, which the caller reads as meaning.
 func (t *Texts) Describe(index int, meaning string) Column { return t.table.describeAs(index, meaning) }
 
 // ChoiceFlag returns the flag that chooses the rows with some values in a column.

@@ -19,12 +19,13 @@ var likeOneTicketType = regexp.MustCompile(`^tickettype$`)
 var likeTypeCount = regexp.MustCompile(`^(?:howmany|total|(?:total)?(?:number|no)of)?(?:adults?|child(?:ren)?|kids?|kinder|enfants|` +
 	`students|seniors?|concessions?|fullprice|discounted)(?:tickets|seats)?$`)
 
-// findTicketTypes decides which column of a table of bookings has the ticket types. Other programs have their products
-// under that heading, so without a flag it counts only if it is spelled as in JSON. See Reading.TypeColumns.
+// findTicketTypes decides which column of a table of bookings has the ticket types. Other applications list their
+// products under "Ticket Type", so without a flag the heading must be exactly ticketType or ticketTypes. See
+// Reading.TypeColumns.
 func (l *layout) findTicketTypes() {
 	if !l.bookings {
 		for i, meaning := range l.meanings {
-			if meaning.column == colTicketType && meaning.standing == mapped { // for a guest list of the same workbook
+			if meaning.column == colTicketType && meaning.standing == mapped { // the flag is meant for another sheet
 				l.meanings[i] = Mappings(nil).meaningsIn(l.cells)[i]
 			}
 		}
@@ -65,8 +66,9 @@ func (l *layout) typeMapping() (_ Mapping, found bool) {
 	return newMapping(l.key(at), colTicketType), true
 }
 
-// TypesInstead returns the flag that reads ticket types from the column that ignoring leaves out. It returns nil
-// unless that is a column of a guest list without types, and most of its values pass isType.
+// TypesInstead takes ignoring, a flag that ignores a column, and returns the flag that reads ticket types from that
+// column instead. It returns nil unless the column is in a guest list without types, and most of its values pass
+// isType.
 func (r *Reading) TypesInstead(ignoring Flag, isType func(string) bool) *Flag {
 	for _, l := range r.layouts {
 		if !l.bookings || l.has(colTicketType) {

@@ -14,7 +14,7 @@ import (
 )
 
 // typeName returns the name of the type that a cell stands for: its letters and digits, so that "Children's
-// théâtre" is childrenstheatre. It returns "" if that is no name.
+// théâtre" is childrenstheatre. It returns "" if that is not a name.
 func typeName(text string) string {
 	name := strings.Map(func(r rune) rune {
 		if r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) {
@@ -44,8 +44,9 @@ func (r *Reading) typeOf(text string) (dems.EventKey, bool) {
 	return key, key.Type != 0
 }
 
-// addTypes extends the catalogue of the reading by the unknown types among some labels, which are by name. Plays is
-// the type play if the file has both, unless it is an export, whose names are exact.
+// addTypes adds the unknown event types in labels to r.catalogue and r.NewTypes. labels maps each type name to its
+// spelling in the file. If the file has both Play and Plays, they are one type, unless exact is true, as it is for an
+// export.
 func (r *Reading) addTypes(labels map[string]string, exact bool) {
 	for _, name := range slices.Sorted(maps.Keys(labels)) {
 		_, inCluster := r.options.Catalogue.ParseType(name)
@@ -62,7 +63,7 @@ func (r *Reading) addTypes(labels map[string]string, exact bool) {
 		r.NewTypes = append(r.NewTypes, added)
 	}
 
-	// A plural that is added after its singular would only relabel it.
+	// Plurals go first: once the cluster has "play", adding "plays" would only change that type's label.
 	slices.Reverse(r.NewTypes)
 }
 
@@ -122,7 +123,7 @@ func (r *Reading) suggestTypesAsTitles(l *layout) {
 	}
 }
 
-// typeFlag returns the advice for rows without a type. That for bookings must exist.
+// typeFlag returns the --type to advise for rows without a type. For bookings, it must be a type that already exists.
 func (r *Reading) typeFlag(bookings bool) *Flag {
 	flag := &Flag{Name: FlagType, Value: "seminar", Why: "the type of rows without one; choose the name"}
 	if r.options.HasCatalogue() && !bookings {

@@ -39,7 +39,8 @@ func (p *rowParser) weekdays() when.Weekdays {
 	return when.ParseWeekdays(p.record.Cells[p.weekdayIndex])
 }
 
-// checkWeekday refuses a row whose column of weekdays has another day than its date, as written and at the venue.
+// checkWeekday rejects a row whose weekday column fits neither written, the date in the file, nor the date of start,
+// which is in the venue's time zone.
 func (p *rowParser) checkWeekday(written dems.Date, start point) {
 	named := p.weekdays()
 	if !start.date.Valid() || named.Allow(written) || named.Allow(start.date) {
@@ -54,5 +55,5 @@ func (p *rowParser) checkWeekday(written dems.Date, start point) {
 		p.flag(p.weekdayIndex, colIgnored, "")).Without = nil
 }
 
-// endOfNight is the time until which many programmes give the night to the day before.
+// endOfNight is the time until which many programmes list the hours after midnight under the previous day.
 const endOfNight = 6 * time.Hour

@@ -26,7 +26,7 @@ var placeholders = []string{
 	"none", "null", "tba", "tbc", "tbd", "t.b.a.", "t.b.c.", "t.b.d.", "n/a", `\n`, "to be announced", "to be confirmed",
 }
 
-// isFiller reports whether a cell that is no text has only a mark for nothing.
+// isFiller reports whether text only marks its cell as empty, as "-", "?" and "NA" do. Free-text columns do not use it.
 func isFiller(text string) bool { return strings.Trim(text, "-–—?") == "" || text == "NA" }
 
 var (
@@ -44,7 +44,7 @@ func parseBoolean(text string) (value, known bool) {
 	return value, value || slices.Contains(noWords, word)
 }
 
-// valueOf returns the text of a cell that is parsed, or "" if it has no value.
+// valueOf returns cell, normalised for parsing, or "" if it has no value.
 func valueOf(cell string) string {
 	text := input.Trim(cell)
 	if text == "" || isPlaceholder(text) || isFiller(text) {

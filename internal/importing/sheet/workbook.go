@@ -12,11 +12,13 @@ import (
 	"strings"
 )
 
-// application is the program that exported workbooks name. Their texts are exact.
+// application is the application name in the workbooks that DEMS exports. Import reads their texts without trimming
+// them.
 const application = "DEMS"
 
-// workbook is an open xlsx file. A small one can stand for a huge one, because zip packs repetitions and a cell can
-// refer to a shared text. So its parts are read as streams, and all that is kept of them counts against a limit.
+// workbook is an open xlsx file. A small file can expand to a huge one, because zip compresses repetitions and many
+// cells can refer to one shared text. So its parts are read as streams, and all that is kept of them counts against a
+// limit.
 type workbook struct {
 	parts    map[string]*zip.File // by their names in lower case
 	sheets   []sheetPart
@@ -24,8 +26,8 @@ type workbook struct {
 	styles   styles
 	date1904 bool
 	exact    bool // DEMS wrote it
-	// Its formulas are to be computed when it is opened. Libraries that cannot compute ask for that, and
-	// store 0 as every result.
+	// uncomputed means that the workbook asks for its formulas to be computed when it is opened. Libraries that cannot
+	// compute formulas ask for that, and store 0 as every result.
 	uncomputed bool
 
 	limits  *Limits
@@ -33,7 +35,7 @@ type workbook struct {
 	used    usage // by the sheets that were opened
 
 	opened     map[*zip.File]bool // the parts that were read as XML
-	markupLeft int64              // bytes that further ones may have
+	markupLeft int64              // how many more bytes of XML may be opened
 }
 
 type sheetPart struct {
@@ -67,7 +69,7 @@ func openWorkbook(source *io.SectionReader, limits *Limits, proceed func() error
 	return w, nil
 }
 
-// listParts refuses two parts with one name, since a spreadsheet might show the other.
+// listParts rejects two parts with one name, since a spreadsheet might show the other.
 func (w *workbook) listParts(archive *zip.Reader) error {
 	if len(archive.File) > w.limits.Parts {
 		return beyond("the workbook has too many parts: the limit is %d", w.limits.Parts)
@@ -97,7 +99,7 @@ func damaged(cause error) error {
 	return fmt.Errorf("the workbook is damaged or incomplete (%w); open it in a spreadsheet and save it again", cause)
 }
 
-// checkKind refuses other files that are zip archives.
+// checkKind rejects other files that are zip archives.
 func (w *workbook) checkKind() error {
 	switch {
 	case w.parts["xl/workbook.xml"] != nil:
@@ -127,8 +129,8 @@ func (w *workbook) checkUnpackedSize(archive *zip.Reader) error {
 	return nil
 }
 
-// countMarkup counts a part that is about to be read, whatever its name. It refuses XML that is packed far better
-// than that of any table.
+// countMarkup charges the unpacked size of part against w.markupLeft, once for each part, whatever its name. That
+// rejects XML with a far higher compression ratio than any real table has.
 func (w *workbook) countMarkup(part *zip.File) error {
 	if !w.opened[part] {
 		w.opened[part] = true

@@ -16,7 +16,7 @@ import (
 )
 
 // IncompleteLine ends a table that broke off after some rows were written. Its open quote is neither CSV nor JSON,
-// so import refuses the file.
+// so import rejects the file.
 const IncompleteLine = "\"INCOMPLETE: the export broke off here\n"
 
 // Writer writes a table of events, bookings or plans, so that Open reads back the same values.
@@ -31,7 +31,7 @@ type Writer struct {
 
 	title   string         // of a sheet
 	columns []outputColumn // all that the table may have
-	widths  []int          // how many of them it may still have; the first is enough so far
+	widths  []int          // the numbers of columns that are still possible; the first is enough so far
 
 	waiting spool
 	encoder *gob.Encoder // writes to waiting, through buffer
@@ -66,7 +66,7 @@ func columnsFor(parameters []dems.Parameter, heading func(dems.Parameter) string
 	return columns
 }
 
-// bookingHeading returns the heading of a parameter in a table of bookings. There "places" would be their number.
+// bookingHeading returns the heading of p in a table of bookings. Import would read "places" as a number of seats.
 func bookingHeading(p dems.Parameter) string {
 	switch p {
 	case dems.ParamPlaces:
@@ -77,7 +77,7 @@ func bookingHeading(p dems.Parameter) string {
 	return p.String()
 }
 
-// The columns of exported tables, and the places at which a table may end.
+// The columns of exported tables, and the numbers of columns that such a table can have.
 var (
 	eventColumns = slices.AppendSeq(
 		[]dems.Parameter{dems.ParamEventID, dems.ParamEventType, dems.ParamCapacity},
@@ -201,7 +201,7 @@ func (w *Writer) Write(line dems.ExportLine) error {
 	return w.writeRow(cells)
 }
 
-// WriteFollowing adds the line of NDJSON that lets the capacity of an event follow.
+// WriteFollowing adds the line of NDJSON that makes the capacity of event automatic.
 func (w *Writer) WriteFollowing(event dems.EventKey) error { return w.lines.writeFollowing(event) }
 
 func (w *Writer) writeRow(cells []string) error {
@@ -241,7 +241,7 @@ func (w *Writer) Close() {
 	}
 }
 
-// isImplied reports whether a row says the same without a column.
+// isImplied reports whether the value of p follows from the rest of the row, so that it needs no column.
 func isImplied(command *dems.Command, p dems.Parameter) bool {
 	return p == dems.ParamDate && !command.Event.ID.IsOwn() || p == dems.ParamSeats && command.Count() == 1
 }
@@ -279,11 +279,11 @@ func cellText(command *dems.Command, p dems.Parameter) string {
 	return command.Patch.Details.Text(p)
 }
 
-// lineWriter writes the operations of a batch stream. They have no keys: a key would make the import
-// into the same cluster a replay that restores nothing.
+// lineWriter writes the operations of a batch stream. They have no idempotency keys: with those, an import into the
+// same cluster would be a replay that restores nothing.
 //
-// An item of an order is a bookEvent with an orderID, which only import takes. A putOrder would drop the items
-// in other cities.
+// An item of an order is a bookEvent with an orderID, which only import accepts. A putOrder would drop the items in
+// other cities.
 type lineWriter struct {
 	*bufio.Writer
 	types []*dems.Command // that are not written yet
@@ -302,7 +302,7 @@ func (w *lineWriter) writeFollowing(event dems.EventKey) error {
 }
 
 func (w *lineWriter) writeTypes() {
-	// A plural that came after its singular would only relabel it.
+	// Sort in reverse, so that plurals go first: after "play", adding "plays" would only change that type's label.
 	slices.SortFunc(w.types, func(a, b *dems.Command) int { return strings.Compare(b.Event.TypeString(), a.Event.TypeString()) })
 	for _, command := range w.types {
 		_ = w.writeLine(command) // the buffer keeps the error

@@ -14,7 +14,7 @@ import (
 )
 
 // workbookWriter writes text as cells of the type text, which no spreadsheet computes. A table that
-// is longer than a sheet goes on in another.
+// is longer than a sheet continues in another.
 type workbookWriter struct {
 	target  io.Writer
 	file    *excelize.File
@@ -71,7 +71,7 @@ func (w *workbookWriter) startSheet() (err error) {
 }
 
 func (w *workbookWriter) write(cells []string) error {
-	for i, text := range cells { // excelize would cut it
+	for i, text := range cells { // excelize would silently truncate a text that is too long
 		if len(text) > excelize.TotalCellChars && len(utf16.Encode([]rune(text))) > excelize.TotalCellChars {
 			return fmt.Errorf("the column %s of %s is too long for a cell of a workbook; use --format csv", w.columns[i].name, cells[0])
 		}
@@ -118,9 +118,9 @@ func (w *workbookWriter) finish() error {
 
 func (w *workbookWriter) release() { _ = w.file.Close() }
 
-// In a workbook _x0041_ stands for A, so text that looks like it needs an escape. That of excelize
-// drops _xD800_ and changes _x0041_x0042_. So escapeCell does the escaping, and hides all underscores
-// from excelize as a control character that no event has. underscoreArchive restores them.
+// In a workbook _x0041_ stands for A, so text that looks like it must be escaped. The escaping of excelize drops
+// _xD800_ and changes _x0041_x0042_. So escapeCell does the escaping, and hides all underscores from excelize as a
+// control character that no event has. underscoreArchive restores them.
 const hiddenUnderscore = "\x7f"
 
 var (

@@ -20,12 +20,12 @@ import (
 type sheetReader struct {
 	book   *workbook
 	parser *sheetParser
-	hidden int            // rows
+	hidden int            // the number of hidden rows
 	spans  map[int][]span // of merged cells, by the index of their first column, from top to bottom
 }
 
-// openSheet reads a sheet once, because its merged cells come after its rows. That pass keeps no row, so it also
-// refuses a damaged or too large sheet early.
+// openSheet returns a reader for the sheet in part. It first makes an extra pass, because the merged cells are listed
+// after the rows. That pass keeps no row, and also rejects a damaged or oversized sheet early.
 func (w *workbook) openSheet(part *zip.File) (*sheetReader, error) {
 	whole, err := w.openPart(part)
 	if err != nil {
@@ -95,7 +95,7 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 	c := row.cells[index]
 	text, kind := c.trimmed(), c.kind
 	formatted := kind == formattedCell || kind == momentCell
-	if as == colIgnored && kind == momentCell { // --column may be advised for it
+	if as == colIgnored && kind == momentCell { // spell it as a date, so that --column can be advised for it
 		as = colDate
 	}
 	isText := slices.Contains(textColumns, as) || as == colTicketType || as == colTicketTypes
@@ -106,7 +106,7 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 		return text, errors.New("the formula in this cell has an error")
 	case kind == uncomputedCell, kind == zeroFormulaCell && r.book.uncomputed:
 		return "", errUncomputed
-	case kind == zeroFormulaCell && (isText || isID): // a reader of Texts may know that its column has numbers
+	case kind == zeroFormulaCell && (isText || isID): // the text is returned too, for Texts whose callers expect a number
 		return text, errUncomputed
 	case kind == momentCell && slices.Contains(numberColumns, as): // 4 March 2031 is not 47911 seats
 		shown, _ := r.shown(c)
@@ -115,13 +115,13 @@ func (r *sheetReader) value(row line, index int, as column) (string, error) {
 		return r.shown(c)
 	case isID && kind == longCell:
 		return text, errors.New("a spreadsheet keeps only 15 digits of a number; format the column as text and enter it again")
-	case isID && formatted: // 007 has its zeros, but 48,213 has no comma
+	case isID && formatted: // keep the leading zeros of 007, but not the comma of 48,213
 		shown, err := r.shown(c)
 		if kind == formattedCell && strings.TrimLeft(shown, "0") != text {
 			return text, err
 		}
 		return shown, err
-	case !r.book.exact: // a spreadsheet that opens an export in CSV keeps the apostrophe
+	case !r.book.exact: // an exported CSV file that was saved as a workbook keeps its apostrophes
 		text = unguard(text)
 	}
 

@@ -13,15 +13,18 @@ import (
 	"dems/internal/importing/sheet/when"
 )
 
-// season is the course of the dates without a year, in one order of day and month.
+// season tracks the months of the dates without a year, from row to row, to find out whether they cross New Year. In
+// September, November, February, for example, the far step back to February suggests that they do. There is one season
+// for each order of day and month.
 type season struct {
+	// months says which months occur, from index 1.
 	months      [13]bool
 	first, last int // months, in the order of the rows
-	// Steps from one row to the next: to an earlier month, to a later one, and those of more than half a year.
+	// These count the steps from one row to the next: to an earlier or a later month by up to half a year, and by more.
 	back, forth, farBack, farForth int
 
 	turn     int // the number of the row after the last far step back
-	turnStep int // in months
+	turnStep int // the length of that step across New Year: 3 from November to February
 }
 
 const halfYear = 6 // months
@@ -45,17 +48,18 @@ func (s *season) observe(month, row int) {
 	s.months[month], s.last = true, month
 }
 
-// shortestPause is the number of months without a date that parts two seasons.
+// shortestPause is the fewest months without a date that can separate two seasons.
 const shortestPause = 2
 
-// turnsOnce reports whether the dates are sorted, and run into a second year at the turn. If they span more than a
-// year, they may as well be two lists for one, so they must not pause there.
+// turnsOnce reports whether the dates are sorted, and cross New Year once, at the row s.turn. Dates that would then
+// span more than a year could also be two lists for the same year, so they qualify only if the step across New Year is
+// short.
 func (s *season) turnsOnce() bool {
 	return s.farBack == 1 && s.back+s.farForth == 0 && (s.last <= s.first || s.turnStep <= shortestPause)
 }
 
-// begins returns the month with which the dates begin if they seem to run into a second year, and else 0. Unless they
-// are sorted, it is the one after their longest pause. With sure, the user has said that they do.
+// begins returns the first month of the season if the dates seem to cross New Year, or else 0. For unsorted dates, that
+// is the month after the longest gap. sure means that the user has passed --two-years.
 func (s *season) begins(sure bool) int {
 	if s.turnsOnce() {
 		return s.first
@@ -63,6 +67,7 @@ func (s *season) begins(sure bool) int {
 
 	month, longest := s.first, 0
 	for candidate := 1; candidate <= 12; candidate++ {
+		// Count the empty months directly before candidate, wrapping around from January to December.
 		pause := 0
 		for s.months[candidate] && !s.months[(candidate+22-pause)%12+1] {
 			pause++
@@ -81,7 +86,7 @@ func (s *season) begins(sure bool) int {
 
 // monthsOf returns the month in which a cell without a year begins, with the day first and with the month first.
 func (r *Reading) monthsOf(text string, c column) (months [2]int) {
-	const years = 28 // after which the days of the week repeat
+	const years = 28 // the calendar repeats after that, so some year fits any weekday in text
 
 	for i := range years {
 		span, err := r.parseSpan(text, c, cmp.Or(r.options.Year, 2000)+i)
@@ -98,8 +103,8 @@ func (r *Reading) monthsOf(text string, c column) (months [2]int) {
 	return months
 }
 
-// season returns the course of the dates in the file's order, and the position of that among the orders. While the
-// order is open and matters, it is empty.
+// season returns the season for the file's order of day and month, and the index of that order in orders. The season is
+// empty if the order is unknown and makes a difference.
 func (r *Reading) season() (*season, int) {
 	o := slices.Index(orders[:], cmp.Or(r.options.DateOrder, r.dates.order))
 	if o < 0 && r.dates.seasons[0] != r.dates.seasons[1] {
@@ -158,7 +163,7 @@ func (p *rowParser) findYear() int {
 			continue
 		}
 
-		if !r.fitsYear(p.yearless(text, c), year+1) && !p.options.TwoYears { // its day of the week says so
+		if !r.fitsYear(p.yearless(text, c), year+1) && !p.options.TwoYears { // its weekday rules out the next year
 			return year
 		}
 		if !p.options.TwoYears {
@@ -174,8 +179,8 @@ func (p *rowParser) findYear() int {
 	return year
 }
 
-// windowYear returns the year for an opens or a closes that has none: that of the option or the next, whichever is
-// nearer to the event. It reports false if sales would open after the event in both, or close long after it.
+// windowYear returns the year for the column c, opens or closes, if its date has none: --year or the following year,
+// whichever is nearer to the event. fits is false if sales would open after the event in both, or close long after it.
 func (p *rowParser) windowYear(c column) (year int, fits bool) {
 	const latestClose = 31 * when.Day // after the last day
 
@@ -232,7 +237,7 @@ var fullYear = regexp.MustCompile(`20\d\d`)
 // yearFlag returns the advice for dates without a year: the likeliest year that fits their days of the week.
 // It returns nil if none fits half of them.
 func (r *Reading) yearFlag() *Flag {
-	const yearsAround = 6 // each day of the week comes up among them
+	const yearsAround = 6 // a date falls on every weekday within this many years of now
 
 	if r.dates.hasYearFlag {
 		return r.dates.yearFlag
@@ -266,10 +271,12 @@ func (r *Reading) yearFlag() *Flag {
 	return r.dates.yearFlag
 }
 
-// likeWorks matches the headings of a table about works, which have years of their own.
+// likeWorks matches the headings of a table about films or music, whose year column may be the year of release.
 var likeWorks = regexp.MustCompile(`film|movie|director|regie|realisat|album|composer|release`)
 
-// checkYearColumns leaves out a column year that does not run with the dates, since it is that of a film or the like.
+// checkYearColumns ignores a year column that does not seem to belong to the dates, such as a film's year of release.
+// In a column that does, the year changes only by one, and the month then moves the other way, as from December to
+// January.
 func (r *Reading) checkYearColumns() error {
 	const oldest = 10 // years before today
 

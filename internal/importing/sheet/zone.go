@@ -69,8 +69,9 @@ func (r *Reading) zoneNamed(name string) *time.Location {
 	return zone
 }
 
-// readZones deals with times that name another zone than the city's. Programs write that of the venue throughout, so
-// their times stay, with a note. A person who names a zone may mean viewers elsewhere, so import asks.
+// readZones handles times with a time zone other than the city's. Applications write the venue's zone in every row, so
+// their times are kept, with a note. A person who types a zone may mean viewers elsewhere, so the user is asked for
+// --zones.
 func (p *rowParser) readZones(start, end *point) {
 	written, name := start.written, cmp.Or(start.written.Zone, end.written.Zone, p.text(colZone))
 	isLeftToVenue := start.inUTC && p.options.Zones != convertZones
@@ -108,8 +109,8 @@ func (p *rowParser) readZones(start, end *point) {
 	}
 }
 
-// isOffsetOf reports whether a name such as "(UTC-05:00) Eastern Time" has an offset that a zone has in the year of a point.
-// Programs write that of the winter throughout.
+// isOffsetOf reports whether the offset in name, such as "(UTC-05:00) Eastern Time", is that of zone in January or July
+// of at's year. Either will do, because applications write the winter offset all year.
 func isOffsetOf(zone *time.Location, name string, at point) bool {
 	name, _, _ = strings.Cut(name, ")")
 	offset, valid := when.ParseZone(name)
@@ -126,7 +127,8 @@ func (at point) offsetIn(zone *time.Location) time.Duration {
 	return time.Duration(seconds) * time.Second
 }
 
-// withOffset returns a point to be converted from its written offset, or else from a zone. It reports whether either is known.
+// withOffset sets the offset of at from its cell, or else from the zone zoneName, and marks it for conversion by
+// toVenue. It reports false if neither is known.
 func (p *rowParser) withOffset(at point, zoneName string) (point, bool) {
 	switch zone := p.reading.zoneNamed(zoneName); {
 	case at.inUTC:
@@ -142,8 +144,9 @@ func (p *rowParser) withOffset(at point, zoneName string) (point, bool) {
 	return at, true
 }
 
-// endWithOffset is withOffset for an end, since clocks may change during an event. It reports whether the end has an
-// offset of its own that is yet to be dealt with. One that names none, or comes from a duration, has that of the start.
+// endWithOffset is like withOffset, for end. Its offset can differ from that of start, because clocks may change during
+// an event. It reports whether it has found a separate offset for end. An end without one, or one that comes from a
+// duration, gets the offset of start.
 func (p *rowParser) endWithOffset(start, end point, zoneName string) (point, bool) {
 	if !end.clock.Valid() || end.inUTC {
 		return end, false
@@ -215,7 +218,8 @@ func (p *rowParser) instant(c column) time.Time {
 		return time.Time{}
 	}
 
-	// A window that opens on a day opens when that begins. One that closes on a day may close at either end.
+	// opens may be a date alone, which means the start of that day. closes, the field with After set, needs a time,
+	// because a date alone could mean either end of the day.
 	hasClock := m.Clock.Valid() || c.field().After == 0
 	if err != nil || !m.HasDate() || !hasClock {
 		p.fail(c, advice)
@@ -246,8 +250,8 @@ func (p *rowParser) instant(c column) time.Time {
 	return wall
 }
 
-// inZone returns the moment at which the clocks of a zone show a time that is given as if in UTC. It refuses the
-// hours that they skip or show twice.
+// inZone returns the moment at which the clocks in zone show wall, a local time that is stored as if it were UTC. It
+// rejects a time that is skipped or repeated when the clocks change.
 func inZone(wall time.Time, zone *time.Location) (time.Time, error) {
 	var found time.Time
 	for _, near := range []time.Time{wall.Add(-when.Day), wall.Add(when.Day)} {

@@ -22,7 +22,7 @@ type Clock struct {
 	Notation Notation
 }
 
-// Notation says how far a time shows its half of the day.
+// Notation is how a time was written, which determines whether AM and PM can be told apart.
 type Notation uint8
 
 // The notations.
@@ -40,7 +40,7 @@ func (c Clock) Valid() bool { return c.Notation != 0 }
 // IsOpen reports whether the time may be in either half of the day.
 func (c Clock) IsOpen() bool { return c.Notation >= Padded }
 
-// ShowsFullDay reports whether the time is written as only a clock of 24 hours shows it.
+// ShowsFullDay reports whether the time is written in a way that only the 24-hour clock uses.
 func (c Clock) ShowsFullDay() bool { return c.Notation == FullDay || c.Notation == Padded }
 
 // TimeOfDay converts the time. Midnight at the end of the day is 00:00.
@@ -79,14 +79,15 @@ func (c Clock) In(slot dems.Slot) Clock {
 // ErrHalfOfDay is the error of an end that may be in the same evening or on the next morning.
 var ErrHalfOfDay = errors.New("this may be in the evening or on the next morning: write it as 21:30 or as 09:30")
 
-// Settle reads the start and the end of an event by each other. In "7:30 - 9 PM" and in "7:30 PM - 9:30" both
+// Settle decides whether start and end are AM or PM by comparing them. In "7:30 - 9 PM" and in "7:30 PM - 9:30" both
 // are in the evening, and "11:00 - 1:00" lasts two hours.
 func Settle(start, end Clock) (Clock, Clock, error) {
 	if !start.Valid() || !end.Valid() {
 		return start, end, nil
 	}
 
-	// The first moment after the start at which a clock face shows the end.
+	// next is the first time after start at which a 12-hour clock shows end. The -1 and +1 make a remainder of zero a
+	// whole period: equal times are 12 hours apart, and midnight is 24:00.
 	next := start.Time + (end.Time-start.Time+2*Day-1)%halfDay + 1
 	later := Clock{(next-1)%Day + 1, Marked}
 	unpadded := start.IsOpen() && start.Notation != Padded
@@ -108,7 +109,7 @@ func Settle(start, end Clock) (Clock, Clock, error) {
 var clockPattern = regexp.MustCompile(`^(\d{1,2})(?:(?:[:.]| ?([hu]) ?)(\d\d)(?::(\d\d(?:[.,]\d{1,9})?))?)? ?` +
 	`(?:(h|hs|hrs?|heures?|horas|uhr|u|uur)\.?|([ap])\.? ?m?\.?)?$`)
 
-// ErrClock is the error of a cell that is no time of day.
+// ErrClock is the error of a cell that is not a time of day.
 var ErrClock = errors.New("enter a time of day, such as 19:00 or 7:00 PM, or a range, such as 2pm - 4pm")
 
 // simplify returns text in lower case, with single plain spaces and plain hyphens.

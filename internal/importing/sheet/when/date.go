@@ -36,7 +36,7 @@ type Moment struct {
 	Zone       string        // the name in the tz database of a zone such as EST
 }
 
-// IsFarFrom reports whether the moment has a date that is neither in a year nor in one beside it.
+// IsFarFrom reports whether m has a date whose year differs from year by more than one.
 func (m Moment) IsFarFrom(year int) bool {
 	distance := 2000 + int(cmp.Or(m.dayFirst, m.monthFirst).Year) - year
 	return m.HasDate() && (distance < -1 || distance > 1)
@@ -112,7 +112,7 @@ var (
 	dateTokens = regexp.MustCompile(`\d+(?:st|nd|rd|th|er)?\b|\d+|\pL+|[^ ,./()-]`)
 	// unixTime matches the seconds since 1970 from 2001 to 2096.
 	unixTime = regexp.MustCompile(`^[1-3]\d{9}$`)
-	// twoDays matches "10-12 March", "10/12 March", "March 10-12" and "10-12/3", whose last number is no year.
+	// twoDays matches "10-12 March", "10/12 March", "March 10-12" and "10-12/3", whose last number is not a year.
 	twoDays = regexp.MustCompile(`(?:^| )\d\d?\pL*\.? ?[-/, ] ?\d\d?\pL*\.? \pL+\.?$|\pL\.? \d+\pL* ?[-/] ?\d\d?\pL*$|` +
 		`\d\pL*\.? ?- ?\pL+\.?,? \d\d?\pL*\.? \pL+\.?$|^\d\d? ?- ?\d\d?[/.]\d\d?\.?$|^\d\d?/\d\d? ?- ?\d\d?$`)
 )
@@ -207,8 +207,8 @@ var (
 // differ between the languages.
 var fillers = strings.Fields(`of the le de del den am il el 年 月 日 mo tu we th fr sa su di mi do so ma wo vr za zo`)
 
-// lookUp returns the position, modulo cycle, of the names that begin with a word. It returns -1 if
-// there is none, or if they differ.
+// lookUp returns the index, modulo cycle, of the names that begin with word. cycle is the number of names in each
+// language. It returns -1 if none matches, or if the matches disagree, as juin and juillet do for "jui".
 func lookUp(names []string, cycle int, word string) int {
 	found := -1
 	for i, name := range names {

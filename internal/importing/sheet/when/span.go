@@ -43,7 +43,7 @@ var (
 	between = regexp.MustCompile(` ?[-~/→] ?| (?:to|till?|until|through|bis|à|au|a|al|alle|hasta|tot|t/m) |` +
 		`[.,]? end(?:s| time):? `)
 
-	// looseRange matches the end of "10:00-12:00", which is no offset from UTC as that of "T10:00-05:00" is.
+	// looseRange matches the end of "10:00-12:00", which is not an offset from UTC as that of "T10:00-05:00" is.
 	looseRange = regexp.MustCompile(`(?:^| )\d{1,2}(?::\d\d| ?h ?\d*|(?:[:.]\d\d)? ?[ap]m) ?-\d{1,2}(?::\d\d)?$`)
 
 	// bareEnd matches the end of "10:00-1130".
@@ -55,7 +55,7 @@ var (
 	monthAndDay   = regexp.MustCompile(`^(\pL+\.? )\d{1,2}\pL*$`)
 )
 
-// maxSpanBytes is more than any range has. It bounds the search for the middle of one.
+// maxSpanBytes is longer than any real range. It limits the work of parseRange, which tries every separator.
 const maxSpanBytes = 200
 
 // ParseSpan parses a moment, a range of two, a slot or "all day". The year completes dates without one.
@@ -125,7 +125,7 @@ func parseAfterDoors(text, start string, year int) (Span, error) {
 	return span, err
 }
 
-// hasOffset reports whether the end of a range such as "2031-03-04 19:00-05:00" is rather an offset.
+// hasOffset reports whether the end of a range such as "2031-03-04 19:00-05:00" is more likely an offset from UTC.
 func hasOffset(span Span) bool {
 	const endOfNight = 3 * time.Hour
 
@@ -151,7 +151,7 @@ func parseRange(text string, year int) (Span, error) {
 		}
 		bothDated := span.Start.HasDate() && span.End.HasDate()
 		if middle == "/" && !(bothDated && len(left) >= len(time.DateOnly)) {
-			continue // only ISO 8601 writes a range so; 14:00/19:00 are two shows
+			continue // only ISO 8601 writes a range with a slash; 14:00/19:00 are two shows
 		}
 
 		if err == nil {
@@ -188,7 +188,7 @@ func parseEnds(left, right string, year int) (Span, error) {
 			left = leadingNumber.ReplaceAllString(right, number[1])
 		}
 		if end.HasDate() && !beginsWithDay(right) {
-			return Span{}, ErrDate // 1-2-3-2031 is no range
+			return Span{}, ErrDate // 1-2-3-2031 is not a range
 		}
 	}
 
@@ -224,7 +224,7 @@ func beginsWithDay(date string) bool {
 	return leadingNumber.MatchString(date) && !strings.Contains(date, "-")
 }
 
-// isAfter reports whether one date is in a later month than another, in either order.
+// isAfter reports whether a is in a later month than b. It is false if either depends on the order of day and month.
 func isAfter(a, b Moment) bool {
 	certain := a.HasDate() && b.HasDate() && !a.DependsOnOrder() && !b.DependsOnOrder()
 	return certain && a.dayFirst.MonthNumber() > b.dayFirst.MonthNumber()

@@ -82,7 +82,8 @@ var twoWords = func() *regexp.Regexp {
 	return regexp.MustCompile(`^` + words + `[,:]? |,? ` + words + `$`)
 }()
 
-// parseBesideWeekdays reads a range such as "Fri-Mon 1-4 August". A longer one, as in "Mon-Fri 4-15 August", leaves days out.
+// parseBesideWeekdays reads a range such as "Fri-Mon 1-4 August". It rejects one that is longer than a week, because
+// "Mon-Fri 4-15 August" skips the weekend, and so is not one range.
 func parseBesideWeekdays(text string, year int) (Span, error) {
 	match := twoWords.FindStringSubmatch(text)
 	if match == nil {
