@@ -83,7 +83,7 @@ func (p *Plan) noteHall(t *target, before *dems.EventView, id dems.PlanID, given
 	if categories == "" {
 		categories, replaced = before.Details.Categories, former
 	}
-	categories, _ = l.addCategories(categories, replaced, p.ushers())
+	categories, _ = l.addCategories(categories, replaced, p.hasUshering())
 	if note := CountedNote(id, l.plan(), categories); l != nil && t.changesSeats && note != "" {
 		p.note("%s", note)
 	}

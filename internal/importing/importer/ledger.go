@@ -198,7 +198,7 @@ func (p *Plan) enterEvent(step *Step) (dems.Code, dems.PlaceList) {
 		}
 	}
 
-	next, code, places := s.withLayout(p.halls.layouts[after.Plan], command, &after, p.ushers())
+	next, code, places := s.withLayout(p.halls.layouts[after.Plan], command, &after, p.hasUshering())
 	if code != dems.OK {
 		return code, places
 	}

@@ -10,13 +10,13 @@ import (
 
 // This file has what the ledger does about numbered seats.
 
-// ushers reports whether the cluster has feature.Ushering, the rules for numbered seats from feature level 5 on.
-func (p *Plan) ushers() bool { return feature.Has(p.options.Level, feature.Ushering) }
+// hasUshering reports whether the cluster has feature.Ushering, the rules for numbered seats from feature level 5 on.
+func (p *Plan) hasUshering() bool { return feature.Has(p.options.Level, feature.Ushering) }
 
 // withLayout returns a copy of s with the layout l, and with the categories, capacity and blocked places that the event
 // has after command. If the cluster would reject the change, it returns the code and the places at fault.
 func (s *stock) withLayout(
-	l *layout, command *dems.Command, after *dems.Details, ushers bool,
+	l *layout, command *dems.Command, after *dems.Details, hasUshering bool,
 ) (stock, dems.Code, dems.PlaceList) {
 	next := *s
 	next.rules, next.layout = rulesOf(command.Event.ID, after), l
@@ -25,7 +25,7 @@ func (s *stock) withLayout(
 	}
 
 	if l != nil {
-		if code := s.countPlaces(&next, command, ushers); code != dems.OK {
+		if code := s.countPlaces(&next, command, hasUshering); code != dems.OK {
 			return next, code, ""
 		}
 
@@ -59,20 +59,20 @@ func (s *stock) follow(next *stock, command *dems.Command) {
 }
 
 // countPlaces sets the categories and the capacity of next from its layout. s is the stock before command.
-func (s *stock) countPlaces(next *stock, command *dems.Command, ushers bool) dems.Code {
+func (s *stock) countPlaces(next *stock, command *dems.Command, hasUshering bool) dems.Code {
 	l, replaced := next.layout, s.layout
 	if command.Patch.Changes(dems.ParamCategories) {
 		replaced = nil
 	}
 
 	var fit bool
-	if next.rules.categories, fit = l.addCategories(next.rules.categories, replaced, ushers); !fit {
+	if next.rules.categories, fit = l.addCategories(next.rules.categories, replaced, hasUshering); !fit {
 		return dems.UnknownCategory
 	}
 
 	followsPlan := s.capacity == int(l.SeatsWithin(s.rules.categories.All()))
 	if command.Patch.Changes(dems.ParamPlan) {
-		followsPlan = !ushers || s.capacity >= int(s.layout.plan().SeatsWith(s.rules.categories.All()))
+		followsPlan = !hasUshering || s.capacity >= int(s.layout.plan().SeatsWith(s.rules.categories.All()))
 	}
 	if followsPlan {
 		next.capacity = int(l.SeatsWithin(next.rules.categories.All()))
@@ -142,19 +142,19 @@ func (p *Plan) placingOf(command *dems.Command, item dems.Item) placing {
 		return placing{}
 	}
 
-	isLocal := p.options.User.City == item.Event.ID.City || !p.ushers()
+	isLocal := p.options.User.City == item.Event.ID.City || !p.hasUshering()
 	byManager := p.options.User.IsManager() && isLocal
 	for _, hold := range p.ledger.holds[guest{item.Event, command.Customer}] {
 		if hold.OrderID == "" {
-			return s.findPlaces(insteadOf(hold, item, command), &hold, byManager, p.ushers())
+			return s.findPlaces(insteadOf(hold, item, command), &hold, byManager, p.hasUshering())
 		}
 	}
-	return s.findPlaces(item, nil, byManager, p.ushers())
+	return s.findPlaces(item, nil, byManager, p.hasUshering())
 }
 
 // findPlaces is like placingOf for a known stock, which it does not change. hold is the hold that item replaces, or
 // nil.
-func (s *stock) findPlaces(item dems.Item, hold *dems.Party, byManager, ushers bool) placing {
+func (s *stock) findPlaces(item dems.Item, hold *dems.Party, byManager, hasUshering bool) placing {
 	c := placing{hall: s.hall}
 	var own []seating.Place
 	if hold != nil {
@@ -167,7 +167,7 @@ func (s *stock) findPlaces(item dems.Item, hold *dems.Party, byManager, ushers b
 	if item.Places != "" {
 		room += s.pick(&c, item, own, byManager)
 	} else if s.layout.has(item.Category) {
-		if c.taken = choose(s.hall.Chooser(ushers), item, own); c.taken == nil {
+		if c.taken = choose(s.hall.Chooser(hasUshering), item, own); c.taken == nil {
 			c.code = dems.NotTogether
 		}
 	}

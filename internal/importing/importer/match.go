@@ -41,7 +41,7 @@ func (p *Plan) matchEvents() error {
 
 		m.nameNew()
 		if p.options.SkipInvalid {
-			p.holdIfUnsettled(d, rows)
+			p.rejectIfUnsettled(d, rows)
 		}
 		if err := p.file.Proceed(); err != nil {
 			return err

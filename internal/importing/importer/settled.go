@@ -20,10 +20,10 @@ func (p *Plan) eventAfter(w *wish) *event {
 	return newEvent(view)
 }
 
-// holdIfUnsettled rejects all rows of the day d if importing the valid ones would change how any of them is matched
+// rejectIfUnsettled rejects all rows of the day d if importing the valid ones would change how any of them is matched
 // next time. Otherwise an ambiguous row could be skipped now and imported by the next run, on a guess that nobody has
 // seen.
-func (p *Plan) holdIfUnsettled(d day, rows []*wish) {
+func (p *Plan) rejectIfUnsettled(d day, rows []*wish) {
 	inDoubt := slices.IndexFunc(rows, func(w *wish) bool { return p.invalid[w.index] })
 	if inDoubt < 0 || p.staysSettled(d, rows) {
 		return

@@ -260,7 +260,7 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 		details.Plan = ""
 	}
 	if l := p.layoutAfter(command.Event); l != nil && details.Categories != "" {
-		if all, fit := l.addCategories(details.Categories, nil, p.ushers()); fit {
+		if all, fit := l.addCategories(details.Categories, nil, p.hasUshering()); fit {
 			details.Categories = all
 		}
 	}
@@ -275,7 +275,7 @@ func (p *Plan) putEvent(step *Step, row *sheet.Row, w *wish) {
 		return
 	}
 
-	if details.Plan != "" && !p.ushers() && !command.CapacityFollows { // the plan would lift a limit
+	if details.Plan != "" && !p.hasUshering() && !command.CapacityFollows { // the plan would lift a limit
 		command.Capacity = cmp.Or(command.Capacity, p.limitOf(present))
 	}
 
