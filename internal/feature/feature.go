@@ -19,36 +19,40 @@ const (
 	// BoxOffice means that events have details and revisions, that seats can be held and waited for,
 	// and that entries carry the confirmed time.
 	BoxOffice
-	// OwnedKeys means that idempotency keys have owners, who share a full table.
+	// OwnedKeys means that each idempotency key has an owner, so that a full table of keys is shared among the owners.
 	OwnedKeys
 	// LargeBatches means that the batches of streams may have more commands than others.
 	LargeBatches
 	// MoreDetails means that events can have any number of details, not only the first eight.
 	MoreDetails
-	// Catalogue means own IDs and types, dates that can change, zones, settings, and removal to a named event.
+	// Catalogue means custom IDs and types, dates that can change, zones, settings, and removal to a named event.
 	Catalogue
 	// Orders means several seats, categories, orders, tickets and their check-in, shops and doors.
 	Orders
-	// Tickets means that orders have revisions, and that tickets survive a move, can be replaced and can step out.
-	// It includes the salts of codes, long holds, and lists that wait for sales to open.
+	// Tickets means that orders have revisions, and that tickets stay valid when rebooked, can be replaced and can be
+	// checked out. It includes salted ticket codes, long holds, and waiting lists that are not served before sales
+	// open.
 	Tickets
 	// Seating means plans and numbered seats.
 	Seating
 	// Ushering means that a plan keeps an event's limits, that parties are seated close together and say when they are
 	// split, that a ticket can get another place, and that an order can take over a held one.
 	Ushering
-	// FailedCommands means that a command which meets a bug on a majority is refused, and has no effect.
+	// FailedCommands means that a command which triggers a bug on a majority of the nodes is rejected, and has no
+	// effect.
 	FailedCommands
-	// ContainedBugs means that a command which hangs is refused as well, and that a bug holds back only those who
-	// meet it.
+	// ContainedBugs means that a command which hangs is rejected as well, and that a bug holds back only those who
+	// trigger it.
 	ContainedBugs
 	// Drawings means that a plan can have a drawing.
 	Drawings
-	// StatedCapacity means that an event knows whether its capacity was sent, or follows its plan and its categories.
+	// StatedCapacity means that an event knows whether its capacity is fixed, or automatically follows its plan and its
+	// categories.
 	StatedCapacity
-	// SplitParties means that every answer with the places of a party says whether it is split.
+	// SplitParties means that every response with the places of a party says whether it is split.
 	SplitParties
-	// SecondTry means that a removal which ends a cart tries the guests whom it has cancelled once more.
+	// SecondTry means that if removing an event releases held seats, the customers who could not be rebooked are tried
+	// once more.
 	SecondTry
 	// Seasons means that an event is over after its last day. It can then be archived, and its sales can end by
 	// themselves. It includes the version of a guest list, and the used tickets of a removal.
@@ -56,9 +60,10 @@ const (
 	// TicketTypes means that events list ticket types, and that the seats of orders have them. It includes that an item
 	// which shrinks keeps its used tickets before those whose places are picked.
 	TicketTypes
-	// Regrouping means that a change names the parties which another plan splits or joins, and revises their orders.
+	// Regrouping means that the change feed lists the parties that a new seating plan splits or joins, and that their
+	// orders get new revisions.
 	Regrouping
-	// DroppedDrawings means that the change of a put says so if it has dropped the plan's drawing.
+	// DroppedDrawings means that the change feed says when uploading a seating plan has discarded its drawing.
 	DroppedDrawings
 	// ShowEnds means that sales can close when an event ends in its city, and that the state has the offsets of time zones.
 	ShowEnds
