@@ -19,7 +19,7 @@ const header = /** @type {HTMLElement} */ (document.getElementById('top'));
 const notices = /** @type {HTMLElement} */ (document.getElementById('notices'));
 const main = /** @type {HTMLElement} */ (document.getElementById('main'));
 
-/** wishKey names the link to an event with which somebody has come who is not signed in yet. */
+/** wishKey is the storage key for an event link that a visitor opened before signing in. */
 const wishKey = 'dems-wish';
 
 const expired = 'Your session has expired or been revoked. Please sign in again.';
@@ -164,7 +164,7 @@ class Frame {
     }
 
     const name = asked === 'who' || this.#tabs().includes(asked) ? asked : this.#home();
-    if (name !== asked && identity.value) { // until the user is known, the address keeps the wish
+    if (name !== asked && identity.value) { // until the user is known, the URL keeps the requested view
       history.replaceState(null, '', `#${name}`);
     }
     return name;
@@ -272,7 +272,7 @@ addEventListener('hashchange', changed);
 addEventListener('storage', () => frame?.session.credentials.haveLeftDevice && enter(Credentials.stored()));
 signOuts.addEventListener('message', ({data}) => data === frame?.session.user && enter(new Credentials()));
 document.querySelector('.skip')?.addEventListener('click', (event) => {
-  event.preventDefault(); // the address names the view
+  event.preventDefault(); // the URL's fragment selects the view, so it must not change
   main.focus();
 });
 

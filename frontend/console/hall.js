@@ -60,11 +60,15 @@ class HallElement extends HTMLElement {
   /** @type {Item[]} the cart as the shop has set it */
   #given = [];
   #cart = new HallCart();
-  /** @type {Item[] | undefined} what the form has sent when the buyer left the page */
+  /** @type {Item[] | undefined} what the form has sent when the customer left the page */
   #sent = undefined;
-  /** wasCleared is true from when another event has cleared the choice until the next one. */
+  /**
+   * wasCleared is true after a change of the event attribute has cleared the selection, until the next seat is picked.
+   */
   #wasCleared = false;
-  /** isAnnouncing is true during the event change and its microtasks, in which a shop cannot have held anything. */
+  /**
+   * isAnnouncing is true while a change event and its microtasks run. A shop cannot have placed a hold that quickly.
+   */
   #isAnnouncing = false;
   /** @type {HallReader | undefined} while the element is in a page */
   #reader = undefined;
@@ -88,7 +92,7 @@ class HallElement extends HTMLElement {
     });
   }
 
-  /** @returns {Item[]} An order has one item for an event and category, so picked places replace a mere number. */
+  /** @returns {Item[]} An order has one item for an event and category, so picked seats replace a mere number. */
   get items() {
     const picked = this.#choice.parties.map((party) => ({...eventOf(this.#event), ...this.#types.addTo(party)}));
     const isReplaced = (/** @type {Item} */ {places, category}) => {
@@ -105,7 +109,8 @@ class HallElement extends HTMLElement {
     // JSON also copies a framework's proxies. A booked item has tickets, which no request takes.
     this.#given = JSON.parse(JSON.stringify(items?.map((item) => ({...item, tickets: undefined})) ?? []));
 
-    // Items that only answer a change, take from the choice or give it other types are no sign of a hold.
+    // Setting items normally means that the shop has held them. It doesn't if the shop only echoes a change event,
+    // removes seats from the selection, or changes their ticket types.
     const {chosen} = this.#choice;
     const given = this.#givenPlaces;
     const isRetyped = given.some(({name, type}) => type !== undefined && type !== this.#types.typeOf(name));
@@ -120,9 +125,9 @@ class HallElement extends HTMLElement {
     });
   }
 
-  /** @param {boolean} isHeld whether the shop has just held the given places */
+  /** @param {boolean} isHeld whether the shop has just held the given seats */
   #showGiven(isHeld) {
-    // As in an order, a place that is given without types keeps the one that it has.
+    // As in an order, a seat that is given without types keeps the one that it has.
     for (const {name, type} of this.#givenPlaces) {
       if (type !== undefined || !this.#choice.chosen.has(name)) {
         this.#types.set(name, type);
@@ -287,8 +292,8 @@ class HallElement extends HTMLElement {
   }
 
   /**
-   * watchForm keeps the cart of a buyer who comes back to a page that the browser has kept. The shop holds what the
-   * form has sent, and could not tell this page.
+   * watchForm restores the cart when a customer returns to a page in the browser's back/forward cache. The shop has
+   * held the seats that the form sent, but had no way to tell this page.
    * @param {AbortSignal} signal
    */
   #watchForm(signal) {
@@ -345,7 +350,7 @@ class HallElement extends HTMLElement {
   }
 
   /**
-   * room returns how many more seats the buyer can get. Those of her cart are not available, but she can have them.
+   * room returns how many more seats the customer can pick. Seats in their own cart count as available to them.
    * @param {string} [category] by default all
    */
   #room(category) {
@@ -363,7 +368,7 @@ class HallElement extends HTMLElement {
     return available + own - picked.length;
   }
 
-  /** obstacle returns the categories whose free places cannot be picked, and why. */
+  /** obstacle returns the categories whose free seats cannot be picked, and why. */
   #obstacle() {
     const words = this.#words;
     const {hall, letters = '', sales: {opens = '', closes = ''} = {}} = this.#reader ?? {};
@@ -382,7 +387,7 @@ class HallElement extends HTMLElement {
       return {barred: all, why: this.#choice.chosen.size > 0 ? words.noMoreAtAll : words.soldOut};
     }
 
-    // A category without a free place needs no words.
+    // A category without a free seat needs no words.
     const barred = all.filter((name) => {
       return this.#room(name) <= 0 && hall?.places.some(({category}, i) => category === name && letters[i] === '.');
     });
@@ -461,7 +466,7 @@ function textsOf(object) {
 }
 
 /**
- * isShown does without checkVisibility in Safari before 17.4.
+ * isShown reports whether element is visible. Safari before 17.4 lacks checkVisibility.
  * @param {(Element & {checkVisibility?: (options: object) => boolean}) | null} element
  */
 function isShown(element) {

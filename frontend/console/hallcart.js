@@ -1,14 +1,14 @@
-// Which taken places are the buyer's own, for <dems-hall>. A map does not say who has a place.
+// Which taken seats are the customer's own, for <dems-hall>. A map does not say who has a seat.
 
 /** mapAge is after how many milliseconds a map shows a hold, even through a cache. */
 const mapAge = 3000;
 
 /**
- * HallCart follows the places that a shop has named as held.
+ * HallCart follows the seats that a shop has named as held.
  *
- *     state    the place                       until the map has it as
- *     claimed  counts as the buyer's           taken (held), or still free after mapAge (forgotten)
- *     held     counts as the buyer's           free (lapsed)
+ *     state    the seat                        until the map has it as
+ *     claimed  counts as the customer's        taken (held), or still free after mapAge (forgotten)
+ *     held     counts as the customer's        free (lapsed)
  *     lapsed   can be claimed again            taken (lost)
  *     lost     is somebody else's, if claimed  free (lapsed)
  */
@@ -36,7 +36,7 @@ export class HallCart {
     }
   }
 
-  /** @param {string[]} names stay the buyer's if they are. The others are given up. */
+  /** @param {string[]} names the seats to keep. All other claimed or held seats are forgotten. */
   keep(names) {
     this.names.filter((name) => !names.includes(name)).forEach((name) => this.#places.delete(name));
   }

@@ -20,7 +20,7 @@ import {deadline, either} from './common/time.js';
 /** salesAge is after how many milliseconds the event is read again. */
 const salesAge = 5000;
 
-/** patience is for how many milliseconds an answer may fail to begin. Then the next poll asks again. */
+/** patience is how many milliseconds to wait for a response to begin. After that, the next poll tries again. */
 const patience = 5000;
 
 /** @type {Record<string, Problem>} */
@@ -36,13 +36,13 @@ const problemsByCode = {
 export class HallReader {
   /** @type {import('./common/hall.js').Hall | undefined} */
   hall = undefined;
-  /** letters has the state of each place. */
+  /** letters has the state of each seat. */
   letters = '';
   /** @type {Problem | undefined} */
   problem = undefined;
   /** @type {Sales} empty while it is unknown, as behind a proxy that passes only maps and plans */
   sales = {};
-  /** @type {string[] | undefined} they outlast a failed read of the event, since the buyer's items have them */
+  /** @type {string[] | undefined} they survive a failed read of the event, since the customer's items have them */
   ticketTypes = undefined;
   /** trouble is what the last response has said about the server's load. */
   trouble = {isBusy: false, retryAfter: 0};
@@ -106,7 +106,7 @@ export class HallReader {
 
   /**
    * readSales reads the event early if a seat may have come free where none was available.
-   * @param {string} letters the new state of each place
+   * @param {string} letters the new state of each seat
    * @returns {Promise<Sales>}
    */
   async #readSales(letters) {
@@ -127,7 +127,8 @@ export class HallReader {
   }
 
   /**
-   * explainSilence tells a refused origin from an outage, which look alike to a page: any origin may load the script.
+   * explainSilence distinguishes an origin that CORS blocks from an outage, which look alike to a page. Any origin may
+   * load the script, so if that works while the API does not, the origin is blocked.
    * @returns {Promise<Problem>}
    */
   async #explainSilence() {
@@ -137,7 +138,7 @@ export class HallReader {
   }
 
   /**
-   * ask leaves the ETag to the browser. A header of its own would cost a preflight request.
+   * ask leaves the ETag to the browser. Setting If-None-Match here would cost a preflight request.
    * @param {string} path
    */
   #ask(path, method = 'GET') {

@@ -3,7 +3,7 @@
 import {html} from './common/markup.js';
 
 /**
- * mark is the cluster in the corner of every page: a bar a node.
+ * mark draws the logo in the corner of every page, with one bar for each node.
  * @param {{look: string}[]} columns none where the nodes are not known
  */
 export function mark(columns) {

@@ -19,7 +19,7 @@ function isOwnScript(target) {
   return target instanceof HTMLScriptElement && target.src.startsWith(new URL('./console/', document.baseURI).href);
 }
 
-/** pause waits for about so many seconds. It is partly random, so that a crowd doesn't retry in step. */
+/** pause waits for roughly the given number of seconds. It is partly random, so that a crowd doesn't retry in step. */
 function pause(seconds = 1) {
   return new Promise((resolve) => setTimeout(resolve, seconds * (500 + Math.random() * 1000)));
 }

@@ -8,7 +8,7 @@ import {html} from './common/markup.js';
 import {choices, loaded, note} from './common/parts.js';
 import {beginSignIn} from './common/provider.js';
 
-/** @type {Record<string, string>} names to begin with, for the roles that have no numbers */
+/** @type {Record<string, string>} default names for doors and shops, which have no short IDs */
 const sampleNames = {D: 'gate-1', S: 'webshop'};
 
 /** stayField is the choice to keep a token beyond the tab. */
@@ -119,7 +119,9 @@ export class WhoView {
       </form>`);
   }
 
-  /** waysWithToken keeps tokens out of the sight of guests, who have none to paste. */
+  /**
+   * waysWithToken renders the ways to sign in. It collapses the token field for customers, who have no token to paste.
+   */
   #waysWithToken() {
     const {isStranger, siteName, role, identity} = this.session;
     const isGuest = role ? role === 'customer' : isStranger || siteName !== '';

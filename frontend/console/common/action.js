@@ -26,7 +26,8 @@ const crowdTimeout = doubtTimeout;
 /** @typedef {{title: string, text?: string}} Words */
 
 /**
- * @typedef {object} Request The part of an Order that outlasts a reload.
+ * @typedef {object} Request The part of an Order that survives a reload. An Order is any job for an Action, and need
+ *   not be an order of seats.
  * @property {string} what names it for people: "Booking Seminar, Toronto, Mon 10 May, morning"
  * @property {string} method
  * @property {string} path
@@ -44,7 +45,7 @@ const crowdTimeout = doubtTimeout;
  * @property {() => Promise<boolean>} [check] runs first, and reports whether the request is to be sent. For a
  *   visitor, it runs again after an outage
  * @property {(answer: any) => Words | Promise<Words>} done brings the view up to date, and says what has happened
- * @property {(failure: Failure) => boolean | Promise<boolean>} [refused] reports whether the view shows the refusal
+ * @property {(failure: Failure) => boolean | Promise<boolean>} [refused] reports whether the view shows the rejection
  */
 
 /** @typedef {Request & Steps} Order */
@@ -79,7 +80,7 @@ export class Action {
   isMissing = false;
   /** @type {{memo?: any, answer?: any} | undefined} of a request from before a reload, until a view has shown it */
   recovered = undefined;
-  /** @type {(memo: any) => Promise<unknown>} brings a view up to date when no step of the order does */
+  /** @type {(memo: any) => Promise<unknown>} brings a view up to date after a reload, or when retries have ended */
   catchUp = async () => undefined;
   #key = '';
   #since = 0;
@@ -88,7 +89,7 @@ export class Action {
 
   /**
    * @param {import('./session.js').Session} session
-   * @param {string} name tells it from the session's other Actions, also after a reload
+   * @param {string} name distinguishes it from the session's other Actions, also after a reload
    */
   constructor(session, name) {
     this.api = session.api;
@@ -313,7 +314,7 @@ export class Action {
 
   /** @param {Order} order */
   #mayRetry({once}) {
-    const isTooLarge = this.failure?.status === 413; // for a proxy, which would say so for ten minutes
+    const isTooLarge = this.failure?.status === 413; // a proxy would reject every retry for its size, too
     const patience = this.#isInCrowd ? crowdTimeout : outageTimeout;
     const timeout = this.state === 'unknown' ? doubtTimeout : patience;
     return !once && !isTooLarge && !this.api.ended.aborted && this.#age < timeout;
@@ -374,7 +375,7 @@ export class Action {
    * @param {Failure} failure
    */
   async #refuse({refused, file}, failure) {
-    // A view shows a refusal as part of its form. By the time of a late one, the form may be about something else.
+    // A view shows a rejection as part of its form. By the time of a late one, the form may be about something else.
     // A file is the exception: an earlier attempt may have imported part of it, which only its view can explain.
     const isShown = await refused?.(failure) && (!this.isLate || file !== undefined);
     this.#end(isShown ? 'idle' : 'refused');

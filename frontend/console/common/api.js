@@ -26,11 +26,11 @@ const mostKept = 64;
  * @property {Blob} [file] is sent as it is, in place of a body
  * @property {Record<string, string>} [headers]
  * @property {AbortSignal} [signal]
- * @property {'json' | 'text' | 'stream' | 'lines' | 'sequenced' | Download} [as] how the answer is read; default json.
- *   A sequenced one also has sequence, a log index at which it holds
+ * @property {'json' | 'text' | 'stream' | 'lines' | 'sequenced' | Download} [as] how the body is read; default json.
+ *   'sequenced' is JSON with the added field sequence, the log index at which it was read
  */
 
-/** @typedef {(response: Response) => Promise<Blob>} Download Reads a large file, and throws if it was cut. */
+/** @typedef {(response: Response) => Promise<Blob>} Download Reads a large file, and throws if it is incomplete. */
 
 /** Api sends the requests of one user, and none after that user's session has ended. */
 export class Api {
@@ -54,7 +54,7 @@ export class Api {
   }
 
   /**
-   * ask returns the answer to a request, or throws a Failure.
+   * ask returns the response to a request, or throws a Failure.
    * @param {string} method
    * @param {string} path
    * @param {Options} options
@@ -134,7 +134,7 @@ export class Api {
   }
 
   /**
-   * get returns what an address answers. Parameters without a value are left out.
+   * get returns the response to a GET request. Parameters without a value are left out.
    * @param {string} path
    * @param {Record<string, string | number | undefined>} parameters
    * @param {AbortSignal} [signal]
@@ -146,8 +146,9 @@ export class Api {
   }
 
   /**
-   * sendWithProof repeats a request whose token is rejected. Only the rejection of a token that was renewed for it is
-   * final: one that came while the request was under way may have ended, too.
+   * sendWithProof sends a request with the user's credentials, and retries with newer ones after a 401. It gives up
+   * only if a token that was renewed for this request is rejected too, or if there is no newer one. A token that
+   * another request has obtained in the meantime may already have expired.
    * @param {string} method
    * @param {string} path
    * @param {Options} options
@@ -205,7 +206,7 @@ function sequenceOf({headers}) {
 }
 
 /**
- * contentOf throws if an answer was cut. A proxy may end such an answer as if it were whole.
+ * contentOf reads the body, and throws if it is incomplete. A proxy may end such a response as if it were complete.
  * @param {Response} response
  * @param {Options} options
  */

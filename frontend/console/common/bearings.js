@@ -1,5 +1,5 @@
-// What tells a buyer where she is in a hall that is zoomed in: the names of rows at the edge of the map, and a bar with
-// a small picture of the whole. Both change with each frame of a drag, so they are rendered apart from the page.
+// Orientation on a seat map that is zoomed in: the names of rows at the edge of the map, and a bar with a thumbnail of
+// the whole hall. Both change with each frame of a drag, so they are rendered separately from the page.
 
 import {isolated} from './bidi.js';
 import {distance} from './drawing.js';
@@ -11,21 +11,21 @@ import {html, render} from './markup.js';
 /** @typedef {import('./hall.js').Row} Row */
 
 /**
- * @typedef {object} Chart Where things are on a floor, in steps from one place to the next.
+ * @typedef {object} Chart The layout of a seat map. Its unit is the step, the distance between neighbouring seats.
  * @property {number} width
  * @property {number} height
  * @property {Row[]} rows
- * @property {Point[]} positions by the index of a place
- * @property {(row: Row) => {place: Place, at: Point}[]} endsOf where the name of a row has room, and beside which place
+ * @property {Point[]} positions by the index of a seat
+ * @property {(row: Row) => {place: Place, at: Point}[]} endsOf where the name of a row has room, and beside which seat
  * @property {(row: Row, isFar: boolean) => boolean} showsName whether the floor has a legible name there
  * @property {{text?: string, at: Point}} [landmark] such as the stage
  * @property {unknown} outlines
  */
 
-/** tagSize is the room of a row's name in pixels. */
+/** tagSize is the space that a row's name takes at the edge of the map, in pixels. */
 const tagSize = 18;
 
-/** mostPoints is about how many places shape the small picture. */
+/** mostPoints is roughly how many seats are sampled to draw the thumbnail. */
 const mostPoints = 1500;
 
 /** @type {WeakMap<Chart, import('./markup.js').Markup>} */
@@ -63,7 +63,7 @@ export function showBearings(zoom, chart, words) {
   }
 }
 
-/** Sight is the part of a chart that is seen. */
+/** Sight is the visible part of a chart. */
 class Sight {
   /**
    * @param {Chart} chart
@@ -88,7 +88,8 @@ class Sight {
   }
 
   /**
-   * tags names the rows whose own names cannot be read. It leaves out a name that would cover another.
+   * tags returns a label for each visible row whose name cannot be read on the map itself. It leaves out a label that
+   * would cover another.
    * @param {boolean} isFar
    */
   tags(isFar) {
@@ -104,7 +105,8 @@ class Sight {
   }
 
   /**
-   * tagPoint returns where a row ends or leaves the sight, at the left or the top if possible.
+   * tagPoint returns the position of a row's label: where the row ends or leaves the visible area, at the left or the
+   * top if possible. It returns nothing if the row's name is already visible.
    * @param {Row} row
    * @param {boolean} isFar
    */
@@ -155,7 +157,7 @@ class Sight {
         </span>`}`;
   }
 
-  /** locator frames the sight on the small picture. */
+  /** locator renders the thumbnail's box, with a frame around the visible area. */
   locator() {
     const {width, height} = this.chart;
     const [x, y] = this.corner.map((value) => Math.max(value, 0));
@@ -170,7 +172,7 @@ class Sight {
 }
 
 /**
- * pictureOf draws each run of neighbours as a line.
+ * pictureOf draws the thumbnail, with a line for each run of adjacent seats.
  * @param {Chart} chart
  */
 function pictureOf({width, height, rows, positions, outlines}) {
@@ -184,7 +186,7 @@ function pictureOf({width, height, rows, positions, outlines}) {
 }
 
 /**
- * chartOfLines measures a floor that has no drawing.
+ * chartOfLines returns the chart of a seating plan that has no drawing, by measuring its rendered rows.
  * @param {HTMLElement} content
  * @param {Row[]} rows
  * @returns {Chart}

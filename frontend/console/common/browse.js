@@ -1,6 +1,6 @@
 // Finding an event in a list that may have several pages.
 
-/** searchPageSize is small, because a search mostly ends with one of the first events. */
+/** searchPageSize is small, because a search usually finds one of the first events. */
 const searchPageSize = 100;
 
 /** @typedef {import('./types.js').EventPage} EventPage */
@@ -8,7 +8,7 @@ const searchPageSize = 100;
 /** @typedef {Record<string, string | undefined>} Query The parameters of GET /v1/events. */
 
 /**
- * findEvent returns the first event of a list that fits.
+ * findEvent returns the first event that matches query and for which fits returns true.
  * @param {import('./api.js').Api} api
  * @param {Query} query
  * @param {(event: Listed) => boolean} fits

@@ -5,7 +5,7 @@ import {html} from './markup.js';
 const address = /(https:\/\/[^\s<>"]*[^\s<>".,;:!?)])/;
 
 /**
- * howToBuy links to the first https address in an event's description. Without one, it has the venue's own words.
+ * howToBuy links to the first https address in an event's description. Without one, it shows the site's howToBuy text.
  * @param {import('./session.js').Session} session
  * @param {{description?: string}} event
  */

@@ -8,7 +8,7 @@ import {html} from './markup.js';
 /** @typedef {import('./types.js').Captioned} Captioned */
 /** @typedef {import('./types.js').Details} Details */
 
-/** shortDescription is how many characters of a description are shown without asking. */
+/** shortDescription is how many characters of a description are shown without being collapsed. */
 const shortDescription = 160;
 
 const momentFormat = new Intl.DateTimeFormat('en-GB', {
@@ -48,7 +48,8 @@ export function kindOf(session, {eventType, eventID}) {
 }
 
 /**
- * nounOf returns the label of an event's type for the middle of a sentence. One with more capitals stays as it is.
+ * nounOf returns the label of an event's type for the middle of a sentence. A label with a capital after its first
+ * letter, such as VIP, keeps its case.
  * @param {import('./session.js').Session} session
  * @param {{eventType: string}} event
  */
@@ -58,7 +59,8 @@ export function nounOf(session, {eventType}) {
 }
 
 /**
- * titleOf returns the title. An own event without one has its ID, since others may have the same time and type.
+ * titleOf returns the title. An untitled event with a custom ID is called by its ID, because other events may have the
+ * same time and type.
  * @param {Captioned} event
  */
 export function titleOf({eventID, title}) {
@@ -66,7 +68,7 @@ export function titleOf({eventID, title}) {
 }
 
 /**
- * headingOf tells an event from the others of its day: Hamlet, or Seminar.
+ * headingOf distinguishes an event from the others of its day: Hamlet, or Seminar.
  * @param {import('./session.js').Session} session
  * @param {Captioned} event
  */
@@ -83,8 +85,8 @@ export function haveSameTitle(one, other) {
 }
 
 /**
- * isBilled reports whether title and time say all about an event, so that visitors need neither its type nor its ID.
- * An own ID has no slot that could stand in for a time.
+ * isBilled reports whether an event is presented as on a playbill, by title and time alone, so that visitors need
+ * neither its type nor its ID. With a custom ID, the title is enough, because such an ID has no slot to show.
  * @param {Captioned} event
  */
 export function isBilled({eventID, title, startTime}) {

@@ -25,7 +25,7 @@ export function isOfOrder({op}) {
 }
 
 /**
- * @typedef {object} Move A ticket that has got another place, or has lost its own.
+ * @typedef {object} Move A ticket that has moved to another numbered seat, or no longer has one.
  * @property {string} event its key
  * @property {string} [customerID]
  * @property {number} [ticket]
@@ -34,7 +34,8 @@ export function isOfOrder({op}) {
  */
 
 /**
- * movesIn returns the tickets whose paper is outdated by a reseating, an order or a removal.
+ * movesIn returns the tickets whose printed seat number is out of date after a reseating, an order or the removal of an
+ * event.
  * @param {Partial<Change & import('./types.js').EventKey>} change
  * @returns {Move[]}
  */

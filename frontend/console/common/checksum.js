@@ -40,7 +40,8 @@ async function sha256(content) {
 }
 
 /**
- * fractions returns the first 32 bits after the point of a root of each of the first primes.
+ * fractions derives the constants of SHA-256. For each of the first count primes, it returns the first 32 bits of the
+ * fractional part of root(prime).
  * @param {number} count
  * @param {(prime: number) => number} root
  */

@@ -1,15 +1,15 @@
-// The places that somebody has picked on a map.
+// The seats that somebody has picked on a map.
 
 import {groupBy} from './groups.js';
 
 /** @typedef {import('./hall.js').Place} Place */
 /** @typedef {{name: string, category?: string}} Picked */
 
-/** Choice holds nothing at the cluster. A place that somebody else takes leaves it, and the rest stays. */
+/** Choice is a selection on the page, and places no hold. If somebody else takes a seat, only that seat is dropped. */
 export class Choice {
   /** @type {Map<string, Picked>} by name */
   chosen = new Map();
-  /** @type {string[]} the places that have left since the last press */
+  /** @type {string[]} the seats that were dropped since the user last changed the selection */
   lost = [];
   wasTooMany = false;
 
@@ -30,7 +30,7 @@ export class Choice {
 
   /**
    * @param {Place} place
-   * @param {number} most how many places may be picked
+   * @param {number} most how many seats may be picked
    */
   toggle(place, most) {
     const others = [...this.chosen.values()].filter(({name}) => name !== place.name);
@@ -46,7 +46,7 @@ export class Choice {
   }
 
   /**
-   * keep drops the places that are not open, or that the hall does not have. It reports whether there were any.
+   * keep drops the seats that are not open, or that the hall does not have. It reports whether there were any.
    * @param {import('./hall.js').Hall} hall
    * @param {(place: Place) => boolean} isOpen
    */

@@ -1,6 +1,6 @@
 // The time of the servers, by which holds expire and sales close. The browser's own clock may be wrong.
 
-/** Clock learns the time from the Date header of answers, and counts on from there. */
+/** Clock learns the time from the Date header of responses, and counts on from there. */
 export class Clock {
   /** offset is the servers' time less performance.now(), in milliseconds. */
   #offset = Date.now() - performance.now();
@@ -11,7 +11,7 @@ export class Clock {
   }
 
   /**
-   * learn takes the date of an answer that has just arrived.
+   * learn adjusts the clock to the Date header of a response that has just arrived.
    * @param {string | null} header
    * @param {number} sent performance.now() at the request
    */
@@ -21,7 +21,8 @@ export class Clock {
       return;
     }
 
-    // The header has whole seconds, so an answer only gives bounds. Moving no more than they demand keeps time steady.
+    // The header has whole seconds, so it only gives bounds for the offset. The offset changes only as far as it must
+    // to lie within them, which keeps the clock steady.
     const least = date - performance.now();
     const most = date + 1000 - sent;
     this.#offset = Math.min(Math.max(this.#offset, least), most);

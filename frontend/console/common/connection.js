@@ -1,4 +1,4 @@
-// Leaving a server that has fallen silent, for another one of the same name.
+// Failing over from a server that has stopped responding to another one with the same host name.
 
 import {deadline, either, pause} from './time.js';
 
@@ -40,7 +40,7 @@ export class Connection {
   }
 
   /**
-   * fetch is that of the browser, but fails early when the connection is left.
+   * fetch is like the browser's fetch, but fails as soon as the page abandons the connection.
    * @param {string | URL} url
    * @param {RequestInit & {signal: AbortSignal}} init
    * @param {boolean} isBulky the request may itself clog the connection, so it is never given up for that
@@ -60,7 +60,8 @@ export class Connection {
   }
 
   async #check() {
-    // Without TLS, a request that is given up takes its connection along. Another origin never gets cookies.
+    // Without TLS, aborting a request closes its connection, so no switch is needed. Another origin never gets cookies,
+    // so no switch is possible.
     const {protocol, origin} = new URL(this.root, location.href);
     if (this.#isChecking || protocol !== 'https:' || origin !== location.origin) {
       return;

@@ -8,7 +8,7 @@ import {device, tab} from './storage.js';
 const headersKey = 'dems';
 const grantKey = 'dems-grant';
 
-/** deviceKey has the path, because one host may serve several clusters. */
+/** deviceKey includes the page's path, because one host may serve several clusters. */
 const deviceKey = `dems-token ${location.pathname}`;
 
 /** signOuts carries the name of a user who has signed out to the other tabs, which may have tokens of their own. */
@@ -37,7 +37,7 @@ export class Credentials {
   /**
    * @param {Record<string, string>} headers a token, or the name where authentication is off; none for nobody
    * @param {Grant} [grant]
-   * @param {boolean} [stays] they outlast the tab
+   * @param {boolean} [stays] whether they are kept on the device after the tab is closed
    */
   constructor(headers = {}, grant = undefined, stays = false) {
     this.headers = headers;
@@ -92,7 +92,7 @@ export class Credentials {
     }
   }
 
-  /** @param {boolean} sparesDevice the other tabs go on with its token */
+  /** @param {boolean} sparesDevice leaves the token on the device, for the other tabs to use */
   forget(sparesDevice) {
     if (!sparesDevice && device.get(deviceKey)?.Authorization === this.headers.Authorization) {
       device.set(deviceKey, undefined);
@@ -117,7 +117,7 @@ export class Credentials {
 
   /**
    * replace returns newer headers than those that a front end has rejected, or none if there will never be any. It
-   * throws a Failure while the provider is away, because that must not sign anybody out.
+   * throws a Failure while the provider is unavailable, because that must not sign anybody out.
    * @param {Record<string, string>} rejected
    */
   async replace(rejected) {

@@ -2,7 +2,7 @@
 
 import {codeLength, completeUserID, isOwn, nameIn, patterns} from './ids.js';
 
-/** @type {Record<string, string>} the Latin letters that are no plain letter with an accent */
+/** @type {Record<string, string>} ASCII for the Latin letters that are not just an accented A to Z */
 const spellings = {
   ß: 'ss', æ: 'ae', œ: 'oe', ø: 'o', đ: 'd', ð: 'd', þ: 'th', ł: 'l', ı: 'i', ħ: 'h', ŋ: 'ng', ə: 'e',
 };
@@ -11,7 +11,8 @@ const spellings = {
 const longestName = 64;
 
 /**
- * spelled writes a name in the characters of an ID. A letter of another script becomes its number.
+ * spelled converts a name to the characters that an ID allows: Zoë Smith becomes Zoe-Smith. A letter of another script
+ * becomes an underscore and its lowercase code point in base 36.
  * @param {string} typed
  */
 function spelled(typed) {
@@ -26,7 +27,8 @@ function spelled(typed) {
 }
 
 /**
- * shortened ends a long name with a hash of it. Such IDs are only searched for, and never given to a new customer.
+ * shortened truncates a name that is too long, and appends its hash. Such IDs are only searched for, and never given to
+ * a new customer.
  * @param {string} name
  */
 function shortened(name) {
@@ -81,7 +83,7 @@ export function misfitOf(typed) {
     return `This name is too long for a customer ID. Shorten it${example ? `, for example to “${example}”` : ''}.`;
   }
 
-  // The number of a letter has no end mark, so it can't stand next to a Latin letter, or before a digit.
+  // An encoded letter (see spelled) has no end mark, so it can't stand next to a Latin letter, or before a digit.
   const isAmbiguous = (/** @type {string} */ word) => {
     const [letters, name] = [word.replace(/^\d+/, ''), spelled(word)];
     return !word.includes('_') && name.includes('_') && [...letters].some((one) => /^[a-z0-9]/i.test(spelled(one)));
@@ -100,7 +102,7 @@ function fits(typed) {
  * field. If the text cannot be an ID, the field says why, and there is no result.
  * @param {HTMLInputElement} field
  * @param {string} city of a customer who is named without one
- * @param {string} ifEmpty why the field must not be empty, if that is so
+ * @param {string} ifEmpty the error message for an empty field, if the field is required
  */
 export function customerIn(field, city, ifEmpty = '') {
   const id = customerOf(field.value, city);
@@ -134,7 +136,8 @@ function accept(field, id, fault) {
 }
 
 /**
- * faultOf also refuses the code of a ticket, because an ID becomes part of an address.
+ * faultOf says why the input is not a customer ID, or returns an empty string. It also rejects a ticket code, which is
+ * secret, because an ID becomes part of a URL.
  * @param {string} name
  * @param {string} id
  * @param {string} city

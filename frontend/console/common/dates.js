@@ -8,7 +8,7 @@ import {day, slots, today} from './words.js';
 export const dayLength = 86_400_000;
 
 /**
- * dateOf returns the first day. It is empty for an own event of which only the ID is known.
+ * dateOf returns the first day. It is empty for an event of which only a custom ID is known.
  * @param {Captioned} event
  */
 export function dateOf({eventID, date}) {
@@ -43,7 +43,8 @@ export function lastDayOf(event) {
 }
 
 /**
- * endDateOf returns the last day of an event that states an end date, without a night that only its times imply.
+ * endDateOf returns the last day of an event that has an endDate. For an event without one, it returns nothing, even if
+ * the event runs past midnight.
  * @param {Captioned} event
  */
 export function endDateOf(event) {
@@ -80,7 +81,7 @@ export function firstDayFrom(event, from) {
 }
 
 /**
- * slotOf returns the part of the day, 0 to 2. A real time counts more than the letter of a short ID.
+ * slotOf returns the part of the day, 0 to 2. The start time takes precedence over the letter of a short ID.
  * @param {Captioned} event
  */
 export function slotOf({eventID, startTime}) {
@@ -117,7 +118,7 @@ export function overAt(event, hasOneEnd = true) {
 }
 
 /**
- * lastDayBelowLevel9 is dems.LastDayOf. Only an event with a custom ID lasts into a day that it does not state.
+ * lastDayBelowLevel9 is dems.LastDayOf. Only an event with a custom ID can run past midnight without an endDate.
  * @param {Captioned} event
  */
 function lastDayBelowLevel9(event) {
@@ -131,7 +132,7 @@ export function hasSeveralDays(event) {
 }
 
 /**
- * timeOf returns the start time. Without one, a short ID has its slot, and an own one has nothing.
+ * timeOf returns the start time. Without one, it returns the slot of a short ID, or an empty string for a custom ID.
  * @param {Captioned} event
  */
 export function timeOf({eventID, startTime}) {
@@ -156,7 +157,7 @@ export function whenInFull(event) {
 }
 
 /**
- * whenBeside has the year if that is not the year of the other event.
+ * whenBeside is like when, but includes the year if event and other are in different years.
  * @param {Captioned} event
  * @param {Captioned} other
  */
@@ -165,7 +166,7 @@ export function whenBeside(event, other) {
 }
 
 /**
- * daysInFull is whenInFull without the start time, for a place where the caption shows that.
+ * daysInFull is whenInFull without the start time, for use where the caption shows that.
  * @param {Captioned} event
  */
 export function daysInFull(event) {

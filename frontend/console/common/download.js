@@ -8,7 +8,7 @@
 export function download(name, content) {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(content);
-  link.download = name.replaceAll(':', '_'); // not every file system allows the colon of an own ID
+  link.download = name.replaceAll(':', '_'); // not every file system allows the colon of a custom ID
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000); // the browser reads it later
 }

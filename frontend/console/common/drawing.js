@@ -25,10 +25,13 @@ import {html} from './markup.js';
  * @property {Record<string, {label?: string, color?: string}>} [categories]
  */
 
-/** mostSteps is how many places wide a floor can be. Browsers lay out nothing that is much larger. */
+/** mostSteps limits the width and height of a map, in steps. Browsers cannot lay out anything much larger. */
 const mostSteps = 20_000;
 
-/** fewTexts is how many texts, of as many letters, can stay legible on a small map without covering it. */
+/**
+ * fewTexts limits both the number of texts and the length of each one that is enlarged to stay legible on a small map.
+ * More would cover the map.
+ */
 const fewTexts = 12;
 
 const likeStage = /^(stage|screen|bühne|scène|escenario|palco|podium)$/i;
@@ -41,12 +44,14 @@ export function distance(one, other) {
   return Math.hypot(one[0] - other[0], one[1] - other[1]);
 }
 
-/** colorOf lets nothing but a colour reach a style. */
+/** colorOf returns text if it is a colour such as #aabbcc, or else an empty string, so it is safe to use in a style. */
 export function colorOf(text = '') {
   return /^#[\da-f]{6}$/i.test(text) ? text : '';
 }
 
-/** Geometry measures a drawing in steps from one place to the next, from its upper left corner. */
+/**
+ * Geometry measures a drawing from its upper left corner. Its unit is the step, the distance between adjacent seats.
+ */
 export class Geometry {
   /** @type {Map<number, Point[]> | undefined} the positions in each square of one step */
   #squares = undefined;
@@ -91,7 +96,7 @@ export class Geometry {
   }
 
   /**
-   * endsOf returns the points beside the ends of a row that no place takes.
+   * endsOf returns where a row's name can go: one step beyond each end of the row, unless a seat is there.
    * @param {Row} row
    */
   endsOf({places}) {
@@ -130,7 +135,8 @@ export class Geometry {
 }
 
 /**
- * stepOf returns how far the closer places are apart, within rows or between them.
+ * stepOf returns the length of a step in the drawing's unit. It takes the 5th percentile of the distances within rows,
+ * and of those between rows, and returns the smaller.
  * @param {Point[]} positions
  * @param {Row[]} rows
  */

@@ -1,5 +1,5 @@
-// The floor of a hall that has a drawing. A content security policy may forbid styles in markup, so positions and
-// colours are set after each rendering.
+// The seat map of a seating plan that has a drawing. A content security policy may forbid styles in markup, so
+// positions and colours are set after each rendering.
 
 import {Geometry, colorOf, distance} from './drawing.js';
 import {mostDrawn} from './hall.js';
@@ -7,20 +7,23 @@ import {html} from './markup.js';
 
 /** @typedef {import('./hall.js').Place} Place */
 
-/** block is after how many steps of scrolling a large hall gets other buttons. */
+/** block is how many steps a large hall must be scrolled before the seats that have buttons are chosen again. */
 const block = 4;
 
 /** widestCanvas is in pixels. Phones refuse a much larger one. */
 const widestCanvas = 2400;
 
-/** cornerSets tells categories apart without colour. Each has a bit for each corner of a place that is square. */
+/** cornerSets gives each category a shape, so that colour is not needed. Each bit makes one corner of a seat square. */
 const cornerSets = [0, 15, 5, 3, 10, 12, 1, 4, 9, 6, 2, 8, 7, 13, 11, 14];
 
-/** DrawnFloor has a button for each place. A large hall has them only where it is looked at, and dots from afar. */
+/**
+ * DrawnFloor renders a button for each seat. A large hall has buttons only in the visible area, and is painted as dots
+ * on a canvas while it is zoomed out.
+ */
 export class DrawnFloor {
-  /** @type {number[]} the left, top, right and bottom of the part that has buttons; empty from afar */
+  /** @type {number[]} the left, top, right and bottom of the part that has buttons; empty when zoomed out */
   #view = [];
-  /** @type {string[]} of each place */
+  /** @type {string[]} of each seat */
   #states = [];
   /** @type {string | undefined} the states as one text, once they are painted */
   #joined = undefined;
@@ -41,7 +44,7 @@ export class DrawnFloor {
 
   /**
    * @param {Place} cursor always has a button
-   * @param {string[]} states of each place
+   * @param {string[]} states of each seat
    * @param {(place: Place, row: import('./hall.js').Row) => unknown} button
    */
   render(cursor, states, button) {
@@ -69,7 +72,7 @@ export class DrawnFloor {
   }
 
   /**
-   * style sizes the floor, and moves and colours its places and the signs below it.
+   * style sizes the floor, and moves and colours its seats and the symbols of the legend.
    * @param {HTMLElement} floor
    */
   style(floor) {
@@ -90,8 +93,8 @@ export class DrawnFloor {
   }
 
   /**
-   * follow reports whether a large hall needs other buttons, after it was zoomed or scrolled. They stay during a pinch,
-   * which would end with the button under a finger.
+   * follow reports whether a large hall needs different buttons after it was zoomed or scrolled. They don't change
+   * during a pinch, because removing the button under a finger would end the gesture.
    * @param {import('./zoom.js').Zoom} zoom
    */
   follow({floor, view, isFar, isPinched}) {
@@ -111,14 +114,14 @@ export class DrawnFloor {
   }
 
   /**
-   * paint shows a free place as a dot, one that is not as a speck, and the buyer's own as a large square.
+   * paint shows a free seat as a dot, one that is not as a speck, and the customer's own as a large square.
    * @param {HTMLCanvasElement} canvas
    * @param {number} shown its width on the screen
    */
   #paint(canvas, shown) {
     const {width, height, positions} = this.geometry;
     const {color: ink} = getComputedStyle(canvas);
-    const sharp = 2 ** Math.round(Math.log2(2 * shown / width)); // so a pinch paints only a few times
+    const sharp = 2 ** Math.round(Math.log2(2 * shown / width)); // a power of 2, so a pinch paints only a few times
     const scale = Math.min(sharp, widestCanvas / Math.max(width, height));
     this.#joined ??= this.#states.join();
     const content = [ink, scale, this.#joined].join();
@@ -149,7 +152,7 @@ export class DrawnFloor {
   }
 
   /**
-   * next returns the place that an arrow key leads to. Keys go by rows, in the direction in which those are drawn.
+   * next returns the seat that an arrow key leads to. Keys go by rows, in the direction in which those are drawn.
    * @param {{rows: Place[][], y: number, x: number}} from
    * @param {number[]} step in rows and in places
    */

@@ -6,7 +6,8 @@ import {endOf} from './showend.js';
 const lastZone = 'Etc/GMT+12';
 
 /**
- * hasEnded never guesses from the device's zone, because that could turn away a visitor who books from abroad.
+ * hasEnded assumes lastZone if zone is unknown. Using the device's zone could turn away a visitor who books from
+ * abroad.
  * @param {import('./types.js').Captioned} event
  * @param {string | undefined} zone of its city, if that is known
  * @param {number} now milliseconds since 1970

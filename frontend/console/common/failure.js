@@ -7,9 +7,9 @@ export class Failure extends Error {
 
   /**
    * @param {string} message
-   * @param {number} status of the answer; 0 if there was none
-   * @param {string} code of the problem; empty if the answer is not from a front end
-   * @param {Record<string, any>} problem all members of the answer, such as item or checkedIn
+   * @param {number} status of the response; 0 if there was none
+   * @param {string} code of the problem; empty if the response is not from a front end
+   * @param {Record<string, any>} problem all fields of the response, such as item or checkedIn
    */
   constructor(message, status = 0, code = '', problem = {}) {
     super(message);

@@ -4,21 +4,21 @@
 import {Failure, asFailure} from './failure.js';
 
 /**
- * @typedef {{cluster: string, position: string}} Cursor A place in the history of one cluster. The position is a
+ * @typedef {{cluster: string, position: string}} Cursor A point in the history of one cluster. The position is a
  * bookmark if the front end gives one.
  */
 
 /**
  * @typedef {object} Read
  * @property {import('./types.js').Change[]} changes oldest first
- * @property {Cursor} cursor where to go on
+ * @property {Cursor} cursor where to continue
  * @property {boolean} hasMore the page stops before the end
  * @property {boolean} isFresh the changes are the newest ones, and do not continue a cursor
  */
 
 /**
- * readChanges returns the changes after a cursor. Without one, or if the cluster cannot go on from it, it returns the
- * newest ones.
+ * readChanges returns the changes after a cursor. Without one, or if the cluster cannot continue from it, it returns
+ * the newest ones.
  * @param {import('./api.js').Api} api
  * @param {{filter: Record<string, string>, last: number, cursor?: Cursor}} query
  * @param {AbortSignal} signal
@@ -40,7 +40,8 @@ export async function readChanges(api, {filter, last, cursor}, signal) {
 }
 
 /**
- * readAfter reads the page after a position. Front ends before 0.3.0 refuse a bookmark, and get it without its check.
+ * readAfter reads the page after a position or bookmark. Front ends before 0.3.0 reject a bookmark, so it then retries
+ * with only the position, the part before the dash.
  * @param {import('./api.js').Api} api
  * @param {Record<string, string>} filter
  * @param {string} after

@@ -1,4 +1,4 @@
-// What fingers and a mouse do to the floor of a hall. One finger needs no code, since it scrolls.
+// Touch and mouse gestures on a seat map. Dragging with one finger needs no code, because the browser scrolls.
 
 /** @typedef {import('./zoom.js').Zoom} Zoom */
 
@@ -61,8 +61,8 @@ function watchPinch(floor, zoom, options) {
 }
 
 /**
- * watchPointer lets a mouse drag, and a tap zoom in where it cannot hit one place. Neither presses a place, nor does
- * the second half of a double tap.
+ * watchPointer lets a mouse drag the map, and lets a tap zoom in while the seats are too small to hit. Neither selects
+ * a seat, nor does the second half of a double tap.
  * @param {HTMLElement} floor
  * @param {Zoom} zoom
  * @param {AddEventListenerOptions} options

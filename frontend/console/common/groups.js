@@ -1,7 +1,7 @@
 // Grouping, which older browsers do not have.
 
 /**
- * groupBy returns the lists of those values that have the same key, in the order of their first ones.
+ * groupBy returns a list of values for each key, in the order in which the keys first occur.
  * @template T
  * @param {T[]} values
  * @param {(value: T) => string} keyFor

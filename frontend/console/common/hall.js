@@ -1,19 +1,22 @@
-// The places of a plan, and their names. The front end has checked every plan that gets here.
+// The numbered seats (places) of a seating plan, and their names. The front end has already validated the plan.
 
 import {isolated} from './bidi.js';
 import {groupBy} from './groups.js';
 import {fill, hallWords} from './hallwords.js';
 
-/** mostDrawn is how many places are drawn at once. A larger hall has parts. */
+/**
+ * mostDrawn is the most seats that are all rendered as buttons. A larger hall is split into parts, which are shown one
+ * at a time. If it has a drawing, only the visible seats get buttons instead.
+ */
 export const mostDrawn = 1200;
 
-/** mostStacked is how many rows of several sections are drawn below each other. More need too much scrolling. */
+/** mostStacked is the most rows for which all sections are shown together. More would need too much scrolling. */
 const mostStacked = 40;
 
-/** longestRow is the length at which the drawing of a row goes on in the next line. */
+/** longestRow is the number of seats after which a row wraps to the next line. */
 const longestRow = 120;
 
-/** mostSections is how many sections can each have a part. More of them share parts. */
+/** mostSections is the most sections that each get a separate part. Beyond that, the hall is split by size alone. */
 const mostSections = 400;
 
 /** @typedef {{section?: string, row?: string, category?: string, places: string}} Line */
@@ -31,7 +34,7 @@ const mostSections = 400;
  */
 
 /** @typedef {{section: string, name: string, places: Place[]}} Row */
-/** @typedef {{isCut: boolean, rows: Row[]}} Part A section, unless that is cut into several. */
+/** @typedef {{isCut: boolean, rows: Row[]}} Part Rows that are shown together; isCut if partsOf split them off. */
 /** @typedef {{number: number, first: Place, label?: string, color?: string}} Category */
 
 /**
@@ -40,14 +43,16 @@ const mostSections = 400;
  * @property {Map<string, Place>} byName
  * @property {Row[]} rows
  * @property {Part[]} parts
- * @property {Map<string, Category>} categories by name. A plan without any has one without a name
+ * @property {Map<string, Category>} categories by name. Seats without a category are under the empty name
  * @property {Plan['drawing']} drawing
  */
 
 /** @type {Record<string, import('./hallmap.js').State>} */
 const statesByLetter = {'.': 'free', 'x': 'taken', '#': 'blocked'};
 
-/** statesIn returns a function that is quick enough to be asked for every place of a stadium. */
+/**
+ * statesIn returns a function that looks up a seat's state in letters. It is fast enough for every seat of a stadium.
+ */
 export function statesIn(letters = '') {
   return (/** @type {Place} */ {index}) => statesByLetter[letters[index]] ?? 'taken';
 }
@@ -61,7 +66,7 @@ function trim(text = '') {
 const halls = new WeakMap();
 
 /**
- * hallOf returns the places of a plan, and the parts in which they are drawn. It works them out once.
+ * hallOf returns the seats of a plan, and the parts in which they are drawn. It works them out once.
  * @param {Plan | undefined} plan
  */
 export function hallOf(plan) {
@@ -166,7 +171,7 @@ function wrapped(row) {
 }
 
 /**
- * partsOf cuts rows into parts that can be drawn.
+ * partsOf splits rows into parts of at most mostDrawn seats.
  * @param {Row[]} rows
  * @returns {Part[]}
  */
@@ -202,7 +207,7 @@ export function categoryWords(hall, category = '', words = hallWords) {
 }
 
 /**
- * split returns the row of a name, with its last slash, and the label.
+ * split separates a seat's name into row and label: Stalls/A/7 becomes Stalls/A/ and 7.
  * @param {string} name
  */
 export function split(name) {
@@ -211,7 +216,7 @@ export function split(name) {
 }
 
 /**
- * placeWords names places for people: Stalls, row A, places 5, 6; Balcony, row C, place 1.
+ * placeWords describes seats for people: Stalls, row A, seats 5, 6; Balcony, row C, seat 1.
  * @param {(string | undefined)[]} names those that are not set are left out
  */
 export function placeWords(names = [], words = hallWords) {
@@ -224,7 +229,7 @@ export function placeWords(names = [], words = hallWords) {
 }
 
 /**
- * seatingOf names the places of a party, and says if it is split.
+ * seatingOf names the seats of a party, and says if it is split.
  * @param {{places?: (string | undefined)[], split?: boolean}} party
  */
 export function seatingOf(party) {
@@ -232,7 +237,7 @@ export function seatingOf(party) {
 }
 
 /**
- * isSplit reports whether some places are not all neighbours.
+ * isSplit reports whether some seats are not all neighbours.
  * @param {Hall | undefined} hall
  * @param {(string | undefined)[]} names
  */

@@ -1,5 +1,5 @@
-// The map of a hall, from its drawing or else from its rows.
-// Each state of a place has a shape and a word, so none depends on colour.
+// The seat map, from the seating plan's drawing or else from its rows. The floor is the box that scrolls and zooms.
+// Each state of a seat has a shape and a word, so none depends on colour.
 
 import {chartOfLines, showBearings} from './bearings.js';
 import {isolated} from './bidi.js';
@@ -17,7 +17,7 @@ import {Zoom} from './zoom.js';
 /** @typedef {'free' | 'taken' | 'blocked' | 'chosen' | 'yours'} State */
 
 /**
- * @typedef {object} Use The meaning of the places on a map.
+ * @typedef {object} Use The meaning of the seats on a map.
  * @property {(place: Place) => State} stateOf
  * @property {(state: State, place: Place) => boolean} mayPress
  */
@@ -37,7 +37,7 @@ const cursorPlace = '.hall [tabindex="0"]';
 /** @type {State[]} */
 const states = ['free', 'chosen', 'yours', 'taken', 'blocked'];
 
-/** HallMap is one stop for the key Tab. The arrow keys move within it. */
+/** HallMap is a single tab stop. The arrow keys move within it. */
 export class HallMap {
   words = hallWords;
   /** @type {Map<string, string>} a text for some categories, such as a price */
@@ -46,9 +46,9 @@ export class HallMap {
   #floorGone = new AbortController();
   /** @type {import('./bearings.js').Chart | undefined} of a floor without a drawing, until it is drawn again */
   #measured = undefined;
-  /** part is the index of the one that is drawn. A hall with several begins with their list. */
+  /** part is the index of the part of the hall that is shown. While it is -1, a hall with several parts lists them. */
   #part = -1;
-  /** cursor is the index of the place that Tab leads to. */
+  /** cursor is the index of the seat that Tab leads to. */
   #cursor = -1;
   /** @type {DrawnFloor | undefined} */
   #lastDrawn = undefined;
@@ -116,7 +116,7 @@ export class HallMap {
   }
 
   /**
-   * step zooms at the place that was pressed last, or else at the middle.
+   * step zooms at the seat that was pressed last, or else at the middle.
    * @param {number} direction
    */
   #step(direction) {
@@ -141,7 +141,7 @@ export class HallMap {
     this.#zoom.fit(floor);
   }
 
-  /** follow brings up to date what depends on the part of the floor that is seen. */
+  /** follow updates everything that depends on which area of the map is visible. */
   #follow() {
     const zoom = this.#zoom;
     const drawn = this.#drawn;
@@ -151,7 +151,7 @@ export class HallMap {
       return;
     }
     if (drawn?.follow(zoom)) {
-      this.stage.draw(); // which follows again
+      this.stage.draw(); // this calls follow again
       return;
     }
 
@@ -191,7 +191,7 @@ export class HallMap {
     return parts[parts.length === 1 ? 0 : this.#part];
   }
 
-  /** @param {number} index of a place that is drawn */
+  /** @param {number} index of a seat that is drawn */
   #position(index) {
     const rows = this.#shown?.rows.map(({places}) => places) ?? [];
     const y = rows.findIndex((row) => row.some((place) => place.index === index));
@@ -218,7 +218,7 @@ export class HallMap {
       return;
     }
 
-    // Rows are centred, so the place behind another has the same distance from the middle.
+    // Rows are centred, so the seat behind another has the same distance from the middle.
     const {rows, y, x} = this.#position(Number(button.getAttribute('value')));
     const row = rows[y + step[0]] ?? rows[y];
     const wanted = x + step[1] + Math.trunc((row.length - rows[y].length) / 2);
@@ -231,7 +231,7 @@ export class HallMap {
   }
 
   /**
-   * describe names picked places for people.
+   * describe names picked seats for people.
    * @param {{category?: string, places: string[]}[]} parties
    */
   describe(parties) {
@@ -310,7 +310,7 @@ export class HallMap {
     const back = (drawn?.isLarge ?? this.hall()?.parts.length !== 1) && html`
       <button type="button" data-key="back" data-do="sections">${words.sections}</button>`;
 
-    // Without a tabindex, Firefox makes a floor that scrolls a stop of its own.
+    // Without a tabindex, Firefox makes a floor that scrolls a separate tab stop.
     return html`
       <div class="${this.#zoom.classes}${drawn && ' drawn'}" data-key="floor ${drawn ? 'drawn' : this.#part}"
         role="toolbar" aria-label="${words.map}" tabindex="-1">
@@ -408,7 +408,7 @@ function categoriesOf({places}) {
 }
 
 /**
- * sketch draws the rows of a section as lines, which are strong where places are free.
+ * sketch draws the rows of a section as lines, which are strong where seats are free.
  * @param {Row[]} rows
  * @param {Use} use
  */

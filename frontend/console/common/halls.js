@@ -1,5 +1,5 @@
-// The halls of the events that a page names. Bookings and guest lists do not have the labels of categories, nor does a
-// schedule say whether a booking of several items sits together.
+// A cache of the seating plans of the events on a page. It supplies what responses lack: the labels of categories for
+// bookings and guest lists, and whether the seats of a booking with several items are together.
 
 import {isolated} from './bidi.js';
 import {isPast} from './dates.js';
@@ -10,12 +10,12 @@ import {lastTouch} from './polling.js';
 import {partyOf} from './seats.js';
 import {keyOf} from './words.js';
 
-/** lifetime is for how many milliseconds an answer is believed, and pause how long a failure is. */
+/** lifetime is how long a response is cached, and pause is the wait after an outage. Both are in milliseconds. */
 const [lifetime, pause] = [60_000, 3000];
 
 /** @typedef {import('./types.js').EventKey & {plan?: string, capacity?: number}} Event */
 
-/** Halls makes nothing wait. It begins to read a hall that is asked for, and has the page drawn when that is there. */
+/** Halls returns what it has without waiting. It loads a missing plan in the background, and then redraws the page. */
 export class Halls {
   /** @type {Map<string, {answer?: {plan: any}, due: number}>} by path */
   #known = new Map();
@@ -28,7 +28,7 @@ export class Halls {
     this.session = session;
   }
 
-  /** @param {Event} event a whole one names its plan, but a booking does not */
+  /** @param {Event} event a listed event has the ID of its plan; for a booking, the ID is looked up */
   of(event) {
     const id = event.plan ?? (event.capacity === undefined && this.#planAt(`/v1/events/${keyOf(event)}/places`));
     return this.planned(id);
@@ -76,7 +76,7 @@ export class Halls {
   }
 
   /**
-   * nameOf is for where categories have to be told apart, if only by their IDs.
+   * nameOf is like labelOf, but falls back to the category's ID, for use where categories must be distinguishable.
    * @param {Event} event
    */
   nameOf(event, category = '') {
@@ -92,7 +92,7 @@ export class Halls {
     return partyOf({...party, category: this.labelOf(event, party.category)});
   }
 
-  /** @param {import('./types.js').Booking[]} bookings get split set */
+  /** @param {import('./types.js').Booking[]} bookings their field split is updated */
   markSplits(bookings) {
     for (const party of bookings.filter((booking) => booking.places?.[1] && !isPast(booking))) {
       party.split = isSplit(this.of(party), party.places ?? []);
@@ -107,7 +107,8 @@ export class Halls {
   }
 
   /**
-   * planAt returns the member plan of the last answer. One request at a time leaves the connections to the others.
+   * planAt returns the field plan of the cached response from path, and starts to refresh it if that is due. Only one
+   * request runs at a time, which leaves the browser's connections free for other requests.
    * @param {string} path
    */
   #planAt(path) {

@@ -1,5 +1,5 @@
 // The IDs of users, events and orders, and the codes of tickets. A short ID (TORC2345, TORM100519) has a fixed form;
-// an own one (TORC:48213, TOR:hamlet-0115) has a name after its colon, which says nothing.
+// a custom ID (TORC:48213, TOR:hamlet-0115) has an arbitrary name after its colon. isOwn tests for a custom ID.
 
 const slotLetters = 'MAE';
 
@@ -23,7 +23,7 @@ export function isOwn(id) {
   return id.includes(':');
 }
 
-/** @param {string} id of a user or an event, short or own */
+/** @param {string} id of a user or an event, short or custom */
 export function cityOf(id) {
   return id.slice(0, 3);
 }
@@ -42,7 +42,7 @@ export function roleOf(id) {
 }
 
 /**
- * readShortID returns the date (2027-05-10) and the slot (0 to 2) of a short event ID, and nothing for an own one.
+ * readShortID returns the date (2027-05-10) and the slot (0 to 2) of a short event ID, and nothing for a custom ID.
  * @param {string} id
  */
 export function readShortID(id) {
@@ -62,7 +62,7 @@ export function shortEventID(city, date, slot) {
 }
 
 /**
- * userID returns a typed ID as the cluster writes it. Letter case counts after the colon.
+ * userID returns a typed ID as the cluster writes it. The part after the colon is case-sensitive.
  * @param {string} typed
  */
 export function userID(typed) {
@@ -71,7 +71,7 @@ export function userID(typed) {
 }
 
 /**
- * completeUserID returns the ID for a number of up to four digits, an own name, or a whole ID.
+ * completeUserID returns the ID for a number of up to four digits, the name in a custom ID, or a whole ID.
  * @param {string} prefix city and role, as in TORC
  * @param {string} typed
  */
@@ -80,7 +80,7 @@ export function completeUserID(prefix, typed) {
   if (/^[a-z]{3}([cm]\d{4}|[cmsd]:.+)$/i.test(text)) {
     return userID(text);
   }
-  const isNumber = /^\d{1,4}$/.test(text) && /[CM]$/.test(prefix); // shops and doors have only own IDs
+  const isNumber = /^\d{1,4}$/.test(text) && /[CM]$/.test(prefix); // shops and doors have only custom IDs
   return isNumber ? prefix + text.padStart(4, '0') : `${prefix}:${text.replace(/^:(?=.)/, '')}`;
 }
 
@@ -107,7 +107,7 @@ export function randomName() {
 }
 
 /**
- * holdsTicketCode reports whether a text may have the code of a ticket in it. A long word in small letters is none.
+ * holdsTicketCode reports whether text may contain a ticket code. A long lowercase word does not count.
  * @param {string} text
  */
 export function holdsTicketCode(text) {
@@ -116,8 +116,9 @@ export function holdsTicketCode(text) {
 }
 
 /**
- * beforeTicketCode cuts a text after twelve characters of anything that may become the code of a ticket. Somebody who
- * types a code pauses before it can be recognised. The other 14 characters are too many to guess.
+ * beforeTicketCode truncates text after 12 characters of anything that could be the start of a ticket code. Somebody
+ * who types a code may pause, and so trigger a search, before holdsTicketCode can recognise it. The remaining 14
+ * characters are too many to guess.
  * @param {string} text
  */
 export function beforeTicketCode(text) {

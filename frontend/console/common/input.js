@@ -1,4 +1,4 @@
-// The clicks and keys of people, and their focus.
+// Handling clicks, keyboard input and the focus.
 
 import {changed} from './markup.js';
 
@@ -46,7 +46,7 @@ function selectOnEntry() {
   document.addEventListener('mousedown', (event) => {
     enters = event.target !== document.activeElement;
 
-    // A number of tickets never gets a caret from a click, which would turn its 1 and a typed 2 into 12.
+    // A click on a quantity always selects it. With a caret, typing 2 into a field that shows 1 would give 12.
     if (event.target instanceof HTMLInputElement && event.target.matches('.quantity input')) {
       event.preventDefault();
       event.target.focus();
@@ -83,7 +83,7 @@ export function focusOn(selector) {
 }
 
 /**
- * catchFocus moves the focus to an element if it has gone with its button.
+ * catchFocus focuses the element at selector if the focus was lost, as when the focused button has been removed.
  * @param {string} selector
  */
 export function catchFocus(selector) {

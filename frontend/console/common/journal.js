@@ -12,7 +12,7 @@ import {tab} from './storage.js';
  */
 
 /**
- * Journal keeps the one open request of an Action. Each user has a separate entry, so the entry outlasts an expired
+ * Journal keeps the one open request of an Action. Each user has a separate entry, so the entry survives an expired
  * sign-in, but is never shown to another user or sent with another user's credentials.
  */
 export class Journal {

@@ -1,4 +1,4 @@
-// What tells an event from all others, as addresses name it.
+// The key of an event: its type and ID as they appear in URLs, for example play/TOR:hamlet.
 
 /** @param {Record<string, any>} event or a change that names one */
 export function keyOf(event) {

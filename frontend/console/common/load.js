@@ -53,7 +53,7 @@ export class Load {
   }
 
   /**
-   * watch polls, and loads at once when the question changes. When the signal ends, it forgets the answer.
+   * watch polls, and loads at once when the question changes. When the signal aborts, it forgets the answer.
    * @param {import('./polling.js').Pace} pace
    * @param {AbortSignal} signal
    * @param {() => boolean} mayRest reports whether the last answer is good enough for now
@@ -64,7 +64,7 @@ export class Load {
   }
 
   /**
-   * follow is watch for a load whose owner knows when to refresh it.
+   * follow is like watch, but stops polling once it has an answer. The owner of the Load decides when to refresh it.
    * @param {AbortSignal} signal
    */
   follow(signal) {
@@ -81,8 +81,8 @@ export class Load {
   }
 
   /**
-   * poll starts over with each question. The second request then keeps its distance from the first, also if that is
-   * slow or is turned away.
+   * poll restarts the polling whenever the question changes. The first request for a new question is thus a poll too,
+   * so the next one waits for it, and backs off if it was slow or rejected.
    * @param {import('./polling.js').Pace} pace
    * @param {AbortSignal} signal
    * @param {() => boolean} skips
@@ -112,7 +112,7 @@ export class Load {
   }
 
   /**
-   * refresh loads now, and has the page drawn if there is something new.
+   * refresh loads now, and redraws the page if there is something new.
    * @returns {Promise<import('./failure.js').Failure | undefined>}
    */
   async refresh() {

@@ -5,7 +5,7 @@ import {isOwn, nameIn} from './ids.js';
 
 const walkIn = /^walk-in-[0-9a-v]{10}$/;
 
-/** numbered matches a word whose letters an ID has as their numbers. Letter case is lost in that form. */
+/** numbered matches a word whose letters are encoded as code points (see spelled in customer.js), in lowercase. */
 const numbered = /^\d*(_[0-9a-z]{2,4}\.*)+$/;
 
 /** hashed matches the end of a name that was shortened to fit: a letter that may be cut, and a hash. */

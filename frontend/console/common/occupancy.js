@@ -1,4 +1,4 @@
-// The hall of an event, and which of its places are taken.
+// The hall of an event, and which of its seats are taken.
 
 import {hallOf, statesIn} from './hall.js';
 import {Load} from './load.js';
@@ -19,7 +19,7 @@ export class Occupancy {
 
     /** @type {Load<string, {plan: string, state: string}>} */
     this.places = new Load(question, (key, signal) => api.ask('GET', `/v1/events/${key}/places`, {signal}));
-    /** @type {Load<string, import('./hall.js').Plan>} The event names it, so both are requested together. */
+    /** @type {Load<string, import('./hall.js').Plan>} The event has the plan's ID, so this need not wait for places. */
     this.plan = new Load(() => this.places.value?.plan ?? event()?.plan, async (id, signal) => {
       const shown = event();
       return (shown?.plan === id && halls.preloaded(shown)) || readPlan(api, id, signal);

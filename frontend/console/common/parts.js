@@ -6,7 +6,7 @@ import {html} from './markup.js';
 /** @typedef {import('./action.js').Action} Action */
 
 /**
- * reasons replace those details of refusals that are written for programmers.
+ * reasons replace error details that are written for programmers, by error code.
  * @type {Record<string, string>}
  */
 const reasons = {
@@ -33,7 +33,7 @@ const reasons = {
 };
 
 /**
- * note says what has happened, and offers ways to go on.
+ * note says what has happened, and offers ways to continue.
  * @param {{key: string, title: string, text?: unknown, refused?: boolean, blocks?: boolean,
  *   buttons?: unknown}} parts
  */
@@ -106,7 +106,7 @@ export function outcome({state, order, failure, result, isLate, isMissing}) {
 }
 
 /**
- * confirmation asks before something is destroyed. The view handles confirm and keep. The harmless answer has the
+ * confirmation asks before something is destroyed. The view handles confirm and keep. The harmless button has the
  * focus, so that a key that is pressed twice destroys nothing.
  * @param {{title: string, text: unknown, yes: string, no?: string, blocked: boolean}} parts
  */

@@ -1,4 +1,4 @@
-// The places that a visitor or a clerk picks on the map of an event.
+// The seats that a visitor or a clerk picks on the map of an event.
 
 import {Choice} from './choice.js';
 import {placeWords} from './hall.js';
@@ -16,15 +16,15 @@ import {TicketTypes, typeChoices} from './tickettypes.js';
 
 /**
  * @typedef {object} Buyer
- * @property {import('./action.js').Action} action takes the places
+ * @property {import('./action.js').Action} action sends the request for the seats
  * @property {() => import('./types.js').Event | undefined} event
- * @property {() => number} most how many places may be picked
- * @property {() => (string | undefined)[]} [owned] the places that the customer has already
+ * @property {() => number} most how many seats may be picked
+ * @property {() => (string | undefined)[]} [owned] the seats that the customer has already
  */
 
 export class Picks {
   #choice = new Choice();
-  /** @type {Record<'press' | 'marks', (place: Place) => boolean> | undefined} gets each press first, on any place */
+  /** @type {Record<'press' | 'marks', (place: Place) => boolean> | undefined} can intercept a click on any seat */
   usher = undefined;
 
   /**
@@ -64,18 +64,21 @@ export class Picks {
     addEventListener('draw', () => this.#dropTaken(), {signal});
   }
 
-  /** areMade stays true if all places are lost, so that no button turns to the best places under a finger. */
+  /**
+   * areMade reports whether the user has picked seats. It stays true if others take them all, so that the button does
+   * not switch to booking the best available seats just as the user clicks it.
+   */
   get areMade() {
     return this.#choice.chosen.size + this.#choice.lost.length > 0;
   }
 
-  /** @returns {import('./types.js').Party[]} one for each category, with the types of its places */
+  /** @returns {import('./types.js').Party[]} one for each category, with the types of its seats */
   get parties() {
     return this.#choice.parties.map((party) => this.types.addTo(party));
   }
 
   /**
-   * inPlanOrder sorts categories as the plan has them, from front to back. Those without places come last.
+   * inPlanOrder sorts categories as the plan has them, from front to back. Those without numbered seats come last.
    * @param {string[]} names
    */
   inPlanOrder(names) {
@@ -84,12 +87,13 @@ export class Picks {
   }
 
   /**
-   * couldSitTogether reports whether the empty hall has room for a party. Else no list lets it wait for that.
+   * couldSitTogether reports whether a party could sit together if the hall were empty. If not, there is no point in
+   * joining the waiting list for adjacent seats.
    * @param {import('./types.js').Party} party
    */
   couldSitTogether({seats = 1, category}) {
     const places = this.occupancy.hall?.places.filter((place) => place.category === (category || undefined)) ?? [];
-    /** @type {Map<Place | undefined, number>} how many neighbours end at a place */
+    /** @type {Map<Place | undefined, number>} the length of the run of adjacent seats that ends at a seat */
     const runs = new Map();
     for (const place of places) {
       runs.set(place, (runs.get(place.left) ?? 0) + 1);
@@ -98,7 +102,7 @@ export class Picks {
   }
 
   /**
-   * besideOwned returns free places for a party that continue those of the customer, if there are enough.
+   * besideOwned returns free seats for a party next to those that the customer already has, if there are enough.
    * @param {import('./types.js').Party} party
    */
   besideOwned({seats = 1, category}) {
@@ -125,7 +129,7 @@ export class Picks {
   }
 
   /**
-   * refused reports whether a refusal is about picked places, which it then shows.
+   * refused reports whether a rejection is about picked seats, which it then shows.
    * @param {import('./failure.js').Failure} failure
    */
   refused({code, problem: {places = []}}) {
@@ -146,8 +150,9 @@ export class Picks {
   }
 
   /**
-   * typeFor returns the first type of which more tickets were entered than picked, preferably in the place's own
-   * category. So picking seats keeps the numbers that were entered.
+   * typeFor returns the ticket type for a newly picked seat, so that picking seats keeps the quantities that were
+   * entered. After entering 2 Adult and 1 Child, the first two picks are Adult and the third is Child. Quantities in
+   * the seat's own category come first.
    * @param {Place} place which has just been picked
    */
   #typeFor({name, category = ''}) {
@@ -177,7 +182,7 @@ export class Picks {
   #dropTaken() {
     const {hall} = this.occupancy;
     if (!hall || this.buyer.action.busy) {
-      return; // the buyer's own request may have taken the places
+      return; // the customer's own request may have taken the seats
     }
 
     const stateOf = this.occupancy.states();
@@ -224,6 +229,6 @@ export class Picks {
   }
 }
 
-/** apartField lets the best places be in several gaps. */
+/** apartField is the checkbox that allows the best available seats not to be adjacent. */
 export const apartField = html`
   <label class="row tick" data-key="apart"><input type="checkbox" name="apart">Allow separate seats if needed</label>`;

@@ -7,11 +7,11 @@ import {either, repeat} from './time.js';
  * @property {number} interval from the start of one poll to that of the next, at most
  * @property {number} [idle] replaces the interval while the page is idle
  * @property {number} slowest the interval up to which polls back off from a slow or busy server
- * @property {boolean} [yields] a crowd polls this fast, so it also backs off when a full server closes connections,
+ * @property {boolean} [yields] is for fast polls by a crowd. It also backs off when a full server closes connections,
  *   and obeys a Retry-After beyond slowest
  */
 
-/** paces leave a second or two of each promise for the response, which may itself be a second old. */
+/** paces are shorter than the maximum ages below, to allow for a response that is slow or already a second old. */
 export const paces = {
   /** The operator's picture is at most 1 s old. It matters most when the cluster is in trouble. */
   cluster: {interval: 400, slowest: 400},
@@ -86,8 +86,8 @@ export function requestedPause(trouble) {
 }
 
 /**
- * poll calls a task until the signal ends, and never while the page is hidden. It slows down for an idle page, and for
- * a server that is slow or busy. A touch ends such an extra wait, unless the server has asked for it.
+ * poll calls a task until the signal aborts, and never while the page is hidden. It slows down for an idle page, and
+ * for a server that is slow or busy. A touch ends such an extra wait, unless the server has asked for it.
  * @param {Pace} pace
  * @param {AbortSignal} signal
  * @param {() => Promise<Trouble | undefined>} task returns its failure
@@ -119,7 +119,7 @@ export async function poll(pace, signal, task, startsNow = true) {
 }
 
 /**
- * rest waits for the longest time, or for a touch after the shortest.
+ * rest waits for longest milliseconds. A touch shortens the wait to shortest.
  * @param {AbortSignal} signal
  * @param {number} longest
  * @param {number} shortest

@@ -18,7 +18,7 @@ const pendingKey = 'dems-sign-in';
  */
 
 /**
- * beginSignIn leads to an identity provider, which leads back here with a code.
+ * beginSignIn redirects to an identity provider, which redirects back here with an authorization code.
  * @param {SignIn} provider
  */
 export async function beginSignIn(provider) {
@@ -83,7 +83,7 @@ export async function finishSignIn() {
 }
 
 /**
- * refresh returns the grant that follows another.
+ * refresh exchanges a grant's refresh token for a new grant.
  * @param {Grant} grant
  */
 export function refresh({provider, refreshToken = ''}) {

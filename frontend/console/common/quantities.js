@@ -78,7 +78,7 @@ export class Quantities {
   }
 
   /**
-   * kindsIn keeps a field that is in use, also if the event has dropped its type.
+   * kindsIn returns a Kind for each field of a category. A field in use stays even if the event has dropped its type.
    * @param {string} category
    * @returns {Kind[]}
    */
@@ -111,7 +111,7 @@ export class Quantities {
   }
 
   /**
-   * render has the fields of a category.
+   * render returns the fields of a category.
    * @param {object} options
    * @param {string} options.id of the first field
    * @param {string} [options.category]
@@ -169,7 +169,7 @@ function isCount(text) {
 }
 
 /**
- * total stands beside a button, and describes the items that the button sends.
+ * total renders the summary beside a button, which describes the items that the button sends.
  * @param {Party[]} parties
  * @param {(category: string) => string} nameOf
  */

@@ -1,4 +1,4 @@
-// Reading a search field. Its text becomes part of an address, and addresses end up in logs.
+// Reading a search field. Its text becomes part of a URL, and URLs end up in logs.
 
 import {beforeTicketCode, holdsTicketCode} from './ids.js';
 import {pause} from './time.js';

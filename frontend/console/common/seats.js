@@ -1,4 +1,4 @@
-// Counting seats, and naming them. Below level 3 nothing has a number of seats, which stands for one.
+// Counting and describing seats. Below level 3, the field seats is absent, which means one seat.
 
 import {isolated} from './bidi.js';
 import {groupBy} from './groups.js';
@@ -51,7 +51,8 @@ export function aSeat(seats = 1) {
 }
 
 /**
- * merged adds up the seats, places and types of parties with the same key. Otherwise each sum is like its first party.
+ * merged combines parties with the same key, adding up seats, seat numbers and ticket types. All other fields come from
+ * the first party of each group.
  * @template {Party} T
  * @param {T[]} parties
  * @param {(party: T) => string} keyFor
@@ -71,8 +72,8 @@ export function merged(parties, keyFor) {
 }
 
 /**
- * byCustomer returns one booking for each customer, where the cluster lists each order and category by itself. In a
- * removal, all seats of a customer have the same fate.
+ * byCustomer returns one booking for each customer, where the cluster lists each order and category separately. When an
+ * event is removed, all of a customer's seats have the same outcome.
  * @template {Party & {customerID: string}} T
  * @param {T[]} parties
  */
@@ -93,7 +94,7 @@ export function tally(bookings, word) {
 }
 
 /**
- * freeIn returns how many seats of an event can be had: none beyond what its categories have left.
+ * freeIn returns how many seats of an event can be booked, which is at most the sum of what its categories have left.
  * @param {Event} event
  */
 export function freeIn(event) {
@@ -110,8 +111,8 @@ export function roomsOf(event) {
 }
 
 /**
- * freeByCategory is empty for an event without categories. A plan's places may have none beside seats that have one,
- * and are then under the empty name.
+ * freeByCategory returns the available seats by category, and is empty for an event without categories. If an event has
+ * both categories and numbered seats without a category, those seats are under the empty name.
  * @param {Event} event
  * @returns {Map<string, number>}
  */

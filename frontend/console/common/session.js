@@ -14,7 +14,10 @@ import {salesAt} from './captions.js';
 import {endOf} from './showend.js';
 import {dayLength} from './dates.js';
 
-/** sameMoment is for how many milliseconds after reading the setup its first tag is taken to describe what was read. */
+/**
+ * sameMoment is in milliseconds. A session loads the setup (cities, types, settings and level) when it starts, but the
+ * setup's tag comes with a page of events. A tag that arrives within this time is assumed to match what was loaded.
+ */
 const sameMoment = 5000;
 
 /** viewsKey names what the views keep for a reload. */
@@ -36,7 +39,7 @@ export class Session {
 
   /**
    * @param {import('./credentials.js').Credentials} credentials
-   * @param {(failure: import('./failure.js').Failure) => void} rejected is called if they are not accepted
+   * @param {(failure: import('./failure.js').Failure) => void} rejected is called if the credentials are not accepted
    */
   constructor(credentials, rejected) {
     this.credentials = credentials;
@@ -102,7 +105,7 @@ export class Session {
   }
 
   /**
-   * keep makes some fields of a view outlast a reload, and gives them the values that they had before one.
+   * keep makes some fields of a view survive a reload, and gives them the values that they had before one.
    * @template {object} T
    * @param {string} name
    * @param {T} view
@@ -121,12 +124,14 @@ export class Session {
     }, {signal: this.#ended.signal});
   }
 
-  /** mayFindBoxOffice waits for the registry, which usually has the answer and so saves each visitor a request. */
+  /** mayFindBoxOffice waits for the registry, which usually has the level and so saves each visitor a request. */
   get #mayFindBoxOffice() {
     return this.isStranger || (this.isKnown && this.registry.state !== 'loading');
   }
 
-  /** findBoxOffice asks in ways that every role may: the registry names the level only from level 3 on. */
+  /**
+   * findBoxOffice detects level 2 with requests that any role may make. The registry has the level only from level 3.
+   */
   async #findBoxOffice() {
     const {events} = await this.api.get('/v1/events', {limit: 1});
     if (events.length > 0) {
@@ -148,7 +153,7 @@ export class Session {
     return this.boxOffice.value === true || this.hasCatalogue;
   }
 
-  /** @returns {boolean} whether the cluster is known to have level 3: own IDs and types, settings, and orders */
+  /** @returns {boolean} whether the cluster is known to have level 3: custom IDs and types, settings, and orders */
   get hasCatalogue() {
     return (this.registry.value?.level ?? 0) >= 3;
   }
@@ -195,7 +200,9 @@ export class Session {
     return label || (Object.hasOwn(defaultTypes, name) ? defaultTypes[name] : name);
   }
 
-  /** isBelieved reports whether authentication is off. Then everybody may run the cluster, too. */
+  /**
+   * isBelieved reports whether authentication is off, so users are who they claim to be, and all may act as operators.
+   */
   get isBelieved() {
     return this.identity.value?.authentication === 'off';
   }
@@ -219,7 +226,7 @@ export class Session {
     return this.role === 'manager' || this.role === 'shop';
   }
 
-  /** @returns {boolean} whether the front end takes the user for somebody */
+  /** @returns {boolean} whether the user is signed in, or authentication is off */
   get isKnown() {
     return this.isBelieved || !['', 'monitor'].includes(this.role); // the console has nothing for a monitor
   }

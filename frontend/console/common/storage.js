@@ -23,7 +23,7 @@ class Store {
   }
 
   /**
-   * set reports whether the value outlasts the page.
+   * set reports whether the value survives the page.
    * @param {string} key
    * @param {unknown} value undefined removes it
    */

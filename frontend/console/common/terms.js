@@ -4,7 +4,7 @@ import {Failure, asFailure} from './failure.js';
 import {lastTouch} from './polling.js';
 import {keyOf} from './words.js';
 
-/** lifetime is for how many milliseconds an answer is believed. It is looked up again only if the page is in use. */
+/** lifetime is for how many milliseconds terms are cached. They are looked up again only if the page is in use. */
 const lifetime = 60_000;
 
 /** @typedef {import('./types.js').EventKey} EventKey */
@@ -20,7 +20,8 @@ export class KnownTerms {
   }
 
   /**
-   * of returns the terms of events by their keys. If a look-up fails, the cluster's refusal has to tell.
+   * of returns the terms of events by their keys. If a lookup fails, the terms may be missing, and the user learns of a
+   * restriction only when the cluster rejects a request.
    * @param {EventKey[]} events
    * @param {import('./types.js').Event[]} listed need no look-up
    * @param {AbortSignal} signal

@@ -7,9 +7,12 @@ import {html} from './markup.js';
 /** @typedef {Pick<import('./hallmap.js').HallMap, 'words'>} Names */
 
 export class TicketTypes {
-  /** @type {Map<string, string | null>} by the name of a place */
+  /** @type {Map<string, string | null>} by the name of a seat */
   #chosen = new Map();
-  /** isStated is true once any seat was given a type, or none. An order keeps the types that a request leaves out. */
+  /**
+   * isStated is true once a type, or "No type", was set for any seat. Until then, requests leave ticketTypes out, so
+   * that an order keeps the types that it has.
+   */
   #isStated = false;
 
   /** @param {() => string[] | undefined} offered returns those of the event */
@@ -37,7 +40,8 @@ export class TicketTypes {
   }
 
   /**
-   * typeOf proposes the event's first type, once. An only one, such as Child, is an exception, and is not proposed.
+   * typeOf returns a seat's ticket type, which defaults to the event's first. If the event has only one type, such as
+   * Child, that type marks an exception, so the default is no type.
    * @param {string} seat
    */
   typeOf(seat) {
@@ -60,7 +64,7 @@ export class TicketTypes {
   }
 
   /**
-   * render has a field for each seat. The view's handler ticketType passes it to choose.
+   * render returns a field for each seat. The view's handler ticketType passes it to choose.
    * @param {Party[]} parties
    * @param {Names} names
    */
@@ -83,7 +87,8 @@ export class TicketTypes {
 }
 
 /**
- * typeChoices begins with the default. It keeps the types that are in use, also if one is none or has been dropped.
+ * typeChoices returns the ticket types to offer, the default first; null means no type. It includes those in inUse,
+ * even if the event no longer offers them.
  * @param {string[]} offered
  * @param {(string | null)[]} inUse
  */

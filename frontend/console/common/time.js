@@ -4,7 +4,7 @@
 const requestTimeout = 15_000;
 
 /**
- * either returns a signal that ends with the first of the given ones. Safari has AbortSignal.any only from 17.4 on.
+ * either returns a signal that aborts when any of the given ones does. Safari has AbortSignal.any only from 17.4 on.
  * @param {(AbortSignal | undefined)[]} given
  * @returns {AbortSignal}
  */
@@ -20,7 +20,7 @@ export function either(...given) {
 }
 
 /**
- * deadline returns a signal that ends when a request has taken too long.
+ * deadline returns a signal that aborts when a request has taken too long.
  * @returns {AbortSignal}
  */
 export function deadline(milliseconds = requestTimeout) {
@@ -35,7 +35,7 @@ export function pause(milliseconds) {
 }
 
 /**
- * repeat calls a task until the signal ends. It rests while nobody can see the page. To ask the server, use poll.
+ * repeat calls a task until the signal aborts. It rests while nobody can see the page. To ask the server, use poll.
  * @param {number} interval milliseconds
  * @param {AbortSignal} signal
  * @param {() => unknown} task

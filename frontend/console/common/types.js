@@ -1,9 +1,9 @@
-// The types that modules share. openapi.json describes those that are answers of the REST interface.
+// The types that modules share. openapi.json describes those that are responses of the REST interface.
 
 /**
  * @typedef {object} View A page of the console. It is made for one session, and holds all of its own state.
  * @property {string} title
- * @property {(signal: AbortSignal) => void} [start] keeps the view up to date until the signal ends
+ * @property {(signal: AbortSignal) => void} [start] keeps the view up to date until the signal aborts
  * @property {() => import('./markup.js').Markup} render
  * @property {Handlers} handlers
  */
@@ -22,13 +22,13 @@
  * @property {string} [opens]
  * @property {string} [closes]
  * @property {number} [offerSeconds]
- * @property {string} [date] of an own ID, from level 3 on; lists have it for short IDs, too
+ * @property {string} [date] of a custom ID, from level 3 on; lists have it for short IDs, too
  * @property {string} [endDate] from level 3 on, as are the rest
  * @property {number} [seatsPerCustomer]
  * @property {Record<string, number>} [categories]
  * @property {boolean} [paid]
  * @property {string} [plan] from level 4 on
- * @property {string[]} [blocked] places and ranges; lists of events lack them
+ * @property {string[]} [blocked] seats and ranges; lists of events lack them
  * @property {string[]} [ticketTypes] from level 7 on
  */
 
@@ -49,7 +49,7 @@
 /** @typedef {{events: Listed[], next?: string}} EventPage */
 /**
  * @typedef {Partial<Captioned> & Party & {customerID: string, outcome: string, tickets?: number[], cause?: string}}
- * Affected With a type if it is new.
+ * Affected A booking of a removed event. It has eventType only if it was moved to an event of another type.
  */
 /** @typedef {Party & {ticket: number, code: string, checkedIn?: string}} Ticket */
 /**
@@ -83,16 +83,16 @@
  * @property {Details} [before] the former dates, times and venue, if one of them has changed
  * @property {string[]} [holders] who has a seat at such a change
  * @property {Affected[]} [affected]
- * @property {{tickets: number, used: number}} [archived] of a removal that has forgotten an event
+ * @property {{tickets: number, used: number}} [archived] set if a removal has archived the event
  * @property {Effect[]} [effects]
  * @property {number} [seats]
  * @property {string} [category]
  * @property {string} [orderID]
  * @property {number} [ticket]
- * @property {{ticket: number, customerID?: string}} [replaced] the ticket that a replacement has ended
+ * @property {{ticket: number, customerID?: string}} [replaced] the ticket that a replacement has invalidated
  * @property {string} [place]
  * @property {string[]} [formerPlaces]
- * @property {Guest} [exchanged] the ticket that has made way
+ * @property {Guest} [exchanged] the ticket that has swapped seats with this one
  * @property {{items: (Item & {tickets?: Ticket[]})[], expires?: string}} [order] as it is afterwards
  * @property {Item[]} [dropped] the seats that orders have lost
  */
@@ -119,7 +119,7 @@
  * @property {string} [siteName]
  * @property {string} [howToBuy]
  * @property {boolean} [publicEvents]
- * @property {{city: string, name: string}[]} [cities] for a stranger, who may not read the registry
+ * @property {{city: string, name: string}[]} [cities] for an anonymous visitor, who may not read the registry
  */
 
 /**
@@ -138,7 +138,7 @@
  */
 
 /**
- * @typedef {object} Vote The answers of the nodes to one request.
+ * @typedef {object} Vote The results of the nodes to one request.
  * @property {string} op
  * @property {string} by
  * @property {string} answer

@@ -10,7 +10,7 @@ const joinTime = 900_000;
 /** @typedef {Record<string, {types: (string | null)[], at: number} | undefined>} Remembered by the event's key */
 
 /**
- * storageKey has the path, because one host may serve several clusters.
+ * storageKey includes the page's path, because one host may serve several clusters.
  * @param {string} customer
  */
 const storageKey = (customer) => `dems-wait-types ${location.pathname} ${customer}`;

@@ -1,8 +1,8 @@
-// The scale of a hall's floor, and the part of it that is seen.
+// The scale of a seat map, and which part of it is visible.
 
 /** @typedef {{x: number, y: number}} Pixel A point of the screen. */
 
-/** tooFar is the scale below which a finger cannot even hit the surroundings of a place. */
+/** tooFar is the scale below which a finger cannot even hit the surroundings of a seat. */
 const tooFar = 0.1;
 
 const greatestScale = 1.6;
@@ -13,9 +13,9 @@ const [leastStep, greatestStep] = [1.15, 3.5];
 const phone = matchMedia('(max-width: 700px)');
 
 /**
- * Zoom scales a floor inside a box that scrolls, so the browser itself lets a finger drag it, and goes on with the page
- * at its edge. All of a floor is shown first. Only a desk begins at full size with one that is too long, but not too
- * wide, and that has no drawing.
+ * Zoom scales a seat map inside a scrolling box (floor), so the browser itself handles dragging, and scrolls the page
+ * at the map's edge. A map starts zoomed out to fit. The exception is a map without a drawing that fits the width of a
+ * desktop screen: it starts at full size, even if it is too tall.
  */
 export class Zoom {
   /** @type {HTMLElement | null} */
@@ -23,7 +23,7 @@ export class Zoom {
   scale = 1;
   /** isPinched is true while two fingers are on the floor. */
   isPinched = false;
-  /** whole is the scale at which all is seen, and pressable the least at which a place can be hit. */
+  /** whole is the scale at which the entire map fits, and pressable is the smallest at which a seat can be tapped. */
   #whole = 1;
   #pressable = 0;
   /** @type {number | undefined} the scale that the user has chosen */
@@ -127,7 +127,7 @@ export class Zoom {
   }
 
   /**
-   * endPinch goes on to where a place can be pressed, if the fingers have spread almost that far.
+   * endPinch zooms in until seats can be tapped, if the pinch has almost reached that scale.
    * @param {number} before the scale at its beginning
    */
   endPinch(before) {
@@ -154,7 +154,8 @@ export class Zoom {
   }
 
   /**
-   * approach brings a pixel of a floor that is far to the middle, at full size. From tooFar, that takes two taps.
+   * approach zooms to full size and centres on pixel, if the seats are too small to tap. Below tooFar, it takes two
+   * taps.
    * @param {Pixel} [pixel]
    */
   approach(pixel, isTap = false) {
@@ -174,7 +175,7 @@ export class Zoom {
     Object.assign(this.#extent.style, {width, height});
     /** @type {HTMLElement} */ (this.#extent.firstElementChild).style.transform = `scale(${this.scale})`;
     floor.className = `${this.classes}${floor.matches('.drawn') ? ' drawn' : ''}`;
-    if (!this.isPinched) { // every place inherits it, which is too slow for each frame
+    if (!this.isPinched) { // every seat inherits it, which is too slow for each frame
       floor.style.setProperty('--scale', `${this.scale}`);
     }
   }

@@ -109,7 +109,7 @@ function isChecking({scans}, scan) {
 }
 
 /**
- * factsOf returns what tells a scan from the others: Scan 12 · ticket 812 · TORC:alice.
+ * factsOf returns what distinguishes a scan from the others: Scan 12 · ticket 812 · TORC:alice.
  * @param {Station} station
  * @param {Scan} scan
  */
@@ -176,7 +176,7 @@ function pendingAnswer(station, scan) {
 }
 
 /**
- * answerOf says what the door is to do. Once a guest has passed, it stays what staff were told then.
+ * answerOf tells door staff what to do. Once a guest has passed, it keeps showing the decision that staff saw then.
  * @param {Station} station
  * @param {Scan} scan
  * @returns {Answer}

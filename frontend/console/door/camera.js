@@ -104,7 +104,7 @@ export class Camera {
   }
 
   /**
-   * open shows the camera's picture until the signal ends. That may be before the user has allowed the camera.
+   * open shows the camera's picture until the signal aborts. That may be before the user has allowed the camera.
    * @param {AbortSignal} signal
    */
   async #open(signal) {
@@ -129,7 +129,7 @@ export class Camera {
   }
 
   /**
-   * look reads one picture. Of several codes it takes none: a sheet may have tickets of guests who are not here.
+   * look reads one picture. It ignores one with several codes: a sheet may have tickets of guests who are not here.
    * @param {Reader} reader
    * @param {HTMLVideoElement} video
    * @param {AbortSignal} signal

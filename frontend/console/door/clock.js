@@ -1,6 +1,6 @@
-// The server's time at a door. Unlike common/clock.js, it outlasts a reload and keeps running while a phone sleeps.
+// The server's time at a door. Unlike common/clock.js, it survives a reload and keeps running while a phone sleeps.
 
-/** jump is by how many milliseconds the device's clock must leave the page's timer to count as having been set. */
+/** jump is in milliseconds. If the device's clock and the page's timer diverge by more, the clock has been changed. */
 const jump = 2000;
 
 /** quickResponse is in milliseconds. Such a response tells the time better than a stored offset. */
@@ -64,7 +64,8 @@ export class DoorClock {
   }
 
   /**
-   * notBefore takes a time that has certainly passed. A phone whose battery was empty can start in the wrong year.
+   * notBefore moves the clock forward to time if it is behind. A phone whose battery was empty can start in the wrong
+   * year.
    * @param {number} time
    */
   notBefore(time) {
@@ -73,7 +74,8 @@ export class DoorClock {
   }
 
   /**
-   * compare takes a time that is based on the Date header, and corrects only an error that this can prove.
+   * compare checks the clock against rough, a time from the Date header. It corrects the clock only if the difference
+   * is too large to be the header's own error.
    * @param {number} rough
    * @param {number} roundTrip in milliseconds
    */

@@ -136,7 +136,7 @@ export class DoorView {
     });
   }
 
-  /** end is called when the next session begins. The view outlasts the end of its own session's requests. */
+  /** end is called when the next session begins. The view survives the end of its own session's requests. */
   end() {
     this.#ended.abort();
     this.station?.close();
@@ -196,7 +196,7 @@ export class DoorView {
       found.push(...events);
     }
     for (const event of found) {
-      this.session.halls.of(event); // the first guest needs its labels
+      this.session.halls.of(event); // load the labels of the categories before the first scan
     }
     return found;
   }
@@ -251,7 +251,7 @@ export class DoorView {
     };
   }
 
-  /** returnFocus leaves the field alone while the camera is on: a phone's keyboard would cover the answer. */
+  /** returnFocus leaves the field alone while the camera is on: a phone's keyboard would cover the result. */
   #returnFocus() {
     const selector = this.camera.isOn ? '[data-do=camera]' : '#code';
     if (!document.activeElement?.matches(selector)) { // focusOn draws the page, and a guest is waiting
@@ -340,7 +340,8 @@ export class DoorView {
   }
 
   /**
-   * forManagers has its own field for a number. In the field for codes, anybody could show one to a scanner.
+   * forManagers renders the controls for managers. Ticket numbers have a separate field, because they are not secret:
+   * if the field for codes accepted them, anybody could get in by showing a number to a scanner.
    * @param {Station} station
    */
   #forManagers({setup}) {

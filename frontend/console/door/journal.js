@@ -6,8 +6,8 @@ import {needsCode} from './scan.js';
 /** @typedef {import('./scan.js').Scan} Scan */
 
 /**
- * unstoredByUser has the changes that the device has refused. It outlasts a Journal, because signing in again replaces
- * that, and must lose no scan.
+ * unstoredByUser has the changes that could not be stored. It outlives a Journal, because signing in again creates a
+ * new Journal, and no scan may be lost.
  * @type {Map<string, Map<string, Scan | undefined>>}
  */
 const unstoredByUser = new Map();
@@ -23,7 +23,7 @@ export class Journal {
   canStore = true;
   /** isUnread is true if the last attempt to load the stored scans has failed. */
   isUnread = false;
-  /** @type {Map<string, Scan | undefined>} the changes that the device has refused, by ID; undefined is a deletion */
+  /** @type {Map<string, Scan | undefined>} the changes that could not be stored, by ID; undefined is a deletion */
   #unstored;
   #tabs = new BroadcastChannel(`dems-scans ${location.pathname}`);
   #isClosed = false;
@@ -112,7 +112,8 @@ export class Journal {
   }
 
   /**
-   * write stores changes, and those that have failed before. If there are none, it only finds out whether it could.
+   * write stores changes, and those that have failed before. If there are none, it only finds out whether the storage
+   * works.
    * @param {[string, Scan | undefined][]} changes
    */
   async #write(changes) {

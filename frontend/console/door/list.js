@@ -65,7 +65,7 @@ export class TicketList {
   }
 
   /**
-   * updateFor returns the update that leads to this list from an earlier one, which differs in the tickets numbers.
+   * updateFor returns the update that turns an earlier list into this one. numbers are the tickets that have changed.
    * @param {number[]} numbers
    * @returns {Update}
    */

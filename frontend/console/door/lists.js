@@ -9,10 +9,10 @@ import {TicketList} from './list.js';
 /** stalledAfter is for how many milliseconds a download may receive nothing. A large one may take longer in all. */
 const stalledAfter = 10_000;
 
-/** restAfterProblem is for how many milliseconds the door leaves a list alone that it can't get. */
+/** restAfterProblem is how many milliseconds the door waits before it requests a rejected or damaged list again. */
 const restAfterProblem = 15_000;
 
-/** mostChanges is how many changed tickets a head holds before the whole list is stored again. */
+/** mostChanges is how many changed tickets a Head holds before the whole list is stored again. */
 const mostChanges = 1000;
 
 /** freshFor is for how many milliseconds a list that another tab has stored is left in place. */
@@ -109,7 +109,8 @@ export class KeptList {
       return undefined;
     }
 
-    // An update doesn't fit if the cluster has been restored, for example. The old list stays until a whole one fits.
+    // The checksum of an update doesn't match if the cluster has been restored, for example. The old list then stays
+    // until a complete one has arrived.
     const {list} = this;
     let outcome = await this.#fetch(list, signal).catch(asFailure);
     if (outcome === false && list) {

@@ -2,7 +2,10 @@
 
 import {Failure} from '../common/failure.js';
 
-/** silentAfter is for how many milliseconds nothing may arrive. It is longer than the round trip of a bad network. */
+/**
+ * silentAfter is after how many milliseconds without any response the network counts as down. It is longer than the
+ * round trip of a bad network.
+ */
 const silentAfter = 8000;
 
 export class Network {
@@ -56,7 +59,7 @@ export class Network {
   /**
    * ask makes a request, and learns from it whether the server can be reached. It throws a Failure.
    * @param {(api: import('../common/api.js').Api) => Promise<any>} request
-   * @param {AbortSignal} [cancelled] a request that this ends says nothing about the network
+   * @param {AbortSignal} [cancelled] a request that this signal aborts says nothing about the network
    */
   async ask(request, cancelled = undefined) {
     const {api} = this.session;

@@ -13,7 +13,7 @@ import {firstDate, keyOf, lastDate, today} from '../common/words.js';
 const pageSize = 20;
 
 /** @typedef {import('../common/types.js').Listed} Listed */
-/** @typedef {import('../common/types.js').EventPage & {later?: string}} Page An empty one names a later day. */
+/** @typedef {import('../common/types.js').EventPage & {later?: string}} Page later is the next day with events. */
 /** @typedef {{date: string, q: string, after: string | undefined}} Question */
 
 export class Picker {
@@ -144,7 +144,7 @@ export class Picker {
   }
 
   /**
-   * timeAndPlace has the date of an event that has begun on an earlier day. Its times alone would pass for this day's.
+   * timeAndPlace includes the date if the event began on an earlier day, so that its times aren't taken for this day's.
    * @param {Listed} event
    */
   #timeAndPlace(event) {
@@ -153,7 +153,7 @@ export class Picker {
 }
 
 /**
- * turnout counts the guests of some events: 12 of 300 in, 2 stepped out.
+ * turnout counts the guests of some events: 12 of 300 inside, 2 checked out.
  * @param {import('../common/session.js').Session} session
  * @param {import('../common/types.js').Seats[]} events
  */

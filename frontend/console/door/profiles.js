@@ -9,7 +9,7 @@ import {isScan} from './journal.js';
 import {deletionOf} from './lists.js';
 import {isTurnedAway} from './scan.js';
 
-/** tabKey names the user whose door this tab has been. Tabs can have different users. */
+/** tabKey is the storage key for the user who last scanned in this tab. Tabs can have different users. */
 const tabKey = 'dems-door';
 
 /**
@@ -39,7 +39,7 @@ export const profileOf = (user) => profiles().find((profile) => profile.user ===
 export const keptUser = () => (profileOf(tab.get(tabKey)) ?? profiles().at(-1))?.user;
 
 /**
- * saveProfile reports whether the profile outlasts the page.
+ * saveProfile reports whether the profile survives the page.
  * @param {Profile} profile
  */
 export function saveProfile(profile) {
@@ -64,7 +64,8 @@ export function replacedUser(user) {
 }
 
 /**
- * sessionOf returns a stand-in for a session that can't load its setup. It names things, and never sends a request.
+ * sessionOf returns a stand-in for a session that can't load its setup. It supplies names and labels, and never sends a
+ * request.
  * @param {Profile} profile
  * @returns {Session}
  */

@@ -122,7 +122,8 @@ function after(scan, ticket) {
 }
 
 /**
- * unused returns a ticket without its check-in. Nothing is left of one that only staff have vouched for.
+ * unused returns a ticket without its check-in. It returns nothing for a ticket without a number, which the door knows
+ * only because staff admitted its guest.
  * @param {Ticket | undefined} ticket
  */
 function unused(ticket) {
@@ -220,7 +221,8 @@ function outcomeOf({kind, request}, ticket) {
     return 'not_checked_in';
   }
 
-  // A check-out that names no check-in must not be uploaded late. The list has gained this one since the scan.
+  // A check-out that doesn't specify its check-in must not be uploaded late, because it could cancel a later return.
+  // Here, the check-in reached the list only after the scan.
   if (request.checkedIn ? !isSameTime(request.checkedIn, ticket.checkedIn) : kind === 'out') {
     return 'other_check_in';
   }
@@ -239,8 +241,9 @@ export function overrule(knowledge, scan) {
 }
 
 /**
- * toContinue returns the earlier scan that a new one must continue. With a new idempotency key, the guest's own first
- * scan would turn the guest away. Once the ticket has passed, a scan is a new one, so it can't be passed back.
+ * toContinue returns the unresolved earlier scan of the same ticket that fresh must retry, if any. That scan may have
+ * reached the server, in which case a new idempotency key would get already_checked_in for a guest who should be
+ * admitted. Once the guest has passed, every scan is a new one, so the ticket can't be handed to somebody else.
  * @param {Knowledge} knowledge
  * @param {Scan} fresh
  */
@@ -341,8 +344,9 @@ export function strayCheckIn({scans, lists}, scan) {
 }
 
 /**
- * canUndo reports whether scan has found its ticket checked in, and is the last word on that ticket. Undoing a return,
- * or an admission against the list, would also undo the first check-in.
+ * canUndo reports whether scan has checked its ticket in or found it checked in, and no later scan supersedes it. A
+ * re-entry, or an admission of a used ticket by staff, can't be undone, because that would also undo the first
+ * check-in.
  * @param {Scan[]} scans
  * @param {Scan} scan
  */
@@ -356,8 +360,8 @@ export function canUndo(scans, scan) {
 }
 
 /**
- * uploadable returns the due scans that no earlier one of the same ticket is waiting in front of. Those for which a
- * guest is waiting come first.
+ * uploadable returns the oldest due scan of each ticket, so that a ticket's scans are uploaded in order. Tickets whose
+ * guest is waiting at the door come first.
  * @param {Scan[]} scans
  */
 export function uploadable(scans) {

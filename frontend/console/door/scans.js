@@ -19,13 +19,16 @@ const retryFor = 15_000;
 /** An attempt is followed by another retryInterval after it has failed, or when it has been silent for overlapAfter. */
 const [retryInterval, overlapAfter] = [500, 7000];
 
-/** A request waits for a slow disk for sendAfter, and a result for showAfter. The write outlasts a reload. */
+/**
+ * Storing a scan, so that it survives a reload, delays its request by at most sendAfter, and the display of its result
+ * by at most showAfter.
+ */
 const [sendAfter, showAfter] = [300, 15];
 
 /** lookInterval is how often a scan that can't be sent yet looks whether it can. */
 const lookInterval = 50;
 
-/** shownFor is how long a result stays large. The next guest must not pass on it. */
+/** shownFor is how long a result stays large. Staff must not mistake it for the next guest's. */
 const shownFor = 6000;
 
 /** lateShownFor is how long a result is pointed out that has arrived after the next guest was scanned. */
@@ -41,7 +44,7 @@ const rememberedFor = 24 * 60 * 60 * 1000;
  * @property {number} times how often the code was scanned before its result came
  * @property {number} until Date.now() at which the retries stop
  * @property {boolean} [isAsking] the retries have not stopped
- * @property {boolean} [isOverdue] the server has had its time
+ * @property {boolean} [isOverdue] the server has not responded in time
  * @property {boolean} [isStoring] the door has decided, and shows that as soon as it is stored
  * @property {Failure} [failure] of the last attempt
  * @property {number} [decidedAt] Date.now() at which its outcome appeared
@@ -407,7 +410,7 @@ export class Scans {
   }
 
   /**
-   * findRightEvent looks up the event that a rejection names. Its ID has to do if that fails.
+   * findRightEvent looks up the event that a rejection names. If that fails, only its ID is shown.
    * @param {Scan} scan
    */
   async #findRightEvent({result}) {

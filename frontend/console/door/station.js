@@ -129,7 +129,7 @@ export class Station {
   }
 
   /**
-   * check takes a ticket, as soon as the door has read what it knows from the device.
+   * check handles a scanned ticket, once the stored scans and lists are loaded.
    * @param {import('./scan.js').Proof} proof
    * @param {'in' | 'out'} kind
    * @param {string[]} events
@@ -285,7 +285,7 @@ function withoutCounts(event) {
 }
 
 /**
- * watchLists keeps the lists of a station up to date until the signal ends. It fetches a missing list at once.
+ * watchLists keeps the lists of a station up to date until the signal aborts. It fetches a missing list at once.
  * @param {AbortSignal} signal
  * @param {() => Station | undefined} station
  */

@@ -3,7 +3,7 @@
 
 import {pause} from '../common/time.js';
 
-/** databaseName has the path, because one host may serve several clusters. */
+/** databaseName includes the page's path, because one host may serve several clusters. */
 const databaseName = `dems-door ${location.pathname}`;
 
 /** leaseTime is for how many milliseconds a tab keeps a lease without renewing it. */
@@ -91,7 +91,7 @@ export class Store {
   #transact(names, mode, fill) {
     const run = async () => {
       this.#database ??= open();
-      const durability = names.includes('scans') ? 'strict' : 'relaxed'; // a scan must outlast an empty battery
+      const durability = names.includes('scans') ? 'strict' : 'relaxed'; // a scan must survive an empty battery
       const transaction = (await this.#database).transaction(names, mode, {durability});
       fill(transaction);
       return new Promise((resolve) => {

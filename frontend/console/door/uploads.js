@@ -125,7 +125,7 @@ export class Uploads {
 }
 
 /**
- * isRejection reports whether a failure is the server's result. A proxy's error or an expired token is none.
+ * isRejection reports whether a failure is the server's result. A proxy's error or an expired token is not.
  * @param {Failure} failure
  */
 function isRejection({code, status, isOutage}) {

@@ -20,7 +20,7 @@ let isPageFromCache = false;
 
 /**
  * networkFirst returns the server's response, even a 404, which makes recovery.js load the server's version of the
- * console. It returns the cached one only if the network fails or is silent, or the server is away or busy.
+ * console. It returns the cached one only if the network fails or is silent, or the server is unavailable or busy.
  * @param {Request} request
  * @param {string} address under which the cache has the response
  */
@@ -56,7 +56,7 @@ worker.addEventListener('install', () => worker.skipWaiting());
 // The open page may need a file later, such as the camera's decoder.
 worker.addEventListener('activate', (/** @type {any} */ event) => event.waitUntil(worker.clients.claim()));
 
-// Everything else goes past the worker: the API, and console/index.html, by which recovery.js looks for a server.
+// Everything else bypasses the worker: the API, and console/index.html, by which recovery.js looks for a server.
 worker.addEventListener('fetch', (/** @type {any} */ event) => {
   const {request} = event;
   const [address] = request.url.split(/[?#]/);

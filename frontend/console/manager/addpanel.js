@@ -19,14 +19,14 @@ import {nameOf, ownEventID} from './eventnames.js';
 
 /**
  * @typedef {import('../common/types.js').EventKey & {capacity: number, details: object}} Draft Its details have no
- * capacity if that is to follow the hall.
+ * capacity if that is automatic, from the seating plan.
  */
 /** @typedef {{draft: Draft, existing: import('../common/types.js').Event}} Clash */
 
-/** longestStem is how many characters of a title go into an own ID. */
+/** longestStem is how many characters of a title go into a custom ID. */
 const longestStem = 40;
 
-/** usualSeats is the capacity of an event whose field stays empty, and that has no hall. */
+/** usualSeats is the capacity of an event whose field stays empty, and that has no seating plan. */
 const usualSeats = 30;
 
 export class AddPanel {
@@ -35,7 +35,7 @@ export class AddPanel {
   /** @type {import('./fields.js').Texts} */
   typed = {};
   eventType = 'seminar';
-  /** name is what is typed as an own ID. */
+  /** name is what is typed as a custom ID. */
   name = '';
   wantsShortID = false;
   categories = new CategoryRows();
@@ -70,7 +70,7 @@ export class AddPanel {
     this.plans.once(signal);
   }
 
-  /** places counts those of the chosen hall. */
+  /** places is the number of seats in the chosen seating plan. */
   get #places() {
     return this.#placesIn(this.typed.plan);
   }
@@ -97,14 +97,14 @@ export class AddPanel {
     validate(form, this.typed);
   }
 
-  /** mayBeShort reports whether the form offers a short ID. As in an import, only the three types take one. */
+  /** mayBeShort reports whether the form offers a short ID. As in an import, only the default types can have one. */
   get #mayBeShort() {
     return !this.name && Object.hasOwn(defaultTypes, this.eventType);
   }
 
   /**
-   * ownName is the name of the event's own ID. Without one, it gets the short ID of its day and slot. That is not the
-   * default, because such an event cannot be postponed.
+   * ownName is the name in the event's custom ID. If it is empty, the event gets the short ID of its day and slot. That
+   * is not the default, because such an event cannot be postponed.
    */
   get #ownName() {
     if (this.name || !this.view.session.hasCatalogue || (this.wantsShortID && this.#mayBeShort)) {
@@ -154,8 +154,8 @@ export class AddPanel {
   }
 
   /**
-   * put adds an event, or changes the one that the manager was asked about. From level 2 on, the cluster refuses if a
-   * colleague was faster, and the manager is asked anew.
+   * put adds an event, or changes the one that the manager was asked about. From level 2 on, the cluster rejects the
+   * request if a colleague was faster, and the manager is asked again.
    * @param {Draft} draft
    * @param {import('../common/types.js').Event} [existing]
    */
@@ -266,7 +266,7 @@ export class AddPanel {
       </div>`;
   }
 
-  /** typeField is a row of choices while there are only the three types. */
+  /** typeField is a row of choices while there are only the three default types. */
   #typeField() {
     const {types} = this.view.session;
     if (types.length <= 3) {
@@ -289,7 +289,7 @@ export class AddPanel {
   }
 
   /**
-   * hallSeats says if the seats of an event will follow the chosen hall, which no field of the draft shows.
+   * hallSeats shows the change in capacity that a new seating plan causes, because no field of the draft has it.
    * @param {Clash} clash
    */
   #hallSeats({draft, existing}) {

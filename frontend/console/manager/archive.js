@@ -13,11 +13,14 @@ import {nameOf} from './eventnames.js';
 /** @typedef {import('../common/types.js').Event} Event */
 /** @typedef {{event: Event, seats: import('../common/types.js').Guest[], version?: number}} Guests */
 
-/** Archive sends the version of the list that was saved, so the cluster refuses if a sale or a scan has come since. */
+/**
+ * Archive sends the version of the list that was saved, so the cluster rejects the request if a sale or a scan has come
+ * since.
+ */
 export class Archive {
   /** @type {Guests | undefined} the list that the manager has got as a file */
   saved = undefined;
-  /** presses is the question of the load, so no press gets the list of an earlier one. */
+  /** presses counts the clicks. As the question of the Load, it makes each click load a fresh list. */
   #presses = 0;
 
   /** @type {Load<number, Guests>} */

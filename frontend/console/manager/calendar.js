@@ -52,7 +52,8 @@ function cell({date, events, hasMore}, context) {
 }
 
 /**
- * freeSlots offers a mouse the parts of a day that have no event. The keyboard has "Add an event".
+ * freeSlots renders a button to add an event in each empty slot of a day. Tab skips them, because keyboard users have
+ * "Add an event".
  * @param {string} date
  * @param {import('../common/types.js').Listed[]} events
  */

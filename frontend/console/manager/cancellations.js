@@ -11,11 +11,11 @@ import {keyOf, list} from '../common/words.js';
 
 /**
  * @typedef {object} Cancellation
- * @property {string} path for DELETE. It tells the cancellation from all others.
+ * @property {string} path for DELETE. It also identifies the cancellation.
  * @property {string} verb the text of its button
  * @property {string} object as in "ticket 812"
  * @property {string} text what the customer loses
- * @property {string} [lost] the text afterwards, if it is another
+ * @property {string} [lost] replaces text once the cancellation is done
  * @property {string} done
  */
 
@@ -37,7 +37,7 @@ export function ordersIn({bookings, holds = []}) {
   });
 }
 
-/** Cancellations describes those of one customer. */
+/** Cancellations describes what can be cancelled for one customer. */
 export class Cancellations {
   /**
    * @param {import('../common/session.js').Session} session

@@ -66,7 +66,7 @@ export class CategoryRows {
   }
 
   /**
-   * announce has the form read again after a row has come or gone.
+   * announce fires an input event, so that the form is read again after a row was added or removed.
    * @param {HTMLFormElement} form
    */
   #announce(form) {
@@ -104,7 +104,7 @@ export class CategoryRows {
   }
 
   /**
-   * row offers no removal of a category with seats taken, which the cluster would refuse.
+   * row offers no removal of a category with seats taken, which the cluster would reject.
    * @param {Row} row
    * @param {number} number
    * @param {string} remark

@@ -1,4 +1,4 @@
-// The manager's view: the events of the own city in a month or on a day, and a panel for one task.
+// The manager's view: the events of the manager's city in a month or on a day, and a panel for one task.
 
 import {AddPanel} from './addpanel.js';
 import {calendar} from './calendar.js';
@@ -26,7 +26,7 @@ import {paces} from '../common/polling.js';
  * @typedef {object} Panel A task beside the events.
  * @property {import('../common/types.js').Handlers} handlers
  * @property {() => unknown} render
- * @property {(signal: AbortSignal) => void} [watch] keeps the panel up to date until the signal ends
+ * @property {(signal: AbortSignal) => void} [watch] keeps the panel up to date until the signal aborts
  * @property {string} [key] of the event that it is about
  * @property {string} [customer] whom it is about
  * @property {string} [opener] selects the button that gets the focus back
@@ -177,7 +177,7 @@ export class CityView {
 
     const field = /** @type {HTMLInputElement | null} */ (document.getElementById('eventSearch'));
     if (field) {
-      field.value = ''; // a field that was typed in no longer follows its markup
+      field.value = ''; // after typing, a field ignores its value attribute
     }
   }
 
@@ -210,7 +210,7 @@ export class CityView {
   /**
    * choose shows an event in the panel.
    * @param {import('../common/types.js').Event} event
-   * @param {Element} [button] its entry, which moves as the panel takes its room
+   * @param {Element} [button] the event's entry in the calendar, which shifts when the panel opens
    */
   choose(event, button) {
     if (!button) {
@@ -350,7 +350,7 @@ export class CityView {
       </div>`;
   }
 
-  /** elsewhere offers the ways out of an empty month. */
+  /** elsewhere offers links from an empty month to the nearest months with events. */
   #elsewhere() {
     const months = this.nearest.value ?? [];
     const buttons = months.map((month) => {

@@ -38,7 +38,7 @@ export class CounterPanel {
   #walkIn = randomName();
   /** @type {Excess | undefined} the one that the clerk is asked about */
   #asked = undefined;
-  /** @type {Excess | undefined} the one that the clerk has allowed. It outlasts a refusal for another reason. */
+  /** @type {Excess | undefined} the one that the clerk has allowed. It survives a rejection for another reason. */
   #allowed = undefined;
 
   /** @type {Load<boolean, {event: Event}>} */
@@ -185,14 +185,14 @@ export class CounterPanel {
       creates: true,
       memo: {customer, sale},
       refused: (failure) => {
-        // A panel that was left cannot ask, so the view shows the refusal.
+        // A panel that was left cannot ask, so the view shows the rejection.
         const asks = failure.code === 'too_many_seats' && view.session.hasDesk && !overLimit && view.panel === this;
         this.#asked = asks ? {customer, typed, seats} : undefined;
         this.#walkIn = walkIn; // the sale had no effect, and what the clerk allows is for this customer
         return asks || this.picks.refused(failure);
       },
       done: async (/** @type {{order: {items: Booking[]}}} */ {order}) => {
-        // The clerk may have opened the counter anew while waiting, and be entering the same sale again.
+        // The clerk may have opened the counter again while waiting, and be entering the same sale again.
         const {panel} = view;
         await (panel instanceof CounterPanel && panel.key === this.key ? panel : this).showSale(sale);
 
@@ -289,7 +289,7 @@ export class CounterPanel {
   }
 
   /**
-   * question gives the focus to the harmless answer, so that a key that is pressed twice sells nothing.
+   * question gives the focus to the harmless button, so that a key that is pressed twice sells nothing.
    * @param {Excess} excess
    */
   #question({customer, seats}) {
@@ -310,7 +310,8 @@ export class CounterPanel {
     const parties = this.#parties();
     const obstacle = this.#obstacle();
 
-    // Several fields wait for the plan, which orders them. They must not take the keys from a name that is being typed.
+    // With several categories, the fields appear only once the seating plan has given their order. They must not then
+    // take the focus from a name that is being typed.
     const hasOrder = this.#categories().length === 1 || !this.picks.occupancy.isLoading;
     const buyer = /** @type {HTMLInputElement | null} */ (document.getElementById('buyer'));
     const takesFocus = document.activeElement !== buyer;

@@ -33,9 +33,9 @@ export async function readGuests(api, path, signal) {
   return {event: page.event, seats: pages.flat(), version: versions.size === 1 ? page.version : undefined};
 }
 
-/** DoorList saves a file only when it has every page: a list that is cut would turn people away. */
+/** DoorList saves a file only when it has every page: an incomplete list would turn people away. */
 export class DoorList {
-  /** presses is the question of the load, so no press gets the list of an earlier one. */
+  /** presses counts the clicks. As the question of the Load, it makes each click load a fresh list. */
   presses = 0;
 
   /** @type {Load<number, Guests>} */
@@ -92,8 +92,9 @@ export class DoorList {
 }
 
 /**
- * partiesOf adds up the seats of a guest list. Those of a booking without an order follow each other. If it comes
- * again, the customer has cancelled and booked anew while the pages were read, and only the new one counts.
+ * partiesOf adds up the seats of a guest list. The seats of a booking without an order are consecutive. If such a
+ * booking appears again, the customer has cancelled and rebooked while the pages were read, and only the new one
+ * counts.
  * @param {Guest[]} seats
  */
 function partiesOf(seats) {

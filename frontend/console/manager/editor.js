@@ -200,7 +200,7 @@ export class Editor {
     this.#refill();
   }
 
-  /** refill makes the fields show the state. One that was typed in no longer follows its markup by itself. */
+  /** refill resets the fields to the editor's state. After typing, a field ignores changes to its value attribute. */
   #refill() {
     changed();
     const form = theForm();
@@ -261,7 +261,8 @@ export class Editor {
    * @param {unknown} save the button, where the form has no other field
    */
   #seatsField(event, texts, save) {
-    // A colleague may have added seats that are taken by now. The save has to go out for the manager to learn of that.
+    // A colleague may have raised the capacity, and those seats may be taken by now. The field must still accept the
+    // old capacity, because the manager learns of the conflict only by saving.
     const taken = Math.max(event.booked + (event.held ?? 0), 1);
     const least = Math.min(taken, (this.base ?? event).capacity);
     return html`

@@ -149,7 +149,7 @@ export class EventPanel {
       this.recent.render(),
     ];
 
-    // A manager's edits outlast the event.
+    // Unsaved edits stay on the screen even if the event has been removed.
     const content = isGone ?
       [note({key: 'gone', title: 'This event no longer exists.'}), editor.base && editor.render(editor.base)] :
       loaded(this.details, 'the bookings', parts);

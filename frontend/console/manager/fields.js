@@ -1,4 +1,4 @@
-// The form fields of an event, and how their texts become the members of a request.
+// The form fields of an event, and how their texts become the body of a request.
 
 import {duration, moment} from '../common/captions.js';
 import {categoriesIn} from './categories.js';
@@ -94,7 +94,7 @@ export function editsIn(form, event) {
 }
 
 /**
- * membersOf returns texts as members of a request. An empty field clears its value.
+ * membersOf returns texts as the JSON fields of a request. An empty field clears its value.
  * @param {Texts} texts
  * @returns {Record<string, any>}
  */
@@ -128,7 +128,7 @@ function valueOf(name, text) {
 }
 
 /**
- * validate marks the fields that the cluster would refuse. maxlength is no use: it cuts pasted text without a word,
+ * validate marks the fields that the cluster would reject. maxlength is no use: it cuts pasted text without a word,
  * and counts some characters twice.
  * @param {HTMLFormElement} form
  * @param {Texts} edits
@@ -141,7 +141,7 @@ export function validate(form, edits) {
       `but the limit is ${characters}.` : '');
   }
 
-  // The fields hide seconds, so a window that is not edited may only look empty.
+  // The fields hide seconds, so an unedited sales window of less than a minute can look empty although it is valid.
   const [opens, closes] = [named('opens'), named('closes')];
   const isEdited = 'opens' in edits || 'closes' in edits;
   if (isEdited && opens?.value && closes?.value && closes.value <= opens.value) {
@@ -263,7 +263,7 @@ export function leadingFields(texts, when, takesFocus = false) {
 export function otherDetailFields(texts) {
   const seconds = Number(texts.offerSeconds) || (texts.paid ? paidOffer : 0);
 
-  // The parser drops the line break at the start of a textarea, so one in the description stays.
+  // The HTML parser drops a line break at the start of a textarea. The extra one protects any in the description.
   return html`
     <div class="fields" data-key="fields">
       ${field(texts, 'venue', html`dir="auto"`)}

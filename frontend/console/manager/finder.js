@@ -21,8 +21,8 @@ const kinds = {customer: 'Customer', ticket: 'Ticket', order: 'Order'};
 /** @typedef {{kind: string, text: string, press: number}} Question */
 
 /**
- * Finder asks once for each press of its button. A ticket takes one line of the guest list. An order or a part of a
- * name takes the whole list, because the cluster finds seats only by a customer's ID.
+ * Finder searches once for each click, and doesn't poll. Finding a ticket reads one line of the guest list. Finding an
+ * order or part of a name reads the whole list, because the cluster finds seats only by a customer's ID.
  */
 export class Finder {
   kind = 'customer';
@@ -85,7 +85,7 @@ export class Finder {
   }
 
   /**
-   * findTicket relies on the guest list going on after a ticket's number.
+   * findTicket relies on the guest list's cursor being a ticket number.
    * @param {number} ticket
    * @param {AbortSignal} signal
    */
@@ -95,7 +95,7 @@ export class Finder {
   }
 
   /**
-   * findName returns the seats and waits of the customers whose names resemble a text.
+   * findName returns the seats and waiting-list entries of the customers whose names resemble a text.
    * @param {string} text
    * @param {AbortSignal} signal
    */
@@ -105,7 +105,7 @@ export class Finder {
   }
 
   /**
-   * findAll returns the booked and held seats that pass a test, and such waits.
+   * findAll returns the booked seats, held seats and waiting-list entries for which passes returns true.
    * @param {(seat: Seat) => boolean} passes
    * @param {AbortSignal} signal
    */

@@ -13,7 +13,7 @@ import {guestName} from '../common/names.js';
 
 /** @typedef {{seats: import('../common/types.js').Guest[], time: string}} Guests */
 
-/** GuestListPanel reads the list once, and says when. It has no codes, so a lost sheet lets nobody in. */
+/** GuestListPanel reads the list once, and shows when it did. It has no codes, so a lost sheet lets nobody in. */
 export class GuestListPanel {
   sheet = new Sheet();
 

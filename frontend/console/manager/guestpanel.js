@@ -1,4 +1,5 @@
-// The panel in which a manager finds a customer, and cancels a booking, a ticket, an order, a hold or a wait.
+// The panel in which a manager finds a customer, and cancels a booking, a ticket, an order, a hold or a waiting-list
+// entry.
 
 import {Cancellations, ordersIn} from './cancellations.js';
 import {appointment, kindOf, labelOf, moment, titleOf} from '../common/captions.js';
@@ -46,7 +47,7 @@ export class GuestPanel {
     return {...schedule, terms: hasTicketTypes ? await this.terms.of(ordered, known, signal) : {}};
   });
 
-  /** @type {Load<string, import('./finder.js').Seat[]>} those of the last event whose names resemble a vain search */
+  /** @type {Load<string, import('./finder.js').Seat[]>} similar names at the last opened event, if a search is empty */
   similar = new Load(() => {
     const {bookings, holds, waits} = this.schedule.value ?? {};
     const isVain = bookings && [bookings, holds, waits].every((list) => !list?.length);
@@ -243,7 +244,7 @@ export class GuestPanel {
         >${whoIs(this.customer)} has no seats. ${this.#spelling}</p>`;
   }
 
-  /** The advice for a search that finds nothing. A number is read as a short ID here, and as an own one by import. */
+  /** spelling is advice for a search that finds nothing. A number is a short ID here, but a custom ID in an import. */
   get #spelling() {
     if (this.former || !this.view.session.hasCatalogue) {
       return '';

@@ -1,4 +1,4 @@
-// Warnings about an event whose seats and hall do not agree.
+// Warnings about an event whose capacity or categories do not match its seating plan.
 
 import {html} from '../common/markup.js';
 import {note} from '../common/parts.js';
@@ -8,16 +8,17 @@ import {count, list} from '../common/words.js';
 /** @typedef {{capacity: number, categories?: Record<string, number>}} Seats */
 
 /**
- * isLimit reports whether the capacity of an event stays with another hall. Any other one begins to follow it.
+ * isLimit reports whether an event's capacity is below the seats of its seating plan or of its categories. Such a limit
+ * is kept when the event gets another plan. Any other capacity then becomes automatic.
  * @param {Seats} event
- * @param {number} places of the hall that it has
+ * @param {number} places the number of seats in its current seating plan
  */
 export function isLimit({capacity, categories = {}}, places) {
   return capacity < Math.max(places, Object.values(categories).reduce((sum, seats) => sum + seats, 0));
 }
 
 /**
- * unplacedNote names the categories that the hall has no places for.
+ * unplacedNote names the categories that the seating plan has no seats for.
  * @param {import('../common/session.js').Session} session
  * @param {Seats} event
  * @param {Hall | undefined} hall
@@ -36,7 +37,7 @@ export function unplacedNote(session, {categories = {}}, hall) {
 }
 
 /**
- * unsoldNote says how many seats of the categories and the hall exceed the capacity.
+ * unsoldNote says how many seats of the categories and the seating plan exceed the capacity.
  * @param {Seats} event
  * @param {Hall | undefined} hall
  * @param {unknown} [remedy] stands below the note

@@ -28,7 +28,7 @@ export function plansOf(session) {
 }
 
 /**
- * planOptions are those of a field that chooses the hall of an event.
+ * planOptions returns the options of the field that selects an event's seating plan.
  * @param {Listed[]} plans
  * @param {string} chosen
  */

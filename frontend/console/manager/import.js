@@ -225,7 +225,7 @@ export class ImportView {
         return report(file.name, summary, action.state === 'unknown', preview.unfinished);
       },
       refused: (failure) => {
-        // A refusal speaks of its own attempt only.
+        // A rejection says nothing about earlier attempts, which may have imported some rows.
         const wasInDoubt = action.state === 'unknown';
         const isOutdated = wasInDoubt || failure.code === 'precondition_failed';
         if (isOutdated) {
@@ -367,7 +367,7 @@ const invitation = html`
   </div>`;
 
 /**
- * report says what an import has done. After a lost answer, the counts are those of the last attempt alone.
+ * report says what an import has done. After a lost response, the counts are those of the last attempt alone.
  * @param {string} name of the file
  * @param {Summary} summary
  * @param {boolean} wasInDoubt

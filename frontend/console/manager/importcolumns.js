@@ -7,7 +7,7 @@ import {count} from '../common/words.js';
 /** @typedef {import('./importfile.js').ImportFile} ImportFile */
 /** @typedef {import('./importfile.js').Column} Column */
 
-/** fewUnread is how many columns that are not read are listed without being asked for. */
+/** fewUnread is the most ignored columns that are listed. If there are more, a button reveals them. */
 const fewUnread = 5;
 
 /** longSamples is the number of characters beyond which one value of a column is enough. */

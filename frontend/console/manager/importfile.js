@@ -4,10 +4,12 @@ import {asFailure, Failure} from '../common/failure.js';
 import {pause} from '../common/time.js';
 import {today} from '../common/words.js';
 
-/** maxFileBytes is the front end's limit. A browser may not read a refusal while it is still sending. */
+/** maxFileBytes is the front end's limit. A browser may not read a rejection while it is still sending. */
 const maxFileBytes = 8 << 20;
 
-/** settleTime is for how many milliseconds a choice must stay. Arrow keys pass through the options of a select. */
+/**
+ * settleTime is how many milliseconds a preview waits after a change, because arrow keys select each option in turn.
+ */
 const settleTime = 200;
 
 /** @typedef {{sheet?: string, row?: number, line?: number}} Place */
@@ -98,7 +100,7 @@ export class ImportFile {
   /**
    * @param {string} name
    * @param {Blob} content a copy, which stays the same if the file is saved again
-   * @param {boolean} [isPlan] it has the places of a hall, and no events or bookings
+   * @param {boolean} [isPlan] it has the seats of a hall, and no events or bookings
    */
   constructor(name, content, isPlan = false) {
     this.name = name;
@@ -132,8 +134,8 @@ export class ImportFile {
   }
 
   /**
-   * ask returns the preview, with the columns read as the front end advises. A refusal is an answer, since asking
-   * again would not help.
+   * ask returns the preview, with the columns read as the front end advises. It returns a rejection instead of throwing
+   * it, because retrying would not help.
    * @param {import('../common/api.js').Api} api
    * @param {string} city of the manager
    * @param {AbortSignal} signal

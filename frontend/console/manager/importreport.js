@@ -90,7 +90,7 @@ export function problems(preview) {
 }
 
 /**
- * refusals lists the rows that the rules refuse, by cause.
+ * refusals lists the rows that the rules reject, by cause.
  * @param {Summary} summary
  */
 export function refusals(summary) {
@@ -123,7 +123,7 @@ function causeNote(title, why, lines, rows) {
 }
 
 /**
- * notes lists what the reader has assumed or left out.
+ * notes lists what the importer has assumed or left out.
  * @param {Preview} preview
  */
 export function notes(preview) {

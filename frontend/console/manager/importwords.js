@@ -77,8 +77,8 @@ const flag = '--(?:type|capacity|date-order|year|column|add-types|shorten|simila
   'category|set|only|two-years|earliest|zones|skip-invalid)\\b';
 
 /**
- * They take out what is written for the command line. The form has those choices. Where a pattern has two wordings,
- * one is that of 0.7.0, whose front ends may respond during an upgrade.
+ * rewordings remove advice about command-line flags from the importer's messages, because the form offers those
+ * choices. Where a pattern has two wordings, one is that of 0.7.0, whose front ends may respond during an upgrade.
  * @type {[RegExp, string][]}
  */
 const rewordings = [
@@ -99,7 +99,7 @@ const rewordings = [
 ];
 
 /**
- * plain returns a sentence of the reader without its flags.
+ * plain returns a message of the importer as a sentence without command-line flags.
  * @param {string} text
  */
 export function plain(text) {

@@ -11,7 +11,7 @@ export const pageSize = 200;
 
 /**
  * Pager loads one page of a list. It keeps showing that page until the next one is there.
- * @template T the answer for a page
+ * @template T the response for a page
  */
 export class Pager {
   /** @type {string[]} those of the page that is wanted, without the first */
@@ -43,7 +43,7 @@ export class Pager {
   async #load(signal) {
     const cursors = this.#cursors;
     const page = await this.read({limit: pageSize, after: cursors.at(-1)}, signal);
-    if (this.linesOf(page).length === 0 && cursors.length > 0) { // everybody from here on has left
+    if (this.linesOf(page).length === 0 && cursors.length > 0) { // the list has shrunk, so go back a page
       this.#cursors = cursors.slice(0, -1);
       return this.#load(signal);
     }

@@ -6,7 +6,7 @@ import {keyOf} from '../common/words.js';
 export const pageSize = 1000;
 
 /** @typedef {import('../common/types.js').EventPage} EventPage */
-/** @typedef {EventPage & {sequence: number}} IndexedPage The sequence is the log index at which it holds. */
+/** @typedef {EventPage & {sequence: number}} IndexedPage The sequence is the log index at which it was read. */
 /** @typedef {import('../common/types.js').Listed} Listed */
 /** @typedef {import('../common/browse.js').Query} Query */
 

@@ -1,4 +1,4 @@
-// The panel in which a manager gives an event a hall, blocks places, and reseats guests. It needs level 4.
+// The panel in which a manager gives an event a seating plan, blocks seats, and reseats guests. It needs level 4.
 
 import {appointment, headingOf} from '../common/captions.js';
 import {asRanges, expanded} from './ranges.js';
@@ -82,7 +82,8 @@ export class PlacesPanel {
   }
 
   /**
-   * usePlan sends a capacity along that is to stay. Below level 5 the cluster would lift even a limit.
+   * usePlan changes the seating plan, and sends the capacity too if that is to stay. Below level 5, the cluster would
+   * otherwise replace even a capacity that is a limit.
    * @param {boolean} keepsSeats
    */
   #usePlan(keepsSeats) {
@@ -119,7 +120,7 @@ export class PlacesPanel {
   }
 
   /**
-   * save is conditional, because a list of blocked places replaces a colleague's.
+   * save sends If-Match, because the list of blocked seats would otherwise overwrite a colleague's changes.
    * @param {string} what
    * @param {string} title
    * @param {object} body

@@ -175,7 +175,7 @@ function withCell(problem) {
 }
 
 /**
- * disregarding offers to leave out a column that is not read and contradicts the hall.
+ * disregarding renders a button to ignore a column that is not imported but contradicts the seating plan.
  * @param {import('./importfile.js').Preview} preview
  */
 function disregarding({tables, headerProblems}) {

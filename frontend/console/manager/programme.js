@@ -13,7 +13,7 @@ export const mostFound = 50;
 /** mostPages bounds a month that is read whole, for its sales. */
 const mostPages = 20;
 
-/** restPerEvent is for how many milliseconds each event that was read puts off the next reading. */
+/** restPerEvent is the pause before the programme is read again, in milliseconds for each event in it. */
 const restPerEvent = 1;
 
 /** @typedef {import('../common/api.js').Api} Api */
@@ -113,8 +113,8 @@ async function read(api, {city, month, day, pages, q, isWhole}, signal) {
 }
 
 /**
- * readMonth returns the first events of each day. Its pages grow while days have room for their events, and it skips
- * the rest of a day that has none.
+ * readMonth returns the first mostInCell events of each day. It reads ever larger pages. When a day has more events
+ * than it can show, it skips the rest by starting a new query at the next day.
  * @param {Api} api
  * @param {string} city
  * @param {string} month
@@ -162,7 +162,7 @@ class Run {
   }
 
   /**
-   * readOn doubles the events that are read, and returns the log index of the page.
+   * readOn reads the next page, as large as all earlier ones together, and returns its log index.
    * @param {AbortSignal} signal
    */
   async readOn(signal) {

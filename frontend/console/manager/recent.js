@@ -53,7 +53,7 @@ const fates = {
 };
 
 /** @typedef {import('../common/types.js').Change} Change */
-/** @typedef {{id: string, time: string, text?: string, change?: Change}} Line It has one of the last two. */
+/** @typedef {{id: string, time: string, text?: string, change?: Change}} Line It has either text or change. */
 /** @typedef {{lines: Line[], cursor?: import('../common/feed.js').Cursor}} Lines The newest is first. */
 
 export class Recent {
@@ -80,7 +80,8 @@ export class Recent {
     const query = {filter: eventOf(key), last: changesShown, cursor: previous?.cursor};
     const {changes, cursor, hasMore, isFresh} = await readChanges(view.session.api, query, signal);
 
-    // A change can be too large to keep. One with a category is small, and its label may come later.
+    // Only the text of a change is kept, because a change can be very large. One with a category is small, and is kept
+    // whole, because the category's label may not have loaded yet.
     const added = changes.slice(-changesShown).reverse().map((change) => {
       return {id: change.id, time: change.time, ...(change.category ? {change} : {text: this.#textOf(change)})};
     });
@@ -186,7 +187,7 @@ function aside(party) {
 }
 
 /**
- * effectsOf returns a sentence for each fate that a change brought to holds and waits of an event.
+ * effectsOf returns a sentence for each kind of effect that a change had on an event's holds and waiting list.
  * @param {Change} change
  * @param {string} key of the event
  */

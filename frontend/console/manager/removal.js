@@ -19,7 +19,7 @@ import {count, keyOf, list} from '../common/words.js';
 import {paces} from '../common/polling.js';
 import {nameOf} from './eventnames.js';
 
-/** planLifetime is for how many milliseconds a plan is kept while nothing that the page can see changes. */
+/** planLifetime is for how many milliseconds a preview is kept while nothing that the page can see changes. */
 const planLifetime = 10_000;
 
 const ticketsKept = 'Tickets for moved bookings stay valid, including printed ones.';
@@ -39,7 +39,7 @@ const fates = {
  * @property {Event} [to] the one target; without it the cluster chooses
  * @property {Affected[]} affected all bookings, one for each customer
  * @property {{event: Event, bookings: Affected[]}[]} moves where they would go
- * @property {import('../common/types.js').Effect[]} released the holds and waits that would end
+ * @property {import('../common/types.js').Effect[]} released the holds and waiting-list entries to release
  * @property {string} [basis] what was known when the plan was made
  */
 
@@ -56,7 +56,7 @@ export class Removal {
   handlers = {
     removal: () => {
       this.isOpen = true;
-      const fateOfPast = this.archive.isOffered ? 'archive' : 'cancel'; // its guests want no seat at the next one
+      const fateOfPast = this.archive.isOffered ? 'archive' : 'cancel'; // past guests need no new seats
       this.fate = isPast(this.panel.shown) || this.archive.isOffered ? fateOfPast : 'rebook';
       focusOn('[data-key=removal] h2');
     },
@@ -141,7 +141,7 @@ export class Removal {
   }
 
   /**
-   * preview reads the targets themselves, because the answer lacks their times, and before level 3 their titles.
+   * preview reads the targets themselves, because the response lacks their times, and before level 3 their titles.
    * @param {Event | undefined} to
    * @param {AbortSignal} [signal]
    * @returns {Promise<Plan>}
@@ -237,7 +237,8 @@ export class Removal {
   }
 
   /**
-   * hasShownTitles asks the manager again if seats have changed so that somebody would get a title that was not named.
+   * hasShownTitles repeats the preview, and reports whether the manager has seen the titles of all events that bookings
+   * would now move to. If not, it asks for confirmation again.
    * @param {Plan} plan
    * @param {{revision?: number, titles: string[]}} asked
    */
@@ -409,8 +410,8 @@ export function showAffected(view, removed, affected, explain) {
 }
 
 /**
- * endings counts the holds and waits that a removal ends: 2 holds and 1 place on the waiting list. A held order is
- * one hold, and ends with all of its items.
+ * endings counts the holds and waiting-list entries that a removal releases: 2 holds and 1 waiting-list spot. A held
+ * order counts as one hold, and is released with all of its items.
  * @param {import('../common/types.js').Effect[]} released
  */
 function endings(released) {

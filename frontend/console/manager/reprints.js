@@ -1,4 +1,4 @@
-// The panel with the tickets whose places have changed, and whose paper shows a stranger's place. It needs level 5.
+// The panel with the tickets that have moved to other seats, and so need to be printed again. It needs level 5.
 
 import {movesIn} from '../common/changes.js';
 import {readChanges} from '../common/feed.js';
@@ -13,7 +13,7 @@ import {Passes} from '../common/passes.js';
 import {Sheet, guestCell} from './sheet.js';
 import {count, eventOf} from '../common/words.js';
 
-/** changesRead is the most that the feed gives from its end. */
+/** changesRead is the largest number of recent changes that the change feed returns. */
 const changesRead = 1000;
 
 /** ticketsAtOnce bounds a printing, which takes a request for each customer. */
@@ -24,7 +24,7 @@ const ticketsAtOnce = 50;
 
 export class ReprintPanel {
   sheet = new Sheet();
-  /** @type {number | undefined} the index of the first move whose ticket is shown. Without it, the list is. */
+  /** @type {number | undefined} the index of the first move whose ticket is shown. If unset, the list is shown. */
   #first = undefined;
 
   /** @type {Load<boolean, Move[]>} */

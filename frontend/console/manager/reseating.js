@@ -1,4 +1,4 @@
-// The step in which a manager sees who has a place. From level 5 on, that guest can get another.
+// The step in which a manager sees who has a seat. From level 5 on, that guest can get another.
 
 import {moment} from '../common/captions.js';
 import {movesIn} from '../common/changes.js';
@@ -18,7 +18,7 @@ import {whoIs} from '../common/names.js';
 
 const cursorPlace = '.hall [tabindex="0"]';
 
-/** Reseating takes the presses on taken places, and all presses while a guest is being moved. */
+/** Reseating handles clicks on taken seats, and all clicks on the map while a guest is being moved. */
 export class Reseating {
   /** @type {Place | undefined} */
   place = undefined;
@@ -64,7 +64,7 @@ export class Reseating {
   }
 
   /**
-   * press reports whether it has taken the press.
+   * press handles a click on a seat, and reports whether it has consumed the click.
    * @param {Place} place
    */
   press(place) {
@@ -90,7 +90,7 @@ export class Reseating {
   }
 
   /**
-   * find reads the guest list, because the map names nobody.
+   * find looks up who has a seat in the guest list, because the seat map has no customers.
    * @param {string} name
    * @param {AbortSignal} signal
    * @returns {Promise<Sitter>}
@@ -131,7 +131,7 @@ export class Reseating {
     });
   }
 
-  /** @param {unknown} [buttons] further ones for the pressed place */
+  /** @param {unknown} [buttons] further ones for the pressed seat */
   render(buttons) {
     const {place} = this;
     if (!place) {

@@ -10,7 +10,10 @@ import {blockedIf, loaded} from '../common/parts.js';
 /** @typedef {import('../common/types.js').Ticket} Ticket */
 /** @typedef {{revision: number, items: import('../common/types.js').Booking[]}} Order */
 
-/** Retype repeats the ticket's order with one type changed. The revision keeps that from undoing a refund. */
+/**
+ * Retype sends the ticket's whole order again with one type changed. If-Match keeps it from rebooking a seat that was
+ * cancelled in the meantime.
+ */
 export class Retype {
   /** @type {{ticket: number, path: string} | undefined} the ticket whose form is open, and the path of its order */
   opened = undefined;
@@ -51,7 +54,7 @@ export class Retype {
       return;
     }
 
-    // An item keeps its places if they are left out, and likewise its types. Types go to the tickets in their order.
+    // An item keeps its seat numbers and types if they are left out. Types are assigned to the tickets in sequence.
     const isChanged = (/** @type {Ticket} */ {ticket}) => ticket === opened.ticket;
     const items = order.items.map(({eventType, eventID, seats, category, tickets = []}) => {
       const types = tickets.map((ticket) => isChanged(ticket) ? type : ticket.ticketType ?? null);

@@ -12,7 +12,7 @@ import {count, day, keyOf, monthName} from '../common/words.js';
 /** @typedef {ReturnType<typeof totalsOf>} Totals */
 
 /**
- * totalsOf counts only seats that can be sold: categories and blocked places may leave out some of a capacity.
+ * totalsOf counts only seats that can be sold: categories and blocked seats may leave out some of a capacity.
  * @param {Listed[]} events
  */
 function totalsOf(events) {
@@ -33,7 +33,7 @@ function shareOf({booked, seats}) {
 }
 
 /**
- * sales counts an event of several days once, on the first that is shown. The view handles day and choose.
+ * sales counts an event of several days once, on the first day that is shown. The view handles day and choose.
  * @param {{month: string, day: string, session: import('../common/session.js').Session}} view
  * @param {import('./programme.js').Programme} programme
  */

@@ -80,7 +80,7 @@ function csvCell(text) {
 }
 
 /**
- * guestCell is for a Sheet, whose file has only the ID.
+ * guestCell returns a cell for a Sheet. The page shows the name and the ID, and the CSV file has only the ID.
  * @param {string} id
  */
 export function guestCell(id) {

@@ -27,7 +27,7 @@ const likeCode = /[a-z0-9]{20}/i;
 
 /**
  * TicketSearch asks once for each press of a button, because the cluster reads all tickets to answer. The query may be
- * a ticket code, so it must not become part of an address or be stored.
+ * a ticket code, so it must not become part of a URL or be stored.
  */
 export class TicketSearch {
   /** @type {{query: string, press: number} | undefined} */

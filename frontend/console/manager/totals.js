@@ -12,7 +12,7 @@ import {Sheet} from './sheet.js';
 /** @typedef {{ticketType: string, category?: string, booked: number, checkedIn: number}} Total */
 /** @typedef {{totals: Total[], time: string}} Totals */
 
-/** TotalsPanel reads the whole guest list once, and says when. */
+/** TotalsPanel reads the whole guest list once, and shows when it did. */
 export class TotalsPanel {
   sheet = new Sheet();
 

@@ -1,4 +1,4 @@
-// The operator's view: every node's answers side by side, and the replacement of a wrong one.
+// The operator's view: every node's results side by side, and the replacement of a wrong one.
 
 import {abreast, compare, isSilent} from './compare.js';
 import {Controls} from './controls.js';
@@ -24,7 +24,7 @@ import {paces} from '../common/polling.js';
  * @typedef {object} History
  * @property {import('../common/types.js').Incident[]} incidents
  * @property {import('./story.js').Story[]} stories
- * @property {number} seen the last incident that was there before somebody looked
+ * @property {number} seen the sequence of the last incident from before the view was opened
  */
 
 export class ClusterView {
@@ -54,7 +54,7 @@ export class ClusterView {
       return part.handlers[name](button);
     };
     const closing = (/** @type {string} */ name) => (/** @type {Element} */ button) => {
-      button.closest('section')?.querySelector('h2')?.focus({preventScroll: true}); // the button goes with its note
+      button.closest('section')?.querySelector('h2')?.focus({preventScroll: true}); // the button will disappear
       return shared(name)(button);
     };
 
@@ -121,13 +121,13 @@ export class ClusterView {
     return {incidents, stories: tell(incidents), seen: previous?.seen ?? incidents.at(-1)?.sequence ?? 0};
   }
 
-  /** play tells the story of the last node that was convicted while somebody looked. */
+  /** play tells the story of the last node that was convicted while the view was open. */
   #play() {
     /** @type {History} */
     const {incidents, stories, seen} = this.history.value ?? {incidents: [], stories: [], seen: 0};
     const conviction = incidents.filter(({kind, sequence}) => kind === 'conviction' && sequence > seen).at(-1);
     const story = conviction && stories.find((one) => one.incidents.includes(conviction));
-    if (story?.times[stepOf.outvoted]) { // else an operator asked for it
+    if (story?.times[stepOf.outvoted]) { // otherwise an operator has replaced the node manually
       this.player.follow(story, performance.now());
     }
 

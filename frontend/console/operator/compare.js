@@ -4,7 +4,7 @@
 import {stepOf, steps} from './story.js';
 import {differs, isUnanimous} from './tape.js';
 
-/** voteLifetime is for how many milliseconds a vote shows the present. */
+/** voteLifetime is for how many milliseconds a vote counts as current. */
 const voteLifetime = 2000;
 
 /** @type {Record<string, string>} */
@@ -20,7 +20,7 @@ const verdicts = {ok: '= matches', odd: '≠ differs', guilty: 'Convicted', out:
  * @property {number} [level]
  * @property {NodeStatus[]} nodes
  * @property {Troubled[]} others the front ends that have problems, and the cluster if it has some as a whole
- * @property {NodeStatus[]} abreast the nodes that were at the same entry when all healthy ones last were
+ * @property {NodeStatus[]} abreast the nodes whose digests can be compared; see the function abreast
  */
 
 /**
@@ -35,8 +35,8 @@ const verdicts = {ok: '= matches', odd: '≠ differs', guilty: 'Convicted', out:
  */
 
 /**
- * abreast returns the nodes whose digests can be compared. While the healthy ones are at different entries, the last
- * comparison stands for the incarnations that are still there.
+ * abreast returns the nodes whose digests can be compared, because they have applied the same log entry. While the
+ * healthy nodes are at different entries, it returns last, without the nodes that have since been replaced or removed.
  * @param {NodeStatus[]} nodes
  * @param {NodeStatus[]} last
  */
@@ -49,7 +49,7 @@ export function abreast(nodes, last = []) {
 }
 
 /**
- * isSilent reports whether a node does not answer. One that is down for another reason says why.
+ * isSilent reports whether a node is unreachable. A node that is down for another reason reports that as a problem.
  * @param {NodeStatus} node
  */
 export function isSilent({state, problems}) {
@@ -73,7 +73,8 @@ export function compare(status, votes, {shown, step}) {
 }
 
 /**
- * patternsOf draws on the vote that shows why a node is accused, else on a fresh vote, else on the nodes' data.
+ * patternsOf returns the digits of each node's pattern. They come from the vote that shows why a node is accused, or
+ * else from a recent vote, or else from the digests of the nodes' data.
  * @param {Status} status
  * @param {import('./tape.js').Row[]} votes
  * @returns {Record<string, string | undefined>}

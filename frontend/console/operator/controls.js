@@ -97,7 +97,7 @@ export class Controls {
     return this.action.send({what, method, path, body, once: true, done: () => ({title: result})});
   }
 
-  /** drillButtons stand above the story that they start. */
+  /** drillButtons renders the buttons that start a drill, which are shown above its steps. */
   drillButtons() {
     return html`
       ${this.session.runsDrills && html`

@@ -1,4 +1,4 @@
-// The nodes side by side, above the tape of their answers.
+// The table of the nodes side by side, with their results for recent requests (see tape.js).
 
 import {html} from '../common/markup.js';
 import {differs} from './tape.js';
@@ -43,7 +43,7 @@ export function loom(columns, leader, {rows, state}) {
 }
 
 /**
- * bars draws digits: equal ones look equal.
+ * bars draws 16 hexadecimal digits as bars, so that equal digests have the same pattern.
  * @param {string | undefined} digits
  */
 function bars(digits, isOdd = false) {

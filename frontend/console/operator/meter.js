@@ -7,15 +7,15 @@ const secondsShown = 60;
 /**
  * @typedef {object} Meter What happened in the last minute.
  * @property {{now: number, answers: number, seconds: number, failed: number}} totals
- * @property {number} wrong answers that were outvoted, since the front end started
- * @property {number} failed requests that ended with 5xx, since somebody looks
+ * @property {number} wrong results that were outvoted, since the front end started
+ * @property {number} failed requests that ended with 5xx, since the view was opened
  * @property {number[]} failures the same in each of the last five seconds
- * @property {number[]} rates answers a second
- * @property {number[]} times milliseconds that an answer took on average
+ * @property {number[]} rates responses per second
+ * @property {number[]} times milliseconds that a response took on average
  */
 
 /**
- * measure returns the meter that follows another.
+ * measure returns previous, updated with a new sample of the metrics.
  * @param {string} metrics the text of /metrics
  * @param {number} now
  * @param {Meter} [previous]

@@ -17,7 +17,9 @@ export class Sample {
     this.session = session;
   }
 
-  /** isPossible reports whether everybody is believed, so that samples can have names. */
+  /**
+   * isPossible reports whether drills are enabled and authentication is off, so that the page can act as any customer.
+   */
   get isPossible() {
     return this.session.isBelieved && this.session.runsDrills;
   }
@@ -60,7 +62,7 @@ export class Sample {
 
   /**
    * freeEvents returns some events with free seats. Where none is to come, it adds a few in every city. Events that
-   * are there stay as they are, even if all are full: refusals are voted on, too.
+   * are there stay as they are, even if all are full: rejections are voted on, too.
    * @returns {Promise<EventKey[]>}
    */
   async #freeEvents() {

@@ -101,7 +101,7 @@ export class Player {
   story = undefined;
   /** step is what is shown of the story; -1 is nothing. */
   step = -1;
-  /** held is true while somebody looks at a step. */
+  /** held is true while the user has paused the story. */
   held = false;
   #since = 0;
 
@@ -111,7 +111,7 @@ export class Player {
   }
 
   /**
-   * follow goes on with a story, or begins a new one.
+   * follow continues a story, or begins a new one.
    * @param {Story} story
    * @param {number} now
    */

@@ -1,4 +1,4 @@
-// The nodes' answers to requests, as they come.
+// The nodes' results for requests, as they arrive.
 
 import {changed} from '../common/markup.js';
 import {either, repeat} from '../common/time.js';
@@ -15,7 +15,7 @@ const rowInterval = 900;
 export class Tape {
   /** @type {Row[]} newest first */
   rows = [];
-  /** @type {'loading' | 'loaded' | 'failed'} as of a Load */
+  /** @type {'loading' | 'loaded' | 'failed'} like the state of a Load */
   state = 'loading';
 
   /**

@@ -158,7 +158,7 @@ export class Topology {
   }
 
   /**
-   * send asks once: a repetition could undo what another operator has done since.
+   * send never retries, because a retry could undo what another operator has done since.
    * @param {Change} change
    * @param {HTMLFormElement} [form] is emptied after a success
    */

@@ -55,8 +55,8 @@ function entry(view, booking) {
 }
 
 /**
- * seatLines has a line for each order and category, and one for those who are in. Only a shop's name for an order
- * means something to the customer.
+ * seatLines returns a line for each order and category, one for seat numbers and one for check-ins. It hides the IDs of
+ * the console's orders, because only a shop's order ID means something to the customer.
  * @param {EventsView} view
  * @param {Booking} booking
  */
@@ -124,7 +124,8 @@ function buttons(view, booking) {
 }
 
 /**
- * changesOf returns the changes of a booking that the cluster would accept from the user, and why the others are not.
+ * changesOf returns the changes of a booking that the cluster would accept from the user, and why it would reject the
+ * others.
  * @param {EventsView} view
  * @param {Booking} booking
  * @returns {{offered: string[], why?: string}}

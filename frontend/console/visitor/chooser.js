@@ -1,4 +1,4 @@
-// The choice of a category and a number of seats, or of places, and of ticket types, for events that have them.
+// The choice of a category and a quantity, or of seats on the map, and of ticket types, for events that have them.
 
 import {howToBuy} from '../common/buying.js';
 import {focusOn} from '../common/input.js';
@@ -40,13 +40,13 @@ export class Chooser {
     });
   }
 
-  /** @returns {Event | undefined} the event, if its places can be picked. A swap gets the best ones. */
+  /** @returns {Event | undefined} the event, if its seats can be picked. A swap gets the best ones. */
   #mapped() {
     const {event, view} = this;
     return event && !view.swapping && !view.needsShop(event) ? event : undefined;
   }
 
-  /** @returns {(string | undefined)[]} the customer's places at the event */
+  /** @returns {(string | undefined)[]} the customer's seats at the event */
   #owned() {
     const {event, view} = this;
     const held = view.claims.holds.filter((hold) => event && keyOf(hold) === keyOf(event));
@@ -54,7 +54,7 @@ export class Chooser {
     return [...held.flatMap(({places = []}) => places), ...tickets.map(({place}) => place)];
   }
 
-  /** isBlocked is also true until the map shows what is free beside the customer's places. */
+  /** isBlocked is also true until the map shows what is free beside the customer's seats. */
   get #isBlocked() {
     const awaitsMap = this.picks.occupancy.isLoading && this.#owned().some(Boolean);
     return this.view.action.busy || awaitsMap;
@@ -83,7 +83,7 @@ export class Chooser {
   open(event) {
     const isOpen = this.#opened && keyOf(this.#opened) === keyOf(event); // then the fields keep what they hold
     if (!isOpen) {
-      // A hall's small categories are for special needs, so it proposes the one with the most free places.
+      // A hall's small categories are for special needs, so propose the category with the most available seats.
       const proposed = categoriesOf(event).sort(([, one], [, other]) => event.plan ? other - one : 0);
       const roomy = proposed.filter(([, available]) => available >= this.view.seatsWanted).map(([name]) => name);
       const owned = this.view.bookingOf(event)?.tickets?.map(({category = ''}) => category) ?? [];
@@ -200,7 +200,7 @@ export class Chooser {
   }
 
   /**
-   * shortage says why the chosen seats cannot be had. No cancellation serves a wait for more seats than there are.
+   * shortage says why the chosen seats are not available. If they exceed the capacity, waiting cannot help either.
    * @param {Event} event
    */
   #shortage(event) {

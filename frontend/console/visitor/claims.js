@@ -1,4 +1,4 @@
-// A customer's claims to seats that are not booked yet: holds, held orders, offers, and places on waiting lists.
+// A customer's claims to seats that are not booked yet: holds, held orders, offers, and waiting-list entries.
 
 import {howToBuy} from '../common/buying.js';
 import {duration} from '../common/captions.js';
@@ -191,7 +191,7 @@ export class Claims {
   }
 
   /**
-   * standing says in a row of the listing what the customer has of the event.
+   * standing returns the text for an event's row about the customer's order, hold or waiting-list entry.
    * @param {EventKey} event
    */
   standing(event) {
@@ -208,7 +208,7 @@ export class Claims {
   }
 
   /**
-   * question asks before a place is given up, beside the button that was pressed.
+   * question asks before the customer leaves a waiting list, beside the button that was pressed.
    * @param {EventKey} event
    * @param {Place} place
    */

@@ -29,10 +29,13 @@ import {Updates} from './updates.js';
 import {forgetOtherTypes} from '../common/waittypes.js';
 import {eventOf, keyOf} from '../common/words.js';
 
-/** Another event is offered after refusals with these codes. */
+/** Another event is offered after rejections with these codes. */
 const offeredAfter = ['event_full', 'event_not_found', 'monthly_limit', 'sales_closed'];
 
-/** resumeKey names where a stranger went to sign in. That outlasts the session, and the visit to a provider. */
+/**
+ * resumeKey is the storage key for a visitor's position in the programme before signing in. The position survives the
+ * change of session, and the redirect to an identity provider.
+ */
 const resumeKey = 'dems-place';
 
 /** @typedef {import('../common/types.js').EventKey} EventKey */
@@ -50,9 +53,9 @@ export class EventsView {
    * @type {typeof import('../common/customer.js').customerIn | undefined}
    */
   customerIn = undefined;
-  /** @type {EventKey | undefined} the booking that is to be given for another one */
+  /** @type {EventKey | undefined} the booking that is to be swapped for another one */
   swapping = undefined;
-  /** @type {EventKey | undefined} the booking that is to be given back, once that is confirmed */
+  /** @type {EventKey | undefined} the booking that is to be cancelled, once that is confirmed */
   giving = undefined;
   /** askedAt is the key of the row in which the user last asked for something. */
   askedAt = '';
@@ -171,7 +174,8 @@ export class EventsView {
   }
 
   /**
-   * resume returns to the place at which a stranger went to sign in, and keeps the place of a stranger who leaves.
+   * resume restores the position in the programme after signing in. For a visitor who is not signed in, it also saves
+   * the position when the view is left.
    * @param {AbortSignal} signal
    */
   #resume(signal) {
@@ -220,7 +224,7 @@ export class EventsView {
     forgetOtherTypes(customer, [...holds, ...waits]);
 
     const restricted = this.session.actsForOthers ? holds : [...bookings, ...holds];
-    const withTerms = restricted.filter(({seats}) => seats); // level 3
+    const withTerms = restricted.filter(({seats}) => seats); // seats and terms exist from level 3 on
     const terms = await this.terms.of(withTerms, this.listing.events.value?.events ?? [], signal);
     this.session.halls.markSplits(bookings);
     return {bookings, holds, waits, terms};
@@ -239,7 +243,7 @@ export class EventsView {
 
   /** @param {HTMLInputElement} input */
   #bookFor(input) {
-    // A field that names nobody must not go on booking for the customer before.
+    // An empty or invalid field must clear the customer, or the next booking would be for the previous one.
     this.bookingFor = this.customerIn?.(input, this.session.homeCity) ?? '';
     this.dropIntentions();
     this.action.moveOn();
@@ -279,7 +283,8 @@ export class EventsView {
   }
 
   /**
-   * asksForSeats opens the choice of seats, and reports whether the event has one. A hold has made that choice.
+   * asksForSeats opens the seat chooser if there is anything to choose, and reports whether it did. For a hold, the
+   * seats are already chosen.
    * @param {EventKey} key
    */
   asksForSeats(key) {
@@ -304,9 +309,10 @@ export class EventsView {
   }
 
   /**
-   * book takes seats: in a swap, into the order if one is open or is to begin, and else at once.
+   * book swaps to the event if a swap is in progress. Otherwise it adds the seats to the order if one is open or
+   * collects is true, or else books them immediately.
    * @param {EventKey} event
-   * @param {import('../common/types.js').Party[]} parties none if there was no choice; only picked places make several
+   * @param {import('../common/types.js').Party[]} parties none if there was no choice; only picked seats make several
    */
   async book(event, parties, collects = false) {
     if (this.action.busy) {
@@ -452,7 +458,7 @@ export class EventsView {
    * @param {Event} event
    */
   mayWaitFor(event) {
-    const isOnSale = this.session.salesOf(event) === 'open'; // no manager joins a list otherwise
+    const isOnSale = this.session.salesOf(event) === 'open'; // here, this applies to managers too
     return Boolean(event.revision) && isOnSale && !this.swapping && !isPast(event);
   }
 
@@ -511,7 +517,7 @@ export class EventsView {
     const {state, failure, isLate} = this.action;
     const {miss} = this.nextFree;
 
-    // A refusal stands under its row. Other answers stay on the screen wherever the user scrolls.
+    // A rejection is shown below its event's row. Other outcomes stay on the screen wherever the user scrolls.
     const refusal = miss ? this.nextFree.render(miss) : state === 'refused' && outcome(this.action);
     const answer = [this.chooser.render(), refusal];
     const hasRow = this.listing.events.value?.events.some((event) => keyOf(event) === this.askedAt);

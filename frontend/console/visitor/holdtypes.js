@@ -89,7 +89,7 @@ export class HoldTypes {
   }
 
   /**
-   * ask leads to the fields of an event's hold, and reports whether it has any.
+   * ask moves the focus to the ticket type fields of an event's hold, and reports whether it has any.
    * @param {EventKey} event
    */
   ask(event) {
@@ -111,7 +111,7 @@ export class HoldTypes {
       return;
     }
 
-    // The order takes the hold over, with its places.
+    // The order takes the hold over, with its seats.
     this.view.askedAt = '';
     await this.view.order.bookHeld(this.#item(hold));
     catchFocus('.bookings h2');
@@ -135,7 +135,7 @@ export class HoldTypes {
 }
 
 /**
- * choiceKey tells a hold from an earlier one of the same event.
+ * choiceKey distinguishes a hold from an earlier one of the same event.
  * @param {Hold} hold
  */
 function choiceKey(hold) {

@@ -5,7 +5,7 @@ import {cityOf} from '../common/ids.js';
 import {html} from '../common/markup.js';
 import {count, keyOf, monthName} from '../common/words.js';
 
-/** mostPips is the largest limit that is drawn as one square an event. */
+/** mostPips is the largest limit that is drawn as one square per event. */
 const mostPips = 6;
 
 /**
@@ -44,7 +44,7 @@ export function allowance(session, customer, {month, events}, seats) {
 }
 
 /**
- * limitRefusal explains the refusal monthly_limit.
+ * limitRefusal explains the rejection monthly_limit.
  * @param {import('../common/session.js').Session} session
  * @param {string} customer
  */
@@ -55,7 +55,7 @@ export function limitRefusal(session, customer) {
     return {title: `Events outside ${home} cannot be booked.`, advice: `There is no limit in ${home}.`};
   }
 
-  // The setting may be unknown, or have changed since the refusal.
+  // The setting may be unknown, or have changed since the rejection.
   const title = limit ?
     `You can book at most ${count(limit, 'event')} per month outside ${home}.` :
     `You have reached the monthly limit for events outside ${home}.`;

@@ -24,7 +24,10 @@ const pageSize = 100;
 /** monthSize replaces it below level 3, where a day has at most nine events in a city. */
 const monthSize = 1000;
 
-/** typesLifetime is after how many milliseconds a touch has the filter check again which types have events. */
+/**
+ * typesLifetime is for how many milliseconds usedTypes is cached. After that, it is checked again if the page is in
+ * use.
+ */
 const typesLifetime = 60_000;
 
 /** typePause is the time between two of those checks, so that many types don't exhaust a visitor's rate limit. */
@@ -48,7 +51,7 @@ export class Listing {
   /** @type {string[]} where each page after the first begins, up to the one that is shown */
   cursors = [];
   sharing = new Sharing();
-  /** @type {EventPage | undefined} the coming events that the opening has read, until the list has taken them over */
+  /** @type {EventPage | undefined} the coming events that findOpening has read, until the list has taken them over */
   #firstPage = undefined;
   /** @type {string[]} the types on the unfiltered page, as it was last loaded */
   #comingTypes = [];
@@ -132,7 +135,7 @@ export class Listing {
     Object.assign(this, position);
   }
 
-  /** isOpenEnded reports whether the list goes on after its first month. */
+  /** isOpenEnded reports whether the list continues after its first month. */
   get #isOpenEnded() {
     return Boolean(this.search) || !this.filter.month;
   }
@@ -493,14 +496,16 @@ export class Listing {
   }
 }
 
-/** toTop leads to the beginning of the next page, since the button that was pressed goes with this one. */
+/**
+ * toTop moves the focus and scrolls to the top of a new page, because the clicked button disappears with the old one.
+ */
 function toTop() {
   focusOn('#programme');
   scrollTo(0, 0);
 }
 
 /**
- * groupByDay has each event once: one that has begun before the list stands under the list's first day.
+ * groupByDay lists each event under one day. An event that began before from is listed under from.
  * @param {Listed[]} events
  * @param {string} from
  */

@@ -1,4 +1,4 @@
-// The notices of the customer who is signed in: live, and from the time away.
+// The notices for the signed-in customer, both live and since the last visit.
 
 import {appointment, labelOf, moment, subjectOf} from '../common/captions.js';
 import {dateOf} from '../common/dates.js';
@@ -14,7 +14,7 @@ import {keyOf} from '../common/words.js';
 /** mostNotices is how many notices are kept, and how many changes a browser without a cursor looks back. */
 const mostNotices = 100;
 
-/** pagesAtOnce bounds the pages of one load. A page covers 100,000 changes of anybody; the next load goes on. */
+/** pagesAtOnce bounds the pages of one load. A page covers 100,000 changes of anybody; the next load continues. */
 const pagesAtOnce = 20;
 
 const ticketsKept = 'Your tickets are still valid, including printed ones. Open your tickets to check your seats.';
@@ -28,8 +28,8 @@ const ticketsVoid = 'You have new tickets. Any that you printed or saved earlier
  * @property {Cursor} cursor
  * @property {Notice[]} notices
  * @property {number} changes how many of the customer's changes have been read, with or without a notice
- * @property {boolean} hasMore the next load has to go on
- * @property {string} [gap] a place where changes are missing
+ * @property {boolean} hasMore the next load has to continue
+ * @property {string} [gap] the cursor after which changes are missing, as JSON
  */
 
 /**
@@ -121,7 +121,8 @@ export class News {
   }
 
   /**
-   * findCaptions looks up the events of notices, which changes name by their IDs. A notice does without if that fails.
+   * findCaptions looks up the titles and times of the notices' events, because changes have only IDs. If that fails, a
+   * notice is shown without them.
    * @param {Notice[]} notices
    * @param {AbortSignal} signal
    */
@@ -143,7 +144,7 @@ export class News {
     }
   }
 
-  /** storageKey has the path, because one host may serve several clusters. */
+  /** storageKey includes the page's path, because one host may serve several clusters. */
   #storageKey() {
     return `dems-news ${location.pathname} ${this.session.user}`;
   }

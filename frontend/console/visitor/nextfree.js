@@ -13,7 +13,7 @@ import {keyOf, today} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Captioned} Captioned */
 /** @typedef {import('../common/types.js').Listed} Listed */
-/** @typedef {{event: Captioned, code: string, city: string}} Miss An event that cannot be had, and where to look on. */
+/** @typedef {{event: Captioned, code: string, city: string}} Miss An unavailable event, and the city to search. */
 
 /** NextFree proposes the same title first, and names the title of whatever it proposes. */
 export class NextFree {

@@ -18,7 +18,7 @@ import {eventOf, keyOf} from '../common/words.js';
  * @property {Captioned} event
  * @property {Captioned[]} [others] the other events of an order that has expired
  * @property {Captioned} [target] where a booking has moved
- * @property {Captioned} [former] the event before it got another time or place
+ * @property {Captioned} [former] the event before it got another time or venue
  * @property {string} [expires] when a held seat has to be booked
  * @property {string} [by]
  * @property {number} [seats]
@@ -107,8 +107,8 @@ export function isOffer({kind}) {
 }
 
 /**
- * withChange returns the notices after a change. An offer goes with the next news of its seat, and every notice goes
- * once the customer has acted on the event.
+ * withChange returns the notices after a change. An offer is removed by the next notice about seats at its event. All
+ * notices about an event are removed once the customer has acted on it.
  * @param {Notice[]} notices oldest first
  * @param {Change} change
  * @param {string} customer
@@ -201,7 +201,7 @@ function effectNews(effect, removed) {
 }
 
 /**
- * moveOf returns the notice of a new time or place. The change names only what it sets, and null clears a value.
+ * moveOf returns the notice of a new time or venue. The change names only what it sets, and null clears a value.
  * @param {Change} change
  * @param {import('../common/types.js').EventKey} key
  */
@@ -219,7 +219,7 @@ function moveOf(change, key) {
 }
 
 /**
- * membersIn returns those of some members that have a value.
+ * membersIn returns the fields of object that are listed in names and have a value.
  * @param {Record<string, any>} object
  * @param {string[]} names
  * @returns {import('../common/types.js').Details}

@@ -21,7 +21,7 @@ const holdSeconds = 600;
 /** mostItems is the cluster's limit for one order. */
 const mostItems = 20;
 
-/** lateSeconds is the time left from which the page offers more. */
+/** lateSeconds is the remaining time below which the page offers to extend the hold. */
 const lateSeconds = 180;
 
 /** @typedef {import('../common/types.js').EventKey} EventKey */
@@ -95,7 +95,7 @@ export class Order {
   }
 
   /**
-   * placesOf returns the places that the order has of an event and category.
+   * placesOf returns the seat numbers that the order has of an event and category.
    * @param {Item} item
    */
   placesOf(item) {
@@ -111,7 +111,7 @@ export class Order {
   }
 
   /**
-   * bookAtOnce books seats of an event in an order, because only an order can name places and types, or add to a
+   * bookAtOnce books seats of an event in an order, because only an order can specify seats and types, or add to a
    * booking. An order from the console or the counter grows. Other seats get a new order beside them.
    * @param {Item[]} added
    */
@@ -155,7 +155,7 @@ export class Order {
 
   /**
    * @param {string} id of an order
-   * @returns {Item[]} with their places in the order of the tickets
+   * @returns {Item[]} with their seat numbers in the order of the tickets
    */
   #bookedIn(id) {
     const seats = this.view.schedule.value?.bookings.flatMap(({eventType, eventID, tickets = []}) => {
@@ -209,7 +209,7 @@ export class Order {
   }
 
   /**
-   * hold states what the order shall be. Without items it is released.
+   * hold replaces the items of the held order. If there are none, it releases the order.
    * @param {string} doing
    * @param {Item[]} items
    */
@@ -283,7 +283,7 @@ export class Order {
     const {view} = this;
     const {seats = 1, category} = hold;
     const label = view.label(hold, {category});
-    // One more seat would lose the picked places, and have no type.
+    // One more seat would lose the picked seats, and have no type.
     const hasAll = this.roomFor(hold) < 1 || Boolean(hold.places || hold.ticketTypes);
 
     const step = (/** @type {string} */ name, /** @type {string} */ words, sign = '', isAtEnd = false) => html`
@@ -336,7 +336,7 @@ function itemKey(item) {
 }
 
 /**
- * plainItem returns the members that a request may have. If some seats have no place yet, the cluster chooses all.
+ * plainItem returns only the fields that a request accepts. If some seats have no number yet, the cluster chooses all.
  * @param {Item} item
  */
 export function plainItem({eventType, eventID, seats, category, places, apart, ticketTypes}) {

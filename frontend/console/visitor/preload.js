@@ -4,7 +4,9 @@ import {requestedPause} from '../common/polling.js';
 import {repeat} from '../common/time.js';
 import {keyOf} from '../common/words.js';
 
-/** soon is for how many milliseconds before sales open a plan can be fetched, and for how many after it is used. */
+/**
+ * soon is in milliseconds. A plan is fetched at most this long before sales open, and is used until this long after.
+ */
 const soon = 600_000;
 
 /** margin is the time before sales open in which no plan is fetched, in milliseconds. */

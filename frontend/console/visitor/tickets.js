@@ -11,8 +11,8 @@ import {count, keyOf} from '../common/words.js';
 /** @typedef {import('../common/types.js').Booking} Booking */
 
 /**
- * Tickets takes the place of the programme while the browser's history says so. So the button Back leads to the
- * programme, and a phone that loads the page again at the door still shows the tickets.
+ * Tickets replaces the programme while the current history entry has ticketsOf. So the Back button returns to the
+ * programme, and a phone that reloads the page at the door still shows the tickets.
  */
 export class Tickets {
   /** @type {AbortSignal | undefined} ends when the view is left */
@@ -84,7 +84,7 @@ export class Tickets {
     this.passes.pictures.once(signal);
     addEventListener('popstate', () => this.#arrive(), {signal});
 
-    // A link to the address that is shown would keep the entry of the history, and so the tickets.
+    // A link to the current URL would keep the history entry, and so the tickets would stay on the screen.
     addEventListener('click', (event) => {
       if (this.areShown && /** @type {Element} */ (event.target).closest('a[href="#events"]')) {
         event.preventDefault();

@@ -1,4 +1,4 @@
-// The guard of a request that states a whole order. Another tab or a shop may have changed that order.
+// The precondition for a request that replaces a whole order. Another tab or a shop may have changed that order.
 
 import {Failure} from '../common/failure.js';
 import {orderPath} from '../common/ids.js';
@@ -10,7 +10,7 @@ const outdated = 'The order was changed elsewhere, perhaps in another tab. Revie
 
 /**
  * ifUnchanged returns the steps that send a request only while the order is as the page shows it. From level 4 on, the
- * cluster also refuses if the order changes between the look and the request.
+ * cluster also rejects the request if the order changes between the check and the request.
  * @param {import('./events.js').EventsView} view
  * @param {string | undefined} id of the order; none for a new one
  * @param {Item[]} shown its items
@@ -19,7 +19,7 @@ export function ifUnchanged({session, customer, schedule}, id, shown, shownState
   /** @type {Record<string, string>} */
   const headers = {};
 
-  // A poll can repair the schedule between two runs of check, but the user has decided on this one.
+  // A poll can refresh the schedule between two runs of check, so remember the one that the user saw when deciding.
   const wasStale = Boolean(schedule.failure);
   const before = JSON.stringify(schedule.value);
 

@@ -61,7 +61,8 @@ export class Updates {
   /**
    * afterNewSeats shows a new order or booking. A whole crowd gets here at once, so it leaves every read that it can
    * to the next poll.
-   * @param {{order?: import('../common/types.js').Order, booking: import('../common/types.js').Item}} response has one
+   * @param {{order?: import('../common/types.js').Order, booking: import('../common/types.js').Item}} response has
+   *   either order or booking
    * @param {import('../common/types.js').Event[]} listedBefore the programme when the request was sent
    */
   async afterNewSeats({order, booking}, listedBefore) {
@@ -108,7 +109,7 @@ export class Updates {
     return !view.claims.holdOn(event) && !view.claims.waitOn(event) && !view.bookingOf(event);
   }
 
-  /** afterRequest shows the effect of the user's own request, or the cause of its refusal. */
+  /** afterRequest shows the effect of the user's own request, or the cause of its rejection. */
   async afterRequest() {
     const {listing, schedule, news} = this.view;
     await Promise.all([schedule.refresh(), news.unread.value?.notices.length && news.unread.refresh()]);
@@ -148,7 +149,10 @@ export class Updates {
     return failure ?? personal;
   }
 
-  /** readProgramme mostly asks for a single event while nobody looks at the programme. That has the same headers. */
+  /**
+   * readProgramme refreshes the list of events. While a customer is idle or the list is not shown, it usually requests
+   * just one event, because that response has the same headers with the log index and the setup's tag.
+   */
   async #readProgramme() {
     const {events} = this.view.listing;
     const isDue = !isIdle() || performance.now() > this.#programmeAt + paces.programme.idle;
@@ -163,14 +167,15 @@ export class Updates {
   async #readPersonal(sequence) {
     const {schedule, news: {unread}} = this.view;
 
-    // A position counts only changes, so it stays behind a log that ends with a refusal or an election.
+    // A position counts only changes, so it stays behind a log that ends with a rejection or an election.
     const isAtEnd = parseInt(unread.value?.cursor.position ?? '', 10) === sequence || this.#changesAt === sequence;
     if (unread.failure || !isAtEnd) {
       await unread.refresh();
       this.#changesAt = unread.value && !unread.value.hasMore ? sequence ?? 0 : 0;
     }
 
-    // A first claim shows in the customer's changes. A new title or a better position on a waiting list does not.
+    // A customer's first booking, hold or waiting-list entry appears in their change feed. A new title or a better
+    // position on a waiting list does not, so a schedule that is not empty is read whenever the log has grown.
     const own = schedule.value;
     const seen = unread.failure ? undefined : unread.value?.changes;
     const hasClaims = [own?.bookings, own?.holds, own?.waits].some((all) => all?.length);
