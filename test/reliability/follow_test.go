@@ -65,24 +65,30 @@ func (h *followedHall) awaitSaved() (bytes int64) {
 	return 0
 }
 
-// recoverAll replays the whole log, which fails if that has a gap.
-func (h *followedHall) recoverAll(tickets int) *os.ProcessState {
-	command := exec.Command(harness.Demsd(), "recover", "--backups", h.backups, "--log", h.log,
-		"--to", filepath.Join(h.b.TempDir(), "backup"))
-	said, err := command.CombinedOutput()
-	if err != nil || !strings.Contains(string(said), fmt.Sprintf("bookings: %d\n", tickets)) {
-		h.b.Fatalf("%v, want %d bookings: %s", err, tickets, said)
+// recoverAll replays the whole log, which fails if that has a gap. It returns the processor time and the peak memory.
+func (h *followedHall) recoverAll(tickets int) (used time.Duration, mebibytes float64) {
+	dir := h.b.TempDir()
+	command := exec.Command(harness.Demsd(), "recover", "--backups", h.backups, "--log", h.log, "--to", filepath.Join(dir, "backup"))
+	recovery, err := launch.Logged(command, filepath.Join(dir, "log"))
+	harness.MustSucceed(h.b, err)
+
+	// The peak that the kernel reports after the exit would include the memory of this process.
+	for ; !recovery.HasEnded(); time.Sleep(10 * time.Millisecond) {
+		mebibytes = max(mebibytes, peakMiB(recovery))
 	}
-	return command.ProcessState
+	said := harness.Tail(filepath.Join(dir, "log"))
+	if recovery.Status != nil || !strings.Contains(said, fmt.Sprintf("bookings: %d\n", tickets)) {
+		h.b.Fatalf("%v, want %d bookings: %s", recovery.Status, tickets, said)
+	}
+	return command.ProcessState.UserTime() + command.ProcessState.SystemTime(), mebibytes
 }
 
-func (h *followedHall) followerMiB() float64 {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", h.follower.Command.Process.Pid))
-	harness.MustSucceed(h.b, err)
+// peakMiB returns the highest resident size of process so far, or 0 if it has exited.
+func peakMiB(process *launch.Process) float64 {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", process.Command.Process.Pid))
 	_, rest, _ := strings.Cut(string(status), "VmHWM:")
 	var kib float64
-	_, err = fmt.Sscan(rest, &kib)
-	harness.MustSucceed(h.b, err)
+	_, _ = fmt.Sscan(rest, &kib)
 	return kib / 1024
 }
 
@@ -107,8 +113,8 @@ func BenchmarkFollowRate(b *testing.B) {
 	b.ReportMetric(shares[len(shares)/2], "median-share")
 }
 
-// BenchmarkFollowRush has 8,000 clients order on their own connections for 30 s, long enough for the node to compact
-// its log several times. It fails unless every order can be recovered.
+// BenchmarkFollowRush has 8,000 clients send 400,000 orders over their own connections, enough for the node to
+// compact its log. It fails unless every order can be recovered.
 func BenchmarkFollowRush(b *testing.B) {
 	for b.Loop() {
 		h := newFollowedHall(b)
@@ -117,12 +123,11 @@ func BenchmarkFollowRush(b *testing.B) {
 			orders  atomic.Int64
 			clients sync.WaitGroup
 		)
-		end := time.Now().Add(30 * time.Second)
 		for range 8000 {
 			clients.Go(func() {
 				web := &http.Client{Transport: new(http.Transport), Timeout: time.Minute}
 				defer web.CloseIdleConnections()
-				for time.Now().Before(end) {
+				for orders.Load() < 400_000 && !b.Failed() {
 					h.orderUntilBooked(web, fmt.Sprint("TORC:visitor-", orders.Add(1)), body)
 				}
 			})
@@ -135,7 +140,7 @@ func BenchmarkFollowRush(b *testing.B) {
 		}
 		h.recoverAll(int(orders.Load()))
 		b.ReportMetric(float64(orders.Load()), "orders")
-		b.ReportMetric(h.followerMiB(), "follow-MiB")
+		b.ReportMetric(peakMiB(h.follower), "follow-MiB")
 	}
 }
 
@@ -166,13 +171,14 @@ func BenchmarkFollowReplay(b *testing.B) {
 			h.store(tickets)
 			h.awaitSaved()
 
-			var recovery *os.ProcessState
+			var used time.Duration
+			var memory float64
 			for b.Loop() {
-				recovery = h.recoverAll(tickets)
+				used, memory = h.recoverAll(tickets)
 			}
-			b.ReportMetric((recovery.UserTime() + recovery.SystemTime()).Seconds(), "processor-s")
-			b.ReportMetric(float64(recovery.SysUsage().(*syscall.Rusage).Maxrss)/1024, "recover-MiB")
-			b.ReportMetric(h.followerMiB(), "follow-MiB")
+			b.ReportMetric(used.Seconds(), "processor-s")
+			b.ReportMetric(memory, "recover-MiB")
+			b.ReportMetric(peakMiB(h.follower), "follow-MiB")
 		})
 	}
 }
