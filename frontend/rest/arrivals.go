@@ -30,7 +30,8 @@ type arrivals struct {
 	staffWaiting, waiting *atomic.Int64
 
 	capacity *capacity
-	limiters sync.Map // the *connlimit.Limiter of each *http.Server
+	noRoomAt atomic.Pointer[time.Time] // when a handshake was last rejected for lack of memory, or nil
+	limiters sync.Map                  // the *connlimit.Limiter of each *http.Server
 	// These each count a connection that was closed: because of a connection limit, because it waited too long to start
 	// its handshake, or because the client stalled during the handshake.
 	beyondLimit, noTurn, tooSlow func()
@@ -71,8 +72,16 @@ func (a *arrivals) isCrowded(hasStaffAddress bool) bool {
 	return a.waiting.Load() > 0
 }
 
+func (a *arrivals) noteNoRoom() {
+	a.beyondLimit()
+	a.noRoomAt.Store(new(time.Now()))
+}
+
 // isThrashing reports whether visitors who don't fit into the memory reconnect faster than their handshakes are computed.
 func (a *arrivals) isThrashing() bool {
+	if at := a.noRoomAt.Load(); at != nil && time.Since(*at) < fullTime {
+		return true
+	}
 	return a.staffWaiting.Load()+a.waiting.Load() > 0 && a.capacity.isFull()
 }
 
@@ -121,7 +130,7 @@ func (h *Handler) ListenTLS(server *http.Server, inner net.Listener, config *tls
 	listener, err := handshakes.Listen(inner, handshakes.Config{
 		TLS: config, Turns: row.All, Patience: row.Patience, Waiting: a.waiting, IsBacklogged: h.gate.IsBacklogged,
 		Timeout: headerTimeout, Note: server.ConnState, NoTurn: a.noTurn, TooSlow: a.tooSlow, Logger: h.config.Logger,
-		IsFull:        a.capacity.isFull,
+		IsFull: a.capacity.isFull, NoRoom: a.noteNoRoom,
 		UrgentWaiting: a.staffWaiting, IsUrgent: func(conn net.Conn) bool { return a.hasStaffAddress(server, conn) },
 	})
 	if err != nil {

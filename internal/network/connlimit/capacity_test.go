@@ -62,47 +62,58 @@ func expectOpen(t *testing.T, what string, all []*remote, want int) {
 }
 
 func TestConnectionsFollowTheCapacity(t *testing.T) {
-	s := newSmallServer(12)
-	pages := s.connect(20, crowdHost, http.StateActive, http.StateIdle)
-	expectOpen(t, "the first pages", pages[:8], 0)
-	expectOpen(t, "the last pages", pages[8:], 12)
-	if s.exceeded != 8 {
-		t.Errorf("%d were reported, want 8", s.exceeded)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallServer(12)
+		early := s.connect(20, crowdHost, http.StateActive, http.StateIdle)
+		expectOpen(t, "pages in use", early[:12], 12)
+		expectOpen(t, "pages beyond the capacity", early[12:], 0)
+		if s.exceeded != 8 {
+			t.Errorf("%d were reported, want 8", s.exceeded)
+		}
 
-	s.capacity = 6
-	expectOpen(t, "busy connections with less memory", s.connect(10, crowdHost, http.StateActive), 6)
-	expectOpen(t, "pages beside them", pages, 0)
+		time.Sleep(inUseFor)
+		s.capacity = 8
+		expectOpen(t, "later pages", s.connect(5, crowdHost, http.StateActive, http.StateIdle), 5)
+		expectOpen(t, "idle pages with less memory", early, 3)
+	})
+}
+
+func TestBurstDisplacesFewVisitors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallServer(muteShare)
+		pages := s.connect(muteShare, crowdHost, http.StateActive, http.StateIdle)
+		time.Sleep(inUseFor)
+		expectOpen(t, "the burst", s.connect(100, crowdHost), 2)
+		time.Sleep(speakWithin)
+		expectOpen(t, "a newcomer after silent ones", s.connect(1, crowdHost), 1)
+		expectOpen(t, "pages", pages, muteShare-2)
+	})
 }
 
 func TestDoorGetsThroughACrowdThatFillsTheMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSmallServer(12)
+		s := newSmallServer(staffExcess)
 		door := s.connectStaff(1)
 		time.Sleep(time.Minute)
-		pages := s.connect(20, crowdHost, http.StateActive, http.StateIdle)
-		queued := s.connect(100, crowdHost, StateQueued)
-		expectOpen(t, "queued connections", queued, 31)
-		expectOpen(t, "pages", pages, 4)
+		crowd := s.connect(100, crowdHost, http.StateActive)
+		expectOpen(t, "the crowd", crowd, staffExcess-1)
 
 		second := s.connect(1, venueHost)
+		time.Sleep(speakWithin)
 		expectOpen(t, "later visitors", s.connect(10, crowdHost), 0)
-		if !s.HasStaffAddress(second[0]) || s.HasStaffAddress(queued[0]) {
+		expectOpen(t, "doors", append(door, second...), 2)
+		if !s.HasStaffAddress(second[0]) || s.HasStaffAddress(crowd[0]) {
 			t.Error("the door's address is not told from the crowd's")
 		}
-		s.Note(second[0], http.StateActive)
-		for _, conn := range queued[:31] {
-			s.Note(conn, http.StateActive)
-			expectOpen(t, "a visitor whose turn has come", []*remote{conn}, 1)
-			s.Note(conn, http.StateIdle)
-		}
-		expectOpen(t, "doors", append(door, second...), 2)
 	})
 }
 
 func TestIdleStaffDoNotKeepVisitorsOut(t *testing.T) {
-	s := newSmallServer(12)
-	shop := s.connectStaff(12)
-	expectOpen(t, "visitors", s.connect(12, crowdHost, http.StateActive), 12-12/staffShare)
-	expectOpen(t, "the shop's connections", shop, 12/staffShare)
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallServer(12)
+		shop := s.connectStaff(12)
+		time.Sleep(inUseFor)
+		expectOpen(t, "visitors", s.connect(12, crowdHost, http.StateActive), 12-12/staffShare)
+		expectOpen(t, "the shop's connections", shop, 12/staffShare)
+	})
 }

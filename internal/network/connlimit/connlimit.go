@@ -43,7 +43,7 @@ type Hooks struct {
 	IsCrowded func(hasStaffAddress bool) bool
 	// TurnedAway is called for each connection that is closed before its first request, or the preface of HTTP/2.
 	TurnedAway func()
-	// Capacity returns how many established connections fit into the memory. If it is nil, any number does.
+	// Capacity returns how many connections fit into the memory. If it is nil, any number does.
 	Capacity func() int
 	// OverCapacity is called for each connection that is closed because of Capacity.
 	OverCapacity func()
@@ -59,8 +59,7 @@ type Relayed interface {
 func New(limits Limits, logger *slog.Logger, hooks Hooks) *Limiter {
 	return &Limiter{
 		limits: limits, hooks: hooks, warnings: &Warnings{Logger: logger}, all: &pool{limit: limits.Total},
-		established: &pool{limit: limits.Total},
-		open:        map[net.Conn]*connection{}, addresses: map[netip.Prefix]*pool{}, staffSeen: map[netip.Prefix]time.Time{},
+		open: map[net.Conn]*connection{}, addresses: map[netip.Prefix]*pool{}, staffSeen: map[netip.Prefix]time.Time{},
 	}
 }
 
@@ -70,28 +69,22 @@ type Limiter struct {
 	hooks    Hooks
 	warnings *Warnings
 
-	mu          sync.Mutex
-	open        map[net.Conn]*connection
-	all         *pool
-	established *pool
-	addresses   map[netip.Prefix]*pool
-	staffSeen   map[netip.Prefix]time.Time // when each address last had a request of staff
-	unwanted    []net.Conn                 // see releaseLocked
+	mu        sync.Mutex
+	open      map[net.Conn]*connection
+	all       *pool
+	addresses map[netip.Prefix]*pool
+	staffSeen map[netip.Prefix]time.Time // when each address last had a request of staff
+	unwanted  []net.Conn                 // see releaseLocked
 }
 
 type connection struct {
-	conn          net.Conn
-	address       netip.Prefix // zero while it is unknown
-	ofAll         member
-	ofAddress     member    // without a pool while its address is not counted
-	ofEstablished member    // without a pool while it is pending
-	since         time.Time // it is idle
-	served        bool      // it has had an answer, or has begun HTTP/2
-	isStaff       bool      // see NoteStaff
-}
-
-func (c *connection) members() [3]*member {
-	return [...]*member{&c.ofAll, &c.ofAddress, &c.ofEstablished}
+	conn      net.Conn
+	address   netip.Prefix // zero while it is unknown
+	ofAll     member
+	ofAddress member    // without a pool while its address is not counted
+	since     time.Time // it is idle
+	served    bool      // it has had an answer, or has begun HTTP/2
+	isStaff   bool      // see NoteStaff
 }
 
 // Note is an http.Server.ConnState. A listener may report a connection before the server does.
@@ -105,21 +98,15 @@ func (l *Limiter) Note(conn net.Conn, state http.ConnState) {
 	case known == nil: // was refused
 	case state == http.StateIdle, state == http.StateNew:
 		known.served = known.served || state == http.StateIdle
-		if known.ofAll.idle == nil { // HTTP/2 may say so twice
+		if known.ofAll.idle.queue == nil { // HTTP/2 may say so twice
 			known.since = time.Now()
-			for _, m := range known.members() {
-				m.rest(known)
-			}
+			known.ofAll.rest(known)
+			known.ofAddress.rest(known)
 		}
-	case state == http.StateActive, state == StateQueued:
-		for _, m := range known.members() {
-			m.wake()
-		}
-		if state == StateQueued {
-			l.makeRoomLocked(0)
-		} else if known.ofEstablished.pool == nil {
-			l.establishLocked(known)
-		}
+		l.shrinkLocked()
+	case state == http.StateActive:
+		known.ofAll.wake()
+		known.ofAddress.wake()
 	default:
 		l.removeLocked(known)
 	}
@@ -170,7 +157,7 @@ func (l *Limiter) countAddressLocked(known *connection, remote net.Addr) bool {
 // enterLocked makes known a member of p, and reports whether it has. If p is full, it closes an idle connection of p, or
 // else known.
 func (l *Limiter) enterLocked(known *connection, as *member, p *pool) bool {
-	if p.size >= p.limit {
+	if p.size >= l.limitForLocked(known, p) {
 		spare := l.spareForLocked(known, p)
 		if spare == nil {
 			l.turnAwayLocked(known, p, newAreClosed)
@@ -192,8 +179,8 @@ func (l *Limiter) turnAwayLocked(known *connection, p *pool, effect string) {
 	switch {
 	case p.address.IsValid():
 		l.warnings.Log(warningPeriod, "an address has too many connections"+effect, "address", p.address, "limit", p.limit)
-	case p == l.established || p.limit < l.limits.Total:
-		l.warnings.Log(warningPeriod, "there is no memory for more connections"+effect, "capacity", l.hooks.Capacity())
+	case l.isLimitedByMemoryLocked(p):
+		l.warnings.Log(warningPeriod, "there is no memory for more connections"+effect, "capacity", p.limit)
 		l.hooks.OverCapacity()
 	default:
 		l.warnings.Log(warningPeriod, "the limit on connections is reached"+effect, "limit", p.limit)
@@ -222,9 +209,8 @@ func (l *Limiter) removeLocked(known *connection) {
 	if own := known.ofAddress.pool; own != nil && own.size == 1 {
 		delete(l.addresses, own.address)
 	}
-	for _, m := range known.members() {
-		m.leave()
-	}
+	known.ofAll.leave()
+	known.ofAddress.leave()
 	delete(l.open, known.conn)
 }
 

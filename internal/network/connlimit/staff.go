@@ -9,6 +9,8 @@ const (
 	// One in staffShare connections of a pool may be an idle one of staff without giving way. Beyond that, they are like
 	// any other, so that a shop's idle connections can't keep visitors out.
 	staffShare = 4
+	// Staff addresses may exceed the capacity by one part in staffExcess, so they get in even if no connection is idle.
+	staffExcess = 32
 	// staffAddressTime is how long an address is remembered after a request of staff, and maxStaffAddresses how many are.
 	staffAddressTime  = 24 * time.Hour
 	maxStaffAddresses = 1024
@@ -50,10 +52,26 @@ func (l *Limiter) hasStaffAddressLocked(known *connection) bool {
 	return time.Since(l.staffSeen[known.address]) < staffAddressTime
 }
 
+// limitForLocked returns the size of p from which newcomer needs the place of another connection.
+func (l *Limiter) limitForLocked(newcomer *connection, p *pool) int {
+	if l.isLimitedByMemoryLocked(p) && l.hasStaffAddressLocked(newcomer) {
+		return min(p.limit+p.limit/staffExcess, l.limits.Total)
+	}
+	return p.limit
+}
+
 // spareForLocked returns the connection of p that gives way to newcomer, or nil.
 func (l *Limiter) spareForLocked(newcomer *connection, p *pool) *connection {
 	hasStaffAddress := l.hasStaffAddressLocked(newcomer)
 	spare := p.spare(l.hooks.IsCrowded(hasStaffAddress))
+	if l.isLimitedByMemoryLocked(p) && p.mute.size > p.limit/muteShare {
+		// Most of a burst will be turned away. It must not first displace the visitors who are about to order. And if
+		// each newcomer displaced the one before, none would get to speak.
+		spare = p.mute.first()
+		if time.Since(spare.since) < speakWithin {
+			return nil
+		}
+	}
 
 	// A door that has just connected is silent for a moment, in which a crowd would push it out again.
 	isArriving := spare != nil && !spare.served && time.Since(spare.since) < inUseFor

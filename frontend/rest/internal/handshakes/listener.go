@@ -1,4 +1,4 @@
-// Package handshakes provides a TLS listener that computes only a few handshakes at a time.
+// Package handshakes provides a TLS listener that computes only a few handshakes at a time, in order of arrival.
 //
 // A handshake costs more than an order. If thousands ran concurrently, the first customer would wait as long as the
 // last, and requests on open connections would be delayed by all of them. So after its ClientHello, a connection waits
@@ -51,13 +51,15 @@ type Config struct {
 	IsBacklogged func() bool
 	// IsFull reports whether new connections displace others for lack of memory.
 	IsFull func() bool
+	// NoRoom is called for each connection that is closed because of IsFull.
+	NoRoom func()
 	// IsUrgent reports whether a connection goes into a second queue, which has its own turns. It can't simply skip the
 	// first, because behind a proxy, the whole crowd may look urgent.
 	IsUrgent func(net.Conn) bool
 	// Timeout is how long a client may take for its ClientHello, and again for the rest of its handshake.
 	Timeout time.Duration
 	// Note is the server's ConnState hook, which enforces the connection limits. The listener reports each connection
-	// when it arrives. It reports it as queued while it waits for a turn, so that it isn't evicted as idle.
+	// when it arrives. It reports it as active while it waits for a turn, so that it isn't evicted as idle.
 	Note func(net.Conn, http.ConnState)
 	// NoTurn is called for each connection that is closed after Patience, and TooSlow for each that exceeds Timeout.
 	NoTurn, TooSlow func()
@@ -86,8 +88,9 @@ type result struct {
 
 // arrival is a connection during its handshake. It is stored in the handshake's context, so that awaitTurn can find it.
 type arrival struct {
-	conn  *tls.Conn
-	plain *turnConn // the connection underneath TLS
+	conn   *tls.Conn
+	plain  *turnConn // the connection underneath TLS
+	finish func()    // from turns.admit, or nil
 }
 
 type arrivalKey struct{}
@@ -165,6 +168,9 @@ func (l *listener) admit(a *arrival) {
 	defer l.pending.Add(-1)
 	conn, err := a.conn, l.handshake(a)
 	a.plain.endTurn() // in case the handshake failed before the server wrote its reply
+	if a.finish != nil {
+		a.finish()
+	}
 
 	// If the client doesn't speak TLS, the connection is still passed on, so that net/http can tell it to use HTTPS.
 	record, isNoTLS := errors.AsType[tls.RecordHeaderError](err)
@@ -178,6 +184,8 @@ func (l *listener) admit(a *arrival) {
 		if l.deliver(result{conn: conn}) {
 			return
 		}
+	case errors.Is(err, errFull):
+		l.config.NoRoom()
 	case errors.Is(err, errNoTurn):
 		l.config.NoTurn()
 	case errors.Is(err, os.ErrDeadlineExceeded):
@@ -205,19 +213,13 @@ func (l *listener) handshake(a *arrival) (err error) {
 // therefore never takes a turn.
 func (l *listener) awaitTurn(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	a := hello.Context().Value(arrivalKey{}).(*arrival)
-	l.config.Note(a.conn, connlimit.StateQueued)
+	l.config.Note(a.conn, http.StateActive)
 
 	if balancer, ok := a.plain.Conn.(healthCheckConn); !ok || !balancer.IsCheck() {
-		queue := l.turns
-		if l.config.IsUrgent(a.conn) {
-			queue = l.urgentTurns
-		}
-		if err := queue.await(l.open); err != nil {
+		if err := l.queueUp(a); err != nil {
 			return nil, err
 		}
-		a.plain.turns = queue
 	}
-	l.config.Note(a.conn, http.StateActive) // from now on, it needs the memory of an established connection
 	l.startTimeout(a.conn)
 	l.config.Note(a.conn, http.StateNew) // if the client stalls from now on, it can be evicted at the connection limit
 
@@ -225,6 +227,24 @@ func (l *listener) awaitTurn(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		return own(hello)
 	}
 	return nil, nil
+}
+
+// queueUp returns when a has a turn.
+func (l *listener) queueUp(a *arrival) (err error) {
+	queue := l.turns
+	if l.config.IsUrgent(a.conn) {
+		queue = l.urgentTurns
+	}
+	if a.finish, err = queue.admit(); err != nil {
+		_ = a.plain.Close() // before TLS sends an alert, which a browser would show as a security problem
+		return err
+	}
+	if err := queue.await(l.open); err != nil {
+		return err
+	}
+	a.plain.turns = queue
+	time.AfterFunc(stalledAfter, a.finish)
+	return nil
 }
 
 func (l *listener) startTimeout(conn net.Conn) {

@@ -15,8 +15,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"dems/internal/network/connlimit"
 )
 
 const testTimeout = 100 * time.Millisecond
@@ -76,10 +74,11 @@ func (p *memoryPipe) Close() error {
 // lab is a listener with two turns.
 type lab struct {
 	pipes
-	waiting         atomic.Int64
-	isUrgent        atomic.Bool
-	noTurn, tooSlow atomic.Int32
-	state           atomic.Int32 // the last http.ConnState passed to Config.Note
+	waiting          atomic.Int64
+	noRoom           atomic.Int32
+	isFull, isUrgent atomic.Bool
+	noTurn, tooSlow  atomic.Int32
+	state            atomic.Int32 // the last http.ConnState passed to Config.Note
 }
 
 func startLab(t *testing.T, isBacklogged bool) *lab {
@@ -93,7 +92,7 @@ func startLab(t *testing.T, isBacklogged bool) *lab {
 	listener, err := Listen(l.pipes, Config{
 		TLS:   &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}}},
 		Turns: 2, Patience: 900 * time.Millisecond, Waiting: &l.waiting, IsBacklogged: func() bool { return isBacklogged },
-		IsFull:        func() bool { return false },
+		IsFull: l.isFull.Load, NoRoom: func() { l.noRoom.Add(1) },
 		UrgentWaiting: new(atomic.Int64), IsUrgent: func(net.Conn) bool { return l.isUrgent.Load() },
 		Timeout: testTimeout, Note: func(_ net.Conn, state http.ConnState) { l.state.Store(int32(state)) },
 		NoTurn: func() { l.noTurn.Add(1) }, TooSlow: func() { l.tooSlow.Add(1) }, Logger: slog.New(slog.DiscardHandler),
@@ -156,28 +155,33 @@ func TestArrivalsAreServedInTurnBehindRequests(t *testing.T) {
 	})
 }
 
-func TestFullServerPrefersClientsThatStillWait(t *testing.T) {
-	for isFull, want := range map[bool][]int{false: {0, 1, 2}, true: {0, 2, 1}} {
-		synctest.Test(t, func(t *testing.T) {
-			queue := &turns{config: &Config{Patience: time.Hour, IsFull: func() bool { return isFull }}, waiting: new(atomic.Int64)}
-			served := make(chan int)
-			for client := range want {
-				go func() {
-					if queue.await(t.Context()) == nil {
-						served <- client
-					}
-				}()
-				synctest.Wait()
+func TestFullServerKeepsItsQueueShort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := startLab(t, false)
+		expect := func(when string, want int64) {
+			if got := l.waits(1)[0]; got != want {
+				t.Errorf("%s: waited %d, want %d", when, got, want)
 			}
-			for _, client := range want {
-				queue.free(1)
-				if got := <-served; got != client {
-					t.Errorf("full %t: client %d is served, want %d", isFull, got, client)
-				}
-				time.Sleep(2 * staleAfter)
-			}
-		})
-	}
+		}
+		for range 3 { // so that the others get the longer timeout of a crowd
+			l.connect()
+		}
+		for range 2 * unfinishedPerTurn {
+			_ = shake(deaf{l.connect()})
+		}
+		synctest.Wait()
+		expect("with enough memory", 0)
+		l.isFull.Store(true)
+		expect("on a full server", -1)
+		l.isUrgent.Store(true)
+		expect("a door", 0)
+		l.isUrgent.Store(false)
+		time.Sleep(stalledAfter + 1)
+		expect("after the others have stalled", 0)
+		if l.noRoom.Load() != 1 {
+			t.Errorf("%d were counted, want 1", l.noRoom.Load())
+		}
+	})
 }
 
 func TestUrgentArrivalsHaveTheirOwnQueue(t *testing.T) {
@@ -212,11 +216,11 @@ func TestSilentClientsHaveNoTurn(t *testing.T) {
 	})
 }
 
-// A connection that is reported as queued isn't evicted at the connection limit.
-func TestOnlyWaitingClientsAreQueued(t *testing.T) {
+// A connection that is reported as active isn't evicted at the connection limit.
+func TestOnlyWaitingClientsAreActive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := startLab(t, true)
-		for i, want := range []http.ConnState{http.StateNew, http.StateNew, connlimit.StateQueued} {
+		for i, want := range []http.ConnState{http.StateNew, http.StateNew, http.StateActive} {
 			_ = shake(deaf{l.connect()})
 			synctest.Wait()
 			if got := http.ConnState(l.state.Load()); got != want {

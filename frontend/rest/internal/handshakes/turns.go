@@ -1,7 +1,6 @@
 package handshakes
 
 import (
-	"container/list"
 	"context"
 	"errors"
 	"io"
@@ -16,10 +15,17 @@ import (
 // are admitted even if the backlog never clears.
 const backlogPause = 200 * time.Millisecond
 
-// staleAfter is the wait after which a page starts to doubt its connection, and soon opens another.
-const staleAfter = 2 * time.Second
+const (
+	// unfinishedPerTurn limits the unfinished handshakes of a full server. It allows for distant clients.
+	unfinishedPerTurn = 16
+	// stalledAfter is when a handshake that waits for its client no longer counts, so that a few can't keep all others out.
+	stalledAfter = 2 * time.Second
+)
 
-var errNoTurn = errors.New("no turn for a handshake")
+var (
+	errNoTurn = errors.New("no turn for a handshake")
+	errFull   = errors.New("no memory for the connection")
+)
 
 // turns limits the number of handshakes that the server computes concurrently. A turn is the permission to compute one.
 //
@@ -29,71 +35,56 @@ var errNoTurn = errors.New("no turn for a handshake")
 // reads that byte. Go handles pipes and sockets in the order in which they became ready, so this happens only after
 // everything that clients and nodes had already sent has been read.
 type turns struct {
-	config  *Config
-	waiting *atomic.Int64
+	config     *Config
+	waiting    *atomic.Int64
+	unfinished atomic.Int64  // see admit
+	taken      chan struct{} // a semaphore; Go wakes blocked senders in the order of their arrival
 	// ended is the writing end of the pipe, and returned is its reading end.
 	ended    io.WriteCloser
 	returned io.ReadCloser
-
-	mu    sync.Mutex
-	taken int
-	queue list.List // of *waiter, the oldest first; empty unless all turns are taken
-}
-
-type waiter struct {
-	since   time.Time
-	hasTurn chan struct{} // closed under turns.mu
 }
 
 // newPipe is replaced in tests that run in virtual time.
 var newPipe = func() (io.ReadCloser, io.WriteCloser, error) { return os.Pipe() }
 
 func newTurns(config *Config, waiting *atomic.Int64) (t *turns, err error) {
-	t = &turns{config: config, waiting: waiting}
+	t = &turns{config: config, waiting: waiting, taken: make(chan struct{}, config.Turns)}
 	t.returned, t.ended, err = newPipe()
 	return t, err
 }
 
-// await waits for a turn. After a success, the caller has to call end.
-func (t *turns) await(ctx context.Context) (err error) {
-	place := t.join()
-	if place == nil {
-		return nil
+// admit counts a handshake as unfinished until the first call of finish. It fails if the server is full, and has enough
+// of those.
+//
+// On a full server, each handshake displaces a visitor who will come back, so a queue would never get shorter. Pages
+// would wait in silence, open second connections, and be displaced before they have ordered. A closed connection costs
+// little, and makes a page pause before it retries.
+func (t *turns) admit() (finish func(), err error) {
+	if t.unfinished.Load() >= int64(unfinishedPerTurn*t.config.Turns) && t.config.IsFull() {
+		return nil, errFull
 	}
-	hasTurn := place.Value.(*waiter).hasTurn
+	t.unfinished.Add(1)
+	return sync.OnceFunc(func() { t.unfinished.Add(-1) }), nil
+}
+
+// await waits for a turn. After a success, the caller has to call end.
+func (t *turns) await(ctx context.Context) error {
+	select {
+	case t.taken <- struct{}{}: // the usual case needs no timer
+		return nil
+	default:
+	}
 
 	t.waiting.Add(1)
 	defer t.waiting.Add(-1)
 	select {
-	case <-hasTurn:
+	case t.taken <- struct{}{}:
 		return nil
 	case <-time.After(t.config.Patience):
-		err = errNoTurn
+		return errNoTurn
 	case <-ctx.Done():
-		err = ctx.Err()
+		return ctx.Err()
 	}
-
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	select {
-	case <-hasTurn: // it has come meanwhile, and would otherwise never be freed
-		return nil
-	default:
-		t.queue.Remove(place)
-		return err
-	}
-}
-
-// join takes a turn and returns nil, or else returns a new place in the queue.
-func (t *turns) join() *list.Element {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-
-	if t.taken < t.config.Turns {
-		t.taken++
-		return nil
-	}
-	return t.queue.PushBack(&waiter{since: time.Now(), hasTurn: make(chan struct{})})
 }
 
 func (t *turns) end() {
@@ -103,7 +94,7 @@ func (t *turns) end() {
 // recycle frees the turns that have ended, until close is called.
 func (t *turns) recycle() {
 	defer t.returned.Close()
-	ended := make([]byte, t.config.Turns)
+	ended := make([]byte, cap(t.taken))
 	for {
 		count, err := t.returned.Read(ended)
 		if err != nil {
@@ -117,22 +108,10 @@ func (t *turns) recycle() {
 	}
 }
 
-// free passes count turns on to waiting connections, normally the oldest.
-//
-// While the server is full, each handshake displaces a visitor who will come back, so the queue may never get shorter.
-// In order of arrival, every client would then be served after it has given up. So the newest go first.
 func (t *turns) free(count int) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-
-	for ; count > 0 && t.queue.Len() > 0; count-- {
-		next := t.queue.Front()
-		if time.Since(next.Value.(*waiter).since) > staleAfter && t.config.IsFull() {
-			next = t.queue.Back()
-		}
-		close(t.queue.Remove(next).(*waiter).hasTurn)
+	for range count {
+		<-t.taken
 	}
-	t.taken -= count
 }
 
 func (t *turns) close() { _ = t.ended.Close() } // a second call fails, and does no harm
