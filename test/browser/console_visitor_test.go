@@ -316,6 +316,7 @@ func testPageOutdatedOrder(_ *testing.T, p *consoleProxy) {
 	w.do(chromedp.Reload())
 	w.shows("Could not load the bookings.")
 	w.click("Add to order: " + readingLabel)
+	w.advance(time.Minute) // the read is retried for this long
 	w.shows("The request failed. Nothing was changed.")
 	p.expectChanges(0)
 	p.on(schedule, passOn)
@@ -330,6 +331,7 @@ func testPageOutdatedOrder(_ *testing.T, p *consoleProxy) {
 	w.click("Add to order: " + readingLabel)
 	w.shows("Done.")
 	w.pressOn(fmt.Sprintf("[aria-label=%q]", addTour)) // the note covers it
+	w.advance(time.Minute)
 	w.shows("The request failed. Nothing was changed.")
 	p.expectEvent(reading, `"held":1`)
 }

@@ -145,6 +145,7 @@ func testIdleCustomerGetsOffer(t *testing.T, p *consoleProxy) {
 	p.put(friday, eventFields{"title": "Touched"})
 	awaitPages()
 	w.typeKeys("x")
+	w.pass(0)
 	w.until(`document.querySelector('.ev').innerText.includes('Touched')`)
 }
 

@@ -185,13 +185,136 @@ func testPageOutlastsFullServer(t *testing.T, p *consoleProxy) {
 
 // testHeldOrderOutlastsFullServer turns away the read that comes before a change to an order.
 func testHeldOrderOutlastsFullServer(_ *testing.T, p *consoleProxy) {
+	w := p.openWithHeldOrder()
+	p.expectPatience(w, "/orders/", func() { w.clickOn(".order [data-do=confirmOrder]") })
+
+	w.has(1, ".pass")
+	p.expectEvent(friday, `"booked":1`)
+}
+
+func (p *consoleProxy) openWithHeldOrder() *window {
 	p.raise()
 	p.put(friday, eventFields{"capacity": 1})
 	w := p.openWithAveragePauses(visitor)
 	w.clickOn(".ev [data-do=collect]")
 	w.has(1, ".order")
-	p.expectPatience(w, "/orders/", func() { w.clickOn(".order [data-do=confirmOrder]") })
+	return w
+}
 
+var fullServer = turnAway(http.StatusTooManyRequests, "rate_limited", 4)
+
+// failSchedulePoll turns away the requests that match pattern, from the next poll on.
+func (p *consoleProxy) failSchedulePoll(w *window, pattern string) {
+	p.t.Helper()
+	p.on(pattern, fullServer)
+	awaitPages()
+	if polls := with(w.pass(18*time.Second), "/bookings"); len(polls) == 0 || polls[0].Status != http.StatusTooManyRequests {
+		p.t.Fatalf("got %v, want a rejected poll of the schedule", polls)
+	}
+}
+
+// testMergedHoldIsUnchanged books a hold that the page knows only from the response.
+func testMergedHoldIsUnchanged(_ *testing.T, p *consoleProxy) {
+	w := p.openWithHeldOrder()
+	p.failSchedulePoll(w, "/bookings")
+	p.on("/bookings", passOn)
+	w.clickOn(".order [data-do=confirmOrder]")
 	w.has(1, ".pass")
+}
+
+// testNewOrderAfterFailedPoll waits for the schedule only if the change feed has reported a change to it.
+func testNewOrderAfterFailedPoll(_ *testing.T, p *consoleProxy) {
+	p.raise()
+	p.put(friday, eventFields{"capacity": 9, "seatsPerCustomer": 1})
+	bystander := p.openWithAveragePauses("TORC:bystander")
+	p.claim("TORC:rival", "bookings", friday)
+	p.failSchedulePoll(bystander, "GET .*bystander")
+	bystander.clickOn(".ev [data-do=collect]")
+	bystander.has(1, ".order")
+
+	w := p.openWithAveragePauses(visitor)
+	p.claim(visitor, "bookings", friday)
+	p.failSchedulePoll(w, "/bookings")
+	p.on("/bookings", passOn)
+	w.clickOn(".ev [data-do=collect]")
+	w.has(1, ".ticket")
+	w.pass(0)
+	p.expectChanges(1)
+}
+
+// testDoubtAfterFullServer loses a response just before the page would have stopped retrying.
+func testDoubtAfterFullServer(t *testing.T, p *consoleProxy) {
+	p.raise()
+	p.add(friday, 5, 0)
+	w := p.openWithAveragePauses(visitor)
+	p.on("POST", fullServer)
+	w.clickOn(".ev [data-do=book]")
+	w.pass(0)
+	w.until(`skip(590_000), true`)
+	p.on("POST", afterApplying(dropConnection))
+	w.pass(30 * time.Second)
+
+	const age = `Date.now() - JSON.parse(Object.entries(sessionStorage).find(([key]) => key.startsWith('dems-request'))[1]).since`
+	if got := evaluate[float64](w, age); got < 20_000 || got > 30_000 {
+		t.Errorf("the journal's entry is %.0f ms old, want the 25 s since the first lost response", got)
+	}
+	p.on("POST", passOn)
+	if len(with(w.pass(8*time.Second), "/bookings")) == 0 {
+		t.Fatal("the page has stopped retrying")
+	}
+	w.has(0, ".note.blocks")
 	p.expectEvent(friday, `"booked":1`)
+}
+
+// testCheckSharesTimeout spends nine minutes on the read before an order, which leaves one for the order.
+func testCheckSharesTimeout(t *testing.T, p *consoleProxy) {
+	w := p.openWithHeldOrder()
+	const check = "GET .*/orders/"
+	p.on("PUT", fullServer)
+	p.on(check, answerHTML(http.StatusBadGateway))
+	w.clickOn(".order [data-do=confirmOrder]")
+	w.pass(0)
+	for i, fault := range []proxyFault{fullServer, answerHTML(http.StatusBadGateway), passOn} {
+		p.on(check, fault)
+		if len(with(w.pass(10*time.Second), "/orders/")) == 0 {
+			t.Fatalf("phase %d: the page has stopped retrying", i)
+		}
+		w.until(`skip(260_000), true`)
+	}
+
+	if _, keys := p.sent(); keys != 2 {
+		t.Errorf("got %d keys, want those of the hold and the booking", keys)
+	}
+	if late := with(w.pass(10*time.Second), "/orders/"); len(late) > 0 {
+		t.Errorf("after more than 10 minutes, the page requests %v", late)
+	}
+	w.has(1, `[data-key="note outcome"][role=alert]`)
+}
+
+// testFirstTouchHoldsBack touches an idle page shortly after a poll.
+func testFirstTouchHoldsBack(t *testing.T, p *consoleProxy) {
+	p.raise()
+	p.put(friday, eventFields{"capacity": 1, "opens": time.Date(2033, 5, 15, 12, 20, 0, 0, time.Local).Format(time.RFC3339)})
+	w := p.openWithAveragePauses(visitor)
+	for _, test := range []struct {
+		when      string
+		fault     proxyFault
+		refreshes bool
+	}{
+		{"long before sales open", passOn, true},
+		{"during a Retry-After", turnAway(http.StatusTooManyRequests, "rate_limited", 10), false},
+		{"just before sales open", passOn, false},
+		{"after sales have opened", passOn, false},
+		{"after the rush", passOn, true},
+	} {
+		p.on("/v1/", test.fault)
+		w.until(`skip(360_000), true`)
+		w.pass(18 * time.Second)
+		w.takeRequests()
+		w.typeKeys("x")
+		w.pass(0)
+		if got := w.takeRequests(); (len(got) > 0) != test.refreshes {
+			t.Errorf("%s, a touch requests %v, want a refresh: %t", test.when, got, test.refreshes)
+		}
+	}
 }

@@ -83,7 +83,12 @@ export class Action {
   /** @type {(memo: any) => Promise<unknown>} brings a view up to date after a reload, or when retries have ended */
   catchUp = async () => undefined;
   #key = '';
+  /** askedAt is Date.now() when the user asked for the order. Its check and its delivery share one timeout. */
+  #askedAt = 0;
+  /** since is Date.now() at the first attempt that may have had an effect. */
   #since = 0;
+  /** hasMetCrowd stays true for the whole order, because a full server can also fail in other ways in between. */
+  #hasMetCrowd = false;
   #journal;
   #session;
 
@@ -124,6 +129,8 @@ export class Action {
 
     this.dismiss();
     this.failure = undefined;
+    this.#askedAt = Date.now();
+    this.#hasMetCrowd = false;
     this.#begin(order, crypto.getRandomValues(new Uint32Array(4)).join('-'), 'sending');
     const wanted = order.check ? await this.#check(order, order.check) : true;
     if (wanted === true && !this.api.ended.aborted) {
@@ -140,13 +147,13 @@ export class Action {
    * @param {() => Promise<boolean>} check
    */
   async #check(order, check) {
-    this.#since = Date.now();
     for (let failures = 1; ; failures++) {
       const wanted = await check().catch(asFailure);
-      this.failure = wanted instanceof Failure ? wanted : undefined;
-      if (!this.#isInCrowd) {
+      if (!(wanted instanceof Failure) || !wanted.isOutage || this.#session.isStaff) {
+        this.failure = undefined;
         return wanted;
       }
+      this.#noteFailure(wanted);
       await this.#pauseAfter(failures);
       if (!this.#mayRetry(order)) {
         return wanted;
@@ -154,10 +161,11 @@ export class Action {
     }
   }
 
-  /** @returns {boolean} whether the last attempt was a visitor's, and failed as it would at a full server */
-  get #isInCrowd() {
-    const {isBusy, retryAfter, status} = this.failure ?? {};
-    return !this.#session.isStaff && (status === 0 || Boolean(isBusy && retryAfter));
+  /** @param {Failure} failure */
+  #noteFailure(failure) {
+    const isServerFull = failure.status === 0 || (failure.isBusy && failure.retryAfter > 0);
+    this.#hasMetCrowd ||= isServerFull && !this.#session.isStaff;
+    this.failure = failure;
   }
 
   /**
@@ -166,7 +174,7 @@ export class Action {
    */
   #pauseAfter(failures) {
     let doublings = 0;
-    if (this.#age >= outageTimeout) {
+    if (ageOf(this.#askedAt) >= outageTimeout) {
       doublings = Infinity;
     } else if (this.failure?.status === 429) {
       doublings = failures;
@@ -255,6 +263,7 @@ export class Action {
       refused: () => this.catchUp(memo).then(() => false),
     };
 
+    this.#askedAt = since;
     this.#since = since;
     this.result = result ?? this.result;
     this.failure = failure && new Failure(failure.message, failure.status, failure.code);
@@ -295,7 +304,14 @@ export class Action {
       }
 
       // A phone may have slept through the pause, for longer than the cluster keeps the idempotency key.
-      if (this.#mayRetry(order) && await this.#attempt(order)) {
+      if (!this.#mayRetry(order)) {
+        break;
+      }
+      if (this.state === 'sending') { // no attempt has had an effect, so doubt can begin with this one at the earliest
+        this.#since = Date.now();
+        this.#journal.setSince(this.#key, this.#since);
+      }
+      if (await this.#attempt(order)) {
         return;
       }
     }
@@ -307,17 +323,12 @@ export class Action {
     }
   }
 
-  /** age also grows if the device's clock is set back, because the request's true age is then unknown. */
-  get #age() {
-    return Math.abs(Date.now() - this.#since);
-  }
-
   /** @param {Order} order */
   #mayRetry({once}) {
     const isTooLarge = this.failure?.status === 413; // a proxy would reject every retry for its size, too
-    const patience = this.#isInCrowd ? crowdTimeout : outageTimeout;
-    const timeout = this.state === 'unknown' ? doubtTimeout : patience;
-    return !once && !isTooLarge && !this.api.ended.aborted && this.#age < timeout;
+    const patience = this.#hasMetCrowd ? crowdTimeout : outageTimeout;
+    const hasTime = this.state === 'unknown' ? ageOf(this.#since) < doubtTimeout : ageOf(this.#askedAt) < patience;
+    return !once && !isTooLarge && !this.api.ended.aborted && hasTime;
   }
 
   /**
@@ -333,7 +344,7 @@ export class Action {
       return true;
     }
 
-    this.failure = answer;
+    this.#noteFailure(answer);
     if (method !== 'GET' && this.#leavesDoubt(answer)) {
       this.state = 'unknown';
       this.isLate = true;
@@ -408,6 +419,14 @@ export class Action {
       await pause(retryPause(Infinity));
     }
   }
+}
+
+/**
+ * ageOf also grows if the device's clock is set back, because the true age is then unknown.
+ * @param {number} moment from Date.now()
+ */
+function ageOf(moment) {
+  return Math.abs(Date.now() - moment);
 }
 
 /**

@@ -5,7 +5,7 @@ import {tab} from './storage.js';
 /**
  * @typedef {object} Entry A request as plain data.
  * @property {string} key its idempotency key
- * @property {number} since Date.now() at the first attempt
+ * @property {number} since Date.now() at the first attempt that may have had an effect
  * @property {import('./action.js').Request} request
  * @property {import('./action.js').Words} [result] once it has succeeded
  * @property {{message: string, status: number, code: string}} [failure] once it has been rejected
@@ -55,6 +55,18 @@ export class Journal {
     const isWhole = !file && tab.set(this.#storageKey, {...entry, request: {...bare, body, headers, once}});
     if (!isWhole) {
       tab.set(this.#storageKey, {...entry, request: bare});
+    }
+  }
+
+  /**
+   * setSince updates the entry of a request, if the journal still has it.
+   * @param {string} key
+   * @param {number} since
+   */
+  setSince(key, since) {
+    const entry = this.read();
+    if (entry?.key === key) {
+      this.write({...entry, since});
     }
   }
 

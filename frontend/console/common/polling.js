@@ -51,12 +51,8 @@ let touchedAt = performance.now();
 
 for (const type of ['pointerdown', 'pointermove', 'click', 'keydown', 'input', 'wheel', 'visibilitychange']) {
   document.addEventListener(type, () => {
-    const wasIdle = isIdle();
     touchedAt = performance.now();
     touches.dispatchEvent(new Event('touch'));
-    if (wasIdle) {
-      touches.dispatchEvent(new Event('wake'));
-    }
   }, {capture: true, passive: true});
 }
 
@@ -64,15 +60,6 @@ for (const type of ['pointerdown', 'pointermove', 'click', 'keydown', 'input', '
 export const lastTouch = () => touchedAt;
 
 export const isIdle = () => performance.now() - touchedAt > idleAfter;
-
-/**
- * onWake calls a task whenever a touch ends the page's idleness.
- * @param {AbortSignal} signal
- * @param {() => unknown} task
- */
-export function onWake(signal, task) {
-  touches.addEventListener('wake', () => document.hidden || task(), {signal});
-}
 
 /** @typedef {Pick<import('./failure.js').Failure, 'isBusy' | 'retryAfter'> & {status?: number}} Trouble */
 
@@ -91,8 +78,10 @@ export function requestedPause(trouble) {
  * @param {Pace} pace
  * @param {AbortSignal} signal
  * @param {() => Promise<Trouble | undefined>} task returns its failure
+ * @param {boolean} startsNow
+ * @param {() => boolean} isDueOnTouch reports after each poll whether a touch also ends the normal interval
  */
-export async function poll(pace, signal, task, startsNow = true) {
+export async function poll(pace, signal, task, startsNow = true, isDueOnTouch = () => false) {
   const {interval, idle = interval, slowest, yields} = pace;
   let failures = 0;
 
@@ -111,7 +100,8 @@ export async function poll(pace, signal, task, startsNow = true) {
     const backedOff = Math.min(interval * 2 ** failures + 4 * Math.max(took - usualResponse, 0), slowest);
     const wanted = took + Math.min(requestedPause(failure), yields ? Infinity : slowest);
     const share = 1 - jitter * Math.random();
-    const [longest, shortest] = [Math.max(backedOff, isIdle() ? idle : 0), interval].map((span) => {
+    const ifTouched = isDueOnTouch() ? 0 : interval;
+    const [longest, shortest] = [Math.max(backedOff, isIdle() ? idle : 0), ifTouched].map((span) => {
       return Math.max(span * share, wanted) - took;
     });
     await rest(signal, longest, shortest);

@@ -15,13 +15,16 @@ const outdated = 'The order was changed elsewhere, perhaps in another tab. Revie
  * @param {string | undefined} id of the order; none for a new one
  * @param {Item[]} shown its items
  */
-export function ifUnchanged({session, customer, schedule}, id, shown, shownState = 'held') {
+export function ifUnchanged({session, customer, schedule, updates}, id, shown, shownState = 'held') {
   /** @type {Record<string, string>} */
   const headers = {};
 
+  // A new order has a fresh ID, so it overwrites nothing. It waits for a read, which a full server rejects first, only
+  // if the user may be ordering seats that they already have.
+  const wasStale = Boolean(schedule.failure) && (id !== undefined || updates.mayLackSeats);
+
   // A poll can refresh the schedule between two runs of check, so remember the one that the user saw when deciding.
-  const wasStale = Boolean(schedule.failure);
-  const before = JSON.stringify(schedule.value);
+  const before = schedule.value;
 
   const check = async () => {
     if (wasStale) { // the next poll may be far off
@@ -29,7 +32,7 @@ export function ifUnchanged({session, customer, schedule}, id, shown, shownState
       if (failure) {
         throw failure;
       }
-      if (before && before !== JSON.stringify(schedule.value)) { // the user has decided without seeing a booking
+      if (before && seatsOf(before) !== seatsOf(schedule.value)) { // the user has decided without seeing a booking
         throw new Failure(outdated, 412);
       }
     }
@@ -48,6 +51,16 @@ export function ifUnchanged({session, customer, schedule}, id, shown, shownState
     return true;
   };
   return {check, headers};
+}
+
+/**
+ * seatsOf describes the booked and held seats. Other fields can differ between a schedule into which the page has
+ * merged a response and the same schedule from the server.
+ * @param {Partial<import('../common/types.js').Schedule>} schedule
+ */
+function seatsOf({bookings = [], holds = []} = {}) {
+  const booked = bookings.map(({eventType, eventID, seats, places}) => ({eventType, eventID, seats, places}));
+  return JSON.stringify([contentOf(booked), contentOf(holds)]);
 }
 
 /** @param {Item[]} items */

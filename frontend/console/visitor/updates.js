@@ -1,6 +1,6 @@
 // Keeping the customer's view up to date with as few requests as possible.
 
-import {isIdle, onWake, paces, poll} from '../common/polling.js';
+import {isIdle, paces, poll} from '../common/polling.js';
 import {asFailure} from '../common/failure.js';
 import {eventWith, scheduleWith} from './merge.js';
 import {preloadPlans} from './preload.js';
@@ -9,6 +9,9 @@ import {keyOf} from '../common/words.js';
 
 /** pageAge is how many milliseconds a page of events can lag behind a change. */
 const pageAge = 1000;
+
+/** rush is for how many milliseconds before and after sales open a crowd returns to its idle pages. */
+const rush = {before: 120_000, after: 600_000};
 
 /**
  * Updates polls the programme, which all visitors share and which is cheap to revalidate. Its response says how long
@@ -52,10 +55,27 @@ export class Updates {
       poll(paces.programme, signal, async () => void await listing.recheckTypes(), false);
     } else {
       poll(paces.retry, signal, () => this.#followOwnRequest(), false);
-      poll(paces.offers, signal, () => this.#catchUp(), false);
-      onWake(signal, () => this.#catchUp());
+      poll(paces.offers, signal, () => this.#catchUp(), false, () => isIdle() && !this.#isInRush);
       preloadPlans(this.view, signal);
     }
+  }
+
+  /** @returns {boolean} whether sales for a listed event are about to open, or have just opened */
+  get #isInRush() {
+    const now = this.session.api.clock.now();
+    const openings = this.view.listing.events.value?.events.map(({opens}) => Date.parse(opens ?? '')) ?? [];
+    return openings.some((opens) => now > opens - rush.before && now < opens + rush.after);
+  }
+
+  /** @returns {boolean} whether anything other than a failed poll suggests that the schedule lacks some seats */
+  get mayLackSeats() {
+    const {action, schedule, news: {unread}} = this.view;
+    if (this.session.isStaff || !schedule.value) {
+      return true; // the page has not been tracking this customer's changes
+    }
+    // The user can unblock the forms after a lost response, even before the read that follows it has failed.
+    const mayLackOwnRequest = this.#isBehind || action.isLate;
+    return mayLackOwnRequest || (unread.value?.changes ?? 0) !== this.#changesSeen;
   }
 
   /**
@@ -184,7 +204,9 @@ export class Updates {
     if (isOutdated || ((hasClaims || seen === undefined) && hasLogGrown)) {
       this.#isMerged = false;
       await schedule.refresh();
-      this.#changesSeen = seen ?? 0;
+      if (!schedule.failure) {
+        this.#changesSeen = seen ?? 0;
+      }
     }
     return schedule.failure ?? unread.failure;
   }
