@@ -8,8 +8,8 @@ import (
 	"dems/cluster"
 )
 
-// The history only grows, so what one correct node has begins what another has. Nodes need not be at the
-// same index to confirm it.
+// The history only grows, so of any two correct nodes, one has a prefix of the other's history. Nodes need not be at
+// the same index to confirm it.
 
 // HistoryReplies are the replies of different voters to one request, at least those of a majority.
 type HistoryReplies []*cluster.HistoryReply
@@ -82,7 +82,7 @@ func agreedPrefix[T any](lists [][]T, majority int, equal func(a, b *T) bool) (l
 
 // Acknowledged returns a mark beyond which nothing lies that was acknowledged before the request. A
 // majority has applied every such write, so each majority has a node whose history reaches it. Further
-// replies can only lower the mark, and so take the effect from one that claims too much.
+// replies can only lower the mark, which cancels out a reply that claims too much.
 func (r HistoryReplies) Acknowledged(majority int) cluster.HistoryMark {
 	ends := make([]cluster.HistoryMark, len(r))
 	for i, reply := range r {
