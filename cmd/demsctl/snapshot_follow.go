@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"log/slog"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -60,6 +61,9 @@ after a minute, and retried until it succeeds, so it should skip files that it h
 		}}
 		config := logarchive.Config{
 			Dir: arguments[0], Source: api, Pruner: pruner, Destination: *copyLog, Stamp: *stamp, Logger: logger,
+		}
+		if *copyLog != "" && !strings.Contains(*copyLog, "$") {
+			logger.Warn("--copy-log does not use $1, so it may copy nothing; in a shell, put the command in single quotes")
 		}
 		if *copyLog != "" {
 			config.Copy = func(ctx context.Context, dir string) error { return logarchive.RunScript(ctx, *copyLog, dir) }

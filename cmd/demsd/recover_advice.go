@@ -37,6 +37,9 @@ func adviseOnBug(obstacle *node.Obstacle, request pointintime.Request, to string
 	}
 
 	leftOut := "no write"
+	if request.DataDir == "" {
+		leftOut = "any writes that are not in these files"
+	}
 	if len(obstacle.LeftOut) > 0 {
 		leftOut = strings.Join(obstacle.LeftOut, "\n  ")
 	}

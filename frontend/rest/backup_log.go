@@ -59,8 +59,9 @@ func (b *backupLog) serve(ctx context.Context, x *exchange) (err error) {
 	x.header.Set("Dems-Sequence", strconv.FormatUint(confirmed.Newest, 10))
 	x.header.Set("Dems-Votes", fmt.Sprintf("%d/%d", confirmed.Agreeing, confirmed.Asked))
 	_, pieces := confirmed.Encode()
-	_, err = stream{&x.response}.Write(slices.Concat(pieces...))
-	return err
+	// This bypasses x.Write, which would wait while the same caller's full backup is being throttled.
+	x.output = slices.Concat(pieces...)
+	return nil
 }
 
 // isFirstInPeriod reports whether this is the first request of caller in the current logAuditPeriod.

@@ -258,6 +258,28 @@ func TestArchiveAdvisesTheLatestCutThatWorks(t *testing.T) {
 	})
 }
 
+func TestArchiveThatEndsTooEarly(t *testing.T) {
+	run(t, 1, keepingTheLog, func(s *site) {
+		v := newVault(s)
+		expectAdvice := func(cut pointintime.Cut, bookings int) {
+			_, _, err := v.try(cut, io.Discard)
+			obstacle, found := errors.AsType[*node.Obstacle](err)
+			if !found {
+				s.t.Fatalf("%+v: %v, want an obstacle", cut, err)
+			}
+			v.expectBookings(pointintime.Cut{Index: obstacle.Before}, bookings)
+		}
+
+		v.saveBackup()
+		expectAdvice(everything, 0)
+		v.sale()
+		expectAdvice(pointintime.Cut{Index: v.after + 2}, 1)
+		if got := v.expectBookings(cutAt(day(1)), 1); len(got.Findings) != 1 {
+			s.t.Errorf("%q, want a warning about the time", got.Findings)
+		}
+	})
+}
+
 func TestArchiveWithABadEnd(t *testing.T) {
 	run(t, 1, keepingTheLog, func(s *site) {
 		v := newVault(s)

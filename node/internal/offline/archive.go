@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ import (
 type archive struct {
 	history  *timeline.History
 	unusable []timeline.Unusable
+	hasLog   bool // there is a log file of any history, even a damaged one
 	details  pointintime.Details
 }
 
@@ -58,7 +60,7 @@ func (a *archive) recover(ctx context.Context, request pointintime.Request, to i
 
 	r, err := a.rebuild(ctx, min(before-1, a.end()))
 	if err == nil {
-		err = a.checkInvariants(ctx, r)
+		err = cmp.Or(a.checkInvariants(ctx, r), a.checkReach(request))
 	}
 	if obstacle, found := errors.AsType[*Obstacle](err); found && obstacle.Before != 0 {
 		if obstacle.LeftOut, err = a.describeLeftOut(ctx, obstacle.Before); err == nil {
@@ -69,6 +71,20 @@ func (a *archive) recover(ctx context.Context, request pointintime.Request, to i
 		return Recovered{}, err
 	}
 	return a.finish(ctx, r, to)
+}
+
+// checkReach returns an *Obstacle if request expects entries beyond the last one that is known.
+func (a *archive) checkReach(request pointintime.Request) error {
+	var cause string
+	switch before := request.Before.Index; {
+	case before > a.end()+1:
+		cause = fmt.Sprintf("the files end at entry %d, but --before %d needs the entries up to %d", a.end(), before, before-1)
+	case before == 0 && !a.hasLog:
+		cause = request.Log + " contains no log files, so everything since the last backup is missing"
+	default:
+		return nil
+	}
+	return &Obstacle{Before: a.end() + 1, Cause: cause, IsDamage: true}
 }
 
 // open finds the files, and chooses the history.
@@ -89,14 +105,16 @@ func (a *archive) open(ctx context.Context, request pointintime.Request) error {
 		return err
 	}
 	a.unusable = scanned.Unusable
+	a.hasLog = slices.ContainsFunc(scanned.Histories, func(h *timeline.History) bool { return len(h.Parts) > 0 })
 	for _, file := range a.unusable {
+		a.hasLog = a.hasLog || file.Name != logfile.Name{}
 		a.note("%v", file.Err)
 	}
 
 	if a.history, err = scanned.Choose(request.History); err != nil {
 		return err
 	}
-	if len(a.history.Parts) == 0 {
+	if len(a.history.Parts) == 0 && a.hasLog {
 		a.note("%s contains no log of this cluster, so everything since its last backup is missing", request.Log)
 	}
 	for _, part := range a.history.Parts {
@@ -161,8 +179,12 @@ func (a *archive) rebuild(ctx context.Context, goal uint64) (*archiveReplay, err
 	if furthest != nil {
 		return nil, furthest
 	}
-	return nil, errors.New("there is no usable backup from before that point, and the log is useful only with one: " +
-		"fetch older backups too, or pass --check without --before to see which times can be recovered")
+	point := fmt.Sprint("entry ", goal)
+	if moment := a.details.Moment; !moment.IsZero() {
+		point = moment.Format(time.RFC3339)
+	}
+	return nil, fmt.Errorf("there is no usable backup up to %s, and the log is useful only with one: fetch older "+
+		"backups too. The files reach %s", point, a.history)
 }
 
 // isFatal reports whether err says nothing about the file that caused it, so that trying another one could hide sales.
@@ -283,6 +305,7 @@ func (a *archive) cut(ctx context.Context, cut pointintime.Cut) (before uint64, 
 
 	at := slices.IndexFunc(a.history.Parts, func(part timeline.Part) bool { return !part.Until.Before(moment) })
 	if at < 0 {
+		a.note("the log ends before %s, so --before leaves nothing out: check the time and its zone", moment.Format(time.RFC3339))
 		return math.MaxUint64, nil
 	}
 	before = math.MaxUint64

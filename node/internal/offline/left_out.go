@@ -92,6 +92,9 @@ func describeEntry(entry *raft.Log, list func(entry *raft.Log, kind, details str
 		if command.OrderID != "" {
 			fmt.Fprintf(&details, ", order %q", command.OrderID)
 		}
+		if command.Ticket != 0 {
+			fmt.Fprintf(&details, ", ticket %d", command.Ticket)
+		}
 		if command.Event.Valid() {
 			fmt.Fprintf(&details, ", event %s", command.Event)
 		}

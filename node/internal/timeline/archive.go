@@ -156,6 +156,6 @@ func (a *Archive) Choose(prefix string) (*History, error) {
 		return nil, fmt.Errorf("there is no history %q. The directories contain:%s", prefix, &list)
 	}
 	return nil, fmt.Errorf("the directories contain %d histories, because of a restore, a rollback or another cluster:%s\n"+
-		"Next: run the command again with the flag of the history that has your sales. One that began after the\n"+
-		"  disaster is probably the empty cluster of a new server", len(a.Histories), &list)
+		"Next: run the command again with the flag of the history that has your sales. If you have lost a server,\n"+
+		"  a history that began afterwards is probably the new server's empty cluster", len(a.Histories), &list)
 }

@@ -28,6 +28,10 @@ type backupJob struct {
 	config Config
 	wake   wait.Signal
 
+	// The last attempt, if it has failed: how many requests it was for, and when it ended. Only run uses them.
+	failed   int
+	failedAt time.Time
+
 	mu sync.Mutex
 	// requests has an element for each break in the log that no backup covers yet. It is a time before which no change
 	// is missing.
@@ -91,8 +95,11 @@ func (j *backupJob) run(ctx context.Context) {
 			j.wake.Wait(ctx, time.Hour)
 		case isExempt || j.config.TakeBackup == nil:
 			j.attempt(ctx, requests)
+		// Somebody has repaired the backup job and run it, so the alarm needn't last until the next attempt.
+		case j.failed > 0 && j.hasBackupSince(j.failedAt):
+			j.settle(j.failed)
 		case left > 0:
-			j.wake.Wait(ctx, left)
+			j.wake.Wait(ctx, min(left, filePeriod))
 		default:
 			tried = time.Now()
 			j.mark(triedMark, tried)
@@ -113,11 +120,19 @@ func (j *backupJob) next() (requests int, isExempt bool) {
 // attempt takes a backup, which settles the first count requests. Those that arrive meanwhile need another one.
 func (j *backupJob) attempt(ctx context.Context, count int) {
 	if err := j.take(ctx); err != nil {
+		j.failed = count
+		j.failedAt = time.Now()
 		if ctx.Err() == nil {
 			j.config.Logger.Error("the full backup failed; retrying within 15 minutes", "error", err)
 		}
 		return
 	}
+	j.settle(count)
+}
+
+// settle closes the first count requests.
+func (j *backupJob) settle(count int) {
+	j.failed = 0
 	j.config.Logger.Info("a full backup was taken")
 
 	j.mu.Lock()
@@ -136,9 +151,15 @@ func (j *backupJob) take(ctx context.Context) error {
 	}
 
 	for began := time.Now(); wait.For(ctx, filePeriod); {
-		if info, err := os.Stat(j.config.Stamp); err == nil && info.ModTime().After(began) {
+		if j.hasBackupSince(began) {
 			return nil
 		}
 	}
 	return ctx.Err()
+}
+
+// hasBackupSince reports whether the stamp shows a successful backup after moment.
+func (j *backupJob) hasBackupSince(moment time.Time) bool {
+	info, err := os.Stat(j.config.Stamp)
+	return err == nil && info.ModTime().After(moment)
 }

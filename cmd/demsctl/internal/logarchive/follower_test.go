@@ -335,11 +335,16 @@ func TestGapsGetABackupEvery15Minutes(t *testing.T) {
 	})
 }
 
-func TestGapWithoutACommandWaitsForTheScheduledBackup(t *testing.T) {
+func TestAnotherBackupCoversAGap(t *testing.T) {
+	t.Run("without a command", func(t *testing.T) { testAnotherBackupCoversAGap(t, nil) })
+	t.Run("after a failure", func(t *testing.T) { testAnotherBackupCoversAGap(t, func(context.Context) error { return errFault }) })
+}
+
+func testAnotherBackupCoversAGap(t *testing.T, command func(context.Context) error) {
 	inWorld(t, func(w *world) {
 		w.stop()
 		w.sell(10)
-		w.compacted, w.config.TakeBackup = 9, nil
+		w.compacted, w.config.TakeBackup = 9, command
 		w.start()
 		time.Sleep(5 * time.Minute)
 		w.expectAlarm(true)
