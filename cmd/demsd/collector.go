@@ -29,28 +29,47 @@ func collectorPercent(live, scanned uint64) int {
 	return int(min(garbagePercent, 100*room/max(1, live)))
 }
 
+func nodePercent(m heapSizes) int { return collectorPercent(m.live, m.scanned) }
+
+// minFrontEndPercent is the lowest GOGC of a front end. One that needs more than its budget exceeds it for a while.
+// With a hard limit, it would only collect garbage, and its unanswered requests would then fill the whole memory.
+const minFrontEndPercent = 35
+
+// frontEndPercent returns the GOGC with which heap and stacks stay within budget, but at most Go's default.
+func frontEndPercent(m heapSizes, budget uint64) int {
+	used := max(1, m.live+m.stacks)
+	room := min(budget-min(used, budget), used)
+	return int(max(100*room/used, minFrontEndPercent))
+}
+
+// heapSizes holds the sizes in bytes after a collection: the live heap, the part of the heap that the collector has to
+// scan for pointers, and the goroutines' stacks.
+type heapSizes struct{ live, scanned, stacks uint64 }
+
 var tuning sync.Once
 
-// tuneCollector sets GOGC for a node, now and after every collection. It does nothing if GOGC is set in
+// tuneCollector sets GOGC to the result of choose, now and after every collection. It does nothing if GOGC is set in
 // the environment.
-func tuneCollector() {
+func tuneCollector(choose func(heapSizes) int) {
 	if os.Getenv("GOGC") == "" {
-		tuning.Do(func() { adjustCollector(0) })
+		tuning.Do(func() { adjustCollector(choose, 0) })
 	}
 }
 
-// adjustCollector sets GOGC to collectorPercent, and arranges to be called again after the next collection. present
+// adjustCollector sets GOGC to the result of choose, and arranges to be called again after the next collection. present
 // is the value that the previous call chose, or 0.
-func adjustCollector(present int) {
-	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
+func adjustCollector(choose func(heapSizes) int, present int) {
+	heap := []metrics.Sample{
+		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"},
+	}
 	metrics.Read(heap)
 
-	percent := collectorPercent(heap[0].Value.Uint64(), heap[1].Value.Uint64())
+	percent := choose(heapSizes{heap[0].Value.Uint64(), heap[1].Value.Uint64(), heap[2].Value.Uint64()})
 	if percent != present { // setting it stops all goroutines for a moment
 		debug.SetGCPercent(percent)
 	}
 
 	// The new object is unreachable immediately, so its cleanup runs after the next collection. It contains a pointer
 	// because the runtime packs tiny objects without pointers together, and a live neighbour would delay the cleanup.
-	runtime.AddCleanup(new(*byte), adjustCollector, percent)
+	runtime.AddCleanup(new(*byte), func(percent int) { adjustCollector(choose, percent) }, percent)
 }

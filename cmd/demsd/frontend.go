@@ -294,6 +294,7 @@ func (f *frontEndFlags) serveClients(
 ) error {
 	f.serving.SharedAddress = f.plainHTTP && len(f.balancers) == 0 // all clients have the reverse proxy's address
 	budget := newMemoryBudget()
+	tuneCollector(budget.collectorPercent)
 	f.serving.Memory = budget.bytes.Load
 	handler := rest.NewHandler(core, f.serving)
 	defer handler.Flush()

@@ -20,12 +20,12 @@ const (
 // memoryBudget is the memory that a front end may use. Its limits on visitors keep the live memory below the budget,
 // and Go's collector fits the garbage into the rest.
 type memoryBudget struct {
-	configured int64 // GOMEMLIMIT, or math.MaxInt64
+	configured int64 // three quarters of GOMEMLIMIT, which must not be reached (see minFrontEndPercent)
 	bytes      atomic.Int64
 }
 
 func newMemoryBudget() *memoryBudget {
-	b := &memoryBudget{configured: debug.SetMemoryLimit(-1)}
+	b := &memoryBudget{configured: debug.SetMemoryLimit(-1) / 4 * 3}
 	b.bytes.Store(b.measure())
 	return b
 }
@@ -34,17 +34,13 @@ func (b *memoryBudget) measure() int64 {
 	return min(max(memory.Own().Budget(), leastBudget), b.configured)
 }
 
-// run keeps the budget and the collector's limit up to date until ctx is done.
-func (b *memoryBudget) run(ctx context.Context) {
-	defer debug.SetMemoryLimit(b.configured)
-	debug.SetMemoryLimit(b.bytes.Load())
+func (b *memoryBudget) collectorPercent(m heapSizes) int {
+	return frontEndPercent(m, uint64(b.bytes.Load()))
+}
 
+// run keeps the budget up to date until ctx is done.
+func (b *memoryBudget) run(ctx context.Context) {
 	for wait.For(ctx, budgetInterval) {
-		// Free memory changes all the time, and setting the limit stops all goroutines for a moment.
-		old, next := b.bytes.Load(), b.measure()
-		if max(old-next, next-old) > old/64 {
-			b.bytes.Store(next)
-			debug.SetMemoryLimit(next)
-		}
+		b.bytes.Store(b.measure())
 	}
 }

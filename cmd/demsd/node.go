@@ -213,7 +213,7 @@ func runNode(ctx context.Context, flags nodeFlags) (err error) {
 	if err := flags.parse(); err != nil {
 		return usageError{err}
 	}
-	tuneCollector()
+	tuneCollector(nodePercent)
 	registry := newRegistry()
 	flags.Version, flags.Logger, flags.Metrics = programVersion(), slog.With("node", flags.ID), registry
 	credentials, err := transport.LoadCredentials(flags.pkiDir, transport.RoleNode, string(flags.ID))

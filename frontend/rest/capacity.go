@@ -14,9 +14,9 @@ import (
 const (
 	// baseBytes is the memory that a busy front end needs apart from its visitors.
 	baseBytes = 64 << 20
-	// visitorBytes is the memory for one visitor in a rush: a connection with TLS and HTTP/2, one request in progress,
+	// visitorBytes is the memory for one visitor in a rush: a connection with TLS and HTTP/2, two requests in progress,
 	// and enough garbage that the collector can pause.
-	visitorBytes = 80 << 10
+	visitorBytes = 104 << 10
 	// fewestVisitors keeps a front end usable whatever Config.Memory returns.
 	fewestVisitors = 256
 	// fullTime is how long the front end counts as full after it has closed a connection. That page returns within this time.

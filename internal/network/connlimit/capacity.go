@@ -2,6 +2,10 @@ package connlimit
 
 import "time"
 
+// maxClosing is how many displaced connections may still hold their memory. Only an overloaded server takes so long to
+// release them, and each further newcomer would make it grow.
+const maxClosing = 256
+
 // resizeLocked lowers the limit on all connections to the current capacity, or raises it again.
 func (l *Limiter) resizeLocked() {
 	if l.hooks.Capacity != nil {

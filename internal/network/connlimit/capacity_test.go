@@ -117,3 +117,14 @@ func TestIdleStaffDoNotKeepVisitorsOut(t *testing.T) {
 		expectOpen(t, "the shop's connections", shop, 12/staffShare)
 	})
 }
+
+func TestDisplacedConnectionsCountUntilTheyAreReleased(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallServer(2 * maxClosing)
+		pages := s.connect(2*maxClosing, crowdHost, http.StateActive, http.StateIdle)
+		time.Sleep(inUseFor)
+		expectOpen(t, "newcomers", s.connect(2*maxClosing, crowdHost, http.StateActive), maxClosing)
+		s.Note(pages[0], http.StateClosed)
+		expectOpen(t, "after one release", s.connect(2, crowdHost, http.StateActive), 1)
+	})
+}

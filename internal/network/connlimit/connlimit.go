@@ -60,6 +60,7 @@ func New(limits Limits, logger *slog.Logger, hooks Hooks) *Limiter {
 	return &Limiter{
 		limits: limits, hooks: hooks, warnings: &Warnings{Logger: logger}, all: &pool{limit: limits.Total},
 		open: map[net.Conn]*connection{}, addresses: map[netip.Prefix]*pool{}, staffSeen: map[netip.Prefix]time.Time{},
+		closing: map[net.Conn]bool{},
 	}
 }
 
@@ -74,6 +75,7 @@ type Limiter struct {
 	all       *pool
 	addresses map[netip.Prefix]*pool
 	staffSeen map[netip.Prefix]time.Time // when each address last had a request of staff
+	closing   map[net.Conn]bool          // closed for lack of memory, which the server has not released yet
 	unwanted  []net.Conn                 // see releaseLocked
 }
 
@@ -93,6 +95,9 @@ func (l *Limiter) Note(conn net.Conn, state http.ConnState) {
 	defer l.releaseLocked()
 	known := l.open[conn]
 	switch {
+	case l.closing[conn] && state == http.StateClosed:
+		delete(l.closing, conn)
+	case l.closing[conn]:
 	case known == nil && state == http.StateNew:
 		l.addLocked(conn)
 	case known == nil: // was refused
@@ -182,6 +187,9 @@ func (l *Limiter) turnAwayLocked(known *connection, p *pool, effect string) {
 	case l.isLimitedByMemoryLocked(p):
 		l.warnings.Log(warningPeriod, "there is no memory for more connections"+effect, "capacity", p.limit)
 		l.hooks.OverCapacity()
+		if known.served {
+			l.closing[known.conn] = true
+		}
 	default:
 		l.warnings.Log(warningPeriod, "the limit on connections is reached"+effect, "limit", p.limit)
 	}

@@ -62,6 +62,9 @@ func (l *Limiter) limitForLocked(newcomer *connection, p *pool) int {
 
 // spareForLocked returns the connection of p that gives way to newcomer, or nil.
 func (l *Limiter) spareForLocked(newcomer *connection, p *pool) *connection {
+	if len(l.closing) >= maxClosing {
+		return nil
+	}
 	hasStaffAddress := l.hasStaffAddressLocked(newcomer)
 	spare := p.spare(l.hooks.IsCrowded(hasStaffAddress))
 	if l.isLimitedByMemoryLocked(p) && p.mute.size > p.limit/muteShare {

@@ -148,6 +148,14 @@ func (l *listener) acceptAll() {
 		a := &arrival{plain: &turnConn{Conn: plain}}
 		a.conn = tls.Server(a.plain, l.secure)
 		l.config.Note(a.conn, http.StateNew)
+		// This saves reading the ClientHello. Behind a balancer, it isn't known yet whose connection this is.
+		if _, isRelayed := plain.(connlimit.Relayed); !isRelayed && l.queueOf(a).rejects() {
+			if plain.Close() == nil { // otherwise Note has closed and counted it
+				l.config.NoRoom()
+			}
+			l.config.Note(a.conn, http.StateClosed)
+			continue
+		}
 		l.pending.Add(1)
 		l.running.Go(func() { l.admit(a) })
 	}
@@ -229,12 +237,16 @@ func (l *listener) awaitTurn(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	return nil, nil
 }
 
+func (l *listener) queueOf(a *arrival) *turns {
+	if l.config.IsUrgent(a.conn) {
+		return l.urgentTurns
+	}
+	return l.turns
+}
+
 // queueUp returns when a has a turn.
 func (l *listener) queueUp(a *arrival) (err error) {
-	queue := l.turns
-	if l.config.IsUrgent(a.conn) {
-		queue = l.urgentTurns
-	}
+	queue := l.queueOf(a)
 	if a.finish, err = queue.admit(); err != nil {
 		_ = a.plain.Close() // before TLS sends an alert, which a browser would show as a security problem
 		return err

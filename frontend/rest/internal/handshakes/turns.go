@@ -60,11 +60,15 @@ func newTurns(config *Config, waiting *atomic.Int64) (t *turns, err error) {
 // would wait in silence, open second connections, and be displaced before they have ordered. A closed connection costs
 // little, and makes a page pause before it retries.
 func (t *turns) admit() (finish func(), err error) {
-	if t.unfinished.Load() >= int64(unfinishedPerTurn*t.config.Turns) && t.config.IsFull() {
+	if t.rejects() {
 		return nil, errFull
 	}
 	t.unfinished.Add(1)
 	return sync.OnceFunc(func() { t.unfinished.Add(-1) }), nil
+}
+
+func (t *turns) rejects() bool {
+	return t.unfinished.Load() >= int64(unfinishedPerTurn*t.config.Turns) && t.config.IsFull()
 }
 
 // await waits for a turn. After a success, the caller has to call end.
