@@ -11,9 +11,6 @@ const maxSubjects = 256
 // A Set holds one Condition per subject, such as a node or a file. The zero value is ready to use, and is safe for
 // concurrent use.
 type Set[Subject comparable] struct {
-	// Grace is the Grace of each condition.
-	Grace time.Duration
-
 	mu         sync.Mutex
 	conditions map[Subject]*Condition
 	overflow   Condition // shared by the subjects for which there is no room
@@ -41,7 +38,7 @@ func (s *Set[Subject]) Of(subject Subject) *Condition {
 	if s.conditions == nil {
 		s.conditions = map[Subject]*Condition{}
 	}
-	c := &Condition{Grace: s.Grace}
+	c := &Condition{}
 	s.conditions[subject] = c
 	return c
 }
