@@ -115,11 +115,16 @@ func (c *Condition) ClearAfter(length time.Duration, logger *slog.Logger, messag
 // Occur logs something that recurs and has no end that anybody observes, such as a rejected connection. It logs at most
 // once per Interval, and reports whether it did. Use either Occur, or Report and Clear, on one Condition.
 func (c *Condition) Occur(logger *slog.Logger, level slog.Level, message string, attributes ...any) bool {
+	return c.OccurEvery(Interval, logger, level, message, attributes...)
+}
+
+// OccurEvery is like Occur, but logs at most once per period.
+func (c *Condition) OccurEvery(period time.Duration, logger *slog.Logger, level slog.Level, message string, attributes ...any) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	now := time.Now()
-	if !c.loggedAt.IsZero() && now.Sub(c.loggedAt) < Interval {
+	if !c.loggedAt.IsZero() && now.Sub(c.loggedAt) < period {
 		c.unlogged++
 		return false
 	}
