@@ -85,25 +85,13 @@ func addDetailFlag(flags *pflag.FlagSet, detail *field.Field) {
 	case field.Switch:
 		flags.Bool(detail.Flag(), false, detail.Help)
 	case field.Quotas, field.Places, field.Names:
-		flags.Var(new(joinedFlag), detail.Flag(), detail.Help)
+		flags.Var(&cli.RepeatedFlag{Kind: "list"}, detail.Flag(), detail.Help)
 	case field.Text:
 		flags.String(detail.Flag(), "", detail.Help)
 		commandline.KeepQuotes(flags.Lookup(detail.Flag()))
 	default:
 		flags.String(detail.Flag(), "", detail.Help)
 	}
-}
-
-// joinedFlag is the value of a repeatable flag. Its values are joined into one comma-separated list.
-type joinedFlag []string
-
-func (f *joinedFlag) String() string { return strings.Join(*f, ",") }
-
-func (f *joinedFlag) Type() string { return "list" }
-
-func (f *joinedFlag) Set(text string) error {
-	*f = append(*f, text)
-	return nil
 }
 
 // takeSwitch treats "--paid false" as "--paid=false". Users write it that way because the other details take their

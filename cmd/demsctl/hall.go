@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 
-	"github.com/go-json-experiment/json"
-
 	"dems"
 	"dems/client"
 	"dems/cmd/internal/cli"
@@ -27,10 +25,7 @@ func keepLimit(ctx context.Context, api *client.Client, asked *dems.Command) err
 	if err != nil {
 		return err
 	}
-	var shown struct {
-		Level uint8 `json:"level"`
-	}
-	if json.Unmarshal(registry.Body, &shown) == nil && feature.Has(shown.Level, feature.Ushering) {
+	if feature.Has(cli.LevelOf(registry), feature.Ushering) {
 		return nil
 	}
 

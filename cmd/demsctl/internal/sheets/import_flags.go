@@ -12,24 +12,12 @@ import (
 	"dems/internal/program/quote"
 )
 
-// repeatedFlag collects the values of a repeatable flag such as --column. It is not a pflag list, because a single
-// value can contain commas and spaces.
-type repeatedFlag []string
-
-func (r *repeatedFlag) Set(text string) error {
-	*r = append(*r, text)
-	return nil
-}
-
-func (r *repeatedFlag) String() string { return strings.Join(*r, ",") }
-func (r *repeatedFlag) Type() string   { return "mapping" }
-
 // repeatedFlags holds a command's repeatable flags by name.
-type repeatedFlags map[string]*repeatedFlag
+type repeatedFlags map[string]*cli.RepeatedFlag
 
 // add creates and returns the value for the repeatable flag name.
-func (r repeatedFlags) add(name string) *repeatedFlag {
-	r[name] = new(repeatedFlag)
+func (r repeatedFlags) add(name string) *cli.RepeatedFlag {
+	r[name] = &cli.RepeatedFlag{Kind: "mapping"}
 	return r[name]
 }
 
@@ -41,7 +29,7 @@ func givenFlags(flags *pflag.FlagSet, repeated repeatedFlags) (given []sheet.Fla
 			values = list.GetSlice()
 		}
 		if list := repeated[flag.Name]; list != nil {
-			values = *list
+			values = list.Values
 		}
 
 		for _, value := range values {
