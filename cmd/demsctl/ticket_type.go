@@ -121,10 +121,18 @@ func keepTicketTypes(ctx context.Context, p *cli.Program, api *client.Client, as
 
 	for i := range items {
 		item := &items[i]
+		if !isByTicket(*item) {
+			continue
+		}
+
+		event, err := cli.ResolveType(ctx, api, item.Event)
+		if err != nil {
+			return err
+		}
 		at := slices.IndexFunc(current.Order.Items, func(has dems.ItemBody) bool {
-			return has.Item().Event == item.Event && has.Category == item.Category
+			return has.Item().Event == event && has.Category == item.Category
 		})
-		if at < 0 || !isByTicket(*item) {
+		if at < 0 {
 			continue
 		}
 

@@ -120,6 +120,20 @@ func TestPrintedTicketsKeepTheirTypes(t *testing.T) {
 	}
 }
 
+func TestTicketsKeepTheirTypesIfTheEventTypeIsAPlural(t *testing.T) {
+	t.Parallel()
+
+	b := newBoxOffice(t).raised()
+	b.run(cli.ExitDone, "type add play", "")
+	b.run(cli.ExitDone, "event add play/TORE040331 --capacity 9 --seats-per-customer 9 --ticket-types A,C", "")
+
+	customer := b.as("TORC:1")
+	for _, types := range []string{"C,A", "A,C"} {
+		customer.run(cli.ExitDone, "order put o plays/TORE040331=2 --ticket-types "+types, "")
+		b.says(cli.ExitDone, "ticket show 1 -o json", "", `"ticketType":"C"`)
+	}
+}
+
 func TestOneTicketChangesItsTypeAndTheTotalsFollow(t *testing.T) {
 	t.Parallel()
 

@@ -116,14 +116,9 @@ func exportTable(p *cli.Program, ctx context.Context, kind dems.ExportKind, argu
 		return err
 	}
 
-	if only.Type == dems.OwnType { // the user may have typed a plural, which would match no line
-		catalogue, err := api.Catalogue(ctx)
-		if err != nil {
-			return err
-		}
-		if resolved, known := catalogue.ParseType(only.TypeName); known {
-			only = resolved.WithID(only.ID)
-		}
+	only, err = cli.ResolveType(ctx, api, only)
+	if err != nil {
+		return err
 	}
 
 	output := &exportOutput{target: p.Stdout, markDue: flags.mark}
