@@ -3,6 +3,7 @@ package main
 import (
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 
 	"dems/cmd/internal/cli"
@@ -19,6 +20,19 @@ func newStudio(t *testing.T) *boxOffice {
 	b.expect(cli.ExitDone, "import - --capacity 3", events, "Imported: 1 created.\n")
 	b.expect(cli.ExitDone, "import - --capacity 3", events, "Imported: 1 unchanged.\n")
 	return b
+}
+
+func TestPlanCommandsWarnOfAnEmptyKey(t *testing.T) {
+	t.Parallel()
+
+	b := newRealBoxOffice(t)
+	for flag, want := range map[string]bool{"": false, " --idempotency-key=": true} {
+		for _, line := range []string{"plan put TOR:studio -", "plan remove TOR:studio"} {
+			if _, stderr := b.run(cli.ExitDone, line+flag, studio); strings.Contains(stderr, "--idempotency-key") != want {
+				t.Errorf("%s printed %q, want a warning: %t", line+flag, stderr, want)
+			}
+		}
+	}
 }
 
 func TestPlanCommands(t *testing.T) {

@@ -149,7 +149,7 @@ func removePlanCommand(p *cli.Program) *cobra.Command {
 	command := &cobra.Command{
 		Use: "remove ID", Short: "Remove a seating plan that no event uses", Example: "  demsctl --user TORM2345 plan remove TOR:main",
 	}
-	key := keyFlag(command)
+	key := keyFlag(p, command)
 
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		id, err := parsePlanID(arguments[0])
@@ -165,11 +165,19 @@ func removePlanCommand(p *cli.Program) *cobra.Command {
 	return command
 }
 
-func keyFlag(command *cobra.Command) *string {
+// keyFlag adds --idempotency-key to command. An empty key is probably an unset shell variable. Other commands reject
+// it, but the plan commands only warn, because existing scripts may pass one.
+func keyFlag(p *cli.Program, command *cobra.Command) *string {
 	key := command.Flags().String("idempotency-key", "",
 		"unique key that makes retries safe: if you retry with the same key, DEMS returns the original outcome and does "+
 			"not repeat the operation")
 	commandline.KeepQuotes(command.Flags().Lookup("idempotency-key"))
+	commandline.Before(command, func() error {
+		if *key == "" && command.Flags().Changed("idempotency-key") {
+			p.Note("warning: --idempotency-key is empty, so this is a new request and not a retry")
+		}
+		return nil
+	})
 	return key
 }
 
