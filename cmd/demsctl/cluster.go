@@ -48,7 +48,7 @@ If the node is not responding, is lagging behind, or is being removed or replace
 with status 1 and the leader does not change.`,
 		Example: "  demsctl cluster transfer n2",
 		RunE: func(command *cobra.Command, arguments []string) error {
-			to := cluster.NodeID(strings.Join(arguments, "")) // at most one
+			to := nodeID(strings.Join(arguments, "")) // at most one
 			return cli.Show(p, func(api *client.Client, ctx context.Context) (*client.Transferred, error) {
 				return api.TransferLeadership(ctx, to)
 			}, func(page io.Writer, transferred *client.Transferred) {

@@ -65,8 +65,11 @@ off from the front ends. Network faults take effect 50 ms after you inject them.
 		if fault.Direction, ok = cluster.ParseDirection(strings.ToLower(direction)); !ok {
 			return fmt.Errorf("%q is not a direction: use incoming, outgoing or both", direction)
 		}
+		for i, peer := range fault.Peers {
+			fault.Peers[i] = strings.ToLower(peer)
+		}
 		return cli.Show(p, func(api *client.Client, ctx context.Context) (*client.Injected, error) {
-			return api.InjectFault(ctx, cluster.NodeID(arguments[0]), fault)
+			return api.InjectFault(ctx, nodeID(arguments[0]), fault)
 		}, func(page io.Writer, injected *client.Injected) {
 			fmt.Fprintf(page, "Injected: %s %s\n", injected.Node, injected.Kind)
 		})(command, nil)

@@ -68,7 +68,7 @@ replacement continues in the background.`,
 		if err != nil {
 			return err
 		}
-		id := cluster.NodeID(arguments[0])
+		id := nodeID(arguments[0])
 		if !patience.wait {
 			replacing, err := api.ReplaceNode(command.Context(), id)
 			if err != nil {
