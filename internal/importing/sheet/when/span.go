@@ -39,6 +39,9 @@ var (
 	afterDoors = regexp.MustCompile(`^(?:[\d:.]+ ?(?:[ap]m)? for|` +
 		`(?:doors?|einlass)\b.*\b(?:starts?|show|music|beginn)(?: at|:)?) (.+)$`)
 
+	// amOrPM matches the end of "7pm" and "10 a.m.". Its group is the a or the p.
+	amOrPM = regexp.MustCompile(`\d ?([ap])\.?m`)
+
 	// between matches what may stand between a start and an end.
 	between = regexp.MustCompile(` ?[-~/→] ?| (?:to|till?|until|through|bis|à|au|a|al|alle|hasta|tot|t/m) |` +
 		`[.,]? end(?:s| time):? `)
@@ -80,7 +83,7 @@ func ParseSpan(text string, year int) (Span, error) {
 
 	text = strings.TrimSuffix(remarks.ReplaceAllString(text, ""), ".")
 	if match := afterDoors.FindStringSubmatch(text); match != nil {
-		return parseAfterDoors(text, match[1], year)
+		return parseAfterDoors(strings.TrimSuffix(text, match[1]), match[1], year)
 	}
 
 	whole, err := Parse(text, year)
@@ -117,9 +120,13 @@ func isRangeInSomeYear(text string) bool {
 }
 
 // parseAfterDoors reads the start of an event whose doors open earlier. In "7pm for 7:30" it is in the evening.
-func parseAfterDoors(text, start string, year int) (Span, error) {
+// Only the opening time counts: the "pm" of an end, as in "doors 10am, start 11:00-1pm", is left to Settle.
+func parseAfterDoors(doors, start string, year int) (Span, error) {
+	half := amOrPM.FindStringSubmatch(doors)
+	opensAfterNoon := half != nil && half[1] == "p"
+
 	span, err := ParseSpan(start, year)
-	if clock := &span.Start.Clock; clock.IsOpen() && clock.Time < halfDay && strings.Contains(text, "pm") {
+	if clock := &span.Start.Clock; clock.IsOpen() && clock.Time < halfDay && opensAfterNoon {
 		*clock = Clock{clock.Time + halfDay, Marked}
 	}
 	return span, err
