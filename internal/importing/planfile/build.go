@@ -169,7 +169,17 @@ func (b *builder) addLine(line *sheet.TextRow) error {
 
 // leaveSpace keeps the places on both sides of a line that is left out from becoming neighbours.
 func (b *builder) leaveSpace(line *sheet.TextRow) {
-	if r := b.byName[rowName{b.cell(line, section), b.cell(line, row)}]; r != nil {
+	name, _ := b.splitNames(line)
+	if cmp.Or(b.checkPart(line, section, &name.section), b.checkPart(line, row, &name.row)) != nil {
+		return // no row has an invalid name
+	}
+
+	// Don't call firstSpelling, because a line that is left out must not decide how a name is spelled.
+	name.section = cmp.Or(b.spellings[spellingOf(section, name.section)], name.section)
+	if isNumber(name.row) {
+		name.row = cmp.Or(b.spellings[spellingOf(row, name.row)], name.row)
+	}
+	if r := b.byName[name]; r != nil {
 		r.aisle = true
 	}
 }

@@ -40,15 +40,8 @@ func (t *table) readLine(line *sheet.TextRow) (e entry, problem *sheet.Problem) 
 		}
 	}
 
-	places := t.cell(line, place)
-	e.section, e.rows = t.cell(line, section), []string{t.cell(line, row)}
-	switch {
-	case t.isAlso(row):
-		e.rows[0], places = splitLabel(places)
-	case !t.has(section) && !t.has(row) && strings.Contains(places, "/"):
-		parts := strings.SplitN(seating.CanonicalName(places), "/", 3)
-		e.section, e.rows[0], places = parts[0], parts[1], parts[2]
-	}
+	name, places := t.splitNames(line)
+	e.section, e.rows = name.section, []string{name.row}
 
 	if problem := cmp.Or(t.checkPart(line, section, &e.section), t.checkPart(line, row, &e.rows[0]), t.readNumbers(line, &e)); problem != nil {
 		return e, problem
@@ -65,6 +58,20 @@ func (t *table) readLine(line *sheet.TextRow) (e entry, problem *sheet.Problem) 
 		}
 	}
 	return e, cmp.Or(problem, t.readRows(line, &e))
+}
+
+// splitNames returns the row and the seats of line. The cell with the seats may include the row, as in A7 or Stalls/A/7.
+func (t *table) splitNames(line *sheet.TextRow) (name rowName, places string) {
+	name = rowName{t.cell(line, section), t.cell(line, row)}
+	places = t.cell(line, place)
+	switch {
+	case t.isAlso(row):
+		name.row, places = splitLabel(places)
+	case !t.has(section) && !t.has(row) && strings.Contains(places, "/"):
+		parts := strings.SplitN(seating.CanonicalName(places), "/", 3)
+		return rowName{parts[0], parts[1]}, parts[2]
+	}
+	return name, places
 }
 
 var dittoMarks = []string{`"`, "''", "“", "”", "〃", "ditto", "dito", "idem"}

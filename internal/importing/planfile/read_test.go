@@ -244,3 +244,16 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestAnAisleIsKeptHoweverItsRowIsWritten(t *testing.T) {
+	const header = "section,row,seat,kind\n"
+	for file, want := range map[string]string{
+		header + "Stalls,A,1,seat\nSTALLS,A,-,aisle\nStalls,A,2,seat":  "Stalls/A/1 | 2",
+		header + "STALLS,A,-,aisle\nStalls,A,1,seat\nStalls,A,2,seat":  "Stalls/A/1,2",
+		header + "Stalls,1,1,seat\nStalls,1.,-,aisle\nStalls,1,2,seat": "Stalls/1/1 | 2",
+		header + "Pit/L,A,1,seat\nPit/L,A,-,aisle\nPit/L,A,2,seat":     "--shorten; Pit L/A/1 | 2",
+		"seat,kind\nPit/A/1,seat\nPit/A/-,aisle\nPit/A/2,seat":         "Pit/A/1 | 2",
+	} {
+		expectHall(t, file, "--only 'kind=seat'; "+want)
+	}
+}
