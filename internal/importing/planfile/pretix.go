@@ -165,7 +165,7 @@ func (r *Reading) readPretix() error {
 	c.applyLabels()
 	for m, count := range c.renamed {
 		if count > shownRenames {
-			r.note("the names of %s are changed in this way", counted(count, meaning(m).String()))
+			r.note("the names of %s are changed in this way", counted(count, meaning(m).noun()))
 		}
 	}
 

@@ -60,6 +60,7 @@ func TestPretixPlans(t *testing.T) {
 
 	for _, e := range [][2]string{
 		{renamed, `the seat "1-2" is called 1.2`},
+		{pretixOf(`"A"`, "1-1 0 0", "1-2 25 0", "1-3 50 0", "1-4 75 0"), "the names of 4 seats"},
 		{pitOf(rowOf(`"A"`, "1 0 0"), rowOf(`"A"`, "1 90 0")), "Pit/A/1 occurs twice, in line 1 and in line 2"},
 		{pretixOf(`"A"`, "1 0 0", "2 0 0"), "Pit/A/2 lies on top of Pit/A/1"},
 		{pretixOf(`"A","number_of_seats":2`, "1 0 0"), "its number_of_seats is 2"},
