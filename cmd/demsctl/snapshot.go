@@ -22,18 +22,20 @@ import (
 	"dems/internal/trouble"
 )
 
-// backupTimeout is the default of --timeout for a backup: nodes check their whole state before they
+// backupTimeout is the default --timeout for a backup. It is long because nodes check their whole state before they
 // send it.
 const backupTimeout = time.Minute
 
-// statusAfterBackupTimeout bounds the question for the cluster status, which only adds a warning to a saved backup.
+// statusAfterBackupTimeout limits the request for the cluster status after a backup is saved. The status is needed
+// only for a warning.
 const statusAfterBackupTimeout = 10 * time.Second
 
-// backupGarbagePercent is GOGC while a backup is saved, perhaps beside a node. What is kept of a state has few pointers,
-// so collecting often costs little.
+// backupGarbagePercent is the GOGC value while a backup is saved. It is low to leave memory for a node on the same
+// machine. The data in memory has few pointers, so frequent collections are cheap.
 const backupGarbagePercent = 40
 
-// connectForBackup connects with backupTimeout, unless the command has --timeout. It also limits the garbage.
+// connectForBackup connects to the cluster. It applies backupTimeout and backupGarbagePercent, unless the user has
+// set --timeout or GOGC respectively.
 func connectForBackup(p *cli.Program, command *cobra.Command) (*client.Client, error) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(backupGarbagePercent)
@@ -117,8 +119,9 @@ The command saves the backup but prints a warning on standard error in these cas
 	return command
 }
 
-// warnOfBrokenState warns if the backup at path may break an invariant. Saving does not check those, and nodes before
-// version 0.7.0 send such a backup. It is kept all the same, because nothing else may have the latest sales.
+// warnOfBrokenState warns that the backup at path may be impossible to restore if a node reports broken_state. Nodes
+// before version 0.7.0 send a backup even then, and saving does not check the invariants of the state. The file is
+// kept, because it may be the only record of the latest sales.
 func warnOfBrokenState(ctx context.Context, p *cli.Program, api *client.Client, path string) {
 	ctx, cancel := context.WithTimeout(ctx, statusAfterBackupTimeout)
 	defer cancel()
@@ -190,9 +193,9 @@ func emitBackup(p *cli.Program, path string, view *client.BackupView, closing st
 		Bytes    int64             `json:"bytes"`
 		Votes    string            `json:"votes,omitempty"`
 		Cities   string            `json:"cities"`
-		Records  map[string]uint64 `json:"records"` // of the city logs
+		Records  map[string]uint64 `json:"records"` // the number of records in each city log
 		History  *backupHistory    `json:"history,omitzero"`
-		Newer    bool              `json:"newer,omitzero"` // than this program, so only partly checked
+		Newer    bool              `json:"newer,omitzero"` // newer than this demsctl, so only partly checked
 	}{
 		path, view.ID.Index, view.ID.Digest.String(), view.Bytes, votes, view.Cities.String(), records,
 		historyOf(view), view.Newer,
@@ -211,7 +214,7 @@ func emitBackup(p *cli.Program, path string, view *client.BackupView, closing st
 	})
 }
 
-// describeNewer says how far a backup was checked that is newer than this program.
+// describeNewer returns the warning for a backup whose format or feature level is too new for this demsctl to verify.
 func describeNewer(view *client.BackupView) string {
 	what := "the backup's format"
 	if view.Level != 0 {
@@ -221,7 +224,7 @@ func describeNewer(view *client.BackupView) string {
 		"verified: run snapshot verify with the same version of demsctl as the cluster"
 }
 
-// backupHistory is the history of a backup, for programs.
+// backupHistory describes how much history a backup contains, in the output of -o json.
 type backupHistory struct {
 	Whole    bool          `json:"whole"`
 	Segments uint64        `json:"segments"`
@@ -231,7 +234,8 @@ type backupHistory struct {
 	Oldest   time.Time     `json:"oldest,omitzero"`
 }
 
-// historyOf returns nil for a whole backup of level 1, and for one whose history cannot be read.
+// historyOf returns the history field of the JSON output. It returns nil if the backup is too new to read, or if it
+// is from feature level 1 and nothing is missing.
 func historyOf(view *client.BackupView) *backupHistory {
 	c := &view.History
 	if view.Newer {
@@ -243,6 +247,7 @@ func historyOf(view *client.BackupView) *backupHistory {
 	return &backupHistory{c.IsWhole(), c.Segments, c.Missing, c.LostLogs, c.After, c.Oldest.UTC()}
 }
 
+// writeCoverage writes the table rows that say where the backup's history begins, and what is missing from it.
 func writeCoverage(page io.Writer, view *client.BackupView) {
 	if view.Newer {
 		fmt.Fprintln(page, "NOTE\tnewer than this demsctl; only the checksum was verified")

@@ -35,7 +35,8 @@ after a minute, and retried until it succeeds, so it should skip files that it h
   demsctl snapshot follow log --copy-log 'rsync --archive "$1" vault.example.org:dems-log/'`,
 	}
 
-	// There must be no flag --copy. It would take the value of DEMSCTL_COPY, a command that may overwrite a backup.
+	// Don't name this flag --copy. It would then default to DEMSCTL_COPY, which is meant for snapshot rotate, and that
+	// command could overwrite the copy of a backup with the log.
 	set := command.Flags()
 	copyLog := set.String("copy-log", "", "shell `command` that copies the log to another machine; $1 is an hour's directory")
 	takeBackup := set.String("backup-command", "",

@@ -84,7 +84,8 @@ again for 24 hours.`,
 	return command
 }
 
-// reportDoubt returns an error if the cluster has given a doubtful backup. Nobody reads the warnings of a timer.
+// reportDoubt returns an error if the new backup is unreliable. The command usually runs from a timer, where a
+// warning would go unnoticed. A backup from a newer version of DEMS is the exception, and only causes a warning.
 func reportDoubt(p *cli.Program, r *rotation.Rotation) error {
 	if r.Doubt == "" {
 		return nil
@@ -98,7 +99,8 @@ func reportDoubt(p *cli.Program, r *rotation.Rotation) error {
 	return fmt.Errorf("%s: see demsctl cluster status for the cause and how to fix it", text)
 }
 
-// copyBackup runs the value of --copy.
+// copyBackup runs script, the value of --copy, with path as $1. Its output goes to standard error, so that it cannot
+// mix with the result.
 func copyBackup(ctx context.Context, p *cli.Program, script, path string) error {
 	if script == "" {
 		return nil

@@ -1,6 +1,10 @@
-// Package rotation keeps a folder of backups: it names them by time and cluster, and thins them out, by age (rule.go)
-// and to leave room for a node on the same disk (room.go, futile.go). It never replaces a backup, and never deletes one of another
-// cluster. It also prunes the log archive that continues them (log.go). It starts no goroutine.
+// Package rotation manages a directory of backups. It names them by time and cluster, and prunes them by age
+// (rule.go) and to leave room for a node on the same disk (room.go, futile.go). It never overwrites a backup, and
+// never deletes one of another cluster. It also prunes the log archive that continues them (log.go). It starts no
+// goroutine.
+//
+// A backup is doubtful if it may be damaged or incomplete, and sound otherwise. The help calls these unreliable and
+// reliable.
 package rotation
 
 import (
@@ -21,7 +25,7 @@ import (
 	"dems/internal/trouble"
 )
 
-// unfinished begins the name of a backup that is being saved.
+// unfinished is the prefix of the temporary files of a backup that is being saved.
 const unfinished = ".dems-unfinished"
 
 // Source is the part of a client that saves backups.
@@ -31,35 +35,36 @@ type Source interface {
 	MeasureBackup(context.Context) (*client.BackupView, error)
 }
 
-// Rotation saves one backup into a folder, and thins out the older ones.
+// Rotation saves one backup in a directory, and prunes the older ones.
 type Rotation struct {
 	Source Source
 	Dir    string
 	LogDir string // the log archive, whose oldest hours are deleted before any backup; may be ""
-	// Shortage says in a sentence that the folder has too little room, or is "". The caller passes on that of the last
-	// rotation, and Run updates it. A shortage lasts until the disk has room for all that the rule keeps.
+	// Shortage is a message that reports a lack of disk space, or "". The caller sets it to the previous rotation's
+	// value, and Run updates it. It clears once the disk has room for every backup that the retention rule keeps.
 	Shortage string
 
-	// Run sets these if it has saved a backup, also if it fails afterwards.
+	// Run sets these once it has saved a backup, even if it fails afterwards.
 
 	Path  string
 	View  *client.BackupView
-	Doubt string // why the backup takes the place of no sound one, as in "it lacks history"; "" if it is sound
+	Doubt string // why the backup is doubtful, such as "it lacks history"; "" if it is sound
 
 	space   func(dir string) space // nil: spaceOf
 	cluster cluster.ID
-	latest  time.Time // later backups have a wrong date
-	size    uint64    // of the next backup, as far as it is known
+	latest  time.Time // the time in the new backup's name; see freeName
+	size    uint64    // the expected size of the next backup, in bytes
 	hasLost bool      // a backup or a log that the rule keeps was deleted for room
 
-	isFutile    bool // a deletion of this rotation has freed no space
-	sparesSound bool // the next backup is known to be doubtful, so no sound one makes way for it
+	isFutile    bool // deleting a backup during this rotation freed no space
+	sparesSound bool // the next backup is known to be doubtful, so no sound one is deleted for it
 }
 
-// errNoRoom means that a backup would stop the sales of a node on the same disk.
+// errNoRoom means that saving a backup would leave too little space for a node on the same disk to keep selling.
 var errNoRoom = errors.New("no space left for a backup")
 
-// Run makes the folder if necessary. It deletes nothing unless the cluster has told its ID.
+// Run saves a backup and prunes the directory, which it creates if necessary. It deletes no backup unless the cluster
+// has reported its ID.
 func (r *Rotation) Run(ctx context.Context) error {
 	if r.space == nil {
 		r.space = spaceOf
@@ -88,12 +93,13 @@ func (r *Rotation) Run(ctx context.Context) error {
 		}
 	}
 
-	// The node goes on growing while a backup is saved or fails.
+	// Prune even if saving failed, because the node's data keeps growing and needs the space.
 	err = errors.Join(err, r.thin(ctx))
 	return errors.Join(err, r.assess(errors.Is(err, errNoRoom)))
 }
 
-// take locks a folder until the result is closed, and removes what a killed process has left there.
+// take creates dir if necessary, and locks it until the returned file is closed. It removes any unfinished backup
+// that a killed process has left there.
 func take(dir string) (*os.File, error) {
 	if err := durable.MakeFolder(dir); err != nil {
 		return nil, err
@@ -103,7 +109,7 @@ func take(dir string) (*os.File, error) {
 		return nil, err
 	}
 
-	// Some network file systems cannot lock a folder. A backup matters more than the lock.
+	// Some network file systems cannot lock a directory. A backup matters more than the lock.
 	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
 		return nil, errors.Join(fmt.Errorf("another backup is being saved into %s", dir), folder.Close())
 	}
@@ -127,7 +133,7 @@ func (r *Rotation) own() ([]*file, error) {
 	return ofCluster(files, r.cluster.String()), err
 }
 
-// checked is own for a caller that deletes, and so has to know which backups are sound.
+// checked is like own, but also verifies the backups that have not been checked yet. Use it before deleting any.
 func (r *Rotation) checked(ctx context.Context) ([]*file, error) {
 	files, err := r.own()
 	for _, f := range files {
@@ -139,7 +145,7 @@ func (r *Rotation) checked(ctx context.Context) ([]*file, error) {
 	return files, err
 }
 
-// estimate takes the size of this cluster's last backup for that of the next.
+// estimate sets r.size to the size of this cluster's newest backup, if there is one.
 func (r *Rotation) estimate() error {
 	files, err := r.own()
 	if len(files) > 0 {
@@ -148,7 +154,8 @@ func (r *Rotation) estimate() error {
 	return err
 }
 
-// measure learns the size of the next backup from one that is not kept.
+// measure downloads a backup without saving it, to find out how large the next one will be, and whether it will be
+// doubtful.
 func (r *Rotation) measure(ctx context.Context, status *client.ClusterView) error {
 	view, err := r.Source.MeasureBackup(ctx)
 	if err == nil {
@@ -157,7 +164,9 @@ func (r *Rotation) measure(ctx context.Context, status *client.ClusterView) erro
 	return err
 }
 
-// makeRoom deletes backups until the disk has the free bytes that goal returns. If it cannot, it deletes none.
+// makeRoom tries to reach the free space that goal returns for r.size. It deletes the oldest hours of the log archive
+// first, and then backups. It deletes no backup if those that it may delete are too small in total. A disk of unknown
+// size counts as having room.
 func (r *Rotation) makeRoom(ctx context.Context, goal func(space, uint64) uint64) (isMade bool, err error) {
 	disk := r.space(r.Dir)
 	wanted := goal(disk, r.size)
@@ -176,7 +185,9 @@ func (r *Rotation) makeRoom(ctx context.Context, goal func(space, uint64) uint64
 		return false, err
 	}
 	if len(files) > 0 && files[len(files)-1].isDoubtful {
-		// Nothing else has the latest sales, so it stays. It must not displace a sound one, so its room is borrowed.
+		// The newest backup is doubtful, but is kept, because no other has the latest sales. To avoid deleting a sound one
+		// for its sake, lower the goal by its size, but not below what the node needs to keep selling. disk.free keeps the
+		// subtraction below from wrapping around.
 		wanted = max(wanted-files[len(files)-1].bytes, disk.leastFor(r.size), disk.free)
 	}
 
@@ -223,7 +234,7 @@ func (r *Rotation) save(ctx context.Context) error {
 	}
 	defer os.Remove(temporary)
 
-	// A front end that has just started does not know the ID yet.
+	// Ask for the cluster ID again, because a front end that had just started may not have known it the first time.
 	status, err := r.Source.ClusterStatus(ctx)
 	if err != nil {
 		return err
@@ -235,7 +246,7 @@ func (r *Rotation) save(ctx context.Context) error {
 
 	path, doubt := r.freeName(began), doubtOf(view, status)
 	saved := file{path: path, isDoubtful: doubt != ""}
-	if err := saved.writeMark(); err != nil { // the rename makes it durable, too
+	if err := saved.writeMark(); err != nil { // the rename below syncs the directory, and so the mark too
 		return err
 	}
 	if err := durable.Rename(temporary, path); err != nil {
@@ -245,13 +256,13 @@ func (r *Rotation) save(ctx context.Context) error {
 	return nil
 }
 
-// receive saves a backup at path. If it is much larger than expected, it gives up before the node has to. It deletes
-// nothing, because it cannot know how much is still to come.
+// receive saves a backup at path. It gives up with errNoRoom if the free space falls below what a node needs to keep
+// selling. It deletes nothing to make room, because it cannot know how much is still to come.
 func (r *Rotation) receive(ctx context.Context, path string) (*client.BackupView, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	var tooMany uint64 // bytes
+	var tooMany uint64 // the bytes received when space ran out, or 0
 	watch := func(bytes int64) {
 		if disk := r.space(r.Dir); disk.all != 0 && disk.free < disk.leastFor(uint64(bytes)) {
 			tooMany = uint64(bytes)
@@ -266,7 +277,8 @@ func (r *Rotation) receive(ctx context.Context, path string) (*client.BackupView
 	return view, err
 }
 
-// freeName returns the path for a backup of some time, or of the next second that has none.
+// freeName returns an unused path for a backup taken at the time at, adding seconds while the name is taken. It
+// records the time in r.latest, so that own includes the backup even if that time is in the future.
 func (r *Rotation) freeName(at time.Time) string {
 	for r.latest = at; ; r.latest = r.latest.Add(time.Second) {
 		path := filepath.Join(r.Dir, backupname.Of(r.latest, r.cluster))
@@ -276,7 +288,8 @@ func (r *Rotation) freeName(at time.Time) string {
 	}
 }
 
-// doubtOf returns Rotation.Doubt. Nodes give no backup of a broken state, but those of version 0.6.0 do.
+// doubtOf returns why the backup in view is doubtful, or "" if it is sound. It needs status because nodes of version
+// 0.6.0 send a backup even if their state is broken. Later versions reject the request.
 func doubtOf(view *client.BackupView, status *client.ClusterView) string {
 	switch {
 	case view.Newer:
@@ -289,7 +302,8 @@ func doubtOf(view *client.BackupView, status *client.ClusterView) string {
 	return ""
 }
 
-// thin applies the rule after a sound backup, and in any case leaves room for the node.
+// thin applies the retention rule if a sound backup was just saved. In any case, it then tries to free space for the
+// node.
 func (r *Rotation) thin(ctx context.Context) error {
 	if r.Path != "" && r.Doubt == "" {
 		files, err := r.checked(ctx)
@@ -302,14 +316,14 @@ func (r *Rotation) thin(ctx context.Context) error {
 	}
 
 	isMade, err := r.makeRoom(ctx, space.wantedFor)
-	if err == nil && !isMade { // it cannot grow for long, but it may at least sell now
+	if err == nil && !isMade { // there is no room for the node to grow, so free just enough for it to keep selling
 		r.sparesSound = false
 		_, err = r.makeRoom(ctx, space.leastFor)
 	}
 	return err
 }
 
-// assess updates Shortage.
+// assess updates Shortage. isFull means that the new backup did not fit.
 func (r *Rotation) assess(isFull bool) error {
 	if isFull {
 		r.Shortage = "No new backup fits on the disk."

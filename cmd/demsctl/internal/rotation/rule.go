@@ -12,24 +12,27 @@ import (
 )
 
 const (
-	// The rule keeps the last backup of each of so many seconds, days and months. Only periods with a backup count, so
-	// neither a long pause nor a wrong clock empties the folder.
+	// The retention rule keeps the newest backups, and the last backup of each recent day and month. Only days and
+	// months that have a backup count, so neither a long pause nor a wrong clock empties the directory.
 	keptNewest, keptDays, keptMonths = 48, 30, 12
-	// The backups of the last essentialDays days that have one are the last that a full disk loses.
+	// essentialDays is how many of the newest daily backups are the last to be deleted when the disk is full.
 	essentialDays = 8
 )
 
-// worth says why the rule keeps a backup. A full disk loses the lowest first, which is also the soonest replaced.
+// worth is the strongest reason for which the retention rule keeps a backup. When the disk is full, backups of the
+// lowest worth are deleted first.
 type worth uint8
 
 const (
-	surplus worth = iota
-	hourly
-	daily
-	monthly
-	essential
+	surplus   worth = iota // not kept
+	hourly                 // one of the keptNewest newest; backups are normally taken every hour
+	daily                  // the last of its day
+	monthly                // the last of its month
+	essential              // one of the essentialDays newest daily backups
 )
 
+// periods defines how many periods keep a backup, for each worth. Two backups are in the same period if layout formats
+// their times identically. The layout for hourly includes seconds, so every backup is a separate period.
 var periods = [...]struct {
 	layout string
 	count  int
@@ -38,22 +41,22 @@ var periods = [...]struct {
 	essential: {time.DateOnly, essentialDays},
 }
 
-// file is a backup in a folder.
+// file is a backup in a directory.
 type file struct {
 	path     string
 	at       time.Time
-	cluster  string // its ID
+	cluster  string // the cluster ID
 	bytes    uint64
-	isLinked bool // the file has another name, too
+	isLinked bool // the file has another hard link, so deleting it frees no space
 
-	// isDoubtful says that it may be less than it should be. Such a backup never takes the place of a sound one.
+	// isDoubtful is set if the backup may be damaged or incomplete. Otherwise the backup is sound.
 	isDoubtful bool
 	isChecked  bool // if not, isDoubtful is not known yet
 	worth      worth
 }
 
-// list returns the backups in dir, oldest first. It leaves out those that are dated after until: a clock was or is
-// wrong, and they would displace today's.
+// list returns the backups in dir, oldest first. It omits those dated after until. They are the result of a wrong
+// clock, and the retention rule would keep them instead of the backups that really are the newest.
 func list(dir string, until time.Time) ([]*file, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -81,7 +84,8 @@ func list(dir string, until time.Time) ([]*file, error) {
 	return files, nil
 }
 
-// ofCluster returns those of files that are known to be of one cluster. Clusters without an ID cannot be told apart.
+// ofCluster returns the files that belong to the cluster id. It returns none for the zero ID, because clusters
+// without an ID cannot be told apart.
 func ofCluster(files []*file, id string) []*file {
 	if id == (cluster.ID{}).String() {
 		return nil
@@ -89,15 +93,18 @@ func ofCluster(files []*file, id string) []*file {
 	return slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return f.cluster != id })
 }
 
-// weigh sets the worth of the backups of one cluster. Sound ones are compared only with each other. Doubtful ones are
-// compared with all, so they go as sound ones follow.
+// weigh sets the worth of files, the backups of one cluster. The first pass covers all of them, so a doubtful backup
+// becomes surplus as newer ones arrive. The second pass rates the sound ones again without the others, so a doubtful
+// backup never makes a sound one surplus.
 func weigh(files []*file) {
 	applyRule(files)
 	applyRule(slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return f.isDoubtful }))
 }
 
+// applyRule sets the worth of files, which are sorted oldest first. The newest backup of a period represents it. For
+// example, the last backup of 31 March represents both that day and March, and gets the higher worth.
 func applyRule(files []*file) {
-	var covered [len(periods)][]string // the periods that have their backup
+	var covered [len(periods)][]string // the periods that a newer backup already represents
 	for _, f := range slices.Backward(files) {
 		f.worth = surplus
 		for w := hourly; w <= essential; w++ {
@@ -109,7 +116,7 @@ func applyRule(files []*file) {
 	}
 }
 
-// removeSurplus deletes the backups of one cluster that the rule does not keep, and returns how many those were.
+// removeSurplus deletes the files that the retention rule does not keep. They must all belong to one cluster.
 func removeSurplus(files []*file) (removed int, err error) {
 	weigh(files)
 	for _, f := range files {
