@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"strings"
 
 	"dems"
 	"dems/client"
@@ -11,7 +12,7 @@ import (
 // may type plays for the custom type play, but plays can also be a separate type, so only the cluster's catalogue can
 // tell. An unknown type is left as it is.
 func ResolveType(ctx context.Context, api *client.Client, key dems.EventKey) (dems.EventKey, error) {
-	if key.Type != dems.OwnType {
+	if key.Type != dems.OwnType || !strings.HasSuffix(key.TypeName, "s") {
 		return key, nil
 	}
 
