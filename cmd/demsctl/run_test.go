@@ -116,7 +116,7 @@ func TestExamples(t *testing.T) {
 			runExample(t, words[1:])
 		}
 		for _, sub := range command.Commands() {
-			if !slices.Contains([]string{"drill", "bench", "shell", "token", "import", "export"}, sub.Name()) {
+			if !slices.Contains([]string{"drill", "bench", "shell", "token", "import", "export", "follow"}, sub.Name()) {
 				visit(sub)
 			}
 		}
