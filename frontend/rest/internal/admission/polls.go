@@ -47,6 +47,9 @@ type rounds struct {
 	queue    list.List      // of *waitingPoll, the oldest first
 	waiting  map[string]int // how many polls each caller has in the queue
 	isTimed  bool           // a timer is going to call check
+	// isOrderly makes every poll queue, from a backlog until the queue has been served. A full round would cause the next
+	// backlog.
+	isOrderly bool
 }
 
 type waitingPoll struct {
@@ -84,10 +87,14 @@ func (r *rounds) join(who Caller) (*waitingPoll, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	if r.writes == 0 {
-		return nil, nil
+	if r.writes > 0 && r.isBacklogged() {
+		r.isOrderly = true
 	}
-	if r.size < r.limitLocked() && r.admitted[who.Name] < Limits[Polls].limitFor(who) {
+	switch {
+	case r.isOrderly:
+	case r.writes == 0:
+		return nil, nil
+	case r.size < Limits[Polls].All && r.admitted[who.Name] < Limits[Polls].limitFor(who):
 		r.countLocked(who)
 		return nil, nil
 	}
@@ -105,14 +112,6 @@ func (r *rounds) join(who Caller) (*waitingPoll, error) {
 	r.waiting[who.Name]++
 	r.watchLocked()
 	return poll, nil
-}
-
-// limitLocked returns how many polls the current round may admit in total.
-func (r *rounds) limitLocked() int {
-	if r.isBacklogged() {
-		return Limits[Polls].All / backlogShare
-	}
-	return Limits[Polls].All
 }
 
 func (r *rounds) countLocked(who Caller) {
@@ -171,7 +170,10 @@ func (r *rounds) advanceLocked() {
 	clear(r.admitted)
 
 	row := &Limits[Polls]
-	most := min(r.limitLocked(), row.All/waitingShare)
+	most := row.All / waitingShare
+	if r.writes > 0 && r.isBacklogged() {
+		most = row.All / backlogShare
+	}
 	for next := r.queue.Front(); next != nil; {
 		poll := next.Value.(*waitingPoll)
 		next = next.Next()
@@ -186,6 +188,7 @@ func (r *rounds) advanceLocked() {
 			close(poll.admitted)
 		}
 	}
+	r.isOrderly = false // any polls that are left only wait for their own callers
 }
 
 // watchLocked ensures that rounds end while polls are waiting, even if no write completes.

@@ -102,11 +102,27 @@ func TestBacklogSlowsPollsButStarvesNone(t *testing.T) {
 		small, rounds := Limits[Polls].All/backlogShare, int(Limits[Polls].Patience/longestRound)
 		c.write(backlog)
 		c.poll(2 * rounds * small)
-		c.expect("at first", small, 0)
+		c.expect("at first", 0, 0)
 		time.Sleep(Limits[Polls].Patience - longestRound)
 		c.expect("before the longest wait", (rounds-1)*small, 0)
 		time.Sleep(longestRound)
-		c.expect("after the longest wait", rounds*small, 0)
+		c.expect("after the longest wait", (rounds+1)*small, 0)
+	})
+}
+
+func TestNoPollOvertakesTheQueueOfABacklog(t *testing.T) {
+	withCrowd(t, func(c *crowd) {
+		complete := c.write(backlog)
+		c.poll(Limits[Polls].All)
+		complete()
+		synctest.Wait()
+		early := int(c.served.Swap(0))
+		c.poll(1)
+		c.expect("after the backlog", 0, 0)
+		time.Sleep(longestRound)
+		c.expect("some rounds later", Limits[Polls].All+1-early, 0)
+		c.poll(1)
+		c.expect("after the queue", 1, 0)
 	})
 }
 
