@@ -198,7 +198,7 @@ func (c *Crowd) regulars(ctx context.Context, readers *sync.WaitGroup, name stri
 // openConnections opens the silent and the stalled connections, and those of the shop and the door.
 func (c *Crowd) openConnections(ctx context.Context, readers *sync.WaitGroup) (*regulars, error) {
 	for i := range c.Silent {
-		if _, err := dial(ctx, c.Addresses[i%len(c.Addresses)]); err != nil {
+		if _, err := dial(ctx, crowdDialer(), c.Addresses[i%len(c.Addresses)]); err != nil {
 			return nil, err
 		}
 	}

@@ -36,15 +36,16 @@ type conn struct {
 	hangUp  func()        // closes the socket
 	greeted chan struct{} // closed when the handshake has succeeded or failed
 
-	mu      sync.Mutex
-	output  bytes.Buffer
-	encoder *hpack.Encoder // writes into head
-	head    bytes.Buffer
-	next    uint32 // the ID of the next stream
-	streams map[uint32]stream
-	heardAt time.Time // when the last response began
-	isReady bool      // the handshake has succeeded; until then, output is held back
-	err     error     // why the connection takes no more requests
+	mu        sync.Mutex
+	output    bytes.Buffer
+	encoder   *hpack.Encoder // writes into head
+	head      bytes.Buffer
+	next      uint32 // the ID of the next stream
+	streams   map[uint32]stream
+	dialledAt time.Time // zero while it makes its keys
+	heardAt   time.Time // when the last response began
+	isReady   bool      // the handshake has succeeded; until then, output is held back
+	err       error     // why the connection takes no more requests
 }
 
 // newConn returns a connection that already takes requests. The caller must call run.
@@ -79,7 +80,7 @@ func (c *conn) roundTrip(giveUpAt time.Time, silent func(*conn), requests ...req
 			c.giveUp(x)
 			return x.responses
 		}
-		if pause = probeAfter - time.Since(c.lastHeard()); pause <= 0 {
+		if pause = probeAfter - c.silence(); pause <= 0 {
 			pause = probeAfter
 			if silent != nil {
 				silent(c)
@@ -144,6 +145,22 @@ func (c *conn) queueLocked(r request) {
 		_ = c.frames.WriteData(c.next, true, []byte(r.body))
 	}
 	c.next += 2
+}
+
+func (c *conn) noteDialled() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dialledAt = time.Now()
+}
+
+// silence returns for how long the server could have responded, and has not.
+func (c *conn) silence() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.dialledAt.IsZero() {
+		return 0
+	}
+	return min(time.Since(c.dialledAt), time.Since(c.heardAt))
 }
 
 // lastHeard returns when the last response began to arrive.

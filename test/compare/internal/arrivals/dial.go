@@ -5,7 +5,9 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"math/rand/v2"
 	"net"
+	"syscall"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -22,14 +24,16 @@ var browserTLS = &tls.Config{InsecureSkipVerify: true, ServerName: "localhost", 
 // lateConn connects at its first write. So a client makes its keys before the measurement, as if on its own machine.
 type lateConn struct {
 	net.Conn
-	dial func() (net.Conn, error)
+	dial func() (net.Conn, error) // is called once
+	err  error
 }
 
-func (c *lateConn) Write(data []byte) (_ int, err error) {
-	if c.Conn == nil {
-		if c.Conn, err = c.dial(); err != nil {
-			return 0, err
-		}
+func (c *lateConn) Write(data []byte) (int, error) {
+	if c.Conn == nil && c.err == nil {
+		c.Conn, c.err = c.dial()
+	}
+	if c.err != nil {
+		return 0, c.err
 	}
 	return c.Conn.Write(data)
 }
@@ -56,7 +60,7 @@ func (deafConn) Read([]byte) (int, error) { return 0, errDeaf }
 
 // stall opens a connection that sends a ClientHello, and then nothing.
 func stall(ctx context.Context, address string) error {
-	plain, err := dial(ctx, address)
+	plain, err := dial(ctx, crowdDialer(), address)
 	if err != nil {
 		return err
 	}
@@ -66,9 +70,26 @@ func stall(ctx context.Context, address string) error {
 	return nil
 }
 
+// crowdDialer returns a dialer with one of many loopback addresses, none of which is that of the shop and the door. From
+// a single address, a crowd would use so many ports that the kernel spends its time searching for a free one.
+func crowdDialer() net.Dialer {
+	const bindAddressNoPort = 24 // Linux's IP_BIND_ADDRESS_NO_PORT, which leaves choosing the port to connect
+
+	return net.Dialer{
+		LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 1, 0, 1+rand.N[byte](250))},
+		Control: func(_, _ string, raw syscall.RawConn) error {
+			return raw.Control(func(socket uintptr) {
+				_ = syscall.SetsockoptInt(int(socket), syscall.IPPROTO_IP, bindAddressNoPort, 1) // it only saves time
+			})
+		},
+	}
+}
+
 // dial returns a connection that ends with ctx.
-func dial(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := (&net.Dialer{KeepAlive: -1, Timeout: connectTimeout}).DialContext(ctx, "tcp", address)
+func dial(ctx context.Context, dialer net.Dialer, address string) (net.Conn, error) {
+	dialer.KeepAlive = -1
+	dialer.Timeout = connectTimeout
+	conn, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}

@@ -14,11 +14,16 @@ import (
 // resends is how often Chromium sends a request again that the server has declared unprocessed.
 const resends = 2
 
+// keyMaker lets one visitor at a time make the keys for a handshake. Real visitors have their own processors. If thousands
+// did it here together, responses would lie unread for seconds, and the pages would take that for a silent server.
+var keyMaker = make(chan struct{}, 1)
+
 // link is what a browser has to one address: a connection, which the next request replaces once it is closed. Its
 // methods may be called concurrently.
 type link struct {
 	ctx       context.Context // closes all connections
 	readers   *sync.WaitGroup
+	dialer    net.Dialer
 	address   string
 	roundTrip time.Duration
 	config    *tls.Config
@@ -34,6 +39,12 @@ func newLink(ctx context.Context, readers *sync.WaitGroup, address string, round
 	return &link{ctx: ctx, readers: readers, address: address, roundTrip: roundTrip, config: config}
 }
 
+// inCrowd makes l connect from an address of the crowd, and returns l.
+func (l *link) inCrowd() *link {
+	l.dialer = crowdDialer()
+	return l
+}
+
 // connect returns a connection that takes requests. A new one calls await, unless that is nil, before its first bytes.
 func (l *link) connect(await func()) *conn {
 	l.mu.Lock()
@@ -43,21 +54,33 @@ func (l *link) connect(await func()) *conn {
 	}
 
 	ctx, hangUp := context.WithCancel(l.ctx)
-	l.current = newConn(tls.Client(&lateConn{dial: func() (net.Conn, error) {
+	takesTurn := l.dialer.LocalAddr != nil // the shop and the door don't wait for the crowd's keys
+	var c *conn
+	c = newConn(tls.Client(&lateConn{dial: func() (net.Conn, error) {
+		if takesTurn {
+			<-keyMaker
+		}
 		if await != nil {
 			await()
 		}
+		c.noteDialled()
 		return l.dial(ctx)
 	}}, l.config), hangUp)
+	l.current = c
 	l.opened++
-	l.readers.Go(l.current.run)
+	l.readers.Go(func() {
+		if takesTurn {
+			keyMaker <- struct{}{}
+		}
+		c.run()
+	})
 	return l.current
 }
 
 // dial returns a connection with a deadline for its handshake.
 func (l *link) dial(ctx context.Context) (net.Conn, error) {
 	time.Sleep(l.roundTrip) // for the handshake of TCP
-	plain, err := dial(ctx, l.address)
+	plain, err := dial(ctx, l.dialer, l.address)
 	if err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ func (c *Crowd) whileLooping(ctx context.Context, count *tally, work func()) {
 	fields := append([][2]string{bearer(c.Signer.Token("TORC:script"))}, apiFields...)
 	paths := []string{"/v1/events?limit=100", visit.SalePath + "/places"}
 	for first := 0; first < c.Loops; first += loopsPerConnection {
-		l := newLink(ctx, &running, c.Addresses[0], c.Distance)
+		l := newLink(ctx, &running, c.Addresses[0], c.Distance).inCrowd()
 		for loop := range min(loopsPerConnection, c.Loops-first) {
 			poll := request{method: http.MethodGet, path: paths[loop%len(paths)], fields: fields}
 			running.Go(func() {

@@ -62,7 +62,7 @@ func (c *Crowd) attend(ctx context.Context, s *script, a *audience, number int) 
 	v := &a.visitors[number]
 	address := c.Addresses[number%len(c.Addresses)]
 	t := &tab{
-		link: newLink(ctx, &a.running, address, c.Distance), spare: newLink(ctx, &a.running, address, c.Distance),
+		link: newLink(ctx, &a.running, address, c.Distance).inCrowd(), spare: newLink(ctx, &a.running, address, c.Distance).inCrowd(),
 		script: s, tally: &a.tally, background: &a.running, etags: map[string]string{},
 		customer: fmt.Sprint("TORC:visitor-", number), seat: visit.SeatOf(number),
 	}
