@@ -128,3 +128,14 @@ func TestDisplacedConnectionsCountUntilTheyAreReleased(t *testing.T) {
 		expectOpen(t, "after one release", s.connect(2, crowdHost, http.StateActive), 1)
 	})
 }
+
+func TestDoorGetsThroughABurstAfterTheCapacityHasFallen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSmallServer(100)
+		s.connectStaff(1)
+		s.connect(200, crowdHost)
+		s.capacity = 50
+		expectOpen(t, "a visitor", s.connect(1, crowdHost), 0)
+		expectOpen(t, "a door", s.connect(1, venueHost), 1)
+	})
+}

@@ -71,7 +71,8 @@ func (l *Limiter) spareForLocked(newcomer *connection, p *pool) *connection {
 		// Most of a burst will be turned away. It must not first displace the visitors who are about to order. And if
 		// each newcomer displaced the one before, none would get to speak.
 		spare = p.mute.first()
-		if time.Since(spare.since) < speakWithin {
+		outranks := hasStaffAddress && !l.hasStaffAddressLocked(spare)
+		if time.Since(spare.since) < speakWithin && !outranks {
 			return nil
 		}
 	}
