@@ -14,5 +14,6 @@ var (
 		skip("node/citylog/log.go", "if err := w.file.Sync(); err != nil {\n\t\treturn err\n\t}"))
 	// UnsyncedFile gives small files, such as node.json, their name before their content is on the disk.
 	UnsyncedFile = Syncs.add("unsynced-file",
-		after("internal/stored/durable/file.go", "_, err = file.Write(data)", "return errors.Join(err, file.Close(), Rename(next, path))"))
+		after("internal/stored/durable/file.go", "file.Write(piece); err != nil {\n\t\t\tbreak\n\t\t}\n\t}",
+			"return errors.Join(err, file.Close(), Rename(next, path))"))
 )
