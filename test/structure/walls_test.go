@@ -21,7 +21,7 @@ var rooms = map[string][]string{
 		"internal/wait",
 	},
 	"lineage":   {"cluster"},
-	"network":   {},
+	"network":   {"internal/program/condition"},
 	"oneline":   {},
 	"oracle":    {".", "internal/feature", "internal/seating"},
 	"peer":      {"cluster", "internal/lineage", "internal/stored/logfile", "internal/wait", "quorum"},
