@@ -73,6 +73,7 @@ func (h *Handler) admit(ctx context.Context, x *exchange, who admission.Caller) 
 func (x *exchange) sender() admission.Caller {
 	user, _ := dems.ParseUserID(x.by) // anybody but a user gets the zero ID, which has no role
 	who := admission.Caller{Name: x.tenantName(), IsShop: user.IsShop(), IsAddress: x.by == ""}
+	who.IsProxied = x.request.Header["X-Forwarded-For"] != nil || x.request.Header["Via"] != nil
 	switch {
 	case observers.has(x.who.Role), x.route.may&people == 0: // without authentication, only the route shows an operator
 		who.Rank = admission.Operator
@@ -90,9 +91,10 @@ func (h *Handler) prioritize(x *exchange, who admission.Caller) error {
 	switch {
 	case who.Rank != admission.Visitor:
 		noteStaff(x.request)
-	case x.route.path == eventsPath && x.request.Header["If-None-Match"] != nil && h.arrivals.isThrashing():
+	case x.route.path == eventsPath && x.request.Header["If-None-Match"] != nil && !who.IsProxied && h.arrivals.isThrashing():
 		// This page already shows the events. Each of its polls needs a new connection, which delays somebody who wants
-		// to order. Serving the poll would be cheap, but only a rejection makes the next one come later.
+		// to order. Serving the poll would be cheap, but only a rejection makes the next one come later. A cache, however,
+		// may be asking for a visitor who has no list yet.
 		x.header.Set("Retry-After", refreshAfterSeconds)
 		return errTooManyVisitors
 	case x.route.join != nil, x.who.Role == access.Customer && x.route.method == http.MethodGet:

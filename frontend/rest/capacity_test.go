@@ -121,3 +121,24 @@ func TestEachRankHasReservedRequests(t *testing.T) {
 		}
 	}
 }
+
+func TestPollsThroughAProxyLeaveConnectionsFree(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newRESTTest(&restFake{answer: func(_ context.Context, command dems.Command) (frontend.Reply, error) {
+			if command.Op.Mutates() {
+				<-t.Context().Done()
+			}
+			return agreed(command), nil
+		}}, func(c *Config) { c.Memory = func() int64 { return baseBytes } })
+		go h.ServeHTTP(httptest.NewRecorder(), validCalls["bookEvent"].request().WithContext(t.Context()))
+		synctest.Wait()
+		for i := range admission.Limits[admission.Polls].All + fewestVisitors/2 {
+			go func() { _ = h.gate.Poll(t.Context(), admission.Caller{Name: strconv.Itoa(i)}) }()
+		}
+		synctest.Wait()
+
+		poll := call{method: "GET", target: eventsPath, user: "TORC0001"}
+		expectStatus(t, h, poll.with(func(c *call) { c.headers = []string{"X-Forwarded-For", "192.0.2.7"} }), 429)
+		expectStatus(t, h, poll, 200)
+	})
+}

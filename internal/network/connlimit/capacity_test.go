@@ -139,3 +139,33 @@ func TestDoorGetsThroughABurstAfterTheCapacityHasFallen(t *testing.T) {
 		expectOpen(t, "a door", s.connect(1, venueHost), 1)
 	})
 }
+
+type balanced struct {
+	relayed
+	isCheck bool
+}
+
+func (b *balanced) IsCheck() bool { return b.isCheck }
+
+func TestDoorsAndChecksGetThroughABalancer(t *testing.T) {
+	s := newSmallServer(2 * staffExcess)
+	s.connectStaff(1)
+	s.connect(100, crowdHost, http.StateActive)
+	relay := func(host byte, isCheck bool) []*remote {
+		conn := &balanced{relayed{remote: new(remote)}, isCheck}
+		s.Note(conn, http.StateNew)
+		conn.tell(&net.TCPAddr{IP: net.IPv4(192, 0, 2, host)})
+		s.Note(conn, http.StateActive)
+		return []*remote{conn.remote}
+	}
+
+	expectOpen(t, "a visitor", relay(crowdHost, false), 0)
+	expectOpen(t, "a door", relay(venueHost, false), 1)
+	expectOpen(t, "a health check", relay(crowdHost, true), 1)
+	for range s.limits.Total {
+		s.Note(&relayed{remote: new(remote)}, http.StateNew)
+	}
+	if len(s.open) > s.limits.Total {
+		t.Errorf("%d are open, want at most %d", len(s.open), s.limits.Total)
+	}
+}

@@ -84,9 +84,10 @@ type connection struct {
 	address   netip.Prefix // zero while it is unknown
 	ofAll     member
 	ofAddress member    // without a pool while its address is not counted
-	since     time.Time // it is idle
+	since     time.Time // when it became idle
 	served    bool      // it has had an answer, or has begun HTTP/2
 	isStaff   bool      // see NoteStaff
+	isCheck   bool      // it is a load balancer's health check, which counts as coming from a staff address
 }
 
 // Note is an http.Server.ConnState. A listener may report a connection before the server does.
@@ -121,21 +122,31 @@ func (l *Limiter) Note(conn net.Conn, state http.ConnState) {
 // at its limit never takes the place of another's connection.
 func (l *Limiter) addLocked(conn net.Conn) {
 	known := &connection{conn: conn, since: time.Now()}
-	if relayed, ok := innermost(conn).(Relayed); ok {
-		relayed.OnAddress(func(remote net.Addr) {
-			l.mu.Lock()
-			defer l.releaseLocked()
-			if l.open[conn] == known {
-				l.countAddressLocked(known, remote)
-			}
-		})
+	l.resizeLocked()
+	relayed, isRelayed := innermost(conn).(Relayed)
+	if isRelayed {
+		relayed.OnAddress(func(remote net.Addr) { l.noteAddress(known, remote) })
 	} else if !l.countAddressLocked(known, conn.RemoteAddr()) {
 		return
 	}
 
-	l.resizeLocked()
-	if l.enterLocked(known, &known.ofAll, l.all) {
+	// Only its header shows whether a relayed connection is a door's or a health check. It needs little memory until
+	// then, so the capacity is applied later.
+	isDeferred := isRelayed && l.isLimitedByMemoryLocked(l.all) && len(l.open)-l.all.size < l.limits.Total-l.staffLimitLocked()
+	if isDeferred || l.enterLocked(known, &known.ofAll, l.all) {
 		l.open[conn] = known
+	}
+}
+
+// noteAddress applies the limits that had to wait for the header of a Relayed connection.
+func (l *Limiter) noteAddress(known *connection, remote net.Addr) {
+	l.mu.Lock()
+	defer l.releaseLocked()
+
+	check, ok := innermost(known.conn).(interface{ IsCheck() bool })
+	known.isCheck = ok && check.IsCheck()
+	if l.open[known.conn] == known && l.countAddressLocked(known, remote) && known.ofAll.pool == nil {
+		l.enterLocked(known, &known.ofAll, l.all)
 	}
 }
 

@@ -49,15 +49,19 @@ func (l *Limiter) HasStaffAddress(conn net.Conn) bool {
 }
 
 func (l *Limiter) hasStaffAddressLocked(known *connection) bool {
-	return time.Since(l.staffSeen[known.address]) < staffAddressTime
+	return known.isCheck || time.Since(l.staffSeen[known.address]) < staffAddressTime
 }
 
 // limitForLocked returns the size of p from which newcomer needs the place of another connection.
 func (l *Limiter) limitForLocked(newcomer *connection, p *pool) int {
 	if l.isLimitedByMemoryLocked(p) && l.hasStaffAddressLocked(newcomer) {
-		return min(p.limit+p.limit/staffExcess, l.limits.Total)
+		return l.staffLimitLocked()
 	}
 	return p.limit
+}
+
+func (l *Limiter) staffLimitLocked() int {
+	return min(l.all.limit+l.all.limit/staffExcess, l.limits.Total)
 }
 
 // spareForLocked returns the connection of p that gives way to newcomer, or nil.

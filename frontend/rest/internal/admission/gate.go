@@ -25,6 +25,8 @@ type Caller struct {
 	Rank      Rank
 	IsShop    bool
 	IsAddress bool // Name is an address
+	// IsProxied says that the request has come through a reverse proxy or a cache.
+	IsProxied bool
 }
 
 // Gate admits the requests of one front end. It is safe for concurrent use.

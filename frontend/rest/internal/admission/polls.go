@@ -103,7 +103,12 @@ func (r *rounds) join(who Caller) (*waitingPoll, error) {
 	if most := row.limitFor(who); r.waiting[who.Name] >= most {
 		return nil, row.refusal(ofCaller, most)
 	}
-	if most := r.capacity(); r.queue.Len() >= most {
+	most := r.capacity()
+	if who.IsProxied {
+		// A proxy needs a connection for each request, so a full queue would leave none for a door's scan.
+		most /= 2
+	}
+	if r.queue.Len() >= most {
 		return nil, row.refusal(ofAll, most)
 	}
 
