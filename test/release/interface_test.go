@@ -150,6 +150,7 @@ var movedFields = map[string]string{
 	"JSON field next in node/storage":                     "JSON field next in node/internal/rendered",
 	"JSON field planID in frontend/rest/internal/imports": "JSON field planID in .",
 	"JSON field level in cmd/demsctl/internal/sheets":     "JSON field level in cmd/internal/cli",
+	"JSON field level in cmd/demsctl":                     "JSON field level in cmd/internal/cli",
 }
 
 // typeValue matches the promise that a member of an answer can be one of the three types.
