@@ -96,7 +96,8 @@ is complete, verified and written to disk, and it never overwrites an existing f
 	set.StringVar(&to, "to", "",
 		"backup file to create; it must not exist, and must be outside the data directory (required without --check)")
 	set.StringVar(&before, "before", "",
-		"omit the log entries from this `INDEX or TIME` on; a time without an offset is in the cities' time zone")
+		"omit the log entries from this `MOMENT` on, which is an index or a time; a time without an offset is in the "+
+			"cities' time zone")
 	return command
 }
 
