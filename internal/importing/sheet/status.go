@@ -59,8 +59,8 @@ func wordsOf(text string) []string {
 
 var apostrophes = strings.NewReplacer("'", "", "’", "")
 
-// judge classifies a status. It is wanted only if all its words are wanted or neutral. It can be unwanted despite
-// unknown words, which may be the reason, as in "cancelled due to rain".
+// judge classifies a status. A status is wanted only if all its words are wanted or neutral. An unwanted status may
+// also contain unknown words. They often give a reason, as in "cancelled due to rain".
 func judge(text string) verdict {
 	words := wordsOf(text)
 	if whole := statusWords[strings.Join(words, "")]; whole != foreign && whole != neutral {
