@@ -33,6 +33,7 @@ func TestOfflineDoor(t *testing.T) {
 		"two tabs":                testDoorInTwoTabs,
 		"forbidden storage":       testDoorWithoutStorage,
 		"full storage":            testDoorWithFullStorage,
+		"slow storage":            testDoorWithSlowStorage,
 		"sign-in when full":       testDoorSignsInWithFullStorage,
 		"damaged list":            testDoorWithDamagedList,
 		"no list":                 testDoorWithoutList,
@@ -448,6 +449,29 @@ func testDoorWithFullStorage(_ *testing.T, v *venue) {
 	w.reloadDoor()
 	v.setNetwork(passOn)
 	w.shows("1 of 1 inside")
+}
+
+// testDoorWithSlowStorage reloads the page while the write of a scan is still waiting for the database.
+func testDoorWithSlowStorage(_ *testing.T, v *venue) {
+	codes := v.stageDoor(1)
+	w := v.openReadyDoor()
+	v.cutOff(w)
+
+	// This transaction lasts as long as the page, and later ones wait for it.
+	awaited[bool](w, `new Promise((started) => `+inDoorTable+`('scans', function read(records) {
+	  records.count().onsuccess = () => read(records);
+	  started(true);
+	  return {};
+	}))`)
+	w.scan(codes[0])
+	w.has(1, ".round .is-in")
+	w.reloadDoor()
+	w.awaitStored("scans", codes[0], true)
+
+	v.setNetwork(passOn)
+	w.shows("1 of 1 inside")
+	w.awaitStored("scans", codes[0], false)
+	w.until(fmt.Sprintf(`!JSON.stringify(localStorage).includes(%q)`, codes[0]))
 }
 
 // testDoorSignsInWithFullStorage replaces the session while a scan exists only in the page's memory.

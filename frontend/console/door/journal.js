@@ -1,16 +1,19 @@
 // The scans of one user on this device. Each tab has all of them in memory, and tells the others about its changes.
 
 import {changed} from '../common/markup.js';
+import {dropHandedOver, handOver, handedOver} from './handover.js';
 import {needsCode} from './scan.js';
 
 /** @typedef {import('./scan.js').Scan} Scan */
 
 /**
- * unstoredByUser has the changes that could not be stored. It outlives a Journal, because signing in again creates a
+ * unstoredByUser has the changes that are not stored yet. It outlives a Journal, because signing in again creates a
  * new Journal, and no scan may be lost.
  * @type {Map<string, Map<string, Scan | undefined>>}
  */
 const unstoredByUser = new Map();
+
+addEventListener('pagehide', () => unstoredByUser.forEach((changes, user) => handOver(user, [...changes])));
 
 export class Journal {
   /** @type {Scan[]} the oldest first */
@@ -23,7 +26,7 @@ export class Journal {
   canStore = true;
   /** isUnread is true if the last attempt to load the stored scans has failed. */
   isUnread = false;
-  /** @type {Map<string, Scan | undefined>} the changes that could not be stored, by ID; undefined is a deletion */
+  /** @type {Map<string, Scan | undefined>} the changes that are not stored yet, by ID; undefined is a deletion */
   #unstored;
   #tabs = new BroadcastChannel(`dems-scans ${location.pathname}`);
   #isClosed = false;
@@ -37,7 +40,7 @@ export class Journal {
   constructor(store, user, signal) {
     this.store = store;
     this.user = user;
-    this.#unstored = unstoredByUser.get(user) ?? new Map();
+    this.#unstored = unstoredByUser.get(user) ?? changesLeftFor(user);
     unstoredByUser.set(user, this.#unstored);
     this.all = [...this.#unstored.values()].flatMap((scan) => scan ? structuredClone(scan) : []);
     this.#sort();
@@ -50,7 +53,9 @@ export class Journal {
 
   async load() {
     this.#isLoading = true;
-    const [stored] = await Promise.all([this.store.read('scans'), this.#write([])]);
+
+    // The write goes first, so that the read doesn't return scans whose deletion is still to be stored.
+    const [, stored] = await Promise.all([this.#write([]), this.store.read('scans')]);
     this.#isLoading = false;
     const scans = /** @type {unknown[]} */ (stored ?? []).filter(isScan);
     const known = new Set(this.all.map(({id}) => id)); // memory has a newer version, for example from another tab
@@ -122,7 +127,9 @@ export class Journal {
     const isStored = await this.store.write(
       written.length > 0 ? written.map(([id, scan]) => ['scans', id, scan]) : [['leases', 'probe', true]]);
     if (isStored) {
-      written.filter(([id, scan]) => this.#unstored.get(id) === scan).forEach(([id]) => this.#unstored.delete(id));
+      const upToDate = written.filter(([id, scan]) => this.#unstored.get(id) === scan).map(([id]) => id);
+      upToDate.forEach((id) => this.#unstored.delete(id));
+      dropHandedOver(this.user, upToDate);
     }
     if (isStored !== this.canStore) {
       this.canStore = isStored;
@@ -154,6 +161,21 @@ export class Journal {
   #sort() {
     this.all.sort((one, other) => one.number - other.number || one.time - other.time);
   }
+}
+
+/**
+ * changesLeftFor returns the changes of user that earlier pages had not stored when they closed.
+ * @param {string} user
+ * @returns {Map<string, Scan | undefined>}
+ */
+function changesLeftFor(user) {
+  const changes = new Map();
+  for (const [id, record] of handedOver(user)) {
+    if (record === null || isScan(record)) { // JSON has turned a deletion into null
+      changes.set(id, record ?? undefined);
+    }
+  }
+  return changes;
 }
 
 /**

@@ -221,8 +221,8 @@ function outcomeOf({kind, request}, ticket) {
     return 'not_checked_in';
   }
 
-  // A check-out that doesn't specify its check-in must not be uploaded late, because it could cancel a later return.
-  // Here, the check-in reached the list only after the scan.
+  // A check-out lacks checkedIn if the door learned of the check-in only after the scan. The server would apply it to
+  // whichever check-in the ticket has at the time of the upload, so the door rejects it. A second scan has checkedIn.
   if (request.checkedIn ? !isSameTime(request.checkedIn, ticket.checkedIn) : kind === 'out') {
     return 'other_check_in';
   }
@@ -273,12 +273,14 @@ export function settle(scans, scan, result) {
   const wasDue = scan.state === 'due';
   const expected = scan.ruling?.ticket?.checkedIn;
 
-  // Later scans don't wait for one whose guest was turned away, and an undo among them is of another door's check-in.
+  // These are the scans that depend on this one. If the door turned the guest away, there are none: a later undo then
+  // concerns the check-in that was the reason for that, and must not be redirected to this scan.
   const waiting = isTurnedAway(scan) ? [] : laterThan(scans, scan).filter(({state}) => state === 'due');
   scan.result = result;
   scan.state = 'closed';
 
-  // A guest who is leaving doesn't wait for the door's consent, and nobody waits for an undo. So their results stand.
+  // If the door has rejected a check-out or an undo, the server's result replaces that ruling. Only a rejected check-in
+  // keeps its ruling, because its guest has stayed outside whatever the server says.
   if (!wasDue && scan.kind !== 'in') {
     scan.ruling = undefined;
   }

@@ -61,7 +61,8 @@ export class Store {
 
   /**
    * lease reports whether holder is the one tab that may do the job called name, for the next few seconds. Web Locks
-   * would need HTTPS, and a tab that a phone has frozen would keep its lock. Without storage, tabs share no work.
+   * would need HTTPS, and a tab that a phone has frozen would keep its lock. If the storage fails, the result is
+   * true: a job that two tabs do is better than one that none does.
    * @param {string} name
    * @param {string} holder
    */
