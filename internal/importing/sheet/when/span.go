@@ -39,8 +39,8 @@ var (
 	afterDoors = regexp.MustCompile(`^(?:[\d:.]+ ?(?:[ap]m)? for|` +
 		`(?:doors?|einlass)\b.*\b(?:starts?|show|music|beginn)(?: at|:)?) (.+)$`)
 
-	// amOrPM matches the end of "7pm" and "10 a.m.". Its group is the a or the p.
-	amOrPM = regexp.MustCompile(`\d ?([ap])\.?m`)
+	// amOrPM matches "7pm" and "10:30 a.m.". Its groups are the hour, and the a or the p.
+	amOrPM = regexp.MustCompile(`(\d\d??)(?:[:.]?\d\d)* ?([ap])\.?m`)
 
 	// between matches what may stand between a start and an end.
 	between = regexp.MustCompile(` ?[-~/→] ?| (?:to|till?|until|through|bis|à|au|a|al|alle|hasta|tot|t/m) |` +
@@ -119,16 +119,26 @@ func isRangeInSomeYear(text string) bool {
 	return err == nil || errors.Is(err, errOtherWeekdays)
 }
 
-// parseAfterDoors reads the start of an event whose doors open earlier. In "7pm for 7:30" it is in the evening.
+// parseAfterDoors reads the start of an event whose doors open earlier. In "7pm for 7:30" it is in the evening, and
+// in "doors 11pm, show 1:00" it is after midnight.
+//
 // Only the opening time counts: the "pm" of an end, as in "doors 10am, start 11:00-1pm", is left to Settle.
 func parseAfterDoors(doors, start string, year int) (Span, error) {
-	half := amOrPM.FindStringSubmatch(doors)
-	opensAfterNoon := half != nil && half[1] == "p"
-
 	span, err := ParseSpan(start, year)
-	if clock := &span.Start.Clock; clock.IsOpen() && clock.Time < halfDay && opensAfterNoon {
-		*clock = Clock{clock.Time + halfDay, Marked}
+	opening := amOrPM.FindStringSubmatch(doors)
+	if opening == nil || opening[2] != "p" || !span.Start.Clock.IsOpen() {
+		return span, err
 	}
+
+	hour, _ := strconv.Atoi(opening[1]) // amOrPM has matched digits
+	opens := halfDay + time.Duration(hour%12)*time.Hour
+	starts := halfDay + span.Start.Clock.Time%halfDay
+
+	// A start that is only a little earlier stays in the evening, as in "doors 6-8pm, show 7:30".
+	if isAfterMidnight := opens-starts > halfDay/2; isAfterMidnight {
+		starts -= halfDay
+	}
+	span.Start.Clock = Clock{starts, Marked}
 	return span, err
 }
 

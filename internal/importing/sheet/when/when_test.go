@@ -133,6 +133,27 @@ func TestRanges(t *testing.T) {
 	}
 }
 
+func TestAStartIsNearTheOpeningOfTheDoors(t *testing.T) {
+	for text, want := range map[string]string{
+		"doors 11pm, show 1:00":        "01:00 >",
+		"doors 11pm, show 1am":         "01:00 >",
+		"doors 10.30 p.m., show 01:00": "01:00 >",
+		"11:30pm for 12:15":            "00:15 >",
+		"doors 1130pm, show 1:00":      "01:00 >",
+		"doors 11pm, show 1:00-3:00":   "01:00 > 03:00",
+		"doors 11pm, show 11:30":       "23:30 >",
+		"doors 12pm, show 12:30":       "12:30 >",
+		"doors 12:30pm, show 1:00":     "13:00 >",
+		"doors 1pm, show 9:00":         "21:00 >",
+		"doors 730pm, show 8:00":       "20:00 >",
+		"doors 6-8pm, show 7:30":       "19:30 >",
+	} {
+		if got := describe(text, 0); got != want {
+			t.Errorf("%q is %q, want %q", text, got, want)
+		}
+	}
+}
+
 func TestYearCompletesDates(t *testing.T) {
 	for text, want := range map[string]string{
 		"4 March": "2031-03-04 >", "Tue, Mar 4 7pm": "2031-03-04 19:00 >", "4/3": "2031-03-04 >",
