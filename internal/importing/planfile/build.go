@@ -130,10 +130,16 @@ func (b *builder) addLine(line *sheet.TextRow) error {
 		if isSpace(line.Cell(unmet)) {
 			b.leaveSpace(line)
 		}
+		if b.work > maxWork { // leaveSpace expands ranges of rows
+			return errTooManyPlaces
+		}
 		return nil
 	}
 
 	e, problem := b.readLine(line)
+	if problem != nil {
+		b.leaveSpace(line)
+	}
 	b.work += max(len(e.rows)-1, 0) * len(e.labels)
 	switch {
 	case b.work > maxWork && problem != nil:
@@ -143,7 +149,6 @@ func (b *builder) addLine(line *sheet.TextRow) error {
 	case problem != nil:
 		b.Problems.Add(problem)
 		b.losesPlaces = b.losesPlaces || !b.isTotal(line)
-		b.leaveSpace(line)
 		return nil
 	}
 
@@ -173,14 +178,20 @@ func (b *builder) leaveSpace(line *sheet.TextRow) {
 	if cmp.Or(b.checkPart(line, section, &name.section), b.checkPart(line, row, &name.row)) != nil {
 		return // no row has an invalid name
 	}
+	e := entry{rows: []string{name.row}}
+	if b.readRows(line, &e) != nil {
+		return
+	}
 
 	// Don't call firstSpelling, because a line that is left out must not decide how a name is spelled.
 	name.section = cmp.Or(b.spellings[spellingOf(section, name.section)], name.section)
-	if isNumber(name.row) {
-		name.row = cmp.Or(b.spellings[spellingOf(row, name.row)], name.row)
-	}
-	if r := b.byName[name]; r != nil {
-		r.aisle = true
+	for _, text := range e.rows {
+		if isNumber(text) {
+			text = cmp.Or(b.spellings[spellingOf(row, text)], text)
+		}
+		if r := b.byName[rowName{name.section, text}]; r != nil {
+			r.aisle = true
+		}
 	}
 }
 

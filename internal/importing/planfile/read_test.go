@@ -257,3 +257,18 @@ func TestAnAisleIsKeptHoweverItsRowIsWritten(t *testing.T) {
 		expectHall(t, file, "--only 'kind=seat'; "+want)
 	}
 }
+
+func TestAnOmittedLineLeavesAnAisleInEachOfItsRows(t *testing.T) {
+	const header = "rows,seats,kind\n"
+	for file, want := range map[string]string{
+		header + "A-B,1-3,seat\nA-B,-,aisle\nA-B,4-6,seat": "/A/1-3 | 4-6; /B/1-3 | 4-6",
+		header + "A-B,1-3,seat\nB-D,-,aisle\nA-B,4-6,seat": "/A/1-6; /B/1-3 | 4-6",
+		header + "2,1-3,seat\n2,-,aisle\n2,4-6,seat":       "/1/1-3 | 4-6; /2/1-3 | 4-6",
+	} {
+		expectHall(t, file, want, "column=rows=rows", "only=kind=seat")
+	}
+	expectHall(t, "rows,seats\nA-B,1-3\nA-B,#REF!\nA-B,4-6", "/A/1-3 | 4-6; /B/1-3 | 4-6", "column=rows=rows", "skip-invalid")
+
+	endless := header + "A-B,1-3,seat\n" + strings.Repeat("1-50000,-,aisle\n", 10)
+	expectWords(t, endless, "too many seats", "column=rows=rows", "only=kind=seat")
+}
