@@ -44,9 +44,14 @@ func (b *builder) drawTable() {
 	b.admit(drawing)
 }
 
-// frontSign returns the text "Front" on the side that the guests face, which a seat map without a drawing shows too.
-// Without --front that is the top, because face accepts no other table. It returns nil if the front is unknown, as for
-// a single row, or is in the middle, where there may be no room.
+// frontSign returns a "Front" label for the drawing, like the one on a seat map without a drawing. The label goes
+// beside the seats, on the side that --front specifies. The default is the top, because builder.face has already
+// rejected a table that faces another way and lacks the flag.
+//
+// It returns nil in three cases:
+//   - There is a single row and no --front, so the side is unknown.
+//   - The front is in the middle of the hall, where the label could cover seats.
+//   - The label would be beyond dems.MaxCoordinate.
 func (b *builder) frontSign(s scale, origin point) []dems.Shape {
 	const distance = 2 // steps from the places
 
