@@ -54,8 +54,8 @@ type Config struct {
 	MaxOperations   uint64 // default MaxOperations
 	BoxOffice       bool   // every second contended group has details, holds and waiting lists, which need level 2
 	// Settings are the cluster's initial settings, or nil below level 3. If they are set, most groups use custom IDs
-	// and a custom type, change dates, and rebook by title or to a specified event. With BoxOffice, a third of them
-	// also use parties, categories, orders, shops and doors.
+	// and a custom type, change dates, and rebook by title or to a specified event. With BoxOffice, a third of the
+	// contended groups also use parties, categories, orders, shops and doors.
 	Settings *dems.Settings
 	// Places needs level 4. With it the groups with orders also have plans, places, conditions on orders, replacements
 	// and check-outs, and a sale of orders sells numbered seats.

@@ -103,8 +103,8 @@ func (p *Plan) runOf(z *zone, g gap) []Place {
 	return row.Places[row.column(int(first.offset)):][:g.size]
 }
 
-// runAround returns the run around place in which isWanted accepts every other seat. It extends by no more than most
-// seats on each side. The caller must not change it.
+// runAround returns the run of place and its neighbours, for as long as isWanted accepts them. It extends by no more
+// than most seats on each side. The caller must not change it.
 func (p *Plan) runAround(place Place, most int, isWanted func(Place) bool) []Place {
 	row := p.rowOf(place)
 	column := row.column(p.offset(place))

@@ -51,8 +51,8 @@ export function aSeat(seats = 1) {
 }
 
 /**
- * merged combines parties with the same key, adding up seats, seat numbers and ticket types. All other fields come from
- * the first party of each group.
+ * merged combines parties with the same key, adding up seats, seat numbers and ticket types. The result is split if any
+ * of its parties is. All other fields come from the first party.
  * @template {Party} T
  * @param {T[]} parties
  * @param {(party: T) => string} keyFor

@@ -47,7 +47,7 @@ export class GuestPanel {
     return {...schedule, terms: hasTicketTypes ? await this.terms.of(ordered, known, signal) : {}};
   });
 
-  /** @type {Load<string, import('./finder.js').Seat[]>} similar names at the last opened event, if a search is empty */
+  /** @type {Load<string, import('./finder.js').Seat[]>} similar names at the last opened event, if nothing is found */
   similar = new Load(() => {
     const {bookings, holds, waits} = this.schedule.value ?? {};
     const isVain = bookings && [bookings, holds, waits].every((list) => !list?.length);

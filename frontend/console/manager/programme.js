@@ -162,7 +162,7 @@ class Run {
   }
 
   /**
-   * readOn reads the next page, as large as all earlier ones together, and returns its log index.
+   * readOn reads the next page, as large as all earlier ones together up to pageSize, and returns its log index.
    * @param {AbortSignal} signal
    */
   async readOn(signal) {

@@ -55,6 +55,6 @@ func Transport(path string, roots *x509.CertPool) *http.Transport {
 	return &http.Transport{DialTLSContext: dial, DisableCompression: true, MaxIdleConnsPerHost: idleConnections}
 }
 
-// idleConnections matches the number of connections that a front end serves at once, so that an import or a benchmark
+// idleConnections matches the number of requests that a front end serves at once, so that an import or a benchmark
 // can reuse all of its connections.
 const idleConnections = 4096

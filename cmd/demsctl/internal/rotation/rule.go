@@ -20,7 +20,7 @@ const (
 )
 
 // worth is the strongest reason for which the retention rule keeps a backup. When the disk is full, backups of the
-// lowest worth are deleted first.
+// lowest worth are deleted first. New backups also replace those soonest.
 type worth uint8
 
 const (
