@@ -534,8 +534,8 @@ func appendQuoted(dst []byte, text string) []byte {
 }
 
 // adviceForOwnEvent returns the message for a well-formed patch that the nodes rejected as malformed, for an event with
-// a custom ID. The patch must have conflicted with the event's stored fields, which are not known here, so the message
-// lists every conflict that this patch can cause. The receiver may be nil.
+// a custom ID. The patch either leaves the event without a date, or conflicts with its stored fields. Those are not
+// known here, so the message lists the causes that are possible for this patch. The receiver may be nil.
 func (p *Patch) adviceForOwnEvent() string {
 	sets := func(detail Parameter) bool { return p.Changes(detail) && p.Details.Has(detail) }
 	setsAlone := func(detail, other Parameter) bool { return sets(detail) && !p.Changes(other) }

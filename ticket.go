@@ -15,7 +15,7 @@ import (
 // Ticket is a ticket for one booked seat. If the enclosing value already identifies the event, customer or order, the
 // ticket omits those fields.
 type Ticket struct {
-	Number   uint64     `json:"ticket"` // the same as Seat.Number; it needs 64 bits
+	Number   uint64     `json:"ticket"` // the same as Seat.Number; needs 64 bits; reused after restoring a backup below level 9
 	Code     TicketCode `json:"code,omitzero"`
 	Event    EventKey   `json:"event,omitzero"`
 	Customer UserID     `json:"customer,omitzero"`

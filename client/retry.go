@@ -84,7 +84,8 @@ func turnedAway(refused *Error) bool {
 }
 
 // attemptFor calls attempt with the right time limit. Config.AttemptTimeout applies only if others is true, meaning
-// that there are other front ends to try. It doesn't cut short a running stream or a request that cannot be retried.
+// that there are other front ends to try. It doesn't cut short a request that cannot be retried, or a stream whose data
+// keeps arriving. For doStream, it limits how long the front end may be silent beyond r.quiet.
 func (c *Client) attemptFor(ctx context.Context, endpoint string, r *request, others bool) (*response, *failure) {
 	if !r.giveUpAt.IsZero() {
 		return c.attemptWatched(ctx, endpoint, r, others)

@@ -205,7 +205,8 @@ func (m *Machine) putZone(city dems.NamedCity, zone string) (done, refused strin
 		return done, ""
 	}
 
-	// This only advances the topology's index, for which a front end waits so that it can read its own change.
+	// This advances the registry's version and the topology's index. A front end waits for that index, so that it can
+	// read its own change.
 	m.setTopology(m.topology)
 	if done != "" {
 		return fmt.Sprintf("%s Its time zone is %s.", done, zone), ""

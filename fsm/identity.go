@@ -7,9 +7,10 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// A tag represents a user or an event in the digest. The tag of a short ID is the result of its Order method. Any other
-// tag is a hash of the ID's text, with the bit ownTag set. Tags are the same on all nodes. Nothing is identified by its
-// tag alone, so it does no harm if users find two names with the same tag.
+// A tag represents a user or an event in the digest. The tag is the result of its Order method, unless it has a custom
+// ID or a custom event type. Then the tag is a hash of its text, with the bit ownTag set. Tags are the same on all nodes.
+// No user or event is looked up by its tag alone, so two names with the same tag still have separate records. They do
+// share their count of failures; see hold_back.go.
 const ownTag = 1 << 63
 
 func userTag(user dems.UserID) uint64 {

@@ -44,9 +44,9 @@ func (m *Machine) fingerprintOf(command *dems.Command) uint64 {
 	return xxh3.HashSeed(m.buffers.encoded, keySeed)
 }
 
-// keyTable has all idempotency keys. A full table forgets a key of the user who has the most, so a user with less than
-// an equal share never loses a key to other people's traffic. A shop has shopShares shares. Keys that were stored at
-// level 1 have no known owner, and count as one user's.
+// keyTable has all idempotency keys. A full table forgets the oldest key of the user who has the most, taking those of
+// rejected requests first (see keyQueue). So a user with less than an equal share never loses a key to other people's
+// traffic. A shop has shopShares shares. Keys that were stored at level 1 have no known owner, and count as one user's.
 type keyTable struct {
 	queues     packed.Table[keyQueue] // one for each owner; none is empty
 	count      int

@@ -126,7 +126,7 @@ func groupAdjacent(bookings []movedBooking, hasPartySeating bool) (all []adjacen
 func (b movedBooking) wasBeside(other movedBooking) bool {
 	layout, these, those := b.event.plan().layout, b.places(), other.places()
 
-	// A run is a stretch of adjacent places. Combining the two lists reduces the number of runs only if two runs touch.
+	// A run is a stretch of adjacent places. Combining the two lists reduces the number of runs exactly when two runs touch.
 	return len(layout.Runs(slices.Concat(these, those))) < len(layout.Runs(these))+len(layout.Runs(those))
 }
 

@@ -17,7 +17,7 @@ type rank uint8
 const (
 	byNumber rank = iota // or by its code
 	byOrder
-	byWholeName // ranks higher, or nobody could find Li among all the names that contain it
+	byWholeName // precedes partial matches, or nobody could find Li among all the names that contain it
 	byPartOfName
 	byWholeNameInPast
 	byPartOfNameInPast
