@@ -102,6 +102,26 @@ func (c *comparison) joinPages(query cluster.Query) (joined dems.Result) {
 	}
 }
 
+// Each query is frozen alone, because another one could make Freeze protect what this one reads.
+func TestFrozenReadsOutlastACancellation(t *testing.T) {
+	for _, op := range []dems.Op{dems.ListBookings, dems.PreviewRemoval, dems.GetBookingSchedule} {
+		s := newHallTill(t)
+		s.raiseTo(cluster.Level6, 1)
+		s.ok(s.plan("TOR:main", dems.PlanRow{Places: "1-9"}), s.event("a", 9, dems.Details{Plan: "TOR:main"}))
+		s.ok(s.seats(dems.BookEvent, "bob", "a*2"))
+
+		query := cluster.Query{Kind: cluster.OperationQuery, Command: dems.Command{
+			Op: op, By: user(tillManager), Customer: s.user("bob"), Event: s.item("a").Event, Limit: dems.MaxPage,
+		}}
+		want := resultOf(t, s.machine.Query(&query))
+		frozen := s.machine.Freeze([]cluster.Query{query})
+		s.want(dems.OK, s.seats(dems.CancelEvent, "bob", "a")) // ok would take a snapshot, which protects everything
+		if got := resultOf(t, frozen.Query(&query)); got.Code != dems.OK || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: %s, with the difference\n%s", op, got.Code, difference(want, got))
+		}
+	}
+}
+
 // Every read whose cost grows with the state is declined once it is long, and only then.
 func TestBriefQueriesAreDeclinedByTheirCost(t *testing.T) {
 	s := newTill(t)

@@ -45,7 +45,7 @@ func (m *Machine) Freeze(queries []cluster.Query) Frozen {
 		switch q := &queries[i]; {
 		case q.Kind == cluster.RevocationsQuery:
 			frozen.revocations = revocations{newest: m.revocations.newest, held: *m.revocations.held.Copy()}
-		case q.Command.Op == dems.PreviewRemoval:
+		case q.Command.Op == dems.PreviewRemoval, q.Command.Op == dems.ListBookings: // both read the guests' bookings
 			m.generation++
 		case q.Command.Op == dems.GetBookingSchedule:
 			m.generation++
