@@ -13,7 +13,10 @@ import {needsCode} from './scan.js';
  */
 const unstoredByUser = new Map();
 
-addEventListener('pagehide', () => unstoredByUser.forEach((changes, user) => handOver(user, [...changes])));
+// A phone can close a hidden page without another event.
+const handOverAll = () => unstoredByUser.forEach((changes, user) => handOver(user, [...changes]));
+addEventListener('pagehide', handOverAll);
+document.addEventListener('visibilitychange', () => document.hidden && handOverAll());
 
 export class Journal {
   /** @type {Scan[]} the oldest first */
@@ -58,7 +61,9 @@ export class Journal {
     const [, stored] = await Promise.all([this.#write([]), this.store.read('scans')]);
     this.#isLoading = false;
     const scans = /** @type {unknown[]} */ (stored ?? []).filter(isScan);
-    const known = new Set(this.all.map(({id}) => id)); // memory has a newer version, for example from another tab
+
+    // Memory has a newer version of these, for example from another tab, or knows that they are deleted.
+    const known = new Set([...this.all.map(({id}) => id), ...this.#unstored.keys()]);
 
     const isNews = stored !== null || !this.isUnread;
     this.isUnread = stored === null;

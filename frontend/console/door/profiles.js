@@ -4,6 +4,7 @@ import {Credentials} from '../common/credentials.js';
 import {roleOf} from '../common/ids.js';
 import {Session} from '../common/session.js';
 import {device, doorsKey, tab} from '../common/storage.js';
+import {handedOver} from './handover.js';
 import {uninstall} from './install.js';
 import {isScan} from './journal.js';
 import {deletionOf} from './lists.js';
@@ -110,7 +111,8 @@ export async function sweep(store) {
 
   // A door with waiting scans still has to open, or nobody would see them.
   for (const {user} of profiles().filter((profile) => hasPassed(profile.overAt, profile.user))) {
-    if (!(await storedScans(store)).some((scan) => scan.user === user && scan.state === 'due')) {
+    const isHandedOver = handedOver(user).length > 0;
+    if (!isHandedOver && !(await storedScans(store)).some((scan) => scan.user === user && scan.state === 'due')) {
       removeProfile(user);
     }
   }
