@@ -35,10 +35,14 @@ func nodePercent(m heapSizes) int { return collectorPercent(m.live, m.scanned) }
 // With a hard limit, it would only collect garbage, and its unanswered requests would then fill the whole memory.
 const minFrontEndPercent = 35
 
+// frontEndGarbage is the garbage in bytes that a front end allows beyond half of its live memory. A crowd's connections
+// are most of that memory, and doubling it would save little processor time.
+const frontEndGarbage = 96 << 20
+
 // frontEndPercent returns the GOGC with which heap and stacks stay within budget, but at most Go's default.
 func frontEndPercent(m heapSizes, budget uint64) int {
 	used := max(1, m.live+m.stacks)
-	room := min(budget-min(used, budget), used)
+	room := min(budget-min(used, budget), used, frontEndGarbage+used/2)
 	return int(max(100*room/used, minFrontEndPercent))
 }
 

@@ -22,7 +22,7 @@ func TestCollectorPercent(t *testing.T) {
 }
 
 func TestFrontEndPercent(t *testing.T) {
-	for mebibytes, want := range map[uint64]int{0: 100, 320: 100, 400: 60, 600: minFrontEndPercent, 5000: minFrontEndPercent} {
+	for mebibytes, want := range map[uint64]int{0: 100, 192: 100, 320: 80, 400: 60, 600: minFrontEndPercent, 5000: minFrontEndPercent} {
 		if got := frontEndPercent(heapSizes{live: mebibytes << 19, stacks: mebibytes << 19}, 640<<20); got != want {
 			t.Errorf("%d MiB: %d %%, want %d", mebibytes, got, want)
 		}
