@@ -97,6 +97,7 @@ func (h *Handler) prioritize(x *exchange, who admission.Caller) error {
 		// may be asking for a visitor who has no list yet.
 		x.header.Set("Retry-After", refreshAfterSeconds)
 		return errTooManyVisitors
+	case x.route.path == identityPath: // it is cheap, and a page that is loading would wait in the queue twice
 	case x.route.join != nil, x.who.Role == access.Customer && x.route.method == http.MethodGet:
 		return h.gate.Poll(x.request.Context(), who)
 	}

@@ -122,6 +122,13 @@ func TestEachRankHasReservedRequests(t *testing.T) {
 	}
 }
 
+func TestDoorSignsInWhileVisitorsAreRejected(t *testing.T) {
+	h := newRESTTest(new(restFake), withTokens)
+	takeAll(h, admission.Requests, inProgress.All-2*inProgress.Reserved)
+	expectStatus(t, h, validCalls["getIdentity"].bearing("customer-token"), 429)
+	expectStatus(t, h, validCalls["getIdentity"].bearing("door-token"), 200)
+}
+
 func TestPollsThroughAProxyLeaveConnectionsFree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newRESTTest(&restFake{answer: func(_ context.Context, command dems.Command) (frontend.Reply, error) {

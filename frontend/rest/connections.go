@@ -1,11 +1,14 @@
 package rest
 
-import "dems/internal/network/connlimit"
+import (
+	"dems/frontend/rest/internal/admission"
+	"dems/internal/network/connlimit"
+)
 
 const (
 	// maxConnections is the most connections that a server keeps open, provided it has enough file descriptors and
 	// memory (see capacity).
-	maxConnections = 16384
+	maxConnections = admission.MaxConnections
 	// maxOfAddress is how many connections one address may have.
 	maxOfAddress = 1024
 	// spareDescriptors is how many file descriptors clients cannot take. A front end needs them to look

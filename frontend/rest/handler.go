@@ -260,6 +260,8 @@ func (h *Handler) dispatch(x *exchange) error {
 // identify authenticates the caller, unless the route is open to everybody or the request is admitted anonymously.
 func (h *Handler) identify(x *exchange) error {
 	switch {
+	case x.route.path == identityPath && h.config.Verify != nil && x.request.Header["Authorization"] != nil:
+		// The token is optional here. But this is a door's first request, which must not wait among the visitors'.
 	case x.route.may == everybody:
 		return nil
 	case h.public.covers(x):

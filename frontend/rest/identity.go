@@ -104,6 +104,9 @@ func (a *authenticator) checkToken(x *exchange) (access.Identity, error) {
 	return a.check(x.token)
 }
 
+// identityPath needs no token, but checks one that is sent.
+const identityPath = "/v1/identity"
+
 // identityBody is the response to GET /v1/identity.
 type identityBody struct {
 	Authentication string    `json:"authentication"` // token or off
@@ -134,9 +137,6 @@ func (a *authenticator) identity(ctx context.Context, x *exchange) error {
 		return x.encode(identityBody{Authentication: "off", Faults: a.faults, PublicEvents: a.publicEvents, venue: a.venue})
 	case x.request.Header["Authorization"] == nil:
 		return x.encode(a.anonymousIdentity(ctx))
-	}
-	if err := a.identify(x); err != nil {
-		return err
 	}
 	body := identityBody{Authentication: "token", Name: x.who.Name, Role: x.who.Role.String(), Expires: x.who.Expires}
 	if people.has(x.who.Role) {

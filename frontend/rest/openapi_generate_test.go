@@ -42,9 +42,6 @@ func TestOpenAPIIsGenerated(t *testing.T) {
 	}
 }
 
-// identityPath needs no token, but checks one that is sent.
-const identityPath = "/v1/identity"
-
 // describeRoute describes r for the generator, following the route table and the checks in Handler.dispatch.
 func describeRoute(r *route) openapi.Route {
 	described := openapi.Route{

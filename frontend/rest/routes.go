@@ -128,7 +128,7 @@ func (h *Handler) otherRoutes() []route {
 		{method: http.MethodGet, path: "/v1/snapshot", may: readers, large: true, stream: true, audited: true,
 			parameters: []string{"history"}, serve: h.backups.snapshot, limits: limits{admission.Backups}},
 
-		{method: http.MethodGet, path: "/v1/identity", may: everybody, serve: h.authenticator.identity},
+		{method: http.MethodGet, path: identityPath, may: everybody, serve: h.authenticator.identity},
 		{method: http.MethodGet, path: "/openapi.json", may: everybody, serve: h.serveOpenAPI},
 		{method: http.MethodGet, path: "/livez", may: everybody, health: true, serve: serveLive},
 		{method: http.MethodGet, path: "/readyz", may: everybody, health: true, parameters: []string{"verbose"},

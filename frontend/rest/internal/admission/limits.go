@@ -45,6 +45,8 @@ const (
 	// It slows down a client that ignores Retry-After, so that such a client costs little even if it keeps uploading
 	// files.
 	RefusalPause = 250 * time.Millisecond
+	// MaxConnections is the most connections that a front end keeps, however much memory it has.
+	MaxConnections = 16384
 	// StallTimeout is how long a client may take to read one piece of a large response while other requests are waiting
 	// for a slot.
 	StallTimeout = time.Second

@@ -5,14 +5,19 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"dems/internal/wait"
 )
 
 const (
-	// backlog is the number of requests in progress that fills the batches, so that more would only make each order and
-	// ticket scan wait longer. It exceeds the limit for one customer or address, so neither can cause a backlog alone.
-	backlog = 640
+	// backlog is the number of requests being served that fills the batches, so that more would only make each order and
+	// ticket scan wait longer.
+	backlog = 384
 	// backlogShare divides the size of a round during a backlog.
 	backlogShare = 24
+	// orderlyTime is the longest that all polls queue after a backlog. Clients that poll without a pause never let the
+	// queue run empty.
+	orderlyTime = 500 * time.Millisecond
 	// waitingShare determines the part of a full round that goes to waiting polls: one third. The remainder admits new
 	// polls directly. Waiting makes a poll a fifth more expensive, so it is better for a few to wait long than for all to
 	// wait briefly.
@@ -23,6 +28,11 @@ const (
 	// idleRound is how often a round with waiting polls is checked. If no write is in progress then, the round ends. It
 	// is roughly how long a busy Go process takes to notice that another write has arrived.
 	idleRound = 10 * time.Millisecond
+	// scriptInterval is the least time between two rounds that serve scripts. A round can be as short as a millisecond, so
+	// a small part of every round would still add up to most of the processor.
+	scriptInterval = 50 * time.Millisecond
+	// scriptPause delays each rejection of a script, which costs as much as a poll and would be retried immediately.
+	scriptPause = time.Second
 )
 
 // rounds enforces the limits Polls and WaitingPolls, which keep visitors' reads from delaying writes.
@@ -47,9 +57,12 @@ type rounds struct {
 	queue    list.List      // of *waitingPoll, the oldest first
 	waiting  map[string]int // how many polls each caller has in the queue
 	isTimed  bool           // a timer is going to call check
-	// isOrderly makes every poll queue, from a backlog until the queue has been served. A full round would cause the next
-	// backlog.
-	isOrderly bool
+	// Until orderlyUntil, every poll queues, because a full round would cause the next backlog. A backlog sets it, and it
+	// is cleared when the queue has been served.
+	orderlyUntil time.Time
+
+	lastWrite     time.Time // when a write last ended a round
+	scriptsServed time.Time // when the last round began that served scripts
 }
 
 type waitingPoll struct {
@@ -63,7 +76,11 @@ type waitingPoll struct {
 func (g *Gate) Poll(ctx context.Context, who Caller) error {
 	poll, err := g.rounds.join(who)
 	if err != nil {
-		g.noteRefusal(ctx, WaitingPolls, who.Name)
+		if !who.IsAddress && g.rounds.isScript(who) { // an address may be a proxy, which needs its connection back
+			wait.For(ctx, scriptPause)
+		} else {
+			g.noteRefusal(ctx, WaitingPolls, who.Name)
+		}
 		return err
 	}
 	if poll == nil {
@@ -79,8 +96,9 @@ func (g *Gate) Poll(ctx context.Context, who Caller) error {
 	}
 }
 
-// IsBacklogged reports whether so many requests are in progress that more visitors would only make them wait longer.
-func (g *Gate) IsBacklogged() bool { return len(g.quotas[Requests].all) >= backlog }
+// IsBacklogged reports whether so many requests are being served that more visitors would only make them wait longer.
+// Requests that wait behind their own caller's don't count, so one customer can't cause a backlog.
+func (g *Gate) IsBacklogged() bool { return g.quotas[Served].holders.Load() >= backlog }
 
 // join adds a poll from who to the queue. Both results are nil if the poll may proceed immediately.
 func (r *rounds) join(who Caller) (*waitingPoll, error) {
@@ -88,10 +106,10 @@ func (r *rounds) join(who Caller) (*waitingPoll, error) {
 	defer r.mu.Unlock()
 
 	if r.writes > 0 && r.isBacklogged() {
-		r.isOrderly = true
+		r.orderlyUntil = time.Now().Add(orderlyTime)
 	}
 	switch {
-	case r.isOrderly:
+	case time.Until(r.orderlyUntil) > 0, r.isScriptLocked(who):
 	case r.writes == 0:
 		return nil, nil
 	case r.size < Limits[Polls].All && r.admitted[who.Name] < Limits[Polls].limitFor(who):
@@ -106,7 +124,7 @@ func (r *rounds) join(who Caller) (*waitingPoll, error) {
 	most := r.capacity()
 	if who.IsProxied {
 		// A proxy needs a connection for each request, so a full queue would leave none for a door's scan.
-		most /= 2
+		most = min(most, MaxConnections) / 2
 	}
 	if r.queue.Len() >= most {
 		return nil, row.refusal(ofAll, most)
@@ -117,6 +135,18 @@ func (r *rounds) join(who Caller) (*waitingPoll, error) {
 	r.waiting[who.Name]++
 	r.watchLocked()
 	return poll, nil
+}
+
+func (r *rounds) isScript(who Caller) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.isScriptLocked(who)
+}
+
+// isScriptLocked reports whether who competes with writes, and has more polls waiting than a round admits of one caller.
+// That stays true in the short gaps between writes, which a script would otherwise fill with its polls.
+func (r *rounds) isScriptLocked(who Caller) bool {
+	return r.waiting[who.Name] > Limits[Polls].limitFor(who) && (r.writes > 0 || time.Since(r.lastWrite) < longestRound)
 }
 
 func (r *rounds) countLocked(who Caller) {
@@ -161,6 +191,7 @@ func (r *rounds) endWrite(number uint64) {
 
 	r.writes--
 	if number == r.number {
+		r.lastWrite = time.Now()
 		r.advanceLocked()
 	}
 }
@@ -174,10 +205,16 @@ func (r *rounds) advanceLocked() {
 	r.size = 0
 	clear(r.admitted)
 
+	servesScripts := r.began.Sub(r.scriptsServed) >= scriptInterval
+	if servesScripts {
+		r.scriptsServed = r.began
+	}
+
 	row := &Limits[Polls]
 	most := row.All / waitingShare
 	if r.writes > 0 && r.isBacklogged() {
 		most = row.All / backlogShare
+		r.orderlyUntil = r.began.Add(orderlyTime)
 	}
 	for next := r.queue.Front(); next != nil; {
 		poll := next.Value.(*waitingPoll)
@@ -187,13 +224,14 @@ func (r *rounds) advanceLocked() {
 		if !isOverdue && r.size >= most {
 			return
 		}
-		if isOverdue || r.admitted[poll.who.Name] < row.limitFor(poll.who) {
+		hasTurn := servesScripts || !r.isScriptLocked(poll.who)
+		if isOverdue || hasTurn && r.admitted[poll.who.Name] < row.limitFor(poll.who) {
 			r.countLocked(poll.who)
 			r.removeLocked(poll)
 			close(poll.admitted)
 		}
 	}
-	r.isOrderly = false // any polls that are left only wait for their own callers
+	r.orderlyUntil = time.Time{} // any polls that are left only wait for their own callers
 }
 
 // watchLocked ensures that rounds end while polls are waiting, even if no write completes.

@@ -52,7 +52,7 @@ func (c *crowd) write(count int) (complete func()) {
 		go func() {
 			pass := c.gate.Pass(Caller{IsShop: true})
 			defer pass.Close()
-			_ = pass.Enter(ctx, Requests)
+			_ = pass.Enter(ctx, Requests, Served)
 			_ = pass.Do(ctx, []dems.Command{{Op: dems.BookEvent}}, func(context.Context) (bool, error) {
 				<-ctx.Done()
 				return false, nil
@@ -126,19 +126,78 @@ func TestNoPollOvertakesTheQueueOfABacklog(t *testing.T) {
 	})
 }
 
+func TestQueueThatOutlastsItsBacklogIsOvertaken(t *testing.T) {
+	withCrowd(t, func(c *crowd) {
+		c.write(backlog - 1)
+		complete := c.write(1)
+		c.poll(2 * Limits[Polls].All)
+		complete()
+		time.Sleep(orderlyTime)
+		c.expect("in three rounds", 2*Limits[Polls].All/waitingShare+Limits[Polls].All/backlogShare, 0)
+		c.poll(1)
+		c.expect("while the others still wait", 1, 0)
+	})
+}
+
 func TestLoopingCallerDelaysOnlyItself(t *testing.T) {
 	for _, who := range []Caller{{Name: "script"}, {Name: "192.0.2.1", IsAddress: true}} {
 		withCrowd(t, func(c *crowd) {
 			perRound, waiting := Limits[Polls].limitFor(who), Limits[WaitingPolls].limitFor(who)
 			c.write(1)
 			c.pollAs(c.t.Context(), who, perRound+waiting+3)
-			c.expect(who.Name, perRound, 3)
+			rejectedAtOnce := 0
+			if who.IsAddress {
+				rejectedAtOnce = 3
+			}
+			c.expect(who.Name, perRound, rejectedAtOnce)
 			c.poll(10)
 			c.expect("other visitors", 10, 0)
 			time.Sleep(longestRound)
 			c.expect("in the next round", perRound, 0)
+			time.Sleep(scriptPause - longestRound)
+			c.expect("after the pause", perRound*int(scriptPause/longestRound-1), 3-rejectedAtOnce)
 		})
 	}
+}
+
+func TestQuickWritesDoNotSpeedUpAScript(t *testing.T) {
+	withCrowd(t, func(c *crowd) {
+		script, perRound := Caller{Name: "script"}, Limits[Polls].One
+		complete := c.write(1)
+		c.pollAs(c.t.Context(), script, Limits[WaitingPolls].One)
+		complete()
+		c.expect("in the first round", perRound, 0)
+		c.pollAs(c.t.Context(), script, 1)
+		c.expect("between two writes", 0, 0)
+
+		for range 2 * scriptInterval / time.Millisecond {
+			time.Sleep(time.Millisecond)
+			c.write(1)()
+		}
+		c.expect("in two intervals", 2*perRound, 0)
+
+		time.Sleep(longestRound + time.Millisecond)
+		c.served.Store(0)
+		c.pollAs(c.t.Context(), script, 100)
+		c.expect("after the writes", 100, 0)
+	})
+}
+
+func TestOneCustomersRequestsAreNoBacklog(t *testing.T) {
+	withCrowd(t, func(c *crowd) {
+		for range Limits[Requests].One {
+			go func() {
+				pass := c.gate.Pass(Caller{Name: "script"})
+				_ = pass.Enter(c.t.Context(), Requests, Served)
+			}()
+		}
+		c.write(backlog - Limits[Served].One - 1)
+		c.poll(1)
+		c.expect("below a backlog", 1, 0)
+		c.write(1)
+		c.poll(1)
+		c.expect("in a backlog", 0, 0)
+	})
 }
 
 func TestVisitorsPassAScriptInTheQueue(t *testing.T) {
@@ -171,6 +230,19 @@ func TestAbandonedPollsFreeTheirMemory(t *testing.T) {
 		c.expect("in their places", capacity, 0)
 		if left := c.gate.rounds.waiting; len(left) > 0 {
 			c.t.Errorf("callers are still counted: %v", left)
+		}
+	})
+}
+
+func TestProxiedPollsLeaveConnectionsFreeOnALargeServer(t *testing.T) {
+	withCrowd(t, func(c *crowd) {
+		c.gate.rounds.capacity = func() int { return 10 * MaxConnections }
+		c.write(backlog)
+		for i := range MaxConnections/2 + 1 {
+			_, err := c.gate.rounds.join(Caller{Name: strconv.Itoa(i), IsProxied: true})
+			if (err == nil) != (i < MaxConnections/2) {
+				c.t.Fatalf("poll %d got the error %v", i, err)
+			}
 		}
 	})
 }

@@ -58,6 +58,7 @@ type quota struct {
 	row     *Row
 	all     semaphore
 	waiting atomic.Int32 // how many requests are waiting for the semaphore all
+	holders atomic.Int32 // how many requests are between take and release
 
 	mu     sync.Mutex
 	shares map[string]*share // by the caller's name
@@ -100,6 +101,7 @@ func (q *quota) take(ctx context.Context, who Caller, ready func(*share) error) 
 		q.unregister(who, s)
 		return nil, err
 	}
+	q.holders.Add(1)
 	return s, nil
 }
 
@@ -119,6 +121,7 @@ func (q *quota) enterAll(ctx context.Context, who Caller) error {
 
 // release undoes take, which has returned s.
 func (q *quota) release(who Caller, s *share) {
+	q.holders.Add(-1)
 	q.all.leave()
 	s.own.leave()
 	q.unregister(who, s)
