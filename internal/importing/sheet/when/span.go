@@ -135,7 +135,7 @@ func parseAfterDoors(doors, start string, year int) (Span, error) {
 	starts := halfDay + span.Start.Clock.Time%halfDay
 
 	// A start that is only a little earlier stays in the evening, as in "doors 6-8pm, show 7:30".
-	if isAfterMidnight := opens-starts > halfDay/2; isAfterMidnight {
+	if isAfterMidnight := opens-starts > 3*time.Hour; isAfterMidnight {
 		starts -= halfDay
 	}
 	span.Start.Clock = Clock{starts, Marked}

@@ -136,6 +136,7 @@ func TestRanges(t *testing.T) {
 func TestAStartIsNearTheOpeningOfTheDoors(t *testing.T) {
 	for text, want := range map[string]string{
 		"doors 11pm, show 1:00":        "01:00 >",
+		"doors 9pm, show 3:00":         "03:00 >",
 		"doors 11pm, show 1am":         "01:00 >",
 		"doors 10.30 p.m., show 01:00": "01:00 >",
 		"11:30pm for 12:15":            "00:15 >",
