@@ -27,7 +27,7 @@ const (
 	arenaTickets = 20_000
 	arenaDoors   = 50
 	scanInterval = time.Minute / 25
-	listInterval = 5 * time.Second // as in the console
+	listInterval = 4 * time.Second // as in the console
 )
 
 // arena is an event with numbered seats and ticket types, whose guests are arriving.

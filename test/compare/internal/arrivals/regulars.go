@@ -12,7 +12,10 @@ import (
 	"dems/internal/wait"
 )
 
-const tonightPath = "/v1/events/seminar/TOR:tonight"
+const (
+	tonightPath  = "/v1/events/seminar/TOR:tonight"
+	tonightOrder = `{"items":[{"eventType":"seminar","eventID":"TOR:tonight","seats":1}]}`
+)
 
 var ticketCode = regexp.MustCompile(`"code":"\w+"`)
 
@@ -66,8 +69,7 @@ func (r *regulars) serveGuest(ctx context.Context, s *Service) {
 		defer r.door.link.disconnect()
 	}
 
-	sold := r.shop.ask(ctx, &s.Orders, http.MethodPut, fmt.Sprintf("/v1/customers/TORC:guest-%s/orders/1", rand.Text()),
-		`{"items":[{"eventType":"seminar","eventID":"TOR:tonight","seats":1}]}`)
+	sold := r.shop.ask(ctx, &s.Orders, http.MethodPut, fmt.Sprintf("/v1/customers/TORC:guest-%s/orders/1", rand.Text()), tonightOrder)
 	code := ticketCode.Find(sold)
 	if code == nil {
 		return // the failure has been counted
