@@ -18,6 +18,15 @@ func (l *Limiter) isLimitedByMemoryLocked(p *pool) bool {
 	return p == l.all && p.limit < l.limits.Total
 }
 
+// addressLimitLocked returns how many connections one address may have. Busy connections never give way, so with
+// little memory, one script could otherwise keep everybody else out.
+func (l *Limiter) addressLimitLocked() int {
+	if l.isLimitedByMemoryLocked(l.all) {
+		return min(l.limits.OfAddress, l.all.limit/2)
+	}
+	return l.limits.OfAddress
+}
+
 // shrinkLocked closes one unused connection if there are more than the capacity, as there are after it has fallen.
 func (l *Limiter) shrinkLocked() {
 	l.resizeLocked()

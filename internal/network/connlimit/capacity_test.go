@@ -78,6 +78,13 @@ func TestConnectionsFollowTheCapacity(t *testing.T) {
 	})
 }
 
+func TestOneAddressCannotFillASmallServer(t *testing.T) {
+	s := newSmallServer(12)
+	s.limits.OfAddress = 100
+	expectOpen(t, "a script", s.connect(20, crowdHost, http.StateActive), 6)
+	expectOpen(t, "another address", s.connect(6, venueHost, http.StateActive), 6)
+}
+
 func TestBurstDisplacesFewVisitors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSmallServer(muteShare)

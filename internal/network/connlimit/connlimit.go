@@ -161,8 +161,9 @@ func (l *Limiter) countAddressLocked(known *connection, remote net.Addr) bool {
 
 	own := l.addresses[address]
 	if own == nil {
-		own = &pool{limit: l.limits.OfAddress, address: address}
+		own = &pool{address: address}
 	}
+	own.limit = l.addressLimitLocked()
 	if !l.enterLocked(known, &known.ofAddress, own) {
 		return false
 	}
