@@ -140,7 +140,12 @@ func answerWith(status int, mediaType, body string) proxyFault {
 }
 
 func answerHTML(status int) proxyFault {
-	return answerWith(status, "text/html", "<h1>"+http.StatusText(status)+"</h1>")
+	return answerWith(status, "text/html", plainPage(http.StatusText(status)))
+}
+
+// plainPage has an icon, because Chromium would otherwise request /favicon.ico, which is outside the site's path.
+func plainPage(heading string) string {
+	return `<link rel="icon" href="data:,"><h1>` + heading + "</h1>"
 }
 
 func answerProblem(status int, code string) proxyFault {

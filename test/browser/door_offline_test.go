@@ -637,7 +637,7 @@ func testDoorServiceWorker(t *testing.T, v *venue) {
 	}
 
 	// With a network, the server's page wins.
-	v.setNetwork(answerWith(http.StatusOK, "text/html", "<h1>Another version</h1>"))
+	v.setNetwork(answerWith(http.StatusOK, "text/html", plainPage("Another version")))
 	w.do(chromedp.Reload())
 	w.shows("Another version")
 }
