@@ -24,8 +24,8 @@ type Config struct {
 	// is unresponsive or not ready. It cannot do that if it uses a proxy or if RoundTripper is set.
 	Endpoints []string
 	// User is the user that the client acts as. It determines the user log's file name, and is sent in the Dems-User
-	// header if authentication is off. It is required for operations such as BookEvent, and can be zero for all other
-	// requests.
+	// header if authentication is off. It is required for operations such as BookEvent, unless Token is set and UserLog
+	// is nil. It can be zero for all other requests.
 	User dems.UserID
 	// Token returns the bearer token for a user's operations. For all other requests, such as those for the cluster
 	// status, incidents and backups, it is called with the zero user. It is called before every attempt. Leave it nil
@@ -42,7 +42,7 @@ type Config struct {
 	// retrying until Timeout, so that it can wait out a restart of its only front end.
 	FailFast bool
 	// AttemptTimeout limits how long the client waits for one front end if there is another one to try. The default is
-	// 3 s. The last front end gets all the remaining time.
+	// 3 s. If there is only one to try, it gets all the remaining time.
 	AttemptTimeout time.Duration
 	// MinBackoff is the initial pause after all front ends have been tried without success. The pause doubles each
 	// time, up to 1 s, and is randomly shortened by up to half. The default is 50 ms.

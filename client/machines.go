@@ -37,7 +37,7 @@ func (c *Client) onMachine(
 	ctx context.Context, endpoint string, patience time.Duration, attempt func(context.Context) *failure,
 ) *failure {
 	ctx, end := c.names[endpoint].Watch(ctx, patience)
-	defer end(machines.Answered) // deferred, because attempt can run the caller's code, which may panic
+	defer end(machines.Answered) // stops the checks even if the caller's code panics in attempt
 	failed := attempt(ctx)
 
 	switch {

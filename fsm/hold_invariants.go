@@ -16,7 +16,7 @@ func (m *Machine) checkHoldsAndWaits() error {
 		}
 	}
 
-	holds, waits := m.Claims()
+	holds, waits := m.Claims() // the totals of all events, which must equal those of all customers
 	for _, c := range m.customers.All() {
 		m.pace.count()
 		holds -= c.holds().Len()
@@ -61,6 +61,7 @@ func (m *Machine) checkHoldsAndWaitsOf(e *event) error {
 		}
 
 		_, isIndexed := findSeat(c.holds(), e.seatKey(c.id), h)
+		// A hold in an order cannot be a waiting-list offer. Any other hold must account for all the customer's seats at e.
 		isItem, isAlone := h.inOrder && !h.offer, !h.inOrder && c.seatsOf(e) == int(h.seats)
 		isPossible := h.seats > 0 && (isItem || isAlone)
 		if !isIndexed || !isPossible || h.number != number || number > m.lastHoldOrWait {

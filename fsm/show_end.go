@@ -10,16 +10,16 @@ import (
 	"dems/internal/feature"
 )
 
-// From level 8 on, closeAtEnd closes the sales of an event when it ends in its city. That is not stored, but derived
-// from the event, the offsets of the city's zone and the confirmed time. All times here are in minutes since 1970, and
-// a local one is what the city's clocks show.
+// From level 8 on, the closeAtEnd setting closes an event's sales when it ends, in its city's time zone. Whether they are
+// closed is not stored, but derived from the event, the zone's offsets and the confirmed time. All times here are in
+// minutes since 1970, and a local one is what the city's clocks show.
 
 func (t confirmedTime) minute() int64 { return int64(t.atLeast / 60_000) }
 
 // endRule returns the rule by which events end at the current level.
 func (s *state) endRule() ending.Rule { return ending.RuleAt(s.Level()) }
 
-// beginOneEnd prepares the state for level 9, which changes the rule for when an event ends to next. It moves the affected
+// beginOneEnd prepares the state for next, the rule by which events end from level 9 on. It moves the affected
 // listings and timers. Both are looked up by the event's end, so one that stayed under the old end could never be removed.
 func (m *Machine) beginOneEnd(next ending.Rule) {
 	previous := m.endRule()

@@ -3,7 +3,8 @@ package quorum
 import "dems/cluster"
 
 // isIntact reports whether the Raft log of the node id, which has sent a status, can be relied on. A node that has not
-// said so does not count: one lost response must not cost the last copy on a disk.
+// reported whether its log was deleted does not count as intact. Otherwise, if that report were lost, the leader could
+// replace the only node that still has the data on disk.
 func (v *View) isIntact(id cluster.NodeID) bool { return !v.Deleted[id] && !v.Unverified[id] }
 
 // CanReplaceDeleted reports whether the node id, whose Raft log was deleted, can be replaced now. Unlike CannotSpare,

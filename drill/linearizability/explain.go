@@ -15,8 +15,8 @@ import (
 // Violation is a group whose history no ordering explains.
 type Violation struct {
 	Group int
-	// AlongLog means that no ordering that follows the log explains the history, as one would on a correct server. The
-	// search among all other orderings was undecided.
+	// AlongLog means that the responses cannot be explained with the writes in log order, which a correct server follows.
+	// The search among all other orderings was undecided.
 	AlongLog bool
 	// The following fields are set only for the first maxExplained violations.
 	Operations  []history.Operation // that have to be explained

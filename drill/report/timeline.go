@@ -32,10 +32,10 @@ func (p coordinate) String() string {
 	return strings.TrimSuffix(strconv.FormatFloat(float64(p), 'f', 1, 64), ".0")
 }
 
-// timeline draws what a report has over time.
+// timeline provides the data for the report's plot of throughput, latency and incidents over time.
 type timeline struct {
 	*Report
-	Kinds  []string // of incidents that there are, in their usual order; each has a lane
+	Kinds  []string // those that occurred, in the order of cluster.IncidentKinds; each has a lane
 	Bottom int
 }
 
@@ -104,7 +104,7 @@ func (t *timeline) Peak() int {
 	return int(peak)
 }
 
-// Ticks returns 6 to 15 marks of the time axis.
+// Ticks returns evenly spaced marks for the time axis, usually 6 to 15.
 func (t *timeline) Ticks() []mark {
 	step := 0.1
 	for _, next := range []float64{0.2, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200,
@@ -144,7 +144,7 @@ func (t *timeline) Throughput() plot {
 			if count > 0 {
 				height := s.rate(count) * scale
 				top -= height
-				seen := max(height, float64(part*2)) // a single failure has to be seen
+				seen := max(height, float64(part*2)) // keeps a single read or failure visible
 				fmt.Fprintf(&columns[part], "M%v %vh%vv%vh-%vz", x, coordinate(top+height-seen), width, coordinate(seen), width)
 			}
 		}
@@ -206,7 +206,7 @@ func (t *timeline) Latency() plot {
 	return p
 }
 
-// decade writes a power of ten of milliseconds.
+// decade formats 10^exponent milliseconds as an axis label, such as "100 µs" or "1 s".
 func decade(exponent int) string {
 	switch {
 	case exponent < 0:

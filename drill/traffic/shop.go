@@ -29,16 +29,16 @@ type shop struct {
 	tickets []dems.Ticket // with event, customer and code
 }
 
-// newShop returns the shop of a group with a programme. Its events have the same type and city, so a removal can move
-// bookings between them.
+// newShop returns the shop of g, which must use custom IDs (g.programme is not nil). Its events have the same type
+// and city, so a removal can move bookings between them.
 func newShop(g *group) *shop {
 	first := g.events[0]
 	isOther := func(e dems.EventKey) bool { return !e.SameType(first) || e.ID.City != first.ID.City }
 	return &shop{name: g.programme.name, events: slices.DeleteFunc(slices.Clone(g.events), isOther)}
 }
 
-// learn remembers the order and the tickets of a response. The history has that response by now, which the model of the
-// rules needs before a request names one of the tickets.
+// learn remembers the order and the tickets of a response. The response must already be in the history, because the
+// linearizability model must see a ticket issued before a request uses it.
 func (s *shop) learn(k *task) {
 	if k.Outcome != history.Answered {
 		return
@@ -117,8 +117,8 @@ func (s *shop) furnish(c *dems.Command, random *rand.Rand) {
 	c.Patch = dems.NewPatch(details, named...)
 }
 
-// vary adds seats and categories to a command, or puts an operation on an order or a ticket in its place. A shop
-// often acts for the customer.
+// vary adds seats and categories to a command, or puts an operation on an order or a ticket in its place. The sender
+// often becomes a user with the shop role, who acts for the customer.
 func (s *shop) vary(c *dems.Command, customer dems.UserID, random *rand.Rand) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

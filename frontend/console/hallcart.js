@@ -1,16 +1,18 @@
 // Which taken seats are the customer's own, for <dems-hall>. A map does not say who has a seat.
 
-/** mapAge is after how many milliseconds a map shows a hold, even through a cache. */
+/** mapAge is the longest time, in milliseconds, that a new hold takes to appear on a cached seat map. */
 const mapAge = 3000;
 
 /**
- * HallCart follows the seats that a shop has named as held.
+ * HallCart tracks the seats that the shop says it holds for this customer. Each new seat map updates their states:
  *
- *     state    the seat                        until the map has it as
- *     claimed  counts as the customer's        taken (held), or still free after mapAge (forgotten)
- *     held     counts as the customer's        free (lapsed)
- *     lapsed   can be claimed again            taken (lost)
- *     lost     is somebody else's, if claimed  free (lapsed)
+ *     state    meaning                           if shown as taken  if shown as free
+ *     claimed  the shop has reported a hold      held               forgotten after mapAge
+ *     held     the seat map has confirmed it     held               lapsed
+ *     lapsed   the seat is free again            lost               lapsed
+ *     lost     somebody else has taken the seat  lost               lapsed
+ *
+ * Claimed and held seats count as the customer's. A lost seat cannot be claimed.
  */
 export class HallCart {
   /** @type {Map<string, 'claimed' | 'held' | 'lapsed' | 'lost'>} by name */
@@ -27,7 +29,7 @@ export class HallCart {
     return [...this.#places.keys()].filter((name) => this.has(name));
   }
 
-  /** @param {string[]} names replace the former ones */
+  /** @param {string[]} names the seats that are now held, which replace all earlier claims */
   claim(names) {
     this.#claimedAt = performance.now();
     this.keep([]);
@@ -42,7 +44,7 @@ export class HallCart {
   }
 
   /**
-   * @param {(name: string) => boolean} isTaken by a map
+   * @param {(name: string) => boolean} isTaken reports whether the latest seat map shows a seat as taken
    * @param {number} asked performance.now() at the request for that map
    */
   follow(isTaken, asked) {

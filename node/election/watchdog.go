@@ -8,10 +8,10 @@ import (
 )
 
 const (
-	// refusalFactor times the limit for a write is how long a leader may reject every call. That is longer than
-	// a failed handover, during which it also rejects them.
+	// A leader is stalled once it has rejected every call for refusalFactor times the write timeout (see limitLocked).
+	// That is longer than a failed handover, during which it also rejects them.
 	refusalFactor = 2
-	// stallFactor times the slowest recent write is the limit for a write, if that is more than StallTimeout.
+	// The write timeout is stallFactor times the duration of the slowest recent write, but at least StallTimeout.
 	stallFactor = 3
 	// longestWrite caps the duration that is recorded for a write. No request would succeed with slower writes, and
 	// a disk that has hung for an hour must not stretch the timeouts to days.
@@ -126,10 +126,10 @@ func (w *watchdog) fault() error {
 	return nil
 }
 
-// stalled reports whether this node cannot write.
+// stalled reports whether this node is stalled. fault returns the reason.
 func (w *watchdog) stalled() bool { return w.fault() != nil }
 
-// remaining returns a time that has to pass at least before the disk can count as hanging.
+// remaining returns a lower bound on the time until the disk can count as hanging.
 func (w *watchdog) remaining() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()

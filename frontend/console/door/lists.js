@@ -37,7 +37,7 @@ const refusals = {
  * @property {string} user
  * @property {number} overAt when the list is to be deleted
  * @property {string} base identifies the base that it belongs to
- * @property {number} askedAt
+ * @property {number} askedAt when the last update was requested, in milliseconds by the server's clock
  * @property {import('./list.js').Update} update
  */
 
@@ -131,7 +131,10 @@ export class KeptList {
     return undefined;
   }
 
-  /** @param {Problem | undefined} problem none for an outage, which the list is meant for */
+  /**
+   * refuse records problem, deletes the list and delays the next request.
+   * @param {Problem | undefined} problem undefined for an outage, during which the list is kept for offline scanning
+   */
   async #refuse(problem) {
     if (problem) {
       this.problem = problem;
@@ -236,7 +239,7 @@ function restore(base, head) {
 }
 
 /**
- * succeeds runs a step on data that may be damaged in any way.
+ * succeeds returns the result of step, or false if step throws, as it may on damaged data.
  * @param {() => boolean} step
  */
 function succeeds(step) {

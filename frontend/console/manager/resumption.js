@@ -1,4 +1,4 @@
-// Returning to what a manager's request was about, after a reload has closed its panel.
+// Reopens the relevant panel if the page was reloaded during a manager's request.
 
 import {CounterPanel} from './counter.js';
 import {asFailure} from '../common/failure.js';
@@ -9,13 +9,14 @@ import {showAffected} from './removal.js';
 /**
  * @typedef {object} Memo
  * @property {string} [customer] whom the request is about
- * @property {string} [key] of the event that it is about
- * @property {import('./counter.js').Sale} [sale] that it makes at the counter
- * @property {import('../common/types.js').Event} [removed] the event that it removes
+ * @property {string} [key] the key of the event that the request is about
+ * @property {import('./counter.js').Sale} [sale] the counter sale that the request makes
+ * @property {import('../common/types.js').Event} [removed] the event that the request removes
  */
 
 /**
- * resume opens the panel with the current state of a request's subject, or with what its response hands over.
+ * resume shows the result of a request from before a reload: the bookings that removing an event affected, or the
+ * tickets that were issued. Otherwise it opens the request's customer or event, unless a panel is already open.
  * @param {import('./city.js').CityView} view
  * @param {{memo?: Memo, answer?: any}} recovered there is no answer while the outcome is unknown
  */
@@ -26,7 +27,7 @@ export async function resume(view, {memo: {customer, key, sale, removed} = {}, a
   if (answer && removed) {
     showAffected(view, removed, answer.affected ?? [], () => '');
   } else if (answer && sale && panel instanceof CounterPanel && panel.key === key) {
-    await panel.showSale(sale); // the clerk may be entering the same sale again
+    await panel.showSale(sale); // shows the tickets, so that the clerk doesn't make the same sale twice
   } else if (answer && (sale || receiver)) {
     const guest = new GuestPanel(view, receiver ?? customer);
     view.open(guest);

@@ -49,6 +49,7 @@ function sentence({node, incarnation, times, end, incidents: [{kind, detail}]}) 
   }
 
   const cause = times[stepOf.outvoted] ? 'convicted of returning wrong results' : 'replaced manually';
+  // end is the story's last step: convicted if the node recovered, emptied if it was quarantined, and otherwise back.
   const ending = {
     [stepOf.convicted]: 'It was later found to be correct again.',
     [stepOf.emptied]: 'It is excluded until you replace it manually.',

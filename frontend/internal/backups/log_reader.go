@@ -29,8 +29,8 @@ type LogReader struct {
 }
 
 // Read returns the next entries after the index after, or the oldest ones if that is 0. If the log does not continue
-// there, the result is an empty range at the newest entry. That is beyond after if the entries were compacted, and
-// before it if the cluster has gone back in time.
+// there, the result is an empty range at the newest entry. That entry's index is greater than after if the entries
+// were compacted, and less than after if the cluster was rolled back.
 func (l *LogReader) Read(ctx context.Context, after uint64) (*logfile.Confirmed, error) {
 	view := l.Members.View()
 	if !view.HasVoters() {
@@ -155,7 +155,7 @@ func (l *LogReader) fetch(ctx context.Context, view *members.View, provider *mem
 		return nil, fmt.Errorf("only %d of %d confirm its entries", agreeing, len(view.Voters))
 	}
 
-	// These digests are voted on separately, because a correct node may have forgotten them.
+	// The previous entry's hash and the state digest are voted on separately, because a correct node may no longer have them.
 	confirmed := &logfile.Confirmed{Range: provided.Range, Agreeing: agreeing}
 	confirmed.Previous = hashes.agreed(previousOf)
 	confirmed.State = hashes.agreed(stateOf)

@@ -21,7 +21,9 @@ type halls struct {
 	named     map[int]dems.PlanID     // the seating plan that each event row specifies, by row index
 	quotas    map[int]dems.Categories // the categories that each event row specifies, by row index
 	hasPlaces bool                    // a booking row has places
-	ofLines   map[dems.EventKey]bool  // events whose seats NDJSON lines set; true if more than the capacity
+	// ofLines contains the events whose capacity or seating an NDJSON line sets. The value is true if a line sets
+	// categories, a seating plan or blocked seats, and false if the lines set only the capacity.
+	ofLines map[dems.EventKey]bool
 
 	layouts map[dems.PlanID]*layout       // nil for one that the cluster lacks
 	current map[dems.EventKey]dems.PlanID // the seating plans that the rows' events have in the cluster
@@ -49,7 +51,8 @@ func (p *Plan) limitOf(event *dems.EventView) uint32 {
 	return 0
 }
 
-// readHalls reads the layouts that rows need, and for a dry run the places that are taken.
+// readHalls reads the layouts that the rows need. For a dry run that counts seats (p.ledger is not nil), it also reads
+// which numbered seats are taken.
 func (p *Plan) readHalls(ctx context.Context, cluster Cluster) error {
 	if !p.options.HasSeating() {
 		return nil
@@ -95,7 +98,7 @@ func (p *Plan) readHalls(ctx context.Context, cluster Cluster) error {
 func (p *Plan) findHalls() (own Query, foreign []dems.EventKey) {
 	var keys []dems.EventKey
 	namesPlaces := p.halls.hasPlaces || p.reading.PlaceQuestions != nil
-	mayDescribeSeats := len(p.seats) > 0 // for the labels of their categories
+	mayDescribeSeats := len(p.seats) > 0 // a message about a guest's seats uses the layout's category labels
 	if namesPlaces || mayDescribeSeats || p.ledger != nil {
 		keys = slices.Collect(maps.Keys(p.booked))
 	}

@@ -48,7 +48,7 @@ type Tally struct {
 	Stopped sheet.Place      // the row at which sending failed, if it failed at one
 
 	listener Listener
-	extended map[dems.EventKey]bool // the events on which former ticket types were listed
+	extended map[dems.EventKey]bool // the events that temporarily offer discontinued ticket types; see former_types.go
 }
 
 // NewTally returns the tally of a plan before its first step.
@@ -78,7 +78,7 @@ func (t *Tally) foretell(step Step) error {
 	return nil
 }
 
-// count enters the reply to a step.
+// count adds reply, the result of step, to the tally.
 func (t *Tally) count(step Step, reply Reply) error {
 	switch {
 	case step.listing != 0:
@@ -95,7 +95,7 @@ func (t *Tally) count(step Step, reply Reply) error {
 	return nil
 }
 
-// Preview enters the steps into a tally without doing them.
+// Preview counts the expected results in tally, without sending any commands.
 func (p *Plan) Preview(tally *Tally) error {
 	tally.Types = p.NewTypes()
 
@@ -117,7 +117,7 @@ func (p *Plan) Preview(tally *Tally) error {
 	return nil
 }
 
-// Send adds the new types, does the steps, and enters them into a tally.
+// Send adds the new types, sends the steps' commands, and counts their results in tally.
 //
 // A step without an idempotency key gets one that begins with keyPrefix, unless that is empty. The prefix must be
 // new for each import that is meant to have an effect: an old key would replay a booking that was cancelled since.

@@ -7,7 +7,7 @@ import (
 	"dems/internal/program/input"
 )
 
-// isPlaceholder reports whether a cell has a word by which programs and people say that it is empty.
+// isPlaceholder reports whether text stands for a missing value, as "null" and "TBD" do.
 func isPlaceholder(text string) bool {
 	const longest = len("to be confirmed")
 	if len(text) > longest {
@@ -53,6 +53,7 @@ func valueOf(cell string) string {
 	return plainDigits(text)
 }
 
+// isStatus reports whether text contains a known status, such as "paid" or "cancelled".
 func isStatus(text string) bool {
 	isPostalCode := len(text) == 2 && text == strings.ToUpper(text) // OK is also Oklahoma
 	return !isPostalCode && judge(text) != foreign

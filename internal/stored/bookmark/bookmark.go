@@ -1,5 +1,5 @@
-// Package bookmark writes and reads positions that carry a check of their history, as in
-// 812.17-5f0c2a9e41b7d3c08a66.
+// Package bookmark formats and parses bookmarks. A bookmark is a change feed position followed by a check, a suffix that
+// identifies the history to which the position belongs, as in 812.17-5f0c2a9e41b7d3c08a66.
 //
 // After a rollback, a cluster reuses positions for different changes, which have different times. So a check has the
 // beginning of the cluster's ID, and a hash of the position and the time of the change there. Consumers store checks:

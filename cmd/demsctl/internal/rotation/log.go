@@ -17,8 +17,8 @@ import (
 const (
 	// recoverable is how far back any moment can be recovered.
 	recoverable = 48 * time.Hour
-	// keptLog is longer, because recovery starts from an earlier backup. Beyond the newest backups, the rule keeps only
-	// one a day.
+	// keptLog is how long log files are kept. Recovery replays them from an earlier backup, and only one older backup
+	// per day is kept, so the log must reach back at least a day further than recoverable.
 	keptLog = recoverable + 26*time.Hour
 	// maxAssumedBackup limits the guess for the size of a backup if none is known.
 	maxAssumedBackup = 256 << 20
@@ -59,7 +59,7 @@ func newestBefore(files []*file, moment time.Time) *file {
 	return nil
 }
 
-// MakeRoom returns an error if writing another bytes could stop the sales of a node on the same disk, even after the
+// MakeRoom returns an error if writing that many bytes could stop the sales of a node on the same disk, even after the
 // oldest hours have been deleted.
 func (l *Log) MakeRoom(id cluster.ID, bytes uint64) error {
 	disk := l.measure()
@@ -76,7 +76,7 @@ func (l *Log) MakeRoom(id cluster.ID, bytes uint64) error {
 		return err
 	}
 
-	// On a short disk, backups are deleted only until wanted bytes are free, so pausing at that mark would pause the log
+	// On a small disk, backups are deleted only until wanted bytes are free, so pausing at that mark would pause the log
 	// nearly always. wanted includes at least disk.share() for the node's growth, and the log may use half of that.
 	if free, needed := l.measure().free, wanted-disk.share()/2; free < needed {
 		return fmt.Errorf("no space left for the log in %s: %d MiB are free, but %d are needed so that a node can keep "+

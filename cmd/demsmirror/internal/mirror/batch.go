@@ -13,7 +13,7 @@ import (
 type batch struct {
 	zones zones
 
-	// These have the rows that had not ended before the run, and those that it has added.
+	// These maps hold the rows whose ended_at was null before the run, and the rows that the run has added.
 	events   map[eventKey]*event
 	orders   map[orderKey]*order // an order leaves it when it ends, because its ID can then be used again
 	tickets  map[ref]*ticket
