@@ -227,7 +227,7 @@ func (e *event) hash() hash {
 	}
 
 	holdsAndWaits := uint64(e.held())<<32 | uint64(e.waiting())
-	return hashOf(eventSeed, e.tag, seats, e.version, holdsAndWaits, e.revision, e.captioned)
+	return hashOf(eventSeed, e.tag, seats, e.version, holdsAndWaits, e.revision, e.scheduleVersion)
 }
 
 // detailsHash returns the hash of the details, or zero if there are none. They are a separate record of the digest, so

@@ -29,7 +29,7 @@ func TestAttributes(t *testing.T) {
 
 	for field := range reflect.TypeFor[attributes]().Fields() {
 		without := event{
-			version: added.version, captioned: added.captioned, position: added.position, attributes: added.attributes,
+			version: added.version, scheduleVersion: added.scheduleVersion, position: added.position, attributes: added.attributes,
 		}
 		address := reflect.ValueOf(&without.attributes).Elem().FieldByIndex(field.Index).Addr()
 		reflect.NewAt(field.Type, address.UnsafePointer()).Elem().SetZero() // the field is unexported

@@ -27,11 +27,11 @@ func (t *eventTable) at(number uint32) *event {
 // event is one event with its bookings, its holds and its waiting list.
 type event struct {
 	position
-	number     uint32
-	tag        uint64 // see eventTag
-	generation uint64 // Machine.pictures when it was created or copied; see openEvent
-	version    uint64 // index of the last entry that touched it
-	captioned  uint64 // index of the last entry that changed what schedules show of it
+	number          uint32
+	tag             uint64 // see eventTag
+	generation      uint64 // Machine.pictures when it was created or copied; see openEvent
+	version         uint64 // index of the last entry that touched it
+	scheduleVersion uint64 // index of the last entry that changed what schedules show of it
 	attributes
 	bookings packed.Map[seat]    // by the number of the ticket
 	checkIns packed.Map[checkIn] // likewise
@@ -105,7 +105,7 @@ func (m *Machine) addEvent(state *cityState, key dems.EventKey) *event {
 func (m *Machine) setAttributes(state *cityState, e *event, next attributes) {
 	former, rule := *e, m.endRule()
 	if e.caption() != next.caption() {
-		e.captioned = m.index
+		e.scheduleVersion = m.index
 	}
 
 	m.dropDetails(state, e)

@@ -48,7 +48,7 @@ func (m *Machine) checkHoldsAndWaits() error {
 
 func (m *Machine) checkHoldsAndWaitsOf(e *event) error {
 	switch {
-	case (e.revision != 0) != feature.Has(m.Level(), feature.BoxOffice) || e.revision > m.lastRevision || e.captioned > e.version:
+	case (e.revision != 0) != feature.Has(m.Level(), feature.BoxOffice) || e.revision > m.lastRevision || e.scheduleVersion > e.version:
 		return broken("%s has revision %d", e.key, e.revision)
 	case e.booked()+e.held() > e.capacity:
 		return broken("%s has %d bookings, %d holds and a capacity of %d", e.key, e.booked(), e.held(), e.capacity)
@@ -62,8 +62,8 @@ func (m *Machine) checkHoldsAndWaitsOf(e *event) error {
 
 		_, isIndexed := findSeat(c.holds(), e.seatKey(c.id), h)
 		// A hold in an order cannot be a waiting-list offer. Any other hold must account for all the customer's seats at e.
-		isItem, isAlone := h.inOrder && !h.offer, !h.inOrder && c.seatsOf(e) == int(h.seats)
-		isPossible := h.seats > 0 && (isItem || isAlone)
+		isOrderItem, isStandalone := h.inOrder && !h.offer, !h.inOrder && c.seatsOf(e) == int(h.seats)
+		isPossible := h.seats > 0 && (isOrderItem || isStandalone)
 		if !isIndexed || !isPossible || h.number != number || number > m.lastHoldOrWait {
 			return broken("hold %d of %s is impossible, or not in the index of %s", number, e.key, c.id)
 		}

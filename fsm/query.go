@@ -129,7 +129,7 @@ func (m *Machine) readBooking(command *dems.Command, result *dems.Result) uint64
 
 	result.Booking, result.Customer, result.Tickets = e.key, command.Customer, m.shownTickets(c, e)
 	if feature.Has(m.Level(), feature.SplitParties) {
-		version = max(version, e.captioned)
+		version = max(version, e.scheduleVersion)
 	}
 	return version
 }

@@ -103,7 +103,7 @@ func (in *snapshotReader) takeRevision(c *cluster.Codec) error {
 		return bad("%s has its details twice", e.key)
 	}
 
-	e.revision, e.details, e.captioned = read.revision, read.details, read.captioned
+	e.revision, e.details, e.scheduleVersion = read.revision, read.details, read.scheduleVersion
 	return nil
 }
 

@@ -38,7 +38,7 @@ func (m *Machine) readSchedulePage(user dems.UserID, page *dems.Browse, result *
 	month, found := c.firstMonthFrom(after.start.month())
 	for ; found && len(events) <= page.Limit; month, found = c.firstMonthFrom(month + 1) {
 		for _, e := range m.scheduleBetween(c, uint64(month)<<monthShift, uint64(month+1)<<monthShift) {
-			version = max(version, e.captioned)
+			version = max(version, e.scheduleVersion)
 			if e.compare(&after) > 0 {
 				events = append(events, e)
 			}
@@ -95,7 +95,7 @@ func appendEvents[V any](events []*event, s *state, list *packed.Map[V], from, u
 func (m *Machine) showSchedule(c *customer, events []*event, result *dems.Result) (version uint64) {
 	result.Bookings = make([]dems.EventKey, 0, len(events))
 	for _, e := range events {
-		version = max(version, e.captioned)
+		version = max(version, e.scheduleVersion)
 		if c.holdsAndWaits == nil || c.hasBooked(e) {
 			result.Bookings = append(result.Bookings, e.key)
 		}

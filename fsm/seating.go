@@ -130,7 +130,7 @@ func (s *state) splitVersion(e *event, seats uint32, places dems.PlaceList) uint
 		return 0
 	}
 	if feature.Has(s.Level(), feature.SplitParties) {
-		return e.captioned
+		return e.scheduleVersion
 	}
 	return e.version
 }

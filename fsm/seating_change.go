@@ -169,7 +169,7 @@ func (m *Machine) setSeating(state *cityState, e *event, next *eventSeating) {
 	if next != e.seating {
 		m.planChanges++
 		if feature.Has(m.Level(), feature.SplitParties) {
-			e.captioned = m.index
+			e.scheduleVersion = m.index
 		}
 	}
 	state.sum.removeSum(e.placesSum(nil))

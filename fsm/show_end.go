@@ -19,9 +19,9 @@ func (t confirmedTime) minute() int64 { return int64(t.atLeast / 60_000) }
 // endRule returns the rule by which events end at the current level.
 func (s *state) endRule() ending.Rule { return ending.RuleAt(s.Level()) }
 
-// beginOneEnd prepares the state for next, the rule by which events end from level 9 on. It moves the affected
+// switchEndRule prepares the state for next, the rule by which events end from level 9 on. It moves the affected
 // listings and timers. Both are looked up by the event's end, so one that stayed under the old end could never be removed.
-func (m *Machine) beginOneEnd(next ending.Rule) {
+func (m *Machine) switchEndRule(next ending.Rule) {
 	previous := m.endRule()
 	for _, e := range m.events.All() {
 		if e.lastDay(previous) != e.lastDay(next) {

@@ -36,7 +36,7 @@ func eventFields(c *cluster.Codec, e *event, bookings *uint64) {
 	attributeFields(c, &e.attributes)
 	if e.key.ID.IsOwn() {
 		revisionFields(c, &e.attributes)
-		c.Uint(&e.captioned)
+		c.Uint(&e.scheduleVersion)
 	}
 	c.Uints(&e.version, bookings)
 }
@@ -170,7 +170,7 @@ func extendedHeadNumberFields(c *cluster.Codec, s *state) {
 func eventRevisionFields(c *cluster.Codec, e *event) {
 	c.Event(&e.key)
 	revisionFields(c, &e.attributes)
-	c.Uint(&e.captioned)
+	c.Uint(&e.scheduleVersion)
 }
 
 // holdRecord is a hold. Its user and its party stand for the hold's seat and seats, which are not encoded.

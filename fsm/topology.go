@@ -187,7 +187,7 @@ func (m *Machine) beginFeatures(from, to cluster.Level, raise *cluster.Change) {
 		m.changeCatalogue(func(c *catalogue) { c.settings.OfflineDoors = new(false) })
 	}
 	if feature.Begins(from, to, feature.OneEnd) {
-		m.beginOneEnd(ending.RuleAt(to))
+		m.switchEndRule(ending.RuleAt(to))
 	}
 }
 

@@ -23,11 +23,11 @@ func (s *Step) Changes() (changes []Change) {
 
 	if s.changesCapacity() {
 		before := s.Present.Capacity
-		if s.Present.CapacityFollows && !s.followsLater {
+		if s.Present.CapacityFollows && !s.needsAutoCapacity {
 			before = 0
 		}
 		add(dems.ParamCapacity, sheet.SpellCapacity(before, s.Present.CapacityFollows),
-			sheet.SpellCapacity(s.Command.Capacity, s.Command.CapacityFollows || s.followsLater))
+			sheet.SpellCapacity(s.Command.Capacity, s.Command.CapacityFollows || s.needsAutoCapacity))
 	}
 
 	if s.Command.Patch == nil {
@@ -50,5 +50,5 @@ func (s *Step) changesCapacity() bool {
 	if s.Command.Capacity == 0 {
 		return s.Command.CapacityFollows && !s.Present.CapacityFollows
 	}
-	return s.Command.Capacity != s.Present.Capacity || s.Present.CapacityFollows != s.followsLater
+	return s.Command.Capacity != s.Present.Capacity || s.Present.CapacityFollows != s.needsAutoCapacity
 }

@@ -227,7 +227,7 @@ func (l *typeLister) pass(step Step) bool {
 		}
 
 		l.temporary[item.Event] = list
-		if !l.yield(listingStep(item.Event, list, listsFormerTypes), nil) {
+		if !l.yield(typeChangeStep(item.Event, list, listsFormerTypes), nil) {
 			return false
 		}
 	}
@@ -274,34 +274,34 @@ func (l *typeLister) restore(events ...dems.EventKey) bool {
 		}
 
 		delete(l.temporary, event)
-		if !l.yield(listingStep(event, l.own[event], restoresTypes), nil) {
+		if !l.yield(typeChangeStep(event, l.own[event], restoresTypes), nil) {
 			return false
 		}
 	}
 	return true
 }
 
-// listing says how a step that stands for no row changes the ticket types of its event. It is 0 for the step of a row.
-type listing uint8
+// typeChange says how a step that stands for no row changes the ticket types of its event. It is 0 for the step of a row.
+type typeChange uint8
 
 const (
-	listsFormerTypes listing = iota + 1
+	listsFormerTypes typeChange = iota + 1
 	restoresTypes
 )
 
-func listingStep(event dems.EventKey, list dems.TicketTypes, kind listing) Step {
+func typeChangeStep(event dems.EventKey, list dems.TicketTypes, kind typeChange) Step {
 	patch := dems.NewPatch(dems.Details{TicketTypes: list}, dems.ParamTicketTypes)
-	return Step{Command: dems.Command{Op: dems.AddEvent, Event: event, Patch: patch}, listing: kind}
+	return Step{Command: dems.Command{Op: dems.AddEvent, Event: event, Patch: patch}, typeChange: kind}
 }
 
-// countListing enters the reply to a step that changes a list. If former types could not be listed, as for an event that
+// countTypeChange counts the reply to a step that changes a list. If former types could not be listed, as for an event that
 // does not exist, the orders report the cause, and there is nothing to restore.
-func (t *Tally) countListing(step Step, reply Reply) error {
+func (t *Tally) countTypeChange(step Step, reply Reply) error {
 	event := step.Command.Event
 	switch {
-	case step.listing == listsFormerTypes && reply.Code == dems.OK:
+	case step.typeChange == listsFormerTypes && reply.Code == dems.OK:
 		t.extended[event] = true
-	case step.listing == restoresTypes && reply.Code != dems.OK && t.extended[event]:
+	case step.typeChange == restoresTypes && reply.Code != dems.OK && t.extended[event]:
 		return dems.Errorf(reply.Code, "%s still lists temporary ticket types; import the file again. %s", event, reply.Detail)
 	}
 	return nil

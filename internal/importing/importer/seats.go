@@ -206,7 +206,7 @@ func (p *Plan) compareBooking(step *Step) {
 	}
 
 	if !state.booked {
-		step.Unasked = command.Party == dems.Party{} && !p.orders
+		step.AcceptsAnyBooking = command.Party == dems.Party{} && !p.orders
 		p.noteSeats(g, command.Party)
 		return
 	}

@@ -81,13 +81,13 @@ func (t *Tally) foretell(step Step) error {
 // count adds reply, the result of step, to the tally.
 func (t *Tally) count(step Step, reply Reply) error {
 	switch {
-	case step.listing != 0:
-		return t.countListing(step, reply)
+	case step.typeChange != 0:
+		return t.countTypeChange(step, reply)
 	case reply.Code == dems.OK && reply.Replayed && step.Command.Key != "":
 		t.Unchanged += step.Rows()
 	case reply.Code == dems.OK:
 		t.Done(reply.Outcome, step.Rows())
-	case reply.Code == dems.AlreadyBooked && step.Unasked:
+	case reply.Code == dems.AlreadyBooked && step.AcceptsAnyBooking:
 		t.Unchanged++
 	default:
 		return t.refuse(step, reply.CodeName, step.Explain(reply.Code, reply.Detail+namePlaces(reply.Places), reply.Item))
@@ -101,7 +101,7 @@ func (p *Plan) Preview(tally *Tally) error {
 
 	for step, err := range p.Steps() {
 		switch {
-		case err != nil, step.listing != 0:
+		case err != nil, step.typeChange != 0:
 		case step.Unchanged:
 			tally.Unchanged += step.Rows()
 		case step.Refusal != nil:
@@ -142,7 +142,7 @@ func (p *Plan) Send(ctx context.Context, sender Sender, keyPrefix string, tally 
 			tally.Stopped = step.Place
 			return err
 		}
-		if step.followsLater && reply.Code == dems.OK {
+		if step.needsAutoCapacity && reply.Code == dems.OK {
 			following = append(following, dems.Command{Op: dems.AddEvent, Event: step.Command.Event, CapacityFollows: true})
 		}
 	}
@@ -150,12 +150,12 @@ func (p *Plan) Send(ctx context.Context, sender Sender, keyPrefix string, tally 
 	if _, err := queue.take(tally); err != nil || following == nil {
 		return err
 	}
-	return letFollow(ctx, sender, following)
+	return makeAutomatic(ctx, sender, following)
 }
 
-// letFollow sends the commands that make capacities automatic. They need no idempotency keys, because a retry changes
+// makeAutomatic sends the commands that make capacities automatic. They need no idempotency keys, because a retry changes
 // nothing.
-func letFollow(ctx context.Context, sender Sender, commands []dems.Command) error {
+func makeAutomatic(ctx context.Context, sender Sender, commands []dems.Command) error {
 	for reply, err := range sender.Send(ctx, slices.Values(commands)) {
 		if err != nil {
 			return err
@@ -182,7 +182,7 @@ func (q *stepQueue) commands(steps iter.Seq2[Step, error], keyPrefix string) ite
 	return func(yield func(dems.Command) bool) {
 		for step, err := range steps {
 			// A step that sets a list of ticket types must take effect in every attempt, so it gets no key.
-			if keyPrefix != "" && step.Command.Key == "" && step.Command.Op.Mutates() && step.listing == 0 {
+			if keyPrefix != "" && step.Command.Key == "" && step.Command.Op.Mutates() && step.typeChange == 0 {
 				step.Command.Key = keyPrefix + strconv.Itoa(step.Index)
 			}
 			q.put(step, err)

@@ -23,28 +23,28 @@ type Step struct {
 	Expected dems.Outcome
 	// Unchanged says that the cluster is as the row says, or will be after an earlier row.
 	Unchanged bool
-	// Unasked means that the plan may not have looked up the customer's booking, and that any booking satisfies the
+	// AcceptsAnyBooking means that the plan may not have looked up the customer's booking, and that any booking satisfies the
 	// row. already_booked then counts as unchanged.
-	Unasked bool
+	AcceptsAnyBooking bool
 	// Present has the key, the capacity, the booked and held seats and the details that the event has now, if they
 	// are known.
 	Present dems.EventView
 	// Refusal is set if the command must not be sent. In a dry run it is also set where the cluster would reject it.
 	Refusal *dems.Error
 
-	categoryFlag   *sheet.Flag // see sheet.Reading
-	lacksCategory  bool        // see sheet.Reading
-	newSeats       []dems.Item // the seats that enterSeats has yet to check
-	mayExceedLimit bool        // --over-limit is available but not set, so Explain suggests it
-	followsLater   bool        // Command sets a fixed capacity, and a later command makes it automatic
+	categoryFlag      *sheet.Flag // see sheet.Reading
+	lacksCategory     bool        // see sheet.Reading
+	newSeats          []dems.Item // the seats that enterSeats has yet to check
+	mayExceedLimit    bool        // --over-limit is available but not set, so Explain suggests it
+	needsAutoCapacity bool        // Command sets a fixed capacity, and a later command makes it automatic
 
 	exportedItems []dems.Item // new ones, whose ticket types the event may no longer list
-	listing       listing
+	typeChange    typeChange
 }
 
 // Rows returns the number of rows that the step stands for.
 func (s *Step) Rows() int {
-	if s.listing != 0 {
+	if s.typeChange != 0 {
 		return 0
 	}
 	return max(len(s.Parts), 1)
@@ -201,7 +201,7 @@ func (p *Plan) step(row *sheet.Row) Step {
 	}
 
 	if command := &step.Command; command.Capacity != 0 && command.CapacityFollows {
-		command.CapacityFollows, step.followsLater = false, feature.Has(p.options.Level, feature.StatedCapacity)
+		command.CapacityFollows, step.needsAutoCapacity = false, feature.Has(p.options.Level, feature.StatedCapacity)
 	}
 
 	key := step.Command.Event

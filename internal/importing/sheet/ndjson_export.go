@@ -17,7 +17,7 @@ var countedMembers = []string{"booked", "held", "waiting", "checkedIn", "outside
 // KeepParameters reduces members, the JSON fields of an exported line, to the parameters of its operation. It reports
 // whether a second request must make the capacity automatic: a new event with neither a seating plan nor categories
 // needs a fixed capacity first.
-func KeepParameters(members map[string]jsontext.Value) (followsLater bool) {
+func KeepParameters(members map[string]jsontext.Value) (needsAutoCapacity bool) {
 	delete(members, "kind")
 	for _, name := range countedMembers {
 		delete(members, name)

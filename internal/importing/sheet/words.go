@@ -55,6 +55,6 @@ func valueOf(cell string) string {
 
 // isStatus reports whether text contains a known status, such as "paid" or "cancelled".
 func isStatus(text string) bool {
-	isPostalCode := len(text) == 2 && text == strings.ToUpper(text) // OK is also Oklahoma
-	return !isPostalCode && judge(text) != foreign
+	isStateAbbreviation := len(text) == 2 && text == strings.ToUpper(text) // OK is also Oklahoma
+	return !isStateAbbreviation && judge(text) != foreign
 }
