@@ -186,9 +186,10 @@ func (r *Rotation) makeRoom(ctx context.Context, goal func(space, uint64) uint64
 	}
 	if len(files) > 0 && files[len(files)-1].isDoubtful {
 		// The newest backup is doubtful, but is kept, because no other has the latest sales. To avoid deleting a sound one
-		// for its sake, lower the goal by its size, but not below what the node needs to keep selling. disk.free keeps the
-		// subtraction below from wrapping around.
-		wanted = max(wanted-files[len(files)-1].bytes, disk.leastFor(r.size), disk.free)
+		// for its sake, lower the goal by its size, but not below what the node needs to keep selling. disk.free keeps
+		// wanted-disk.free from wrapping around.
+		lowered := wanted - min(wanted, files[len(files)-1].bytes)
+		wanted = max(lowered, disk.leastFor(r.size), disk.free)
 	}
 
 	chosen, areEnough := victims(files, wanted-disk.free)

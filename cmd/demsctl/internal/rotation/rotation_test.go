@@ -429,6 +429,21 @@ func TestABackupThatIsSmallerThanExpectedIsSaved(t *testing.T) {
 	})
 }
 
+// The doubtful backup is larger than all the free space that the small one should leave.
+func TestASmallBackupIsSavedAfterALargeDoubtfulOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, 1)
+		s.view.Bytes, s.view.History.Missing = 2048*mebibyte, 1
+		s.rotate(1, time.Hour)
+		s.leave(900 * mebibyte)
+
+		s.view.Bytes, s.view.History.Missing = mebibyte, 0
+		if err := s.try(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestOldBackupsComeFreeWhileNoNewOneFits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(t, 1)
