@@ -180,7 +180,8 @@ func normalEndpoint(endpoint string) (string, error) {
 		return "", fmt.Errorf("endpoint %q: use an http or https URL with a host, such as http://127.0.0.1:8080",
 			endpoint)
 	}
-	if parsed.User != nil || parsed.RawQuery != "" || parsed.Fragment != "" {
+	// Paths are appended to the endpoint, so even an empty query or fragment would swallow them.
+	if parsed.User != nil || strings.ContainsAny(endpoint, "?#") {
 		return "", fmt.Errorf("endpoint %q: a front end's URL must not have a user, query or fragment", endpoint)
 	}
 	return strings.TrimRight(endpoint, "/"), nil

@@ -113,6 +113,8 @@ func TestConfigurationIsChecked(t *testing.T) {
 		"other scheme":       func(c *client.Config) { c.Endpoints = []string{"ftp://host"} },
 		"no host":            func(c *client.Config) { c.Endpoints = []string{"http://"} },
 		"query":              func(c *client.Config) { c.Endpoints = []string{"http://host?a=b"} },
+		"empty query":        func(c *client.Config) { c.Endpoints = []string{"http://host?"} },
+		"empty fragment":     func(c *client.Config) { c.Endpoints = []string{"http://host/#"} },
 		"password":           func(c *client.Config) { c.Endpoints = []string{"http://a:b@host"} },
 		"malformed user":     func(c *client.Config) { c.User.City = dems.City{'T', 'O', 'R'} },
 		"negative time":      func(c *client.Config) { c.Timeout = -1 },
