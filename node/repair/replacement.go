@@ -240,6 +240,7 @@ func (m *Manager) Replace(ctx context.Context, id cluster.NodeID, by string) err
 	if reason := m.view(ctx, &roster).CannotSpare(id, true); reason != "" {
 		return cluster.NewReplicaError(cluster.BadRequest, errors.New(reason))
 	}
+	// The console recognises a manual replacement by the text of Cause.
 	return m.record(ctx, cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{
 		Node: id, Incarnation: status.Incarnation, By: by, Cause: "asked for by an operator", Time: m.Now(),
 	}})

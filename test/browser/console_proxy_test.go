@@ -398,6 +398,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"cut door list", testPageCutDoorList},
 		{"cut backup", testPageCutBackup},
 		{"checksum", testPageChecksum},
+		{"replacements", testPageExplainsReplacements},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel() // a page mostly waits for its next poll

@@ -9,7 +9,7 @@ import {loom} from './loom.js';
 import {changed, html} from '../common/markup.js';
 import {measure, sparks} from './meter.js';
 import {loaded} from '../common/parts.js';
-import {Player, stepOf, steps, tell} from './story.js';
+import {isByVoters, Player, stepOf, steps, tell} from './story.js';
 import {Tape} from './tape.js';
 import {repeat} from '../common/time.js';
 import {Topology} from './topology.js';
@@ -127,7 +127,8 @@ export class ClusterView {
     const {incidents, stories, seen} = this.history.value ?? {incidents: [], stories: [], seen: 0};
     const conviction = incidents.filter(({kind, sequence}) => kind === 'conviction' && sequence > seen).at(-1);
     const story = conviction && stories.find((one) => one.incidents.includes(conviction));
-    if (story?.times[stepOf.outvoted]) { // otherwise an operator has replaced the node manually
+    // The story's steps are about wrong results, so no other replacement is played.
+    if (conviction && isByVoters(conviction) && story?.times[stepOf.outvoted]) {
       this.player.follow(story, performance.now());
     }
 

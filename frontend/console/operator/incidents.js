@@ -1,7 +1,7 @@
 // The incidents of the cluster, in words.
 
 import {html} from '../common/markup.js';
-import {stepOf} from './story.js';
+import {isByOperator, isByVoters, stepOf} from './story.js';
 import {clock, count} from '../common/words.js';
 
 const storiesShown = 8;
@@ -38,8 +38,9 @@ function item(story) {
 }
 
 /** @param {Story} story */
-function sentence({node, incarnation, times, end, incidents: [{kind, detail}]}) {
+function sentence({node, incarnation, times, end, incidents}) {
   if (!times[stepOf.convicted]) {
+    const [{kind, detail}] = incidents;
     return {
       'leader-change': `${node} ${detail}.`,
       'suspicion': `${node} is not responding.`,
@@ -48,7 +49,7 @@ function sentence({node, incarnation, times, end, incidents: [{kind, detail}]}) 
     }[kind] ?? [node, detail].filter(Boolean).join(': ');
   }
 
-  const cause = times[stepOf.outvoted] ? 'convicted of returning wrong results' : 'replaced manually';
+  const cause = causeOf(incidents.find(({kind}) => kind === 'conviction'));
   // end is the story's last step: convicted if the node recovered, emptied if it was quarantined, and otherwise back.
   const ending = {
     [stepOf.convicted]: 'It was later found to be correct again.',
@@ -56,4 +57,15 @@ function sentence({node, incarnation, times, end, incidents: [{kind, detail}]}) 
     [stepOf.back]: `It was wiped, and has rejoined as incarnation ${incarnation + 1}.`,
   }[end];
   return `${node} was ${cause}. ${times[end] ? ending : ''}`;
+}
+
+/**
+ * causeOf says why a node was convicted.
+ * @param {import('../common/types.js').Incident} [conviction] undefined if only the node's recovery is still recorded
+ */
+function causeOf(conviction) {
+  if (!conviction || isByVoters(conviction)) {
+    return 'convicted of returning wrong results';
+  }
+  return isByOperator(conviction) ? 'replaced manually' : `replaced automatically, because ${conviction.detail}`;
 }

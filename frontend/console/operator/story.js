@@ -68,6 +68,19 @@ const reaches = {
 };
 
 /**
+ * isByOperator reports whether an operator requested a node's replacement. Only the recorded cause shows that.
+ * @param {Incident} conviction
+ */
+export const isByOperator = (conviction) => conviction.detail === 'asked for by an operator';
+
+/**
+ * isByVoters reports whether the other nodes convicted a node of wrong results. If the leader requests a replacement
+ * for another reason, it records itself as the author.
+ * @param {Incident} conviction
+ */
+export const isByVoters = (conviction) => !conviction.by && !isByOperator(conviction);
+
+/**
  * tell groups incidents into stories. The one that began last comes first.
  * @param {Incident[]} incidents
  */
