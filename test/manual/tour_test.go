@@ -15,7 +15,7 @@ func TestTourAfterReadme(t *testing.T) {
 	const readmeClusterRuns = `prints TORM100501 demsctl --endpoint http://127.0.0.1:8080 --user MTLC0001 schedule`
 	const moveFestival = `cp -RL examples past; rm examples; mv past examples; sed -i -E 's/,20[0-9]{2}-/,2001-/' examples/festival.csv`
 
-	readme := strings.ReplaceAll(read(t, "README.md"), "TORM100599", "TORM100501")
+	readme := strings.ReplaceAll(read(t, "README.md"), "TORM100549", "TORM100501")
 	before, after, found := strings.Cut(readme, "### Book a seat")
 	if !found || !strings.Contains(after, "festival.csv --add-types --yes") {
 		t.Fatal("the quick start must pass --yes, or the import of a past festival would ask on a terminal")

@@ -109,7 +109,7 @@ when uncompressed.`,
 		"what to do with a row that resembles an existing event: update (change that event) or add (create a new one)")
 	flags.String(importer.FlagIDs, "",
 		"kind of ID for new events: own (a custom ID, such as TOR:hamlet-0115) or auto (the default: a short ID, "+
-			"such as TORM100519, if it is available)")
+			"such as TORM100519, for a conference, seminar or trade show if one is available)")
 	flags.Bool(importer.FlagSkipInvalid, false,
 		"skip rows that have problems and import the rest; the exit status is then 1")
 	flags.Bool(importer.FlagOverLimit, false, "exempt orders from seatsPerCustomer (managers only)")
