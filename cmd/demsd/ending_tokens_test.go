@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -217,15 +218,17 @@ func TestTokenWhoseKeyWasRemoved(t *testing.T) {
 			must(err)
 			return token
 		}
-		move := func(from, to string) {
-			must(os.Rename(filepath.Join(dir, from), filepath.Join(dir, to)))
-			time.Sleep(2 * time.Second)
-		}
 
 		must(errors.Join(access.CreateKey(dir, dir, "tokens"), access.CreateKey(dir, dir, "tokens-2")))
 		verifier, err := access.NewVerifier(access.VerifierConfig{Dir: dir, Logger: slog.New(slog.DiscardHandler)})
 		must(err)
-		go verifier.Run(t.Context())
+		// The verifier runs only after a move, because checking its files through days of virtual time is slow.
+		move := func(from, to string) {
+			must(os.Rename(filepath.Join(dir, from), filepath.Join(dir, to)))
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			defer cancel()
+			verifier.Run(ctx)
+		}
 		w := &serverWatch{certificates: &certificates{}, tokens: newEndingTokens(verifier.VerifyAt)}
 		send := func(token, want string) {
 			t.Helper()
