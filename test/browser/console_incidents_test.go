@@ -16,19 +16,22 @@ func testPageExplainsReplacements(t *testing.T, p *consoleProxy) {
 
 	const (
 		accusation = `{kind: 'accusation', by: 'fe1'},`
+		recovery   = `{kind: 'recovery', expected: 'a digest'},`
 		byVoters   = `{kind: 'conviction', detail: '2 of 2 other voters found it wrong.'},`
 		byOperator = `{kind: 'conviction', by: 'fe1', detail: 'asked for by an operator'},`
 		byUnnamed  = `{kind: 'conviction', detail: 'asked for by an operator'},`
 		byLeader   = `{kind: 'conviction', by: 'n1', detail: 'the Raft log of n2 was deleted'},`
 	)
 	for incidents, want := range map[string]string{
-		accusation + byVoters:   "wrong results",
-		byVoters:                "wrong results", // the cluster has pruned the accusation
-		byVoters + byOperator:   "wrong results",
-		byOperator:              "manually",
-		accusation + byOperator: "manually",
-		byUnnamed:               "manually",
-		byLeader:                "was deleted",
+		accusation + byVoters:            "wrong results",
+		byVoters:                         "wrong results", // the cluster has pruned the accusation
+		byVoters + byOperator:            "wrong results",
+		byOperator:                       "manually",
+		accusation + byOperator:          "manually",
+		byUnnamed:                        "manually",
+		byVoters + recovery:              "wrong results",
+		byVoters + recovery + byOperator: "manually",
+		byLeader:                         "was deleted",
 	} {
 		got := evaluate[string](w, `incidentList(tell([`+incidents+`].map((incident, sequence) =>
 		  ({...incident, sequence, node: 'n2', incarnation: 1, time: '2033-01-10T12:00:00Z'})))).text.match(/<p>(.*)<\/p>/)[1]`)

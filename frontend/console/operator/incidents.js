@@ -49,7 +49,9 @@ function sentence({node, incarnation, times, end, incidents}) {
     }[kind] ?? [node, detail].filter(Boolean).join(': ');
   }
 
-  const cause = causeOf(incidents.find(({kind}) => kind === 'conviction'));
+  // A conviction from which the node has recovered doesn't explain a later replacement.
+  const sinceRecovery = incidents.slice(incidents.map(({kind}) => kind).lastIndexOf('recovery') + 1);
+  const cause = causeOf(sinceRecovery.find(({kind}) => kind === 'conviction'));
   // end is the story's last step: convicted if the node recovered, emptied if it was quarantined, and otherwise back.
   const ending = {
     [stepOf.convicted]: 'It was later found to be correct again.',
@@ -61,11 +63,11 @@ function sentence({node, incarnation, times, end, incidents}) {
 
 /**
  * causeOf says why a node was convicted.
- * @param {import('../common/types.js').Incident} [conviction] undefined if only the node's recovery is still recorded
+ * @param {import('../common/types.js').Incident} [conviction] undefined if the node has recovered
  */
 function causeOf(conviction) {
   if (!conviction || isByVoters(conviction)) {
     return 'convicted of returning wrong results';
   }
-  return isByOperator(conviction) ? 'replaced manually' : `replaced automatically, because ${conviction.detail}`;
+  return isByOperator(conviction) ? 'replaced manually' : `marked for replacement, because ${conviction.detail}`;
 }

@@ -74,8 +74,8 @@ const reaches = {
 export const isByOperator = (conviction) => conviction.detail === 'asked for by an operator';
 
 /**
- * isByVoters reports whether the other nodes convicted a node of wrong results. If the leader requests a replacement
- * for another reason, it records itself as the author.
+ * isByVoters reports whether the other nodes convicted a node of wrong results. Every other automatic conviction
+ * records the node that requested it.
  * @param {Incident} conviction
  */
 export const isByVoters = (conviction) => !conviction.by && !isByOperator(conviction);
