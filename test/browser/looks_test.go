@@ -77,6 +77,8 @@ func (w *window) inspect(view string) {
 	// A new page has its elements before its styles. Those of the console come with its script.
 	w.until(`!document.querySelector('main.view') || document.adoptedStyleSheets.length > 0`)
 	w.until(`[...document.querySelectorAll('link[rel=stylesheet]')].every(({sheet}) => sheet !== null)`)
+	// The header and the notices can appear while the script for staff, which draws the view, is still loading.
+	w.until(`document.querySelector('h1') !== null`)
 	if evaluate[bool](w, `document.querySelector('.floor') !== null`) {
 		w.awaitFrames() // a map fits itself to a new width only then
 	}
