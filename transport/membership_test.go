@@ -139,19 +139,6 @@ func TestPeerIsDialledAtAllItsAddresses(t *testing.T) {
 	})
 }
 
-// dialAtLevel1 connects as a server that knows only level 1.
-func dialAtLevel1(t *testing.T, from, to *Endpoint) *quic.Conn {
-	t.Helper()
-	config := from.config.Credentials.clientTLS("")
-	config.NextProtos = []string{"dems/1"}
-
-	connection, err := from.transport.Dial(t.Context(), to.Addr(), config, from.config.quicConfig(true))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return connection
-}
-
 // firstReply sends a request and returns the first frame of the answer.
 func firstReply(connection *quic.Conn, request []byte) ([]byte, error) {
 	stream, err := connection.OpenStream()
@@ -167,7 +154,7 @@ func firstReply(connection *quic.Conn, request []byte) ([]byte, error) {
 
 func TestOldServerGetsNoFieldOfLevel2(t *testing.T) {
 	inLab(t, func(t *testing.T, lab *lab) {
-		old := dialAtLevel1(t, lab.start("fe1", Config{}), lab.startIn("n1", cluster.ID{}))
+		old := dialKnowing(t, cluster.Level1, lab.start("fe1", Config{}), lab.startIn("n1", cluster.ID{}))
 		for name, test := range map[string]struct{ request, want []byte }{
 			"status": {rawRequest("status", nothing{}, nothingFields), write(t, testStatus, statusFields)},
 			"query": {
@@ -197,7 +184,10 @@ func TestRaiseShutsOldServersOut(t *testing.T) {
 		}
 
 		n2 := lab.start("n2", Config{})
-		old := []*quic.Conn{dialAtLevel1(t, fe1, n1), dialAtLevel1(t, fe1, n1), dialAtLevel1(t, n2, n1)}
+		old := []*quic.Conn{
+			dialKnowing(t, cluster.Level1, fe1, n1), dialKnowing(t, cluster.Level1, fe1, n1),
+			dialKnowing(t, cluster.Level1, n2, n1),
+		}
 		for _, connection := range old {
 			if _, err := firstReply(connection, request); err != nil {
 				t.Fatal(err)
@@ -219,7 +209,7 @@ func TestRaiseShutsOldServersOut(t *testing.T) {
 			}
 		}
 
-		if _, err := firstReply(dialAtLevel1(t, fe1, n1), request); !refused(err) {
+		if err := callKnowing(t, cluster.Level1, fe1, n1, request); !refused(err) {
 			t.Errorf("a new connection: %v", err)
 		}
 		if _, err := current.Status(t.Context()); err != nil {

@@ -14,20 +14,34 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// dialKnowing connects as a server that supports the feature levels up to level.
-func dialKnowing(t *testing.T, level cluster.Level, from, to *Endpoint) *quic.Conn {
-	t.Helper()
+// tryDialKnowing connects as a server that supports the feature levels up to level.
+func tryDialKnowing(t *testing.T, level cluster.Level, from, to *Endpoint) (*quic.Conn, error) {
 	config := from.config.Credentials.clientTLS("")
 	config.NextProtos = nil
 	for ; level > 0; level-- {
 		config.NextProtos = append(config.NextProtos, fmt.Sprint("dems/", level))
 	}
+	return from.transport.Dial(t.Context(), to.Addr(), config, from.config.quicConfig(true))
+}
 
-	connection, err := from.transport.Dial(t.Context(), to.Addr(), config, from.config.quicConfig(true))
+// dialKnowing is tryDialKnowing for a connection that the node must accept.
+func dialKnowing(t *testing.T, level cluster.Level, from, to *Endpoint) *quic.Conn {
+	t.Helper()
+	connection, err := tryDialKnowing(t, level, from, to)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return connection
+}
+
+// callKnowing sends request on a new connection. If the node rejects that connection, either the dial or the request
+// fails, depending on when the rejection arrives.
+func callKnowing(t *testing.T, level cluster.Level, from, to *Endpoint, request []byte) error {
+	connection, err := tryDialKnowing(t, level, from, to)
+	if err == nil {
+		_, err = firstReply(connection, request)
+	}
+	return err
 }
 
 func TestStatusHasTheFieldsThatBothEndsKnow(t *testing.T) {
@@ -87,7 +101,7 @@ func TestSecondRaiseShutsOldServersOut(t *testing.T) {
 			}
 		}
 
-		if _, err := firstReply(dialKnowing(t, cluster.Level2, fe1, n1), request); !refused(err) {
+		if err := callKnowing(t, cluster.Level2, fe1, n1, request); !refused(err) {
 			t.Errorf("a new connection: %v", err)
 		}
 		if _, err := firstReply(current, request); err != nil {
