@@ -240,8 +240,8 @@ func (c *connector) connect(ctx context.Context) (*quic.Conn, error) {
 }
 
 // attempt dials the node once, from the socket of via. In TLS 1.3, the client finishes the handshake before the server
-// has verified the client's certificate. So if the node rejects that certificate, attempt still succeeds, and the first
-// call or Raft stream fails instead.
+// has verified the client's certificate. So if the node rejects that certificate, attempt usually succeeds, and the
+// first call or Raft stream fails instead.
 func (c *connector) attempt(ctx context.Context, via *quic.Transport) (*quic.Conn, error) {
 	config := &c.endpoint.config
 	addresses, err := c.address()

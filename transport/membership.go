@@ -135,6 +135,8 @@ func Stranger(err error) string {
 		return "the node there belongs to another cluster"
 	case isOutdated:
 		return fmt.Sprintf("the node there runs a version that supports only level %d", outdated.knows)
+	case isBroken && broken.Remote && slices.Contains(certificateAlerts, broken.ErrorCode):
+		return "the server there rejects this server's certificate"
 	case isBroken && broken.ErrorCode.IsCryptoError():
 		return "the server there has no valid certificate for this cluster"
 	}

@@ -16,9 +16,8 @@ import (
 
 // stranger dials a node with a TLS configuration. It returns how the node ended the connection, or
 // nil if it answered.
-func stranger(t *testing.T, address net.Addr, config *tls.Config) error {
+func stranger(t *testing.T, socket net.PacketConn, address net.Addr, config *tls.Config) error {
 	t.Helper()
-	socket := udp(t, "")
 	defer socket.Close()
 	dialler := &quic.Transport{Conn: socket}
 	defer dialler.Close()
@@ -45,31 +44,28 @@ func speak(ctx context.Context, connection *quic.Conn) error {
 }
 
 func TestNodeAdmitsOnlyItsCluster(t *testing.T) {
-	node := start(t, "n1", Config{})
-	node.Serve(&stub{})
-	foreign := members(t)
-	n2, fe1 := credentials(t, authority, "n2"), credentials(t, authority, "fe1")
-	for name, test := range map[string]struct {
-		config  *tls.Config
-		refusal string // "" = admitted
-	}{
-		"node":             {n2.clientTLS(""), ""},
-		"front end":        {fe1.clientTLS("n1"), ""},
-		"no certificate":   {without(n2.clientTLS("")), "tls: certificate required"},
-		"other authority":  {trusting(credentials(t, foreign, "n1").clientTLS(""), n2), "tls: unknown certificate authority"},
-		"unknown protocol": {speaking("dems/99", n2.clientTLS("")), "tls: no application protocol"},
-		"another protocol": {speaking("http/1.1", n2.clientTLS("")), "application protocol"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			err := stranger(t, node.Addr(), test.config)
-			if (err == nil) != (test.refusal == "") {
-				t.Fatalf("got %v, want %q", err, test.refusal)
+	inLab(t, func(t *testing.T, lab *lab) {
+		node := lab.start("n1", Config{})
+		node.Serve(&stub{})
+		foreign := members(t)
+		n2, fe1 := credentials(t, lab.pki, "n2"), credentials(t, lab.pki, "fe1")
+		for name, test := range map[string]struct {
+			config  *tls.Config
+			refusal string // "" = admitted
+		}{
+			"node":             {n2.clientTLS(""), ""},
+			"front end":        {fe1.clientTLS("n1"), ""},
+			"no certificate":   {without(n2.clientTLS("")), "tls: certificate required"},
+			"other authority":  {trusting(credentials(t, foreign, "n1").clientTLS(""), n2), "tls: unknown certificate authority"},
+			"unknown protocol": {speaking("dems/99", n2.clientTLS("")), "tls: no application protocol"},
+			"another protocol": {speaking("http/1.1", n2.clientTLS("")), "application protocol"},
+		} {
+			err := stranger(t, lab.socket(name), node.Addr(), test.config)
+			if (err == nil) != (test.refusal == "") || err != nil && !strings.Contains(err.Error(), test.refusal) {
+				t.Errorf("%s: got %v, want %q", name, err, test.refusal)
 			}
-			if err != nil && !strings.Contains(err.Error(), test.refusal) {
-				t.Errorf("got %v, want %q", err, test.refusal)
-			}
-		})
-	}
+		}
+	})
 }
 
 func speaking(protocol string, config *tls.Config) *tls.Config {
@@ -113,15 +109,22 @@ func TestFrontEndTrustsOnlyNodesOfItsCluster(t *testing.T) {
 	}
 }
 
+// TestRefusedServerLearnsWhy needs virtual time, like every test that expects the reason for a rejection. QUIC remembers
+// a closed connection for only a few round trips, so a client that is delayed for longer may see a stateless reset instead.
 func TestRefusedServerLearnsWhy(t *testing.T) {
-	node := start(t, "n1", Config{})
-	foreign := credentials(t, members(t), "fe1")
-	foreign.current.Load().authorities = credentials(t, authority, "fe1").current.Load().authorities
-	frontEnd := start(t, "", Config{Credentials: foreign})
-	_, err := frontEnd.Replica(node.Addr().String()).Propose(t.Context(), []byte("x"))
-	if got := kind(t, err, cluster.NotApplied); !strings.Contains(got.Error(), "unknown certificate authority") {
-		t.Errorf("got %v", got)
-	}
+	inLab(t, func(t *testing.T, lab *lab) {
+		node := lab.start("n1", Config{})
+		foreign := credentials(t, members(t), "fe1")
+		foreign.current.Load().authorities = credentials(t, lab.pki, "fe1").current.Load().authorities
+		frontEnd := lab.start("fe1", Config{Credentials: foreign})
+		_, err := frontEnd.Replica(node.Addr().String()).Propose(t.Context(), []byte("x"))
+		if got := kind(t, err, cluster.NotApplied); !strings.Contains(got.Error(), "unknown certificate authority") {
+			t.Errorf("got %v", got)
+		}
+		if got := Stranger(err); !strings.Contains(got, "rejects") {
+			t.Errorf("got %q, which blames the node's certificate", got)
+		}
+	})
 }
 
 // TestExpiredCertificates puts the clock forward: existing connections stay, new ones fail.

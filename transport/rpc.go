@@ -334,7 +334,8 @@ func (p *procedure[Q, A]) call(ctx context.Context, r *Replica, request Q, recei
 
 	stream, connection, err := r.connector.takeStream(ctx)
 	if err != nil {
-		return cluster.NewReplicaError(cluster.NotApplied, err)
+		// A rejection of this server's certificate can arrive before the stream opens. callError handles a later one.
+		return cluster.NewReplicaError(cluster.NotApplied, markRejection(err))
 	}
 
 	stop := context.AfterFunc(ctx, func() { resetStream(stream) })
@@ -410,12 +411,11 @@ func resetStream(stream *quic.Stream) {
 func callError(ctx context.Context, kind cluster.ReplicaErrorKind, err error) error {
 	if refused(err) {
 		kind = cluster.NotApplied
-		err = markRejection(explainExpiry(err))
 	}
 	if ctx.Err() != nil {
 		err = ctx.Err()
 	}
-	return cluster.NewReplicaError(kind, err)
+	return cluster.NewReplicaError(kind, markRejection(err))
 }
 
 // readReply decodes frame into reply. from is the node that sent it. If the frame carries the node's error instead,

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"dems/cluster"
@@ -27,7 +28,7 @@ func refused(err error) bool {
 		return closed.Remote && closed.ErrorCode == connectionRefused
 	}
 	broken, ok := errors.AsType[*quic.TransportError](err)
-	return ok && broken.Remote && (broken.ErrorCode.IsCryptoError() || // it rejects the certificate
+	return ok && broken.Remote && (broken.ErrorCode.IsCryptoError() || // the TLS handshake has failed
 		broken.ErrorCode == quic.ConnectionRefused) // it is shutting down
 }
 
@@ -37,6 +38,16 @@ const (
 	// certificateExpired is the TLS alert certificate_expired.
 	certificateExpired = firstCryptoError + 45
 )
+
+// certificateAlerts are the TLS alerts with which a node rejects a certificate (RFC 8446, section 6). A handshake can
+// also fail for other reasons, for example because the peer speaks another protocol.
+var certificateAlerts = []quic.TransportErrorCode{
+	firstCryptoError + 42, // bad_certificate
+	firstCryptoError + 43, // unsupported_certificate
+	certificateExpired,
+	firstCryptoError + 48,  // unknown_ca
+	firstCryptoError + 116, // certificate_required: the client has no certificate from a CA that the node accepts
+}
 
 // explainExpiry wraps err if it means that the peer rejected this server's certificate as expired. QUIC's own message
 // sounds as if the peer's certificate had expired.
@@ -51,15 +62,17 @@ func explainExpiry(err error) error {
 // revoked, or is no longer trusted. Released versions send the same text.
 const newCertificateAdvice = "issue a new certificate for "
 
-// markRejection wraps err in a replica.CertificateRejection if the peer has refused a connection because of this
-// server's certificate. err must satisfy refused.
+// markRejection wraps err in a replica.CertificateRejection if the peer has rejected or closed a connection because of
+// this server's certificate. It returns any other error unchanged.
 func markRejection(err error) error {
 	closed, isClosed := errors.AsType[*quic.ApplicationError](err)
-	if isClosed && strings.HasPrefix(closed.ErrorMessage, newCertificateAdvice) {
+	if isClosed && closed.Remote && strings.HasPrefix(closed.ErrorMessage, newCertificateAdvice) {
 		return &replica.CertificateRejection{Reason: closed.ErrorMessage, Err: err}
 	}
-	if broken, isBroken := errors.AsType[*quic.TransportError](err); isBroken && broken.ErrorCode.IsCryptoError() {
-		return &replica.CertificateRejection{Reason: tls.AlertError(broken.ErrorCode - firstCryptoError).Error(), Err: err}
+	broken, isBroken := errors.AsType[*quic.TransportError](err)
+	if isBroken && broken.Remote && slices.Contains(certificateAlerts, broken.ErrorCode) {
+		alert := tls.AlertError(broken.ErrorCode - firstCryptoError)
+		return &replica.CertificateRejection{Reason: alert.Error(), Err: explainExpiry(err)}
 	}
 	return err
 }
