@@ -172,6 +172,15 @@ func TestReplaceByHand(t *testing.T) {
 		}
 		c.Propose(batch(2, book("MTL", 1)))
 		c.WaitEqual()
+
+		// The console recognises a manual replacement by this text (isByOperator in operator/story.js).
+		isByOperator := func(incident cluster.Incident) bool {
+			return incident.Kind == cluster.ConvictionIncident && incident.Detail == "asked for by an operator"
+		}
+		if found := incidents(c, first, first); !slices.ContainsFunc(found, isByOperator) {
+			t.Errorf("got %+v, want a conviction by an operator", found)
+		}
+
 		waitRefused(t, c, func(ctx context.Context, leader cluster.NodeID) error { return c.Replica(leader).Replace(ctx, "n9") })
 	})
 }

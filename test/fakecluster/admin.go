@@ -53,7 +53,7 @@ func (c *Cluster) Replace(_ context.Context, id cluster.NodeID) error {
 	defer c.mu.Unlock()
 	err := c.failureLocked()
 	if err == nil {
-		err = c.replaceLocked(id, "fe1", "An operator asked for it.", false)
+		err = c.replaceLocked(id, "fe1", "asked for by an operator", false)
 	}
 	if _, coded := errors.AsType[*dems.Error](err); err != nil && !coded {
 		err = dems.Errorf(dems.Unavailable, "Node %s cannot be replaced now: %v.", id, err)
