@@ -149,6 +149,9 @@ func (o *office) runProgramme(ctx context.Context) {
 		}
 		o.operate(ctx, "set "+jsonOf(settings), func(ctx context.Context) error {
 			_, err := core.Change(ctx, cluster.Change{Kind: cluster.PutSettings, Settings: settings})
+			if err == nil {
+				o.logger.Info("the settings are changed", "monthlyLimit", jsonOf(settings.MonthlyLimit))
+			}
 			return err
 		})
 

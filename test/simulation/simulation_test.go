@@ -58,7 +58,7 @@ var commonEvents = []string{
 	"reason=sales_closed", "reason=event_removed", "reason=waitlist outcome=booked", "reason=waitlist outcome=held",
 	"an operator makes mistakes", "The leader has not changed", `" on=fe1 depth=4`,
 	"an event with seats is rescheduled", "moves to the same title", "an own customer is at the monthly limit",
-	`monthlyLimit\":0}" error=<nil>`, `monthlyLimit\":null}" error=<nil>`, shopIsOpen, takenPlace, seatedParty, passedOn,
+	"monthlyLimit=0", "monthlyLimit=null", shopIsOpen, takenPlace, seatedParty, passedOn,
 	guestReturns, openedList, exchangedPlaces, passedCart,
 }
 
