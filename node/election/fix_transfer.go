@@ -26,7 +26,7 @@ import (
 //
 // Raft's transfer is therefore not used. A handover rejects new calls, waits until a successor has the whole log,
 // and tells it to campaign. On fast disks, the three waits together take at most settleTimeout plus one and a half
-// heartbeat timeouts. On slow disks, each wait is extended by the time of a commit.
+// heartbeat timeouts. On slow disks, each wait is extended by the time of a commit, which measureDisk keeps current.
 //
 // Removal: the test doesn't cover the fault in the upstream report. Without this correction, Member.Transfer must call
 // Raft's transfer.
@@ -54,9 +54,10 @@ var (
 // handover carries out leadership transfers, one at a time.
 type handover struct {
 	member   *Member
+	log      raft.LogStore // for trial writes
 	requests chan handoverRequest
 	paused   atomic.Bool    // while it is true, the member rejects calls
-	sending  sync.WaitGroup // goroutines that send a message; closing the transport ends them
+	pending  sync.WaitGroup // goroutines that make a trial write, or send a message until the transport is closed
 }
 
 type handoverRequest struct {
@@ -105,7 +106,7 @@ func noSuccessor(wanted cluster.NodeID) error {
 
 // run carries out the requests until Raft has stopped.
 func (h *handover) run() {
-	defer h.sending.Wait()
+	defer h.pending.Wait()
 
 	m := h.member
 	for {
@@ -134,6 +135,7 @@ func (h *handover) run() {
 func (h *handover) handOver(successors []cluster.Incarnation) error {
 	m := h.member
 	term := m.Term()
+	h.measureDisk()
 	if err := m.MustLead(); err != nil {
 		return err
 	}
@@ -157,6 +159,25 @@ func (h *handover) handOver(successors []cluster.Incarnation) error {
 		return outcomeOf(raft.ErrNotLeader, m.Leader())
 	}
 	return cluster.NewReplicaError(cluster.BadRequest, err)
+}
+
+// measureDisk makes a trial write if this node is a working leader whose disk seems fast. The disks may have turned
+// slow since the last write. A handover with the timeouts for fast disks would then give up on a successor that is only
+// writing, and the entries that follow would make that successor lose its election. A disk that is known to be slow
+// needs no trial, because Member.tryDisk measures it regularly.
+func (h *handover) measureDisk() {
+	m := h.member
+	if m.MustLead() != nil || m.watchdog.slowest() >= slowWrite {
+		return
+	}
+
+	// If the write hangs, the watchdog has the peers take over.
+	ctx, cancel := context.WithTimeout(context.Background(), longestWrite)
+	defer cancel()
+	h.attempt(ctx, func() bool {
+		m.writeTrial(h.log)
+		return true
+	})
 }
 
 // leadsIn reports whether this node is still the leader of term.
@@ -198,7 +219,7 @@ func (h *handover) hasWholeLog(ctx context.Context, follower cluster.Incarnation
 	request := &raft.AppendEntriesRequest{
 		RPCHeader: m.config.header(), Term: term, PrevLogEntry: last.LastIndex, PrevLogTerm: term,
 	}
-	isAccepted := h.send(ctx, func() bool {
+	isAccepted := h.attempt(ctx, func() bool {
 		var response raft.AppendEntriesResponse
 		err := m.transport.AppendEntries(ServerID(follower), raft.ServerAddress(follower.Node), request, &response)
 		return err == nil && response.Success
@@ -214,7 +235,7 @@ func (h *handover) depose(successor cluster.Incarnation, term uint64) error {
 		return raft.ErrNotLeader
 	}
 
-	h.sending.Go(func() {
+	h.pending.Go(func() {
 		request := &raft.TimeoutNowRequest{RPCHeader: m.config.header()}
 		// The response says nothing about the election, and may be lost although the request has arrived.
 		_ = m.transport.TimeoutNow(ServerID(successor), raft.ServerAddress(successor.Node), request,
@@ -229,11 +250,11 @@ func (h *handover) depose(successor cluster.Incarnation, term uint64) error {
 	return nil
 }
 
-// send returns the result of exchange, or false if ctx ends first. It runs exchange on another goroutine, because
-// Raft's transport takes no context.
-func (h *handover) send(ctx context.Context, exchange func() bool) bool {
+// attempt returns the result of do, or false if ctx ends first. It runs do on another goroutine, because neither Raft's
+// transport nor its log takes a context.
+func (h *handover) attempt(ctx context.Context, do func() bool) bool {
 	result := make(chan bool, 1)
-	h.sending.Go(func() { result <- exchange() })
+	h.pending.Go(func() { result <- do() })
 
 	select {
 	case ok := <-result:

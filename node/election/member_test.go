@@ -76,6 +76,7 @@ func (d *disk) StoreLogs(entries []*raft.Log) error {
 }
 
 func (d *disk) DeleteRange(first, last uint64) error {
+	time.Sleep(time.Duration(d.takes.Load()))
 	if d.cannotDelete.Load() {
 		return errFull
 	}

@@ -96,11 +96,16 @@ func (p *pace) rest() (rest time.Duration, isInDoubt bool) {
 func (m *Member) tryDisk(log raft.LogStore) {
 	for wait.For(m.config.Work, m.watchdog.untilTrial()) {
 		if m.watchdog.untilTrial() <= 0 {
-			// No entry has index 0, so this deletes nothing, but the store syncs as for any write. The store
-			// reports a failure to the node itself.
-			_ = m.watchdog.write(func() error { return log.DeleteRange(0, 0) })
+			m.writeTrial(log)
 		}
 	}
+}
+
+// writeTrial has the watchdog measure a write to log that changes nothing.
+func (m *Member) writeTrial(log raft.LogStore) {
+	// No entry has index 0, so this deletes nothing, but the store syncs as for any write. The store reports a failure
+	// to the node itself.
+	_ = m.watchdog.write(func() error { return log.DeleteRange(0, 0) })
 }
 
 // SlowDisk returns how long a write to the Raft log usually takes if this node's disk is slow, and otherwise 0.

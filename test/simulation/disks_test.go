@@ -71,6 +71,37 @@ func TestElectionOnSlowDisks(t *testing.T) {
 	}
 }
 
+// TestHandoverAsDisksTurnSlow asks for a handover at several moments of a write, just as all disks turn slow. One request
+// and one election must be enough.
+func TestHandoverAsDisksTurnSlow(t *testing.T) {
+	const delay = time.Millisecond
+	for _, moment := range []time.Duration{0, 3 * delay / 2, 3 * delay} {
+		t.Run(moment.String(), func(t *testing.T) {
+			playOnHealthy(t, 3, func(ctx context.Context, s *simulation) error {
+				s.Network.SetAll(faultnet.Link{Delay: delay})
+				leader := s.WaitLeader()
+				term := s.statusOf(ctx, leader).Term
+
+				written := make(chan error, 1)
+				go func() { written <- s.write(ctx) }()
+				time.Sleep(moment)
+				s.disks.set(slices.Min(slowSyncs))
+				asking, cancel := context.WithTimeout(access.WithBearer(ctx, s.token), commandTimeout)
+				defer cancel()
+				if err := errors.Join(s.frontEnds[0].Transfer(asking, ""), <-written); err != nil {
+					return err
+				}
+
+				successor := s.WaitLeader()
+				if now := s.statusOf(ctx, successor).Term; successor == leader || now != term+1 {
+					return fmt.Errorf("%s leads in term %d, after %s in term %d", successor, now, leader, term)
+				}
+				return nil
+			})
+		})
+	}
+}
+
 // TestFoundingOnSlowDisks founds a cluster and replaces a node. Both need entries that are committed in time.
 func TestFoundingOnSlowDisks(t *testing.T) {
 	playStory(t, 3, func(ctx context.Context, s *simulation) error {

@@ -1,0 +1,68 @@
+package election
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems/cluster"
+
+	"github.com/hashicorp/raft"
+)
+
+// succeedSlowly has follower take write for each request with entries. When it is told to campaign, it takes three
+// writes for its term and its vote, and then deposes the leader.
+func (b *bench) succeedSlowly(follower *puppet, write time.Duration) {
+	follower.intercept(func(request any) error {
+		if len(entriesIn(request)) > 0 {
+			time.Sleep(write)
+		}
+		if _, isTold := request.(*raft.TimeoutNowRequest); isTold {
+			time.Sleep(3 * write)
+			vote := &raft.RequestVoteRequest{
+				RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n2.1"), Addr: []byte("n2")},
+				Term:      b.Term() + 1, LastLogTerm: b.Term(), LastLogIndex: b.LastIndex(), LeadershipTransfer: true,
+			}
+			return b.peer.RequestVote("n1.1", "n1", vote, new(raft.RequestVoteResponse))
+		}
+		return nil
+	})
+}
+
+// TestTransferWhenDisksHaveJustTurnedSlow has a leader whose recent writes were all fast.
+func TestTransferWhenDisksHaveJustTurnedSlow(t *testing.T) {
+	const write = 300 * time.Millisecond
+	for name, entries := range map[string]int{"the successor is idle": 0, "the successor is storing an entry": 1} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newBench(t, corrected)
+				n2, _ := b.lead()
+				b.succeedSlowly(n2, write)
+				for range entries {
+					b.appendEntry()
+				}
+				b.disk.takes.Store(int64(write))
+
+				if err := b.Transfer(t.Context(), "n2"); err != nil || b.IsLeader() {
+					t.Errorf("got %v, and n1 leads: %t; want a transfer", err, b.IsLeader())
+				}
+			})
+		})
+	}
+}
+
+// TestTransferDoesNotWaitForHangingDisk has a leader whose trial write is the first to hang.
+func TestTransferDoesNotWaitForHangingDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t, corrected)
+		b.lead()
+		b.disk.takes.Store(int64(10 * longestWrite))
+
+		began := time.Now()
+		err := b.Transfer(t.Context(), "n2")
+		if took := time.Since(began); kind(err) != cluster.NotLeader || took > longestWrite {
+			t.Errorf("got %v after %v, want a NotLeader error within %v", err, took, longestWrite)
+		}
+		b.disk.takes.Store(0)
+	})
+}
