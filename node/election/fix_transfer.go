@@ -66,8 +66,9 @@ type handoverRequest struct {
 }
 
 // Transfer hands leadership to another voter. The argument to selects that voter, and "" stands for the first one
-// that has the whole log. Transfer returns when this node is no longer the leader. If the voter does not take over in
-// time, the error is a BadRequest, and this node remains the leader.
+// that has the whole log. Transfer returns when this node is no longer the leader. If the voter does not catch up in
+// time, the error is a BadRequest, and this node remains the leader. If the voter was told to campaign but does not
+// take over in time, the error is an UnknownOutcome.
 func (m *Member) Transfer(ctx context.Context, to cluster.NodeID) error {
 	var successors []cluster.Incarnation
 	for _, voter := range quorum.VotersOf(Members(m.raft.GetConfiguration().Configuration())) {
@@ -157,6 +158,9 @@ func (h *handover) handOver(successors []cluster.Incarnation) error {
 		return nil
 	case !h.leadsIn(term):
 		return outcomeOf(raft.ErrNotLeader, m.Leader())
+	case errors.Is(err, errNotElected):
+		// The request to campaign cannot be withdrawn. A successor that was only delayed still deposes this node.
+		return cluster.NewReplicaError(cluster.UnknownOutcome, err)
 	}
 	return cluster.NewReplicaError(cluster.BadRequest, err)
 }

@@ -51,6 +51,37 @@ func TestTransferWhenDisksHaveJustTurnedSlow(t *testing.T) {
 	}
 }
 
+// TestTransferToSlowSuccessor has a leader that cannot know about the slow disk, because its own is fast. The error must
+// be true even after the successor has finished writing.
+func TestTransferToSlowSuccessor(t *testing.T) {
+	const write = 300 * time.Millisecond
+	for name, c := range map[string]struct {
+		entries    int
+		want       cluster.ReplicaErrorKind
+		wantLeader bool
+	}{
+		"it is late with an entry":     {1, cluster.BadRequest, true},
+		"it is late with its campaign": {0, cluster.UnknownOutcome, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newBench(t, corrected)
+				n2, _ := b.lead()
+				b.succeedSlowly(n2, write)
+				for range c.entries {
+					b.appendEntry()
+				}
+
+				err := b.Transfer(t.Context(), "n2")
+				time.Sleep(2 * write)
+				if kind(err) != c.want || b.IsLeader() != c.wantLeader {
+					t.Errorf("got %v, and n1 leads: %t; want %v and %t", err, b.IsLeader(), c.want, c.wantLeader)
+				}
+			})
+		})
+	}
+}
+
 // TestTransferDoesNotWaitForHangingDisk has a leader whose trial write is the first to hang.
 func TestTransferDoesNotWaitForHangingDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
