@@ -291,6 +291,9 @@ func (c *Cluster) Registry(context.Context) (cluster.Registry, error) {
 func (c *Cluster) Transfer(_ context.Context, to cluster.NodeID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if err := c.failureLocked(); err != nil {
+		return err
+	}
 	to = cmp.Or(to, "n2")
 	_, err := c.memberStatusLocked(to)
 	if err == nil {
