@@ -26,7 +26,7 @@ import (
 //
 // Raft's transfer is therefore not used. A handover rejects new calls, waits until a successor has the whole log,
 // and tells it to campaign. On fast disks, the three waits together take at most settleTimeout plus one and a half
-// heartbeat timeouts. On slow disks, each wait is extended by the time of a commit, which measureDisk keeps current.
+// heartbeat timeouts. On slow disks, each wait is extended by the time of a commit; see measureDisk.
 //
 // Removal: the test doesn't cover the fault in the upstream report. Without this correction, Member.Transfer must call
 // Raft's transfer.
@@ -165,13 +165,13 @@ func (h *handover) handOver(successors []cluster.Incarnation) error {
 	return cluster.NewReplicaError(cluster.BadRequest, err)
 }
 
-// measureDisk makes a trial write if this node is a working leader whose disk seems fast. The disks may have turned
-// slow since the last write. A handover with the timeouts for fast disks would then give up on a successor that is only
-// writing, and the entries that follow would make that successor lose its election. A disk that is known to be slow
-// needs no trial, because Member.tryDisk measures it regularly.
+// measureDisk makes a trial write if this node is a working leader, because the disks may have turned slow since the
+// last write. A handover with the timeouts for fast disks would then give up on a successor that is only writing, and
+// the entries that follow would make that successor lose its election. If the disk already counts as slow,
+// Member.tryDisk measures it regularly, and another trial would only delay the clients' writes.
 func (h *handover) measureDisk() {
 	m := h.member
-	if m.MustLead() != nil || m.watchdog.slowest() >= slowWrite {
+	if m.MustLead() != nil || m.SlowDisk() > 0 {
 		return
 	}
 

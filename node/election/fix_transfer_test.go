@@ -29,17 +29,27 @@ func (b *bench) succeedSlowly(follower *puppet, write time.Duration) {
 	})
 }
 
-// TestTransferWhenDisksHaveJustTurnedSlow has a leader whose recent writes were all fast.
+// TestTransferWhenDisksHaveJustTurnedSlow has a leader whose recent writes were much faster than the next ones.
 func TestTransferWhenDisksHaveJustTurnedSlow(t *testing.T) {
-	const write = 300 * time.Millisecond
-	for name, entries := range map[string]int{"the successor is idle": 0, "the successor is storing an entry": 1} {
+	const write = 600 * time.Millisecond
+	for name, c := range map[string]struct {
+		entries int
+		before  time.Duration // how long the leader takes to write each of those
+	}{
+		"the successor is idle":             {0, 0},
+		"the successor is storing an entry": {1, 0},
+		"one earlier write was a bit slow":  {1, slowWrite},
+	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := newBench(t, corrected)
 				n2, _ := b.lead()
 				b.succeedSlowly(n2, write)
-				for range entries {
+				b.disk.takes.Store(int64(c.before))
+				for range c.entries {
 					b.appendEntry()
+					time.Sleep(c.before)
+					synctest.Wait()
 				}
 				b.disk.takes.Store(int64(write))
 
