@@ -41,11 +41,11 @@ func (c *Client) Trouble(ctx context.Context) (*TroubleView, error) {
 }
 
 // TransferLeadership makes the given node the leader. If to is empty, the cluster chooses a node other than the current
-// leader. In that case, the client doesn't retry a request that may have reached the cluster, because that could move
-// leadership twice. The error is then Indeterminate, and you should check the cluster status.
+// leader. If the outcome is unknown, the client doesn't retry, because each attempt pauses writes and could move
+// leadership again. The error is then Indeterminate, and you should check the cluster status.
 func (c *Client) TransferLeadership(ctx context.Context, to cluster.NodeID) (*Transferred, error) {
 	return fetch[Transferred](ctx, c, &request{method: http.MethodPost, path: "/v1/cluster/leader",
-		body: map[string]cluster.NodeID{"to": to}, once: to == ""})
+		body: map[string]cluster.NodeID{"to": to}, once: true})
 }
 
 // Incidents returns the cluster's incidents, starting at the sequence number from. They are confirmed by a majority of

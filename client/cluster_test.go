@@ -231,6 +231,7 @@ func TestNonIdempotentRequestsAreNotRepeated(t *testing.T) {
 			for _, do := range []func(*testing.T, *system) error{
 				func(t *testing.T, s *system) error { _, err := s.ReplaceNode(t.Context(), "n2"); return err },
 				func(t *testing.T, s *system) error { _, err := s.TransferLeadership(t.Context(), ""); return err },
+				func(t *testing.T, s *system) error { _, err := s.TransferLeadership(t.Context(), "n3"); return err },
 				func(t *testing.T, s *system) error {
 					_, err := s.InjectFault(t.Context(), "n2", cluster.Fault{Kind: cluster.WrongState})
 					return err
@@ -259,17 +260,6 @@ func TestNonIdempotentRequestsAreNotRepeated(t *testing.T) {
 		_, err := s.ReplaceNode(t.Context(), "n2")
 		wantError(t, err, dems.Unavailable)
 	})
-}
-
-// TestTransferToNamedNodeIsRetried shows that a transfer to a given node, which is idempotent, is retried after a lost
-// response.
-func TestTransferToNamedNodeIsRetried(t *testing.T) {
-	s := start(t, "", 1, nil)
-	s.frontEnds[0].Fault(fakecluster.CutAfter)
-	transferred, err := s.TransferLeadership(t.Context(), "n3")
-	if sent := len(s.frontEnds[0].Requests()); err != nil || transferred.Leader != "n3" || sent != 2 {
-		t.Errorf("got %+v and %v after %d requests, want n3 after 2", transferred, err, sent)
-	}
 }
 
 // TestEndFaultsIsRepeated shows that EndFaults, which is idempotent, is sent again after a failure.

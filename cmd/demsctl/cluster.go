@@ -45,7 +45,8 @@ func clusterCommand(p *cli.Program) *cobra.Command {
 Writes pause for a few milliseconds during the handover.
 
 If the node is not responding, is lagging behind, or is being removed or replaced, the command exits
-with status 1 and the leader does not change.`,
+with status 1 and the leader does not change. Exit status 4 means that the node may still take over,
+so check "demsctl cluster status" before you run the command again.`,
 		Example: "  demsctl cluster transfer n2",
 		RunE: func(command *cobra.Command, arguments []string) error {
 			to := nodeID(strings.Join(arguments, "")) // at most one
