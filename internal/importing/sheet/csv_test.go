@@ -142,6 +142,7 @@ func TestWindows1252ThatIsValidUTF8(t *testing.T) {
 
 	for _, titles := range [][2]string{
 		{"JOSÉ’S", "Jazz"}, {"CAFÉ\u00a0: jazz", "Zoë"}, {"Zoë", "Viel Spaß…"}, {"MENÜ®", "OLÉ…"},
+		{"“AMANHÃ”", "Jazz"}, {"«IRMÃ» e ‘MAÇÃ’", "Zoë"},
 	} {
 		text := "event,title\nTORM040331," + titles[0] + "\nTORE040331," + titles[1]
 		want := "seminar/TORM040331|" + titles[0] + "\nseminar/TORE040331|" + titles[1]

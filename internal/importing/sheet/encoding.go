@@ -79,8 +79,11 @@ func wideEncoding(start []byte) encoding.Encoding {
 }
 
 var (
-	// typicalUTF8 matches the accents and punctuation of UTF-8. Text in Windows-1252 never has these bytes.
+	// typicalUTF8 matches the accents and punctuation of UTF-8. Text in Windows-1252 rarely has these byte sequences.
 	typicalUTF8 = regexp.MustCompile("[À-ÿ\u2010-\u2027\ufeff]")
+	// quotedTilde matches a quotation in Windows-1252 that ends in Ã, such as “AMANHÃ”. Its last two bytes are also a
+	// letter in UTF-8.
+	quotedTilde = regexp.MustCompile(`“[^”]*Ã”|‘[^’]*Ã’|«[^»]*Ã»`)
 	// accidentalUTF8 matches Windows-1252 that is valid UTF-8, too: a word that ends in a capital with an
 	// accent or in ß, and then punctuation. CAFÉ’S would be read as CAFɒS.
 	accidentalUTF8 = regexp.MustCompile(`(?:[A-Z]{2}[ÈÉËÓÖÚÜ]|[a-z]ß)[…‘’“”–—\x{a0}«»®]`)
@@ -94,8 +97,9 @@ var (
 
 var errTooLong = errors.New("too long")
 
-// narrowEncoding tells UTF-8 from Windows-1252 and Mac Roman. It reads the whole file, since the first accent may
-// be on the last line. A file that has both is rejected: one part would be misread.
+// narrowEncoding detects whether source is in UTF-8, Windows-1252 or Mac Roman. It reads the whole file, because the
+// first accent may be on the last line. It rejects a file that mixes UTF-8 with another encoding, because part of it
+// would be misread.
 func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
 	var firstUTF8, firstOther, firstUnknown int
 	accidents, isOfMac := false, false
@@ -118,7 +122,7 @@ func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
 		if firstOther == 0 {
 			firstOther = number
 		}
-		if firstUTF8 == 0 && typicalUTF8.Match(line) {
+		if firstUTF8 == 0 && hasSomeUTF8(line) {
 			firstUTF8 = number
 		}
 		isOfMac = isOfMac || macQuotes.Match(fromWindows1252(line))
@@ -143,6 +147,13 @@ func narrowEncoding(source io.Reader) (encoding.Encoding, error) {
 		return nil, fmt.Errorf("line %d is neither UTF-8 nor Windows-1252; %s", firstUnknown, saveAsUTF8)
 	}
 	return charmap.Windows1252, nil
+}
+
+// hasSomeUTF8 reports whether a part of line, which is not valid UTF-8 as a whole, was written in UTF-8. Each quotedTilde
+// explains one match of typicalUTF8.
+func hasSomeUTF8(line []byte) bool {
+	typical := len(typicalUTF8.FindAll(line, -1))
+	return typical > 0 && typical > len(quotedTilde.FindAll(fromWindows1252(line), -1))
 }
 
 // isASCII reports whether valid UTF-8 has only characters of one byte.
