@@ -11,8 +11,8 @@ import (
 // customerTable gives each customer a small number, by which events refer to it. Like the numbers of events, these
 // numbers are not part of the replicated state.
 type customerTable struct {
-	// Pictures share the table, and read nothing of a customer but its ID. So only Snapshot and Freeze make
-	// the machine copy a customer.
+	// Pictures share this table, but read only the customers' IDs, which never change. So a customer can be changed in
+	// place after a picture is taken. It is copied only after Snapshot or Freeze has incremented Machine.generation.
 	packed.Table[customer]
 
 	// A customer with a custom ID is forgotten once it has no booking, hold or wait, but the version of its empty

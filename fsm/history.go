@@ -13,8 +13,8 @@ import (
 )
 
 // From level 2 on, the state has the open segment of the history and a description of each sealed one.
-// Tail and Sealed are only appended to, and the other lists are replaced, so snapshots share them.
-// Open.Cities alone changes in place.
+// Snapshots can share the history's slices, because their existing elements never change: a slice is either appended to
+// or replaced. The exception is Open.Cities, which changes in place and must be copied.
 
 // History returns the history, the zero one at level 1. It stays valid during later calls of Apply. The caller must not
 // change its lists.
@@ -51,7 +51,7 @@ type pendingFact struct {
 	regrouped     []dems.Regrouped  // parties that a new seating plan has split or joined
 	before        *dems.Details     // the previous dates, times and venue of a rescheduled event
 	holders       []dems.UserID     // the customers who have seats of that event
-	dropsDrawing  bool              // a putPlan has dropped the plan's drawing without saying so
+	dropsDrawing  bool              // a putPlan has removed the plan's drawing, explicitly or because it no longer fits
 }
 
 // copyTo completes f. It shares memory with p, so it must be encoded before p is reset.

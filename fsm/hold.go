@@ -50,14 +50,14 @@ func (c *customer) holdsOf(e *event) (holds []hold) {
 	return holds
 }
 
-// plainHold returns the customer's hold or offer of an event that is in no order. The receiver and the event
-// may be nil.
+// plainHold returns the hold or offer that c has for e outside any order, and reports whether there is one. Both c and
+// e may be nil.
 func (c *customer) plainHold(e *event) (hold, bool) {
 	if c == nil || c.holdsAndWaits == nil || e == nil {
 		return hold{}, false
 	}
 
-	h, found := c.holdsAndWaits.holds.Get(e.seatKey(c.id)) // such a hold is the only one, so it has the first key
+	h, found := c.holdsAndWaits.holds.Get(e.seatKey(c.id)) // such a hold is c's only one for e, so it has c's first key
 	return h, found && !h.inOrder
 }
 

@@ -24,7 +24,8 @@ func nameOfKey(user dems.UserID, key string) keyName {
 	text := binary.LittleEndian.AppendUint64(buffer[:0], user.Order())
 	if user.IsOwn() {
 		// Order is not unique for custom IDs, so their text is used. The space separates it from the key, because no ID
-		// contains one. The result cannot equal that of a short ID, whose encoded Order ends with two zero bytes.
+		// contains one. This text cannot equal that of a short ID, whose seventh and eighth bytes are zero, because its
+		// Order uses only 48 bits.
 		text = append(user.AppendText(buffer[:0]), ' ')
 	}
 
@@ -107,7 +108,7 @@ func (t *keyTable) push(owner dems.UserID, record []byte, isRefusal bool) hash {
 		added := q.push(record, isRefusal)
 		heap.Fix(&t.heaps[mostKeys], q.ranks[mostKeys])
 		heap.Fix(&t.heaps[mostBytes], q.ranks[mostBytes])
-		if isRefusal { // Restore pushes these after the other keys, so this one may be the oldest
+		if isRefusal { // Restore pushes the keys of rejected requests last, so this one may be the queue's oldest
 			heap.Fix(&t.heaps[oldestKey], q.ranks[oldestKey])
 		}
 		return added

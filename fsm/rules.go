@@ -5,9 +5,9 @@ import (
 	"dems/internal/feature"
 )
 
-// The rules are checked in this order, and the first that fails gives the answer: syntax
-// (check), role, city, customer, precondition, existence, paid, category, duplicate, sales window,
-// seats per customer, capacity, places, monthly limit.
+// The rules are checked in this order, and the first that fails determines the error code: syntax (check), role, city and
+// customer (Command.Permit), precondition, existence, self-service at a paid event (forbidsSelfService), category,
+// duplicate, sales window, seats per customer, capacity, numbered seats, monthly limit.
 
 // operate executes a command whose syntax was checked, and fills in result. The result of a rejected command has only a
 // code, and perhaps the item or the ticket that it concerns.
@@ -118,7 +118,7 @@ func (m *Machine) operateAddEvent(command *dems.Command, result *dems.Result) de
 	}
 
 	regrouped, canBeListed := m.regroupedBy(former, nextSeating)
-	if !canBeListed {
+	if !canBeListed { // the affected orders have more seats than one change may list
 		result.Party.Places = regrouped[0].placeNames()
 		return dems.PlaceInUse
 	}

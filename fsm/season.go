@@ -41,15 +41,17 @@ func (s *state) isOffered(e *event) bool {
 	return e.onSale(s.now.atLeast) && !s.isOver(e) && !s.isClosedAtEnd(e)
 }
 
-// isWaitlistPaused reports whether the waiting list of e must not be served. That is so while a setting has closed its
-// sales. It is also so if a setting may have closed them until the catalogue last changed; see awaitsTime.
+// isWaitlistPaused reports whether the waiting list of e must not be served. The list is paused while a setting keeps the
+// sales of e closed. A change of the catalogue may have just reopened them, so the list of an event that may have ended
+// is also paused from such a change until the next confirmed time; see awaitsTime.
 func (s *state) isWaitlistPaused(e *event) bool {
 	return s.isClosedBySetting(e) || s.awaitsTime(s.now) && (s.isOver(e) || s.hasEndedSomewhere(e))
 }
 
-// awaitsTime reports whether a setting or a time zone may have changed since last was confirmed. Paused waiting lists
-// then stay paused until the next confirmed time. An operator's change brings no such time, so offers that were made
-// during it would count from an old time, and could have expired already.
+// awaitsTime reports whether the catalogue, which includes the settings and time zones, has changed since the entry that
+// confirmed the time given as last. If so, paused waiting lists stay paused until the next confirmed time. The entry with
+// an operator's change has no time stamp, so an offer made in that entry would count from an old time, and could already
+// have expired.
 func (s *state) awaitsTime(last confirmedTime) bool {
 	return last.version < s.catalogue.version && feature.Has(s.Level(), feature.Seasons)
 }
@@ -70,9 +72,10 @@ func (m *Machine) resumedWaitlists(before confirmedTime) (events []*event) {
 	return events
 }
 
-// IsOutdated reports whether a TimeEntry with the stamp now is needed although nothing is due: other events would be
-// over, closeAtEnd would close some, the clocks were set back, or waiting lists may be paused for no reason. So an idle
-// cluster has one such entry a day, and with closeAtEnd one for each moment at which events end.
+// IsOutdated reports whether a TimeEntry with the stamp now is needed although nothing is due. It is needed if
+// firstDayNotOver would change, if closeAtEnd would close an event's sales, if the clocks were set back, or if waiting
+// lists may be paused until the next confirmed time (see awaitsTime). So an idle cluster has one such entry a day, and
+// with closeAtEnd one for each moment at which events end.
 func (m *Machine) IsOutdated(now cluster.Time) bool {
 	if !feature.Has(m.Level(), feature.Seasons) || m.events.Len() == 0 {
 		return false

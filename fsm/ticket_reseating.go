@@ -6,8 +6,9 @@ import (
 	"dems"
 )
 
-// operateReseatTicket gives a ticket another place of its category. It checks in this order: existence, city, paid,
-// the place.
+// operateReseatTicket moves a ticket to another numbered seat of its category. With command.Exchange, a ticket that
+// already has that seat gets the vacated one. It checks in this order: the ticket exists; the user who requests an
+// exchange is of the event's city; the user is not a customer if the event is paid; the seat can be taken.
 func (m *Machine) operateReseatTicket(command *dems.Command, result *dems.Result) dems.Code {
 	g, found := m.namedTicket(command)
 	switch {

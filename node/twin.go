@@ -12,8 +12,8 @@ import (
 // copy of the same data directory. Restarting doesn't help.
 var ErrTwin = twin.ErrFound
 
-// newTwinGuard returns the guard that looks for a twin. It passes the guard the address that each node registered last,
-// according to the Raft snapshot and the log entries after it, and this node's address in --peers (Flag).
+// newTwinGuard returns the guard that looks for a twin. Guard.Registered gets the address that each node registered
+// last, according to the Raft snapshot and the log entries after it. Guard.Flag gets this node's address in --peers.
 func (n *Node) newTwinGuard() *twin.Guard {
 	registered := make(map[cluster.NodeID]string)
 	n.state.View(func(machine *fsm.Machine) {
@@ -34,9 +34,9 @@ func (n *Node) newTwinGuard() *twin.Guard {
 
 // awaitTwinGuard waits until guard allows the node to talk to its cluster, or returns an error if it finds a twin.
 //
-// A node whose data directory is new or freshly restored skips the check, because that directory isn't a copy of a
-// member's. If the cluster already knows a node with this ID, the rules for bootstrapping and joining keep the new one
-// out.
+// A node skips the check if its data directory is new or freshly restored, it is the first incarnation, and it knows no
+// cluster ID yet. Such a directory isn't a copy of a member's. If the cluster already knows a node with this ID, the
+// rules for bootstrapping and joining keep the new one out.
 func (n *Node) awaitTwinGuard(guard *twin.Guard) error {
 	if n.folder.Fresh() && n.state.Node().Number == 1 && !n.folder.Topology.HasID() {
 		return nil

@@ -11,25 +11,25 @@ import (
 	"dems/drill/history"
 )
 
-// group is events and customers whose operations are judged together, without those of others.
+// group is a set of events and customers. Its operations don't affect other groups, so its history is checked separately.
 type group struct {
 	number     int
 	events     []dems.EventKey
 	customers  []dems.UserID
-	operations int          // besides those that make the events
-	unique     *unique      // nil: the group is contended
-	office     *office      // nil: the group has no details, holds and waiting lists
-	programme  *programme   // nil: the group has no custom IDs
-	shop       *shop        // nil: the group has no parties, categories, orders and doors
-	plans      []*dems.Plan // of its events
-	opened     atomic.Bool
+	operations int                          // how many to run after the events have been created
+	unique     *unique                      // nil: the group is contended
+	office     *office                      // nil: the group has no details, holds and waiting lists
+	programme  *programme                   // nil: the group has no custom IDs
+	shop       *shop                        // nil: the group has no parties, categories, orders and doors
+	plans      []*dems.Plan                 // of its events
+	opened     atomic.Bool                  // at least one of its events has been created
 	recent     atomic.Pointer[dems.Command] // the last booking of a contended group; it may be gone again
 
-	// mu guards what follows.
+	// mu guards lost and last while clients run. After the group's final reads, conclude uses last and concluded without it.
 	mu        sync.Mutex
-	lost      []*task // operations of unknown outcome that no client is retrying
-	last      map[dems.Command]dems.Result
-	concluded bool
+	lost      []*task                      // operations of unknown outcome that no client is retrying
+	last      map[dems.Command]dems.Result // the results of the final reads
+	concluded bool                         // conclude has checked the final state
 }
 
 func (g *group) String() string { return fmt.Sprintf("group %d", g.number) }

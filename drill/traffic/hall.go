@@ -7,7 +7,8 @@ import (
 	"dems"
 )
 
-// At level 4 a shop's events with categories have a plan, and its tickets are replaced and checked out.
+// This file adds numbered seats to a shop's traffic, which needs feature level 4. Events with categories get a seating
+// plan, and clients also replace tickets and check guests out.
 
 // halls are the plans of a shop. Each row has the name of its category.
 var halls = [][]dems.PlanRow{
@@ -38,8 +39,8 @@ func (g *group) addHalls(reseats bool) {
 	g.shop.plans, g.shop.reseats = g.plans, reseats
 }
 
-// anyPlaces returns random seat numbers in category for one call in three. Otherwise it returns "", which leaves the
-// choice to the cluster.
+// anyPlaces returns random seat numbers in category for one call in three. It returns "" for the other calls, and whenever
+// category is empty or seats exceeds pickedPlaces. The cluster then chooses the seats.
 func anyPlaces(category string, seats uint32, random *rand.Rand) dems.PlaceList {
 	if category == "" || seats > pickedPlaces || random.IntN(3) > 0 {
 		return ""
@@ -89,7 +90,8 @@ func (s *shop) varyInHallLocked(c *dems.Command, customer dems.UserID, random *r
 	}
 }
 
-// reseatLocked lets some orders take over a held one, and puts reseatTicket in the place of some reads.
+// reseatLocked randomly changes c to use a feature of level 5. A putOrder may take over another held order (FromOrder),
+// and a read may be replaced with reseatTicket.
 func (s *shop) reseatLocked(c *dems.Command, random *rand.Rand) {
 	if c.Op == dems.PutOrder && len(s.orders) > 0 && random.IntN(2) == 0 {
 		cart := s.orders[random.IntN(len(s.orders))]

@@ -78,8 +78,8 @@ func (l *Logs) begin(ctx context.Context, log *log, state position) error {
 		return err
 	}
 	if log.writer != nil {
-		// The log isn't being repaired, so it is complete. It may still be reported as having missing records (a gap),
-		// if it had one before it was moved to Config.Archive.
+		// compare has started no repair, so the log is complete. Clear its gap (the report of missing records), which
+		// may date from before the log was moved to Config.Archive.
 		log.gap.Store(nil)
 	}
 

@@ -14,8 +14,8 @@ import (
 //
 // Without it:
 //  1. The disks of the cluster become slow, but could still serve requests.
-//  2. An election takes up to six consecutive writes: the candidate's term and the two halves of its vote, and then
-//     the same three on a voter.
+//  2. An election takes up to six consecutive writes. The candidate writes its term and the two halves of its vote
+//     (the chosen candidate and the vote's term). A voter then makes the same three writes.
 //  3. Raft's fixed timeout expires before the votes arrive. Every election fails in the same way.
 //
 // The heartbeat timeout stays the same, so a dead leader is noticed just as quickly. The long elections have two side

@@ -64,7 +64,7 @@ export class Load {
   }
 
   /**
-   * follow is like watch, but stops polling once it has an answer. The owner of the Load decides when to refresh it.
+   * follow is like once, but also forgets the answer when signal aborts, as watch does.
    * @param {AbortSignal} signal
    */
   follow(signal) {
@@ -73,7 +73,8 @@ export class Load {
   }
 
   /**
-   * once tries until it has an answer to the current question.
+   * once retries until it has an answer, and starts again whenever the question changes, until signal aborts. To update
+   * an answer, call refresh.
    * @param {AbortSignal} signal
    */
   once(signal) {

@@ -24,7 +24,11 @@ import {TicketTypes, typeChoices} from './tickettypes.js';
 
 export class Picks {
   #choice = new Choice();
-  /** @type {Record<'press' | 'marks', (place: Place) => boolean> | undefined} can intercept a click on any seat */
+  /**
+   * usher lets counter staff move a guest to another seat on the same map; see Reseating. Its press method receives
+   * each click first, and reports whether it has handled it. Its marks method reports whether to draw a seat as selected.
+   * @type {Record<'press' | 'marks', (place: Place) => boolean> | undefined}
+   */
   usher = undefined;
 
   /**
@@ -129,7 +133,8 @@ export class Picks {
   }
 
   /**
-   * refused reports whether a rejection is about picked seats, which it then shows.
+   * refused handles a place_taken error. It deselects the seats that the error lists, so that they are shown as lost,
+   * and reports whether there were any.
    * @param {import('./failure.js').Failure} failure
    */
   refused({code, problem: {places = []}}) {

@@ -31,7 +31,7 @@ import {paces} from '../common/polling.js';
  * @property {import('../common/types.js').Event} event
  * @property {import('../common/types.js').Guest[]} bookings one page of them, with a line for each seat
  */
-/** @typedef {Guests & import('./pager.js').Place} Details */
+/** @typedef {Guests & import('./pager.js').PagePosition} Details */
 
 export class EventPanel {
   editor = new Editor(this);

@@ -40,7 +40,7 @@ export class Holds {
       </section>`;
   }
 
-  /** @param {{bookings: HeldSeat[]} & import('./pager.js').Place} page */
+  /** @param {{bookings: HeldSeat[]} & import('./pager.js').PagePosition} page */
   #rows(page) {
     const {bookings, cursors} = page;
     const rows = merged(bookings, holdOf).map((hold) => html`

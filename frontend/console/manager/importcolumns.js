@@ -10,11 +10,12 @@ import {count} from '../common/words.js';
 /** fewUnread is the most ignored columns that are listed. If there are more, a button reveals them. */
 const fewUnread = 5;
 
-/** longSamples is the number of characters beyond which one value of a column is enough. */
+/** longSamples limits the total length of a column's sample values. If they are longer, only the first is shown. */
 const longSamples = 120;
 
 /**
- * columns lists the columns of each table. The view handles meaning and allColumns.
+ * columns lists the columns of each table. The calling view must provide the handlers meaning (a column's menu has
+ * changed) and allColumns (show the ignored columns).
  * @param {ImportFile} file
  * @param {import('./importfile.js').Preview} preview
  */

@@ -1,4 +1,5 @@
-// Turning the pages of a list that the cluster gives only forwards.
+// Previous and Next buttons for a paged list. The API returns only the next page's cursor, so Pager remembers the
+// earlier ones.
 
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
@@ -7,25 +8,29 @@ import {blockedIf} from '../common/parts.js';
 /** pageSize is how many lines a page of a panel has. */
 export const pageSize = 200;
 
-/** @typedef {{next?: string, cursors: string[]}} Place cursors say where each page up to this one begins. */
+/**
+ * The position in a list. cursors has the cursor of each page from the second to the current one. next is the cursor of
+ * the following page, if there is one.
+ * @typedef {{next?: string, cursors: string[]}} PagePosition
+ */
 
 /**
  * Pager loads one page of a list. It keeps showing that page until the next one is there.
  * @template T the response for a page
  */
 export class Pager {
-  /** @type {string[]} those of the page that is wanted, without the first */
+  /** @type {string[]} the cursors that lead to the page to load; empty for the first page */
   #cursors = [];
 
   /**
-   * @param {() => true | undefined} question
+   * @param {() => true | undefined} question returns undefined while there is nothing to load; see Load
    * @param {(query: {limit: number, after?: string}, signal: AbortSignal) => Promise<T & {next?: string}>} read
    * @param {(page: T) => unknown[]} linesOf
    */
   constructor(question, read, linesOf) {
     this.read = read;
     this.linesOf = linesOf;
-    /** @type {Load<true, T & Place>} */
+    /** @type {Load<true, T & PagePosition>} */
     this.page = new Load(question, (_, signal) => this.#load(signal));
   }
 
@@ -38,7 +43,7 @@ export class Pager {
 
   /**
    * @param {AbortSignal} signal
-   * @returns {Promise<T & Place>}
+   * @returns {Promise<T & PagePosition>}
    */
   async #load(signal) {
     const cursors = this.#cursors;
@@ -53,8 +58,9 @@ export class Pager {
 
 /**
  * pageButtons turn the pages of a list that has several.
- * @param {Place} place
- * @param {{handler: string, list?: string, between: string}} words list names it where a panel has several
+ * @param {PagePosition} position
+ * @param {{handler: string, list?: string, between: string}} words handler is the name of the click handler, and between
+ *   is the text between the buttons. list names the list for screen readers, in a panel with several lists.
  */
 export function pageButtons({next, cursors}, {handler, list, between}) {
   const named = (/** @type {string} */ word) => list && html`aria-label="${word} page of ${list}"`;

@@ -35,7 +35,7 @@ export class Waitlist {
       </section>`;
   }
 
-  /** @param {{waits: Wait[]} & import('./pager.js').Place} page */
+  /** @param {{waits: Wait[]} & import('./pager.js').PagePosition} page */
   #rows(page) {
     const {waits, cursors} = page;
     const between = [waits[0], waits.at(-1)].map((wait) => wait?.position.toLocaleString('en')).join(' to ');

@@ -1,4 +1,4 @@
-// The buttons of a row: what the user can do about an event, or why nothing.
+// The buttons in an event's row. If the user can't do anything, the row shows the reason instead.
 
 import {howToBuy} from '../common/buying.js';
 import {html} from '../common/markup.js';
@@ -46,6 +46,7 @@ export function choicesFor(view, event) {
     return view.mayWaitFor(event) ? options(claims.joinButton(event), next) : next;
   }
   if (view.needsShop(event)) {
+    // One category may have too few free seats for a whole party, so the waiting list is offered too.
     const mayNotFit = !hold && roomsOf(event).some((free) => free < (event.seatsPerCustomer ?? 1));
     return options(howToBuy(session, event), mayNotFit && view.mayWaitFor(event) && claims.joinButton(event));
   }
@@ -53,7 +54,7 @@ export function choicesFor(view, event) {
 }
 
 /**
- * waysToBook has the buttons for an event that has room.
+ * waysToBook returns the buttons for an event that has free seats, or for which the user has a hold.
  * @param {EventsView} view
  * @param {Listed} event
  */
@@ -93,7 +94,7 @@ function forStranger(view, event, hasSeat) {
 }
 
 /**
- * obstacleTo says why the row of an event offers nothing, if that is so.
+ * obstacleTo returns the reason why the user can't book event, or a falsy value if there is none.
  * @param {EventsView} view
  * @param {Listed} event
  * @param {import('../common/types.js').Hold} [hold]
@@ -113,7 +114,7 @@ function obstacleTo(view, event, hold) {
 /**
  * @param {EventsView} view
  * @param {Listed} event
- * @param {string} name of its handler
+ * @param {string} name the name of the button's handler
  * @param {string} words
  */
 function button(view, event, name, words, isQuiet = false) {

@@ -18,7 +18,7 @@ const (
 	CSV    Format = "csv"
 	XLSX   Format = "xlsx"
 	NDJSON Format = "ndjson"
-	JSON   Format = "json" // only for Texts
+	JSON   Format = "json" // a single JSON document, which only OpenTexts accepts
 )
 
 const saveAs = "save it as xlsx or CSV"
@@ -39,7 +39,7 @@ var signatures = []struct{ start, what string }{
 var (
 	jsonObject = regexp.MustCompile(`^\s*\{\s*["}]`)
 	jsonArray  = regexp.MustCompile(`^\s*\[\s*[{\]]`)
-	// jsonDocument matches an object that spans lines or holds a list of objects, and does not begin as an operation.
+	// jsonDocument matches the start of an object that spans several lines or contains a list of objects.
 	jsonDocument = regexp.MustCompile(`^\s*\{[ \t]*(?:[\r\n]|(?:"[^"]*"\s*:[^\n\[{]*)?[\[{][ \t]*[\r\n{])`)
 	yaml         = regexp.MustCompile(`^(?:---\s+)?(?:\w+:\s+)?- \w+: .*\n +\w+:`)
 	markup       = regexp.MustCompile(`(?i)^\s*<(\?xml|!doctype|html|table|meta)`)
@@ -61,7 +61,8 @@ func isArchive(start []byte) (bool, error) {
 	return bytes.HasPrefix(start, []byte("PK\x03\x04")), nil
 }
 
-// textFormat returns the format of decoded text. The content decides, because names are often wrong.
+// textFormat returns the format of decoded text. It goes by the content, because file names are often wrong. The
+// extensions .ndjson and .jsonl also select NDJSON, unless the content is recognised as an unsupported format.
 func textFormat(name string, start []byte) (Format, error) {
 	extension := strings.ToLower(filepath.Ext(name))
 

@@ -118,7 +118,7 @@ func (l *Ledger) describe(e *event, details dems.Details) {
 	}
 }
 
-// displace moves, cancels or forgets the bookings of an event that is removed.
+// displace applies c, the removal of e, to the bookings of e: it moves, cancels or archives them.
 func (l *Ledger) displace(e *event, c *dems.Change) {
 	isCaptioned := c.Date != dems.Date{} || !e.key.IsShort() // removals have a title and a date from level 3 on
 	if isCaptioned && (c.Title != e.details.Title || c.Date != e.chronology().Date) {

@@ -12,7 +12,7 @@ import (
 type order struct {
 	customer dems.UserID
 	id       string
-	items    []item // each has a seat
+	items    []item // each has at least one seat
 	isHeld   bool
 	began    instant  // if held: a lower bound for when the hold began
 	offered  instant  // if held: a lower bound for when the offers that it took over expire
@@ -105,6 +105,7 @@ func (s State) tidy(changed ...ticket) State {
 	before := s
 	for _, t := range changed {
 		o := s.order(t.customer, t.order)
+		// Skip a ticket that is in no order, or whose order was already updated for an earlier ticket.
 		if o == nil || o != before.order(t.customer, t.order) {
 			continue
 		}
@@ -168,7 +169,7 @@ func (s State) cancelOrder(c *dems.Command) (State, dems.Result) {
 	return s.vacate(o).settle(o.events()...), dems.Result{Outcome: ended.State, Order: ended}
 }
 
-// draft is a putOrder while it is judged.
+// draft holds what is needed to check a putOrder and to apply it.
 type draft struct {
 	command *dems.Command
 	former  *order // without items if the order is new
@@ -176,7 +177,7 @@ type draft struct {
 	next    *order
 	claims  []claim // one for each item of next
 	brought []claim // the former items, then those of the cart, then the holds that items take over
-	left    State   // without these seats, and without the waiting-list entries that items end
+	left    State   // the state without the seats in brought, or the customer's waiting-list entries for the events of next
 }
 
 // putOrder makes an order what the command says, or changes nothing.
@@ -245,6 +246,8 @@ func refusedItem(code dems.Code, at int) dems.Result {
 	return dems.Result{Code: code, Item: &at}
 }
 
+// revise returns the draft for the putOrder c, which takes over cart. It checks no rules. The draft compares the seats
+// that c asks for (claims) with those that the order can keep (brought).
 func (s State) revise(c *dems.Command, cart *order) *draft {
 	r := &draft{
 		command: c, former: s.order(c.Customer, c.OrderID), cart: cart,
@@ -294,13 +297,16 @@ func (s State) revise(c *dems.Command, cart *order) *draft {
 	return r
 }
 
-// bring lets some seats of an event count as the order's own.
+// bring adds the seats of e that match of to r.brought, which has one claim for each event and category. The order can
+// keep these seats.
 func (r *draft) bring(e *event, of seat) {
 	seats := e.taken(func(other seat) bool { return other == of })
 	for i, had := range r.brought {
 		if had.event == e.key && had.category == of.category {
 			r.brought[i].seats, r.brought[i].own = had.seats+seats, slices.Concat(had.own, e.placesIn(of))
 			r.brought[i].had = slices.Concat(had.had, e.seatsIn(of))
+			// The cart is the customer's latest choice, so withTypes hands out its ticket types before those of the
+			// order's own hold. A booked order's seats stay first, because withTypes skips the first claim.booked seats.
 			if r.former.isHeld && of == r.cart.seat(item{e.key, of.category}) {
 				r.brought[i].had = slices.Concat(e.seatsIn(of), had.had)
 			}
@@ -385,6 +391,8 @@ func (s State) judgeOrder(r *draft) (dems.Code, int) {
 // carryOut returns the state after a putOrder that the rules allow. It does not serve the waiting lists.
 func (s State) carryOut(r *draft) State {
 	next := r.left
+	// r.left has none of the order's tickets. They are restored, so that the tickets that stay keep their numbers and
+	// check-ins. shrink then removes the others.
 	for _, i := range r.former.items {
 		e := *next.find(i.event)
 		e.bookings = s.find(i.event).bookings

@@ -19,10 +19,10 @@ import (
 const BackupMagic = "DEMSBACK\x01"
 
 const (
-	headChunk    = iota + 1 // one, encoded as the head of today's backups
+	headChunk    = iota + 1 // occurs once, and is encoded like the header of the current backup format
 	stateChunk              // a piece of a snapshot
 	recordsChunk            // a city and whole lines of its log
-	trailer                 // no chunk: the SHA-256 of everything before follows, and nothing else
+	trailer                 // not a chunk: the SHA-256 of all bytes so far follows this byte, and ends the file
 
 	cityBytes       = len(dems.City{})
 	maxPayloadBytes = cityBytes + 256<<10

@@ -199,8 +199,8 @@ func (r *Renderer) activate(ctx context.Context, l *log, view *history.View) {
 		return
 	}
 
-	// resume moves Next to the file's last line. For a city with few records, the cursor may be much further, and then
-	// shows that the trimmed facts in between were not for this city.
+	// Save the position, because resume resets Next to just after the file's last line. Next also advances past the facts
+	// of other cities, so it may be far ahead of that line. Trimmed facts before it were processed, and leave no gap.
 	passed := l.Next.From
 	err := l.resume(max(r.config.Logged, view.Version))
 	if err == nil && l.Stage != rendered.Following {

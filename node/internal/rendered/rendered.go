@@ -47,7 +47,7 @@ const (
 type Progress struct {
 	Stage Stage `json:"stage"`
 	First Mark  `json:"first"` // where the current log file begins
-	Next  Mark  `json:"next"`  // just after the last line that was written
+	Next  Mark  `json:"next"`  // where the log continues: after its last line, and any later facts that were skipped
 }
 
 // Cursor maps each city to the progress of its log. Its file has one line: a CRC-32, a space, and the map as JSON.

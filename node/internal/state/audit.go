@@ -36,9 +36,10 @@ func (a *Applier) AuditAgain(ctx context.Context) {
 // CheckAgain periodically checks the invariants until ctx is done. Snapshots check them too, but a quiet cluster may
 // take no snapshot for weeks.
 //
-// If an earlier breach (a violated invariant) has disappeared from the state, CheckAgain calls compact to take a Raft
-// snapshot. Without one, a fixed binary would replay the entries that caused the breach, and reject orders that were
-// acknowledged.
+// If an earlier check found a breach (a violated invariant) and the state is valid again, CheckAgain calls compact to
+// take a Raft snapshot. A binary that fixes the bug can then start from that snapshot. Otherwise it would replay the
+// entries that caused the breach, and might reject an order that was already acknowledged, such as one that oversold an
+// event.
 func (a *Applier) CheckAgain(ctx context.Context, compact func() error) {
 	checked := a.State.Begin()
 	a.repeat(ctx, "the check of the invariants", func(task *bugs.Task, pause func()) {
