@@ -326,6 +326,19 @@ func TestTransferFails(t *testing.T) {
 	})
 }
 
+// TestTransferToFormerLeader asks for the node that the front end still takes for the leader, as it does for a moment
+// after a quick restart.
+func TestTransferToFormerLeader(t *testing.T) {
+	ready(t, 3, func(h *harness) {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		former := h.w.suspendLeadership()
+		if err := h.core.Transfer(ctx, former.id); dems.CodeOf(err) != dems.Unavailable {
+			t.Errorf("without a leader: got %v, want unavailable", err)
+		}
+	})
+}
+
 // The leader reports that it has handed over, but it has not.
 func TestLeaderOnlyClaimsToTransfer(t *testing.T) {
 	ready(t, 3, func(h *harness) {

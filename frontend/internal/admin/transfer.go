@@ -33,9 +33,16 @@ func (o *Operator) Transfer(ctx context.Context, to cluster.NodeID) error {
 
 	err := o.askLeader(ctx, func(ctx context.Context, leader *members.Node) (final, retry error) {
 		status, err := members.AskStatus(ctx, leader)
-		if err != nil || isDone(leader) {
+		switch {
+		case err != nil:
 			return nil, err
+		case !leader.Is(status.Leader):
+			// The view is out of date. For example, the leader has just restarted, and responds as a follower.
+			return nil, &cluster.ReplicaError{Kind: cluster.NotLeader, Leader: status.Leader}
+		case isDone(leader):
+			return nil, nil
 		}
+
 		if err := checkSuccessor(ctx, successor, &status); err != nil {
 			return err, nil
 		}
