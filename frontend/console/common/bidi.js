@@ -1,4 +1,4 @@
-// Isolates users' text, so that right-to-left letters or bidirectional controls in it can't reorder the words around it.
+// Isolates users' text, so that right-to-left letters or bidirectional controls in it can't reorder nearby words.
 
 const controls = /[\u202a-\u202e\u2066-\u2069]/g;
 const isolates = /[\u2066-\u2069]/g;
@@ -10,16 +10,16 @@ export function hasControls(text) {
 }
 
 /**
- * isolated prepares text for use in a sentence. If it has right-to-left letters or bidirectional controls, it is wrapped
- * in U+2068 and U+2069, the Unicode equivalent of a bdi element.
+ * isolated prepares text for use in a sentence. If it has right-to-left letters or bidirectional controls, it is
+ * wrapped in U+2068 and U+2069, the Unicode equivalent of a bdi element.
  */
 export function isolated(text = '') {
   return hasControls(text) || rightToLeft.test(text) ? `\u2068${text.replace(isolates, '')}\u2069` : text;
 }
 
 /**
- * confine replaces each text that isolated has wrapped with a bdi element, and removes the bidirectional controls outside
- * those elements. It skips textarea and option elements, and text that is in no element.
+ * confine replaces each text that isolated has wrapped with a bdi element, and removes the bidirectional controls
+ * outside those elements. It skips textarea and option elements, and text that is in no element.
  * @param {DocumentFragment} content
  */
 export function confine(content) {

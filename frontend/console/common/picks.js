@@ -26,7 +26,7 @@ export class Picks {
   #choice = new Choice();
   /**
    * usher lets counter staff move a guest to another seat on the same map; see Reseating. Its press method receives
-   * each click first, and reports whether it has handled it. Its marks method reports whether to draw a seat as selected.
+   * each click first, and reports whether it has handled it. Its marks method reports whether a seat is selected.
    * @type {Record<'press' | 'marks', (place: Place) => boolean> | undefined}
    */
   usher = undefined;

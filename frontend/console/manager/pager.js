@@ -59,8 +59,8 @@ export class Pager {
 /**
  * pageButtons turn the pages of a list that has several.
  * @param {PagePosition} position
- * @param {{handler: string, list?: string, between: string}} words handler is the name of the click handler, and between
- *   is the text between the buttons. list names the list for screen readers, in a panel with several lists.
+ * @param {{handler: string, list?: string, between: string}} words handler is the name of the click handler, and
+ *   between is the text between the buttons. list names the list for screen readers, in a panel with several lists.
  */
 export function pageButtons({next, cursors}, {handler, list, between}) {
   const named = (/** @type {string} */ word) => list && html`aria-label="${word} page of ${list}"`;
