@@ -130,6 +130,7 @@ func TestTables(t *testing.T) {
 		"event,title\nTORM040331,Caf\xe9\nTORE040331,Café": "error: line 3 has UTF-8, and line 2 has bytes",
 		"event,title\nTORM040331,\x93ESPAÑA\x94":           "error: line 2 has UTF-8, and line 2 has bytes",
 		"event,title\nTORM040331,\x93IRM\xc3\x94 é":        "error: line 2 has UTF-8, and line 2 has bytes",
+		"event,title\nTORM040331,«Sûr» Caf\xe9":            "error: line 2 has UTF-8, and line 2 has bytes",
 		"event,title\nTORM040331,Caf\x8e":                  "error: line 2 is neither UTF-8 nor Windows-1252",
 		"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1":                 "error: an .xls file",
 		"\x89PNG\r\n\x1a\n\x00\x00\x00\rIHDR":              "error: neither text nor a workbook",

@@ -82,8 +82,8 @@ var (
 	// typicalUTF8 matches the accents and punctuation of UTF-8. Text in Windows-1252 rarely has these byte sequences.
 	typicalUTF8 = regexp.MustCompile("[À-ÿ\u2010-\u2027\ufeff]")
 	// quotedTilde matches a quotation in Windows-1252 that ends in Ã, such as “AMANHÃ”. Its last two bytes are also a
-	// letter in UTF-8.
-	quotedTilde = regexp.MustCompile(`“[^”]*Ã”|‘[^’]*Ã’|«[^»]*Ã»`)
+	// letter in UTF-8. The opening quote must not follow a byte outside ASCII, or it could be part of a UTF-8 character.
+	quotedTilde = regexp.MustCompile(`(?:^|[[:ascii:]])(?:“[^”]*Ã”|‘[^’]*Ã’|«[^»]*Ã»)`)
 	// accidentalUTF8 matches Windows-1252 that is valid UTF-8, too: a word that ends in a capital with an
 	// accent or in ß, and then punctuation. CAFÉ’S would be read as CAFɒS.
 	accidentalUTF8 = regexp.MustCompile(`(?:[A-Z]{2}[ÈÉËÓÖÚÜ]|[a-z]ß)[…‘’“”–—\x{a0}«»®]`)
