@@ -26,15 +26,15 @@ NATIVE = $(shell go env GOHOSTOS)_$(shell go env GOHOSTARCH)
 # The contact that the packages list. The project has no address, so whoever publishes them sets this.
 MAINTAINER := The DEMS authors <dems@dems.invalid>
 PACK = $(GO) run ./packaging/internal/pack -maintainer "$(MAINTAINER)"
-# The name of the container image, for docker-compose.yml, too.
+# The name of the container image, which docker-compose.yml also uses.
 export DEMS_IMAGE ?= dems
-# The CA roots that the image gets: this machine's (Debian, Fedora, SUSE, macOS).
+# The root certificates to copy into the image. These are the paths on Debian, Fedora, SUSE and macOS.
 CA_ROOTS ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt \
 	/etc/ssl/ca-bundle.pem /etc/ssl/cert.pem))
-# The time zones that the image gets: this machine's.
+# The time zone database to copy into the image.
 TIME_ZONES ?= /usr/share/zoneinfo
 COMPOSE = $(shell if docker compose version >/dev/null 2>&1; then echo docker compose; else echo docker-compose; fi)
-# The key that signs tokens is in a volume that only this service sees.
+# Only the pki service mounts the volume with the token-signing key.
 TOKEN = $(COMPOSE) run --rm -T pki pki token --authority-dir /authority
 
 .PHONY: build
@@ -43,42 +43,43 @@ build: ## build demsd, demsctl and demsmirror in bin/
 
 .PHONY: deb
 deb: GOFLAGS += -ldflags=-s
-deb: build ## a Debian package in bin/, with units for systemd
+deb: build ## build a Debian package in bin/
 	$(PACK) -programs $(PROGRAMS) -to $(PROGRAMS)
 
-# The flags do not come from the environment, so that everybody gets the same bytes. The programs for this machine give
-# the help and the version.
+# The environment's GOFLAGS are ignored, so that the build is reproducible. Binaries for this machine are always built,
+# because packaging runs them to get the help texts and the version.
 .PHONY: dist
 dist: GOFLAGS := -trimpath -gcflags=all=-dwarf=false
-dist: ## the files to download, in dist/: Debian packages, archives for Linux and macOS, checksums
+dist: ## build the release files in dist/: Debian packages, archives for Linux and macOS, checksums
 	for target in $(sort $(TARGETS) $(NATIVE)); do \
 		GOOS=$${target%_*} GOARCH=$${target#*_} GOAMD64=v1 GOARM64=v8.0 \
 		$(GO) build -buildvcs=auto -ldflags '-s -w' -o bin/dist/$$target/ ./cmd/...; \
 	done
 	$(PACK) -programs bin/dist/$(NATIVE) -to "$(DIST)" $(addprefix bin/dist/,$(TARGETS))
 
-# The programs are compiled here and not in a container, so that no registry is needed, and as for bin/, so that nothing is
-# compiled twice. Owner and mode of the folders under volumes are those that the volumes get which are mounted over them.
+# Compiling outside a container needs no registry, and shares the build cache with make build. The empty directories are
+# mount points: a new volume inherits their owner and permissions.
+# Less padding between functions (-funcalign) makes the image 0.6 MB smaller.
 .PHONY: image
-image: ## the container image dems, from programs compiled on this machine
+image: ## build the container image from binaries compiled on this machine
 	@rm -rf bin/image/volumes bin/image/zoneinfo
-	GOOS=linux go build -buildvcs=auto -ldflags "-s -w" -o bin/image/programs/ ./cmd/...
+	GOOS=linux go build -buildvcs=auto -ldflags "-s -w -funcalign=16" -o bin/image/programs/ ./cmd/...
 	@mkdir -p -m 700 $(addprefix bin/image/volumes/,authority data pki $(addprefix servers/,n1 n2 n3 n4 n5 n6 n7 n8 n9 fe1 fe2))
 	@chmod 755 bin/image/programs/*
-	install -m 644 "$(or $(CA_ROOTS),$(error no CA roots found: install ca-certificates, or name a PEM file in CA_ROOTS))" \
+	install -m 644 "$(or $(CA_ROOTS),$(error no CA roots found: install ca-certificates, or set CA_ROOTS to a PEM file))" \
 		bin/image/ca-certificates.crt
 	sh packaging/zones.sh "$(TIME_ZONES)" bin/image/zoneinfo
 	docker build --quiet --tag $(DEMS_IMAGE) --file packaging/Dockerfile.prebuilt bin/image
 
 .PHONY: up
-up: image build ## a cluster in containers, see docs/operating/containers.md; returns once it is ready
-	$(COMPOSE) up -d
+up: image build ## start a cluster in containers, and wait until it is ready; see docs/operating/containers.md
+	$(COMPOSE) up -d || { $(COMPOSE) logs --tail 5 pki; exit 1; }
 	$(COMPOSE) exec -T fe1 demsd health frontend --wait 1m
 	@sh packaging/next-steps.sh "http://$$($(COMPOSE) port fe1 8080)"
 
 .PHONY: token
 WHO := --operator $(or $(USER),operator)
-token: ## an operator's token for that cluster, or a user's: make token WHO='--user MTLC0001'
+token: ## print an operator's token for that cluster, or a user's: make token WHO='--user MTLC0001'
 	@$(TOKEN) $(WHO)
 
 .PHONY: down
@@ -87,29 +88,29 @@ down: ## stop that cluster; its data stays in volumes
 
 .PHONY: drill
 DRILL := leader-kill --rounds 3
-drill: build ## a drill in containers of its own, which it removes afterwards: make drill DRILL='all --rounds 1'
+drill: build ## run a failure drill in temporary containers: make drill DRILL='all --rounds 1'
 	$(MAKE) --no-print-directory image DEMS_IMAGE=$(DEMS_IMAGE)-drill
 	DEMS_IMAGE=$(DEMS_IMAGE)-drill COMPOSE='$(COMPOSE)' sh packaging/drill.sh $(DRILL)
 
 # ---- Generated files ----
 
 .PHONY: reference
-reference: ## write openapi.json and docs/reference again, from the tables and the programs
+reference: ## regenerate openapi.json and docs/reference
 	go test -count=1 -run '^TestOpenAPIIsGenerated$$' ./frontend/rest -args -update
 	go test -count=1 -run '^TestReference$$' ./test/manual -args -update
 
 .PHONY: bundle
 bundle: GOFLAGS += -gcflags=all=-dwarf=false -ldflags=-w
-bundle: ## bundle the console again, after a change in frontend/console; needs only Go
+bundle: ## rebuild the console's bundle after a change in frontend/console; needs only Go
 	go run ./frontend/console/internal/bundler frontend/console frontend/internal/assets/bundle
 
 .PHONY: decoder
-decoder: ## compile the door's QR decoder to WebAssembly again, after a change in its sources; needs only Go
+decoder: ## recompile the door's QR decoder to WebAssembly after a change in its sources; needs only Go
 	go run ./frontend/console/internal/decoderbuilder
 	@$(MAKE) --no-print-directory bundle
 
 .PHONY: screenshot
-screenshot: ## take the pictures of the README and the manual again (needs chromium and pngquant)
+screenshot: ## retake the screenshots in the README and the manual (needs chromium and pngquant)
 	DEMS_SCREENSHOT=$(CURDIR)/docs go test -count=1 -run '^TestConsole(BehindProxy)?$$/^(guide|operator)$$' ./test/browser
 	pngquant --force --ext .png --nofs --strip 64 docs/*.png docs/box-office/*.png
 
@@ -126,14 +127,14 @@ tools: ## check that the programs for make test-full are installed, and say how 
 
 # Only Debian's own Node.js finds Debian's modules without NODE_PATH. ESLint's default format needs node-chalk, which may be absent.
 .PHONY: lint
-lint: ## formatting, go vet, staticcheck; tsc and ESLint for the console
+lint: ## run gofmt, go vet and staticcheck, and check the console with tsc and ESLint
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not formatted, run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
 	$(GO) vet -tags $(TEST_TAGS) ./...
 	$(GO) run $(STATICCHECK) -tags $(TEST_TAGS) ./...
 	tsc -p frontend/console
 	NODE_PATH=/usr/share/nodejs eslint --format unix frontend/console
 
-# This compiles much that no test needs, etcd for example, so make lint does without it.
+# This target is separate from make lint because it compiles large dependencies that no test needs, such as etcd.
 .PHONY: lint-rest
 lint-rest: overlay ## lint what make lint does not compile: the planted bugs, macOS, the nested modules
 	GOBIN="$(CURDIR)/bin/lint" $(GO) install $(STATICCHECK)
@@ -223,14 +224,14 @@ STAGES = for target in $(1); do .ci/stage $(2) $(MAKE) --no-print-directory $$ta
 # Several compilers and linkers run at a time, and each needs less processor time with one thread.
 .PHONY: test
 test: QUICK = -vet=off -toolexec 'env GOMAXPROCS=1' -p $(AT_ONCE) -parallel $(AT_ONCE) -skip '^($(LONG))$$' $(TESTFLAGS)
-test: ## the unit tests and the smoke tests; needs only Go, make and a shell
+test: ## run the unit tests and the smoke tests; needs only Go, make and a shell
 	@echo 'Running the unit tests, and then the tests of real processes. The first run also compiles everything.'
 	@go run ./test/internal/progress GOGC=300 $(QUICK) $(UNITS) then $(QUICK) -count=1 ./test/smoke
 	@printf '%s\n' '' 'make test has passed. make test-full adds the linters, the race detector, the simulation, the long tests,' \
 		'and the tests that need root or other programs. make tools says what it needs.'
 
 .PHONY: test-full
-test-full: tools ## the linters, and all tests that make test leaves out; needs root, a git clone and more programs
+test-full: tools ## run the linters, and all tests that make test leaves out; needs root, a git clone and more programs
 	+@$(call STAGES,lint lint-rest check-generated)
 	@$(MAKE) --no-print-directory test-slow
 
@@ -248,7 +249,7 @@ job-background:
 	+@exec >"$(LOGS)/background.log" 2>&1; $(call STAGES,test-simulation test-race-large,$(WHEN_IDLE))
 
 .PHONY: test-long
-test-long: ## the unit tests and smoke tests that are listed in test/long-tests.txt
+test-long: ## run the unit tests and smoke tests that are listed in test/long-tests.txt
 	@MAKEFLAGS= $(GO_TEST) -p $(AT_ONCE) -parallel $(AT_ONCE) -run '^($(LONG))$$' $(WITH_LONG)
 	@$(GO_TEST_SERVERS) -run '^($(LONG))$$' ./test/smoke
 
@@ -259,20 +260,20 @@ test-machine:
 	$(if $(PACKAGES),$(GO_TEST_SERVERS) -tags machine $(PACKAGES))
 
 .PHONY: test-e2e
-test-e2e: ## the end-to-end tests: failures, containers, upgrades, browsers and the manual's examples; needs root
+test-e2e: ## run the end-to-end tests: failures, containers, upgrades, browsers and the manual's examples; needs root
 	+@$(call STAGES,$(addprefix test-e2e-,$(notdir $(END_TO_END:/=))) test-e2e-systemd)
 
-# The one test of test/reliability that is short enough for every change.
+# The tests of test/reliability that are short enough for every change.
 .PHONY: test-e2e-systemd
 test-e2e-systemd:
-	$(GO_TEST_SERVERS) -timeout 30m -run '^TestLostServer$$' ./test/reliability
+	$(GO_TEST_SERVERS) -timeout 30m -run '^(TestLostServer|TestFreeEvent)$$' ./test/reliability
 
 # One suite, for example make test-e2e-browser. Chromium must not run beside containers, so suites never run in parallel.
 test-e2e-%:
 	$(GO_TEST_SERVERS) -timeout 30m -skip '^($(subst $() ,|,$(strip $(WITHOUT))))$$' ./test/$*
 
 .PHONY: test-simulation
-test-simulation: ## the scenario tests and the simulation, which run clusters in virtual time
+test-simulation: ## run the scenario tests and the simulation, which use virtual time
 	$(GO_TEST) -timeout 60m $(SIMULATION) $(SCENARIOS)
 
 .PHONY: test-race
@@ -288,7 +289,7 @@ test-race-large:
 # ---- Tests that .ci/run leaves out ----
 
 .PHONY: race
-race: ## all unit tests, scenario tests and the simulation with the race detector
+race: ## run all unit tests, scenario tests and the simulation with the race detector
 	$(RACE) -timeout 60m $(TESTFLAGS) $(UNITS) $(SCENARIOS) $(SIMULATION)
 
 .PHONY: test-old-releases
@@ -307,7 +308,7 @@ planted: overlay ## plant each bug, and expect the tests to find it; needs root
 
 .PHONY: reliability
 reliability: export DEMS_RELIABILITY := full
-reliability: planted ## repetition and statistics: all seeds, the planted bugs, old releases, timings, other databases (takes hours)
+reliability: planted ## run the exhaustive tests: all seeds, the planted bugs, old releases, timings, other databases (takes hours)
 	go test -count=1 -timeout 30m $(TESTFLAGS) $(UNITS) $(SCENARIOS)
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) -run AgainstModel ./fsm -args -order-seeds 400
 	go test -count=1 -timeout 90m -v $(TESTFLAGS) $(SIMULATION) -args -seeds 1000 -many 1000
@@ -319,15 +320,15 @@ reliability: planted ## repetition and statistics: all seeds, the planted bugs, 
 	cd test/compare && go test -count=1 -timeout 30m -v $(TESTFLAGS) -p 1 ./...
 
 .PHONY: replay
-replay: ## play one seed of the simulation with its whole trace: make replay SEED=7
+replay: ## run one seed of the simulation, and print its trace: make replay SEED=7
 	go test -count=1 -v -run '^TestSeeds$$' $(TESTFLAGS) ./test/simulation -args -seed $(SEED)
 
 .PHONY: soak
-soak: ## random failures for SOAK (default 30m): every answer checked, memory and disk watched
+soak: ## inject random failures for SOAK (default 30m), and check all responses, memory and disk usage
 	DEMS_SOAK=$(SOAK) go test -count=1 -timeout 25h -v -run '^TestSoak$$' $(TESTFLAGS) ./test/reliability
 
 .PHONY: fuzz-short
-fuzz-short: ## every fuzz target for FUZZTIME (default 10s)
+fuzz-short: ## run every fuzz target for FUZZTIME (default 10s)
 	@for package in $$(go list ./...); do \
 		for target in $$(go test -list '^Fuzz' "$$package" | grep '^Fuzz' || true); do \
 			echo "$$package $$target"; \
@@ -336,19 +337,19 @@ fuzz-short: ## every fuzz target for FUZZTIME (default 10s)
 	done
 
 .PHONY: bench
-bench: ## every benchmark
+bench: ## run every benchmark
 	go test -run '^$$' -bench . -benchmem ./...
 
 .PHONY: compare
-compare: ## the same bookings in a three-node etcd, see test/compare/README.md
+compare: ## benchmark the same bookings on a three-node etcd cluster; see test/compare/README.md
 	cd test/compare && go run .
 
 .PHONY: beside
-beside: ## DEMS and etcd in turn, five rounds, with ratios (takes five minutes)
+beside: ## benchmark DEMS and etcd alternately for five rounds, and print the ratios (takes five minutes)
 	cd test/compare && go run . -rounds 5
 
 .PHONY: clean
-clean: ## remove what was built
+clean: ## delete the build output and the cached test results
 	rm -rf bin dist
 	go clean -testcache
 

@@ -63,6 +63,11 @@ type Change struct {
 	// Regrouped lists the parties whose seats were separated or brought together when addEvent assigned a new seating
 	// plan. Their orders are in Orders. It is set from feature level 7.
 	Regrouped []Regrouped
+
+	// The remaining fields are not in the JSON form, so only front ends have them.
+
+	RemovedDetails *Details // removeEvent: the event's details, if it had any
+	FormerTickets  uint32   // putOrder: how many tickets the order had before; from feature level 10
 }
 
 // Regrouped is a booking or hold whose seats are no longer all next to each other, or now are.

@@ -17,7 +17,8 @@ func TestEveryFieldOfAChangeIsAMember(t *testing.T) {
 
 	for field, value := range reflect.ValueOf(&c).Elem().Fields() {
 		isHead := field.Name == "ID" || field.Name == "Command" || field.Name == "Timed"
-		if !isHead && !slices.Contains(held, value.Addr().Interface()) {
+		isForEmail := field.Name == "RemovedDetails" || field.Name == "FormerTickets" // consumers of the feed don't get these
+		if !isHead && !isForEmail && !slices.Contains(held, value.Addr().Interface()) {
 			t.Errorf("Change.members lacks the field %s", field.Name)
 		}
 	}

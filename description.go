@@ -433,14 +433,17 @@ func (o Op) Describe() Description { return *o.description() }
 
 // description is Describe without the copy.
 func (o Op) description() *Description {
-	if o >= opCount {
-		return &descriptions[0]
+	switch {
+	case o < opCount:
+		return &descriptions[o]
+	case o.IsInternal():
+		return &internalDescriptions[o-firstInternalOp]
 	}
-	return &descriptions[o]
+	return &descriptions[0]
 }
 
 // Valid reports whether the operation exists. An operation with an incomplete description is treated as nonexistent, so
-// it is never parsed, decoded, executed or sent.
+// it is never parsed, decoded, executed or sent. Valid is also false if IsInternal is true.
 func (o Op) Valid() bool {
 	d := o.description()
 	return d.Name != "" && d.Permission != 0 && d.Effect != 0 && d.Method != "" && d.Path != ""

@@ -1,17 +1,20 @@
-# Three nodes and a front end in containers: `make up`, or without Go on this machine `docker compose up -d`.
-# Works with docker-compose 1.29 and with docker compose 2. docs/operating/containers.md says more.
-# DEMS_PORT is the front end's port on this machine (8080); profile "second" adds front end fe2 on DEMS_PORT_2 (8081).
-# Profiles "n4" and "n5" each start a node for demsctl cluster add.
-# For drills: DEMSD_ENABLE_FAULTS=true. Never where data matters.
+# A DEMS cluster of three nodes and one front end. Start it with `make up`, or with `docker compose up -d` if you don't
+# have Go. It works with Compose 1.29 and later. See docs/operating/containers.md, which also covers backups.
+#
+# DEMS_PORT sets the front end's port on this machine (default 8080).
+# The profile "second" adds another front end, fe2, on DEMS_PORT_2 (default 8081).
+# The profiles "n4" and "n5" each start a spare node, which you can add with `demsctl cluster add`.
+# DEMSD_ENABLE_FAULTS=true allows drills to inject faults. Never set it for a cluster with real data.
+# DEMSD_SMTP and the other email variables are passed on to the front ends; see docs/reference/mail.md.
 
 x-server: &server
   image: ${DEMS_IMAGE:-dems}
-  pull_policy: never # the service pki builds it; an image of this name in a registry is somebody else's
+  pull_policy: never # the pki service builds the image; one with this name in a registry is not DEMS
   restart: unless-stopped
-  read_only: true # whatever is written goes into a volume
+  read_only: true # the servers write only to their volumes
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  stop_grace_period: 20s # a node hands leadership over first, a front end answers what is in progress
+  stop_grace_period: 20s # time for a node to transfer leadership, and for a front end to finish its requests
   cpus: 1
   mem_limit: 1g
   pids_limit: 256
@@ -39,11 +42,11 @@ x-node: &node
 x-node-environment: &node-environment
   DEMSD_LISTEN: :7000
   DEMSD_PEERS: n1=n1:7000,n2=n2:7000,n3=n3:7000
-  DEMSD_IDLE_WHEN_REMOVED: "true" # the engine would restart a removed node for ever
+  DEMSD_IDLE_WHEN_REMOVED: "true" # if a removed node exited, Docker would keep restarting it
   DEMSD_DATA_DIR: /data
   DEMSD_PKI_DIR: /pki
   DEMSD_ENABLE_FAULTS: "${DEMSD_ENABLE_FAULTS:-false}"
-  GOMEMLIMIT: 900MiB # collect garbage harder before mem_limit ends the process
+  GOMEMLIMIT: 900MiB # collect garbage more often near mem_limit, at which the process is killed
 
 x-front-end: &front-end
   <<: *server
@@ -55,18 +58,31 @@ x-front-end: &front-end
 
 x-front-end-environment: &front-end-environment
   DEMSD_LISTEN: :8080
-  DEMSD_PLAIN_HTTP: "true" # inside the container; outside, the port is open on loopback only
+  DEMSD_PLAIN_HTTP: "true" # the port is published only on this machine's loopback interface
   DEMSD_NODES: ${DEMS_NODES:-n1:7000,n2:7000,n3:7000}
   DEMSD_PKI_DIR: /pki
   DEMSD_ENABLE_FAULTS: "${DEMSD_ENABLE_FAULTS:-false}"
+  DEMSD_PUBLIC_EVENTS: "${DEMSD_PUBLIC_EVENTS:-}"
+  DEMSD_SMTP: "${DEMSD_SMTP:-}"
+  DEMSD_SMTP_PASSWORD_FILE: "${DEMSD_SMTP_PASSWORD_FILE:-}"
+  DEMSD_SMTP_CA_FILE: "${DEMSD_SMTP_CA_FILE:-}"
+  DEMSD_MAIL_FROM: "${DEMSD_MAIL_FROM:-}"
+  DEMSD_MAIL_RATE: "${DEMSD_MAIL_RATE:-}"
+  DEMSD_SIGN_IN_BUDGET: "${DEMSD_SIGN_IN_BUDGET:-}"
+  DEMSD_PRIVACY_URL: "${DEMSD_PRIVACY_URL:-}"
   GOMEMLIMIT: 900MiB
 
+# These files have the same absolute paths in the front ends. A mount can't be optional, so /dev/null replaces an unset one.
+x-mail-files:
+  - &smtp-password "${DEMSD_SMTP_PASSWORD_FILE:-/dev/null}:${DEMSD_SMTP_PASSWORD_FILE:-/unset/smtp-password}:ro"
+  - &smtp-ca "${DEMSD_SMTP_CA_FILE:-/dev/null}:${DEMSD_SMTP_CA_FILE:-/unset/smtp-ca}:ro"
+
 services:
-  # Makes the certificates that are missing or end soon, and ends. Each server gets to see its own key, and none that of the
-  # authority or the one that signs tokens.
+  # Creates missing certificates, renews those that expire soon, and then exits. Each server can read only its own private
+  # key. The CA's key and the token-signing key stay in the volume "authority".
   pki:
     <<: *server
-    build: . # for all services: builds of one tag at the same time collide
+    build: . # only this service builds the shared image, because concurrent builds of one tag conflict
     command: [pki, all, --apart, --authority-dir, /authority, --dir, /servers, --nodes, "n1,n2,n3,n4,n5", --frontends, "fe1,fe2"]
     restart: "no"
     network_mode: none
@@ -108,16 +124,16 @@ services:
     <<: *front-end
     environment: {<<: *front-end-environment, DEMSD_ID: fe1, DEMSD_URL: "http://127.0.0.1:${DEMS_PORT:-8080}"}
     ports: ["127.0.0.1:${DEMS_PORT:-8080}:8080"]
-    volumes: ["pki-fe1:/pki:ro"]
+    volumes: ["pki-fe1:/pki:ro", *smtp-password, *smtp-ca]
   fe2:
     <<: *front-end
     environment: {<<: *front-end-environment, DEMSD_ID: fe2, DEMSD_URL: "http://127.0.0.1:${DEMS_PORT_2:-8081}"}
     ports: ["127.0.0.1:${DEMS_PORT_2:-8081}:8080"]
-    volumes: ["pki-fe2:/pki:ro"]
+    volumes: ["pki-fe2:/pki:ro", *smtp-password, *smtp-ca]
     profiles: [second]
 
 networks:
-  cluster: {internal: true} # nodes reach each other and front ends, and nothing else
+  cluster: {internal: true} # the nodes can reach only each other and the front ends
   clients: {}
 
 volumes:

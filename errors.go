@@ -82,6 +82,13 @@ const (
 	OtherCheckIn
 	OfflineDoorsDisabled
 	DoorListTooLarge
+	ContactNotFound
+	InvalidSignInCode
+	NameRequired
+	SeveralAccounts
+	MailOff
+	OutboxFull
+	EventFinished
 	codeCount
 )
 
@@ -233,6 +240,20 @@ var codes = [codeCount]struct{ name, title, advice string }{
 		"Doors are not allowed to keep lists of tickets. An operator can allow it with demsctl settings --offline-doors."},
 	DoorListTooLarge: {"door_list_too_large", "Too many tickets for a door list",
 		"The event has more than 100000 tickets, so its doors need a network connection for every scan."},
+	ContactNotFound: {"contact_not_found", "No such contact",
+		"No name or email address is stored for this customer. The contact may have been erased."},
+	InvalidSignInCode: {"invalid_sign_in_code", "Invalid sign-in code",
+		"The code is wrong or has expired. Check it, or ask for a new one."},
+	NameRequired: {"name_required", "Name required",
+		"This address has no account yet. Send the request again with a name."},
+	SeveralAccounts: {"several_accounts", "Several accounts",
+		"This address has several accounts. Send the request again with the customerID of one."},
+	MailOff: {"mail_off", "Email is off",
+		"Email is not set up, or has been stopped. Ask an operator to check demsctl mail status."},
+	OutboxFull: {"outbox_full", "Too many unsent messages",
+		"Too many messages are waiting to be sent, so yours was not accepted. Try again later, with a new idempotency key."},
+	EventFinished: {"event_finished", "Event has finished",
+		"The event has finished, so its guests get no more messages."},
 }
 
 // Valid reports whether the code exists.

@@ -41,6 +41,12 @@ const (
 	MaxDescriptionCharacters = 2000
 	// MaxFoundTickets is the maximum number of tickets that a search returns.
 	MaxFoundTickets = 100
+	// MaxContactNameBytes is the maximum length of a contact's name, and MaxEmailBytes is that of an email address, which
+	// SMTP imposes. Both are in bytes.
+	MaxContactNameBytes = 200
+	MaxEmailBytes       = 254
+	// MaxFoundContacts is the maximum number of contacts that a search for a text returns.
+	MaxFoundContacts = 100
 	// MaxDoorTickets is the maximum number of tickets in a DoorList. A list of that size is about 2.5 MB compressed.
 	MaxDoorTickets = 100_000
 	// MaxScanAge is how long before its request a check-in can have been scanned. An earlier scannedAt is clamped.

@@ -134,8 +134,8 @@ type Command struct {
 	Plan     *Plan      `json:"plan,omitzero"`     // putPlan, and removePlan with only the ID set; must not be modified
 
 	Place     string    `json:"place,omitzero"`     // reseatTicket
-	Exchange  bool      `json:"exchange,omitzero"`  // reseatTicket: exchange seats with the ticket that has Place
 	FromOrder *OrderKey `json:"fromOrder,omitzero"` // putOrder: the held order to take over; must not be modified
+	Exchange  bool      `json:"exchange,omitzero"`  // reseatTicket: exchange seats with the ticket that has Place
 
 	// CapacityFollows makes addEvent set an automatic capacity, which is calculated from the seating plan and the
 	// categories. It corresponds to a capacity of null in the API, and Capacity must be 0. In a Change, it reports that
@@ -153,6 +153,10 @@ type Command struct {
 	// time of the scan, which becomes the ticket's CheckedIn. For checkOut and undoCheckIn, it is the parameter
 	// checkedIn: the request fails with OtherCheckIn if the ticket's CheckedIn is a different time.
 	ScannedAt time.Time `json:"scannedAt,omitzero"`
+
+	// Payload has the encoded parameters of an internal operation (see Op.IsInternal), and must not be modified. It can
+	// contain personal data, so it is never logged.
+	Payload *[]byte `json:"-"`
 }
 
 // Extensions returns the parameters, including details and preconditions, that the command uses and that were added to

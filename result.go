@@ -29,12 +29,13 @@ const (
 	Replaced
 	CheckedOut
 	Reseated
+	Erased // a contact was erased
 	outcomeCount
 )
 
 var outcomeNames = [outcomeCount]string{"", "created", "updated", "removed", "booked", "cancelled",
 	"swapped", "rebooked", "held", "released", "waiting", "left", "checkedIn", "undone", "replaced", "checkedOut",
-	"reseated"}
+	"reseated", "erased"}
 
 // Valid reports whether the outcome exists.
 func (o Outcome) Valid() bool { return o < outcomeCount }
@@ -146,7 +147,7 @@ type Result struct {
 	Outcome  Outcome `json:"outcome,omitzero"`
 	Replayed bool    `json:"replayed,omitzero"` // this is the stored result of an earlier request with the same idempotency key
 	// Sequence is the request's index in the Raft log. For a replayed result, it is the index of the original request.
-	// It is 0 for reads that didn't go through the log.
+	// For a read, it is an index at which the result holds, or 0.
 	Sequence uint64 `json:"sequence,omitzero"`
 	// Event is the event that the operation applies to. For removeEvent, it is the event as it was before the removal.
 	Event EventView `json:"event,omitzero"`

@@ -44,6 +44,9 @@ type Identity struct {
 	TokenID string      // tells tokens of one subject apart in the audit trail; not secret
 	Issued  time.Time   // precise to a millisecond; decides whether a revocation applies
 	Expires time.Time
+	// Account is set if the token is from AccountIssuer. Such a token is valid only while Account matches the customer's
+	// contact, which a Verifier can't check.
+	Account string
 }
 
 // UserIdentity returns the identity of a valid user ID, without a token.

@@ -21,7 +21,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
-	"dems/internal/network/proxy"
+	"dems/internal/network/machines"
 	"dems/internal/program/input"
 )
 
@@ -301,11 +301,11 @@ func get(ctx context.Context, client *http.Client, address string) ([]byte, erro
 	}
 	answer, err := client.Do(request)
 	if err != nil {
-		return nil, proxy.Explain(client.Transport, request, err)
+		return nil, machines.ExplainProxy(client.Transport, request, err)
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
-		return nil, proxy.Explain(client.Transport, request, fmt.Errorf("%s: status %d", address, answer.StatusCode))
+		return nil, machines.ExplainProxy(client.Transport, request, fmt.Errorf("%s: status %d", address, answer.StatusCode))
 	}
 	return io.ReadAll(io.LimitReader(answer.Body, maxFetchedBytes))
 }

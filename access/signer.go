@@ -82,8 +82,8 @@ type ownClaims struct {
 // lifetime, which must be between a second and dems.MaxTokenLifetime.
 func (s *Signer) Sign(identity Identity, lifetime time.Duration) (string, error) {
 	if lifetime < time.Second || lifetime > dems.MaxTokenLifetime {
-		return "", fmt.Errorf("a token cannot be valid for %v: choose between 1s and %v",
-			lifetime, dems.MaxTokenLifetime)
+		return "", fmt.Errorf("a token cannot be valid for less than 1 second or more than %d days",
+			dems.MaxTokenLifetime/(24*time.Hour))
 	}
 	subject := identity.Subject()
 	if _, ok := ParseSubject(subject); !ok || identity.Role == Nobody {

@@ -29,6 +29,9 @@ var algorithms = []jose.SignatureAlgorithm{
 	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512,
 }
 
+// AccountIssuer is the iss claim in the tokens of guests who have signed in by email.
+const AccountIssuer = "dems:accounts"
+
 // issuer is a source of tokens that this cluster trusts.
 type issuer struct {
 	name     string // the claim iss; "" for the cluster's own tokens
@@ -178,7 +181,7 @@ func verify(token string, issuers map[string]*issuer, now time.Time) (*verified,
 	identity.Issued, identity.Expires = issued, expires
 	result := &verified{identity: identity, subject: identity.Subject(), from: issued}
 	result.folded = foldSubject(result.subject)
-	if from.name != "" {
+	if from.name != "" && from.name != AccountIssuer {
 		result.allowance = clockSkew
 	}
 	if notBefore := content.moment("nbf"); notBefore.After(issued) {
@@ -206,6 +209,11 @@ func (i *issuer) identity(content claims) (Identity, error) {
 	identity := UserIdentity(user)
 	if !slices.Contains(i.roles, identity.Role) {
 		return Identity{}, refuse("The token's issuer is not allowed to issue tokens for the %s role.", identity.Role)
+	}
+	if i.name == AccountIssuer {
+		if identity.Account = content.text("account"); identity.Account == "" {
+			return Identity{}, refuse("The token's issuer is allowed to issue tokens only for accounts.")
+		}
 	}
 	return identity, nil
 }

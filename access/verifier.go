@@ -46,6 +46,9 @@ type VerifierConfig struct {
 	// IssuersCAFile has PEM certificates that are trusted for connections to identity providers, besides those of the
 	// system. It is optional.
 	IssuersCAFile string
+	// AccountKey returns the public key of AccountIssuer, or nil if there is none. It is called with the keys of
+	// tokens*.pub whenever the files are read. If it is set, the caller of Verify must check Identity.Account.
+	AccountKey func(trusted []ed25519.PublicKey) ed25519.PublicKey
 	// Cities returns the cities of the cluster, or false while they are unknown. If it is nil, users of every
 	// city are accepted.
 	Cities func() (dems.Cities, bool)
@@ -197,6 +200,10 @@ func (v *Verifier) load() error {
 		err = errors.Join(err, wrong, v.loadRoots())
 	}
 	issuers[own.name] = own
+	delete(issuers, AccountIssuer) // if the issuers file is unreadable, readIssuers returns all previous issuers
+	if accounts := v.accountIssuer(); accounts != nil {
+		issuers[AccountIssuer] = accounts
+	}
 	if !reflect.DeepEqual(issuers, before) {
 		if before != nil {
 			v.config.Logger.Info("the keys or issuers of tokens have changed")
@@ -204,6 +211,18 @@ func (v *Verifier) load() error {
 		v.trust.Store(&trust{issuers: issuers})
 	}
 	return err
+}
+
+// accountIssuer returns the issuer of the accounts' tokens, or nil if it has no key.
+func (v *Verifier) accountIssuer() *issuer {
+	if v.config.AccountKey == nil {
+		return nil
+	}
+	key := v.config.AccountKey(slices.Collect(maps.Values(v.keys)))
+	if key == nil {
+		return nil
+	}
+	return &issuer{name: AccountIssuer, user: "sub", roles: []Role{Customer}, keys: []jose.JSONWebKey{{Key: key}}}
 }
 
 // readKeys returns the public keys in config.Dir by file name. For a file that cannot be read, it returns the

@@ -21,7 +21,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems"
-	"dems/internal/network/proxy"
+	"dems/internal/network/machines"
 	"dems/internal/program/version"
 )
 
@@ -62,11 +62,15 @@ type request struct {
 	condition dems.Precondition
 	// harmless marks a request that changes nothing, although its method is not GET.
 	harmless bool
+	// personal keeps the response, which has names or addresses, out of the user log.
+	personal bool
 	// once forbids a retry after an attempt that may have arrived. It is for requests that an idempotency key cannot
 	// make safe to retry.
 	once bool
 	// take, if not nil, consumes a successful response as a stream. Otherwise, the whole body is read into memory.
 	take func(endpoint string, answer *http.Response) *failure
+	// slow lets each front end of doStream be silent for Config.Timeout, even if there are others to try.
+	slow bool
 	// decode, if not nil, is called with a successful response that was read into memory. An error from it means that
 	// the response was cut off.
 	decode func(answer *response) error
@@ -205,9 +209,9 @@ func (c *Client) judgeRefusal(endpoint string, question *http.Request, answer *h
 // nameProxy rewrites the message of failed, an attempt that got no response from a front end, if the request went
 // through an HTTP proxy. The usual message blames the endpoint, but the proxy may be at fault.
 func (c *Client) nameProxy(question *http.Request, failed *failure) *failure {
-	name := proxy.Of(c.http.Transport, question)
+	name := machines.ProxyOf(c.http.Transport, question)
 	if name != "" {
-		failed.err.Err = proxy.Explain(c.http.Transport, question, failed.err.Err)
+		failed.err.Err = machines.ExplainProxy(c.http.Transport, question, failed.err.Err)
 		failed.err.Detail = fmt.Sprintf("No front end can be reached through the proxy %s. "+
 			"Check the proxy and the endpoints, or the variables HTTP_PROXY, HTTPS_PROXY and NO_PROXY.", name)
 	}
@@ -324,6 +328,8 @@ func judgeProblem(answer *http.Response, body []byte) *failure {
 		failed.err.Detail = code.Advice()
 	}
 	switch code {
+	case dems.SeveralAccounts:
+		failed.err.Accounts = accountsIn(body)
 	case dems.Unavailable, dems.RateLimited:
 		failed.again = later
 	case dems.NoMajority, dems.Indeterminate:

@@ -63,8 +63,9 @@ type BackupView struct {
 // been written to disk. If the call fails or ctx is done before then, no file is left behind. A backup that is newer
 // than this client is saved too: see BackupView.Newer.
 //
-// Saving needs about a tenth as much memory as the cluster's state. The call fails if no data arrives for
-// Config.Timeout. Errors from front ends are of type *Error, whereas errors from the file are not.
+// Saving needs about a tenth as much memory as the cluster's state. If a front end sends no data for Config.Timeout,
+// the call tries the next one, and fails after the last. Errors from front ends are of type *Error, whereas errors
+// from the file are not.
 func (c *Client) SaveBackup(ctx context.Context, path string, options SaveOptions) (*BackupView, error) {
 	if err := checkFree(path, options.Overwrite); err != nil {
 		return nil, err
@@ -101,6 +102,24 @@ func VerifyBackup(path string) (*BackupView, error) { return inspectFile(path, b
 // CheckBackup runs the same checks as SaveBackup on the backup file at path, and returns its description. It needs
 // little memory.
 func CheckBackup(path string) (*BackupView, error) { return inspectFile(path, backup.InspectAny) }
+
+// CheckBackupFrom is like CheckBackup, but reads the backup from content.
+func CheckBackupFrom(content io.Reader) (*BackupView, error) {
+	contents, err := backup.InspectAny(content)
+	if err != nil {
+		return nil, err
+	}
+	return viewOf(&contents), nil
+}
+
+// ReadBackupID returns the ID in the header of the backup in content. It doesn't check the rest of the backup.
+func ReadBackupID(content io.Reader) (cluster.BackupID, error) {
+	r, err := backup.NewReader(content)
+	if err != nil {
+		return cluster.BackupID{}, err
+	}
+	return r.Head().ID, nil
+}
 
 func inspectFile(path string, inspect func(io.Reader) (backup.Contents, error)) (*BackupView, error) {
 	file, err := os.Open(path)
@@ -169,7 +188,7 @@ type saving struct {
 	client  *Client
 	file    *os.File // nil if the data is discarded
 	options SaveOptions
-	stall   *time.Timer // cancels the download if no data arrives for Config.Timeout
+	request *request
 	to      *bufio.Writer
 	bytes   int64 // received in the current attempt
 	broken  int   // the number of incomplete or damaged downloads
@@ -177,30 +196,24 @@ type saving struct {
 	err     error // an error from writing the file, which a retry would not fix
 }
 
-var errStalled = errors.New("no data is arriving")
-
 // run asks front ends until one has sent a whole backup.
 func (s *saving) run(ctx context.Context) (*BackupView, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	timeout := s.client.config.Timeout
-	s.stall = time.AfterFunc(timeout, func() { cancel(errStalled) })
-	defer s.stall.Stop()
-
 	path := "/v1/snapshot"
 	if s.options.NoHistory {
 		path += "?history=false"
 	}
-	_, err := s.client.do(ctx, &request{method: http.MethodGet, path: path, accept: streamType, take: s.take})
+	// The request is slow, because the nodes check their whole state before they send the first byte.
+	s.request = &request{method: http.MethodGet, path: path, accept: streamType, take: s.take, slow: true}
+	err := s.client.doStream(ctx, s.request)
 	if s.err == nil && err == nil && s.file != nil {
 		s.err = s.file.Sync()
 	}
 	if s.err != nil {
 		return nil, notWritten(s.err)
 	}
-	if failed, ok := errors.AsType[*Error](err); ok && failed.Status == 0 && errors.Is(context.Cause(ctx), errStalled) {
+	if failed, ok := errors.AsType[*Error](err); ok && failed.Status == 0 && time.Until(s.request.giveUpAt) <= 0 {
 		failed.Detail = fmt.Sprintf("No backup data arrived for %v. Check the cluster status, or increase the timeout.",
-			timeout)
+			s.client.config.Timeout)
 	}
 	return s.view, err
 }
@@ -263,10 +276,10 @@ func (s *saving) copy(answer *http.Response) error {
 	return nil
 }
 
-// Write writes received data to the file. It restarts the stall timer, so a download has no time limit as long as data
-// keeps arriving.
+// Write writes received data to the file. It extends the time for retries, so that a long download that breaks is
+// tried again.
 func (s *saving) Write(data []byte) (count int, err error) {
-	s.stall.Reset(s.client.config.Timeout)
+	s.request.giveUpAt = time.Now().Add(s.client.config.Timeout)
 	if s.bytes += int64(len(data)); s.options.Progress != nil {
 		s.options.Progress(s.bytes)
 	}

@@ -164,6 +164,17 @@ func TestBackupAfterFailures(t *testing.T) {
 	}
 }
 
+func TestBackupFailsOverWhenAFrontEndHangs(t *testing.T) {
+	s := start(t, "", 2, func(config *client.Config) { config.Timeout = 300 * time.Millisecond })
+	s.frontEnds[0].Fault(fakecluster.Hang)
+	s.inBubble(t, func(t *testing.T) {
+		view, err := s.SaveBackup(t.Context(), filepath.Join(t.TempDir(), "tonight"), client.SaveOptions{})
+		if err != nil || view.Endpoint != s.frontEnds[1].URL {
+			t.Errorf("got %+v and %v, want a backup from the second front end", view, err)
+		}
+	})
+}
+
 func TestFailedBackupLeavesNoFile(t *testing.T) {
 	s := start(t, "", 1, func(config *client.Config) { config.Timeout = 300 * time.Millisecond })
 	dir := t.TempDir()

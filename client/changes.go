@@ -73,6 +73,9 @@ type ChangePage struct {
 	// More reports that there are more changes after this page, among those that had been acknowledged when it was
 	// requested.
 	More bool
+	// Restored is the position at which the cluster was restored from a backup. It is set only on a page that begins
+	// with the oldest change, if that is from before the restore. Front ends older than 0.11.0 leave it zero.
+	Restored dems.Position
 }
 
 // Changes yields the changes that the client's user is allowed to see, in log order and exactly once each. If a front
@@ -270,6 +273,10 @@ func (f *feed) read(endpoint string, answer *http.Response) (*ChangePage, *failu
 	page.Cluster, page.Position, err = positionOf(answer.Header)
 	if err != nil {
 		return nil, unreadable(endpoint, err)
+	}
+
+	if restored, ok := dems.ParsePosition(answer.Header.Get("Dems-Restored")); ok {
+		page.Restored = restored
 	}
 
 	page.Bookmark = bookmarkOf(answer.Header, page.Position)

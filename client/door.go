@@ -19,12 +19,12 @@ type DoorListView struct {
 // get the complete list. Afterwards, pass the Version of your list, and apply the result with dems.DoorList.Apply. It
 // requires feature level 9, the setting OfflineDoors, and a door or manager in the event's city.
 func (c *Client) DoorList(ctx context.Context, event dems.EventKey, since uint64) (*DoorListView, error) {
-	read := dems.Command{Op: dems.GetEvent, Event: event}
-	if code := dems.Cities(nil).CheckParameters(&read); code != dems.OK {
-		return nil, explainRefusal(&read, code)
+	path, err := pathOfEvent(event)
+	if err != nil {
+		return nil, err
 	}
 
-	path := read.Target() + "/door-list?since=" + strconv.FormatUint(since, 10)
+	path += "/door-list?since=" + strconv.FormatUint(since, 10)
 	r := &request{method: http.MethodGet, path: path, user: c.user, long: true, compressed: true}
 	list, err := fetch[DoorListView](ctx, c, r)
 	return list, explainOlder(err, dems.UpgradeRequired)

@@ -59,6 +59,8 @@ type Error struct {
 	Event dems.EventKey
 	// TicketTypes lists the event's valid ticket types, if the code is UnknownTicketType.
 	TicketTypes dems.TicketTypes
+	// Accounts lists the accounts to choose from, if the code is SeveralAccounts.
+	Accounts []Account
 }
 
 // CodeName returns the code's name as the front end sent it, even if this client doesn't know the code.

@@ -37,6 +37,9 @@ type Spreadsheet struct {
 	TwoYears bool     // dates without a year start in Year and continue into the next year
 	Earliest *int     // start times without AM or PM before this hour are read as PM; 0 for a 24-hour clock
 	Zones    string   // "keep" or "convert": what to do with times that aren't in the city's time zone
+
+	Contacts       bool   // also stores the guests' names and email addresses; requires feature level 10
+	ContactChanges string // "apply" or "keep": what to do with a contact that needs confirmation
 }
 
 func (s *Spreadsheet) query() url.Values {
@@ -64,6 +67,8 @@ func (s *Spreadsheet) query() url.Values {
 	set("ids", "own", s.OwnIDs)
 	set("skip-invalid", "true", s.SkipInvalid)
 	set("over-limit", "true", s.OverLimit)
+	set("contacts", "true", s.Contacts)
+	set("contact-changes", s.ContactChanges, s.ContactChanges != "")
 	return query
 }
 
@@ -105,7 +110,10 @@ func upload[T any](ctx context.Context, c *Client, r *request, file *Spreadsheet
 	}
 
 	if err := c.doStream(ctx, r); err != nil {
-		return nil, explainOlderParameter(explainOlder(err, dems.UpgradeRequired), "over-limit")
+		for _, name := range []string{"over-limit", "contacts", "contact-changes"} {
+			err = explainOlderParameter(err, name)
+		}
+		return nil, explainOlder(err, dems.UpgradeRequired)
 	}
 	return result, nil
 }

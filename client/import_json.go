@@ -7,6 +7,38 @@ type ImportResult struct {
 	Counts     ImportCounts     `json:"counts"`
 	AddedTypes []dems.NamedType `json:"addedTypes"`
 	Refusals   []ImportRefusals `json:"refusals"` // the rejected rows, grouped by error code
+
+	Contacts *ImportContacts `json:"contacts,omitzero"` // nil unless Spreadsheet.Contacts is set and the file has any
+}
+
+// ImportContacts counts the contacts in a file by outcome.
+type ImportContacts struct {
+	Created     int `json:"created"`
+	Updated     int `json:"updated"`
+	Unchanged   int `json:"unchanged"`
+	Kept        int `json:"kept"`        // left as they are, because Spreadsheet.ContactChanges is "keep"
+	Unconfirmed int `json:"unconfirmed"` // their rows are problems
+	// Changes is set only in a preview. It has the first 100 contacts with a conflict, and the first 100 others.
+	Changes []ImportContact `json:"changes"`
+}
+
+// ImportContact is a contact as an import would store it.
+type ImportContact struct {
+	ImportPlace
+	Customer      string `json:"customerID"`
+	Outcome       string `json:"outcome"` // created or updated
+	Name          string `json:"name"`
+	Email         string `json:"email"`
+	SignIn        bool   `json:"signIn"`
+	PreviousName  string `json:"previousName"`
+	PreviousEmail string `json:"previousEmail"`
+	Conflict      string `json:"conflict"` // why it needs confirmation: differs, other_bookings, similar_guest, or ""
+}
+
+// ImportMail counts the customers whom an import would give a ticket or news about their event.
+type ImportMail struct {
+	Recipients  int `json:"recipients"`
+	Unreachable int `json:"unreachable"` // they have no address, or an undeliverable one
 }
 
 // ImportPreview reports how a file was interpreted, and what importing it would do.
@@ -33,6 +65,8 @@ type ImportPreview struct {
 	Over int `json:"over"`
 	// Unfinished says that an interrupted import has left temporary ticket types. Import removes them, even if no row changes.
 	Unfinished bool `json:"unfinished"`
+	// Mail is nil if the cluster sends no email, or the import affects nobody.
+	Mail *ImportMail `json:"mail,omitzero"`
 }
 
 // ImportCounts counts the rows of a file by outcome.
@@ -72,6 +106,7 @@ type ImportColumn struct {
 	Key     string   `json:"key"`     // the name to use for it in Spreadsheet.Columns
 	Meaning string   `json:"meaning"` // "ignore" if the column is not read
 	Samples []string `json:"samples"`
+	Contact string   `json:"contact,omitzero"` // "guestName" or "email", if the column is stored in contacts
 }
 
 // ImportPlace is a location in a file: either a spreadsheet row or an NDJSON line.

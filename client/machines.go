@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"dems/internal/network/machines"
-	"dems/internal/network/proxy"
 )
 
 const (
@@ -23,7 +22,7 @@ func namesOf(endpoints []string, config Config) map[string]*machines.Name {
 	names := map[string]*machines.Name{}
 	for _, endpoint := range endpoints {
 		request, err := http.NewRequest(http.MethodGet, endpoint, nil)
-		if err == nil && proxy.Of(config.RoundTripper, request) == "" {
+		if err == nil && machines.ProxyOf(config.RoundTripper, request) == "" {
 			names[endpoint] = machines.NewName(endpoint, config.RootCAs)
 		}
 	}

@@ -164,6 +164,9 @@ func record[T any, A answer[T]](
 	var reply *Reply
 	if err == nil {
 		reply = A(result).Common()
+		if r.personal {
+			reply = &Reply{Sequence: reply.Sequence, Body: []byte(`"personal data, which is not logged"`)}
+		}
 	}
 	if logError := entry.end(reply, failed); logError != nil {
 		// A missing record does not change the outcome of the operation.

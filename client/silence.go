@@ -20,7 +20,7 @@ func (c *Client) doStream(ctx context.Context, r *request) error {
 // detects a connection that died without being closed. The time that r.take spends between reads doesn't count.
 func (c *Client) attemptWatched(ctx context.Context, endpoint string, r *request, others bool) (*response, *failure) {
 	patience := c.config.Timeout
-	if others {
+	if others && !r.slow {
 		patience = min(patience, c.config.AttemptTimeout)
 	}
 

@@ -16,7 +16,7 @@ type FoundTickets struct {
 	More    bool              `json:"more"` // more than dems.MaxFoundTickets tickets match
 }
 
-// SearchTickets finds valid tickets by a ticket code, a ticket number, an order ID, or words of the name in a customer
+// SearchTickets finds valid tickets by a ticket code, a ticket number, an order ID, or words in a contact or a customer
 // ID. A manager searches the events in their own city. A shop searches all cities, but not by name. It requires feature
 // level 8. The query may be a ticket code, so the user log does not record it.
 func (c *Client) SearchTickets(ctx context.Context, query string) (*FoundTickets, error) {

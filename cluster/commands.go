@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"math"
 
 	"dems"
@@ -19,10 +20,15 @@ func CommandFields(c *Codec, command *dems.Command) {
 		command.Op = dems.Op(first &^ extendedOp)
 	}
 
-	c.Check(command.Op.Valid(), "unknown operation")
+	c.Check(command.Op.Valid() || command.Op.IsInternal(), "unknown operation")
 	c.Time(&command.Time)
 	c.User(&command.By)
 	Text(c, &command.Key, dems.MaxKeyBytes)
+	if command.Op.IsInternal() {
+		c.Check(first&extendedOp == 0, "an extension of an internal operation")
+		payloadFields(c, command)
+		return
+	}
 
 	// The loop skips event IDs, because the parameter for an event's type encodes the whole dems.EventKey, including
 	// the ID. It does so even for operations that take only a type.
@@ -34,6 +40,20 @@ func CommandFields(c *Codec, command *dems.Command) {
 		extensionFields(c, command)
 	} else {
 		c.Check(!command.CapacityFollows, "an extension that is not announced")
+	}
+}
+
+// payloadFields encodes or decodes the parameters of an internal operation. A decoded Payload is never nil.
+func payloadFields(c *Codec, command *dems.Command) {
+	var payload []byte
+	if command.Payload != nil {
+		payload = *command.Payload
+	}
+
+	c.User(&command.Customer)
+	c.Bytes(&payload, maxPayloadBytes)
+	if c.reading {
+		command.Payload = new(bytes.Clone(payload))
 	}
 }
 
@@ -137,6 +157,9 @@ func CommandBytes(command *dems.Command) int {
 	}
 	if command.Patch != nil {
 		size += patchBytes(command.Patch)
+	}
+	if command.Payload != nil {
+		size += len(*command.Payload)
 	}
 	if command.Plan != nil {
 		size += planBytes(command.Plan)

@@ -44,6 +44,8 @@ type Fact struct {
 	// Captioned is set on the removal of an event, from feature level 3 on. It makes the change feed include the
 	// event's title and date.
 	Captioned bool
+	// FormerTickets is the number of tickets that an order had before putOrder, from feature level 10 on.
+	FormerTickets uint32
 }
 
 // Op returns the name of the operation or of the timed change.
@@ -178,11 +180,11 @@ const (
 	sameBooking byte = 1 << iota
 	sameOld
 	sameCustomer
-	hasBefore    // Before and Holders follow the result
-	isCaptioned  // the value of Captioned
-	hasOrders    // Orders and Dropped follow
-	hasRegrouped // Regrouped follows
-	factFlagsEnd // the first unused bit
+	hasBefore        // Before and Holders follow the result
+	isCaptioned      // the value of Captioned
+	hasOrders        // Orders and Dropped follow
+	hasRegrouped     // Regrouped follows
+	hasFormerTickets // FormerTickets follows
 )
 
 // factResultFields encodes or decodes the flags of a fact, its result, and the optional fields that the flags announce.
@@ -210,6 +212,9 @@ func factResultFields(c *Codec, f *Fact) {
 	if len(f.Regrouped) > 0 {
 		flags |= hasRegrouped
 	}
+	if f.FormerTickets > 0 {
+		flags |= hasFormerTickets
+	}
 	Byte(c, &flags)
 	ResultFields(c, rest)
 	if flags&hasBefore != 0 {
@@ -221,6 +226,10 @@ func factResultFields(c *Codec, f *Fact) {
 	if flags&hasRegrouped != 0 {
 		regroupedFields(c, f)
 	}
+	if flags&hasFormerTickets != 0 {
+		Integer(c, &f.FormerTickets, dems.MaxCapacity)
+		c.Check(command.Op == dems.PutOrder && f.FormerTickets > 0, "former tickets of no order")
+	}
 	if !c.reading {
 		return
 	}
@@ -228,8 +237,7 @@ func factResultFields(c *Codec, f *Fact) {
 	f.Captioned = flags&isCaptioned != 0
 	c.Check(!f.Captioned || command.Op == dems.RemoveEvent, "a caption of no removal")
 
-	isCanonical := flags < factFlagsEnd &&
-		putBack(&f.Result.Booking, command.Event, flags&sameBooking != 0) &&
+	isCanonical := putBack(&f.Result.Booking, command.Event, flags&sameBooking != 0) &&
 		putBack(&f.Result.Old, command.OldEvent, flags&sameOld != 0) &&
 		putBack(&f.Result.Customer, command.Customer, flags&sameCustomer != 0)
 	c.Check(isCanonical, "a result that repeats its command")

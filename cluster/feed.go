@@ -176,7 +176,7 @@ func (f *Fact) Change() (dems.Change, bool) {
 	change := dems.Change{
 		ID: f.ID, Command: f.Command, Timed: f.Timed, Outcome: result.Outcome,
 		Affected: result.Affected, Effects: f.Effects, Before: f.Before, Holders: f.Holders,
-		Orders: f.Orders, Dropped: f.Dropped, Archived: result.Archived, Regrouped: f.Regrouped,
+		Orders: f.Orders, Dropped: f.Dropped, Archived: result.Archived, Regrouped: f.Regrouped, FormerTickets: f.FormerTickets,
 	}
 	change.Party, change.Code = f.party(), dems.TicketCode{}
 	change.ScannedAt = time.Time{} // the feed has CheckedIn instead
@@ -196,6 +196,7 @@ func (f *Fact) Change() (dems.Change, bool) {
 		change.Event, change.Label = dems.EventKey{Type: result.Type, TypeName: result.TypeName}, result.Label
 	case f.Captioned:
 		change.Title, change.Date = result.Event.Body().Title, result.Event.Place().Date
+		change.RemovedDetails = result.Event.Details
 	case result.Outcome == dems.Created || result.Outcome == dems.Updated:
 		change.Capacity, change.Revision = result.Event.Capacity, result.Event.Revision
 		change.Patch, change.CapacityFollows = f.patch(), result.Event.CapacityFollows

@@ -38,6 +38,14 @@ const (
 	// MaxBatchBytes limits the sum of CommandBytes over the commands of a batch. It leaves room for the entry's other
 	// fields.
 	MaxBatchBytes = MaxEntryBytes - 1<<10
+	// maxPayloadBytes is the maximum size of the payload of an internal operation. It fits into any batch.
+	maxPayloadBytes = 256 << 10
+	// MaxWaitingMail is the number of records in WaitingLane from which the outbox accepts no more. They take about 20 MB.
+	MaxWaitingMail = 50_000
+	// maxOutboxDataBytes has room for the captions of an order's events, or for one caption and maxOutboxSharedBytes.
+	maxOutboxDataBytes   = 64 << 10
+	maxOutboxSharedBytes = 48 << 10
+	maxOutboxNoteBytes   = 512
 	// MaxResultsBytes is the maximum size of the encoded results of one batch. In the worst case, the batch's last
 	// command removes an event with dems.MaxCapacity bookings and a full waiting list. With the longest names, that
 	// result takes 350 MB.

@@ -27,6 +27,14 @@ const (
 	CertificateExpired ProblemCode = "certificate_expired" // it cannot open new connections
 	Survivor           ProblemCode = "survivor"            // it has data, but too many voters have lost theirs
 	Stuck              ProblemCode = "stuck"               // it cannot apply the next log entry
+	InQuarantine       ProblemCode = "quarantined"         // it was replaced too often, and waits for an operator
+)
+
+// Problems of a node whose reads are wrong, but that has not been replaced. The front end that has seen those reads
+// reports them for the node. Other front ends report them for that front end.
+const (
+	WrongReads     ProblemCode = "wrong_reads"     // the other nodes have not reproduced them
+	VersionDiffers ProblemCode = "version_differs" // it runs another version of DEMS or Go than the majority
 )
 
 // Problems with which a node can still count as healthy.
@@ -35,7 +43,7 @@ const (
 	HistoryLost      ProblemCode = "history_lost"      // a part of the history is missing from every node
 	RolledBack       ProblemCode = "rolled_back"       // it has committed entries that the other nodes have lost
 	SnapshotsFailing ProblemCode = "snapshots_failing" // its last Raft snapshot failed
-	BrokenState      ProblemCode = "broken_state"      // its state violates an invariant, so it takes no snapshots
+	BrokenState      ProblemCode = "broken_state"      // its state violates an invariant, or has failed an audit
 	WorkFailed       ProblemCode = "work_failed"       // a read hangs, or background work has hit a bug
 	LowDisk          ProblemCode = "low_disk"
 	LowMemory        ProblemCode = "low_memory"
@@ -46,14 +54,22 @@ const (
 
 // Problems of a front end and its server. A front end can also have Unreachable and CertificateExpired.
 const (
-	CannotWrite       ProblemCode = "cannot_write"       // it could not commit a valid write
-	BackupFailing     ProblemCode = "backup_failing"     // the last backup failed, or could not be copied
-	BackupOverdue     ProblemCode = "backup_overdue"     // no backup has succeeded for too long
-	RenewalFailing    ProblemCode = "renewal_failing"    // it cannot get an HTTPS certificate from the public CA
-	CertificateEnding ProblemCode = "certificate_ending" // a certificate expires soon, and its renewal is overdue
-	KeysDiffer        ProblemCode = "keys_differ"        // its token keys or ACME account differ; also used for nodes
-	BackupsShort      ProblemCode = "backups_short"      // it lacks the disk space to keep all the backups it should
-	TokenEnding       ProblemCode = "token_ending"       // an application's token expires soon, or has just stopped working
+	CannotWrite       ProblemCode = "cannot_write"         // it could not commit a valid write
+	BackupFailing     ProblemCode = "backup_failing"       // the last backup failed, or could not be copied
+	BackupOverdue     ProblemCode = "backup_overdue"       // no backup has succeeded for too long
+	RenewalFailing    ProblemCode = "renewal_failing"      // it cannot get an HTTPS certificate from the public CA
+	CertificateEnding ProblemCode = "certificate_ending"   // a certificate expires soon, and its renewal is overdue
+	KeysDiffer        ProblemCode = "keys_differ"          // its token keys or ACME account differ; also used for nodes
+	BackupsShort      ProblemCode = "backups_short"        // it lacks the disk space to keep all the backups it should
+	AccountKeyStale   ProblemCode = "account_key_stale"    // it sends mail, but has no usable accounts.key
+	SignInBudgetSpent ProblemCode = "sign_in_budget_spent" // it has stopped sending sign-in messages to new addresses
+	TokenEnding       ProblemCode = "token_ending"         // an application's token expires soon, or has just stopped working
+)
+
+// Problems of a front end that sends email.
+const (
+	MailFailing ProblemCode = "mail_failing" // no message could be sent for 15 minutes
+	MailPaused  ProblemCode = "mail_paused"  // the cluster was restored, and waits for demsctl mail start
 )
 
 // Problems that a running process finds by periodically repeating its startup checks.
@@ -68,7 +84,7 @@ const (
 	RepeatedOutages ProblemCode = "repeated_outages" // a server has been down several times within an hour
 )
 
-// VisitorsLimited means that a front end has recently had more visitors than fit into its memory.
+// VisitorsLimited means that a front end has recently had more visitors than fit into its memory or its connections.
 const VisitorsLimited ProblemCode = "visitors_limited"
 
 // Problems that warn of an expiry, or explain its effects. A node can also have CertificateEnding.
@@ -92,6 +108,7 @@ func ProblemCodes() []ProblemCode {
 		Unreachable, Waiting, CatchingUp, NoProgress, NoLeader, NoVote, CutOff, CertificateExpired,
 		HistoryMissing, SnapshotsFailing, LowDisk, LowMemory, Survivor, HistoryLost, RolledBack, SlowDisk, WrongClock,
 		Stuck, BrokenState, WorkFailed, CertificateEnding, CAExpiring, Restarting, CannotRestart, DataDeleted, KeysDiffer,
+		InQuarantine, WrongReads, VersionDiffers,
 	}
 }
 

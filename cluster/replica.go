@@ -138,12 +138,27 @@ const (
 	// DoorListQuery asks for the DoorList of Command.Event. The nodes answer it at a common index, like a ListQuery. They
 	// don't check who asks, because a front end shares one answer among all doors of the event.
 	DoorListQuery QueryKind = 13
+	// ContactQuery asks for the FoundContacts of Query.Contacts. ContactListQuery does the same at a common index, like a
+	// ListQuery.
+	ContactQuery     QueryKind = 14
+	ContactListQuery QueryKind = 15
+	// OutboxQuery asks for the OutboxView of Query.Outbox. OutboxListQuery does the same at a common index.
+	OutboxQuery     QueryKind = 16
+	OutboxListQuery QueryKind = 17
 )
 
 // Meets reports whether the nodes try to answer queries of kind k at the same log index, so that a majority agrees even
 // if the data keeps changing. The timestamps in the log divide it into periods that are the same on every node. Each
 // node waits for the first entry of the next period, and answers from its state after that entry.
-func (k QueryKind) Meets() bool { return k == ListQuery || k == TicketQuery || k == DoorListQuery }
+func (k QueryKind) Meets() bool {
+	return k == ListQuery || k == TicketQuery || k == DoorListQuery || k == ContactListQuery || k == OutboxListQuery
+}
+
+// ReadsContacts reports whether queries of kind k have Query.Contacts.
+func (k QueryKind) ReadsContacts() bool { return k == ContactQuery || k == ContactListQuery }
+
+// ReadsOutbox reports whether queries of kind k have Query.Outbox.
+func (k QueryKind) ReadsOutbox() bool { return k == OutboxQuery || k == OutboxListQuery }
 
 // IsList reports whether q asks for all events of a type, so that its answer can be long.
 func (q *Query) IsList() bool { return q.Command.Op == dems.ListEventAvailability }
@@ -155,6 +170,9 @@ type Query struct {
 	Command dems.Command  // OperationQuery and ListQuery; a DoorListQuery uses only Event
 	Browse  dems.Browse   // BrowseQuery; a page of a customer's schedule uses only Limit and After
 	Search  *TicketSearch // TicketQuery only; must not be modified
+
+	Contacts *ContactSearch // if Kind.ReadsContacts; must not be modified
+	Outbox   *OutboxSearch  // if Kind.ReadsOutbox; must not be modified
 	// From depends on Kind. For an IncidentsQuery, it is the lowest Incident.Sequence to return. For a BrowseQuery, it
 	// is the index at which other nodes have answered this query, which helps this node to choose the same view of the
 	// events. It is 0 on the first attempt.
@@ -283,6 +301,10 @@ type Status struct {
 
 	FrontEnds []FrontEndView `json:"frontEnds,omitempty"` // only those that have problems
 	Problems  Problems       `json:"problems,omitzero"`   // of the cluster as a whole
+
+	// Notes is advice about the responding front end's server. A problem code would not do for that, because older
+	// monitors raise the alarm for any code that they don't know.
+	Notes []string `json:"notes,omitempty"`
 }
 
 // NodeView is the status of one node as a front end sees it.

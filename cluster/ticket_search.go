@@ -11,8 +11,7 @@ import (
 const maxSpelledBytes = dems.MaxTitleCharacters * 18 * 5
 
 // TicketSearch holds the parameters of a TicketQuery. The user enters one text, which could be a ticket code, a ticket
-// number, an order ID or a customer's name. The front end parses it as each of these, so the nodes only have to compare
-// ASCII.
+// number, an order ID or a customer's name. The front end parses it as each of these.
 //
 // Any of the fields may reveal a ticket code, so a search must never be logged. It is not a dems.Command, which ensures
 // that it cannot end up in the Raft log.
@@ -33,7 +32,13 @@ type TicketSearch struct {
 	// Words is like Name, but in lowercase and never shortened, such as "zoe-smith". Nodes split it at the hyphens, and
 	// look for names that contain every word.
 	Words string
+
+	// Text is the text as it was typed, for comparing it with contacts. It requires feature level 10.
+	Text string
 }
+
+// contactMark announces TicketSearch.Text; see markFields.
+var contactMark = []byte{0x84, 0x00}
 
 // TicketSearchFields encodes or decodes *search. When c is decoding, it first sets *search to a new TicketSearch.
 func TicketSearchFields(c *Codec, search **TicketSearch) {
@@ -41,6 +46,10 @@ func TicketSearchFields(c *Codec, search **TicketSearch) {
 	c.User(&s.By)
 	c.Time(&s.LocalTime)
 	c.Fixed(s.Code[:])
+	if markFields(c, contactMark, s.Text != "") {
+		Text(c, &s.Text, maxSearchBytes)
+		c.Check(s.Text != "", "an empty search text")
+	}
 	c.Uint(&s.Ticket)
 	orderIDFields(c, &s.OrderID)
 	Text(c, &s.Name, dems.MaxOwnNameBytes)

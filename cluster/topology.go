@@ -24,8 +24,10 @@ const (
 	Level8 Level = 8 // sales close when an event ends; orders may exceed seatsPerCustomer; ticket search
 	Level9 Level = 9 // doors work offline; one rule for the end of an event; a restore skips ticket numbers
 
+	Level10 Level = 10 // the results of reads stay out of the state
+
 	// MaxLevel is the highest level that this binary supports.
-	MaxLevel = Level9
+	MaxLevel = Level10
 )
 
 // ID is a random value that identifies a cluster. It distinguishes clusters whose nodes have the same names and

@@ -246,7 +246,7 @@ func (d *drill) round(ctx context.Context, s scenario, number int) error {
 	}
 	elected, ok := d.watch.incident(cluster.LeaderChangeIncident, cluster.Incarnation{}, r.since)
 	if ok && r.Node != "" {
-		r.ElectMS = report.Milliseconds(elected.at - r.at)
+		r.ElectMS = report.Milliseconds(elected.at - r.failedAt(ctx, elected.at))
 	}
 	d.report.Rounds = append(d.report.Rounds, r.Round)
 	if d.Round != nil {

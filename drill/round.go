@@ -17,6 +17,7 @@ const (
 	effectTimeout   = 30 * time.Second       // for an election, a conviction, responses
 	wholeTimeout    = 2 * time.Minute        // for the cluster to be whole, the copy of a node's state included
 	transferTimeout = 3 * time.Second        // for one try to hand leadership over
+	actedAtTimeout  = 3 * time.Second        // for an engine whose clock is behind, and which waits for more events
 	retryInterval   = 200 * time.Millisecond // after a request that was rejected for the moment
 )
 
@@ -95,6 +96,30 @@ func (r *round) breaks(id cluster.NodeID, what string) {
 	r.at, r.led = r.recorder.Elapsed(), id == r.leader()
 	r.Node, r.What, r.At = string(id), what, r.at.Seconds()
 	r.does("%s", what)
+}
+
+// delayedTarget is a target whose actions take a while to reach a node.
+type delayedTarget interface {
+	ActedAt(ctx context.Context, id cluster.NodeID, since time.Time) (time.Time, error)
+}
+
+// failedAt returns when the failure reached the node, or else r.at. A time that is not before noticed comes from a clock
+// that differs from the drill's, and is ignored.
+func (r *round) failedAt(ctx context.Context, noticed time.Duration) time.Duration {
+	delayed, ok := r.Target.(delayedTarget)
+	if !ok {
+		return r.at
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, actedAtTimeout)
+	defer cancel()
+
+	began := time.Now().Add(r.at - r.recorder.Elapsed())
+	acted, err := delayed.ActedAt(ctx, cluster.NodeID(r.Node), began)
+	if at := r.at + acted.Sub(began); err == nil && r.at < at && at < noticed {
+		return at
+	}
+	return r.at
 }
 
 // healed records the time at which the failure was undone. Only the first call counts.

@@ -10,7 +10,8 @@ import (
 	"dems/cluster"
 )
 
-// withBulletins makes the front end exchange bulletins and run probes in the background, as it does in demsd.
+// withBulletins makes the front end run probes and exchange bulletins in the background, as it does in demsd. A
+// bulletin is a front end's report on its own health, which the others receive through the nodes.
 func withBulletins(c *Config) { c.Bulletin = func() cluster.Bulletin { return cluster.Bulletin{} } }
 
 // wantWriteProblem checks that the status reports cannot_write with cause in its detail, or nothing if cause is "".
@@ -31,70 +32,74 @@ func TestIdleFrontEndKnowsThatItCannotWrite(t *testing.T) {
 	for cause, lie := range map[string]func(*cluster.NodeStatus){
 		"no leader":      func(s *cluster.NodeStatus) { s.Leader = "" },
 		"only 1 of 3":    func(s *cluster.NodeStatus) { s.Ready = false },
-		"Set the clocks": func(s *cluster.NodeStatus) { s.Time = time.Now().Add(-6 * time.Minute) },
+		"Set the clocks": func(s *cluster.NodeStatus) { s.Time = time.Now().Add(-6 * time.Minute) }, // the limit is 5 minutes
 		"no memory left": func(s *cluster.NodeStatus) { s.Short = "memory" },
 	} {
-		ready(t, 3, func(h *harness) {
-			ordered := h.w.length()
-			h.w.setLies(h.node(2), lies{status: lie})
+		withReadyFrontEnd(t, 3, func(h *harness) {
+			entries := h.fake.logLength()
+			h.fake.setLies(h.node(2), lies{status: lie})
 			h.wantWriteProblem("")
-			h.w.setLies(h.node(3), lies{status: lie})
+			h.fake.setLies(h.node(3), lies{status: lie})
 			h.wantWriteProblem(cause)
 
-			h.eachNode(func(n *fakeNode) { h.w.setLies(n, lies{}) })
+			h.eachNode(func(n *fakeNode) { h.fake.setLies(n, lies{}) })
 			h.wantWriteProblem("")
-			equal(h.t, ordered, h.w.length())
+			equal(h.t, entries, h.fake.logLength()) // it has needed no probe to find out
 		})
 	}
 }
 
+// The nodes report that they are not ready. The front end ignores that while it remembers a successful write.
 func TestWritesThatSucceedOutweighPolls(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
-		h.eachNode(func(n *fakeNode) { h.w.setLies(n, lies{status: func(s *cluster.NodeStatus) { s.Ready = false }}) })
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.eachNode(func(n *fakeNode) { h.fake.setLies(n, lies{status: func(s *cluster.NodeStatus) { s.Ready = false }}) })
 		h.wantWriteProblem("")
 
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // it remembers one for 2 seconds
 		h.wantWriteProblem("only 0 of 3")
 	})
 }
 
+// After a failed write, the front end sends probes, so the problem lasts and clears without another client request.
+// Each pause of 10 seconds is long enough for a probe to start and to time out.
 func TestOneFailedWriteIsFollowedUpUntilWritesWork(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		h.swallowProposals()
-		h.fails(addEvent(1, 5), dems.Indeterminate, requestDeadline)
+		h.mustFail(addEvent(1, 5), dems.Indeterminate, requestDeadline)
 		for range 10 {
 			time.Sleep(10 * time.Second)
 			h.wantWriteProblem("no majority of them confirms")
 		}
 
-		h.eachNode(func(n *fakeNode) { h.w.setLies(n, lies{}) })
+		h.eachNode(func(n *fakeNode) { h.fake.setLies(n, lies{}) })
 		time.Sleep(10 * time.Second)
-		ordered := h.w.length()
+		entries := h.fake.logLength()
 		for range 10 {
 			h.wantWriteProblem("")
 			time.Sleep(10 * time.Second)
 		}
-		equal(h.t, ordered, h.w.length())
+		equal(h.t, entries, h.fake.logLength()) // the probes have stopped
 	}, withBulletins)
 }
 
 func TestFrontEndThatKeepsRestartingIsNoticed(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		// A front end registers whenever it starts. So fe2 seems to restart seven times, and six count as a loop.
 		for session := range uint64(8) {
 			registration := cluster.Registration{ID: "fe2", Address: "http://fe2", Time: time.Now(), Session: session + 1}
 			entry := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: registration})
-			if _, err := h.w.dial(h.node(1).address).Propose(context.Background(), entry); err != nil {
+			if _, err := h.fake.dial(h.node(1).address).Propose(context.Background(), entry); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(5 * time.Second)
+			time.Sleep(5 * time.Second) // fe1 reads the registry every 2 seconds
 		}
 		got := h.core.Status(context.Background()).FrontEnds
 		if len(got) != 1 || got[0].ID != "fe2" || !got[0].Problems.Has(cluster.Restarting) {
 			t.Errorf("got %+v", got)
 		}
 
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // the problem clears 30 seconds after the last restart
 		equal(t, 0, len(h.core.Status(context.Background()).FrontEnds))
 	}, withBulletins)
 }

@@ -12,12 +12,12 @@ import (
 	"dems/cluster"
 )
 
-// instant is one of three nodes that reply immediately, with the same result for every command. They decode entries, as
-// real nodes do, but apply nothing. So the benchmarks measure only the front end.
-type instant struct {
+// instantNode is one of three nodes that reply immediately, with the same result for every command. They decode entries,
+// as real nodes do, but apply nothing. So the benchmarks measure only the front end.
+type instantNode struct {
 	cluster.Replica // for methods that are never called
 	id              cluster.NodeID
-	others          *instantVotes
+	votes           *instantVotes
 	result          []byte
 }
 
@@ -28,12 +28,12 @@ type instantVotes struct {
 	listeners map[cluster.NodeID]func([]cluster.Vote) error
 }
 
-func (r *instant) Propose(_ context.Context, data []byte) (batchReply, error) {
+func (r *instantNode) Propose(_ context.Context, data []byte) (batchReply, error) {
 	entry, err := cluster.DecodeEntry(data)
 	if err != nil {
 		return batchReply{}, &cluster.ReplicaError{Kind: cluster.BadRequest, Err: err}
 	}
-	v := r.others
+	v := r.votes
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.index++
@@ -60,7 +60,7 @@ func (r *instant) Propose(_ context.Context, data []byte) (batchReply, error) {
 	return reply, nil
 }
 
-func (r *instant) Query(_ context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
+func (r *instantNode) Query(_ context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
 	reply := cluster.QueryReply{Node: r.id, Applied: batch.MinIndex,
 		Answers: make([]cluster.Answer, len(batch.Queries))}
 	for i := range reply.Answers {
@@ -69,19 +69,19 @@ func (r *instant) Query(_ context.Context, batch cluster.QueryBatch) (cluster.Qu
 	return reply, nil
 }
 
-func (r *instant) Votes(ctx context.Context, _ uint64, receive func([]cluster.Vote) error) error {
-	r.others.mu.Lock()
-	r.others.listeners[r.id] = receive
-	r.others.mu.Unlock()
+func (r *instantNode) Votes(ctx context.Context, _ uint64, receive func([]cluster.Vote) error) error {
+	r.votes.mu.Lock()
+	r.votes.listeners[r.id] = receive
+	r.votes.mu.Unlock()
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-func (r *instant) Results(context.Context, uint64, uint64) (batchReply, error) {
+func (r *instantNode) Results(context.Context, uint64, uint64) (batchReply, error) {
 	return batchReply{}, &cluster.ReplicaError{Kind: cluster.NotReady}
 }
 
-func (r *instant) Status(context.Context) (cluster.NodeStatus, error) {
+func (r *instantNode) Status(context.Context) (cluster.NodeStatus, error) {
 	status := cluster.NodeStatus{ID: r.id, Ready: true, Leader: "n1", Term: 1, Configuration: 1}
 	for i := range 3 {
 		id := fmt.Sprint("n", i+1)
@@ -91,11 +91,11 @@ func (r *instant) Status(context.Context) (cluster.NodeStatus, error) {
 	return status, nil
 }
 
-func (r *instant) CityLog(context.Context, dems.City, uint64, int) (cluster.CityLogPage, error) {
+func (r *instantNode) CityLog(context.Context, dems.City, uint64, int) (cluster.CityLogPage, error) {
 	return cluster.CityLogPage{}, nil
 }
 
-func (r *instant) Suspect(context.Context, cluster.Suspicion) (cluster.Opinion, error) {
+func (r *instantNode) Suspect(context.Context, cluster.Suspicion) (cluster.Opinion, error) {
 	return cluster.Opinion{}, nil
 }
 
@@ -105,7 +105,7 @@ func startInstant(b *testing.B) *Core {
 	result := cluster.AppendResults(nil, []dems.Result{{Event: dems.EventView{Key: testEvent(1), Capacity: 5}}})
 	core, err := NewCore(Config{ID: "fe1", Nodes: []string{"n1", "n2", "n3"}, Logger: slog.New(slog.DiscardHandler),
 		Dial: func(address string) cluster.Replica {
-			return &instant{id: cluster.NodeID(address), others: votes, result: result}
+			return &instantNode{id: cluster.NodeID(address), votes: votes, result: result}
 		}})
 	if err != nil {
 		b.Fatal(err)
@@ -117,6 +117,7 @@ func startInstant(b *testing.B) *Core {
 		cancel()
 		running.Wait()
 	})
+	// Wait until the front end has subscribed to the votes of all three nodes.
 	for listening := 0; listening < 3; time.Sleep(time.Millisecond) {
 		votes.mu.Lock()
 		listening = len(votes.listeners)
@@ -134,7 +135,7 @@ func inParallel(b *testing.B, goroutines int, request func(ctx context.Context) 
 	b.ResetTimer()
 	for i := range goroutines {
 		group.Go(func() {
-			for range (b.N + i) / goroutines {
+			for range (b.N + i) / goroutines { // these shares add up to b.N
 				if err := request(ctx); err != nil {
 					b.Error(err)
 					return

@@ -12,6 +12,7 @@ import (
 	"dems/frontend/internal/members"
 )
 
+// cityLog reads the page of Toronto's log that begins at the record first. That has to take no longer than within.
 func (h *harness) cityLog(first uint64, within time.Duration) (cluster.CityLogPage, error) {
 	h.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), requestDeadline)
@@ -24,16 +25,16 @@ func (h *harness) cityLog(first uint64, within time.Duration) (cluster.CityLogPa
 	return page, err
 }
 
-// wantLog reads the whole log page by page and compares it with the records of a node.
-func (h *harness) wantLog(within time.Duration) {
+// wantLogOf reads the whole log page by page and compares it with the records of a correct node.
+func (h *harness) wantLogOf(correct *fakeNode) {
 	h.t.Helper()
-	h.w.mu.Lock()
-	want := bytes.Join(h.node(1).records[toronto], nil)
-	total := uint64(len(h.node(1).records[toronto]))
-	h.w.mu.Unlock()
+	h.fake.mu.Lock()
+	want := bytes.Join(correct.records[toronto], nil)
+	total := uint64(len(correct.records[toronto]))
+	h.fake.mu.Unlock()
 	var got []byte
 	for first := uint64(0); ; {
-		page, err := h.cityLog(first, within)
+		page, err := h.cityLog(first, immediately)
 		if err != nil {
 			h.t.Fatal(err)
 		}
@@ -52,38 +53,38 @@ func (h *harness) wantLog(within time.Duration) {
 }
 
 func TestCityLogPage(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.wantLog(0)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.wantLogOf(h.node(1))
 		for i := range 10 {
-			h.must(addEvent(i, 5), 0)
+			h.mustSucceed(addEvent(i, 5), immediately)
 		}
-		h.wantLog(0)
-		page, err := h.cityLog(7, 0)
+		h.wantLogOf(h.node(1))
+		page, err := h.cityLog(7, immediately) // each command has added a record, so 3 of 10 remain
 		if err != nil || page.First != 7 || page.Total != 10 || bytes.Count(page.Records, []byte{'\n'}) != 3 {
 			t.Errorf("got %+v, %v", page, err)
 		}
-		if page, err := h.cityLog(99, 0); err != nil || len(page.Records) != 0 || page.First != 99 {
+		if page, err := h.cityLog(99, immediately); err != nil || len(page.Records) != 0 || page.First != 99 { // beyond the end
 			t.Errorf("got %+v, %v", page, err)
 		}
 	})
 }
 
 func TestCityLogInPages(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		for range 4 { // refused commands are logged, too
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		for range 4 { // 4 * 500 commands, each with a record, fill more than one page
 			var results []<-chan outcome
 			for i := range 500 {
-				results = append(results, h.background(addEvent(i%100, 5)))
+				results = append(results, h.doInBackground(addEvent(i%100, 5)))
 			}
 			for _, result := range results {
-				h.await(result, time.Second)
+				h.awaitSuccess(result, time.Second)
 			}
 		}
-		if page, err := h.cityLog(0, 0); err != nil || len(page.Records) > feed.CityLogPageBytes ||
+		if page, err := h.cityLog(0, immediately); err != nil || len(page.Records) > feed.CityLogPageBytes ||
 			len(page.Records) < feed.CityLogPageBytes/2 {
 			t.Errorf("a page of %d bytes, %v", len(page.Records), err)
 		}
-		h.wantLog(0)
+		h.wantLogOf(h.node(1))
 	})
 }
 
@@ -92,8 +93,8 @@ func TestCityLogWithAFaultyNode(t *testing.T) {
 		lie    func(*cluster.CityLogPage)
 		change func(w *fakeCluster, n *fakeNode)
 	}{
-		"dead":    {change: func(w *fakeCluster, n *fakeNode) { w.set(n, dead) }},
-		"hanging": {change: func(w *fakeCluster, n *fakeNode) { w.set(n, hanging) }},
+		"dead":    {change: func(w *fakeCluster, n *fakeNode) { w.setReach(n, dead) }},
+		"hanging": {change: func(w *fakeCluster, n *fakeNode) { w.setReach(n, hanging) }},
 		"lagging": {change: func(w *fakeCluster, n *fakeNode) {
 			w.change(func() { n.records = map[dems.City][][]byte{} })
 		}},
@@ -114,21 +115,21 @@ func TestCityLogWithAFaultyNode(t *testing.T) {
 	} {
 		for number := 1; number <= 3; number++ {
 			t.Run(name, func(t *testing.T) {
-				ready(t, 3, func(h *harness) {
+				withReadyFrontEnd(t, 3, func(h *harness) {
 					for i := range 10 {
-						h.must(addEvent(i, 5), 0)
+						h.mustSucceed(addEvent(i, 5), immediately)
 					}
 					if test.lie != nil {
-						h.w.setLies(h.node(number), lies{page: func(p *cluster.CityLogPage) {
+						h.fake.setLies(h.node(number), lies{page: func(p *cluster.CityLogPage) {
 							if len(p.Records) > 0 {
 								test.lie(p)
 							}
 						}})
 					}
-					if test.change != nil && number > 1 { // wantLog compares with the first
-						test.change(h.w, h.node(number))
+					if test.change != nil {
+						test.change(h.fake, h.node(number))
 					}
-					h.wantLog(0)
+					h.wantLogOf(h.node(number%3 + 1)) // the node after the faulty one
 				})
 			})
 		}
@@ -140,17 +141,18 @@ func TestCityLogWithAFaultyNode(t *testing.T) {
 func TestCityLogIsTheCommonBeginning(t *testing.T) {
 	for name, lie := range map[string]lies{
 		"lagging": {page: func(p *cluster.CityLogPage) {
-			*p = cluster.CityLogPage{Total: 4, Records: lines(p.Records, 4)}
+			*p = cluster.CityLogPage{Total: 4, Records: firstLines(p.Records, 4)}
 		}},
-		"half a line": {page: func(p *cluster.CityLogPage) { p.Records = p.Records[:len(lines(p.Records, 4))+20] }},
+		// Four whole records, and 20 bytes of the fifth.
+		"half a line": {page: func(p *cluster.CityLogPage) { p.Records = p.Records[:len(firstLines(p.Records, 4))+20] }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ready(t, 3, func(h *harness) {
+			withReadyFrontEnd(t, 3, func(h *harness) {
 				for i := range 10 {
-					h.must(addEvent(i, 5), 0)
+					h.mustSucceed(addEvent(i, 5), immediately)
 				}
-				h.w.set(h.node(3), hanging)
-				h.w.setLies(h.node(2), lie)
+				h.fake.setReach(h.node(3), hanging)
+				h.fake.setLies(h.node(2), lie)
 				page, err := h.cityLog(0, feed.PageTimeout)
 				if err != nil || bytes.Count(page.Records, []byte{'\n'}) != 4 ||
 					!bytes.HasSuffix(page.Records, []byte{'\n'}) {
@@ -161,31 +163,32 @@ func TestCityLogIsTheCommonBeginning(t *testing.T) {
 	}
 }
 
-func lines(records []byte, count int) []byte {
+func firstLines(records []byte, count int) []byte {
 	return bytes.Join(bytes.SplitAfter(records, []byte{'\n'})[:count], nil)
 }
 
 func TestCityLogWithoutAMajority(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		for i := range 10 {
-			h.must(addEvent(i, 5), 0)
+			h.mustSucceed(addEvent(i, 5), immediately)
 		}
-		for i, n := range h.w.nodes[:2] {
-			h.w.setLies(n, lies{page: func(p *cluster.CityLogPage) { p.Records[3] += byte(i + 1) }})
+		// n1 and n2 alter a byte of the first record in different ways, so no two nodes agree.
+		for i, n := range h.fake.nodes[:2] {
+			h.fake.setLies(n, lies{page: func(p *cluster.CityLogPage) { p.Records[3] += byte(i + 1) }})
 		}
-		if _, err := h.cityLog(0, 0); dems.CodeOf(err) != dems.NoMajority {
+		if _, err := h.cityLog(0, immediately); dems.CodeOf(err) != dems.NoMajority {
 			t.Errorf("got %v", err)
 		}
-		h.w.set(h.node(1), dead)
-		h.w.set(h.node(2), hanging)
+		h.fake.setReach(h.node(1), dead)
+		h.fake.setReach(h.node(2), hanging)
 		if _, err := h.cityLog(0, members.NodeTimeout); dems.CodeOf(err) != dems.Unavailable {
 			t.Errorf("got %v", err)
 		}
 	})
 	withoutFrontEnd(t, func(h *harness) { // before the voters are known
-		h.eachNode(func(n *fakeNode) { h.w.set(n, dead) })
+		h.eachNode(func(n *fakeNode) { h.fake.setReach(n, dead) })
 		h.core = h.start("fe1")
-		if _, err := h.cityLog(0, 0); dems.CodeOf(err) != dems.Unavailable {
+		if _, err := h.cityLog(0, immediately); dems.CodeOf(err) != dems.Unavailable {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -16,14 +16,16 @@ func (c *hintCounter) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func TestOnlyUnknownMembersGetTheHint(t *testing.T) {
+// A front end that cannot find out who the members are logs NodesHint once, which advises checking --nodes. One that
+// knows the members does not, however many are down. A minute is far longer than it waits before it logs an outage.
+func TestNodesHintIsLoggedOnlyWhileMembersAreUnknown(t *testing.T) {
 	var hints hintCounter
 	logged := func(config *Config) { config.Logger = slog.New(slog.NewTextHandler(&hints, nil)) }
 
-	ready(t, 3, func(h *harness) {
-		h.w.set(h.node(2), dead)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.fake.setReach(h.node(2), dead)
 		time.Sleep(time.Minute)
-		h.w.set(h.node(3), dead)
+		h.fake.setReach(h.node(3), dead)
 		time.Sleep(time.Minute)
 		equal(h.t, int64(0), hints.Load())
 

@@ -51,6 +51,8 @@ type Config struct {
 	// concurrently. If it is nil, the status shows nothing about other front ends, and about this one only whether it
 	// can write.
 	Bulletin func() cluster.Bulletin
+	// Notes returns the Notes of this front end's cluster status. It may be nil.
+	Notes func() []string
 	// Logger is required.
 	Logger *slog.Logger
 	// Metrics registers the metrics. Default: there are none.
@@ -137,7 +139,7 @@ func assemble(config Config) *Core {
 	self := cluster.Registration{ID: config.ID, Address: config.Address, Version: config.Version}
 	writer := writes.NewProposer(self, tracker, strikes, acknowledged, group, counts, logger)
 	asker := reads.NewReader(tracker, strikes, writer, acknowledged, group, counts, logger)
-	follower := feed.NewFollower(tracker, acknowledged, asker.Require, group, logger)
+	follower := feed.NewFollower(tracker, strikes, acknowledged, asker.Require, group, logger)
 	revocations := &revocationWatch{members: tracker, read: asker.Revocations, revoked: config.Revoked}
 
 	return &Core{
@@ -146,7 +148,7 @@ func assemble(config Config) *Core {
 		follower: follower,
 		guard:    &guard{members: tracker, reads: asker, writes: writer},
 		sampler:  &sampler{watch: writer.Watch(), members: tracker, workers: group},
-		raftLog:  &backups.LogReader{Members: tracker, Workers: group},
+		raftLog:  &backups.LogReader{Members: tracker, WrongRead: strikes.WrongRead, Workers: group},
 		saver: &backups.Saver{
 			Members: tracker, LatestIndex: asker.LatestIndex, StrikesOf: strikes.StrikesOf,
 			Workers: group, Logger: logger,
@@ -157,12 +159,12 @@ func assemble(config Config) *Core {
 		},
 		checker: &health.Checker{
 			Members: tracker, Writes: writer, StrikesOf: strikes.StrikesOf, Cities: asker.FirstCities,
-			KnowsRevocations: revocations.isInformed, Workers: group, Logger: logger,
-			FrontEnd: config.ID, Bulletin: config.Bulletin, RevokedBefore: revocations.lastKnown,
+			ReadProblems: strikes.ReadProblems, KnowsRevocations: revocations.isInformed, Workers: group, Logger: logger,
+			FrontEnd: config.ID, Bulletin: config.Bulletin, Notes: config.Notes, RevokedBefore: revocations.lastKnown,
 			CannotWrite: condition.Condition{Grace: outageGrace},
 		},
 		rollbacks: &rollbackWatch{
-			members: tracker, acknowledged: acknowledged, cities: asker.FirstCities, recheck: writer.Recheck,
+			members: tracker, acknowledged: acknowledged, cities: asker.FirstCities, log: writer,
 			follower: follower, logger: logger,
 		},
 	}
@@ -175,6 +177,7 @@ func (c *Core) Run(ctx context.Context) {
 	c.members.Start()
 	c.workers.Start(c.proposer.Run)
 	c.workers.Start(c.follower.Run)
+	c.workers.Start(c.judge.WatchPrograms)
 	c.workers.Start(c.rollbacks.run)
 	c.workers.Start(func(ctx context.Context) { c.reader.Cities(ctx) })
 	if c.revocations.revoked != nil {

@@ -16,27 +16,30 @@ import (
 
 // stopping lists the situations in which a front end may be stopped.
 var stopping = map[string]func(h *harness){
-	"nothing wrong":   func(*harness) {},
-	"no leader":       func(h *harness) { h.w.suspendLeadership() },
-	"leader hangs":    func(h *harness) { h.w.setLies(h.node(1), lies{propose: hangAfter, noVotes: true, noResults: true}) },
-	"everybody hangs": func(h *harness) { h.eachNode(func(n *fakeNode) { h.w.set(n, hanging) }) },
-	"everybody dead":  func(h *harness) { h.eachNode(func(n *fakeNode) { h.w.set(n, dead) }) },
-	"all lagging":     func(h *harness) { h.eachNode(func(n *fakeNode) { h.w.setLagging(n, true) }) },
-	"nobody ready":    func(h *harness) { h.eachNode(func(n *fakeNode) { h.w.change(func() { n.unready = true }) }) },
+	"nothing wrong": func(*harness) {},
+	"no leader":     func(h *harness) { h.fake.suspendLeadership() },
+	"leader hangs": func(h *harness) {
+		h.fake.setLies(h.node(1), lies{propose: commitAndHang, noVotes: true, noResults: true})
+	},
+	"everybody hangs": func(h *harness) { h.eachNode(func(n *fakeNode) { h.fake.setReach(n, hanging) }) },
+	"everybody dead":  func(h *harness) { h.eachNode(func(n *fakeNode) { h.fake.setReach(n, dead) }) },
+	"all lagging":     func(h *harness) { h.eachNode(func(n *fakeNode) { h.fake.setLagging(n, true) }) },
+	"nobody ready":    func(h *harness) { h.eachNode(func(n *fakeNode) { h.fake.change(func() { n.unready = true }) }) },
 }
 
 func (h *harness) eachNode(visit func(n *fakeNode)) {
-	for _, n := range h.w.nodes {
+	for _, n := range h.fake.nodes {
 		visit(n)
 	}
 }
 
+// Whatever state the cluster is in, stopping the front end answers all waiting requests and closes all connections.
 func TestRunEnds(t *testing.T) {
 	for name, prepare := range stopping {
-		for _, opened := range []bool{false, true} {
+		for _, hasSession := range []bool{false, true} {
 			t.Run(name, func(t *testing.T) {
 				simulate(t, 3, func(h *harness) {
-					if opened {
+					if hasSession {
 						h.awaitReady(h.core)
 					}
 					prepare(h)
@@ -55,7 +58,7 @@ func TestRunEnds(t *testing.T) {
 					request(func() error { h.core.Cities(background); return nil })
 					request(func() error { _, err := h.core.CityLog(background, toronto, 0); return err })
 					request(func() error { h.core.Checks(background); return nil })
-					time.Sleep(333 * time.Millisecond)
+					time.Sleep(333 * time.Millisecond) // an arbitrary moment at which the requests are under way
 					h.stop()
 					started := time.Now()
 					for _, result := range done {
@@ -68,8 +71,8 @@ func TestRunEnds(t *testing.T) {
 					if took := time.Since(started); took > members.PollTimeout {
 						t.Errorf("requests were answered %v after the end", took)
 					}
-					for address, dialled := range h.w.dialled {
-						if closed := h.w.closed[address]; closed != dialled {
+					for address, dialled := range h.fake.dialled {
+						if closed := h.fake.closed[address]; closed != dialled {
 							t.Errorf("%s was dialled %d times and closed %d times", address, dialled, closed)
 						}
 					}
@@ -80,7 +83,7 @@ func TestRunEnds(t *testing.T) {
 }
 
 func TestRequestsAfterRun(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		h.stop()
 		background := context.Background()
 		started := time.Now()
@@ -97,9 +100,9 @@ func TestRequestsAfterRun(t *testing.T) {
 		check("Registry", err)
 		_, err = h.core.CityLog(background, toronto, 0)
 		check("CityLog", err)
-		h.eachNode(func(n *fakeNode) { h.w.set(n, dead) })
+		h.eachNode(func(n *fakeNode) { h.fake.setReach(n, dead) })
 		check("Transfer", h.core.Transfer(background, "n2"))
-		if took := time.Since(started); took > 200*time.Millisecond {
+		if took := time.Since(started); took > 200*time.Millisecond { // less than any request to a node takes to time out
 			t.Errorf("it took %v", took)
 		}
 	})

@@ -16,7 +16,8 @@ import (
 	"dems/frontend/internal/reads"
 )
 
-// manyBookings is enough bookings to make reading a schedule a long read.
+// manyBookings is enough bookings to make reading a schedule a long read. A front end first sends a read as a brief
+// query (Query.Brief). If that is too much work, the nodes decline it, and the front end sends it again as a long read.
 const manyBookings = 300
 
 // bookMany gives customer 1 a long schedule.
@@ -25,46 +26,46 @@ func (h *harness) bookMany() {
 	for event := range manyBookings {
 		commands = append(commands, addEvent(event, 5), book(1, event))
 	}
-	if _, _, err := h.doAll(commands...); err != nil {
+	if _, _, err := h.doStream(commands...); err != nil {
 		h.t.Fatal(err)
 	}
 }
 
 func (h *harness) allLie(l lies) {
-	for _, n := range h.w.nodes {
-		h.w.setLies(n, l)
+	for _, n := range h.fake.nodes {
+		h.fake.setLies(n, l)
 	}
 }
 
 // Reading a schedule takes the nodes longer than reads.ReadTimeout. Other reads do not wait for it, and it does not go
 // through the log.
 func TestLongReadDelaysNoOther(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		h.bookMany()
 		h.allLie(lies{answer: func(_ *cluster.Query, answer *cluster.Answer) {
-			if len(answer.Result) > manyBookings {
+			if len(answer.Result) > manyBookings { // only the long schedule has that many bytes
 				time.Sleep(2 * reads.ReadTimeout)
 			}
 		}})
 
-		length, long := h.w.length(), h.background(schedule(1))
+		length, long := h.fake.logLength(), h.doInBackground(schedule(1))
 		synctest.Wait()
-		h.wantView(h.must(getEvent(1), 0), 5, 1)
-		equal(t, 0, len(h.must(schedule(2), 0).Result.Bookings))
+		h.wantEvent(h.mustSucceed(getEvent(1), immediately), seatCount{capacity: 5, booked: 1})
+		equal(t, 0, len(h.mustSucceed(schedule(2), immediately).Result.Bookings))
 
-		equal(t, manyBookings, len(h.await(long, 2*reads.ReadTimeout).Result.Bookings))
-		equal(t, length, h.w.length())
+		equal(t, manyBookings, len(h.awaitSuccess(long, 2*reads.ReadTimeout).Result.Bookings))
+		equal(t, length, h.fake.logLength())
 	})
 }
 
 func TestCallersWhoGiveUpDoNotPileLongReadsUp(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		h.bookMany()
 		var working atomic.Int32
 		h.allLie(lies{answer: func(q *cluster.Query, _ *cluster.Answer) {
 			if !q.Brief {
-				if at := working.Add(1); at > 3 {
-					h.t.Errorf("three nodes work on %d long answers for one caller", at)
+				if count := working.Add(1); count > 3 { // one for each node
+					h.t.Errorf("three nodes work on %d long answers for one caller", count)
 				}
 				time.Sleep(100 * time.Millisecond)
 				working.Add(-1)
@@ -81,30 +82,26 @@ func TestCallersWhoGiveUpDoNotPileLongReadsUp(t *testing.T) {
 }
 
 func TestLongReadsNeverEnterTheLog(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		h.bookMany()
-		length := h.w.length()
+		length := h.fake.logLength()
 
-		results, _, err := h.doAll(slices.Repeat([]dems.Command{schedule(1)}, 3)...)
-		if err != nil || len(results[2].Bookings) != manyBookings || h.w.length() != length {
-			t.Errorf("a stream: %v, and the log has %d more entries", err, h.w.length()-length)
+		results, _, err := h.doStream(slices.Repeat([]dems.Command{schedule(1)}, 3)...)
+		if err != nil || len(results[2].Bookings) != manyBookings || h.fake.logLength() != length {
+			t.Errorf("a stream: %v, and the log has %d more entries", err, h.fake.logLength()-length)
 		}
 
-		// The nodes answer for different indexes until the period in which they meet has become long enough.
-		for i, n := range h.w.nodes {
-			h.w.setLies(n, lies{answer: func(q *cluster.Query, answer *cluster.Answer) {
-				if q.Period < 100*time.Millisecond {
-					answer.Version += uint64(i)
-				}
-			}})
-		}
-		equal(t, manyBookings, len(h.must(schedule(1), time.Second).Result.Bookings))
-		equal(t, length, h.w.length())
+		// To agree on an index, the nodes answer at the end of a period of time, which the front end doubles with each
+		// attempt. Here the first attempts fail, and the read still stays out of the log.
+		h.answerAtDifferentIndexes(func(q *cluster.Query) bool { return q.Period < 100*time.Millisecond })
+		equal(t, manyBookings, len(h.mustSucceed(schedule(1), time.Second).Result.Bookings))
+		equal(t, length, h.fake.logLength())
 	})
 }
 
+// With cost.Briefly, a read that is too much work fails instead of becoming a long read. Customer 2 has no bookings.
 func TestBriefReadEndsWhereItWouldBeLong(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		h.bookMany()
 		for customer, want := range map[int]error{1: cost.ErrLong, 2: nil} {
 			if _, err := h.core.Read(cost.Briefly(h.t.Context()), schedule(customer)); !errors.Is(err, want) {
@@ -115,10 +112,10 @@ func TestBriefReadEndsWhereItWouldBeLong(t *testing.T) {
 }
 
 func TestOneNodeCannotMakeAReadLong(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
 		for _, reason := range []cluster.Decline{cluster.DeclinedLong, cluster.DeclinedNew} {
-			h.w.setLies(h.node(1), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) {
+			h.fake.setLies(h.node(1), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) {
 				*answer = cluster.Answer{Declined: reason}
 			}})
 
@@ -126,32 +123,33 @@ func TestOneNodeCannotMakeAReadLong(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			h.wantView(reply, 5, 0)
+			h.wantEvent(reply, seatCount{capacity: 5})
 		}
 	})
 }
 
+// DeclinedNew is the answer of a node whose version does not know the query.
 func TestPageOfAScheduleNeedsNewNodes(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		h.allLie(lies{answer: func(_ *cluster.Query, answer *cluster.Answer) {
 			*answer = cluster.Answer{Declined: cluster.DeclinedNew}
 		}})
 
-		_, err := h.core.ReadSchedule(h.t.Context(), schedule(1), dems.EventKey{}, 10)
+		_, err := h.core.ReadSchedule(h.t.Context(), schedule(1), dems.EventKey{}, 10) // the first 10 bookings
 		equal(t, dems.UpgradeRequired, dems.CodeOf(err))
 	})
 }
 
 // Callers that arrive while a read is in progress share the next one, so they see what was booked before they arrived.
 func TestEqualReadsShareALaterOne(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		const callers = 100
-		h.must(addEvent(1, 5), 0)
+		h.mustSucceed(addEvent(1, 5), immediately)
 
 		var asked []int // how many callers share each query that one node has received
 		slow := func(*cluster.Query, *cluster.Answer) { time.Sleep(50 * time.Millisecond) }
 		h.allLie(lies{answer: slow})
-		h.w.setLies(h.node(1), lies{answer: slow, refuse: func(batch *cluster.QueryBatch) error {
+		h.fake.setLies(h.node(1), lies{answer: slow, refuse: func(batch *cluster.QueryBatch) error {
 			for _, q := range batch.Queries {
 				if q.Command.Op == dems.GetEvent {
 					asked = append(asked, 1+q.Sharers)
@@ -160,9 +158,9 @@ func TestEqualReadsShareALaterOne(t *testing.T) {
 			return nil
 		}})
 
-		first := h.background(getEvent(1))
+		first := h.doInBackground(getEvent(1))
 		synctest.Wait()
-		h.must(book(1, 1), 0)
+		h.mustSucceed(book(1, 1), immediately)
 
 		// The caller that starts the next read gives up, and the others still get its result.
 		impatient, cancel := context.WithTimeout(h.t.Context(), time.Millisecond)
@@ -174,11 +172,12 @@ func TestEqualReadsShareALaterOne(t *testing.T) {
 		})
 		synctest.Wait()
 		for range callers {
-			reading.Go(func() { h.wantView(h.must(getEvent(1), time.Second), 5, 1) })
+			reading.Go(func() { h.wantEvent(h.mustSucceed(getEvent(1), time.Second), seatCount{capacity: 5, booked: 1}) })
 		}
 
-		h.wantView(h.await(first, time.Second), 5, 0)
+		h.wantEvent(h.awaitSuccess(first, time.Second), seatCount{capacity: 5})
 		reading.Wait()
-		h.w.change(func() { equal(t, []int{1, callers}, asked) })
+		// The first query was for one caller. The second was for all the others, without the one that gave up.
+		h.fake.change(func() { equal(t, []int{1, callers}, asked) })
 	})
 }

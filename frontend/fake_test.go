@@ -14,13 +14,14 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/peer/replica"
 )
 
 // fakeCluster is a cluster of fake nodes. All of them apply the same log, each to its own state
 // machine. Calls take no time. A call that has to wait continues when the cluster changes.
 type fakeCluster struct {
 	t     testing.TB
-	delay func() time.Duration // delays each request and each response; nil: no delay
+	delay func() time.Duration // of each request and each response; nil: none; set it before a front end starts
 
 	mu            sync.Mutex
 	log           [][]byte // committed entries; log[i] has the index i+1
@@ -31,9 +32,9 @@ type fakeCluster struct {
 	term          uint64
 	configuration uint64
 	members       []cluster.Member
-	changed       chan struct{} // closed and replaced at every change
-	dialled       map[string]int
-	closed        map[string]int
+	changed       chan struct{}                                  // closed and replaced at every change
+	dialled       map[string]int                                 // connections opened, by address
+	closed        map[string]int                                 // connections closed, by address
 	aliases       map[string]string                              // other addresses of nodes
 	suspected     func(n *fakeNode, suspicion cluster.Suspicion) // called with mu held
 }
@@ -42,11 +43,11 @@ type fakeCluster struct {
 type reach int
 
 const (
-	up      reach = iota
-	dead          // calls fail
-	hanging       // calls get no answer
-	cut           // calls of the front end fail with an unknown outcome; peers reach the node
-	silent        // calls of the front end get no answer; peers reach the node
+	up           reach = iota
+	dead               // calls fail
+	hanging            // calls get no answer
+	disconnected       // calls of the front end fail with an unknown outcome; peers reach the node
+	silent             // calls of the front end get no answer; peers reach the node
 )
 
 // fakeNode is one node. It is correct unless a test sets its lies.
@@ -61,6 +62,7 @@ type fakeNode struct {
 	lagging     bool // applies nothing
 	incarnation uint64
 	unready     bool
+	version     string
 	machine     *fsm.Machine
 	reported    map[[2]uint64]cluster.BatchReply // claimed results by session and number
 	votes       []cluster.Vote
@@ -68,7 +70,8 @@ type fakeNode struct {
 	states      []cluster.Digest // after each entry
 	queries     int              // calls of Query
 	backups     int              // calls of Backup
-	reports     []cluster.Report
+	reports     []cluster.Report // as received from front ends, like hints and suspects
+	hints       []replica.Hint
 	suspects    []cluster.Suspicion
 	statuses    atomic.Int64 // calls of Status
 }
@@ -96,30 +99,32 @@ type lies struct {
 
 type batchReply = cluster.BatchReply
 
+// proposal has the signature of Propose. lies.propose gets the correct behaviour as next.
 type proposal = func(ctx context.Context, entry []byte) (batchReply, error)
 
+// newFakeCluster returns a cluster at feature level 1 of the voters n1, n2 and so on. n1 leads in term 1.
 func newFakeCluster(t testing.TB, nodes int) *fakeCluster {
-	w := &fakeCluster{t: t, term: 1, configuration: 1, changed: make(chan struct{}), dialled: map[string]int{},
+	c := &fakeCluster{t: t, term: 1, configuration: 1, changed: make(chan struct{}), dialled: map[string]int{},
 		closed: map[string]int{}}
 	for range nodes {
-		w.addNode()
+		c.addNode()
 	}
-	for _, n := range w.nodes {
-		w.members = append(w.members, cluster.Member{ID: n.id, Incarnation: 1, Address: n.address,
+	for _, n := range c.nodes {
+		c.members = append(c.members, cluster.Member{ID: n.id, Incarnation: 1, Address: n.address,
 			Suffrage: cluster.Voter})
-		w.append(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterNodeEntry,
+		c.append(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterNodeEntry,
 			Registration: cluster.Registration{
 				ID: string(n.id), Address: n.address, Time: time.UnixMilli(0), Cities: dems.DefaultCities().String(),
 			}}))
 	}
-	w.leader = w.nodes[0]
-	return w
+	c.leader = c.nodes[0]
+	return c
 }
 
 // delayBy delays every request and every response by a random time below most, in whole microseconds.
-func (w *fakeCluster) delayBy(random *rand.Rand, most time.Duration) {
+func (c *fakeCluster) delayBy(random *rand.Rand, most time.Duration) {
 	var drawing sync.Mutex
-	w.delay = func() time.Duration {
+	c.delay = func() time.Duration {
 		drawing.Lock()
 		defer drawing.Unlock()
 		return time.Duration(random.IntN(int(most/time.Microsecond))) * time.Microsecond
@@ -127,87 +132,92 @@ func (w *fakeCluster) delayBy(random *rand.Rand, most time.Duration) {
 }
 
 // addNode adds a node that is not a member yet. Callers hold mu, unless the cluster is new.
-func (w *fakeCluster) addNode() *fakeNode {
-	number := len(w.nodes) + 1
+func (c *fakeCluster) addNode() *fakeNode {
+	number := len(c.nodes) + 1
 	n := &fakeNode{
-		cluster: w, incarnation: 1, id: cluster.NodeID(fmt.Sprintf("n%d", number)),
+		cluster: c, incarnation: 1, id: cluster.NodeID(fmt.Sprintf("n%d", number)),
 		address: fmt.Sprintf("host%d:7000", number),
 		machine: fsm.New(dems.DefaultCities()), reported: map[[2]uint64]batchReply{}, records: map[dems.City][][]byte{},
 	}
-	w.nodes = append(w.nodes, n)
+	c.nodes = append(c.nodes, n)
 	n.catchUp()
 	return n
 }
 
-func (w *fakeCluster) addresses() []string {
+func (c *fakeCluster) addresses() []string {
 	var addresses []string
-	for _, n := range w.nodes {
+	for _, n := range c.nodes {
 		addresses = append(addresses, n.address)
 	}
 	return addresses
 }
 
 // dial returns the replica at an address, even if no node is there.
-func (w *fakeCluster) dial(address string) cluster.Replica {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.dialled[address]++
-	return &fakeReplica{w, address}
+func (c *fakeCluster) dial(address string) cluster.Replica {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dialled[address]++
+	return &fakeReplica{c, address}
 }
 
 // change makes a change and wakes every call that waits for one.
-func (w *fakeCluster) change(change func()) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (c *fakeCluster) change(change func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	change()
-	w.notify()
+	c.notify()
 }
 
-func (w *fakeCluster) notify() {
-	for _, n := range w.nodes {
+// notify lets the nodes apply new entries, and wakes the waiting calls. Callers hold mu.
+func (c *fakeCluster) notify() {
+	for _, n := range c.nodes {
 		n.catchUp()
 	}
-	close(w.changed)
-	w.changed = make(chan struct{})
+	close(c.changed)
+	c.changed = make(chan struct{})
 }
 
-func (w *fakeCluster) set(n *fakeNode, r reach)             { w.change(func() { n.reach = r }) }
-func (w *fakeCluster) setLagging(n *fakeNode, lagging bool) { w.change(func() { n.lagging = lagging }) }
-func (w *fakeCluster) setLies(n *fakeNode, l lies)          { w.change(func() { n.lies = l }) }
-func (w *fakeCluster) length() int                          { w.mu.Lock(); defer w.mu.Unlock(); return len(w.log) }
-func (w *fakeCluster) retire(n *fakeNode, into reach) {
-	w.change(func() { n.reach = into; w.leader = nil })
+func (c *fakeCluster) setReach(n *fakeNode, r reach)        { c.change(func() { n.reach = r }) }
+func (c *fakeCluster) setLagging(n *fakeNode, lagging bool) { c.change(func() { n.lagging = lagging }) }
+func (c *fakeCluster) setLies(n *fakeNode, l lies)          { c.change(func() { n.lies = l }) }
+func (c *fakeCluster) logLength() int                       { c.mu.Lock(); defer c.mu.Unlock(); return len(c.log) }
+
+// failLeader makes the leader n unreachable, and leaves the cluster without a leader until elect is called.
+func (c *fakeCluster) failLeader(n *fakeNode, failure reach) {
+	c.change(func() { n.reach = failure; c.leader = nil })
 }
-func (w *fakeCluster) suspendLeadership() (old *fakeNode) {
-	w.change(func() { old, w.leader = w.leader, nil })
+
+// suspendLeadership leaves the cluster without a leader until elect is called. All nodes stay reachable.
+func (c *fakeCluster) suspendLeadership() (old *fakeNode) {
+	c.change(func() { old, c.leader = c.leader, nil })
 	return old
 }
 
 // elect makes a node the leader. Entries that the last leader could not commit are committed or
 // lost.
-func (w *fakeCluster) elect(n *fakeNode) {
-	w.change(func() {
-		w.term++
-		w.leader = n
-		pending := w.pending
-		w.pending = nil
-		if w.keepPending {
+func (c *fakeCluster) elect(n *fakeNode) {
+	c.change(func() {
+		c.term++
+		c.leader = n
+		pending := c.pending
+		c.pending = nil
+		if c.keepPending {
 			for _, entry := range pending {
-				w.append(entry)
+				c.append(entry)
 			}
 		}
 	})
 }
 
 // quorum reports whether a majority of the members can commit entries. Callers hold mu.
-func (w *fakeCluster) quorum() bool {
+func (c *fakeCluster) quorum() bool {
 	alive, voters := 0, 0
-	for _, member := range w.members {
+	for _, member := range c.members {
 		if member.Suffrage != cluster.Voter {
 			continue
 		}
 		voters++
-		for _, n := range w.nodes {
+		for _, n := range c.nodes {
 			if n.id == member.ID && n.reach != dead && n.reach != hanging {
 				alive++
 			}
@@ -217,10 +227,10 @@ func (w *fakeCluster) quorum() bool {
 }
 
 // append commits an entry and returns its index. Callers hold mu.
-func (w *fakeCluster) append(entry []byte) uint64 {
-	w.log = append(w.log, bytes.Clone(entry))
-	w.notify()
-	return uint64(len(w.log))
+func (c *fakeCluster) append(entry []byte) uint64 {
+	c.log = append(c.log, bytes.Clone(entry))
+	c.notify()
+	return uint64(len(c.log))
 }
 
 // catchUp applies what is committed, unless the node is lagging or gone. Callers hold mu.
@@ -278,13 +288,13 @@ type fakeReplica struct {
 	address string
 }
 
-var errGone = &cluster.ReplicaError{Kind: cluster.UnknownOutcome}
+var errConnectionLost = &cluster.ReplicaError{Kind: cluster.UnknownOutcome}
 
 // wait waits for a change of the cluster. Callers hold mu before and after.
-func (w *fakeCluster) wait(ctx context.Context) error {
-	changed := w.changed
-	w.mu.Unlock()
-	defer w.mu.Lock()
+func (c *fakeCluster) wait(ctx context.Context) error {
+	changed := c.changed
+	c.mu.Unlock()
+	defer c.mu.Lock()
 	select {
 	case <-changed:
 		return nil
@@ -296,28 +306,28 @@ func (w *fakeCluster) wait(ctx context.Context) error {
 // call makes one call to a node. It repeats do, with mu held, at every change of the cluster until
 // do is done or the node is gone.
 func (r *fakeReplica) call(ctx context.Context, do func(n *fakeNode) (done bool, err error)) error {
-	w := r.cluster
-	if err := w.travel(ctx); err != nil {
+	c := r.cluster
+	if err := c.travel(ctx); err != nil {
 		return err
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for sent := false; ; sent = true {
-		n := w.at(r.address)
+		n := c.at(r.address)
 		switch {
 		case ctx.Err() != nil:
 			return &cluster.ReplicaError{Kind: cluster.UnknownOutcome, Err: ctx.Err()}
-		case (n == nil || n.reach == dead) && !sent:
+		case (n == nil || n.reach == dead) && !sent: // the request never left, so it certainly had no effect
 			return &cluster.ReplicaError{Kind: cluster.NotApplied}
-		case n == nil || n.reach == dead || n.reach == cut:
-			return errGone
+		case n == nil || n.reach == dead || n.reach == disconnected:
+			return errConnectionLost
 		case n.reach == up:
 			if done, err := do(n); done {
-				w.mu.Unlock()
-				lost := w.travel(ctx)
-				w.mu.Lock()
+				c.mu.Unlock()
+				lost := c.travel(ctx)
+				c.mu.Lock()
 				if err == nil && n.reach != up {
-					lost = errGone
+					lost = errConnectionLost
 				}
 				if lost != nil {
 					return lost
@@ -325,18 +335,18 @@ func (r *fakeReplica) call(ctx context.Context, do func(n *fakeNode) (done bool,
 				return err
 			}
 		}
-		if err := w.wait(ctx); err != nil {
+		if err := c.wait(ctx); err != nil {
 			return err
 		}
 	}
 }
 
 // travel waits as long as a message takes.
-func (w *fakeCluster) travel(ctx context.Context) error {
-	if w.delay == nil {
+func (c *fakeCluster) travel(ctx context.Context) error {
+	if c.delay == nil {
 		return nil
 	}
-	timer := time.NewTimer(w.delay())
+	timer := time.NewTimer(c.delay())
 	defer timer.Stop()
 	select {
 	case <-timer.C:
@@ -347,11 +357,11 @@ func (w *fakeCluster) travel(ctx context.Context) error {
 }
 
 // at returns the node at an address. Callers hold mu.
-func (w *fakeCluster) at(address string) *fakeNode {
-	if other, ok := w.aliases[address]; ok {
+func (c *fakeCluster) at(address string) *fakeNode {
+	if other, ok := c.aliases[address]; ok {
 		address = other
 	}
-	for _, n := range w.nodes {
+	for _, n := range c.nodes {
 		if n.address == address {
 			return n
 		}
@@ -390,8 +400,9 @@ func (r *fakeReplica) Propose(ctx context.Context, entry []byte) (batchReply, er
 	return next(ctx, entry)
 }
 
+// forward is Propose on a follower: the leader commits the entry, and the follower returns its own results.
 func (r *fakeReplica) forward(ctx context.Context, entry []byte) (reply cluster.BatchReply, err error) {
-	o, err := newOrdering(entry)
+	o, err := newAcceptedEntry(entry)
 	if err != nil {
 		return reply, err
 	}
@@ -402,7 +413,7 @@ func (r *fakeReplica) forward(ctx context.Context, entry []byte) (reply cluster.
 				return true, &cluster.ReplicaError{Kind: cluster.NotLeader}
 			case leader.reach == dead:
 				return true, &cluster.ReplicaError{Kind: cluster.NotApplied}
-			case leader.reach == hanging || leader.lies.propose != nil:
+			case leader.reach == hanging || leader.lies.propose != nil: // such a leader takes no relayed entries
 				return false, nil
 			}
 			o.leader = leader
@@ -412,25 +423,25 @@ func (r *fakeReplica) forward(ctx context.Context, entry []byte) (reply cluster.
 	return reply, err
 }
 
-// ordering is an entry that a leader has accepted. It has an index once it is committed.
-type ordering struct {
+// acceptedEntry is an entry that a leader has accepted. It has an index once it is committed.
+type acceptedEntry struct {
 	entry       []byte
 	batch       [2]uint64 // session and number
 	leader      *fakeNode
 	term, index uint64
 }
 
-func newOrdering(entry []byte) (*ordering, error) {
+func newAcceptedEntry(entry []byte) (*acceptedEntry, error) {
 	decoded, err := cluster.DecodeEntry(entry)
 	if err != nil {
 		return nil, &cluster.ReplicaError{Kind: cluster.BadRequest, Err: err}
 	}
-	return &ordering{entry: entry, batch: [2]uint64{decoded.Batch.Session, decoded.Batch.Number}}, nil
+	return &acceptedEntry{entry: entry, batch: [2]uint64{decoded.Batch.Session, decoded.Batch.Number}}, nil
 }
 
 // answer returns the node's results once it has applied the entry. Callers hold mu.
-func (n *fakeNode) answer(o *ordering, reply *cluster.BatchReply) (done bool, err error) {
-	if err := n.cluster.order(o); err != nil {
+func (n *fakeNode) answer(o *acceptedEntry, reply *cluster.BatchReply) (done bool, err error) {
+	if err := n.cluster.commit(o); err != nil {
 		return true, err
 	}
 	if o.index == 0 || n.machine.Index() < o.index {
@@ -440,40 +451,41 @@ func (n *fakeNode) answer(o *ordering, reply *cluster.BatchReply) (done bool, er
 	return true, nil
 }
 
-// order commits an entry. One that the leader cannot commit waits for other voters, or for the next
+// commit commits an entry. One that the leader cannot commit waits for other voters, or for the next
 // leader. Callers hold mu.
-func (w *fakeCluster) order(o *ordering) error {
+func (c *fakeCluster) commit(o *acceptedEntry) error {
 	switch {
-	case o.index > 0:
-	case o.term == 0:
-		if o.term = w.term; w.quorum() {
-			o.index = w.append(o.entry)
+	case o.index > 0: // already committed
+	case o.term == 0: // the first attempt
+		if o.term = c.term; c.quorum() {
+			o.index = c.append(o.entry)
 		} else {
-			w.pending = append(w.pending, bytes.Clone(o.entry))
+			c.pending = append(c.pending, bytes.Clone(o.entry))
 		}
-	case w.term != o.term:
-		return errGone
-	case w.quorum() && w.leader == o.leader:
-		for _, entry := range w.pending {
-			o.index = w.append(entry)
+	case c.term != o.term: // the leader was replaced meanwhile
+		return errConnectionLost
+	case c.quorum() && c.leader == o.leader: // enough voters are back
+		for _, entry := range c.pending {
+			o.index = c.append(entry)
 		}
-		w.pending = nil
+		c.pending = nil
 	}
 	return nil
 }
 
+// propose is Propose without relaying: only the leader accepts the entry.
 func (r *fakeReplica) propose(ctx context.Context, entry []byte) (reply cluster.BatchReply, err error) {
-	o, err := newOrdering(entry)
+	o, err := newAcceptedEntry(entry)
 	if err != nil {
 		return reply, err
 	}
 	var alter func(*cluster.BatchReply)
 	err = r.call(ctx, func(n *fakeNode) (bool, error) {
-		if w := n.cluster; o.leader == nil {
-			if w.leader != n {
+		if c := n.cluster; o.leader == nil {
+			if c.leader != n {
 				refusal := &cluster.ReplicaError{Kind: cluster.NotLeader}
-				if w.leader != nil {
-					refusal.Leader = w.leader.id
+				if c.leader != nil {
+					refusal.Leader = c.leader.id
 				}
 				return true, refusal
 			}
@@ -495,7 +507,7 @@ func (r *fakeReplica) Results(ctx context.Context, session, batch uint64) (reply
 	var alter func(*cluster.BatchReply)
 	err = r.call(ctx, func(n *fakeNode) (done bool, err error) {
 		if n.lies.noResults {
-			return true, errGone
+			return true, errConnectionLost
 		}
 		if reply, done = n.reported[[2]uint64{session, batch}]; !done {
 			return true, &cluster.ReplicaError{Kind: cluster.NotReady}
@@ -510,6 +522,7 @@ func (r *fakeReplica) Results(ctx context.Context, session, batch uint64) (reply
 }
 
 func (r *fakeReplica) Votes(ctx context.Context, session uint64, receive func([]cluster.Vote) error) error {
+	const recentVotes = 16 // how many earlier votes a new subscriber gets
 	sent, first := 0, true
 	for {
 		var votes []cluster.Vote
@@ -521,7 +534,7 @@ func (r *fakeReplica) Votes(ctx context.Context, session uint64, receive func([]
 						votes = append(votes, vote)
 					}
 				}
-				votes = votes[max(0, len(votes)-16):]
+				votes = votes[max(0, len(votes)-recentVotes):]
 			} else {
 				votes = append(votes, n.votes[sent:]...)
 				sent = len(n.votes)
@@ -577,16 +590,16 @@ func (r *fakeReplica) Query(ctx context.Context, batch cluster.QueryBatch) (repl
 func (r *fakeReplica) Status(ctx context.Context) (status cluster.NodeStatus, err error) {
 	var alter func(*cluster.NodeStatus)
 	err = r.call(ctx, func(n *fakeNode) (bool, error) {
-		w := n.cluster
+		c := n.cluster
 		n.statuses.Add(1)
 		status = cluster.NodeStatus{
-			ID: n.id, Incarnation: n.incarnation, Address: n.address, Ready: !n.unready, Term: w.term,
+			ID: n.id, Incarnation: n.incarnation, Address: n.address, Ready: !n.unready, Term: c.term,
 			Applied: n.machine.Index(),
-			Digest:  n.machine.Digest(), Configuration: w.configuration, Revocations: n.machine.NewestRevocation(),
-			Members: append([]cluster.Member(nil), w.members...),
+			Digest:  n.machine.Digest(), Configuration: c.configuration, Revocations: n.machine.NewestRevocation(),
+			Members: append([]cluster.Member(nil), c.members...),
 		}
-		if w.leader != nil {
-			status.Leader = w.leader.id
+		if c.leader != nil {
+			status.Leader = c.leader.id
 		}
 		alter = n.lies.status
 		return true, nil
@@ -617,18 +630,18 @@ func (r *fakeReplica) CityLog(ctx context.Context, city dems.City, first uint64,
 
 func (r *fakeReplica) Transfer(ctx context.Context, to cluster.NodeID) error {
 	return r.call(ctx, func(n *fakeNode) (bool, error) {
-		w := n.cluster
-		if w.leader != n {
+		c := n.cluster
+		if c.leader != n {
 			return true, &cluster.ReplicaError{Kind: cluster.NotLeader}
 		}
 		if n.lies.transfer {
 			return true, nil
 		}
-		for _, other := range w.nodes {
+		for _, other := range c.nodes {
 			if other != n && (to == "" || other.id == to) {
-				w.term++
-				w.leader = other
-				w.notify()
+				c.term++
+				c.leader = other
+				c.notify()
 				return true, nil
 			}
 		}
@@ -641,6 +654,25 @@ func (r *fakeReplica) Report(ctx context.Context, report cluster.Report) error {
 		n.reports = append(n.reports, report)
 		return true, nil
 	})
+}
+
+func (r *fakeReplica) Hint(ctx context.Context, hint replica.Hint) error {
+	return r.call(ctx, func(n *fakeNode) (bool, error) {
+		n.hints = append(n.hints, hint)
+		return true, nil
+	})
+}
+
+func (r *fakeReplica) Sample(context.Context, replica.SampleRequest) (cluster.Sample, error) {
+	panic("a front end has asked for a sample")
+}
+
+func (r *fakeReplica) Program(ctx context.Context) (program cluster.Program, err error) {
+	err = r.call(ctx, func(n *fakeNode) (bool, error) {
+		program = cluster.Program{Version: n.version, Go: "go"}
+		return true, nil
+	})
+	return program, err
 }
 
 // Suspect records the suspicion. The test decides what follows from it.

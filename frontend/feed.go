@@ -60,6 +60,9 @@ type ChangesQuery struct {
 	// from the history that it already knows, without asking the nodes. The page may therefore lack writes that were
 	// acknowledged since.
 	Continues bool
+	// Frugal is for a consumer within the front end that must not fill its cache, however far behind it is. The page stops
+	// after one sealed segment, and AfterCheck identifies only the cluster.
+	Frugal bool
 }
 
 // ChangePage is a sequence of consecutive changes that match a filter.
@@ -77,6 +80,9 @@ type ChangePage struct {
 	// Changes yields the changes, which callers must neither modify nor keep. It reads them a few at a time, so it can
 	// fail like Feed.Changes.
 	Changes iter.Seq2[*dems.Change, error]
+	// Restored separates the changes that came from a backup from this cluster's own. It is zero unless the query has
+	// StartOldest, and the history reaches back to before the restore.
+	Restored dems.Position
 }
 
 // Export describes an export.
@@ -93,7 +99,7 @@ type Export struct {
 func (c *Core) Changes(ctx context.Context, query ChangesQuery) (ChangePage, error) {
 	page, err := c.follower.Changes(ctx, feed.Query{
 		Start: feed.Start(query.Start), After: query.After, Check: query.Check, Recent: query.Recent,
-		Filter: query.Filter, Limit: query.Limit, Wait: query.Wait, Continues: query.Continues,
+		Filter: query.Filter, Limit: query.Limit, Wait: query.Wait, Continues: query.Continues, Frugal: query.Frugal,
 	})
 	return ChangePage(page), err
 }

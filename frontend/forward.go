@@ -58,6 +58,9 @@ func (c *Core) Registry(ctx context.Context) (cluster.Registry, error) {
 // Status implements Cluster.
 func (c *Core) Status(ctx context.Context) cluster.Status {
 	status, _ := c.checker.Status(ctx)
+	if c.checker.Notes != nil {
+		status.Notes = c.checker.Notes()
+	}
 	return status
 }
 

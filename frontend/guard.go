@@ -8,6 +8,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/members"
+	"dems/frontend/internal/reads"
 	"dems/frontend/internal/writes"
 )
 
@@ -30,7 +31,7 @@ const pollAfter = 4096
 type guardReads interface {
 	Read(ctx context.Context, command dems.Command) (members.Reply, error)
 	RequireLevel(ctx context.Context, level cluster.Level) error
-	Rehearse(ctx context.Context, commands []dems.Command) int
+	ReadSome(ctx context.Context, commands []dems.Command) ([]members.Reply, error)
 }
 
 // guardWrites is the part of writes.Proposer that the guard uses.
@@ -46,6 +47,9 @@ type guardWrites interface {
 // nodes reject it. So if the disk is too full even for that (cluster.LogDisk), Do allows only commands that remove
 // something.
 func (g *guard) Do(ctx context.Context, command dems.Command) (Reply, error) {
+	if !command.Op.Mutates() {
+		return g.Read(ctx, command)
+	}
 	if err := g.reads.RequireLevel(ctx, cluster.LevelOfCommand(&command)); err != nil {
 		return Reply{}, err
 	}
@@ -54,7 +58,7 @@ func (g *guard) Do(ctx context.Context, command dems.Command) (Reply, error) {
 	// deadline, and block the batches behind it. One of those may be the read with which a backup starts, and a backup
 	// is the only way to save the data in this situation.
 	view := g.members.View()
-	if view.LacksIntactMajority() && command.Op.Mutates() {
+	if view.LacksIntactMajority() {
 		return Reply{}, dems.Errorf(dems.Unavailable,
 			"The nodes' data files were deleted, so nothing can be changed. Ask an operator for help.")
 	}
@@ -118,6 +122,9 @@ func (g *guard) removes(ctx context.Context, command dems.Command) bool {
 	if command.Op.Describe().Effect != dems.Removes {
 		return false
 	}
+	if command.Op.IsInternal() { // it never reaches the city logs
+		return true
+	}
 
 	reply, err := g.Read(ctx, command.Lookup())
 	if err != nil {
@@ -153,15 +160,15 @@ func (g *guard) DoSome(ctx context.Context, commands []dems.Command) (Replies, e
 		return Replies{}, nil
 	}
 
-	// A command that needs one of the checks in Do is executed alone, because those checks have to see the state that
-	// the earlier commands have left. So is a read that cannot go into a batch. Rehearse tries the reads as ordinary
-	// queries first, so that one that triggers a bug stays out of the log.
 	view := g.members.View()
+	if count := reads.Concurrent(commands, view.Level()); count > 0 {
+		return g.readSome(ctx, commands[:count])
+	}
+
+	// A command that needs one of the checks in Do is executed alone, because those checks have to see the state that
+	// the earlier commands have left. So is a read that can return a long list.
 	count := writes.Batchable(commands, view.Level())
 	isRestricted := view.Short != "" || view.LacksIntactMajority()
-	if !isRestricted {
-		count = g.reads.Rehearse(ctx, commands[:count])
-	}
 	if count == 0 || isRestricted {
 		return g.doAlone(ctx, commands[0])
 	}
@@ -172,6 +179,23 @@ func (g *guard) DoSome(ctx context.Context, commands []dems.Command) (Replies, e
 
 	replies, err := g.writes.DoSome(ctx, commands[:count])
 	return Replies(replies), err
+}
+
+// readSome is DoSome for consecutive reads.
+func (g *guard) readSome(ctx context.Context, commands []dems.Command) (Replies, error) {
+	each, err := g.reads.ReadSome(ctx, commands)
+	if err != nil {
+		return Replies{}, err
+	}
+
+	replies := Replies{Agreeing: each[0].Agreeing, Asked: each[0].Asked}
+	for _, reply := range each {
+		reply.Result.Sequence = reply.Sequence
+		replies.Results = append(replies.Results, reply.Result)
+		replies.Sequence = reply.Sequence
+		replies.Agreeing = min(replies.Agreeing, reply.Agreeing)
+	}
+	return replies, nil
 }
 
 // doAlone executes one command of a batch stream as if it were a separate request.

@@ -16,30 +16,35 @@ func (r *fixedReads) Read(context.Context, dems.Command) (members.Reply, error) 
 	return members.Reply{Result: dems.Result(*r)}, nil
 }
 
-func (*fixedReads) Rehearse(_ context.Context, all []dems.Command) int { return len(all) }
+func (r *fixedReads) ReadSome(context.Context, []dems.Command) ([]members.Reply, error) {
+	return []members.Reply{{Result: dems.Result(*r)}}, nil
+}
 
 func (*fixedReads) RequireLevel(context.Context, cluster.Level) error { return nil }
 
+// While the nodes are short of space, the guard rejects commands that add to the state, and in the end all that remove
+// nothing. To classify a command, it reads the order that the command is about.
 func TestWhichOrdersNeedSpace(t *testing.T) {
-	order := &dems.Order{State: dems.Booked, Items: []dems.OrderItem{{Item: dems.Item{Seats: 2}}, {Item: dems.Item{Seats: 1}}}}
+	order := &dems.Order{State: dems.Booked, Items: []dems.OrderItem{{Item: dems.Item{Seats: 2}}, {Item: dems.Item{Seats: 1}}}} // 3 seats
 	put := func(seats uint32) dems.Command {
 		return dems.Command{Op: dems.PutOrder, Items: &[]dems.Item{{Seats: seats}}}
 	}
 
 	for name, test := range map[string]struct {
 		command       dems.Command
-		found         fixedReads
+		found         fixedReads // the result of that read
 		adds, removes bool
 	}{
-		"a new order":        {put(1), fixedReads{Code: dems.OrderNotFound}, true, false},
-		"more seats":         {put(4), fixedReads{Order: order}, true, false},
-		"as many seats":      {put(3), fixedReads{Order: order}, false, false},
-		"another's order":    {put(4), fixedReads{Code: dems.ForbiddenCustomer}, false, false},
-		"a cancellation":     {dems.Command{Op: dems.CancelOrder}, fixedReads{Order: order}, false, true},
-		"of no order":        {dems.Command{Op: dems.CancelOrder}, fixedReads{Code: dems.OrderNotFound}, false, false},
-		"of a held one only": {dems.Command{Op: dems.CancelOrder, OnlyHeld: true}, fixedReads{Order: order}, false, false},
-		"a plan":             {dems.Command{Op: dems.PutPlan}, fixedReads{}, true, false},
-		"a check-in":         {dems.Command{Op: dems.CheckIn}, fixedReads{}, false, false},
+		"a new order":         {command: put(1), found: fixedReads{Code: dems.OrderNotFound}, adds: true},
+		"more seats":          {command: put(4), found: fixedReads{Order: order}, adds: true},
+		"as many seats":       {command: put(3), found: fixedReads{Order: order}},
+		"another's order":     {command: put(4), found: fixedReads{Code: dems.ForbiddenCustomer}}, // the nodes reject it
+		"a cancellation":      {command: dems.Command{Op: dems.CancelOrder}, found: fixedReads{Order: order}, removes: true},
+		"cancelling no order": {command: dems.Command{Op: dems.CancelOrder}, found: fixedReads{Code: dems.OrderNotFound}},
+		// The order is booked, so a cancellation that applies only to held orders removes nothing.
+		"cancelling if held": {command: dems.Command{Op: dems.CancelOrder, OnlyHeld: true}, found: fixedReads{Order: order}},
+		"a plan":             {command: dems.Command{Op: dems.PutPlan}, found: fixedReads{}, adds: true},
+		"a check-in":         {command: dems.Command{Op: dems.CheckIn}, found: fixedReads{}},
 	} {
 		g := guard{reads: &test.found}
 		adds, removes := g.adds(t.Context(), test.command), g.removes(t.Context(), test.command)

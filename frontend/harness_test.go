@@ -13,13 +13,14 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/members"
 )
 
 // harness is a front end's core with a fake cluster. It runs in a synctest bubble, where time passes only while every
 // goroutine waits. A goroutine that never exits fails the test.
 type harness struct {
 	t     *testing.T
-	w     *fakeCluster
+	fake  *fakeCluster
 	core  *Core
 	stops []func()
 }
@@ -28,19 +29,25 @@ type harness struct {
 // not a multiple of any other duration, so that no other timer fires at the same moment.
 const requestDeadline = 10*time.Second + 3333*time.Microsecond
 
+// immediately is the time limit for something that must not wait for any timer. Computing takes no virtual time.
+const immediately time.Duration = 0
+
+// waitForPolls waits until the front ends have polled every node's status, and so know of a change to the fake cluster.
+func waitForPolls() { time.Sleep(2 * members.PollInterval) }
+
 // simulate runs body with a front end and a cluster of some nodes.
 func simulate(t *testing.T, nodes int, body func(h *harness), options ...func(*Config)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		h := &harness{t: t, w: newFakeCluster(t, nodes)}
+		h := &harness{t: t, fake: newFakeCluster(t, nodes)}
 		defer h.stop()
 		h.core = h.start("fe1", options...)
 		body(h)
 	})
 }
 
-// ready is like simulate, with a front end that has opened its session and learned the cities.
-func ready(t *testing.T, nodes int, body func(h *harness), options ...func(*Config)) {
+// withReadyFrontEnd is like simulate, with a front end that has opened its session and learned the cities.
+func withReadyFrontEnd(t *testing.T, nodes int, body func(h *harness), options ...func(*Config)) {
 	t.Helper()
 	simulate(t, nodes, func(h *harness) {
 		h.awaitReady(h.core)
@@ -55,7 +62,7 @@ func (h *harness) start(id string, options ...func(*Config)) *Core {
 	if os.Getenv("DEMS_TEST_LOG") != "" {
 		logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
-	config := Config{ID: id, Address: "http://" + id, Nodes: h.w.addresses(), Dial: h.w.dial, Logger: logger}
+	config := Config{ID: id, Address: "http://" + id, Nodes: h.fake.addresses(), Dial: h.fake.dial, Logger: logger}
 	for _, option := range options {
 		option(&config)
 	}
@@ -88,6 +95,7 @@ func (h *harness) stop() {
 	}
 }
 
+// awaitReady waits up to a second until core has learned the cities and opened its session.
 func (h *harness) awaitReady(core *Core) {
 	h.t.Helper()
 	for range 1000 {
@@ -99,7 +107,8 @@ func (h *harness) awaitReady(core *Core) {
 	h.t.Fatal("the front end is not ready")
 }
 
-func (h *harness) node(number int) *fakeNode { return h.w.nodes[number-1] }
+// node returns n1 for the number 1, and so on.
+func (h *harness) node(number int) *fakeNode { return h.fake.nodes[number-1] }
 
 // do sends a command within requestDeadline.
 func (h *harness) do(command dems.Command) (Reply, error) { return h.doAt(h.core, command) }
@@ -113,13 +122,13 @@ func (h *harness) doAt(core *Core, command dems.Command) (Reply, error) {
 	return core.Read(ctx, command)
 }
 
-// must sends a command, which has to succeed within the given time.
-func (h *harness) must(command dems.Command, within time.Duration) Reply {
+// mustSucceed sends a command, which has to succeed within the given time.
+func (h *harness) mustSucceed(command dems.Command, within time.Duration) Reply {
 	h.t.Helper()
-	return h.mustAt(h.core, command, within)
+	return h.mustSucceedAt(h.core, command, within)
 }
 
-func (h *harness) mustAt(core *Core, command dems.Command, within time.Duration) Reply {
+func (h *harness) mustSucceedAt(core *Core, command dems.Command, within time.Duration) Reply {
 	h.t.Helper()
 	started := time.Now()
 	reply, err := h.doAt(core, command)
@@ -135,8 +144,8 @@ func (h *harness) mustAt(core *Core, command dems.Command, within time.Duration)
 	return reply
 }
 
-// fails sends a command, which has to fail with the given code within the given time.
-func (h *harness) fails(command dems.Command, want dems.Code, within time.Duration) {
+// mustFail sends a command, which has to fail with the given code within the given time.
+func (h *harness) mustFail(command dems.Command, want dems.Code, within time.Duration) {
 	h.t.Helper()
 	started := time.Now()
 	reply, err := h.do(command)
@@ -155,8 +164,8 @@ type outcome struct {
 	took  time.Duration
 }
 
-// background sends a command and returns a channel for its outcome.
-func (h *harness) background(command dems.Command) <-chan outcome {
+// doInBackground sends a command and returns a channel for its outcome.
+func (h *harness) doInBackground(command dems.Command) <-chan outcome {
 	result := make(chan outcome, 1)
 	go func() {
 		started := time.Now()
@@ -166,8 +175,8 @@ func (h *harness) background(command dems.Command) <-chan outcome {
 	return result
 }
 
-// await waits for the outcome of a command, which has to succeed within the given time.
-func (h *harness) await(result <-chan outcome, within time.Duration) Reply {
+// awaitSuccess waits for the outcome of a command, which has to succeed within the given time.
+func (h *harness) awaitSuccess(result <-chan outcome, within time.Duration) Reply {
 	h.t.Helper()
 	got := <-result
 	if got.err != nil || got.reply.Result.Code != dems.OK {
@@ -187,51 +196,58 @@ func (h *harness) awaitCode(result <-chan outcome, want dems.Code) {
 	}
 }
 
-// applied returns how often the log contains a command, and how often it was executed.
-func (h *harness) applied(command dems.Command) (ordered, effective int) {
+// countInLog returns how often the log contains a command, and how often it was executed. The nodes execute a batch
+// only once, even if it is in the log several times.
+func (h *harness) countInLog(command dems.Command) (logged, executed int) {
 	h.t.Helper()
-	h.w.mu.Lock()
-	defer h.w.mu.Unlock()
-	if !command.Op.Mutates() { // a single read is ordered without its time
+	h.fake.mu.Lock()
+	defer h.fake.mu.Unlock()
+	if !command.Op.Mutates() { // a read that goes through the log has no time there
 		command.Time = time.UnixMilli(0).UTC()
 	}
 	seen := map[[2]uint64]bool{}
-	for _, data := range h.w.log {
+	for _, data := range h.fake.log {
 		entry, err := cluster.DecodeEntry(data)
 		if err != nil {
 			h.t.Fatal(err)
 		}
 		for _, c := range entry.Batch.Commands {
 			if c == command {
-				ordered++
+				logged++
 				if batch := [2]uint64{entry.Batch.Session, entry.Batch.Number}; !seen[batch] {
 					seen[batch] = true
-					effective++
+					executed++
 				}
 			}
 		}
 	}
-	return ordered, effective
+	return logged, executed
 }
 
-func (h *harness) wantApplied(command dems.Command, times int) {
+func (h *harness) wantTimesExecuted(command dems.Command, times int) {
 	h.t.Helper()
-	if ordered, effective := h.applied(command); effective != times {
-		h.t.Errorf("%s took effect %d times (ordered %d times), want %d", command.Op, effective, ordered, times)
+	if logged, executed := h.countInLog(command); executed != times {
+		h.t.Errorf("%s took effect %d times (it is in the log %d times), want %d", command.Op, executed, logged, times)
 	}
 }
 
-func (h *harness) wantVotes(reply Reply, agreeing, asked int) {
+// voteCount is how many voters agreed on a reply, and how many were asked.
+type voteCount struct{ agreeing, asked int }
+
+func (h *harness) wantVotes(reply Reply, want voteCount) {
 	h.t.Helper()
-	if reply.Agreeing != agreeing || reply.Asked != asked {
-		h.t.Errorf("votes %d/%d, want %d/%d", reply.Agreeing, reply.Asked, agreeing, asked)
+	if reply.Agreeing != want.agreeing || reply.Asked != want.asked {
+		h.t.Errorf("votes %d/%d, want %d/%d", reply.Agreeing, reply.Asked, want.agreeing, want.asked)
 	}
 }
 
-func (h *harness) wantView(reply Reply, capacity, booked uint32) {
+// seatCount describes the seats of an event.
+type seatCount struct{ capacity, booked uint32 }
+
+func (h *harness) wantEvent(reply Reply, want seatCount) {
 	h.t.Helper()
-	if reply.Result.Event.Capacity != capacity || reply.Result.Event.Booked != booked {
-		h.t.Errorf("event %+v, want capacity %d and %d booked", reply.Result.Event, capacity, booked)
+	if reply.Result.Event.Capacity != want.capacity || reply.Result.Event.Booked != want.booked {
+		h.t.Errorf("event %+v, want capacity %d and %d booked", reply.Result.Event, want.capacity, want.booked)
 	}
 }
 
@@ -242,13 +258,15 @@ func equal(t *testing.T, want, got any) {
 	}
 }
 
-// The commands of the tests. Events are numbered; customers too.
+// The commands of the tests. Events are numbered; customers too. The times are arbitrary.
 
 var (
 	toronto = dems.City{'T', 'O', 'R'}
 	manager = dems.UserID{City: toronto, Role: dems.Manager, Number: 1}
 )
 
+// testEvent returns a seminar on a different date for each number. It uses 25 days of each month, so 300 of each year,
+// beginning with 2019.
 func testEvent(number int) dems.EventKey {
 	return dems.EventKey{Type: dems.Seminar, ID: dems.EventID{
 		City: toronto, Slot: dems.Morning, Date: dems.Date{Year: uint8(19 + number/300), Month: uint8(1 + number/25%12),
@@ -291,8 +309,8 @@ func listEvents() dems.Command {
 	}
 }
 
-// keyed returns the command with an idempotency key.
-func keyed(command dems.Command, key string) dems.Command {
+// withKey returns the command with an idempotency key.
+func withKey(command dems.Command, key string) dems.Command {
 	command.Key = key
 	return command
 }
@@ -305,8 +323,8 @@ func alterCapacity(by uint32) func(int, *dems.Result) {
 	}
 }
 
-// capacity9 is a wrong answer: the first event has 9 seats.
-var capacity9 = cluster.AppendResults(nil, []dems.Result{{Event: dems.EventView{Key: testEvent(1), Capacity: 9}}})
+// wrongCapacityOf9 is a wrong answer: the first event has 9 seats.
+var wrongCapacityOf9 = cluster.AppendResults(nil, []dems.Result{{Event: dems.EventView{Key: testEvent(1), Capacity: 9}}})
 
 // answerWith returns a lie: the answer to every read is result.
 func answerWith(result []byte) func(*cluster.Query, *cluster.Answer) {

@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -9,18 +10,48 @@ import (
 	"dems/cluster"
 )
 
-// Peek finds an event whether or not the nodes answer for the same version, and nothing is ordered or recorded.
+// aheadBy makes a node claim to have applied that many more entries than it has.
+func aheadBy(entries int) func(*cluster.QueryReply) {
+	return func(reply *cluster.QueryReply) { reply.Applied += uint64(entries) }
+}
+
+// answerAtDifferentIndexes makes it look as if the data changed between the nodes' answers to the matching queries.
+func (h *harness) answerAtDifferentIndexes(matches func(*cluster.Query) bool) {
+	for i, n := range h.fake.nodes {
+		var hasMatched atomic.Bool
+		h.fake.setLies(n, lies{
+			answer: func(query *cluster.Query, answer *cluster.Answer) {
+				time.Sleep(time.Millisecond) // concurrent requests arrive meanwhile
+				if hasMatched.Store(matches(query)); matches(query) {
+					answer.Version += uint64(i)
+				}
+			},
+			query: func(reply *cluster.QueryReply) {
+				if hasMatched.Load() {
+					aheadBy(i)(reply)
+				}
+			},
+		})
+	}
+}
+
+// isAtAnyIndex reports whether each node answers query at whatever index it has reached. If such answers differ, the
+// front end retries with a query for which the nodes "meet": they all wait for the same index.
+func isAtAnyIndex(query *cluster.Query) bool { return !query.Kind.Meets() }
+
+// Peek reads an event without a record in the city logs, and never waits for a common index. If the nodes answer for
+// different versions, it finds the event by browsing the events of its day.
 func TestPeekStaysOutOfTheLogs(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
-		h.must(book(1, 1), 0)
-		event := h.must(getEvent(1), 0).Result.Event
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.mustSucceed(book(1, 1), immediately)
+		event := h.mustSucceed(getEvent(1), immediately).Result.Event
 		page := cluster.AppendResults(nil, []dems.Result{{Events: []dems.EventView{event}}}) // the fake nodes cannot compute pages
 		time.Sleep(time.Second)                                                              // the last node has answered
 
-		for _, drift := range []uint64{0, 1} {
-			for i, n := range h.w.nodes {
-				h.w.setLies(n, lies{answer: func(query *cluster.Query, answer *cluster.Answer) {
+		for _, drift := range []uint64{0, 1} { // by how many entries each node seems to be ahead of the previous one
+			for i, n := range h.fake.nodes {
+				h.fake.setLies(n, lies{query: aheadBy(int(drift) * i), answer: func(query *cluster.Query, answer *cluster.Answer) {
 					switch {
 					case query.Log:
 						t.Error("a node is asked to record the read")
@@ -33,39 +64,34 @@ func TestPeekStaysOutOfTheLogs(t *testing.T) {
 			}
 
 			result, err := h.core.Peek(h.t.Context(), getEvent(1))
-			if err != nil || result.Event.Available() != 4 {
+			if err != nil || result.Event.Available() != 4 { // one of 5 seats is booked
 				t.Errorf("drift %d: %+v, %v", drift, result.Event, err)
 			}
 		}
 
-		if ordered := counterValue(t, h.core.metrics.Ordered); ordered != 0 {
-			t.Errorf("%v reads were ordered", ordered)
+		if retried := counterValue(t, h.core.metrics.Ordered); retried != 0 {
+			t.Errorf("%v reads were retried at a common index", retried)
 		}
 	})
 }
 
-// An event changes so fast that no two nodes answer for the same version, so its reads go through the log. The first
+// An event changes so fast that no two nodes answer for the same version, so the nodes meet at an index. The first
 // client's request starts one read, and all other requests share the next.
-func TestPollsShareAnOrderedRead(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		const polls = 50
-		h.must(addEvent(1, 5), 0)
-		h.must(book(1, 1), 0)
-		for i, n := range h.w.nodes {
-			h.w.setLies(n, lies{answer: func(_ *cluster.Query, answer *cluster.Answer) {
-				time.Sleep(time.Millisecond) // all requests arrive meanwhile
-				answer.Version += uint64(i)
-			}})
-		}
+func TestPollsShareAReadAtACommonIndex(t *testing.T) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		const clients = 50
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.mustSucceed(book(1, 1), immediately)
+		h.answerAtDifferentIndexes(isAtAnyIndex)
 
-		var polling sync.WaitGroup
-		for range polls {
-			polling.Go(func() { h.wantView(h.must(getEvent(1), time.Second), 5, 1) })
+		var reading sync.WaitGroup
+		for range clients {
+			reading.Go(func() { h.wantEvent(h.mustSucceed(getEvent(1), time.Second), seatCount{capacity: 5, booked: 1}) })
 		}
-		polling.Wait()
+		reading.Wait()
 
-		if ordered := counterValue(t, h.core.metrics.Ordered); ordered != 2 {
-			t.Errorf("%v of %d polls were ordered, want 2", ordered, polls)
+		if retried := counterValue(t, h.core.metrics.Ordered); retried != 2 {
+			t.Errorf("%v reads of %d clients were retried at a common index, want 2", retried, clients)
 		}
 	})
 }

@@ -11,17 +11,16 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/frontend/internal/members"
 )
 
 // reports returns the reports that the nodes got, and checks that all reachable nodes got the same.
 func (h *harness) reports() []cluster.Report {
 	h.t.Helper()
 	synctest.Wait()
-	h.w.mu.Lock()
-	defer h.w.mu.Unlock()
-	reports := slices.Clone(h.w.nodes[0].reports)
-	for _, n := range h.w.nodes[1:] {
+	h.fake.mu.Lock()
+	defer h.fake.mu.Unlock()
+	reports := slices.Clone(h.fake.nodes[0].reports)
+	for _, n := range h.fake.nodes[1:] {
 		if n.reach == up {
 			equal(h.t, reports, n.reports)
 		}
@@ -29,14 +28,14 @@ func (h *harness) reports() []cluster.Report {
 	return reports
 }
 
-// wantStrikes checks a node's strikes and state.
-func (h *harness) wantStrikes(node, strikes int, state cluster.NodeState) {
+// wantStrikesAndState checks a node's strikes and state.
+func (h *harness) wantStrikesAndState(node *fakeNode, strikes int, state cluster.NodeState) {
 	h.t.Helper()
 	synctest.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	if got := h.core.Status(ctx).Nodes[node-1]; got.Strikes != strikes || got.State != state {
-		h.t.Errorf("n%d has %d strikes and is %s, want %d and %s", node, got.Strikes, got.State, strikes, state)
+	if got := h.core.Status(ctx).Nodes[slices.Index(h.fake.nodes, node)]; got.Strikes != strikes || got.State != state {
+		h.t.Errorf("%s has %d strikes and is %s, want %d and %s", node.id, got.Strikes, got.State, strikes, state)
 	}
 }
 
@@ -65,12 +64,12 @@ func (h *harness) wantAccusation(node int, indexes ...uint64) {
 
 // slowAnswers delays all answers to reads, so that every node is asked before there is a majority.
 func (h *harness) slowAnswers() {
-	for _, n := range h.w.nodes {
-		h.w.setLies(n, lies{answer: func(*cluster.Query, *cluster.Answer) { time.Sleep(time.Millisecond) }})
+	for _, n := range h.fake.nodes {
+		h.fake.setLies(n, lies{answer: func(*cluster.Query, *cluster.Answer) { time.Sleep(time.Millisecond) }})
 	}
 }
 
-// stateLie is a vote for a wrong state.
+// stateLie is a vote for a wrong state: it alters an arbitrary byte of the digest.
 func stateLie(vote *cluster.Vote) { vote.State[5]++ }
 
 // A node is wrong about three writes in a row. Clients get the right answers, and the node is
@@ -78,7 +77,7 @@ func stateLie(vote *cluster.Vote) { vote.State[5]++ }
 func TestWrongWritesAreStrikes(t *testing.T) {
 	for name, test := range map[string]struct {
 		lie        lies
-		leaderOnly bool
+		leaderOnly bool // the lie is in the reply to a proposal, which only the leader n1 sends
 	}{
 		"results":     {lie: lies{results: alterCapacity(1)}},
 		"undisclosed": {lie: lies{results: alterCapacity(1), noResults: true}},
@@ -96,21 +95,21 @@ func TestWrongWritesAreStrikes(t *testing.T) {
 	} {
 		for wrong := 1; wrong <= 3 && (wrong == 1 || !test.leaderOnly); wrong++ {
 			t.Run(name, func(t *testing.T) {
-				ready(t, 3, func(h *harness) {
-					h.must(addEvent(0, 5), 0)
-					h.wantStrikes(wrong, 0, "healthy")
-					h.w.setLies(h.node(wrong), test.lie)
+				withReadyFrontEnd(t, 3, func(h *harness) {
+					h.mustSucceed(addEvent(0, 5), immediately)
+					h.wantStrikesAndState(h.node(wrong), 0, "healthy")
+					h.fake.setLies(h.node(wrong), test.lie)
 					var indexes []uint64
 					for i := range 3 {
-						reply := h.must(addEvent(i+1, 5), 0)
-						h.wantView(reply, 5, 0)
+						reply := h.mustSucceed(addEvent(i+1, 5), immediately)
+						h.wantEvent(reply, seatCount{capacity: 5})
 						indexes = append(indexes, reply.Sequence)
-						h.wantStrikes(wrong, i+1, "suspected")
+						h.wantStrikesAndState(h.node(wrong), i+1, "suspected")
 					}
 					h.wantAccusation(wrong, indexes...)
-					h.w.setLies(h.node(wrong), lies{})
-					h.must(addEvent(5, 5), 0)
-					h.wantStrikes(wrong, 0, "healthy")
+					h.fake.setLies(h.node(wrong), lies{})
+					h.mustSucceed(addEvent(5, 5), immediately)
+					h.wantStrikesAndState(h.node(wrong), 0, "healthy")
 					if reports := h.reports(); len(reports) != 3 {
 						t.Errorf("reported after it was right again: %+v", reports[3:])
 					}
@@ -125,21 +124,20 @@ func TestLateVotesAreJudged(t *testing.T) {
 	for name, lie := range map[string]lies{"results": {results: alterCapacity(1)}, "state": {vote: stateLie},
 		"right": {}} {
 		t.Run(name, func(t *testing.T) {
-			ready(t, 3, func(h *harness) {
-				h.w.setLies(h.node(3), lie)
-				h.w.setLagging(h.node(3), true)
+			withReadyFrontEnd(t, 3, func(h *harness) {
+				h.fake.setLies(h.node(3), lie)
+				h.fake.setLagging(h.node(3), true)
 				var indexes []uint64
 				for i := range 3 {
-					indexes = append(indexes, h.must(addEvent(i, 5), 0).Sequence)
+					indexes = append(indexes, h.mustSucceed(addEvent(i, 5), immediately).Sequence)
 				}
-				time.Sleep(3 * time.Second)
+				time.Sleep(3 * time.Second) // being late is no reason for a report
 				equal(t, 0, len(h.reports()))
-				h.w.setLagging(h.node(3), false)
+				h.fake.setLagging(h.node(3), false)
 				if name == "right" {
 					equal(t, 0, len(h.reports()))
 					return
 				}
-				h.reports()
 				reports := h.reports()
 				last := reports[len(reports)-1]
 				if last.Kind != cluster.AccusationReport || last.Strikes != 3 {
@@ -151,75 +149,91 @@ func TestLateVotesAreJudged(t *testing.T) {
 	}
 }
 
-// In a batch, only the commands with wrong results count as strikes.
+// In a batch of five commands, only those with wrong results count as strikes, and a right result resets the count. The
+// first two strikes in a row are each reported, and the third is an accusation, which is not repeated immediately.
 func TestStrikesAreCountedByCommand(t *testing.T) {
+	const wrongAnswer, accusation = cluster.WrongAnswerReport, cluster.AccusationReport
 	for name, test := range map[string]struct {
-		wrong   func(command int) bool
-		strikes int
+		wrong   func(command int) bool // by position in the batch, from 0
+		strikes int                    // after the last command
 		kinds   []cluster.ReportKind
 	}{
-		"the first":    {func(command int) bool { return command == 0 }, 0, []cluster.ReportKind{1}},
-		"the last two": {func(command int) bool { return command >= 3 }, 2, []cluster.ReportKind{1, 1}},
-		"all":          {func(int) bool { return true }, 5, []cluster.ReportKind{1, 1, 2}},
-		"every other":  {func(command int) bool { return command%2 == 0 }, 1, []cluster.ReportKind{1, 1, 1}},
-		"three, right": {func(command int) bool { return command <= 2 }, 0, []cluster.ReportKind{1, 1, 2}},
+		"the first": {
+			wrong: func(command int) bool { return command == 0 }, strikes: 0, kinds: []cluster.ReportKind{wrongAnswer},
+		},
+		"the last two": {
+			wrong:   func(command int) bool { return command >= 3 },
+			strikes: 2,
+			kinds:   []cluster.ReportKind{wrongAnswer, wrongAnswer},
+		},
+		"all": {
+			wrong:   func(int) bool { return true },
+			strikes: 5,
+			kinds:   []cluster.ReportKind{wrongAnswer, wrongAnswer, accusation},
+		},
+		"every other": {
+			wrong:   func(command int) bool { return command%2 == 0 },
+			strikes: 1,
+			kinds:   []cluster.ReportKind{wrongAnswer, wrongAnswer, wrongAnswer},
+		},
+		"the first three": {
+			wrong:   func(command int) bool { return command <= 2 },
+			strikes: 0,
+			kinds:   []cluster.ReportKind{wrongAnswer, wrongAnswer, accusation},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ready(t, 3, func(h *harness) {
-				old := h.w.suspendLeadership()
-				time.Sleep(2 * members.PollInterval)
+			withReadyFrontEnd(t, 3, func(h *harness) {
+				old := h.fake.suspendLeadership() // so that the commands gather in one batch
+				waitForPolls()
 				var results []<-chan outcome
 				for i := range 5 {
-					results = append(results, h.background(addEvent(i, 5)))
+					results = append(results, h.doInBackground(addEvent(i, 5)))
 					synctest.Wait()
 				}
-				h.w.setLies(h.node(2), lies{results: func(command int, result *dems.Result) {
+				h.fake.setLies(h.node(2), lies{results: func(command int, result *dems.Result) {
 					if test.wrong(command) {
 						result.Event.Capacity++
 					}
 				}})
-				h.w.elect(old)
+				h.fake.elect(old)
 				for _, result := range results {
-					h.wantView(h.await(result, 3*time.Second), 5, 0)
+					h.wantEvent(h.awaitSuccess(result, 3*time.Second), seatCount{capacity: 5})
 				}
 				var kinds []cluster.ReportKind
 				for _, report := range h.reports() {
 					kinds = append(kinds, report.Kind)
 				}
 				equal(t, test.kinds, kinds)
-				equal(t, test.strikes, h.core.judge.StrikesOf("n2", 1))
+				equal(t, test.strikes, h.core.judge.StrikesOf("n2", h.node(2).incarnation))
 			})
 		})
 	}
 }
 
-// A wrong read is a strike. The read is ordered through the log, where every node votes on it.
+// A wrong read is a strike. The other nodes get a hint, and nothing enters the log.
 func TestWrongReadsAreStrikes(t *testing.T) {
 	for wrong := 1; wrong <= 3; wrong++ {
-		ready(t, 3, func(h *harness) {
-			h.must(addEvent(1, 5), 0)
-			before := h.w.length()
+		withReadyFrontEnd(t, 3, func(h *harness) {
+			h.mustSucceed(addEvent(1, 5), immediately)
+			before := h.fake.logLength()
 			h.slowAnswers()
-			h.w.setLies(h.node(wrong), lies{results: alterCapacity(1), answer: answerWith(capacity9)})
-			var indexes []uint64
+			h.fake.setLies(h.node(wrong), lies{results: alterCapacity(1), answer: answerWith(wrongCapacityOf9)})
 			for i := range 3 {
-				h.wantView(h.must(getEvent(1), time.Millisecond), 5, 0)
-				h.wantStrikes(wrong, i+1, "suspected")
-				indexes = append(indexes, uint64(before+1+i))
+				h.wantEvent(h.mustSucceed(getEvent(1), time.Millisecond), seatCount{capacity: 5})
+				h.wantStrikesAndState(h.node(wrong), i+1, "suspected")
 			}
 			reports := h.reports()
 			if len(reports) != 3 || reports[0].Kind != cluster.WrongAnswerReport ||
 				reports[1].Kind != cluster.WrongAnswerReport {
 				t.Fatalf("got %+v", reports)
 			}
-			// The accusation names the first two rechecks.
 			if reports[2].Kind != cluster.AccusationReport || reports[2].Strikes != 3 {
 				t.Fatalf("got %+v", reports)
 			}
-			equal(t, indexes[:2], reports[2].Indexes)
-			if ordered, _ := h.applied(getEvent(1)); ordered != 3 {
-				t.Errorf("the read was ordered %d times", ordered)
-			}
+			equal(t, before, h.fake.logLength())
+			equal(t, 0, h.hintsAt(wrong))
+			equal(t, 3, h.hintsAt(wrong%3+1)) // the next node has a hint for each wrong read
 			if !strings.Contains(reports[2].Expected, "capacity 5") || !strings.Contains(reports[2].Answered, "capacity 9") {
 				t.Errorf("expected %q, answered %q", reports[2].Expected, reports[2].Answered)
 			}
@@ -229,11 +243,11 @@ func TestWrongReadsAreStrikes(t *testing.T) {
 
 // Answers that come after the decision are judged, too.
 func TestLateAnswersAreJudged(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
 		var wrong atomic.Bool
 		h.slowAnswers()
-		h.w.setLies(h.node(3), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) {
+		h.fake.setLies(h.node(3), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) {
 			time.Sleep(50 * time.Millisecond)
 			if wrong.Load() {
 				answer.Result = nil
@@ -241,13 +255,13 @@ func TestLateAnswersAreJudged(t *testing.T) {
 		}})
 		for i := range 3 {
 			wrong.Store(true)
-			h.must(getEvent(1), time.Millisecond)
-			time.Sleep(60 * time.Millisecond)
-			h.wantStrikes(3, 1, "suspected")
+			h.mustSucceed(getEvent(1), time.Millisecond)
+			time.Sleep(60 * time.Millisecond) // until n3 has answered
+			h.wantStrikesAndState(h.node(3), 1, "suspected")
 			wrong.Store(false)
-			h.must(getEvent(1), time.Millisecond)
-			time.Sleep(60 * time.Millisecond)
-			h.wantStrikes(3, 0, "healthy")
+			h.mustSucceed(getEvent(1), time.Millisecond)
+			time.Sleep(60 * time.Millisecond) // until n3 has answered
+			h.wantStrikesAndState(h.node(3), 0, "healthy")
 			if reports := h.reports(); len(reports) != i+1 {
 				t.Errorf("got %+v", reports)
 			}
@@ -258,59 +272,89 @@ func TestLateAnswersAreJudged(t *testing.T) {
 // A node that is busy with a read is still asked for the next reads when they are decided.
 // Otherwise a node that is wrong and slow would get a single strike.
 func TestSlowNodeIsAskedForDecidedReads(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
 		h.slowAnswers()
-		h.w.setLies(h.node(3), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) {
+		h.fake.setLies(h.node(3), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) {
 			time.Sleep(50 * time.Millisecond)
 			answer.Result = nil
 		}})
 		for range 3 {
-			h.must(getEvent(1), time.Millisecond)
+			h.mustSucceed(getEvent(1), time.Millisecond)
 		}
-		time.Sleep(200 * time.Millisecond)
-		h.wantStrikes(3, 3, "suspected")
+		time.Sleep(200 * time.Millisecond) // until n3 has answered all three
+		h.wantStrikesAndState(h.node(3), 3, "suspected")
 	})
 }
 
-// Only one recheck against a node is under way, however many reads it answers wrongly.
-func TestRechecksAreLimited(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
+// hintsAt waits for the queued hints, and returns how many the node with the given number has received.
+func (h *harness) hintsAt(node int) (count int) {
+	time.Sleep(time.Second)
+	h.fake.change(func() { count = len(h.node(node).hints) })
+	return count
+}
+
+func TestHintsAreLimited(t *testing.T) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
 		h.slowAnswers()
-		h.w.setLies(h.node(3), lies{answer: answerWith(nil)})
-		slow := h.node(1).lies.answer
-		h.w.setLies(h.node(1), lies{answer: slow, propose: func(
-			ctx context.Context, entry []byte, next proposal,
-		) (batchReply, error) {
-			time.Sleep(200 * time.Millisecond)
-			return next(ctx, entry)
-		}})
+		h.fake.setLies(h.node(3), lies{answer: answerWith(nil)})
 		for range 100 {
-			h.must(getEvent(1), time.Millisecond)
+			h.mustSucceed(getEvent(1), time.Millisecond)
 		}
-		time.Sleep(time.Second)
-		ordered, _ := h.applied(getEvent(1))
-		if ordered != 1 {
-			t.Errorf("ordered %d times", ordered)
+		// Three hints are needed to start a check. The front end sends up to six at a time, and then pauses for 100 ms.
+		if hints := h.hintsAt(1); hints < 3 || hints > 20 {
+			t.Errorf("100 wrong reads within 100 ms have caused %d hints", hints)
 		}
-		equal(t, 100, h.core.judge.StrikesOf("n3", 1)) // a right vote on the recheck does not clear the strikes
+		equal(t, 100, h.core.judge.StrikesOf("n3", h.node(3).incarnation))
 	})
 }
 
-// An answer of a lower or a higher version is not wrong.
+// Wrong reads are a problem in the status from the third on if the node runs another version than the majority, and
+// otherwise from the fifth on.
+func TestHowLongWrongReadsAreAProblem(t *testing.T) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.setLies(h.node(3), lies{answer: answerWith(wrongCapacityOf9)})
+		problemsAfter := func(wrongReads int) (codes []cluster.ProblemCode) {
+			for range wrongReads {
+				h.mustSucceed(getEvent(1), immediately)
+				h.mustSucceed(addEvent(2, 5), time.Second) // resets the strikes, without changing the event that is read
+			}
+			time.Sleep(3 * time.Second) // the front end compares the nodes' versions once a second
+			for _, problem := range h.core.Status(h.t.Context()).Nodes[2].Problems.All() {
+				codes = append(codes, problem.Code)
+			}
+			return codes
+		}
+
+		h.fake.change(func() { h.node(3).version = "newer" })
+		equal(t, 0, len(problemsAfter(2)))
+		equal(t, []cluster.ProblemCode{cluster.VersionDiffers}, problemsAfter(1))
+		h.fake.change(func() { h.node(2).version = "newer" }) // n3 has the majority's version now, so its count starts over
+		equal(t, 0, len(problemsAfter(0)))
+
+		equal(t, 0, len(problemsAfter(4)))
+		equal(t, []cluster.ProblemCode{cluster.WrongReads}, problemsAfter(1))
+		time.Sleep(time.Hour) // the problem clears after an hour, but the count stays
+		equal(t, 0, len(problemsAfter(0)))
+		equal(t, []cluster.ProblemCode{cluster.WrongReads}, problemsAfter(1))
+	})
+}
+
+// An answer from an older or a newer state is not wrong.
 func TestOtherVersionsAreNotWrong(t *testing.T) {
 	for name, by := range map[string]int64{"behind": -1, "ahead": 1 << 40} {
 		t.Run(name, func(t *testing.T) {
-			ready(t, 3, func(h *harness) {
-				h.must(addEvent(1, 5), 0)
-				h.w.setLies(h.node(3), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) {
-					answer.Version, answer.Result = uint64(int64(answer.Version)+by), nil
+			withReadyFrontEnd(t, 3, func(h *harness) {
+				h.mustSucceed(addEvent(1, 5), immediately)
+				h.fake.setLies(h.node(3), lies{query: aheadBy(int(by)), answer: func(_ *cluster.Query, answer *cluster.Answer) {
+					answer.Version, answer.Result = uint64(int64(answer.Version)+by), wrongCapacityOf9
 				}})
 				for range 5 {
-					h.must(getEvent(1), 0)
+					h.mustSucceed(getEvent(1), immediately)
 				}
-				h.wantStrikes(3, 0, "healthy")
+				h.wantStrikesAndState(h.node(3), 0, "healthy")
 				equal(t, 0, len(h.reports()))
 			})
 		})

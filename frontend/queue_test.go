@@ -10,17 +10,19 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/frontend/internal/members"
 	"dems/frontend/internal/writes"
 )
 
+// The queued commands add or update the events 0 to 99 over and over.
+// Event 101 is used to show that writes work again afterwards.
+
 func TestQueueOverflows(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		old := h.w.suspendLeadership()
-		time.Sleep(2 * members.PollInterval) // until the polls have shown that there is no leader
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		old := h.fake.suspendLeadership()
+		waitForPolls() // until the polls have shown that there is no leader
 		results := make([]<-chan outcome, writes.QueueLimit)
 		for i := range results {
-			results[i] = h.background(addEvent(i%100, 5))
+			results[i] = h.doInBackground(addEvent(i%100, 5))
 		}
 		synctest.Wait()
 		started := time.Now()
@@ -30,19 +32,19 @@ func TestQueueOverflows(t *testing.T) {
 			time.Since(started) > 0 {
 			t.Errorf("got %v after %v", err, time.Since(started))
 		}
-		h.w.elect(old)
+		h.fake.elect(old)
 		for _, result := range results {
-			h.await(result, time.Second)
+			h.awaitSuccess(result, time.Second)
 		}
-		h.must(addEvent(101, 5), 0)
+		h.mustSucceed(addEvent(101, 5), immediately)
 	})
 }
 
 // Abandoned requests leave the queue and are never applied.
 func TestCancelledRequestsLeaveTheQueue(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		old := h.w.suspendLeadership()
-		time.Sleep(2 * members.PollInterval) // until the polls have shown that there is no leader
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		old := h.fake.suspendLeadership()
+		waitForPolls() // until the polls have shown that there is no leader
 		var cancels []context.CancelFunc
 		results := make(chan error, 2*writes.QueueLimit)
 		for range 2 { // together twice as many as may wait
@@ -68,10 +70,10 @@ func TestCancelledRequestsLeaveTheQueue(t *testing.T) {
 		if waiting := h.core.proposer.Waiting(); waiting != 0 {
 			t.Errorf("%d abandoned commands are in the queue", waiting)
 		}
-		h.w.elect(old)
-		h.must(addEvent(101, 5), 50*time.Millisecond)
+		h.fake.elect(old)
+		h.mustSucceed(addEvent(101, 5), 50*time.Millisecond) // the next poll finds the leader
 		for i := range 100 {
-			h.wantApplied(addEvent(i, 5), 0)
+			h.wantTimesExecuted(addEvent(i, 5), 0)
 		}
 	})
 }
@@ -79,9 +81,9 @@ func TestCancelledRequestsLeaveTheQueue(t *testing.T) {
 // A request is abandoned while it is proposed. When it turns out that it was not applied, it is not
 // proposed again.
 func TestAbandonedWhileProposed(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		refuse := make(chan struct{})
-		h.w.setLies(h.node(1), lies{propose: func(ctx context.Context, _ []byte, _ proposal) (batchReply, error) {
+		h.fake.setLies(h.node(1), lies{propose: func(ctx context.Context, _ []byte, _ proposal) (batchReply, error) {
 			select {
 			case <-refuse:
 			case <-ctx.Done():
@@ -89,19 +91,19 @@ func TestAbandonedWhileProposed(t *testing.T) {
 			return batchReply{}, &cluster.ReplicaError{Kind: cluster.NotApplied}
 		}})
 		ctx, cancel := context.WithCancel(context.Background())
-		given := make(chan error, 1)
+		abandoned := make(chan error, 1)
 		go func() {
 			_, err := h.core.Do(ctx, addEvent(1, 5))
-			given <- err
+			abandoned <- err
 		}()
 		synctest.Wait()
 		cancel()
-		if err := <-given; dems.CodeOf(err) != dems.Indeterminate {
+		if err := <-abandoned; dems.CodeOf(err) != dems.Indeterminate {
 			t.Errorf("got %v", err)
 		}
 		close(refuse)
-		h.w.setLies(h.node(1), lies{})
-		h.must(addEvent(2, 5), time.Second)
-		h.wantApplied(addEvent(1, 5), 0)
+		h.fake.setLies(h.node(1), lies{})
+		h.mustSucceed(addEvent(2, 5), time.Second)
+		h.wantTimesExecuted(addEvent(1, 5), 0)
 	})
 }

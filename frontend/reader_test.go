@@ -3,6 +3,7 @@ package frontend
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -29,20 +30,20 @@ func counterValue(t *testing.T, counter prometheus.Counter) int {
 }
 
 func TestReadNeedsAMajority(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		added := h.must(addEvent(1, 5), 0)
-		booked := h.must(book(1, 1), 0)
-		view := h.must(getEvent(1), 0)
-		h.wantView(view, 5, 1)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		added := h.mustSucceed(addEvent(1, 5), immediately)
+		booked := h.mustSucceed(book(1, 1), immediately)
+		view := h.mustSucceed(getEvent(1), immediately)
+		h.wantEvent(view, seatCount{capacity: 5, booked: 1})
 		if view.Asked != 3 || view.Agreeing < 2 || view.Sequence < booked.Sequence ||
-			view.Sequence > uint64(h.w.length()) {
+			view.Sequence > uint64(h.fake.logLength()) {
 			t.Errorf("got %+v", view)
 		}
-		list := h.must(listEvents(), 0)
+		list := h.mustSucceed(listEvents(), immediately)
 		equal(t, []dems.EventView{{Key: testEvent(1), Capacity: 5, Booked: 1}}, list.Result.Events)
-		plan := h.must(schedule(1), 0)
-		equal(t, []dems.EventKey{testEvent(1)}, plan.Result.Bookings)
-		empty := h.must(schedule(2), 0)
+		scheduled := h.mustSucceed(schedule(1), immediately)
+		equal(t, []dems.EventKey{testEvent(1)}, scheduled.Result.Bookings)
+		empty := h.mustSucceed(schedule(2), immediately)
 		if len(empty.Result.Bookings) != 0 || empty.Sequence < added.Sequence {
 			t.Errorf("got %+v", empty)
 		}
@@ -56,8 +57,8 @@ func TestReadNeedsAMajority(t *testing.T) {
 		if err != nil || refused.Result.Code != dems.ForbiddenRole {
 			t.Errorf("got %+v, %v", refused, err)
 		}
-		if length := h.w.length(); length != int(booked.Sequence) {
-			t.Errorf("reads were ordered: the log has %d entries", length)
+		if length := h.fake.logLength(); length != int(booked.Sequence) {
+			t.Errorf("reads went through the log: the log has %d entries", length)
 		}
 	})
 }
@@ -67,12 +68,12 @@ func TestReadWithAFaultyNode(t *testing.T) {
 		lie    lies
 		change func(w *fakeCluster, n *fakeNode)
 	}{
-		"dead":         {change: func(w *fakeCluster, n *fakeNode) { w.set(n, dead) }},
-		"hanging":      {change: func(w *fakeCluster, n *fakeNode) { w.set(n, hanging) }},
-		"cut":          {change: func(w *fakeCluster, n *fakeNode) { w.set(n, cut) }},
+		"dead":         {change: func(w *fakeCluster, n *fakeNode) { w.setReach(n, dead) }},
+		"hanging":      {change: func(w *fakeCluster, n *fakeNode) { w.setReach(n, hanging) }},
+		"cut":          {change: func(w *fakeCluster, n *fakeNode) { w.setReach(n, disconnected) }},
 		"lagging":      {change: func(w *fakeCluster, n *fakeNode) { w.setLagging(n, true) }},
 		"unready":      {change: func(w *fakeCluster, n *fakeNode) { w.change(func() { n.unready = true }) }},
-		"wrong answer": {lie: lies{answer: answerWith(capacity9)}},
+		"wrong answer": {lie: lies{answer: answerWith(wrongCapacityOf9)}},
 		"rubbish":      {lie: lies{answer: answerWith([]byte("rubbish"))}},
 		"no answer":    {lie: lies{answer: answerWith(nil)}},
 		"huge version": {lie: lies{answer: hugeVersion}},
@@ -94,25 +95,26 @@ func TestReadWithAFaultyNode(t *testing.T) {
 	} {
 		for number := 1; number <= 3; number++ { // whichever node is wrong
 			t.Run(name, func(t *testing.T) {
-				ready(t, 3, func(h *harness) {
-					h.must(addEvent(1, 5), 0)
-					if number == 1 {
-						h.w.elect(h.node(2))
-						time.Sleep(2 * members.PollInterval) // until the polls have shown the new leader
+				withReadyFrontEnd(t, 3, func(h *harness) {
+					h.mustSucceed(addEvent(1, 5), immediately)
+					if number == 1 { // the faulty node must not be the leader, because the test also writes
+						h.fake.elect(h.node(2))
+						waitForPolls() // until the polls have shown the new leader
 					}
-					h.w.setLies(h.node(number), test.lie)
+					h.fake.setLies(h.node(number), test.lie)
 					if test.change != nil {
-						test.change(h.w, h.node(number))
+						test.change(h.fake, h.node(number))
 					}
+					// Fill four events of 5 seats, one after another, and read each booking back.
 					for i := range 20 {
-						h.must(book(i, 1+i/5), 0)
-						view := h.must(getEvent(1+i/5), 0)
-						h.wantView(view, 5, uint32(1+i%5))
-						if view.Sequence > uint64(h.w.length()) || view.Sequence == 0 {
-							t.Errorf("sequence %d of %d", view.Sequence, h.w.length())
+						h.mustSucceed(book(i, 1+i/5), immediately)
+						view := h.mustSucceed(getEvent(1+i/5), immediately)
+						h.wantEvent(view, seatCount{capacity: 5, booked: uint32(1 + i%5)})
+						if view.Sequence > uint64(h.fake.logLength()) || view.Sequence == 0 {
+							t.Errorf("sequence %d of %d", view.Sequence, h.fake.logLength())
 						}
 						if i%5 == 4 {
-							h.must(addEvent(2+i/5, 5), 0)
+							h.mustSucceed(addEvent(2+i/5, 5), immediately)
 						}
 					}
 				})
@@ -123,24 +125,24 @@ func TestReadWithAFaultyNode(t *testing.T) {
 
 // With one node dead, the answer of a lagging node is needed. It is asked again.
 func TestLaggingNodeIsAskedAgain(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		fresh := h.start("fe2") // it has acknowledged nothing
-		h.awaitReady(fresh)
-		h.w.setLagging(h.node(3), true)
-		h.must(addEvent(1, 5), 0)
-		h.w.set(h.node(2), dead)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		second := h.start("fe2") // it has acknowledged no write, so a lagging node answers it without waiting
+		h.awaitReady(second)
+		h.fake.setLagging(h.node(3), true)
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.setReach(h.node(2), dead)
 		result := make(chan Reply, 1)
 		started := time.Now()
-		go func() { result <- h.mustAt(fresh, getEvent(1), 100*time.Millisecond) }()
+		go func() { result <- h.mustSucceedAt(second, getEvent(1), 100*time.Millisecond) }()
 		time.Sleep(100 * time.Millisecond)
-		h.w.setLagging(h.node(3), false)
+		h.fake.setLagging(h.node(3), false)
 		reply := <-result
-		h.wantView(reply, 5, 0)
-		h.wantVotes(reply, 2, 3)
+		h.wantEvent(reply, seatCount{capacity: 5})
+		h.wantVotes(reply, voteCount{agreeing: 2, asked: 3})
 		if took := time.Since(started); took < 100*time.Millisecond {
 			t.Errorf("answered after %v, before there was a majority", took)
 		}
-		if rounds := counterValue(t, fresh.metrics.Rounds); rounds == 0 {
+		if rounds := counterValue(t, second.metrics.Rounds); rounds == 0 {
 			t.Error("no node was asked again")
 		}
 	})
@@ -149,60 +151,60 @@ func TestLaggingNodeIsAskedAgain(t *testing.T) {
 // No read waits for a lagging node that does not catch up. The two others are enough, and one of
 // them is asked again.
 func TestLaggingNodeIsGone(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		fresh := h.start("fe2")
-		h.awaitReady(fresh)
-		h.w.setLagging(h.node(3), true)
-		h.must(addEvent(1, 5), 0)
-		h.w.setLagging(h.node(2), true)
-		booked := h.background(book(1, 1)) // which only n1 applies
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		second := h.start("fe2")
+		h.awaitReady(second)
+		h.fake.setLagging(h.node(3), true)
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.setLagging(h.node(2), true)
+		booked := h.doInBackground(book(1, 1)) // which only n1 applies
 		synctest.Wait()
 		result := make(chan Reply, 1)
-		go func() { result <- h.mustAt(fresh, getEvent(1), 10*time.Millisecond) }()
+		go func() { result <- h.mustSucceedAt(second, getEvent(1), 10*time.Millisecond) }()
 		time.Sleep(10 * time.Millisecond)
-		h.w.setLagging(h.node(2), false)
-		h.wantView(<-result, 5, 1)
-		h.await(booked, 10*time.Millisecond)
+		h.fake.setLagging(h.node(2), false)
+		h.wantEvent(<-result, seatCount{capacity: 5, booked: 1})
+		h.awaitSuccess(booked, 10*time.Millisecond)
 	})
 }
 
 // Another node claims a version that does not exist. The lagging node is asked for one that does.
 func TestLaggingNodeAndHugeVersion(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		fresh := h.start("fe2")
-		h.awaitReady(fresh)
-		h.w.setLagging(h.node(3), true)
-		h.must(addEvent(1, 5), 0)
-		h.w.setLies(h.node(1), lies{answer: hugeVersion})
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		second := h.start("fe2")
+		h.awaitReady(second)
+		h.fake.setLagging(h.node(3), true)
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.setLies(h.node(1), lies{answer: hugeVersion})
 		result := make(chan Reply, 1)
-		go func() { result <- h.mustAt(fresh, getEvent(1), 100*time.Millisecond) }()
+		go func() { result <- h.mustSucceedAt(second, getEvent(1), 100*time.Millisecond) }()
 		time.Sleep(100 * time.Millisecond)
-		h.w.setLagging(h.node(3), false)
-		h.wantView(<-result, 5, 0)
+		h.fake.setLagging(h.node(3), false)
+		h.wantEvent(<-result, seatCount{capacity: 5})
 	})
 }
 
 // A lagging node is asked again only once for each version.
 func TestLaggingNodesAreAskedOnce(t *testing.T) {
-	ready(t, 5, func(h *harness) {
-		fresh := h.start("fe2")
-		h.awaitReady(fresh)
-		h.w.setLagging(h.node(3), true)
-		h.w.setLagging(h.node(4), true)
-		h.must(addEvent(1, 5), 0)
-		h.w.set(h.node(5), hanging)
+	withReadyFrontEnd(t, 5, func(h *harness) {
+		second := h.start("fe2")
+		h.awaitReady(second)
+		h.fake.setLagging(h.node(3), true)
+		h.fake.setLagging(h.node(4), true)
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.setReach(h.node(5), hanging)
 		queries := func() (asked int) {
-			h.w.change(func() { asked = h.node(3).queries + h.node(4).queries })
+			h.fake.change(func() { asked = h.node(3).queries + h.node(4).queries })
 			return asked
 		}
 		before := queries()
 		result := make(chan Reply, 1)
-		go func() { result <- h.mustAt(fresh, getEvent(1), 100*time.Millisecond) }()
+		go func() { result <- h.mustSucceedAt(second, getEvent(1), 100*time.Millisecond) }()
 		time.Sleep(100 * time.Millisecond)
-		h.w.setLagging(h.node(3), false)
-		h.w.setLagging(h.node(4), false)
-		h.wantView(<-result, 5, 0)
-		if asked := queries() - before; asked > 4 {
+		h.fake.setLagging(h.node(3), false)
+		h.fake.setLagging(h.node(4), false)
+		h.wantEvent(<-result, seatCount{capacity: 5})
+		if asked := queries() - before; asked > 4 { // two nodes, each asked once and then once more
 			t.Errorf("two lagging nodes were asked %d times", asked)
 		}
 	})
@@ -211,38 +213,39 @@ func TestLaggingNodesAreAskedOnce(t *testing.T) {
 // A front end never answers with older data than it has acknowledged. A wrong node and a lagging
 // one agree on an old answer. The lagging node has to catch up before its answer counts.
 func TestOldAnswersAreNotAMajority(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
 		past := h.node(2).machine.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: getEvent(1)})
-		h.w.setLagging(h.node(3), true)
-		h.must(book(1, 1), 0)
-		h.w.setLies(h.node(2), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) { *answer = past }})
-		h.wantView(h.must(getEvent(1), reads.ReadTimeout), 5, 1)
+		h.fake.setLagging(h.node(3), true)
+		h.mustSucceed(book(1, 1), immediately)
+		h.fake.setLies(h.node(2), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) { *answer = past }})
+		h.mustFail(getEvent(1), dems.NoMajority, requestDeadline)
 		// The same holds for a front end that has only read the new data.
-		h.w.setLies(h.node(2), lies{})
+		h.fake.setLies(h.node(2), lies{})
 		second := h.start("fe2")
 		h.awaitReady(second)
-		h.w.setLagging(h.node(3), false)
-		h.wantView(h.mustAt(second, getEvent(1), 0), 5, 1)
-		h.w.setLagging(h.node(3), true)
-		h.must(book(2, 1), 0)
-		h.wantView(h.mustAt(second, getEvent(1), 0), 5, 2)
-		h.w.setLies(h.node(2), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) { *answer = past }})
-		h.wantView(h.mustAt(second, getEvent(1), reads.ReadTimeout), 5, 2)
+		h.fake.setLagging(h.node(3), false)
+		h.wantEvent(h.mustSucceedAt(second, getEvent(1), immediately), seatCount{capacity: 5, booked: 1})
+		h.fake.setLagging(h.node(3), true)
+		h.mustSucceed(book(2, 1), immediately)
+		h.wantEvent(h.mustSucceedAt(second, getEvent(1), immediately), seatCount{capacity: 5, booked: 2})
+		h.fake.setLies(h.node(2), lies{answer: func(_ *cluster.Query, answer *cluster.Answer) { *answer = past }})
+		_, err := second.Read(h.t.Context(), getEvent(1))
+		wantCode(t, err, dems.NoMajority, "")
 	})
 }
 
 // A node claims versions that do not exist. Many reads at the same time do not wait for them.
 func TestHugeVersionsDelayNoRead(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
-		h.w.setLies(h.node(1), lies{answer: hugeVersion})
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.setLies(h.node(1), lies{answer: hugeVersion})
 		ctx, cancel := context.WithTimeout(context.Background(), requestDeadline) // shared by all requests
 		defer cancel()
 		started := time.Now()
 		for range 10 {
 			var reading sync.WaitGroup
-			for range 2 * reads.RetryLimit {
+			for range 2 * reads.RetryLimit { // more reads than may ask a node again at the same time
 				reading.Go(func() {
 					reply, err := h.core.Read(ctx, getEvent(1))
 					if err != nil || reply.Result.Event.Capacity != 5 {
@@ -263,81 +266,110 @@ func TestHugeVersionsDelayNoRead(t *testing.T) {
 }
 
 func TestReadNeedsNoLeader(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
-		h.w.retire(h.node(1), hanging)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.failLeader(h.node(1), hanging)
 		for range 10 {
-			h.wantView(h.must(getEvent(1), 0), 5, 0)
+			h.wantEvent(h.mustSucceed(getEvent(1), immediately), seatCount{capacity: 5})
 			time.Sleep(100 * time.Millisecond)
 		}
 	})
 }
 
-// If no majority ever has the same version, the read is ordered through the log.
-func TestReadIsOrderedWithoutACommonVersion(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
-		for i, n := range h.w.nodes {
-			h.w.setLies(n, lies{answer: func(_ *cluster.Query, answer *cluster.Answer) { answer.Version += uint64(i) }})
-		}
-		reply := h.must(getEvent(1), reads.ReadTimeout)
-		h.wantView(reply, 5, 0)
-		if reply.Sequence != uint64(h.w.length()) || counterValue(t, h.core.metrics.Ordered) != 1 {
-			t.Errorf("the read was not ordered: %+v", reply)
-		}
-		// The read needs the log, and there is no leader. It is unavailable, never indeterminate.
-		h.w.suspendLeadership()
-		h.fails(getEvent(1), dems.Unavailable, requestDeadline)
-		h.w.elect(h.node(1))
-		for _, n := range h.w.nodes {
-			h.w.setLies(n, lies{})
-		}
-		h.w.set(h.node(2), hanging)
-		h.w.set(h.node(3), hanging)
-		h.fails(getEvent(1), dems.Unavailable, requestDeadline)
+// If no majority has the same version, the nodes "meet": they repeat the read at a common index. That needs neither the
+// log nor a leader.
+func TestNodesMeetWithoutACommonVersion(t *testing.T) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.answerAtDifferentIndexes(isAtAnyIndex)
+		h.fake.suspendLeadership()
+		length := h.fake.logLength()
+
+		h.wantEvent(h.mustSucceed(getEvent(1), time.Second), seatCount{capacity: 5})
+		equal(t, 1, len(h.mustSucceed(listEvents(), time.Second).Result.Events))
+		equal(t, 2, counterValue(t, h.core.metrics.Ordered)) // both reads were retried at a common index
+		equal(t, length, h.fake.logLength())
+
+		h.fake.setReach(h.node(2), hanging)
+		h.fake.setReach(h.node(3), hanging)
+		h.mustFail(getEvent(1), dems.Unavailable, requestDeadline)
 	})
 }
 
-// A list is never ordered through the log: it may be too long. The nodes answer for an index that
-// they have in common.
-func TestListIsNotOrdered(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
-		for i, n := range h.w.nodes {
-			h.w.setLies(n, lies{answer: func(q *cluster.Query, answer *cluster.Answer) {
-				if q.Kind == cluster.OperationQuery {
-					answer.Version += uint64(i)
+func TestDisputedReadFailsAloneAndStaysOutOfTheLog(t *testing.T) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.setReach(h.node(3), dead)
+		h.fake.setLies(h.node(2), lies{answer: answerWith(wrongCapacityOf9)})
+		length := h.fake.logLength()
+
+		h.mustFail(getEvent(1), dems.NoMajority, requestDeadline)
+		_, _, err := h.doStream(getEvent(1), getEvent(1))
+		wantCode(t, err, dems.NoMajority, "")
+		equal(t, length, h.fake.logLength())
+		h.mustSucceed(book(1, 1), time.Second)
+	})
+}
+
+func TestDisputedReadWaitsForASlowThirdNode(t *testing.T) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.setLies(h.node(2), lies{answer: answerWith(wrongCapacityOf9)})
+		h.fake.setLies(h.node(3), lies{answer: func(*cluster.Query, *cluster.Answer) { time.Sleep(time.Second) }})
+		h.wantEvent(h.mustSucceed(getEvent(1), time.Second), seatCount{capacity: 5})
+	})
+}
+
+// The reads of a stream are sent concurrently, while the event sells.
+func TestReadsOfAStreamNeverGoBackInTime(t *testing.T) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		const bookings = 200
+		h.mustSucceed(addEvent(1, bookings), immediately)
+		var selling sync.WaitGroup
+		defer selling.Wait()
+		selling.Go(func() {
+			for number := range bookings {
+				h.mustSucceed(book(number, 1), time.Second)
+				time.Sleep(time.Millisecond)
+			}
+		})
+
+		for last := uint32(0); last < bookings; time.Sleep(time.Millisecond) {
+			results, _, err := h.doStream(slices.Repeat([]dems.Command{getEvent(1)}, 20)...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, result := range results {
+				if result.Event.Booked < last {
+					t.Fatalf("%d seats were booked, and then %d", last, result.Event.Booked)
 				}
-			}})
-		}
-		length := h.w.length()
-		if reply := h.must(listEvents(), members.NodeTimeout+reads.ReadTimeout); len(reply.Result.Events) != 1 || h.w.length() != length {
-			t.Errorf("%+v, and the log has %d more entries", reply, h.w.length()-length)
+				last = result.Event.Booked
+			}
 		}
 	})
 }
 
 // Reads succeed although the data changes all the time.
 func TestReadWhileDataChanges(t *testing.T) {
-	ready(t, 5, func(h *harness) {
-		h.must(addEvent(1, 1000), 0)
-		h.w.set(h.node(5), hanging)
+	withReadyFrontEnd(t, 5, func(h *harness) {
+		h.mustSucceed(addEvent(1, 1000), immediately)
+		h.fake.setReach(h.node(5), hanging)
 		ctx, stop := context.WithCancel(context.Background())
 		wrote := make(chan int)
 		go func() {
 			number := 0
 			for ; ctx.Err() == nil; number++ {
-				n := h.w.nodes[number%4]
-				h.w.setLagging(n, true)
-				h.must(book(number, 1), time.Second)
+				n := h.fake.nodes[number%4] // n1 to n4 take turns at lagging
+				h.fake.setLagging(n, true)
+				h.mustSucceed(book(number, 1), time.Second)
 				time.Sleep(time.Millisecond)
-				h.w.setLagging(n, false)
+				h.fake.setLagging(n, false)
 			}
 			wrote <- number
 		}()
 		last := uint32(0)
 		for range 200 {
-			view := h.must(getEvent(1), reads.ReadTimeout+100*time.Millisecond)
+			view := h.mustSucceed(getEvent(1), reads.ReadTimeout+100*time.Millisecond)
 			if view.Result.Event.Booked < last {
 				t.Errorf("%d seats were booked, and then %d", last, view.Result.Event.Booked)
 			}
@@ -354,23 +386,23 @@ func TestReadWhileDataChanges(t *testing.T) {
 // Every read after an acknowledged write sees it, through any front end and with any node lagging.
 func TestReadAfterWriteThroughAnotherFrontEnd(t *testing.T) {
 	for _, nodes := range []int{3, 5} {
-		ready(t, nodes, func(h *harness) {
-			h.must(addEvent(1, 1000), 0)
+		withReadyFrontEnd(t, nodes, func(h *harness) {
+			h.mustSucceed(addEvent(1, 1000), immediately)
 			random := rand.New(rand.NewPCG(7, 7))
 			second := h.start("fe2")
 			h.awaitReady(second)
 			for i := range 100 {
-				lagging := random.Perm(nodes)[:nodes/2]
+				lagging := random.Perm(nodes)[:nodes/2] // the largest minority
 				for _, number := range lagging {
-					h.w.setLagging(h.w.nodes[number], true)
+					h.fake.setLagging(h.fake.nodes[number], true)
 				}
-				h.must(book(i, 1), time.Second)
-				if i%25 == 0 { // one without any history
+				h.mustSucceed(book(i, 1), time.Second)
+				if i%25 == 0 { // now and then, a new front end that has seen no earlier result
 					second = h.start("fresh")
 				}
-				h.wantView(h.mustAt(second, getEvent(1), time.Second), 1000, uint32(i+1))
+				h.wantEvent(h.mustSucceedAt(second, getEvent(1), time.Second), seatCount{capacity: 1000, booked: uint32(i + 1)})
 				for _, number := range lagging {
-					h.w.setLagging(h.w.nodes[number], false)
+					h.fake.setLagging(h.fake.nodes[number], false)
 				}
 			}
 		})
@@ -378,25 +410,25 @@ func TestReadAfterWriteThroughAnotherFrontEnd(t *testing.T) {
 }
 
 func TestUnreadyNodesAreAskedAgain(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
-		h.w.change(func() { h.node(2).unready, h.node(3).unready = true, true })
-		result := h.background(getEvent(1))
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.change(func() { h.node(2).unready, h.node(3).unready = true, true })
+		result := h.doInBackground(getEvent(1))
 		time.Sleep(200 * time.Millisecond)
-		h.w.change(func() { h.node(2).unready = false })
-		h.wantView(h.await(result, 300*time.Millisecond), 5, 0)
+		h.fake.change(func() { h.node(2).unready = false })
+		h.wantEvent(h.awaitSuccess(result, 300*time.Millisecond), seatCount{capacity: 5})
 		if counterValue(t, h.core.metrics.Ordered) != 0 {
-			t.Error("the read was ordered")
+			t.Error("the read was retried at a common index")
 		}
 	})
 }
 
 // A node rejects a request if the answers together are too large. It then gets smaller requests.
 func TestAnswersTooLargeTogether(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		const events = 20 // equal reads would share one query
 		for event := range events {
-			h.must(addEvent(event, uint32(1+event)), 0)
+			h.mustSucceed(addEvent(event, uint32(1+event)), immediately)
 		}
 
 		var refusals atomic.Int32
@@ -407,23 +439,23 @@ func TestAnswersTooLargeTogether(t *testing.T) {
 			}
 			return nil
 		}})
-		h.w.change(func() { // the reads gather in the queues
-			for _, n := range h.w.nodes {
+		h.fake.change(func() { // the reads gather in the queues
+			for _, n := range h.fake.nodes {
 				n.reach = silent
 			}
 		})
 
 		var results []<-chan outcome
 		for event := range events {
-			results = append(results, h.background(getEvent(event)))
+			results = append(results, h.doInBackground(getEvent(event)))
 		}
 		synctest.Wait()
-		for _, n := range h.w.nodes {
-			h.w.set(n, up)
+		for _, n := range h.fake.nodes {
+			h.fake.setReach(n, up)
 		}
 
 		for event, result := range results {
-			h.wantView(h.await(result, 0), uint32(1+event), 0)
+			h.wantEvent(h.awaitSuccess(result, immediately), seatCount{capacity: uint32(1 + event)})
 		}
 		if refusals.Load() == 0 {
 			t.Error("no request was too large")
@@ -434,29 +466,29 @@ func TestAnswersTooLargeTogether(t *testing.T) {
 // The queue of a node that hangs overflows. Reads do not wait for it, and when the node is back, it
 // is asked again.
 func TestReadQueueOverflows(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
-		h.w.set(h.node(3), hanging)
-		for range reads.ReadQueueLimit + 2*cluster.MaxQueries {
-			if took := h.must(getEvent(1), 0); took.Agreeing != 2 {
-				t.Fatalf("got %+v", took)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.setReach(h.node(3), hanging)
+		for range reads.ReadQueueLimit + 2*cluster.MaxQueries { // more than the queue and the request in flight hold
+			if reply := h.mustSucceed(getEvent(1), immediately); reply.Agreeing != 2 {
+				t.Fatalf("got %+v", reply)
 			}
 		}
 		if counterValue(t, h.core.metrics.QueueFull) == 0 {
 			t.Error("the queue did not overflow")
 		}
-		h.w.set(h.node(3), up)
-		h.w.set(h.node(2), hanging)
-		time.Sleep(members.NodeTimeout)
-		h.wantView(h.must(getEvent(1), 0), 5, 0)
+		h.fake.setReach(h.node(3), up)
+		h.fake.setReach(h.node(2), hanging)
+		time.Sleep(members.NodeTimeout) // until the requests from before have finished
+		h.wantEvent(h.mustSucceed(getEvent(1), immediately), seatCount{capacity: 5})
 	})
 }
 
 func TestReadEndsWithItsContext(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
-		h.w.set(h.node(2), hanging)
-		h.w.set(h.node(3), hanging)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.setReach(h.node(2), hanging)
+		h.fake.setReach(h.node(3), hanging)
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 		defer cancel()
 		if _, err := h.core.Read(ctx, getEvent(1)); dems.CodeOf(err) != dems.Unavailable {
@@ -467,12 +499,12 @@ func TestReadEndsWithItsContext(t *testing.T) {
 
 // A majority gives an answer that cannot be decoded. That is an internal error.
 func TestMajorityAnswersRubbish(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		h.allLie(lies{answer: answerWith(cluster.AppendResults(nil, make([]dems.Result, 2)))}) // a read has one result
-		h.fails(getEvent(1), dems.Internal, 0)
+		h.mustFail(getEvent(1), dems.Internal, immediately)
 
 		h.allLie(lies{answer: answerWith([]byte("rubbish"))})
-		h.fails(getEvent(1), dems.Internal, 0)
+		h.mustFail(getEvent(1), dems.Internal, immediately)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		if _, err := h.core.Registry(ctx); dems.CodeOf(err) != dems.Internal {
@@ -485,7 +517,7 @@ func TestMajorityAnswersRubbish(t *testing.T) {
 // after a pause.
 func TestCitiesAwaitTheFirstRegistration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &harness{t: t, w: newFakeCluster(t, 1)}
+		h := &harness{t: t, fake: newFakeCluster(t, 1)}
 		defer h.stop()
 
 		var asked []time.Time // by the only node, one query at a time
@@ -494,7 +526,7 @@ func TestCitiesAwaitTheFirstRegistration(t *testing.T) {
 				return
 			}
 			if asked = append(asked, time.Now()); len(asked) == 1 {
-				*answer = fsm.New(dems.DefaultCities()[:1]).Query(query)
+				*answer = fsm.New(dems.DefaultCities()[:1]).Query(query) // no registration, and the wrong cities
 			}
 		}})
 		h.core = h.start("fe1")
@@ -508,7 +540,7 @@ func TestCitiesAwaitTheFirstRegistration(t *testing.T) {
 }
 
 func TestRegistryNeedsAMajority(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		h.awaitReady(h.start("fe2"))
 		ctx, cancel := context.WithTimeout(context.Background(), requestDeadline)
 		defer cancel()
@@ -520,8 +552,8 @@ func TestRegistryNeedsAMajority(t *testing.T) {
 		if len(registry.Nodes) != 3 || len(registry.FrontEnds) != 2 || registry.FrontEnds[1].Address != "http://fe2" {
 			t.Errorf("got %+v", registry)
 		}
-		h.w.set(h.node(1), hanging)
-		h.w.set(h.node(2), hanging)
+		h.fake.setReach(h.node(1), hanging)
+		h.fake.setReach(h.node(2), hanging)
 		if _, err := h.core.Registry(ctx); dems.CodeOf(err) != dems.Unavailable {
 			t.Errorf("got %v", err)
 		}

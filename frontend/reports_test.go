@@ -9,39 +9,39 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/judge"
-	"dems/frontend/internal/members"
 	"dems/frontend/internal/writes"
 )
 
 // Equal results are not enough for a decision: if the states differ, later results will differ.
 func TestStatesWithoutAMajority(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
-		h.w.setLies(h.node(1), lies{vote: func(vote *cluster.Vote) { vote.State[1]++ }})
-		h.w.setLies(h.node(2), lies{vote: func(vote *cluster.Vote) { vote.State[2]++ }})
-		h.fails(addEvent(2, 5), dems.NoMajority, 0)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		// n1 and n2 alter different bytes of the digest, so all three states differ.
+		h.fake.setLies(h.node(1), lies{vote: func(vote *cluster.Vote) { vote.State[1]++ }})
+		h.fake.setLies(h.node(2), lies{vote: func(vote *cluster.Vote) { vote.State[2]++ }})
+		h.mustFail(addEvent(2, 5), dems.NoMajority, immediately)
 		reports := h.reports()
 		if len(reports) != 1 || reports[0].Kind != cluster.NoMajorityReport || reports[0].Node != "" || reports[0].Answered == "" {
 			t.Errorf("got %+v", reports)
 		}
-		equal(t, []uint64{uint64(h.w.length())}, reports[0].Indexes)
+		equal(t, []uint64{uint64(h.fake.logLength())}, reports[0].Indexes)
 		for node := 1; node <= 3; node++ {
-			h.wantStrikes(node, 0, "healthy") // it is not known which node is wrong
+			h.wantStrikesAndState(h.node(node), 0, "healthy") // it is not known which node is wrong
 		}
-		h.w.setLies(h.node(2), lies{})
-		h.must(addEvent(3, 5), 0)
+		h.fake.setLies(h.node(2), lies{})
+		h.mustSucceed(addEvent(3, 5), immediately)
 	})
 }
 
 func TestNoMajorityIsReportedOnceASecond(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.w.setLies(h.node(2), lies{results: alterCapacity(1)})
-		h.w.setLies(h.node(3), lies{results: alterCapacity(2)})
-		for i := range 31 {
-			h.fails(addEvent(i, 5), dems.NoMajority, writes.VoteTimeout)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.fake.setLies(h.node(2), lies{results: alterCapacity(1)})
+		h.fake.setLies(h.node(3), lies{results: alterCapacity(2)})
+		for i := range 31 { // one every 100 ms, from second 0 to second 3
+			h.mustFail(addEvent(i, 5), dems.NoMajority, writes.VoteTimeout)
 			time.Sleep(100 * time.Millisecond)
 		}
-		if reports := h.reports(); len(reports) != 4 {
+		if reports := h.reports(); len(reports) != 4 { // at the seconds 0, 1, 2 and 3
 			t.Errorf("%d reports in 3 seconds", len(reports))
 		}
 		if noted := counterValue(t, h.core.metrics.NoMajority); noted != 31 {
@@ -51,15 +51,15 @@ func TestNoMajorityIsReportedOnceASecond(t *testing.T) {
 }
 
 func TestNonvotersAreNotJudged(t *testing.T) {
-	ready(t, 4, func(h *harness) {
-		h.w.change(func() {
-			h.w.members[3].Suffrage = cluster.Nonvoter
-			h.w.configuration++
+	withReadyFrontEnd(t, 4, func(h *harness) {
+		h.fake.change(func() {
+			h.fake.members[3].Suffrage = cluster.Nonvoter
+			h.fake.configuration++
 		})
-		time.Sleep(2 * members.PollInterval)
-		h.w.setLies(h.node(4), lies{results: alterCapacity(1), vote: stateLie})
+		waitForPolls()
+		h.fake.setLies(h.node(4), lies{results: alterCapacity(1), vote: stateLie})
 		for i := range 5 {
-			if reply := h.must(addEvent(i, 5), 0); reply.Asked != 3 || reply.Agreeing > 3 {
+			if reply := h.mustSucceed(addEvent(i, 5), immediately); reply.Asked != 3 || reply.Agreeing > 3 {
 				t.Errorf("got %+v", reply)
 			}
 		}
@@ -71,30 +71,32 @@ func TestNonvotersAreNotJudged(t *testing.T) {
 func TestOtherIncarnationsDoNotCount(t *testing.T) {
 	for name, incarnation := range map[string]uint64{"earlier": 1, "later": 3, "none": 0} {
 		t.Run(name, func(t *testing.T) {
-			ready(t, 3, func(h *harness) {
-				h.w.change(func() {
-					h.w.members[2].Incarnation = 2
-					h.w.configuration++
+			withReadyFrontEnd(t, 3, func(h *harness) {
+				h.fake.change(func() {
+					h.fake.members[2].Incarnation = 2
+					h.fake.configuration++
 					h.node(3).incarnation = incarnation
 				})
-				time.Sleep(2 * members.PollInterval)
+				waitForPolls()
 				h.slowAnswers()
-				h.w.setLies(h.node(3), lies{results: alterCapacity(1), answer: answerWith(nil)})
+				h.fake.setLies(h.node(3), lies{results: alterCapacity(1), answer: answerWith(nil)})
 				for i := range 5 {
-					h.must(addEvent(i, 5), 0)
-					h.must(getEvent(i), time.Millisecond)
+					h.mustSucceed(addEvent(i, 5), immediately)
+					h.mustSucceed(getEvent(i), time.Millisecond)
 				}
 				equal(t, 0, len(h.reports()))
-				h.w.setLies(h.node(3), lies{})
-				h.w.set(h.node(2), dead)
-				h.fails(addEvent(6, 5), dems.Indeterminate, requestDeadline)
-				h.fails(getEvent(1), dems.Unavailable, requestDeadline)
-				h.w.change(func() { h.node(3).incarnation = 2 })
-				h.w.set(h.node(2), up)
-				time.Sleep(2 * members.PollInterval)
-				h.w.set(h.node(2), dead)
-				h.must(addEvent(7, 5), writes.LeaderTimeout)
-				h.must(getEvent(7), time.Millisecond)
+				// Even its right results do not count, so n1 has no majority without n2.
+				h.fake.setLies(h.node(3), lies{})
+				h.fake.setReach(h.node(2), dead)
+				h.mustFail(addEvent(6, 5), dems.Indeterminate, requestDeadline)
+				h.mustFail(getEvent(1), dems.Unavailable, requestDeadline)
+				// As the configured incarnation, n3 does count.
+				h.fake.change(func() { h.node(3).incarnation = 2 })
+				h.fake.setReach(h.node(2), up)
+				waitForPolls()
+				h.fake.setReach(h.node(2), dead)
+				h.mustSucceed(addEvent(7, 5), writes.LeaderTimeout)
+				h.mustSucceed(getEvent(7), time.Millisecond)
 			})
 		})
 	}
@@ -102,66 +104,69 @@ func TestOtherIncarnationsDoNotCount(t *testing.T) {
 
 // A new incarnation begins without strikes.
 func TestNewIncarnationHasNoStrikes(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.w.setLies(h.node(3), lies{results: alterCapacity(1)})
-		h.must(addEvent(1, 5), 0)
-		h.must(addEvent(2, 5), 0)
-		h.wantStrikes(3, 2, "suspected")
-		h.w.change(func() {
-			h.w.members[2].Incarnation, h.node(3).incarnation = 2, 2
-			h.w.configuration++
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.fake.setLies(h.node(3), lies{results: alterCapacity(1)})
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.mustSucceed(addEvent(2, 5), immediately)
+		h.wantStrikesAndState(h.node(3), 2, "suspected")
+		h.fake.change(func() {
+			h.fake.members[2].Incarnation, h.node(3).incarnation = 2, 2
+			h.fake.configuration++
 		})
-		time.Sleep(2 * members.PollInterval)
-		h.wantStrikes(3, 0, "healthy")
-		h.must(addEvent(3, 5), 0)
-		h.wantStrikes(3, 1, "suspected")
-		last := h.reports()[2]
+		waitForPolls()
+		h.wantStrikesAndState(h.node(3), 0, "healthy")
+		h.mustSucceed(addEvent(3, 5), immediately)
+		h.wantStrikesAndState(h.node(3), 1, "suspected")
+		last := h.reports()[2] // after the two about the first incarnation
 		if last.Kind != cluster.WrongAnswerReport || last.Incarnation != 2 || last.Strikes != 1 {
 			t.Errorf("got %+v", last)
 		}
 	})
 }
 
+// The status shows n3 in a state that follows from its condition, but only if a majority reports that condition.
 func TestStatesOfNodes(t *testing.T) {
 	for name, test := range map[string]struct {
-		member cluster.Condition
-		saying int // nodes that report the condition
-		change func(n *fakeNode)
-		want   cluster.NodeState
+		condition  cluster.Condition
+		reporters  int // how many nodes report the condition
+		duplicates int // how many additional times each of them lists it
+		change     func(n *fakeNode)
+		want       cluster.NodeState
 	}{
-		"correct":                    {cluster.Correct, 3, nil, "healthy"},
-		"convicted":                  {cluster.Convicted, 3, nil, "incorrect"},
-		"quarantined":                {cluster.Quarantined, 2, nil, "incorrect"},
-		"expelled":                   {cluster.Expelled, 2, nil, "replacing"},
-		"rejoining":                  {cluster.Rejoining, 3, nil, "replacing"},
-		"rejoining, not ready":       {cluster.Rejoining, 3, func(n *fakeNode) { n.unready = true }, "replacing"},
-		"expelled and gone":          {cluster.Expelled, 2, func(n *fakeNode) { n.reach = dead }, "replacing"},
-		"not ready":                  {cluster.Correct, 3, func(n *fakeNode) { n.unready = true }, "down"},
-		"convicted, says one node":   {cluster.Convicted, 1, nil, "healthy"},
-		"one node says so ten times": {cluster.Convicted, 10, nil, "healthy"},
+		"correct":     {condition: cluster.Correct, reporters: 3, want: "healthy"},
+		"convicted":   {condition: cluster.Convicted, reporters: 3, want: "incorrect"},
+		"quarantined": {condition: cluster.Quarantined, reporters: 2, want: "incorrect"},
+		"expelled":    {condition: cluster.Expelled, reporters: 2, want: "replacing"},
+		"rejoining":   {condition: cluster.Rejoining, reporters: 3, want: "replacing"},
+		"rejoining, not ready": {
+			condition: cluster.Rejoining,
+			reporters: 3,
+			change:    func(n *fakeNode) { n.unready = true },
+			want:      "replacing",
+		},
+		"expelled and gone": {
+			condition: cluster.Expelled, reporters: 2, change: func(n *fakeNode) { n.reach = dead }, want: "replacing",
+		},
+		"not ready":                  {condition: cluster.Correct, reporters: 3, change: func(n *fakeNode) { n.unready = true }, want: "down"},
+		"convicted, says one node":   {condition: cluster.Convicted, reporters: 1, want: "healthy"},
+		"one node says so ten times": {condition: cluster.Convicted, reporters: 1, duplicates: 9, want: "healthy"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ready(t, 3, func(h *harness) {
-				member := cluster.MemberStatus{Node: "n3", Incarnation: 1, Condition: test.member}
-				for i, n := range h.w.nodes[:min(test.saying, 3)] {
-					times := 1
-					if test.saying > 3 {
-						if times = test.saying; i > 0 {
-							break
-						}
-					}
-					h.w.setLies(n, lies{status: func(status *cluster.NodeStatus) {
+			withReadyFrontEnd(t, 3, func(h *harness) {
+				member := cluster.MemberStatus{Node: "n3", Incarnation: 1, Condition: test.condition}
+				for i, n := range h.fake.nodes[:test.reporters] {
+					h.fake.setLies(n, lies{status: func(status *cluster.NodeStatus) {
 						member := member
-						member.Since = uint64(i) // makes no difference
-						status.MemberStatuses = slices.Repeat([]cluster.MemberStatus{member}, times)
+						member.Since = uint64(i) // the nodes need not agree on when the condition began
+						status.MemberStatuses = slices.Repeat([]cluster.MemberStatus{member}, 1+test.duplicates)
 					}})
 				}
 				if test.change != nil {
-					h.w.change(func() { test.change(h.node(3)) })
+					h.fake.change(func() { test.change(h.node(3)) })
 				}
-				time.Sleep(2 * members.PollInterval)
-				h.wantStrikes(3, 0, test.want)
-				h.wantStrikes(1, 0, "healthy")
+				waitForPolls()
+				h.wantStrikesAndState(h.node(3), 0, test.want)
+				h.wantStrikesAndState(h.node(1), 0, "healthy")
 			})
 		})
 	}
@@ -169,8 +174,8 @@ func TestStatesOfNodes(t *testing.T) {
 
 // Only a limited number of reports is queued for a node that hangs. The other nodes get theirs immediately.
 func TestReportsToANodeThatHangs(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.w.set(h.node(2), hanging)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.fake.setReach(h.node(2), hanging)
 		for strikes := 1; strikes <= 3*judge.ReportLimit; strikes++ {
 			h.core.judge.Report(cluster.Report{Kind: cluster.WrongAnswerReport, Node: "n3", Incarnation: 1,
 				Strikes: strikes})
@@ -179,16 +184,18 @@ func TestReportsToANodeThatHangs(t *testing.T) {
 		h.core.judge.Report(cluster.Report{Kind: cluster.AccusationReport, Node: "n3", Incarnation: 1,
 			Strikes: 3})
 		synctest.Wait()
-		h.w.mu.Lock()
+		h.fake.mu.Lock()
 		if reports := len(h.node(1).reports); reports != 3*judge.ReportLimit+1 {
 			t.Errorf("n1 got %d reports", reports)
 		}
-		h.w.mu.Unlock()
-		h.w.set(h.node(2), up)
+		h.fake.mu.Unlock()
+		h.fake.setReach(h.node(2), up)
 		synctest.Wait()
-		h.w.mu.Lock()
-		defer h.w.mu.Unlock()
+		h.fake.mu.Lock()
+		defer h.fake.mu.Unlock()
 		reports := h.node(2).reports
+		// n2 gets the report that was being sent, and a full queue, in which the accusation has displaced another
+		// report.
 		if len(reports) != judge.ReportLimit+1 || reports[judge.ReportLimit].Kind != cluster.AccusationReport {
 			t.Errorf("n2 got %d reports", len(reports))
 		}

@@ -7,7 +7,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend/internal/health"
-	"dems/frontend/internal/judge"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/reads"
 	"dems/internal/wait"
@@ -31,9 +30,9 @@ type rollbackWatch struct {
 		Applied() uint64
 		ForgetApplied(index uint64)
 	}
-	cities  func() *dems.Cities // nil until the registry has been read
-	recheck judge.Recheck       // sends a read through the log
-	logger  *slog.Logger
+	cities func() *dems.Cities // nil until the registry has been read
+	log    reads.Orderer
+	logger *slog.Logger
 }
 
 // run looks for signs of a rollback once per poll interval, until ctx is done.
@@ -76,7 +75,7 @@ func (w *rollbackWatch) check(ctx context.Context, configuration uint64) {
 	defer cancel()
 
 	acknowledged, followed := w.acknowledged.Load(), w.follower.Applied()
-	reply, err := w.recheck(ctx, reads.AnyRead(*cities))
+	reply, err := w.log.Order(ctx, reads.AnyRead(*cities))
 	if err != nil || reply.Sequence == 0 {
 		return
 	}
@@ -86,7 +85,7 @@ func (w *rollbackWatch) check(ctx context.Context, configuration uint64) {
 			"rolled back to an earlier moment", "acknowledged", acknowledged, "index", reply.Sequence)
 		// Requests that were answered since the first read have not raised w.acknowledged, which was still too high. A
 		// second read raises it beyond their indexes, so that later reads see them.
-		_, _ = w.recheck(ctx, reads.AnyRead(*cities))
+		_, _ = w.log.Order(ctx, reads.AnyRead(*cities))
 	}
 	if reply.Sequence <= followed {
 		w.follower.ForgetApplied(followed)

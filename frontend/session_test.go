@@ -17,10 +17,11 @@ import (
 
 // forgetSessions opens as many sessions as the nodes remember, so that they forget all others.
 func (h *harness) forgetSessions() {
-	h.w.change(func() {
+	h.fake.change(func() {
 		for i := range cluster.MaxSessions {
-			h.w.append(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry,
+			h.fake.append(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry,
 				Registration: cluster.Registration{
+					// The sessions of one front end are limited too, so they are spread over several.
 					ID: fmt.Sprint("other", i/cluster.MaxSessionsOfFrontEnd), Time: time.UnixMilli(0), Session: uint64(i + 1),
 				}}))
 		}
@@ -41,13 +42,13 @@ func (h *harness) session() uint64 {
 }
 
 func TestSessionIsLost(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		first := h.session()
-		h.must(addEvent(1, 5), 0)
+		h.mustSucceed(addEvent(1, 5), immediately)
 		for i := range 5 {
 			h.forgetSessions()
-			h.wantView(h.must(addEvent(2+i, 5), 0), 5, 0)
-			h.must(keyed(book(1, 2+i), fmt.Sprint("key", i)), 0)
+			h.wantEvent(h.mustSucceed(addEvent(2+i, 5), immediately), seatCount{capacity: 5})
+			h.mustSucceed(withKey(book(1, 2+i), fmt.Sprint("key", i)), immediately)
 		}
 		if h.session() == first {
 			t.Error("the session is still the first one")
@@ -57,25 +58,26 @@ func TestSessionIsLost(t *testing.T) {
 
 // The session is lost while a batch is proposed. Neither this batch nor the next one fails.
 func TestSessionIsLostWithABatchInProgress(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		held := make(chan struct{})
-		h.w.setLies(h.node(1), lies{propose: func(ctx context.Context, entry []byte, next proposal) (batchReply, error) {
+		h.fake.setLies(h.node(1), lies{propose: func(ctx context.Context, entry []byte, next proposal) (batchReply, error) {
 			select {
 			case <-held:
 			case <-ctx.Done():
 			}
 			return next(ctx, entry)
 		}})
-		proposed := h.background(addEvent(1, 5))
+		proposed := h.doInBackground(addEvent(1, 5))
 		synctest.Wait()
 		h.forgetSessions()
-		waiting := h.background(addEvent(2, 5))
-		time.Sleep(500 * time.Millisecond)
+		waiting := h.doInBackground(addEvent(2, 5))
+		const delay = 500 * time.Millisecond // too short for the proposal to time out
+		time.Sleep(delay)
 		close(held)
-		h.await(proposed, 600*time.Millisecond)
-		h.await(waiting, 600*time.Millisecond)
+		h.awaitSuccess(proposed, delay+100*time.Millisecond)
+		h.awaitSuccess(waiting, delay+100*time.Millisecond)
 		for i := 1; i <= 2; i++ {
-			h.wantView(h.must(getEvent(i), 0), 5, 0)
+			h.wantEvent(h.mustSucceed(getEvent(i), immediately), seatCount{capacity: 5})
 		}
 	})
 }
@@ -85,7 +87,7 @@ func TestSessionIsLostWithABatchInProgress(t *testing.T) {
 func TestSessionIsLostWithTheOutcomeUnknown(t *testing.T) {
 	for name, applied := range map[string]bool{"applied": true, "not applied": false} {
 		t.Run(name, func(t *testing.T) {
-			ready(t, 3, func(h *harness) {
+			withReadyFrontEnd(t, 3, func(h *harness) {
 				var lose atomic.Bool
 				lose.Store(true)
 				lie := lies{propose: func(ctx context.Context, entry []byte, next proposal) (batchReply, error) {
@@ -94,22 +96,24 @@ func TestSessionIsLostWithTheOutcomeUnknown(t *testing.T) {
 					}
 					if applied { // and the nodes forget the results
 						_, _ = next(ctx, entry)
-						h.w.change(func() {
-							for _, n := range h.w.nodes {
+						h.fake.change(func() {
+							for _, n := range h.fake.nodes {
 								clear(n.reported)
 							}
 						})
 					}
 					h.forgetSessions()
-					return batchReply{}, errGone
+					return batchReply{}, errConnectionLost
 				}}
+				// Votes would tell the front end the outcome.
 				lie.noVotes = true
-				h.w.setLies(h.node(1), lie)
-				h.w.setLies(h.node(2), lies{noVotes: true})
-				h.w.setLies(h.node(3), lies{noVotes: true})
-				h.fails(addEvent(1, 5), dems.Indeterminate, requestDeadline-time.Second)
+				h.fake.setLies(h.node(1), lie)
+				h.fake.setLies(h.node(2), lies{noVotes: true})
+				h.fake.setLies(h.node(3), lies{noVotes: true})
+				// Both requests return well before their deadline, so it is not a timeout that decides them.
+				h.mustFail(addEvent(1, 5), dems.Indeterminate, requestDeadline-time.Second)
 				lose.Store(true)
-				reply := h.must(keyed(addEvent(2, 5), "k"), requestDeadline-time.Second)
+				reply := h.mustSucceed(withKey(addEvent(2, 5), "k"), requestDeadline-time.Second)
 				if reply.Result.Replayed != applied {
 					t.Errorf("got %+v, want it replayed: %v", reply, applied)
 				}
@@ -120,66 +124,65 @@ func TestSessionIsLostWithTheOutcomeUnknown(t *testing.T) {
 
 // A command that may have been applied in a lost session is never reported as not applied.
 func TestCommandOfALostSessionIsIndeterminate(t *testing.T) {
-	ready(t, 3, func(h *harness) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
 		lose := true
-		h.w.setLies(h.node(1), lies{propose: func(ctx context.Context, entry []byte, next proposal) (batchReply, error) {
+		h.fake.setLies(h.node(1), lies{propose: func(ctx context.Context, entry []byte, next proposal) (batchReply, error) {
 			switch {
 			case lose && isBatch(t, entry):
 				lose = false
 				h.forgetSessions()
-				return batchReply{}, errGone
+				return batchReply{}, errConnectionLost
 			case !isBatch(t, entry): // no other session can be opened
-				h.w.suspendLeadership()
+				h.fake.suspendLeadership()
 			}
 			return next(ctx, entry)
 		}})
-		h.fails(keyed(addEvent(1, 5), "k"), dems.Indeterminate, requestDeadline)
+		h.mustFail(withKey(addEvent(1, 5), "k"), dems.Indeterminate, requestDeadline)
 	})
 }
 
 func TestOpeningTheSession(t *testing.T) {
 	for name, test := range map[string]struct {
-		before func(w *fakeCluster)
-		after  func(h *harness)
+		fault  func(w *fakeCluster)
+		repair func(h *harness)
 	}{
 		"no leader at first": {
-			func(w *fakeCluster) { w.leader = nil },
-			func(h *harness) { h.w.elect(h.node(3)) },
+			fault: func(w *fakeCluster) { w.leader = nil }, repair: func(h *harness) { h.fake.elect(h.node(3)) },
 		},
 		"the leader hangs": {
-			func(w *fakeCluster) {
-				w.nodes[0].lies.propose = hangAfter
+			fault: func(w *fakeCluster) {
+				w.nodes[0].lies.propose = commitAndHang
 			},
-			func(h *harness) { h.w.elect(h.node(3)) },
+			repair: func(h *harness) { h.fake.elect(h.node(3)) },
 		},
 		"the leader dies": {
-			func(w *fakeCluster) { w.nodes[0].reach = dead },
-			func(h *harness) { h.w.elect(h.node(3)) },
+			fault:  func(w *fakeCluster) { w.nodes[0].reach = dead },
+			repair: func(h *harness) { h.fake.elect(h.node(3)) },
 		},
 		"no majority at first": {
-			func(w *fakeCluster) { w.nodes[1].reach, w.nodes[2].reach = dead, dead },
-			func(h *harness) { h.w.set(h.node(3), up) },
+			fault:  func(w *fakeCluster) { w.nodes[1].reach, w.nodes[2].reach = dead, dead },
+			repair: func(h *harness) { h.fake.setReach(h.node(3), up) },
 		},
 		"nobody at first": {
-			func(w *fakeCluster) {
+			fault: func(w *fakeCluster) {
 				for _, n := range w.nodes {
 					n.reach = dead
 				}
 			},
-			func(h *harness) { h.w.set(h.node(1), up); h.w.set(h.node(3), up) },
+			repair: func(h *harness) { h.fake.setReach(h.node(1), up); h.fake.setReach(h.node(3), up) },
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := &harness{t: t, w: newFakeCluster(t, 3)}
+				h := &harness{t: t, fake: newFakeCluster(t, 3)}
 				defer h.stop()
-				test.before(h.w)
+				test.fault(h.fake)
 				h.core = h.start("fe1")
-				result := h.background(addEvent(1, 5))
-				const away = 2300 * time.Millisecond // while an attempt has no answer
-				time.Sleep(away)
-				test.after(h)
-				h.wantView(h.await(result, away+members.PollInterval), 5, 0)
+				result := h.doInBackground(addEvent(1, 5))
+				const outage = 2300 * time.Millisecond // just over writes.SessionTimeout, so that the first attempt has failed
+				time.Sleep(outage)
+				test.repair(h)
+				h.wantEvent(h.awaitSuccess(result, outage+members.PollInterval), seatCount{capacity: 5})
 			})
 		})
 	}
@@ -188,11 +191,11 @@ func TestOpeningTheSession(t *testing.T) {
 // A batch is answered before the next one is proposed, although proposals fail and are repeated.
 func TestOneBatchIsInProgress(t *testing.T) {
 	for seed := range uint64(20) {
-		ready(t, 3, func(h *harness) {
+		withReadyFrontEnd(t, 3, func(h *harness) {
 			random := rand.New(rand.NewPCG(seed, 1))
 			var mu sync.Mutex
-			proposed := map[uint64]int{}
-			h.w.setLies(h.node(1), lies{propose: func(ctx context.Context, raw []byte, next proposal) (batchReply, error) {
+			proposed := map[uint64]int{} // the proposals in progress, by batch number
+			h.fake.setLies(h.node(1), lies{propose: func(ctx context.Context, raw []byte, next proposal) (batchReply, error) {
 				entry, err := cluster.DecodeEntry(raw)
 				if err != nil {
 					t.Error(err)
@@ -211,19 +214,19 @@ func TestOneBatchIsInProgress(t *testing.T) {
 					delete(proposed, entry.Batch.Number)
 				}
 				mu.Unlock()
-				if fail == 0 {
-					return batchReply{}, errGone
+				if fail == 0 { // one reply in five is lost
+					return batchReply{}, errConnectionLost
 				}
 				return reply, err
 			}})
 			var results []<-chan outcome
 			for i := range 60 {
-				results = append(results, h.background(addEvent(i, 5)))
+				results = append(results, h.doInBackground(addEvent(i, 5)))
 				time.Sleep(time.Millisecond)
 			}
 			for i, result := range results {
-				h.await(result, requestDeadline)
-				h.wantApplied(addEvent(i, 5), 1)
+				h.awaitSuccess(result, requestDeadline)
+				h.wantTimesExecuted(addEvent(i, 5), 1)
 			}
 		})
 	}

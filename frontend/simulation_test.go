@@ -23,28 +23,31 @@ import (
 // succeed. Afterwards, check compares the answers with the log.
 type simulation struct {
 	*harness
-	random  *rand.Rand // for the faults; clients have their own
-	cores   []*Core
-	forgets bool         // the nodes forget sessions
-	stamp   atomic.Int64 // a logical clock that orders the clients' calls and returns
-	ticks   atomic.Int64 // the time of the last command
+	random          *rand.Rand // for the faults; clients have their own
+	cores           []*Core
+	forgetsSessions bool         // the nodes forget sessions
+	stamp           atomic.Int64 // a logical clock that orders the clients' calls and returns
+	ticks           atomic.Int64 // the time of the last command
 
 	mu      sync.Mutex
-	history []*simulated
+	history []*simulatedRequest
 	liars   map[cluster.NodeID]bool // nodes that have lied
 }
 
-// simulated is one request and its answer.
-type simulated struct {
-	command          dems.Command
-	invoked, settled int64 // values of stamp at the call and at the return
-	known            int   // length of the log when it was answered
-	reply            Reply
-	err              error
-	point            int // log index at which it took effect
+// simulatedRequest is one request and its answer.
+type simulatedRequest struct {
+	command           dems.Command
+	invoked, returned int64 // values of stamp at the call and at the return
+	logLength         int   // length of the log when it was answered
+	reply             Reply
+	err               error
+	effectIndex       int // log index at which it took effect
 }
 
-var simulationSeeds = testscale.Of(48, 320)
+var simulationSeeds = testscale.Of(48, 320) // normally, and with DEMS_RELIABILITY=full
+
+// threeOrFiveNodes returns the size of the cluster for a seed.
+func threeOrFiveNodes(seed uint64) int { return 3 + 2*int(seed%2) }
 
 func TestSimulation(t *testing.T) {
 	const groups = 4
@@ -60,16 +63,18 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
+// simulateSeed runs one simulation. One seed in eight also makes the nodes forget sessions. The second argument of each
+// NewPCG is arbitrary, and only gives each user of the seed a random sequence of its own.
 func simulateSeed(t *testing.T, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 42))
 	synctest.Test(t, func(t *testing.T) {
-		h := &harness{t: t, w: newFakeCluster(t, 3+2*int(seed%2))}
+		h := &harness{t: t, fake: newFakeCluster(t, threeOrFiveNodes(seed))}
 		defer h.stop()
 		if slowest := random.IntN(4); slowest > 0 {
-			h.w.delayBy(rand.New(rand.NewPCG(seed, 43)), time.Duration(slowest)*time.Millisecond)
+			h.fake.delayBy(rand.New(rand.NewPCG(seed, 43)), time.Duration(slowest)*time.Millisecond)
 		}
 		h.core = h.start("fe1")
-		s := &simulation{harness: h, random: random, cores: []*Core{h.core}, forgets: seed%8 == 7,
+		s := &simulation{harness: h, random: random, cores: []*Core{h.core}, forgetsSessions: seed%8 == 7,
 			liars: map[cluster.NodeID]bool{}}
 		if random.IntN(2) == 0 {
 			s.cores = append(s.cores, h.start("fe2"))
@@ -99,7 +104,7 @@ func (s *simulation) client(number int, random *rand.Rand) {
 		command := s.command(random)
 		if command.Op.Mutates() {
 			switch random.IntN(4) {
-			case 0:
+			case 0: // with a new idempotency key
 				command.Key = fmt.Sprint("key", number, len(keyed))
 				keyed = append(keyed, command)
 			case 1:
@@ -110,9 +115,9 @@ func (s *simulation) client(number int, random *rand.Rand) {
 				}
 			}
 		}
-		op := &simulated{command: command, invoked: s.stamp.Add(1)}
+		op := &simulatedRequest{command: command, invoked: s.stamp.Add(1)}
 		op.reply, op.err = s.doAt(core, command)
-		op.settled, op.known = s.stamp.Add(1), s.w.length()
+		op.returned, op.logLength = s.stamp.Add(1), s.fake.logLength()
 		s.mu.Lock()
 		s.history = append(s.history, op)
 		s.mu.Unlock()
@@ -120,7 +125,8 @@ func (s *simulation) client(number int, random *rand.Rand) {
 	}
 }
 
-// command returns a random command. Its time identifies it.
+// command returns a random command. Its time identifies it. There are only four events and customers, and at most four
+// seats, so that commands conflict often.
 func (s *simulation) command(random *rand.Rand) dems.Command {
 	event, customer := testEvent(random.IntN(4)), testCustomer(random.IntN(4))
 	c := dems.Command{Time: time.UnixMilli(s.ticks.Add(1)).UTC(), By: manager, Customer: customer, Event: event}
@@ -149,71 +155,73 @@ func (s *simulation) command(random *rand.Rand) dems.Command {
 // all nodes are correct for long enough that no batch encounters two wrong ones.
 func (s *simulation) injectFaults(ctx context.Context) {
 	for ctx.Err() == nil {
-		n := s.w.nodes[s.random.IntN(len(s.w.nodes))]
-		s.w.mu.Lock()
-		leads := s.w.leader == n
-		s.w.mu.Unlock()
+		n := s.fake.nodes[s.random.IntN(len(s.fake.nodes))]
+		s.fake.mu.Lock()
+		leads := s.fake.leader == n
+		s.fake.mu.Unlock()
 		kind := s.random.IntN(5)
 		switch kind {
-		case 0, 1:
-			into := []reach{dead, hanging, cut, silent}[s.random.IntN(4)]
-			if (into == dead || into == hanging) && leads {
-				s.w.change(func() { s.w.keepPending = s.random.IntN(2) == 0; s.w.leader = nil })
+		case 0, 1: // unreachable
+			failure := []reach{dead, hanging, disconnected, silent}[s.random.IntN(4)]
+			if (failure == dead || failure == hanging) && leads {
+				s.fake.change(func() { s.fake.keepPending = s.random.IntN(2) == 0; s.fake.leader = nil })
 			}
-			s.w.set(n, into)
+			s.fake.setReach(n, failure)
 		case 2:
-			s.w.setLagging(n, true)
+			s.fake.setLagging(n, true)
 		default:
 			s.liars[n.id] = true
-			s.w.setLies(n, s.lie(n))
+			s.fake.setLies(n, s.lie(n))
 		}
-		isolated := s.isolateLeader(n, kind)
-		s.pause(500)
-		s.w.mu.Lock()
-		nobody := s.w.leader == nil
-		s.w.mu.Unlock()
+		isLying := kind > 2
+		isolated := s.isolateLeader(n, isLying)
+		s.sleepUpToMilliseconds(500)
+		s.fake.mu.Lock()
+		nobody := s.fake.leader == nil
+		s.fake.mu.Unlock()
 		if nobody || s.random.IntN(3) == 0 {
 			s.electAnother(n)
 		}
-		if s.forgets && s.random.IntN(2) == 0 {
+		if s.forgetsSessions && s.random.IntN(2) == 0 {
 			s.forgetSessions()
 		}
-		s.pause(500)
-		s.w.change(func() { n.reach, n.lagging, n.lies = up, false, lies{} })
+		s.sleepUpToMilliseconds(500)
+		s.fake.change(func() { n.reach, n.lagging, n.lies = up, false, lies{} })
 		if isolated != nil {
-			s.w.set(isolated, up)
+			s.fake.setReach(isolated, up)
 		}
-		time.Sleep(600 * time.Millisecond)
+		time.Sleep(600 * time.Millisecond) // all nodes are correct meanwhile
 	}
-	if s.w.suspendLeadership(); s.w.leader == nil {
-		s.w.elect(s.w.nodes[0])
+	// Leave the cluster with a leader, for the caller's final checks.
+	if s.fake.suspendLeadership(); s.fake.leader == nil {
+		s.fake.elect(s.fake.nodes[0])
 	}
 }
 
 // isolateLeader cuts the front ends off from the leader for a second while another node of five
 // lies. So the front ends need relays, and the liar may be one. It returns the leader, or nil if it
 // did nothing.
-func (s *simulation) isolateLeader(liar *fakeNode, kind int) *fakeNode {
-	s.w.mu.Lock()
-	leader := s.w.leader
-	s.w.mu.Unlock()
-	if kind < 3 || len(s.w.nodes) < 5 || leader == nil || leader == liar || s.random.IntN(2) == 0 {
+func (s *simulation) isolateLeader(faulty *fakeNode, isLying bool) *fakeNode {
+	s.fake.mu.Lock()
+	leader := s.fake.leader
+	s.fake.mu.Unlock()
+	if !isLying || len(s.fake.nodes) < 5 || leader == nil || leader == faulty || s.random.IntN(2) == 0 {
 		return nil
 	}
-	s.w.set(leader, []reach{cut, silent}[s.random.IntN(2)])
+	s.fake.setReach(leader, []reach{disconnected, silent}[s.random.IntN(2)])
 	time.Sleep(time.Second)
 	return leader
 }
 
-func (s *simulation) pause(most int) {
+func (s *simulation) sleepUpToMilliseconds(most int) {
 	time.Sleep(time.Duration(1+s.random.IntN(most)) * time.Millisecond)
 }
 
 // electAnother makes any node but the faulty one the leader.
 func (s *simulation) electAnother(faulty *fakeNode) {
 	for {
-		if n := s.w.nodes[s.random.IntN(len(s.w.nodes))]; n != faulty {
-			s.w.elect(n)
+		if n := s.fake.nodes[s.random.IntN(len(s.fake.nodes))]; n != faulty {
+			s.fake.elect(n)
 			return
 		}
 	}
@@ -221,7 +229,7 @@ func (s *simulation) electAnother(faulty *fakeNode) {
 
 // lie returns random lies.
 func (s *simulation) lie(n *fakeNode) lies {
-	huge := uint64(1) << (40 + s.random.IntN(20))
+	huge := uint64(1) << (40 + s.random.IntN(20)) // an index or version that no log reaches
 	answer := func(_ *cluster.Query, answer *cluster.Answer) {
 		answer.Result = cluster.AppendResults(nil, []dems.Result{{Code: dems.EventFull}})
 	}
@@ -236,29 +244,30 @@ func (s *simulation) lie(n *fakeNode) lies {
 		{answer: func(_ *cluster.Query, answer *cluster.Answer) { answer.Version += huge }},
 		{answer: func(_ *cluster.Query, answer *cluster.Answer) { answer.Version = 0 }},
 		{query: func(reply *cluster.QueryReply) { reply.Answers = nil }},
-		{propose: loseAnswer},
-		{propose: hangAfter},
-		{propose: claims["refuses"]},
-		{propose: claims["breaks"]},
-		{propose: claims["pretends"]},
+		{propose: commitAndDisconnect},
+		{propose: commitAndHang},
+		{propose: proposalFaults["refuses"]},
+		{propose: proposalFaults["breaks"]},
+		{propose: proposalFaults["pretends"]},
 		{noVotes: true, noResults: true},
 		{status: claimToLead(n.id)},
 		{status: func(status *cluster.NodeStatus) { status.Configuration, status.Members = huge, status.Members[:1] }},
 		{forward: relayFaults["refuses"]},
 		{forward: relayFaults["hangs"]},
 		{forward: relayFaults["pretends"]},
+		// It relays the entry, but claims that it has not.
 		{forward: func(ctx context.Context, entry []byte) (batchReply, error) {
-			_, _ = (&fakeReplica{s.w, n.address}).forward(ctx, entry)
+			_, _ = (&fakeReplica{s.fake, n.address}).forward(ctx, entry)
 			return batchReply{}, &cluster.ReplicaError{Kind: cluster.NotApplied}
 		}},
-		{propose: claims["hangs"], status: claimToLead(n.id)},
+		{propose: proposalFaults["hangs"], status: claimToLead(n.id)},
 	}
 	return all[s.random.IntN(len(all))]
 }
 
 // check compares the clients' answers with the log.
 func (s *simulation) check() {
-	for _, n := range s.w.nodes { // correct nodes are not reported
+	for _, n := range s.fake.nodes { // correct nodes are not reported
 		for _, report := range n.reports {
 			if !s.liars[report.Node] {
 				s.t.Errorf("report about a correct node: %+v", report)
@@ -266,12 +275,12 @@ func (s *simulation) check() {
 		}
 	}
 	answers, applied := s.replay()
-	slices.SortFunc(s.history, func(a, b *simulated) int { return int(a.settled - b.settled) })
+	slices.SortFunc(s.history, func(a, b *simulatedRequest) int { return int(a.returned - b.returned) })
 	for i, op := range s.history {
 		floor := 0 // the highest index of any request that returned before op began
 		for _, earlier := range s.history[:i] {
-			if earlier.settled < op.invoked {
-				floor = max(floor, earlier.point)
+			if earlier.returned < op.invoked {
+				floor = max(floor, earlier.effectIndex)
 			}
 		}
 		switch {
@@ -307,7 +316,7 @@ func (s *simulation) replay() (answers map[string][]effect, applied map[int64][]
 		}
 	}
 	seen := map[[2]uint64]bool{}
-	for i, data := range s.w.log {
+	for i, data := range s.fake.log {
 		if _, err := machine.Apply(uint64(i+1), data); err != nil {
 			s.t.Fatal(err)
 		}
@@ -340,25 +349,26 @@ func (s *simulation) replay() (answers map[string][]effect, applied map[int64][]
 
 // checkWrite checks that a command was applied once, after every command that had ended before it
 // began, and that the answer was its result.
-func (s *simulation) checkWrite(op *simulated, floor int, effects []effect) {
+func (s *simulation) checkWrite(op *simulatedRequest, floor int, effects []effect) {
 	if op.err != nil {
-		excused := s.forgets && op.command.Key == "" && dems.CodeOf(op.err) == dems.Indeterminate && len(effects) <= 1
+		// Without a key, a write cannot be retried after its session is lost, so its outcome may stay unknown.
+		excused := s.forgetsSessions && op.command.Key == "" && dems.CodeOf(op.err) == dems.Indeterminate && len(effects) <= 1
 		if !excused {
 			s.t.Errorf("%s %q: %v; effects %v", op.command.Op, op.command.Key, op.err, effects)
 		}
 		return
 	}
-	if s.forgets && op.command.Key != "" && len(effects) > 0 { // the key protects it if the session is lost
-		op.point = effects[0].index
+	if s.forgetsSessions && op.command.Key != "" && len(effects) > 0 { // the key protects it if the session is lost
+		op.effectIndex = effects[0].index
 		return
 	}
 	if len(effects) != 1 {
 		s.t.Errorf("%+v had %d effects", op.command, len(effects))
 		return
 	}
-	op.point = effects[0].index
-	if op.point <= floor || op.point > op.known {
-		s.t.Errorf("%s took effect at %d, not between %d and %d", op.command.Op, op.point, floor, op.known)
+	op.effectIndex = effects[0].index
+	if op.effectIndex <= floor || op.effectIndex > op.logLength {
+		s.t.Errorf("%s took effect at %d, not between %d and %d", op.command.Op, op.effectIndex, floor, op.logLength)
 	}
 	if got := cluster.AppendResult(nil, &op.reply.Result); !bytes.Equal(got, effects[0].result) {
 		s.t.Errorf("%+v: answered %+v, the log says otherwise", op.command, op.reply.Result)
@@ -367,22 +377,22 @@ func (s *simulation) checkWrite(op *simulated, floor int, effects []effect) {
 
 // checkRead checks that the answer was right at some moment during the request, after everything
 // that had ended before it began.
-func (s *simulation) checkRead(op *simulated, floor int, changes []effect) {
+func (s *simulation) checkRead(op *simulatedRequest, floor int, changes []effect) {
 	if op.err != nil {
 		s.t.Errorf("%s: %v", op.command.Op, op.err)
 		return
 	}
-	op.reply.Result.Sequence = 0
+	op.reply.Result.Sequence = 0 // the replayed answers have none
 	got := cluster.AppendResults(nil, []dems.Result{op.reply.Result})
 	for i, change := range changes {
-		end := op.known
+		end := op.logLength
 		if i+1 < len(changes) {
 			end = min(end, changes[i+1].index-1)
 		}
-		if point := max(floor, change.index); point <= end && bytes.Equal(got, change.result) {
-			op.point = point
+		if effectIndex := max(floor, change.index); effectIndex <= end && bytes.Equal(got, change.result) {
+			op.effectIndex = effectIndex
 			return
 		}
 	}
-	s.t.Errorf("%+v: answered %+v, which was not so between %d and %d", op.command, op.reply.Result, floor, op.known)
+	s.t.Errorf("%+v: answered %+v, which was not so between %d and %d", op.command, op.reply.Result, floor, op.logLength)
 }

@@ -20,6 +20,12 @@ func (c *Core) Standing() Standing {
 	return Standing{Level: view.Level(), InTouch: view.IsInTouch()}
 }
 
+// ClusterID returns the cluster's ID, and whether a majority has reported one. It contacts no node.
+func (c *Core) ClusterID() (cluster.ID, bool) {
+	topology := c.members.View().Configuration.Topology
+	return topology.Cluster, topology.HasID()
+}
+
 // LogIndex estimates the index of the newest log entry, including those of other front ends, without asking any node.
 // It relies on the leader's last status, which no majority has confirmed.
 func (c *Core) LogIndex() uint64 {

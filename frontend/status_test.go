@@ -17,18 +17,18 @@ import (
 )
 
 func TestStatus(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
-		h.w.elect(h.node(2))
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.elect(h.node(2))
 		status := h.core.Status(context.Background())
 		if status.Leader != "n2" || status.Term != 2 || len(status.Nodes) != 3 {
 			t.Fatalf("got %+v", status)
 		}
 		for i, node := range status.Nodes {
 			want := cluster.NodeView{
-				ID: h.w.nodes[i].id, Incarnation: 1, State: "healthy", Suffrage: cluster.Voter,
-				Applied: uint64(h.w.length()),
-				Digest:  h.w.nodes[i].machine.Digest(), MaxLevel: cluster.Level1, Address: h.w.nodes[i].address,
+				ID: h.fake.nodes[i].id, Incarnation: 1, State: "healthy", Suffrage: cluster.Voter,
+				Applied: uint64(h.fake.logLength()),
+				Digest:  h.fake.nodes[i].machine.Digest(), MaxLevel: cluster.Level1, Address: h.fake.nodes[i].address,
 			}
 			equal(t, want, node)
 		}
@@ -36,13 +36,15 @@ func TestStatus(t *testing.T) {
 }
 
 func TestStatusOfUnhealthyNodes(t *testing.T) {
-	ready(t, 5, func(h *harness) {
-		applied := uint64(h.w.length())
-		time.Sleep(2 * members.PollInterval)
-		h.w.set(h.node(2), dead)
-		h.w.set(h.node(3), hanging)
-		h.w.change(func() { h.node(4).unready = true })
-		h.w.setLies(h.node(5), lies{status: func(s *cluster.NodeStatus) {
+	withReadyFrontEnd(t, 5, func(h *harness) {
+		applied := uint64(h.fake.logLength())
+		waitForPolls()
+		h.fake.setReach(h.node(2), dead)
+		h.fake.setReach(h.node(3), hanging)
+		h.fake.change(func() { h.node(4).unready = true })
+		h.fake.setLies(h.node(5), lies{status: func(s *cluster.NodeStatus) {
+			// n5 claims to lead, to be far ahead, and to be no voter. One node's word changes none of that for the
+			// cluster.
 			s.Leader, s.Term, s.Applied, s.Configuration = "n5", 1<<60, 1<<60, 1<<60
 			s.Members[4].Suffrage = cluster.None
 		}})
@@ -56,10 +58,10 @@ func TestStatusOfUnhealthyNodes(t *testing.T) {
 		}
 		for i, want := range []cluster.NodeState{"healthy", "down", "down", "down", "healthy"} {
 			node := status.Nodes[i]
-			if node.State != want || node.Suffrage != cluster.Voter || node.ID != h.w.nodes[i].id {
+			if node.State != want || node.Suffrage != cluster.Voter || node.ID != h.fake.nodes[i].id {
 				t.Errorf("got %+v, want it %s", node, want)
 			}
-			if i < 4 && node.Applied != applied {
+			if i < 4 && node.Applied != applied { // all but the liar n5
 				t.Errorf("%s last said that it applied %d, not %d", node.ID, applied, node.Applied)
 			}
 		}
@@ -67,11 +69,12 @@ func TestStatusOfUnhealthyNodes(t *testing.T) {
 }
 
 func TestStatusOfNonvoters(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.w.change(func() { h.w.addMember(h.w.addNode(), cluster.Nonvoter) })
-		time.Sleep(2 * members.PollInterval)
-		h.w.change(func() { h.w.members = h.w.members[1:]; h.w.configuration = 50; h.w.leader = h.node(2) })
-		time.Sleep(2 * members.PollInterval)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.fake.change(func() { h.fake.addMember(h.fake.addNode(), cluster.Nonvoter) })
+		waitForPolls()
+		// A later configuration (any higher index will do) removes n1.
+		h.fake.change(func() { h.fake.members = h.fake.members[1:]; h.fake.configuration = 50; h.fake.leader = h.node(2) })
+		waitForPolls()
 		var got []string
 		for _, node := range h.core.Status(context.Background()).Nodes {
 			got = append(got, fmt.Sprint(node.ID, " ", node.Suffrage))
@@ -80,8 +83,8 @@ func TestStatusOfNonvoters(t *testing.T) {
 	})
 }
 
-// failed returns the names of the checks that fail.
-func (h *harness) failed() string {
+// failedChecks returns the names of the checks that fail.
+func (h *harness) failedChecks() string {
 	var names []string
 	for _, check := range h.core.Checks(context.Background()) {
 		if check.Err != nil {
@@ -91,22 +94,23 @@ func (h *harness) failed() string {
 	return strings.Join(names, " ")
 }
 
+// The readiness checks pass one after another as the cluster comes up. Each string lists those that fail.
 func TestChecks(t *testing.T) {
 	withoutFrontEnd(t, func(h *harness) {
-		h.eachNode(func(n *fakeNode) { h.w.set(n, dead) })
+		h.eachNode(func(n *fakeNode) { h.fake.setReach(n, dead) })
 		h.core = h.start("fe1")
-		equal(t, "majority leader session cities", h.failed())
-		h.w.suspendLeadership() // first, or the front end may open its session in between
-		h.eachNode(func(n *fakeNode) { h.w.set(n, up) })
-		time.Sleep(2 * members.PollInterval)
-		equal(t, "leader session", h.failed())
-		h.w.elect(h.node(1))
+		equal(t, "majority leader session cities", h.failedChecks())
+		h.fake.suspendLeadership() // first, or the front end may open its session in between
+		h.eachNode(func(n *fakeNode) { h.fake.setReach(n, up) })
+		waitForPolls()
+		equal(t, "leader session", h.failedChecks())
+		h.fake.elect(h.node(1))
 		h.awaitReady(h.core)
-		equal(t, "", h.failed())
-		h.w.set(h.node(2), hanging)
-		equal(t, "", h.failed())
-		h.w.change(func() { h.node(1).unready, h.node(1).lagging = true, true })
-		equal(t, "majority", h.failed())
+		equal(t, "", h.failedChecks())
+		h.fake.setReach(h.node(2), hanging)
+		equal(t, "", h.failedChecks())
+		h.fake.change(func() { h.node(1).unready, h.node(1).lagging = true, true })
+		equal(t, "majority", h.failedChecks())
 	})
 }
 
@@ -114,7 +118,7 @@ func TestChecks(t *testing.T) {
 func withoutFrontEnd(t *testing.T, body func(h *harness)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		h := &harness{t: t, w: newFakeCluster(t, 3)}
+		h := &harness{t: t, fake: newFakeCluster(t, 3)}
 		defer h.stop()
 		body(h)
 	})
@@ -124,8 +128,8 @@ func withoutFrontEnd(t *testing.T, body func(h *harness)) {
 // Prometheus does not see an increase from nothing to 1.
 func TestMetricsAreRegistered(t *testing.T) {
 	registry := prometheus.NewRegistry()
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(1, 5), 0)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
 		families, err := registry.Gather()
 		if err != nil {
 			t.Fatal(err)
@@ -138,7 +142,9 @@ func TestMetricsAreRegistered(t *testing.T) {
 				family.Metric[0].GetHistogram().GetSampleCount() != 1 {
 				t.Errorf("%s: %v", name, family.Metric)
 			}
-			// A metric has one series, one for each node or kind of report, or one for each node and code.
+			// The number of series follows from the number of labels. Without a label there is one. With one label,
+			// there is one for each of the three nodes or kinds of report. With two, there is one for each node and
+			// problem code.
 			byLabels := []int{1, 3, 3 * len(cluster.ProblemCodes())}
 			if family.GetName() == "dems_frontend_server_problem" {
 				byLabels[1] = len(trouble.ServerCodes())
@@ -147,57 +153,58 @@ func TestMetricsAreRegistered(t *testing.T) {
 				t.Errorf("%s: %v", family.GetName(), family.Metric)
 			}
 		}
-		if len(families) != 22 { // three of them under their former names, too
+		if len(families) != 22 { // all of the core's metrics, including three old names; update it when you add one
 			t.Errorf("%d metrics", len(families))
 		}
 	}, func(c *Config) { c.Metrics = registry })
 }
 
-// While a majority is nearly out of disk space, nothing can be added, but all other requests work. The claim of one
-// node changes nothing.
+// While a majority is nearly out of disk space, nothing can be added, but all other requests work. If there is not even
+// room for the city logs, only writes that remove something work. The claim of one node changes nothing.
 func TestNearlyFullNodes(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		full := lies{status: func(status *cluster.NodeStatus) { status.Short = "disk" }}
-		logs := lies{status: func(status *cluster.NodeStatus) { status.Short = cluster.LogDisk }}
-		h.must(addEvent(1, 5), 0)
-		h.must(book(1, 1), 0)
-		h.w.setLies(h.node(3), full)
-		time.Sleep(2 * members.PollInterval)
-		h.must(book(2, 1), 0)
-		h.w.setLies(h.node(2), full)
-		time.Sleep(2 * members.PollInterval)
-		h.fails(book(3, 1), dems.Unavailable, 0)
-		h.fails(addEvent(2, 5), dems.Unavailable, 0)
-		h.wantView(h.must(addEvent(1, 6), 0), 6, 2)
-		h.must(getEvent(1), 0)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		nearlyFull := lies{status: func(status *cluster.NodeStatus) { status.Short = "disk" }}
+		noRoomForLogs := lies{status: func(status *cluster.NodeStatus) { status.Short = cluster.LogDisk }}
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.mustSucceed(book(1, 1), immediately)
+		h.fake.setLies(h.node(3), nearlyFull)
+		waitForPolls()
+		h.mustSucceed(book(2, 1), immediately)
+		h.fake.setLies(h.node(2), nearlyFull)
+		waitForPolls()
+		h.mustFail(book(3, 1), dems.Unavailable, immediately)
+		h.mustFail(addEvent(2, 5), dems.Unavailable, immediately)
+		h.wantEvent(h.mustSucceed(addEvent(1, 6), immediately), seatCount{capacity: 6, booked: 2}) // an update adds nothing
+		h.mustSucceed(getEvent(1), immediately)
 		cancellation := book(1, 1)
 		cancellation.Op = dems.CancelEvent
-		h.must(cancellation, 0)
+		h.mustSucceed(cancellation, immediately)
+		// The second cancellation removes nothing. It reaches the nodes only while they have room to log its rejection.
 		cancelAgain := func() {
 			if reply, err := h.do(cancellation); reply.Result.Code != dems.NotBooked {
 				t.Errorf("%+v, %v", reply, err)
 			}
 		}
 		cancelAgain()
-		h.w.setLies(h.node(3), logs)
-		time.Sleep(2 * members.PollInterval)
+		h.fake.setLies(h.node(3), noRoomForLogs)
+		waitForPolls()
 		cancelAgain()
-		h.w.setLies(h.node(2), logs)
-		time.Sleep(2 * members.PollInterval)
-		ordered := h.w.length()
-		h.fails(cancellation, dems.Unavailable, 0)
-		h.fails(addEvent(1, 7), dems.Unavailable, 0)
+		h.fake.setLies(h.node(2), noRoomForLogs)
+		waitForPolls()
+		entries := h.fake.logLength()
+		h.mustFail(cancellation, dems.Unavailable, immediately)
+		h.mustFail(addEvent(1, 7), dems.Unavailable, immediately)
 		removal := dems.Command{Op: dems.RemoveEvent, Time: time.Now().UTC(), By: manager, Event: testEvent(1), Bookings: dems.Refuse}
-		h.fails(removal, dems.Unavailable, 0)
-		if now := h.w.length(); now != ordered {
-			t.Errorf("%d entries were ordered", now-ordered)
+		h.mustFail(removal, dems.Unavailable, immediately) // it would remove nothing, because customer 2 is still booked
+		if now := h.fake.logLength(); now != entries {
+			t.Errorf("%d entries were added to the log", now-entries)
 		}
 		cancellation.By, cancellation.Customer = testCustomer(2), testCustomer(2)
-		h.must(cancellation, 0)
-		h.must(removal, 0)
-		h.w.setLies(h.node(3), lies{})
-		time.Sleep(2 * members.PollInterval)
-		h.must(addEvent(1, 5), 0)
-		h.must(book(3, 1), 0)
+		h.mustSucceed(cancellation, immediately)
+		h.mustSucceed(removal, immediately)
+		h.fake.setLies(h.node(3), lies{})
+		waitForPolls()
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.mustSucceed(book(3, 1), immediately)
 	})
 }

@@ -15,31 +15,37 @@ import (
 	"dems/frontend/internal/writes"
 )
 
+// A suspicion is a front end's message to the other voters that the leader does not respond in time. They then check the
+// leader themselves, and elect another one.
+
+// electionTime is how long the fake nodes take from a suspicion to a new leader.
+const electionTime = 20 * time.Millisecond
+
 // actOnSuspicions makes the fake nodes act on suspicions. If the leader has really failed, the first node that is told
 // becomes the leader after a delay, which stands for the probe and the election.
 func (h *harness) actOnSuspicions(takes time.Duration) {
-	h.w.change(func() {
-		electing := uint64(0)
-		h.w.suspected = func(n *fakeNode, suspicion cluster.Suspicion) {
-			idle := h.w.leader == nil || h.w.leader.reach != up || h.w.leader.lies.propose != nil
-			if suspicion.Term != h.w.term || electing == h.w.term || !idle {
+	h.fake.change(func() {
+		electing := uint64(0) // the term whose leader is already being replaced
+		h.fake.suspected = func(n *fakeNode, suspicion cluster.Suspicion) {
+			hasFailed := h.fake.leader == nil || h.fake.leader.reach != up || h.fake.leader.lies.propose != nil
+			if suspicion.Term != h.fake.term || electing == h.fake.term || !hasFailed {
 				return
 			}
-			electing = h.w.term
-			time.AfterFunc(takes, func() { h.w.elect(n) })
+			electing = h.fake.term
+			time.AfterFunc(takes, func() { h.fake.elect(n) })
 		}
 	})
 }
 
-// The goal is a median of at most 150 ms from the death of the leader to the next acknowledged
-// write. Here, nodes elect a leader 20 ms after a suspicion, messages take up to 2 ms, and 8
-// clients write all the time. No request fails.
+// The goal for a real cluster is a median of at most 150 ms from the death of the leader to the next acknowledged
+// write. Fake nodes need no time to work, so here the median has to be within 100 ms, and every pause within 150.
+// Messages take up to 2 ms, and 8 clients write all the time. No request fails.
 func TestLeaderDiesUnderLoad(t *testing.T) {
-	for name, into := range map[string]reach{"killed": dead, "stopped": hanging, "cut off": cut} {
+	for name, failure := range map[string]reach{"killed": dead, "stopped": hanging, "cut off": disconnected} {
 		t.Run(name, func(t *testing.T) {
 			var pauses []time.Duration
 			for seed := range uint64(5) {
-				synctest.Test(t, func(t *testing.T) { pauses = append(pauses, writePause(t, seed, into)) })
+				synctest.Test(t, func(t *testing.T) { pauses = append(pauses, writePause(t, seed, failure)) })
 			}
 			slices.Sort(pauses)
 			t.Logf("pauses: %v", pauses)
@@ -52,13 +58,13 @@ func TestLeaderDiesUnderLoad(t *testing.T) {
 }
 
 // writePause returns the longest time without an acknowledged write around the leader's death.
-func writePause(t *testing.T, seed uint64, into reach) time.Duration {
-	h := &harness{t: t, w: newFakeCluster(t, 3)}
+func writePause(t *testing.T, seed uint64, failure reach) time.Duration {
+	h := &harness{t: t, fake: newFakeCluster(t, 3)}
 	defer h.stop()
-	h.w.delayBy(rand.New(rand.NewPCG(seed, 1)), 2*time.Millisecond)
+	h.fake.delayBy(rand.New(rand.NewPCG(seed, 1)), 2*time.Millisecond)
 	h.core = h.start("fe1")
 	h.awaitReady(h.core)
-	h.actOnSuspicions(20 * time.Millisecond)
+	h.actOnSuspicions(electionTime)
 	ctx, stop := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
 	var mu sync.Mutex
@@ -67,7 +73,7 @@ func writePause(t *testing.T, seed uint64, into reach) time.Duration {
 	for client := range 8 {
 		clients.Go(func() {
 			for i := 0; ctx.Err() == nil; i++ {
-				h.must(addEvent(client*25+i%25, 5), time.Second)
+				h.mustSucceed(addEvent(client*25+i%25, 5), time.Second) // each client has 25 events of its own
 				mu.Lock()
 				if now := time.Now(); !last.IsZero() {
 					longest = max(longest, now.Sub(last))
@@ -77,12 +83,12 @@ func writePause(t *testing.T, seed uint64, into reach) time.Duration {
 			}
 		})
 	}
-	time.Sleep(200*time.Millisecond + time.Duration(seed)*777*time.Microsecond)
-	h.w.set(h.node(1), into)
-	time.Sleep(300 * time.Millisecond)
+	time.Sleep(200*time.Millisecond + time.Duration(seed)*777*time.Microsecond) // each seed hits a batch at another stage
+	h.fake.setReach(h.node(1), failure)
+	time.Sleep(300 * time.Millisecond) // twice the longest pause that is allowed
 	stop()
 	clients.Wait()
-	if suspicions := counterValue(t, h.core.metrics.Suspicions); suspicions < 1 || suspicions > 2 {
+	if suspicions := counterValue(t, h.core.metrics.Suspicions); suspicions < 1 || suspicions > 2 { // it may be repeated once
 		t.Errorf("%d suspicions", suspicions)
 	}
 	return longest
@@ -92,13 +98,13 @@ func writePause(t *testing.T, seed uint64, into reach) time.Duration {
 func TestLeaderIgnoresProposals(t *testing.T) {
 	for _, name := range []string{"hangs", "breaks"} {
 		t.Run(name, func(t *testing.T) {
-			ready(t, 3, func(h *harness) {
-				h.actOnSuspicions(20 * time.Millisecond)
-				h.must(addEvent(1, 5), 0)
-				h.w.setLies(h.node(1), lies{propose: claims[name]})
-				h.wantView(h.must(addEvent(2, 5), writes.FirstDeadline+40*time.Millisecond), 5, 0)
-				h.wantApplied(addEvent(2, 5), 1)
-				h.wantView(h.must(addEvent(3, 5), 0), 5, 0)
+			withReadyFrontEnd(t, 3, func(h *harness) {
+				h.actOnSuspicions(electionTime)
+				h.mustSucceed(addEvent(1, 5), immediately)
+				h.fake.setLies(h.node(1), lies{propose: proposalFaults[name]})
+				h.wantEvent(h.mustSucceed(addEvent(2, 5), writes.FirstDeadline+2*electionTime), seatCount{capacity: 5})
+				h.wantTimesExecuted(addEvent(2, 5), 1)
+				h.wantEvent(h.mustSucceed(addEvent(3, 5), immediately), seatCount{capacity: 5})
 			})
 		})
 	}
@@ -107,67 +113,71 @@ func TestLeaderIgnoresProposals(t *testing.T) {
 // The leader is cut off from the other nodes after it has committed a batch. It answers, but they
 // do not vote.
 func TestLeaderAnswersAndNobodyVotes(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		const takes, message = 20 * time.Millisecond, time.Millisecond
-		h.w.change(func() { h.w.delay = func() time.Duration { return message } })
-		h.must(addEvent(1, 5), 10*message)
-		h.w.setLagging(h.node(2), true)
-		h.w.setLagging(h.node(3), true)
+	withoutFrontEnd(t, func(h *harness) {
+		const message = time.Millisecond // how long each takes; the time limits allow for a generous number of them
+		h.fake.delay = func() time.Duration { return message }
+		h.core = h.start("fe1")
+		h.awaitReady(h.core)
+		h.mustSucceed(addEvent(1, 5), 10*message)
+		h.fake.setLagging(h.node(2), true)
+		h.fake.setLagging(h.node(3), true)
 		var once sync.Once
-		h.w.change(func() {
-			h.w.suspected = func(*fakeNode, cluster.Suspicion) {
+		h.fake.change(func() {
+			h.fake.suspected = func(*fakeNode, cluster.Suspicion) {
 				once.Do(func() {
-					time.AfterFunc(takes, func() {
-						h.w.elect(h.node(2))
-						h.w.setLagging(h.node(2), false)
-						h.w.setLagging(h.node(3), false)
+					time.AfterFunc(electionTime, func() {
+						h.fake.elect(h.node(2))
+						h.fake.setLagging(h.node(2), false)
+						h.fake.setLagging(h.node(3), false)
 					})
 				})
 			}
 		})
-		h.wantView(h.must(addEvent(2, 5), 4*writes.MinDeadline+takes+20*message), 5, 0)
-		h.wantApplied(addEvent(2, 5), 1)
-		h.wantView(h.must(addEvent(3, 5), 20*message), 5, 0)
+		// The front end waits four times as long for votes as for the leader's reply, before it suspects the leader.
+		h.wantEvent(h.mustSucceed(addEvent(2, 5), 4*writes.MinDeadline+electionTime+20*message), seatCount{capacity: 5})
+		h.wantTimesExecuted(addEvent(2, 5), 1)
+		h.wantEvent(h.mustSucceed(addEvent(3, 5), 20*message), seatCount{capacity: 5})
 	})
 }
 
 // The leader is killed, and restarts before its peers notice.
 func TestLeaderRestartsAtOnce(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.actOnSuspicions(20 * time.Millisecond)
-		h.must(addEvent(1, 5), 0)
-		h.w.suspendLeadership()
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.actOnSuspicions(electionTime)
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.suspendLeadership()
 		for number := 2; number <= 3; number++ {
-			h.w.setLies(h.node(number), lies{status: func(status *cluster.NodeStatus) {
+			h.fake.setLies(h.node(number), lies{status: func(status *cluster.NodeStatus) {
 				if status.Leader == "" {
 					status.Leader = "n1"
 				}
 			}})
 		}
-		h.wantView(h.must(addEvent(2, 5), 40*time.Millisecond), 5, 0)
-		h.wantApplied(addEvent(2, 5), 1)
+		h.wantEvent(h.mustSucceed(addEvent(2, 5), 2*electionTime), seatCount{capacity: 5})
+		h.wantTimesExecuted(addEvent(2, 5), 1)
 	})
 }
 
 // All other voters get a suspicion, with the term, but at most one every writes.SuspicionPause.
 func TestVotersGetSuspicions(t *testing.T) {
-	ready(t, 5, func(h *harness) {
-		h.w.change(func() { h.w.members[4].Suffrage = cluster.Nonvoter; h.w.configuration++ })
-		h.w.elect(h.node(2))
-		time.Sleep(2 * members.PollInterval)
-		h.must(addEvent(1, 5), 0)
-		h.w.set(h.node(2), hanging)
+	withReadyFrontEnd(t, 5, func(h *harness) {
+		h.fake.change(func() { h.fake.members[4].Suffrage = cluster.Nonvoter; h.fake.configuration++ })
+		h.fake.elect(h.node(2))
+		waitForPolls()
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.setReach(h.node(2), hanging)
 		started := time.Now()
-		result := h.background(addEvent(2, 5))
+		result := h.doInBackground(addEvent(2, 5))
+		// Time for four suspicions: the first after FirstDeadline, and another after each pause.
 		time.Sleep(writes.FirstDeadline + 3*writes.SuspicionPause + time.Millisecond)
-		h.w.retire(h.node(2), dead)
-		h.w.elect(h.node(3))
-		h.await(result, time.Since(started)+20*time.Millisecond)
-		h.w.mu.Lock()
-		defer h.w.mu.Unlock()
-		for i, n := range h.w.nodes {
+		h.fake.failLeader(h.node(2), dead)
+		h.fake.elect(h.node(3))
+		h.awaitSuccess(result, time.Since(started)+20*time.Millisecond)
+		h.fake.mu.Lock()
+		defer h.fake.mu.Unlock()
+		for i, n := range h.fake.nodes {
 			var want []cluster.Suspicion
-			if i != 1 && i != 4 {
+			if i != 1 && i != 4 { // neither the leader n2 nor the nonvoter n5
 				want = slices.Repeat([]cluster.Suspicion{{Leader: "n2", Term: 2}}, 4)
 			}
 			equal(t, want, n.suspects)
@@ -177,22 +187,22 @@ func TestVotersGetSuspicions(t *testing.T) {
 
 // A leader that hangs is suspected again and again, but not too often.
 func TestSuspicionsAreLimited(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.w.set(h.node(1), hanging)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.fake.setReach(h.node(1), hanging)
 		var results []<-chan outcome
 		for i := range 8 {
-			results = append(results, h.background(addEvent(i, 5)))
+			results = append(results, h.doInBackground(addEvent(i, 5)))
 			time.Sleep(3 * time.Millisecond)
 		}
 		time.Sleep(time.Second)
-		h.w.mu.Lock()
-		if suspicions := len(h.node(2).suspects); suspicions < 10 || suspicions > 20 {
+		h.fake.mu.Lock()
+		if suspicions := len(h.node(2).suspects); suspicions < 10 || suspicions > 20 { // SuspicionPause allows 20 a second
 			t.Errorf("%d suspicions in a second", suspicions)
 		}
-		h.w.mu.Unlock()
-		h.w.elect(h.node(2))
+		h.fake.mu.Unlock()
+		h.fake.elect(h.node(2))
 		for _, result := range results {
-			h.await(result, 2*time.Second)
+			h.awaitSuccess(result, 2*time.Second)
 		}
 		before := len(h.node(3).suspects)
 		time.Sleep(time.Second)
@@ -204,19 +214,21 @@ func TestSuspicionsAreLimited(t *testing.T) {
 
 // A leader that answers is never suspected, slow as it may be, once its slowness is known.
 func TestSlowLeaderIsNotSuspected(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		slow := 10 * time.Millisecond
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		replyTime := 10 * time.Millisecond
 		var delay atomic.Int64
-		h.w.setLies(h.node(1), lies{propose: func(ctx context.Context, entry []byte, next proposal) (batchReply, error) {
+		h.fake.setLies(h.node(1), lies{propose: func(ctx context.Context, entry []byte, next proposal) (batchReply, error) {
 			time.Sleep(time.Duration(delay.Load()))
 			return next(ctx, entry)
 		}})
+		// The leader gets 10% slower with each write, and its deadline is twice its slowest recent reply, up to
+		// MaxDeadline.
 		for i := range 60 {
-			delay.Store(int64(slow))
-			h.must(addEvent(i, 5), slow)
-			slow += slow / 10
-			if slow > writes.MaxDeadline-time.Millisecond {
-				slow = writes.MaxDeadline - time.Millisecond
+			delay.Store(int64(replyTime))
+			h.mustSucceed(addEvent(i, 5), replyTime)
+			replyTime += replyTime / 10
+			if replyTime > writes.MaxDeadline-time.Millisecond {
+				replyTime = writes.MaxDeadline - time.Millisecond
 			}
 		}
 		if suspicions := counterValue(t, h.core.metrics.Suspicions); suspicions != 0 {
@@ -227,35 +239,35 @@ func TestSlowLeaderIsNotSuspected(t *testing.T) {
 
 // After a suspicion, the nodes are polled often until there is another leader.
 func TestPollsAreFastAfterASuspicion(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		asked := func(during func()) int {
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		pollsDuring := func(during func()) int {
 			before := h.node(3).statuses.Load()
 			during()
 			return int(h.node(3).statuses.Load() - before)
 		}
-		if calm := asked(func() { time.Sleep(10 * members.PollInterval) }); calm > 12 {
-			t.Errorf("%d polls in 10 seconds of calm", calm)
+		if polls := pollsDuring(func() { time.Sleep(10 * members.PollInterval) }); polls > 12 { // 10, with a margin
+			t.Errorf("%d polls in 10 seconds with a leader", polls)
 		}
-		h.w.set(h.node(1), hanging)
-		result := h.background(addEvent(1, 5))
-		if worried := asked(func() { time.Sleep(500 * time.Millisecond) }); worried < 50 {
-			t.Errorf("%d polls in half a second without a leader", worried)
+		h.fake.setReach(h.node(1), hanging)
+		result := h.doInBackground(addEvent(1, 5))
+		if polls := pollsDuring(func() { time.Sleep(500 * time.Millisecond) }); polls < 50 { // PollPause allows 100
+			t.Errorf("%d polls in half a second without a leader", polls)
 		}
-		h.w.elect(h.node(2))
-		h.await(result, 600*time.Millisecond)
-		if calm := asked(func() { time.Sleep(10 * members.PollInterval) }); calm > 25 {
-			t.Errorf("%d polls in 10 seconds of calm afterwards", calm)
+		h.fake.elect(h.node(2))
+		h.awaitSuccess(result, 600*time.Millisecond)
+		if polls := pollsDuring(func() { time.Sleep(10 * members.PollInterval) }); polls > 25 { // 10, and the last fast ones
+			t.Errorf("%d polls in 10 seconds with a leader afterwards", polls)
 		}
 	})
 }
 
 // A front end can open its session although the leader that all nodes name does not answer.
 func TestSessionOpensAfterASuspicion(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.actOnSuspicions(20 * time.Millisecond)
-		h.w.setLies(h.node(1), lies{propose: claims["hangs"]})
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.actOnSuspicions(electionTime)
+		h.fake.setLies(h.node(1), lies{propose: proposalFaults["hangs"]})
 		second := h.start("fe2")
-		h.wantView(h.mustAt(second, addEvent(1, 5), writes.FirstDeadline+100*time.Millisecond), 5, 0)
+		h.wantEvent(h.mustSucceedAt(second, addEvent(1, 5), writes.FirstDeadline+100*time.Millisecond), seatCount{capacity: 5})
 		if len(h.node(2).suspects) == 0 {
 			t.Error("n2 got no suspicion")
 		}

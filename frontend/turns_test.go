@@ -9,26 +9,27 @@ import (
 	"dems/cluster"
 )
 
-// A node that was lagging sends many votes at once, and takes a moment to provide the results for the wrong ones.
+// A node that was lagging sends many votes at once. The front end fetches the results behind each wrong vote, which
+// takes a moment. A right vote needs no fetch, but must not be counted ahead of the wrong ones before it.
 func TestVotesOfALaggingNodeCountInOrder(t *testing.T) {
 	for _, test := range []struct {
 		votes   string // w: wrong, r: right
-		strikes int
+		strikes int    // the wrong votes since the last right one
 		state   cluster.NodeState
 	}{
-		{"wwr", 0, cluster.Healthy},
-		{"wrww", 2, cluster.Suspected},
-		{"wrwrwr", 0, cluster.Healthy},
+		{votes: "wwr", strikes: 0, state: cluster.Healthy},
+		{votes: "wrww", strikes: 2, state: cluster.Suspected},
+		{votes: "wrwrwr", strikes: 0, state: cluster.Healthy},
 	} {
 		t.Run(test.votes, func(t *testing.T) {
-			ready(t, 3, func(h *harness) {
-				h.w.setLagging(h.node(3), true)
+			withReadyFrontEnd(t, 3, func(h *harness) {
+				h.fake.setLagging(h.node(3), true)
 				for i := range test.votes {
-					h.must(addEvent(i, 5), 0)
+					h.mustSucceed(addEvent(i, 5), immediately)
 				}
 
 				votes := test.votes
-				h.w.setLies(h.node(3), lies{
+				h.fake.setLies(h.node(3), lies{
 					bytes: func(*cluster.BatchReply) { time.Sleep(time.Millisecond) },
 					results: func(_ int, result *dems.Result) {
 						if votes[0] == 'w' {
@@ -37,10 +38,10 @@ func TestVotesOfALaggingNodeCountInOrder(t *testing.T) {
 						votes = votes[1:]
 					},
 				})
-				h.w.setLagging(h.node(3), false)
-				time.Sleep(time.Second)
+				h.fake.setLagging(h.node(3), false)
+				time.Sleep(time.Second) // until all votes have been judged
 
-				h.wantStrikes(3, test.strikes, test.state)
+				h.wantStrikesAndState(h.node(3), test.strikes, test.state)
 				accuses := func(report cluster.Report) bool { return report.Kind == cluster.AccusationReport }
 				if slices.ContainsFunc(h.reports(), accuses) {
 					t.Error("the node is accused without three wrong answers in a row")

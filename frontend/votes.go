@@ -64,6 +64,9 @@ func (s *sampler) run(ctx context.Context, show func(Votes) error) error {
 		last = next
 		wait.For(ctx, writes.VoteTimeout) // gives the slowest node time to apply the batch
 		for _, votes := range s.votesOn(ctx, next) {
+			if votes.By == (dems.UserID{}) { // the front end has acted for itself, and the view shows requests of users
+				continue
+			}
 			if err := show(votes); err != nil {
 				return err
 			}

@@ -12,30 +12,31 @@ import (
 	"dems/frontend/internal/writes"
 )
 
-// A watcher gets four samples a second, and every wrong answer of a node.
+// A watcher, which is a caller of Core.Votes, gets the nodes' votes on four requests a second, and on every request
+// that a node has answered wrongly.
 func TestVotes(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.must(addEvent(0, 100), 0)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(0, 100), immediately)
 		if h.core.sampler.watch.Newest() != nil {
 			t.Error("a batch is kept although nobody watches")
 		}
-		ctx, leave := context.WithCancel(context.Background())
+		ctx, stopWatching := context.WithCancel(context.Background())
 		var shown []Votes
-		left := make(chan error, 1)
+		watchErr := make(chan error, 1)
 		go func() {
-			left <- h.core.Votes(ctx, func(votes Votes) error {
+			watchErr <- h.core.Votes(ctx, func(votes Votes) error {
 				shown = append(shown, votes)
 				return nil
 			})
 		}()
 		synctest.Wait()
 		for customer := range 20 { // in a second
-			h.must(book(customer, 0), 0)
+			h.mustSucceed(book(customer, 0), immediately)
 			time.Sleep(50 * time.Millisecond)
 		}
-		time.Sleep(samplePeriod + writes.VoteTimeout)
+		time.Sleep(samplePeriod + writes.VoteTimeout) // until the last sample has been sent
 		synctest.Wait()
-		if len(shown) < 3 || len(shown) > 5 {
+		if len(shown) < 3 || len(shown) > 5 { // four, give or take one
 			t.Errorf("%d samples in a second", len(shown))
 		}
 		for _, votes := range shown {
@@ -46,9 +47,9 @@ func TestVotes(t *testing.T) {
 		}
 
 		shown = nil
-		h.w.setLies(h.node(3), lies{results: func(_ int, result *dems.Result) { *result = dems.Result{Code: dems.EventFull} }})
-		for customer := range 5 { // at once
-			h.must(book(100+customer, 0), 0)
+		h.fake.setLies(h.node(3), lies{results: func(_ int, result *dems.Result) { *result = dems.Result{Code: dems.EventFull} }})
+		for customer := range 5 { // within one samplePeriod; customers from 100 on have not booked yet
+			h.mustSucceed(book(100+customer, 0), immediately)
 		}
 		time.Sleep(time.Second)
 		synctest.Wait()
@@ -62,8 +63,8 @@ func TestVotes(t *testing.T) {
 		if different != 5 || len(shown) != 5 {
 			t.Errorf("%d of %d are different, want 5: %+v", different, len(shown), shown)
 		}
-		leave()
-		if err := <-left; err != nil || h.core.sampler.watch.IsWatched() || h.core.sampler.watch.Newest() != nil {
+		stopWatching()
+		if err := <-watchErr; err != nil || h.core.sampler.watch.IsWatched() || h.core.sampler.watch.Newest() != nil {
 			t.Errorf("%v; after the last watcher has left, batches are kept", err)
 		}
 	})
@@ -71,21 +72,21 @@ func TestVotes(t *testing.T) {
 
 // Different states are shown. The stream ends when the watcher returns an error.
 func TestVotesOfDifferentStates(t *testing.T) {
-	ready(t, 3, func(h *harness) {
-		h.w.setLies(h.node(2), lies{vote: stateLie})
-		gone := errors.New("gone")
-		left := make(chan error, 1)
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.fake.setLies(h.node(2), lies{vote: stateLie})
+		errOfWatcher := errors.New("gone")
+		watchErr := make(chan error, 1)
 		go func() {
-			left <- h.core.Votes(context.Background(), func(votes Votes) error {
+			watchErr <- h.core.Votes(context.Background(), func(votes Votes) error {
 				if votes.Nodes["n2"].State == votes.Nodes["n1"].State || votes.Nodes["n2"].State == (cluster.Digest{}) {
 					t.Errorf("%+v", votes)
 				}
-				return gone
+				return errOfWatcher
 			})
 		}()
 		synctest.Wait()
-		h.must(addEvent(0, 1), 0)
-		if err := <-left; !errors.Is(err, gone) {
+		h.mustSucceed(addEvent(0, 1), immediately)
+		if err := <-watchErr; !errors.Is(err, errOfWatcher) {
 			t.Error(err)
 		}
 	})

@@ -14,7 +14,8 @@ import (
 	"dems/frontend/internal/writes"
 )
 
-// farTrip is the round trip to distant nodes.
+// farTrip is the round trip to distant nodes. With those, a front end has a window of up to writes.FarDepth batches in
+// flight, instead of one.
 const farTrip = 2 * writes.FarRoundTrip
 
 // route simulates the network between the front ends and distant nodes. It can delay proposals, so that others overtake
@@ -89,29 +90,30 @@ func (r routed) Propose(ctx context.Context, entry []byte) (batchReply, error) {
 	return r.Replica.Propose(ctx, entry)
 }
 
-// slowly runs body with a front end whose batches take farTrip, while its connections report roundTrip. The first event
-// has 100 seats.
-func slowly(t *testing.T, roundTrip time.Duration, body func(h *harness, r *route)) {
+// withSlowBatches runs body with a front end whose batches take farTrip, while its connections report roundTrip. The
+// first event has 100 seats.
+func withSlowBatches(t *testing.T, roundTrip time.Duration, body func(h *harness, r *route)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		h, r := &harness{t: t, w: newFakeCluster(t, 3)}, &route{roundTrip: roundTrip}
+		h, r := &harness{t: t, fake: newFakeCluster(t, 3)}, &route{roundTrip: roundTrip}
 		defer h.stop()
-		h.w.delay = func() time.Duration { return farTrip / 2 }
+		h.fake.delay = func() time.Duration { return farTrip / 2 }
 		h.core = h.start("fe1", r.option)
 		h.awaitReady(h.core)
 
+		// The nodes count as far only after the front end has seen long round trips for FarAfter.
 		for range 2 {
-			h.must(addEvent(1, 100), time.Second)
+			h.mustSucceed(addEvent(1, 100), time.Second)
 			time.Sleep(writes.FarAfter)
 		}
 		body(h, r)
 	})
 }
 
-// trickle sends commands with such long pauses that each can have a batch of its own.
-func (h *harness) trickle(commands ...dems.Command) (outcomes []<-chan outcome) {
+// sendWithPauses sends commands with such long pauses that each can have a batch of its own.
+func (h *harness) sendWithPauses(commands ...dems.Command) (outcomes []<-chan outcome) {
 	for _, command := range commands {
-		outcomes = append(outcomes, h.background(command))
+		outcomes = append(outcomes, h.doInBackground(command))
 		time.Sleep(farTrip)
 	}
 	return outcomes
@@ -125,26 +127,26 @@ func bookings(count int) (commands []dems.Command) {
 }
 
 func TestSlowBatchesOfNearNodesGoOneByOne(t *testing.T) {
-	slowly(t, writes.FarRoundTrip-1, func(h *harness, r *route) {
+	withSlowBatches(t, writes.FarRoundTrip-1, func(h *harness, r *route) {
 		release := r.holdNext()
-		outcomes := h.trickle(bookings(10)...)
+		outcomes := h.sendWithPauses(bookings(10)...)
 		equal(t, 1, r.batches())
 
 		release()
 		for _, got := range outcomes {
-			h.await(got, time.Second)
+			h.awaitSuccess(got, time.Second)
 		}
 	})
 }
 
-// overtake lets as many batches as possible overtake one that is delayed, and therefore proposed several times. It
-// returns how many were in flight, and whether the session was lost.
-func overtake(t *testing.T) (inFlight int, isLost bool) {
-	slowly(t, farTrip, func(h *harness, r *route) {
+// overtakeDelayedBatch lets as many batches as possible overtake one that is delayed, and therefore proposed several
+// times. It returns how many were in flight, and whether the session was lost.
+func overtakeDelayedBatch(t *testing.T) (inFlight int, isSessionLost bool) {
+	withSlowBatches(t, farTrip, func(h *harness, r *route) {
 		session, release := h.session(), r.holdNext()
-		commands := bookings(2 * cluster.MaxStoredBatches)
-		outcomes := h.trickle(commands...)
-		time.Sleep(2 * writes.LeaderTimeout)
+		commands := bookings(2 * cluster.MaxStoredBatches) // more batches than the nodes remember
+		outcomes := h.sendWithPauses(commands...)
+		time.Sleep(2 * writes.LeaderTimeout) // the delayed batch times out, and is proposed again
 		inFlight = r.batches()
 
 		release()
@@ -155,42 +157,42 @@ func overtake(t *testing.T) (inFlight int, isLost bool) {
 			}
 		}
 		synctest.Wait()
-		isLost = h.session() != session
-		if isLost {
+		isSessionLost = h.session() != session
+		if isSessionLost {
 			return
 		}
 
 		equal(t, 0, len(failures))
-		h.wantView(h.must(getEvent(1), time.Second), 100, uint32(len(commands)))
+		h.wantEvent(h.mustSucceed(getEvent(1), time.Second), seatCount{capacity: 100, booked: uint32(len(commands))})
 	})
-	return inFlight, isLost
+	return inFlight, isSessionLost
 }
 
 func TestOvertakenBatchStaysInTheWindow(t *testing.T) {
-	if inFlight, isLost := overtake(t); inFlight != writes.FarDepth || isLost {
-		t.Errorf("%d batches in flight; the session is lost: %t", inFlight, isLost)
+	if inFlight, isSessionLost := overtakeDelayedBatch(t); inFlight != writes.FarDepth || isSessionLost {
+		t.Errorf("%d batches in flight; the session is lost: %t", inFlight, isSessionLost)
 	}
 }
 
 // The leader applies the batches and its answers are lost. The next leader gets them again.
 func TestBatchesInFlightOutliveTheLeader(t *testing.T) {
-	slowly(t, farTrip, func(h *harness, _ *route) {
-		h.w.setLies(h.node(1), lies{propose: hangAfter, noVotes: true, noResults: true})
-		h.w.setLagging(h.node(2), true)
-		h.w.setLagging(h.node(3), true)
+	withSlowBatches(t, farTrip, func(h *harness, _ *route) {
+		h.fake.setLies(h.node(1), lies{propose: commitAndHang, noVotes: true, noResults: true})
+		h.fake.setLagging(h.node(2), true)
+		h.fake.setLagging(h.node(3), true)
 		commands := bookings(writes.FarDepth)
-		outcomes := h.trickle(commands...)
+		outcomes := h.sendWithPauses(commands...)
 
-		h.w.retire(h.node(1), dead)
-		h.w.elect(h.node(2))
-		time.Sleep(writes.LeaderTimeout / 2)
-		h.w.setLagging(h.node(2), false)
-		h.w.setLagging(h.node(3), false)
+		h.fake.failLeader(h.node(1), dead)
+		h.fake.elect(h.node(2))
+		time.Sleep(writes.LeaderTimeout / 2) // the batches are proposed to n2 before any node votes
+		h.fake.setLagging(h.node(2), false)
+		h.fake.setLagging(h.node(3), false)
 
 		for i, command := range commands {
-			h.await(outcomes[i], time.Second) // a second execution would be refused
-			if ordered, _ := h.applied(command); ordered < 2 {
-				t.Errorf("booking %d is in the log %d times", i, ordered)
+			h.awaitSuccess(outcomes[i], time.Second) // a second execution would be refused
+			if logged, _ := h.countInLog(command); logged < 2 {
+				t.Errorf("booking %d is in the log %d times", i, logged)
 			}
 		}
 	})
@@ -199,39 +201,39 @@ func TestBatchesInFlightOutliveTheLeader(t *testing.T) {
 // A client retries a request whose batch is delayed. The retry is executed first, and the original gets the stored
 // result.
 func TestKeyInTwoBatchesInFlight(t *testing.T) {
-	slowly(t, farTrip, func(h *harness, r *route) {
-		release, command := r.holdNext(), keyed(book(1, 1), "once")
-		outcomes := h.trickle(command, command)
+	withSlowBatches(t, farTrip, func(h *harness, r *route) {
+		release, command := r.holdNext(), withKey(book(1, 1), "once")
+		outcomes := h.sendWithPauses(command, command)
 		release()
 
-		original, repetition := h.await(outcomes[0], time.Second), h.await(outcomes[1], time.Second)
+		original, repetition := h.awaitSuccess(outcomes[0], time.Second), h.awaitSuccess(outcomes[1], time.Second)
 		equal(t, []bool{true, false}, []bool{original.Result.Replayed, repetition.Result.Replayed})
-		h.wantView(h.must(getEvent(1), time.Second), 100, 1)
+		h.wantEvent(h.mustSucceed(getEvent(1), time.Second), seatCount{capacity: 100, booked: 1})
 	})
 }
 
 // The batches of a lost session move to the next session in their order, although the first batch is the last to learn
 // of the loss.
 func TestSessionIsLostWithBatchesInFlight(t *testing.T) {
-	slowly(t, farTrip, func(h *harness, r *route) {
+	withSlowBatches(t, farTrip, func(h *harness, r *route) {
 		session, release := h.session(), make(chan struct{})
 		var batches atomic.Int64
 		r.hold(func(context.Context, uint64) {
-			place := batches.Add(1)
+			position := batches.Add(1)
 			<-release
-			time.Sleep(time.Duration(writes.FarDepth-place) * farTrip)
+			time.Sleep(time.Duration(writes.FarDepth-position) * farTrip) // the earlier the batch, the longer its delay
 		})
 
 		keys, commands := []string{"a", "b", "c", "d", "e", "f"}, bookings(6)
 		for i := range commands {
 			commands[i].Key = keys[i]
 		}
-		outcomes := h.trickle(commands...)
+		outcomes := h.sendWithPauses(commands...)
 		h.forgetSessions()
 		close(release)
 
 		for _, got := range outcomes {
-			h.await(got, time.Second)
+			h.awaitSuccess(got, time.Second)
 		}
 		executed, _ := h.executedKeys()
 		equal(t, keys, executed)
@@ -244,9 +246,9 @@ func TestSessionIsLostWithBatchesInFlight(t *testing.T) {
 // A node is wrong about all batches in flight except the second, which is delayed. In the order of the batches, that
 // does not make three wrong results in a row.
 func TestStrikesAreCountedInTheOrderOfTheBatches(t *testing.T) {
-	slowly(t, farTrip, func(h *harness, r *route) {
-		const second = 4 // its number; slowly has already sent two batches
-		h.w.setLies(h.node(3), lies{vote: func(vote *cluster.Vote) {
+	withSlowBatches(t, farTrip, func(h *harness, r *route) {
+		const second = 4 // its number; withSlowBatches has already sent two batches
+		h.fake.setLies(h.node(3), lies{vote: func(vote *cluster.Vote) {
 			if vote.Batch != second {
 				stateLie(vote)
 			}
@@ -254,7 +256,7 @@ func TestStrikesAreCountedInTheOrderOfTheBatches(t *testing.T) {
 
 		// A vote that arrives after the decision is counted immediately, out of order. So n2 is made wrong about the
 		// second batch, which then cannot be decided without the vote of n3.
-		h.w.setLies(h.node(2), lies{vote: func(vote *cluster.Vote) {
+		h.fake.setLies(h.node(2), lies{vote: func(vote *cluster.Vote) {
 			if vote.Batch == second {
 				stateLie(vote)
 			}
@@ -265,8 +267,8 @@ func TestStrikesAreCountedInTheOrderOfTheBatches(t *testing.T) {
 			}
 		})
 
-		for _, got := range h.trickle(bookings(4)...) {
-			h.await(got, time.Second)
+		for _, got := range h.sendWithPauses(bookings(4)...) {
+			h.awaitSuccess(got, time.Second)
 		}
 		time.Sleep(time.Second)
 
@@ -276,13 +278,14 @@ func TestStrikesAreCountedInTheOrderOfTheBatches(t *testing.T) {
 				strikes = append(strikes, fmt.Sprint(report.Node, " ", report.Strikes))
 			}
 		}
+		// The first batch is a strike, the second resets the count, and the third and fourth are two strikes in a row.
 		equal(t, []string{"n3 1", "n3 1", "n3 2"}, strikes)
 	})
 }
 
 // A batch that overtakes another one is answered after it, however its own vote ends.
 func TestOvertakingBatchIsAnsweredInItsTurn(t *testing.T) {
-	const second = 4 // its number; slowly has already sent two batches
+	const second = 4 // its number; withSlowBatches has already sent two batches
 	for name, test := range map[string]struct {
 		wrong []int // the nodes that are wrong about the second batch, each in another way
 		want  dems.Code
@@ -291,9 +294,9 @@ func TestOvertakingBatchIsAnsweredInItsTurn(t *testing.T) {
 		"a split vote": {[]int{2, 3}, dems.NoMajority},
 	} {
 		t.Run(name, func(t *testing.T) {
-			slowly(t, farTrip, func(h *harness, r *route) {
+			withSlowBatches(t, farTrip, func(h *harness, r *route) {
 				for _, number := range test.wrong {
-					h.w.setLies(h.node(number), lies{vote: func(vote *cluster.Vote) {
+					h.fake.setLies(h.node(number), lies{vote: func(vote *cluster.Vote) {
 						if vote.Batch == second {
 							vote.State[number]++
 						}
@@ -301,16 +304,16 @@ func TestOvertakingBatchIsAnsweredInItsTurn(t *testing.T) {
 				}
 
 				release, commands := r.holdNext(), bookings(2)
-				outcomes := h.trickle(commands...)
+				outcomes := h.sendWithPauses(commands...)
 				time.Sleep(2 * writes.LeaderTimeout) // longer than a split vote waits for results
-				h.wantApplied(commands[0], 0)
-				h.wantApplied(commands[1], 1)
+				h.wantTimesExecuted(commands[0], 0)
+				h.wantTimesExecuted(commands[1], 1)
 				if len(outcomes[1]) > 0 {
 					t.Error("the second batch is answered before the first")
 				}
 
 				release()
-				h.await(outcomes[0], requestDeadline)
+				h.awaitSuccess(outcomes[0], requestDeadline)
 				h.awaitCode(outcomes[1], test.want)
 			})
 		})
@@ -319,46 +322,46 @@ func TestOvertakingBatchIsAnsweredInItsTurn(t *testing.T) {
 
 // A batch finishes early when its callers give up. The next batch still has to wait for the one before that.
 func TestAbandonedBatchKeepsTheOrderOfTheOthers(t *testing.T) {
-	slowly(t, farTrip, func(h *harness, r *route) {
-		const first, third = 3, 5 // their numbers; slowly has already sent two batches
+	withSlowBatches(t, farTrip, func(h *harness, r *route) {
+		const first, third = 3, 5 // their numbers; withSlowBatches has already sent two batches
 		release := make(chan struct{})
 		r.hold(func(ctx context.Context, batch uint64) {
 			switch {
 			case batch == first:
 				<-release
-			case batch < third:
+			case batch < third: // the second batch never arrives
 				<-ctx.Done()
 			}
 		})
 
-		earlier := h.trickle(book(1, 1))[0]
+		earlier := h.sendWithPauses(book(1, 1))[0]
 		ctx, cancel := context.WithTimeout(context.Background(), farTrip)
 		defer cancel()
 		_, err := h.core.Do(ctx, book(2, 1))
 		equal(t, dems.Indeterminate, dems.CodeOf(err))
 
-		later := h.trickle(book(3, 1))[0]
-		time.Sleep(writes.LeaderTimeout / 2)
-		h.wantApplied(book(3, 1), 1)
+		later := h.sendWithPauses(book(3, 1))[0]
+		time.Sleep(writes.LeaderTimeout / 2) // the third batch is executed, and the first has not timed out
+		h.wantTimesExecuted(book(3, 1), 1)
 		if len(later) > 0 {
 			t.Error("the third batch is answered before the first")
 		}
 
 		close(release)
-		h.await(earlier, time.Second)
-		h.await(later, time.Second)
+		h.awaitSuccess(earlier, time.Second)
+		h.awaitSuccess(later, time.Second)
 	})
 }
 
 func TestStopAnswersAllBatchesInFlight(t *testing.T) {
-	slowly(t, farTrip, func(h *harness, r *route) {
+	withSlowBatches(t, farTrip, func(h *harness, r *route) {
 		r.hold(func(ctx context.Context, _ uint64) { <-ctx.Done() })
-		outcomes := h.trickle(bookings(writes.FarDepth + 1)...)
+		outcomes := h.sendWithPauses(bookings(writes.FarDepth + 1)...)
 		h.stop()
 
 		for _, got := range outcomes[:writes.FarDepth] {
 			h.awaitCode(got, dems.Indeterminate)
 		}
-		h.awaitCode(outcomes[writes.FarDepth], dems.Unavailable)
+		h.awaitCode(outcomes[writes.FarDepth], dems.Unavailable) // the window was full, so it was never proposed
 	})
 }

@@ -10,12 +10,14 @@ import (
 	"dems/test/draw"
 )
 
-// TestAttributes finds the fields by reflection, so it covers a new one without a change.
+// TestAttributes checks that every field of an event's attributes is copied, hashed, shown and stored in snapshots. It
+// finds the fields by reflection, so it also covers new ones. draw.Example supplies commands with sample values.
 func TestAttributes(t *testing.T) {
-	h, command := boxOfficeHarness(t), draw.Example(t, dems.AddEvent)
+	h, command := level2Harness(t), draw.Example(t, dems.AddEvent)
 	command.Patch = dems.NewPatch(dems.Details{Title: "Jazz"})
-	h.raiseTo(cluster.MaxLevel, 1)
+	h.raiseTo(cluster.MaxLevel)
 	h.want(dems.OK, command)
+	// The first command has a fixed capacity, so a second one sets the attribute for an automatic capacity.
 	h.want(dems.OK, dems.Command{Op: dems.AddEvent, By: command.By, Event: command.Event, CapacityFollows: true})
 	_, added := h.machine.find(command.Event)
 
@@ -27,6 +29,7 @@ func TestAttributes(t *testing.T) {
 		t.Errorf("the copy of %+v has %+v", added.attributes, copied.attributes)
 	}
 
+	// Clearing any one field must change both the event's hash and its view.
 	for field := range reflect.TypeFor[attributes]().Fields() {
 		without := event{
 			version: added.version, scheduleVersion: added.scheduleVersion, position: added.position, attributes: added.attributes,

@@ -131,6 +131,9 @@ func (m *Machine) recordCommand(x *execution, position int, command *dems.Comman
 			applied.Reads = append(applied.Reads, cluster.Fact{Command: *command, Result: *result})
 		}
 
+	case command.Op.IsInternal():
+		// Its payload may be personal data, which could never be erased from the history.
+
 	case result.Replayed:
 		// It is a retry, and the first attempt was recorded.
 
@@ -169,6 +172,11 @@ const reusedResultBytes = 1 << 20
 func (m *Machine) admit(command *dems.Command, size int) dems.Code {
 	if !m.allows(command) {
 		return dems.UpgradeRequired
+	}
+	// The session stores the results of a batch. A wrong result of a read would thus become a wrong state, which stops
+	// all sales while another node is down.
+	if !command.Op.Mutates() && feature.Has(m.Level(), feature.ReadsOutsideState) {
+		return dems.MalformedRequest
 	}
 
 	m.clock = max(m.clock, milliseconds(command.Time))

@@ -22,14 +22,17 @@ type workload struct {
 	cities  dems.Cities
 	index   uint64
 	number  uint64 // of the next batch
-	booking int
-	keys    bool
-	level2  bool
+	booking int    // number of the next booking
+	keys    bool   // bookings have idempotency keys
+	level2  bool   // open raises the cluster to this level
 	level3  bool
 	own     bool // customers, events and types have own names; it needs level 3
 }
 
 const workloadSession = 7
+
+// The arguments of newWorkload, which say whether bookings have idempotency keys.
+const withKeys, withoutKeys = true, false
 
 func newWorkload(keys bool) *workload { return &workload{cities: dems.DefaultCities(), keys: keys} }
 
@@ -56,7 +59,7 @@ func (w *workload) command(i int) dems.Command {
 		command.By, command.Event = command.Customer, ownKeyFor(key)
 	}
 	if w.keys {
-		command.Key = "0b6c9e52-7d1f-4a58-9c3e-" + strconv.Itoa(100_000_000_000+i)
+		command.Key = "0b6c9e52-7d1f-4a58-9c3e-" + strconv.Itoa(100_000_000_000+i) // shaped like a UUID
 	}
 	return command
 }
@@ -66,8 +69,11 @@ func ownKeyFor(key dems.EventKey) dems.EventKey {
 	return dems.KeyOf("own"+key.TypeString(), dems.EventID{City: key.ID.City, Name: "show-" + strings.ToLower(key.ID.String())})
 }
 
+// workloadTime returns the time i milliseconds after an arbitrary start.
 func workloadTime(i int) time.Time { return time.UnixMilli(1_800_000_000_000 + int64(i)).UTC() }
 
+// workloadEvent returns an event in cities[city]. round counts months from January 2000. variant, which is below
+// workloadVariants, selects one of three types, one of three slots, and the day.
 func workloadEvent(cities dems.Cities, variant, round, city int) dems.EventKey {
 	return dems.EventKey{Type: dems.EventTypes[variant%3], ID: dems.EventID{
 		City: cities[city].City, Slot: dems.Slot(variant/3%3 + 1),
@@ -86,13 +92,13 @@ func (w *workload) open(b testing.TB, m *Machine, bookings int) {
 	mustApply(b, m, w.index, cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry,
 		Registration: cluster.Registration{ID: "fe1", Session: workloadSession}}))
 	if w.level2 {
-		w.change(b, m, raiseOf(""))
+		w.change(b, m, raiseToLevel(cluster.Level2))
 	}
 	if w.level3 {
-		w.change(b, m, raiseToCatalogue())
+		w.change(b, m, raiseToLevel(cluster.Level3))
 	}
 
-	rounds := bookings/(10_000*len(w.cities)) + 1
+	rounds := bookings/(10_000*len(w.cities)) + 1 // each city has 10,000 customers
 	if rounds > workloadRounds {
 		b.Fatalf("%d rounds are more than there are months", rounds)
 	}
@@ -175,8 +181,9 @@ func benchmarkApply(b *testing.B, batch int, w workload) {
 	for done := 0; done < b.N; {
 		// Entries are made outside the measured time, some at once because stopping the clock is
 		// slow.
-		indexes, entries := make([]uint64, 0, 64), make([][]byte, 0, 64)
-		for range 64 {
+		const prepared = 64
+		indexes, entries := make([]uint64, 0, prepared), make([][]byte, 0, prepared)
+		for range prepared {
 			index, data := w.next(batch)
 			indexes, entries = append(indexes, index), append(entries, data)
 		}
@@ -223,7 +230,7 @@ const millionBookings = 1_000_000
 // BenchmarkDigest measures the digest as every entry forms it, and its recomputation from a million
 // bookings.
 func BenchmarkDigest(b *testing.B) {
-	m, w := New(dems.DefaultCities()), newWorkload(false)
+	m, w := New(dems.DefaultCities()), newWorkload(withoutKeys)
 	w.fill(b, m, millionBookings)
 	b.Run("incremental", func(b *testing.B) {
 		for b.Loop() {
@@ -250,7 +257,7 @@ func BenchmarkDigest(b *testing.B) {
 // BenchmarkSnapshot measures, with a million bookings and keys, how long Snapshot stalls Apply, how
 // much slower the bookings after it are, and how long writing takes.
 func BenchmarkSnapshot(b *testing.B) {
-	m, w := New(dems.DefaultCities()), newWorkload(true)
+	m, w := New(dems.DefaultCities()), newWorkload(withKeys)
 	w.fill(b, m, millionBookings)
 	b.Run("stall", func(b *testing.B) {
 		for b.Loop() {
@@ -259,7 +266,7 @@ func BenchmarkSnapshot(b *testing.B) {
 	})
 	b.Run("check", func(b *testing.B) {
 		for b.Loop() {
-			if err := m.Snapshot().CheckInvariants(func() {}); err != nil {
+			if err := m.Snapshot().CheckInvariants(noPause); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -299,7 +306,7 @@ func BenchmarkSnapshot(b *testing.B) {
 
 // BenchmarkRestore measures the restoring of a million bookings with their keys, checks included.
 func BenchmarkRestore(b *testing.B) {
-	m, w := New(dems.DefaultCities()), newWorkload(true)
+	m, w := New(dems.DefaultCities()), newWorkload(withKeys)
 	w.fill(b, m, millionBookings)
 	data := snapshotBytes(b, m.Snapshot())
 	b.SetBytes(int64(len(data)))
@@ -312,7 +319,7 @@ func BenchmarkRestore(b *testing.B) {
 
 // BenchmarkRead measures queries on a machine with a million bookings.
 func BenchmarkRead(b *testing.B) {
-	m, w := New(dems.DefaultCities()), newWorkload(false)
+	m, w := New(dems.DefaultCities()), newWorkload(withoutKeys)
 	w.fill(b, m, millionBookings)
 	manager := dems.UserID{City: w.cities[0].City, Role: dems.Manager, Number: 1}
 	for name, command := range map[string]dems.Command{
@@ -329,11 +336,11 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
-// BenchmarkRemoval measures the removal of an event with thousands of bookings that all move.
+// BenchmarkRemoval measures the removal of an event whose bookings are rebooked to later events.
 func BenchmarkRemoval(b *testing.B) {
 	for range b.N {
 		b.StopTimer()
-		m, w := New(dems.DefaultCities()), newWorkload(false)
+		m, w := New(dems.DefaultCities()), newWorkload(withoutKeys)
 		w.fill(b, m, 300_000)
 		key := workloadEvent(w.cities, 0, 0, 0)
 		_, e := m.find(key)

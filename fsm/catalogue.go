@@ -273,6 +273,10 @@ func (c *catalogue) describeClosing() string {
 // check checks the syntax of command, and that the cluster has the event types in it. Below level 3 it lets custom
 // types pass, because such a command fails with UpgradeRequired instead.
 func (m *Machine) check(command *dems.Command) dems.Code {
+	if command.Op.IsInternal() {
+		return m.checkInternal(command)
+	}
+
 	code := m.cities.Check(command)
 	if code != dems.OK || command.Op == dems.AddType || !feature.Has(m.Level(), feature.Catalogue) {
 		return code

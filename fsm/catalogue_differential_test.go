@@ -14,10 +14,10 @@ import (
 )
 
 // TestCatalogueAgainstModel is TestLevel2AgainstModel with own users, events and types beside the short
-// ones. Dates, zones and the monthly limit change, and a reader turns pages meanwhile. Of four clusters, two
+// ones. Dates, zones and the monthly limit change, and a client pages through events. Of four clusters, two
 // come from level 2 and one from level 1 with their bookings, and one begins at level 3.
 func TestCatalogueAgainstModel(t *testing.T) {
-	for seed := range max(1, *orderSeeds/race.Slowdown) {
+	for seed := range max(1, *modelSeeds/race.Slowdown) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			c := newComparison(t, seed)
@@ -26,12 +26,12 @@ func TestCatalogueAgainstModel(t *testing.T) {
 			}
 
 			if seed%2 == 0 {
-				c.raise(cluster.Level2)
+				c.leaveLevel1(cluster.Level2)
 				c.steps(30)
-				c.refuseCatalogue()
-				c.orderRaise(cluster.Level3)
+				c.checkLevel3IsRejected()
+				c.applyRaise(cluster.Level3)
 			} else {
-				c.raise(cluster.Level3)
+				c.leaveLevel1(cluster.Level3)
 			}
 
 			c.drawsOwn = true
@@ -40,10 +40,11 @@ func TestCatalogueAgainstModel(t *testing.T) {
 				c.step()
 			}
 
+			// This comes last, because no type can be added afterwards.
 			c.script = c.manyTypes()
 			c.steps(3)
 			if seed < completeSeeds {
-				c.enoughOfCatalogue()
+				c.checkLevel3Coverage()
 			}
 		})
 	}
@@ -55,7 +56,8 @@ func (c *comparison) steps(count int) {
 	}
 }
 
-func (c *comparison) enoughOfCatalogue() {
+// checkLevel3Coverage fails if the random commands have missed an error, an operation or a situation of level 3.
+func (c *comparison) checkLevel3Coverage() {
 	for _, code := range []dems.Code{dems.InvalidEventType, dems.MalformedRequest, dems.SameEvent, dems.TooManyTypes} {
 		if c.codes[code] == 0 {
 			c.t.Errorf("%s never happened", code)
@@ -68,9 +70,9 @@ func (c *comparison) enoughOfCatalogue() {
 	}
 
 	for _, what := range []string{
-		"holders are told", "seats change their month", "rebooked by title", "rebooked to a target",
+		"a change lists the customers with seats", "seats change their month", "rebooked by title", "rebooked to a target",
 		"cancelled despite a target", "a visitor is forgotten", "seats beyond the limit", "a page follows a moved event",
-		"a range touches an event",
+		"a listed event began before the range",
 	} {
 		if c.happened[what] == 0 {
 			c.t.Errorf("%q never happened, but %v", what, c.happened)
@@ -88,7 +90,7 @@ func (c *comparison) noteCoverage(fact *cluster.Fact) {
 
 	command, event := &fact.Command, fact.Result.Event
 	if len(fact.Holders) > 0 {
-		note("holders are told", true)
+		note("a change lists the customers with seats", true)
 		note("seats change their month", command.Event.ID.IsOwn() && fact.Before.Date.Month != event.Details.Date.Month)
 	}
 
@@ -104,11 +106,11 @@ func (c *comparison) noteCoverage(fact *cluster.Fact) {
 	note("a visitor is forgotten", isVisitor && fact.Result.Outcome == dems.Cancelled)
 }
 
-// refuseCatalogue shows that a cluster at level 2 refuses all of level 3, and keeps no trace of it.
-func (c *comparison) refuseCatalogue() {
+// checkLevel3IsRejected shows that a cluster at level 2 refuses all of level 3, and keeps no trace of it.
+func (c *comparison) checkLevel3IsRejected() {
 	c.t.Helper()
 	c.batch++
-	batch := cluster.Batch{Session: testSession, Number: c.batch, Commands: c.premature()}
+	batch := cluster.Batch{Session: testSession, Number: c.batch, Commands: c.level3Commands()}
 	applied := c.apply(&cluster.Entry{Kind: cluster.BatchEntry, Batch: batch, Time: c.stamp()})
 	c.compareFacts(applied)
 
@@ -128,8 +130,8 @@ func (c *comparison) changeCatalogue() {
 		change.Kind, change.Settings.MonthlyLimit = cluster.PutSettings, anyOf(c, monthlyLimits)
 		c.model.catalogue.limit = change.Settings.MonthlyLimit
 		c.model.step(c.model.state.WithSettings(&change.Settings))
-	case roll < 5 && !c.drawsDesk: // see moveCity
-		change.Kind, change.City.City, change.Zone = cluster.PutZone, c.city(), c.word("UTC", "America/Vancouver")
+	case roll < 5 && !c.drawsLevel8: // at level 8, setRandomZone changes the zones, because the model needs them too
+		change.Kind, change.City.City, change.Zone = cluster.PutZone, c.city(), c.anyWord("UTC", "America/Vancouver")
 		c.model.catalogue.zones[change.City.City.String()] = change.Zone
 	default:
 		return
@@ -173,13 +175,14 @@ func (c *comparison) compareCatalogue() {
 	c.catalogue = version{answer.Version, answer.Result}
 }
 
-// reader turns one page in each step, while events move and disappear.
+// reader is a client that reads one page of events in each step, while events are rescheduled and removed.
 type reader struct {
 	browse dems.Browse
 	last   dems.EventView // of the page before, as it was then
 }
 
-// turnPage compares the reader's next page with the model. The cursor goes through its text.
+// turnPage compares the reader's next page with the model. The cursor is converted to text and back, as it is for a
+// client.
 func (c *comparison) turnPage() {
 	c.t.Helper()
 	r := &c.reader
@@ -194,7 +197,7 @@ func (c *comparison) turnPage() {
 	c.comparePage(r.browse, page.Events)
 	for _, view := range page.Events {
 		if firstDay(view) < r.browse.From.String() {
-			c.happened["a range touches an event"]++
+			c.happened["a listed event began before the range"]++
 		}
 	}
 

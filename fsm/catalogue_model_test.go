@@ -16,12 +16,13 @@ var firstTypes = []string{"conference", "seminar", "tradeshow"}
 type modelCatalogue struct {
 	labels       map[string]string // of all types, by name
 	zones        map[string]string // by city
-	limit        *int              // nil: there is none
-	closes       *bool             // when an event is over; nil below level 7
+	limit        *int              // the monthly limit, or nil for none
+	closes       *bool             // the setting closeWhenOver; nil below level 7
 	closesAtEnd  *bool             // nil below level 8
 	offlineDoors *bool             // nil below level 9
 }
 
+// newModelCatalogue returns the defaults of a new cluster. The model spells them out, to be independent of the machine.
 func newModelCatalogue() modelCatalogue {
 	return modelCatalogue{
 		labels: map[string]string{"conference": "", "seminar": "", "tradeshow": ""},
@@ -30,7 +31,8 @@ func newModelCatalogue() modelCatalogue {
 	}
 }
 
-// typeOrder returns text that sorts as types do: the three, and then the own ones by name.
+// typeOrder returns a sort key that puts the three built-in types before the custom ones, and each group in order of
+// name.
 func typeOrder(name string) string {
 	if slices.Contains(firstTypes, name) {
 		return "1" + name
@@ -75,6 +77,7 @@ func (c *modelCatalogue) addType(command dems.Command) dems.Result {
 	}
 
 	name := command.Event.TypeString()
+	// The plural of an existing type means that type.
 	if singular := strings.TrimSuffix(name, "s"); !c.hasType(name) && c.hasType(singular) {
 		name = singular
 	}
@@ -83,7 +86,7 @@ func (c *modelCatalogue) addType(command dems.Command) dems.Result {
 	if !c.hasType(name) {
 		outcome = dems.Created
 	}
-	if outcome == dems.Created && len(c.labels) == 255 {
+	if outcome == dems.Created && len(c.labels) == 255 { // dems.MaxTypes
 		return refused(dems.TooManyTypes)
 	}
 

@@ -7,13 +7,13 @@ import (
 	"dems"
 )
 
-// At level 3 the small world also has own users, events and types. The own events move among a few days
-// around those of the short ones, and share two titles with them.
+// This file generates the random commands of level 3, which adds users, events and types with custom IDs. Such events
+// move among a few days near those of the events with short IDs. The odds are arbitrary; see random_test.go.
 
 var (
 	// ownNames are those of users. Two differ only in case, and one looks like a short ID.
 	ownNames = []string{"alice", "Alice", "0001", "auth0|a:b.c_d-e"}
-	// visitors are customers who have at most one seat. So they are forgotten, and return.
+	// visitors are customers who have at most one seat. The machine forgets them whenever they cancel it.
 	visitors = []dems.UserID{
 		{City: dems.City{'T', 'O', 'R'}, Role: dems.Customer, Name: "visitor"},
 		{City: dems.City{'M', 'T', 'L'}, Role: dems.Customer, Name: "visitor"},
@@ -23,7 +23,7 @@ var (
 		{Year: 19, Month: 5, Day: 9}, {Year: 19, Month: 5, Day: 10}, {Year: 19, Month: 5, Day: 11},
 		{Year: 19, Month: 5, Day: 31}, {Year: 19, Month: 6, Day: 1}, {Year: 20, Month: 5, Day: 10},
 	}
-	// timesOfDay lie at the edges of the slots. The first is none.
+	// timesOfDay lie at the edges of morning, afternoon and evening. 0 means that no time is set.
 	timesOfDay = []dems.TimeOfDay{
 		0, dems.NewTimeOfDay(0, 0), dems.NewTimeOfDay(11, 59), dems.NewTimeOfDay(12, 0), dems.NewTimeOfDay(16, 59),
 		dems.NewTimeOfDay(17, 0), dems.NewTimeOfDay(23, 0),
@@ -41,30 +41,31 @@ func (c *comparison) oftenOwn(user dems.UserID) dems.UserID {
 	return user
 }
 
-// anyType returns the name of a type, which need not exist yet. "ballet" sorts after "seminar".
+// anyType returns the name of a type, which need not exist yet. "ballet" tests that custom types sort after the
+// built-in ones, and "plays" is the plural of another type.
 func (c *comparison) anyType() string {
 	if c.random.IntN(8) != 0 {
-		return c.word("seminar", "play")
+		return c.anyWord("seminar", "play")
 	}
-	return c.word("conference", "ballet", "plays", "play2")
+	return c.anyWord("conference", "ballet", "plays", "play2")
 }
 
 // ownEvent returns an event that mostly has an own ID, and often an own type.
 func (c *comparison) ownEvent() dems.EventKey {
-	id := dems.EventID{City: c.city(), Name: c.word("a", "a-1", "m100519")}
+	id := dems.EventID{City: c.city(), Name: c.anyWord("a", "a-1", "m100519")} // the last resembles a short ID
 	if c.random.IntN(6) == 0 {
 		id = c.popularEvent().ID
 	}
 	return dems.KeyOf(c.anyType(), id)
 }
 
-// catalogueOperation returns an operation that level 3 adds or extends.
-func (c *comparison) catalogueOperation() dems.Command {
+// level3Operation returns an operation that level 3 adds or extends.
+func (c *comparison) level3Operation() dems.Command {
 	switch roll := c.random.IntN(100); {
 	case roll < 3:
 		return dems.Command{
 			Op: dems.AddType, By: c.managerOf(c.event()), Event: dems.KeyOf(c.anyType(), dems.EventID{}),
-			Label: c.word("", "", "Children's theatre", "東京"),
+			Label: c.anyWord("", "", "Children's theatre", "東京"),
 		}
 	case roll < 13:
 		return c.removal(dems.RemoveEvent, c.event())
@@ -106,7 +107,7 @@ func (c *comparison) reschedule() dems.Command {
 
 	switch roll := c.random.IntN(20); {
 	case roll < 8:
-		details := dems.Details{Date: date, Title: c.word("Hamlet", "Hamlet", "Hamlet", "hamlet", "")}
+		details := dems.Details{Date: date, Title: c.anyWord("Hamlet", "Hamlet", "Hamlet", "hamlet", "")}
 		command.Patch = dems.NewPatch(details, dems.ParamTitle, dems.ParamEndDate)
 	case roll < 11:
 		command.Patch = dems.NewPatch(dems.Details{Date: date})
@@ -128,11 +129,11 @@ func (c *comparison) malformOwn(command *dems.Command) {
 		command.To.ID.City = c.city()
 		command.Bookings = dems.BookingPolicy(c.random.IntN(3))
 	case command.Event.ID.IsOwn():
-		command.Event.ID.Name = c.word("Hamlet", "a:b", "a/b")
+		command.Event.ID.Name = c.anyWord("Hamlet", "a:b", "a/b")
 	case command.By.IsOwn():
-		command.By.Name = c.word("a b", `"`, "é")
+		command.By.Name = c.anyWord("a b", `"`, "é")
 	case command.Event.TypeName != "":
-		command.Event.TypeName = c.word("Play", "x", "seminars", "unknown")
+		command.Event.TypeName = c.anyWord("Play", "x", "seminars", "unknown")
 	}
 }
 
@@ -158,8 +159,8 @@ func (c *comparison) anyBrowse() dems.Browse {
 	return browse
 }
 
-// premature returns commands of which each needs level 3 for another reason.
-func (c *comparison) premature() []dems.Command {
+// level3Commands returns commands of which each needs level 3 for another reason.
+func (c *comparison) level3Commands() []dems.Command {
 	event := key("seminar", "TORM100519")
 	manager := dems.UserID{City: event.ID.City, Role: dems.Manager}
 	ownManager := dems.UserID{City: event.ID.City, Role: dems.Manager, Name: "alice"}

@@ -5,30 +5,25 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"dems"
 	"dems/cluster"
 )
 
-// catalogueHarness returns a cluster that began at level 3. Its batches are stamped.
-func catalogueHarness(t testing.TB) *harness {
+// level3Harness returns a cluster that began at level 3. Its batches are stamped.
+func level3Harness(t testing.TB) *harness {
 	h := newHarness(t)
-	h.change(raiseToCatalogue())
+	h.change(raiseToLevel(cluster.Level3))
 	h.stamped = true
 	return h
-}
-
-func raiseToCatalogue() cluster.Change {
-	raise := raiseOf("")
-	raise.Level = cluster.Level3
-	return raise
 }
 
 func addType(name, label string) dems.Command {
 	return dems.Command{Op: dems.AddType, By: user("MTLM:ann"), Event: dems.KeyOf(name, dems.EventID{}), Label: label}
 }
 
-func limitChange(limit *int) cluster.Change {
+func monthlyLimitChange(limit *int) cluster.Change {
 	return cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{MonthlyLimit: limit}}
 }
 
@@ -57,7 +52,7 @@ func (h *harness) wantText(got any, want string) {
 	}
 }
 
-// restart replaces the machine by one that is restored from its snapshot, and so has other numbers.
+// restart replaces the machine by one that is restored from its snapshot. That can renumber its internal tables.
 func (h *harness) restart() {
 	h.t.Helper()
 	before := snapshotBytes(h.t, h.machine.Snapshot())
@@ -68,13 +63,13 @@ func (h *harness) restart() {
 }
 
 func TestAddType(t *testing.T) {
-	h := catalogueHarness(t)
+	h := level3Harness(t)
 	for _, step := range []struct{ name, label, want string }{
 		{"play", "Theatre", "created play Theatre"},
 		{"play", "", "updated play Theatre"},
-		{"plays", "Drama", "updated play Drama"},
+		{"plays", "Drama", "updated play Drama"}, // the plural of an existing type means that type
 		{"news", "", "created news "},
-		{"new", "", "created new "},
+		{"new", "", "created new "}, // but a singular doesn't mean its plural
 		{"news", "Daily", "updated news Daily"},
 		{"seminar", "Talks", "updated seminar Talks"},
 	} {
@@ -88,11 +83,12 @@ func TestAddType(t *testing.T) {
 
 	h.restart()
 	catalogue, _ := h.readCatalogue()
+	// Each type is {name label}. The built-in ones come first.
 	h.wantText(catalogue.Types, "[{conference } {seminar Talks} {tradeshow } {new } {news Daily} {play Drama}]")
 }
 
 func TestTypesAreBounded(t *testing.T) {
-	h := catalogueHarness(t)
+	h := level3Harness(t)
 	var commands []dems.Command
 	for i := range dems.MaxTypes - len(dems.EventTypes) {
 		commands = append(commands, addType(fmt.Sprint("t", i), ""))
@@ -107,55 +103,58 @@ func TestTypesAreBounded(t *testing.T) {
 }
 
 func TestUnknownTypeIsRefusedAndNotStored(t *testing.T) {
-	h := catalogueHarness(t)
-	h.want(dems.OK, put(show, 1, dems.Details{}))
+	h := level3Harness(t)
+	h.want(dems.OK, putEvent(show, 1, dems.Details{}))
 
-	adding := withKey(put("play/TORM100519", 1, dems.Details{}), "k")
-	swap := own(dems.SwapEvent, "TORC0001", show)
+	adding := withKey(putEvent("play/TORM100519", 1, dems.Details{}), "k")
+	swap := commandBy(dems.SwapEvent, "TORC0001", show)
 	swap.OldEvent = key("play", "TORM100519")
 	for _, command := range []dems.Command{adding, swap, removeTo(show, "play/TOR:a")} {
 		h.want(dems.InvalidEventType, command)
 	}
 
-	get := own(dems.GetEvent, "TORM0001", "play/TORM100519")
+	get := commandBy(dems.GetEvent, "TORM0001", "play/TORM100519")
 	list := dems.Command{Op: dems.ListEventAvailability, By: user("TORM0001"), Event: dems.KeyOf("play", dems.EventID{})}
-	_, unknown := h.query(dems.InvalidEventType, get)
+	_, unknownVersion := h.query(dems.InvalidEventType, get)
 	h.query(dems.InvalidEventType, list)
 
 	h.want(dems.OK, addType("play", ""))
-	_, missing := h.query(dems.EventNotFound, get)
-	_, empty := h.query(dems.OK, list)
+	_, missingVersion := h.query(dems.EventNotFound, get)
+	_, emptyVersion := h.query(dems.OK, list)
 	if result := h.want(dems.OK, adding); result.Replayed {
 		t.Error("the refusal was stored")
 	}
 
-	listed, filled := h.query(dems.OK, list)
-	if unknown >= missing || empty != missing || filled != h.index || listed.TypeName != "play" || len(listed.Events) != 1 {
-		t.Errorf("versions %d, %d, %d and %d, and the list %+v", unknown, missing, empty, filled, listed)
+	listed, filledVersion := h.query(dems.OK, list)
+	// Both reads got a new version when the type was added, and the list got another with the event.
+	if unknownVersion >= missingVersion || emptyVersion != missingVersion || filledVersion != h.index ||
+		listed.TypeName != "play" || len(listed.Events) != 1 {
+		t.Errorf("versions %d, %d, %d and %d, and the list %+v", unknownVersion, missingVersion, emptyVersion, filledVersion, listed)
 	}
 }
 
 func TestCatalogueNeedsLevel3(t *testing.T) {
-	h := boxOfficeHarness(t)
-	h.want(dems.OK, put(show, 1, dems.Details{}))
+	h := level2Harness(t)
+	h.want(dems.OK, putEvent(show, 1, dems.Details{}))
 	for _, command := range []dems.Command{
-		addType("play", ""), own(dems.BookEvent, "TORC:1", show), put("seminar/TOR:a", 1, on("2031-01-15")),
-		put("play/TORM100519", 1, dems.Details{}), put(show, 1, on("2019-05-10")), removeTo(show, "seminar/TORA100519"),
+		addType("play", ""), commandBy(dems.BookEvent, "TORC:1", show), putEvent("seminar/TOR:a", 1, onDate("2031-01-15")),
+		putEvent("play/TORM100519", 1, dems.Details{}), putEvent(show, 1, onDate("2019-05-10")), removeTo(show, "seminar/TORA100519"),
 	} {
 		h.want(dems.UpgradeRequired, command)
 	}
-	for _, change := range []cluster.Change{limitChange(nil), zoneChange("TOR", "", "Europe/Rome")} {
+	for _, change := range []cluster.Change{monthlyLimitChange(nil), zoneChange("TOR", "", "Europe/Rome")} {
 		if refused := h.change(change); !strings.Contains(refused, "level 3") {
 			t.Errorf("change %d: %q", change.Kind, refused)
 		}
 	}
 
-	schedule, preview := own(dems.GetBookingSchedule, "TORC:1", show), own(dems.PreviewRemoval, "TORM0001", show)
+	schedule, preview := commandBy(dems.GetBookingSchedule, "TORC:1", show), commandBy(dems.PreviewRemoval, "TORM0001", show)
 	h.query(dems.UpgradeRequired, schedule)
 	catalogue, version := h.readCatalogue()
+	// The defaults: three built-in types, no zones, a monthly limit of 3, and version 0.
 	h.wantText(fmt.Sprint(len(catalogue.Types), catalogue.Zones, *catalogue.Settings.MonthlyLimit, version), "3 [] 3 0")
 
-	h.change(raiseToCatalogue())
+	h.change(raiseToLevel(cluster.Level3))
 	_, ofSchedule := h.query(dems.OK, schedule)
 	_, ofPreview := h.query(dems.OK, preview)
 	catalogue, version = h.readCatalogue()
@@ -166,19 +165,19 @@ func TestCatalogueNeedsLevel3(t *testing.T) {
 }
 
 func TestZonesAndSettingsAreChanges(t *testing.T) {
-	h := catalogueHarness(t)
+	h := level3Harness(t)
 	for _, step := range []struct {
 		change cluster.Change
-		want   string // the incident, or the refusal
+		want   string // the incident, the reason for a rejection, or "" if nothing changes
 	}{
 		{zoneChange("VAN", "", "America/Vancouver"), "there is no city VAN"},
 		{zoneChange("BER", "Berlin", "Europe/Berlin"), "City BER is added as Berlin. Its time zone is Europe/Berlin."},
 		{zoneChange("BER", "Berlin", "Europe/Berlin"), ""},
 		{zoneChange("OTW", "", "UTC"), "The time zone of OTW is UTC."},
-		{limitChange(new(3)), ""},
-		{limitChange(new(0)), "The monthly limit is 0."},
-		{limitChange(nil), "There is no monthly limit."},
-		{limitChange(nil), ""},
+		{monthlyLimitChange(new(3)), ""}, // the default
+		{monthlyLimitChange(new(0)), "The monthly limit is 0."},
+		{monthlyLimitChange(nil), "There is no monthly limit."},
+		{monthlyLimitChange(nil), ""},
 	} {
 		got := h.change(step.change)
 		for _, incident := range h.last.Incidents {
@@ -200,55 +199,56 @@ func TestZonesAndSettingsAreChanges(t *testing.T) {
 	h.wantText(catalogue.Settings.MonthlyLimit, "<nil>")
 }
 
+// The limit counts a customer's events outside the home city. Here, a customer from TOR books events 0 to 6 in MTL.
 func TestMonthlyLimitIsASetting(t *testing.T) {
-	h := catalogueHarness(t)
+	h := level3Harness(t)
 	event := func(i int) string { return fmt.Sprint("seminar/MTL:e", i) }
 	for i := range 7 {
-		h.want(dems.OK, put(event(i), 1, on("2031-01-15")))
+		h.want(dems.OK, putEvent(event(i), 1, onDate("2031-01-15")))
 	}
-	h.want(dems.OK, put("seminar/TOR:home", 1, on("2031-01-15")))
-	bookAt := func(code dems.Code, i int) { t.Helper(); h.want(code, own(dems.BookEvent, "TORC:1", event(i))) }
+	h.want(dems.OK, putEvent("seminar/TOR:home", 1, onDate("2031-01-15")))
+	bookAt := func(code dems.Code, i int) { t.Helper(); h.want(code, commandBy(dems.BookEvent, "TORC:1", event(i))) }
 
-	h.change(limitChange(new(0)))
+	h.change(monthlyLimitChange(new(0)))
 	bookAt(dems.MonthlyLimit, 0)
-	h.want(dems.OK, own(dems.BookEvent, "TORC:1", "seminar/TOR:home"))
+	h.want(dems.OK, commandBy(dems.BookEvent, "TORC:1", "seminar/TOR:home"))
 
-	h.change(limitChange(new(4)))
-	h.want(dems.OK, holdSeat("TORC:1", event(0), 60))
+	h.change(monthlyLimitChange(new(4)))
+	h.want(dems.OK, holdSeat("TORC:1", event(0), time.Minute))
 	for i := 1; i < 4; i++ {
 		bookAt(dems.OK, i)
 	}
 	bookAt(dems.MonthlyLimit, 4)
 
-	h.change(limitChange(nil))
+	h.change(monthlyLimitChange(nil))
 	bookAt(dems.OK, 4)
-	h.want(dems.OK, own(dems.BookEvent, "MTLC:2", event(5)))
-	h.want(dems.OK, own(dems.JoinWaitlist, "TORC:1", event(5)))
+	h.want(dems.OK, commandBy(dems.BookEvent, "MTLC:2", event(5)))
+	h.want(dems.OK, commandBy(dems.JoinWaitlist, "TORC:1", event(5)))
 
 	// A lower limit takes no seat away, and counts when the next one is taken.
-	h.change(limitChange(new(1)))
+	h.change(monthlyLimitChange(new(1)))
 	h.restart()
-	bookAt(dems.OK, 0) // the hold
+	bookAt(dems.OK, 0) // this only confirms the hold
 	bookAt(dems.MonthlyLimit, 6)
-	h.want(dems.OK, own(dems.CancelEvent, "MTLC:2", event(5)))
+	h.want(dems.OK, commandBy(dems.CancelEvent, "MTLC:2", event(5)))
 	h.wantEffects(h.effects(), "TORC:1 left monthly_limit")
-	if schedule := h.scheduleOf("TORC:1"); len(schedule.Bookings) != 6 {
+	if schedule := h.scheduleOf("TORC:1"); len(schedule.Bookings) != 6 { // events 0 to 4, and the one at home
 		t.Errorf("%v", schedule.Bookings)
 	}
 }
 
 func TestExportBeginsWithTypes(t *testing.T) {
-	h := catalogueHarness(t)
-	h.do(addType("play", ""), addType("seminar", "Talks"), put("play/TOR:b", 2, on("2019-05-09")),
-		put(show, 1, dems.Details{}), own(dems.BookEvent, "TORC:gone", "play/TOR:b"), holdSeat("TORC:x", "play/TOR:b", 9))
+	h := level3Harness(t)
+	h.do(addType("play", ""), addType("seminar", "Talks"), putEvent("play/TOR:b", 2, onDate("2019-05-09")),
+		putEvent(show, 1, dems.Details{}), commandBy(dems.BookEvent, "TORC:gone", "play/TOR:b"), holdSeat("TORC:x", "play/TOR:b", 9*time.Second))
 	picture := h.machine.Picture()
 
-	// The number of a customer who has gone is used again, and the picture does not notice.
-	h.do(own(dems.CancelEvent, "TORC:gone", "play/TOR:b"))
-	h.do(own(dems.BookEvent, "TORC:new", show), addType("seminar", "Lectures"), addType("opera", ""))
+	// TORC:new reuses the internal number of TORC:gone. No later change may show in the picture's export.
+	h.do(commandBy(dems.CancelEvent, "TORC:gone", "play/TOR:b"))
+	h.do(commandBy(dems.BookEvent, "TORC:new", show), addType("seminar", "Lectures"), addType("opera", ""))
 
 	var lines []string
-	for line := range picture.Export(dems.City{}) {
+	for line := range picture.Export(allCities) {
 		lines = append(lines, strings.TrimSpace(fmt.Sprint(line.Kind, " ", line.Event.Key, " ", line.Customer, line.Label)))
 	}
 	h.wantText(strings.Join(lines, ", "), "type seminar/ Talks, type play/, event play/TOR:b, "+

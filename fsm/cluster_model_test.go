@@ -19,14 +19,14 @@ type clusterModel struct {
 	events   []string          // what the last entry brought about
 
 	incidents []cluster.Incident // that are remembered
-	slots     int                // for incidents
+	slots     int                // how many incidents can be remembered
 }
 
 type modelNode struct {
 	condition   string
 	incarnation uint64
-	automatic   bool
-	removals    []time.Time // that count
+	automatic   bool        // convicted by the cluster, and not by an operator
+	removals    []time.Time // the automatic ones, which count towards a quarantine
 }
 
 func newClusterModel() *clusterModel {
@@ -36,6 +36,7 @@ func newClusterModel() *clusterModel {
 	}
 }
 
+// pass advances the log time to t, unless it is later already.
 func (m *clusterModel) pass(t time.Time) {
 	if t.After(m.now) {
 		m.now = t
@@ -58,6 +59,8 @@ func (m *clusterModel) change(id cluster.NodeID, condition string, incarnation u
 	m.verdicts = slices.DeleteFunc(m.verdicts, func(v cluster.Verdict) bool { return v.Node == id })
 }
 
+// configure applies a Raft configuration. A node that has left it is expelled. Its next incarnation is rejoining while
+// it is a nonvoter, and correct once it is a voter.
 func (m *clusterModel) configure(members []cluster.Member) {
 	m.events = nil
 	m.members = map[cluster.NodeID]cluster.Member{}
@@ -90,6 +93,7 @@ func (m *clusterModel) configure(members []cluster.Member) {
 	}
 }
 
+// remove expels a node. Its fourth automatic removal within an hour quarantines it instead.
 func (m *clusterModel) remove(id cluster.NodeID, n *modelNode) {
 	left, condition := n.incarnation, "expelled"
 	if n.automatic {
@@ -129,6 +133,7 @@ func (m *clusterModel) verdict(v cluster.Verdict) bool {
 	if v.Time.After(now) {
 		now = v.Time
 	}
+	// A verdict counts for a minute, and each node counts once.
 	finders := map[cluster.NodeID]bool{}
 	for _, held := range m.verdicts {
 		if held.Node == v.Node && now.Sub(held.Time) <= time.Minute {
@@ -149,6 +154,7 @@ func (m *clusterModel) verdict(v cluster.Verdict) bool {
 		}
 	}
 	if v.Right {
+		// A majority of all voters lifts a conviction.
 		if 2*len(finders) > voters {
 			m.change(v.Node, "correct", v.Incarnation)
 			m.event("recovery", v.Node, v.Incarnation)
@@ -156,6 +162,7 @@ func (m *clusterModel) verdict(v cluster.Verdict) bool {
 		return true
 	}
 	m.event("verdict", v.Node, v.Incarnation)
+	// A conviction needs more than half of the other voters, and at least two.
 	if len(finders) > 1 && len(finders) > (voters-1)/2 {
 		m.change(v.Node, "convicted", v.Incarnation)
 		m.nodes[v.Node].automatic = true
@@ -171,6 +178,7 @@ func (m *clusterModel) replacement(r cluster.Replacement) bool {
 	if n == nil || n.incarnation != r.Incarnation {
 		return false
 	}
+	// An operator can't start a replacement while another node's is under way.
 	for id, other := range m.nodes {
 		begun := other.condition == "expelled" || other.condition == "rejoining"
 		byHand := other.condition == "convicted" && !other.automatic
@@ -198,7 +206,7 @@ func (m *clusterModel) replacement(r cluster.Replacement) bool {
 func (m *clusterModel) incident(i cluster.Incident) bool {
 	m.events = nil
 	switch i.Kind.String() {
-	case "verdict", "conviction", "removal", "readdition", "quarantine":
+	case "verdict", "conviction", "removal", "readdition", "quarantine": // only the machine itself records these
 		return false
 	}
 	m.pass(i.Time)
@@ -210,7 +218,7 @@ func (m *clusterModel) incident(i cluster.Incident) bool {
 }
 
 // remember stores an incident, or counts it once more if it happened within the last minute. Half
-// of the places are for incidents that judge a node, a quarter for verdicts, and a quarter for all
+// of the slots are for incidents that judge a node, a quarter for verdicts, and a quarter for all
 // others. The newest are kept.
 func (m *clusterModel) remember(i cluster.Incident) {
 	i.Count = 1

@@ -20,26 +20,27 @@ import (
 // that of the records. One of the machines is now and then replaced by one restored from a
 // snapshot.
 func TestMembershipAgainstModel(t *testing.T) {
-	const entries = 40_000 / race.Slowdown
-	for seed := range *orderSeeds {
+	const entries = 10_000 / race.Slowdown
+	for seed := range *modelSeeds {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			c := newClusterComparison(t, seed)
-			for range entries / 4 {
+			for range entries {
 				c.step()
 			}
 			if seed >= completeSeeds {
 				return
 			}
+			// These lower bounds only show that the random entries still reach every case.
 			for _, kind := range cluster.IncidentKinds()[:cluster.NoMajorityIncident] { // those of level 1
-				if c.incidents[kind.String()] < entries/4/2000 {
+				if c.incidents[kind.String()] < entries/2000 {
 					t.Errorf("%s happened only %d times", kind, c.incidents[kind.String()])
 				}
 			}
-			if c.refused < entries/100 || c.restored < 10 {
+			if c.refused < entries/25 || c.restored < 10 {
 				t.Errorf("%d refused, %d restored", c.refused, c.restored)
 			}
-			if c.repeated < entries/4/400 || c.lapsed < entries/4/2000 {
+			if c.repeated < entries/400 || c.lapsed < entries/2000 {
 				t.Errorf("%d incidents were repeated, %d convictions have lapsed", c.repeated, c.lapsed)
 			}
 		})
@@ -48,22 +49,24 @@ func TestMembershipAgainstModel(t *testing.T) {
 
 // clusterComparison is two machines and the model that are given the same entries.
 type clusterComparison struct {
-	t         *testing.T
-	random    *rand.Rand
-	model     *clusterModel
-	first     *Machine
-	second    *Machine
-	index     uint64
-	batch     uint64
-	now       time.Time
-	members   []cluster.Member
-	reported  cluster.Incident          // last
-	newest    map[cluster.NodeID]uint64 // incarnation
+	t        *testing.T
+	random   *rand.Rand
+	model    *clusterModel
+	first    *Machine
+	second   *Machine
+	index    uint64
+	batch    uint64
+	now      time.Time
+	members  []cluster.Member
+	reported cluster.Incident          // the last incident that was reported
+	newest   map[cluster.NodeID]uint64 // each node's highest incarnation so far
+
+	// Counts of what has happened.
 	incidents map[string]int
 	refused   int
 	restored  int
-	repeated  int // incidents
-	lapsed    int // convictions
+	repeated  int // incidents that were merged with an earlier one
+	lapsed    int // convictions that were lifted
 }
 
 const comparedIncidents = 50 // how many the machines remember
@@ -80,9 +83,10 @@ func newClusterComparison(t *testing.T, seed uint64) *clusterComparison {
 	return c
 }
 
+// step applies one random entry. The odds are arbitrary, as long as every case is reached.
 func (c *clusterComparison) step() {
 	c.now = c.now.Add(time.Duration(c.random.IntN(20_000)) * time.Millisecond)
-	if c.random.IntN(10) == 0 { // a wrong clock
+	if c.random.IntN(10) == 0 { // a wrong clock, from 8 minutes behind to 11 ahead
 		c.now = c.now.Add(time.Duration(c.random.IntN(20)-8) * time.Minute)
 	}
 	switch roll := c.random.IntN(100); {
@@ -96,9 +100,9 @@ func (c *clusterComparison) step() {
 		if ids := sortedNodes(c.model.nodes); slices.ContainsFunc(ids, convicted) && c.random.IntN(2) == 0 {
 			v.Node = ids[slices.IndexFunc(ids, convicted)]
 		}
-		v.Right = convicted(v.Node) != (c.random.IntN(10) == 0)
+		v.Right = convicted(v.Node) != (c.random.IntN(10) == 0) // mostly the kind of verdict that can be accepted
 		v.Incarnation, v.ByIncarnation = c.incarnation(v.Node), c.incarnation(v.By)
-		for v.By == v.Node && !v.Right && c.random.IntN(20) != 0 {
+		for v.By == v.Node && !v.Right && c.random.IntN(20) != 0 { // nodes seldom accuse themselves
 			v.By = c.node()
 			v.ByIncarnation = c.incarnation(v.By)
 		}
@@ -164,6 +168,7 @@ func (c *clusterComparison) suffrage() cluster.Suffrage {
 	return []cluster.Suffrage{cluster.Voter, cluster.Nonvoter}[c.random.IntN(2)]
 }
 
+// node returns one of n1 to n5, and prefers the lower numbers.
 func (c *clusterComparison) node() cluster.NodeID {
 	return cluster.NodeID(fmt.Sprintf("n%d", 1+min(c.random.IntN(5), c.random.IntN(5))))
 }
@@ -232,6 +237,7 @@ func (c *clusterComparison) apply(entry *cluster.Entry) Applied {
 	return first
 }
 
+// same checks that both machines gave the same output, and that the digest and the invariants are right.
 func (c *clusterComparison) same(first, second Applied) {
 	c.t.Helper()
 	if !reflect.DeepEqual(first, second) {

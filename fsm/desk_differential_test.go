@@ -13,8 +13,8 @@ import (
 	"dems/cluster"
 )
 
-// deskZones lie east and west of UTC. Some are half an hour off, or change their clocks by half an hour, or at midnight.
-var deskZones = []string{
+// testZones lie east and west of UTC. Some are half an hour off, or change their clocks by half an hour, or at midnight.
+var testZones = []string{
 	"America/Toronto", "Europe/London", "Asia/Kolkata", "Pacific/Kiritimati", "Pacific/Pago_Pago", "Australia/Lord_Howe",
 	"America/Havana",
 }
@@ -29,34 +29,34 @@ var clockChanges = []dems.Date{
 // ends of their events, closeAtEnd goes on and off, cities change their zones, and managers exceed limits and search.
 func TestDeskAgainstModel(t *testing.T) {
 	wanted := []string{
-		"an event has ended", "an event is about to end", "a list rests after the end", "a list wakes after the end",
+		"an event has ended", "an event is about to end", "a waiting list pauses after the end", "a waiting list resumes after the end",
 		"an order exceeds the limit", "overLimit forbidden_role", "overLimit too_many_seats", "overLimit event_full",
 		"search upgrade_required", "search forbidden_role", "a code finds", "a number finds",
 		"an order finds", "a name finds", "other spelling finds",
 	}
 
-	playClusters(t, 2, wanted, func(t *testing.T, seed uint64) *comparison {
+	runComparisons(t, minSeeds(2), wanted, func(t *testing.T, seed uint64) *comparison {
 		c, searched := newComparison(t, seed), map[cluster.TicketSearch]version{}
-		c.raise(cluster.Level7)
-		c.drawsOwn, c.drawsOrders, c.drawsPlaces, c.drawsDesk = true, true, true, true
+		c.leaveLevel1(cluster.Level7)
+		c.drawsOwn, c.drawsOrders, c.drawsPlaces, c.drawsLevel8 = true, true, true, true
 		c.script = c.allPlans()
 		for range 15 {
 			c.step()
 			c.compareSearches(searched)
 		}
 
-		c.orderRaise(cluster.Level8)
+		c.applyRaise(cluster.Level8)
 		c.compareVersions()
-		c.operate(cluster.Change{Kind: cluster.PutOffsets, Offsets: offsetsOf(t, deskZones...)})
+		c.applyChange(cluster.Change{Kind: cluster.PutOffsets, Offsets: offsetsOf(t, testZones...)})
 		for _, city := range c.first.Cities() {
-			c.moveCity(city.City)
+			c.setRandomZone(city.City)
 		}
 
 		for round := range 80 {
 			c.stepThroughEnds()
 			c.compareSearches(searched)
 			if round%4 == 0 {
-				c.restAfterEnd(round)
+				c.pauseWaitlistAfterEnd(round)
 			}
 		}
 		c.follower.compare(c.first.Picture())
@@ -64,8 +64,8 @@ func TestDeskAgainstModel(t *testing.T) {
 	})
 }
 
-// operate applies an operator's change that the model has made already.
-func (c *comparison) operate(change cluster.Change) {
+// applyChange applies an operator's change that the model has made already.
+func (c *comparison) applyChange(change cluster.Change) {
 	c.t.Helper()
 	applied := c.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: change})
 	if err := c.first.CheckInvariants(); err != nil || applied.Refused != "" {
@@ -75,21 +75,22 @@ func (c *comparison) operate(change cluster.Change) {
 	c.compareCatalogue()
 }
 
-func (c *comparison) moveCity(city dems.City) {
+func (c *comparison) setRandomZone(city dems.City) {
 	c.t.Helper()
-	zone := anyOf(c, deskZones)
+	zone := anyOf(c, testZones)
 	c.model.catalogue.zones[city.String()] = zone
 	c.model.step(c.model.state.WithZone(city, loadZone(c.t, zone)))
-	c.operate(cluster.Change{Kind: cluster.PutZone, City: dems.NamedCity{City: city}, Zone: zone})
+	c.applyChange(cluster.Change{Kind: cluster.PutZone, City: dems.NamedCity{City: city}, Zone: zone})
 }
 
 func (c *comparison) closeAtEnd(closes bool) {
 	c.t.Helper()
 	c.model.catalogue.closesAtEnd = &closes
 	c.model.step(c.model.state.WithSettings(&dems.Settings{MonthlyLimit: c.model.catalogue.limit, CloseAtEnd: &closes}))
-	c.operate(closingAtEnd(closes))
+	c.applyChange(closeAtEndChange(closes))
 }
 
+// stepThroughEnds is step, but may first change a setting or a zone, or move the time to just before an event ends.
 func (c *comparison) stepThroughEnds() {
 	c.t.Helper()
 	switch c.random.IntN(16) {
@@ -98,11 +99,11 @@ func (c *comparison) stepThroughEnds() {
 	case 3:
 		c.closeWhenOver(c.oneIn(2))
 	case 4, 5:
-		c.moveCity(c.city())
+		c.setRandomZone(c.city())
 	}
 	if events := c.model.all().Events; len(events) > 0 && c.oneIn(3) {
 		if end, ends := c.model.state.End(anyOf(c, events).Key); ends { // a few stamps later, it has ended
-			c.confirmed = end.Add(-c.seconds(0, 2))
+			c.confirmed = end.Add(-c.secondsBetween(0, 2))
 		}
 	}
 
@@ -112,16 +113,17 @@ func (c *comparison) stepThroughEnds() {
 	c.comparePage(browse, c.model.browse(browse, dems.EventView{}))
 }
 
-// restAfterEnd books just before and after the end of an event, mostly on a night when some clocks change. It then
+// pauseWaitlistAfterEnd books just before and after the end of an event, mostly on a night when some clocks change. It then
 // frees a seat while somebody waits, and opens the sales again.
-func (c *comparison) restAfterEnd(round int) {
+func (c *comparison) pauseWaitlistAfterEnd(round int) {
 	c.t.Helper()
-	var s till
+	var s scenario
 	name := fmt.Sprint("night-", round)
 	event := s.item(name).Event
 	do := func(commands ...dems.Command) { c.propose(c.timed(commands)) }
-	note := func(what string, waiting, available uint32) {
-		if view := c.model.event(event); view.Waiting != waiting || view.Available() != available {
+	type counts struct{ waiting, available uint32 }
+	note := func(what string, want counts) {
+		if view := c.model.event(event); view.Waiting != want.waiting || view.Available() != want.available {
 			c.t.Fatalf("at %d it is not so that %s: %+v", c.index, what, view)
 		}
 		c.happened[what]++
@@ -129,19 +131,19 @@ func (c *comparison) restAfterEnd(round int) {
 
 	c.closeWhenOver(false)
 	c.closeAtEnd(true)
-	ends := dems.NewTimeOfDay(c.random.IntN(4), 15*c.random.IntN(4))
+	ends := dems.NewTimeOfDay(c.random.IntN(4), 15*c.random.IntN(4)) // 00:00 to 03:45, when clocks change
 	do(s.event(name, 1, dems.Details{Date: anyOf(c, clockChanges), StartTime: dems.NewTimeOfDay(20, 0), EndTime: ends}))
 	end, _ := c.model.state.End(event)
 
 	c.confirmed = end.Add(-30 * time.Second)
 	do(s.seats(dems.BookEvent, "first", name), s.seats(dems.JoinWaitlist, "next", name))
-	note("an event is about to end", 1, 0)
+	note("an event is about to end", counts{waiting: 1, available: 0})
 
 	c.confirmed = end.Add(time.Second)
 	do(s.seats(dems.CancelEvent, "first", name))
-	note("a list rests after the end", 1, 1)
+	note("a waiting list pauses after the end", counts{waiting: 1, available: 1})
 	do(s.seats(dems.BookEvent, "late", name))
-	note("an event has ended", 1, 1)
+	note("an event has ended", counts{waiting: 1, available: 1})
 
 	switch c.random.IntN(3) {
 	case 0:
@@ -149,10 +151,10 @@ func (c *comparison) restAfterEnd(round int) {
 	case 1:
 		c.confirmed = end.Add(-time.Hour)
 	default:
-		do(s.event(name, 0, dems.Details{Date: days[5]}))
+		do(s.event(name, omitCapacity, dems.Details{Date: days[5]})) // postponed to the next year
 	}
 	do(s.seats(dems.BookEvent, "late", name))
-	note("a list wakes after the end", 0, 0)
+	note("a waiting list resumes after the end", counts{waiting: 0, available: 0})
 	do(s.removal(name, dems.CancelBookings))
 }
 
@@ -184,14 +186,15 @@ func (c *comparison) noteOverLimit(fact *cluster.Fact) {
 // compareSearches searches the events, and the tickets in each way. seen has the last answer to each search.
 func (c *comparison) compareSearches(seen map[cluster.TicketSearch]version) {
 	c.t.Helper()
-	browse := dems.Browse{Limit: 9, Query: c.word("cafe", "CAFÉ", "let ham", "ham’let", "hamlét", "jazz all", "one x")}
+	// The queries are variations on the titles and venues of the random events, such as "Café Zoë" and "Hamlet".
+	browse := dems.Browse{Limit: 9, Query: c.anyWord("cafe", "CAFÉ", "let ham", "ham’let", "hamlét", "jazz all", "one x")}
 	events := c.model.browse(browse, dems.EventView{})
 	c.comparePage(browse, events)
 	if len(events) > 0 && strings.Contains(browse.Query, "ham") {
 		c.happened["other spelling finds"]++
 	}
 
-	ticket := []dems.Ticket{{Number: 1 + c.random.Uint64N(c.first.lastBooking+1), OrderID: "none"}} // mostly void
+	ticket := []dems.Ticket{{Number: 1 + c.random.Uint64N(c.first.lastBooking+1), OrderID: "none"}} // probably cancelled
 	if valid := c.model.all().Tickets; len(valid) > 0 && !c.oneIn(4) {
 		ticket[0] = anyOf(c, valid)
 	}
@@ -199,27 +202,29 @@ func (c *comparison) compareSearches(seen map[cluster.TicketSearch]version) {
 
 	for how, query := range []string{
 		ticket[0].Code.String(), fmt.Sprint(ticket[0].Number), ticket[0].OrderID,
-		c.word("alice", "LIC", "c_d auth", "0001", "visit or", "li alice a li", "TORC0001", "torc:alice"),
+		// These are variations on ownNames, visitors and short IDs.
+		c.anyWord("alice", "LIC", "c_d auth", "0001", "visit or", "li alice a li", "TORC0001", "torc:alice"),
 	} {
 		if query == "" {
 			continue
 		}
 
-		search, ofCode := searchFor(anyOf(c, []dems.UserID{c.manager(), c.manager(), user(tillShop), c.customer()}), query), uint64(0)
+		search, ofCode := searchFor(anyOf(c, []dems.UserID{c.manager(), c.manager(), user(testShop), c.customer()}), query), uint64(0)
 		search.LocalTime = noonAfter(anyOf(c, days))
-		if how == 0 {
+		if how == 0 { // the query is the code
 			search.Code, ofCode = ticket[0].Code, ticket[0].Number
 		}
 
 		want := c.model.state.SearchTickets(search.By, query, ofCode, search.LocalTime)
-		want.Tickets = want.Tickets[:min(len(want.Tickets), dems.MaxFoundTickets+1)]
+		want.Tickets = want.Tickets[:min(len(want.Tickets), dems.MaxFoundTickets+1)] // one extra shows that there are more
 		c.compareSearch(&search, want, seen)
 		c.happened["search "+want.Code.String()]++
 		c.happened[[]string{"a code", "a number", "an order", "a name"}[how]+" finds"] += len(want.Tickets)
 	}
 }
 
-// searchFor reads a query of ASCII as a front end does, but not as a code.
+// searchFor builds the search that a front end would send for an ASCII query. The query may be a name, an order ID or,
+// unless it begins with 0, a ticket number. It is never read as a ticket code.
 func searchFor(by dems.UserID, query string) cluster.TicketSearch {
 	name := strings.ReplaceAll(query, " ", "-")
 	search := cluster.TicketSearch{By: by, LocalTime: testTime, OrderID: query, Name: name, Words: strings.ToLower(name)}

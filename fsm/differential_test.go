@@ -27,8 +27,8 @@ import (
 // is oversold, that no order is applied only in part, that nobody stays on a waiting list while there are suitable
 // seats, and that a rejected command changes nothing.
 func TestAgainstModel(t *testing.T) {
-	operations := 100_000 / max(race.Slowdown, testscale.Of(4, 1))
-	for seed := range *orderSeeds {
+	operations := 100_000 / max(race.Slowdown, testscale.Of(4, 1)) // a quarter of these usually suffices
+	for seed := range *modelSeeds {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			c := newComparison(t, seed)
@@ -40,14 +40,14 @@ func TestAgainstModel(t *testing.T) {
 				c.step()
 			}
 			if seed < completeSeeds {
-				c.enough()
+				c.checkCoverage()
 			}
 		})
 	}
 }
 
-// enough checks that everything happened often enough to mean something.
-func (c *comparison) enough() {
+// checkCoverage checks that everything happened often enough to mean something.
+func (c *comparison) checkCoverage() {
 	for code := dems.OK; code <= dems.IdempotencyKeyReused; code++ {
 		switch code {
 		case dems.MalformedRequest, dems.Unauthenticated, dems.NotFound, dems.MethodNotAllowed, dems.PayloadTooLarge,
@@ -63,7 +63,7 @@ func (c *comparison) enough() {
 			c.t.Errorf("%s is never compared with the model: draw it in operation or compareQueries", op)
 		}
 	}
-	if most := c.operations / 10; c.codes[dems.OK] < most || c.replays < most/100 || c.checked < 5 {
+	if c.codes[dems.OK] < c.operations/10 || c.replays < c.operations/1000 || c.checked < 5 {
 		c.t.Errorf("%d successes, %d replays, %d snapshots of %d operations", c.codes[dems.OK], c.replays, c.checked, c.operations)
 	}
 }
@@ -79,9 +79,9 @@ type comparison struct {
 	index  uint64
 	batch  uint64
 	now    time.Time
-	last   []byte                   // entry
-	keyed  []dems.Command           // recent ones
-	logs   map[dems.City]cityLog    // as the records make them
+	last   []byte                   // the last entry that was applied
+	keyed  []dems.Command           // recent commands with idempotency keys, to be retried
+	logs   map[dems.City]cityLog    // computed from the records that Apply has returned
 	seen   map[dems.Command]version // the last answer to each query
 	held   []heldSnapshot
 	undo   undoLog
@@ -90,11 +90,11 @@ type comparison struct {
 	browse  dems.Browse
 	page    cluster.Answer
 
-	operations, replays, checked int
+	operations, replays, checked int // checked counts the snapshots that were written again
 	codes                        map[dems.Code]int
 	succeeded                    map[dems.Op]bool
 	watched                      map[dems.Command]version // queries that are asked after every step
-	looked                       uint64                   // the index at which they were
+	looked                       uint64                   // the index at which they were last asked
 
 	// Level 2.
 
@@ -103,7 +103,7 @@ type comparison struct {
 	facts     []cluster.Fact // that the model expects of the entry
 	follower  *follower
 	archive   *archive
-	happened  map[string]int
+	happened  map[string]int // how often each situation has occurred, to check the coverage
 
 	// Level 3.
 
@@ -122,8 +122,8 @@ type comparison struct {
 	drawsPlaces bool         // commands have plans, places, conditions on orders, replacements and check-outs
 	seatings    []pastAnswer // of the pictures of the last step
 
-	drawsTypes bool // events and items have ticket types
-	drawsDesk  bool // orders have overLimit, and the model knows the time zones
+	drawsTypes  bool // events and items have ticket types
+	drawsLevel8 bool // orders have overLimit, and the model knows the time zones
 
 	drawsLateScans bool // check-ins have scannedAt, and check-outs and undos have checkedIn
 }
@@ -133,6 +133,7 @@ type cityLog struct {
 	chain   cluster.Digest
 }
 
+// version is the answer to a query, with its version number.
 type version struct {
 	number uint64
 	result []byte
@@ -145,7 +146,7 @@ type heldSnapshot struct {
 	written  []byte
 }
 
-const termEntries = 40 // after so many indexes the salt changes
+const termEntries = 40 // length of a simulated leader's term; each term has another salt for ticket codes
 
 const comparedKeys = 64 // how many keys the machines and the model remember
 
@@ -156,8 +157,8 @@ func newComparison(t *testing.T, seed uint64) *comparison {
 		logs: map[dems.City]cityLog{}, seen: map[dems.Command]version{}, codes: map[dems.Code]int{},
 		succeeded: map[dems.Op]bool{}, watched: map[dems.Command]version{}, issued: map[dems.TicketCode]uint64{},
 	}
-	c.limit(c.first)
-	c.limit(c.second)
+	c.setLimits(c.first)
+	c.setLimits(c.second)
 	c.registerFrontEnd()
 	return c
 }
@@ -199,6 +200,8 @@ func (c *comparison) applyData(data []byte) Applied {
 	return first
 }
 
+// step applies a random batch, or c.script if it is set, and runs the comparisons for the cluster's level. The slower
+// checks run only for every 16th batch.
 func (c *comparison) step() {
 	c.t.Helper()
 	commands := make([]dems.Command, 1+c.random.IntN(20))
@@ -216,7 +219,7 @@ func (c *comparison) step() {
 	c.compareSchedulePages()
 	c.compareFrozen()
 	if c.batch%16 == 0 {
-		if err := c.first.CheckInvariants(); err != nil {
+		if err := auditOf(c.first); err != nil {
 			c.t.Fatal(err)
 		}
 	}
@@ -275,7 +278,7 @@ func (c *comparison) compareResults(commands []dems.Command, encoded []byte) {
 	if err != nil || len(results) != len(commands) {
 		c.t.Fatalf("%d results of %d commands: %v", len(results), len(commands), err)
 	}
-	timed := len(c.facts)
+	timed := len(c.facts) // facts that the entry's time has caused come before those of its commands
 	for i := range commands {
 		c.learnCodes(&results[i])
 		results[i].Version = 0 // the model has none; see TestGuestListVersion
@@ -440,7 +443,7 @@ func (c *comparison) comparePages() {
 		browse.From, browse.Until = c.event().ID.Date, c.event().ID.Date
 	}
 	if c.model.has(feature.BoxOffice) && c.random.IntN(2) == 0 {
-		browse.Query = c.word("JAZZ", "café", "all", "One")
+		browse.Query = c.anyWord("JAZZ", "café", "all", "One")
 	}
 	if c.random.IntN(20) == 0 {
 		if c.picture != nil && !reflect.DeepEqual(c.picture.Browse(&c.browse), c.page) {
@@ -488,7 +491,7 @@ func (c *comparison) handleSnapshots() {
 			if err != nil {
 				c.t.Fatal(err)
 			}
-			c.limit(restored)
+			c.setLimits(restored)
 			c.second = restored
 		}
 	}

@@ -91,6 +91,10 @@ const (
 	holdPlaceSeed
 	failureSeed
 	ticketTypesSeed
+	contactSeed
+	contactVersionsSeed
+	outboxSummarySeed
+	outboxRecordSeed
 )
 
 // seedFor combines kind, which is one of the seeds above, with number, such as the tag of a record's owner. The hash of
@@ -259,6 +263,8 @@ func (s *state) sums(p *pace) (cities []sum, common sum) {
 		p.count()
 	}
 	common.addSum(s.catalogue.recompute())
+	common.addSum(s.contacts.recompute(p))
+	common.addSum(s.outbox.recompute(p))
 	common.addSum(s.registry.recompute())
 	common.addSum(s.sessions.recompute())
 	common.addSum(s.keys.recompute(p))

@@ -9,7 +9,8 @@ import (
 	"dems/cluster"
 )
 
-// TestDoorAgainstModel raises clusters to level 9. Their doors send scans late, and read their lists after every step.
+// TestDoorAgainstModel raises clusters to level 9. Door scanners that were offline send their scans late, with the
+// time of the scan. After every step, the test compares the door lists, which are the tickets that such a scanner stores.
 func TestDoorAgainstModel(t *testing.T) {
 	wanted := []string{
 		"list upgrade_required", "list offline_doors_disabled", "list event_not_found", "a listed ticket has a seat",
@@ -18,9 +19,9 @@ func TestDoorAgainstModel(t *testing.T) {
 		"late undoCheckIn ok", "late undoCheckIn other_check_in",
 	}
 
-	playClusters(t, 2, wanted, func(t *testing.T, seed uint64) *comparison {
+	runComparisons(t, minSeeds(2), wanted, func(t *testing.T, seed uint64) *comparison {
 		c, listed := newComparison(t, seed), map[dems.EventKey]version{}
-		c.raise(cluster.Level8)
+		c.leaveLevel1(cluster.Level8)
 		c.drawsOwn, c.drawsOrders, c.drawsPlaces, c.drawsTypes, c.drawsLateScans = true, true, true, true, true
 		c.script = c.allPlans()
 		for range 15 {
@@ -28,10 +29,10 @@ func TestDoorAgainstModel(t *testing.T) {
 			c.compareDoorLists(listed)
 		}
 
-		c.orderRaise(cluster.Level9)
+		c.applyRaise(cluster.Level9)
 		c.compareVersions()
 		for round := range 100 {
-			if round%25 < 2 {
+			if round%25 < 2 { // the setting is off for one round in 25
 				c.allowOfflineDoors(round%25 == 1)
 			}
 			c.step()
@@ -51,7 +52,7 @@ func (c *comparison) allowOfflineDoors(allows bool) {
 	c.t.Helper()
 	c.model.catalogue.offlineDoors = &allows
 	c.model.step(c.model.state.WithSettings(&dems.Settings{MonthlyLimit: c.model.catalogue.limit, OfflineDoors: &allows}))
-	c.operate(allowingOfflineDoors(allows))
+	c.applyChange(allowingOfflineDoors(allows))
 }
 
 // oftenLate gives some commands at the door a time, which is rarely that of the ticket's check-in.
@@ -63,7 +64,7 @@ func (c *comparison) oftenLate(command dems.Command) dems.Command {
 	return command
 }
 
-// anyScanTime returns a time on either side of the limits to which scannedAt is clamped.
+// anyScanTime returns a time near the limits to which scannedAt is clamped: now, and a week ago.
 func (c *comparison) anyScanTime() time.Time {
 	const week = 7 * 24 * time.Hour
 	return c.now.Add(anyOf(c, []time.Duration{
@@ -145,7 +146,7 @@ func (c *comparison) compareDoorList(event dems.EventKey, answer cluster.Answer)
 				c.t.Fatalf("at %d ticket %d is listed with the hash of another code", c.index, t.Number)
 			}
 		}
-		t.Hash = dems.TicketHash{}
+		t.Hash = dems.TicketHash{} // the model's list has no hashes
 
 		for what, is := range map[string]bool{"has a seat": t.Place != "", "has a type": t.TicketType != "", "is outside": t.Outside} {
 			if is {

@@ -17,7 +17,7 @@ func TestCorruptionPassesOwnChecks(t *testing.T) {
 		before := m.Snapshot()
 		written := snapshotBytes(t, before)
 		for seed := uint64(1); seed < 300; seed++ {
-			did := m.Corrupt(seed * 0x9e3779b97f4a7c15)
+			did := m.Corrupt(seed * 0x9e3779b97f4a7c15) // the factor spreads the seeds over all 64 bits
 			if other, found := seen[m.Digest()]; found {
 				t.Fatalf("%q, and the digest is that after %d of %d times", did, other, seed)
 			}
@@ -41,11 +41,11 @@ func TestCorruptionPassesOwnChecks(t *testing.T) {
 // TestCorruptionLasts covers each kind of damage, and shows that later commands do not undo it.
 func TestCorruptionLasts(t *testing.T) {
 	for _, test := range []struct {
-		empty bool
-		did   string
+		empty bool   // the machine has no event yet when it is corrupted
+		did   string // what Corrupt reports
 	}{
 		{did: "seminar/TORM100519 has a capacity of 3 instead of 2"},
-		{empty: true, did: "the last booking has number 3"},
+		{empty: true, did: "the last booking has number 3"}, // Corrupt skips 1 + seed ticket numbers, and the seed is 2
 	} {
 		wrong, right := newHarness(t), newHarness(t)
 		begin := func(h *harness) {
@@ -99,7 +99,7 @@ func TestResumAdoptsTheRecords(t *testing.T) {
 		"customer": func(m *Machine) {
 			indexBooking(m, "TORC0001", key("seminar", "TORM100519"), 3)
 		},
-		"city log":  func(m *Machine) { m.states[2].records++ },
+		"city log":  func(m *Machine) { m.states[2].records++ }, // of TOR
 		"node":      func(m *Machine) { m.registry.nodes[0].Address = "elsewhere" },
 		"condition": func(m *Machine) { m.cluster.statuses[0].Since-- },
 		"result of a batch": func(m *Machine) {
@@ -118,7 +118,8 @@ func TestResumAdoptsTheRecords(t *testing.T) {
 			t.Errorf("%s: twice", name)
 		}
 		index := m.Index()
-		for number := uint64(3); number < 20; number++ { // until every batch from before is forgotten
+		// smallMachine has batches 1 and 2. More than MaxStoredBatches later ones make the session forget them.
+		for number := uint64(3); number < 20; number++ {
 			index++
 			mustApply(t, m, index, cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{
 				Session: testSession, Number: number, Commands: []dems.Command{add("TORM0001", "tradeshow", "TORM110519", uint32(number))},

@@ -10,7 +10,7 @@ import (
 )
 
 // A front end opens its session, then proposes batches; every node applies the same entries and
-// gets the same.
+// gets the same results.
 func Example() {
 	cities := dems.DefaultCities()
 	machine := fsm.New(cities)
@@ -46,6 +46,7 @@ func Example() {
 	for i := range results {
 		fmt.Println(results[i].Text(&batch.Commands[i]))
 	}
+	// The event is logged in TOR. Each of the two requests to book is logged in both MTL and TOR.
 	fmt.Println(len(applied.Records), "records in city logs; the digest is right:", machine.Recompute() == applied.StateDigest)
 	// Output:
 	// seminar/TORM100519 created with capacity 1.

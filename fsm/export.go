@@ -49,7 +49,7 @@ func (s *state) exportEvent(e *event, yield func(dems.ExportLine) bool) bool {
 		return yield(line)
 	}
 
-	for _, g := range s.groups(e) {
+	for g := range s.chainTickets(e).all() {
 		line := dems.ExportLine{Kind: dems.ExportBooking, Party: s.partyOf(&g)}
 		if feature.Has(s.Level(), feature.Orders) {
 			line.Tickets = new(g.appendTicketViews(nil, line.Places))

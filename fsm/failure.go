@@ -115,9 +115,13 @@ func (m *Machine) noteFailure(command *dems.Command, applied *Applied) {
 	m.failures = append(m.failures, added)
 	m.common.add(added.hash())
 
+	by := command.By.String()
+	if by == "" && command.Op.IsInternal() {
+		by = "a front end"
+	}
 	m.recordIncident(applied, cluster.Incident{
 		Time: instant(m.clock), Kind: cluster.BugIncident, Index: m.index,
-		Detail: fmt.Sprintf("%s of %s has met a bug, and was refused.", command.Op, command.By),
+		Detail: fmt.Sprintf("%s of %s has met a bug, and was refused.", command.Op, by),
 	})
 }
 

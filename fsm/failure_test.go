@@ -11,15 +11,22 @@ import (
 	"dems/cluster"
 )
 
-func failingHarness(t *testing.T) *harness {
+// level5Harness returns bookedHarness at level 5, from which nodes can agree to skip a command that triggers a bug.
+func level5Harness(t *testing.T) *harness {
 	h := bookedHarness(t)
-	h.raiseTo(cluster.Level5, 1)
+	h.raiseTo(cluster.Level5)
 	h.stamped = true
 	return h
 }
 
-// refuse applies a batch whose command at a position has failed, and returns the codes.
-func (h *harness) refuse(position int, commands ...dems.Command) []dems.Code {
+// failWithBug applies command as if it had triggered a bug, and the nodes had agreed to skip it.
+func (h *harness) failWithBug(command dems.Command) []dems.Code {
+	h.t.Helper()
+	return h.failWithBugAt(0, command)
+}
+
+// failWithBugAt is like failWithBug for commands[position] within a batch. It returns the codes of all the commands.
+func (h *harness) failWithBugAt(position int, commands ...dems.Command) []dems.Code {
 	h.t.Helper()
 	h.machine.refusal = cluster.Refusal{Index: h.index + 1, Term: 1, Position: position}
 	return codesOfResults(h.do(commands...))
@@ -37,9 +44,10 @@ func keyedBooking(customer, key string) dems.Command {
 }
 
 func TestRefusedCommandStoresOnlyItsKey(t *testing.T) {
-	h := failingHarness(t)
+	h := level5Harness(t)
 	first, failing, later := keyedBooking("TORC0101", "a"), keyedBooking("TORC0102", "b"), keyedBooking("TORC0103", "c")
-	if got := h.refuse(1, first, failing, later); !slices.Equal(got, []dems.Code{dems.OK, dems.CommandFailed, dems.Unavailable}) {
+	// The command after the failed one isn't executed, so its client can retry it.
+	if got := h.failWithBugAt(1, first, failing, later); !slices.Equal(got, []dems.Code{dems.OK, dems.CommandFailed, dems.Unavailable}) {
 		t.Fatal(got)
 	}
 	if got := h.last.Incidents; len(got) != 1 || got[0].Index != h.index || got[0].Detail != "bookEvent of TORC0102 has met a bug, and was refused." {
@@ -59,38 +67,42 @@ func TestRefusedCommandStoresOnlyItsKey(t *testing.T) {
 	}
 }
 
+// The booking succeeds, and only its retry triggers a bug. command_failed would wrongly claim that nothing was booked.
 func TestFailedReplayKeepsTheStoredResult(t *testing.T) {
-	h, booking := failingHarness(t), keyedBooking("TORC0101", "a")
+	h, booking := level5Harness(t), keyedBooking("TORC0101", "a")
 	h.want(dems.OK, booking)
-	if got := h.refuse(0, booking); got[0] != dems.Internal || len(h.last.Facts) > 0 || !h.want(dems.OK, booking).Replayed {
+	if got := h.failWithBug(booking); got[0] != dems.Internal || len(h.last.Facts) > 0 || !h.want(dems.OK, booking).Replayed {
 		t.Error(got)
 	}
 }
 
+// At level 5, a request that has triggered a bug sameFailures times is rejected with rate_limited for a while. After
+// userFailures failures, so are all the user's requests with that operation. Here, requests differ in their capacity.
 func TestUserWhoKeepsMeetingABugIsHeldBack(t *testing.T) {
-	h := failingHarness(t)
+	h := level5Harness(t)
 	adding := func(seats int, key any) dems.Command {
 		return withKey(add("TORM0001", "seminar", "TORA100519", uint32(seats)), fmt.Sprint(key))
 	}
-	h.now = h.now.Add(time.Hour) // a clock that was ahead holds nobody back for longer
+	h.now = h.now.Add(time.Hour) // a command from a clock that is ahead must not prolong the rejections below
 	h.want(dems.OK, adding(2, "ahead"))
 	h.now = h.now.Add(-time.Hour)
 
 	for i := range sameFailures {
-		h.refuse(0, adding(1, i))
+		h.failWithBug(adding(1, i))
 	}
 	h.want(dems.OK, adding(2, "stored"))
 
-	// No later line of the user's stream may overtake the one that is held back.
+	// The same user's next command must not overtake the rejected one. Other users are not affected.
 	got := codesOfResults(h.do(adding(1, "new"), adding(2, "later"), keyedBooking("TORC0101", "other")))
 	if !slices.Equal(got, []dems.Code{dems.RateLimited, dems.Unavailable, dems.OK}) {
 		t.Error(got)
 	}
 
 	for i := sameFailures; i < userFailures; i++ {
-		h.refuse(0, adding(i, i))
+		h.failWithBug(adding(i, i))
 	}
 	h.want(dems.RateLimited, adding(9, "new"))
+	// Retries with a known idempotency key still get their stored results.
 	h.want(dems.CommandFailed, adding(1, 0))
 	h.want(dems.OK, adding(2, "stored"))
 
@@ -98,13 +110,20 @@ func TestUserWhoKeepsMeetingABugIsHeldBack(t *testing.T) {
 	h.want(dems.OK, adding(9, "new"))
 }
 
+// A command fails only if it leaves a category oversold, and by more than it was before.
 func TestOnlyAWorseBreachFails(t *testing.T) {
 	for _, test := range []struct {
-		before uint32
-		steps  []uint32 // seats taken of 2
+		before uint32   // seats booked before the command, in a category of 2
+		steps  []uint32 // seats booked after each change that the command makes
 		fails  bool
-	}{{2, []uint32{3}, true}, {2, []uint32{3, 3}, true}, {2, []uint32{3, 2}, false}, {5, []uint32{0, 5}, false}, {5, []uint32{6}, true}} {
-		m := failingHarness(t).machine
+	}{
+		{before: 2, steps: []uint32{3}, fails: true},
+		{before: 2, steps: []uint32{3, 3}, fails: true},
+		{before: 2, steps: []uint32{3, 2}, fails: false},
+		{before: 5, steps: []uint32{0, 5}, fails: false},
+		{before: 5, steps: []uint32{6}, fails: true},
+	} {
+		m := level5Harness(t).machine
 		state, e := m.find(key("seminar", "TORM100519"))
 		e.quotas = []quota{{name: "box", number: 1, seats: 2, booked: test.before}}
 		for _, taken := range test.steps {

@@ -10,13 +10,13 @@ import (
 	"dems/internal/oracle/ledger"
 )
 
-// follower rebuilds the state twice, as consumers of the feed do: from the raise on, and from a recent
-// export. A cluster that is raised while it is empty is thus rebuilt from its feed alone. The ledgers check
-// the promises of the box office after every change.
+// follower is a consumer of the change feed, not a Raft follower. It rebuilds the state in two ledgers: whole starts
+// with the export at the first raise, and recent with the export at the last comparison. A ledger also checks the
+// booking rules after every change.
 type follower struct {
 	t             testing.TB
 	whole, recent *ledger.Ledger
-	limit         *int
+	limit         *int // the monthly limit, or nil for none
 }
 
 func newFollower(t testing.TB, from *Picture) *follower {
@@ -27,7 +27,7 @@ func newFollower(t testing.TB, from *Picture) *follower {
 
 func (f *follower) load(from *Picture) *ledger.Ledger {
 	f.t.Helper()
-	l, err := ledger.New(from.LastChange(), slices.Collect(from.Export(dems.City{})))
+	l, err := ledger.New(from.LastChange(), slices.Collect(from.Export(allCities)))
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func (f *follower) follow(fact *cluster.Fact) {
 // compare compares both ledgers with the export of a picture, and lets the recent one begin there.
 func (f *follower) compare(p *Picture) {
 	f.t.Helper()
-	export := slices.Collect(p.Export(dems.City{}))
+	export := slices.Collect(p.Export(allCities))
 	for _, l := range []*ledger.Ledger{f.whole, f.recent} {
 		if differences := l.Differences(export); len(differences) > 0 {
 			f.t.Fatalf("at %d the changes do not give the export: %q", p.Index(), differences)

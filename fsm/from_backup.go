@@ -28,6 +28,7 @@ func (m *Machine) startFromBackup() {
 	if feature.Has(m.Level(), feature.Orders) {
 		m.awaitCodeKey(m.lastBooking + 1)
 	}
+	m.restoreOutbox()
 	for len(m.sessions.open) > 0 {
 		m.forgetSession("")
 	}
@@ -46,4 +47,14 @@ func (m *Machine) skipTicketNumbers(raise *cluster.Change) {
 	// Ticket numbers are public. The prefix keeps this hash apart from those that derive keys from the same secret.
 	derived := sha256.Sum256(append([]byte("skipped ticket numbers"), raise.Secret[:]...))
 	m.lastBooking += minSkippedNumbers + binary.BigEndian.Uint64(derived[:])%(maxSkippedNumbers-minSkippedNumbers+1)
+}
+
+// Ancestry has a fingerprint for each cluster through which the state has passed, oldest first. A restored cluster's
+// therefore begins with that of the backup's cluster. An earlier cluster is omitted if it had used no ticket number, or
+// was below level 3.
+func (m *Machine) Ancestry() (fingerprints []cluster.Digest) {
+	for _, key := range m.codes.keys {
+		fingerprints = append(fingerprints, cluster.DigestOf(append([]byte("ancestry"), key.secret[:]...)))
+	}
+	return fingerprints
 }

@@ -43,14 +43,15 @@ func TestRestoredClusterBeginsWithoutMembers(t *testing.T) {
 		t.Errorf("other incidents:\n%s", diff)
 	}
 	// A request that the old cluster has answered is answered from its key, in a session of a new
-	// front end.
-	h.registerFrontEnd("fe1", 500)
-	results, _ := h.propose(500, 1, at(withKey(add("TORM0001", "seminar", "TORM100519", 3), "k1")))
+	// front end. smallMachine has sent this request with the key k1.
+	const newSession, unusedBatchNumber = 500, 77
+	h.registerFrontEnd("fe1", newSession)
+	results, _ := h.propose(newSession, 1, atTestTime(withKey(add("TORM0001", "seminar", "TORM100519", 3), "k1")))
 	if len(results) != 1 || !results[0].Replayed || results[0].Outcome != dems.Created {
 		t.Errorf("asked again: %+v", results)
 	}
 	// A batch of a session of the old cluster is not executed.
-	if results, _ := h.propose(testSession, 77, at(book("TORC0002", "seminar", "TORM100519"))); len(results) != 0 {
+	if results, _ := h.propose(testSession, unusedBatchNumber, atTestTime(book("TORC0002", "seminar", "TORM100519"))); len(results) != 0 {
 		t.Errorf("a batch of the old cluster is executed: %+v", results)
 	}
 	if again := restoredFrom(t, m); again.Digest() != m.Digest() {
@@ -58,8 +59,8 @@ func TestRestoredClusterBeginsWithoutMembers(t *testing.T) {
 	}
 }
 
-// at gives a command the time of the tests.
-func at(command dems.Command) dems.Command {
+// atTestTime gives a command the time of the tests.
+func atTestTime(command dems.Command) dems.Command {
 	command.Time = testTime
 	return command
 }
@@ -75,9 +76,9 @@ func TestNewClusterHasFirstIncarnations(t *testing.T) {
 		want := 0
 		for _, member := range h.machine.Members() {
 			want++
-			at := h.machine.cluster.status(member.ID)
-			if member.Incarnation != 1 || at == nil || at.Incarnation != 1 || at.Condition != cluster.Correct || at.removals != [3]uint64{} {
-				t.Errorf("%s: %+v has the status %+v", members, member, at)
+			got := h.machine.cluster.status(member.ID) // its removals are the times of its last three removals
+			if member.Incarnation != 1 || got == nil || got.Incarnation != 1 || got.Condition != cluster.Correct || got.removals != [3]uint64{} {
+				t.Errorf("%s: %+v has the status %+v", members, member, got)
 			}
 			if refused := h.registerNode(node(string(member.ID), 1)); refused != "" {
 				t.Errorf("%s: %s is refused: %s", members, member.ID, refused)

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"slices"
 	"testing"
+	"time"
 
 	"dems"
 	"dems/cluster"
@@ -19,12 +20,12 @@ func FuzzRestore(f *testing.F) {
 	f.Add(whole)
 	f.Add(snapshotBytes(f, raisedHarness(f).machine.Snapshot()))
 	f.Add(snapshotBytes(f, New(dems.DefaultCities()).Snapshot()))
-	f.Add(snapshotBytes(f, boxOfficeMachine(f).Snapshot()))
-	f.Add(snapshotBytes(f, catalogueMachine(f).Snapshot()))
+	f.Add(snapshotBytes(f, level2Machine(f).Snapshot()))
+	f.Add(snapshotBytes(f, level3Machine(f).Snapshot()))
 	f.Add(snapshotBytes(f, orderMachine(f).Snapshot()))
 	f.Add(whole[:len(whole)/2])
 	f.Add([]byte(snapshotMagic))
-	for _, at := range []int{20, 60, 100, 200, 300, 500, len(whole) - 40} {
+	for _, at := range []int{20, 60, 100, 200, 300, 500, len(whole) - 40} { // arbitrary bytes throughout the snapshot
 		damaged := slices.Clone(whole)
 		damaged[at]++
 		f.Add(damaged)
@@ -44,7 +45,7 @@ func FuzzRestore(f *testing.F) {
 				}
 			}
 			data = slices.Clone(data)
-			if !repair(data) {
+			if !fixChecksums(data) {
 				return
 			}
 		}
@@ -52,11 +53,11 @@ func FuzzRestore(f *testing.F) {
 }
 
 // FuzzApply looks for entries that make Apply panic or break the state. The entry is tried as it
-// is, and its payload as the commands of a batch with a right checksum.
+// is, and with its checksum made right. The seeds refer to the events and nodes of smallMachine.
 func FuzzApply(f *testing.F) {
 	entry := func(commands ...dems.Command) []byte {
 		return cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{
-			Session: testSession, Number: 5, Commands: commands,
+			Session: testSession, Number: 5, Commands: commands, // a batch number that smallMachine hasn't used
 		}})
 	}
 	f.Add(entry(add("TORM0001", "seminar", "TORM110519", 3)))
@@ -70,7 +71,7 @@ func FuzzApply(f *testing.F) {
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: registration}))
 	verdict := cluster.Verdict{Node: "n3", Incarnation: 1, By: "n4", ByIncarnation: 1, Index: 9, Time: testTime}
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.VerdictEntry, Verdict: verdict}))
-	verdict.Node, verdict.By, verdict.Right = "n1", "n1", true // with the one of n3 that is a majority
+	verdict.Node, verdict.By, verdict.Right = "n1", "n1", true // n3 has found n1 right already, so this makes a majority
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.VerdictEntry, Verdict: verdict}))
 	replacement := cluster.Replacement{Node: "n2", Incarnation: 4, By: "n1", Cause: "It does not come back.", Automatic: true, Time: testTime}
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: replacement}))
@@ -82,62 +83,67 @@ func FuzzApply(f *testing.F) {
 	}}))
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RestoreEntry, Backup: smallMachine(f).BackupID()}))
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RestoreEntry, Backup: cluster.BackupID{Index: 1}}))
-	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: raiseOf("n1 n2 n3 n4 n5")}))
+	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: raiseWithMembers(cluster.Level2, "n1 n2 n3 n4 n5")}))
 	f.Fuzz(func(t *testing.T, data []byte) { tryEntry(t, smallMachine(t), data) })
 }
+
+// unusedBatch is a higher batch number than any of the machines below has seen.
+const unusedBatch = 99
 
 // FuzzApplyAtLevel2 is FuzzApply for a machine with holds, a waiting list and a history.
 func FuzzApplyAtLevel2(f *testing.F) {
 	for _, command := range []dems.Command{
-		put(show, 3, dems.Details{Venue: "Hall", Opens: testTime}), holdSeat("MTLC0001", show, 5),
-		own(dems.ReleaseHold, "TORC0001", show), own(dems.JoinWaitlist, "MTLC0001", show),
-		own(dems.LeaveWaitlist, "TORC0002", show), remove("TORM0001", "seminar", "TORM100519", dems.Rebook),
+		putEvent(show, 3, dems.Details{Venue: "Hall", Opens: testTime}), holdSeat("MTLC0001", show, 5*time.Second),
+		commandBy(dems.ReleaseHold, "TORC0001", show), commandBy(dems.JoinWaitlist, "MTLC0001", show),
+		commandBy(dems.LeaveWaitlist, "TORC0002", show), remove("TORM0001", "seminar", "TORM100519", dems.Rebook),
 	} {
-		batch := cluster.Batch{Session: testSession, Number: 99, Commands: []dems.Command{withKey(command, "k")}}
+		batch := cluster.Batch{Session: testSession, Number: unusedBatch, Commands: []dems.Command{withKey(command, "k")}}
 		f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: batch}))
 	}
 
-	late := cluster.Time{AtLeast: testTime.Add(40 * day), AtMost: testTime.Add(41 * day)}
+	late := cluster.Time{AtLeast: testTime.Add(40 * day), AtMost: testTime.Add(41 * day)} // sales close after 30 days
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.TimeEntry, Time: late}))
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: trimOf(late.AtLeast)}))
-	f.Fuzz(func(t *testing.T, data []byte) { tryEntry(t, boxOfficeMachine(t), data) })
+	f.Fuzz(func(t *testing.T, data []byte) { tryEntry(t, level2Machine(t), data) })
 }
 
 // FuzzApplyAtLevel3 is FuzzApply for a machine with own IDs, an own type and settings.
 func FuzzApplyAtLevel3(f *testing.F) {
 	const play = "play/TOR:hamlet"
 	for _, command := range []dems.Command{
-		addType("opera", "Opera"), put(play, 3, during("2031-03-31", "2040-01-01")), own(dems.CancelEvent, "MTLC:a", play),
-		holdSeat("TORC:b", "play/MTLM100519", 5), removeTo(play, ""), removeTo(play, "play/TOR:lear"),
+		addType("opera", "Opera"), putEvent(play, 3, during("2031-03-31", "2040-01-01")), commandBy(dems.CancelEvent, "MTLC:a", play),
+		holdSeat("TORC:b", "play/MTLM100519", 5*time.Second), removeTo(play, ""), removeTo(play, "play/TOR:lear"),
 	} {
-		batch := cluster.Batch{Session: testSession, Number: 99, Commands: []dems.Command{withKey(command, "k2")}}
+		batch := cluster.Batch{Session: testSession, Number: unusedBatch, Commands: []dems.Command{withKey(command, "k2")}}
 		f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: batch}))
 	}
 
-	for _, change := range []cluster.Change{limitChange(nil), zoneChange("BER", "Berlin", "Europe/Berlin")} {
+	for _, change := range []cluster.Change{monthlyLimitChange(nil), zoneChange("BER", "Berlin", "Europe/Berlin")} {
 		f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ChangeEntry, Change: change}))
 	}
-	f.Fuzz(func(t *testing.T, data []byte) { tryEntry(t, catalogueMachine(t), data) })
+	f.Fuzz(func(t *testing.T, data []byte) { tryEntry(t, level3Machine(t), data) })
 }
 
 // FuzzApplyOrders is FuzzApply for a machine with orders, categories and a check-in.
 func FuzzApplyOrders(f *testing.F) {
-	var s till
+	var s scenario
 	tickets := []dems.Ticket{{Number: 1}}
 	orderMachine(f).codes.fillIn(tickets)
 
 	for _, command := range []dems.Command{
-		s.order("ann/o", 0, "a*1/box a*1/pit"), s.order("ann/p", 0, "a*1/box"), s.order("bob/o", 9, "b*1 a*1/pit"),
-		s.about(dems.CancelOrder, "ann/p"), s.ticket(dems.CancelTicket, tillManager, 2), s.scan("a", tickets[0].Code),
+		s.bookOrder("ann/o", "a*1/box a*1/pit"), s.bookOrder("ann/p", "a*1/box"), s.holdOrder("bob/o", 9*time.Second, "b*1 a*1/pit"),
+		s.orderCommand(dems.CancelOrder, "ann/p"), s.ticket(dems.CancelTicket, testManager, 2), s.scan("a", tickets[0].Code),
 		s.seats(dems.BookEvent, "cat", "a*1/pit"), s.removal("a", dems.Rebook), s.removal("b", dems.Rebook),
 		s.event("a", 9, dems.Details{Categories: "box=4,pit=1", SeatsPerCustomer: 1}),
 	} {
-		batch := cluster.Batch{Session: testSession, Number: 99, Commands: []dems.Command{withKey(command, "k")}}
+		batch := cluster.Batch{Session: testSession, Number: unusedBatch, Commands: []dems.Command{withKey(command, "k")}}
 		f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: batch}))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) { tryEntry(t, orderMachine(t), data) })
 }
 
+// tryEntry applies data, first as it is and then with a right checksum. The machine must reject it unchanged, or stay
+// consistent.
 func tryEntry(t *testing.T, m *Machine, data []byte) {
 	index := m.Index()
 	before := m.Digest()
@@ -169,7 +175,7 @@ func tryEntry(t *testing.T, m *Machine, data []byte) {
 
 // withChecksum returns an entry with its last four bytes replaced by the right checksum.
 func withChecksum(data []byte) []byte {
-	if len(data) < 6 {
+	if len(data) < 6 { // too short for a header and a checksum
 		return data
 	}
 	body := data[:len(data)-4]

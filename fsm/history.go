@@ -51,6 +51,7 @@ type pendingFact struct {
 	regrouped     []dems.Regrouped  // parties that a new seating plan has split or joined
 	before        *dems.Details     // the previous dates, times and venue of a rescheduled event
 	holders       []dems.UserID     // the customers who have seats of that event
+	formerTickets uint32            // of the order that a putOrder has updated
 	dropsDrawing  bool              // a putPlan has removed the plan's drawing, explicitly or because it no longer fits
 }
 
@@ -62,6 +63,7 @@ func (p *pendingFact) copyTo(f *cluster.Fact) {
 	f.Regrouped = p.regrouped
 	f.Before = p.before
 	f.Holders = p.holders
+	f.FormerTickets = p.formerTickets
 
 	if p.dropsDrawing {
 		// Consumers of the change feed must learn that the drawing is gone, so the fact shows a command that removes it
@@ -159,8 +161,8 @@ func (m *Machine) seal() cluster.SealedSegment {
 	return sealed
 }
 
-// trimHistory drops the oldest segments, as long as all their facts are earlier than before. It drops the level-1
-// records on the same condition. It returns a sentence that says what it did, or "".
+// trimHistory drops the oldest segments, as long as all their facts are earlier than before, and the outbox has read them.
+// It drops the level-1 records if they are earlier. It returns a sentence that says what it did, or "".
 func (m *Machine) trimHistory(before time.Time) (done string) {
 	h := &m.history
 	if h.Level1End.Before(before) {
@@ -169,11 +171,12 @@ func (m *Machine) trimHistory(before time.Time) (done string) {
 		}
 	}
 
+	isDue := func(s *cluster.Segment) bool { return s.Latest.Before(before) && !m.OutboxNeeds(s.LastChange) }
 	count := 0
-	for count < len(h.Sealed) && h.Sealed[count].Latest.Before(before) {
+	for count < len(h.Sealed) && isDue(&h.Sealed[count]) {
 		count++
 	}
-	if count == len(h.Sealed) && h.Open.Records > 0 && h.Open.Latest.Before(before) {
+	if count == len(h.Sealed) && h.Open.Records > 0 && isDue(&h.Open) {
 		m.seal() // it is dropped immediately, so it is not added to Applied.Sealed
 		count++
 	}

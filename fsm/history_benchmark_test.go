@@ -27,22 +27,22 @@ func BenchmarkSealedBytes(b *testing.B) {
 
 	for name, newKey := range map[string]func() string{"uuid": randomUUID, "base32": rand.Text} {
 		b.Run(name, func(b *testing.B) {
-			m, w := New(dems.DefaultCities()), newWorkload(false)
+			m, w := New(dems.DefaultCities()), newWorkload(withoutKeys)
 			w.level2 = true
 			w.open(b, m, millionBookings)
 
 			var raw, packed, records, now int
-			for records < max(b.N, 50_000) {
+			for records < max(b.N, 50_000) { // enough to seal several segments
 				commands := make([]dems.Command, 1+mathrand.IntN(4))
 				for i := range commands {
-					now += mathrand.IntN(200)
+					now += mathrand.IntN(200) // milliseconds
 					commands[i] = w.command(mathrand.IntN(millionBookings))
 					commands[i].Key, commands[i].Time = newKey(), workloadTime(now)
 				}
 
 				index, data := w.entry(commands)
 				for _, sealed := range mustApply(b, m, index, data).Sealed {
-					if sealed.Number > 2 { // the first have the events
+					if sealed.Number > 2 { // skip the segments with the addEvent commands of the setup
 						raw, records = raw+len(sealed.Facts), records+int(sealed.Records)
 						packed += len(encoder.EncodeAll(sealed.Facts, nil))
 					}

@@ -17,14 +17,15 @@ func trimOf(before time.Time) cluster.Change {
 	return cluster.Change{Kind: cluster.TrimHistory, Before: before, By: "alice", Time: testTime}
 }
 
-// archive keeps what a node is handed of the history, and compares it with the machine's descriptions.
+// archive is a model of the history. It collects the facts and segments that Apply returns, as a node does, and
+// compares them with Machine.History.
 type archive struct {
 	t       testing.TB
 	machine *Machine
 	sealed  []cluster.Segment
-	tail    []byte
+	tail    []byte          // the encoded facts of the open segment
 	open    cluster.Segment // as it was when it had no facts
-	floor   dems.Position
+	floor   dems.Position   // the change feed is unavailable up to here
 }
 
 func newArchive(t testing.TB, m *Machine) *archive {
@@ -103,13 +104,14 @@ func (a *archive) compare() {
 	}
 }
 
-// agedHarness returns a cluster with level-1 records in two cities, and then one booking on each of
-// three days.
+// agedHarness returns a cluster with records from level 1: two in TOR and one in MTL. The three entries after its raise
+// are bookings in TOR, 1, 2 and 3 days after testTime. A segment spans a day, so they are in the sealed segments 1 and
+// 2, and in the open segment 3.
 func agedHarness(t *testing.T) *harness {
 	h := newHarness(t)
 	h.want(dems.OK, add("TORM0001", "seminar", "TORM100519", 5))
 	h.want(dems.OK, book("MTLC0001", "seminar", "TORM100519"))
-	h.change(raiseOf(""))
+	h.change(raiseToLevel(cluster.Level2))
 
 	for _, customer := range []string{"TORC0001", "TORC0002", "TORC0003"} {
 		h.now = h.now.Add(day)
@@ -118,6 +120,7 @@ func agedHarness(t *testing.T) *harness {
 	return h
 }
 
+// goneLogs returns the cities whose level-1 logs were dropped, as in "MTLTOR".
 func goneLogs(h cluster.History) (cities string) {
 	for _, log := range h.Level1 {
 		if log.Gone {
@@ -128,7 +131,7 @@ func goneLogs(h cluster.History) (cities string) {
 }
 
 func TestHistoryBeginsAtTheRaise(t *testing.T) {
-	if founded := boxOfficeHarness(t).machine.History(); !founded.Floor.IsZero() || len(founded.Level1) != 0 {
+	if founded := level2Harness(t).machine.History(); !founded.Floor.IsZero() || len(founded.Level1) != 0 {
 		t.Errorf("a cluster that begins at level 2 has %+v", founded)
 	}
 
@@ -138,6 +141,7 @@ func TestHistoryBeginsAtTheRaise(t *testing.T) {
 		t.Errorf("a raised cluster has %+v, and %d records in its last entry", history, len(h.last.Records))
 	}
 
+	// Four records of TOR precede the open segment: two from level 1, and one in each sealed segment.
 	frozen, _ := h.machine.CityLog(toronto)
 	if open := history.Open.City(toronto); frozen != 2 || open.First != 4 || open.Records != 1 {
 		t.Errorf("%d records of level 1, and %+v in the open segment", frozen, open)
@@ -149,15 +153,15 @@ func TestHistoryBeginsAtTheRaise(t *testing.T) {
 
 func TestTrim(t *testing.T) {
 	for name, c := range map[string]struct {
-		before time.Duration // after the level-1 records
-		kept   uint64        // number of the first segment
-		gone   string
+		before time.Duration // what is older than testTime plus this is trimmed
+		kept   uint64        // number of the first segment that remains
+		gone   string        // see goneLogs
 	}{
-		"nothing":               {0, 1, ""},
-		"level 1":               {day, 1, "MTLTOR"},
-		"a segment":             {day + time.Millisecond, 2, "MTLTOR"},
-		"all sealed segments":   {3 * day, 3, "MTLTOR"},
-		"the open segment, too": {4 * day, 4, "MTLTOR"},
+		"nothing":               {before: 0, kept: 1, gone: ""},
+		"level 1":               {before: day, kept: 1, gone: "MTLTOR"},
+		"a segment":             {before: day + time.Millisecond, kept: 2, gone: "MTLTOR"},
+		"all sealed segments":   {before: 3 * day, kept: 3, gone: "MTLTOR"},
+		"the open segment, too": {before: 4 * day, kept: 4, gone: "MTLTOR"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := agedHarness(t)
@@ -165,7 +169,7 @@ func TestTrim(t *testing.T) {
 			h.change(trimOf(testTime.Add(c.before)))
 
 			after := restoredFrom(t, h.machine).History()
-			floor := dems.Position{Index: before.Raised + c.kept - 1}
+			floor := dems.Position{Index: before.Raised + c.kept - 1} // the booking in the last trimmed segment, or the raise
 			if after.FirstKept() != c.kept || goneLogs(after) != c.gone || after.Floor != floor {
 				t.Errorf("%+v", after)
 			}
@@ -181,6 +185,8 @@ func TestTrim(t *testing.T) {
 	}
 }
 
+// A rejected request is in the history, but not in the change feed. Trimming it must not invalidate the bookmark of a
+// consumer that has seen the last change.
 func TestTrimmedRefusalsCostNoConsumerItsPlace(t *testing.T) {
 	h := agedHarness(t)
 	seen := h.machine.History().Open.Last
@@ -195,10 +201,11 @@ func TestTrimmedRefusalsCostNoConsumerItsPlace(t *testing.T) {
 func TestRestoredClusterDeclaresHistoryGone(t *testing.T) {
 	h := agedHarness(t)
 	whole := h.machine.History()
-	raise := raiseOf("")
+	raise := raiseToLevel(cluster.Level2)
+	// The raise declares all sealed segments lost (99 is beyond the last), and two level-1 logs. OTW has none to lose.
 	raise.KeepFrom, raise.LostLogs = 99, []dems.City{user("TORC0001").City, user("OTWC0001").City}
 
-	h.change(raise) // the cluster has its ID
+	h.change(raise) // no effect, because only the raise that assigns the cluster's ID can drop history
 	h.apply(cluster.Entry{Kind: cluster.RestoreEntry, Backup: h.machine.BackupID()})
 	if got := h.machine.History(); !reflect.DeepEqual(got, whole) {
 		t.Fatalf("the restored history is %+v, want %+v", got, whole)
@@ -220,18 +227,20 @@ func TestAddedCityHasRecords(t *testing.T) {
 	h.change(cityChange("AAA", "First"))
 	h.want(dems.OK, book("AAAC0001", "seminar", "CALM100519"))
 
+	// CAL has the event and the booking of raisedHarness, and this booking.
 	open := h.machine.History().Open
 	if open.City(user("AAAC0001").City).Records != 1 || open.City(user("CALC0001").City).Records != 3 {
 		t.Errorf("%+v", open.Cities)
 	}
-	if earlier.Recompute() != earlier.Digest() || len(earlier.History().Open.Cities) != 4 {
+	if earlier.Recompute() != earlier.Digest() || len(earlier.History().Open.Cities) != 4 { // CAL, MTL, OTW and TOR
 		t.Error("an earlier snapshot has changed")
 	}
 }
 
 func TestFactsOfOneEntryAreBounded(t *testing.T) {
-	h := boxOfficeHarness(t)
+	h := level2Harness(t)
 	h.machine.limits.resultBytes = 100
+	// The first command's fact contains its key, and so reaches the limit alone.
 	long := withKey(book("TORC0001", "seminar", "TORM100519"), strings.Repeat("k", 100))
 
 	results := h.do(long, book("TORC0002", "seminar", "TORM100519"))
@@ -240,8 +249,9 @@ func TestFactsOfOneEntryAreBounded(t *testing.T) {
 	}
 }
 
-// TestRewordingChangesNoDigest shows that no sentence of a record can reach the state. Only AppendRecord,
-// which the machine does not call, uses the functions that have them, and level 1 has its own.
+// TestRewordingChangesNoDigest shows that messages for people can be reworded without changing the state. In this
+// package, only AppendRecord uses a function that produces them, and the machine doesn't call it. The city logs of
+// level 1 have their own fixed wording.
 func TestRewordingChangesNoDigest(t *testing.T) {
 	worded := []string{
 		"(*dems.Result).Text", "(*dems.Result).AppendText", "(dems.Code).Advice", "(*dems.Command).Advice",
@@ -249,7 +259,7 @@ func TestRewordingChangesNoDigest(t *testing.T) {
 	}
 
 	var users []string
-	positions, files, info := checked(t)
+	positions, files, info := typeCheckedSource(t)
 	for _, file := range files {
 		ast.Inspect(file, func(node ast.Node) bool {
 			name, _ := node.(*ast.Ident)
@@ -264,7 +274,7 @@ func TestRewordingChangesNoDigest(t *testing.T) {
 		t.Errorf("sentences are used by %q", users)
 	}
 
-	h := boxOfficeHarness(t)
+	h := level2Harness(t)
 	h.want(dems.EventNotFound, withKey(book("TORC0001", "seminar", "TORM100519"), "k"))
 	sentence := []byte(dems.EventNotFound.Advice())
 	line := cluster.AppendCityRecord(nil, &factsOf(t, h.last.Facts)[0])

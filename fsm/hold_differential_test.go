@@ -17,31 +17,31 @@ import (
 )
 
 // TestLevel2AgainstModel is TestAgainstModel for a cluster that is raised early. It also compares every
-// fact and the times that are due with the model, follows the facts alone, and trims the history. Of four
+// fact and the times that are due with the model, rebuilds the state from the facts, and trims the history. Of four
 // clusters, one stays at level 2, one skips it, and two go on to level 3 halfway.
 func TestLevel2AgainstModel(t *testing.T) {
-	for seed := range max(1, *orderSeeds/race.Slowdown) {
+	for seed := range max(1, *modelSeeds/race.Slowdown) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
 			c := newComparison(t, seed)
-			for range 20 * (1 - seed%2) {
+			for range 20 * (1 - seed%2) { // even seeds have bookings from level 1
 				c.step()
 			}
 
-			c.raise([]cluster.Level{cluster.Level2, cluster.Level2, cluster.Level2, cluster.Level3}[seed%4])
-			c.script = c.greed()
+			c.leaveLevel1([]cluster.Level{cluster.Level2, cluster.Level2, cluster.Level2, cluster.Level3}[seed%4])
+			c.script = c.exceedHoldLimit()
 			for c.operations < 3000 {
 				c.step()
 			}
 
 			if seed%2 == 0 {
-				c.orderRaise(cluster.Level3)
+				c.applyRaise(cluster.Level3)
 			}
 			for c.operations < 6000 {
 				c.step()
 			}
 			if seed < completeSeeds {
-				c.enoughOfLevel2()
+				c.checkLevel2Coverage()
 			}
 		})
 	}
@@ -52,11 +52,14 @@ const (
 	comparedSegment = 3000 // bytes at which a segment is sealed
 )
 
-func (c *comparison) limit(m *Machine) {
+// setLimits gives m the same small limits as the model, so that the random commands reach them.
+func (c *comparison) setLimits(m *Machine) {
 	m.limits.keys, m.limits.waiting, m.limits.segmentBytes = comparedKeys, comparedWaiting, comparedSegment
 }
 
-func (c *comparison) enoughOfLevel2() {
+// checkLevel2Coverage fails if the random commands have missed an error, an operation or an effect of level 2. An effect is
+// written as its outcome and its reason.
+func (c *comparison) checkLevel2Coverage() {
 	for code := dems.PreconditionFailed; code <= dems.NotWaiting; code++ {
 		if c.codes[code] == 0 {
 			c.t.Errorf("%s never happened", code)
@@ -78,9 +81,9 @@ func (c *comparison) enoughOfLevel2() {
 	}
 }
 
-func (c *comparison) orderRaise(level cluster.Level) {
-	raise := raiseOf("")
-	raise.Level = level
+// applyRaise raises the machines and the model to level. Settings that the level introduces start as false.
+func (c *comparison) applyRaise(level cluster.Level) {
+	raise := raiseToLevel(level)
 	c.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: raise})
 	if c.first.Level() != level {
 		c.t.Fatalf("the level is %d after a raise to %d", c.first.Level(), level)
@@ -97,8 +100,9 @@ func (c *comparison) orderRaise(level cluster.Level) {
 	}
 }
 
-func (c *comparison) raise(level cluster.Level) {
-	c.orderRaise(level)
+// leaveLevel1 applies the first raise, and starts to check the history, which begins there.
+func (c *comparison) leaveLevel1(level cluster.Level) {
+	c.applyRaise(level)
 	c.confirmed, c.happened = testTime, map[string]int{}
 	c.follower, c.archive = newFollower(c.t, c.first.Picture()), newArchive(c.t, c.first)
 	c.compareExport()
@@ -106,8 +110,8 @@ func (c *comparison) raise(level cluster.Level) {
 
 // stamp lets time pass, and returns it as a leader would. It is sometimes a little behind the last.
 func (c *comparison) stamp() cluster.Time {
-	c.confirmed = c.confirmed.Add(time.Duration(c.random.IntN(6)-1) * 250 * time.Millisecond)
-	stamp := cluster.Time{AtLeast: c.confirmed, AtMost: c.confirmed.Add(c.seconds(0, 2) / 4)}
+	c.confirmed = c.confirmed.Add(time.Duration(c.random.IntN(6)-1) * 250 * time.Millisecond) // -250 ms to 1 s
+	stamp := cluster.Time{AtLeast: c.confirmed, AtMost: c.confirmed.Add(c.secondsBetween(0, 2) / 4)}
 	c.model.stamp(stamp.AtLeast, stamp.AtMost)
 	return stamp
 }
@@ -126,13 +130,13 @@ func (c *comparison) expectFact(position int, command *dems.Command, result dems
 		sent := cluster.Append(nil, command, cluster.CommandFields) // without what the operation does not take
 		fact := cluster.Fact{ID: dems.Position{Index: c.index, Place: uint32(position)}, Result: result}
 		fact.Command, _ = cluster.Decode(sent, "command", cluster.CommandFields)
-		fact.Command.Code, fact.Result.Order = dems.TicketCode{}, nil // Orders has it without codes
+		fact.Command.Code, fact.Result.Order = dems.TicketCode{}, nil // facts never contain ticket codes
 		fact.Result.Tickets = slices.Clone(result.Tickets)
 		for i := range fact.Result.Tickets {
 			fact.Result.Tickets[i].Code = dems.TicketCode{}
 		}
 		if command.Plan != nil && result.Code != dems.OK {
-			fact.Command.Plan.Rows, fact.Command.Plan.Drawing = nil, nil
+			fact.Command.Plan.Rows, fact.Command.Plan.Drawing = nil, nil // the history doesn't keep a rejected plan
 		}
 		fact.Captioned = c.model.has(feature.Catalogue) && command.Op == dems.RemoveEvent && result.Code == dems.OK
 		c.expect(fact)
@@ -193,10 +197,10 @@ func (c *comparison) compareFacts(applied Applied) {
 	c.archive.add(applied)
 }
 
-// compareExport compares the export with the model's, and checks the promises that it shows.
+// compareExport compares the export with the model's, and checks its seats and orders.
 func (c *comparison) compareExport() {
 	c.t.Helper()
-	got, want := slices.Collect(c.first.Picture().Export(dems.City{})), c.model.export()
+	got, want := slices.Collect(c.first.Picture().Export(allCities)), c.model.export()
 	same := func(a, b dems.ExportLine) bool { return a == b || reflect.DeepEqual(a, b) }
 	if !slices.EqualFunc(got, want, same) {
 		c.t.Fatalf("at %d the export differs from the model's (-):\n%s", c.index, difference(want, got))
@@ -263,7 +267,7 @@ func (c *comparison) trim() {
 		return
 	}
 
-	before := c.now.Add(c.seconds(-7200, 600))
+	before := c.now.Add(c.secondsBetween(-7200, 600)) // from two hours ago to ten minutes ahead
 	applied := c.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: trimOf(before)})
 	c.happened["trimmed"] += len(applied.Incidents)
 	c.archive.trim(before)
@@ -301,7 +305,7 @@ func (c *comparison) compareWaitlist() {
 // answer that has changed must have a version from after the last look.
 func (c *comparison) compareVersions() {
 	c.t.Helper()
-	if len(c.watched) < 24 {
+	if len(c.watched) < 24 { // each one is asked after every batch, so keep them few
 		event := c.popularEvent()
 		if c.drawsOwn {
 			event = c.event()

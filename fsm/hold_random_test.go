@@ -7,20 +7,22 @@ import (
 	"dems"
 )
 
-// At level 2 most commands meet at nine small events of one day, so lists form and the limit binds.
+// This file generates the random commands of level 2. Most are for nine small events on one day, so that waiting lists
+// form and customers reach the monthly limit. The odds are arbitrary; see random_test.go.
 
+// popularEvent returns one of those nine events: the morning, afternoon or evening of 10 May 2019 in some city.
 func (c *comparison) popularEvent() dems.EventKey {
-	return key("seminar", c.city().String()+c.word("M", "A", "E")+"100519")
+	return key("seminar", c.city().String()+c.anyWord("M", "A", "E")+"100519")
 }
 
-func (c *comparison) word(words ...string) string { return words[c.random.IntN(len(words))] }
+func (c *comparison) anyWord(words ...string) string { return words[c.random.IntN(len(words))] }
 
-func (c *comparison) seconds(from, until int) time.Duration {
+func (c *comparison) secondsBetween(from, until int) time.Duration {
 	return time.Duration(from+c.random.IntN(until-from)) * time.Second
 }
 
-// boxOfficeOperation returns an operation that level 2 adds or extends, by and for the users of another.
-func (c *comparison) boxOfficeOperation(by, customer dems.UserID) dems.Command {
+// level2Operation returns an operation that level 2 adds or extends. Most are sent by the user by, for customer.
+func (c *comparison) level2Operation(by, customer dems.UserID) dems.Command {
 	command := dems.Command{By: by, Customer: customer, Event: c.event()}
 	switch roll := c.random.IntN(100); {
 	case roll < 15:
@@ -64,7 +66,7 @@ func (c *comparison) put() dems.Command {
 	case 1:
 		command.If.Exists = true
 	case 2, 3:
-		command.If.Revision = c.model.event(command.Event).Revision + uint64(c.random.IntN(2))
+		command.If.Revision = c.model.event(command.Event).Revision + uint64(c.random.IntN(2)) // right or wrong
 	}
 	if c.random.IntN(12) == 0 {
 		command.Op, command.Capacity = dems.RemoveEvent, 0
@@ -73,11 +75,12 @@ func (c *comparison) put() dems.Command {
 
 	second := c.confirmed.Truncate(time.Second)
 	choices := []dems.Details{
-		{Title: c.word("Jazz", "Café Zoë", "東京 jazz")}, {Venue: c.word("Hall", "CAFÉ")}, {Description: "One\nTwo"},
+		{Title: c.anyWord("Jazz", "Café Zoë", "東京 jazz")}, {Venue: c.anyWord("Hall", "CAFÉ")}, {Description: "One\nTwo"},
 		{StartTime: dems.NewTimeOfDay(9, 0), EndTime: dems.NewTimeOfDay(11, c.random.IntN(60))},
-		{Opens: second.Add(c.seconds(-10, 6))}, {Closes: second.Add(c.seconds(-2, 15))},
+		{Opens: second.Add(c.secondsBetween(-10, 6))}, {Closes: second.Add(c.secondsBetween(-2, 15))},
 		{OfferSeconds: uint32(1 + c.random.IntN(6))},
 	}
+	// Clear one of the eight details from ParamTitle to ParamOfferSeconds.
 	cleared := []dems.Parameter{dems.ParamTitle + dems.Parameter(c.random.IntN(8))}
 	if c.random.IntN(2) == 0 {
 		cleared = append(cleared, dems.ParamCloses)
@@ -87,15 +90,15 @@ func (c *comparison) put() dems.Command {
 	return command
 }
 
-// greed returns commands with which one customer holds more seats than it may. Another waits for one
-// of them, and then reaches the monthly limit.
-func (c *comparison) greed() (commands []dems.Command) {
+// exceedHoldLimit returns commands for two cases that random ones seldom reach. One customer tries to hold more than MaxHolds
+// seats. Another waits for one of those seats, and meanwhile reaches the monthly limit.
+func (c *comparison) exceedHoldLimit() (commands []dems.Command) {
 	for day := 1; day <= dems.MaxHolds+1; day++ {
 		id := fmt.Sprintf("TORM%02d0721", day)
-		commands = append(commands, add("TORM0001", "seminar", id, 1), holdSeat("TORC0001", "seminar/"+id, 5))
+		commands = append(commands, add("TORM0001", "seminar", id, 1), holdSeat("TORC0001", "seminar/"+id, 5*time.Second))
 	}
 
-	commands = append(commands, own(dems.JoinWaitlist, "MTLC0001", "seminar/TORM010721"))
+	commands = append(commands, commandBy(dems.JoinWaitlist, "MTLC0001", "seminar/TORM010721"))
 	for _, id := range []string{"OTWM010721", "OTWA010721", "OTWE010721"} {
 		commands = append(commands, add("OTWM0001", "seminar", id, 1), book("MTLC0001", "seminar", id))
 	}

@@ -11,10 +11,10 @@ import (
 	"dems/cluster"
 )
 
-// boxOfficeHarness returns a cluster that began at level 2. Its batches are stamped.
-func boxOfficeHarness(t testing.TB) *harness {
+// level2Harness returns a cluster that began at level 2. Its batches are stamped.
+func level2Harness(t testing.TB) *harness {
 	h := newHarness(t)
-	h.change(raiseOf(""))
+	h.change(raiseToLevel(cluster.Level2))
 	h.stamped = true
 	return h
 }
@@ -24,7 +24,7 @@ func (h *harness) stamp() cluster.Time {
 	if !h.stamped {
 		return cluster.Time{}
 	}
-	return cluster.Time{AtLeast: h.now, AtMost: h.now.Add(h.doubt)}
+	return cluster.Time{AtLeast: h.now, AtMost: h.now.Add(h.uncertainty)}
 }
 
 // tick lets time pass and applies a TimeEntry. It returns its effects.
@@ -35,7 +35,8 @@ func (h *harness) tick(passed time.Duration) string {
 	return h.effects()
 }
 
-// effects returns those of the last entry as text.
+// effects returns the side effects of the last entry, each as "customer outcome reason". For example, "TORC0001 booked
+// waitlist" got a seat from the waiting list, and "TORC0001 left sales_closed" was taken off it.
 func (h *harness) effects() string {
 	var effects []string
 	for _, fact := range factsOf(h.t, h.last.Facts) {
@@ -53,51 +54,52 @@ func (h *harness) wantEffects(got, want string) {
 	}
 }
 
-// own returns a customer's command about an event that is written type/ID.
-func own(op dems.Op, customer, event string) dems.Command {
+// commandBy returns a command that a user sends on their own behalf, for an event that is written type/ID.
+func commandBy(op dems.Op, customer, event string) dems.Command {
 	eventType, id, _ := strings.Cut(event, "/")
 	return dems.Command{Op: op, By: user(customer), Customer: user(customer), Event: key(eventType, id)}
 }
 
-func holdSeat(customer, event string, seconds uint32) dems.Command {
-	command := own(dems.HoldSeat, customer, event)
-	command.Seconds = seconds
+func holdSeat(customer, event string, holdFor time.Duration) dems.Command {
+	command := commandBy(dems.HoldSeat, customer, event)
+	command.Seconds = uint32(holdFor / time.Second)
 	return command
 }
 
-// put returns an addEvent by a manager of the event's city.
-func put(event string, capacity uint32, details dems.Details) dems.Command {
+// putEvent returns an addEvent by a manager of the event's city.
+func putEvent(event string, capacity uint32, details dems.Details) dems.Command {
 	eventType, id, _ := strings.Cut(event, "/")
 	command := add(id[:3]+"M0001", eventType, id, capacity)
 	command.Patch = dems.NewPatch(details)
 	return command
 }
 
+// show is the event of most tests: a seminar in TOR on the morning (M) of 10 May 2019.
 const show = "seminar/TORM100519"
 
 // soldOut returns a cluster whose show has one seat, booked by TORC0000, and TORC0001 and so on waiting.
 func soldOut(t testing.TB, details dems.Details, waiting int) *harness {
-	h := boxOfficeHarness(t)
-	h.want(dems.OK, put(show, 1, details))
-	h.want(dems.OK, own(dems.BookEvent, "TORC0000", show))
+	h := level2Harness(t)
+	h.want(dems.OK, putEvent(show, 1, details))
+	h.want(dems.OK, commandBy(dems.BookEvent, "TORC0000", show))
 	for number := 1; number <= waiting; number++ {
-		h.want(dems.OK, own(dems.JoinWaitlist, fmt.Sprintf("TORC%04d", number), show))
+		h.want(dems.OK, commandBy(dems.JoinWaitlist, fmt.Sprintf("TORC%04d", number), show))
 	}
 	return h
 }
 
 func TestLevel2CommandsAtLevel1HaveNoEffect(t *testing.T) {
 	h := newHarness(t)
-	h.want(dems.OK, put(show, 1, dems.Details{}))
+	h.want(dems.OK, putEvent(show, 1, dems.Details{}))
 	clock := h.machine.Clock()
 	h.now = h.now.Add(time.Hour)
 
 	conditional := remove("TORM0001", "seminar", "TORM100519", dems.Rebook)
 	conditional.If.Exists = true
 	for _, command := range []dems.Command{
-		put(show, 2, dems.Details{Title: "Jazz"}), conditional, holdSeat("TORC0001", show, 5),
-		own(dems.ReleaseHold, "TORC0001", show), own(dems.JoinWaitlist, "TORC0001", show),
-		own(dems.LeaveWaitlist, "TORC0001", show),
+		putEvent(show, 2, dems.Details{Title: "Jazz"}), conditional, holdSeat("TORC0001", show, 5*time.Second),
+		commandBy(dems.ReleaseHold, "TORC0001", show), commandBy(dems.JoinWaitlist, "TORC0001", show),
+		commandBy(dems.LeaveWaitlist, "TORC0001", show),
 	} {
 		h.want(dems.UpgradeRequired, withKey(command, "k"))
 		if len(h.last.Records)+len(h.last.Facts)+h.machine.keys.count != 0 || h.machine.Clock() != clock {
@@ -113,7 +115,7 @@ func TestLevel2CommandsAtLevel1HaveNoEffect(t *testing.T) {
 		t.Error("a time was accepted")
 	}
 
-	h.change(raiseOf(""))
+	h.change(raiseToLevel(cluster.Level2))
 	result, after := h.query(dems.OK, list)
 	if after <= before || result.Event.Revision != 1 || result.Event.Capacity != 1 {
 		t.Errorf("version %d after %d: %+v", after, before, result.Event)
@@ -121,28 +123,30 @@ func TestLevel2CommandsAtLevel1HaveNoEffect(t *testing.T) {
 }
 
 func TestRevisionsAreNeverReused(t *testing.T) {
-	h := boxOfficeHarness(t)
-	create := put(show, 1, dems.Details{})
+	h := level2Harness(t)
+	create := putEvent(show, 1, dems.Details{})
 	results := h.do(create, create, remove("TORM0001", "seminar", "TORM100519", dems.Rebook), create)
 
-	for i, want := range []uint64{1, 2, 2, 3} {
+	for i, want := range []uint64{1, 2, 2, 3} { // created, updated, removed with that revision, created again
 		if got := results[i].Event.Revision; got != want {
 			t.Errorf("command %d has revision %d, want %d", i, got, want)
 		}
 	}
 }
 
+// An entry's time is a range, here of 3 seconds. A hold starts at its upper bound and expires by its lower bound, so a
+// hold of 10 seconds is due after 13.
 func TestHoldCountsFromTheLatestTimeAndEndsByTheEarliest(t *testing.T) {
-	h := boxOfficeHarness(t)
-	h.doubt = 3 * time.Second
-	h.want(dems.OK, put(show, 1, dems.Details{}))
-	expires := h.want(dems.OK, holdSeat("TORC0001", show, 10)).Holds[0].Expires
+	h := level2Harness(t)
+	h.uncertainty = 3 * time.Second
+	h.want(dems.OK, putEvent(show, 1, dems.Details{}))
+	expires := h.want(dems.OK, holdSeat("TORC0001", show, 10*time.Second)).Holds[0].Expires
 
 	if due, _ := h.machine.NextDue(); !due.Equal(h.now.Add(13*time.Second)) || !due.Equal(expires) {
 		t.Fatalf("a hold from %v expires at %v and is due at %v", h.now, expires, due)
 	}
 
-	ahead := own(dems.BookEvent, "TORC0002", show)
+	ahead := commandBy(dems.BookEvent, "TORC0002", show)
 	ahead.Time = h.now.Add(5 * time.Minute) // the clock of a front end ends nothing
 	h.want(dems.EventFull, ahead)
 
@@ -154,16 +158,18 @@ func TestHoldCountsFromTheLatestTimeAndEndsByTheEarliest(t *testing.T) {
 }
 
 func TestTimeGoesBackOnlyWhenClocksAreSetRight(t *testing.T) {
-	h := boxOfficeHarness(t)
-	h.want(dems.OK, put(show, 5, dems.Details{Closes: h.now.Add(time.Hour)}))
+	h := level2Harness(t)
+	h.want(dems.OK, putEvent(show, 5, dems.Details{Closes: h.now.Add(time.Hour)}))
 	h.tick(time.Hour)
 
-	h.now = h.now.Add(-time.Second) // stamped earlier, ordered later
-	h.want(dems.SalesClosed, own(dems.BookEvent, "TORC0001", show))
-	h.now = testTime
-	h.want(dems.OK, own(dems.BookEvent, "TORC0001", show))
+	h.now = h.now.Add(-time.Second) // a slightly older stamp doesn't reopen the sales
+	h.want(dems.SalesClosed, commandBy(dems.BookEvent, "TORC0001", show))
+	h.now = testTime // a whole hour back means that the clocks were corrected
+	h.want(dems.OK, commandBy(dems.BookEvent, "TORC0001", show))
 }
 
+// Each entry may end only two holds or waiting-list entries. A list of seven is emptied from the back when sales close,
+// and holds are released in order of expiry.
 func TestTimedWorkIsBounded(t *testing.T) {
 	h := soldOut(t, dems.Details{Closes: testTime.Add(time.Minute)}, 7)
 	h.machine.limits.timedWork = 2
@@ -174,13 +180,13 @@ func TestTimedWorkIsBounded(t *testing.T) {
 	}
 
 	// A seat that is freed before the list has ended still goes to the first.
-	h.want(dems.OK, own(dems.CancelEvent, "TORC0000", show))
+	h.want(dems.OK, commandBy(dems.CancelEvent, "TORC0000", show))
 	h.wantEffects(h.effects(), "TORC0004 left sales_closed, TORC0005 left sales_closed, TORC0001 booked waitlist")
 	h.wantEffects(h.tick(0), "TORC0002 left sales_closed, TORC0003 left sales_closed")
 
-	h.want(dems.OK, put("seminar/TORA100519", 3, dems.Details{}))
-	for i, seconds := range []uint32{3, 1, 2} {
-		h.want(dems.OK, holdSeat(fmt.Sprint("MTLC000", i), "seminar/TORA100519", seconds))
+	h.want(dems.OK, putEvent("seminar/TORA100519", 3, dems.Details{}))
+	for i, holdFor := range []time.Duration{3 * time.Second, time.Second, 2 * time.Second} {
+		h.want(dems.OK, holdSeat(fmt.Sprint("MTLC000", i), "seminar/TORA100519", holdFor))
 	}
 	h.wantEffects(h.tick(time.Minute), "MTLC0001 released expired, MTLC0002 released expired")
 	h.wantEffects(h.tick(0), "MTLC0000 released expired")
@@ -188,30 +194,30 @@ func TestTimedWorkIsBounded(t *testing.T) {
 
 func TestOffersOutliveTheList(t *testing.T) {
 	h := soldOut(t, dems.Details{OfferSeconds: 60, Closes: testTime.Add(90 * time.Second)}, 3)
-	h.want(dems.OK, own(dems.CancelEvent, "TORC0000", show))
+	h.want(dems.OK, commandBy(dems.CancelEvent, "TORC0000", show))
 	h.wantEffects(h.effects(), "TORC0001 held waitlist")
 
 	h.wantEffects(h.tick(time.Minute), "TORC0001 released expired, TORC0002 held waitlist")
 	h.wantEffects(h.tick(30*time.Second), "TORC0003 left sales_closed")
-	h.want(dems.SalesClosed, own(dems.JoinWaitlist, "TORC0003", show))
-	h.want(dems.NotBooked, own(dems.CancelEvent, "TORC0002", show))
-	h.want(dems.OK, own(dems.BookEvent, "TORC0002", show))
+	h.want(dems.SalesClosed, commandBy(dems.JoinWaitlist, "TORC0003", show))
+	h.want(dems.NotBooked, commandBy(dems.CancelEvent, "TORC0002", show))
+	h.want(dems.OK, commandBy(dems.BookEvent, "TORC0002", show))
 }
 
 // TestServingSeesTheStepBefore frees two seats at once for a customer who has room for one in the month.
 func TestServingSeesTheStepBefore(t *testing.T) {
-	h := boxOfficeHarness(t)
+	h := level2Harness(t)
 	events := []string{show, "seminar/TORA100519", "seminar/TORM110519", "seminar/TORM120519"}
 	for _, event := range events {
-		h.want(dems.OK, put(event, 1, dems.Details{}))
+		h.want(dems.OK, putEvent(event, 1, dems.Details{}))
 	}
-	for _, event := range events[2:] {
-		h.want(dems.OK, own(dems.BookEvent, "MTLC0001", event))
+	for _, event := range events[2:] { // two of the three foreign events that the monthly limit allows
+		h.want(dems.OK, commandBy(dems.BookEvent, "MTLC0001", event))
 	}
 	for _, event := range events[:2] {
-		h.do(holdSeat("TORC0001", event, 1), own(dems.JoinWaitlist, "MTLC0001", event))
+		h.do(holdSeat("TORC0001", event, 1*time.Second), commandBy(dems.JoinWaitlist, "MTLC0001", event))
 	}
-	h.want(dems.OK, own(dems.JoinWaitlist, "TORC0002", events[1]))
+	h.want(dems.OK, commandBy(dems.JoinWaitlist, "TORC0002", events[1]))
 
 	h.wantEffects(h.tick(time.Second), "TORC0001 released expired, MTLC0001 booked waitlist, "+
 		"TORC0001 released expired, MTLC0001 left monthly_limit, TORC0002 booked waitlist")
@@ -222,34 +228,34 @@ func TestPositionsInALongList(t *testing.T) {
 	var joins, leaves []dems.Command
 	for number := range 500 {
 		customer := fmt.Sprintf("MTLC%04d", number)
-		joins = append(joins, own(dems.JoinWaitlist, customer, show))
+		joins = append(joins, commandBy(dems.JoinWaitlist, customer, show))
 		if number%2 == 0 {
-			leaves = append(leaves, own(dems.LeaveWaitlist, customer, show))
+			leaves = append(leaves, commandBy(dems.LeaveWaitlist, customer, show))
 		}
 	}
 	h.do(joins...)
 	h.do(leaves...)
 
 	for number := 1; number < 500; number += 2 {
-		result, _ := h.query(dems.OK, own(dems.GetBookingSchedule, fmt.Sprintf("MTLC%04d", number), show))
-		if got := result.Waits[0].Position; int(got) != (number+1)/2 {
+		result, _ := h.query(dems.OK, commandBy(dems.GetBookingSchedule, fmt.Sprintf("MTLC%04d", number), show))
+		if got := result.Waits[0].Position; int(got) != (number+1)/2 { // only the odd numbers are left
 			t.Fatalf("customer %d has position %d", number, got)
 		}
 	}
 }
 
 func TestSearch(t *testing.T) {
-	h := boxOfficeHarness(t)
+	h := level2Harness(t)
 	titles := []string{"Café Zoë", "Straße", "ΟΔΥΣΣΕΥΣ", "İstanbul", "Kırıkkale", "東京 Jazz", "Cafe\u0301 noir"}
 	for i, title := range titles {
 		details := dems.Details{Title: title, Venue: "Hall", Description: "secret"}
-		h.want(dems.OK, put(fmt.Sprintf("seminar/TORM%02d0519", i+1), 1, details))
+		h.want(dems.OK, putEvent(fmt.Sprintf("seminar/TORM%02d0519", i+1), 1, details))
 	}
 
 	for query, want := range map[string][]string{
 		"CAFÉ": {titles[0], titles[6]}, "zoe\u0308": {titles[0]}, "STRASSE": {titles[1]}, "οδυσσευς": {titles[2]},
 		"οδυσ": {titles[2]}, "istanbul": {titles[3]}, "KIRIKKALE": {titles[4]}, "京 j": {titles[5]}, "hAL": titles,
-		"secret": nil, "Jazz Hall": nil, "JazzHall": nil,
+		"secret": nil, "Jazz Hall": nil, "JazzHall": nil, // neither the description, nor across title and venue
 	} {
 		results, err := cluster.DecodeResults(h.machine.Picture().Browse(&dems.Browse{Query: query, Limit: 10}).Result)
 		if err != nil {
@@ -268,9 +274,9 @@ func TestSearch(t *testing.T) {
 
 func TestExportOfOneCityStopsWhenAsked(t *testing.T) {
 	h := soldOut(t, dems.Details{}, 2)
-	h.want(dems.OK, put("seminar/MTLM010519", 1, dems.Details{}))
+	h.want(dems.OK, putEvent("seminar/MTLM010519", 1, dems.Details{}))
 	export := h.machine.Snapshot().Export(user("TORC0001").City)
-	h.want(dems.OK, own(dems.CancelEvent, "TORC0000", show))
+	h.want(dems.OK, commandBy(dems.CancelEvent, "TORC0000", show))
 
 	want := []dems.ExportKind{dems.ExportEvent, dems.ExportBooking, dems.ExportWait, dems.ExportWait}
 	for most := 1; most <= len(want)+1; most++ {
@@ -286,7 +292,7 @@ func TestExportOfOneCityStopsWhenAsked(t *testing.T) {
 		}
 	}
 
-	if holds, waits := h.machine.Claims(); holds != 0 || waits != 1 {
+	if holds, waits := h.machine.Claims(); holds != 0 || waits != 1 { // the cancelled seat went to the first of the two who waited
 		t.Errorf("%d holds and %d waits", holds, waits)
 	}
 }

@@ -28,6 +28,12 @@ func (m *Machine) CheckInvariants() error {
 	if err := m.checkSeating(); err != nil {
 		return err
 	}
+	if err := m.checkContacts(); err != nil {
+		return err
+	}
+	if err := m.checkOutbox(); err != nil {
+		return err
+	}
 	if err := m.checkHistory(); err != nil {
 		return err
 	}
@@ -94,11 +100,18 @@ func (m *Machine) checkKeys() error {
 	if count != t.count || size != t.bytes || count > m.limits.keys {
 		return broken("%d idempotency keys of %d bytes, counted as %d of %d", count, size, t.count, t.bytes)
 	}
+	return t.checkRanks(0, t.queues.Len())
+}
+
+// checkRanks checks the elements in [from, until) of each heap, as far as they exist. A snapshot has none.
+func (t *keyTable) checkRanks(from, until int) error {
 	for by := range rankingCount {
 		ranked := t.heaps[by].queues
-		// In a heap, no queue precedes its parent, which is at (i-1)/2.
-		for i, q := range ranked {
-			if len(ranked) != t.queues.Len() || q.ranks[by] != i || by.precedes(q, ranked[max(0, i-1)/2]) {
+		for i := from; i < min(until, len(ranked)); i++ {
+			q := ranked[i]
+			belongs := len(ranked) == t.queues.Len() && t.heaps[by].by == by && t.queues.Get(q.number) == q
+			// In a heap, no queue precedes its parent, which is at (i-1)/2.
+			if !belongs || q.ranks[by] != i || by.precedes(q, ranked[max(0, i-1)/2]) {
 				return broken("the idempotency keys of %s are out of order", q.owner)
 			}
 		}

@@ -11,7 +11,8 @@ import (
 	"dems/fsm/internal/packed"
 )
 
-// damages are ways in which memory can contradict itself, each applied to smallMachine.
+// damages are ways in which memory can contradict itself. Each is applied to smallMachine, whose comment says which
+// record is at which index. "Of the future" means later than the machine's own index, time or counter.
 var damages = map[string]func(m *Machine){
 	"capacity below bookings": func(m *Machine) { _, e := m.find(key("seminar", "TORM100519")); e.capacity = 1 },
 	"no capacity":             func(m *Machine) { _, e := m.find(key("seminar", "TORA100519")); e.capacity = 0 },
@@ -35,7 +36,7 @@ var damages = map[string]func(m *Machine){
 	"customer not indexed": func(m *Machine) { m.customers.byID = packed.Index{} },
 	"booking of nobody": func(m *Machine) {
 		_, e := m.find(key("seminar", "TORM100519"))
-		e.bookings.Set(1, seatOf(4444))
+		e.bookings.Set(1, seatOf(4444)) // no customer has this number
 	},
 	"booking of the future": func(m *Machine) { m.lastBooking = 1 },
 	"booking in the index alone": func(m *Machine) {
@@ -47,7 +48,7 @@ var damages = map[string]func(m *Machine){
 	"customer without a version": func(m *Machine) { m.customer(user("TORC0001")).version = 0 },
 	"customer of the future":     func(m *Machine) { m.customer(user("TORC0001")).version = m.index + 1 },
 	"four foreign bookings in a month": func(m *Machine) {
-		for _, id := range []string{"TORM010519", "TORA010519"} {
+		for _, id := range []string{"TORM010519", "TORA010519"} { // MTLC0001 has two in that month already, and the limit is 3
 			c := m.customer(user("MTLC0001"))
 			state := m.city(user("TORC0001").City)
 			e := m.addEvent(state, key("seminar", id))
@@ -60,7 +61,7 @@ var damages = map[string]func(m *Machine){
 	"session of the future": func(m *Machine) { m.sessions.open[0].used = m.index + 1 },
 	"batch out of its window": func(m *Machine) {
 		s := m.sessions.find(testSession)
-		s.highest = 100
+		s.highest = 100 // far beyond its stored batches, 1 and 2
 	},
 	"results not counted": func(m *Machine) { m.sessions.storedBytes++ },
 	"keys not counted":    func(m *Machine) { m.keys.count++ },
@@ -113,7 +114,7 @@ var damages = map[string]func(m *Machine){
 	"too many statuses":  func(m *Machine) { m.limits.registrations = 1 },
 }
 
-// indexBooking gives a customer a booking, and not the event.
+// indexBooking adds the booking with that number to the customer's index only, so that the event doesn't know it.
 func indexBooking(m *Machine, customer string, of dems.EventKey, number uint64) {
 	_, e := m.find(of)
 	m.customer(user(customer)).bookings.Set(e.seatKey(user(customer)), packed.NewUint48(number))
@@ -149,7 +150,7 @@ func TestRestoreChecksInvariants(t *testing.T) {
 			m := smallMachine(t)
 			damage(m)
 			m.resum()
-			if err := m.Snapshot().CheckInvariants(func() {}); !errors.Is(err, errInvariant) {
+			if err := m.Snapshot().CheckInvariants(noPause); !errors.Is(err, errInvariant) {
 				t.Errorf("the snapshot would be kept: %v", err)
 			}
 			var out bytes.Buffer
@@ -186,7 +187,7 @@ func TestDigestShowsEveryDamage(t *testing.T) {
 			b.results = bytes.Clone(b.results)
 			b.results[1] ^= 1
 		},
-		"key":              func(m *Machine) { m.keys.first(oldestKey).kept.chunks[0].records[20] ^= 1 },
+		"key":              func(m *Machine) { m.keys.first(oldestKey).kept.chunks[0].records[20] ^= 1 }, // in the request's fingerprint
 		"time of cluster":  func(m *Machine) { m.cluster.time++ },
 		"suffrage":         func(m *Machine) { m.cluster.members[0].Suffrage = cluster.Nonvoter },
 		"condition":        func(m *Machine) { m.cluster.statuses[0].Condition = cluster.Rejoining },
@@ -227,7 +228,7 @@ func TestRestoreRefusesAnotherOrder(t *testing.T) {
 	at, other := bytes.Index(data, first), bytes.Index(data, second)
 	copy(data[at:], second)
 	copy(data[other:], first)
-	if !repair(data) {
+	if !fixChecksums(data) {
 		t.Fatal("no snapshot any more")
 	}
 	if _, err := Restore(bytes.NewReader(data), h.machine.Cities()); !errors.Is(err, ErrSnapshot) {

@@ -15,6 +15,13 @@ type keyIndex struct {
 
 func (x *keyIndex) hash(name keyName) uint64 { return xxh3.HashSeed(name[:], x.seed) }
 
+// copy returns an index that can change while an audit reads x.
+func (x *keyIndex) copy() *keyIndex {
+	copied := new(*x)
+	copied.offsets.Share()
+	return copied
+}
+
 // find returns the offset of the record with name. The index stores only a part of each hash, so find compares name
 // with each candidate. at returns the record at an offset, which begins with its name.
 func (x *keyIndex) find(name keyName, at func(uint32) []byte) (uint32, bool) {

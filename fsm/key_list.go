@@ -49,7 +49,7 @@ type keyList struct {
 	bytes  int    // of all records
 	since  uint64 // time of the oldest record
 
-	// Snapshots do not read the index, so it changes in place although they share the list.
+	// Ordinary snapshots do not read the index, so it changes in place although they share the list. See keyTable.audited.
 	index *keyIndex
 }
 

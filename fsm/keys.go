@@ -53,6 +53,10 @@ type keyTable struct {
 	count      int
 	bytes      int    // of all records
 	generation uint64 // number of copies made; a queue with a lower one is shared with a copy
+	audited    uint64 // generation at the last SnapshotWithIndexes; a queue with a lower one also shares its indexes
+
+	// decodedUntil is the clock of the last state that has passed auditKeys. Only audits use it, and it is nil before the first.
+	decodedUntil *uint64
 
 	// The remaining fields are derived from the queues. The result of copy does not have them.
 
@@ -163,6 +167,12 @@ func (t *keyTable) open(q *keyQueue) *keyQueue {
 
 	opened := q.copy()
 	opened.generation = t.generation
+	if q.generation < t.audited {
+		opened.kept.index = q.kept.index.copy()
+		if q.refused != nil {
+			opened.refused.index = q.refused.index.copy()
+		}
+	}
 	t.queues.Replace(q.number, opened)
 	for by := range rankingCount {
 		t.heaps[by].queues[q.ranks[by]] = opened

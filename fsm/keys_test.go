@@ -145,7 +145,7 @@ func TestKeysExpireAFewAtATime(t *testing.T) {
 		h.want(dems.OK, withKey(add("TORM0001", "seminar", "TORM100519", 1), fmt.Sprint("k", i)))
 	}
 	h.now = h.now.Add(25 * time.Hour)
-	for _, left := range []int{6, 2, 0} {
+	for _, left := range []int{6, 2, 0} { // each batch drops four of the ten
 		h.want(dems.OK, add("TORM0001", "seminar", "TORA100519", 1))
 		if h.machine.keys.count != left {
 			t.Errorf("%d keys, want %d", h.machine.keys.count, left)
@@ -159,22 +159,25 @@ func TestKeysAreBoundedBySize(t *testing.T) {
 	for i := range 20 {
 		h.want(dems.OK, withKey(add("TORM0001", "seminar", "TORM100519", 1), fmt.Sprint("k", i)))
 	}
-	if count, size := h.machine.keys.count, h.machine.keys.bytes; size > 200 || count < 2 || count > 5 {
+	if count, size := h.machine.keys.count, h.machine.keys.bytes; size > 200 || count < 2 || count > 5 { // a key with its result takes 40 to 100 bytes
 		t.Errorf("%d keys in %d bytes", count, size)
 	}
 }
+
+// notRejected tells keyTable.push that a key doesn't belong to a rejected request.
+const notRejected = false
 
 // TestKeyTable compares the table with a list, through many chunks, records larger than a chunk,
 // and copies.
 func TestKeyTable(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	var table keyTable
-	table.prepare(12345)
+	table.prepare(12345) // any hash seed
 	var list []keyRecord
 	var copies []keyTable
 	var contents [][]keyRecord
 	for i := range 20_000 / race.Slowdown {
-		if len(list) > 0 && random.IntN(100) < 45 {
+		if len(list) > 0 && random.IntN(100) < 45 { // slightly fewer pops than pushes, so the table grows
 			table.pop(oldestKey)
 			list = list[1:]
 		} else {
@@ -182,8 +185,9 @@ func TestKeyTable(t *testing.T) {
 			if random.IntN(500) == 0 {
 				result = make([]byte, keyChunkBytes+random.IntN(100))
 			}
+			// The fingerprint is the key's number. The time is shifted so that its encoding takes several bytes.
 			name := nameOfKey(user("TORC0001"), fmt.Sprint(i))
-			table.push(nobody, appendKeyRecord(nil, name, uint64(i), uint64(i)<<20, result), false)
+			table.push(nobody, appendKeyRecord(nil, name, uint64(i), uint64(i)<<20, result), notRejected)
 			list = append(list, keyRecord{name: name, fingerprint: uint64(i), time: uint64(i) << 20, result: result})
 		}
 		if random.IntN(2000) == 0 {
@@ -199,7 +203,7 @@ func TestKeyTable(t *testing.T) {
 			t.Fatalf("key %d is not found", record.fingerprint)
 		}
 	}
-	for i := range list[0].fingerprint {
+	for i := range list[0].fingerprint { // all keys before the oldest that is left
 		if _, found := table.find(nobody, nameOfKey(user("TORC0001"), fmt.Sprint(i))); found {
 			t.Fatalf("key %d is found after it was forgotten", i)
 		}
@@ -236,14 +240,15 @@ func compareKeys(t *testing.T, table *keyTable, list []keyRecord) {
 	}
 }
 
-// TestKeyIndexUnderCollisions has entries of other names under the half of a hash that a name has.
+// TestKeyIndexUnderCollisions simulates hash collisions, by indexing every record under the hash of every name. A
+// lookup must still find only the record with the right name.
 func TestKeyIndexUnderCollisions(t *testing.T) {
 	var table keyTable
 	names := make([]keyName, 10)
 	offsets := make([]uint32, len(names))
 	for i := range names {
 		names[i], offsets[i] = nameOfKey(user("TORC0001"), fmt.Sprint(i)), uint32(table.bytes)
-		table.push(nobody, appendKeyRecord(nil, names[i], uint64(i), 0, nil), false)
+		table.push(nobody, appendKeyRecord(nil, names[i], uint64(i), 0, nil), notRejected)
 	}
 	index := table.first(oldestKey).kept.index
 	unknown := nameOfKey(user("TORC0001"), "unknown")

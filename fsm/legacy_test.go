@@ -13,7 +13,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// legacySnapshot writes a state without events as 0efb4f2 did, with any digest.
+// legacySnapshot writes a state without events in the format of the prototype that Legacy converts. The trailer gets
+// digest, whether or not it is right.
 func legacySnapshot(m *Machine, digest cluster.Digest) *bytes.Buffer {
 	var data bytes.Buffer
 	out := &snapshotWriter{to: &data, hasher: xxh3.New()}
@@ -38,6 +39,7 @@ func TestLegacySnapshotFullOfIncidents(t *testing.T) {
 	m.cluster.incidents[0].Kind = cluster.ConvictionIncident
 	m.resum()
 
+	// The prototype computed its digest differently, so m.Digest is wrong here.
 	l := NewLegacy(m.cities)
 	_, err := l.Restore(legacySnapshot(m, m.Digest()))
 	if !errors.Is(err, ErrSnapshot) || !strings.Contains(err.Error(), "its records have digest") {
@@ -49,6 +51,8 @@ func TestLegacySnapshotFullOfIncidents(t *testing.T) {
 
 	state := l.Finish()
 	kept := state.cluster.incidents
+	// Of the 1,024 incidents, the conviction stays, and so do the newest 256 leader changes: 769 to 1,024.
+	// Such reports may fill only a quarter of the list.
 	if len(kept) != 257 || kept[0].Sequence != 1 || kept[1].Sequence != 769 || state.Digest() != state.Recompute() {
 		t.Errorf("%d incidents, the first %+v", len(kept), kept[:2])
 	}
@@ -69,6 +73,7 @@ func TestLegacyKeepsAllSessionsOfAFrontEnd(t *testing.T) {
 	}
 
 	by, _ := dems.ParseUserID("TORM0001")
+	// One session too many was opened, so only the first is forgotten. A batch of session 2 is executed, and logs a record.
 	for session, want := range map[uint64]int{1: 0, 2: 1} {
 		batch := cluster.Batch{Session: session, Number: 1, Commands: []dems.Command{{Op: dems.AddEvent, By: by}}}
 		if records := apply(cluster.Entry{Kind: cluster.BatchEntry, Batch: batch}); len(records) != want {

@@ -13,6 +13,7 @@ type limits struct {
 	registrations int // of nodes, and of front ends; also members and former members
 	incidents     int
 	revocations   int
+	waitingMail   int
 	// resultBytes is the size of a batch's results beyond which further commands are rejected as
 	// unavailable. It keeps replies within what the transport carries. The same bound on the batch's
 	// facts keeps segments below cluster.MaxSealedBytes.
@@ -52,6 +53,7 @@ func defaultLimits() limits {
 		registrations:     cluster.MaxRegistrations,
 		incidents:         cluster.MaxIncidents,
 		revocations:       cluster.MaxRevocations,
+		waitingMail:       cluster.MaxWaitingMail,
 		resultBytes:       16 << 20,
 		storedResultBytes: 64 << 20,
 		keyBytes:          512 << 20,

@@ -49,7 +49,7 @@ func (c *comparison) compareFrozen() {
 
 	c.frozenQueries, c.frozenAnswers = nil, nil
 	for i := range queries {
-		if c.first.Steps(&queries[i]) > 1 {
+		if c.first.Steps(&queries[i]) > 1 { // only reads whose cost grows with the state are frozen
 			c.frozenQueries = append(c.frozenQueries, queries[i])
 			c.frozenAnswers = append(c.frozenAnswers, c.first.Query(&queries[i]))
 		}
@@ -105,13 +105,13 @@ func (c *comparison) joinPages(query cluster.Query) (joined dems.Result) {
 // Each query is frozen alone, because another one could make Freeze protect what this one reads.
 func TestFrozenReadsOutlastACancellation(t *testing.T) {
 	for _, op := range []dems.Op{dems.ListBookings, dems.PreviewRemoval, dems.GetBookingSchedule} {
-		s := newHallTill(t)
-		s.raiseTo(cluster.Level6, 1)
+		s := level4Scenario(t)
+		s.raiseTo(cluster.Level6)
 		s.ok(s.plan("TOR:main", dems.PlanRow{Places: "1-9"}), s.event("a", 9, dems.Details{Plan: "TOR:main"}))
 		s.ok(s.seats(dems.BookEvent, "bob", "a*2"))
 
 		query := cluster.Query{Kind: cluster.OperationQuery, Command: dems.Command{
-			Op: op, By: user(tillManager), Customer: s.user("bob"), Event: s.item("a").Event, Limit: dems.MaxPage,
+			Op: op, By: user(testManager), Customer: s.user("bob"), Event: s.item("a").Event, Limit: dems.MaxPage,
 		}}
 		want := resultOf(t, s.machine.Query(&query))
 		frozen := s.machine.Freeze([]cluster.Query{query})
@@ -122,10 +122,10 @@ func TestFrozenReadsOutlastACancellation(t *testing.T) {
 	}
 }
 
-// Every read whose cost grows with the state is declined once it is long, and only then.
+// A query with Brief set is declined if it would cost more than briefSteps, and only then.
 func TestBriefQueriesAreDeclinedByTheirCost(t *testing.T) {
-	s := newTill(t)
-	manager, hall := user(tillManager), s.item("hall").Event
+	s := level3Scenario(t)
+	manager, hall := user(testManager), s.item("hall").Event
 	s.want(dems.OK, s.event("hall", 300, dems.Details{}))
 
 	reads := []dems.Command{
@@ -135,6 +135,7 @@ func TestBriefQueriesAreDeclinedByTheirCost(t *testing.T) {
 		{Op: dems.ListWaitlist, By: manager, Event: hall, Limit: dems.MaxPage},
 		{Op: dems.PreviewRemoval, By: manager, Event: hall},
 	}
+	const notDeclined cluster.Decline = 0
 	expect := func(want cluster.Decline) {
 		t.Helper()
 		for _, command := range reads {
@@ -152,8 +153,10 @@ func TestBriefQueriesAreDeclinedByTheirCost(t *testing.T) {
 			}
 		}
 	}
-	expect(0)
+	expect(notDeclined)
 
+	// 300 bookings or waiting customers exceed briefSteps, which is 256. A search skips four events in a step
+	// (skippedPerStep), so it needs more than 1,024 events.
 	var commands []dems.Command
 	for i := range 1100 {
 		details := dems.Details{Date: dems.Date{Year: 31, Month: uint8(1 + i%12), Day: 1}}
@@ -173,7 +176,7 @@ func TestBriefQueriesAreDeclinedByTheirCost(t *testing.T) {
 	}
 	expect(cluster.DeclinedLong)
 
-	for limit, want := range map[int]cluster.Decline{dems.DefaultPage: 0, dems.MaxPage: cluster.DeclinedLong} {
+	for limit, want := range map[int]cluster.Decline{dems.DefaultPage: notDeclined, dems.MaxPage: cluster.DeclinedLong} {
 		page := cluster.Query{Kind: cluster.OperationQuery, Command: reads[0], Browse: dems.Browse{Limit: limit}, Brief: true}
 		if got := s.machine.Query(&page).Declined; got != want {
 			t.Errorf("%d events of a long schedule are declined with %d, want %d", limit, got, want)

@@ -127,7 +127,7 @@ func (m *Machine) begin(number int, op dems.Op) {
 
 // Records estimates how many records an entry can visit outside its commands, for example to raise the feature level.
 func (m *Machine) Records() int {
-	return m.events.Len() + m.timers.ends.Len() + max(m.tickets.events.Len(), m.customers.Len())
+	return m.events.Len() + m.timers.ends.Len() + max(m.tickets.events.Len(), m.customers.Len(), m.contacts.Len())
 }
 
 // errOutOfOrder means that Apply was given an index that is not above the last one.

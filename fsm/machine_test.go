@@ -12,20 +12,30 @@ import (
 // harness drives one machine as a cluster does, with one front end that has one session. It has its
 // own clock.
 type harness struct {
-	t       testing.TB
-	machine *Machine
-	index   uint64
-	batch   uint64
-	now     time.Time
-	last    Applied
-	stamped bool          // batches have the time
-	doubt   time.Duration // between the bounds of a stamp
+	t           testing.TB
+	machine     *Machine
+	index       uint64
+	batch       uint64
+	now         time.Time
+	last        Applied
+	stamped     bool          // batches carry a confirmed time, as a leader adds it from level 2 on
+	uncertainty time.Duration // the distance between the lower and upper bound of that time
 }
 
-const testSession = 7
+const testSession = 7 // arbitrary
 
 var testTime = time.Date(2026, 11, 22, 11, 35, 37, 123e6, time.UTC)
 
+// omitCapacity is the capacity of an addEvent that specifies none, usually because it updates other fields of an event.
+const omitCapacity = 0
+
+// allCities is the argument with which an export is not limited to one city.
+var allCities dems.City
+
+// noPause is passed to a long check in place of the function with which a node would slow it down.
+func noPause() {}
+
+// newHarness returns a harness at level 1, with the cities MTL, OTW and TOR. Entry 1 has registered its front end.
 func newHarness(t testing.TB) *harness {
 	h := &harness{t: t, machine: New(dems.DefaultCities()), now: testTime}
 	h.registerFrontEnd("fe1", testSession)
@@ -46,7 +56,7 @@ func (h *harness) apply(entry cluster.Entry) Applied {
 	if computed := h.machine.Recompute(); applied.StateDigest != computed || h.machine.Digest() != computed {
 		h.t.Fatalf("after entry %d the digest is %s, its records have %s", h.index, applied.StateDigest, computed)
 	}
-	if err := h.machine.CheckInvariants(); err != nil {
+	if err := auditOf(h.machine); err != nil {
 		h.t.Fatalf("after entry %d: %v", h.index, err)
 	}
 	h.last = applied
@@ -102,7 +112,7 @@ func (h *harness) want(code dems.Code, command dems.Command) dems.Result {
 	return result
 }
 
-// query asks and checks the code.
+// query executes a read, and checks its code. It returns the result and its version.
 func (h *harness) query(code dems.Code, command dems.Command) (dems.Result, uint64) {
 	h.t.Helper()
 	answer := h.machine.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: command})
@@ -116,6 +126,8 @@ func (h *harness) query(code dems.Code, command dems.Command) (dems.Result, uint
 	return results[0], answer.Version
 }
 
+// user parses a user ID: a city, a role (Customer, Manager, Shop or Door), and a number or a name, as in TORC0001 or
+// TORC:ann.
 func user(text string) dems.UserID {
 	id, ok := dems.ParseUserID(text)
 	if !ok {
@@ -124,7 +136,8 @@ func user(text string) dems.UserID {
 	return id
 }
 
-// key parses type/ID.
+// key parses an event's type and ID. A short ID such as TORM100519 has a city, a slot (Morning, Afternoon or Evening)
+// and a date as DDMMYY. A custom ID looks like TOR:hamlet.
 func key(eventType, id string) dems.EventKey {
 	catalogue := dems.Catalogue{AnyType: true}
 	parsedType, ok := catalogue.ParseType(eventType)
@@ -183,7 +196,7 @@ func TestApplyRefusesMalformedEntry(t *testing.T) {
 	}})
 	before := h.machine.Digest()
 	damaged := append([]byte(nil), entry...)
-	damaged[7] ^= 1
+	damaged[7] ^= 1 // any byte, because the checksum covers them all
 	for name, data := range map[string][]byte{
 		"empty": nil, "truncated": entry[:len(entry)-1], "longer": append(append([]byte(nil), entry...), 0),
 		"damaged": damaged, "too large": make([]byte, cluster.MaxEntryBytes+1),
@@ -197,7 +210,8 @@ func TestApplyRefusesMalformedEntry(t *testing.T) {
 	}
 }
 
-// TestBrokenInvariantStopsTheMachine damages memory in ways that rules notice.
+// TestBrokenInvariantStopsTheMachine damages memory in ways that a cancellation notices. The only booking has
+// number 1, and its customer has the internal number 0.
 func TestBrokenInvariantStopsTheMachine(t *testing.T) {
 	damages := map[string]func(m *Machine){
 		"event without its booking": func(m *Machine) {

@@ -13,8 +13,8 @@ import (
 	"dems/internal/oracle/model"
 )
 
-// modelMachine puts around the rules of package model what only a state machine has: idempotency keys, types, ticket
-// codes, timers, facts and pages. Like those rules it is meant to be obviously right, and shares no code with the machine.
+// modelMachine wraps the booking rules of package model, and adds what only a state machine has: idempotency keys,
+// types, ticket codes, timers, facts and pages. It is meant to be obviously right, and shares no code with the machine.
 type modelMachine struct {
 	model.Observer
 	state    model.State
@@ -36,7 +36,7 @@ type modelKey struct {
 	result  dems.Result
 	stored  time.Time
 
-	goesFirst bool // it is of a refusal at level 4
+	goesFirst bool // evicted first: from level 4 on, the key of a rejected request
 }
 
 func newModel(maxKeys int) *modelMachine {
@@ -70,7 +70,7 @@ func (m *modelMachine) apply(index uint64, command dems.Command) dems.Result {
 
 	request := command
 	request.Key, request.Time = "", time.Time{}
-	if request.Op != dems.SwapEvent { // a spoilt command can have one, and no log entry carries it
+	if request.Op != dems.SwapEvent { // malform can set OldEvent, but only a swap encodes it
 		request.OldEvent = dems.EventKey{}
 	}
 	if changes && command.Key != "" {
@@ -157,7 +157,7 @@ func (m *modelMachine) execute(c dems.Command) dems.Result {
 	observed := m.Observer
 	next, result := m.state.Do(&c)
 	if result.Outcome == dems.NoOutcome {
-		m.Observer = observed
+		m.Observer = observed // a read or a rejection has no effects
 	} else {
 		m.step(next)
 	}
@@ -192,7 +192,7 @@ func codedTickets(result *dems.Result) (tickets []*dems.Ticket) {
 	return tickets
 }
 
-// clearParties leaves what a result has below level 3.
+// clearParties clears the fields that results have only from level 3 on.
 func clearParties(r *dems.Result) {
 	r.Party, r.Tickets = dems.Party{}, nil
 	for i := range r.Affected {
@@ -223,8 +223,8 @@ func (m *modelMachine) after(seconds uint32) time.Time {
 	return m.AtMost.Add(time.Duration(seconds) * time.Second)
 }
 
-// ends returns what ends by itself, oldest first. A list is a hold of nobody, and precedes holds that
-// end at the same time.
+// ends returns everything that will expire, earliest first. The closing of a waiting list is represented as a hold
+// without a customer, and precedes holds that expire at the same time.
 func (m *modelMachine) ends() (ends []dems.Hold) {
 	for _, e := range m.all().Events {
 		if closes := shownDetails(e).Closes; !closes.IsZero() && e.Waiting > 0 {
@@ -271,7 +271,7 @@ func (m *modelMachine) complete(fact *cluster.Fact) {
 		fact.Regrouped = m.Regrouped
 	case c.Op == dems.PutPlan && m.has(feature.DroppedDrawings) && isDrawn(m.former, c.Plan.ID) && fact.Result.Code == dems.OK:
 		if !isDrawn(m.state, c.Plan.ID) {
-			c.Plan.Drawing = new(dems.Drawing)
+			c.Plan.Drawing = new(dems.Drawing) // an empty drawing records that it was dropped
 		}
 	case c.Op == dems.CancelEvent: // it lists the seats by their oldest tickets
 		fact.Orders, _ = m.changedOrders()
@@ -281,10 +281,15 @@ func (m *modelMachine) complete(fact *cluster.Fact) {
 				fact.Dropped = append(fact.Dropped, item)
 			}
 		}
-	case c.Op != dems.RemoveEvent: // its result has them
+	case c.Op != dems.RemoveEvent: // a removal lists the changed orders in its result instead
 		fact.Orders, fact.Dropped = m.changedOrders()
 	}
 
+	if c := &fact.Command; c.Op == dems.PutOrder && fact.Result.Code == dems.OK && m.has(feature.Outbox) {
+		for _, item := range orderIn(m.former, c.Customer, c.OrderID).Items {
+			fact.FormerTickets += uint32(len(item.Tickets))
+		}
+	}
 	if from := fact.Command.FromOrder; from != nil && fact.Result.Code == dems.OK { // the effects have the cart's seats
 		cart := orderIn(m.former, from.Customer, from.ID)
 		fact.Dropped = append([]dems.Item(nil), fact.Dropped[:len(fact.Dropped)-len(cart.Items)]...)
@@ -295,14 +300,15 @@ func isDrawn(s model.State, id dems.PlanID) bool {
 	return slices.ContainsFunc(s.Contents().Plans, func(p *dems.Plan) bool { return p.ID == id && p.Drawing != nil })
 }
 
-// announce adds the former appointment of an event and who had a seat, if an update changes it.
+// announce adds an event's previous date, times and venue to fact, and the customers with seats, if an update changes
+// them.
 func (m *modelMachine) announce(fact *cluster.Fact) {
 	appointment := func(d dems.Details) dems.Details {
 		return dems.Details{Venue: d.Venue, StartTime: d.StartTime, EndTime: d.EndTime, Date: d.Date, EndDate: d.EndDate}
 	}
 
 	event := fact.Command.Event
-	before := appointment(shownDetails(look(m.former, dems.Command{Op: dems.GetEvent, Event: event}).Event))
+	before := appointment(shownDetails(readAsManager(m.former, dems.Command{Op: dems.GetEvent, Event: event}).Event))
 	if before != appointment(shownDetails(fact.Result.Event)) {
 		fact.Before = &before
 		fact.Holders = distinct(takenAt(m.former, event), func(seat dems.Seat) dems.UserID { return seat.Customer })

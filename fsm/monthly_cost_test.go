@@ -12,14 +12,15 @@ import (
 // so decoys reveal it: entries that no command has made, and that put the customer beyond the limit if they are counted.
 func TestMonthlyLimitDoesNotWalkOverTickets(t *testing.T) {
 	const limit, name = 8, "MTLC:ann"
-	s := newTill(t)
-	s.change(limitChange(new(limit)))
+	s := level3Scenario(t)
+	s.change(monthlyLimitChange(new(limit)))
 	for i := range limit + 1 {
 		s.want(dems.OK, s.event(fmt.Sprint("e", i), 50, dems.Details{SeatsPerCustomer: 50}))
 	}
-	order := func(i int) dems.Command { return s.order(fmt.Sprint(name, "/o", i), 0, fmt.Sprint("e", i, "*50")) }
+	order := func(i int) dems.Command { return s.bookOrder(fmt.Sprint(name, "/o", i), fmt.Sprint("e", i, "*50")) }
 	s.want(dems.OK, order(0))
 
+	// Add the decoys. A key has the event's number above its seatBits, and no real event's number is as high as 1000.
 	for _, c := range s.machine.customers.All() {
 		first, ticket := c.bookings.At(0)
 		for i := range uint64(limit) {
@@ -41,7 +42,7 @@ func TestMonthlyLimitDoesNotWalkOverTickets(t *testing.T) {
 	}
 
 	for i, result := range results {
-		events, want := i+2, dems.OK
+		events, want := i+2, dems.OK // e0, and the i+1 orders so far
 		if events > limit {
 			want = dems.MonthlyLimit
 		}

@@ -11,37 +11,38 @@ import (
 	"dems/internal/ending"
 )
 
-// TestOneEndAgainstModel is TestDeskAgainstModel across the raise to level 9, with many events whose ends it changes. The
-// second machine restarts around the raise, while the first one keeps the listings and timers that the raise has moved.
+// TestOneEndAgainstModel is TestDeskAgainstModel across the raise to level 9. That level changes when overnight and
+// multi-day events end (feature.OneEnd; see package ending), so the raise must update their listings and timers. The
+// first machine keeps the updated ones, while the second rebuilds them from a snapshot.
 func TestOneEndAgainstModel(t *testing.T) {
 	wanted := []string{"an end moves", "a last day moves back", "a last day moves on", "tickets are archived", "not over"}
 
-	playClusters(t, 2, wanted, func(t *testing.T, seed uint64) *comparison {
+	runComparisons(t, minSeeds(2), wanted, func(t *testing.T, seed uint64) *comparison {
 		c, searched := newComparison(t, seed), map[cluster.TicketSearch]version{}
-		c.raise(cluster.Level8)
-		c.drawsOwn, c.drawsOrders, c.drawsDesk = true, true, true
-		c.operate(cluster.Change{Kind: cluster.PutOffsets, Offsets: offsetsOf(t, deskZones...)})
+		c.leaveLevel1(cluster.Level8)
+		c.drawsOwn, c.drawsOrders, c.drawsLevel8 = true, true, true
+		c.applyChange(cluster.Change{Kind: cluster.PutOffsets, Offsets: offsetsOf(t, testZones...)})
 		for _, city := range c.first.Cities() {
-			c.moveCity(city.City)
+			c.setRandomZone(city.City)
 		}
 
 		play := func(rounds int) {
 			for range rounds {
 				c.stepThroughEnds()
 				c.stepThroughSeasons()
-				c.putNights(3)
+				c.putOvernightTimes(3)
 				c.compareDays()
 				c.compareSearches(searched)
 			}
 		}
 		play(8)
-		c.putNights(30)
+		c.putOvernightTimes(30)
 		c.noteMovingEnds()
 		c.compareVersions()
 		c.compareSearches(searched)
 
 		c.restartSecond()
-		c.orderRaise(cluster.Level9)
+		c.applyRaise(cluster.Level9)
 		c.compareVersions()
 		c.compareSearches(searched)
 		c.compareDays()
@@ -62,14 +63,14 @@ func (c *comparison) restartSecond() {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.limit(restored)
+	c.setLimits(restored)
 	c.second = restored
 }
 
-// putNights gives events dates and times at which the rules of levels 8 and 9 often differ.
-func (c *comparison) putNights(count int) {
+// putOvernightTimes gives events dates and times at which the rules of levels 8 and 9 often differ.
+func (c *comparison) putOvernightTimes(count int) {
 	c.t.Helper()
-	times := []dems.TimeOfDay{0, dems.NewTimeOfDay(0, 0), dems.NewTimeOfDay(0, 0), dems.NewTimeOfDay(3, 0), dems.NewTimeOfDay(22, 0)}
+	times := []dems.TimeOfDay{0, dems.NewTimeOfDay(0, 0), dems.NewTimeOfDay(0, 0), dems.NewTimeOfDay(3, 0), dems.NewTimeOfDay(22, 0)} // 0 is no time
 
 	var commands []dems.Command
 	for range count {
@@ -114,32 +115,36 @@ func (c *comparison) noteMovingEnds() {
 	}
 }
 
+// The festival's end time is before its start time. Level 8 takes that to mean the day after its last day. From level 9
+// on, it ends at 16:00 on its last day, which is 15:00 UTC. IsOutdated reports whether sales close by then.
 func TestRaiseMovesTheClosingOfAFestival(t *testing.T) {
-	s := deskTill(t, "Europe/London")
+	s := level8Scenario(t, "Europe/London")
 	s.ok(s.event("festival", 9, showAt("2031-05-09 18:00 16:00 2031-05-11")))
-	s.passTo("2031-05-11 14:59")
+	s.advanceTo("2031-05-11 14:59")
 	end := cluster.Time{AtLeast: s.now.Add(time.Minute), AtMost: s.now.Add(time.Minute)}
 	s.wantText(s.machine.IsOutdated(end), "false")
 
-	s.wantText(s.change(raiseToLevel(cluster.Level9)), "")
+	s.mustChange(raiseToLevel(cluster.Level9))
 	s.wantText(s.machine.IsOutdated(end), "true")
 	s.ok(s.seats(dems.BookEvent, "ann", "festival"))
 
 	s.tick(time.Minute)
-	s.step(dems.SalesClosed, s.seats(dems.BookEvent, "bob", "festival"))
+	s.wantCode(dems.SalesClosed, s.seats(dems.BookEvent, "bob", "festival"))
 }
 
 func TestRaiseLeavesEarlierPicturesAndSnapshotsAlone(t *testing.T) {
-	s := deskTill(t, "Europe/London")
+	s := level8Scenario(t, "Europe/London")
 	s.ok(s.event("party", 9, showAt("2031-05-09 20:00 00:00 2031-05-10")), s.event("marathon", 9, showAt("2031-05-09 10:00 10:00")))
 	picture, snapshot := s.machine.Picture(), s.machine.Snapshot()
-	s.wantText(s.change(raiseToLevel(cluster.Level9)), "")
+	s.mustChange(raiseToLevel(cluster.Level9))
 
+	// At level 8, only the party counts as being on 10 May, because of its end date. At level 9, only the marathon
+	// does: it lasts 24 hours, while the party ends as that day begins.
 	nextDay := dems.Browse{From: dateOf("2031-05-10"), Limit: 9}
 	s.wantText(browsed(t, picture, nextDay)[0].ID.Name, "party")
 	s.wantText(s.listed(nextDay), "marathon")
 	for _, checked := range []*Snapshot{snapshot, s.machine.Snapshot()} {
-		if err := checked.CheckInvariants(func() {}); err != nil {
+		if err := checked.CheckInvariants(noPause); err != nil {
 			t.Error(err)
 		}
 	}
@@ -148,11 +153,13 @@ func TestRaiseLeavesEarlierPicturesAndSnapshotsAlone(t *testing.T) {
 	s.wantText(s.listed(dems.Browse{From: nextDay.From}), "")
 }
 
+// An event is over at noon UTC after its last day. Level 8 ignores that an event with a short ID runs past midnight, so
+// this one counts as over while it is still running.
 func TestRunningEventIsNotOverFromLevel9(t *testing.T) {
-	s := deskTill(t, "America/Vancouver")
-	s.wantText(s.change(closingChange(true)), "")
+	s := level8Scenario(t, "America/Vancouver")
+	s.mustChange(closeWhenOverChange(true))
 
-	id := dems.EventID{City: user(tillManager).City, Slot: dems.Evening, Date: dateOf("2031-05-10")}
+	id := dems.EventID{City: user(testManager).City, Slot: dems.Evening, Date: dateOf("2031-05-10")}
 	onNight := func(command dems.Command) dems.Command {
 		command.Event.ID = id
 		return command
@@ -160,25 +167,25 @@ func TestRunningEventIsNotOverFromLevel9(t *testing.T) {
 	s.ok(onNight(s.event("night", 1, showAt("2031-05-10 19:00 09:00"))),
 		onNight(s.seats(dems.BookEvent, "ann", "night")), onNight(s.seats(dems.JoinWaitlist, "bob", "night")))
 
-	s.passTo("2031-05-11 12:30") // 05:30 in Vancouver
+	s.advanceTo("2031-05-11 12:30") // 05:30 in Vancouver
 	s.ok(onNight(s.seats(dems.CancelEvent, "ann", "night")))
 	preview := onNight(s.removal("night", dems.Archive))
 	preview.Op = dems.PreviewRemoval
 	over, before := s.query(dems.OK, preview)
 	s.wantText(over.Event.Waiting, "1")
 
-	s.wantText(s.change(raiseToLevel(cluster.Level9)), "")
+	s.mustChange(raiseToLevel(cluster.Level9))
 	_, after := s.query(dems.NotOver, preview)
 	s.wantText(after > before, "true")
 
 	// The waiting list was paused, and gets the free seat with the next confirmed time.
 	s.tick(time.Second)
-	s.step(dems.NotOver, onNight(s.removal("night", dems.Archive)))
-	event, _ := s.query(dems.OK, dems.Command{Op: dems.GetEvent, By: user(tillManager), Event: preview.Event})
-	s.wantText(fmt.Sprint(event.Event.Booked, event.Event.Waiting), "1 0")
+	s.wantCode(dems.NotOver, onNight(s.removal("night", dems.Archive)))
+	event, _ := s.query(dems.OK, dems.Command{Op: dems.GetEvent, By: user(testManager), Event: preview.Event})
+	s.wantText(fmt.Sprint(event.Event.Booked, event.Event.Waiting), "1 0") // Bob is booked, and nobody waits
 
 	today := dateOf("2031-05-11")
 	s.wantText(len(browsed(t, s.machine.Picture(), dems.Browse{From: today, Until: today, OnSale: true, Limit: 9})), "1")
-	s.passTo("2031-05-12 12:00")
+	s.advanceTo("2031-05-12 12:00")
 	s.ok(onNight(s.removal("night", dems.Archive)))
 }

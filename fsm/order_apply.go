@@ -66,6 +66,9 @@ func (m *Machine) endPlainHoldAndWait(e *event, customer uint32) {
 
 // shrink removes what the order gives up of its group g, and notes the loss for the next fact.
 func (m *Machine) shrink(r *seatRequest, g *seatGroup) {
+	if feature.Has(m.Level(), feature.Outbox) {
+		m.pending.formerTickets += uint32(len(g.tickets))
+	}
 	if lost := r.givenUp(g); lost.size() > 0 {
 		m.removeSeats(&lost)
 	}

@@ -10,26 +10,27 @@ import (
 	"dems/cluster"
 )
 
-// shop returns a machine at level 3 with some large events of one title, its workload, and the events.
-func shop(b *testing.B, events int) (*Machine, *workload, []dems.EventKey) {
-	m, w := New(dems.DefaultCities()), newWorkload(false)
+// level3Workload returns a machine at level 3 with some large events of one title, its workload, and the events.
+func level3Workload(b *testing.B, events int) (*Machine, *workload, []dems.EventKey) {
+	m, w := New(dems.DefaultCities()), newWorkload(withoutKeys)
 	w.level3 = true
 	w.open(b, m, 0)
 
 	keys, commands := make([]dems.EventKey, events), make([]dems.Command, events)
 	for i := range keys {
 		details := dems.Details{Title: "Hamlet", Categories: "box=1000000,stalls=1000000"}
-		commands[i] = till{}.event(fmt.Sprintf("hamlet-%04d", i), dems.MaxCapacity, details)
+		commands[i] = scenario{}.event(fmt.Sprintf("hamlet-%04d", i), dems.MaxCapacity, details)
 		keys[i] = commands[i].Event
 	}
 	w.apply(b, m, commands...)
 	return m, w, keys
 }
 
-// sale returns a shop's order for the customer with a number.
+// sale returns a shop's order for the customer with that number. It holds the items for seconds, unless that is
+// bookNow.
 func sale(number int, seconds uint32, items ...dems.Item) dems.Command {
 	return dems.Command{
-		Op: dems.PutOrder, By: user(tillShop), Time: workloadTime(number), Seconds: seconds, Items: &items,
+		Op: dems.PutOrder, By: user(testShop), Time: workloadTime(number), Seconds: seconds, Items: &items,
 		Customer: user("TORC:customer-" + strconv.Itoa(number)), Party: dems.Party{OrderID: "cart-" + strconv.Itoa(number)},
 	}
 }
@@ -40,10 +41,10 @@ func BenchmarkOrder(b *testing.B) {
 	for _, events := range []int{2, 1000} {
 		for _, kind := range []string{"booking", "booked", "held"} {
 			b.Run(fmt.Sprintf("events=%d/%s", events, kind), func(b *testing.B) {
-				m, w, keys := shop(b, events)
+				m, w, keys := level3Workload(b, events)
 				command := func(i int) dems.Command {
-					first, second := keys[i*7919%events], keys[(i*7919+1)%events]
-					order := sale(i, 0, dems.Item{Event: first, Seats: 2, Category: "box"},
+					first, second := keys[i*7919%events], keys[(i*7919+1)%events] // a prime scatters the orders over the events
+					order := sale(i, bookNow, dems.Item{Event: first, Seats: 2, Category: "box"},
 						dems.Item{Event: second, Seats: 2, Category: "stalls"})
 
 					switch kind {
@@ -93,18 +94,19 @@ func BenchmarkRemoveTickets(b *testing.B) {
 			b.Run(fmt.Sprintf("seats=%d/%s", seats, policy), func(b *testing.B) {
 				var took time.Duration
 				for b.Loop() {
-					m, w, keys := shop(b, 2)
+					m, w, keys := level3Workload(b, 2)
 					orders := make([]dems.Command, crowd/seats)
 					for i := range orders {
-						orders[i] = sale(i, 0, dems.Item{Event: keys[0], Seats: uint32(seats), Category: "box"})
+						orders[i] = sale(i, bookNow, dems.Item{Event: keys[0], Seats: uint32(seats), Category: "box"})
 					}
 					w.apply(b, m, orders...)
-					m.Picture() // as a node takes them
+					m.Picture() // a node takes pictures too, which makes the next write copy what it changes
 
 					start := time.Now()
-					w.apply(b, m, till{}.removal(keys[0].ID.Name, policy))
+					w.apply(b, m, scenario{}.removal(keys[0].ID.Name, policy))
 					took += time.Since(start)
 
+					// Rebooking keeps all tickets, and cancelling keeps none.
 					if left := countBookings(m); left != map[dems.BookingPolicy]int{dems.Rebook: crowd}[policy] {
 						b.Fatalf("%d tickets are left", left)
 					}
@@ -115,12 +117,13 @@ func BenchmarkRemoveTickets(b *testing.B) {
 	}
 }
 
-// BenchmarkServe measures a cancellation whose seat goes past a list of parties that do not fit.
+// BenchmarkServe measures a cancellation whose single seat goes past many waiting parties of 2 to 10, which don't fit.
+// The commands alternate: customer n+1 joins the end of the list, and gets the seat when customer n cancels.
 func BenchmarkServe(b *testing.B) {
 	for _, waiting := range []int{100, crowd - 1} {
 		b.Run(fmt.Sprint("waiting=", waiting), func(b *testing.B) {
-			m, w, _ := shop(b, 0)
-			var s till
+			m, w, _ := level3Workload(b, 0)
+			var s scenario
 			commands := []dems.Command{s.event("a", 1, dems.Details{}), s.seats(dems.BookEvent, "0", "a")}
 			for i := range waiting {
 				commands = append(commands, s.seats(dems.JoinWaitlist, fmt.Sprint("party-", i), fmt.Sprint("a*", 2+i%9)))

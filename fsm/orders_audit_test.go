@@ -11,16 +11,20 @@ import (
 	"dems/internal/oracle/ledger"
 )
 
-// The promises of orders, checked on the machine's answers alone. They hold even if the model has
-// the same fault as the machine. The follower's ledgers check places and gaps.
+// This file checks the guarantees for orders on the machine's own results and exports, so it also finds a bug that the
+// model shares. The ledgers in follower_test.go do the same for numbered seats.
 
 // room is the free seats of an event under "", and those of each of its categories.
 type room map[string]int
 
-func (r room) take(party dems.Party, times int) {
-	r[""] -= times * int(party.Count())
-	if party.Category != "" {
-		r[party.Category] -= times * int(party.Count())
+func (r room) take(party dems.Party) { r.add(party.Category, -int(party.Count())) }
+
+func (r room) giveBack(party dems.Party) { r.add(party.Category, int(party.Count())) }
+
+func (r room) add(category string, seats int) {
+	r[""] += seats
+	if category != "" {
+		r[category] += seats
 	}
 }
 
@@ -42,7 +46,7 @@ func roomsOf(export []dems.ExportLine) map[dems.EventKey]room {
 			}
 			rooms[line.Event.Key] = r
 		case takesSeats(line):
-			rooms[line.Event.Key].take(line.Party, 1)
+			rooms[line.Event.Key].take(line.Party)
 		}
 	}
 	return rooms
@@ -59,17 +63,18 @@ func (c *comparison) auditSeats() {
 	}
 
 	for _, line := range c.exported {
-		if line.Kind != dems.ExportWait || c.mayRest(line.Event.Key) {
+		if line.Kind != dems.ExportWait || c.mayPauseWaitlist(line.Event.Key) {
 			continue
 		}
-		if r := rooms[line.Event.Key]; r.fits(line.Party) && c.goesByCounts(&line) {
+		if r := rooms[line.Event.Key]; r.fits(line.Party) && c.needsOnlyFreeSeats(&line) {
 			c.t.Fatalf("at %d %+v waits, and the free seats are %v", c.index, line, r)
 		}
 	}
 }
 
-// goesByCounts reports whether a wait is served as soon as enough seats are free.
-func (c *comparison) goesByCounts(wait *dems.ExportLine) bool {
+// needsOnlyFreeSeats reports whether a waiting party is served as soon as enough seats are free. It may not be if its seats
+// are numbered, because they may have to be adjacent, or if sales haven't opened.
+func (c *comparison) needsOnlyFreeSeats(wait *dems.ExportLine) bool {
 	m, event := c.model, wait.Event.Key
 	awaitsOpening := m.has(feature.Tickets) && m.AtLeast.Before(shownDetails(m.event(event)).Opens)
 	return !m.state.Hall(event).Numbers(wait.Category) && !awaitsOpening
@@ -142,8 +147,8 @@ func (c *comparison) auditCommand() {
 	}
 }
 
-// auditOvertaking undoes the seats that waiting lists have given, from the last to the first. A party that stood
-// before a served one and was not dealt with by then must not have fitted.
+// auditOvertaking checks that a waiting party was only passed over if it didn't fit. It undoes the effects from last to
+// first, to learn how many seats were free when each party was served.
 func (c *comparison) auditOvertaking(before []dems.ExportLine, effects []dems.SeatEffect) {
 	c.t.Helper()
 	rooms := roomsOf(c.exported)
@@ -153,9 +158,9 @@ func (c *comparison) auditOvertaking(before []dems.ExportLine, effects []dems.Se
 		}
 
 		r := rooms[served.Event]
-		r.take(served.Party, -1)
+		r.giveBack(served.Party)
 
-		line := those(before, func(l *dems.ExportLine) bool {
+		line := filter(before, func(l *dems.ExportLine) bool {
 			return l.Kind == dems.ExportWait && l.Event.Key == served.Event
 		})
 		position := slices.IndexFunc(line, func(l dems.ExportLine) bool { return l.Customer == served.Customer })
@@ -168,7 +173,7 @@ func (c *comparison) auditOvertaking(before []dems.ExportLine, effects []dems.Se
 			}
 
 			c.happened["a party is overtaken"]++
-			if r.fits(ahead.Party) && c.goesByCounts(&ahead) {
+			if r.fits(ahead.Party) && c.needsOnlyFreeSeats(&ahead) {
 				c.t.Fatalf("at %d %+v overtakes %+v, and the free seats are %v", c.index, served, ahead, r)
 			}
 		}
@@ -182,7 +187,7 @@ func (c *comparison) learnCodes(result *dems.Result) {
 	for _, t := range codedTickets(result) {
 		owner, isIssued := c.issued[t.Code]
 		switch {
-		case t.Code == dems.TicketCode{} && (c.awaitsKey || result.Replayed):
+		case t.Code == dems.TicketCode{} && (c.awaitsKey || result.Replayed): // a restored cluster issues no codes until its raise
 		case t.Code == dems.TicketCode{}:
 			c.t.Fatalf("at %d ticket %d has no code", c.index, t.Number)
 		case isIssued && owner != t.Number, slices.Contains(c.strayCodes, t.Code):

@@ -13,22 +13,22 @@ import (
 	"dems/test/testscale"
 )
 
-var orderSeeds = flag.Uint64("order-seeds", testscale.Of[uint64](1, 12),
-	"clusters of each test against a model, as in 400")
+var modelSeeds = flag.Uint64("order-seeds", testscale.Of[uint64](1, 12),
+	"how many seeds each test against a model runs, such as 400")
 
-// completeSeeds is how many seeds of the lower levels have to reach every situation, each by itself. Among hundreds,
-// some miss a rare one.
+// completeSeeds is how many seeds must each reach every situation, in the tests that check coverage per seed. Higher
+// seeds are exempt, because among hundreds, some miss a rare situation.
 const completeSeeds = 4
 
 // TestOrdersAgainstModel is TestCatalogueAgainstModel with parties, categories, orders, tickets, shops and doors.
 // Of four clusters, two come from level 2 with their holds and waits, one from level 1, and one begins at level 3.
 // Each is restored from a backup twice.
 func TestOrdersAgainstModel(t *testing.T) {
-	playClusters(t, 1, orderSituations(), func(t *testing.T, seed uint64) *comparison {
+	runComparisons(t, minSeeds(1), orderSituations(), func(t *testing.T, seed uint64) *comparison {
 		c := newComparison(t, seed)
 		c.reachOrders(seed)
 
-		c.script = c.rush()
+		c.script = c.exceedHeldOrderLimit()
 		c.steps(120)
 		for range 2 {
 			c.restore()
@@ -47,11 +47,11 @@ func (c *comparison) reachOrders(seed uint64) {
 	}
 
 	if seed%2 == 0 {
-		c.raise(cluster.Level2)
+		c.leaveLevel1(cluster.Level2)
 		c.steps(30)
-		c.orderRaise(cluster.Level3)
+		c.applyRaise(cluster.Level3)
 	} else {
-		c.raise(cluster.Level3)
+		c.leaveLevel1(cluster.Level3)
 	}
 
 	c.compareVersions()
@@ -59,8 +59,8 @@ func (c *comparison) reachOrders(seed uint64) {
 	clear(c.watched)
 }
 
-// restore begins a new cluster with the state, while the former one goes on selling. The new one works for
-// a step before it gets its key.
+// restore starts a new cluster from a backup of the state, while the old one continues to sell. The new one executes a
+// batch before its raise gives it a key for ticket codes.
 func (c *comparison) restore() {
 	c.t.Helper()
 	c.sellInFormerCluster()
@@ -70,8 +70,9 @@ func (c *comparison) restore() {
 	c.awaitsKey = true
 	c.propose([]dems.Command{c.command(), c.command(), c.command(), c.command()})
 
-	raise := raiseOf("")
-	raise.Level, raise.Cluster[1], raise.Secret[0] = c.first.Level(), byte(len(c.strayCodes)), byte(c.random.Uint32())
+	// Each restored cluster gets a new ID and secret. strayCodes grows with every restore, so its length is unique.
+	raise := raiseToLevel(c.first.Level())
+	raise.Cluster[1], raise.Secret[0] = byte(len(c.strayCodes)), byte(c.random.Uint32())
 	if applied := c.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: raise}); applied.Refused != "" {
 		c.t.Fatalf("the raise of the restored cluster is refused: %s", applied.Refused)
 	}
@@ -79,7 +80,7 @@ func (c *comparison) restore() {
 
 	// The model cannot foresee how many ticket numbers are skipped, so it learns the amount.
 	if c.model.has(feature.SkippedNumbers) {
-		if skipped := c.first.lastBooking - c.model.LastTicket; skipped < 1_000_000 || skipped > 100_000_000 {
+		if skipped := c.first.lastBooking - c.model.LastTicket; skipped < 1_000_000 || skipped > 100_000_000 { // see minSkippedNumbers
 			c.t.Fatalf("the restored cluster skips %d ticket numbers", skipped)
 		}
 		c.model.LastTicket = c.first.lastBooking
@@ -97,7 +98,7 @@ func (c *comparison) sellInFormerCluster() {
 
 	customer, items := user("TORC:late"), []dems.Item{{Event: key("seminar", "TORM020821"), Seats: 30}}
 	batch := cluster.Batch{Session: testSession, Number: c.batch + 1, Commands: c.timed([]dems.Command{
-		put("seminar/TORM020821", 30, dems.Details{SeatsPerCustomer: 30}),
+		putEvent("seminar/TORM020821", 30, dems.Details{SeatsPerCustomer: 30}),
 		{Op: dems.PutOrder, By: customer, Customer: customer, Party: dems.Party{OrderID: "late"}, Items: &items},
 	})}
 	stamp := cluster.Time{AtLeast: c.confirmed, AtMost: c.confirmed}
@@ -117,8 +118,8 @@ func (c *comparison) sellInFormerCluster() {
 	}
 }
 
-// watchOrders compares a read of an order, and has the versions of more reads watched. They make room for others
-// now and then.
+// watchOrders compares a read of an order with the model, and adds reads to those that compareVersions repeats. It
+// keeps about 40 of them, and sometimes starts afresh.
 func (c *comparison) watchOrders() {
 	c.t.Helper()
 	query := c.anyOrder()
@@ -171,16 +172,17 @@ func (c *comparison) noteOrderCoverage(fact *cluster.Fact) {
 
 		note("an order that exists takes over a hold", isTakenOver && !result.New)
 		note("a party is served", isServed && effect.Seats > 1)
-		note("a paid event offers a day", isServed && effect.Expires.Equal(c.model.AtMost.Add(24*time.Hour)))
+		note("an offer at a paid event lasts a day", isServed && effect.Expires.Equal(c.model.AtMost.Add(24*time.Hour)))
 		note("a removal releases another event", isOfRemoval && effect.Event != command.Event)
 	}
 }
 
-// orderSituations returns every outcome, refusal, effect and situation of orders.
+// orderSituations returns what the random commands must reach, as keys of comparison.happened. The first seven are
+// effects, written as outcome and reason.
 func orderSituations() []string {
 	wanted := []string{
 		"released order", "left order", "left too_many_seats", "left unknown_category", "left monthly_limit",
-		"booked waitlist", "held waitlist", "a party is served", "a party is overtaken", "a paid event offers a day",
+		"booked waitlist", "held waitlist", "a party is served", "a party is overtaken", "an offer at a paid event lasts a day",
 		"a later item is refused", "an order gives up seats", "an extension is cut short",
 		"an order of several items expires", "cancelEvent changes an order", "an order is rebooked",
 		"an order is cancelled", "a category is rebooked", "a removal releases another event",
@@ -191,7 +193,7 @@ func orderSituations() []string {
 		"forbidden_role", "event_not_found", "unknown_category", "sales_closed", "too_many_seats", "monthly_limit",
 	}
 	duplicates := []string{"already_booked", "already_held"}
-	return situations(wanted, 1, 3, map[string][]string{
+	return situations(wanted, cluster.Level1, cluster.Level3, map[string][]string{
 		"addEvent":     {"capacity_below_booked", "forbidden_role"},
 		"bookEvent":    slices.Concat(newSeats, duplicates, []string{"event_full"}),
 		"holdSeat":     slices.Concat(newSeats, duplicates, []string{"event_full", "too_many_holds"}),

@@ -3,30 +3,33 @@ package fsm
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"dems"
 )
 
-// With orders most commands meet at nine events of a dozen seats, three in each city. Six of them are those of
-// level 2, with the tickets and waits from then. Most commands are drawn to suit the state, or few would succeed.
+// This file generates random commands for orders and tickets. Most are for nine events of about a dozen seats, three in
+// each city. Six of them are also popular at level 2, so they have older tickets and waiting lists. Most commands are
+// chosen to suit the state, or few would succeed. The odds are arbitrary; see random_test.go.
 
 var (
 	orderOps = []dems.Op{
 		dems.PutOrder, dems.GetOrder, dems.CancelOrder, dems.CancelTicket, dems.CheckIn, dems.UndoCheckIn,
 	}
 	// orderIDs are the same for all customers. Two differ only in case.
-	orderIDs     = []string{"a", "A", "cart:1"}
-	seatingPlans = []dems.Categories{
+	orderIDs        = []string{"a", "A", "cart:1"}
+	categoryChoices = []dems.Categories{
 		"balcony=4,stalls=8", "balcony=4,stalls=8", "balcony=7,stalls=12", "balcony=2,stalls=5", "stalls=9",
 		"balcony=5,box=0,stalls=9", "balcony=6,box=2,stalls=10",
 	}
 )
 
+// ticketedEvent returns one of those nine events.
 func (c *comparison) ticketedEvent() dems.EventKey {
 	if c.random.IntN(3) == 0 {
 		return dems.KeyOf("seminar", dems.EventID{City: c.city(), Name: "a"})
 	}
-	return key("seminar", c.city().String()+c.word("M", "A")+"100519")
+	return key("seminar", c.city().String()+c.anyWord("M", "A")+"100519")
 }
 
 func (c *comparison) oneIn(times int) bool { return c.random.IntN(times) == 0 }
@@ -35,8 +38,8 @@ func (c *comparison) shop() dems.UserID {
 	return dems.UserID{City: c.city(), Role: dems.Shop, Name: "web"}
 }
 
-// agentOf returns a user who asks for a customer, and mostly may.
-func (c *comparison) agentOf(customer dems.UserID) dems.UserID {
+// senderFor returns a user to send a request for customer. Usually that user has the permission.
+func (c *comparison) senderFor(customer dems.UserID) dems.UserID {
 	switch roll := c.random.IntN(40); {
 	case roll < 20:
 		return customer
@@ -61,20 +64,20 @@ func (c *comparison) doorOf(event dems.EventKey) dems.UserID {
 	case 1:
 		return c.managerOf(event)
 	}
-	return dems.UserID{City: event.ID.City, Role: dems.Door, Name: c.word("gate", "gate-2")}
+	return dems.UserID{City: event.ID.City, Role: dems.Door, Name: c.anyWord("gate", "gate-2")}
 }
 
 func (c *comparison) seatCount() uint32 { return anyOf(c, []uint32{1, 1, 1, 2, 2, 3, 4}) }
 
-// categoryOf returns, mostly, what a new seat of an event has to name.
+// categoryOf returns a category to request at event. Usually it is a valid one.
 func (c *comparison) categoryOf(event dems.EventKey) string {
 	switch {
 	case c.oneIn(25):
-		return c.word("", "box", "stalls")
+		return c.anyWord("", "box", "stalls")
 	case shownDetails(c.model.event(event)).Categories == "":
 		return ""
 	}
-	return c.word("balcony", "stalls", "stalls")
+	return c.anyWord("balcony", "stalls", "stalls")
 }
 
 // ordersOperation returns an operation on orders, tickets or several seats.
@@ -85,7 +88,7 @@ func (c *comparison) ordersOperation() dems.Command {
 	case roll < 13:
 		return c.removal(dems.RemoveEvent, c.event())
 	case roll < 14:
-		command := c.boxOfficeOperation(c.anybody(), c.customer())
+		command := c.level2Operation(c.anybody(), c.customer())
 		command.By = c.anybody()
 		return command
 	case roll < 44:
@@ -115,7 +118,7 @@ func (c *comparison) seating() dems.Command {
 
 	switch roll := c.random.IntN(10); {
 	case roll < 4:
-		details.Categories = anyOf(c, seatingPlans)
+		details.Categories = anyOf(c, categoryChoices)
 	case roll < 5:
 		cleared = []dems.Parameter{dems.ParamCategories, dems.ParamOfferSeconds}
 	case roll < 6:
@@ -155,7 +158,7 @@ func (c *comparison) partyOperation() dems.Command {
 		command.Customer, command.Event = w.Customer, w.Event
 	}
 
-	command.By = c.agentOf(command.Customer)
+	command.By = c.senderFor(command.Customer)
 	isHeld := slices.ContainsFunc(c.model.all().Holds, func(h dems.Hold) bool {
 		return h.Customer == command.Customer && h.Event == command.Event && h.OrderID == ""
 	})
@@ -185,10 +188,10 @@ func (c *comparison) withItem(items []dems.Item, event dems.EventKey) []dems.Ite
 }
 
 func (c *comparison) orderOf(customer dems.UserID, id string, items []dems.Item, isHeld bool) dems.Command {
-	command := dems.Command{Op: dems.PutOrder, By: c.agentOf(customer), Customer: customer, Items: &items}
+	command := dems.Command{Op: dems.PutOrder, By: c.senderFor(customer), Customer: customer, Items: &items}
 	command.OrderID = id
 	if isHeld {
-		command.Seconds = anyOf(c, []uint32{1, 2, 3, 5, 5, 8, 8, 12, 3599, 3600})
+		command.Seconds = anyOf(c, []uint32{1, 2, 3, 5, 5, 8, 8, 12, 3599, 3600}) // soon over, or near MaxHoldSeconds
 	}
 	return command
 }
@@ -214,7 +217,7 @@ func (c *comparison) newOrder() dems.Command {
 // takeOver returns a PUT that adds the customer's plain hold or offer to an order that exists.
 func (c *comparison) takeOver() dems.Command {
 	for _, h := range c.model.all().Holds {
-		orders := those(c.model.all().Orders, func(o *dems.Order) bool { return o.Customer == h.Customer })
+		orders := filter(c.model.all().Orders, func(o *dems.Order) bool { return o.Customer == h.Customer })
 		if h.OrderID != "" || len(orders) == 0 {
 			continue
 		}
@@ -257,7 +260,7 @@ func (c *comparison) anyOrder() dems.Command {
 		command = orderQuery(o.Customer, o.ID)
 	}
 
-	command.By = c.agentOf(command.Customer)
+	command.By = c.senderFor(command.Customer)
 	return command
 }
 
@@ -271,10 +274,10 @@ func (c *comparison) endOrder() dems.Command {
 
 // anyTicket returns a ticket that exists, often one that is checked in, or else any number.
 func (c *comparison) anyTicket() dems.Ticket {
-	admitted := those(c.model.all().Tickets, isCheckedIn)
+	admitted := filter(c.model.all().Tickets, isCheckedIn)
 	switch {
 	case len(c.model.all().Tickets) == 0 || c.oneIn(6):
-		return dems.Ticket{Number: 1 + c.random.Uint64N(c.model.LastTicket+2), Event: c.event(), Customer: c.customer()}
+		return dems.Ticket{Number: 1 + c.random.Uint64N(c.model.LastTicket+2), Event: c.event(), Customer: c.customer()} // perhaps not issued yet
 	case len(admitted) > 0 && c.oneIn(4):
 		return anyOf(c, admitted)
 	}
@@ -290,9 +293,9 @@ func (c *comparison) ticketOperation() dems.Command {
 	number := dems.Party{Ticket: t.Number}
 	switch roll := c.random.IntN(10); {
 	case roll < 2:
-		return dems.Command{Op: dems.CancelTicket, By: c.agentOf(t.Customer), Party: number}
+		return dems.Command{Op: dems.CancelTicket, By: c.senderFor(t.Customer), Party: number}
 	case roll < 3:
-		return dems.Command{Op: dems.CancelEvent, By: c.agentOf(t.Customer), Customer: t.Customer, Event: t.Event}
+		return dems.Command{Op: dems.CancelEvent, By: c.senderFor(t.Customer), Customer: t.Customer, Event: t.Event}
 	case roll < 5:
 		return dems.Command{Op: dems.UndoCheckIn, By: c.doorOf(t.Event), Event: t.Event, Party: number}
 	}
@@ -315,11 +318,11 @@ func (c *comparison) scan(t dems.Ticket) dems.TicketCode {
 	return code
 }
 
-// rush returns commands with which a customer holds as many orders as it may, one more, and a plain hold.
-func (c *comparison) rush() []dems.Command {
+// exceedHeldOrderLimit returns commands with which a customer holds MaxHolds orders, and then tries another order and a plain hold.
+func (c *comparison) exceedHeldOrderLimit() []dems.Command {
 	const event = "seminar/TORM010821"
 	customer, items := user("TORC:rush"), []dems.Item{{Event: key("seminar", "TORM010821"), Seats: 9}}
-	commands := []dems.Command{put(event, 100, dems.Details{SeatsPerCustomer: 100})}
+	commands := []dems.Command{putEvent(event, 100, dems.Details{SeatsPerCustomer: 100})}
 
 	for number := range dems.MaxHolds + 2 {
 		command := dems.Command{Op: dems.PutOrder, By: customer, Customer: customer, Items: &items, Seconds: 2}
@@ -328,5 +331,5 @@ func (c *comparison) rush() []dems.Command {
 	}
 
 	const other = "seminar/TORA010821"
-	return c.timed(append(commands, put(other, 1, dems.Details{}), holdSeat("TORC:rush", other, 2)))
+	return c.timed(append(commands, putEvent(other, 1, dems.Details{}), holdSeat("TORC:rush", other, 2*time.Second)))
 }

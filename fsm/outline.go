@@ -16,7 +16,7 @@ import (
 
 // Outline describes a snapshot that was checked without building its state in memory.
 type Outline struct {
-	rest             *state // without events, customers, orders, plans and keys
+	rest             *state // without events, customers, contacts, orders, plans and keys
 	id               cluster.BackupID
 	events, bookings int
 }
@@ -116,6 +116,7 @@ func newOutlineReader(r io.Reader, cities dems.Cities) *outlineReader {
 	in.take[planBlock] = in.passPlan
 	in.take[takenPlacesBlock] = in.passTakenPlaces
 	in.take[typesBlock] = in.passTypes
+	in.take[contactBlock] = in.passContact
 	return in
 }
 

@@ -7,13 +7,14 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"time"
 
 	"dems"
 	"dems/cluster"
 )
 
-// expectOutline checks that ReadOutline accepts any data that Restore accepts. Every snapshot of this package's tests
-// passes here, so the models' random states do.
+// expectOutline checks that ReadOutline, which verifies a snapshot without building its state, accepts any data that
+// Restore accepts. snapshotBytes calls it, so it also covers the states of the random tests.
 func expectOutline(t testing.TB, data []byte, cities dems.Cities) {
 	t.Helper()
 	if _, err := ReadOutline(bytes.NewReader(data), cities); err != nil {
@@ -25,7 +26,10 @@ func expectOutline(t testing.TB, data []byte, cities dems.Cities) {
 
 // machinesOfEachKind returns machines whose snapshots together have every kind of record.
 func machinesOfEachKind(t *testing.T) []*Machine {
-	return []*Machine{smallMachine(t), boxOfficeMachine(t), catalogueMachine(t), orderMachine(t), hallMachine(t), typedMachine(t)}
+	return []*Machine{
+		smallMachine(t), level2Machine(t), level3Machine(t), orderMachine(t), hallMachine(t), typedMachine(t),
+		contactMachine(t), outboxMachine(t),
+	}
 }
 
 // A new kind of record would otherwise escape the tests that damage the snapshots of these machines.
@@ -46,28 +50,28 @@ func TestMachinesOfEachKindHaveEveryKindOfRecord(t *testing.T) {
 
 // typedMachine returns a machine of level 7 with ticket types, a drawing, a failed command and a sealed segment.
 func typedMachine(t *testing.T) *Machine {
-	s := seasonTill(t)
+	s := level7Scenario(t)
 	plan := s.plan("TOR:main", dems.PlanRow{Places: "1-2"})
 	plan.Plan.Drawing = &dems.Drawing{Positions: []dems.Point{{1, 2}, {3, 2}}}
 	s.ok(plan, s.event("pan", 2, dems.Details{Plan: "TOR:main", TicketTypes: typesOf("Adult,Child")}))
 
-	s.now = s.now.Add(cluster.SegmentSpan)
-	s.beginTerm(7)
-	s.ok(s.typed(s.order("ann/o", 0, "pan*1"), "Adult"), s.typed(s.order("bob/o", 60, "pan*1"), "Child"))
-	s.refuse(0, s.seats(dems.JoinWaitlist, "cat", "pan*1"))
+	s.now = s.now.Add(cluster.SegmentSpan) // the next fact seals the segment
+	s.beginTerm(anySalt)
+	s.ok(s.withTicketTypes(s.bookOrder("ann/o", "pan*1"), "Adult"), s.withTicketTypes(s.holdOrder("bob/o", time.Minute, "pan*1"), "Child"))
+	s.failWithBug(s.seats(dems.JoinWaitlist, "cat", "pan*1"))
 	return s.machine
 }
 
 // hallMachine returns a machine of level 7 with places, and with two each of plans, check-ins and owners of keys.
 func hallMachine(t *testing.T) *Machine {
-	s := seasonTill(t)
+	s := level7Scenario(t)
 	s.ok(s.plan("TOR:main", dems.PlanRow{Places: "1-4"}), s.plan("TOR:studio", dems.PlanRow{Places: "1-2"}),
 		s.event("lear", 4, dems.Details{Plan: "TOR:main"}),
-		withKey(s.order("ann/o", 0, "lear*2"), "k"), s.order("bob/o", 60, "lear*1"),
+		withKey(s.bookOrder("ann/o", "lear*2"), "k"), s.holdOrder("bob/o", time.Minute, "lear*1"),
 		withKey(s.seats(dems.JoinWaitlist, "cat", "lear*2"), "k"))
-	s.ok(s.scan("lear", s.code("ann", 1)), s.scan("lear", s.code("ann", 2)))
-	for _, customer := range []string{"dan", "eve"} {
-		s.step(dems.EventFull, withKey(s.seats(dems.BookEvent, customer, "lear*2"), "k"))
+	s.ok(s.scan("lear", s.ticketCode("ann", 1)), s.scan("lear", s.ticketCode("ann", 2)))
+	for _, customer := range []string{"dan", "eve"} { // keys of rejected requests are a kind of record too
+		s.wantCode(dems.EventFull, withKey(s.seats(dems.BookEvent, customer, "lear*2"), "k"))
 	}
 	return s.machine
 }
@@ -92,7 +96,7 @@ func TestOutlineDescribesTheState(t *testing.T) {
 // isRefusedByBoth gives data the right checksums, and expects ReadOutline to judge it as Salvage does.
 func isRefusedByBoth(t *testing.T, m *Machine, data []byte, change string) bool {
 	t.Helper()
-	if !repair(data) {
+	if !fixChecksums(data) {
 		return false
 	}
 
@@ -108,7 +112,7 @@ func TestOutlineFindsWrongRecordsUnderRightChecksums(t *testing.T) {
 	for _, m := range machinesOfEachKind(t) {
 		whole, refused := snapshotBytes(t, m.Snapshot()), 0
 		for at := SnapshotHeadBytes; at < len(whole)-trailerBytes; at++ {
-			for _, bit := range []int{0, 1, 2 + at%6} {
+			for _, bit := range []int{0, 1, 2 + at%6} { // the two lowest bits, and one of the other six in turn
 				data := slices.Clone(whole)
 				data[at] ^= 1 << bit
 				if isRefusedByBoth(t, m, data, fmt.Sprintf("bit %d of byte %d", bit, at)) {
@@ -116,7 +120,7 @@ func TestOutlineFindsWrongRecordsUnderRightChecksums(t *testing.T) {
 				}
 			}
 		}
-		if refused < 3*len(whole)/2 {
+		if refused < 3*len(whole)/2 { // at least half of the three changes per byte; some only hit lengths or checksums
 			t.Errorf("level %d: only %d changes of %d bytes were refused", m.Level(), refused, len(whole))
 		}
 	}
@@ -138,6 +142,7 @@ func TestOutlineFindsSwappedRecords(t *testing.T) {
 		}
 	}
 
+	// hallMachine has at least two records of each of these kinds.
 	for _, kind := range []blockKind{ownedKeyBlock, refusedKeyBlock, checkInBlock, orderBlock, planBlock} {
 		if !refused[kind] {
 			t.Errorf("no swap of kind %d was refused", kind)
@@ -145,6 +150,8 @@ func TestOutlineFindsSwappedRecords(t *testing.T) {
 	}
 }
 
+// recordsByKind returns the encoded records of a snapshot. It wraps the reader's decoders to see which bytes each
+// consumes.
 func recordsByKind(t *testing.T, snapshot []byte, cities dems.Cities) (records [blockKindCount][][]byte) {
 	in := newSnapshotReader(bytes.NewReader(snapshot), cities)
 	for kind, take := range in.take {

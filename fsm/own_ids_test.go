@@ -14,26 +14,26 @@ import (
 
 func (h *harness) scheduleOf(customer string) dems.Result {
 	h.t.Helper()
-	schedule, _ := h.query(dems.OK, own(dems.GetBookingSchedule, customer, show))
+	schedule, _ := h.query(dems.OK, commandBy(dems.GetBookingSchedule, customer, show))
 	return schedule
 }
 
 func TestOwnIDsStayApart(t *testing.T) {
-	h := catalogueHarness(t)
+	h := level3Harness(t)
 	customers := []string{"TORC0000", "TORC2345", "TORC:2345", "TORC:alice", "TORC:Alice", "MTLC:alice", "TORC:a|b:c._-"}
-	h.want(dems.OK, put(show, 9, dems.Details{}))
+	h.want(dems.OK, putEvent(show, 9, dems.Details{}))
 	for _, customer := range customers {
-		if result := h.want(dems.OK, withKey(own(dems.BookEvent, customer, show), "k")); result.Replayed {
+		if result := h.want(dems.OK, withKey(commandBy(dems.BookEvent, customer, show), "k")); result.Replayed {
 			t.Fatalf("%s has the key of another", customer)
 		}
 	}
 
 	h.restart()
-	list := own(dems.ListBookings, "TORM:ann", show)
+	list := commandBy(dems.ListBookings, "TORM:ann", show)
 	list.Limit = 10
 	guests, _ := h.query(dems.OK, list)
 	for i, customer := range customers {
-		replay := h.want(dems.OK, withKey(own(dems.BookEvent, customer, show), "k"))
+		replay := h.want(dems.OK, withKey(commandBy(dems.BookEvent, customer, show), "k"))
 		if guests.Seats[i].Customer != user(customer) || !replay.Replayed || replay.Customer != user(customer) {
 			t.Errorf("%s: %+v and %+v", customer, guests.Seats[i], replay)
 		}
@@ -41,40 +41,42 @@ func TestOwnIDsStayApart(t *testing.T) {
 }
 
 func TestCancelWithoutTypeKnowsOwnTypes(t *testing.T) {
-	h := catalogueHarness(t)
-	h.do(addType("play", ""), put("play/TORM100519", 1, dems.Details{}), put(show, 1, dems.Details{}),
-		own(dems.BookEvent, "TORC0001", "play/TORM100519"), own(dems.BookEvent, "TORC0001", show))
+	h := level3Harness(t)
+	h.do(addType("play", ""), putEvent("play/TORM100519", 1, dems.Details{}), putEvent(show, 1, dems.Details{}),
+		commandBy(dems.BookEvent, "TORC0001", "play/TORM100519"), commandBy(dems.BookEvent, "TORC0001", show))
 
-	untyped := own(dems.CancelEvent, "TORC0001", show)
+	untyped := commandBy(dems.CancelEvent, "TORC0001", show)
 	untyped.Event.Type = 0
 	h.want(dems.AmbiguousEventType, untyped)
-	h.want(dems.OK, own(dems.CancelEvent, "TORC0001", show))
+	h.want(dems.OK, commandBy(dems.CancelEvent, "TORC0001", show))
 	h.wantText(h.want(dems.OK, untyped).Booking, "play/TORM100519")
 }
 
+// A customer with a custom ID is dropped from memory with their last booking, hold or waiting-list entry. Reads about
+// them must still have the version of that change.
 func TestOwnCustomerIsForgottenAndItsVersionGrows(t *testing.T) {
 	const who = "TORC:alice"
-	join, booking := own(dems.JoinWaitlist, who, "seminar/TORA100519"), own(dems.BookEvent, who, show)
+	join, booking := commandBy(dems.JoinWaitlist, who, "seminar/TORA100519"), commandBy(dems.BookEvent, who, show)
 	for name, c := range map[string]struct {
 		begin dems.Command
 		end   func(*harness)
 	}{
-		"cancel":  {booking, func(h *harness) { h.want(dems.OK, own(dems.CancelEvent, who, show)) }},
+		"cancel":  {booking, func(h *harness) { h.want(dems.OK, commandBy(dems.CancelEvent, who, show)) }},
 		"removal": {booking, func(h *harness) { h.want(dems.OK, remove("TORM0001", "seminar", "TORM100519", dems.Rebook)) }},
-		"release": {holdSeat(who, show, 5), func(h *harness) { h.want(dems.OK, own(dems.ReleaseHold, who, show)) }},
-		"expiry":  {holdSeat(who, show, 5), func(h *harness) { h.tick(time.Minute) }},
-		"leave":   {join, func(h *harness) { h.want(dems.OK, own(dems.LeaveWaitlist, who, "seminar/TORA100519")) }},
+		"release": {holdSeat(who, show, 5*time.Second), func(h *harness) { h.want(dems.OK, commandBy(dems.ReleaseHold, who, show)) }},
+		"expiry":  {holdSeat(who, show, 5*time.Second), func(h *harness) { h.tick(time.Minute) }},
+		"leave":   {join, func(h *harness) { h.want(dems.OK, commandBy(dems.LeaveWaitlist, who, "seminar/TORA100519")) }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := catalogueHarness(t)
-			h.do(put(show, 1, dems.Details{}), put("seminar/TORA100519", 1, dems.Details{}),
+			h := level3Harness(t)
+			h.do(putEvent(show, 1, dems.Details{}), putEvent("seminar/TORA100519", 1, dems.Details{}),
 				book("TORC0001", "seminar", "TORA100519"))
 			h.want(dems.OK, c.begin)
 			c.end(h)
 
 			h.restart()
-			get := own(dems.GetBooking, who, show)
-			_, ofSchedule := h.query(dems.OK, own(dems.GetBookingSchedule, who, show))
+			get := commandBy(dems.GetBooking, who, show)
+			_, ofSchedule := h.query(dems.OK, commandBy(dems.GetBookingSchedule, who, show))
 			_, ofBooking := h.query(dems.NotBooked, get)
 			if h.machine.customer(user(who)) != nil || ofSchedule != h.index || ofBooking != h.index {
 				t.Errorf("it is kept, or has versions %d and %d at %d", ofSchedule, ofBooking, h.index)
@@ -84,24 +86,24 @@ func TestOwnCustomerIsForgottenAndItsVersionGrows(t *testing.T) {
 }
 
 func TestCustomerWhoLeavesAndReturnsInOneEntryStays(t *testing.T) {
-	h := catalogueHarness(t)
-	booking := own(dems.BookEvent, "TORC:1", show)
-	h.do(put(show, 1, dems.Details{}), booking, own(dems.CancelEvent, "TORC:1", show), booking)
+	h := level3Harness(t)
+	booking := commandBy(dems.BookEvent, "TORC:1", show)
+	h.do(putEvent(show, 1, dems.Details{}), booking, commandBy(dems.CancelEvent, "TORC:1", show), booking)
 	h.wantText(h.scheduleOf("TORC:1").Bookings, "[seminar/TORM100519]")
 }
 
 func TestForgottenCustomersKeepNoMemory(t *testing.T) {
 	const customers = 40_000 / race.Slowdown
-	m, w := New(dems.DefaultCities()), newWorkload(false)
+	m, w := New(dems.DefaultCities()), newWorkload(withoutKeys)
 	w.open(t, m, 0)
-	w.change(t, m, raiseToCatalogue())
+	w.change(t, m, raiseToLevel(cluster.Level3))
 
 	apply := func(commands ...dems.Command) { w.apply(t, m, commands...) }
 	everyone := func(op dems.Op) {
 		for first := 0; first < customers; first += 100 {
 			var commands []dems.Command
 			for i := range 100 {
-				command := withKey(own(op, fmt.Sprint("TORC:", first+i), show), op.String())
+				command := withKey(commandBy(op, fmt.Sprint("TORC:", first+i), show), op.String())
 				command.Time = testTime
 				commands = append(commands, command)
 			}
@@ -109,7 +111,7 @@ func TestForgottenCustomersKeepNoMemory(t *testing.T) {
 		}
 	}
 
-	apply(put(show, customers, dems.Details{}))
+	apply(putEvent(show, customers, dems.Details{}))
 	before := liveHeap()
 	everyone(dems.BookEvent)
 	if _, bookings := m.Counts(); bookings != customers {
@@ -118,24 +120,25 @@ func TestForgottenCustomersKeepNoMemory(t *testing.T) {
 	everyone(dems.CancelEvent)
 
 	// Their idempotency keys expire, and the open segment of the history is sealed.
-	later := put(show, 1, dems.Details{})
+	later := putEvent(show, 1, dems.Details{})
 	later.Time = workloadTime(0).Add(2 * dems.KeyLifetime)
 	for m.keys.count > 0 {
 		apply(later)
 	}
 
-	if kept := liveHeap() - before; kept > 64<<10 || m.customers.Len() != 0 {
+	if kept := liveHeap() - before; kept > 64<<10 || m.customers.Len() != 0 { // allows for buffers, but not for memory per customer
 		t.Errorf("%d bytes and %d customers are kept of %d", kept, m.customers.Len(), customers)
 	}
 }
 
-// TestNamesAreHashedWithASecret looks at the seeds, since nobody can choose colliding names without them.
+// TestNamesAreHashedWithASecret checks that the seeds of the hash tables depend on the front end's random session ID.
+// Without the seeds, nobody can choose names that collide.
 func TestNamesAreHashedWithASecret(t *testing.T) {
 	seeds := func(session uint64) (all [6]uint64) {
 		h := &harness{t: t, machine: New(dems.DefaultCities()), now: testTime}
 		h.registerFrontEnd("fe1", session)
-		h.change(raiseToCatalogue())
-		h.propose(session, 1, put(show, 1, dems.Details{}), withKey(own(dems.BookEvent, "TORC:1", show), "k"))
+		h.change(raiseToLevel(cluster.Level3))
+		h.propose(session, 1, putEvent(show, 1, dems.Details{}), withKey(commandBy(dems.BookEvent, "TORC:1", show), "k"))
 
 		m, restored := h.machine, restoredFrom(t, h.machine)
 		return [...]uint64{
@@ -151,17 +154,17 @@ func TestNamesAreHashedWithASecret(t *testing.T) {
 	}
 }
 
-// TestNumbersDecideNothing gives the same events other numbers in a restored machine. Their lists close at
-// the same moment.
+// TestNumbersDecideNothing checks that the internal numbers of events, which a restart reassigns, don't affect results.
+// Three waiting lists close at the same moment, and must do so in the order of their events' IDs.
 func TestNumbersDecideNothing(t *testing.T) {
 	var digests []cluster.Digest
 	for _, restarts := range []bool{false, true} {
-		h := catalogueHarness(t)
-		details := on("2031-01-15")
+		h := level3Harness(t)
+		details := onDate("2031-01-15")
 		details.Closes = h.now.Add(time.Minute)
 		for _, name := range []string{"c", "a", "b"} {
 			event := "seminar/TOR:" + name
-			h.do(put(event, 1, details), own(dems.BookEvent, "TORC:1", event), own(dems.JoinWaitlist, "TORC:"+name, event))
+			h.do(putEvent(event, 1, details), commandBy(dems.BookEvent, "TORC:1", event), commandBy(dems.JoinWaitlist, "TORC:"+name, event))
 		}
 		if restarts {
 			h.restart()
@@ -176,37 +179,39 @@ func TestNumbersDecideNothing(t *testing.T) {
 	}
 }
 
-// catalogueMachine returns a machine with every kind of record of level 3.
-func catalogueMachine(t testing.TB) *Machine {
+// level3Machine returns a machine with every kind of record of level 3.
+func level3Machine(t testing.TB) *Machine {
 	const play = "play/TOR:hamlet"
-	h := catalogueHarness(t)
-	h.change(limitChange(new(5)))
-	h.do(addType("play", "Theatre"), put(play, 2, during("2031-01-30", "2031-02-02")), put("play/MTLM100519", 1, dems.Details{}),
-		withKey(own(dems.BookEvent, "MTLC:a", play), "k"), holdSeat("TORC:b", play, 60), own(dems.JoinWaitlist, "TORC:c", play),
-		own(dems.JoinWaitlist, "TORC:d", play), own(dems.LeaveWaitlist, "TORC:d", play))
+	h := level3Harness(t)
+	h.change(monthlyLimitChange(new(5)))
+	h.do(addType("play", "Theatre"), putEvent(play, 2, during("2031-01-30", "2031-02-02")), putEvent("play/MTLM100519", 1, dems.Details{}),
+		withKey(commandBy(dems.BookEvent, "MTLC:a", play), "k"), holdSeat("TORC:b", play, time.Minute), commandBy(dems.JoinWaitlist, "TORC:c", play),
+		commandBy(dems.JoinWaitlist, "TORC:d", play), commandBy(dems.LeaveWaitlist, "TORC:d", play))
 	return h.machine
 }
 
 func TestDamageAtLevel3IsFound(t *testing.T) {
+	const playType = 3 // its index, after the three built-in types
+	const anyGroup = 7 // forgotten customers share their versions in groups
 	for name, c := range map[string]struct {
-		damage     func(*Machine, *event)
-		invariants bool // they find it, too
+		damage func(*Machine, *event)
+		foundBy
 	}{
-		"an event's name":          {func(_ *Machine, e *event) { e.key.ID.Name = "lear" }, true},
-		"a customer's name":        {func(m *Machine, _ *event) { m.customer(user("MTLC:a")).id.Name = "z" }, true},
-		"the owner of a key":       {func(m *Machine, _ *event) { m.keys.first(oldestKey).owner.Name = "z" }, true},
-		"another date":             {func(_ *Machine, e *event) { e.details.Date.Day-- }, true},
-		"another last day":         {func(_ *Machine, e *event) { e.details.EndDate.Day++ }, true},
-		"a label":                  {func(m *Machine, _ *event) { m.catalogue.types[3].label = "Drama" }, false},
-		"a type's version":         {func(m *Machine, _ *event) { m.catalogue.types[3].version-- }, true},
-		"a zone":                   {func(m *Machine, _ *event) { m.catalogue.zones[0].Zone = "UTC" }, false},
-		"the limit":                {func(m *Machine, _ *event) { m.catalogue.settings.MonthlyLimit = nil }, false},
-		"an event index's version": {func(m *Machine, _ *event) { m.states[0].eventIndexes[3].membership++ }, true},
-		"a group's version":        {func(m *Machine, _ *event) { m.customers.forgottenAt[7] = m.index + 1 }, true},
-		"an idle customer":         {func(m *Machine, _ *event) { m.customers.add(user("TORC:z"), 0).version = 1 }, true},
+		"an event's name":          {func(_ *Machine, e *event) { e.key.ID.Name = "lear" }, byBoth},
+		"a customer's name":        {func(m *Machine, _ *event) { m.customer(user("MTLC:a")).id.Name = "z" }, byBoth},
+		"the owner of a key":       {func(m *Machine, _ *event) { m.keys.first(oldestKey).owner.Name = "z" }, byBoth},
+		"another date":             {func(_ *Machine, e *event) { e.details.Date.Day-- }, byBoth},
+		"another last day":         {func(_ *Machine, e *event) { e.details.EndDate.Day++ }, byBoth},
+		"a label":                  {func(m *Machine, _ *event) { m.catalogue.types[playType].label = "Drama" }, byDigest},
+		"a type's version":         {func(m *Machine, _ *event) { m.catalogue.types[playType].version-- }, byBoth},
+		"a zone":                   {func(m *Machine, _ *event) { m.catalogue.zones[0].Zone = "UTC" }, byDigest},
+		"the limit":                {func(m *Machine, _ *event) { m.catalogue.settings.MonthlyLimit = nil }, byDigest},
+		"an event index's version": {func(m *Machine, _ *event) { m.states[0].eventIndexes[playType].membership++ }, byBoth},
+		"a group's version":        {func(m *Machine, _ *event) { m.customers.forgottenAt[anyGroup] = m.index + 1 }, byBoth},
+		"an idle customer":         {func(m *Machine, _ *event) { m.customers.add(user("TORC:z"), 0).version = 1 }, byBoth},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := catalogueMachine(t)
+			m := level3Machine(t)
 			_, e := m.find(key("play", "TOR:hamlet"))
 			c.damage(m, e)
 
@@ -222,16 +227,16 @@ func TestDamageAtLevel3IsFound(t *testing.T) {
 
 // TestRestoreRefusesAnyChangedByteAtLevel3InBulk changes each byte and makes the checksums right again.
 func TestRestoreRefusesAnyChangedByteAtLevel3InBulk(t *testing.T) {
-	t.Run("catalogue", func(t *testing.T) { refusesAnyChangedByte(t, catalogueMachine(t)) })
+	t.Run("catalogue", func(t *testing.T) { refusesAnyChangedByte(t, level3Machine(t)) })
 	t.Run("orders", func(t *testing.T) { refusesAnyChangedByte(t, orderMachine(t)) })
 }
 
 func refusesAnyChangedByte(t *testing.T, m *Machine) {
 	whole := snapshotBytes(t, m.Snapshot())
-	for at := range len(whole) - 16 {
+	for at := range len(whole) - trailerChecksumBytes {
 		data := bytes.Clone(whole)
 		data[at] ^= 1 << (at % 8)
-		if !repair(data) || bytes.Equal(data, whole) {
+		if !fixChecksums(data) || bytes.Equal(data, whole) {
 			continue
 		}
 

@@ -11,21 +11,22 @@ import (
 	"dems/internal/oracle/naive"
 )
 
-// TestUsheringAgainstModel is TestPlacesAgainstModel for clusters that are raised from level 4 to 5 with their places.
-// Every second one goes on to level 6. It also checks the promises of those levels on exports and changes alone.
+// TestUsheringAgainstModel is TestPlacesAgainstModel for clusters that are raised from level 4 to 5, which adds
+// reseating and better seating of parties (feature.Ushering). Every second cluster continues to the highest level.
+// auditPlaces also checks the rules of those levels without the model.
 func TestUsheringAgainstModel(t *testing.T) {
-	playClusters(t, 2, partySeatingSituations(), func(t *testing.T, seed uint64) *comparison {
+	runComparisons(t, minSeeds(2), partySeatingSituations(), func(t *testing.T, seed uint64) *comparison {
 		c := newComparison(t, seed)
-		c.raise(cluster.Level4)
+		c.leaveLevel1(cluster.Level4)
 		c.drawsOwn, c.drawsOrders, c.drawsPlaces = true, true, true
 		c.script = c.allPlans()
 		c.steps(60)
-		c.orderRaise(cluster.Level5)
+		c.applyRaise(cluster.Level5)
 		c.compareVersions()
 
 		c.steps(100)
 		if seed%2 == 1 {
-			c.orderRaise(cluster.MaxLevel)
+			c.applyRaise(cluster.MaxLevel)
 			c.compareVersions()
 			c.steps(40)
 		}
@@ -53,7 +54,7 @@ func partySeatingSituations() []string {
 		"a limit stays", "a capacity follows", "a capacity follows a plan without categories", "a party is split",
 		"a cart changes its owner",
 	}
-	return situations(wanted, 5, cluster.MaxLevel, map[string][]string{
+	return situations(wanted, cluster.Level5, cluster.Level9, map[string][]string{
 		"a ticket moves by": {"putOrder", "removeEvent", "reseatTicket"},
 		"reseatTicket":      {"unknown_ticket", "forbidden_role", "forbidden_city", "unknown_place", "place_taken"},
 		"putOrder":          {"order_not_found"},
@@ -62,11 +63,11 @@ func partySeatingSituations() []string {
 
 // atLevel5 returns an operation of level 5, or a command of a lower level with what level 5 adds to it.
 func (c *comparison) atLevel5(command dems.Command) dems.Command {
-	carts := those(c.model.all().Orders, func(o *dems.Order) bool { return o.State == dems.Held || c.oneIn(20) })
+	carts := filter(c.model.all().Orders, func(o *dems.Order) bool { return o.State == dems.Held || c.oneIn(20) })
 	switch {
 	case c.oneIn(12):
 		t := c.anyTicket()
-		command = dems.Command{Op: dems.ReseatTicket, By: c.agentOf(t.Customer), Party: dems.Party{Ticket: t.Number}, Place: "/A/1"}
+		command = dems.Command{Op: dems.ReseatTicket, By: c.senderFor(t.Customer), Party: dems.Party{Ticket: t.Number}, Place: "/A/1"}
 		if plan := c.model.state.Hall(t.Event).Plan; plan != nil {
 			command.Place = anyOf(c, plan).Name
 		}
@@ -80,11 +81,11 @@ func (c *comparison) atLevel5(command dems.Command) dems.Command {
 	case command.Op == dems.PutPlan && c.first.Level() >= cluster.Level6 && !c.oneIn(3):
 		places := len(naive.Parse(command.Plan.Rows))
 		command.Plan.Drawing = new(dems.Drawing)
-		for range anyOf(c, []int{places, places, places, places + 1, 0}) {
-			command.Plan.Drawing.Positions = append(command.Plan.Drawing.Positions, dems.Point{c.random.Int32N(999), -7})
+		for range anyOf(c, []int{places, places, places, places + 1, 0}) { // the right number of positions, too many, or none
+			command.Plan.Drawing.Positions = append(command.Plan.Drawing.Positions, dems.Point{c.random.Int32N(999), -7}) // anywhere
 		}
 
-	case command.Op == dems.AddEvent && command.Capacity == 20:
+	case command.Op == dems.AddEvent && command.Capacity == 20: // 20 is more than any of modelHalls has, and 7 is less
 		command.Capacity = anyOf(c, []uint32{7, 20})
 
 	case command.Op == dems.PutOrder && len(carts) > 0 && c.oneIn(4):
@@ -96,7 +97,7 @@ func (c *comparison) atLevel5(command dems.Command) dems.Command {
 			items := itemsOf(cart)
 			for i := range items {
 				items[i].Seats = anyOf(c, []uint32{items[i].Seats, 1 + c.random.Uint32N(4)})
-				items[i] = c.placed(items[i])
+				items[i] = c.oftenWithPlaces(items[i])
 			}
 			command.By, command.Items = c.shop(), &items
 		}
@@ -104,10 +105,10 @@ func (c *comparison) atLevel5(command dems.Command) dems.Command {
 	return command
 }
 
-// movedEvening returns commands that fill three evenings with mixed parties, carts and guests on blocked places, and
-// then remove one after the other.
+// movedEvening returns commands that fill three events of one title with parties of mixed categories, held orders and
+// guests on blocked seats. They then remove the events in turn, which rebooks the guests to the next one.
 func (c *comparison) movedEvening() []dems.Command {
-	var s till
+	var s scenario
 	plan := &dems.Plan{ID: "TOR:mixed"}
 	for _, row := range []string{"A", "B", "C"} {
 		plan.Rows = append(plan.Rows, dems.PlanRow{Row: row, Category: "stalls", Places: "1,2"},
@@ -115,15 +116,15 @@ func (c *comparison) movedEvening() []dems.Command {
 	}
 	evenings, places := []string{"moved-1", "moved-2", "moved-3"}, naive.Parse(plan.Rows)
 
-	commands := []dems.Command{{Op: dems.PutPlan, By: user(tillManager), Plan: plan}}
+	commands := []dems.Command{{Op: dems.PutPlan, By: user(testManager), Plan: plan}}
 	for _, name := range evenings {
 		commands = append(commands, s.event(name, anyOf(c, []uint32{0, 0, 6}), dems.Details{
-			Title: "Moved", Plan: plan.ID, Blocked: dems.PlaceList(c.word("", "/A/3", "/A/2-4", "/A/1-5,/B/1-5")),
-			Categories: dems.Categories(c.word("", "", "stalls=3")),
+			Title: "Moved", Plan: plan.ID, Blocked: dems.PlaceList(c.anyWord("", "/A/3", "/A/2-4", "/A/1-5,/B/1-5")),
+			Categories: dems.Categories(c.anyWord("", "", "stalls=3")),
 		}))
 	}
 
-	for i := range 12 {
+	for i := range 12 { // each order takes up to four consecutive seats
 		var items []dems.Item
 		at, first := c.random.IntN(len(evenings)), c.random.IntN(len(places)-3)
 		for _, place := range places[first:][:1+c.random.IntN(4)] {
@@ -140,13 +141,14 @@ func (c *comparison) movedEvening() []dems.Command {
 
 		c.random.Shuffle(len(items), func(a, b int) { items[a], items[b] = items[b], items[a] })
 		commands = append(commands, dems.Command{
-			Op: dems.PutOrder, By: user(tillManager), Customer: s.user(fmt.Sprint("guest", c.random.IntN(6))),
+			Op: dems.PutOrder, By: user(testManager), Customer: s.user(fmt.Sprint("guest", c.random.IntN(6))),
+			// Orders at the first event (at is 0) are booked. At later ones, half are held.
 			Party: dems.Party{OrderID: fmt.Sprint(i)}, Items: &items, Seconds: anyOf(c, []uint32{0, 600 * uint32(at)}),
 		})
 	}
 
 	for _, name := range evenings {
-		commands = append(commands, dems.Command{Op: dems.RemoveEvent, By: user(tillManager), Event: s.item(name).Event})
+		commands = append(commands, dems.Command{Op: dems.RemoveEvent, By: user(testManager), Event: s.item(name).Event})
 	}
 	return c.timed(commands)
 }
@@ -155,7 +157,7 @@ func (c *comparison) movedEvening() []dems.Command {
 type halls struct {
 	events  map[dems.EventKey]dems.EventBody
 	plans   map[dems.PlanID]naive.Plan
-	tickets map[uint64]string
+	tickets map[uint64]string // each ticket's seat
 }
 
 func hallsOf(export []dems.ExportLine) halls {
@@ -192,7 +194,8 @@ func (c *comparison) auditPlaces(command dems.Command) {
 	}
 }
 
-// auditLimits checks that no request lifts a limit that it does not name.
+// auditLimits checks that an update keeps a capacity or a category's size that a manager has restricted, unless the
+// update specifies a new one.
 func (c *comparison) auditLimits(command *dems.Command, before, after halls) {
 	c.t.Helper()
 	if command.Op != dems.AddEvent {
@@ -226,7 +229,8 @@ func (c *comparison) auditLimits(command *dems.Command, before, after halls) {
 	}
 }
 
-// auditFollowing checks that a capacity which follows is that of the seats on sale, or of those that are taken.
+// auditFollowing checks that an automatic capacity equals the seats on sale, or the seats that are taken if those are
+// more.
 func (c *comparison) auditFollowing(event *dems.EventBody, in halls) {
 	c.t.Helper()
 	onSale := uint32(0)
@@ -274,7 +278,7 @@ func (c *comparison) auditFormerPlaces(change *dems.Change, before, after halls)
 	}
 }
 
-// auditSplits checks that exactly those seats say that they are split whose places are not all neighbours.
+// auditSplits checks that a party is marked as split if, and only if, its seats are not all adjacent.
 func (c *comparison) auditSplits(change *dems.Change, after halls) {
 	c.t.Helper()
 	check := func(key dems.EventKey, places dems.PlaceList, saysSo bool) {
@@ -287,7 +291,7 @@ func (c *comparison) auditSplits(change *dems.Change, after halls) {
 		}
 	}
 
-	if change.Op != dems.CancelEvent && change.Op != dems.ReseatTicket { // which has one place of its party
+	if change.Op != dems.CancelEvent && change.Op != dems.ReseatTicket { // a reseating shows only one seat of the party
 		check(change.Event, change.Places, change.Split)
 	}
 	for _, effect := range change.Effects {

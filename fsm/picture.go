@@ -45,6 +45,10 @@ func (m *Machine) Freeze(queries []cluster.Query) Frozen {
 		switch q := &queries[i]; {
 		case q.Kind == cluster.RevocationsQuery:
 			frozen.revocations = revocations{newest: m.revocations.newest, held: *m.revocations.held.Copy()}
+		case q.Kind.ReadsContacts(), q.Kind == cluster.TicketQuery:
+			m.freezeContacts(frozen, q)
+		case q.Kind.ReadsOutbox():
+			frozen.outbox, frozen.contacts = m.outbox.copy(), m.contacts.recordsAndIndexes()
 		case q.Command.Op == dems.PreviewRemoval, q.Command.Op == dems.ListBookings: // both read the guests' bookings
 			m.generation++
 		case q.Command.Op == dems.GetBookingSchedule:

@@ -13,15 +13,15 @@ import (
 // TestPlacesAgainstModel is TestOrdersAgainstModel at level 4: with plans, places, revisions of orders, replacements and
 // check-outs. Three of four clusters are raised from level 3 with their orders and tickets, and one begins at level 4.
 func TestPlacesAgainstModel(t *testing.T) {
-	playClusters(t, 2, placeSituations(), func(t *testing.T, seed uint64) *comparison {
+	runComparisons(t, minSeeds(2), placeSituations(), func(t *testing.T, seed uint64) *comparison {
 		c := newComparison(t, seed)
 		if seed%4 == 3 {
-			c.raise(cluster.Level4)
+			c.leaveLevel1(cluster.Level4)
 		} else {
 			c.reachOrders(seed)
 			c.steps(30)
 			c.watchTickets()
-			c.orderRaise(cluster.Level4)
+			c.applyRaise(cluster.Level4)
 			c.compareVersions()
 			c.compareExport()
 		}
@@ -38,11 +38,12 @@ func TestPlacesAgainstModel(t *testing.T) {
 	})
 }
 
-// watchTickets has the version of a ticket watched. At level 4 it also compares the ticket with the model.
+// watchTickets adds a read of a ticket to those that compareVersions repeats, up to 50 reads in all. From level 4 on,
+// it also compares the ticket with the model.
 func (c *comparison) watchTickets() {
 	c.t.Helper()
 	t := c.anyTicket()
-	query := dems.Command{Op: dems.GetTicket, By: c.agentOf(t.Customer), Party: dems.Party{Ticket: t.Number}}
+	query := dems.Command{Op: dems.GetTicket, By: c.senderFor(t.Customer), Party: dems.Party{Ticket: t.Number}}
 	if c.model.has(feature.Tickets) {
 		c.compareQuery(query)
 	}
@@ -59,7 +60,8 @@ type pastAnswer struct {
 	want    dems.Result
 }
 
-// compareSeating asks the pictures of the step before for plans and a map, and takes new ones.
+// compareSeating checks that the previous step's pictures still return the seating plans and the seat map of that time.
+// It then takes pictures for the next step.
 func (c *comparison) compareSeating() {
 	c.t.Helper()
 	for _, past := range c.seatings {
@@ -121,7 +123,8 @@ func placeSituations() []string {
 	}
 
 	places := []string{"unknown_place", "place_taken", "not_together"}
-	return situations(wanted, 4, 4, map[string][]string{
+	return situations(wanted, cluster.Level4, cluster.Level4, map[string][]string{
+		// These are the reasons why a removal couldn't rebook a customer. The other keys are operations.
 		"cause":       {"no_target", "unknown_category", "already_booked", "already_held", "event_full", "monthly_limit"},
 		"addEvent":    {"unknown_plan", "place_in_use", "unknown_place"},
 		"putPlan":     {"created", "updated", "plan_in_use", "malformed_request", "forbidden_city", "forbidden_role"},

@@ -9,8 +9,11 @@ import (
 	"dems/internal/oracle/naive"
 )
 
-// At level 4 most of the nine events of orders get one of a few small halls, which share most of their places.
+// This file generates the random commands of level 4. Most events get one of a few small seating plans. The odds are
+// arbitrary; see random_test.go.
 
+// modelHalls share most of their seats, so that an event can often change from one to another. In Places, | is an
+// aisle. A seat is named section/row/number, as in "/A/1" or "東//2".
 var modelHalls = [][]dems.PlanRow{
 	{
 		{Row: "A", Category: "stalls", Places: "5,3 | 1,2,4"},
@@ -26,7 +29,7 @@ var modelHalls = [][]dems.PlanRow{
 	},
 	{{Row: "A", Category: "stalls", Places: "1-4"}, {Row: "B", Category: "stalls", Places: "1-3 | 4-6"}},
 	{{Row: "A", Places: "1-5"}, {Row: "B", Places: "1,2 | 3-6"}},
-	{{Row: "A", Places: "1-3,2"}},
+	{{Row: "A", Places: "1-3,2"}}, // invalid, because it has seat 2 twice
 }
 
 // atLevel4 returns an operation of level 4, or a command of a lower level with what level 4 adds to it.
@@ -35,7 +38,7 @@ func (c *comparison) atLevel4(command dems.Command) dems.Command {
 	case roll < 2:
 		return c.planOperation()
 	case roll < 8:
-		return c.furnishing(c.event())
+		return c.seatingChange(c.event())
 	case roll < 9:
 		return c.removal(dems.RemoveEvent, c.event())
 	case roll < 15:
@@ -49,7 +52,7 @@ func (c *comparison) atLevel4(command dems.Command) dems.Command {
 	switch command.Op {
 	case dems.AddEvent:
 		if !c.model.exists(command.Event) && !c.oneIn(4) { // once it has seats, it cannot get a plan
-			return c.furnishing(command.Event)
+			return c.seatingChange(command.Event)
 		}
 	case dems.JoinWaitlist, dems.SwapEvent:
 		command.Apart = c.oneIn(4)
@@ -57,11 +60,11 @@ func (c *comparison) atLevel4(command dems.Command) dems.Command {
 		if command.Party == (dems.Party{}) && c.oneIn(2) {
 			command.Seats, command.Category = c.seatCount(), c.categoryOf(command.Event)
 		}
-		item := c.placed(dems.Item{Event: command.Event, Seats: command.Seats, Category: command.Category})
+		item := c.oftenWithPlaces(dems.Item{Event: command.Event, Seats: command.Seats, Category: command.Category})
 		command.Places, command.Apart = item.Places, item.Apart
 	case dems.PutOrder:
 		for i, item := range *command.Items {
-			(*command.Items)[i] = c.placed(item)
+			(*command.Items)[i] = c.oftenWithPlaces(item)
 		}
 		if command.Seconds == dems.MaxHoldSeconds && c.oneIn(2) {
 			command.Seconds = dems.MaxShopHoldSeconds
@@ -80,12 +83,12 @@ func (c *comparison) conditionOn(command dems.Command) dems.Precondition {
 
 	o := orderIn(c.model.state, command.Customer, command.OrderID)
 	return anyOf(c, []dems.Precondition{
-		{Absent: true}, {Exists: true}, {Revision: o.Revision}, {Revision: o.Revision}, {Revision: 1},
+		{Absent: true}, {Exists: true}, {Revision: o.Revision}, {Revision: o.Revision}, {Revision: 1}, // 1 is nearly always outdated
 	})
 }
 
-// placed returns an item that often picks places, mostly among the free ones and those that it has.
-func (c *comparison) placed(item dems.Item) dems.Item {
+// oftenWithPlaces returns an item that often picks places, mostly among the free ones and those that it has.
+func (c *comparison) oftenWithPlaces(item dems.Item) dems.Item {
 	own, hall := naive.Names(item.Places), c.model.state.Hall(item.Event)
 	item.Places, item.Apart = "", c.oneIn(4)
 	if !c.oneIn(3) {
@@ -93,7 +96,7 @@ func (c *comparison) placed(item dems.Item) dems.Item {
 	}
 
 	if c.oneIn(15) {
-		hall = naive.Hall{Plan: naive.Parse(modelHalls[1])}
+		hall = naive.Hall{Plan: naive.Parse(modelHalls[1])} // seats that the event may not have
 	}
 
 	var names []string
@@ -116,7 +119,7 @@ func (c *comparison) anyPlan(city dems.City) *dems.Plan {
 	number := anyOf(c, []int{0, 0, 0, 1, 1, 2, 3, 4})
 	plan := modelPlan(city, number)
 	if c.oneIn(6) {
-		plan.Name, plan.Rows = c.word("", "Main hall"), anyOf(c, modelHalls)
+		plan.Name, plan.Rows = c.anyWord("", "Main hall"), anyOf(c, modelHalls)
 	}
 	return plan
 }
@@ -140,8 +143,8 @@ func (c *comparison) allPlans() (commands []dems.Command) {
 func (c *comparison) removalToHeldTarget() []dems.Command {
 	const removed, target = "seminar/TORM030821", "seminar/TORA030821"
 	return c.timed([]dems.Command{
-		put(removed, 1, dems.Details{}), put(target, 2, dems.Details{}), own(dems.BookEvent, "TORC:both", removed),
-		holdSeat("TORC:both", target, 60), remove("TORM0001", "seminar", "TORM030821", dems.Rebook),
+		putEvent(removed, 1, dems.Details{}), putEvent(target, 2, dems.Details{}), commandBy(dems.BookEvent, "TORC:both", removed),
+		holdSeat("TORC:both", target, time.Minute), remove("TORM0001", "seminar", "TORM030821", dems.Rebook),
 	})
 }
 
@@ -154,8 +157,8 @@ func (c *comparison) planOperation() dems.Command {
 	return command
 }
 
-// furnishing returns an addEvent that sets or clears a plan, blocked places or the categories beside a plan.
-func (c *comparison) furnishing(event dems.EventKey) dems.Command {
+// seatingChange returns an addEvent that sets or clears a plan, blocked places or the categories beside a plan.
+func (c *comparison) seatingChange(event dems.EventKey) dems.Command {
 	details, cleared := dems.Details{SeatsPerCustomer: anyOf(c, []uint32{2, 6, 6})}, []dems.Parameter(nil)
 	if event.ID.IsOwn() {
 		details.Date, details.Title = anyOf(c, days), "Hamlet"
@@ -169,21 +172,21 @@ func (c *comparison) furnishing(event dems.EventKey) dems.Command {
 	case roll < 6:
 		cleared = []dems.Parameter{dems.ParamPlan}
 	case roll < 7:
-		details.Categories = anyOf(c, seatingPlans)
+		details.Categories = anyOf(c, categoryChoices)
 	default:
-		details.Blocked = dems.PlaceList(c.word("", "", "/B/3", "/B/4-2,/A/1", "東//1-2,/A/2", "/A/4-6"))
+		details.Blocked = dems.PlaceList(c.anyWord("", "", "/B/3", "/B/4-2,/A/1", "東//1-2,/A/2", "/A/4-6"))
 		cleared = []dems.Parameter{dems.ParamBlocked}
 	}
 
 	return dems.Command{
-		Op: dems.AddEvent, By: c.managerOf(event), Event: event, Capacity: anyOf(c, []uint32{0, 0, 0, 20}),
+		Op: dems.AddEvent, By: c.managerOf(event), Event: event, Capacity: anyOf(c, []uint32{0, 0, 0, 20}), // 0 omits it
 		Patch: dems.NewPatch(details, cleared...),
 	}
 }
 
 // postponement returns an addEvent that makes room at an event, and opens its sales a moment later.
 func (c *comparison) postponement(event dems.EventKey) dems.Command {
-	details := dems.Details{Opens: c.confirmed.Truncate(time.Second).Add(c.seconds(1, 4))}
+	details := dems.Details{Opens: c.confirmed.Truncate(time.Second).Add(c.secondsBetween(1, 4))}
 	return dems.Command{
 		Op: dems.AddEvent, By: c.managerOf(event), Event: event, Capacity: 20,
 		Patch: dems.NewPatch(details, dems.ParamBlocked),
@@ -193,7 +196,7 @@ func (c *comparison) postponement(event dems.EventKey) dems.Command {
 // replacement returns a replaceTicket. Its receiver often waits for the event or has seats of it.
 func (c *comparison) replacement() dems.Command {
 	t := c.anyTicket()
-	command := dems.Command{Op: dems.ReplaceTicket, By: c.agentOf(t.Customer), Party: dems.Party{Ticket: t.Number}}
+	command := dems.Command{Op: dems.ReplaceTicket, By: c.senderFor(t.Customer), Party: dems.Party{Ticket: t.Number}}
 	if c.oneIn(2) {
 		command.OrderID = anyOf(c, orderIDs)
 	}
@@ -202,11 +205,11 @@ func (c *comparison) replacement() dems.Command {
 	}
 
 	receivers := []dems.UserID{c.customer(), c.customer(), anyOf(c, visitors), t.Customer}
-	for _, w := range c.model.line(t.Event) {
+	for _, w := range c.model.waitlist(t.Event) {
 		receivers = append(receivers, w.Customer)
 	}
 	for _, seat := range takenAt(c.model.state, t.Event) {
-		if seat.Number == 0 || c.oneIn(3) {
+		if seat.Number == 0 || c.oneIn(3) { // a held seat has no ticket number
 			receivers = append(receivers, seat.Customer)
 		}
 	}
@@ -217,7 +220,7 @@ func (c *comparison) replacement() dems.Command {
 // doorOperation returns a check-in or a check-out: by code, by number, or of everybody.
 func (c *comparison) doorOperation() dems.Command {
 	t := c.anyTicket()
-	if used := those(c.model.all().Tickets, isCheckedIn); len(used) > 0 && c.oneIn(2) {
+	if used := filter(c.model.all().Tickets, isCheckedIn); len(used) > 0 && c.oneIn(2) {
 		t = anyOf(c, used)
 	}
 	if c.oneIn(10) {

@@ -31,7 +31,7 @@ func packageSource(t *testing.T) (*token.FileSet, []*ast.File) {
 		}
 		files = append(files, parsed)
 	}
-	if len(files) < 10 {
+	if len(files) < 10 { // the tests would pass if they looked at the wrong directory
 		t.Fatalf("only %d files found", len(files))
 	}
 	return positions, files
@@ -46,10 +46,10 @@ func TestImports(t *testing.T) {
 		"time", // for the times in commands; TestDeterministicByConstruction refuses clocks
 		"dems", "dems/cluster", "dems/quorum", "github.com/tidwall/btree", "github.com/zeebo/xxh3",
 		"dems/internal/feature", "dems/internal/field", // tables
-		"dems/internal/ending",        // when events end; test/structure holds that it is pure
-		"dems/internal/seating",       // plans and the choice of places; test/structure holds that it is pure
-		"dems/fsm/internal/packed",    // containers; test/structure holds that they are pure
-		"dems/internal/stored/legacy", // decoders; test/structure holds that they are pure
+		"dems/internal/ending",        // when events end; test/structure checks that it is pure
+		"dems/internal/seating",       // plans and the choice of places; test/structure checks that it is pure
+		"dems/fsm/internal/packed",    // containers; test/structure checks that they are pure
+		"dems/internal/stored/legacy", // decoders; test/structure checks that they are pure
 	}
 	// Unicode tables differ between versions of Go, so only searches may use them.
 	searches := []string{"strings", "unicode/utf8", "golang.org/x/text/cases", "golang.org/x/text/unicode/norm", "dems/internal/spelling"}
@@ -57,7 +57,7 @@ func TestImports(t *testing.T) {
 	positions, files := packageSource(t)
 	for _, file := range files {
 		allowed := allowed
-		if positions.Position(file.Pos()).Filename == "search.go" {
+		if name := positions.Position(file.Pos()).Filename; name == "search.go" || name == "contact_search.go" {
 			allowed = slices.Concat(allowed, searches)
 		}
 
@@ -69,9 +69,9 @@ func TestImports(t *testing.T) {
 	}
 }
 
-// checked returns the package with its types. The compiler's export data of what it imports comes
+// typeCheckedSource returns the package with its types. The compiler's export data of what it imports comes
 // from the go command.
-func checked(t *testing.T) (*token.FileSet, []*ast.File, *types.Info) {
+func typeCheckedSource(t *testing.T) (*token.FileSet, []*ast.File, *types.Info) {
 	t.Helper()
 	out, err := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}}={{.Export}}", ".").Output()
 	if err != nil {
@@ -97,7 +97,7 @@ func checked(t *testing.T) (*token.FileSet, []*ast.File, *types.Info) {
 // floating point, and variables of the package that code assigns to. There is no Go map in the
 // package at all, so the first rule costs nothing.
 func TestDeterministicByConstruction(t *testing.T) {
-	positions, files, info := checked(t)
+	positions, files, info := typeCheckedSource(t)
 	refuse := func(node ast.Node, what string) { t.Errorf("%s: %s", positions.Position(node.Pos()), what) }
 	clock := []string{"Now", "Since", "Until", "After", "AfterFunc", "NewTimer", "NewTicker", "Tick", "Sleep", "Local", "LoadLocation"}
 	for _, file := range files {

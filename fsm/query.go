@@ -22,7 +22,8 @@ const usualAnswerBytes = 64
 //     removed an event of the type in the city
 //   - a list: the last entry that touched an event of the type
 //   - what a removal would do: the last entry that touched any event or the catalogue, or that brought a time
-//   - a search for tickets: the last entry that touched any event, the catalogue or the keys of ticket codes
+//   - a search for tickets: the last entry that touched any event or contact, the catalogue or the keys of ticket codes
+//   - contacts, the outbox: see findContacts and viewOutbox
 //   - a door list: the last entry that touched its event, the catalogue or the keys of ticket codes
 //   - the registry, the catalogue: its last change
 //   - the incidents, the revocations: the last one
@@ -53,9 +54,15 @@ func (m *Machine) Query(q *cluster.Query) cluster.Answer {
 	case cluster.RevocationsQuery:
 		return cluster.Answer{Version: m.revocations.newest, Result: cluster.AppendRevocations(nil, m.Revocations())}
 	case cluster.TicketQuery:
-		version := max(m.catalogue.lastTouched(), m.catalogue.version, m.codes.version)
+		version := max(m.catalogue.lastTouched(), m.catalogue.version, m.codes.version, m.contacts.changed)
 		found := m.searchTickets(q.Search, m.pace)
 		return cluster.Answer{Version: version, Result: cluster.AppendResults(nil, []dems.Result{found})}
+	case cluster.ContactQuery, cluster.ContactListQuery:
+		found, version := m.findContacts(q.Contacts)
+		return cluster.Answer{Version: version, Result: cluster.AppendFoundContacts(nil, &found)}
+	case cluster.OutboxQuery, cluster.OutboxListQuery:
+		view, version := m.viewOutbox(q.Outbox)
+		return cluster.Answer{Version: version, Result: cluster.Append(nil, &view, cluster.OutboxViewFields)}
 	case cluster.DoorListQuery:
 		list := m.doorList(q.Command.Event, m.pace)
 		return cluster.Answer{Version: list.Version, Result: cluster.AppendDoorList(nil, &list)}

@@ -72,8 +72,8 @@ func TestQueriesRunConcurrently(t *testing.T) {
 	readers.Wait()
 }
 
-// TestOrderedReadsAnswerLikeQueries shows that a read is the same through the log, but for its
-// sequence.
+// TestOrderedReadsAnswerLikeQueries shows that a read in a batch, which is ordered through the log, has the same result
+// as a query. Only its sequence differs.
 func TestOrderedReadsAnswerLikeQueries(t *testing.T) {
 	h := newHarness(t)
 	h.do(add("TORM0001", "seminar", "TORM100519", 2), add("MTLM0001", "seminar", "MTLM100519", 2), book("TORC0001", "seminar", "TORM100519"))

@@ -9,8 +9,11 @@ import (
 	"dems/internal/feature"
 )
 
-// A small world, in which random commands meet often: three cities with a few users, a few dates
-// within and across months.
+// This file generates the random commands of the tests against the model. It uses few cities, users and dates, so that
+// commands often concern the same records.
+//
+// The odds here and in the other generators are arbitrary: "roll < 18" is a share of 18 in 100, and a value that is
+// repeated in a list is more likely. They only have to reach every situation, which each test checks at its end.
 
 func (c *comparison) city() dems.City {
 	cities := c.first.Cities()
@@ -38,7 +41,7 @@ func (c *comparison) event() dems.EventKey {
 
 	dates := []dems.Date{{Year: 19, Month: 5, Day: 10}, {Year: 19, Month: 5, Day: 31}, {Year: 19, Month: 6, Day: 1}, {Year: 20, Month: 5, Day: 10}}
 	return dems.EventKey{
-		Type: dems.EventTypes[c.random.IntN(2)+c.random.IntN(2)],
+		Type: dems.EventTypes[c.random.IntN(2)+c.random.IntN(2)], // half are seminars
 		ID:   dems.EventID{City: c.city(), Slot: dems.Slot(c.random.IntN(3) + 1), Date: dates[c.random.IntN(len(dates))]},
 	}
 }
@@ -51,10 +54,20 @@ func (c *comparison) bookedEvent(customer dems.UserID) dems.EventKey {
 	return c.event()
 }
 
-// command returns a random command. Most are possible; some are not permitted, and a few are
-// malformed.
+// command returns a random command for a batch. At the levels whose batches have no reads, compareQueries covers those.
 func (c *comparison) command() dems.Command {
-	c.now = c.now.Add(time.Duration(c.random.IntN(120_000)-30_000) * time.Millisecond)
+	for {
+		if command := c.anyCommand(); command.Op.Mutates() || !c.model.has(feature.ReadsOutsideState) {
+			return command
+		}
+	}
+}
+
+// anyCommand returns a random command. Most are possible; some are not permitted, and a few are
+// malformed.
+func (c *comparison) anyCommand() dems.Command {
+	c.now = c.now.Add(time.Duration(c.random.IntN(120_000)-30_000) * time.Millisecond) // -30 to 90 seconds, as clocks differ
+	// Sometimes the time jumps, so that idempotency keys expire.
 	if c.random.IntN(300) == 0 {
 		c.now = c.now.Add(time.Duration(c.random.IntN(30)) * time.Hour)
 	}
@@ -73,7 +86,7 @@ func (c *comparison) command() dems.Command {
 	if c.drawsTypes {
 		command = c.withTypes(command)
 	}
-	if c.drawsDesk && c.model.has(feature.OverLimit) {
+	if c.drawsLevel8 && c.model.has(feature.OverLimit) {
 		command = c.oftenOverLimit(command)
 	}
 	if c.drawsLateScans && c.model.has(feature.LateScans) {
@@ -83,13 +96,14 @@ func (c *comparison) command() dems.Command {
 	if c.random.IntN(4) == 0 {
 		command.Key = "key " + strconv.Itoa(c.random.IntN(40))
 		if c.random.IntN(50) != 0 {
-			command.Key = command.Key[4:] // without the blank, which no key has
+			command.Key = command.Key[len("key "):] // makes it valid, because a key can't contain a space
 		}
 	}
 	if c.random.IntN(30) == 0 {
 		c.malform(&command)
 	}
 	if command.Key != "" {
+		// Keep twice as many as the machines remember, so that some retries come too late.
 		c.keyed = append(c.keyed, command)[max(0, len(c.keyed)-2*comparedKeys):]
 	}
 	return command
@@ -108,10 +122,10 @@ func (c *comparison) operation() dems.Command {
 		return c.ordersOperation()
 	}
 	if c.drawsOwn && c.random.IntN(4) == 0 {
-		return c.catalogueOperation()
+		return c.level3Operation()
 	}
 	if c.model.has(feature.BoxOffice) && c.random.IntN(5) < 3 {
-		return c.boxOfficeOperation(by, customer)
+		return c.level2Operation(by, customer)
 	}
 
 	command := dems.Command{By: by, Customer: customer, Event: c.event()}
@@ -156,7 +170,7 @@ func (c *comparison) managerOf(event dems.EventKey) dems.UserID {
 	return c.oftenOwn(dems.UserID{City: event.ID.City, Role: dems.Manager, Number: uint16(c.random.IntN(2))})
 }
 
-// malform damages a part of a command, whether or not its operation has that part.
+// malform gives one field of a command an invalid value, whether or not its operation uses that field.
 func (c *comparison) malform(command *dems.Command) {
 	if command.Level() > uint8(cluster.Level2) {
 		c.malformOwn(command)

@@ -11,10 +11,11 @@ import (
 	"dems/internal/oracle/model"
 )
 
-// What tests read of the model, and its pages and exports. Days are text, as in 2019-05-10, and times too, as in 19:30.
+// This file has the reads of the model, including its pages and exports. It compares dates and times as text, such as
+// "2019-05-10" and "19:30".
 
-// look answers the read of a manager.
-func look(s model.State, read dems.Command) dems.Result {
+// readAsManager executes a read on the model, as a manager of the event's city.
+func readAsManager(s model.State, read dems.Command) dems.Result {
 	read.By = dems.UserID{City: read.Event.ID.City, Role: dems.Manager}
 	_, result := s.Do(&read)
 	return result
@@ -22,40 +23,42 @@ func look(s model.State, read dems.Command) dems.Result {
 
 // event returns an event, or the zero view.
 func (m *modelMachine) event(key dems.EventKey) dems.EventView {
-	return look(m.state, dems.Command{Op: dems.GetEvent, Event: key}).Event
+	return readAsManager(m.state, dems.Command{Op: dems.GetEvent, Event: key}).Event
 }
 
 func (m *modelMachine) exists(key dems.EventKey) bool { return m.event(key).Capacity > 0 }
 
 func (m *modelMachine) schedule(customer dems.UserID) dems.Result {
-	return look(m.state, dems.Command{Op: dems.GetBookingSchedule, Customer: customer})
+	return readAsManager(m.state, dems.Command{Op: dems.GetBookingSchedule, Customer: customer})
 }
 
-func (m *modelMachine) line(event dems.EventKey) []dems.Wait {
-	return those(m.all().Waits, func(w *dems.Wait) bool { return w.Event == event })
+func (m *modelMachine) waitlist(event dems.EventKey) []dems.Wait {
+	return filter(m.all().Waits, func(w *dems.Wait) bool { return w.Event == event })
 }
 
 // orderIn returns an order. One that does not exist has only its name.
 func orderIn(s model.State, customer dems.UserID, id string) dems.Order {
-	return *cmp.Or(look(s, orderQuery(customer, id)).Order, &dems.Order{Customer: customer, ID: id})
+	return *cmp.Or(readAsManager(s, orderQuery(customer, id)).Order, &dems.Order{Customer: customer, ID: id})
 }
 
 func seatsAt(s model.State, event dems.EventKey, areHeld bool) []dems.Seat {
-	return look(s, dems.Command{Op: dems.ListBookings, Event: event, OnlyHeld: areHeld}).Seats
+	return readAsManager(s, dems.Command{Op: dems.ListBookings, Event: event, OnlyHeld: areHeld}).Seats
 }
 
+// takenAt returns the booked seats of event, followed by the held ones.
 func takenAt(s model.State, event dems.EventKey) []dems.Seat {
 	return slices.Concat(seatsAt(s, event, false), seatsAt(s, event, true))
 }
 
-// grouped returns the tickets of each customer, order and category of one event, by their oldest ones.
+// grouped groups an event's tickets by customer, order and category. The groups are in the order of their oldest
+// tickets.
 func grouped(tickets []dems.Seat) (groups [][]dems.Seat) {
 	kind := func(t dems.Seat) dems.Seat {
 		return dems.Seat{Customer: t.Customer, OrderID: t.OrderID, Category: t.Category}
 	}
 
 	for _, k := range distinct(tickets, kind) {
-		groups = append(groups, those(tickets, func(t *dems.Seat) bool { return kind(*t) == k }))
+		groups = append(groups, filter(tickets, func(t *dems.Seat) bool { return kind(*t) == k }))
 	}
 	return groups
 }
@@ -73,8 +76,8 @@ func indexOfItem(items []dems.Item, event dems.EventKey, category string) int {
 
 func isCheckedIn(t *dems.Ticket) bool { return !t.CheckedIn.IsZero() }
 
-// those returns a new list of the elements that are wanted.
-func those[T any](list []T, wanted func(*T) bool) (some []T) {
+// filter returns a new list of the elements that are wanted.
+func filter[T any](list []T, wanted func(*T) bool) (some []T) {
 	for i := range list {
 		if wanted(&list[i]) {
 			some = append(some, list[i])
@@ -95,7 +98,8 @@ func distinct[T any, V comparable](list []T, value func(T) V) (values []V) {
 
 func shownDetails(e dems.EventView) dems.Details { return *cmp.Or(e.Details, &dems.Details{}) }
 
-// listed returns an event without its blocked places, as lists have it. Those without pages also lack the description.
+// listed returns an event as lists show it, without its blocked seats. Lists that aren't paged also omit the
+// description.
 func listed(e dems.EventView, isPaged bool) dems.EventView {
 	details := shownDetails(e)
 	details.Blocked, e.Details = "", nil
@@ -154,6 +158,7 @@ func (m *modelMachine) browse(b dems.Browse, after dems.EventView) []dems.EventV
 	for _, e := range m.all().Events {
 		isShort := e.Key.ID.Name == "" && slices.Contains(firstTypes, e.Key.TypeString())
 		switch {
+		// Each empty case below is a filter that skips the event. The year "9999" stands for no upper bound.
 		case len(page) > b.Limit:
 			return page
 		case b.City != (dems.City{}) && b.City != e.Key.ID.City, ofType != "" && ofType != e.Key.TypeString():
@@ -193,7 +198,7 @@ func (m *modelMachine) browseSeating(b dems.Browse) (result dems.Result) {
 		if plan.ID == b.Plan {
 			return dems.Result{Plans: []dems.Plan{*plan}}
 		}
-		if b.City == (dems.City{}) || string(plan.ID[:3]) == b.City.String() {
+		if b.City == (dems.City{}) || string(plan.ID[:3]) == b.City.String() { // an ID begins with its city
 			result.Plans = append(result.Plans, dems.Plan{ID: plan.ID, Name: plan.Name, Places: plan.Places})
 		}
 	}
@@ -231,10 +236,10 @@ func (m *modelMachine) export() (lines []dems.ExportLine) {
 		for _, group := range grouped(seatsAt(m.state, e.Key, false)) {
 			put(group[0].Customer, exportedBooking(group))
 		}
-		for _, h := range those(m.all().Holds, func(h *dems.Hold) bool { return h.Event == e.Key }) {
+		for _, h := range filter(m.all().Holds, func(h *dems.Hold) bool { return h.Event == e.Key }) {
 			put(h.Customer, dems.ExportLine{Kind: dems.ExportHold, Party: h.Party, Expires: h.Expires, Offer: h.Offer})
 		}
-		for _, w := range m.line(e.Key) {
+		for _, w := range m.waitlist(e.Key) {
 			put(w.Customer, dems.ExportLine{Kind: dems.ExportWait, Party: w.Party, Position: w.Position})
 		}
 	}

@@ -16,7 +16,8 @@ import (
 	"dems/test/race"
 )
 
-// TestTextsNeedNoEscaping checks what AppendRecord assumes.
+// TestTextsNeedNoEscaping checks that the texts in a city log's records are plain ASCII that JSON needn't escape,
+// because AppendRecord assumes so.
 func TestTextsNeedNoEscaping(t *testing.T) {
 	texts := []string{}
 	for _, code := range dems.Codes() {
@@ -42,6 +43,7 @@ func TestTextsNeedNoEscaping(t *testing.T) {
 
 // TestRecordsAreJSON makes records of random commands with every result and reads them back.
 func TestRecordsAreJSON(t *testing.T) {
+	// The comparison only serves to generate commands.
 	c := &comparison{random: rand.New(rand.NewPCG(5, 6)), model: newModel(1), first: New(dems.DefaultCities()), now: testTime}
 	for range 5000 / race.Slowdown {
 		command := c.command()
@@ -50,7 +52,7 @@ func TestRecordsAreJSON(t *testing.T) {
 			c.first.index++
 			c.first.operate(&command, &result)
 		}
-		line := AppendRecord([]byte("before"), &command, &result)
+		line := AppendRecord([]byte("before"), &command, &result) // it must keep what the buffer has
 		line, found := bytes.CutPrefix(line, []byte("before"))
 		if !found || !bytes.HasSuffix(line, []byte("\n")) || bytes.Count(line, []byte("\n")) != 1 || !slices.Equal(line, bytes.ToValidUTF8(line, nil)) {
 			t.Fatalf("%q is not one line", line)
@@ -126,7 +128,7 @@ func recorded(command *dems.Command) dems.Command {
 		clean.Capacity = 0
 	}
 	if command.Op != dems.RemoveEvent {
-		clean.Bookings = dems.Rebook
+		clean.Bookings = dems.Rebook // the zero value
 	}
 	switch command.Op {
 	case dems.GetBookingSchedule:
@@ -137,13 +139,14 @@ func recorded(command *dems.Command) dems.Command {
 	return clean
 }
 
+// A request is logged in its sender's city and, unless it is malformed, in the cities of its events.
 func TestRecordCities(t *testing.T) {
 	swap := dems.Command{Op: dems.SwapEvent, By: user("TORM0001"), Customer: user("MTLC0001"),
 		Event: key("seminar", "MTLM100519"), OldEvent: key("seminar", "OTWM100519")}
 	unknown := book("TORC0001", "seminar", "MTLM100519")
 	unknown.By.City = dems.City{'X', 'Y', 'Z'}
 	malformed := book("TORC0001", "seminar", "MTLM100519")
-	malformed.By.Number = 20_000
+	malformed.By.Number = 20_000 // a user's number has four digits
 	for _, test := range []struct {
 		name    string
 		command dems.Command
@@ -173,11 +176,13 @@ func TestRecordCities(t *testing.T) {
 
 // TestRecordOfMalformedCommand shows that the record of a malformed command is well-formed.
 func TestRecordOfMalformedCommand(t *testing.T) {
+	// Every field but the customer is out of range, or would need escaping.
 	bad := dems.Command{Op: 200, By: dems.UserID{City: dems.City{'"', '\\', 0}}, Key: "\"\n", Customer: user("TORC0001"),
 		Event: dems.EventKey{Type: 9, ID: dems.EventID{Slot: 200}}, Bookings: 77}
 	line := AppendRecord(nil, &bad, &dems.Result{Code: dems.MalformedRequest, Sequence: 5})
 	want := `{"time":"0001-01-01T00:00:00.000Z","seq":5,"op":"unknown","customerID":"TORC0001","status":"failed",` +
 		`"response":{"code":"malformed_request","text":"The request could not be read; correct it and send it again."}}`
+	// Without a valid sender, it doesn't matter whether the record says on whose behalf the request was sent.
 	if got := strings.Replace(string(line), `"for":"TORC0001",`, "", 1); got != want+"\n" {
 		t.Errorf("%s", got)
 	}

@@ -10,6 +10,7 @@ import (
 	"dems/cluster"
 )
 
+// registerNode applies a node's registration. It returns why it was rejected, or "".
 func (h *harness) registerNode(r cluster.Registration) string {
 	h.t.Helper()
 	return h.apply(cluster.Entry{Kind: cluster.RegisterNodeEntry, Registration: r}).Refused
@@ -38,7 +39,7 @@ func TestRegistry(t *testing.T) {
 	moved := node("n2", 2)
 	moved.Address = "127.0.0.1:7009"
 	h.registerNode(moved)
-	h.registerFrontEnd("fe0", 99)
+	h.registerFrontEnd("fe0", 99) // with any new session; newHarness has registered fe1
 	registry := h.machine.Registry()
 	if ids(registry.Nodes) != "n1 n2 n3" || ids(registry.FrontEnds) != "fe0 fe1" {
 		t.Errorf("nodes %s, front ends %s", ids(registry.Nodes), ids(registry.FrontEnds))

@@ -2,8 +2,8 @@ package fsm
 
 import "testing"
 
-// TestReleasedRefusalOfRevocations has the one refusal that the log in test/frozen lacks, because it
-// needs a small limit.
+// TestReleasedRefusalOfRevocations pins the limit on revocations and the message for exceeding it, as released versions
+// have them. test/frozen pins the other rejections by replaying a log, but this one would take 65,537 entries.
 func TestReleasedRefusalOfRevocations(t *testing.T) {
 	h := newHarness(t)
 	if h.machine.limits.revocations != 65536 {
@@ -11,9 +11,9 @@ func TestReleasedRefusalOfRevocations(t *testing.T) {
 	}
 
 	h.machine.limits.revocations = 2
-	h.revoke("MTLC0001", 0)
-	h.revoke("MTLC0002", 0)
-	if got := h.revoke("MTLC0003", 0); got != "2 revocations are in force, and none of them may be forgotten" {
+	h.revoke("MTLC0001", upToNow)
+	h.revoke("MTLC0002", upToNow)
+	if got := h.revoke("MTLC0003", upToNow); got != "2 revocations are in force, and none of them may be forgotten" {
 		t.Errorf("refused with %q", got)
 	}
 }

@@ -48,6 +48,7 @@ func (in *snapshotReader) takeKey(c *cluster.Codec) error {
 
 // resultChecker checks encoded results, and reuses its memory from one to the next.
 type resultChecker struct {
+	since  uint64 // checkKeyRecords skips the results that were stored before this time
 	reader cluster.Codec
 	result dems.Result
 }

@@ -12,8 +12,11 @@ import (
 
 const day = 24 * time.Hour
 
-// revoke declares void what was issued to a subject before some time after h.now, and returns why
-// it was refused.
+// upToNow makes harness.revoke cover everything that has been issued so far.
+const upToNow time.Duration = 0
+
+// revoke revokes the credentials that were issued to subject before h.now plus after. It returns why that was rejected,
+// or "".
 func (h *harness) revoke(subject string, after time.Duration) string {
 	h.t.Helper()
 	return h.apply(cluster.Entry{Kind: cluster.RevocationEntry, Revocation: cluster.Revocation{
@@ -21,7 +24,7 @@ func (h *harness) revoke(subject string, after time.Duration) string {
 	}}).Refused
 }
 
-// revoked returns the subjects with the days after h.now before which they are void.
+// revoked lists the revocations, each as its subject and the day of its cutoff, counted from h.now.
 func (h *harness) revoked() string {
 	h.t.Helper()
 	answer := h.machine.Query(&cluster.Query{Kind: cluster.RevocationsQuery})
@@ -37,7 +40,8 @@ func (h *harness) revoked() string {
 }
 
 // TestRevocationsOutlastRevokedCredentials shows that a revocation is kept until nothing that it
-// declares void can be valid, and a day longer.
+// declares void can be valid, and a day longer. That is 90 + 1 days for the tokens of users and operators, and 730 + 1
+// days for the certificates of servers.
 func TestRevocationsOutlastRevokedCredentials(t *testing.T) {
 	h := newHarness(t)
 	for _, step := range []struct {
@@ -48,7 +52,7 @@ func TestRevocationsOutlastRevokedCredentials(t *testing.T) {
 		{"MTLC0001", 0, "MTLC0001 0, "},
 		{"node/n4", 1, "MTLC0001 0, node/n4 1, "},
 		{"operator/alice", 91, "MTLC0001 0, node/n4 1, operator/alice 91, "},
-		{"node/n4", 0, "MTLC0001 0, node/n4 1, operator/alice 91, "}, // a later one counts
+		{"node/n4", 0, "MTLC0001 0, node/n4 1, operator/alice 91, "}, // the later cutoff stays
 		{"frontend/fe2", 92, "frontend/fe2 92, node/n4 1, operator/alice 91, "},
 		{"TORM0001", 732, "TORM0001 732, frontend/fe2 92, node/n4 1, "},
 		{"TORM0001", 733, "TORM0001 733, frontend/fe2 92, "},
@@ -68,17 +72,18 @@ func TestFullRevocationListRefusesNewSubject(t *testing.T) {
 	h := newHarness(t)
 	h.machine.limits.revocations = 2
 	for _, subject := range []string{"MTLC0001", "MTLC0002"} {
-		if refused := h.revoke(subject, 0); refused != "" {
+		if refused := h.revoke(subject, upToNow); refused != "" {
 			t.Fatalf("%s: %q", subject, refused)
 		}
 	}
 	newest := h.machine.NewestRevocation()
-	if refused := h.revoke("MTLC0003", 0); refused == "" || h.machine.NewestRevocation() != newest {
+	if refused := h.revoke("MTLC0003", upToNow); refused == "" || h.machine.NewestRevocation() != newest {
 		t.Errorf("a third one of two is accepted, or the newest has changed: %q", refused)
 	}
 	if refused := h.revoke("MTLC0001", day); refused != "" || h.revoked() != "MTLC0001 1, MTLC0002 0, " {
 		t.Errorf("revoked again: %q, %s", refused, h.revoked())
 	}
+	// By day 100, the other two are more than 91 days old, and are dropped.
 	if refused := h.revoke("MTLC0003", 100*day); refused != "" || h.revoked() != "MTLC0003 100, " {
 		t.Errorf("after all others: %q, %s", refused, h.revoked())
 	}
@@ -87,7 +92,7 @@ func TestFullRevocationListRefusesNewSubject(t *testing.T) {
 // TestACommandFromTheFutureEndsNoRevocation has a front end whose clock is ten years ahead.
 func TestACommandFromTheFutureEndsNoRevocation(t *testing.T) {
 	h := newHarness(t)
-	h.revoke("MTLC0001", 0)
+	h.revoke("MTLC0001", upToNow)
 	late := add("TORM0001", "seminar", "TORM100519", 3)
 	late.Time = h.now.AddDate(10, 0, 0)
 	h.want(dems.OK, late)
@@ -100,7 +105,7 @@ func TestACommandFromTheFutureEndsNoRevocation(t *testing.T) {
 // TestRevocationsSurviveRestore writes and restores a state, and begins a new cluster with it.
 func TestRevocationsSurviveRestore(t *testing.T) {
 	h := newHarness(t)
-	h.revoke("MTLC0001", 0)
+	h.revoke("MTLC0001", upToNow)
 	h.revoke("node/n4", day)
 	want, newest := h.machine.Revocations(), h.machine.NewestRevocation()
 	h.startFromBackup()
@@ -114,7 +119,7 @@ func TestRevocationsSurviveRestore(t *testing.T) {
 // TestSnapshotKeepsItsRevocations changes the machine after a snapshot was taken.
 func TestSnapshotKeepsItsRevocations(t *testing.T) {
 	h := newHarness(t)
-	h.revoke("MTLC0001", 0)
+	h.revoke("MTLC0001", upToNow)
 	s, digest := h.machine.Snapshot(), h.machine.Digest()
 	h.revoke("MTLC0001", day)
 	h.revoke("MTLC0002", day)

@@ -24,6 +24,10 @@ import (
 // A read (see Machine.read) must return a version that increases whenever its result changes. If its cost grows with
 // the size of the state, estimate that cost in steps.go.
 func (m *Machine) operate(command *dems.Command, result *dems.Result) {
+	if command.Op.IsInternal() {
+		result.Code = m.operateInternal(command, result)
+		return
+	}
 	if result.Code = command.Permit(); result.Code != dems.OK {
 		return
 	}

@@ -39,6 +39,7 @@ func (p *programme) event(i int) dems.EventKey {
 // bookingOf returns a booking by a customer of an event, or of one next to it in the customer's city.
 func (p *programme) bookingOf(customer, event int) dems.Command {
 	city := customer % len(p.cities)
+	// Events take turns among the cities. Round down to the start of a full turn, and then pick the customer's city.
 	event = min(event, p.events()-len(p.cities))/len(p.cities)*len(p.cities) + city
 
 	by := dems.UserID{City: p.cities[city].City, Role: dems.Customer, Name: strconv.Itoa(10_000_000 + customer)}
@@ -46,7 +47,7 @@ func (p *programme) bookingOf(customer, event int) dems.Command {
 }
 
 func newProgramme(b *testing.B, customers int) *programme {
-	p := &programme{workload: *newWorkload(false), machine: New(dems.DefaultCities()), customers: customers}
+	p := &programme{workload: *newWorkload(withoutKeys), machine: New(dems.DefaultCities()), customers: customers}
 	p.level3 = true
 	p.open(b, p.machine, 0)
 	for i := range programmeTypes {
@@ -66,11 +67,12 @@ func newProgramme(b *testing.B, customers int) *programme {
 
 	inBatches(p.events(), func(i int) dems.Command {
 		details := dems.Details{Title: fmt.Sprint("Title ", i/100), Date: dayAfter(i / eventsOfADay)}
-		if i%10 == 0 {
+		if i%10 == 0 { // every tenth event lasts up to 60 days
 			details.EndDate = dayAfter(i/eventsOfADay + i/10%60)
 		}
-		return put(p.event(i).String(), 10_000, details)
+		return putEvent(p.event(i).String(), 10_000, details)
 	})
+	// Multiplying by a prime scatters the customers over the events.
 	inBatches(customers, func(i int) dems.Command { return p.bookingOf(i, i*7919%p.events()) })
 
 	if count := countBookings(p.machine); count != customers {
@@ -110,13 +112,14 @@ func BenchmarkTicketSearch(b *testing.B) {
 			p := newProgramme(b, tickets)
 			p.change(b, p.machine, raiseToLevel(cluster.Level8))
 			p.change(b, p.machine, cluster.Change{Kind: cluster.PutOffsets, Offsets: offsetsOf(b, "America/Toronto")})
-			p.change(b, p.machine, closingChange(true))
+			p.change(b, p.machine, closeWhenOverChange(true))
 			live := float64(liveHeap() - before)
 
-			// Every name begins with 10, and none has a z. So the worst query finds all words but its last, and fills no rank.
+			// Every name begins with 10, and none has a z. So the worst query, of about 200 characters, matches every name
+			// in all words but its last, and never fills the result.
 			for _, search := range []struct{ name, by, query string }{
-				{"manager", tillManager, "100 77"}, {"shop", tillShop, "100 77"},
-				{"worst", tillManager, strings.Repeat("10 1 0 ", 28) + "z"},
+				{"manager", testManager, "100 77"}, {"shop", testShop, "100 77"},
+				{"worst", testManager, strings.Repeat("10 1 0 ", 28) + "z"},
 			} {
 				b.Run("by="+search.name, func(b *testing.B) {
 					query := cluster.Query{Kind: cluster.TicketQuery, Search: new(searchFor(user(search.by), search.query))}
@@ -128,7 +131,7 @@ func BenchmarkTicketSearch(b *testing.B) {
 			}
 
 			b.Run("booking", p.benchmarkBooking)
-			p.change(b, p.machine, closingAtEnd(true))
+			p.change(b, p.machine, closeAtEndChange(true))
 			b.Run("booking with closeAtEnd", p.benchmarkBooking)
 		})
 	}

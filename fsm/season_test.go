@@ -16,25 +16,25 @@ import (
 // forth between the moments at which their events are over, closeWhenOver goes on and off, and events are archived.
 func TestSeasonsAgainstModel(t *testing.T) {
 	wanted := []string{
-		"tickets are archived", "used tickets are archived", "a booked order goes on", "a held order goes on",
-		"an archive ends a hold", "an archive ends a wait", "not over", "used tickets are affected", "a list rests",
-		"a setting wakes a list", "a corrected clock wakes a list", "a new date wakes a list",
+		"tickets are archived", "used tickets are archived", "a booked order outlasts an archived event", "a held order outlasts an archived event",
+		"an archive ends a hold", "an archive ends a wait", "not over", "used tickets are affected", "a waiting list pauses",
+		"a setting resumes a waiting list", "a corrected clock resumes a waiting list", "a new date resumes a waiting list",
 	}
 
-	playClusters(t, 3, wanted, func(t *testing.T, seed uint64) *comparison {
+	runComparisons(t, minSeeds(3), wanted, func(t *testing.T, seed uint64) *comparison {
 		c := newComparison(t, seed)
-		c.raise(cluster.Level6)
+		c.leaveLevel1(cluster.Level6)
 		c.drawsOwn, c.drawsOrders, c.drawsPlaces = true, true, true
 		c.script = c.allPlans()
 		c.steps(30)
 		c.compareQuery(c.archival(dems.PreviewRemoval))
-		c.orderRaise(cluster.Level7)
+		c.applyRaise(cluster.Level7)
 		c.compareVersions()
 
 		for round := range 120 {
 			c.stepThroughSeasons()
 			if round%8 == 0 {
-				c.restAndWake(round / 8)
+				c.pauseAndResumeWaitlist(round / 8)
 			}
 		}
 		c.follower.compare(c.first.Picture())
@@ -42,15 +42,16 @@ func TestSeasonsAgainstModel(t *testing.T) {
 	})
 }
 
-// noonAfter returns when the events of a day are over.
+// noonAfter returns noon UTC on the next day. By then, day has passed in every time zone, so its events count as over.
 func noonAfter(day dems.Date) time.Time {
 	return time.Date(2000+int(day.Year), time.Month(day.Month), int(day.Day)+1, 12, 0, 0, 0, time.UTC)
 }
 
+// stepThroughSeasons is step, but also moves the time, switches closeWhenOver and archives events at random.
 func (c *comparison) stepThroughSeasons() {
 	c.t.Helper()
 	if c.oneIn(8) { // a few stamps later, the events of that day are over
-		c.confirmed = noonAfter(anyOf(c, days)).Add(-c.seconds(0, 3))
+		c.confirmed = noonAfter(anyOf(c, days)).Add(-c.secondsBetween(0, 3))
 	}
 	if c.oneIn(8) {
 		c.closeWhenOver(!c.oneIn(3))
@@ -78,7 +79,7 @@ func (c *comparison) archival(op dems.Op) dems.Command {
 
 func (c *comparison) closeWhenOver(closes bool) {
 	c.t.Helper()
-	change := closingChange(closes)
+	change := closeWhenOverChange(closes)
 	c.model.catalogue.closes = &closes
 	c.model.step(c.model.state.WithSettings(&dems.Settings{MonthlyLimit: c.model.catalogue.limit, CloseWhenOver: &closes}))
 
@@ -89,22 +90,22 @@ func (c *comparison) closeWhenOver(closes bool) {
 	}
 }
 
-func closingChange(closes bool) cluster.Change {
+func closeWhenOverChange(closes bool) cluster.Change {
 	return cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{CloseWhenOver: &closes}, KeepsLimit: true}
 }
 
-// mayRest reports whether the list of an event may stay unserved because the event is over, or has ended.
-func (c *comparison) mayRest(event dems.EventKey) bool {
+// mayPauseWaitlist reports whether the list of an event may stay unserved because the event is over, or has ended.
+func (c *comparison) mayPauseWaitlist(event dems.EventKey) bool {
 	id, details, rule := event.ID, c.model.event(event).Details, ending.RuleAt(c.model.state.Level())
-	mayHaveEnded := c.drawsDesk && rule.LocalEnd(id, details).Sub(c.model.AtLeast) <= 14*time.Hour
+	mayHaveEnded := c.drawsLevel8 && rule.LocalEnd(id, details).Sub(c.model.AtLeast) <= 14*time.Hour // no zone is ahead of UTC+14
 	return mayHaveEnded || c.model.has(feature.Seasons) && rule.IsOver(id, details, c.model.AtLeast)
 }
 
-// restAndWake frees a seat of an event that is over while somebody waits, and then ends the list's rest in one of four
-// ways. That is seldom drawn.
-func (c *comparison) restAndWake(round int) {
+// pauseAndResumeWaitlist covers a case that random commands seldom reach. It frees a seat at an event that is over, whose waiting
+// list is therefore paused. Depending on round, it then resumes the list in one of three ways, or archives the event.
+func (c *comparison) pauseAndResumeWaitlist(round int) {
 	c.t.Helper()
-	var s till
+	var s scenario
 	name := fmt.Sprint("rest-", round)
 	event := s.item(name).Event
 	do := func(commands ...dems.Command) { c.propose(c.timed(commands)) }
@@ -118,9 +119,9 @@ func (c *comparison) restAndWake(round int) {
 	c.confirmed = c.confirmed.Add(2 * time.Hour)
 	do(s.seats(dems.CancelEvent, "first", name), s.seats(dems.BookEvent, "late", name))
 	if view := c.model.event(event); view.Waiting != 1 || view.Available() != 1 {
-		c.t.Fatalf("at %d the list does not rest: %+v", c.index, view)
+		c.t.Fatalf("at %d the list is not paused: %+v", c.index, view)
 	}
-	c.happened["a list rests"]++
+	c.happened["a waiting list pauses"]++
 
 	var how string
 	switch round % 4 {
@@ -134,16 +135,16 @@ func (c *comparison) restAndWake(round int) {
 		do(s.seats(dems.BookEvent, "late", name))
 	case 2:
 		how = "a new date"
-		do(s.event(name, 0, dems.Details{Date: days[3]}))
+		do(s.event(name, omitCapacity, dems.Details{Date: days[3]})) // postponed by three weeks
 	default:
-		do(s.by(tillManager, s.seats(dems.HoldSeat, "late", name)), s.removal(name, dems.Archive))
+		do(s.by(testManager, s.seats(dems.HoldSeat, "late", name)), s.removal(name, dems.Archive))
 		return
 	}
 
 	if waiting() != 0 || c.model.event(event).Available() != 0 {
-		c.t.Fatalf("at %d %s does not wake the list", c.index, how)
+		c.t.Fatalf("at %d %s does not resume the list", c.index, how)
 	}
-	c.happened[how+" wakes a list"]++
+	c.happened[how+" resumes a waiting list"]++
 	do(s.removal(name, dems.CancelBookings))
 }
 
@@ -168,8 +169,8 @@ func (c *comparison) noteSeasonCoverage(fact *cluster.Fact) {
 	note("used tickets are archived", result.Archived.Used > 0)
 	for _, o := range result.Archived.Orders {
 		state := orderIn(c.model.state, o.Customer, o.ID).State
-		note("a booked order goes on", state == dems.Booked)
-		note("a held order goes on", state == dems.Held)
+		note("a booked order outlasts an archived event", state == dems.Booked)
+		note("a held order outlasts an archived event", state == dems.Held)
 	}
 	for _, effect := range result.Released {
 		note("an archive ends a hold", effect.Outcome == dems.Released)
@@ -180,54 +181,57 @@ func (c *comparison) noteSeasonCoverage(fact *cluster.Fact) {
 // lastYear is a day whose events are over at testTime.
 var lastYear = dems.Date{Year: 25, Month: 5, Day: 10}
 
-func seasonTill(t testing.TB) till {
-	s, raise := newTill(t), raiseToCatalogue()
-	raise.Level = cluster.Level7
-	s.change(raise)
+func level7Scenario(t testing.TB) scenario {
+	s := level3Scenario(t)
+	s.change(raiseToLevel(cluster.Level7))
 	return s
 }
 
 func TestArchivedTicketsNeverAdmitAgain(t *testing.T) {
-	s := seasonTill(t)
-	s.ok(s.event("gala", 9, dems.Details{Date: lastYear}), s.order("ann/o1", 0, "gala*2"))
-	used, unused := s.code("ann", 1), s.code("ann", 2)
+	s := level7Scenario(t)
+	s.ok(s.event("gala", 9, dems.Details{Date: lastYear}), s.bookOrder("ann/o1", "gala*2"))
+	used, unused := s.ticketCode("ann", 1), s.ticketCode("ann", 2)
 	s.ok(s.scan("gala", used), s.removal("gala", dems.Archive))
 	if customers, orders := s.machine.customers.Len(), s.machine.orders.Len(); customers+orders != 0 {
 		t.Errorf("%d customers and %d orders are left", customers, orders)
 	}
 
 	s.ok(s.event("gala", 9, dems.Details{}))
-	s.wantText(s.ok(s.order("ann/o1", 0, "gala*1")).Order.Items[0].Tickets[0].Number, "3")
-	s.step(dems.UnknownTicket, s.scan("gala", used))
-	s.step(dems.UnknownTicket, s.scan("gala", unused))
-	s.step(dems.NotOver, s.removal("gala", dems.Archive))
+	s.wantText(s.ok(s.bookOrder("ann/o1", "gala*1")).Order.Items[0].Tickets[0].Number, "3") // 1 and 2 are not reused
+	s.wantCode(dems.UnknownTicket, s.scan("gala", used))
+	s.wantCode(dems.UnknownTicket, s.scan("gala", unused))
+	s.wantCode(dems.NotOver, s.removal("gala", dems.Archive))
 }
 
+// A manager saves the guest list, and passes its version when archiving the event. That must fail if the list has
+// changed since.
 func TestGuestListVersion(t *testing.T) {
-	s := seasonTill(t)
-	s.ok(s.event("gala", 9, dems.Details{Date: lastYear}), s.event("other", 9, dems.Details{}), s.order("ann/o1", 0, "gala*2"))
-	list := dems.Command{Op: dems.ListBookings, By: user(tillManager), Event: s.item("gala").Event, Limit: 9}
+	s := level7Scenario(t)
+	s.ok(s.event("gala", 9, dems.Details{Date: lastYear}), s.event("other", 9, dems.Details{}), s.bookOrder("ann/o1", "gala*2"))
+	list := dems.Command{Op: dems.ListBookings, By: user(testManager), Event: s.item("gala").Event, Limit: 9}
 	archive := s.removal("gala", dems.Archive)
 
 	for _, late := range []dems.Command{
-		s.order("bob/o1", 0, "gala*1"), s.scan("gala", s.code("ann", 1)), s.ticket(dems.ReplaceTicket, tillShop, 2),
+		s.bookOrder("bob/o1", "gala*1"), s.scan("gala", s.ticketCode("ann", 1)), s.ticket(dems.ReplaceTicket, testShop, 2),
 	} {
 		saved, _ := s.query(dems.OK, list)
 		archive.Version = saved.Version
 		s.ok(late)
-		s.step(dems.PreconditionFailed, archive)
+		s.wantCode(dems.PreconditionFailed, archive)
 	}
 
-	// The sale after the list would have the version of the sale before it.
-	s.wantText(s.do(s.order("cy/o1", 0, "gala*1"), list, s.order("di/o1", 0, "gala*1"))[1].Version, "0")
+	// A list that is read between two sales of one batch has no version, because both sales have the same index.
+	s.wantText(s.do(s.bookOrder("cy/o1", "gala*1"), list, s.bookOrder("di/o1", "gala*1"))[1].Version, "0")
 
 	archive.Version = s.ok(list).Version
-	s.ok(s.order("bob/o2", 0, "other*1"))
-	s.wantText(s.ok(archive).Archived.Tickets, "5")
+	s.ok(s.bookOrder("bob/o2", "other*1"))
+	s.wantText(s.ok(archive).Archived.Tickets, "5") // two of Ann, and one each of Bob, Cy and Di
 }
 
+// Even without writes, the state has to learn which events are over. IsOutdated tells the leader when to add an entry
+// with the time for that purpose.
 func TestIdleClustersKeepTheirDay(t *testing.T) {
-	s := seasonTill(t)
+	s := level7Scenario(t)
 	isOutdated := func(at time.Time) bool { return s.machine.IsOutdated(cluster.Time{AtLeast: at, AtMost: at}) }
 	if !s.machine.NeedsTime() || isOutdated(s.now) {
 		t.Error("without events, the next batch has to bring the time")
@@ -235,11 +239,15 @@ func TestIdleClustersKeepTheirDay(t *testing.T) {
 
 	s.ok(s.event("gala", 9, dems.Details{}))
 	noon := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
-	s.wantText(fmt.Sprint(s.machine.NeedsTime(), isOutdated(noon.Add(-time.Millisecond)), isOutdated(noon)), "false false true")
-	s.wantText(fmt.Sprint(isOutdated(s.now.Add(-5*time.Second)), isOutdated(s.now.Add(-time.Hour))), "false true")
+	s.wantText(s.machine.NeedsTime(), "false")
+	s.wantText(isOutdated(noon.Add(-time.Millisecond)), "false")
+	s.wantText(isOutdated(noon), "true")                       // the first noon after testTime, when yesterday's events are over
+	s.wantText(isOutdated(s.now.Add(-5*time.Second)), "false") // clocks may differ that much
+	s.wantText(isOutdated(s.now.Add(-time.Hour)), "true")      // the clocks were set back
 
+	// After the setting changes, a waiting list needs one entry with the time.
 	s.ok(s.event("full", 1, dems.Details{}), s.seats(dems.BookEvent, "ann", "full"), s.seats(dems.JoinWaitlist, "bob", "full"))
-	s.change(closingChange(true))
+	s.change(closeWhenOverChange(true))
 	s.wantText(isOutdated(s.now), "true")
 	s.tick(time.Second)
 	s.wantText(isOutdated(s.now), "false")

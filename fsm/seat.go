@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"iter"
-
 	"dems"
 	"dems/fsm/internal/packed"
 	"dems/internal/feature"
@@ -97,36 +95,4 @@ func (g *seatGroup) size() uint32 { return uint32(len(g.tickets)) + uint32(g.hol
 // item returns an order item with the event and the category of g, and that many seats.
 func (g *seatGroup) item(seats uint32) dems.Item {
 	return dems.Item{Event: g.event.key, Seats: seats, Category: g.event.quota(g.category).name}
-}
-
-// groups returns the bookings of an event, in the order of their oldest tickets. It reads no customer, so
-// pictures can use it.
-func (s *state) groups(e *event) []seatGroup {
-	groups := make([]seatGroup, 0, e.booked())
-	numbers := make([]uint64, 0, e.booked()) // one array for all groups of one ticket
-	var byOwner packed.Index
-
-	for number, booking := range e.bookings.All() {
-		name := uint64(booking.owner.Value())<<8 | uint64(booking.category)
-		hashed := packed.Hash(s.events.seed, name, "")
-		if g := findGroup(groups, byOwner.Candidates(hashed), booking); g != nil {
-			g.tickets = append(g.tickets, number)
-			continue
-		}
-
-		at := len(numbers)
-		numbers = append(numbers, number)
-		byOwner.Add(hashed, uint32(len(groups)))
-		groups = append(groups, seatGroup{event: e, seat: booking, tickets: numbers[at : at+1 : at+1]})
-	}
-	return groups
-}
-
-func findGroup(groups []seatGroup, candidates iter.Seq[uint32], of seat) *seatGroup {
-	for at := range candidates {
-		if groups[at].seat == of {
-			return &groups[at]
-		}
-	}
-	return nil
 }

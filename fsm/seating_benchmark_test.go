@@ -10,12 +10,11 @@ import (
 	"dems/cluster"
 )
 
-// arena returns a machine at a level, and its workload. With places, it has the plan TOR:arena with rows of 20,
-// which parties of four fill even from the middle.
+// arena returns a machine at level, and its workload. Unless places is 0, it has the plan TOR:arena with that many
+// seats. Its rows have 20 seats, which parties of four fill without gaps, although the first party sits in the middle.
 func arena(b *testing.B, level cluster.Level, places int) (*Machine, *workload) {
-	m, w, _ := shop(b, 0)
-	raise := raiseToCatalogue()
-	raise.Level = level
+	m, w, _ := level3Workload(b, 0)
+	raise := raiseToLevel(level)
 	w.change(b, m, raise)
 
 	if places > 0 {
@@ -23,7 +22,7 @@ func arena(b *testing.B, level cluster.Level, places int) (*Machine, *workload) 
 		for row := range places / 20 {
 			hall.Rows = append(hall.Rows, dems.PlanRow{Section: "Stalls", Row: strconv.Itoa(row), Places: "1-20"})
 		}
-		w.apply(b, m, dems.Command{Op: dems.PutPlan, By: user(tillManager), Plan: hall})
+		w.apply(b, m, dems.Command{Op: dems.PutPlan, By: user(testManager), Plan: hall})
 	}
 	return m, w
 }
@@ -43,24 +42,24 @@ func BenchmarkSellOut(b *testing.B) {
 		seats int
 		plan  dems.PlanID
 	}{
-		{"level3", cluster.Level3, 40_000, ""},
-		{"counted", cluster.Level4, 40_000, ""},
-		{"level4", cluster.Level4, 40_000, "TOR:arena"},
-		{"places=40000", cluster.Level5, 40_000, "TOR:arena"},
-		{"places=4000", cluster.Level5, 4000, "TOR:arena"},
+		{name: "level3", level: cluster.Level3, seats: 40_000, plan: ""},
+		{name: "counted", level: cluster.Level4, seats: 40_000, plan: ""},
+		{name: "level4", level: cluster.Level4, seats: 40_000, plan: "TOR:arena"},
+		{name: "places=40000", level: cluster.Level5, seats: 40_000, plan: "TOR:arena"},
+		{name: "places=4000", level: cluster.Level5, seats: 4000, plan: "TOR:arena"},
 	} {
 		b.Run(hall.name, func(b *testing.B) {
 			m, w := arena(b, hall.level, hall.seats)
 			var events []dems.EventKey
 			for i := range 4*b.N/hall.seats + 1 {
-				adding := till{}.event(strconv.Itoa(i), uint32(hall.seats), dems.Details{Plan: hall.plan})
+				adding := scenario{}.event(strconv.Itoa(i), uint32(hall.seats), dems.Details{Plan: hall.plan})
 				w.apply(b, m, adding)
 				events = append(events, adding.Event)
 			}
 
 			before := liveBytes()
 			benchmarkCommands(b, m, w, func(i int) dems.Command {
-				return sale(i, 0, dems.Item{Event: events[4*i/hall.seats], Seats: 4})
+				return sale(i, bookNow, dems.Item{Event: events[4*i/hall.seats], Seats: 4})
 			})
 			b.StopTimer()
 			b.ReportMetric((liveBytes()-before)/float64(b.N), "kept-B/op")
@@ -77,10 +76,10 @@ func BenchmarkScan(b *testing.B) {
 	for _, level := range []cluster.Level{cluster.Level3, cluster.Level4} {
 		b.Run(fmt.Sprint("level=", level), func(b *testing.B) {
 			m, w := arena(b, level, 0)
-			var s till
+			var s scenario
 			commands := []dems.Command{s.event("a", dems.MaxCapacity, dems.Details{})}
 			for i := range b.N/4 + 1 {
-				commands = append(commands, sale(i, 0, s.item("a*4")))
+				commands = append(commands, sale(i, bookNow, s.item("a*4")))
 			}
 			w.apply(b, m, commands...)
 
@@ -96,14 +95,16 @@ func BenchmarkScan(b *testing.B) {
 	}
 }
 
-// BenchmarkServePlaces measures a cancellation whose two places go past a list of parties that find no gap.
+// BenchmarkServePlaces measures a cancellation whose two seats go past many waiting parties of 3 to 10, which can't sit
+// together anywhere. The commands alternate: customer n+1 joins the end of the list, and gets both seats when customer
+// n cancels.
 func BenchmarkServePlaces(b *testing.B) {
 	for _, waiting := range []int{crowd / 10, crowd - 1} {
 		b.Run(fmt.Sprint("waiting=", waiting), func(b *testing.B) {
 			m, w := arena(b, cluster.Level4, 2000)
-			var s till
-			blocked := []string{"Stalls/0/3-20"}
-			for row := 1; row < 100; row++ { // each has one free place
+			var s scenario
+			blocked := []string{"Stalls/0/3-20"} // leaves the only two adjacent seats
+			for row := 1; row < 100; row++ {     // each has one free place
 				blocked = append(blocked, fmt.Sprintf("Stalls/%d/2-20", row))
 			}
 
@@ -134,9 +135,9 @@ func BenchmarkSeason(b *testing.B) {
 		places  int
 		details dems.Details
 	}{
-		{"counted", 0, dems.Details{}},
-		{"plan", 2000, dems.Details{Plan: "TOR:arena"}},
-		{"blocked", 2000, dems.Details{Plan: "TOR:arena", Blocked: "Stalls/0/1-4"}},
+		{name: "counted", places: 0, details: dems.Details{}},
+		{name: "plan", places: 2000, details: dems.Details{Plan: "TOR:arena"}},
+		{name: "blocked", places: 2000, details: dems.Details{Plan: "TOR:arena", Blocked: "Stalls/0/1-4"}},
 	} {
 		b.Run(season.name, func(b *testing.B) {
 			for b.Loop() {
@@ -144,7 +145,7 @@ func BenchmarkSeason(b *testing.B) {
 				m, w := arena(b, cluster.Level4, season.places)
 				others := m.events.Len()
 				for i := range 1000 {
-					w.apply(b, m, till{}.event(strconv.Itoa(i), 2000, season.details))
+					w.apply(b, m, scenario{}.event(strconv.Itoa(i), 2000, season.details))
 				}
 
 				b.ReportMetric((liveBytes()-before)/1024, "kept-KiB")

@@ -11,6 +11,7 @@ import (
 	"dems/cluster"
 )
 
+// dayAfter returns the date that many days after 2030-12-20. Small numbers already cross the end of a month and a year.
 func dayAfter(days int) dems.Date {
 	return dateOf(time.Date(2030, 12, 20+days, 0, 0, 0, 0, time.UTC).Format(time.DateOnly))
 }
@@ -34,8 +35,8 @@ func browsed(t testing.TB, p *Picture, b dems.Browse) (keys []dems.EventKey) {
 	}
 }
 
-// drawnChange adds, changes or removes one of few events, which share days, times and names.
-func drawnChange(random *rand.Rand, types []string) dems.Command {
+// randomEventChange adds, changes or removes one of few events, which share days, times and names.
+func randomEventChange(random *rand.Rand, types []string) dems.Command {
 	city, first := dems.DefaultCities()[random.IntN(3)].City, random.IntN(50)
 	id := dems.EventID{City: city, Name: fmt.Sprint("e", random.IntN(30))}
 	if random.IntN(3) == 0 {
@@ -50,17 +51,17 @@ func drawnChange(random *rand.Rand, types []string) dems.Command {
 	times := []dems.TimeOfDay{0, 0, dems.NewTimeOfDay(0, 0), dems.NewTimeOfDay(2, 0), dems.NewTimeOfDay(23, 59)}
 	details := dems.Details{Date: dayAfter(first), StartTime: times[random.IntN(5)], EndTime: times[random.IntN(5)]}
 	if random.IntN(2) == 0 {
-		details.EndDate = dayAfter(first + random.IntN(1<<random.IntN(15)))
+		details.EndDate = dayAfter(first + random.IntN(1<<random.IntN(15))) // lengths of every magnitude, up to 45 years
 	}
 
-	command := put(event, 1, details)
+	command := putEvent(event, 1, details)
 	command.Patch = dems.NewPatch(details, dems.ParamStartTime, dems.ParamEndTime, dems.ParamEndDate)
 	return command
 }
 
-func drawnBrowse(random *rand.Rand, views []dems.EventView) dems.Browse {
+func randomBrowse(random *rand.Rand, views []dems.EventView) dems.Browse {
 	b, some := dems.Browse{Limit: 1 + random.IntN(40), ShortOnly: random.IntN(5) == 0}, views[random.IntN(len(views))].Key
-	first := random.IntN(1 << (5 + random.IntN(4)*random.IntN(4)))
+	first := random.IntN(1 << (5 + random.IntN(4)*random.IntN(4))) // mostly near the events' first days, but up to 45 years on
 
 	if random.IntN(4) > 0 {
 		b.From = dayAfter(first)
@@ -84,7 +85,7 @@ func drawnBrowse(random *rand.Rand, views []dems.EventView) dems.Browse {
 // changes.
 func TestBrowseAgainstFilter(t *testing.T) {
 	random, types := rand.New(rand.NewPCG(1, 2)), []string{"conference", "tradeshow", "opera", "play"}
-	h := catalogueHarness(t)
+	h := level3Harness(t)
 	h.do(addType("play", ""), addType("opera", ""))
 
 	var pictures []*Picture
@@ -93,7 +94,7 @@ func TestBrowseAgainstFilter(t *testing.T) {
 	for round := range 4 {
 		var commands []dems.Command
 		for range 200 {
-			commands = append(commands, drawnChange(random, types))
+			commands = append(commands, randomEventChange(random, types))
 		}
 		for i, result := range h.do(commands...) {
 			views = slices.DeleteFunc(views, func(v dems.EventView) bool { return v.Key == commands[i].Event })
@@ -102,7 +103,7 @@ func TestBrowseAgainstFilter(t *testing.T) {
 			}
 		}
 
-		if round == 1 {
+		if round == 1 { // the later pictures come from rebuilt indexes
 			h.restart()
 		}
 		pictures = append(pictures, h.machine.Picture())
@@ -111,7 +112,7 @@ func TestBrowseAgainstFilter(t *testing.T) {
 
 	for range 400 {
 		at := random.IntN(len(pictures))
-		b := drawnBrowse(random, lists[at])
+		b := randomBrowse(random, lists[at])
 
 		var want []dems.EventKey
 		for _, v := range lists[at] {
@@ -130,9 +131,11 @@ func TestBrowseAgainstFilter(t *testing.T) {
 }
 
 func TestEventOfTheWholeCenturyTouchesEveryDay(t *testing.T) {
-	h := catalogueHarness(t)
-	h.want(dems.OK, put("seminar/TOR:all", 1, during("2000-01-01", "2099-12-31")))
+	h := level3Harness(t)
+	h.want(dems.OK, putEvent("seminar/TOR:all", 1, during("2000-01-01", "2099-12-31")))
 
+	// These are the first and last days that a date can have, and those around year 64, where the year needs another
+	// bit.
 	for _, text := range []string{"2000-01-01", "2000-01-02", "2063-12-31", "2064-01-01", "2099-12-31"} {
 		b := dems.Browse{From: dateOf(text), Until: dateOf(text), Limit: 1}
 		h.wantText(browsed(t, h.machine.Picture(), b), "[seminar/TOR:all]")
@@ -143,18 +146,20 @@ func TestEventOfTheWholeCenturyTouchesEveryDay(t *testing.T) {
 }
 
 func TestPictureListsOwnTypes(t *testing.T) {
-	h := catalogueHarness(t)
-	h.do(addType("play", ""), put("play/TOR:b", 1, on("2019-05-10")), put("play/TORM100519", 1, dems.Details{}),
-		put("play/MTL:z", 1, dems.Details{Date: dateOf("2019-05-10"), StartTime: dems.NewTimeOfDay(9, 0)}))
+	h := level3Harness(t)
+	h.do(addType("play", ""), putEvent("play/TOR:b", 1, onDate("2019-05-10")), putEvent("play/TORM100519", 1, dems.Details{}),
+		putEvent("play/MTL:z", 1, dems.Details{Date: dateOf("2019-05-10"), StartTime: dems.NewTimeOfDay(9, 0)}))
 
 	list := dems.Command{Op: dems.ListEventAvailability, By: user("TORM:ann"), Event: dems.KeyOf("play", dems.EventID{})}
 	query := cluster.Query{Kind: cluster.ListQuery, Command: list}
 	h.wantText(h.machine.Picture().List(&query), fmt.Sprint(h.machine.Query(&query)))
 
-	schedule := cluster.Query{Kind: cluster.ListQuery, Command: own(dems.GetBookingSchedule, "TORC:1", show)}
+	// A picture lists only events.
+	schedule := cluster.Query{Kind: cluster.ListQuery, Command: commandBy(dems.GetBookingSchedule, "TORC:1", show)}
 	refused, _ := cluster.DecodeResults(h.machine.Picture().List(&schedule).Result)
 	h.wantText(refused[0].Code, "malformed_request")
 
+	// All three are on the same day, and the two without a start time come first.
 	result, _ := h.query(dems.OK, list)
 	h.wantText([]dems.EventKey{result.Events[0].Key, result.Events[1].Key, result.Events[2].Key},
 		"[play/TORM100519 play/TOR:b play/MTL:z]")

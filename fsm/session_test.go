@@ -9,10 +9,13 @@ import (
 	"dems/cluster"
 )
 
+// A session remembers the results of a window of batches: the MaxStoredBatches (8) numbers up to the highest that it has
+// seen. Older batches are ignored. The numbers that h.propose takes are the session and the batch.
+
 // zeroResults is what a batch without an effect gives.
 var zeroResults = cluster.AppendResults(nil, nil)
 
-func seats(h *harness, eventType, id string) uint32 {
+func bookedSeats(h *harness, eventType, id string) uint32 {
 	h.t.Helper()
 	result, _ := h.query(dems.OK, dems.Command{Op: dems.GetEvent, By: user("TORM0001"), Event: key(eventType, id)})
 	return result.Event.Booked
@@ -35,17 +38,16 @@ func TestBatchProposedAgainHasNoEffect(t *testing.T) {
 	if count, other := h.machine.CityLog(user("TORC0001").City); count != records || other != chain {
 		t.Error("the city log went on")
 	}
-	if booked := seats(h, "seminar", "TORM100519"); booked != 2 {
+	if booked := bookedSeats(h, "seminar", "TORM100519"); booked != 2 {
 		t.Errorf("%d seats booked", booked)
 	}
 	index, results, digest, ok := h.machine.Batch(testSession, 2)
-	if !ok || index != 3 || !bytes.Equal(results, first.Results) || digest != first.ResultDigest {
+	if !ok || index != 3 || !bytes.Equal(results, first.Results) || digest != first.ResultDigest { // after the registration and batch 1
 		t.Errorf("Batch gives index %d, %v", index, ok)
 	}
 }
 
-// TestBatchesOutOfOrder applies every order in which a window of batches can come, each batch
-// twice.
+// TestBatchesOutOfOrder applies the eight batches 2 to 9 in a shuffled order, some of them twice.
 func TestBatchesOutOfOrder(t *testing.T) {
 	h := newHarness(t)
 	h.propose(testSession, 1, add("TORM0001", "seminar", "TORM100519", 100))
@@ -57,7 +59,7 @@ func TestBatchesOutOfOrder(t *testing.T) {
 		}
 		applied[number] = a.Results
 	}
-	if booked := seats(h, "seminar", "TORM100519"); booked != 8 {
+	if booked := bookedSeats(h, "seminar", "TORM100519"); booked != 8 {
 		t.Errorf("%d seats booked by 8 batches", booked)
 	}
 }
@@ -66,8 +68,9 @@ func TestBatchTooOld(t *testing.T) {
 	h := newHarness(t)
 	h.propose(testSession, 1, add("TORM0001", "seminar", "TORM100519", 100))
 	h.propose(testSession, 3, book("TORC0003", "seminar", "TORM100519"))
-	h.propose(testSession, 10, book("TORC0010", "seminar", "TORM100519"))
-	for _, number := range []uint64{1, 2} { // applied and forgotten; never seen, but not in the window any more
+	h.propose(testSession, 10, book("TORC0010", "seminar", "TORM100519")) // the window is now 3 to 10
+	// Batch 1 was applied and is forgotten. Batch 2 was never seen, but is no longer in the window.
+	for _, number := range []uint64{1, 2} {
 		_, a := h.propose(testSession, number, book("TORC0099", "seminar", "TORM100519"))
 		if !bytes.Equal(a.Results, zeroResults) || len(a.Records) != 0 {
 			t.Errorf("batch %d: results %v, %d records", number, a.Results, len(a.Records))
@@ -82,7 +85,7 @@ func TestBatchTooOld(t *testing.T) {
 	if results, _ := h.propose(testSession, 4, book("TORC0004", "seminar", "TORM100519")); len(results) != 1 || results[0].Code != dems.OK {
 		t.Error("a batch of the window that was late is not applied")
 	}
-	if booked := seats(h, "seminar", "TORM100519"); booked != 3 {
+	if booked := bookedSeats(h, "seminar", "TORM100519"); booked != 3 { // by batches 3, 4 and 10
 		t.Errorf("%d seats booked", booked)
 	}
 }
@@ -90,7 +93,7 @@ func TestBatchTooOld(t *testing.T) {
 func TestLargestBatchNumber(t *testing.T) {
 	h := newHarness(t)
 	last := ^uint64(0)
-	for _, number := range []uint64{last, last - 7, last} {
+	for _, number := range []uint64{last, last - 7, last} { // last - 7 is the oldest in the window
 		if results, _ := h.propose(testSession, number, add("TORM0001", "seminar", "TORM100519", 1)); len(results) != 1 {
 			t.Errorf("batch %d has no result", number)
 		}
@@ -147,7 +150,7 @@ func TestSessionUnusedForLongestIsForgotten(t *testing.T) {
 	h.propose(testSession, 2, add("TORM0001", "seminar", "TORE100519", 1)) // and now fe3's
 	h.registerFrontEnd("fe4", 10)
 	for session, open := range map[uint64]bool{testSession: true, 20: true, 30: false, 10: true} {
-		results, _ := h.propose(session, 9, add("TORM0001", "conference", "TORM100519", 1))
+		results, _ := h.propose(session, 9, add("TORM0001", "conference", "TORM100519", 1)) // no session has used batch 9
 		if (len(results) == 1) != open {
 			t.Errorf("session %d has %d results, open is %t", session, len(results), open)
 		}
@@ -158,15 +161,15 @@ func TestSessionUnusedForLongestIsForgotten(t *testing.T) {
 	}
 }
 
-// TestStoredResultsAreBounded shows that large results give way, and that their batches are still
-// not applied again.
+// TestStoredResultsAreBounded shows that the oldest results are dropped when all take too much memory, and that their
+// batches are still not applied again.
 func TestStoredResultsAreBounded(t *testing.T) {
 	h := newHarness(t)
 	h.machine.limits.storedResultBytes = 100
 	h.registerFrontEnd("fe2", 20)
 	list := dems.Command{Op: dems.ListEventAvailability, By: user("TORM0001"), Event: dems.EventKey{Type: dems.Seminar}}
 	h.propose(testSession, 1, add("TORM0001", "seminar", "TORM100519", 5), add("TORM0001", "seminar", "TORA100519", 5))
-	h.propose(20, 1, list, list, list) // 3 * 2 events of more than 10 bytes
+	h.propose(20, 1, list, list, list) // these results fit into 100 bytes, but not beside the first batch's
 	if h.machine.sessions.storedBytes > 100 {
 		t.Errorf("%d bytes are stored", h.machine.sessions.storedBytes)
 	}
@@ -177,10 +180,10 @@ func TestStoredResultsAreBounded(t *testing.T) {
 		t.Error("the newer results are gone")
 	}
 	if results, _ := h.propose(testSession, 1, remove("TORM0001", "seminar", "TORM100519", dems.CancelBookings)); len(results) != 0 {
-		t.Error("a batch was applied again after its results gave way")
+		t.Error("a batch was applied again after its results were dropped")
 	}
-	if booked := seats(h, "seminar", "TORM100519"); booked != 0 {
-		t.Error("the event is gone")
+	if events, _ := h.machine.Counts(); events != 2 {
+		t.Errorf("%d events are left, want both: the repeated batch must not remove one", events)
 	}
 	if restored := restoredFrom(t, h.machine); restored.Digest() != h.machine.Digest() {
 		t.Error("restored differently")
@@ -220,6 +223,7 @@ func TestOneFrontEndDisplacesNoOther(t *testing.T) {
 			t.Fatal(refused)
 		}
 	}
+	// fe2 has opened sessions 1000 to 1099, and keeps only the newest MaxSessionsOfFrontEnd.
 	for session, owner := range map[uint64]string{
 		testSession: "fe1", 1000: "", 1000 + 99 - cluster.MaxSessionsOfFrontEnd: "", 1100 - cluster.MaxSessionsOfFrontEnd: "fe2", 1099: "fe2",
 	} {

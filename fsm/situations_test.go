@@ -15,12 +15,16 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// coveringClusters is how many clusters have to reach every situation together.
+// coveringClusters is the number of seeds after which a situation that has never happened fails the test.
 const coveringClusters = 12
 
-// playClusters plays as many clusters as -order-seeds says, and no fewer than least. It then plays further ones until
-// all wanted situations have happened. So the short scale covers them too, whatever the seeds happen to draw.
-func playClusters(t *testing.T, least uint64, wanted []string, play func(t *testing.T, seed uint64) *comparison) {
+// minSeeds is how many seeds a test runs at least.
+type minSeeds uint64
+
+// runComparisons calls play for as many seeds as -order-seeds says, and no fewer than least. It then tries more seeds
+// until every wanted situation has happened, so that even a short run covers them all. A situation is a key of
+// comparison.happened.
+func runComparisons(t *testing.T, least minSeeds, wanted []string, play func(t *testing.T, seed uint64) *comparison) {
 	var mu sync.Mutex
 	finished, happened := uint64(0), map[string]int{}
 	run := func(seed uint64) {
@@ -39,7 +43,7 @@ func playClusters(t *testing.T, least uint64, wanted []string, play func(t *test
 		})
 	}
 
-	seeds := max(least, *orderSeeds/race.Slowdown)
+	seeds := max(uint64(least), *modelSeeds/race.Slowdown)
 	var first errgroup.Group
 	first.SetLimit(runtime.GOMAXPROCS(0))
 	for seed := range seeds {
@@ -67,8 +71,8 @@ func playClusters(t *testing.T, least uint64, wanted []string, play func(t *test
 	}
 }
 
-// situations returns wanted, the success of each operation of the levels from first to last, and the answers of each
-// operation.
+// situations adds two kinds of situation to wanted: "OP succeeds" for each operation that the levels from first to last
+// introduce, and "KEY VALUE" for each value in answersOf, such as "putOrder event_full".
 func situations(wanted []string, first, last cluster.Level, answersOf map[string][]string) []string {
 	for _, op := range dems.Ops() {
 		if level := max(cluster.Level(op.Describe().Level), cluster.Level1); first <= level && level <= last {

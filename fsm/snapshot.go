@@ -15,16 +15,20 @@ import (
 // goroutine while Apply continues. Its methods only read and may run concurrently with each other.
 type Snapshot struct {
 	state // nothing changes it, and its keys cannot be searched
+
+	live *Machine // the same state with the machine's indexes; nil unless SnapshotWithIndexes took it
 }
 
 // Snapshot takes a snapshot in well under a millisecond, however large the state is. After it, the
 // first change of each event and customer copies what it changes. No other method may run
 // meanwhile.
 func (m *Machine) Snapshot() *Snapshot {
-	s := &Snapshot{m.state}
+	s := &Snapshot{state: m.state}
 	s.states, s.catalogue = slices.Clone(m.states), m.catalogue.copy()
 	s.customers = customerTable{Table: m.customers.Table, forgottenAt: slices.Clone(m.customers.forgottenAt)}
 	s.orders = orderTable{Table: m.orders.Table}
+	s.contacts = m.contacts.records()
+	s.outbox = m.outbox.copy()
 	s.keys, s.sessions.open = m.keys.copy(), slices.Clone(m.sessions.open)
 	s.registry.nodes, s.registry.frontEnds = slices.Clone(m.registry.nodes), slices.Clone(m.registry.frontEnds)
 	s.cluster.statuses, s.cluster.verdicts = slices.Clone(m.cluster.statuses), slices.Clone(m.cluster.verdicts)
@@ -98,12 +102,17 @@ const (
 	takenPlacesBlock
 	failureBlock // of level 5
 	typesBlock   // of level 7
+
+	contactVersionsBlock // this and the following are of level 10
+	contactBlock
+	outboxSummaryBlock
+	outboxRecordBlock
 	blockKindCount
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// WriteTo writes the snapshot. It holds one block in memory, 16 bytes for each customer and 8 for each order.
+// WriteTo writes the snapshot. It holds one block in memory, 16 bytes for each customer or contact and 8 for each order.
 // Equal states give equal bytes. It does not compare Recompute with Digest; callers that pass a snapshot on do so
 // first.
 func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
@@ -164,4 +173,6 @@ func writeBlocks(out *snapshotWriter, m *state) {
 	if feature.Has(m.Level(), feature.TicketTypes) {
 		out.writeTypes(m)
 	}
+	out.writeContacts(&m.contacts)
+	out.writeOutbox(&m.outbox)
 }

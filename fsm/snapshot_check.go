@@ -1,10 +1,19 @@
 package fsm
 
+import "dems"
+
 // CheckInvariants returns the Breach for which Restore would reject the snapshot, or nil. It calls pause after every
 // few thousand records.
 //
-// A snapshot has no indexes. The check builds them as Restore does, but shares the records with the machine.
+// A snapshot normally has no indexes. The check builds them as Restore does, but shares the records with the machine.
+// After SnapshotWithIndexes, it audits the machine's own indexes instead, so a Breach may concern only them.
 func (s *Snapshot) CheckInvariants(pause func()) error {
+	if s.live != nil {
+		m := *s.live
+		m.pace = &pace{pause: pause}
+		return m.audit()
+	}
+
 	m := &Machine{state: s.state, limits: defaultLimits(), pace: &pace{pause: pause}}
 	if err := m.checkStoredKeys(); err != nil {
 		return err
@@ -14,11 +23,12 @@ func (s *Snapshot) CheckInvariants(pause func()) error {
 	return m.CheckInvariants()
 }
 
-// indexRecords builds the indexes of customers, orders, timers and tickets, which a snapshot lacks.
+// indexRecords builds the indexes of customers, orders, contacts, timers and tickets, which a snapshot lacks.
 func (m *Machine) indexRecords() {
 	seed := secret(m.sessions.open)
 	m.customers.reseed(seed, m.pace)
 	m.orders.reseed(seed, m.pace)
+	m.contacts.reseed(seed, m.pace)
 	m.customers.counts, m.timers = seatCountsOf(&m.customers, m.pace), timersOf(&m.state)
 	for _, e := range m.events.All() {
 		for number := range e.bookings.All() {
@@ -41,19 +51,27 @@ func (m *Machine) checkStoredKeys() error {
 			list := new(*shared)
 			list.reindex(seed, m.pace)
 
-			areSound := list.each(func(record keyRecord) bool {
-				m.pace.count()
-				_, isInBoth := before.find(record.name)
-				return !isInBoth && results.check(record.result) == nil
-			})
-			if !areSound {
-				return broken("an idempotency key of %s is stored twice, or its result cannot be read", q.owner)
+			if err := m.checkKeyRecords(q.owner, list, before, results); err != nil {
+				return err
 			}
 			if err := m.checkKeyList(list); err != nil {
 				return err
 			}
 			before = list
 		}
+	}
+	return nil
+}
+
+// checkKeyRecords checks that the results in list can be read, and that none of its keys is also in other, which may be nil.
+func (m *Machine) checkKeyRecords(owner dems.UserID, list, other *keyList, results *resultChecker) error {
+	areValid := list.each(func(record keyRecord) bool {
+		m.pace.count()
+		_, isInBoth := other.find(record.name)
+		return !isInBoth && (record.time < results.since || results.check(record.result) == nil)
+	})
+	if !areValid {
+		return broken("an idempotency key of %s is stored twice, or its result cannot be read", owner)
 	}
 	return nil
 }

@@ -43,6 +43,7 @@ type snapshotReader struct {
 	nextGroup      uint64 // of forgottenAt
 	lastOrder      *order
 	lastTypes      typesRecord
+	lastContact    uint64 // its revision
 	indexed        bool
 
 	results resultChecker
@@ -87,6 +88,10 @@ func newSnapshotReader(r io.Reader, cities dems.Cities) *snapshotReader {
 		takenPlacesBlock:       in.takeTakenPlaces,
 		failureBlock:           takeInto(&m.failures, cluster.MaxRefusals, failureAtLevel),
 		typesBlock:             in.takeTypes,
+		contactVersionsBlock:   in.takeContactVersions,
+		contactBlock:           in.takeContact,
+		outboxSummaryBlock:     in.takeOutboxSummary,
+		outboxRecordBlock:      in.takeOutboxRecord,
 	}
 	return in
 }

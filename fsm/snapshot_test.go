@@ -41,23 +41,29 @@ func restoredFrom(t testing.TB, m *Machine) *Machine {
 	return restored
 }
 
-// smallMachine has something of everything.
+// smallMachine returns a machine with every kind of record of level 1. Tests that damage it rely on this order:
+//
+//   - cities: MTL, OTW, TOR
+//   - types: conference, seminar, tradeshow
+//   - members and statuses: n1 (convicted), n2 (rejoining as incarnation 4, a nonvoter), n3 and n4 (correct)
+//   - verdicts: n3 finds n1 right, n1 finds n3 wrong, n1 finds n4 wrong
+//   - bookings: 1 (TORC0001) and 2 (MTLC0001) at seminar/TORM100519, 3 and 4 at other events
 func smallMachine(t testing.TB) *Machine {
 	h := newHarness(t)
 	h.registerNode(node("n1", 1))
 	h.registerNode(node("n2", 3))
 	h.registerFrontEnd("fe2", 99)
 	h.configure("n1 n2.3 n3 n4")
-	h.judge("n1", "n2")
-	h.judge("n3", "n2")
-	h.judge("n4", "n2")
+	h.findWrong("n1", "n2")
+	h.findWrong("n3", "n2")
+	h.findWrong("n4", "n2")
 	h.configure("n1 n3 n4")
 	h.configure("n1 n2.4? n3 n4")
-	h.judge("n1", "n4")
-	h.judge("n1", "n3")
+	h.findWrong("n1", "n4")
+	h.findWrong("n1", "n3")
 	h.report(cluster.LeaderChangeIncident)
-	h.replace("n1", true)
-	h.clear("n3", "n1")
+	h.replace("n1", automatically)
+	h.findRight("n3", "n1")
 	h.do(
 		withKey(add("TORM0001", "seminar", "TORM100519", 3), "k1"), add("TORM0001", "seminar", "TORA100519", 1),
 		add("TORM0001", "conference", "TORM100519", 2), add("OTWM0001", "tradeshow", "OTWE311299", 1),
@@ -65,7 +71,7 @@ func smallMachine(t testing.TB) *Machine {
 		book("MTLC0001", "conference", "TORM100519"), book("OTWC9999", "tradeshow", "OTWE311299"), book("OTWC0002", "seminar", "TORA100519"),
 	)
 	h.do(cancel("OTWC0002", "seminar", "TORA100519"), withKey(book("TORC0009", "tradeshow", "MTLM010100"), "k2"))
-	h.revoke("MTLC0001", 0)
+	h.revoke("MTLC0001", upToNow)
 	h.revoke("node/n4", day)
 	return h.machine
 }
@@ -101,7 +107,7 @@ func TestSnapshotOfSmallAndEmptyMachines(t *testing.T) {
 // TestSnapshotWithManyBlocks crosses block boundaries within the bookings of one event and within
 // every other kind.
 func TestSnapshotWithManyBlocks(t *testing.T) {
-	m, w := New(dems.DefaultCities()), newWorkload(true)
+	m, w := New(dems.DefaultCities()), newWorkload(withKeys)
 	w.fill(t, m, 40_000/race.Slowdown)
 	data := snapshotBytes(t, m.Snapshot())
 	if len(data) < 4*blockBytes/race.Slowdown {
@@ -122,7 +128,7 @@ func TestSnapshotWithManyBlocks(t *testing.T) {
 // TestSnapshotWhileApplying writes snapshots from other goroutines while the machine goes on; the
 // race detector watches.
 func TestSnapshotWhileApplying(t *testing.T) {
-	m, w := New(dems.DefaultCities()), newWorkload(true)
+	m, w := New(dems.DefaultCities()), newWorkload(withKeys)
 	w.fill(t, m, 10_000/race.Slowdown)
 	results := make(chan error)
 	const snapshots = 5
@@ -200,11 +206,11 @@ func TestRestoreRefusesEveryFlippedBitInBulk(t *testing.T) {
 func TestRestoreRefusesDamageWithRightChecksumsInBulk(t *testing.T) {
 	for i, m := range machinesOfEachKind(t) {
 		data := snapshotBytes(t, m.Snapshot())
-		for at := len(snapshotMagic) + 1; at < len(data)-16; at++ {
-			for _, change := range []byte{1, 2 << (at % 6), 0x80, 0xff} {
+		for at := len(snapshotMagic) + 1; at < len(data)-trailerChecksumBytes; at++ {
+			for _, change := range []byte{1, 2 << (at % 6), 0x80, 0xff} { // the lowest bit, a middle one, the highest, and all
 				damaged := slices.Clone(data)
 				damaged[at] ^= change
-				if !repair(damaged) || bytes.Equal(damaged, data) {
+				if !fixChecksums(damaged) || bytes.Equal(damaged, data) {
 					continue // it is no sequence of blocks any more, or only a checksum was changed
 				}
 				if _, err := Restore(bytes.NewReader(damaged), m.Cities()); !errors.Is(err, ErrSnapshot) {
@@ -215,10 +221,13 @@ func TestRestoreRefusesDamageWithRightChecksumsInBulk(t *testing.T) {
 	}
 }
 
-// repair makes the checksums of a snapshot right. It returns false if the blocks do not end where
+// trailerChecksumBytes is the size of the checksum with which a snapshot ends.
+const trailerChecksumBytes = 16
+
+// fixChecksums makes the checksums of a snapshot right. It returns false if the blocks do not end where
 // they should.
-func repair(data []byte) bool {
-	at := len(snapshotMagic) + 1
+func fixChecksums(data []byte) bool {
+	at := len(snapshotMagic) + 1 // after the version byte
 	for {
 		if at >= len(data) {
 			return false
@@ -239,21 +248,23 @@ func repair(data []byte) bool {
 	if at+trailerBytes != len(data) {
 		return false
 	}
-	checksum := xxh3.Hash128(data[:at+17]).Bytes()
-	copy(data[at+17:], checksum[:])
+	checksumAt := len(data) - trailerChecksumBytes
+	checksum := xxh3.Hash128(data[:checksumAt]).Bytes()
+	copy(data[checksumAt:], checksum[:])
 	return true
 }
 
-// TestRestoreRefusesOtherVersions expects an error that names the version.
+// TestRestoreRefusesOtherVersions changes the format version of a level-1 snapshot, which is 2. Versions 0 and 1 are
+// unsupported. Versions 3 to 11 belong to levels 2 to 10, which need more records, and 12 is unknown.
 func TestRestoreRefusesOtherVersions(t *testing.T) {
 	for version, want := range map[byte]string{
 		0: "version 0, and", 1: "version 1, and", 3: "records are missing", 4: "records are missing", 5: "records are missing",
 		6: "records are missing", 7: "records are missing", 8: "records are missing", 9: "records are missing",
-		10: "records are missing", 11: "a newer version",
+		10: "records are missing", 11: "records are missing", 12: "a newer version",
 	} {
 		data := snapshotBytes(t, New(dems.DefaultCities()).Snapshot())
 		data[len(snapshotMagic)] = version
-		if !repair(data) {
+		if !fixChecksums(data) {
 			t.Fatal("no snapshot any more")
 		}
 		if _, err := Restore(bytes.NewReader(data), dems.DefaultCities()); !errors.Is(err, ErrSnapshot) || !strings.Contains(err.Error(), want) {
@@ -273,7 +284,7 @@ func TestRestoreAllocatesNoMoreThanItReads(t *testing.T) {
 		t.Error(err)
 	}
 	runtime.ReadMemStats(&after)
-	if taken := after.TotalAlloc - before.TotalAlloc; taken > 4<<20 { // what tests running at the same time take included
+	if taken := after.TotalAlloc - before.TotalAlloc; taken > 4<<20 { // far below a gibibyte, with room for parallel tests
 		t.Errorf("%d bytes for %d", taken, len(data))
 	}
 }
@@ -282,6 +293,8 @@ func TestReadAndWriteErrorsArePassedOn(t *testing.T) {
 	s := smallMachine(t).Snapshot()
 	data := snapshotBytes(t, s)
 	broken := errors.New("broken")
+	// The error comes at the start, in the magic, after the version, in a block's head, in its records, in the
+	// trailer's digest, in its checksum, and at the end.
 	for _, length := range []int{0, 5, 9, 12, 40, len(data) - 20, len(data) - 5, len(data)} {
 		reader := io.MultiReader(bytes.NewReader(data[:length]), iotest.ErrReader(broken))
 		if _, err := Restore(reader, dems.DefaultCities()); !errors.Is(err, broken) || errors.Is(err, ErrSnapshot) {
@@ -316,7 +329,7 @@ func (w *limitedWriter) Write(data []byte) (int, error) {
 // TestSnapshotCostIsConstant shows that Snapshot allocates nothing that grows with the bookings.
 func TestSnapshotCostIsConstant(t *testing.T) {
 	allocations := func(bookings int) float64 {
-		m, w := New(dems.DefaultCities()), newWorkload(false)
+		m, w := New(dems.DefaultCities()), newWorkload(withoutKeys)
 		w.fill(t, m, bookings)
 		return testing.AllocsPerRun(5, func() { m.Snapshot() })
 	}

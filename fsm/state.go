@@ -20,6 +20,8 @@ type state struct {
 	events      eventTable
 	customers   customerTable
 	orders      orderTable
+	contacts    contactTable
+	outbox      outboxTable
 	codes       codeKeys
 	catalogue   catalogue
 	plans       []drawnPlan // by ID; shared with snapshots and pictures, so never changed in place

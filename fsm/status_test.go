@@ -51,14 +51,14 @@ func configuration(text string) []cluster.Member {
 	return members
 }
 
-// judge applies a verdict that a node is wrong, and returns why it was refused.
-func (h *harness) judge(by, node cluster.NodeID) string {
+// findWrong applies a verdict that a node is wrong, and returns why it was refused.
+func (h *harness) findWrong(by, node cluster.NodeID) string {
 	h.t.Helper()
 	return h.verdict(cluster.Verdict{By: by, Node: node, Expected: "this", Answered: "that"})
 }
 
-// clear applies a verdict that a node is right again, and returns why it was refused.
-func (h *harness) clear(by, node cluster.NodeID) string {
+// findRight applies a verdict that a node is right again, and returns why it was refused.
+func (h *harness) findRight(by, node cluster.NodeID) string {
 	h.t.Helper()
 	return h.verdict(cluster.Verdict{By: by, Node: node, Right: true, Expected: "this", Answered: "this"})
 }
@@ -79,6 +79,9 @@ func (h *harness) verdict(v cluster.Verdict) string {
 	return h.apply(cluster.Entry{Kind: cluster.VerdictEntry, Verdict: v}).Refused
 }
 
+// The values for the parameter automatic of harness.replace.
+const automatically, byOperator = true, false
+
 // replace applies a replacement of a node's present incarnation, and returns why it was refused.
 func (h *harness) replace(node cluster.NodeID, automatic bool) string {
 	h.t.Helper()
@@ -89,7 +92,7 @@ func (h *harness) replace(node cluster.NodeID, automatic bool) string {
 	return h.apply(cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: r}).Refused
 }
 
-// statuses returns the statuses, as "n1 correct 1, n2 expelled 2".
+// statuses returns each node's ID, condition and incarnation, as in "n1 correct 1, n2 expelled 2".
 func (h *harness) statuses() string {
 	var all []string
 	for _, s := range h.machine.MemberStatuses() {
@@ -133,12 +136,12 @@ func TestReplacement(t *testing.T) {
 	if members := h.machine.Members(); len(members) != 3 || members[0] != (cluster.Member{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}) {
 		t.Errorf("%+v", members)
 	}
-	if refused := h.judge("n1", "n2"); refused != "" {
+	if refused := h.findWrong("n1", "n2"); refused != "" {
 		t.Fatal(refused)
 	}
 	h.wantIncidents("verdict n2")
 	h.wantStatuses("n1 correct 1, n2 correct 1, n3 correct 1")
-	h.judge("n3", "n2")
+	h.findWrong("n3", "n2")
 	h.wantIncidents("verdict n2, conviction n2")
 	h.wantStatuses("n1 correct 1, n2 convicted 1, n3 correct 1")
 	for _, step := range []struct{ members, statuses, incidents string }{
@@ -153,9 +156,11 @@ func TestReplacement(t *testing.T) {
 		h.wantIncidents(step.incidents)
 		h.machine = restoredFrom(t, h.machine)
 	}
-	if since := h.machine.MemberStatuses()[1].Since; since != h.index-1 {
+	if since := h.machine.MemberStatuses()[1].Since; since != h.index-1 { // the last step changed nothing
 		t.Errorf("n2 is correct since %d, want %d", since, h.index-1)
 	}
+	// The incidents are two verdicts, the conviction, the removal and the readdition. The conviction repeats the
+	// evidence that findWrong gave.
 	if all := h.machine.Incidents(0); len(all) != 5 || all[2].Expected != "this" || all[2].Answered != "that" || all[2].By != "" {
 		t.Errorf("%+v", all)
 	}
@@ -167,8 +172,8 @@ func TestQuarantine(t *testing.T) {
 	h := newHarness(t)
 	h.configure("n1 n2 n3")
 	convict := func() {
-		h.judge("n1", "n2")
-		h.judge("n3", "n2")
+		h.findWrong("n1", "n2")
+		h.findWrong("n3", "n2")
 	}
 	for incarnation := 1; incarnation <= cluster.MaxReplacementsPerHour; incarnation++ {
 		h.now = h.now.Add(15 * time.Minute)
@@ -183,26 +188,27 @@ func TestQuarantine(t *testing.T) {
 	h.configure("n1 n3")
 	h.wantIncidents("removal n2, quarantine n2")
 	h.wantStatuses("n1 correct 1, n2 quarantined 5, n3 correct 1")
-	if refused := h.replace("n2", true); !strings.Contains(refused, "by hand") {
+	if refused := h.replace("n2", automatically); !strings.Contains(refused, "by hand") {
 		t.Errorf("refused with %q", refused)
 	}
-	if refused := h.replace("n2", false); refused != "" {
+	if refused := h.replace("n2", byOperator); refused != "" {
 		t.Fatal(refused)
 	}
 	h.wantStatuses("n1 correct 1, n2 expelled 5, n3 correct 1")
 	h.configure("n1 n2.5 n3")
 	convict()
 	h.configure("n1 n3")
-	h.wantStatuses("n1 correct 1, n2 expelled 6, n3 correct 1") // it was counted anew
+	h.wantStatuses("n1 correct 1, n2 expelled 6, n3 correct 1") // the operator's replacement has reset the count
 }
 
-// TestOldReplacementsDoNotCount spreads four replacements over more than an hour.
+// TestOldReplacementsDoNotCount replaces a node at intervals of just over 20 minutes. No hour has four replacements, so
+// it is never quarantined.
 func TestOldReplacementsDoNotCount(t *testing.T) {
 	h := newHarness(t)
 	h.configure("n1 n2 n3")
 	for incarnation := 1; incarnation <= 2*cluster.MaxReplacementsPerHour; incarnation++ {
 		h.now = h.now.Add(20*time.Minute + time.Millisecond)
-		if refused := h.replace("n2", true); refused != "" {
+		if refused := h.replace("n2", automatically); refused != "" {
 			t.Fatal(refused)
 		}
 		h.configure("n1 n3")
@@ -217,7 +223,7 @@ func TestRemovalsCountWithoutLogTime(t *testing.T) {
 	h.now = time.UnixMilli(0)
 	h.configure("n1 n2 n3")
 	for incarnation, want := range []string{"removal n2", "removal n2", "removal n2", "removal n2, quarantine n2"} {
-		h.replace("n2", true)
+		h.replace("n2", automatically)
 		h.configure("n1 n3")
 		h.wantIncidents(want)
 		h.configure(fmt.Sprintf("n1 n2.%d n3", incarnation+2))
@@ -228,7 +234,7 @@ func TestInvalidConfigurationIsRefused(t *testing.T) {
 	h := newHarness(t)
 	h.configure("n1 n2 n3")
 	before := h.machine.Digest()
-	for _, text := range []string{"n1 n1", "n1 n1.2", "N1", "n1.0"} {
+	for _, text := range []string{"n1 n1", "n1 n1.2", "N1", "n1.0"} { // two duplicates, an invalid ID, and incarnation 0
 		if _, err := h.machine.ApplyConfiguration(h.index+1, h.now, configuration(text)); !errors.Is(err, cluster.ErrMalformed) {
 			t.Errorf("%s: %v", text, err)
 		}
@@ -244,7 +250,8 @@ func TestInvalidConfigurationIsRefused(t *testing.T) {
 	}
 }
 
-// TestOldestStatusIsForgotten shows that members never lose their status.
+// TestOldestStatusIsForgotten has room for four statuses. Former members lose theirs, oldest first, and members never
+// do.
 func TestOldestStatusIsForgotten(t *testing.T) {
 	h := newHarness(t)
 	h.machine.limits.registrations = 4
@@ -261,7 +268,7 @@ func TestOldestStatusIsForgotten(t *testing.T) {
 // TestIncidentsAreAnswered queries incidents, of which the oldest are forgotten.
 func TestIncidentsAreAnswered(t *testing.T) {
 	h := newHarness(t)
-	h.machine.limits.incidents = 12 // three of them for what is reported
+	h.machine.limits.incidents = 12 // reports get a quarter, so the last three of the five below remain
 	ask := func(from uint64) (uint64, []uint64) {
 		answer := h.machine.Query(&cluster.Query{Kind: cluster.IncidentsQuery, From: from})
 		incidents, err := cluster.DecodeIncidents(answer.Result)
@@ -279,7 +286,7 @@ func TestIncidentsAreAnswered(t *testing.T) {
 	}
 	first := h.index + 1
 	for range 5 {
-		h.now = h.now.Add(repetitionPeriod)
+		h.now = h.now.Add(repetitionPeriod) // or the reports would be merged
 		if refused := h.report(cluster.SuspicionIncident); refused != "" {
 			t.Fatal(refused)
 		}
@@ -291,7 +298,7 @@ func TestIncidentsAreAnswered(t *testing.T) {
 	}
 }
 
-// report applies an incident that a node reports, and returns why it was refused.
+// report applies an incident that n1 reports about incarnation 1 of n2, and returns why it was refused.
 func (h *harness) report(kind cluster.IncidentKind) string {
 	h.t.Helper()
 	return h.apply(cluster.Entry{Kind: cluster.IncidentEntry, Incident: cluster.Incident{
@@ -310,9 +317,10 @@ func TestLastHealth(t *testing.T) {
 			t.Fatalf("%v %+v; want %v at %d", known, last, kind, sequence)
 		}
 	}
-	want(0, 0)
+	wantNone := func() { t.Helper(); want(0, 0) }
+	wantNone()
 	h.report(cluster.LeaderChangeIncident)
-	want(0, 0)
+	wantNone()
 	h.report(cluster.SuspicionIncident)
 	suspected := h.index
 	want(cluster.SuspicionIncident, suspected)
@@ -338,8 +346,8 @@ func TestLastHealth(t *testing.T) {
 func TestReportsEraseNoConviction(t *testing.T) {
 	h := newHarness(t)
 	h.configure("n1 n2 n3")
-	h.judge("n1", "n2")
-	h.judge("n3", "n2")
+	h.findWrong("n1", "n2")
+	h.findWrong("n3", "n2")
 	h.configure("n1 n3")
 	h.configure("n1 n2.2 n3")
 	kept := h.machine.Incidents(0)
@@ -355,6 +363,8 @@ func TestReportsEraseNoConviction(t *testing.T) {
 		report(cluster.Incident{Kind: cluster.AccusationIncident, Time: h.now, Node: name, Incarnation: 1, By: string(name)})
 		report(cluster.Incident{Kind: cluster.AccusationIncident, Time: h.now, Node: "n1", Incarnation: uint64(i + 5), By: "fe1"})
 	}
+	// Neither those nodes nor those incarnations of n1 exist, so all 2 * 2000 reports are merged into one about no
+	// node.
 	if all := h.machine.Incidents(0); len(all) != len(kept)+1 || all[len(kept)].Count != 4000 || all[len(kept)].Node != "" {
 		t.Errorf("%d incidents, then %d: the last is %+v", len(kept), len(all), all[len(all)-1])
 	}
@@ -376,8 +386,8 @@ func TestACommandFromTheFutureQuarantinesNobody(t *testing.T) {
 	early.Time = h.now.AddDate(0, 1, 0)
 	h.want(dems.OK, early)
 	for incarnation := 1; incarnation <= 2*cluster.MaxReplacementsPerHour; incarnation++ {
-		h.now = h.now.Add(20*time.Minute + time.Millisecond)
-		h.replace("n2", true)
+		h.now = h.now.Add(20*time.Minute + time.Millisecond) // so no hour has four removals
+		h.replace("n2", automatically)
 		h.configure("n1 n3")
 		h.wantIncidents("removal n2")
 		h.configure(fmt.Sprintf("n1 n2.%d n3", incarnation+1))

@@ -36,6 +36,10 @@ func (m *Machine) stepsOfAnswer(q *cluster.Query) int {
 		return 1 + m.revocations.held.Len()
 	case cluster.TicketQuery:
 		return searchSteps
+	case cluster.ContactQuery, cluster.ContactListQuery:
+		return m.stepsOfContacts(q.Contacts)
+	case cluster.OutboxQuery, cluster.OutboxListQuery:
+		return m.stepsOfOutbox(q.Outbox)
 	case cluster.DoorListQuery:
 		return 1 + m.stepsOfDoorList(q.Command.Event)
 	case cluster.OperationQuery, cluster.ListQuery:

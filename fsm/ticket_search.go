@@ -9,7 +9,7 @@ import (
 )
 
 // A search for tickets has no index, so that a ticket needs no memory for one. It visits the tickets of a frozen state,
-// and reads only what pictures have: events, orders, and the IDs of customers.
+// and reads only events, orders, contacts, and the IDs of customers.
 
 // rank says how well a ticket matches a search. Lower ones are listed first.
 type rank uint8
@@ -35,6 +35,8 @@ type ticketFinder struct {
 	ofCode uint64 // the number of the ticket that has the code, or 0
 	names  nameQuery
 
+	byContact []contactMatch // see matchCustomers
+
 	found [noMatch][]dems.Ticket
 	full  rank // the result has no room for more tickets of this rank or a worse one
 
@@ -48,29 +50,30 @@ type bookedSeat struct {
 }
 
 // searchTickets returns the best dems.MaxFoundTickets matches. If there are more, it adds one to show that.
-func (s *state) searchTickets(search *cluster.TicketSearch, p *pace) dems.Result {
+func (m *Machine) searchTickets(search *cluster.TicketSearch, p *pace) dems.Result {
 	switch by := search.By; {
-	case !by.Valid() || !s.cities.Has(by.City):
+	case !by.Valid() || !m.cities.Has(by.City):
 		return dems.Result{Code: dems.InvalidUserID}
-	case !feature.Has(s.Level(), feature.TicketSearch):
+	case !feature.Has(m.Level(), feature.TicketSearch):
 		return dems.Result{Code: dems.UpgradeRequired}
 	case !by.IsManager() && !by.IsShop():
 		return dems.Result{Code: dems.ForbiddenRole}
 	}
 
-	f := &ticketFinder{state: s, search: search, pace: p, ofCode: s.codes.ticketOf(search.Code), full: noMatch}
+	f := &ticketFinder{state: &m.state, search: search, pace: p, ofCode: m.codes.ticketOf(search.Code), full: noMatch}
 	var searched selection
 	if search.By.IsManager() {
 		searched.city = search.By.City
 		f.names = nameQueryOf(search)
+		f.byContact = m.matchCustomers(search.Text)
 	}
 
 	// Upcoming events are listed from the earliest on, and past ones from the latest back.
 	var past []*event
 	now := search.LocalTime.Unix() / 60
-	for e := range s.selected(searched) {
+	for e := range m.selected(searched) {
 		p.count()
-		if e.localEnd(s.endRule()) > now {
+		if e.localEnd(m.endRule()) > now {
 			f.visit(e, byWholeName)
 		} else {
 			past = append(past, e)
@@ -118,7 +121,9 @@ func (f *ticketFinder) compareTickets(e *event, whole rank) {
 	f.tickets = f.tickets[:0]
 }
 
-func (f *ticketFinder) wantsNames(r rank) bool { return len(f.names.words) > 0 && r < f.full }
+func (f *ticketFinder) wantsNames(r rank) bool {
+	return (len(f.names.words) > 0 || f.byContact != nil) && r < f.full
+}
 
 // prefetchNames follows the pointers from f.tickets to their customers' names side by side; see prefetch.go.
 func (f *ticketFinder) prefetchNames() {
@@ -146,10 +151,15 @@ func (f *ticketFinder) rankOf(booking seat, whole rank) rank {
 		return noMatch
 	}
 
-	switch id := &f.customers.at(f.customerOf(booking)).id; {
-	case f.names.isWhole(id):
+	number, ofContact := f.customerOf(booking), noWords
+	if f.byContact != nil {
+		ofContact = f.byContact[number]
+	}
+
+	switch id := &f.customers.at(number).id; {
+	case ofContact == wholeWords, f.names.isWhole(id):
 		return whole
-	case f.wantsNames(whole+1) && f.names.isPartOf(id.Name):
+	case ofContact == partsOfWords, f.wantsNames(whole+1) && len(f.names.words) > 0 && f.names.isPartOf(id.Name):
 		return whole + 1
 	}
 	return noMatch

@@ -79,6 +79,11 @@ func newTimers() timers {
 	}
 }
 
+// copy returns timers that later changes of t do not affect.
+func (t *timers) copy() timers {
+	return timers{ends: t.ends.Copy(), edges: t.edges.Copy(), lists: t.lists, showEnds: t.showEnds.Copy()}
+}
+
 // timersOf returns the timers that follow from a state.
 func timersOf(s *state) timers {
 	t := newTimers()

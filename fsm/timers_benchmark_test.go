@@ -17,12 +17,13 @@ func (w *workload) change(b testing.TB, m *Machine, change cluster.Change) {
 // crowd is how many customers hold a seat or wait in the benchmarks below.
 const crowd = 100_000
 
-// crowded returns a machine in which a crowd has sent a command for the show, after some others.
+// crowded returns a machine that has applied commands, and then a copy of each for every customer of the crowd.
 func crowded(b *testing.B, each dems.Command, commands ...dems.Command) (*Machine, *workload) {
-	m, w := New(dems.DefaultCities()), newWorkload(false)
+	m, w := New(dems.DefaultCities()), newWorkload(withoutKeys)
 	w.level2 = true
 	w.open(b, m, 0)
 
+	// A city has only 10,000 short customer IDs, so the crowd needs ten new cities, XXA to XXJ.
 	for number := range crowd {
 		city := fmt.Sprint("XX", string(rune('A'+number/10_000)))
 		if number%10_000 == 0 {
@@ -49,11 +50,12 @@ func crowded(b *testing.B, each dems.Command, commands ...dems.Command) (*Machin
 
 // BenchmarkDue reports how long the entries take that end 100,000 holds at once, or a list of as many.
 func BenchmarkDue(b *testing.B) {
+	// The first command is the one that the crowd sends, and the others prepare the event.
 	for name, commands := range map[string][]dems.Command{
-		"holds": {holdSeat("TORC0001", show, 60), put(show, crowd, dems.Details{})},
+		"holds": {holdSeat("TORC0001", show, time.Minute), putEvent(show, crowd, dems.Details{})},
 		"list": {
-			own(dems.JoinWaitlist, "TORC0001", show), put(show, 1, dems.Details{Closes: testTime.Add(time.Minute)}),
-			own(dems.BookEvent, "TORC0001", show),
+			commandBy(dems.JoinWaitlist, "TORC0001", show), putEvent(show, 1, dems.Details{Closes: testTime.Add(time.Minute)}),
+			commandBy(dems.BookEvent, "TORC0001", show),
 		},
 	} {
 		b.Run(name, func(b *testing.B) {
@@ -64,7 +66,7 @@ func BenchmarkDue(b *testing.B) {
 				for due, found := m.NextDue(); found; due, found = m.NextDue() {
 					entry := cluster.Entry{Kind: cluster.TimeEntry, Time: cluster.Time{AtLeast: due, AtMost: due}}
 					w.index++
-					m.Picture() // as a node takes them
+					m.Picture() // a node takes pictures too, which makes the next write copy what it changes
 
 					start := time.Now()
 					mustApply(b, m, w.index, cluster.AppendEntry(nil, &entry))
@@ -81,9 +83,10 @@ func BenchmarkDue(b *testing.B) {
 
 // BenchmarkPosition measures a schedule with a wait in the middle of a list of 100,000.
 func BenchmarkPosition(b *testing.B) {
-	m, _ := crowded(b, own(dems.JoinWaitlist, "TORC0001", show),
-		put(show, 1, dems.Details{}), own(dems.BookEvent, "TORC0001", show))
-	query := cluster.Query{Kind: cluster.OperationQuery, Command: own(dems.GetBookingSchedule, "XXFC0001", show)}
+	m, _ := crowded(b, commandBy(dems.JoinWaitlist, "TORC0001", show),
+		putEvent(show, 1, dems.Details{}), commandBy(dems.BookEvent, "TORC0001", show))
+	// XXF is the sixth of the crowd's ten cities.
+	query := cluster.Query{Kind: cluster.OperationQuery, Command: commandBy(dems.GetBookingSchedule, "XXFC0001", show)}
 	for b.Loop() {
 		m.Query(&query)
 	}

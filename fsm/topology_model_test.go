@@ -17,8 +17,8 @@ type topologyModel struct {
 	level       cluster.Level // 0 until it is raised
 	id          cluster.ID
 	sites       map[cluster.NodeID]cluster.Site
-	cities      map[string]string // names by letters
-	firstCities string
+	cities      map[string]string // names by three-letter code
+	firstCities string            // the cities at the time when the cluster got its ID
 }
 
 func newTopologyModel(statuses *clusterModel) *topologyModel {
@@ -28,6 +28,8 @@ func newTopologyModel(statuses *clusterModel) *topologyModel {
 	}
 }
 
+// begun reports whether a raise has given the cluster its ID. A restored cluster keeps its level, but has no ID at
+// first.
 func (m *topologyModel) begun() bool { return m.id != cluster.ID{} }
 
 func (m *topologyModel) citiesText() string {
@@ -64,6 +66,7 @@ func (m *topologyModel) order(change cluster.Change) bool {
 		return m.dismiss(change.Node)
 	}
 
+	// What remains is PutCity. These checks cover the invalid names that nextChange generates.
 	name := change.City.Name
 	if name == "" || strings.ContainsAny(name, ",\n") || strings.HasSuffix(name, " ") {
 		return false
@@ -87,7 +90,7 @@ func (m *topologyModel) raise(change cluster.Change) bool {
 			sites[given.Node] = cluster.Site{Node: given.Node, Phase: "joined", Address: given.Address, First: given.Address}
 		}
 	}
-	if len(sites) < len(m.nodes) {
+	if len(sites) < len(m.nodes) { // the raise must list every known node
 		return false
 	}
 
@@ -96,6 +99,8 @@ func (m *topologyModel) raise(change cluster.Change) bool {
 	return true
 }
 
+// put adds a node or changes its address, which also cancels a removal in progress. It reports whether that is
+// accepted.
 func (m *topologyModel) put(id cluster.NodeID, address string) bool {
 	site, known := m.sites[id]
 	switch {
@@ -114,6 +119,7 @@ func (m *topologyModel) put(id cluster.NodeID, address string) bool {
 	return true
 }
 
+// dismiss starts to remove a node, and reports whether that is accepted. The last joined node can't be removed.
 func (m *topologyModel) dismiss(id cluster.NodeID) bool {
 	othersJoined := false
 	for other, site := range m.sites {
@@ -140,6 +146,7 @@ func (m *topologyModel) setPhase(id cluster.NodeID, phase cluster.Phase) {
 	m.sites[id] = site
 }
 
+// retire completes a removal. The site remains, so that its ID can't be used again.
 func (m *topologyModel) retire(id cluster.NodeID) {
 	delete(m.nodes, id)
 	m.sites[id] = cluster.Site{Node: id, Phase: "removed"}
@@ -158,7 +165,7 @@ func (m *topologyModel) configure(members []cluster.Member) {
 			m.retire(id)
 		case phase == "joining" && member.Suffrage == "voter":
 			m.setPhase(id, "joined")
-		case phase == "" || phase == "removed":
+		case phase == "" || phase == "removed": // a member that no operator has added must leave
 			m.setPhase(id, "leaving")
 		}
 	}

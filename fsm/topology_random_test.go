@@ -17,7 +17,7 @@ import (
 func TestTopologyAgainstModel(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
-	for seed := range max(testscale.Of[uint64](6, 24), *orderSeeds) {
+	for seed := range max(testscale.Of[uint64](6, 24), *modelSeeds) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			c := &topologyComparison{clusterComparison: newClusterComparison(t, seed), seen: seen, booked: map[string]int{}}
 			c.want = newTopologyModel(c.model)
@@ -27,6 +27,8 @@ func TestTopologyAgainstModel(t *testing.T) {
 		})
 	}
 
+	// "a>b" is a transition of a node's phase, or of the level. An empty phase means that the node has no site, and
+	// level 0 that the cluster was never raised.
 	for _, what := range []string{
 		">joining", "joining>joined", "joining>leaving", "joining>", "joined>leaving", "joined>removed",
 		"leaving>removed", "leaving>joined", "leaving>joining", ">leaving", "removed>leaving",
@@ -49,9 +51,10 @@ func (c *topologyComparison) pick(choices ...string) string {
 	return choices[c.random.IntN(len(choices))]
 }
 
-// city returns a first city, or one that sorts before, among or after them.
+// city returns a default city, or a new one that sorts before, among or after the default ones.
 func (c *topologyComparison) city() string { return c.pick("CAL", "MTL", "NYC", "TOR", "VAN") }
 
+// step applies one random entry. The odds are arbitrary, as long as every transition is reached.
 func (c *topologyComparison) step() {
 	c.now = c.now.Add(time.Duration(c.random.IntN(3000)) * time.Millisecond)
 	before, next := c.first.Topology(), c.index+1
@@ -96,6 +99,8 @@ func (c *topologyComparison) expect(entry *cluster.Entry, accepted bool) Applied
 	return applied
 }
 
+// nextChange returns a Raise, PutNode, RemoveNode or PutCity, which are the kinds 1 to 4. It fills in the fields of all
+// four.
 func (c *topologyComparison) nextChange() cluster.Change {
 	change := cluster.Change{Kind: cluster.ChangeKind(1 + c.random.IntN(4)), By: "alice", Time: c.now}
 	if !c.want.begun() && c.random.IntN(2) == 0 {
@@ -105,10 +110,10 @@ func (c *topologyComparison) nextChange() cluster.Change {
 	change.Node = cluster.NodeID(c.pick("n1", "n2", "n3", "n4", "n5"))
 	change.Address = c.pick("a:1", "b:2")
 	change.City.City = dems.City([]byte(c.city()))
-	change.City.Name = c.pick("East", "West", "Québec", "a=b", "", "x,ZZZ=y", "two\nlines", "space ")
+	change.City.Name = c.pick("East", "West", "Québec", "a=b", "", "x,ZZZ=y", "two\nlines", "space ") // the last four are invalid
 
-	change.Level = []cluster.Level{0, 1, 3, 3, 2}[min(4, c.random.IntN(16))]
-	change.Cluster[0] = byte(c.random.IntN(16))
+	change.Level = []cluster.Level{0, 1, 3, 3, 2}[min(4, c.random.IntN(16))] // mostly 2; 0 and 1 are invalid
+	change.Cluster[0] = byte(c.random.IntN(16))                              // 0 is invalid
 	for _, member := range configuration("n1 n2 n3 n4 n5") {
 		if c.random.IntN(20) != 0 {
 			change.Sites = append(change.Sites, cluster.Site{Node: member.ID, Phase: cluster.Joined, Address: "c:3"})
@@ -212,7 +217,7 @@ func (c *topologyComparison) compare(before *cluster.Topology, index uint64) {
 	for _, log := range c.first.Logs() {
 		open := c.first.History().Open
 		records := max(log.Records, open.City(log.City).First+open.City(log.City).Records)
-		if int(records) != 2*c.booked[log.City.String()] {
+		if int(records) != 2*c.booked[log.City.String()] { // book sends two commands
 			c.t.Fatalf("at %d %s has %d records after %v bookings", c.index, log.City, records, c.booked)
 		}
 	}

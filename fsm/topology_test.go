@@ -12,14 +12,27 @@ import (
 	"dems/cluster"
 )
 
+// change applies an operator's change. It returns why it was rejected, or "".
 func (h *harness) change(change cluster.Change) (refused string) {
 	h.t.Helper()
 	change.By, change.Time = "alice", h.now
 	return h.apply(cluster.Entry{Kind: cluster.ChangeEntry, Change: change}).Refused
 }
 
-func raiseOf(members string) cluster.Change {
-	raise := cluster.Change{Kind: cluster.Raise, Level: cluster.Level2, Cluster: cluster.ID{1}, Time: testTime}
+// mustChange applies an operator's change, and fails the test if it is rejected.
+func (h *harness) mustChange(change cluster.Change) {
+	h.t.Helper()
+	if refused := h.change(change); refused != "" {
+		h.t.Fatalf("the change is rejected: %s", refused)
+	}
+}
+
+// raiseToLevel returns a raise for a cluster that has no members, as in most tests of the booking rules.
+func raiseToLevel(level cluster.Level) cluster.Change { return raiseWithMembers(level, "") }
+
+// raiseWithMembers returns a raise that lists members, such as "n1 n2 n3". A cluster's first raise must list them all.
+func raiseWithMembers(level cluster.Level, members string) cluster.Change {
+	raise := cluster.Change{Kind: cluster.Raise, Level: level, Cluster: cluster.ID{1}, Time: testTime}
 	for _, member := range configuration(members) {
 		raise.Sites = append(raise.Sites, cluster.Site{Node: member.ID, Phase: cluster.Joined, Address: member.Address})
 	}
@@ -34,7 +47,7 @@ func cityChange(city, name string) cluster.Change {
 func raisedHarness(t testing.TB) *harness {
 	h := newHarness(t)
 	h.configure("n1 n2 n3")
-	h.change(raiseOf("n1 n2 n3"))
+	h.change(raiseWithMembers(cluster.Level2, "n1 n2 n3"))
 	h.change(cityChange("CAL", "Calgary"))
 	h.want(dems.OK, add("CALM0001", "seminar", "CALM100519", 3))
 	h.want(dems.OK, book("TORC0001", "seminar", "CALM100519"))
@@ -43,9 +56,9 @@ func raisedHarness(t testing.TB) *harness {
 
 func TestCitiesUpToTheLimit(t *testing.T) {
 	h := raisedHarness(t)
-	longest := strings.Repeat("é", dems.MaxCityNameBytes/2)
+	longest := strings.Repeat("é", dems.MaxCityNameBytes/2) // é takes two bytes
 	for i := range dems.MaxCities - len(h.machine.Cities()) {
-		h.change(cityChange(fmt.Sprintf("X%c%c", 'A'+i/26, 'A'+i%26), "X"))
+		h.change(cityChange(fmt.Sprintf("X%c%c", 'A'+i/26, 'A'+i%26), "X")) // XAA, XAB and so on
 	}
 	for _, named := range h.machine.Cities() {
 		if refused := h.change(cityChange(named.City.String(), longest)); refused != "" {
@@ -64,7 +77,7 @@ func TestCitiesUpToTheLimit(t *testing.T) {
 func TestNodesUpToTheLimit(t *testing.T) {
 	h := raisedHarness(t)
 	longest := strings.Repeat("a", cluster.MaxNameBytes-2) + ":1"
-	for number := 4; number <= cluster.MaxNodes+1; number++ {
+	for number := 4; number <= cluster.MaxNodes+1; number++ { // n1 to n3 exist
 		id := cluster.NodeID(fmt.Sprint("n", number))
 		refused := h.change(cluster.Change{Kind: cluster.PutNode, Node: id, Address: longest})
 		if (refused != "") != (number > cluster.MaxNodes) {
@@ -79,7 +92,7 @@ func TestNodesUpToTheLimit(t *testing.T) {
 
 func TestRemovedNodesAreBounded(t *testing.T) {
 	h := raisedHarness(t)
-	h.machine.limits.registrations = 6
+	h.machine.limits.registrations = 6 // the three members, and the last three removed nodes
 	for number := range 10 {
 		id := fmt.Sprint("x", number)
 		h.change(cluster.Change{Kind: cluster.PutNode, Node: cluster.NodeID(id), Address: "x:1"})
@@ -96,7 +109,7 @@ func TestRemovedNodesAreBounded(t *testing.T) {
 
 func TestRegistryFollowsTheTopology(t *testing.T) {
 	h := raisedHarness(t)
-	register := func(id string) (refused string) { // with the cities of its flags
+	register := func(id string) (refused string) { // with the default cities only, although CAL was added
 		return h.apply(cluster.Entry{Kind: cluster.RegisterNodeEntry, Registration: node(id, 1)}).Refused
 	}
 	if refused := register("n2") + register("n3"); refused != "" {
@@ -109,21 +122,21 @@ func TestRegistryFollowsTheTopology(t *testing.T) {
 	if register("n3") == "" || register("n4") == "" {
 		t.Error("a node that is no member has registered")
 	}
-	if r := h.machine.Registry(); len(r.Nodes) != 1 || r.Nodes[0].Address != "moved:1" || len(r.Cities) != 4 {
+	if r := h.machine.Registry(); len(r.Nodes) != 1 || r.Nodes[0].Address != "moved:1" || len(r.Cities) != 4 { // three default cities and CAL
 		t.Errorf("%+v", r)
 	}
 }
 
 func TestHigherLevelIsNewer(t *testing.T) {
 	h := raisedHarness(t)
-	raise := cluster.Entry{Kind: cluster.ChangeEntry, Change: raiseOf("n1 n2 n3")}
+	raise := cluster.Entry{Kind: cluster.ChangeEntry, Change: raiseWithMembers(cluster.Level2, "n1 n2 n3")}
 	raise.Change.Level = cluster.MaxLevel + 1
 	if _, err := h.machine.Apply(h.index+1, cluster.AppendEntry(nil, &raise)); !errors.Is(err, cluster.ErrNewer) {
 		t.Errorf("a raise: %v", err)
 	}
 
 	data := snapshotBytes(t, h.machine.Snapshot())
-	data[len(snapshotMagic)] = snapshotVersion + byte(cluster.MaxLevel)
+	data[len(snapshotMagic)] = snapshotVersion + byte(cluster.MaxLevel) // the format of MaxLevel + 1
 	if _, err := Restore(bytes.NewReader(data), dems.DefaultCities()); !errors.Is(err, cluster.ErrNewer) {
 		t.Errorf("a snapshot: %v", err)
 	}
@@ -135,7 +148,7 @@ func TestDigestCoversLevel2(t *testing.T) {
 	for at := range whole {
 		data := slices.Clone(whole)
 		data[at] ^= 1
-		if !repair(data) || bytes.Equal(data, whole) {
+		if !fixChecksums(data) || bytes.Equal(data, whole) {
 			continue
 		}
 		if _, err := Restore(bytes.NewReader(data), dems.DefaultCities()); !errors.Is(err, ErrSnapshot) {
@@ -147,7 +160,8 @@ func TestDigestCoversLevel2(t *testing.T) {
 // FuzzChange looks for changes that break a state of level 2.
 func FuzzChange(f *testing.F) {
 	for _, change := range []cluster.Change{
-		raiseOf("n1"), cityChange("VAN", "Vancouver"), cityChange("van", "Vancouver"), cityChange("\x00\xff,", "="),
+		raiseWithMembers(cluster.Level2, "n1"), cityChange("VAN", "Vancouver"), cityChange("van", "Vancouver"), cityChange("\x00\xff,", "="),
+		// 127 characters of two bytes are just within MaxNameBytes.
 		{Kind: cluster.PutNode, Node: "n4", Address: strings.Repeat("é", 127)}, {Kind: cluster.RemoveNode, Node: "n2"},
 	} {
 		change.Time = testTime

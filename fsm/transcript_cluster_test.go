@@ -8,8 +8,8 @@ import (
 	"dems/cluster"
 )
 
-// stepOfCluster executes a step of a transcript if it is about the nodes themselves, and reports
-// whether it is.
+// stepOfCluster executes a step of a transcript if it is about the nodes themselves, and reports whether it is.
+// TestTranscripts describes the steps.
 func (s *transcript) stepOfCluster(words []string) bool {
 	entry := cluster.Entry{}
 	switch words[0] {
@@ -29,13 +29,13 @@ func (s *transcript) stepOfCluster(words []string) bool {
 		}
 		s.showIncidents(s.machine.Incidents(from))
 		return true
-	case "places":
+	case "places": // places COUNT: how many incidents the machine remembers
 		s.machine.limits.incidents, _ = strconv.Atoi(words[1])
 		return true
 	case "node":
 		id, incarnation := s.named(words[1])
 		entry = cluster.Entry{Kind: cluster.RegisterNodeEntry, Registration: node(string(id), incarnation)}
-	case "verdict":
+	case "verdict": // verdict BY NODE [right]
 		by, byIncarnation := s.named(words[1])
 		of, incarnation := s.named(words[2])
 		entry = cluster.Entry{Kind: cluster.VerdictEntry, Verdict: cluster.Verdict{Node: of, Incarnation: incarnation, By: by,
@@ -43,11 +43,11 @@ func (s *transcript) stepOfCluster(words []string) bool {
 		if len(words) > 3 {
 			entry.Verdict.Right, entry.Verdict.Answered = true, "booked"
 		}
-	case "replacement":
+	case "replacement": // replacement NODE [automatic]
 		of, incarnation := s.named(words[1])
 		entry = cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{Node: of, Incarnation: incarnation, By: "fe1",
 			Cause: "It is slow.", Automatic: len(words) > 2, Time: s.now}}
-	case "incident":
+	case "incident": // incident KIND NODE [BY]
 		of, incarnation := s.named(words[2])
 		by := "n1"
 		if len(words) > 3 {
@@ -70,8 +70,8 @@ func (s *transcript) stepOfCluster(words []string) bool {
 	return true
 }
 
-// named reads n2.3, a node and its incarnation. Without one it is that of the member, else of the
-// status, else 1.
+// named parses a node and its incarnation, as in "n2.3". The incarnation defaults to the node's current one, or to 1
+// for an unknown node.
 func (s *transcript) named(word string) (cluster.NodeID, uint64) {
 	id, text, found := strings.Cut(word, ".")
 	incarnation := uint64(1)

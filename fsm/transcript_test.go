@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -20,7 +21,7 @@ var update = flag.Bool("update", false, "write the outcome of the transcripts in
 //
 //	TORM0001 addEvent TORM100519 seminar 2          USER OPERATION PARAMETERS
 //	TORM0001 bookEvent for=MTLC0001 TORM100519 seminar
-//	query TORC0001 getBookingSchedule               the same as a query
+//	query TORC0001 getBookingSchedule               sends a read as a query, instead of through the log
 //	log TOR                                         the records that came to a city's log since it was last shown
 //	registry
 //	configuration n1 n2.3 n4?                       a configuration: IDs with incarnations other than 1; ? is a nonvoter
@@ -30,12 +31,12 @@ var update = flag.Bool("update", false, "write the outcome of the transcripts in
 //	replacement n2 automatic                        asks for n2 to be replaced; without the word, by hand
 //	incident suspicion n2                           n1 reports an incident
 //	incident suspicion n2 n3                        n3 does
-//	places 8                                        for incidents, instead of 1024
+//	places 8                                        makes the machine remember 8 incidents, instead of 1024
 //	statuses
 //	incidents 7                                     all from index 7 on
 //	snapshot                                        goes on with a machine restored from a snapshot
 //	wait 2h                                         lets time pass
-//	level 4                                         raises the cluster; stepOfTill has the steps from then on
+//	level 4                                         raises the cluster; shorthandStep has the steps from then on
 //	# comment
 //
 // The indented lines under a step are its outcome. go test ./fsm -run Transcripts -update rewrites
@@ -67,7 +68,7 @@ func firstDifference(got, want string) string {
 	gotLines, wantLines := strings.SplitAfter(got, "\n"), strings.SplitAfter(want, "\n")
 	for i := range gotLines {
 		if i >= len(wantLines) || gotLines[i] != wantLines[i] {
-			from := max(0, i-5)
+			from := max(0, i-5) // five lines of context
 			expected := ""
 			if i < len(wantLines) {
 				expected = wantLines[i]
@@ -80,14 +81,14 @@ func firstDifference(got, want string) string {
 
 // transcript is a transcript in progress.
 type transcript struct {
-	till
+	scenario
 	codes map[string]string      // by ticket
 	logs  map[dems.City][]string // records not yet shown
 	out   bytes.Buffer
 }
 
 func runTranscript(t *testing.T, text string) []byte {
-	s := &transcript{till: till{newHarness(t)}, codes: map[string]string{}, logs: map[dems.City][]string{}}
+	s := &transcript{scenario: scenario{newHarness(t)}, codes: map[string]string{}, logs: map[dems.City][]string{}}
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n")
 		if strings.HasPrefix(line, "  ") {
@@ -106,16 +107,16 @@ func (s *transcript) print(format string, arguments ...any) {
 }
 
 func (s *transcript) step(words []string) {
-	if s.stamped && words[0] != "level" {
-		s.stepOfTill(words)
+	if s.stamped && words[0] != "level" { // only the step "level" sets stamped
+		s.shorthandStep(words)
 		return
 	}
 
 	switch words[0] {
 	case "level":
-		raise := raiseOf("")
-		raise.Level, s.stamped = cluster.Level(words[1][0]-'0'), true
-		s.wantText(s.change(raise), "")
+		level, _ := strconv.Atoi(words[1]) // the raise rejects level 0
+		s.stamped = true
+		s.mustChange(raiseToLevel(cluster.Level(level)))
 	case "query":
 		s.ask(words[1:])
 	case "log":
@@ -252,6 +253,7 @@ func request(words []string) dems.Request {
 		r.NewEventID, r.NewEventType, r.OldEventID, r.OldEventType = parameter(0), parameter(1), parameter(2), parameter(3)
 	default:
 		r.EventID, r.EventType = parameter(0), parameter(1)
+		// The third parameter is the capacity of an addEvent, or the policy of a removal.
 		r.Capacity, r.Bookings = parameter(2), parameter(2)
 		if r.Op == "addEvent" {
 			r.Bookings = ""

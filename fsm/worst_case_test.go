@@ -16,15 +16,15 @@ import (
 	"dems/cluster"
 )
 
-// A node takes a step for a hang after stepLimit, and recordLimit more for each record that the machine has announced.
-// The limits of node/internal/bugs are at least these. Lawful work has to stay leastMargin times below them.
+// A node assumes that an entry hangs if it takes longer than stepLimit, plus recordLimit for each record that the machine
+// expects to visit. The limits in node/internal/bugs are at least these. Valid requests must be leastMargin times faster.
 const (
 	stepLimit   = 10 * time.Second
 	recordLimit = 200 * time.Microsecond
 	leastMargin = 30
 )
 
-// A scene is a state in which some steps take as long as they lawfully can.
+// A scene is a state in which some entries take as long as the product's limits allow.
 type scene struct {
 	name  string
 	level cluster.Level // 0 stands for the highest
@@ -34,11 +34,11 @@ type scene struct {
 
 // A worstStep is one entry: a command, a change, or else the time an hour later.
 type worstStep struct {
-	name    string
-	before  []dems.Command // these are not measured
-	command dems.Command
-	change  cluster.Change
-	guests  int // how many its facts and its result name at least, which shows that it has done the work
+	name      string
+	before    []dems.Command // these are not measured
+	command   dems.Command
+	change    cluster.Change
+	minListed int // its facts and result must list this many guests or events, which shows that it has done the work
 }
 
 // stage applies entries to a machine.
@@ -68,7 +68,7 @@ func (s *stage) batch(commands ...dems.Command) cluster.Entry {
 // ok applies commands that succeed.
 func (s *stage) ok(commands ...dems.Command) {
 	for some := range slices.Chunk(commands, cluster.MaxBatchCommands) {
-		s.guestsOf(s.prepare(s.batch(some...))())
+		s.countListed(s.prepare(s.batch(some...))())
 	}
 }
 
@@ -81,8 +81,8 @@ func (s *stage) each(count int, command func(i int) dems.Command) {
 	s.ok(commands...)
 }
 
-// guestsOf checks that an entry has succeeded, and returns how many guests and events it names.
-func (s *stage) guestsOf(applied Applied) (count int) {
+// countListed checks that an entry has succeeded, and returns how many guests and events it names.
+func (s *stage) countListed(applied Applied) (count int) {
 	if applied.Refused != "" {
 		s.b.Fatal(applied.Refused)
 	}
@@ -121,7 +121,7 @@ func (s *stage) measure(step worstStep) (took, limit time.Duration) {
 		entry, records, s.now = cluster.Entry{Kind: cluster.TimeEntry}, s.m.Records(), s.now.Add(time.Hour)
 	}
 	s.m.TraceReach(func(more int) { records += more })
-	s.m.Picture() // as a node takes them
+	s.m.Picture() // a node takes pictures too, which makes the next write copy what it changes
 	apply := s.prepare(entry)
 	runtime.GC()
 
@@ -129,8 +129,8 @@ func (s *stage) measure(step worstStep) (took, limit time.Duration) {
 	applied := apply()
 	took = processorTime() - before
 
-	if guests := s.guestsOf(applied); guests < step.guests {
-		s.b.Fatalf("it names %d guests, want %d", guests, step.guests)
+	if guests := s.countListed(applied); guests < step.minListed {
+		s.b.Fatalf("it names %d guests, want %d", guests, step.minListed)
 	}
 	return took, stepLimit + time.Duration(records)*recordLimit
 }
@@ -168,11 +168,13 @@ func BenchmarkWorstCase(b *testing.B) {
 }
 
 func (sc scene) stage(b *testing.B) stage {
-	s := stage{b: b, m: New(dems.DefaultCities()), w: *newWorkload(false), now: testTime}
+	s := stage{b: b, m: New(dems.DefaultCities()), w: *newWorkload(withoutKeys), now: testTime}
 	s.w.open(b, s.m, 0)
 	if sc.level != cluster.Level1 {
-		raise := raiseToCatalogue()
-		raise.Level = cmp.Or(sc.level, cluster.MaxLevel)
+		raise := raiseToLevel(cmp.Or(sc.level, cluster.MaxLevel))
+		if slices.ContainsFunc(sc.steps, func(step worstStep) bool { return step.command.Op.Describe().Effect == dems.Reads }) {
+			raise.Level = min(raise.Level, cluster.Level9) // higher levels don't execute reads in the log
+		}
 		s.w.change(b, s.m, raise)
 	}
 	sc.build(&s)

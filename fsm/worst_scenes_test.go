@@ -12,6 +12,8 @@ import (
 	"dems/cluster"
 )
 
+// worstScenes returns the states for BenchmarkWorstCase. Most of their seating plans have MaxPlaces (100,000) seats, in
+// various shapes. A step named "serves" gives seats to a waiting list.
 func worstScenes() []scene {
 	return []scene{
 		smallGaps(2, 1), smallGaps(3, 1), smallGaps(3, 2), smallGaps(dems.MaxSeats, 1), chequeredHall(),
@@ -20,31 +22,35 @@ func worstScenes() []scene {
 	}
 }
 
-// box writes the commands of the scenes.
-var box till
+// shorthand only builds commands, so it needs no harness.
+var shorthand scenario
 
 func guest(i int) string { return "guest-" + strconv.Itoa(i) }
 
-// chairs returns a plan whose rows have an aisle after every few places.
-func chairs(id dems.PlanID, rows, width, between int) dems.Command {
+// A grid has rows of width seats each, with an aisle after every aisleEvery seats. Rows count from 0, and seats from 1.
+type grid struct{ rows, width, aisleEvery int }
+
+// gridPlan returns the putPlan for a grid.
+func gridPlan(id dems.PlanID, g grid) dems.Command {
 	var parts []string
-	for first := 1; first <= width; first += between {
-		parts = append(parts, strings.TrimSuffix(fmt.Sprint(first, "-", first+between-1), fmt.Sprint("-", first)))
+	for first := 1; first <= g.width; first += g.aisleEvery {
+		parts = append(parts, strings.TrimSuffix(fmt.Sprint(first, "-", first+g.aisleEvery-1), fmt.Sprint("-", first)))
 	}
 
-	lines := make([]dems.PlanRow, rows)
+	lines := make([]dems.PlanRow, g.rows)
 	for i := range lines {
 		lines[i] = dems.PlanRow{Row: strconv.Itoa(i), Places: strings.Join(parts, "|")}
 	}
-	return box.plan(id, lines...)
+	return shorthand.plan(id, lines...)
 }
 
-// large returns an event that allows the largest parties.
-func large(name string, capacity uint32, d dems.Details) dems.Command {
+// eventForParties returns an event that allows the largest parties.
+func eventForParties(name string, capacity uint32, d dems.Details) dems.Command {
 	d.SeatsPerCustomer = dems.MaxSeats
-	return box.event(name, capacity, d)
+	return shorthand.event(name, capacity, d)
 }
 
+// apart allows the seats of command not to be adjacent.
 func apart(command dems.Command) dems.Command {
 	if command.Items == nil {
 		command.Apart = true
@@ -55,18 +61,18 @@ func apart(command dems.Command) dems.Command {
 	return command
 }
 
-// managing returns a manager's command at an event.
-func managing(op dems.Op, event string) dems.Command {
-	command := dems.Command{Op: op, By: user(tillManager), Event: box.item(event).Event}
+// managerCommand returns a manager's command at an event.
+func managerCommand(op dems.Op, event string) dems.Command {
+	command := dems.Command{Op: op, By: user(testManager), Event: shorthand.item(event).Event}
 	if op == dems.ListBookings || op == dems.ListWaitlist {
 		command.Limit = dems.MaxPage
 	}
 	return command
 }
 
-func moving(op dems.Op, event, target string) dems.Command {
-	command := managing(op, event)
-	command.To = box.item(target).Event
+func rebookingTo(op dems.Op, event, target string) dems.Command {
+	command := managerCommand(op, event)
+	command.To = shorthand.item(target).Event
 	return command
 }
 
@@ -85,30 +91,32 @@ func manyCategories(seats int) (categories dems.Categories) {
 	return categories
 }
 
-// smallGaps fills the largest hall with parties that none of its gaps holds.
+// smallGaps fills the largest hall with parties of party guests, although only gap seats are adjacent anywhere. They
+// come from a removed event without a plan ("lawn"), or from the waiting list of an event whose capacity grows ("few").
 func smallGaps(party, gap int) scene {
-	parties := dems.MaxPlaces/party - 1
+	parties := dems.MaxPlaces/party - 1 // one more party, guest -1, fills "few"
 	wanting := func(op dems.Op, i int, event string) dems.Command {
-		return apart(box.seats(op, guest(i), fmt.Sprint(event, "*", party)))
+		return apart(shorthand.seats(op, guest(i), fmt.Sprint(event, "*", party)))
 	}
 
 	return scene{
 		name: fmt.Sprintf("parties of %d in gaps of %d", party, gap),
 		build: func(s *stage) {
-			s.ok(chairs("TOR:chairs", 250, 400, gap), large("lawn", dems.MaxPlaces, dems.Details{}))
-			s.ok(large("hall", dems.MaxPlaces, dems.Details{Plan: "TOR:chairs"}))
-			s.ok(large("few", uint32(party), dems.Details{Plan: "TOR:chairs"}), wanting(dems.BookEvent, -1, "few"))
+			s.ok(gridPlan("TOR:chairs", grid{rows: 250, width: 400, aisleEvery: gap}), eventForParties("lawn", dems.MaxPlaces, dems.Details{}))
+			s.ok(eventForParties("hall", dems.MaxPlaces, dems.Details{Plan: "TOR:chairs"}))
+			s.ok(eventForParties("few", uint32(party), dems.Details{Plan: "TOR:chairs"}), wanting(dems.BookEvent, -1, "few"))
 			s.each(parties, func(i int) dems.Command { return wanting(dems.BookEvent, i, "lawn") })
 			s.each(parties, func(i int) dems.Command { return wanting(dems.JoinWaitlist, i, "few") })
 		},
 		steps: []worstStep{
-			{command: moving(dems.RemoveEvent, "lawn", "hall"), guests: parties},
-			{name: "serves", command: large("few", dems.MaxPlaces, dems.Details{}), guests: parties},
+			{command: rebookingTo(dems.RemoveEvent, "lawn", "hall"), minListed: parties},
+			{name: "serves", command: eventForParties("few", dems.MaxPlaces, dems.Details{}), minListed: parties},
 		},
 	}
 }
 
-// chequeredHall moves pairs into single chairs whose ranks alternate, so that each has a line of the plan.
+// chequeredHall rebooks pairs into a hall with an aisle after every seat. Better and worse ranks alternate, so each
+// seat needs a PlanRow of its own.
 func chequeredHall() scene {
 	const rows, width = 100, 200
 	var lines []dems.PlanRow
@@ -122,11 +130,11 @@ func chequeredHall() scene {
 	return scene{
 		name: "chequered hall",
 		build: func(s *stage) {
-			s.ok(box.plan("TOR:board", lines...), large("hall", rows*width, dems.Details{Plan: "TOR:board"}))
-			s.ok(large("lawn", rows*width, dems.Details{}))
-			s.each(pairs, func(i int) dems.Command { return box.seats(dems.BookEvent, guest(i), "lawn*2") })
+			s.ok(shorthand.plan("TOR:board", lines...), eventForParties("hall", rows*width, dems.Details{Plan: "TOR:board"}))
+			s.ok(eventForParties("lawn", rows*width, dems.Details{}))
+			s.each(pairs, func(i int) dems.Command { return shorthand.seats(dems.BookEvent, guest(i), "lawn*2") })
 		},
-		steps: []worstStep{{command: moving(dems.RemoveEvent, "lawn", "hall"), guests: pairs}},
+		steps: []worstStep{{command: rebookingTo(dems.RemoveEvent, "lawn", "hall"), minListed: pairs}},
 	}
 }
 
@@ -134,37 +142,37 @@ func chequeredHall() scene {
 func fullStadium() scene {
 	const guests = dems.MaxPlaces
 	atDoor := func(op dems.Op, ticket int) dems.Command {
-		return with(managing(op, "full"), func(c *dems.Command) { c.Ticket = uint64(ticket) })
+		return with(managerCommand(op, "full"), func(c *dems.Command) { c.Ticket = uint64(ticket) })
 	}
 	var rows []string
 	for row := range 2500 {
 		rows = append(rows, fmt.Sprintf("/%d/1-40", row))
 	}
-	exchange := with(box.ticket(dems.ReseatTicket, tillManager, 1), func(c *dems.Command) { c.Place, c.Exchange = "/2499/1", true })
-	unused := []dems.Command{atDoor(dems.UndoCheckIn, 1)}
+	exchange := with(shorthand.ticket(dems.ReseatTicket, testManager, 1), func(c *dems.Command) { c.Place, c.Exchange = "/2499/1", true })
+	unused := []dems.Command{atDoor(dems.UndoCheckIn, 1)} // makes ticket 1 unused again
 
 	return scene{
 		name: "full stadium",
 		build: func(s *stage) {
-			s.ok(chairs("TOR:stadium", 2500, 40, 40), chairs("TOR:other", 2500, 40, 1))
-			s.ok(large("full", guests, dems.Details{Plan: "TOR:stadium"}), large("next", guests, dems.Details{Plan: "TOR:other"}))
-			s.each(guests, func(i int) dems.Command { return box.order(guest(i)+"/o", 0, "full*1") })
+			s.ok(gridPlan("TOR:stadium", grid{rows: 2500, width: 40, aisleEvery: 40}), gridPlan("TOR:other", grid{rows: 2500, width: 40, aisleEvery: 1}))
+			s.ok(eventForParties("full", guests, dems.Details{Plan: "TOR:stadium"}), eventForParties("next", guests, dems.Details{Plan: "TOR:other"}))
+			s.each(guests, func(i int) dems.Command { return shorthand.bookOrder(guest(i)+"/o", "full*1") })
 			s.each(guests, func(i int) dems.Command { return atDoor(dems.CheckIn, i+1) })
 		},
 		steps: []worstStep{
-			{name: "with another plan and date", guests: guests,
-				command: box.event("full", 0, dems.Details{Plan: "TOR:other", Date: dems.Date{Year: 32, Month: 1, Day: 1}})},
-			{name: "blocks all", command: box.event("next", 0, dems.Details{Blocked: dems.NewPlaceList(rows...)})},
-			{command: moving(dems.RemoveEvent, "full", "next"), guests: guests},
-			{command: moving(dems.PreviewRemoval, "full", "next"), guests: guests},
-			{name: "all", command: with(managing(dems.CheckOut, "full"), func(c *dems.Command) { c.All = true }), guests: guests},
+			{name: "with another plan and date", minListed: guests,
+				command: shorthand.event("full", omitCapacity, dems.Details{Plan: "TOR:other", Date: dems.Date{Year: 32, Month: 1, Day: 1}})},
+			{name: "blocks all", command: shorthand.event("next", omitCapacity, dems.Details{Blocked: dems.NewPlaceList(rows...)})},
+			{command: rebookingTo(dems.RemoveEvent, "full", "next"), minListed: guests},
+			{command: rebookingTo(dems.PreviewRemoval, "full", "next"), minListed: guests},
+			{name: "all", command: with(managerCommand(dems.CheckOut, "full"), func(c *dems.Command) { c.All = true }), minListed: guests},
 			{command: atDoor(dems.UndoCheckIn, 1)},
 			{before: unused, command: atDoor(dems.CheckIn, 1)},
-			{before: unused, command: box.ticket(dems.ReplaceTicket, tillManager, 1)},
-			{command: exchange, guests: 2},
-			{command: box.ticket(dems.GetTicket, tillManager, guests)},
-			{command: managing(dems.GetEvent, "full")},
-			{command: managing(dems.ListBookings, "full"), guests: dems.MaxPage},
+			{before: unused, command: shorthand.ticket(dems.ReplaceTicket, testManager, 1)},
+			{command: exchange, minListed: 2},
+			{command: shorthand.ticket(dems.GetTicket, testManager, guests)},
+			{command: managerCommand(dems.GetEvent, "full")},
+			{command: managerCommand(dems.ListBookings, "full"), minListed: dems.MaxPage},
 		},
 	}
 }
@@ -175,84 +183,91 @@ func largestEvent() scene {
 	return scene{
 		name: "largest event",
 		build: func(s *stage) {
-			s.ok(large("full", guests, dems.Details{}), large("next", guests, dems.Details{}))
-			s.each(guests, func(i int) dems.Command { return box.order(guest(i)+"/o", 0, "full*1") })
+			s.ok(eventForParties("full", guests, dems.Details{}), eventForParties("next", guests, dems.Details{}))
+			s.each(guests, func(i int) dems.Command { return shorthand.bookOrder(guest(i)+"/o", "full*1") })
 		},
-		steps: []worstStep{{command: moving(dems.RemoveEvent, "full", "next"), guests: guests}},
+		steps: []worstStep{{command: rebookingTo(dems.RemoveEvent, "full", "next"), minListed: guests}},
 	}
 }
 
 // largestOrder has parties in halls that are one row of single chairs.
 func largestOrder() scene {
-	order := func(seconds uint32, seats int) dems.Command {
+	order := func(holdSeconds uint32, seats int) dems.Command {
 		var items string
 		for i := range dems.MaxOrderItems {
 			items += fmt.Sprintf(" e%d*%d", i, seats)
 		}
-		return apart(box.order("ann/o", seconds, items))
+		return apart(shorthand.putOrder("ann/o", holdSeconds, items))
 	}
 	most := dems.MaxSeats / dems.MaxOrderItems
-	party := func(op dems.Op, event string) dems.Command { return apart(box.seats(op, "ann", event+"*64")) }
+	// To split a party, package seating searches 32 seats to either side of a gap (reachedPlaces). This party just fits
+	// within that reach.
+	const partySize = 2 * 32
+	party := func(op dems.Op, event string) dems.Command {
+		return apart(shorthand.seats(op, "ann", fmt.Sprint(event, "*", partySize)))
+	}
 	booked := []dems.Command{party(dems.BookEvent, "e0")}
 
 	return scene{
 		name: "largest order",
 		build: func(s *stage) {
-			s.ok(chairs("TOR:row", 1, dems.MaxPlaces, 1))
+			s.ok(gridPlan("TOR:row", grid{rows: 1, width: dems.MaxPlaces, aisleEvery: 1}))
 			s.each(dems.MaxOrderItems, func(i int) dems.Command {
-				return large(fmt.Sprint("e", i), dems.MaxPlaces, dems.Details{Plan: "TOR:row"})
+				return eventForParties(fmt.Sprint("e", i), dems.MaxPlaces, dems.Details{Plan: "TOR:row"})
 			})
 		},
 		steps: []worstStep{
-			{name: "new", command: order(0, most)},
+			{name: "new", command: order(bookNow, most)},
 			{name: "held grows", before: []dems.Command{order(60, 2)}, command: order(60, most)},
-			{name: "booked grows", before: []dems.Command{order(0, 2)}, command: order(0, most)},
-			{before: []dems.Command{order(0, most)}, command: box.about(dems.GetOrder, "ann/o")},
+			{name: "booked grows", before: []dems.Command{order(bookNow, 2)}, command: order(bookNow, most)},
+			{before: []dems.Command{order(bookNow, most)}, command: shorthand.orderCommand(dems.GetOrder, "ann/o")},
 			{command: party(dems.BookEvent, "e0")},
 			{command: party(dems.HoldSeat, "e0")},
-			{before: []dems.Command{box.seats(dems.BookEvent, "ann", "e0")}, command: box.swap("ann", "e0", "e1")},
-			{before: booked, command: box.seats(dems.GetBooking, "ann", "e0"), guests: 64},
+			{before: []dems.Command{shorthand.seats(dems.BookEvent, "ann", "e0")}, command: shorthand.swap("ann", "e0", "e1")},
+			{before: booked, command: shorthand.seats(dems.GetBooking, "ann", "e0"), minListed: partySize},
 		},
 	}
 }
 
-// barredList has the longest waiting list, with every kind of party. The monthly limit bars all on it, so a free seat is
-// offered to one after the other.
+// barredList has the longest waiting list. Everybody on it is at the monthly limit, so a free seat is tried for one
+// after the other.
 func barredList() scene {
+	// There is a party for each category and size, both together and apart. Single guests fill the list, except for one
+	// entry that Dan takes in a step.
 	const kinds, singles = 2 * dems.MaxCategories * dems.MaxSeats, dems.MaxWaiting - 1 - 2*dems.MaxCategories*dems.MaxSeats
 	waiting := func(i int) dems.Command {
 		seats := "sold*1/c0"
 		if i < kinds {
 			seats = fmt.Sprintf("sold*%d/c%d", 1+i/2%dems.MaxSeats, i/2/dems.MaxSeats)
 		}
-		return with(box.seats(dems.JoinWaitlist, "MTLC:"+guest(i), seats), func(c *dems.Command) { c.Apart = i%2 == 0 })
+		return with(shorthand.seats(dems.JoinWaitlist, "MTLC:"+guest(i), seats), func(c *dems.Command) { c.Apart = i%2 == 0 })
 	}
 
 	return scene{
 		name: "barred list",
 		build: func(s *stage) {
-			s.ok(large("sold", dems.MaxSeats, dems.Details{Categories: manyCategories(dems.MaxSeats)}))
-			s.ok(large("other", dems.MaxSeats, dems.Details{Categories: "c1=100"}), box.order("ann/o", 0, "sold*2/c0"))
-			s.ok(box.seats(dems.BookEvent, "bob", "sold*97/c1"), box.seats(dems.HoldSeat, "cat", "sold*1/c0"))
+			s.ok(eventForParties("sold", dems.MaxSeats, dems.Details{Categories: manyCategories(dems.MaxSeats)}))
+			s.ok(eventForParties("other", dems.MaxSeats, dems.Details{Categories: "c1=100"}), shorthand.bookOrder("ann/o", "sold*2/c0"))
+			s.ok(shorthand.seats(dems.BookEvent, "bob", "sold*97/c1"), shorthand.seats(dems.HoldSeat, "cat", "sold*1/c0")) // 2 + 97 + 1 seats sell it out
 			s.each(kinds+singles, waiting)
-			s.w.change(s.b, s.m, limitChange(new(0)))
+			s.w.change(s.b, s.m, monthlyLimitChange(new(0)))
 		},
 		steps: []worstStep{
-			{command: box.seats(dems.CancelEvent, "bob", "sold"), guests: singles},
-			{command: box.swap("bob", "sold", "other/c1"), guests: singles},
-			{command: box.seats(dems.ReleaseHold, "cat", "sold"), guests: singles},
-			{command: box.order("ann/o", 0, "sold*1/c0"), guests: singles},
-			{command: box.about(dems.CancelOrder, "ann/o"), guests: singles},
-			{command: box.ticket(dems.CancelTicket, tillManager, 1), guests: singles},
-			{name: "serves", command: large("sold", 2*dems.MaxSeats, dems.Details{}), guests: singles},
-			{name: "dismisses", command: box.event("sold", 0, dems.Details{Categories: "c1=100"}), guests: singles, before: []dems.Command{
-				box.event("sold", 0, dems.Details{Opens: testTime.Add(time.Minute)}), // so the list is not served
-				box.about(dems.CancelOrder, "ann/o"), box.seats(dems.ReleaseHold, "cat", "sold"),
+			{command: shorthand.seats(dems.CancelEvent, "bob", "sold"), minListed: singles},
+			{command: shorthand.swap("bob", "sold", "other/c1"), minListed: singles},
+			{command: shorthand.seats(dems.ReleaseHold, "cat", "sold"), minListed: singles},
+			{command: shorthand.bookOrder("ann/o", "sold*1/c0"), minListed: singles},
+			{command: shorthand.orderCommand(dems.CancelOrder, "ann/o"), minListed: singles},
+			{command: shorthand.ticket(dems.CancelTicket, testManager, 1), minListed: singles},
+			{name: "serves", command: eventForParties("sold", 2*dems.MaxSeats, dems.Details{}), minListed: singles},
+			{name: "dismisses", command: shorthand.event("sold", omitCapacity, dems.Details{Categories: "c1=100"}), minListed: singles, before: []dems.Command{
+				shorthand.event("sold", omitCapacity, dems.Details{Opens: testTime.Add(time.Minute)}), // so the list is not served
+				shorthand.orderCommand(dems.CancelOrder, "ann/o"), shorthand.seats(dems.ReleaseHold, "cat", "sold"),
 			}},
-			{name: "a hold expires", guests: singles},
-			{command: box.seats(dems.JoinWaitlist, "dan", "sold*1/c0")},
-			{command: box.seats(dems.LeaveWaitlist, "MTLC:"+guest(0), "sold")},
-			{command: managing(dems.ListWaitlist, "sold"), guests: dems.MaxPage},
+			{name: "a hold expires", minListed: singles},
+			{command: shorthand.seats(dems.JoinWaitlist, "dan", "sold*1/c0")},
+			{command: shorthand.seats(dems.LeaveWaitlist, "MTLC:"+guest(0), "sold")},
+			{command: managerCommand(dems.ListWaitlist, "sold"), minListed: dems.MaxPage},
 		},
 	}
 }
@@ -260,23 +275,24 @@ func barredList() scene {
 // longList has parties that wait for all seats that an event can have.
 func longList() scene {
 	const parties = dems.MaxCapacity/dems.MaxSeats - 1
-	opening := large("sold", dems.MaxCapacity, dems.Details{Opens: testTime.Add(time.Minute)})
+	opening := eventForParties("sold", dems.MaxCapacity, dems.Details{Opens: testTime.Add(time.Minute)})
 	return scene{
 		name: "long list",
 		build: func(s *stage) {
-			s.ok(large("sold", dems.MaxSeats, dems.Details{}), box.seats(dems.BookEvent, "ann", "sold*100"))
-			s.each(parties, func(i int) dems.Command { return box.seats(dems.JoinWaitlist, guest(i), "sold*100") })
+			s.ok(eventForParties("sold", dems.MaxSeats, dems.Details{}), shorthand.seats(dems.BookEvent, "ann", "sold*100"))
+			s.each(parties, func(i int) dems.Command { return shorthand.seats(dems.JoinWaitlist, guest(i), "sold*100") })
 		},
 		steps: []worstStep{
-			{name: "serves", command: large("sold", dems.MaxCapacity, dems.Details{}), guests: parties},
-			{name: "sales open", before: []dems.Command{opening}, guests: parties},
+			{name: "serves", command: eventForParties("sold", dems.MaxCapacity, dems.Details{}), minListed: parties},
+			{name: "sales open", before: []dems.Command{opening}, minListed: parties},
 		},
 	}
 }
 
 // manyHolds has held orders with as many items and places as they can have.
 func manyHolds() scene {
-	const orders = 5000
+	const orders = 5000   // held for two hours, so they outlast the step that lets an hour pass
+	const expiring = 4096 // limits.timedWork, the most that one entry releases
 	var items string
 	for i := range dems.MaxOrderItems {
 		items += fmt.Sprintf(" e%d*%d", i, dems.MaxSeats/dems.MaxOrderItems)
@@ -285,24 +301,26 @@ func manyHolds() scene {
 	return scene{
 		name: "many holds",
 		build: func(s *stage) {
-			s.ok(chairs("TOR:stadium", 1000, 100, 100))
+			s.ok(gridPlan("TOR:stadium", grid{rows: 1000, width: 100, aisleEvery: 100}))
 			s.each(dems.MaxOrderItems, func(i int) dems.Command {
-				return large(fmt.Sprint("e", i), dems.MaxPlaces, dems.Details{Plan: "TOR:stadium"})
+				return eventForParties(fmt.Sprint("e", i), dems.MaxPlaces, dems.Details{Plan: "TOR:stadium"})
 			})
-			s.each(orders, func(i int) dems.Command { return box.order(guest(i)+"/o", 7200, items) })
-			s.each(4096, func(i int) dems.Command {
-				return box.order(guest(i)+"/short", 60, fmt.Sprintf("e%d*95", i%dems.MaxOrderItems))
+			s.each(orders, func(i int) dems.Command { return shorthand.holdOrder(guest(i)+"/o", 2*time.Hour, items) })
+			// With the 5 seats of the long order, each of these guests has MaxSeats (100) at one event.
+			s.each(expiring, func(i int) dems.Command {
+				return shorthand.holdOrder(guest(i)+"/short", time.Minute, fmt.Sprintf("e%d*95", i%dems.MaxOrderItems))
 			})
 		},
 		steps: []worstStep{
-			{name: "they expire", guests: 4096},
-			{command: box.removal("e0", dems.CancelBookings), guests: orders * dems.MaxOrderItems},
+			{name: "they expire", minListed: expiring},
+			{command: shorthand.removal("e0", dems.CancelBookings), minListed: orders * dems.MaxOrderItems},
 		},
 	}
 }
 
 // companions has guests who sit beside a companion of another category, and a target where none of them can.
 func companions() scene {
+	// A seam is a seat beside one of another category. Package seating tries up to 1024 of them (maxSeams).
 	const pairs, seams = 10_000, 1024
 	pair := func(row int, other string, rank uint32) []dems.PlanRow {
 		name := strconv.Itoa(row)
@@ -323,20 +341,21 @@ func companions() scene {
 	return scene{
 		name: "companions",
 		build: func(s *stage) {
-			s.ok(box.plan("TOR:before", before...), box.plan("TOR:after", after...))
-			s.ok(large("off", 2*pairs, dems.Details{Plan: "TOR:before"}), large("next", 2*pairs, dems.Details{Plan: "TOR:after"}))
-			s.each(pairs, func(i int) dems.Command { return box.order(guest(i)+"/o", 0, "off*1/a off*1/b") })
+			s.ok(shorthand.plan("TOR:before", before...), shorthand.plan("TOR:after", after...))
+			s.ok(eventForParties("off", 2*pairs, dems.Details{Plan: "TOR:before"}), eventForParties("next", 2*pairs, dems.Details{Plan: "TOR:after"}))
+			s.each(pairs, func(i int) dems.Command { return shorthand.bookOrder(guest(i)+"/o", "off*1/a off*1/b") })
 		},
-		steps: []worstStep{{command: moving(dems.RemoveEvent, "off", "next"), guests: 2 * pairs}},
+		steps: []worstStep{{command: rebookingTo(dems.RemoveEvent, "off", "next"), minListed: 2 * pairs}},
 	}
 }
 
 const seriesEvents = 1000
 
-// evening returns an event of a series, which is on the day with that number.
+// evening returns an event of a series, which is on the day with that number. For simplicity, it uses 28 days of each
+// month, or 336 of each year.
 func evening(day int, capacity uint32, d dems.Details) dems.Command {
 	d.Title, d.Date = "Hamlet", dems.Date{Year: uint8(31 + day/336), Month: uint8(1 + day/28%12), Day: uint8(1 + day%28)}
-	return large(fmt.Sprint("day", day), capacity, d)
+	return eventForParties(fmt.Sprint("day", day), capacity, d)
 }
 
 // longSeries has guests with a cart, and many later evenings in a stadium that have room for one of them.
@@ -345,15 +364,15 @@ func longSeries() scene {
 	return scene{
 		name: "long series",
 		build: func(s *stage) {
-			s.ok(chairs("TOR:stadium", 1000, 100, 100), evening(0, guests, dems.Details{}), large("other", guests, dems.Details{}))
+			s.ok(gridPlan("TOR:stadium", grid{rows: 1000, width: 100, aisleEvery: 100}), evening(0, guests, dems.Details{}), eventForParties("other", guests, dems.Details{}))
 			s.each(seriesEvents, func(i int) dems.Command {
 				blocked := []string{"/0/2-100"}
 				return evening(1+i, 2, dems.Details{Plan: "TOR:stadium", Blocked: dems.NewPlaceList(blocked...), Categories: "x=1"})
 			})
-			s.each(guests, func(i int) dems.Command { return box.seats(dems.BookEvent, guest(i), "day0") })
-			s.each(guests, func(i int) dems.Command { return box.seats(dems.HoldSeat, guest(i), "other") })
+			s.each(guests, func(i int) dems.Command { return shorthand.seats(dems.BookEvent, guest(i), "day0") })
+			s.each(guests, func(i int) dems.Command { return shorthand.seats(dems.HoldSeat, guest(i), "other") })
 		},
-		steps: []worstStep{{command: box.removal("day0", dems.Rebook), guests: guests}},
+		steps: []worstStep{{command: shorthand.removal("day0", dems.Rebook), minListed: guests}},
 	}
 }
 
@@ -364,18 +383,20 @@ func manyShapes() scene {
 		name: "many shapes",
 		build: func(s *stage) {
 			s.ok(evening(0, dems.MaxCapacity, dems.Details{Categories: manyCategories(dems.MaxCapacity / dems.MaxCategories)}))
-			s.ok(chairs("TOR:box", 1, 2, 2), large("other", guests, dems.Details{}))
+			s.ok(gridPlan("TOR:box", grid{rows: 1, width: 2, aisleEvery: 2}), eventForParties("other", guests, dems.Details{}))
 			s.each(seriesEvents, func(i int) dems.Command { return evening(1+i, 10, dems.Details{Plan: "TOR:box", Blocked: "/0/1"}) })
 			s.each(guests, func(i int) dems.Command {
+				// i selects the mix: 1 to 3 seats of some category, 1 to 3 of the last category, and usually one of a
+				// third.
 				items := fmt.Sprintf("day0*%d/c%d day0*%d/c%d", 1+i/others%3, i%others, 1+i/others/3%3, others)
 				if third := i / others / 9 % others; third != i%others {
 					items += fmt.Sprint(" day0*1/c", third)
 				}
-				return box.order(guest(i)+"/o", 0, items)
+				return shorthand.bookOrder(guest(i)+"/o", items)
 			})
-			s.each(guests, func(i int) dems.Command { return box.seats(dems.HoldSeat, guest(i), "other") })
+			s.each(guests, func(i int) dems.Command { return shorthand.seats(dems.HoldSeat, guest(i), "other") })
 		},
-		steps: []worstStep{{command: box.removal("day0", dems.Rebook), guests: guests}},
+		steps: []worstStep{{command: shorthand.removal("day0", dems.Rebook), minListed: guests}},
 	}
 }
 
@@ -384,13 +405,15 @@ func longSchedule() scene {
 	return scene{
 		name: "long schedule",
 		build: func(s *stage) {
-			s.ok(chairs("TOR:chairs", 10, 10, 1))
+			s.ok(gridPlan("TOR:chairs", grid{rows: 10, width: 10, aisleEvery: 1}))
 			s.each(seriesEvents, func(i int) dems.Command { return evening(i, dems.MaxSeats, dems.Details{Plan: "TOR:chairs"}) })
-			s.each(seriesEvents, func(i int) dems.Command { return apart(box.seats(dems.BookEvent, "ann", fmt.Sprint("day", i, "*100"))) })
+			s.each(seriesEvents, func(i int) dems.Command {
+				return apart(shorthand.seats(dems.BookEvent, "ann", fmt.Sprint("day", i, "*100")))
+			})
 		},
 		steps: []worstStep{{
-			command: dems.Command{Op: dems.GetBookingSchedule, By: user(tillShop), Customer: box.user("ann")},
-			guests:  seriesEvents * dems.MaxSeats,
+			command:   dems.Command{Op: dems.GetBookingSchedule, By: user(testShop), Customer: shorthand.user("ann")},
+			minListed: seriesEvents * dems.MaxSeats,
 		}},
 	}
 }
@@ -405,9 +428,9 @@ func addCentury(s *stage) {
 
 // manyEvents has the largest plans beside many events.
 func manyEvents() scene {
-	drawn := chairs("TOR:large", 500, 200, 200)
+	drawn := gridPlan("TOR:large", grid{rows: 500, width: 200, aisleEvery: 200})
 	drawn.Plan.Drawing = &dems.Drawing{Positions: make([]dems.Point, dems.MaxPlaces)}
-	listing := dems.Command{Op: dems.ListEventAvailability, By: user(tillManager), Event: dems.EventKey{Type: dems.Seminar}}
+	listing := dems.Command{Op: dems.ListEventAvailability, By: user(testManager), Event: dems.EventKey{Type: dems.Seminar}}
 
 	return scene{
 		name: "many events",
@@ -416,17 +439,16 @@ func manyEvents() scene {
 			s.ok(drawn)
 		},
 		steps: []worstStep{
-			{name: "of short rows", command: chairs("TOR:large", 25_000, 4, 4)},
-			{name: "that keeps its drawing", command: chairs("TOR:large", 500, 200, 1)},
-			{command: with(box.plan("TOR:large"), func(c *dems.Command) { c.Op = dems.RemovePlan })},
+			{name: "of short rows", command: gridPlan("TOR:large", grid{rows: 25_000, width: 4, aisleEvery: 4})},
+			{name: "that keeps its drawing", command: gridPlan("TOR:large", grid{rows: 500, width: 200, aisleEvery: 1})},
+			{command: with(shorthand.plan("TOR:large"), func(c *dems.Command) { c.Op = dems.RemovePlan })},
 			{command: addType("play", "Play")},
-			{command: listing, guests: 30_000},
+			{command: listing, minListed: 30_000}, // the seminars, rounded down
 		},
 	}
 }
 
 func raiseFromLevel1() scene {
-	raise := raiseToCatalogue()
-	raise.Level = cluster.MaxLevel
+	raise := raiseToLevel(cluster.MaxLevel)
 	return scene{name: "level 1", level: cluster.Level1, build: addCentury, steps: []worstStep{{name: "raise", change: raise}}}
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"runtime"
 	"slices"
 
 	"dems/cluster"
@@ -19,6 +20,7 @@ import (
 	"dems/node/internal/membership"
 	"dems/node/internal/offline"
 	"dems/node/internal/ordering"
+	"dems/node/internal/readcheck"
 	"dems/node/internal/reads"
 	"dems/node/internal/refusals"
 	"dems/node/internal/resources"
@@ -52,6 +54,7 @@ func (n *Node) assemble() error {
 		orderCalls: orderer, readCalls: reader, archiveCalls: n.archive, backupCalls: backups, changeCalls: n.changer,
 		transferCall: n.followers, statusCall: reporter, healthCall: n.watch, witnessCall: n.applier.Agreement,
 		complaintCalls: &complaints{raft: n.raft, recent: n.applier.Recent, report: n.manager.Report},
+		auditCall:      n.applier,
 		offsetsCall:    n.changer.Zones.Database,
 		injectCall:     &faultInjector{self: n.config.ID, faults: n.applier.Faults, logger: n.config.Logger},
 	}
@@ -60,11 +63,12 @@ func (n *Node) assemble() error {
 		Version: n.config.Version, Log: n.folder.Log, Past: n.applier.Past, State: n.state,
 		Refusals: n.applier.Agreement.Notes, MayAnswer: reader.MayAnswer,
 	})
+	n.assembleReadChecks(reader)
 
 	*self = managed{
 		Peer: n.calls, Witness: n.calls, backup: n.folder.Marker.Backup, state: n.state, phase: n.phase, raft: n.raft,
 		step: n.changer.Step, handOver: n.followers.HandOver, checkBackup: n.contact.CheckBackup,
-		beforeEmptying: n.guard.BeforeEmptying,
+		beforeEmptying: n.guard.BeforeEmptying, Auditor: n.calls,
 	}
 	return nil
 }
@@ -265,4 +269,22 @@ func (n *Node) assembleGate(orderer *ordering.Orderer, saver cluster.StateSaver,
 		Deletion: n.folder.Deletion,
 	}
 	n.gate.RememberFrontEnds(config.DataDir, config.Logger)
+}
+
+// assembleReadChecks creates the components that check nodes whose reads were wrong, and adds them to the gate.
+func (n *Node) assembleReadChecks(reader *reads.Server) {
+	n.gate.Sampler = &readcheck.Sampler{
+		Self: n.state.Node(), Program: cluster.Program{Version: n.config.Version, Go: runtime.Version()},
+		Reads: n.gate, Applied: n.state.Applied,
+	}
+	voter := func(id cluster.NodeID) readcheck.Voter {
+		if id == n.config.ID {
+			return n.gate.Sampler
+		}
+		return n.peers.Server(id)
+	}
+	n.gate.Checker = &readcheck.Checker{
+		Self: n.config.ID, Logger: n.config.Logger, State: n.state, Voter: voter, MayAnswer: reader.MayAnswer,
+		Manager: n.manager,
+	}
 }

@@ -1,61 +1,23 @@
 package node_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"dems/cluster"
 	"dems/node"
+	"dems/quorum"
 	"dems/test/testcluster"
 )
 
 // never is an interval longer than any test.
 const never = time.Hour
-
-// votesOf reads the votes of the nodes in ids until all have voted on one index, and the last votes of two of them have
-// different states. It returns that index.
-func votesOf(t *testing.T, c *testcluster.Cluster, ids ...cluster.NodeID) uint64 {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	var mu sync.Mutex
-	var group sync.WaitGroup
-	votes := make(map[uint64]map[cluster.NodeID]cluster.Digest)
-	found := uint64(0)
-	for _, id := range ids {
-		group.Go(func() {
-			_ = c.Replica(id).Votes(ctx, session, func(got []cluster.Vote) error {
-				mu.Lock()
-				defer mu.Unlock()
-				for _, vote := range got {
-					if votes[vote.Index] == nil {
-						votes[vote.Index] = make(map[cluster.NodeID]cluster.Digest)
-					}
-					votes[vote.Index][vote.Node] = vote.State
-					states := make(map[cluster.Digest]bool)
-					for _, state := range votes[vote.Index] {
-						states[state] = true
-					}
-					if len(votes[vote.Index]) == len(ids) && len(states) > 1 {
-						found = vote.Index
-						cancel()
-					}
-				}
-				return nil
-			})
-		})
-	}
-	group.Wait()
-	return found
-}
 
 // TestAuditFindsDamageWithoutClients corrupts a node's memory and then proposes nothing, so only the audit can find it.
 func TestAuditFindsDamageWithoutClients(t *testing.T) {
@@ -67,8 +29,44 @@ func TestAuditFindsDamageWithoutClients(t *testing.T) {
 		c.WaitEqual()
 		damaged := others(c, c.WaitLeader())[0]
 		c.Node(damaged).Damage()
-		if index := votesOf(t, c, c.IDs()...); index == 0 {
-			t.Error("no node votes for another state")
+		waitIncarnation(t, c, damaged, 2)
+	})
+}
+
+// A conviction normally lapses if the node votes correctly again before it is removed. That must not happen while its
+// audits fail. The test blocks the removal, so that there is time for it.
+func TestConvictionOfADamagedNodeDoesNotLapse(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		removal := make(chan struct{})
+		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
+			config.AuditInterval = time.Second
+			config.Failpoint = func(step string) {
+				if step == "remove" {
+					<-removal
+				}
+			}
+		}})
+		t.Cleanup(func() { close(removal) })
+		c.OpenSession(session)
+		leader := c.WaitLeader()
+		damaged := others(c, leader)[0]
+		c.Node(damaged).Damage()
+
+		// The damage is in Montreal, so the node's votes on these batches are right.
+		number := 0
+		statusAfterWrites := func() cluster.MemberStatus {
+			for range 8 { // seconds: enough for a conviction, or for one to lapse
+				number++
+				c.Propose(batch(number, addEvent("TOR", 100)))
+				time.Sleep(time.Second)
+			}
+			roster := quorum.Roster{MemberStatuses: c.Status(leader).MemberStatuses}
+			status, _ := roster.Of(damaged)
+			return status
+		}
+		if first, later := statusAfterWrites(), statusAfterWrites(); first.Condition != cluster.Convicted || later != first {
+			t.Errorf("its status is %+v, and then %+v; want the same conviction", first, later)
 		}
 	})
 }
@@ -83,7 +81,7 @@ func TestDamagedLeaderIsReplaced(t *testing.T) {
 		c.Propose(batch(1, addEvent("MTL", 100)))
 		damaged := c.WaitLeader()
 		c.Node(damaged).Damage()
-		waitBack(t, c, damaged, 2)
+		waitIncarnation(t, c, damaged, 2)
 		c.WaitEqual()
 	})
 }
@@ -97,7 +95,8 @@ func TestConfirm(t *testing.T) {
 		c.OpenSession(session)
 		reply := c.Propose(batch(1, addEvent("MTL", 100)))
 		c.WaitEqual()
-		const long, short = 20 * time.Second, 300 * time.Millisecond // for when the voters can decide, and when not
+		// Confirm fails only if a majority contradicts the state. ConfirmOwn also fails if no majority confirms it.
+		const long, short = 20 * time.Second, 300 * time.Millisecond // timeouts: the short one is expected to expire
 		asking := c.Node("n1")
 		index, wrong := reply.Vote.Index, cluster.Digest{1, 2, 3}
 		right, err := asking.StateAt(t.Context(), index)
@@ -163,20 +162,21 @@ func TestWrongNodeTakesNoSnapshot(t *testing.T) {
 		c.OpenSession(session)
 		c.Propose(batch(1, addEvent("MTL", 100)))
 		c.WaitEqual()
-		wrong := others(c, c.WaitLeader())
-		accused := c.Node(wrong[0])
-		inject(t, c, wrong[0], cluster.Fault{Kind: cluster.WrongState})
+		followers := others(c, c.WaitLeader())
+		wrong, right := followers[0], followers[1]
+		accused := c.Node(wrong)
+		inject(t, c, wrong, cluster.Fault{Kind: cluster.WrongState})
 		err := accused.Raft().Snapshot().Error()
 		if err == nil || !strings.Contains(err.Error(), "but 2 of 3 voters had") {
 			t.Errorf("the wrong node: %v", err)
 		}
-		if err := c.Node(wrong[1]).Raft().Snapshot().Error(); err != nil {
+		if err := c.Node(right).Raft().Snapshot().Error(); err != nil {
 			t.Errorf("a right node: %v", err)
 		}
-		if list, err := os.ReadDir(filepath.Join(c.Dir(wrong[0]), "snapshots")); err != nil || len(list) != 0 {
+		if list, err := os.ReadDir(filepath.Join(c.Dir(wrong), "snapshots")); err != nil || len(list) != 0 {
 			t.Errorf("%d snapshots are left, %v", len(list), err)
 		}
-		if got := c.Status(wrong[0]); !got.Ready {
+		if got := c.Status(wrong); !got.Ready {
 			t.Errorf("it is not ready any more: %+v", got)
 		}
 	})

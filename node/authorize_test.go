@@ -39,21 +39,21 @@ func newTokens(t *testing.T) *tokens {
 }
 
 // verifier returns a verifier for one node.
-func (k *tokens) verifier() *access.Verifier {
-	verifier, err := access.NewVerifier(access.VerifierConfig{Dir: k.dir})
+func (issuer *tokens) verifier() *access.Verifier {
+	verifier, err := access.NewVerifier(access.VerifierConfig{Dir: issuer.dir})
 	if err != nil {
-		k.t.Fatal(err)
+		issuer.t.Fatal(err)
 	}
 	return verifier
 }
 
 // as returns a context with a token for who.
-func (k *tokens) as(who access.Identity) context.Context {
-	token, err := k.signer.Sign(who, time.Hour)
+func (issuer *tokens) as(who access.Identity) context.Context {
+	token, err := issuer.signer.Sign(who, time.Hour)
 	if err != nil {
-		k.t.Fatal(err)
+		issuer.t.Fatal(err)
 	}
-	return access.WithBearer(k.t.Context(), token)
+	return access.WithBearer(issuer.t.Context(), token)
 }
 
 func operator(name string) access.Identity { return access.Identity{Role: access.Operator, Name: name} }
@@ -62,12 +62,13 @@ func operator(name string) access.Identity { return access.Identity{Role: access
 func TestNodesCheckTokens(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		k := newTokens(t)
+		issuer := newTokens(t)
 		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
-			config.EnableFaults, config.Verifier = true, k.verifier()
+			config.EnableFaults, config.Verifier = true, issuer.verifier()
 		}})
 		c.OpenSession(session)
 		revoke := func(ctx context.Context, subject string) error {
+			// Before is rounded up to the next millisecond, so that it covers the tokens that were issued just now.
 			entry := cluster.Entry{Kind: cluster.RevocationEntry, Revocation: cluster.Revocation{
 				Subject: subject, Before: time.Now().UTC().Add(time.Millisecond).Truncate(time.Millisecond), By: "operator/mallory",
 			}}
@@ -90,26 +91,28 @@ func TestNodesCheckTokens(t *testing.T) {
 		customer, _ := dems.ParseUserID("MTLC0001")
 		for name, call := range calls {
 			for who, ctx := range map[string]context.Context{
-				"nobody": t.Context(), "a forger": access.WithBearer(t.Context(), "x.y.z"), "a customer": k.as(access.UserIdentity(customer)),
-				"an auditor": k.as(access.Identity{Role: access.Auditor, Name: "backup"}),
+				"nobody": t.Context(), "a forger": access.WithBearer(t.Context(), "x.y.z"), "a customer": issuer.as(access.UserIdentity(customer)),
+				"an auditor": issuer.as(access.Identity{Role: access.Auditor, Name: "backup"}),
 			} {
 				want := cluster.Unauthenticated
-				if strings.HasPrefix(who, "a") && who != "a forger" {
+				if who == "a customer" || who == "an auditor" { // the token is valid, but its role is not sufficient
 					want = cluster.BadRequest
 				}
-				if err := call(ctx); (err == nil) != ((name == "Backup" || name == "Entries") && who == "an auditor") || err != nil && kind(t, err) != want {
+				isAllowed := (name == "Backup" || name == "Entries") && who == "an auditor"
+				if err := call(ctx); (err == nil) != isAllowed || err != nil && kind(t, err) != want {
 					t.Errorf("%s by %s: %v", name, who, err)
 				}
 			}
-			if err := call(k.as(operator("alice"))); err != nil && !strings.Contains(err.Error(), "n9 has never been a member") {
+			// Replace gets past the check of the token, and then fails because there is no node n9.
+			if err := call(issuer.as(operator("alice"))); err != nil && !strings.Contains(err.Error(), "n9 has never been a member") {
 				t.Errorf("%s by an operator: %v", name, err)
 			}
 		}
-		bob := k.as(operator("bob"))
+		bob := issuer.as(operator("bob"))
 		if err := calls["Inject"](bob); err != nil {
 			t.Error(err)
 		}
-		if err := revoke(k.as(operator("alice")), "operator/bob"); err != nil {
+		if err := revoke(issuer.as(operator("alice")), "operator/bob"); err != nil {
 			t.Fatal(err)
 		}
 		c.Eventually("bob's token is refused", func(context.Context) error {
@@ -125,11 +128,13 @@ func TestNodesCheckTokens(t *testing.T) {
 func TestIncidentsNameTheOperator(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		k := newTokens(t)
-		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.Verifier = k.verifier() }})
+		issuer := newTokens(t)
+		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.Verifier = issuer.verifier() }})
 		leader := c.WaitLeader()
 		victim := others(c, leader)[0]
-		c.Eventually("the replacement begins", func(context.Context) error { return c.Replica(c.WaitLeader()).Replace(k.as(operator("alice")), victim) })
+		c.Eventually("the replacement begins", func(context.Context) error {
+			return c.Replica(c.WaitLeader()).Replace(issuer.as(operator("alice")), victim)
+		})
 		c.Eventually("it is recorded", func(context.Context) error {
 			for _, incident := range incidents(c, victim, leader) {
 				if incident.By == "alice via fe1" {
@@ -138,7 +143,7 @@ func TestIncidentsNameTheOperator(t *testing.T) {
 			}
 			return errors.New("alice is not named")
 		})
-		waitBack(t, c, victim, 2)
+		waitIncarnation(t, c, victim, 2)
 	})
 }
 
@@ -169,7 +174,7 @@ func TestRevokedFrontEndIsDisconnected(t *testing.T) {
 func TestStatusNamesShortResource(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		short := make(chan string, 1)
+		short := make(chan string, 1) // holds the current value, which the test and the node share
 		c := testcluster.Start(t, testcluster.Config{Nodes: 1, Change: func(config *node.Config) {
 			config.ShortOf = func() string {
 				now := <-short
@@ -197,13 +202,13 @@ func TestTokensWhileClocksAreInDoubt(t *testing.T) {
 	for name, skew := range map[string]time.Duration{"slow": -8 * time.Minute, "fast": 30 * 24 * time.Hour} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				k := newTokens(t)
-				expired := k.as(operator("bob"))
-				time.Sleep(2 * time.Hour)
+				issuer := newTokens(t)
+				expired := issuer.as(operator("bob"))
+				time.Sleep(2 * time.Hour) // tokens are valid for one hour
 
 				var skewOfN2 atomic.Int64
 				c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
-					config.EnableFaults, config.Verifier = true, k.verifier()
+					config.EnableFaults, config.Verifier = true, issuer.verifier()
 					if config.ID == "n2" {
 						config.Now = func() time.Time { return time.Now().Add(time.Duration(skewOfN2.Load())) }
 					}
@@ -211,14 +216,16 @@ func TestTokensWhileClocksAreInDoubt(t *testing.T) {
 				c.OpenSession(session)
 				c.StopNode("n3")
 				skewOfN2.Store(int64(skew))
-				time.Sleep(5 * time.Second)
+				time.Sleep(5 * time.Second) // the nodes compare their clocks meanwhile
 
-				asked := []cluster.NodeID{"n1"}
+				// A node in doubt also accepts a token that is valid by the later clock. That helps n2 only if it is
+				// slow: by a fast clock, even the new token has expired.
+				checked := []cluster.NodeID{"n1"}
 				if skew < 0 {
-					asked = append(asked, "n2")
+					checked = append(checked, "n2")
 				}
-				for _, id := range asked {
-					if err := c.Replica(id).Inject(k.as(operator("alice")), cluster.Fault{}); err != nil {
+				for _, id := range checked {
+					if err := c.Replica(id).Inject(issuer.as(operator("alice")), cluster.Fault{}); err != nil {
 						t.Errorf("%s refuses a new token: %v", id, err)
 					}
 					if err := c.Replica(id).Inject(expired, cluster.Fault{}); err == nil || !strings.Contains(err.Error(), "expired") {

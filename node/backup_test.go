@@ -20,8 +20,8 @@ import (
 	"dems/test/testcluster"
 )
 
-// save returns the ID and the content of a backup of the node id, at minIndex or later.
-func save(t *testing.T, from *testcluster.Cluster, id cluster.NodeID, minIndex uint64) (cluster.BackupID, []byte) {
+// takeBackup returns the ID and the content of a backup of the node id, at minIndex or later.
+func takeBackup(t *testing.T, from *testcluster.Cluster, id cluster.NodeID, minIndex uint64) (cluster.BackupID, []byte) {
 	t.Helper()
 	var saved cluster.BackupID
 	var data bytes.Buffer
@@ -52,7 +52,7 @@ func TestAllNodesGiveTheSameBackup(t *testing.T) {
 		var first cluster.BackupID
 		c.Eventually("backups of one index", func(context.Context) error { // nodes may still be registering
 			for _, id := range c.IDs() {
-				saved, data := save(t, c, id, 0)
+				saved, data := takeBackup(t, c, id, 0)
 				if taken[id] = data; id == "n1" {
 					first = saved
 				} else if saved.Index != first.Index {
@@ -62,6 +62,7 @@ func TestAllNodesGiveTheSameBackup(t *testing.T) {
 			return nil
 		})
 		for _, id := range c.IDs() {
+			// A backup of level 1 contains the city logs themselves, rather than the parts of a history.
 			head, _, err := backup.Verify(bytes.NewReader(taken[id]))
 			if err != nil || head.ID != first || head.Logs[0].Records == 0 || head.Parts {
 				t.Fatalf("%s: %+v, not %v: %v", id, head, first, err)
@@ -87,7 +88,7 @@ func TestBackupUnderLoad(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.Start(t, testcluster.Config{})
-		c.Network.SetAll(faultnet.Link{Delay: 5 * time.Millisecond}) // the clock advances under load
+		c.Network.SetAll(faultnet.Link{Delay: 5 * time.Millisecond}) // without a delay, constant load would stop virtual time
 		c.OpenSession(session)
 		c.Propose(batch(1, addEvent("MTL", 100_000)))
 		var acknowledged, number uint64 = 0, 1
@@ -110,7 +111,7 @@ func TestBackupUnderLoad(t *testing.T) {
 			least := acknowledged
 			mu.Unlock()
 			id := c.IDs()[round%3]
-			saved, data := save(t, c, id, least)
+			saved, data := takeBackup(t, c, id, least)
 			if head, _, err := backup.Verify(bytes.NewReader(data)); err != nil || head.ID != saved || saved.Index < least {
 				t.Errorf("%s: %v, at least %d, %v", id, saved, least, err)
 			}
@@ -132,13 +133,15 @@ func TestRefusedBackups(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.AuditInterval = time.Hour }})
 		c.OpenSession(session)
-		refused := func(id cluster.NodeID, minIndex uint64, want string) {
+		expectRefused := func(id cluster.NodeID, minIndex uint64, want string) {
 			t.Helper()
 			parts := 0
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 			defer cancel()
 			err := c.Node(id).Backup(ctx, minIndex, func(part cluster.BackupPart) error {
-				parts += min(1, len(part.Data))
+				if len(part.Data) > 0 {
+					parts++
+				}
 				return nil
 			})
 			if err == nil || kind(t, err) != cluster.NotReady || !strings.Contains(err.Error(), want) || parts > 0 {
@@ -150,14 +153,15 @@ func TestRefusedBackups(t *testing.T) {
 		if err := c.Node("n1").Backup(ctx, 1<<40, func(cluster.BackupPart) error { return nil }); kind(t, err) != cluster.NotReady {
 			t.Errorf("of an index that is not there yet: %v", err)
 		}
-		enough := errors.New("enough")
-		if err := c.Node("n1").Backup(t.Context(), 0, func(cluster.BackupPart) error { return enough }); !errors.Is(err, enough) {
+		errReaderLeft := errors.New("enough")
+		if err := c.Node("n1").Backup(t.Context(), 0, func(cluster.BackupPart) error { return errReaderLeft }); !errors.Is(err, errReaderLeft) {
 			t.Errorf("for a reader that leaves: %v", err)
 		}
 		c.Node("n2").Damage()
-		refused("n2", 0, "its records give")
+		expectRefused("n2", 0, "its records give") // the records no longer match the state's digest
 
-		inside, leave := make(chan struct{}), make(chan struct{})
+		// A node sends at most two backups at a time (archive.MaxBackups), so a third one has to be rejected.
+		started, finish := make(chan struct{}), make(chan struct{})
 		var busy sync.WaitGroup
 		for range 2 {
 			busy.Go(func() {
@@ -165,8 +169,8 @@ func TestRefusedBackups(t *testing.T) {
 				err := c.Node("n3").Backup(t.Context(), 0, func(cluster.BackupPart) error {
 					if first {
 						first = false
-						inside <- struct{}{}
-						<-leave
+						started <- struct{}{}
+						<-finish
 					}
 					return nil
 				})
@@ -175,12 +179,12 @@ func TestRefusedBackups(t *testing.T) {
 				}
 			})
 		}
-		<-inside
-		<-inside
-		refused("n3", 0, "too many")
-		close(leave)
+		<-started
+		<-started
+		expectRefused("n3", 0, "too many")
+		close(finish)
 		busy.Wait()
-		save(t, c, "n3", 0)
+		takeBackup(t, c, "n3", 0) // there is room again
 	})
 }
 
@@ -192,7 +196,7 @@ func TestStoppingNodeEndsBackups(t *testing.T) {
 		c.OpenSession(session)
 		n := c.Node("n2")
 		err := n.Backup(t.Context(), 0, func(part cluster.BackupPart) error {
-			if len(part.Data) == 0 {
+			if len(part.Data) == 0 { // the first part, which has only the backup's ID
 				c.StopNode("n2")
 			}
 			return nil
@@ -203,8 +207,8 @@ func TestStoppingNodeEndsBackups(t *testing.T) {
 	})
 }
 
-// file writes a backup into a file.
-func file(t *testing.T, data []byte) *os.File {
+// backupFile writes a backup into a file, and opens it for reading.
+func backupFile(t *testing.T, data []byte) *os.File {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "backup")
 	if err := os.WriteFile(path, data, 0o600); err != nil {
@@ -222,6 +226,7 @@ func file(t *testing.T, data []byte) *os.File {
 func TestNoBackupBeforeTheFirstEntry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
+		// With this timeout, no election begins during the test.
 		c := testcluster.New(t, testcluster.Config{Change: func(config *node.Config) { config.HeartbeatTimeout = time.Hour }})
 		for _, id := range c.IDs() {
 			c.StartNode(id)

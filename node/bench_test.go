@@ -15,8 +15,8 @@ import (
 	"dems/test/testcluster"
 )
 
-// production starts a cluster over UDP on the loopback with the default timeouts.
-func production(b *testing.B) *testcluster.Cluster {
+// startProductionCluster starts a cluster over UDP on the loopback with the default timeouts.
+func startProductionCluster(b *testing.B) *testcluster.Cluster {
 	b.Helper()
 	c := testcluster.Start(b, testcluster.Config{UDP: true, Change: func(config *node.Config) {
 		standard := node.DefaultConfig()
@@ -35,7 +35,8 @@ type votes struct {
 	ready  map[uint64]chan struct{}
 }
 
-func (v *votes) at(number uint64) chan struct{} {
+// majorityOn returns the channel that is closed once two nodes have voted on the batch with that number.
+func (v *votes) majorityOn(number uint64) chan struct{} {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.ready[number] == nil {
@@ -46,7 +47,7 @@ func (v *votes) at(number uint64) chan struct{} {
 
 func (v *votes) count(votes []cluster.Vote) error {
 	for _, vote := range votes {
-		ready := v.at(vote.Batch)
+		ready := v.majorityOn(vote.Batch)
 		v.mu.Lock()
 		if v.counts[vote.Batch]++; v.counts[vote.Batch] == 2 {
 			close(ready)
@@ -70,19 +71,19 @@ func watchVotes(b *testing.B, c *testcluster.Cluster) *votes {
 // BenchmarkIdleBooking measures one booking at a time in an idle cluster: until the leader replies,
 // and until two nodes have voted.
 func BenchmarkIdleBooking(b *testing.B) {
-	c := production(b)
+	c := startProductionCluster(b)
 	leader := c.Replica(c.WaitLeader())
 	v := watchVotes(b, c)
 	var replied, voted []time.Duration
 	for number := 2; b.Loop(); number++ {
 		start := time.Now()
-		if _, err := leader.Propose(b.Context(), batch(number, book("MTL", number%10000))); err != nil {
+		if _, err := leader.Propose(b.Context(), batch(number, book("MTL", number%customerNumbers))); err != nil {
 			b.Fatal(err)
 		}
 		replied = append(replied, time.Since(start))
-		<-v.at(uint64(number))
+		<-v.majorityOn(uint64(number))
 		voted = append(voted, time.Since(start))
-		time.Sleep(5 * time.Millisecond) // idle: nothing of the last one is left
+		time.Sleep(5 * time.Millisecond) // lets the cluster become idle again
 	}
 	for name, list := range map[string][]time.Duration{"reply": replied, "votes": voted} {
 		slices.Sort(list)
@@ -91,16 +92,16 @@ func BenchmarkIdleBooking(b *testing.B) {
 	}
 }
 
-// BenchmarkBatches measures how many commands a second are done, with eight proposals in flight. A
+// BenchmarkBatches measures how many commands a second are done, with MaxStoredBatches proposals in flight. A
 // command is done when two nodes have voted.
 func BenchmarkBatches(b *testing.B) {
 	for _, size := range []int{1, 100, 512} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
-			c := production(b)
+			c := startProductionCluster(b)
 			leader := c.Replica(c.WaitLeader())
 			v := watchVotes(b, c)
 			var next atomic.Int64
-			next.Store(1)
+			next.Store(1) // batch 1 has added the event
 			var group sync.WaitGroup
 			b.ResetTimer()
 			for range cluster.MaxStoredBatches {
@@ -114,7 +115,7 @@ func BenchmarkBatches(b *testing.B) {
 							b.Error(err)
 							return
 						}
-						<-v.at(uint64(number))
+						<-v.majorityOn(uint64(number))
 					}
 				})
 			}
@@ -126,7 +127,7 @@ func BenchmarkBatches(b *testing.B) {
 
 // BenchmarkIdleProcessor measures how much of one core three idle nodes use.
 func BenchmarkIdleProcessor(b *testing.B) {
-	production(b)
+	startProductionCluster(b)
 	used := func() time.Duration {
 		var usage syscall.Rusage
 		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
@@ -134,7 +135,7 @@ func BenchmarkIdleProcessor(b *testing.B) {
 		}
 		return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 	}
-	time.Sleep(time.Second)
+	time.Sleep(time.Second) // leaves the start out of the measurement
 	before, start := used(), time.Now()
 	time.Sleep(5 * time.Second)
 	b.ReportMetric(100*float64(used()-before)/float64(time.Since(start)), "%core")

@@ -26,6 +26,7 @@ type calls struct {
 	transferCall
 	statusCall
 	healthCall
+	auditCall
 	complaintCalls
 	injectCall
 	witnessCall
@@ -64,6 +65,7 @@ type (
 		Status(ctx context.Context) (cluster.NodeStatus, error)
 	}
 	healthCall     interface{ cluster.HealthReporter } // the node's problems
+	auditCall      interface{ replica.Auditor }        // whether its state has passed the last audit
 	witnessCall    interface{ replica.Witness }        // which commands have failed on the node
 	offsetsCall    interface{ replica.Atlas }          // the UTC offsets in the node's time zone database
 	complaintCalls interface {

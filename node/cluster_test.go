@@ -63,6 +63,7 @@ func TestEveryNodeVotesTheSame(t *testing.T) {
 				}
 			})
 		}
+		// The event has two seats, so the third booking fails.
 		reply := c.Propose(batch(1, addEvent("MTL", 2), book("MTL", 1), book("MTL", 2), book("MTL", 3)))
 		results, err := cluster.DecodeResults(reply.Results)
 		if err != nil || len(results) != 4 || results[2].Outcome != dems.Booked || results[3].Code != dems.EventFull {
@@ -88,6 +89,7 @@ func TestEveryNodeVotesTheSame(t *testing.T) {
 			}
 			again, stop := context.WithCancel(t.Context())
 			err = c.Replica(id).Votes(again, session, func(got []cluster.Vote) error {
+				// A new stream begins with the earlier votes: on the session's registration, and on the batch.
 				if last := got[len(got)-1]; len(got) < 2 || last.Batch != 1 || last.State != reply.Vote.State {
 					t.Errorf("%s replays %+v", id, got)
 				}
@@ -99,7 +101,7 @@ func TestEveryNodeVotesTheSame(t *testing.T) {
 			}
 			stop()
 		}
-		if _, err := c.Replica("n1").Results(t.Context(), session, 2); kind(t, err) != cluster.NotReady {
+		if _, err := c.Replica("n1").Results(t.Context(), session, 2); kind(t, err) != cluster.NotReady { // batch 2 was never proposed
 			t.Error(err)
 		}
 		c.WaitEqual()
@@ -138,7 +140,7 @@ func TestLeaderKilledWithProposalsInFlight(t *testing.T) {
 		c.WaitEqual()
 		for _, id := range c.IDs() {
 			result := read(t, c, id, 0, availability())
-			if len(result.Events) != 1 || result.Events[0].Booked != uint32(number-1) {
+			if len(result.Events) != 1 || result.Events[0].Booked != uint32(number-1) { // one for each batch but the first
 				t.Fatalf("%s: %+v, want %d bookings", id, result.Events, number-1)
 			}
 		}
@@ -201,6 +203,7 @@ func TestReadsWaitForAnIndexAndAreRecorded(t *testing.T) {
 		if _, err := c.Node(follower).Query(ctx, cluster.QueryBatch{MinIndex: status.Applied + 1000}); kind(t, err) != cluster.NotReady {
 			t.Error(err)
 		}
+		// These are invalid: too many queries, one without a kind, and a write.
 		for _, queries := range [][]cluster.Query{make([]cluster.Query, cluster.MaxQueries+1), {{}}, {{Kind: cluster.OperationQuery, Command: book("MTL", 1)}}} {
 			if _, err := c.Node(follower).Query(t.Context(), cluster.QueryBatch{Queries: queries}); kind(t, err) != cluster.BadRequest {
 				t.Error(err)
@@ -210,15 +213,16 @@ func TestReadsWaitForAnIndexAndAreRecorded(t *testing.T) {
 	})
 }
 
-// changed returns the batch with the given number, which sets the event's capacity to that number.
-func changed(number int) []byte { return batch(number, addEvent("MTL", uint32(number))) }
+// capacityBatch returns the batch with the given number, which sets the event's capacity to that number.
+func capacityBatch(number int) []byte { return batch(number, addEvent("MTL", uint32(number))) }
 
-// TestListsAgreeDuringChanges asks all nodes for a list while the events keep changing.
+// TestListsAgreeDuringChanges asks all nodes for a list while the events keep changing. Lists come from pictures, which
+// all nodes take after the same entries, so the replies are usually identical.
 func TestListsAgreeDuringChanges(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.Start(t, testcluster.Config{})
-		c.Network.SetAll(faultnet.Link{Delay: 5 * time.Millisecond}) // the clock advances under load
+		c.Network.SetAll(faultnet.Link{Delay: 5 * time.Millisecond}) // without a delay, constant load would stop virtual time
 		c.OpenSession(session)
 		query, number, agreed := availability(), 1, 0
 		query.Kind = cluster.ListQuery
@@ -235,9 +239,9 @@ func TestListsAgreeDuringChanges(t *testing.T) {
 					replies <- reply
 				}()
 			}
-			for len(replies) < cap(replies) {
+			for len(replies) < cap(replies) { // until all nodes have replied
 				number++
-				last = c.Propose(changed(number))
+				last = c.Propose(capacityBatch(number))
 			}
 			first, same := <-replies, 1
 			for range cap(replies) - 1 {
@@ -245,7 +249,7 @@ func TestListsAgreeDuringChanges(t *testing.T) {
 					same++
 				}
 			}
-			if same == cap(replies) { // else a period began between their answers
+			if same == cap(replies) { // otherwise a new picture was taken between their replies
 				agreed++
 			}
 			if first.Applied < batch.MinIndex {
@@ -284,26 +288,29 @@ func TestRefusedProposals(t *testing.T) {
 			}
 			return nil
 		})
-		// Alone, the leader cannot commit: one proposal hangs, the next is refused, and the first
-		// has an unknown outcome.
+
+		// The nodes' registrations count towards the limit, and so does the barrier before a leader's first batch.
+		waitSettled(c)
+		c.OpenSession(session)
+		c.Propose(batch(1, addEvent("MTL", 10)))
+		leader = c.WaitLeader()
+		synctest.Wait()
+
+		// Alone, the leader cannot commit, so a proposal hangs until it steps down. That takes virtual time, and none
+		// passes before the second proposal.
 		isolate(c, leader)
 		hanging := make(chan error, 1)
 		go func() {
-			_, err := c.Node(leader).Propose(t.Context(), batch(1, book("MTL", 1)))
+			_, err := c.Node(leader).Propose(t.Context(), batch(2, book("MTL", 1)))
 			hanging <- err
 		}()
-		c.Eventually("the limit is reached", func(ctx context.Context) error {
-			_, err := c.Node(leader).Propose(ctx, batch(2, book("MTL", 1)))
-			switch kind(t, err) {
-			case cluster.NotApplied:
-				return nil
-			case cluster.NotLeader: // too late: it has stepped down; the first must be over then
-				return nil
-			}
-			return err
-		})
-		if err := <-hanging; kind(t, err) != cluster.UnknownOutcome && kind(t, err) != cluster.NotApplied && kind(t, err) != cluster.NotLeader {
-			t.Error(err)
+		synctest.Wait()
+		_, err := c.Node(leader).Propose(t.Context(), batch(3, book("MTL", 2)))
+		if kind(t, err) != cluster.NotApplied || !errors.Is(err, cluster.ErrBusy) {
+			t.Errorf("the proposal beyond the limit: got %v, want NotApplied because the node is busy", err)
+		}
+		if err := <-hanging; kind(t, err) != cluster.UnknownOutcome {
+			t.Errorf("the hanging proposal: got %v, want UnknownOutcome", err)
 		}
 		c.Network.Heal()
 		c.WaitEqual()
@@ -365,6 +372,8 @@ func TestTransfer(t *testing.T) {
 		c := testcluster.Start(t, testcluster.Config{})
 		leader := c.WaitLeader()
 		next := others(c, leader)[0]
+		// A follower cannot transfer, n9 doesn't exist, and a transfer to the leader itself does nothing. NotLeader is
+		// always acceptable, because there may have been an election.
 		if err := c.Replica(next).Transfer(t.Context(), leader); kind(t, err) != cluster.NotLeader {
 			t.Error(err)
 		}
@@ -378,13 +387,13 @@ func TestTransfer(t *testing.T) {
 			if leader = c.WaitLeader(); leader == next {
 				return nil
 			}
-			return errors.Join(c.Replica(leader).Transfer(ctx, next), errors.New("look again"))
+			return errors.Join(c.Replica(leader).Transfer(ctx, next), errors.New("the next attempt checks who leads"))
 		})
 		c.Eventually("leadership is handed to any node", func(ctx context.Context) error {
 			if c.WaitLeader() != next {
 				return nil
 			}
-			return errors.Join(c.Replica(next).Transfer(ctx, ""), errors.New("look again"))
+			return errors.Join(c.Replica(next).Transfer(ctx, ""), errors.New("the next attempt checks who leads"))
 		})
 	})
 }
@@ -429,7 +438,7 @@ func TestNodeWithOtherCitiesIsRefused(t *testing.T) {
 		isCorrected := false
 		c := testcluster.New(t, testcluster.Config{Change: func(config *node.Config) {
 			if config.ID == "n3" && isCorrected {
-				config.DataDir = t.TempDir()
+				config.DataDir = t.TempDir() // its first directory has recorded the wrong cities
 			} else if config.ID == "n3" {
 				config.Cities = dems.Cities{{City: dems.City{'M', 'T', 'L'}, Name: "Montréal"}}
 			}
@@ -446,7 +455,7 @@ func TestNodeWithOtherCitiesIsRefused(t *testing.T) {
 		_ = c.DropNode("n3")
 		isCorrected = true
 		c.StartNode("n3")
-		c.OpenSession(session)
+		c.OpenSession(session) // succeeds only once all initial nodes have registered
 	})
 }
 
@@ -471,8 +480,9 @@ func TestRegistry(t *testing.T) {
 			}
 			return nil
 		})
+		const nodeMetrics = 20 // the names that metrics.go registers
 		families, err := metrics.Gather()
-		if err != nil || len(families) != 20 {
+		if err != nil || len(families) != nodeMetrics {
 			t.Fatalf("%d metrics, %v", len(families), err)
 		}
 		c.StopNode("n1")
@@ -501,7 +511,7 @@ func TestNodeThatNeverRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, testcluster.Config{Nodes: 1})
 		registry := prometheus.NewRegistry()
-		for range 2 { // nothing is left of the first
+		for range 2 { // the second round shows that Close has released the directory and the metrics
 			config := c.NodeConfig("n1")
 			config.Metrics = registry
 			config.Endpoint = c.Endpoint(transport.RoleNode, "n1")
@@ -521,14 +531,16 @@ func TestNodeThatNeverRuns(t *testing.T) {
 			if _, err := node.Open(t.Context(), config); !errors.Is(err, storage.ErrInUse) {
 				t.Errorf("opened twice: %v", err)
 			}
-			if err := errors.Join(n.Close(), n.Close(), config.Endpoint.Close()); err != nil {
+			if err := errors.Join(n.Close(), n.Close(), config.Endpoint.Close()); err != nil { // closing twice is allowed
 				t.Fatal(err)
 			}
 		}
 		config := c.NodeConfig("n1")
 		config.Metrics, config.Endpoint = registry, c.Endpoint(transport.RoleNode, "n1")
 		defer config.Endpoint.Close()
-		taken := prometheus.NewGauge(prometheus.GaugeOpts{ // a registry remembers the help of a name
+		// Open fails if one of its metrics is already registered. The help text has to be the node's own, because a
+		// registry remembers it even after Unregister.
+		taken := prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "dems_node_term", Help: "The current Raft term, a number that increases with each leader election.",
 		})
 		if err := registry.Register(taken); err != nil {

@@ -75,7 +75,7 @@ type Config struct {
 	// MaxQueries limits the query calls that may wait until the node has applied the index that they need. Additional
 	// ones fail with cluster.NotReady. Default 1,024.
 	MaxQueries int
-	// AuditInterval is how often the node recomputes the digest of its state in the background, to detect corrupted
+	// AuditInterval is how often the node checks its state and its indexes in the background, to detect bugs and corrupted
 	// memory. Default 5 s. For a large state the interval is longer, so that audits use at most half a percent of one
 	// processor.
 	AuditInterval time.Duration
@@ -89,7 +89,7 @@ type Hooks struct {
 	ShortOf func() string
 	// Now is the node's clock, which may be wrong. Nil: time.Now.
 	Now func() time.Time
-	// LoadZone is the node's time zone database, which may be wrong. Nil: time.LoadLocation.
+	// LoadZone is the node's time zone database, which may be wrong. Nil: that of the machine.
 	LoadZone func(name string) (*time.Location, error)
 	// Failpoint is called at each step of a replacement with the step's name. It may block, and may be nil.
 	Failpoint func(step string)

@@ -22,8 +22,9 @@ func TestValidate(t *testing.T) {
 	if config := good(); config.Validate() != nil || len(config.flags().Founders()) != 2 || fmt.Sprint(config.flags().Others()) != "[n2]" {
 		t.Fatal(config.Validate())
 	}
+	// Each key is a part of the error that its change must cause.
 	for want, change := range map[string]func(*Config){
-		"an ID and":                     func(c *Config) { c.Peers["N1"] = "a:1" },
+		"an ID and":                     func(c *Config) { c.Peers["N1"] = "a:1" }, // IDs must be lowercase
 		"do not include":                func(c *Config) { c.ID = "n9" },
 		"HOST:PORT":                     func(c *Config) { c.Peers["n2"] = "" },
 		"data directory":                func(c *Config) { c.DataDir = "" },
@@ -33,7 +34,7 @@ func TestValidate(t *testing.T) {
 		"lease":                         func(c *Config) { c.LeaderLease = time.Hour },
 		"timeout and interval":          func(c *Config) { c.AuditInterval = 0 },
 		"every limit must be positive":  func(c *Config) { c.MaxProposals = 0 },
-		"every limit must be positive ": func(c *Config) { c.SnapshotThreshold = 0 },
+		"every limit must be positive ": func(c *Config) { c.SnapshotThreshold = 0 }, // the space keeps the key unique
 	} {
 		config := good()
 		change(&config)

@@ -21,6 +21,7 @@ func TestDiskFullOfRaftLog(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, testcluster.Config{})
+		// Any node may become the leader, so all start with a small disk.
 		for _, id := range c.IDs() {
 			if err := os.Mkdir(c.Dir(id), 0o700); err != nil {
 				t.Fatal(err)
@@ -60,12 +61,12 @@ func TestDiskFullOfRaftLog(t *testing.T) {
 			case <-full.Done():
 				stopped = true
 			default:
-				if number > 1000 {
+				if number > 1000 { // far more than fit into 1 MiB
 					t.Fatal("the disk does not become full")
 				}
 			}
 		}
-		expectFull(t, full, "")
+		expectFull(t, full, "") // any of its files may be the first that doesn't fit
 		_ = c.DropNode(leader)
 		c.Propose(batch(number, bookings(number, cluster.MaxBatchCommands)...)) // it may already be in the log
 		if err := syscall.Mount("", c.Dir(leader), "", syscall.MS_REMOUNT, "size=64m"); err != nil {

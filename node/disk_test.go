@@ -12,7 +12,8 @@ import (
 	"dems/test/testcluster"
 )
 
-// expectFull waits until a node has stopped because its disk is full.
+// expectFull waits until a node has stopped because its disk is full. what is the kind of file that its error must
+// mention, or "" for any.
 func expectFull(t *testing.T, member *testcluster.Member, what string) {
 	t.Helper()
 	err := member.Err()
@@ -47,7 +48,7 @@ func TestDiskFullOfCityLog(t *testing.T) {
 		c.OpenSession(session)
 		c.Propose(batch(1, addEvent("MTL", 10)))
 		expectFull(t, full, "city log")
-		_ = c.DropNode("n1")
+		_ = c.DropNode("n1") // expectFull has checked its error
 		c.Propose(batch(2, book("MTL", 1)))
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)

@@ -17,13 +17,13 @@ import (
 // Raft returns the node's Raft, so that tests can bypass the node's own checks.
 func (n *Node) Raft() *raft.Raft {
 	if member := n.raft.Member(); member != nil {
-		return inside[*raft.Raft](member, "raft")
+		return unexportedField[*raft.Raft](member, "raft")
 	}
 	return nil
 }
 
-// inside returns an unexported field of of. names is the path of field names that leads to it.
-func inside[T any](of any, names ...string) T {
+// unexportedField returns an unexported field of of. names is the path of field names that leads to it.
+func unexportedField[T any](of any, names ...string) T {
 	value := reflect.ValueOf(of)
 	for _, name := range names {
 		value = value.Elem().FieldByName(name)
@@ -31,12 +31,13 @@ func inside[T any](of any, names ...string) T {
 	return *(*T)(unsafe.Pointer(value.UnsafeAddr()))
 }
 
-// Damage changes the state in memory as a faulty memory module would, bypassing the state machine's methods.
+// Damage changes the state in memory as a faulty memory module would, bypassing the state machine's methods. It
+// increments a version number in the first city, Montreal, so that the state no longer matches its digest.
 func (n *Node) Damage() {
 	mu := (*sync.RWMutex)(unsafe.Pointer(reflect.ValueOf(n.state).Elem().FieldByName("mu").UnsafeAddr()))
 	mu.Lock()
 	defer mu.Unlock()
-	city := reflect.ValueOf(inside[*fsm.Machine](n.state, "machine")).Elem().FieldByName("states").Index(0)
+	city := reflect.ValueOf(unexportedField[*fsm.Machine](n.state, "machine")).Elem().FieldByName("states").Index(0)
 	version := city.FieldByName("eventIndexes").Index(0).Elem().FieldByName("membership")
 	*(*uint64)(unsafe.Pointer(version.UnsafeAddr()))++
 }
@@ -57,9 +58,10 @@ func (n *Node) Campaign(ctx context.Context) bool {
 	if n.Raft().State() != raft.Follower {
 		return false
 	}
+	// TimeoutNow is the message with which a leader tells its successor to start an election immediately.
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 	select {
-	case inside[chan raft.RPC](n.raft.Member(), "transport", "messages") <- raft.RPC{
+	case unexportedField[chan raft.RPC](n.raft.Member(), "transport", "messages") <- raft.RPC{
 		Command: &raft.TimeoutNowRequest{RPCHeader: header}, RespChan: make(chan raft.RPCResponse, 1),
 	}:
 		return true
@@ -68,9 +70,10 @@ func (n *Node) Campaign(ctx context.Context) bool {
 	}
 }
 
-// HangDisk makes every later write to the Raft log wait until the channel is closed.
+// HangDisk makes every later write to the Raft log wait until the channel is closed. It wraps the function through
+// which bbolt writes to its file.
 func (n *Node) HangDisk(until <-chan struct{}) error {
-	db := inside[*bbolt.DB](n.folder.Log, "bolt", "conn")
+	db := unexportedField[*bbolt.DB](n.folder.Log, "bolt", "conn")
 	writing, err := db.Begin(true) // excludes all other users of writeAt
 	if err != nil {
 		return err

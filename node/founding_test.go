@@ -21,6 +21,13 @@ import (
 	"dems/transport"
 )
 
+const (
+	// startupTime is enough for nodes that have just started to elect a leader, or to log that they are waiting.
+	startupTime = 3 * time.Second
+	// manyRetries is how long a test gives waiting nodes to bootstrap wrongly. They ask their peers about once a second.
+	manyRetries = 20 * time.Second
+)
+
 // startFounded starts nodes that crashed right after they had written the first configuration.
 func startFounded(t *testing.T, c *testcluster.Cluster, ids ...cluster.NodeID) {
 	t.Helper()
@@ -34,7 +41,7 @@ func startFounded(t *testing.T, c *testcluster.Cluster, ids ...cluster.NodeID) {
 			t.Fatal(err)
 		}
 
-		if folder.Newest == nil {
+		if folder.Newest == nil { // there is no snapshot, so it was not restored from a backup
 			err = election.Bootstrap(folder.Log, folder.Snapshots, configuration)
 		} else {
 			err = folder.StartFromBackup(configuration)
@@ -60,6 +67,7 @@ func (l *foundingLog) handler(string) slog.Handler {
 	}), nil)
 }
 
+// expect checks that one line contains all of parts.
 func (l *foundingLog) expect(t *testing.T, parts ...string) {
 	t.Helper()
 	l.mu.Lock()
@@ -81,6 +89,7 @@ func expectUnfounded(t *testing.T, c *testcluster.Cluster, ids ...cluster.NodeID
 	}
 }
 
+// expectStillBooked checks that customer 1 has a booking, by booking again in the batch with that number.
 func expectStillBooked(t *testing.T, c *testcluster.Cluster, number int) {
 	t.Helper()
 	if result := outcome(t, c.Propose(batch(number, book("MTL", 1)))); result.Code != dems.AlreadyBooked {
@@ -108,11 +117,11 @@ func TestEmptyMajorityFoundsNothing(t *testing.T) {
 			}
 			c.StartNode(id)
 		}
-		time.Sleep(3 * time.Second)
+		time.Sleep(startupTime)
 		log.expect(t, "on=n2", "waiting for peers", "peer=n1", "udp=n1:7000", "does not respond")
 
 		c.StartNode("n1")
-		time.Sleep(20 * time.Second)
+		time.Sleep(manyRetries)
 		expectUnfounded(t, c, "n2", "n3")
 		log.expect(t, "on=n3", "peer=n1", "holds data", "demsd recover")
 
@@ -122,7 +131,7 @@ func TestEmptyMajorityFoundsNothing(t *testing.T) {
 		}
 		c.StartNode("n2")
 		expectStillBooked(t, c, 2)
-		expectRefusal(t, c, "n3", "has been a member before")
+		expectRefusal(t, c, "n3", "has been a member before") // its directory is still empty
 	})
 }
 
@@ -142,9 +151,9 @@ func TestMorePeersFoundNothing(t *testing.T) {
 		}
 		c.StartNode("n2")
 		c.StartNode("n3")
-		time.Sleep(3 * time.Second)
+		time.Sleep(startupTime)
 		c.StartNode("n1")
-		time.Sleep(20 * time.Second)
+		time.Sleep(manyRetries)
 
 		expectUnfounded(t, c, "n2", "n3")
 		log.expect(t, "on=n2", "peer=n1", "demsctl cluster add n2 n2:7000")
@@ -168,8 +177,9 @@ func TestInterruptedFounding(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := testcluster.New(t, testcluster.Config{Nodes: 5})
 				startFounded(t, c, c.IDs()[:early]...)
-				time.Sleep(3 * time.Second)
-				if early >= 3 {
+				time.Sleep(startupTime)
+				if early >= 3 { // a majority, which elects a leader
+					// The error lists the nodes that still have to register, of which n5 is the last.
 					_, err := c.Replica(c.WaitLeader()).Propose(t.Context(), testcluster.Registration("fe1", session))
 					if cluster.KindOf(err) != cluster.NotApplied || !strings.Contains(err.Error(), "n5] to register") {
 						t.Errorf("a front end before the last founder: %v", err)
@@ -196,6 +206,7 @@ func TestClusterThatServedWithoutAFounder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, testcluster.Config{})
 		startFounded(t, c, "n1", "n2")
+		// Going to Raft directly bypasses the wait for all initial nodes, which that version didn't have.
 		if err := c.Node(c.WaitLeader()).Raft().Apply(testcluster.Registration("fe1", session), 0).Error(); err != nil {
 			t.Fatal(err)
 		}
@@ -203,7 +214,7 @@ func TestClusterThatServedWithoutAFounder(t *testing.T) {
 
 		c.StartNode("n3")
 		waitRegistered(c, "n3")
-		c.KillNode("n1")
+		c.KillNode("n1") // a majority now needs n3
 		expectStillBooked(t, c, 2)
 	})
 }
@@ -213,8 +224,8 @@ func TestClusterThatServedWithoutAFounder(t *testing.T) {
 func TestUsedRestoredFolderIsNotFresh(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		_, last, _, data := eventful(t)
-		c := restored(t, data, testcluster.Config{})
+		_, last, _, data := startUsedCluster(t)
+		c := newRestoredCluster(t, data, testcluster.Config{})
 		startAll(c)
 		expectAllBookings(t, c, last)
 		c.WaitEqual()

@@ -15,20 +15,20 @@ import (
 	"dems/test/testcluster"
 )
 
-// waiting is a log handler that signals when a node logs that it waits for its peers.
-type waiting struct {
+// peerWaitHandler is a log handler that signals when a node logs that it waits for its peers.
+type peerWaitHandler struct {
 	slog.Handler
-	said chan struct{}
+	logged chan struct{}
 }
 
-func (w waiting) Enabled(context.Context, slog.Level) bool { return true }
+func (w peerWaitHandler) Enabled(context.Context, slog.Level) bool { return true }
 
-func (w waiting) WithAttrs([]slog.Attr) slog.Handler { return w }
+func (w peerWaitHandler) WithAttrs([]slog.Attr) slog.Handler { return w }
 
-func (w waiting) Handle(_ context.Context, record slog.Record) error {
+func (w peerWaitHandler) Handle(_ context.Context, record slog.Record) error {
 	if strings.HasPrefix(record.Message, "waiting for peers") {
 		select {
-		case w.said <- struct{}{}:
+		case w.logged <- struct{}{}:
 		default:
 		}
 	}
@@ -40,8 +40,10 @@ func (w waiting) Handle(_ context.Context, record slog.Record) error {
 func TestLaterIncarnationDoesNotConfirmNewCluster(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		said := make(chan struct{}, 1)
-		c := testcluster.New(t, testcluster.Config{Logger: func(string) slog.Handler { return waiting{slog.DiscardHandler, said} }})
+		logged := make(chan struct{}, 1)
+		c := testcluster.New(t, testcluster.Config{Logger: func(string) slog.Handler { return peerWaitHandler{slog.DiscardHandler, logged} }})
+		// Prepare n3's directory as a replacement leaves it. That takes a proof: n1 and n2 report a configuration
+		// without n3, at an arbitrary index, and expect its second incarnation.
 		statuses := make(map[cluster.NodeID]cluster.NodeStatus)
 		for _, id := range []cluster.NodeID{"n1", "n2"} {
 			statuses[id] = cluster.NodeStatus{
@@ -68,7 +70,7 @@ func TestLaterIncarnationDoesNotConfirmNewCluster(t *testing.T) {
 		})
 		c.StartNode("n2")
 		select {
-		case <-said: // n2 has asked again and again
+		case <-logged: // n2 has asked again and again
 		case <-time.After(20 * time.Second):
 			t.Error("n2 does not wait for its peers")
 		}

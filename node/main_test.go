@@ -14,6 +14,9 @@ import (
 // stalls for a quarter of a second costs the leader its lease.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// customerNumbers is how many customers a city can have with short IDs, which have four digits.
+const customerNumbers = 10000
+
 const session = 7 // the session of the front end that the tests act as
 
 func user(role dems.Role, number int) dems.UserID {
@@ -28,14 +31,15 @@ func event(text string) dems.EventKey {
 	return dems.EventKey{Type: dems.Seminar, ID: id}
 }
 
-// addEvent returns the command that makes the events that tests book.
+// addEvent returns the command that creates the one event that tests book in city, or changes its capacity. The times
+// of all commands in this file are arbitrary.
 func addEvent(city string, capacity uint32) dems.Command {
 	manager := user(dems.Manager, 1)
 	manager.City, _ = dems.ParseCity(city)
 	return dems.Command{Op: dems.AddEvent, Time: time.UnixMilli(1), By: manager, Event: event(city + "A100519"), Capacity: capacity}
 }
 
-// book returns a booking of a customer.
+// book returns the command with which a customer from Montreal books the event in city.
 func book(city string, customer int) dems.Command {
 	who := user(dems.Customer, customer)
 	return dems.Command{Op: dems.BookEvent, Time: time.UnixMilli(2), By: who, Customer: who, Event: event(city + "A100519")}
@@ -56,11 +60,12 @@ func schedule(customer int) cluster.Query {
 	}}
 }
 
-// bookings returns n bookings by n customers, who differ for each batch number.
+// bookings returns n bookings of the event in Montreal, by the customers from number*n on. Batches of one size thus
+// have different customers.
 func bookings(number, n int) []dems.Command {
 	commands := make([]dems.Command, n)
 	for i := range commands {
-		commands[i] = book("MTL", (number*n+i)%10000)
+		commands[i] = book("MTL", (number*n+i)%customerNumbers)
 	}
 	return commands
 }

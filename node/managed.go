@@ -17,6 +17,7 @@ import (
 type managed struct {
 	repair.Peer     // the node's own status, votes and proposals
 	replica.Witness // reports which commands have hit a bug on the node
+	replica.Auditor
 
 	backup cluster.BackupID // the backup that the cluster was restored from, if any
 	state  *state.State

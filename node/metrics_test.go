@@ -10,8 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// TestFormerMetricName checks that a metric's old name, from commit 0efb4f2, still reports the same value as its new
-// name.
+// TestFormerMetricName checks that a renamed metric is still reported under its old name, with the same value.
 func TestFormerMetricName(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -23,6 +22,7 @@ func TestFormerMetricName(t *testing.T) {
 		}})
 		c.OpenSession(session)
 		c.Propose(batch(1, addEvent("MTL", 2)))
+		// The read waits until n1 has applied the booking. It then keeps results, so the metric is not 0.
 		read(t, c, "n1", c.Propose(batch(2, book("MTL", 1))).Vote.Index, availability())
 
 		families, err := metrics.Gather()

@@ -59,7 +59,7 @@ func TestSlowNetwork(t *testing.T) {
 			if _, err := c.Replica(leader).Status(ctx); err != nil {
 				return err
 			}
-			if took := time.Since(begin); took < 2*delay {
+			if took := time.Since(begin); took < 2*delay { // the request and the response are both delayed
 				return fmt.Errorf("an answer within %v", took)
 			}
 			return nil
@@ -72,7 +72,7 @@ func TestSlowNetwork(t *testing.T) {
 			}
 			c.WaitApplied(follower, reply.Vote.Index)
 		}
-		inject(t, c, leader, cluster.Fault{}) // the slow network still carries this call
+		inject(t, c, leader, cluster.Fault{}) // the empty fault clears all faults
 		c.WaitEqual()
 	})
 }
@@ -87,6 +87,7 @@ func TestPeersOfAFaultAreChecked(t *testing.T) {
 				t.Errorf("%s: %v", peer, err)
 			}
 		}
+		// Another node and the front ends are valid peers.
 		inject(t, c, "n1", cluster.Fault{Kind: cluster.Partition, Lasts: time.Millisecond, Peers: []string{"n2", cluster.FrontEnds}})
 	})
 }

@@ -60,8 +60,9 @@ func expectOwnBackups(t *testing.T, c *testcluster.Cluster) []byte {
 	t.Helper()
 	time.Sleep(5 * time.Second) // until the pending registrations and incidents are in the log
 	c.WaitEqual()
-	_, want := save(t, c, "n1", 0)
+	_, want := takeBackup(t, c, "n1", 0)
 	for _, id := range c.IDs() {
+		// All stop together, so that no survivor appends an entry. KillNode below waits for each to exit.
 		c.Node(id).Kill()
 	}
 
@@ -80,17 +81,19 @@ func expectOwnBackups(t *testing.T, c *testcluster.Cluster) []byte {
 func TestRecoverGivesTheClustersBackup(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		old, last, _, _ := eventful(t)
+		old, last, _, _ := startUsedCluster(t)
 		if _, err := node.Recover(t.Context(), old.Dir("n2"), io.Discard); !errors.Is(err, storage.ErrInUse) {
 			t.Errorf("a running node: %v", err)
 		}
+		// Before its replacement, n2 had an event in each of three cities, 200 bookings in Montreal and one in Toronto.
+		// The helper book stamps its commands with 2 ms.
 		former, _, err := recoverUnchanged(t, filepath.Join(old.Dir("n2"), storage.ReplacedFolder))
 		if err != nil || former.Events != 3 || former.Bookings != 201 || former.LastOperation.UnixMilli() != 2 {
 			t.Errorf("its former data: %+v, %v", former, err)
 		}
 		want := expectOwnBackups(t, old)
 
-		c := restored(t, want, testcluster.Config{})
+		c := newRestoredCluster(t, want, testcluster.Config{})
 		if _, data, err := recoverUnchanged(t, c.Dir("n1")); err != nil || !bytes.Equal(data, want) {
 			t.Errorf("a restored folder gives another backup: %v", err)
 		}
@@ -103,8 +106,9 @@ func TestRecoverGivesTheClustersBackup(t *testing.T) {
 func TestRecoverWithoutMarkerReportsNoLoss(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c, _, _, _ := eventful(t)
+		c, _, _, _ := startUsedCluster(t)
 		want := expectOwnBackups(t, c)
+		// n1 loses its marker, node.json. That of n3 is cut off after a few bytes.
 		err := errors.Join(os.Remove(filepath.Join(c.Dir("n1"), "node.json")), os.Truncate(filepath.Join(c.Dir("n3"), "node.json"), 9))
 		if err != nil {
 			t.Fatal(err)
@@ -129,7 +133,7 @@ func survivorFolder(t *testing.T) (dir string, want []byte) {
 		c.OpenSession(session)
 		for number := 1; number <= 10; number++ {
 			c.Propose(batch(number, addEvent("MTL", 500), book("MTL", number)))
-			if number < 9 {
+			if number < 9 { // only the last two batches are followed by snapshots
 				continue
 			}
 			if err := c.Node("n1").Raft().Snapshot().Error(); err != nil {
@@ -138,7 +142,7 @@ func survivorFolder(t *testing.T) (dir string, want []byte) {
 		}
 
 		keyed := book("MTL", 77)
-		keyed.Key = "in-the-tail"
+		keyed.Key = "in-the-tail" // a text that tests can find in raft.db, to damage this entry
 		c.Propose(batch(11, addEvent("TOR", 5), book("TOR", 1), keyed))
 		want = expectOwnBackups(t, c)
 		if err := os.CopyFS(dir, os.DirFS(c.Dir("n1"))); err != nil {
@@ -178,7 +182,12 @@ func TestRecoverNamesDamage(t *testing.T) {
 	halve := edit(func(data []byte) []byte { return data[:len(data)/2] })
 	cut := func(size int) func(string) error { return edit(func(data []byte) []byte { return data[:size] }) }
 
-	const fails, withoutLog, harmless = 0, 1, 2
+	const (
+		fails      = iota // no backup is written
+		withoutLog        // the backup lacks Montreal's city log
+		harmless          // the backup is complete: the older snapshot or the Raft log makes up for the damage
+	)
+	const allBookings = 10 + 2 // before and after the newest snapshot; see survivorFolder
 	for _, test := range []struct {
 		file, how string
 		damage    func(path string) error
@@ -190,7 +199,7 @@ func TestRecoverNamesDamage(t *testing.T) {
 		{"node.json", "no cities", replace("MTL=", "?"), fails},
 		{"raft.db", "missing", os.Remove, fails},
 		{"raft.db", "empty", cut(0), fails},
-		{"raft.db", "cut", cut(2 * os.Getpagesize()), fails},
+		{"raft.db", "cut", cut(2 * os.Getpagesize()), fails}, // leaves only bbolt's two meta pages
 		{"raft.db", "changed", replace("in-the-tail", "in-the-tale"), fails},
 		{"snapshots", "missing", os.RemoveAll, fails},
 		{state, "missing", os.Remove, harmless},
@@ -202,7 +211,7 @@ func TestRecoverNamesDamage(t *testing.T) {
 		{"logs/MTL.log", "cut", halve, withoutLog},
 		{"logs/MTL.log", "changed", replace("MTLC0003", "MTLC0004"), withoutLog},
 		{"logs/MTL.log", "zeroed", edit(func([]byte) []byte { return make([]byte, 1<<17) }), withoutLog},
-		{"logs/MTL.log", "torn", edit(func(data []byte) []byte { return data[:len(data)-9] }), harmless},
+		{"logs/MTL.log", "torn", edit(func(data []byte) []byte { return data[:len(data)-9] }), harmless}, // within the last record
 		{"logs/MTL.log", "ahead", edit(func(data []byte) []byte { return append(data, data...) }), harmless},
 		{"logs/TOR.log", "missing", os.Remove, harmless},
 		{"logs/TOR.log", "behind", cut(0), harmless},
@@ -218,18 +227,19 @@ func TestRecoverNamesDamage(t *testing.T) {
 			}
 
 			got, data, err := recoverUnchanged(t, dir)
-			said := fmt.Sprint(got.Notes, err)
+			messages := fmt.Sprint(got.Notes, err)
 			switch {
-			case !strings.Contains(said, path) || strings.Contains(said, storage.ErrReplace.Error()):
-				t.Errorf("said %s", said)
+			// The advice to replace the node would be wrong here: a recovery is for when no cluster is left.
+			case !strings.Contains(messages, path) || strings.Contains(messages, storage.ErrReplace.Error()):
+				t.Errorf("said %s", messages)
 			case test.outcome == harmless && (err != nil || !bytes.Equal(data, want)):
-				t.Errorf("not the whole backup: %s", said)
+				t.Errorf("not the whole backup: %s", messages)
 			case test.outcome == fails && (err == nil || len(data) > 0):
-				t.Errorf("wrote %d bytes: %s", len(data), said)
+				t.Errorf("wrote %d bytes: %s", len(data), messages)
 			case test.outcome == withoutLog:
 				contents, err := backup.Inspect(bytes.NewReader(data))
-				if err != nil || fmt.Sprint(contents.Coverage.LostLogs) != "[MTL]" || got.Bookings != 12 {
-					t.Errorf("%+v, %v: %s", contents.Coverage, err, said)
+				if err != nil || fmt.Sprint(contents.Coverage.LostLogs) != "[MTL]" || got.Bookings != allBookings {
+					t.Errorf("%+v, %v: %s", contents.Coverage, err, messages)
 				}
 			}
 		})

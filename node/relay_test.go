@@ -22,7 +22,7 @@ func TestEntriesAreRelayed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.Start(t, testcluster.Config{})
 		for number, id := range c.IDs() {
-			opened := uint64(100 + number)
+			opened := uint64(100 + number) // any session number that is not in use
 			var reply cluster.BatchReply
 			c.Eventually("a session is opened over "+string(id), func(ctx context.Context) (err error) {
 				reply, err = c.Replica(id).Propose(ctx, testcluster.Registration("fe1", opened))
@@ -34,7 +34,7 @@ func TestEntriesAreRelayed(t *testing.T) {
 		}
 		c.OpenSession(session)
 		c.Propose(batch(1, addEvent("MTL", 2)))
-		entry := batch(2, book("MTL", 1), book("MTL", 2), book("MTL", 3))
+		entry := batch(2, book("MTL", 1), book("MTL", 2), book("MTL", 3)) // the third customer finds no seat
 		first := c.Propose(entry)
 		var index uint64
 		for _, id := range c.IDs() { // the batch is applied already, and each node answers with its own results
@@ -59,6 +59,8 @@ func TestRefusedRelays(t *testing.T) {
 		c := testcluster.Start(t, testcluster.Config{})
 		c.OpenSession(session)
 		c.Propose(batch(1, addEvent("MTL", 100)))
+		c.WaitEqual() // a node that has not applied the session yet would answer NotApplied without a leader
+
 		verdict := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.VerdictEntry, Verdict: cluster.Verdict{By: "n1", Node: "n2", Time: time.UnixMilli(1)}})
 		for _, id := range c.IDs() {
 			for name, entry := range map[string][]byte{
@@ -74,15 +76,16 @@ func TestRefusedRelays(t *testing.T) {
 		if known, err := registry(t.Context(), c, c.WaitLeader()); err != nil || len(known.FrontEnds) != 1 {
 			t.Errorf("%+v, %v", known.FrontEnds, err)
 		}
+
 		leader := c.WaitLeader()
-		alone := others(c, leader)
-		for _, id := range []cluster.NodeID{leader, alone[0]} {
-			c.KillNode(id)
-		}
+		followers := others(c, leader)
+		c.KillNode(leader)
+		c.KillNode(followers[0])
+		survivor := followers[1]
 		c.Eventually("no node leads", func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 			defer cancel()
-			_, err := c.Replica(alone[1]).Propose(ctx, batch(3, book("MTL", 2)))
+			_, err := c.Replica(survivor).Propose(ctx, batch(3, book("MTL", 2)))
 			switch kind(t, err) {
 			case cluster.NotLeader:
 				return nil
@@ -130,8 +133,9 @@ func TestRelayWhileLeadersChange(t *testing.T) {
 			c.WaitReady(leader)
 		}
 		c.WaitEqual()
-		if result := read(t, c, "n2", 0, availability()); len(result.Events) != 1 || result.Events[0].Booked != uint32(number-1) {
-			t.Errorf("%+v, want %d bookings", result.Events, number-1)
+		wantBooked := uint32(number - 1) // each batch books one seat, except the first, which adds the event
+		if result := read(t, c, "n2", 0, availability()); len(result.Events) != 1 || result.Events[0].Booked != wantBooked {
+			t.Errorf("%+v, want %d bookings", result.Events, wantBooked)
 		}
 	})
 }
@@ -147,7 +151,7 @@ func TestRelayByMuteOrStoppedNode(t *testing.T) {
 		if _, err := c.Replica(follower).Propose(ctx, batch(2, book("MTL", 1))); err == nil || !strings.Contains(err.Error(), context.DeadlineExceeded.Error()) {
 			t.Errorf("a mute node answers: %v", err)
 		}
-		inject(t, c, follower, cluster.Fault{})
+		inject(t, c, follower, cluster.Fault{}) // clears the fault
 		c.StopNode(follower)
 		if _, err := c.Replica(follower).Propose(t.Context(), batch(2, book("MTL", 1))); err == nil {
 			t.Error("a node that has ended answers")
@@ -168,7 +172,8 @@ func TestNonmembersCannotRelay(t *testing.T) {
 		voter := others(c, c.WaitLeader())[0]
 		c.StopNode(voter) // the test impersonates it below
 		entry := batch(1, addEvent("MTL", 2))
-		for name, want := range map[string]string{"n4": "may not propose", string(voter): ""} {
+		wantErrors := map[string]string{"n4": "may not propose", string(voter): ""}
+		for name, want := range wantErrors {
 			endpoint := c.Endpoint(transport.RoleNode, name)
 			c.Eventually(name+" relays a batch", func(ctx context.Context) error {
 				_, err := endpoint.Replica(c.Address(c.WaitLeader())).Propose(ctx, entry)

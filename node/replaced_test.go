@@ -15,37 +15,43 @@ import (
 	"dems/test/testcluster"
 )
 
-// formerData is a cluster whose node n2 is replaced.
-type formerData struct {
+// replacedCluster is a cluster whose node n2 has been replaced. Its former data is in the directory replaced/. n2
+// deletes that after a day, or earlier if its disk is nearly full, but only once the data is certainly not needed.
+type replacedCluster struct {
 	*testcluster.Cluster
-	t     *testing.T
-	short atomic.Value // what n2 is short of
+	t       *testing.T
+	shortOf atomic.Value // what n2 is short of
 }
 
-func replaceSecond(t *testing.T, failpoint func(step string)) *formerData {
-	return replaceSecondAt(t, cluster.MaxLevel, failpoint)
+func replaceN2(t *testing.T, failpoint func(step string)) *replacedCluster {
+	return replaceN2AtLevel(t, cluster.MaxLevel, failpoint)
 }
 
-func replaceSecondAt(t *testing.T, level cluster.Level, failpoint func(step string)) *formerData {
-	f := &formerData{t: t}
-	f.short.Store("")
+// replaceN2AtLevel starts a cluster at level, and has n2 replaced. failpoint, if not nil, is called at each step of a
+// replacement.
+func replaceN2AtLevel(t *testing.T, level cluster.Level, failpoint func(step string)) *replacedCluster {
+	f := &replacedCluster{t: t}
+	f.shortOf.Store("")
 	f.Cluster = testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
 		config.Level, config.Failpoint = level, failpoint
 		if config.ID == "n2" {
-			config.ShortOf = func() string { return f.short.Load().(string) }
+			config.ShortOf = func() string { return f.shortOf.Load().(string) }
 		}
 	}})
 
 	f.OpenSession(session)
 	f.Propose(batch(1, addEvent("MTL", 5), book("MTL", 1)))
 	f.WaitEqual()
-	f.Eventually("n2 is replaced", asked(f.Cluster, "n2"))
-	f.expect(true, "after the replacement")
+	f.Eventually("n2 is replaced", requestReplacement(f.Cluster, "n2"))
+	f.expect(isKept, "after the replacement")
 	return f
 }
 
-// expect lets 15 seconds pass, and checks whether the former data is there.
-func (f *formerData) expect(kept bool, when string) {
+const isKept, isDeleted = true, false
+
+// expect checks whether the former data is there. It first waits for 15 seconds, which is enough for a replacement and
+// for several of n2's checks whether to delete the data.
+func (f *replacedCluster) expect(kept bool, when string) {
 	f.t.Helper()
 	time.Sleep(15 * time.Second)
 	if _, found := storage.ReplacedAt(f.Dir("n2")); found != kept {
@@ -53,12 +59,14 @@ func (f *formerData) expect(kept bool, when string) {
 	}
 }
 
+// At a second replacement, replaced/ is still occupied, so the node discards its data. It only moves the city logs to
+// replaced.tmp, and deletes them once it runs again.
 func TestDiscardedHistoryIsDeletedInTheBackground(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var watched atomic.Value // the directory, from the second replacement on
 		var discarded atomic.Int64
-		f := replaceSecond(t, func(step string) {
+		f := replaceN2(t, func(step string) {
 			if dir, isSet := watched.Load().(string); isSet && step == "empty-done" {
 				files, _ := filepath.Glob(filepath.Join(dir, "replaced.tmp", "logs", "*.log"))
 				discarded.Store(int64(len(files)))
@@ -66,8 +74,8 @@ func TestDiscardedHistoryIsDeletedInTheBackground(t *testing.T) {
 		})
 
 		watched.Store(f.Dir("n2"))
-		f.Eventually("n2 is replaced again", asked(f.Cluster, "n2"))
-		f.expect(true, "after the second replacement")
+		f.Eventually("n2 is replaced again", requestReplacement(f.Cluster, "n2"))
+		f.expect(isKept, "after the second replacement")
 		_, err := os.Stat(filepath.Join(f.Dir("n2"), "replaced.tmp"))
 		if discarded.Load() == 0 || !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("%d city logs were set aside; their folder: %v", discarded.Load(), err)
@@ -78,17 +86,18 @@ func TestDiscardedHistoryIsDeletedInTheBackground(t *testing.T) {
 func TestFormerDataIsDeletedAfterADay(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := replaceSecond(t, nil)
-		f.short.Store("memory") // deleting would not help
+		f := replaceN2(t, nil)
+		f.shortOf.Store("memory") // deleting would not help
 		f.StopNode("n2")
+		// Backdate the directory, so that it expires between the two checks below, which are after 15 and 30 seconds.
 		at := time.Now().Add(20*time.Second - storage.ReplacedLifetime)
 		if err := os.Chtimes(filepath.Join(f.Dir("n2"), storage.ReplacedFolder), at, at); err != nil {
 			t.Fatal(err)
 		}
 
 		f.StartNode("n2")
-		f.expect(true, "before the day has ended")
-		f.expect(false, "after the day")
+		f.expect(isKept, "before the day has ended")
+		f.expect(isDeleted, "after the day")
 	})
 }
 
@@ -96,7 +105,7 @@ func TestFormerDataWaitsForTheVote(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		admitted := make(chan struct{})
-		f := replaceSecond(t, func(step string) {
+		f := replaceN2(t, func(step string) {
 			if step == "add-voter" {
 				select {
 				case <-admitted:
@@ -105,31 +114,32 @@ func TestFormerDataWaitsForTheVote(t *testing.T) {
 			}
 		})
 
-		f.short.Store("disk")
-		f.expect(true, "as a nonvoter")
+		f.shortOf.Store("disk")
+		f.expect(isKept, "as a nonvoter")
 		close(admitted)
-		f.expect(false, "as a voter")
+		f.expect(isDeleted, "as a voter")
 	})
 }
 
 func TestFormerDataWaitsForAMajority(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := replaceSecond(t, nil)
+		f := replaceN2(t, nil)
 		f.KillNode("n1")
 		f.KillNode("n3")
 
-		f.short.Store("disk")
-		f.expect(true, "alone")
+		f.shortOf.Store("disk")
+		f.expect(isKept, "alone")
 		f.StartNode("n1")
-		f.expect(false, "with a peer")
+		f.expect(isDeleted, "with a peer")
 	})
 }
 
+// TestFormerDataWaitsForCityLogs damages a city log on every node, so the former data has the only intact copy.
 func TestFormerDataWaitsForCityLogs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := replaceSecondAt(t, cluster.Level1, nil)
+		f := replaceN2AtLevel(t, cluster.Level1, nil)
 		for _, id := range f.IDs() {
 			file, err := os.OpenFile(filepath.Join(f.Dir(id), storage.CityLogFolder, "MTL.log"), os.O_WRONLY, 0)
 			if err != nil {
@@ -141,7 +151,7 @@ func TestFormerDataWaitsForCityLogs(t *testing.T) {
 			}
 		}
 
-		f.short.Store("disk")
-		f.expect(true, "with the last whole city log")
+		f.shortOf.Store("disk")
+		f.expect(isKept, "with the last whole city log")
 	})
 }

@@ -14,8 +14,8 @@ import (
 	"dems/test/testcluster"
 )
 
-// drill starts a cluster whose nodes accept injected faults, and creates a session and an event.
-func drill(t *testing.T, nodes int) *testcluster.Cluster {
+// startWithFaults starts a cluster whose nodes accept injected faults, and creates a session and an event.
+func startWithFaults(t *testing.T, nodes int) *testcluster.Cluster {
 	c := testcluster.Start(t, testcluster.Config{Nodes: nodes, Change: func(config *node.Config) { config.EnableFaults = true }})
 	c.OpenSession(session)
 	c.Propose(batch(1, addEvent("MTL", 1000)))
@@ -49,8 +49,8 @@ func memberStatus(ctx context.Context, c *testcluster.Cluster, of, at cluster.No
 	return cluster.MemberStatus{}, fmt.Errorf("%s does not know %s", at, of)
 }
 
-// waitBack waits until the given incarnation of the node id is a voter.
-func waitBack(t *testing.T, c *testcluster.Cluster, id cluster.NodeID, incarnation uint64) {
+// waitIncarnation waits until the given incarnation of the node id is a voter.
+func waitIncarnation(t *testing.T, c *testcluster.Cluster, id cluster.NodeID, incarnation uint64) {
 	t.Helper()
 	c.Eventually(fmt.Sprintf("%s is back as incarnation %d", id, incarnation), func(ctx context.Context) error {
 		for _, at := range c.IDs() {
@@ -104,7 +104,7 @@ func TestWrongStateIsReplaced(t *testing.T) {
 		t.Run(who, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				c := drill(t, 3)
+				c := startWithFaults(t, 3)
 				leader := c.WaitLeader()
 				accused := leader
 				if who == "follower" {
@@ -112,7 +112,7 @@ func TestWrongStateIsReplaced(t *testing.T) {
 				}
 				inject(t, c, accused, cluster.Fault{Kind: cluster.WrongState})
 				c.Propose(batch(2, book("MTL", 1)))
-				waitBack(t, c, accused, 2)
+				waitIncarnation(t, c, accused, 2)
 				c.Propose(batch(3, book("MTL", 2)))
 				c.WaitEqual()
 				kinds := ""
@@ -121,7 +121,7 @@ func TestWrongStateIsReplaced(t *testing.T) {
 						kinds += incident.Kind.String() + " "
 					}
 				}
-				if want := "verdict verdict conviction removal readdition "; kinds != want {
+				if want := "verdict verdict conviction removal readdition "; kinds != want { // one verdict from each of the other nodes
 					t.Errorf("incidents %q, want %q", kinds, want)
 				}
 			})
@@ -134,7 +134,7 @@ func TestWrongStateIsReplaced(t *testing.T) {
 func TestWrongResultsAreReplaced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := drill(t, 3)
+		c := startWithFaults(t, 3)
 		accused := others(c, c.WaitLeader())[0]
 		inject(t, c, accused, cluster.Fault{Kind: cluster.WrongResults, Requests: 2})
 		number := 1
@@ -144,14 +144,14 @@ func TestWrongResultsAreReplaced(t *testing.T) {
 				c.Propose(batch(number, book("MTL", int(number))))
 			}
 		}
-		propose(6)
+		propose(6)    // two wrong results, and then four right ones
 		c.WaitEqual() // the next fault is for the next batches
 		if s, err := memberStatus(t.Context(), c, accused, accused); err != nil || s.Condition != cluster.Correct || s.Incarnation != 1 {
 			t.Fatalf("after two wrong results: %+v, %v", s, err)
 		}
 		inject(t, c, accused, cluster.Fault{Kind: cluster.WrongResults, Requests: 3})
 		propose(3)
-		waitBack(t, c, accused, 2)
+		waitIncarnation(t, c, accused, 2)
 		c.WaitEqual()
 		found := incidents(c, accused, accused) // two verdicts, conviction, removal, readdition
 		if len(found) != 5 || found[0].Kind != cluster.VerdictIncident || !found[4].Time.After(found[2].Time) {
@@ -164,11 +164,11 @@ func TestWrongResultsAreReplaced(t *testing.T) {
 func TestReplaceByHand(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := drill(t, 3)
+		c := startWithFaults(t, 3)
 		first := c.WaitLeader()
 		for _, id := range []cluster.NodeID{others(c, first)[0], first} {
-			c.Eventually("the leader accepts it", asked(c, id))
-			waitBack(t, c, id, 2)
+			c.Eventually("the leader accepts it", requestReplacement(c, id))
+			waitIncarnation(t, c, id, 2)
 		}
 		c.Propose(batch(2, book("MTL", 1)))
 		c.WaitEqual()
@@ -181,15 +181,16 @@ func TestReplaceByHand(t *testing.T) {
 			t.Errorf("got %+v, want a conviction by an operator", found)
 		}
 
+		// A node that doesn't exist cannot be replaced.
 		waitRefused(t, c, func(ctx context.Context, leader cluster.NodeID) error { return c.Replica(leader).Replace(ctx, "n9") })
 	})
 }
 
-// TestNoReplacementWhileAnotherIsDown has a conviction wait until the third node is back.
+// TestNoReplacementWhileAnotherIsDown checks that an operator's request is rejected until the third node is back.
 func TestNoReplacementWhileAnotherIsDown(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := drill(t, 3)
+		c := startWithFaults(t, 3)
 		followers := others(c, c.WaitLeader())
 		c.KillNode(followers[0])
 		waitRefused(t, c, func(ctx context.Context, leader cluster.NodeID) error {
@@ -197,8 +198,8 @@ func TestNoReplacementWhileAnotherIsDown(t *testing.T) {
 		})
 		c.StartNode(followers[0])
 		c.WaitReady(followers[0])
-		c.Eventually("the leader accepts it", asked(c, followers[1]))
-		waitBack(t, c, followers[1], 2)
+		c.Eventually("the leader accepts it", requestReplacement(c, followers[1]))
+		waitIncarnation(t, c, followers[1], 2)
 		c.WaitEqual()
 	})
 }
@@ -207,7 +208,7 @@ func TestNoReplacementWhileAnotherIsDown(t *testing.T) {
 func TestQuarantine(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := drill(t, 3)
+		c := startWithFaults(t, 3)
 		accused := others(c, c.WaitLeader())[0]
 		number := 1
 		for incarnation := uint64(1); incarnation <= cluster.MaxReplacementsPerHour+1; incarnation++ {
@@ -215,11 +216,11 @@ func TestQuarantine(t *testing.T) {
 			number++
 			c.Propose(batch(number, book("MTL", int(number))))
 			if incarnation <= cluster.MaxReplacementsPerHour {
-				waitBack(t, c, accused, incarnation+1)
+				waitIncarnation(t, c, accused, incarnation+1)
 			}
 		}
 		peer := others(c, accused)[0]
-		condition := func(want cluster.Condition) {
+		waitCondition := func(want cluster.Condition) {
 			t.Helper()
 			c.Eventually("it is "+want.String(), func(ctx context.Context) error {
 				s, err := memberStatus(ctx, c, accused, peer)
@@ -229,9 +230,9 @@ func TestQuarantine(t *testing.T) {
 				return err
 			})
 		}
-		condition(cluster.Quarantined)
-		c.Eventually("an operator lets it in", asked(c, accused))
-		waitBack(t, c, accused, cluster.MaxReplacementsPerHour+2)
+		waitCondition(cluster.Quarantined)
+		c.Eventually("an operator lets it in", requestReplacement(c, accused))
+		waitIncarnation(t, c, accused, cluster.MaxReplacementsPerHour+2) // the incarnation after the quarantined one
 		c.WaitEqual()
 	})
 }
@@ -241,7 +242,7 @@ func TestQuarantine(t *testing.T) {
 func TestLostFolderIsReplacedByHand(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := drill(t, 3)
+		c := startWithFaults(t, 3)
 		lost := others(c, c.WaitLeader())[0]
 		waitRegistered(c, lost)
 		c.KillNode(lost)
@@ -253,9 +254,9 @@ func TestLostFolderIsReplacedByHand(t *testing.T) {
 			t.Fatal("it came back without its data")
 		}
 		_ = c.DropNode(lost)
-		c.Eventually("the leader accepts it", asked(c, lost))
+		c.Eventually("the leader accepts it", requestReplacement(c, lost))
 		c.StartNode(lost)
-		waitBack(t, c, lost, 2)
+		waitIncarnation(t, c, lost, 2)
 		c.Propose(batch(2, book("MTL", 1)))
 		c.WaitEqual()
 	})
@@ -265,9 +266,8 @@ func TestLostFolderIsReplacedByHand(t *testing.T) {
 func TestOldFolderIsRefused(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := drill(t, 3)
+		c := startWithFaults(t, 3)
 		accused := others(c, c.WaitLeader())[0]
-		inject(t, c, accused, cluster.Fault{Kind: cluster.WrongState})
 		c.KillNode(accused)
 		old := t.TempDir()
 		if err := os.CopyFS(old, os.DirFS(c.Dir(accused))); err != nil {
@@ -277,7 +277,7 @@ func TestOldFolderIsRefused(t *testing.T) {
 		c.WaitReady(accused)
 		inject(t, c, accused, cluster.Fault{Kind: cluster.WrongState})
 		c.Propose(batch(2, book("MTL", 1)))
-		waitBack(t, c, accused, 2)
+		waitIncarnation(t, c, accused, 2)
 		c.KillNode(accused)
 		if err := os.RemoveAll(c.Dir(accused)); err != nil {
 			t.Fatal(err)
@@ -287,22 +287,23 @@ func TestOldFolderIsRefused(t *testing.T) {
 		}
 		c.StartNode(accused)
 		c.Propose(batch(3, book("MTL", 2)))
+		// The cluster talks only to incarnation 2, so this one must neither become ready nor follow a leader.
 		if status := c.Status(accused); status.Incarnation != 1 || status.Ready || status.Applied > 0 && status.Leader != "" {
 			t.Fatalf("the old incarnation: %+v", status)
 		}
 		if _, err := c.Node(accused).Query(t.Context(), cluster.QueryBatch{}); kind(t, err) != cluster.NotReady {
 			t.Fatal(err)
 		}
-		c.Eventually("an operator has it replaced", asked(c, accused))
-		waitBack(t, c, accused, 3)
+		c.Eventually("an operator has it replaced", requestReplacement(c, accused))
+		waitIncarnation(t, c, accused, 3)
 		c.WaitEqual()
 	})
 }
 
-// asked returns a check for Eventually that asks the leader to replace the node id, until the leader accepts. It does
-// not ask again if an earlier request was accepted, but its response was late.
-func asked(c *testcluster.Cluster, id cluster.NodeID) func(ctx context.Context) error {
-	var before uint64
+// requestReplacement returns a check for Eventually that asks the leader to replace the node id, until the leader
+// accepts. It does not ask again if an earlier request was accepted, but its response was late.
+func requestReplacement(c *testcluster.Cluster, id cluster.NodeID) func(ctx context.Context) error {
+	var before uint64 // the node's incarnation at the first attempt
 	return func(ctx context.Context) error {
 		leader := c.WaitLeader()
 		now, err := memberStatus(ctx, c, id, leader)
@@ -335,7 +336,7 @@ func waitRegistered(c *testcluster.Cluster, id cluster.NodeID) {
 func TestIncidents(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := drill(t, 3)
+		c := startWithFaults(t, 3)
 		leader := c.WaitLeader()
 		follower := others(c, leader)[0]
 		waitIncident(c, leader, leader, cluster.LeaderChangeIncident)
@@ -374,7 +375,7 @@ func waitSettled(c *testcluster.Cluster) {
 func TestTwoWrongOfThree(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := drill(t, 3) // without bookings: both might lose the same one, agree, and convict the right node
+		c := startWithFaults(t, 3) // without bookings: both might lose the same one, agree, and convict the right node
 		waitSettled(c)
 		right := c.WaitLeader()
 		wrong := others(c, right)
@@ -382,16 +383,16 @@ func TestTwoWrongOfThree(t *testing.T) {
 			inject(t, c, id, cluster.Fault{Kind: cluster.WrongState})
 		}
 		c.Propose(batch(2, book("MTL", 900)))
-		ask := asked(c, wrong[0])
+		ask := requestReplacement(c, wrong[0])
 		c.Eventually("the right node leads and accepts a replacement", func(ctx context.Context) error {
 			if leader := c.WaitLeader(); leader != right {
-				return c.Replica(leader).Transfer(ctx, right)
+				return errors.Join(c.Replica(leader).Transfer(ctx, right), errors.New("the replacement is not requested yet"))
 			}
 			return ask(ctx)
 		})
-		waitBack(t, c, wrong[0], 2)
+		waitIncarnation(t, c, wrong[0], 2)
 		c.Propose(batch(3, book("MTL", 901)))
-		waitBack(t, c, wrong[1], 2)
+		waitIncarnation(t, c, wrong[1], 2)
 		c.Propose(batch(4, book("MTL", 902)))
 		c.WaitEqual()
 		if found := incidents(c, right, right); slices.ContainsFunc(found, func(i cluster.Incident) bool { return i.Kind != cluster.LeaderChangeIncident }) {

@@ -47,7 +47,8 @@ func losePower(t *testing.T, random *rand.Rand, dir string) {
 
 		durable := durableBytes(t, path, records)
 		cut := durable + random.IntN(len(records)-durable+1)
-		torn := append(records[:cut:cut], make([]byte, random.IntN(2)*random.IntN(4096))...)
+		zeros := random.IntN(2) * random.IntN(4096) // none in half of the cases, and otherwise up to a disk block
+		torn := append(records[:cut:cut], make([]byte, zeros)...)
 		if err := os.WriteFile(path, torn, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -63,6 +64,7 @@ func durableBytes(t *testing.T, path string, records []byte) int {
 		return bytes.IndexByte(records, '\n') + 1
 	}
 
+	// The index has a header, and then one line for each checkpoint, whose third field is an offset in the log.
 	lines := strings.Split(strings.TrimSpace(string(index)), "\n")
 	if len(lines) == 1 {
 		return 0
@@ -122,6 +124,7 @@ func TestCrashesLoseNothing(t *testing.T) {
 			}
 		}
 		c.WaitEqual()
+		// Every batch but the first has one booking.
 		records, err := c.ReadCityLog(t.Context(), "n1", dems.City{'M', 'T', 'L'})
 		if booked := bytes.Count(records, []byte(`"outcome":"booked"`)); err != nil || booked != number-1 {
 			t.Fatalf("%d bookings in the city log, want %d, %v", booked, number-1, err)
@@ -147,12 +150,13 @@ func TestReturningNodeInstallsSnapshot(t *testing.T) {
 			number++
 			c.Propose(batch(number, bookings(number, 5)...))
 		}
+		const farAhead = 64 // well beyond the stopped node's few entries, plus the 8 that a log keeps
 		c.Eventually("the log was compacted", func(context.Context) error {
 			for _, id := range c.IDs() {
 				if id == away {
 					continue
 				}
-				if last, err := strconv.Atoi(c.Node(id).Raft().Stats()["last_snapshot_index"]); err != nil || last < 64 {
+				if last, err := strconv.Atoi(c.Node(id).Raft().Stats()["last_snapshot_index"]); err != nil || last < farAhead {
 					return fmt.Errorf("%s: snapshot at %d, %v", id, last, err)
 				}
 			}
@@ -168,6 +172,7 @@ func TestReturningNodeInstallsSnapshot(t *testing.T) {
 		if snapshots, err := os.ReadDir(filepath.Join(c.Dir(away), "snapshots")); err != nil || len(snapshots) == 0 {
 			t.Fatalf("no snapshot arrived: %v", err)
 		}
+		// It must also be able to start from the snapshot that it has received.
 		c.KillNode(away)
 		c.StartNode(away)
 		c.WaitReady(away)
@@ -251,7 +256,7 @@ func fillLogOfLeaderAlone(t *testing.T, c *testcluster.Cluster) (old cluster.Nod
 		ticker := time.NewTicker(time.Millisecond)
 		defer ticker.Stop()
 		before := c.Node(old).Raft().LastIndex()
-		for number := 100; number < 140; number++ {
+		for number := 100; number < 140; number++ { // more than enough, with batch numbers that the caller doesn't use
 			proposing.Go(func() {
 				if _, err := c.Node(old).Propose(ctx, batch(number, book("MTL", number))); err == nil {
 					t.Error("committed alone")
@@ -300,7 +305,7 @@ func TestLostDataFolder(t *testing.T) {
 			t.Fatal(err)
 		}
 		_ = c.DropNode("n3")
-		c.Propose(batch(2, book("MTL", 1)))
+		c.Propose(batch(2, book("MTL", 1))) // the other two still serve
 	})
 }
 
@@ -310,7 +315,7 @@ func TestRefusedStarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.Start(t, testcluster.Config{Nodes: 1, Change: snapshotsOften})
 		c.OpenSession(session)
-		for number := 1; number <= 40; number++ {
+		for number := 1; number <= 40; number++ { // enough for a snapshot
 			c.Propose(batch(number, addEvent("MTL", 10)))
 		}
 		second := c.NodeConfig("n1")
@@ -331,7 +336,8 @@ func TestRefusedStarts(t *testing.T) {
 			t.Fatalf("%v %v", ids, err)
 		}
 		// Write a snapshot that has the right checksum, but doesn't contain a valid state.
-		store, err := raft.NewFileSnapshotStore(c.Dir("n1"), 2, io.Discard)
+		const retained = 2
+		store, err := raft.NewFileSnapshotStore(c.Dir("n1"), retained, io.Discard)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -340,7 +346,7 @@ func TestRefusedStarts(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, inMemory := raft.NewInmemTransport("n1")
-		sink, err := store.Create(1, metas[0].Index, metas[0].Term, metas[0].Configuration, metas[0].ConfigurationIndex, inMemory)
+		sink, err := store.Create(raft.SnapshotVersionMax, metas[0].Index, metas[0].Term, metas[0].Configuration, metas[0].ConfigurationIndex, inMemory)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -22,10 +23,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// eventful starts a cluster in which much has happened: bookings in three cities, requests with
+// startUsedCluster starts a cluster in which much has happened: bookings in three cities, requests with
 // keys, and a node that was replaced. It returns the cluster, the index of the last booking, and a
 // backup of at least that index.
-func eventful(t *testing.T) (c *testcluster.Cluster, last uint64, saved cluster.BackupID, data []byte) {
+func startUsedCluster(t *testing.T) (c *testcluster.Cluster, last uint64, saved cluster.BackupID, data []byte) {
 	t.Helper()
 	c = testcluster.Start(t, testcluster.Config{})
 	c.OpenSession(session)
@@ -34,18 +35,18 @@ func eventful(t *testing.T) (c *testcluster.Cluster, last uint64, saved cluster.
 	}
 	keyed := book("TOR", 7777)
 	keyed.Key = "first-time"
-	c.Propose(batch(4, append(bookings(1, 200), keyed)...))
+	c.Propose(batch(4, append(bookings(1, 200), keyed)...)) // customers 200 to 399
 	c.WaitEqual()
-	c.Eventually("n2 is replaced", asked(c, "n2"))
-	waitBack(t, c, "n2", 2)
+	c.Eventually("n2 is replaced", requestReplacement(c, "n2"))
+	waitIncarnation(t, c, "n2", 2)
 	c.WaitEqual()
 	last = c.Propose(batch(5, bookings(2, 100)...)).Vote.Index
-	saved, data = save(t, c, "n1", last)
+	saved, data = takeBackup(t, c, "n1", last)
 	return c, last, saved, data
 }
 
-// restored creates a cluster whose nodes are all restored from the backup in data, without starting them.
-func restored(t *testing.T, data []byte, config testcluster.Config) *testcluster.Cluster {
+// newRestoredCluster creates a cluster whose nodes are all restored from the backup in data, without starting them.
+func newRestoredCluster(t *testing.T, data []byte, config testcluster.Config) *testcluster.Cluster {
 	t.Helper()
 	c := testcluster.New(t, config)
 	for _, id := range c.IDs() {
@@ -56,7 +57,7 @@ func restored(t *testing.T, data []byte, config testcluster.Config) *testcluster
 
 func restore(t *testing.T, data []byte, dir string) backup.Head {
 	t.Helper()
-	got, err := node.Restore(t.Context(), file(t, data), nil, dir)
+	got, err := node.Restore(t.Context(), backupFile(t, data), nil, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +95,7 @@ func TestRestoredClusterGoesOn(t *testing.T) {
 	)
 	synctest.Test(t, func(t *testing.T) {
 		var old *testcluster.Cluster
-		old, last, saved, data = eventful(t)
+		old, last, saved, data = startUsedCluster(t)
 		for _, named := range dems.DefaultCities() {
 			records, err := testcluster.CityLog(t.Context(), old.Replica("n1"), named.City)
 			if err != nil {
@@ -167,13 +168,15 @@ func expectNewCluster(t *testing.T, c *testcluster.Cluster, nodes int) {
 	}
 }
 
-// expectAllBookings expects that a cluster has the bookings of eventful, and takes another one.
+// expectAllBookings checks that a cluster has the bookings and the idempotency key from startUsedCluster, and accepts a
+// new booking. last is the index of the old cluster's last batch.
 func expectAllBookings(t *testing.T, c *testcluster.Cluster, last uint64) {
 	t.Helper()
 	c.OpenSession(session)
 	again := book("TOR", 7777)
 	again.Key = "first-time"
-	reply := c.Propose(batch(1, again, book("MTL", 200+199), book("MTL", 5000)))
+	const bookedCustomer, newCustomer = 399, 5000
+	reply := c.Propose(batch(1, again, book("MTL", bookedCustomer), book("MTL", newCustomer)))
 	results, err := cluster.DecodeResults(reply.Results)
 	if err != nil || len(results) != 3 || !results[0].Replayed || results[0].Outcome != dems.Booked || results[0].Sequence >= last ||
 		results[1].Code != dems.AlreadyBooked || results[2].Outcome != dems.Booked {
@@ -186,8 +189,8 @@ func expectAllBookings(t *testing.T, c *testcluster.Cluster, last uint64) {
 func TestRestoredClusterRestartsAndReplaces(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		_, last, saved, data := eventful(t)
-		c := restored(t, data, testcluster.Config{Change: func(config *node.Config) {
+		_, last, saved, data := startUsedCluster(t)
+		c := newRestoredCluster(t, data, testcluster.Config{Change: func(config *node.Config) {
 			config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 20*time.Millisecond, 10, 2
 		}})
 		startAll(c)
@@ -197,16 +200,17 @@ func TestRestoredClusterRestartsAndReplaces(t *testing.T) {
 			c.StartNode(id)
 			c.WaitReady(id)
 		}
-		c.Eventually("n3 is replaced", asked(c, "n3"))
-		waitBack(t, c, "n3", 2)
+		c.Eventually("n3 is replaced", requestReplacement(c, "n3"))
+		waitIncarnation(t, c, "n3", 2)
 		for number := range 40 {
 			c.Propose(batch(2+number, bookings(10+number, 20)...))
 		}
 		c.WaitEqual()
 		c.Eventually("every node has compacted the log that it began with", func(context.Context) error {
 			for _, id := range c.IDs() {
-				if first := c.Node(id).Raft().Stats()["last_snapshot_index"]; first <= fmt.Sprint(saved.Index+2) && len(first) <= 2 {
-					return fmt.Errorf("%s has a snapshot of %s", id, first)
+				snapshot, err := strconv.ParseUint(c.Node(id).Raft().Stats()["last_snapshot_index"], 10, 64)
+				if err != nil || snapshot <= saved.Index+2 { // a restored log begins with two entries
+					return fmt.Errorf("%s has a snapshot of %d, %v", id, snapshot, err)
 				}
 			}
 			return nil
@@ -227,9 +231,9 @@ func TestRestoredClusterRestartsAndReplaces(t *testing.T) {
 			t.Fatalf("without its data: %v", err)
 		}
 		c.DropNode("n1")
-		c.Eventually("n1 is replaced", asked(c, "n1"))
+		c.Eventually("n1 is replaced", requestReplacement(c, "n1"))
 		c.StartNode("n1")
-		waitBack(t, c, "n1", 2)
+		waitIncarnation(t, c, "n1", 2)
 		c.Propose(batch(51, book("MTL", 5002)))
 		c.WaitEqual()
 		for _, id := range c.IDs() {
@@ -237,6 +241,7 @@ func TestRestoredClusterRestartsAndReplaces(t *testing.T) {
 				t.Errorf("%s belongs to a cluster that was restored from %v", id, status.Backup)
 			}
 		}
+		// The new incarnation must survive a restart, too.
 		c.KillNode("n1")
 		c.StartNode("n1")
 		c.WaitReady("n1")
@@ -247,12 +252,12 @@ func TestRestoredClusterRestartsAndReplaces(t *testing.T) {
 func TestBackupOfARestoredCluster(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		_, last, first, data := eventful(t)
-		middle := restored(t, data, testcluster.Config{Nodes: 1})
+		_, last, first, data := startUsedCluster(t)
+		middle := newRestoredCluster(t, data, testcluster.Config{Nodes: 1})
 		startAll(middle)
 		expectAllBookings(t, middle, last)
-		second, data := save(t, middle, "n1", 0)
-		c := restored(t, data, testcluster.Config{})
+		second, data := takeBackup(t, middle, "n1", 0)
+		c := newRestoredCluster(t, data, testcluster.Config{})
 		startAll(c)
 		for _, id := range c.IDs() {
 			if status := c.Status(id); status.Backup != second || second == first {
@@ -267,8 +272,8 @@ func TestBackupOfARestoredCluster(t *testing.T) {
 func TestLateNodeOfARestoredCluster(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		_, last, _, data := eventful(t)
-		c := restored(t, data, testcluster.Config{})
+		_, last, _, data := startUsedCluster(t)
+		c := newRestoredCluster(t, data, testcluster.Config{})
 		startFounded(t, c, "n1", "n2")
 		c.WaitReady("n1")
 		c.WaitReady("n2")
@@ -293,10 +298,11 @@ func TestLateNodeOfARestoredCluster(t *testing.T) {
 func TestRestoredNodeAloneDoesNotAnswer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		_, _, saved, data := eventful(t)
-		c := restored(t, data, testcluster.Config{})
+		_, _, saved, data := startUsedCluster(t)
+		c := newRestoredCluster(t, data, testcluster.Config{})
 		startFounded(t, c, "n1")
 		waitCandidate(c, "n1")
+		// A restored log begins with two entries after the backup's index. The second is the configuration.
 		if status := c.Status("n1"); status.Ready || status.Applied != saved.Index || status.Configuration != saved.Index+2 {
 			t.Errorf("%+v", status)
 		}
@@ -322,8 +328,8 @@ func waitCandidate(c *testcluster.Cluster, id cluster.NodeID) {
 func TestRestoredNodesWaitForEachOther(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		_, last, _, data := eventful(t)
-		c := restored(t, data, testcluster.Config{})
+		_, last, _, data := startUsedCluster(t)
+		c := newRestoredCluster(t, data, testcluster.Config{})
 		startFounded(t, c, "n2")
 		waitCandidate(c, "n2")
 		c.StartNode("n1")
@@ -341,9 +347,9 @@ func TestNodesFromDifferentBackups(t *testing.T) {
 	t.Parallel()
 	var data, other []byte
 	synctest.Test(t, func(t *testing.T) {
-		old, _, saved, first := eventful(t)
+		old, _, saved, first := startUsedCluster(t)
 		old.Propose(batch(6, book("MTL", 6000)))
-		_, second := save(t, old, "n3", saved.Index+1)
+		_, second := takeBackup(t, old, "n3", saved.Index+1)
 		data, other = first, second
 	})
 	const refusal = "must be restored from the same backup, or none"
@@ -426,14 +432,14 @@ func expectRefusal(t *testing.T, c *testcluster.Cluster, id cluster.NodeID, want
 // testMembersOfDifferentClusters gives a node the data directory of a member of another cluster. That directory's log
 // has entries with the same indexes and term as the logs of the node's peers.
 func testMembersOfDifferentClusters(t *testing.T, data, other []byte, refusal string) {
-	strangers := restored(t, other, testcluster.Config{})
+	strangers := newRestoredCluster(t, other, testcluster.Config{})
 	startAll(strangers)
 	strangers.OpenSession(session)
-	for number := range 30 {
+	for number := range 30 { // makes their log the longer one
 		strangers.Propose(batch(number+1, book("MTL", 7000+number)))
 	}
 	strangers.WaitEqual()
-	c := restored(t, data, testcluster.Config{})
+	c := newRestoredCluster(t, data, testcluster.Config{})
 	startAll(c)
 	c.OpenSession(session)
 	c.Propose(batch(1, book("MTL", 8000)))
@@ -461,7 +467,7 @@ func testMembersOfDifferentClusters(t *testing.T, data, other []byte, refusal st
 func TestRestoreRefusesDamage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		_, _, _, data := eventful(t)
+		_, _, _, data := startUsedCluster(t)
 		dir := filepath.Join(t.TempDir(), "n1")
 		refuse := func(what string, at int, damaged []byte) {
 			t.Helper()
@@ -472,7 +478,7 @@ func TestRestoreRefusesDamage(t *testing.T) {
 				t.Fatalf("%s at byte %d: the folder was made", what, at)
 			}
 		}
-		for at := 0; at < len(data); at += 1 + len(data)/30 { // the tests of package backup try every bit
+		for at := 0; at < len(data); at += 1 + len(data)/30 { // about 30 places; the tests of package backup try every bit
 			damaged := slices.Clone(data)
 			damaged[at] ^= 1 << (at % 8)
 			refuse("flipped", at, damaged)
@@ -481,12 +487,12 @@ func TestRestoreRefusesDamage(t *testing.T) {
 		refuse("cut", len(data)-1, data[:len(data)-1])
 		refuse("longer", len(data), append(slices.Clone(data), 0))
 		fewer := dems.DefaultCities()[:2]
-		if _, err := node.Restore(t.Context(), file(t, data), fewer, dir); err == nil || !strings.Contains(err.Error(), "a restore cannot change the cities") {
+		if _, err := node.Restore(t.Context(), backupFile(t, data), fewer, dir); err == nil || !strings.Contains(err.Error(), "a restore cannot change the cities") {
 			t.Errorf("for other cities: %v", err)
 		}
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, err := node.Restore(ended, file(t, data), nil, dir); !errors.Is(err, context.Canceled) {
+		if _, err := node.Restore(ended, backupFile(t, data), nil, dir); !errors.Is(err, context.Canceled) {
 			t.Errorf("interrupted: %v", err)
 		}
 		if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
@@ -495,14 +501,15 @@ func TestRestoreRefusesDamage(t *testing.T) {
 	})
 }
 
-// changing is a backup whose content changes when it is read for the second time.
-type changing struct {
+// changingBackup is a backup whose content changes when it is read for the second time. Restore reads a backup once to
+// verify it, and again to write the directory.
+type changingBackup struct {
 	*bytes.Reader
 	second []byte
 	begun  bool
 }
 
-func (c *changing) Seek(offset int64, whence int) (int64, error) {
+func (c *changingBackup) Seek(offset int64, whence int) (int64, error) {
 	if c.begun {
 		c.Reset(c.second)
 	}
@@ -514,14 +521,14 @@ func (c *changing) Seek(offset int64, whence int) (int64, error) {
 func TestBackupThatChangesWhileItIsRestored(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c, _, saved, data := eventful(t)
+		c, _, saved, data := startUsedCluster(t)
 		c.Propose(batch(6, book("MTL", 6000)))
-		_, other := save(t, c, "n1", saved.Index+1)
+		_, other := takeBackup(t, c, "n1", saved.Index+1)
 		damaged := slices.Clone(data)
-		damaged[len(damaged)-100] ^= 1
+		damaged[len(damaged)-100] ^= 1 // near the end, when most of the directory has been written
 		for name, second := range map[string][]byte{"another": other, "damaged": damaged, "cut": data[:len(data)/2]} {
 			dir := t.TempDir()
-			if _, err := node.Restore(t.Context(), &changing{Reader: bytes.NewReader(data), second: second}, nil, dir); !errors.Is(err, backup.ErrDamaged) {
+			if _, err := node.Restore(t.Context(), &changingBackup{Reader: bytes.NewReader(data), second: second}, nil, dir); !errors.Is(err, backup.ErrDamaged) {
 				t.Errorf("%s: %v", name, err)
 			}
 			if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {

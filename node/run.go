@@ -187,12 +187,12 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	}
 	// The manager judges and replaces nodes. The guard and Committed detect data directories that were rolled back.
 	n.manager.Start(background)
+	background.Go(func() { n.gate.Checker.Run(n.phase.Work) })
 	background.Go(n.guard.Run)
 	background.Go(func() { n.applier.Committed.Run(n.phase.Ended, n.config.Logger) })
-	// AuditAgain periodically checks the state's digest, and CheckAgain its invariants. VoteAgain repeats the node's
+	// AuditAgain periodically checks the state's digest, invariants and indexes. VoteAgain repeats the node's
 	// last votes while it is convicted, so that its peers can see that it has recovered even if no requests arrive.
-	background.Go(func() { n.applier.AuditAgain(n.phase.Work) })
-	background.Go(func() { n.applier.CheckAgain(n.phase.Work, n.raft.Member().Compact) })
+	background.Go(func() { n.applier.AuditAgain(n.phase.Work, n.raft.Member().Compact) })
 	background.Go(func() { n.applier.VoteAgain(n.phase.Work) })
 	// Expire deletes the data of the node's previous incarnation once it is no longer needed.
 	background.Go(func() { n.former.Expire(n.phase.Work) })

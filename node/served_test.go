@@ -20,10 +20,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// startDrill is drill with three nodes. It also returns the leader and a follower.
+// startDrill is startWithFaults for three nodes. It also returns the leader and a follower.
 func startDrill(t *testing.T) (c *testcluster.Cluster, leader, follower cluster.NodeID) {
 	t.Helper()
-	c = drill(t, 3)
+	c = startWithFaults(t, 3)
 	leader = c.WaitLeader()
 	return c, leader, others(c, leader)[0]
 }
@@ -137,7 +137,7 @@ func TestMuteNodeStillVotesAndApplies(t *testing.T) {
 		if vote, found := heard.vote(2); found {
 			t.Errorf("a vote on the open stream: %+v", vote)
 		}
-		inject(t, c, mute, cluster.Fault{})
+		inject(t, c, mute, cluster.Fault{}) // the empty fault clears all faults
 		if vote := heard.wait(c, 2); vote.State != reply.Vote.State || vote.Results != reply.Vote.Results {
 			t.Errorf("%+v, the leader has %+v", vote, reply.Vote)
 		}
@@ -185,6 +185,8 @@ func TestSlowNodeAnswersLate(t *testing.T) {
 	})
 }
 
+// TestWrongResultsWithRightState has a follower falsify four results, which turns them into errors: the two of batch 2,
+// one read, and the first of batch 3.
 func TestWrongResultsWithRightState(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -205,6 +207,7 @@ func TestWrongResultsWithRightState(t *testing.T) {
 		if err != nil || len(results) != 2 || results[0].Code == dems.OK || results[1].Code == dems.OK {
 			t.Errorf("%+v, %v", results, err)
 		}
+		// Queries about the cluster itself are neither falsified nor counted.
 		if registry := registryAt(t, c, wrong, 0); len(registry.FrontEnds) != 1 {
 			t.Errorf("%+v", registry)
 		}
@@ -285,7 +288,7 @@ func TestServersCannotProposeForOthers(t *testing.T) {
 		defer n3.Close()
 		asNode := func(leader cluster.NodeID) cluster.Replica { return n3.Peer(leader) } // n3 closes the connection
 		asFrontEnd := func(leader cluster.NodeID) cluster.Replica { return c.Replica(leader) }
-		inside := func(leader cluster.NodeID) cluster.Replica { return c.Node(leader) }
+		inProcess := func(leader cluster.NodeID) cluster.Replica { return c.Node(leader) }
 		// propose proposes an entry to the leader.
 		propose := func(by func(cluster.NodeID) cluster.Replica, entry cluster.Entry) (index uint64, err error) {
 			c.Eventually("somebody leads", func(ctx context.Context) error {
@@ -333,11 +336,11 @@ func TestServersCannotProposeForOthers(t *testing.T) {
 		}
 		other := frontEnd("fe2")
 		other.Registration.Session++
-		index, err := propose(inside, other)
+		index, err := propose(inProcess, other)
 		if err != nil {
 			t.Errorf("inside the process everything may be proposed: %v", err)
 		}
-		if registry := registryAt(t, c, "n1", index); len(registry.FrontEnds) != 2 {
+		if registry := registryAt(t, c, "n1", index); len(registry.FrontEnds) != 2 { // fe1 and fe2
 			t.Errorf("%+v", registry)
 		}
 	})
@@ -349,12 +352,13 @@ func TestEntriesFromTheFutureAreRefused(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.Start(t, testcluster.Config{Nodes: 1})
-		waitSettled(c) // else the node could register itself after the test does so for it, and be refused
+		waitSettled(c) // keeps the node's own registration apart from the entries below
 		c.OpenSession(session)
 		propose := func(by cluster.Replica, ahead time.Duration, entry cluster.Entry) error {
 			stamp := time.Now().Add(ahead).UTC().Truncate(time.Millisecond)
 			entry.Registration.Time, entry.Verdict.Time, entry.Incident.Time, entry.Replacement.Time = stamp, stamp, stamp, stamp
 			entry.Revocation.Before = stamp
+			// Only the last command is ahead, so the node has to check all of them.
 			for i := range entry.Batch.Commands {
 				entry.Batch.Commands[i].Time = time.UnixMilli(1)
 			}
@@ -373,6 +377,7 @@ func TestEntriesFromTheFutureAreRefused(t *testing.T) {
 			"replacement": {Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{Node: "n1", Incarnation: 1}},
 			"revocation":  {Kind: cluster.RevocationEntry, Revocation: cluster.Revocation{Subject: "operator/eve"}},
 		} {
+			// A front end proposes its own kinds of entry. The others are proposed within the node's process.
 			by := cluster.Replica(c.Node("n1"))
 			if entry.Kind == cluster.BatchEntry || entry.Kind == cluster.RegisterFrontEndEntry {
 				by = c.Replica("n1")
@@ -380,6 +385,7 @@ func TestEntriesFromTheFutureAreRefused(t *testing.T) {
 			if err := propose(by, 30*24*time.Hour, entry); err == nil || !strings.Contains(err.Error(), "ahead of the nodes' clocks") {
 				t.Errorf("%s: %v", name, err)
 			}
+			// Up to five minutes are tolerated (replica.MaxAhead). The entry may still fail for another reason.
 			if err := propose(by, 4*time.Minute, entry); err != nil && strings.Contains(err.Error(), "ahead") {
 				t.Errorf("%s, four minutes ahead: %v", name, err)
 			}
@@ -398,6 +404,7 @@ func TestMalformedRaftMessagesAreRefused(t *testing.T) {
 		c.WaitReady("n1")
 		c.WaitReady("n2")
 		c.OpenSession(session)
+		// The test takes the place of n3's first incarnation, which Raft knows as n3.1.
 		endpoint := c.Endpoint(transport.RoleNode, "n3")
 		endpoint.SetCluster(c.Status(c.WaitLeader()).Topology.Cluster, nil)
 		n3 := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{

@@ -29,14 +29,14 @@ func TestFrontEndsCannotUseEachOthersSessions(t *testing.T) {
 				_, err := other.Propose(t.Context(), entry)
 				return err
 			}
-			_, results := other.Results(t.Context(), session, 1)
+			_, resultsErr := other.Results(t.Context(), session, 1)
 			for what, err := range map[string]error{
 				"the next batch":     propose(batch(2, book("MTL", 7))),
 				"an old batch":       propose(batch(1, book("MTL", 7))),
 				"the session itself": propose(testcluster.Registration("fe2", session)),
-				"results":            results,
+				"results":            resultsErr,
 				"votes":              other.Votes(t.Context(), session, noVotes),
-				"votes of all":       other.Votes(t.Context(), 0, noVotes),
+				"votes of all":       other.Votes(t.Context(), 0, noVotes), // session 0 means all sessions, and is only for nodes
 			} {
 				if kind(t, err) != cluster.BadRequest {
 					t.Errorf("%s over %s: %v", what, id, err)
@@ -72,9 +72,9 @@ func TestFrontEndsSeeOnlyTheirOwnVotes(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		proposed := false
-		_ = other.Votes(ctx, second, func(votes []cluster.Vote) error {
+		err := other.Votes(ctx, second, func(votes []cluster.Vote) error {
 			for _, vote := range votes {
-				if vote.Session != second && vote.Session != 0 {
+				if vote.Session != second && vote.Session != 0 { // 0 is for entries that belong to no session
 					t.Errorf("it sees %+v", vote)
 				}
 				if vote.Session == second && vote.Batch == 1 {
@@ -85,6 +85,7 @@ func TestFrontEndsSeeOnlyTheirOwnVotes(t *testing.T) {
 				proposed = true
 				c.Propose(batch(1, addEvent("MTL", 10)))
 				c.Propose(batch(2, book("MTL", 1)))
+				// The vote on this batch comes after those on the other two, and ends the test.
 				go func() {
 					_, _ = other.Propose(ctx, cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{
 						Session: second, Number: 1, Commands: []dems.Command{book("MTL", 2)},
@@ -93,5 +94,8 @@ func TestFrontEndsSeeOnlyTheirOwnVotes(t *testing.T) {
 			}
 			return nil
 		})
+		if ctx.Err() == nil {
+			t.Errorf("the stream has ended before the front end's own vote: %v", err)
+		}
 	})
 }

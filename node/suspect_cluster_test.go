@@ -19,7 +19,10 @@ import (
 )
 
 // startWithLongTimeouts starts a cluster whose nodes wait minutes for a leader's heartbeats. So only this function and
-// suspicions cause elections, one in each term. It also returns a Suspicion that accuses the leader.
+// suspicions cause elections, one in each term. It elects n1, and returns a Suspicion that accuses it.
+//
+// A front end sends a Suspicion when the leader seems to be gone. Each node then probes the leader, and returns an
+// Opinion. If a majority agrees, one node campaigns without waiting for Raft's timeout.
 //
 // Call it in virtual time. In real time, a busy machine makes a healthy leader miss a probe.
 func startWithLongTimeouts(t *testing.T, nodes int, change func(*node.Config)) (*testcluster.Cluster, cluster.Suspicion) {
@@ -57,8 +60,8 @@ func startWithLongTimeouts(t *testing.T, nodes int, change func(*node.Config)) (
 		c.WaitReady(id)
 	}
 	s := cluster.Suspicion{Leader: c.WaitLeader(), Term: c.Status("n1").Term}
-	for _, id := range others(c, s.Leader) { // probes are running, so connections are there
-		c.Eventually("the leader is found to lead", func(ctx context.Context) error {
+	for _, id := range others(c, s.Leader) { // a successful probe shows that the follower is connected to the leader
+		c.Eventually("the follower disagrees with the suspicion", func(ctx context.Context) error {
 			if opinion, err := c.Replica(id).Suspect(ctx, s); err != nil || opinion.Agrees || opinion.Term != s.Term {
 				return fmt.Errorf("%s: %+v %v", id, opinion, err)
 			}
@@ -87,9 +90,9 @@ func suspect(ctx context.Context, c *testcluster.Cluster, s cluster.Suspicion, i
 	return opinions
 }
 
-// waitReplaced waits until nodes follow one new leader instead of the suspected one, and returns
+// waitNewLeader waits until nodes follow one new leader instead of the suspected one, and returns
 // its ID and term.
-func waitReplaced(t *testing.T, c *testcluster.Cluster, s cluster.Suspicion, ids ...cluster.NodeID) (cluster.NodeID, uint64) {
+func waitNewLeader(t *testing.T, c *testcluster.Cluster, s cluster.Suspicion, ids ...cluster.NodeID) (cluster.NodeID, uint64) {
 	t.Helper()
 	var first cluster.NodeStatus
 	c.Eventually("another leader", func(context.Context) error {
@@ -160,12 +163,13 @@ func TestHangingLeaderIsReplaced(t *testing.T) {
 		began := time.Now()
 		opinions := suspect(t.Context(), c, s, survivors...)
 		asked := time.Since(began)
-		leader, term := waitReplaced(t, c, s, survivors...)
+		leader, term := waitNewLeader(t, c, s, survivors...)
 		t.Logf("opinions after %v, a new leader after %v", asked, time.Since(began))
 		if term != s.Term+1 || len(opinions) != 2 {
 			t.Errorf("term %d after %d; opinions %+v", term, s.Term, opinions)
 		}
 		for id, opinion := range opinions {
+			// A node that agrees also reports the end of its log, so that the one with the newest log can campaign.
 			if opinion.Agrees && (opinion.LastIndex == 0 || opinion.LastTerm != s.Term) {
 				t.Errorf("the opinion of %s is %+v", id, opinion)
 			}
@@ -175,7 +179,7 @@ func TestHangingLeaderIsReplaced(t *testing.T) {
 			t.Errorf("%+v %v", reply, err)
 		}
 		c.Network.Heal()
-		waitReplaced(t, c, s, c.IDs()...)
+		waitNewLeader(t, c, s, c.IDs()...)
 		c.Eventually("suspicion and recovery are recorded", func(context.Context) error {
 			var kinds []cluster.IncidentKind
 			for _, incident := range incidents(c, s.Leader, leader) {
@@ -204,7 +208,7 @@ func TestSuspectedLeaderRecovers(t *testing.T) {
 		survivors := others(c, s.Leader)
 		silence(c, s.Leader)
 		suspect(t.Context(), c, s, survivors...)
-		waitReplaced(t, c, s, survivors...)
+		waitNewLeader(t, c, s, survivors...)
 		waitIncident(c, s.Leader, survivors[0], cluster.SuspicionIncident)
 		c.Network.Heal()
 		c.Eventually("it leads again", func(ctx context.Context) error {
@@ -227,11 +231,11 @@ func TestLeaderCutOffFromItsPeers(t *testing.T) {
 		survivors := others(c, s.Leader)
 		isolate(c, s.Leader)
 		suspect(t.Context(), c, s, c.IDs()...)
-		if _, term := waitReplaced(t, c, s, survivors...); term != s.Term+1 {
+		if _, term := waitNewLeader(t, c, s, survivors...); term != s.Term+1 {
 			t.Errorf("term %d after %d", term, s.Term)
 		}
 		c.Network.Heal()
-		waitReplaced(t, c, s, c.IDs()...)
+		waitNewLeader(t, c, s, c.IDs()...)
 	})
 }
 
@@ -244,7 +248,7 @@ func TestLeaderCutOffFromOnePeer(t *testing.T) {
 		survivors := others(c, s.Leader)
 		c.Network.SetLink(c.Address(s.Leader), c.Address(survivors[0]), cutLink)
 		c.Network.SetLink(c.Address(survivors[0]), c.Address(s.Leader), cutLink)
-		c.Eventually("the probe from before the silence has ended", func(ctx context.Context) error {
+		c.Eventually("the follower has noticed that it is cut off", func(ctx context.Context) error {
 			if opinion, err := c.Replica(survivors[0]).Suspect(ctx, s); err != nil || !opinion.Agrees {
 				return fmt.Errorf("%+v %v", opinion, err)
 			}
@@ -256,6 +260,7 @@ func TestLeaderCutOffFromOnePeer(t *testing.T) {
 				t.Fatalf("%s cannot reach the leader, %s can: %+v", survivors[0], survivors[1], opinions)
 			}
 		}
+		// The leader can still commit, with the other follower.
 		c.Propose(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{
 			ID: "fe1", Address: "http://fe1", Version: "test", Time: time.UnixMilli(1), Session: session,
 		}}))
@@ -284,11 +289,11 @@ func TestNodeWithNewestLogCampaigns(t *testing.T) {
 		}
 		silence(c, s.Leader)
 		suspect(t.Context(), c, s, behind)
-		if leader, term := waitReplaced(t, c, s, behind, ahead); leader != ahead || term != s.Term+1 {
+		if leader, term := waitNewLeader(t, c, s, behind, ahead); leader != ahead || term != s.Term+1 {
 			t.Errorf("%s leads in term %d, want %s in %d", leader, term, ahead, s.Term+1)
 		}
 		c.Network.Heal()
-		waitReplaced(t, c, s, c.IDs()...)
+		waitNewLeader(t, c, s, c.IDs()...)
 	})
 }
 
@@ -309,7 +314,7 @@ func TestRestartedLeaderIsReplaced(t *testing.T) {
 			return nil
 		})
 		t.Logf("a new leader %v after the restart", time.Since(began))
-		if _, term := waitReplaced(t, c, s, c.IDs()...); term != s.Term+1 {
+		if _, term := waitNewLeader(t, c, s, c.IDs()...); term != s.Term+1 {
 			t.Errorf("term %d after %d", term, s.Term)
 		}
 	})
@@ -329,13 +334,13 @@ func TestFiveNodesWithOneMoreDead(t *testing.T) {
 		c.Network.Partition(append(rest, "fe1:7000"), []string{c.Address(s.Leader)}, []string{c.Address(down)})
 		began := time.Now()
 		suspect(t.Context(), c, s, survivors...)
-		leader, term := waitReplaced(t, c, s, survivors...)
+		leader, term := waitNewLeader(t, c, s, survivors...)
 		t.Logf("a new leader after %v", time.Since(began))
-		if term != s.Term+1 || leader != survivors[0] {
+		if term != s.Term+1 || leader != survivors[0] { // among equal logs, the lowest ID is preferred
 			t.Errorf("%s leads in term %d, want %s in %d", leader, term, survivors[0], s.Term+1)
 		}
 		c.Network.Heal()
-		waitReplaced(t, c, s, c.IDs()...)
+		waitNewLeader(t, c, s, c.IDs()...)
 	})
 }
 
@@ -359,14 +364,15 @@ func TestManyFrontEndsOneElection(t *testing.T) {
 				}
 			})
 		}
-		leader, term := waitReplaced(t, c, s, survivors...)
+		leader, term := waitNewLeader(t, c, s, survivors...)
 		group.Wait()
+		// A split vote costs a term, so up to three terms are tolerated.
 		if now := c.Status(leader); term > s.Term+3 || now.Term != term || now.Leader != leader {
 			t.Errorf("%s leads in term %d; %s was elected in term %d after %d", now.Leader, now.Term, leader, term, s.Term)
 		}
 		t.Logf("elected in term %d after %d", term, s.Term)
 		c.Network.Heal()
-		waitReplaced(t, c, s, c.IDs()...)
+		waitNewLeader(t, c, s, c.IDs()...)
 	})
 }
 
@@ -427,7 +433,7 @@ func TestLeaderWithHangingDiskIsReplaced(t *testing.T) {
 		began := time.Now()
 		var proposing sync.WaitGroup
 		proposing.Go(func() { _, _ = c.Node(s.Leader).Propose(t.Context(), batch(2, book("MTL", 1))) })
-		leader, term := waitReplaced(t, c, s, others(c, s.Leader)...)
+		leader, term := waitNewLeader(t, c, s, others(c, s.Leader)...)
 		t.Logf("a new leader %v after the disk began to hang, of which %v are StallTimeout", time.Since(began), 500*time.Millisecond)
 		if term != s.Term+1 {
 			t.Errorf("term %d after %d", term, s.Term)
@@ -447,7 +453,7 @@ func TestLeaderWithHangingDiskIsReplaced(t *testing.T) {
 		}
 		release()
 		proposing.Wait()
-		waitReplaced(t, c, s, c.IDs()...)
+		waitNewLeader(t, c, s, c.IDs()...)
 		c.WaitEqual()
 		if result := read(t, c, s.Leader, reply.Vote.Index, availability()); len(result.Events) != 1 || result.Events[0].Booked != 1 {
 			t.Errorf("%+v, want one booking", result)

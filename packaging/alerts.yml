@@ -75,7 +75,7 @@ groups:
       - alert: DemsNodeProblem
         expr: >-
           max without (instance)
-          (dems_frontend_node_problem{code=~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing|data_deleted"}
+          (dems_frontend_node_problem{code=~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing|data_deleted|version_differs"}
             unless (dems_frontend_node_problem{code="snapshots_failing"} and ignoring (code) dems_frontend_node_healthy == 0)) == 1
         labels: {severity: critical}
         annotations:
@@ -84,7 +84,7 @@ groups:
       - alert: DemsNodeProblem
         expr: >-
           max without (instance)
-          (dems_frontend_node_problem{code!~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing|data_deleted"}) == 1
+          (dems_frontend_node_problem{code!~"survivor|certificate_ending|certificate_expired|low_disk|low_memory|snapshots_failing|data_deleted|version_differs"}) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -195,13 +195,13 @@ groups:
 
       - alert: DemsServerProblem
         expr: >-
-          dems_frontend_server_problem{code=~"backups_short|token_ending|certificate_ending|certificate_expired|cannot_join|two_servers|crash_loop|requests_failing|repeated_outages"} == 1
+          dems_frontend_server_problem{code=~"backups_short|mail_failing|mail_paused|token_ending|certificate_ending|certificate_expired|cannot_join|version_differs|two_servers|crash_loop|requests_failing|repeated_outages"} == 1
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reports the problem {{ $labels.code }}; see demsctl cluster status."
 
       - alert: DemsServerProblem
-        expr: dems_frontend_server_problem{code=~"renewal_failing|ca_expiring|token_expired|visitors_limited|cannot_restart|keys_differ|duplicate_id"} == 1
+        expr: dems_frontend_server_problem{code=~"renewal_failing|ca_expiring|token_expired|visitors_limited|cannot_restart|keys_differ|duplicate_id|account_key_stale|sign_in_budget_spent"} == 1
         for: 30m
         labels: {severity: warning}
         annotations:

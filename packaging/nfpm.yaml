@@ -7,8 +7,8 @@ priority: optional
 maintainer: ${MAINTAINER}
 description: |-
   Highly available store for events and bookings that survives software failures
-  Every node executes every request, and clients get what a majority answered.
-  A node that answers wrongly is removed, emptied and added again.
+  Every node executes every write, and clients get the result that a majority
+  agrees on. A node that returns wrong results is replaced automatically.
 license: Apache-2.0
 depends: [systemd, ca-certificates, tzdata]
 scripts:
@@ -39,7 +39,7 @@ contents:
   - {src: packaging/copyright, dst: /usr/share/doc/dems/copyright, file_info: {mode: 0644}}
   # Manual pages, completions, the changelog and the licences of the modules.
   - {src: "${SHARED}/", dst: /usr/share, expand: true, file_info: {mode: 0644}}
-  # The manual and all that it links to lie as in the source, so its links work. A final slash would flatten a tree.
+  # The manual and the files that it links to keep their relative paths, so its links work. A final slash would flatten a tree.
   - {src: docs/, dst: /usr/share/doc/dems/docs, file_info: {mode: 0644}}
   - {src: examples/, dst: /usr/share/doc/dems/examples, file_info: {mode: 0644}}
   - {src: CHANGELOG.md, dst: /usr/share/doc/dems/CHANGELOG.md, file_info: {mode: 0644}}

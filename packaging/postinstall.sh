@@ -1,13 +1,13 @@
 #!/bin/sh
-# Running servers go on with the program they started with: an operator restarts one at a time.
+# This script restarts nothing, because the operator has to restart one server at a time.
 set -e
 systemd-sysusers dems.conf
-install -d -o root -g dems -m 0750 /etc/dems/pki
+install -d -o root -g dems -m 0750 /etc/dems/pki /etc/dems/mail
 install -d -o root -g dems-relay -m 0750 /etc/dems/relay
 install -d -o root -g dems-mirror -m 0750 /etc/dems/mirror
 install -d -o dems -g dems -m 0750 /etc/dems/members
 
-# A node of 0.5.0 or earlier keeps no record, and its folder may be missing at its very next start.
+# A node of 0.5.0 or earlier has no members file, and its data directory may already be missing when it next starts.
 record=/etc/dems/members/members.json
 has_served() { [ -e /var/lib/dems/topology.json ] || grep -qsx DEMS_KEY=/etc/dems/authority/tokens.key /etc/dems/demsctl.conf; }
 if [ ! -e $record ] && has_served; then

@@ -22,4 +22,12 @@ fi
 # The names of zones begin with a capital letter. The rest is tables, copies, and a link to this machine's own zone.
 mkdir -p "$to"
 cp -RL "$from"/[[:upper:]]* "$to"
+
+# Without the package tzdata-legacy, aliases such as Canada/Pacific have no file, and would get Go's older rules.
+grep -s '^L ' "$from/tzdata.zi" | while read -r _ target alias; do
+	if [ -f "$to/$target" ] && [ ! -e "$to/$alias" ]; then
+		mkdir -p "$(dirname "$to/$alias")"
+		cp "$to/$target" "$to/$alias"
+	fi
+done
 chmod -R a+rX "$to"

@@ -9,6 +9,10 @@ import (
 	"dems/cluster"
 )
 
+// The views in these tests are those of the leader n1. In leaderView("1 2+ 3- 4x"), n1 has joined, n2 is joining, n3 is
+// leaving, and n4 was removed. Each further argument, such as "n2 silent", changes one node; see applyDeviation. A
+// Sighting is what the leader finds at the address in a change.
+
 // wantRefusal checks that a change is refused with a code and a text or, without a text, accepted.
 func wantRefusal(t *testing.T, name string, got cluster.Changed, code dems.Code, text string) {
 	t.Helper()
@@ -20,15 +24,16 @@ func wantRefusal(t *testing.T, name string, got cluster.Changed, code dems.Code,
 	}
 }
 
-func levelOneView(facts ...string) *View {
-	v := leaderView("1 2 3", facts...)
+// levelOneView returns the view on three nodes at feature level 1, which has no topology.
+func levelOneView(deviations ...string) *View {
+	v := leaderView("1 2 3", deviations...)
 	v.Topology = cluster.Topology{}
 	return v
 }
 
 // viewAt returns the view of a leader whose cluster has an ID and a level.
-func viewAt(level cluster.Level, facts ...string) *View {
-	v := leaderView("1 2 3", facts...)
+func viewAt(level cluster.Level, deviations ...string) *View {
+	v := leaderView("1 2 3", deviations...)
 	v.Topology.Level = level
 	return v
 }
@@ -38,10 +43,12 @@ func TestCheckRaise(t *testing.T) {
 		view    *View
 		refusal string
 	}{
-		"all know the level":     {levelOneView(), ""},
-		"raised already":         {viewAt(cluster.MaxLevel, "n2 silent"), ""},
-		"an old node":            {levelOneView("n2 old"), `node n2 runs version "0.1.0"`},
-		"two reasons":            {levelOneView("n2 silent", "n3 empty"), "n2 does not respond; node n3 has an empty"},
+		"all know the level": {levelOneView(), ""},
+		"raised already":     {viewAt(cluster.MaxLevel, "n2 silent"), ""},
+		"an old node":        {levelOneView("n2 old"), `node n2 runs version "0.1.0"`},
+		"two reasons":        {levelOneView("n2 silent", "n3 empty"), "n2 does not respond; node n3 has an empty"},
+		// An expelled node is being replaced, and is no member for the moment. It blocks a raise only if it is known to
+		// be old.
 		"a silent former member": {levelOneView("n3 expelled", "n3 silent"), ""},
 		"an old former member":   {levelOneView("n3 expelled", "n3 old"), "node n3 runs"},
 		"the leader's front end": {levelOneView("n1 serves an old front end"), "front end fe1"},
@@ -56,7 +63,7 @@ func TestCheckRaise(t *testing.T) {
 }
 
 func TestCheckRaiseToALevel(t *testing.T) {
-	with := func(v *View, change func(*cluster.NodeStatus)) *View {
+	changeN2 := func(v *View, change func(*cluster.NodeStatus)) *View {
 		status := v.Statuses["n2"]
 		change(&status)
 		v.Statuses["n2"] = status
@@ -64,6 +71,7 @@ func TestCheckRaiseToALevel(t *testing.T) {
 	}
 	olderNode := func(s *cluster.NodeStatus) { s.MaxLevel, s.Version = cluster.Level2, "0.2.0" }
 	olderFrontEnd := func(s *cluster.NodeStatus) { s.Older = []cluster.FrontEndLevel{{Name: "fe2", Level: cluster.Level2}} }
+	// The cluster has the level but no ID. The raise would assign one, so it is a change, and needs every node.
 	restored := viewAt(cluster.Level3, "n2 silent")
 	restored.Topology.Cluster = cluster.ID{}
 
@@ -72,19 +80,25 @@ func TestCheckRaiseToALevel(t *testing.T) {
 		to      cluster.Level
 		refusal string
 	}{
-		"one step":                          {viewAt(2), 3, ""},
-		"two steps":                         {levelOneView(), 3, ""},
-		"a second raise asks every node":    {viewAt(2, "n2 silent"), 3, "raised to 3: node n2 does not respond"},
-		"the present level asks nobody":     {viewAt(2, "n2 silent"), 2, ""},
-		"a lower level":                     {viewAt(3), 2, "is at level 3 and cannot be downgraded to level 2"},
-		"an unknown level":                  {viewAt(3), cluster.MaxLevel + 1, "node n1 runs version"},
-		"no ID yet":                         {restored, 3, "node n2 does not respond"},
-		"a node that knows the level":       {with(levelOneView(), olderNode), 2, ""},
-		"a node that does not":              {with(levelOneView(), olderNode), 3, `raised to 3: node n2 runs version "0.2.0".`},
-		"a front end that knows the level":  {with(levelOneView(), olderFrontEnd), 2, ""},
-		"a front end that does not":         {with(viewAt(2), olderFrontEnd), 3, "raised to 3: front end fe2 runs"},
-		"a front end that knows only one":   {levelOneView("n2 serves an old front end"), 2, "raised to 2: front end fe1"},
-		"no level means the highest of all": {with(viewAt(2), olderNode), 0, "node n2 runs version"},
+		"one step":                       {view: viewAt(2), to: 3},
+		"two steps":                      {view: levelOneView(), to: 3},
+		"a second raise asks every node": {view: viewAt(2, "n2 silent"), to: 3, refusal: "raised to 3: node n2 does not respond"},
+		"the present level asks nobody":  {view: viewAt(2, "n2 silent"), to: 2},
+		"a lower level":                  {view: viewAt(3), to: 2, refusal: "is at level 3 and cannot be downgraded to level 2"},
+		"an unknown level":               {view: viewAt(3), to: cluster.MaxLevel + 1, refusal: "node n1 runs version"},
+		"no ID yet":                      {view: restored, to: 3, refusal: "node n2 does not respond"},
+		"a node that knows the level":    {view: changeN2(levelOneView(), olderNode), to: 2},
+		"a node that does not": {
+			view: changeN2(levelOneView(), olderNode), to: 3, refusal: `raised to 3: node n2 runs version "0.2.0".`,
+		},
+		"a front end that knows the level": {view: changeN2(levelOneView(), olderFrontEnd), to: 2},
+		"a front end that does not": {
+			view: changeN2(viewAt(2), olderFrontEnd), to: 3, refusal: "raised to 3: front end fe2 runs",
+		},
+		"a front end that knows only level 1": {
+			view: levelOneView("n2 serves an old front end"), to: 2, refusal: "raised to 2: front end fe1",
+		},
+		"no level means the highest of all": {view: changeN2(viewAt(2), olderNode), to: 0, refusal: "node n2 runs version"},
 	} {
 		got := CheckChange(test.view, &cluster.Change{Kind: cluster.Raise, Level: test.to}, &Sighting{})
 		wantRefusal(t, name, got, dems.UpgradeBlocked, test.refusal)
@@ -105,34 +119,34 @@ func TestCheckPutNode(t *testing.T) {
 	}
 
 	var nobody Sighting
-	empty := Sighting{Status: cluster.NodeStatus{ID: "n4", Fresh: true, Incarnation: 1}}
-	used := Sighting{Status: cluster.NodeStatus{ID: "n4", Incarnation: 1}}
+	emptyN4 := Sighting{Status: cluster.NodeStatus{ID: "n4", Fresh: true, Incarnation: 1}}
+	n4WithData := Sighting{Status: cluster.NodeStatus{ID: "n4", Incarnation: 1}}
 	n2 := Sighting{Status: three.Statuses["n2"]}
 
 	for name, test := range map[string]struct {
 		view    *View
-		put     string
+		put     string // the node's ID and its address; a member n2 is at n2:7000
 		found   Sighting
 		created bool
 		refusal string
 	}{
-		"before its start":      {three, "n4 new:1", nobody, true, ""},
-		"after its start":       {three, "n4 new:1", empty, true, ""},
-		"again":                 {leaderView("1 2 3 4+"), "n4 n4:7000", nobody, false, ""},
-		"with data":             {three, "n4 new:1", used, false, "data of another cluster"},
-		"a stranger":            {three, "n4 new:1", Sighting{Stranger: "it is foreign"}, false, "it is foreign"},
-		"another node answers":  {three, "n4 new:1", n2, false, "node n2 is running there"},
-		"another's address":     {three, "n4 n2:7000", nobody, false, "the address of n2"},
-		"a removed ID":          {leaderView("1 2 3x"), "n3 new:1", nobody, false, "permanently removed"},
-		"during an addition":    {leaderView("1 2 3+"), "n4 new:1", nobody, false, "n3 is being added"},
-		"during a removal":      {leaderView("1 2 3-"), "n4 new:1", nobody, false, "n3 is being removed"},
-		"during a replacement":  {leaderView("1 2 3", "n3 expelled"), "n4 new:1", nobody, false, "being replaced"},
-		"too many":              {leaderView(full), "n99 new:1", nobody, false, "at most"},
-		"a stopped node moves":  {leaderView("1 2 3 4+", "n2 silent"), "n2 new:1", nobody, false, ""},
-		"a node has moved":      {three, "n2 new:1", n2, false, ""},
-		"a running node's ID":   {three, "n2 new:1", nobody, false, "taken"},
-		"the leader's ID":       {three, "n1 new:1", nobody, false, "taken"},
-		"a running node's twin": {leaderView("1 2 3 4"), "n4 new:1", empty, false, "taken"},
+		"before its start":      {view: three, put: "n4 new:1", found: nobody, created: true},
+		"after its start":       {view: three, put: "n4 new:1", found: emptyN4, created: true},
+		"again":                 {view: leaderView("1 2 3 4+"), put: "n4 n4:7000", found: nobody},
+		"with data":             {view: three, put: "n4 new:1", found: n4WithData, refusal: "data of another cluster"},
+		"a stranger":            {view: three, put: "n4 new:1", found: Sighting{Stranger: "it is foreign"}, refusal: "it is foreign"},
+		"another node answers":  {view: three, put: "n4 new:1", found: n2, refusal: "node n2 is running there"},
+		"another's address":     {view: three, put: "n4 n2:7000", found: nobody, refusal: "the address of n2"},
+		"a removed ID":          {view: leaderView("1 2 3x"), put: "n3 new:1", found: nobody, refusal: "permanently removed"},
+		"during an addition":    {view: leaderView("1 2 3+"), put: "n4 new:1", found: nobody, refusal: "n3 is being added"},
+		"during a removal":      {view: leaderView("1 2 3-"), put: "n4 new:1", found: nobody, refusal: "n3 is being removed"},
+		"during a replacement":  {view: leaderView("1 2 3", "n3 expelled"), put: "n4 new:1", found: nobody, refusal: "being replaced"},
+		"too many":              {view: leaderView(full), put: "n99 new:1", found: nobody, refusal: "at most"},
+		"a stopped node moves":  {view: leaderView("1 2 3 4+", "n2 silent"), put: "n2 new:1", found: nobody},
+		"a node has moved":      {view: three, put: "n2 new:1", found: n2},
+		"a running node's ID":   {view: three, put: "n2 new:1", found: nobody, refusal: "taken"},
+		"the leader's ID":       {view: three, put: "n1 new:1", found: nobody, refusal: "taken"},
+		"a running node's twin": {view: leaderView("1 2 3 4"), put: "n4 new:1", found: emptyN4, refusal: "taken"},
 	} {
 		node, address, _ := strings.Cut(test.put, " ")
 		change := cluster.Change{Kind: cluster.PutNode, Node: cluster.NodeID(node), Address: address}
@@ -175,9 +189,10 @@ func TestCheckRemoveNode(t *testing.T) {
 
 func TestCheckPutCity(t *testing.T) {
 	var cities dems.Cities
-	for i := range byte(dems.MaxCities + 1) {
+	for i := range byte(dems.MaxCities + 1) { // AAA, AAB and so on
 		cities = append(cities, dems.NamedCity{City: dems.City{'A', 'A' + i/26, 'A' + i%26}, Name: "Town"})
 	}
+	// put adds or updates cities[city] in a cluster that has the first present cities.
 	put := func(present, city int) cluster.Changed {
 		v := leaderView("1 2 3")
 		v.Topology.Cities = cities[:present].String()
@@ -185,11 +200,12 @@ func TestCheckPutCity(t *testing.T) {
 	}
 
 	equal(t, cluster.Changed{Created: true}, put(dems.MaxCities-1, dems.MaxCities))
-	equal(t, cluster.Changed{}, put(dems.MaxCities, 0))
+	equal(t, cluster.Changed{}, put(dems.MaxCities, 0)) // an update needs no room
 	wantRefusal(t, "one too many", put(dems.MaxCities, dems.MaxCities), dems.UnsafeChange, "at most")
 }
 
 func TestCheckZonesAndSettings(t *testing.T) {
+	// zone sets a city's time zone. With a name, it also adds the city.
 	zone := func(city, name string) *cluster.Change {
 		return &cluster.Change{Kind: cluster.PutZone, City: dems.NamedCity{City: dems.City([]byte(city)), Name: name}, Zone: "UTC"}
 	}

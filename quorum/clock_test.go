@@ -5,25 +5,27 @@ import (
 	"time"
 )
 
+// ClockError compares this server's clock with the median of the voters' clocks. The result is known only if the clocks
+// that could not be read cannot change it. Otherwise it is an upper bound, or 0 if no majority was read.
 func TestClockError(t *testing.T) {
-	const slow, month = -10 * time.Minute, 30 * 24 * time.Hour
+	const tenMinutes, month = 10 * time.Minute, 30 * 24 * time.Hour
 	for name, c := range map[string]struct {
-		ahead  []time.Duration
+		ahead  []time.Duration // how far each readable clock is ahead of this server's, which comes first
 		voters int
-		behind time.Duration
+		behind time.Duration // expected: how far this server is behind the median
 		known  bool
 	}{
-		"the only one":               {[]time.Duration{0}, 1, 0, true},
-		"alone":                      {[]time.Duration{0}, 3, 0, false},
-		"right":                      {[]time.Duration{0, 0, 0}, 3, 0, true},
-		"slow":                       {[]time.Duration{0, -slow, -slow}, 3, -slow, true},
-		"fast":                       {[]time.Duration{0, -month, -month}, 3, -month, true},
-		"another is fast":            {[]time.Duration{0, month, 0}, 3, 0, true},
-		"another is slow":            {[]time.Duration{0, 0, slow}, 3, 0, true},
-		"one is unknown":             {[]time.Duration{0, 0}, 3, 0, true},
-		"two differ, one is unknown": {[]time.Duration{0, month}, 3, month, false},
-		"two of five are fast":       {[]time.Duration{0, month, month, 0, 0}, 5, 0, true},
-		"one of them is unknown":     {[]time.Duration{0, month, month, 0}, 5, month, false},
+		"the only one":               {ahead: []time.Duration{0}, voters: 1, known: true},
+		"no majority is read":        {ahead: []time.Duration{0}, voters: 3, known: false},
+		"right":                      {ahead: []time.Duration{0, 0, 0}, voters: 3, known: true},
+		"slow":                       {ahead: []time.Duration{0, tenMinutes, tenMinutes}, voters: 3, behind: tenMinutes, known: true},
+		"fast":                       {ahead: []time.Duration{0, -month, -month}, voters: 3, behind: -month, known: true},
+		"another is fast":            {ahead: []time.Duration{0, month, 0}, voters: 3, known: true},
+		"another is slow":            {ahead: []time.Duration{0, 0, -tenMinutes}, voters: 3, known: true},
+		"one is unknown":             {ahead: []time.Duration{0, 0}, voters: 3, known: true},
+		"two differ, one is unknown": {ahead: []time.Duration{0, month}, voters: 3, behind: month, known: false},
+		"two of five are fast":       {ahead: []time.Duration{0, month, month, 0, 0}, voters: 5, known: true},
+		"two fast, one unknown":      {ahead: []time.Duration{0, month, month, 0}, voters: 5, behind: month, known: false},
 	} {
 		if behind, known := ClockError(c.ahead, c.voters); behind != c.behind || known != c.known {
 			t.Errorf("%s: %v, %t, want %v, %t", name, behind, known, c.behind, c.known)

@@ -7,41 +7,46 @@ import (
 	"dems/cluster"
 )
 
+// Leader picks the node that most voters report as their leader. Among equals it prefers one whose last proposal has
+// succeeded, and then the higher term. A node without a majority is avoided for leaderMemory after it has failed to
+// lead.
 func TestLeader(t *testing.T) {
 	now := time.Unix(1000, 0)
-	long, lately, justNow := now.Add(-time.Minute), now.Add(-time.Second), now.Add(-time.Millisecond)
-	type said struct {
-		leader  cluster.NodeID
+	longAgo, lately, justNow := now.Add(-time.Minute), now.Add(-time.Second), now.Add(-time.Millisecond)
+	type report struct {
+		leader  cluster.NodeID // whom the node reports as the leader, and in which term
 		term    uint64
-		gone    bool
-		failed  time.Time
-		proven  bool
-		unasked bool
+		gone    bool      // it has not responded to the last poll
+		failed  time.Time // when it last failed to lead
+		proven  bool      // a majority has applied its last proposal
+		unasked bool      // it has not been polled yet
 	}
 	for name, test := range map[string]struct {
-		nodes []said
+		nodes []report // of n1, n2 and n3
 		want  cluster.NodeID
 		term  uint64
 	}{
-		"nobody knows":              {[]said{{}, {}, {}}, "", 0},
-		"nobody answers":            {[]said{{leader: "n1", gone: true}, {leader: "n1", gone: true}}, "", 0},
-		"all agree":                 {[]said{{leader: "n2", term: 5}, {leader: "n2", term: 5}, {leader: "n2", term: 5}}, "n2", 5},
-		"one lies about the term":   {[]said{{leader: "n2", term: 5}, {leader: "n2", term: 5}, {leader: "n2", term: 1 << 60}}, "n2", 5},
-		"one claims it":             {[]said{{leader: "n1", term: 5}, {leader: "n1", term: 5}, {leader: "n3", term: 1 << 60}}, "n1", 5},
-		"a stranger":                {[]said{{leader: "x", term: 5}, {leader: "x", term: 5}, {leader: "n3", term: 5}}, "n3", 5},
-		"claims are equal":          {[]said{{leader: "n1", term: 5}, {leader: "n2", term: 6}, {}}, "n2", 6},
-		"a claim that failed":       {[]said{{leader: "n1", term: 5}, {leader: "n2", term: 6, failed: lately}, {}}, "n1", 5},
-		"the first of which failed": {[]said{{leader: "n1", term: 6, failed: lately}, {leader: "n2", term: 5}, {}}, "n2", 5},
-		"one that failed long ago":  {[]said{{leader: "n1", term: 5}, {leader: "n2", term: 6, failed: long}, {}}, "n2", 6},
-		"both failed":               {[]said{{leader: "n1", term: 5, failed: lately}, {leader: "n2", term: 6, failed: justNow}, {}}, "n1", 5},
-		"one has led":               {[]said{{leader: "n1", term: 5, proven: true}, {leader: "n2", term: 6}, {}}, "n1", 5},
-		"the only one, that failed": {[]said{{leader: "n1", term: 5, failed: justNow}, {}, {}}, "n1", 5},
+		"nobody knows":              {[]report{{}, {}, {}}, "", 0},
+		"nobody answers":            {[]report{{leader: "n1", gone: true}, {leader: "n1", gone: true}}, "", 0},
+		"all agree":                 {[]report{{leader: "n2", term: 5}, {leader: "n2", term: 5}, {leader: "n2", term: 5}}, "n2", 5},
+		"one lies about the term":   {[]report{{leader: "n2", term: 5}, {leader: "n2", term: 5}, {leader: "n2", term: 1 << 60}}, "n2", 5},
+		"one claims it":             {[]report{{leader: "n1", term: 5}, {leader: "n1", term: 5}, {leader: "n3", term: 1 << 60}}, "n1", 5},
+		"a stranger":                {[]report{{leader: "x", term: 5}, {leader: "x", term: 5}, {leader: "n3", term: 5}}, "n3", 5},
+		"claims are equal":          {[]report{{leader: "n1", term: 5}, {leader: "n2", term: 6}, {}}, "n2", 6},
+		"a claim that failed":       {[]report{{leader: "n1", term: 5}, {leader: "n2", term: 6, failed: lately}, {}}, "n1", 5},
+		"the first of which failed": {[]report{{leader: "n1", term: 6, failed: lately}, {leader: "n2", term: 5}, {}}, "n2", 5},
+		"one that failed long ago":  {[]report{{leader: "n1", term: 5}, {leader: "n2", term: 6, failed: longAgo}, {}}, "n2", 6},
+		// The one that failed first is tried again first.
+		"both failed":               {[]report{{leader: "n1", term: 5, failed: lately}, {leader: "n2", term: 6, failed: justNow}, {}}, "n1", 5},
+		"one has led":               {[]report{{leader: "n1", term: 5, proven: true}, {leader: "n2", term: 6}, {}}, "n1", 5},
+		"the only one, that failed": {[]report{{leader: "n1", term: 5, failed: justNow}, {}, {}}, "n1", 5},
 		"a majority's, that failed": {
-			[]said{{leader: "n1", term: 5, failed: justNow}, {leader: "n1", term: 5}, {leader: "n3", term: 6}}, "n1", 5,
+			[]report{{leader: "n1", term: 5, failed: justNow}, {leader: "n1", term: 5}, {leader: "n3", term: 6}}, "n1", 5,
 		},
-		"a claim, and one not asked yet":  {[]said{{leader: "n1", term: 9}, {}, {gone: true, unasked: true}}, "", 0},
-		"a majority's, one not asked yet": {[]said{{leader: "n1", term: 9}, {leader: "n1", term: 9}, {gone: true, unasked: true}}, "n1", 9},
-		"a claim of one that is gone":     {[]said{{leader: "n1", term: 9, gone: true}, {leader: "n2", term: 5}, {}}, "n2", 5},
+		// A node that has not been polled yet may know better, unless a majority agrees already.
+		"a claim, and one not asked yet":  {[]report{{leader: "n1", term: 9}, {}, {gone: true, unasked: true}}, "", 0},
+		"a majority's, one not asked yet": {[]report{{leader: "n1", term: 9}, {leader: "n1", term: 9}, {gone: true, unasked: true}}, "n1", 9},
+		"a claim of one that is gone":     {[]report{{leader: "n1", term: 9, gone: true}, {leader: "n2", term: 5}, {}}, "n2", 5},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var peers []Peer
@@ -60,35 +65,41 @@ func TestLeader(t *testing.T) {
 	}
 }
 
-// reporting returns peers n1, n2 and so on that report configurations as texts have them: index and
-// voters, "" for a peer that is gone.
-func reporting(texts ...string) []Peer {
-	peers := make([]Peer, len(texts))
-	for i, text := range texts {
+// threeVotersAt returns a configuration of n1, n2 and n3 at a log index.
+func threeVotersAt(index uint64) Configuration {
+	return Configuration{Index: index, Members: voters(3)}
+}
+
+// reporting returns peers n1, n2 and so on that each report a configuration. The zero one stands for a peer that
+// doesn't respond.
+func reporting(configurations ...Configuration) []Peer {
+	peers := make([]Peer, len(configurations))
+	for i, c := range configurations {
 		id := cluster.NodeID("n" + string(rune('1'+i)))
-		status := cluster.NodeStatus{ID: id, Incarnation: 1}
-		if text != "" {
-			status.Configuration, status.Members = uint64(text[0]-'0'), voters(int(text[1]-'0'))
-		}
-		peers[i] = Peer{ID: id, Status: status, Polled: true, Answers: text != ""}
+		status := cluster.NodeStatus{ID: id, Incarnation: 1, Configuration: c.Index, Members: c.Members}
+		peers[i] = Peer{ID: id, Status: status, Polled: true, Answers: c.Index != 0}
 	}
 	return peers
 }
 
 func TestNewerConfiguration(t *testing.T) {
-	three := Configuration{Index: 5, Members: voters(3)}
+	first, old, current := threeVotersAt(1), threeVotersAt(4), threeVotersAt(5)
+	newer, invented := threeVotersAt(7), threeVotersAt(9)
+	withN4 := Configuration{Index: newer.Index, Members: voters(4)}
+	var silent Configuration
+
 	for name, test := range map[string]struct {
 		known Configuration
 		peers []Peer
-		want  uint64 // 0: none
+		want  uint64 // the index of the configuration that is adopted; 0: none
 	}{
-		"the first":                   {Configuration{}, reporting("13", "13", ""), 1},
-		"one alone says so":           {Configuration{}, reporting("13", "", ""), 0},
-		"a newer one":                 {three, reporting("73", "73", "53"), 7},
-		"a newer one by one node":     {three, reporting("93", "53", "53"), 0},
-		"an old one":                  {three, reporting("43", "43", "43"), 0},
-		"different ones of one index": {three, reporting("73", "74", "53"), 0},
-		"confirmed by a node outside": {three, reporting("74", "53", "53", "74"), 0},
+		"the first":                   {Configuration{}, reporting(first, first, silent), first.Index},
+		"one alone says so":           {Configuration{}, reporting(first, silent, silent), 0},
+		"a newer one":                 {current, reporting(newer, newer, current), newer.Index},
+		"a newer one by one node":     {current, reporting(invented, current, current), 0},
+		"an old one":                  {current, reporting(old, old, old), 0},
+		"different ones of one index": {current, reporting(newer, withN4, current), 0},
+		"confirmed by a node outside": {current, reporting(withN4, current, current, withN4), 0},
 	} {
 		if got, found := test.known.Newer(test.peers); got.Index != test.want || found != (test.want != 0) {
 			t.Errorf("%s: %d, want %d", name, got.Index, test.want)
@@ -99,8 +110,9 @@ func TestNewerConfiguration(t *testing.T) {
 // TestShortOfResource shows that a resource counts as used up only if a majority of the voters says
 // so.
 func TestShortOfResource(t *testing.T) {
-	c := Configuration{Index: 5, Members: voters(3)}
-	peers := reporting("53", "53", "53")
+	c := threeVotersAt(5)
+	peers := reporting(c, c, c)
+	// One node after another runs short of disk, and then reaches the more severe stage, LogDisk.
 	for i, want := range []string{"", "disk", "disk"} {
 		peers[i].Status.Short = "disk"
 		if got := c.Short(peers); got != want {
@@ -114,16 +126,17 @@ func TestShortOfResource(t *testing.T) {
 		}
 	}
 	peers[0].Answers = false
-	peers[1].Status.Incarnation = 2
+	peers[1].Status.Incarnation = 2 // not the incarnation that is a voter, so only n3 counts
 	if got := c.Short(peers); got != "" {
 		t.Errorf("one voter says so: %q", got)
 	}
 }
 
-// TestShortOfDiskOneAfterAnother has disks of different sizes, of which the smallest has stopped its node.
+// n1 runs out of disk first, and stops. The majority then depends on n2. So if n2 is about to stop as well (LogDisk),
+// the cluster counts as short of disk, although only one node says so.
 func TestShortOfDiskOneAfterAnother(t *testing.T) {
-	c := Configuration{Index: 5, Members: voters(3)}
-	peers := reporting("53", "53", "53")
+	c := threeVotersAt(5)
+	peers := reporting(c, c, c)
 	peers[0].Status.Short = cluster.LogDisk
 	if got := c.Short(peers); got != "" {
 		t.Errorf("while two have room: %q", got)
@@ -138,10 +151,11 @@ func TestShortOfDiskOneAfterAnother(t *testing.T) {
 	}
 }
 
-// TestCondition has nodes report the condition of n3.
+// A condition of n3 counts only while a majority of the voters reports it. They need not agree on when it began
+// (Since).
 func TestCondition(t *testing.T) {
-	c := Configuration{Index: 5, Members: voters(3)}
-	peers := reporting("53", "53", "53")
+	c := threeVotersAt(5)
+	peers := reporting(c, c, c)
 	report := func(node int, condition cluster.Condition) {
 		peers[node-1].Status.MemberStatuses = []cluster.MemberStatus{{Node: "n3", Incarnation: 1, Condition: condition, Since: uint64(node)}}
 	}

@@ -7,7 +7,7 @@ import (
 	"dems/cluster"
 )
 
-// encode returns the encoded results of a batch whose commands gave events of those capacities.
+// encode returns the encoded results of a batch, with one command for each number. The numbers only tell results apart.
 func encode(capacities ...uint32) []byte {
 	results := make([]dems.Result, len(capacities))
 	for i, capacity := range capacities {
@@ -16,9 +16,11 @@ func encode(capacities ...uint32) []byte {
 	return cluster.AppendResults(nil, results)
 }
 
-// ballot returns the ballot of a node with those results.
-func ballot(node int, results []byte, disclosed bool, in string) Ballot {
-	vote := cluster.Vote{Node: id(node), Incarnation: 1, Index: 1, Results: cluster.DigestOf(results), State: state(in)}
+// ballot returns the ballot of a node (1 is n1) on the entry at index 1. disclosed is withResults or digestOnly. In
+// these tests, "s" names the right state, "x" and "y" name wrong ones, and "" means that the node has forgotten its
+// state.
+func ballot(node int, results []byte, disclosed bool, stateName string) Ballot {
+	vote := cluster.Vote{Node: id(node), Incarnation: 1, Index: 1, Results: cluster.DigestOf(results), State: state(stateName)}
 	if !disclosed {
 		results = nil
 	}
@@ -43,23 +45,25 @@ func decide(t *testing.T, tally *Tally, voters Voters) Decision {
 	return tally.Decide(voters, &count)
 }
 
+// A ballot is Wrong as a whole if its state differs, or if it contradicts itself. If only its results differ, it is
+// Different, and Compare has to find the commands that are wrong.
 func TestJudge(t *testing.T) {
 	right := encode(1, 2)
-	d := decide(t, tallyOf(ballot(1, right, true, "s"), ballot(2, right, false, "s")), votersOf(3))
-	contradicted := ballot(3, right, false, "s")
-	contradicted.merge(&Ballot{Index: 1, Results: cluster.DigestOf(encode(7))})
-	elsewhere := ballot(3, encode(9, 9), true, "x")
+	d := decide(t, tallyOf(ballot(1, right, withResults, "s"), ballot(2, right, digestOnly, "s")), votersOf(3))
+	contradicted := ballot(3, right, digestOnly, "s")
+	contradicted.merge(&Ballot{Index: 1, Results: cluster.DigestOf(encode(7))}) // n3 votes again, for other results
+	elsewhere := ballot(3, encode(9, 9), withResults, "x")
 	elsewhere.Index = 2
 	for name, test := range map[string]struct {
 		ballot Ballot
 		want   Judgment
 	}{
-		"the same":                  {ballot(3, right, false, "s"), Right},
-		"state forgotten":           {ballot(3, right, false, ""), Right},
-		"other state":               {ballot(3, right, false, "x"), Wrong},
-		"other results":             {ballot(3, encode(1, 3), false, "s"), Different},
-		"other results and state":   {ballot(3, encode(1, 3), true, "x"), Wrong},
-		"other results, no state":   {ballot(3, encode(1, 3), true, ""), Different},
+		"the same":                  {ballot(3, right, digestOnly, "s"), Right},
+		"state forgotten":           {ballot(3, right, digestOnly, ""), Right},
+		"other state":               {ballot(3, right, digestOnly, "x"), Wrong},
+		"other results":             {ballot(3, encode(1, 3), digestOnly, "s"), Different},
+		"other results and state":   {ballot(3, encode(1, 3), withResults, "x"), Wrong},
+		"other results, no state":   {ballot(3, encode(1, 3), withResults, ""), Different},
 		"other bytes than its vote": {contradicted, Wrong},
 		"another entry":             {elsewhere, Unrelated},
 	} {
@@ -69,11 +73,11 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// TestUnknownStatesConvictNobody has a majority of which one node does not know its state.
+// One node of the majority has forgotten its state. So no state has a majority, and that of n3 cannot be called wrong.
 func TestUnknownStatesConvictNobody(t *testing.T) {
 	right := encode(1)
-	d := decide(t, tallyOf(ballot(1, right, true, "s"), ballot(2, right, false, "")), votersOf(3))
-	other := ballot(3, right, true, "x")
+	d := decide(t, tallyOf(ballot(1, right, withResults, "s"), ballot(2, right, digestOnly, "")), votersOf(3))
+	other := ballot(3, right, withResults, "x")
 	if got := d.Judge(&other); got != Right {
 		t.Errorf("got %v", got)
 	}
@@ -81,7 +85,7 @@ func TestUnknownStatesConvictNobody(t *testing.T) {
 
 func TestCompare(t *testing.T) {
 	right := encode(1, 2, 3)
-	d := decide(t, tallyOf(ballot(1, right, true, "s"), ballot(2, right, false, "s")), votersOf(3))
+	d := decide(t, tallyOf(ballot(1, right, withResults, "s"), ballot(2, right, digestOnly, "s")), votersOf(3))
 	for name, test := range map[string]struct {
 		results []byte
 		want    []Judgment
@@ -98,7 +102,7 @@ func TestCompare(t *testing.T) {
 		findings := make([]Judgment, len(got))
 		for i := range got {
 			findings[i] = got[i].Judgment
-			if got[i].Judgment == Wrong && got[i].Expected.Event.Capacity != uint32(i+1) {
+			if got[i].Judgment == Wrong && got[i].Expected.Event.Capacity != uint32(i+1) { // the right results are 1, 2 and 3
 				t.Errorf("%s: expected %+v", name, got[i].Expected)
 			}
 		}
@@ -106,50 +110,87 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// TestCompareNoResults has the nodes not know the session. There are no results of commands, so the
-// batch is judged as a whole.
+// The nodes execute nothing of a batch whose session they do not know. Such a batch has no results, and is judged as a
+// whole.
 func TestCompareNoResults(t *testing.T) {
 	none := cluster.AppendResults(nil, nil)
-	d := decide(t, tallyOf(ballot(1, none, true, "s"), ballot(2, none, false, "s")), votersOf(3))
+	d := decide(t, tallyOf(ballot(1, none, withResults, "s"), ballot(2, none, digestOnly, "s")), votersOf(3))
 	equal(t, []Comparison{{Judgment: Right}}, d.Compare(none))
 	equal(t, []Comparison{{Judgment: Wrong}}, d.Compare(encode(1, 2)))
 }
 
+// Without a majority for the whole batch, each command is decided separately. The right results are 1 and 2. A ballot
+// counts only if it has the most common state or has forgotten its own, and has a result for each command.
 func TestDecideEach(t *testing.T) {
+	const commands = 2
 	for name, test := range map[string]struct {
 		voters   int
 		ballots  []Ballot
-		agreeing []int
+		agreeing []int // for each of the two commands, the size of its majority, or 0 if it has none
 	}{
-		"wrong about different commands": {3, []Ballot{
-			ballot(1, encode(9, 2), true, "s"), ballot(2, encode(1, 9), true, "s"), ballot(3, encode(1, 2), true, "s"),
-		}, []int{2, 2}},
-		"one command open": {3, []Ballot{
-			ballot(1, encode(9, 2), true, "s"), ballot(2, encode(8, 2), true, "s"), ballot(3, encode(1, 2), true, "s"),
-		}, []int{0, 3}},
-		"another state has no say": {3, []Ballot{
-			ballot(1, encode(9, 2), true, "x"), ballot(2, encode(9, 2), true, "s"), ballot(3, encode(1, 2), true, "s"),
-		}, []int{0, 2}},
-		"three states": {3, []Ballot{
-			ballot(1, encode(1, 2), true, "x"), ballot(2, encode(1, 2), true, "y"), ballot(3, encode(1, 2), true, "s"),
-		}, []int{0, 0}},
-		"a forgotten state": {3, []Ballot{
-			ballot(1, encode(9, 2), true, ""), ballot(2, encode(1, 2), true, "y"), ballot(3, encode(1, 3), true, "s"),
-		}, []int{0, 2}},
-		"undisclosed": {3, []Ballot{
-			ballot(1, encode(9, 2), false, "s"), ballot(2, encode(1, 9), true, "s"), ballot(3, encode(1, 2), true, "s"),
-		}, []int{2, 0}},
-		"does not fit": {3, []Ballot{
-			ballot(1, encode(1, 2, 3), true, "s"), ballot(2, encode(1, 9), true, "s"), ballot(3, encode(1, 2), true, "s"),
-		}, []int{2, 0}},
-		"nobody": {3, nil, []int{0, 0}},
-		"of five": {5, []Ballot{
-			ballot(1, encode(9, 2), true, "s"), ballot(2, encode(1, 9), true, "s"), ballot(3, encode(1, 2), true, "s"),
-			ballot(4, encode(1, 8), true, "s"), ballot(5, encode(7, 2), true, "s"),
-		}, []int{3, 3}},
+		"wrong about different commands": {
+			voters: 3,
+			ballots: []Ballot{
+				ballot(1, encode(9, 2), withResults, "s"), ballot(2, encode(1, 9), withResults, "s"), ballot(3, encode(1, 2), withResults, "s"),
+			},
+			agreeing: []int{2, 2},
+		},
+		"one command open": {
+			voters: 3,
+			ballots: []Ballot{
+				ballot(1, encode(9, 2), withResults, "s"), ballot(2, encode(8, 2), withResults, "s"), ballot(3, encode(1, 2), withResults, "s"),
+			},
+			agreeing: []int{0, 3},
+		},
+		"another state has no say": {
+			voters: 3,
+			ballots: []Ballot{
+				ballot(1, encode(9, 2), withResults, "x"), ballot(2, encode(9, 2), withResults, "s"), ballot(3, encode(1, 2), withResults, "s"),
+			},
+			agreeing: []int{0, 2},
+		},
+		"three states": {
+			voters: 3,
+			ballots: []Ballot{
+				ballot(1, encode(1, 2), withResults, "x"), ballot(2, encode(1, 2), withResults, "y"), ballot(3, encode(1, 2), withResults, "s"),
+			},
+			agreeing: []int{0, 0},
+		},
+		// n1 counts with n2, whose state is the first of two equally common ones. They agree only on the second
+		// command.
+		"a forgotten state": {
+			voters: 3,
+			ballots: []Ballot{
+				ballot(1, encode(9, 2), withResults, ""), ballot(2, encode(1, 2), withResults, "y"), ballot(3, encode(1, 3), withResults, "s"),
+			},
+			agreeing: []int{0, 2},
+		},
+		"undisclosed": {
+			voters: 3,
+			ballots: []Ballot{
+				ballot(1, encode(9, 2), digestOnly, "s"), ballot(2, encode(1, 9), withResults, "s"), ballot(3, encode(1, 2), withResults, "s"),
+			},
+			agreeing: []int{2, 0},
+		},
+		"does not fit": {
+			voters: 3,
+			ballots: []Ballot{
+				ballot(1, encode(1, 2, 3), withResults, "s"), ballot(2, encode(1, 9), withResults, "s"), ballot(3, encode(1, 2), withResults, "s"),
+			},
+			agreeing: []int{2, 0},
+		},
+		"nobody": {voters: 3, agreeing: []int{0, 0}},
+		"of five": {
+			voters: 5,
+			ballots: []Ballot{
+				ballot(1, encode(9, 2), withResults, "s"), ballot(2, encode(1, 9), withResults, "s"), ballot(3, encode(1, 2), withResults, "s"),
+				ballot(4, encode(1, 8), withResults, "s"), ballot(5, encode(7, 2), withResults, "s"),
+			},
+			agreeing: []int{3, 3},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := tallyOf(test.ballots...).DecideEach(votersOf(test.voters), cluster.Digest{}, 2)
+			d := tallyOf(test.ballots...).DecideEach(votersOf(test.voters), cluster.Digest{}, commands)
 			var agreeing []int
 			for _, command := range d.Each {
 				agreeing = append(agreeing, command.Agreeing)
@@ -162,11 +203,14 @@ func TestDecideEach(t *testing.T) {
 	}
 }
 
+// The majority has 1 for the first command, 2 for the second, and there is none for the third. So n1, with 9, 2 and 5,
+// is wrong, right, and neither.
 func TestJudgeEach(t *testing.T) {
+	const commands = 3
 	d := tallyOf(
-		ballot(1, encode(9, 2, 5), true, "s"), ballot(2, encode(1, 9, 6), true, "s"), ballot(3, encode(1, 2, 7), true, "s"),
-	).DecideEach(votersOf(3), cluster.Digest{}, 3)
-	first := ballot(1, encode(9, 2, 5), true, "s")
+		ballot(1, encode(9, 2, 5), withResults, "s"), ballot(2, encode(1, 9, 6), withResults, "s"), ballot(3, encode(1, 2, 7), withResults, "s"),
+	).DecideEach(votersOf(3), cluster.Digest{}, commands)
+	first := ballot(1, encode(9, 2, 5), withResults, "s")
 	if got := d.Judge(&first); got != Different {
 		t.Errorf("got %v", got)
 	}
@@ -175,7 +219,7 @@ func TestJudgeEach(t *testing.T) {
 		findings = append(findings, c.Judgment)
 	}
 	equal(t, []Judgment{Wrong, Right, Unrelated}, findings)
-	undecided := tallyOf(first).DecideEach(votersOf(3), cluster.Digest{}, 3)
+	undecided := tallyOf(first).DecideEach(votersOf(3), cluster.Digest{}, commands)
 	if got := undecided.Judge(&first); got != Unrelated {
 		t.Errorf("judged without a decision: %v", got)
 	}

@@ -4,24 +4,25 @@ import (
 	"testing"
 )
 
-// TestDigestCount counts voters of one letter each: the digest that is asked about is a.
+// A DigestCount checks one digest against those of the voters. It is decided as soon as any digest has a majority.
 func TestDigestCount(t *testing.T) {
 	for _, test := range []struct {
-		voters              int
-		votes               string
-		decidedAt           int // the vote that decides, from 1; 0 where none does
-		confirmed, disputed bool
-		contradicting       int
+		voters        int
+		votes         string // one digest per letter; a is the digest that is being checked
+		decidedAt     int    // the vote that decides, from 1; 0 where none does
+		confirmed     bool   // a majority has a
+		disputed      bool   // some voter has another digest
+		contradicting int    // the size of the majority for another digest, if there is one
 	}{
-		{3, "aa", 2, true, false, 0},
-		{3, "a", 0, false, false, 0},
-		{3, "aba", 3, true, true, 0},
-		{3, "abc", 0, false, true, 0},
-		{3, "abb", 3, false, true, 2},
-		{4, "aa", 0, false, false, 0}, // half is no majority
-		{4, "aabb", 0, false, true, 0},
-		{5, "bcbab", 5, false, true, 3},
-		{1, "a", 1, true, false, 0},
+		{voters: 3, votes: "aa", decidedAt: 2, confirmed: true},
+		{voters: 3, votes: "a"},
+		{voters: 3, votes: "aba", decidedAt: 3, confirmed: true, disputed: true},
+		{voters: 3, votes: "abc", disputed: true},
+		{voters: 3, votes: "abb", decidedAt: 3, disputed: true, contradicting: 2},
+		{voters: 4, votes: "aa"}, // half is no majority
+		{voters: 4, votes: "aabb", disputed: true},
+		{voters: 5, votes: "bcbab", decidedAt: 5, disputed: true, contradicting: 3},
+		{voters: 1, votes: "a", decidedAt: 1, confirmed: true},
 	} {
 		count, decidedAt := NewDigestCount(digest('a'), test.voters), 0
 		for i := range len(test.votes) {

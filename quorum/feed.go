@@ -80,6 +80,45 @@ func agreedPrefix[T any](lists [][]T, majority int, equal func(a, b *T) bool) (l
 	return longest
 }
 
+// Contradict reports whether reply is wrong, because it conflicts with a majority whose replies belong to one history.
+// Replies that also conflict with each other prove nothing: reply may be the only correct one.
+func (r HistoryReplies) Contradict(reply *cluster.HistoryReply, majority int) bool {
+	conflicting := slices.DeleteFunc(slices.Clone(r), func(other *cluster.HistoryReply) bool {
+		return canPrecede(reply, other) || canPrecede(other, reply)
+	})
+
+	for _, newest := range conflicting {
+		agreeing := 0
+		for _, other := range conflicting {
+			if canPrecede(other, newest) {
+				agreeing++
+			}
+		}
+		if agreeing >= majority {
+			return true
+		}
+	}
+	return false
+}
+
+// canPrecede reports whether a correct node could give the reply a, and then or later the reply b.
+func canPrecede(a, b *cluster.HistoryReply) bool {
+	isSameOrigin := a.Origin.Equal(&b.Origin)
+	switch {
+	case a.Applied > b.Applied || a.End.Compare(b.End) > 0:
+		return false
+	case a.Applied == b.Applied && (a.End != b.End || !isSameOrigin):
+		return false
+	case !isSameOrigin: // the history was trimmed in between, so the replies can begin at different segments
+		return true
+	case len(agreedPrefix([][]cluster.Segment{a.Sealed, b.Sealed}, 2, isSameSegment)) < len(a.Sealed):
+		return false
+	case a.End == b.End:
+		return len(a.Sealed) == len(b.Sealed) && bytes.Equal(a.Tail, b.Tail)
+	}
+	return a.End.Segment < b.End.Segment || bytes.HasPrefix(b.Tail, a.Tail)
+}
+
 // Acknowledged returns a mark beyond which nothing lies that was acknowledged before the request. A
 // majority has applied every such write, so each majority has a node whose history reaches it. Further
 // replies can only lower the mark, which cancels out a reply that claims too much.

@@ -15,7 +15,7 @@ type Assessment struct {
 }
 
 // Assess returns the health of each of the peers. Reports has what nodes say about themselves; those
-// of older versions are missing. A node that does not answer gets no problem: the caller knows why.
+// of older versions are missing. The caller adds why a node does not answer.
 func Assess(
 	c *Configuration, peers []Peer, progress *Progress, reports map[cluster.NodeID]cluster.Health, now time.Time,
 ) []Assessment {
@@ -23,7 +23,7 @@ func Assess(
 	disables := func(problem cluster.Problem) bool {
 		switch problem.Code {
 		case cluster.Waiting, cluster.CatchingUp, cluster.NoProgress, cluster.NoVote, cluster.CutOff,
-			cluster.CertificateExpired, cluster.Survivor, cluster.Stuck, cluster.DataDeleted:
+			cluster.CertificateExpired, cluster.Survivor, cluster.Stuck, cluster.DataDeleted, cluster.InQuarantine:
 			return true
 		case cluster.NoLeader:
 			return canElect // otherwise the fault lies with the nodes that are missing
@@ -35,6 +35,9 @@ func Assess(
 	for i := range peers {
 		peer := &peers[i]
 		if !peer.Answers {
+			if c.Condition(peers, peer.ID) == cluster.Quarantined { // starting it would not be enough
+				all[i].Problems = []cluster.Problem{quarantineProblem(peer.ID)}
+			}
 			continue
 		}
 

@@ -9,10 +9,10 @@ import (
 	"dems/cluster"
 )
 
-// leaderView returns the view of n1 on a healthy cluster with sites as topologyAt takes them. Each
-// fact, as in "n2 silent", changes one node.
-func leaderView(sites string, facts ...string) *View {
-	topology := topologyAt(10, sites)
+// leaderView returns the view of n1 on a healthy cluster with sites as topologyAt takes them: in "1 2+ 3- 4x", n1 has
+// joined, n2 is joining, n3 is leaving, and n4 was removed. Each deviation, as in "n2 silent", changes one node.
+func leaderView(sites string, deviations ...string) *View {
+	topology := topologyAt(10, sites) // any log index will do
 	own := statusUnder("n1", topology)
 	v := &View{
 		Roster: Roster{Members: own.Members, MemberStatuses: own.MemberStatuses, Topology: topology}, Self: "n1",
@@ -23,16 +23,17 @@ func leaderView(sites string, facts ...string) *View {
 		v.Statuses[node] = statusUnder(node, topology)
 	}
 
-	for _, fact := range facts {
-		node, what, _ := strings.Cut(fact, " ")
-		addFact(v, cluster.NodeID(node), what)
+	for _, deviation := range deviations {
+		node, what, _ := strings.Cut(deviation, " ")
+		applyDeviation(v, cluster.NodeID(node), what)
 	}
 	v.Own = v.Statuses["n1"]
 	delete(v.Statuses, "n1")
 	return v
 }
 
-func addFact(v *View, node cluster.NodeID, what string) {
+// applyDeviation makes node differ from a healthy one in the way that what describes.
+func applyDeviation(v *View, node cluster.NodeID, what string) {
 	status := v.Statuses[node]
 	at := slices.IndexFunc(v.MemberStatuses, func(s cluster.MemberStatus) bool { return s.Node == node })
 
@@ -40,21 +41,21 @@ func addFact(v *View, node cluster.NodeID, what string) {
 	case "silent":
 		delete(v.Statuses, node)
 		return
-	case "behind":
+	case "behind": // it has not applied the topology
 		status.Applied--
 	case "leaderless":
 		status.Leader = ""
 	case "lacks history":
 		status.Gaps = []string{"MTL.log"}
-	case "lacks old segments":
+	case "lacks segments 1-3":
 		status.Gaps = cluster.SegmentGaps([]uint64{1, 2, 3})
-	case "lacks a segment":
+	case "lacks segment 2":
 		status.Gaps = cluster.SegmentGaps([]uint64{2})
-	case "lacks another":
+	case "lacks segment 7":
 		status.Gaps = cluster.SegmentGaps([]uint64{7})
-	case "rechecks":
+	case "rechecks": // it is verifying its history files, as nodes do when another is leaving
 		status.Rechecking = true
-	case "by hand":
+	case "by hand": // an operator has asked for its replacement
 		v.MemberStatuses[at].Condition, v.MemberStatuses[at].ByHand = cluster.Convicted, true
 	case "empty":
 		status.Fresh, status.Topology = true, cluster.Topology{}
@@ -62,44 +63,48 @@ func addFact(v *View, node cluster.NodeID, what string) {
 		status.MaxLevel, status.Version = 0, "0.1.0"
 	case "serves an old front end":
 		status.Outdated = []string{"fe1"}
-	case "contradicted":
+	case "contradicted": // its state differs from the majority's
 		v.Contradicted[node] = true
-	case "deleted":
+	case "deleted": // its Raft log was deleted while it ran
 		v.Deleted[node] = true
-	case "unverified":
+	case "unverified": // it has not said whether its Raft log is intact
 		v.Unverified[node] = true
 	case "nonvoter":
 		v.Members = append(v.Members, cluster.Member{ID: node, Incarnation: 1, Suffrage: cluster.Nonvoter})
 		v.MemberStatuses = append(v.MemberStatuses, cluster.MemberStatus{Node: node, Incarnation: 1})
 	case "convicted":
 		v.MemberStatuses[at].Condition = cluster.Convicted
-	case "expelled":
+	case "expelled": // it was removed for a replacement, and its next incarnation has not joined yet
 		v.MemberStatuses[at].Condition, v.MemberStatuses[at].Incarnation = cluster.Expelled, 2
 		v.Members = slices.DeleteFunc(v.Members, func(m cluster.Member) bool { return m.ID == node })
 	default:
-		panic("unknown fact: " + what)
+		panic("unknown deviation: " + what)
 	}
 	v.Statuses[node] = status
 }
 
+// Plan returns the leader's next step. A node joins or leaves only if a majority of the resulting voters is healthy,
+// and has all the history that any member has. "compare" is the last step of joining: the node becomes a voter if it
+// has the majority's state. In the names, "it" is the node that joins or leaves.
 func TestPlanOfChanges(t *testing.T) {
 	for name, test := range map[string]struct {
-		view         *View
-		step, reason string
+		view   *View
+		step   string // the action, its node, and for "hand over" the next leader
+		reason string // part of the reason for waiting
 	}{
 		"no change": {leaderView("1 2 3 4x"), "wait", ""},
 
-		"a new node answers":      {leaderView("1 2 3 4+"), "add nonvoter n4", ""},
-		"it never comes":          {leaderView("1 2 3 4+", "n4 silent"), "wait n4", "does not respond"},
-		"it has not entered":      {leaderView("1 2 3 4+", "n4 empty"), "wait n4", "does not respond"},
-		"it is behind":            {leaderView("1 2 3 4+", "n4 nonvoter", "n4 behind"), "wait n4", "caught up"},
-		"it has caught up":        {leaderView("1 2 3 4+", "n4 nonvoter"), "compare n4", ""},
-		"it joins two of three":   {leaderView("1 2 3 4+", "n4 nonvoter", "n3 silent"), "compare n4", ""},
-		"its history is needed":   {leaderView("1 2+", "n2 nonvoter", "n2 lacks history"), "wait n2", "history"},
-		"its history is not":      {leaderView("1 2 3+", "n3 nonvoter", "n3 lacks history"), "compare n3", ""},
-		"the voters are behind":   {leaderView("1 2 3+", "n3 nonvoter", "n2 behind"), "wait n3", "caught up"},
-		"it blocks no healing":    {leaderView("1 2 3 4+", "n4 silent", "n2 convicted"), "remove n2", ""},
-		"it awaits a replacement": {leaderView("1 2 3 4+", "n2 expelled"), "wait n2", "not been emptied"},
+		"a new node answers":       {leaderView("1 2 3 4+"), "add nonvoter n4", ""},
+		"it never comes":           {leaderView("1 2 3 4+", "n4 silent"), "wait n4", "does not respond"},
+		"it is still empty":        {leaderView("1 2 3 4+", "n4 empty"), "wait n4", "does not respond"},
+		"it is behind":             {leaderView("1 2 3 4+", "n4 nonvoter", "n4 behind"), "wait n4", "caught up"},
+		"it has caught up":         {leaderView("1 2 3 4+", "n4 nonvoter"), "compare n4", ""},
+		"it joins two of three":    {leaderView("1 2 3 4+", "n4 nonvoter", "n3 silent"), "compare n4", ""},
+		"its history is needed":    {leaderView("1 2+", "n2 nonvoter", "n2 lacks history"), "wait n2", "history"},
+		"its history is not":       {leaderView("1 2 3+", "n3 nonvoter", "n3 lacks history"), "compare n3", ""},
+		"the voters are behind":    {leaderView("1 2 3+", "n3 nonvoter", "n2 behind"), "wait n3", "caught up"},
+		"it delays no replacement": {leaderView("1 2 3 4+", "n4 silent", "n2 convicted"), "remove n2", ""},
+		"it awaits a replacement":  {leaderView("1 2 3 4+", "n2 expelled"), "wait n2", "not been emptied"},
 
 		"a follower leaves":       {leaderView("1 2 3-"), "remove n3", ""},
 		"a dead node leaves":      {leaderView("1 2 3-", "n3 silent"), "remove n3", ""},
@@ -124,22 +129,23 @@ func TestPlanOfChanges(t *testing.T) {
 		"the leader checks them":   {leaderView("1 2-", "n1 rechecks"), "wait n2", "verified their history"},
 		"the leaving one does":     {leaderView("1 2 3-", "n3 rechecks"), "remove n3", ""},
 		"a majority has checked":   {leaderView("1 2 3 4-", "n2 rechecks"), "remove n4", ""},
-		"those have to be whole":   {leaderView("1 2 3 4-", "n2 rechecks", "n3 lacks a segment"), "wait n4", "verified"},
-		"it misses an answer":      {leaderView("1 2 3-", "n2 rechecks", "n3 silent"), "wait n3", "verified"},
+		"those must lack nothing":  {leaderView("1 2 3 4-", "n2 rechecks", "n3 lacks segment 2"), "wait n4", "verified"},
+		"also if it is silent":     {leaderView("1 2 3-", "n2 rechecks", "n3 silent"), "wait n3", "verified"},
 
-		"all lack one segment": {leaderView("1 2-", "n1 lacks a segment", "n2 lacks a segment"), "remove n2", ""},
-		"it has the others":    {leaderView("1 2-", "n1 lacks old segments", "n2 lacks a segment"), "wait n2", "complete history"},
-		"it lacks more":        {leaderView("1 2-", "n1 lacks a segment", "n2 lacks old segments"), "remove n2", ""},
-		"each lacks another":   {leaderView("1 2-", "n1 lacks a segment", "n2 lacks another"), "wait n2", "history"},
+		"all lack one segment": {leaderView("1 2-", "n1 lacks segment 2", "n2 lacks segment 2"), "remove n2", ""},
+		"it has the others":    {leaderView("1 2-", "n1 lacks segments 1-3", "n2 lacks segment 2"), "wait n2", "complete history"},
+		"it lacks more":        {leaderView("1 2-", "n1 lacks segment 2", "n2 lacks segments 1-3"), "remove n2", ""},
+		"each lacks another":   {leaderView("1 2-", "n1 lacks segment 2", "n2 lacks segment 7"), "wait n2", "history"},
 
-		"by hand while one fetches": {leaderView("1 2 3", "n2 by hand", "n3 lacks a segment"), "wait n2", "[n3] do not"},
-		"by hand with enough":       {leaderView("1 2 3 4 5", "n2 by hand", "n3 lacks a segment"), "remove n2", ""},
-		"by hand the fetching one":  {leaderView("1 2 3", "n2 by hand", "n2 lacks a segment"), "remove n2", ""},
+		// An operator's replacement waits until enough others have the whole history. That of a wrong node does not.
+		"by hand while one fetches": {leaderView("1 2 3", "n2 by hand", "n3 lacks segment 2"), "wait n2", "[n3] do not"},
+		"by hand with enough":       {leaderView("1 2 3 4 5", "n2 by hand", "n3 lacks segment 2"), "remove n2", ""},
+		"by hand the fetching one":  {leaderView("1 2 3", "n2 by hand", "n2 lacks segment 2"), "remove n2", ""},
 		"by hand at level 1":        {levelOneView("n2 by hand", "n3 lacks history"), "remove n2", ""},
 		"by hand a nonvoter": {
-			leaderView("1 2 3+", "n3 nonvoter", "n3 by hand", "n2 lacks a segment"), "remove n3", "",
+			leaderView("1 2 3+", "n3 nonvoter", "n3 by hand", "n2 lacks segment 2"), "remove n3", "",
 		},
-		"wrong while one fetches": {leaderView("1 2 3", "n2 convicted", "n3 lacks a segment"), "remove n2", ""},
+		"wrong while one fetches": {leaderView("1 2 3", "n2 convicted", "n3 lacks segment 2"), "remove n2", ""},
 	} {
 		step := Plan(test.view)
 		got := strings.TrimSpace(fmt.Sprintf("%s %s %s", step.Action, step.Node, step.To))
@@ -149,6 +155,7 @@ func TestPlanOfChanges(t *testing.T) {
 	}
 }
 
+// A change is still spreading while a voter responds that does not know the leader or the topology yet.
 func TestIsSpreading(t *testing.T) {
 	equal(t, false, leaderView("1 2 3").IsSpreading())
 	equal(t, true, leaderView("1 2 3", "n2 behind").IsSpreading())
@@ -157,6 +164,7 @@ func TestIsSpreading(t *testing.T) {
 	equal(t, false, leaderView("1 2 3+", "n3 nonvoter", "n3 behind").IsSpreading())
 }
 
+// A step is out of date if the topology or a node's condition has changed after the index at which it was planned.
 func TestOvertakes(t *testing.T) {
 	v := leaderView("1 2 3-")
 	planned := v.Topology.Index
@@ -168,6 +176,7 @@ func TestOvertakes(t *testing.T) {
 	equal(t, false, v.Overtakes(&Step{Planned: planned + 1}))
 }
 
+// A majority of the other voters, including the leader, has to report the node as leaving or convicted.
 func TestConfirmsRemoval(t *testing.T) {
 	equal(t, true, leaderView("1 2 3-").ConfirmsRemoval("n3"))
 	equal(t, true, leaderView("1 2-", "n2 silent").ConfirmsRemoval("n2"))

@@ -9,16 +9,17 @@ import (
 	"dems/test/planted"
 )
 
-// TestPlantedDoubleVote shows that the first node that votes, one of three, is a majority.
+// The planted bug DoubleVote counts the first ballot twice. This test shows that the bug takes effect: one wrong node
+// of three becomes a majority.
 func TestPlantedDoubleVote(t *testing.T) {
 	defer planted.Plant(planted.DoubleVote)()
-	var b Tally
-	b.Add(cast{2, "wrong", true, "s", 1}.ballot())
-	b.Add(cast{1, "right", true, "s", 1}.ballot())
-	count := b.Count(votersOf(3))
+	var tally Tally
+	tally.Add(cast{node: 2, results: "wrong", form: withResults, state: "s", index: 1}.ballot())
+	tally.Add(cast{node: 1, results: "right", form: withResults, state: "s", index: 1}.ballot())
+	count := tally.Count(votersOf(3))
 	if !count.Won || string(count.Winner.Bytes) != "wrong" || count.Agreeing != 2 {
 		t.Errorf("%+v", count)
 	}
-	decision := b.Decide(votersOf(3), &count)
+	decision := tally.Decide(votersOf(3), &count)
 	equal(t, cluster.DigestOf([]byte("wrong")), decision.Results)
 }

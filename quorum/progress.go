@@ -124,6 +124,11 @@ func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.T
 		problems = append(problems, cluster.Problemf(code, format, arguments...))
 	}
 
+	// A quarantined node has no leader, no vote and makes no progress, but those are only the effects.
+	if c.Condition(peers, of.ID) == cluster.Quarantined {
+		return []cluster.Problem{quarantineProblem(of.ID)}
+	}
+
 	// Such a node never catches up or finds a leader, so no other problem may tell people to wait for that.
 	isLeaderless := !status.Fresh && status.Leader == "" && now.Sub(known.led) > electionLimit
 	if isLeaderless && c.isSuperseded(peers, of) {
@@ -167,6 +172,11 @@ func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.T
 		add(cluster.LowMemory, "It has nearly no memory left. Archive past events with demsctl event archive, or add memory.")
 	}
 	return problems
+}
+
+func quarantineProblem(id cluster.NodeID) cluster.Problem {
+	return cluster.Problemf(cluster.InQuarantine, "It is quarantined, because it was faulty again after several "+
+		"replacements. Check its hardware and its DEMS binary, then run demsctl cluster replace %s", id)
 }
 
 // isSuperseded reports whether a later incarnation of a node is a member. The configuration of such a node itself

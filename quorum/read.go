@@ -51,6 +51,38 @@ func (t ReadTally) Decide(majority int) (right cluster.Answer, agreeing int, ind
 	return cluster.Answer{}, 0, 0
 }
 
+// IsDisputed reports whether a majority has answered for the same data, but no majority agrees. Asking those voters
+// again would not help. kind is that of the query.
+func (t ReadTally) IsDisputed(kind cluster.QueryKind, majority int) bool {
+	if _, agreeing, _ := t.Decide(majority); agreeing > 0 || len(t) < majority {
+		return false
+	}
+
+	versionsDiffer := slices.ContainsFunc(t, func(a ReadAnswer) bool { return a.Version != t[0].Version })
+	indexesDiffer := slices.ContainsFunc(t, func(a ReadAnswer) bool { return a.Applied != t[0].Applied })
+	isFromPicture := kind == cluster.BrowseQuery // nodes at the same index can show different pictures
+	return !versionsDiffer || !indexesDiffer && !isFromPicture
+}
+
+// Contradicts reports whether a can't be correct, given that right is. right and index are results of ReadTally.Decide,
+// and kind is that of the query.
+func (a *ReadAnswer) Contradicts(kind cluster.QueryKind, right *cluster.Answer, index uint64) bool {
+	isSameResult := bytes.Equal(a.Result, right.Result)
+	switch {
+	case a.Version == right.Version:
+		return !isSameResult
+	case len(a.Result) == 0: // the read has hit a bug on this node
+		return a.Applied >= right.Version
+	case kind == cluster.BrowseQuery:
+		// The node may show another picture. But a result contains the index of its picture, which is also its version.
+		return isSameResult
+	case a.Applied < right.Version: // it is lagging, but no data is newer than the state that holds it
+		return a.Version > a.Applied
+	}
+	// The data has not changed from right.Version up to index, so another version can only come from a later entry.
+	return a.Version <= index || a.Version > a.Applied
+}
+
 // ReadRetry is a voter that is asked again, and the version for which it is asked to wait.
 type ReadRetry struct {
 	Node    cluster.NodeID

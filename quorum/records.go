@@ -18,7 +18,7 @@ const maxVotes = 64
 // WrongRun is how many wrong votes on batches in a row are enough without a front end's accusation.
 const WrongRun = 3
 
-// Finding says that a node's vote at an index differs from the majority's.
+// Finding says that a node's vote or read at an index differs from the majority's.
 type Finding struct {
 	Node        cluster.NodeID
 	Incarnation uint64
@@ -28,6 +28,7 @@ type Finding struct {
 	Answered    cluster.Digest // the node's
 	Run         int            // wrong votes on batches in a row, this one included; 0 if WrongState
 	Right       bool           // the opposite: a convicted node is right again, see rightSince
+	WrongRead   bool           // the digests come from a check of a read, and not from votes; see CheckRead
 }
 
 // Who returns the incarnation concerned.

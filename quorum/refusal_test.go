@@ -10,79 +10,85 @@ import (
 	"dems/test/testscale"
 )
 
-var refusedX = cluster.Refusal{Index: 7, Term: 2, Position: 1}
+// If a command triggers a bug, the nodes can agree to refuse it (see Trial). Each tells its peers in a Testimony whether
+// the command has failed on it, and whether it has a note, which is the durable record of a refusal. Clients must never
+// be told both that the command was executed and that it was refused. These tests check that by visiting every state of
+// a small model.
 
-// juror is a node in the model of one entry. Any execution may fail or succeed, which covers passing faults and
-// programs that an upgrade repairs or breaks. A hang is a failure after which the node restarts. It may be false, and the
-// execution may end before the process does.
-type juror uint16
+// theCommand identifies the one command that the model is about. The numbers are arbitrary.
+var theCommand = cluster.Refusal{Index: 7, Term: 2, Position: 1}
+
+// modelNode is the state of one node, as a set of flags. Any execution may fail or succeed, which covers temporary
+// faults, and upgrades that fix or introduce a bug. A hang is a failure after which the node restarts. A slow execution
+// can be mistaken for a hang, and then finish before the process exits.
+type modelNode uint16
 
 const (
-	wasLogged juror = 1 << iota
+	wasLogged modelNode = 1 << iota // the entry was in its log when it started, so it may have executed it before
 	failedOnce
 	failedTwice
-	hasApplied // since its start
-	hasNote
-	hasReported // peers may act on an old answer at any later time
+	hasApplied  // since its start
+	hasNote     // it has recorded the refusal on disk
+	hasReported // it has told peers of its failure; they may act on that at any later time
 	votedExecuted
 	votedRefused
-	isSuccessor
+	isSuccessor // it was replaced, so this incarnation was no voter at the entry
 	isNonvoter
-	isUnvoted // its record says so
-	isLiar    // it votes for both outcomes, and may tell each peer anything
+	hasFailureRecord // its record of a failure shows, even after a restart, that it has not voted
+	isLiar           // it votes for both outcomes, and may tell each peer anything
 )
 
-func (j juror) is(bits juror) bool { return j&bits != 0 }
+func (m modelNode) is(bits modelNode) bool { return m&bits != 0 }
 
-// jury is a state of the model.
-type jury struct {
+// modelState is a state of the model.
+type modelState struct {
 	size              int
-	nodes             [5]juror
-	isSound           bool // no execution fails
+	nodes             [5]modelNode
+	neverFails        bool // the command succeeds in every execution
 	failures          int  // of different voters, or of a sole one
 	executed, refused bool // what a client may have been told
 }
 
 // omission leaves a condition out of the rule, by falsifying what the rule is told.
 type omission struct {
-	trial       func(*Trial, []cluster.Testimony) []cluster.Testimony
-	losesNotes  bool
-	promotes    bool // without SharesRefusals
-	keepsRecord bool // when it votes
-	votesLate   bool // on an execution that it has reported as a hang
+	trial       func(*Trial, []cluster.Testimony) []cluster.Testimony // alters the input of Trial.Decide
+	losesNotes  bool                                                  // at a restart
+	promotes    bool                                                  // a nonvoter becomes a voter without the check SharesRefusals
+	keepsRecord bool                                                  // a node keeps its record of a failure when it votes
+	votesLate   bool                                                  // a node votes on an execution that it has reported as a hang
 }
 
-func (j *jury) name(i int) cluster.Incarnation {
+func (m *modelState) name(i int) cluster.Incarnation {
 	name := cluster.Incarnation{Node: cluster.NodeID(rune('a' + i)), Number: 1}
-	if j.nodes[i].is(isSuccessor) {
+	if m.nodes[i].is(isSuccessor) {
 		name.Number++
 	}
 	return name
 }
 
-func (j *jury) testimony(i int) cluster.Testimony {
-	n := j.nodes[i]
-	said := cluster.Testimony{Node: j.name(i), IsVoter: !n.is(isNonvoter)}
+func (m *modelState) testimony(i int) cluster.Testimony {
+	n := m.nodes[i]
+	said := cluster.Testimony{Node: m.name(i), IsVoter: !n.is(isNonvoter)}
 	if n.is(hasApplied) {
-		said.Applied = refusedX.Index
+		said.Applied = theCommand.Index
 	}
 	if n.is(hasReported) {
-		said.Failing = refusedX
+		said.Failing = theCommand
 	}
 	if n.is(hasNote) {
-		said.Notes = []cluster.Refusal{refusedX}
+		said.Notes = []cluster.Refusal{theCommand}
 	}
 	return said
 }
 
-func (j *jury) trial(i int) Trial {
-	n := j.nodes[i]
-	t := Trial{Entry: refusedX, Self: j.name(i), Peers: j.size - 1, WasLogged: n.is(wasLogged)}
+func (m *modelState) trial(i int) Trial {
+	n := m.nodes[i]
+	t := Trial{Entry: theCommand, Self: m.name(i), Peers: m.size - 1, WasLogged: n.is(wasLogged)}
 	t.IsVoter = !n.is(isNonvoter)
-	for k := range j.size {
-		t.Members = append(t.Members, cluster.Member{ID: j.name(k).Node, Incarnation: 1, Suffrage: cluster.Voter})
+	for k := range m.size {
+		t.Members = append(t.Members, cluster.Member{ID: m.name(k).Node, Incarnation: 1, Suffrage: cluster.Voter})
 	}
-	for _, failure := range []juror{failedOnce, failedTwice} {
+	for _, failure := range []modelNode{failedOnce, failedTwice} {
 		if n.is(failure) {
 			t.Failures++
 		}
@@ -90,77 +96,81 @@ func (j *jury) trial(i int) Trial {
 	return t
 }
 
-func (j *jury) voters(with juror) (voters Voters) {
-	for i, n := range j.nodes[:j.size] {
+// voters returns the voters that have all the flags in with, so every voter for 0.
+func (m *modelState) voters(with modelNode) (voters Voters) {
+	for i, n := range m.nodes[:m.size] {
 		if !n.is(isNonvoter) && n&with == with {
-			voters = append(voters, j.name(i))
+			voters = append(voters, m.name(i))
 		}
 	}
 	return voters
 }
 
-// with returns the state in which a node is another. Nodes are alike, so their order does not matter.
-func (j jury) with(i int, n juror) jury {
-	j.nodes[i] = n
-	majority := j.voters(0).Majority()
-	j.executed = j.executed || len(j.voters(votedExecuted)) >= majority
-	j.refused = j.refused || len(j.voters(votedRefused)) >= majority
-	slices.Sort(j.nodes[:j.size])
-	return j
+// with returns the state in which node i has become n. Nodes are interchangeable, so they are sorted, which reduces the
+// number of states.
+func (m modelState) with(i int, n modelNode) modelState {
+	m.nodes[i] = n
+	majority := m.voters(0).Majority()
+	m.executed = m.executed || len(m.voters(votedExecuted)) >= majority
+	m.refused = m.refused || len(m.voters(votedRefused)) >= majority
+	slices.Sort(m.nodes[:m.size])
+	return m
 }
 
-// steps returns what can happen next to a node, and the fault that one of its steps would be.
-func (j jury) steps(i int, without omission) (next []jury, fault string) {
-	n := j.nodes[i]
+// steps returns the states that can follow from one step of node i, and the violation, if a step would be one.
+func (m modelState) steps(i int, without omission) (next []modelState, violation string) {
+	n := m.nodes[i]
 	if n.is(isLiar) {
 		return nil, ""
 	}
-	if n.is(isUnvoted) { // with its record and the same program
-		next = append(next, j.with(i, n&^hasApplied))
+	if n.is(hasFailureRecord) { // it restarts with the same binary, and its record stays valid
+		next = append(next, m.with(i, n&^hasApplied))
 	}
 
-	restarted := n&^(failedOnce|failedTwice|hasApplied|isUnvoted) | wasLogged
+	// It restarts without a valid record.
+	restarted := n&^(failedOnce|failedTwice|hasApplied|hasFailureRecord) | wasLogged
 	if n.is(isNonvoter) { // nobody has counted its vote
 		restarted &^= votedExecuted | votedRefused
 	}
 	if without.losesNotes {
 		restarted &^= hasNote
 	}
-	next = append(next, j.with(i, restarted))
-	if j.size > 2 && len(j.voters(0)) == j.size {
-		next = append(next, j.with(i, isSuccessor|isNonvoter))
+	next = append(next, m.with(i, restarted))
+	if m.size > 2 && len(m.voters(0)) == m.size { // it is replaced, which takes two other voters
+		next = append(next, m.with(i, isSuccessor|isNonvoter))
 	}
 
-	for _, heard := range j.hearings(i) {
+	for _, heard := range m.hearings(i) {
 		switch {
-		case n.is(hasApplied):
-			if without.promotes || SharesRefusals(new(j.testimony(i)), refusedX.Index, j.voters(0), heard) {
-				next = append(next, j.with(i, n&^isNonvoter))
+		case n.is(hasApplied): // a nonvoter can now be promoted
+			if without.promotes || SharesRefusals(new(m.testimony(i)), theCommand.Index, m.voters(0), heard) {
+				next = append(next, m.with(i, n&^isNonvoter))
 			}
 		case n.is(hasNote):
-			next = append(next, j.with(i, n&^isUnvoted|hasApplied|votedRefused))
+			next = append(next, m.with(i, n&^hasFailureRecord|hasApplied|votedRefused))
 		default:
-			more, found := j.rule(i, heard, without)
-			next, fault = append(next, more...), cmp.Or(fault, found)
+			more, found := m.rule(i, heard, without)
+			next, violation = append(next, more...), cmp.Or(violation, found)
 		}
 	}
-	return next, fault
+	return next, violation
 }
 
-// hearings returns all that a node may hear when it asks its peers.
-func (j jury) hearings(i int) [][]cluster.Testimony {
+// hearings returns every set of testimonies that node i may get when it asks its peers. Any peer may be silent, and a
+// liar may claim any of several states.
+func (m modelState) hearings(i int) [][]cluster.Testimony {
 	all := [][]cluster.Testimony{nil}
-	for k, peer := range j.nodes[:j.size] {
-		claims := []juror{peer}
+	for k, peer := range m.nodes[:m.size] {
+		claims := []modelNode{peer}
 		if k == i {
 			continue
 		} else if peer.is(isLiar) {
-			claims = []juror{hasApplied, hasReported, hasNote | hasApplied, isNonvoter}
+			claims = []modelNode{hasApplied, hasReported, hasNote | hasApplied, isNonvoter}
 		}
 
 		for _, heard := range all {
-			for _, j.nodes[k] = range claims {
-				all = append(all, append(slices.Clone(heard), j.testimony(k)))
+			for _, m.nodes[k] = range claims { // m is a copy, so this only sets up the testimony
+				all = append(all, append(slices.Clone(heard), m.testimony(k)))
 			}
 		}
 	}
@@ -168,48 +178,50 @@ func (j jury) hearings(i int) [][]cluster.Testimony {
 }
 
 // rule is steps for a node that is at the entry, and has no note.
-func (j jury) rule(i int, heard []cluster.Testimony, without omission) (next []jury, fault string) {
-	n, trial, hearsAll := j.nodes[i], j.trial(i), len(heard) == j.size-1
+func (m modelState) rule(i int, heard []cluster.Testimony, without omission) (next []modelState, violation string) {
+	n, trial, hearsAll := m.nodes[i], m.trial(i), len(heard) == m.size-1
 	if without.trial != nil {
 		heard = without.trial(&trial, heard)
 	}
 
 	ruling, _ := trial.Decide(heard)
-	liars := len(j.voters(isLiar))
+	liars := len(m.voters(isLiar))
 	switch {
-	case ruling == AwaitPeers && hearsAll && len(j.voters(isSuccessor)) == 0 && len(j.voters(0)) == j.size && !hearsNonvoter(heard):
+	case ruling == AwaitPeers && hearsAll && len(m.voters(isSuccessor)) == 0 && len(m.voters(0)) == m.size && !hearsNonvoter(heard):
 		return nil, "a node waits although all voters answer"
-	case ruling == RefuseCommand && j.failures+liars < max(2, Majority(j.size)):
+	case ruling == RefuseCommand && m.failures+liars < max(2, Majority(m.size)):
 		return nil, "a passing fault or a lie is made permanent"
 	case ruling == RefuseCommand:
-		return []jury{j.with(i, n&^(failedOnce|failedTwice)|hasNote)}, ""
-	case ruling == ExecuteEntry && j.refused && hearsAll && liars == 0:
+		return []modelState{m.with(i, n&^(failedOnce|failedTwice)|hasNote)}, ""
+	case ruling == ExecuteEntry && m.refused && hearsAll && liars == 0:
 		return nil, "a refused command returns on a node"
 	}
 
+	// The execution succeeds.
 	if voted := n&^(failedOnce|failedTwice) | hasApplied | votedExecuted; ruling == ExecuteEntry {
 		if !without.keepsRecord {
-			voted &^= isUnvoted
+			voted &^= hasFailureRecord
 		}
-		next = append(next, j.with(i, voted))
+		next = append(next, m.with(i, voted))
 	}
-	if j.isSound {
+	if m.neverFails {
 		return next, ""
 	}
 
-	if j.size == 1 || trial.MayDecide() && !n.is(hasReported) {
-		j.failures = min(j.failures+1, max(2, Majority(j.size)))
+	// Or it fails. A refusal needs failures on a majority, and at least two, so counting further would only add states.
+	if m.size == 1 || trial.MayDecide() && !n.is(hasReported) {
+		m.failures = min(m.failures+1, max(2, Majority(m.size)))
 	}
 	if trial.MayDecide() {
-		n |= hasReported | isUnvoted
+		n |= hasReported | hasFailureRecord
 	}
 	if n.is(failedOnce) {
 		n |= failedTwice
 	}
 	if without.votesLate {
-		next = append(next, j.with(i, n|failedOnce|hasApplied|votedExecuted))
+		next = append(next, m.with(i, n|failedOnce|hasApplied|votedExecuted))
 	}
-	return append(next, j.with(i, n|failedOnce)), ""
+	return append(next, m.with(i, n|failedOnce)), ""
 }
 
 func hearsNonvoter(heard []cluster.Testimony) bool {
@@ -217,43 +229,45 @@ func hearsNonvoter(heard []cluster.Testimony) bool {
 }
 
 // withLiars returns the first state of a cluster in which as many nodes lie as can be outvoted.
-func withLiars(size int, isSound bool) jury {
-	j := jury{size: size, isSound: isSound}
+func withLiars(size int, neverFails bool) modelState {
+	m := modelState{size: size, neverFails: neverFails}
 	for range (size - 1) / 2 {
-		j = j.with(0, isLiar|votedExecuted|votedRefused)
+		m = m.with(0, isLiar|votedExecuted|votedRefused) // sorting moves each liar to the end
 	}
-	return j
+	return m
 }
 
-// explore visits every state that follows first, up to the first fault.
-func explore(first jury, without omission) (states, refusals int, fault string) {
-	queue, size := []jury{first}, first.size
-	isOutvoted := first.isSound || len(first.voters(isLiar)) == 0 // liars and a node that fails alone are a majority
-	seen := map[jury]jury{queue[0]: {}}                           // with the state before
-	history := func(j jury) (steps string) {
-		for ; j.size > 0; j = seen[j] {
-			steps = fmt.Sprintf("\n%012b", j.nodes[:size]) + steps
+// explore visits every state that follows first, up to the first violation. It returns how many states it has seen, and
+// in how many of them clients were told of a refusal.
+func explore(first modelState, without omission) (states, refusals int, violation string) {
+	queue, size := []modelState{first}, first.size
+	// Liars and a node on which the command fails can be a majority together, against which nothing is guaranteed.
+	isOutvoted := first.neverFails || len(first.voters(isLiar)) == 0
+	seen := map[modelState]modelState{queue[0]: {}} // maps each state to the one before
+	history := func(m modelState) (steps string) {
+		for ; m.size > 0; m = seen[m] {
+			steps = fmt.Sprintf("\n%012b", m.nodes[:size]) + steps // the 12 flags of each node
 		}
 		return steps
 	}
 
 	for ; len(queue) > 0; queue = queue[1:] {
-		j := queue[0]
-		if j.executed && j.refused && isOutvoted {
-			return len(seen), refusals, "clients are told both outcomes" + history(j)
+		m := queue[0]
+		if m.executed && m.refused && isOutvoted {
+			return len(seen), refusals, "clients are told both outcomes" + history(m)
 		}
-		if j.refused {
+		if m.refused {
 			refusals++
 		}
 
 		for i := range size {
-			next, fault := j.steps(i, without)
-			if fault != "" {
-				return len(seen), refusals, fault + history(j)
+			next, violation := m.steps(i, without)
+			if violation != "" {
+				return len(seen), refusals, violation + history(m)
 			}
 			for _, state := range next {
 				if _, isSeen := seen[state]; !isSeen {
-					seen[state], queue = j, append(queue, state)
+					seen[state], queue = m, append(queue, state)
 				}
 			}
 		}
@@ -263,20 +277,24 @@ func explore(first jury, without omission) (states, refusals int, fault string) 
 
 func TestRefusalsAgainstModel(t *testing.T) {
 	for size := 1; size <= testscale.Of(3, 4); size++ {
-		states, refusals, fault := explore(jury{size: size}, omission{})
+		states, refusals, violation := explore(modelState{size: size}, omission{})
 		t.Logf("%d nodes: %d states, %d with a refusal", size, states, refusals)
-		if fault != "" || refusals == 0 {
-			t.Errorf("%d nodes: %s", size, fault)
+		if violation != "" || refusals == 0 {
+			t.Errorf("%d nodes: %s", size, violation)
 		}
 	}
 }
 
+// Liars alone cannot get a command refused that never fails.
 func TestFalseTestimonyAgainstModel(t *testing.T) {
-	for _, first := range []jury{withLiars(3, true), withLiars(4, true), withLiars(5, true), withLiars(3, false)} {
-		states, refusals, fault := explore(first, omission{})
+	const neverFails, mayFail = true, false
+	for _, first := range []modelState{
+		withLiars(3, neverFails), withLiars(4, neverFails), withLiars(5, neverFails), withLiars(3, mayFail),
+	} {
+		states, refusals, violation := explore(first, omission{})
 		t.Logf("%d nodes: %d states, %d with a refusal", first.size, states, refusals)
-		if fault != "" || first.isSound != (refusals == 0) {
-			t.Errorf("%d nodes: %s", first.size, fault)
+		if violation != "" || first.neverFails != (refusals == 0) {
+			t.Errorf("%d nodes: %s", first.size, violation)
 		}
 	}
 
@@ -286,33 +304,35 @@ func TestFalseTestimonyAgainstModel(t *testing.T) {
 		}
 		return heard
 	}
-	if _, _, fault := explore(withLiars(3, true), omission{trial: believesOneNote}); fault == "" {
-		t.Error("the model finds no fault if a node takes a note for its own failure")
+	if _, _, violation := explore(withLiars(3, neverFails), omission{trial: believesOneNote}); violation == "" {
+		t.Error("the model finds no violation if a node takes a note for its own failure")
 	}
 }
 
-// A majority of the entry's voters is one node here.
+// The entry is from when the cluster had one voter, so one node is a majority of its voters. The third node's false
+// note still refuses nothing: each of the other two waits until it hears that the other has no note.
 func TestFalseNoteOnAnEntryFromBeforeTheClusterGrew(t *testing.T) {
-	j := jury{size: 3, nodes: [5]juror{wasLogged | hasApplied, wasLogged | hasApplied, hasNote}}
+	m := modelState{size: 3, nodes: [5]modelNode{wasLogged | hasApplied, wasLogged | hasApplied, hasNote}}
 	for i := range 2 {
-		trial := j.trial(i)
+		trial := m.trial(i)
 		trial.Members = trial.Members[:1]
-		alone, _ := trial.Decide([]cluster.Testimony{j.testimony(2)})
-		contradicted, _ := trial.Decide([]cluster.Testimony{j.testimony(2), j.testimony(1 - i)})
+		alone, _ := trial.Decide([]cluster.Testimony{m.testimony(2)})
+		contradicted, _ := trial.Decide([]cluster.Testimony{m.testimony(2), m.testimony(1 - i)})
 		if alone != AwaitPeers || contradicted != ExecuteEntry {
 			t.Errorf("node %d rules %d, and then %d", i, alone, contradicted)
 		}
 	}
 }
 
+// Every condition of the rule is necessary: without it, the model finds a violation with one node or with three.
 func TestEachConditionOfRefusalsAgainstModel(t *testing.T) {
-	told := func(change func(*Trial)) omission {
+	alterTrial := func(change func(*Trial)) omission {
 		return omission{trial: func(t *Trial, heard []cluster.Testimony) []cluster.Testimony {
 			change(t)
 			return heard
 		}}
 	}
-	hearing := func(change func(*cluster.Testimony)) omission {
+	alterTestimony := func(change func(*cluster.Testimony)) omission {
 		return omission{trial: func(_ *Trial, heard []cluster.Testimony) []cluster.Testimony {
 			for i := range heard {
 				change(&heard[i])
@@ -320,7 +340,7 @@ func TestEachConditionOfRefusalsAgainstModel(t *testing.T) {
 			return heard
 		}}
 	}
-	twice := func(_ *Trial, heard []cluster.Testimony) []cluster.Testimony {
+	countNotesTwice := func(_ *Trial, heard []cluster.Testimony) []cluster.Testimony {
 		for _, peer := range heard {
 			if len(peer.Notes) > 0 {
 				heard = append(heard, peer)
@@ -330,64 +350,65 @@ func TestEachConditionOfRefusalsAgainstModel(t *testing.T) {
 	}
 
 	for condition, without := range map[string]omission{
-		"the entry was not in the log at the start": told(func(t *Trial) { t.WasLogged = false }),
-		"the node was a voter at the entry":         told(func(t *Trial) { t.Self.Number = 1 }),
-		"a sole voter fails twice":                  told(func(t *Trial) { t.Failures *= 2 }),
-		"the node has failed itself":                told(func(t *Trial) { t.Failures = max(t.Failures, 1) }),
-		"a majority has failed":                     hearing(func(peer *cluster.Testimony) { peer.Failing = refusedX }),
-		"the notes of peers count":                  hearing(func(peer *cluster.Testimony) { peer.Notes = nil }),
-		"a nonvoter does not count":                 hearing(func(peer *cluster.Testimony) { peer.IsVoter = true }),
-		"only a majority's note is adopted":         {trial: twice},
+		"the entry was not in the log at the start": alterTrial(func(t *Trial) { t.WasLogged = false }),
+		"the node was a voter at the entry":         alterTrial(func(t *Trial) { t.Self.Number = 1 }),
+		"a sole voter fails twice":                  alterTrial(func(t *Trial) { t.Failures *= 2 }),
+		"the node has failed itself":                alterTrial(func(t *Trial) { t.Failures = max(t.Failures, 1) }),
+		"a majority has failed":                     alterTestimony(func(peer *cluster.Testimony) { peer.Failing = theCommand }),
+		"the notes of peers count":                  alterTestimony(func(peer *cluster.Testimony) { peer.Notes = nil }),
+		"a nonvoter does not count":                 alterTestimony(func(peer *cluster.Testimony) { peer.IsVoter = true }),
+		"only a majority's note is adopted":         {trial: countNotesTwice},
 		"a note is durable":                         {losesNotes: true},
 		"a newcomer shares a majority's refusals":   {promotes: true},
 		"a vote ends the record of a failure":       {keepsRecord: true},
 		"a hang that ends late gives no vote":       {votesLate: true},
 	} {
-		_, _, alone := explore(jury{size: 1}, without)
-		if _, _, fault := explore(jury{size: 3}, without); fault+alone == "" {
-			t.Errorf("the model finds no fault without the condition that %s", condition)
+		_, _, alone := explore(modelState{size: 1}, without)
+		if _, _, violation := explore(modelState{size: 3}, without); violation+alone == "" {
+			t.Errorf("the model finds no violation without the condition that %s", condition)
 		}
 	}
 }
 
 func TestRulingsOnFailedCommands(t *testing.T) {
-	const dead = ^juror(0)
+	const dead = ^modelNode(0) // a marker for a node that gives no testimony
 	for name, test := range map[string]struct {
-		nodes []juror // the first one rules
+		nodes []modelNode // the first one decides; 0 is a node that has not reached the entry yet
 		want  Ruling
 	}{
-		"two of three fail":                   {[]juror{failedOnce, hasReported, dead}, RefuseCommand},
-		"two of five fail":                    {[]juror{failedOnce, hasReported, 0, 0, 0}, ExecuteEntry},
-		"a bad upgrade":                       {[]juror{wasLogged | failedOnce, wasLogged, hasReported}, ExecuteEntry},
-		"a passing fault beside a dead node":  {[]juror{failedOnce, hasApplied, dead}, ExecuteEntry},
-		"a repaired node catches up":          {[]juror{wasLogged, hasNote, hasNote}, RefuseCommand},
-		"one note may be false":               {[]juror{0, hasNote, dead}, AwaitPeers},
-		"one note is false":                   {[]juror{0, hasNote, hasApplied}, ExecuteEntry},
-		"its failure completes the majority":  {[]juror{failedOnce, hasNote, dead}, RefuseCommand},
-		"it may have executed the command":    {[]juror{wasLogged, hasNote, dead}, AwaitPeers},
-		"a note that never got a majority":    {[]juror{wasLogged, hasNote, wasLogged}, ExecuteEntry},
-		"a successor between two that differ": {[]juror{isSuccessor | isNonvoter, hasNote, hasApplied}, AwaitPeers},
+		"two of three fail":                   {[]modelNode{failedOnce, hasReported, dead}, RefuseCommand},
+		"two of five fail":                    {[]modelNode{failedOnce, hasReported, 0, 0, 0}, ExecuteEntry},
+		"a bad upgrade":                       {[]modelNode{wasLogged | failedOnce, wasLogged, hasReported}, ExecuteEntry},
+		"a passing fault beside a dead node":  {[]modelNode{failedOnce, hasApplied, dead}, ExecuteEntry},
+		"a repaired node catches up":          {[]modelNode{wasLogged, hasNote, hasNote}, RefuseCommand},
+		"one note may be false":               {[]modelNode{0, hasNote, dead}, AwaitPeers},
+		"one note is false":                   {[]modelNode{0, hasNote, hasApplied}, ExecuteEntry},
+		"its failure completes the majority":  {[]modelNode{failedOnce, hasNote, dead}, RefuseCommand},
+		"it may have executed the command":    {[]modelNode{wasLogged, hasNote, dead}, AwaitPeers},
+		"a note that never got a majority":    {[]modelNode{wasLogged, hasNote, wasLogged}, ExecuteEntry},
+		"a successor between two that differ": {[]modelNode{isSuccessor | isNonvoter, hasNote, hasApplied}, AwaitPeers},
 	} {
-		j := jury{size: len(test.nodes)}
-		copy(j.nodes[:], test.nodes)
+		m := modelState{size: len(test.nodes)}
+		copy(m.nodes[:], test.nodes)
 		var heard []cluster.Testimony
-		for i := 1; i < j.size; i++ {
-			if j.nodes[i] != dead {
-				heard = append(heard, j.testimony(i))
+		for i := 1; i < m.size; i++ {
+			if m.nodes[i] != dead {
+				heard = append(heard, m.testimony(i))
 			}
 		}
 
-		trial := j.trial(0)
+		trial := m.trial(0)
 		if got, _ := trial.Decide(heard); got != test.want {
 			t.Errorf("%s: ruling %d, not %d", name, got, test.want)
 		}
 	}
 
-	j := jury{size: 3, nodes: [5]juror{failedOnce, hasReported}}
+	m := modelState{size: 3, nodes: [5]modelNode{failedOnce, hasReported}}
+	// Each of these differs from theCommand, which has failed on the peer, in one field.
 	for _, other := range []cluster.Refusal{{Index: 8, Term: 2, Position: 1}, {Index: 7, Term: 3, Position: 1}, {Index: 7, Term: 2}} {
-		trial := j.trial(0)
+		trial := m.trial(0)
 		trial.Entry = other
-		if got, _ := trial.Decide([]cluster.Testimony{j.testimony(1)}); got != ExecuteEntry {
+		if got, _ := trial.Decide([]cluster.Testimony{m.testimony(1)}); got != ExecuteEntry {
 			t.Errorf("a failure at %+v is taken for the peer's", other)
 		}
 	}

@@ -13,9 +13,6 @@ const (
 	StrikesToAccuse = 3
 	// accusationPause is the least time between two accusations of a node that stays wrong.
 	accusationPause = 3 * time.Second
-	// proofTime is how long a log entry may still be added to an accusation that named none, even
-	// if the node has answered rightly since.
-	proofTime = 10 * time.Second
 )
 
 // Evidence describes a wrong answer.
@@ -28,13 +25,10 @@ type Evidence struct {
 // incarnation starts at zero. The zero Strikes is ready to use.
 //
 // The nodes do not take a front end's word. They act on an accusation only if it lists log entries, and their own
-// records show a wrong vote on each (see Suspects). A wrong answer to a read has no entry. So the front end repeats
-// such a read through the log, and calls Prove if the node is wrong there, too.
+// records show a wrong vote on each (see Suspects). A wrong answer to a read has no entry. The nodes check
+// reads in another way; see CheckRead.
 type Strikes struct {
 	streaks map[cluster.NodeID]*streak
-	// unproven has the streaks that ended after an accusation without a log entry. The read that is repeated
-	// through the log may still be under way.
-	unproven map[cluster.NodeID]*streak
 }
 
 // streak is the wrong answers of a node since its last right one.
@@ -58,12 +52,6 @@ func (s *Strikes) Right(node cluster.NodeID, incarnation uint64) bool {
 	}
 
 	delete(s.streaks, node)
-	if ended.lacksProof {
-		if s.unproven == nil {
-			s.unproven = map[cluster.NodeID]*streak{}
-		}
-		s.unproven[node] = ended
-	}
 	return true
 }
 
@@ -96,32 +84,19 @@ func (s *Strikes) Wrong(
 	return current.accuseIfDue(node, now)
 }
 
-// Prove adds index, a log entry on which node voted wrongly, to the answers already counted. It is no strike itself,
-// because no client has asked. It returns an accusation if one is due, for example because the last one named no entry.
+// Prove adds index, a log entry on which node voted wrongly, to its current streak. It is no strike itself, because
+// no client has asked. It returns an accusation if one is due, for example because the last one named no entry.
 func (s *Strikes) Prove(node cluster.NodeID, incarnation, index uint64, now time.Time) (cluster.Report, bool) {
-	if current := s.streaks[node]; current != nil && current.incarnation == incarnation {
-		current.addProof(index)
-		if current.wrong < StrikesToAccuse {
-			return cluster.Report{}, false
-		}
-		return current.accuseIfDue(node, now)
+	current := s.streaks[node]
+	if current == nil || current.incarnation != incarnation {
+		return cluster.Report{}, false
 	}
 
-	// The node has answered rightly since. If it had been accused without proof by then, that accusation gets this one
-	// chance. Otherwise a node that is wrong about some reads only would always escape.
-	ended := s.unproven[node]
-	delete(s.unproven, node)
-	if ended == nil || ended.incarnation != incarnation {
+	current.addProof(index)
+	if current.wrong < StrikesToAccuse {
 		return cluster.Report{}, false
 	}
-	// The repeated read follows the accusation closely. A much later wrong vote is another fault, and must not revive
-	// the strikes of a streak that has ended.
-	isTooLate := now.Sub(ended.accusedAt) > proofTime
-	if index == 0 || isTooLate {
-		return cluster.Report{}, false
-	}
-	ended.addProof(index)
-	return ended.accuseIfDue(node, now)
+	return current.accuseIfDue(node, now)
 }
 
 // Of returns how many wrong answers in a row an incarnation of node has given.

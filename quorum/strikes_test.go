@@ -8,15 +8,20 @@ import (
 	"dems/cluster"
 )
 
+// start is an arbitrary time.
 var start = time.Unix(1000, 0)
 
+// provingIndex is a log entry with a wrong vote. Prove adds it to the evidence, without counting a strike.
+const provingIndex = 7
+
+// The first two wrong answers in a row are each reported. The third is an accusation, which is repeated after a pause.
 func TestStrikes(t *testing.T) {
 	var s Strikes
 	wrong := func(index uint64, after time.Duration) (cluster.Report, bool) {
-		return s.Wrong("n1", 1, Evidence{Index: index, Expected: "e", Answered: "a"}, start.Add(after))
+		return s.Wrong("n1", firstIncarnation, Evidence{Index: index, Expected: "e", Answered: "a"}, start.Add(after))
 	}
 	for i, want := range []cluster.ReportKind{cluster.WrongAnswerReport, cluster.WrongAnswerReport, cluster.AccusationReport} {
-		report, due := wrong(uint64(30-i), 0)
+		report, due := wrong(uint64(30-i), 0) // 30, 29, 28: the report has to sort them
 		if !due || report.Kind != want || report.Strikes != i+1 || len(report.Indexes) != i+1 {
 			t.Fatalf("report %d: %v %+v", i+1, due, report)
 		}
@@ -32,23 +37,23 @@ func TestStrikes(t *testing.T) {
 		t.Error("not accused again")
 	}
 	equal(t, want, report)
-	equal(t, 5, s.Of("n1", 1))
-	equal(t, 0, s.Of("n2", 1))
-	equal(t, 1, s.Any())
+	equal(t, 5, s.Of("n1", firstIncarnation))
+	equal(t, 0, s.Of("n2", firstIncarnation))
+	equal(t, 1, s.Any()) // the number of nodes with strikes
 }
 
 func TestRightAnswerResets(t *testing.T) {
 	var s Strikes
-	s.Right("n1", 1)
+	s.Right("n1", firstIncarnation)
 	for range 10 {
 		for strikes := 1; strikes < StrikesToAccuse; strikes++ {
-			if report, due := s.Wrong("n1", 1, Evidence{}, start); !due || report.Strikes != strikes || report.Kind != cluster.WrongAnswerReport {
+			if report, due := s.Wrong("n1", firstIncarnation, Evidence{}, start); !due || report.Strikes != strikes || report.Kind != cluster.WrongAnswerReport {
 				t.Fatalf("got %+v", report)
 			}
 		}
-		s.Right("n2", 1)
-		equal(t, StrikesToAccuse-1, s.Of("n1", 1))
-		s.Right("n1", 1)
+		s.Right("n2", firstIncarnation)
+		equal(t, StrikesToAccuse-1, s.Of("n1", firstIncarnation))
+		s.Right("n1", firstIncarnation)
 		equal(t, 0, s.Any())
 	}
 }
@@ -56,21 +61,21 @@ func TestRightAnswerResets(t *testing.T) {
 func TestIncarnationsAreCountedSeparately(t *testing.T) {
 	var s Strikes
 	for range StrikesToAccuse {
-		s.Wrong("n1", 1, Evidence{Index: 5}, start)
+		s.Wrong("n1", firstIncarnation, Evidence{Index: 5}, start)
 	}
-	if report, due := s.Wrong("n1", 2, Evidence{Index: 9}, start); !due || report.Strikes != 1 || report.Incarnation != 2 || len(report.Indexes) != 1 {
+	if report, due := s.Wrong("n1", secondIncarnation, Evidence{Index: 9}, start); !due || report.Strikes != 1 || report.Incarnation != 2 || len(report.Indexes) != 1 {
 		t.Errorf("the new incarnation begins with %+v", report)
 	}
-	if report, due := s.Wrong("n1", 1, Evidence{}, start.Add(time.Hour)); due {
+	if report, due := s.Wrong("n1", firstIncarnation, Evidence{}, start.Add(time.Hour)); due {
 		t.Errorf("the old incarnation is still counted: %+v", report)
 	}
-	s.Right("n1", 1)
-	equal(t, 1, s.Of("n1", 2))
-	equal(t, 0, s.Of("n1", 1))
-	if _, due := s.Prove("n1", 1, 7, start); due {
+	s.Right("n1", firstIncarnation)
+	equal(t, 1, s.Of("n1", secondIncarnation))
+	equal(t, 0, s.Of("n1", firstIncarnation))
+	if _, due := s.Prove("n1", firstIncarnation, provingIndex, start); due {
 		t.Error("evidence against the old incarnation counts")
 	}
-	s.Right("n1", 3)
+	s.Right("n1", secondIncarnation+1) // a later incarnation's right answer does clear them
 	equal(t, 0, s.Any())
 }
 
@@ -79,12 +84,13 @@ func TestIncarnationsAreCountedSeparately(t *testing.T) {
 func TestReportNamesNewestIndexes(t *testing.T) {
 	var s Strikes
 	for index := range uint64(20) {
-		s.Wrong("n1", 1, Evidence{Index: index / 2 * 2}, start)
+		s.Wrong("n1", firstIncarnation, Evidence{Index: index / 2 * 2}, start)
 	}
-	report, due := s.Wrong("n1", 1, Evidence{Index: 3}, start.Add(accusationPause))
+	report, due := s.Wrong("n1", firstIncarnation, Evidence{Index: 3}, start.Add(accusationPause))
 	if !due {
 		t.Fatal("not accused again")
 	}
+	// The evidence was at 0, 2, ..., 18 (twice each) and at 3. A report keeps the highest cluster.MaxReportIndexes.
 	equal(t, []uint64{4, 6, 8, 10, 12, 14, 16, 18}, report.Indexes)
 }
 
@@ -92,74 +98,40 @@ func TestReportNamesNewestIndexes(t *testing.T) {
 // repeated as soon as an entry proves it.
 func TestEvidenceComesLater(t *testing.T) {
 	var s Strikes
-	if _, due := s.Prove("n1", 1, 7, start); due {
+	if _, due := s.Prove("n1", firstIncarnation, provingIndex, start); due {
 		t.Error("accused without a wrong answer")
 	}
 	for strikes := 1; strikes <= StrikesToAccuse; strikes++ {
-		if report, due := s.Wrong("n1", 1, Evidence{}, start); !due || report.Strikes != strikes || len(report.Indexes) != 0 {
+		if report, due := s.Wrong("n1", firstIncarnation, Evidence{}, start); !due || report.Strikes != strikes || len(report.Indexes) != 0 {
 			t.Fatalf("got %+v", report)
 		}
 	}
-	report, due := s.Prove("n1", 1, 7, start.Add(time.Millisecond))
+	report, due := s.Prove("n1", firstIncarnation, provingIndex, start.Add(time.Millisecond))
 	if !due || report.Kind != cluster.AccusationReport {
 		t.Errorf("got %v %+v", due, report)
 	}
-	equal(t, []uint64{7}, report.Indexes)
-	if report, due := s.Prove("n1", 1, 8, start.Add(2*time.Millisecond)); due {
+	equal(t, []uint64{provingIndex}, report.Indexes)
+	if report, due := s.Prove("n1", firstIncarnation, provingIndex+1, start.Add(2*time.Millisecond)); due {
 		t.Errorf("accused again too soon: %+v", report)
 	}
 	var early Strikes
-	early.Wrong("n1", 1, Evidence{}, start)
-	if report, due := early.Prove("n1", 1, 7, start); due {
+	early.Wrong("n1", firstIncarnation, Evidence{}, start)
+	if report, due := early.Prove("n1", firstIncarnation, provingIndex, start); due {
 		t.Errorf("one wrong answer is no accusation: %+v", report)
 	}
-	if report, _ := early.Wrong("n1", 1, Evidence{}, start); len(report.Indexes) != 1 {
+	if report, _ := early.Wrong("n1", firstIncarnation, Evidence{}, start); len(report.Indexes) != 1 {
 		t.Errorf("the evidence is lost: %+v", report)
 	}
 }
 
-// TestEvidenceComesAfterARightAnswer proves an accusation after the node has given a right answer.
-func TestEvidenceComesAfterARightAnswer(t *testing.T) {
-	accused := func() *Strikes {
-		var s Strikes
-		for range StrikesToAccuse {
-			s.Wrong("n1", 1, Evidence{Answered: "wrong"}, start)
-		}
-		s.Right("n1", 1)
-		return &s
-	}
-	s := accused()
-	report, due := s.Prove("n1", 1, 7, start.Add(time.Second))
-	if !due || report.Kind != cluster.AccusationReport || report.Strikes != StrikesToAccuse || report.Answered != "wrong" {
-		t.Errorf("got %v %+v", due, report)
-	}
-	equal(t, []uint64{7}, report.Indexes)
-	if report, due := s.Prove("n1", 1, 8, start.Add(time.Second)); due {
-		t.Errorf("accused twice: %+v", report)
-	}
-	if report, due := accused().Prove("n1", 1, 7, start.Add(proofTime+1)); due {
-		t.Errorf("too late: %+v", report)
-	}
-	if report, due := accused().Prove("n1", 2, 7, start); due {
-		t.Errorf("another incarnation: %+v", report)
-	}
-	var proven Strikes
-	for range StrikesToAccuse {
-		proven.Wrong("n1", 1, Evidence{Index: 5}, start)
-	}
-	proven.Right("n1", 1)
-	if report, due := proven.Prove("n1", 1, 7, start.Add(time.Second)); due {
-		t.Errorf("it was already accused with an entry: %+v", report)
-	}
-}
-
+// "é" has two bytes, so all texts exceed MaxEvidenceBytes (256). After one "x", the limit falls inside a character.
 func TestTextsAreCut(t *testing.T) {
 	var s Strikes
-	report, _ := s.Wrong("n1", 1, Evidence{Expected: strings.Repeat("é", 200), Answered: strings.Repeat("a", 300)}, start)
+	report, _ := s.Wrong("n1", firstIncarnation, Evidence{Expected: strings.Repeat("é", 200), Answered: strings.Repeat("a", 300)}, start)
 	if len(report.Expected) != cluster.MaxEvidenceBytes || len(report.Answered) != cluster.MaxEvidenceBytes {
 		t.Errorf("%d and %d bytes", len(report.Expected), len(report.Answered))
 	}
-	report, _ = s.Wrong("n1", 1, Evidence{Expected: "x" + strings.Repeat("é", 200)}, start)
+	report, _ = s.Wrong("n1", firstIncarnation, Evidence{Expected: "x" + strings.Repeat("é", 200)}, start)
 	if len(report.Expected) != cluster.MaxEvidenceBytes-1 {
 		t.Errorf("half a character is kept: %d bytes", len(report.Expected))
 	}

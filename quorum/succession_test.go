@@ -8,8 +8,11 @@ import (
 	"dems/cluster"
 )
 
-// TestStubbornLeader has a convicted leader go on leading. One peer after the other campaigns, each
-// once in a term.
+// anyTerm is the leader's term where it does not change.
+const anyTerm = 5
+
+// The leader n2 is convicted, but does not transfer leadership. So the other voters campaign (start an election), one
+// after the other, and each once in a term. Their delay counts from when they first see that leader in that term.
 func TestStubbornLeader(t *testing.T) {
 	r := Roster{MemberStatuses: []cluster.MemberStatus{
 		{Node: "n1", Incarnation: 1}, {Node: "n2", Incarnation: 1, Condition: cluster.Convicted}, {Node: "n3", Incarnation: 1},
@@ -23,59 +26,62 @@ func TestStubbornLeader(t *testing.T) {
 		due  time.Duration
 	}{{"n1", handOverTimeout}, {"n3", handOverTimeout + campaignTimeout}} {
 		var l StubbornLeader
-		at := func(after time.Duration, leader cluster.NodeID, term uint64) bool {
+		campaignsAt := func(after time.Duration, leader cluster.NodeID, term uint64) bool {
 			return l.Due(&r, leader, test.self, term, start.Add(after))
 		}
-		if at(0, "n2", 5) || at(test.due-time.Millisecond, "n2", 5) {
+		if campaignsAt(0, "n2", 5) || campaignsAt(test.due-time.Millisecond, "n2", 5) {
 			t.Errorf("%s: too early", test.self)
 		}
-		if !at(test.due, "n2", 5) {
+		if !campaignsAt(test.due, "n2", 5) {
 			t.Errorf("%s: not when it is due", test.self)
 		}
-		if at(2*test.due, "n2", 5) {
+		if campaignsAt(2*test.due, "n2", 5) {
 			t.Errorf("%s: twice in a term", test.self)
 		}
-		if at(2*test.due, "n2", 6) || !at(3*test.due, "n2", 6) {
+		if campaignsAt(2*test.due, "n2", 6) || !campaignsAt(3*test.due, "n2", 6) {
 			t.Errorf("%s: the next term", test.self)
 		}
-		if at(3*test.due, "n1", 7) || at(9*test.due, "n1", 7) || at(10*test.due, "", 7) {
+		if campaignsAt(3*test.due, "n1", 7) || campaignsAt(9*test.due, "n1", 7) || campaignsAt(10*test.due, "", 7) {
 			t.Errorf("%s: a leader that is right", test.self)
 		}
-		if at(10*test.due, "n2", 8) || !at(11*test.due, "n2", 8) {
+		if campaignsAt(10*test.due, "n2", 8) || !campaignsAt(11*test.due, "n2", 8) {
 			t.Errorf("%s: it leads again", test.self)
 		}
 	}
 	r.Members = append(r.Members, cluster.Member{ID: "n4", Incarnation: 2, Suffrage: cluster.Nonvoter})
 	for _, self := range []cluster.NodeID{"n4", "n5"} {
 		var l StubbornLeader
-		if l.Due(&r, "n2", self, 5, start) || l.Due(&r, "n2", self, 5, start.Add(time.Hour)) {
+		if l.Due(&r, "n2", self, anyTerm, start) || l.Due(&r, "n2", self, anyTerm, start.Add(time.Hour)) {
 			t.Errorf("%s has no vote and campaigns", self)
 		}
 	}
 	var l StubbornLeader
-	if l.Due(&r, "n2", "n2", 5, start) || l.Due(&r, "n2", "n2", 5, start.Add(time.Hour)) {
+	if l.Due(&r, "n2", "n2", anyTerm, start) || l.Due(&r, "n2", "n2", anyTerm, start.Add(time.Hour)) {
 		t.Error("the leader campaigns against itself")
 	}
 }
 
+// The candidate with the newest log is preferred: by term, then by index. Among equals, one that has not had its turn
+// comes first, and then the lowest ID.
 func TestPreferredCandidate(t *testing.T) {
 	t.Parallel()
-	of := func(id cluster.NodeID, term, index uint64) Candidate {
+	candidate := func(id cluster.NodeID, term, index uint64) Candidate {
 		return Candidate{id, cluster.Opinion{Agrees: true, LastTerm: term, LastIndex: index}}
 	}
-	none, second := map[cluster.NodeID]bool{}, map[cluster.NodeID]bool{"n2": true}
+	none, onlyN2 := map[cluster.NodeID]bool{}, map[cluster.NodeID]bool{"n2": true}
 	for _, c := range []struct {
 		candidates []Candidate
-		passed     map[cluster.NodeID]bool
+		passed     map[cluster.NodeID]bool // the nodes that have had their turn
 		want       cluster.NodeID
 	}{
-		{[]Candidate{of("n2", 3, 10)}, none, "n2"},
-		{[]Candidate{of("n3", 3, 10), of("n2", 3, 10), of("n4", 3, 10)}, none, "n2"},
-		{[]Candidate{of("n2", 3, 10), of("n3", 3, 11)}, none, "n3"},
-		{[]Candidate{of("n2", 3, 99), of("n3", 4, 1), of("n4", 3, 100)}, none, "n3"},
-		{[]Candidate{of("n2", 3, 10), of("n3", 3, 10), of("n4", 3, 10)}, second, "n3"},
-		{[]Candidate{of("n2", 3, 10), of("n3", 3, 10)}, map[cluster.NodeID]bool{"n2": true, "n3": true}, "n2"},
-		{[]Candidate{of("n2", 3, 11), of("n3", 3, 10), of("n4", 2, 12)}, second, "n2"}, // it would not vote for another one
+		{[]Candidate{candidate("n2", 3, 10)}, none, "n2"},
+		{[]Candidate{candidate("n3", 3, 10), candidate("n2", 3, 10), candidate("n4", 3, 10)}, none, "n2"},
+		{[]Candidate{candidate("n2", 3, 10), candidate("n3", 3, 11)}, none, "n3"},
+		{[]Candidate{candidate("n2", 3, 99), candidate("n3", 4, 1), candidate("n4", 3, 100)}, none, "n3"},
+		{[]Candidate{candidate("n2", 3, 10), candidate("n3", 3, 10), candidate("n4", 3, 10)}, onlyN2, "n3"},
+		{[]Candidate{candidate("n2", 3, 10), candidate("n3", 3, 10)}, map[cluster.NodeID]bool{"n2": true, "n3": true}, "n2"},
+		// n2 has had its turn, but would not vote for an older log.
+		{[]Candidate{candidate("n2", 3, 11), candidate("n3", 3, 10), candidate("n4", 2, 12)}, onlyN2, "n2"},
 	} {
 		if got := preferredCandidate(c.candidates, func(id cluster.NodeID) bool { return c.passed[id] }); got != c.want {
 			t.Errorf("%+v without %v: %s, want %s", c.candidates, c.passed, got, c.want)
@@ -83,26 +89,54 @@ func TestPreferredCandidate(t *testing.T) {
 	}
 }
 
-// TestSuccession follows n3, whose log is as new as those of n1 and n2, through the states of a
-// Succession.
+// TestSuccession checks when n3 campaigns against a leader that does not respond. All logs are equally new, so lower
+// IDs go first, except for n0, which is convicted. Each has turnTimeout to win, and gets another turn after
+// passedTimeout.
 func TestSuccession(t *testing.T) {
 	t.Parallel()
 	first, second := cluster.Suspicion{Leader: "n4", Term: 1}, cluster.Suspicion{Leader: "n5", Term: 2}
-	const answers = "the leader answers"
+	const answers = "the leader answers" // in place of candidates: the step calls Answered, which resets the turns
 	for name, steps := range map[string][]struct {
-		after      time.Duration // the start
-		of         cluster.Suspicion
-		candidates string // besides n3
+		after      time.Duration     // since the start
+		of         cluster.Suspicion // the leader that does not respond
+		candidates string            // besides n3
 		campaigns  bool
 	}{
-		"it is preferred":      {{0, first, "", true}},
-		"it campaigns rarely":  {{0, first, "", true}, {campaignPause - 1, second, "", false}, {campaignPause, second, "", true}},
-		"others campaign late": {{0, first, "n1 n2", false}, {turnTimeout - 1, first, "n1 n2", false}, {turnTimeout, first, "n1 n2", false}, {2*turnTimeout - 1, first, "n1 n2", false}, {2 * turnTimeout, first, "n1 n2", true}},
-		"one has its turn again": {{0, first, "n1", false}, {passedTimeout - 1, first, "n1", true}, {passedTimeout + campaignPause, first, "n1", false},
-			{passedTimeout + campaignPause + turnTimeout, first, "n1", true}},
-		"another leader":     {{0, first, "n1", false}, {turnTimeout, second, "n1", false}, {2 * turnTimeout, second, "n1", true}},
-		"the leader answers": {{0, first, "n1", false}, {turnTimeout, first, answers, false}, {turnTimeout, first, "n1", false}, {2 * turnTimeout, first, "n1", true}},
-		"a convicted one":    {{0, first, "n0", true}},
+		"it is preferred": {
+			{after: 0, of: first, campaigns: true},
+		},
+		"it campaigns rarely": {
+			{after: 0, of: first, campaigns: true},
+			{after: campaignPause - 1, of: second},
+			{after: campaignPause, of: second, campaigns: true},
+		},
+		"others campaign late": {
+			{after: 0, of: first, candidates: "n1 n2"},
+			{after: turnTimeout - 1, of: first, candidates: "n1 n2"},
+			{after: turnTimeout, of: first, candidates: "n1 n2"},
+			{after: 2*turnTimeout - 1, of: first, candidates: "n1 n2"},
+			{after: 2 * turnTimeout, of: first, candidates: "n1 n2", campaigns: true},
+		},
+		"one has its turn again": {
+			{after: 0, of: first, candidates: "n1"},
+			{after: passedTimeout - 1, of: first, candidates: "n1", campaigns: true},
+			{after: passedTimeout + campaignPause, of: first, candidates: "n1"},
+			{after: passedTimeout + campaignPause + turnTimeout, of: first, candidates: "n1", campaigns: true},
+		},
+		"another leader": {
+			{after: 0, of: first, candidates: "n1"},
+			{after: turnTimeout, of: second, candidates: "n1"},
+			{after: 2 * turnTimeout, of: second, candidates: "n1", campaigns: true},
+		},
+		"the leader answers": {
+			{after: 0, of: first, candidates: "n1"},
+			{after: turnTimeout, of: first, candidates: answers},
+			{after: turnTimeout, of: first, candidates: "n1"},
+			{after: 2 * turnTimeout, of: first, candidates: "n1", campaigns: true},
+		},
+		"a convicted one": {
+			{after: 0, of: first, candidates: "n0", campaigns: true},
+		},
 	} {
 		var s Succession
 		for i, step := range steps {
@@ -134,7 +168,7 @@ func TestConvictedVoterDoesNotCampaign(t *testing.T) {
 	start := time.Unix(0, 0)
 	for self, want := range map[cluster.NodeID]bool{"n1": false, "n3": true} {
 		var l StubbornLeader
-		if l.Due(&r, "n2", self, 5, start) || l.Due(&r, "n2", self, 5, start.Add(handOverTimeout)) != want {
+		if l.Due(&r, "n2", self, anyTerm, start) || l.Due(&r, "n2", self, anyTerm, start.Add(handOverTimeout)) != want {
 			t.Errorf("%s campaigns: %t, want %t", self, !want, want)
 		}
 	}

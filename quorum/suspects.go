@@ -24,11 +24,12 @@ const (
 )
 
 // Suspects finds the nodes on which one replica manager gives a verdict, from its records of all
-// votes: nodes that are wrong, and convicted nodes that are right again. It is not safe for
-// concurrent use.
+// votes and from its checks of reads: nodes that are wrong, and convicted nodes that are right again.
+// It is not safe for concurrent use.
 type Suspects struct {
 	records     *records
 	wrong       map[cluster.Incarnation]Finding // the suspects, each with the proof against it
+	wrongReads  map[cluster.Incarnation]Finding // the voters that have failed a check, and not passed one since
 	accusations []accusation
 	convictedAt map[cluster.Incarnation]time.Time // when this manager learned of the conviction
 	verdictAt   map[cluster.Incarnation]time.Time // when the leader last took or refused this manager's verdict
@@ -46,6 +47,7 @@ func NewSuspects() *Suspects {
 	return &Suspects{
 		records:     newRecords(),
 		wrong:       make(map[cluster.Incarnation]Finding),
+		wrongReads:  make(map[cluster.Incarnation]Finding),
 		convictedAt: make(map[cluster.Incarnation]time.Time),
 		verdictAt:   make(map[cluster.Incarnation]time.Time),
 	}
@@ -54,6 +56,9 @@ func NewSuspects() *Suspects {
 // SetVoters sets the voters to those of the newest applied configuration.
 func (s *Suspects) SetVoters(members []cluster.Member) {
 	s.suspectIfProven(s.records.SetVoters(members))
+	maps.DeleteFunc(s.wrongReads, func(who cluster.Incarnation, _ Finding) bool {
+		return s.records.voters[who.Node] != who.Number
+	})
 }
 
 // Add adds the votes that the node from has sent, and reports whether a verdict may be due. last is the highest index
@@ -81,6 +86,13 @@ func (s *Suspects) suspectIfProven(findings []Finding) {
 		}
 	}
 }
+
+// AddWrongRead adds finding, the result of a check that has reproduced a wrong read. Votes can't refute it, so it
+// stands until ClearWrongRead is called.
+func (s *Suspects) AddWrongRead(finding Finding) { s.wrongReads[finding.Who()] = finding }
+
+// ClearWrongRead records that who has passed a check.
+func (s *Suspects) ClearWrongRead(who cluster.Incarnation) { delete(s.wrongReads, who) }
 
 // Accuse adds a front end's accusation.
 func (s *Suspects) Accuse(report *cluster.Report, now time.Time) {
@@ -124,6 +136,11 @@ func (s *Suspects) proofOf(a accusation) (proof Finding, isProven bool) {
 // again and could not be replaced.
 func (s *Suspects) Due(now time.Time, statuses []cluster.MemberStatus, self cluster.NodeID) []Finding {
 	s.checkAccusations(now)
+	for who, finding := range s.wrongReads {
+		if known, isSuspect := s.wrong[who]; !isSuspect || known.WrongRead {
+			s.wrong[who] = finding
+		}
+	}
 	s.trackConvictions(now, statuses)
 	s.dropSettledSuspects(statuses, self)
 
@@ -155,6 +172,8 @@ func (s *Suspects) dropSettledSuspects(statuses []cluster.MemberStatus, self clu
 			return true
 		case finding.Index < since: // it was declared correct after this vote, for example when a conviction lapsed
 			return true
+		case finding.WrongRead:
+			return !s.readsWrongly(who)
 		}
 
 		// The proof must still be in the records. A node whose memory was wrong may have restarted and voted again.
@@ -175,6 +194,8 @@ func (s *Suspects) rightAgain(now time.Time, statuses []cluster.MemberStatus) (f
 			continue
 		case status.ByHand: // an operator wants it replaced, whether it is right or not
 			continue
+		case s.readsWrongly(who): // its votes may have been right all along
+			continue
 		case now.Sub(convictedAt) < lapseTimeout: // the leader gets its chance to replace it first
 			continue
 		case s.hasRecentVerdict(who, now):
@@ -186,6 +207,11 @@ func (s *Suspects) rightAgain(now time.Time, statuses []cluster.MemberStatus) (f
 		}
 	}
 	return findings
+}
+
+func (s *Suspects) readsWrongly(who cluster.Incarnation) bool {
+	_, hasFailed := s.wrongReads[who]
+	return hasFailed
 }
 
 func incarnationOf(status *cluster.MemberStatus) cluster.Incarnation {

@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,17 +26,19 @@ func newSuspects(nodes int) *suspects {
 	return s
 }
 
-// votes adds votes as vote parses them, each from the node that it names.
+// votes adds votes as vote parses them, each from the node that it names. For example, "n2 1 a X" is the vote of n2 at
+// index 1 for the results a and the state X. x, X and Y are wrong, and "-" is an entry without results.
 func (s *suspects) votes(texts ...string) {
 	for _, text := range texts {
 		v := vote(text)
-		s.Add(v.Node, []cluster.Vote{*v}, Window)
+		s.Add(v.Node, []cluster.Vote{*v}, Window) // the log's last index; any beyond the votes will do
 	}
 }
 
-// convict has a node convicted by the entry with an index.
-func (s *suspects) convict(node int, index uint64) {
-	s.statuses[node-1].Condition, s.statuses[node-1].Since = cluster.Convicted, index
+// convictAt marks a node as convicted by the entry at index.
+func (s *suspects) convictAt(node cluster.NodeID, index uint64) {
+	at := slices.IndexFunc(s.statuses, func(status cluster.MemberStatus) bool { return status.Node == node })
+	s.statuses[at].Condition, s.statuses[at].Since = cluster.Convicted, index
 }
 
 // due returns the verdicts that n1 gives now, and notes that they are given.
@@ -52,6 +55,7 @@ func (s *suspects) due() string {
 	return strings.Join(verdicts, ", ")
 }
 
+// want checks the verdicts that are due. what describes the step, for the failure message.
 func (s *suspects) want(t *testing.T, what, want string) {
 	t.Helper()
 	if got := s.due(); got != want {
@@ -66,12 +70,12 @@ func TestVotesForAnotherNodeAreIgnored(t *testing.T) {
 	s.votes("n1 1 a A", "n3 1 a A")
 	s.Add("n3", []cluster.Vote{*vote("n2 1 a X")}, Window)
 	s.want(t, "a vote of n2 that n3 sends", "")
-	s.Add("n2", []cluster.Vote{*vote("n2 1 a X")}, 0)
+	s.Add("n2", []cluster.Vote{*vote("n2 1 a X")}, 0) // the log is still empty
 	s.want(t, "a vote far ahead of the log", "")
 	s.votes("n2 1 a X")
 	s.want(t, "a vote that n2 sends", "n2 wrong at 1")
 	s.want(t, "the same again", "")
-	s.now = s.now.Add(5 * time.Second)
+	s.now = s.now.Add(5 * time.Second) // verdictPause
 	s.want(t, "the verdict has changed nothing", "n2 wrong at 1")
 	s.votes("n2 1 a A")
 	s.now = s.now.Add(time.Minute)
@@ -86,29 +90,30 @@ func TestAccusations(t *testing.T) {
 	}
 	accuse("n2", 1)
 	accuse("n3", 1)
-	accuse("n3")
+	accuse("n3") // without an index, it can never be proven
 	s.want(t, "nothing is known yet", "")
 	s.votes("n1 1 a A", "n3 1 a A", "n2 1 x A")
 	s.want(t, "one of them was wrong", "n2 wrong at 1")
 	accuse("n3", 2)
-	s.now = s.now.Add(10 * time.Second)
-	s.want(t, "too late for n3", "n2 wrong at 1")
+	s.now = s.now.Add(10 * time.Second)           // accusationTimeout
+	s.want(t, "too late for n3", "n2 wrong at 1") // the verdict on n2 is repeated after its pause
 	s.votes("n1 2 b B", "n2 2 b B", "n3 2 x B")
 	s.want(t, "the accusation is forgotten", "")
 }
 
-// TestConvictionLapses has two of three nodes wrong at once, so that neither can be replaced, and
-// then right again.
+// Two of three nodes are convicted together, so that neither can be replaced. A conviction is lifted by verdicts that
+// the node is right: it has the majority's state, and none of its last three results is wrong. A node can correct a
+// vote by voting again at the same index.
 func TestConvictionLapses(t *testing.T) {
 	s := newSuspects(3)
 	s.votes("n1 1 a A", "n2 1 x A", "n3 1 a A", "n1 2 a B", "n2 2 x B", "n3 2 a B", "n1 3 c C", "n2 3 x C", "n3 3 c X")
 	s.want(t, "both are wrong", "n2 wrong at 3, n3 wrong at 3")
-	s.convict(2, 4)
-	s.convict(3, 5)
+	s.convictAt("n2", 4)
+	s.convictAt("n3", 5)
 	s.votes("n1 5 - E", "n2 5 - E", "n3 5 - X")
 	s.want(t, "just convicted", "")
-	s.now = s.now.Add(2 * time.Second)
-	s.want(t, "the results of n2 were wrong, and the state of n3 is", "")
+	s.now = s.now.Add(2 * time.Second) // lapseTimeout
+	s.want(t, "n2 still has wrong results, and n3 a wrong state", "")
 	s.votes("n2 3 c C", "n2 2 a B")
 	s.want(t, "one answer of n2 is still wrong", "")
 	s.votes("n2 1 a A")
@@ -129,13 +134,14 @@ func TestConvictionLapses(t *testing.T) {
 func TestConvictionByHandStays(t *testing.T) {
 	s := newSuspects(3)
 	s.votes("n1 1 a A", "n2 1 a A", "n3 1 a A")
-	s.convict(2, 1)
+	s.convictAt("n2", 1)
 	s.statuses[1].ByHand = true
 	s.want(t, "at once", "")
 	s.now = s.now.Add(time.Minute)
 	s.want(t, "much later", "")
 }
 
+// A node is contradicted if its state is wrong at the newest index at which a state has a majority.
 func TestContradicted(t *testing.T) {
 	s := newSuspects(3)
 	s.votes("n1 1 a A", "n2 1 a A", "n3 1 a X")

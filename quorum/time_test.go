@@ -10,10 +10,11 @@ import (
 	"dems/quorum"
 )
 
-// TestConfirmedTimeHoldsTheTrueTime gives a minority of the voters wrong clocks, and reads any of the voters.
+// ConfirmTime returns an interval, which has to contain the true time even if a minority of the voters has wrong
+// clocks, and some voters are silent.
 func TestConfirmedTimeHoldsTheTrueTime(t *testing.T) {
-	now := time.Date(2031, 5, 10, 9, 0, 0, 500_000, time.UTC)
-	const delay = 20 * time.Millisecond
+	now := time.Date(2031, 5, 10, 9, 0, 0, 500_000, time.UTC) // half a millisecond past, so that rounding matters
+	const delay = 20 * time.Millisecond                       // how long reading a clock takes, and so the width of each interval
 
 	rapid.Check(t, func(t *rapid.T) {
 		voters := rapid.IntRange(1, 7).Draw(t, "voters")
@@ -22,7 +23,7 @@ func TestConfirmedTimeHoldsTheTrueTime(t *testing.T) {
 		var clocks []cluster.Time
 		right := 0
 		for voter := range voters {
-			if rapid.IntRange(0, 3).Draw(t, "silent") == 0 {
+			if rapid.IntRange(0, 3).Draw(t, "silent") == 0 { // one in four
 				continue
 			}
 
@@ -43,6 +44,7 @@ func TestConfirmedTimeHoldsTheTrueTime(t *testing.T) {
 		if ok && (got.AtLeast.After(now) || got.AtMost.Before(now)) {
 			t.Fatalf("%+v does not hold %v", got, now)
 		}
+		// Each bound is then at most delay from the true time, and is rounded outwards to a whole millisecond.
 		if right >= quorum.Majority(voters) && got.AtMost.Sub(got.AtLeast) > 2*(delay+time.Millisecond) {
 			t.Fatalf("%+v is wide although a majority is right", got)
 		}

@@ -8,6 +8,9 @@ import (
 	"dems/cluster"
 )
 
+// In these tests, a server knows the topology at log index 10, and others report later ones. A witness is a voter of a
+// topology that reports it.
+
 // nodeIDs turns "1 2" into n1 and n2.
 func nodeIDs(numbers string) (ids []cluster.NodeID) {
 	for number := range strings.FieldsSeq(numbers) {
@@ -45,10 +48,10 @@ func statusUnder(node cluster.NodeID, topology cluster.Topology) cluster.NodeSta
 	return status
 }
 
-// testimony says which nodes report which topology. Its keys are as nodeIDs takes them.
-type testimony map[string]cluster.Topology
+// topologyReports says which nodes report which topology. Its keys are as nodeIDs takes them.
+type topologyReports map[string]cluster.Topology
 
-func (said testimony) statuses() map[cluster.NodeID]cluster.NodeStatus {
+func (said topologyReports) statuses() map[cluster.NodeID]cluster.NodeStatus {
 	statuses := make(map[cluster.NodeID]cluster.NodeStatus)
 	for numbers, topology := range said {
 		for _, node := range nodeIDs(numbers) {
@@ -59,7 +62,7 @@ func (said testimony) statuses() map[cluster.NodeID]cluster.NodeStatus {
 }
 
 // peers returns some nodes as a front end sees them. Those without a report do not answer.
-func (said testimony) peers(numbers string) (peers []Peer) {
+func (said topologyReports) peers(numbers string) (peers []Peer) {
 	statuses := said.statuses()
 	for _, node := range nodeIDs(numbers) {
 		status, answers := statuses[node]
@@ -68,28 +71,31 @@ func (said testimony) peers(numbers string) (peers []Peer) {
 	return peers
 }
 
+// An answer that was given under a later topology shows that the known one is out of date.
 func TestOutdates(t *testing.T) {
-	equal(t, false, Outdates(0, 10))
-	equal(t, false, Outdates(10, 10))
-	equal(t, true, Outdates(11, 10))
+	const known = 10
+	equal(t, false, Outdates(0, known))
+	equal(t, false, Outdates(known, known))
+	equal(t, true, Outdates(known+1, known))
 }
 
+// A newer topology is adopted if a majority of its own voters reports it, and at least two.
 func TestConfirmedTopology(t *testing.T) {
 	three, five := topologyAt(20, "1 2 3 4+"), topologyAt(30, "1 2 3 4 5")
 	for name, test := range map[string]struct {
-		said testimony
-		want uint64
+		said topologyReports
+		want uint64 // the index of the result; 10 if the known topology stays
 	}{
 		"silence":                 {nil, 10},
-		"two of three":            {testimony{"1 2": three}, 20},
-		"one of three":            {testimony{"1": three}, 10},
-		"a joining witness":       {testimony{"1 4": three}, 10},
-		"an unlisted witness":     {testimony{"1 9": three}, 10},
-		"two of five":             {testimony{"1 2": five}, 10},
-		"the newer of two":        {testimony{"1 2": three, "3 4 5": five}, 30},
-		"an older one":            {testimony{"1 2 3": topologyAt(9, "1 2 3")}, 10},
-		"a node names itself":     {testimony{"1": topologyAt(20, "1 2x 3x")}, 10},
-		"only the index is equal": {testimony{"1": three, "2": topologyAt(20, "1 2 3")}, 10},
+		"two of three":            {topologyReports{"1 2": three}, 20},
+		"one of three":            {topologyReports{"1": three}, 10},
+		"a joining witness":       {topologyReports{"1 4": three}, 10},
+		"an unlisted witness":     {topologyReports{"1 9": three}, 10},
+		"two of five":             {topologyReports{"1 2": five}, 10},
+		"the newer of two":        {topologyReports{"1 2": three, "3 4 5": five}, 30},
+		"an older one":            {topologyReports{"1 2 3": topologyAt(9, "1 2 3")}, 10},
+		"a node names itself":     {topologyReports{"1": topologyAt(20, "1 2x 3x")}, 10},
+		"only the index is equal": {topologyReports{"1": three, "2": topologyAt(20, "1 2 3")}, 10},
 	} {
 		t.Run(name, func(t *testing.T) {
 			equal(t, test.want, Confirmed(topologyAt(10, "1 2 3"), test.said.statuses()).Index)
@@ -97,6 +103,8 @@ func TestConfirmedTopology(t *testing.T) {
 	}
 }
 
+// The empty node n4 accepts the topology that the leader n1 offers if a majority of its voters reports it. A sole voter
+// is believed unless a node of the same cluster objects, but never about the removal of n4.
 func TestMayEnter(t *testing.T) {
 	three, alone, removed := topologyAt(20, "1 2 3 4+"), topologyAt(20, "1 4+"), topologyAt(20, "1 4x")
 	foreign := topologyAt(30, "2 3")
@@ -104,15 +112,15 @@ func TestMayEnter(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		offered cluster.Topology
-		said    testimony
+		said    topologyReports
 		want    bool
 	}{
-		"two of three":                 {three, testimony{"1 2": three}, true},
-		"only the leader":              {three, testimony{"1": three, "2 3": topologyAt(10, "1 2 3")}, false},
-		"the only node":                {alone, testimony{"1": alone}, true},
-		"another node objects":         {alone, testimony{"1": alone, "2": three}, false},
-		"another cluster differs":      {alone, testimony{"1": alone, "2": foreign}, true},
-		"the only node has removed it": {removed, testimony{"1": removed}, false},
+		"two of three":                 {three, topologyReports{"1 2": three}, true},
+		"only the leader":              {three, topologyReports{"1": three, "2 3": topologyAt(10, "1 2 3")}, false},
+		"the only node":                {alone, topologyReports{"1": alone}, true},
+		"another node objects":         {alone, topologyReports{"1": alone, "2": three}, false},
+		"another cluster differs":      {alone, topologyReports{"1": alone, "2": foreign}, true},
+		"the only node has removed it": {removed, topologyReports{"1": removed}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			equal(t, test.want, MayEnter("n4", &test.offered, test.said.statuses()))
@@ -120,12 +128,14 @@ func TestMayEnter(t *testing.T) {
 	}
 }
 
+// Leads returns the topologies in which a node looks for its peers after it has missed changes: those that a trusted
+// node or two witnesses report.
 func TestLeads(t *testing.T) {
 	next := topologyAt(20, "1 4 5")
 	isTrusted := func(node cluster.NodeID) bool { return node == "n1" }
 
 	for witnesses, want := range map[string]bool{"": false, "1": true, "4": false, "4 5": true, "4 9": false} {
-		leads := Leads(testimony{witnesses: next}.statuses(), isTrusted)
+		leads := Leads(topologyReports{witnesses: next}.statuses(), isTrusted)
 		got := slices.ContainsFunc(leads, func(lead cluster.Topology) bool { return lead.Equal(&next) })
 		if got != want {
 			t.Errorf("witnesses %q: followed is %v", witnesses, got)
@@ -133,48 +143,53 @@ func TestLeads(t *testing.T) {
 	}
 }
 
+// n1 believes that it was removed permanently if a confirmed topology says so. The word of the only remaining node is
+// enough only if n1 knew that it was leaving.
 func TestProveDeparture(t *testing.T) {
 	for name, test := range map[string]struct {
 		known, witnesses, reported string
 		want                       bool
 	}{
-		"both others":                {"1 2 3", "2 3", "1x 2 3", true},
-		"one of two others":          {"1- 2 3", "2", "1x 2 3", false},
-		"two of five":                {"1 2 3 4 5", "4 5", "1x 4 5", false},
-		"it is still leaving":        {"1 2 3", "2 3", "1- 2 3", false},
-		"later nodes":                {"1 2 3", "4 5", "1x 2x 3 4 5", true},
-		"its own log":                {"1x 2", "", "", true},
-		"the last node":              {"1- 2", "2", "1x 2", true},
-		"the last node is silent":    {"1- 2", "", "", false},
-		"the last node, unannounced": {"1 2", "2", "1x 2", false},
-		"the last node's new peers":  {"1- 2", "3 4", "1x 2 3 4", true},
-		"the other has left, too":    {"1- 2 3", "3", "1x 2x 3", true},
-		"both unannounced":           {"1 2 3", "3", "1x 2x 3", false},
+		"both others":                {known: "1 2 3", witnesses: "2 3", reported: "1x 2 3", want: true},
+		"one of two others":          {known: "1- 2 3", witnesses: "2", reported: "1x 2 3", want: false},
+		"two of five":                {known: "1 2 3 4 5", witnesses: "4 5", reported: "1x 4 5", want: false},
+		"it is still leaving":        {known: "1 2 3", witnesses: "2 3", reported: "1- 2 3", want: false},
+		"later nodes":                {known: "1 2 3", witnesses: "4 5", reported: "1x 2x 3 4 5", want: true},
+		"its own log":                {known: "1x 2", want: true},
+		"the last node":              {known: "1- 2", witnesses: "2", reported: "1x 2", want: true},
+		"the last node is silent":    {known: "1- 2", want: false},
+		"the last node, unannounced": {known: "1 2", witnesses: "2", reported: "1x 2", want: false},
+		"the last node's new peers":  {known: "1- 2", witnesses: "3 4", reported: "1x 2 3 4", want: true},
+		"the other has left, too":    {known: "1- 2 3", witnesses: "3", reported: "1x 2x 3", want: true},
+		"both unannounced":           {known: "1 2 3", witnesses: "3", reported: "1x 2x 3", want: false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			said := testimony{test.witnesses: topologyAt(20, test.reported)}
+			said := topologyReports{test.witnesses: topologyAt(20, test.reported)}
 			_, proven := ProveDeparture("n1", topologyAt(10, test.known), said.statuses())
 			equal(t, test.want, proven)
 		})
 	}
 
-	contradicted := testimony{"2": topologyAt(10, "1- 2 3"), "3": topologyAt(20, "1x 2x 3")}
+	// n3 claims to be the only remaining node, but n2 says that it is still a member.
+	contradicted := topologyReports{"2": topologyAt(10, "1- 2 3"), "3": topologyAt(20, "1x 2x 3")}
 	_, proven := ProveDeparture("n1", topologyAt(10, "1- 2 3"), contradicted.statuses())
 	equal(t, false, proven)
 }
 
+// A node is a double if it has bootstrapped a cluster alone, instead of joining the one that it belongs to. That shows
+// when two nodes of another cluster call it as one of their members.
 func TestIsDouble(t *testing.T) {
 	for name, test := range map[string]struct {
 		own, theirs string
-		cluster     byte
+		cluster     byte // the callers' cluster ID; the node's own is 1
 		callers     int
 		want        bool
 	}{
-		"two callers":                {"1", "1 2 3", 2, 2, true},
-		"one caller":                 {"1", "1 2 3", 2, 1, false},
-		"callers of its own cluster": {"1", "1 2 3", 1, 2, false},
-		"it has not joined theirs":   {"1", "1+ 2 3", 2, 2, false},
-		"it has had a peer":          {"1 4x", "1 2 3", 2, 2, false},
+		"two callers":                {own: "1", theirs: "1 2 3", cluster: 2, callers: 2, want: true},
+		"one caller":                 {own: "1", theirs: "1 2 3", cluster: 2, callers: 1, want: false},
+		"callers of its own cluster": {own: "1", theirs: "1 2 3", cluster: 1, callers: 2, want: false},
+		"it has not joined theirs":   {own: "1", theirs: "1+ 2 3", cluster: 2, callers: 2, want: false},
+		"it has had a peer":          {own: "1 4x", theirs: "1 2 3", cluster: 2, callers: 2, want: false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			own, theirs := topologyAt(10, test.own), topologyAt(20, test.theirs)
@@ -184,6 +199,8 @@ func TestIsDouble(t *testing.T) {
 	}
 }
 
+// A node is astray, that is, started with the wrong data directory, if a majority of its voters (here n1 to n3)
+// responds as strangers: nodes of another cluster.
 func TestIsAstray(t *testing.T) {
 	known := topologyAt(10, "1 2 3- 4+ 5x")
 	for strangers, want := range map[string]bool{"": false, "2": false, "2 3": true, "2 4 5 9": false} {
@@ -194,14 +211,18 @@ func TestIsAstray(t *testing.T) {
 	equal(t, false, IsAstray(&cluster.Topology{}, nodeIDs("2 3")))
 }
 
+// The electorate is the nodes whose majority proves a node's removal: that node itself, and the topology's voters or,
+// without a topology, the configured peers.
 func TestElectorate(t *testing.T) {
-	known, flags := topologyAt(10, "1x 2 3- 4 5+"), nodeIDs("3 1")
+	known, configured := topologyAt(10, "1x 2 3- 4 5+"), nodeIDs("3 1")
 
-	equal(t, nodeIDs("1 2 3"), Electorate("n2", flags, &cluster.Topology{}))
-	equal(t, nodeIDs("2 3 4"), Electorate("n2", flags, &known))
-	equal(t, nodeIDs("2 3 4 5"), Electorate("n5", flags, &known))
+	equal(t, nodeIDs("1 2 3"), Electorate("n2", configured, &cluster.Topology{}))
+	equal(t, nodeIDs("2 3 4"), Electorate("n2", configured, &known))
+	equal(t, nodeIDs("2 3 4 5"), Electorate("n5", configured, &known))
 }
 
+// A front end adopts a topology that a majority of the known voters reports. A majority of the new voters will also do,
+// if they are more than could be wrong among the known ones.
 func TestNewerTopology(t *testing.T) {
 	grown, moved, alone := topologyAt(20, "1 2 3 4"), topologyAt(20, "1x 2x 3x 4 5 6"), topologyAt(20, "1 2x")
 	foreign := grown
@@ -209,29 +230,47 @@ func TestNewerTopology(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		known string
-		said  testimony
+		said  topologyReports
 		spoil func(first *Peer)
 		want  bool
 	}{
-		"a majority of the voters":  {"1 2 3", testimony{"1 2": grown}, nil, true},
-		"a voter and a new node":    {"1 2 3", testimony{"1 4": grown}, nil, false},
-		"the known topology":        {"1 2 3", testimony{"1 2": topologyAt(10, "1 2 3")}, nil, false},
-		"different topologies":      {"1 2 3", testimony{"1": grown, "2": topologyAt(20, "1 2 3 4-")}, nil, false},
-		"another cluster":           {"1 2 3", testimony{"1 2 3 4": foreign}, nil, false},
-		"a node names itself":       {"1 2 3", testimony{"1": alone}, nil, false},
-		"a majority of new voters":  {"1 2 3", testimony{"4 5": moved}, nil, true},
-		"one new voter":             {"1 2 3", testimony{"4": moved}, nil, false},
-		"two of five may be wrong":  {"1 2 3 4 5", testimony{"4 5": moved}, nil, false},
-		"two of four may not":       {"1 2 3 4", testimony{"5 6": moved}, nil, true},
-		"three of five may not":     {"1 2 3 4 5", testimony{"4 5 6": moved}, nil, true},
-		"the other of two leaves":   {"1 2", testimony{"1": alone, "2": topologyAt(15, "1 2-")}, nil, true},
-		"the other of two does not": {"1 2", testimony{"1": alone, "2": topologyAt(10, "1 2")}, nil, false},
-		"a former answer":           {"1 2 3", testimony{"1 2": grown}, func(p *Peer) { p.Answers = false }, false},
-		"a node that is not ready": {
-			"1 2 3", testimony{"1 2": grown}, func(p *Peer) { p.Status.Ready = false }, false,
+		"a majority of the voters":  {known: "1 2 3", said: topologyReports{"1 2": grown}, want: true},
+		"a voter and a new node":    {known: "1 2 3", said: topologyReports{"1 4": grown}, want: false},
+		"the known topology":        {known: "1 2 3", said: topologyReports{"1 2": topologyAt(10, "1 2 3")}, want: false},
+		"different topologies":      {known: "1 2 3", said: topologyReports{"1": grown, "2": topologyAt(20, "1 2 3 4-")}, want: false},
+		"another cluster":           {known: "1 2 3", said: topologyReports{"1 2 3 4": foreign}, want: false},
+		"a node names itself":       {known: "1 2 3", said: topologyReports{"1": alone}, want: false},
+		"a majority of new voters":  {known: "1 2 3", said: topologyReports{"4 5": moved}, want: true},
+		"one new voter":             {known: "1 2 3", said: topologyReports{"4": moved}, want: false},
+		"two of five may be wrong":  {known: "1 2 3 4 5", said: topologyReports{"4 5": moved}, want: false},
+		"two of four may not":       {known: "1 2 3 4", said: topologyReports{"5 6": moved}, want: true},
+		"three of five may not":     {known: "1 2 3 4 5", said: topologyReports{"4 5 6": moved}, want: true},
+		"the other of two leaves":   {known: "1 2", said: topologyReports{"1": alone, "2": topologyAt(15, "1 2-")}, want: true},
+		"the other of two does not": {known: "1 2", said: topologyReports{"1": alone, "2": topologyAt(10, "1 2")}, want: false},
+		"a former answer": {
+			known: "1 2 3",
+			said:  topologyReports{"1 2": grown},
+			spoil: func(p *Peer) { p.Answers = false },
+			want:  false,
 		},
-		"members of another time": {"1", testimony{"1": grown}, func(p *Peer) { p.Status.Configuration-- }, false},
-		"a later incarnation":     {"1 2 3", testimony{"1 2": grown}, func(p *Peer) { p.Status.Incarnation++ }, true},
+		"a node that is not ready": {
+			known: "1 2 3",
+			said:  topologyReports{"1 2": grown},
+			spoil: func(p *Peer) { p.Status.Ready = false },
+			want:  false,
+		},
+		"members of another time": {
+			known: "1",
+			said:  topologyReports{"1": grown},
+			spoil: func(p *Peer) { p.Status.Configuration-- },
+			want:  false,
+		},
+		"a later incarnation": {
+			known: "1 2 3",
+			said:  topologyReports{"1 2": grown},
+			spoil: func(p *Peer) { p.Status.Incarnation++ },
+			want:  true,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := statusUnder("n1", topologyAt(10, test.known))
@@ -268,7 +307,7 @@ func TestRemovalOnTheWordOfOneVoter(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			before := statusUnder("n1", topologyAt(10, test.known))
 			known := Configuration{Index: 10, Members: before.Members, Topology: before.Topology}
-			peers := testimony{"1": topologyAt(20, test.reported), "2": topologyAt(15, test.lastOfN2)}.peers("1 2 3")
+			peers := topologyReports{"1": topologyAt(20, test.reported), "2": topologyAt(15, test.lastOfN2)}.peers("1 2 3")
 			peers[1].Answers = false
 
 			_, found := known.Newer(peers)
@@ -277,8 +316,10 @@ func TestRemovalOnTheWordOfOneVoter(t *testing.T) {
 	}
 }
 
+// Before a front end knows the voters, it needs a majority of its configured nodes. Those whose addresses it has only
+// from another node (Hearsay) do not count, so without them n1 alone is the majority.
 func TestHearsayIsNoElectorate(t *testing.T) {
-	peers := testimony{"1": topologyAt(10, "1 2 3")}.peers("1 2 3")
+	peers := topologyReports{"1": topologyAt(10, "1 2 3")}.peers("1 2 3")
 	_, found := new(Configuration).Newer(peers)
 	equal(t, false, found)
 
@@ -292,8 +333,8 @@ func TestHearsayIsNoElectorate(t *testing.T) {
 func TestOneAddressLeadsToNoOtherCluster(t *testing.T) {
 	own, foreign := topologyAt(10, "1 2 3"), topologyAt(99, "3 4 5")
 	foreign.Cluster = cluster.ID{2}
-	peers := testimony{"3 4 5": foreign, "1 2": own}.peers("3 1 2 4 5")
-	peers[3].Hearsay, peers[4].Hearsay = true, true
+	peers := topologyReports{"3 4 5": foreign, "1 2": own}.peers("3 1 2 4 5")
+	peers[3].Hearsay, peers[4].Hearsay = true, true // n4 and n5
 
 	next, _ := new(Configuration).Newer(peers)
 	equal(t, own.Cluster, next.Topology.Cluster)
@@ -313,7 +354,7 @@ func TestMayBelongTo(t *testing.T) {
 		"n3 no longer answers":      {func(p *Peer) { p.Answers, p.Status.Topology.Cluster = false, cluster.ID{2} }, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			peers := testimony{"1 2 3": reported}.peers("1 2 3")
+			peers := topologyReports{"1 2 3": reported}.peers("1 2 3")
 			test.change(&peers[2])
 			equal(t, test.want, new(Configuration).MayBelongTo(peers, &reported))
 		})
@@ -327,10 +368,10 @@ func TestLeavingNodeGetsNoVote(t *testing.T) {
 	own.Members[2].Suffrage, own.MemberStatuses[2].Condition = cluster.Nonvoter, cluster.Rejoining
 	view := View{
 		Roster: Roster{Members: own.Members, MemberStatuses: own.MemberStatuses, Topology: own.Topology},
-		Self:   "n1", Statuses: testimony{"2 3": topologyAt(19, "1 2 3")}.statuses(),
+		Self:   "n1", Statuses: topologyReports{"2 3": topologyAt(19, "1 2 3")}.statuses(), // they have not applied the removal yet
 	}
 	equal(t, Wait, Plan(&view).Action)
 
-	view.Statuses = testimony{"2 3": own.Topology}.statuses()
+	view.Statuses = topologyReports{"2 3": own.Topology}.statuses()
 	equal(t, Remove, Plan(&view).Action)
 }

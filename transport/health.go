@@ -10,8 +10,8 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/oneline"
 	"dems/internal/peer/replica"
+	"dems/internal/program/safetext"
 )
 
 const (
@@ -39,7 +39,7 @@ func healthFields(c *cluster.Codec, health *cluster.Health) {
 
 func problemFields(c *cluster.Codec, problem *cluster.Problem) {
 	cluster.Text(c, &problem.Code, cluster.MaxNameBytes)
-	cluster.Text(c, &problem.Detail, oneline.MaxDetailBytes)
+	cluster.Text(c, &problem.Detail, safetext.MaxDetailBytes)
 	c.Check(isLine(string(problem.Code)) && isLine(problem.Detail), "a problem that is no line of text")
 }
 
@@ -58,8 +58,8 @@ func isLine(text string) bool {
 	return utf8.ValidString(text) && !strings.ContainsFunc(text, unicode.IsControl)
 }
 
-// oneLine converts text so that it satisfies isLine and has at most oneline.MaxDetailBytes.
-func oneLine(text string) string { return oneline.Of(text, oneline.MaxDetailBytes) }
+// oneLine converts text so that it satisfies isLine and has at most safetext.MaxDetailBytes.
+func oneLine(text string) string { return safetext.OneLine(text, safetext.MaxDetailBytes) }
 
 // CertificateExpiry returns the expiry time of the certificate that the endpoint presents on new connections, or of its
 // CA if that is earlier.

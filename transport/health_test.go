@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"dems/cluster"
-	"dems/internal/oneline"
+	"dems/internal/program/safetext"
 )
 
 var testHealth = cluster.Health{
@@ -23,7 +23,7 @@ func TestHealthCarriesOnlyLinesOfText(t *testing.T) {
 		if _, err := read([]byte(strings.Replace(string(encoded), "M", bad, 1)), healthFields); err == nil {
 			t.Errorf("a detail with %q is accepted", bad)
 		}
-		if line := oneLine(bad + strings.Repeat("é", oneline.MaxDetailBytes)); line != strings.Repeat("é", oneline.MaxDetailBytes/2-1) {
+		if line := oneLine(bad + strings.Repeat("é", safetext.MaxDetailBytes)); line != strings.Repeat("é", safetext.MaxDetailBytes/2-1) {
 			t.Errorf("a node would send %q", line)
 		}
 	}

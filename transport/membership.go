@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"dems/cluster"
-	"dems/internal/oneline"
 	"dems/internal/peer/replica"
+	"dems/internal/program/safetext"
 
 	"github.com/quic-go/quic-go"
 )
@@ -163,7 +163,7 @@ func changedFields(c *cluster.Codec, changed *cluster.Changed) {
 	c.Uint(&changed.Index)
 	c.Flag(&changed.Created)
 	cluster.Byte(c, &changed.Code)
-	cluster.Text(c, &changed.Detail, oneline.MaxDetailBytes)
+	cluster.Text(c, &changed.Detail, safetext.MaxDetailBytes)
 	cluster.TrimmedFields(c, &changed.Trimmed)
 	c.Check(changed.Code.Valid() && isLine(changed.Detail), "an impossible refusal")
 }

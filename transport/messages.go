@@ -145,7 +145,7 @@ func kindSent(query *cluster.Query) cluster.QueryKind {
 
 func queryFields(c *cluster.Codec, query *cluster.Query) {
 	sent := kindSent(query)
-	cluster.Integer(c, &sent, int(cluster.DoorListQuery))
+	cluster.Integer(c, &sent, int(cluster.OutboxListQuery))
 
 	kind := sent
 	if sent == searchQuery || sent >= ownBrowseQuery && sent <= onSaleQuery {
@@ -164,6 +164,10 @@ func queryFields(c *cluster.Codec, query *cluster.Query) {
 	case cluster.RegistryQuery, cluster.RevocationsQuery, cluster.CatalogueQuery:
 	case cluster.TicketQuery:
 		cluster.TicketSearchFields(c, &query.Search)
+	case cluster.ContactQuery, cluster.ContactListQuery:
+		cluster.ContactSearchFields(c, &query.Contacts)
+	case cluster.OutboxQuery, cluster.OutboxListQuery:
+		cluster.OutboxSearchFields(c, &query.Outbox)
 	case cluster.DoorListQuery:
 		c.Event(&query.Command.Event)
 	case cluster.IncidentsQuery:

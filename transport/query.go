@@ -106,20 +106,23 @@ func (r *Replica) askQueries(
 func readsFields(c *cluster.Codec, batch *cluster.QueryBatch) {
 	queriesFields(c, batch)
 	for i := range batch.Queries {
-		query := &batch.Queries[i]
-		c.Flag(&query.Brief)
-		cluster.Integer(c, &query.Sharers, maxSharers)
+		newerQueryFields(c, &batch.Queries[i])
+	}
+}
 
-		if query.Kind.Meets() { // the nodes answer at a common log index, which Period helps them to choose
-			milliseconds := int(query.Period.Milliseconds())
-			cluster.Integer(c, &milliseconds, int(maxPeriod.Milliseconds()))
-			if c.Reading() {
-				query.Period = time.Duration(milliseconds) * time.Millisecond
-			}
+func newerQueryFields(c *cluster.Codec, query *cluster.Query) {
+	c.Flag(&query.Brief)
+	cluster.Integer(c, &query.Sharers, maxSharers)
+
+	if query.Kind.Meets() { // the nodes answer at a common log index, which Period helps them to choose
+		milliseconds := int(query.Period.Milliseconds())
+		cluster.Integer(c, &milliseconds, int(maxPeriod.Milliseconds()))
+		if c.Reading() {
+			query.Period = time.Duration(milliseconds) * time.Millisecond
 		}
-		if query.Command.Op == dems.GetBookingSchedule {
-			schedulePageFields(c, &query.Browse)
-		}
+	}
+	if query.Command.Op == dems.GetBookingSchedule {
+		schedulePageFields(c, &query.Browse)
 	}
 }
 

@@ -120,6 +120,9 @@ func writeCluster(page io.Writer, view *client.ClusterView) {
 		list(frontEnd.ID, frontEnd.Problems)
 	}
 	list("cluster", view.Problems)
+	for _, note := range view.Notes {
+		fmt.Fprintln(page, "\n"+cli.Fold("Note: ", note))
+	}
 
 	writeLevel(page, view)
 	for _, node := range view.Nodes {

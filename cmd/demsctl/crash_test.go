@@ -33,7 +33,8 @@ func TestCrashIsNoUsageError(t *testing.T) {
 	running <- command
 
 	err := command.Wait()
-	if command.ProcessState.Sys().(syscall.WaitStatus).Signal() != crash.Signal {
-		t.Errorf("it ended with %v", err)
+	// Rarely, a process that is crashing dies of SIGSEGV before it can raise crash.Signal. systemd restarts it after either.
+	if signal := command.ProcessState.Sys().(syscall.WaitStatus).Signal(); signal != crash.Signal && signal != syscall.SIGSEGV {
+		t.Errorf("it ended with %v, want %v", err, crash.Signal)
 	}
 }

@@ -64,6 +64,7 @@ To avoid overwriting a colleague's change, pass --if-revision with the revision 
 		addDetailFlag(flags, &detail)
 	}
 	flags.StringSlice("clear", nil, "comma-separated `details` to remove, such as venue,closes")
+	flags.Bool("dry-run", false, "only show how many guests of an existing event would be emailed about its new time or venue")
 	flags.Bool("if-absent", false, "fail if the event already exists")
 	addIfRevision(flags, "event")
 	return command
@@ -85,7 +86,7 @@ func addDetailFlag(flags *pflag.FlagSet, detail *field.Field) {
 	case field.Switch:
 		flags.Bool(detail.Flag(), false, detail.Help)
 	case field.Quotas, field.Places, field.Names:
-		flags.Var(&cli.RepeatedFlag{Kind: "list"}, detail.Flag(), detail.Help)
+		flags.Var(&commandline.RepeatedFlag{Kind: "list"}, detail.Flag(), detail.Help)
 	case field.Text:
 		flags.String(detail.Flag(), "", detail.Help)
 		commandline.KeepQuotes(flags.Lookup(detail.Flag()))

@@ -46,6 +46,7 @@ func confirmRemoval(p *cli.Program, command *cobra.Command, api *client.Client, 
 
 	event := &found.Event
 	p.Note(fmt.Sprintf("removing %s will %s.", identifyEvent(event), previewRemoval(ctx, api, *asked, event)))
+	noteRemovalMail(ctx, p, api, asked)
 	if event.CheckedIn > 0 {
 		return p.Confirm(ctx, usedTicketsQuestion(event, asked.Bookings))
 	}

@@ -20,7 +20,8 @@ func faultCommand(p *cli.Program) *cobra.Command {
 		Long: `Inject a fault into a node or its network, to test how the cluster copes. The front ends and nodes
 must have been started with --enable-faults, which demsd dev does for you. KIND is one of:
 
-  wrong-results  The node returns wrong results, but its data stays correct.
+  wrong-results  The node returns wrong results for all reads and writes, but its data stays
+                 correct. With --requests, only operations, pages and searches are affected.
   wrong-state    The node's data is silently altered, once.
   slow           The node delays every response by --delay.
   mute           The node stops responding.
@@ -33,7 +34,8 @@ must have been started with --enable-faults, which demsd dev does for you. KIND 
 
 To clear a fault, run "demsctl fault clear". A fault also clears when it reaches the limit set by
 --requests or --lasts, when the node's process exits, or when the node is replaced. However, the
-data that wrong-state has altered is repaired only by replacing the node.
+data that wrong-state has altered is repaired only by replacing the node. Five wrong reads remain a
+problem in the cluster status for an hour, or until the node is replaced.
 
 A partition always requires --lasts, because "demsctl fault clear" cannot reach a node that is cut
 off from the front ends. Network faults take effect 50 ms after you inject them.`,

@@ -208,12 +208,25 @@ func TestImportWarnsOfGuestsUnderOtherGeneratedIDs(t *testing.T) {
 	}{
 		{"Email=person", list, false},
 		{"Email=person", list + "Bob,bob@example.org\n", false},
-		{"Email=person --column Name=person --dry-run", list, true},
+		{"Name=person --dry-run", list, true},
 		{"Name=customerID --dry-run", list, true},
 	} {
 		if said := b.says(cli.ExitDone, line+c.flags, c.file); strings.Contains(said, "booked twice") != c.warns {
 			t.Errorf("%+v:\n%s", c, said)
 		}
+	}
+}
+
+func TestAdviceKeepsTheGeneratedIDsInAnotherCity(t *testing.T) {
+	t.Parallel()
+
+	const line, list = "--user MTLM0001 import - --set event=" + pan, "Name,Email\nAnn,ann@example.org\n"
+	b := newBoxOffice(t).raised()
+	b.run(cli.ExitDone, "event add "+pan+" --capacity 9", "")
+	b.run(cli.ExitDone, line+" --column Name=person", list)
+
+	if advice := b.says(cli.ExitUsage, line, list, "Name=person"); strings.Contains(advice, "Email=person") {
+		t.Errorf("the advice would book Ann twice:\n%s", advice)
 	}
 }
 

@@ -15,6 +15,7 @@ var guesses = map[string][]string{
 	"swap":                     {"exchange", "rebook"},
 	"check-in":                 {"scan", "admit", "door", "check-out", "checkout", "ticket scan", "ticket check-in"},
 	"plan":                     {"hall", "halls", "seats", "seating", "venue"},
+	"contact":                  {"customer", "customers", "erase", "forget"},
 	"city":                     {"cities"},
 	"waitlist join":            {"queue", "waitlist add"},
 	"token":                    {"login", "signin", "auth", "user", "users"},

@@ -96,7 +96,10 @@ func describeIncident(incident *cluster.Incident) string {
 	if lacksSubject(incident) {
 		text = string(incident.Node) + " " + text
 	}
-	if incident.Expected+incident.Answered != "" {
+	switch {
+	case incident.Kind == cluster.NoMajorityIncident && incident.Answered != "": // no particular result was expected
+		text += fmt.Sprintf(" (%s)", strings.TrimRight(incident.Answered, "; "))
+	case incident.Expected+incident.Answered != "":
 		text += fmt.Sprintf("; expected %s, answered %s", cmp.Or(incident.Expected, "nothing"),
 			cmp.Or(incident.Answered, "nothing"))
 	}

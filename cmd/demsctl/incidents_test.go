@@ -140,6 +140,8 @@ func TestDescribeIncident(t *testing.T) {
 			Detail: "3 wrong answers in a row"},
 		"n1: n2 does not answer": {Kind: cluster.SuspicionIncident, Node: "n2", By: "n1", Detail: "does not answer"},
 		"n1: n2 answers again":   {Kind: cluster.RecoveryIncident, Node: "n2", By: "n1", Detail: "answers again"},
+		"the nodes disagree (n1: a; n2: b)": {Kind: cluster.NoMajorityIncident, Detail: "the nodes disagree",
+			Expected: "a majority", Answered: "n1: a; n2: b; "},
 	} {
 		if got := describeIncident(&incident); got != want {
 			t.Errorf("%+v is described as %q, want %q", incident, got, want)

@@ -54,7 +54,7 @@ together, use "demsctl order put".`
 	swap.Flags().StringVar(&from, "from", "", "the event that is currently booked, such as seminar/TORM100519")
 	swap.Flags().StringVar(&to, "to", "", "the event to book instead, such as conference/MTLA110519")
 	return append(holdCommands(p), eventCommand(p), book, booking, scheduleCommand(p), cancel, swap,
-		orderCommand(p), ticketCommand(p), checkInCommand(p), typeCommand(p))
+		orderCommand(p), ticketCommand(p), checkInCommand(p), typeCommand(p), contactCommand(p))
 }
 
 // bookingOperation returns the command of an operation on an existing booking, whose type may be left out.
@@ -105,7 +105,8 @@ func bookingsCommand(p *cli.Program) *cobra.Command {
 
 	command.Long = `Show an event's guest list, in the order in which the bookings were made. Only managers in the
 event's city can do this. Each line is one seat, with its ticket number, ticket type, category,
-order and check-in. Ticket codes are not shown.
+order, check-in and contact. Ticket codes are not shown. To sort or save the list, use
+"demsctl export guests".
 
 A long list is fetched in pages, so it may change between one page and the next. With -o json, each
 page is printed as one line.`
@@ -219,6 +220,9 @@ func operation(p *cli.Program, op dems.Op, use, short, example string,
 				return err
 			}
 		}
+		if dryRun, _ := command.Flags().GetBool("dry-run"); dryRun && op == dems.AddEvent {
+			return previewUpdate(command.Context(), p, api, &asked)
+		}
 		if err := keepLimit(command.Context(), api, &asked); err != nil {
 			return err
 		}
@@ -236,6 +240,8 @@ func operation(p *cli.Program, op dems.Op, use, short, example string,
 // perform runs asked, and prints every page of its result along with any notes.
 func perform(p *cli.Program, ctx context.Context, api *client.Client, asked dems.Command) error {
 	stated, labels := statedCapacity(ctx, api, &asked), newLabels(api)
+	names := newNames(p, api)
+	names.isWanted = names.isWanted && showsNames(asked.Op)
 	for {
 		result, err := do(ctx, api, asked)
 		if asked.Key != "" {
@@ -246,11 +252,14 @@ func perform(p *cli.Program, ctx context.Context, api *client.Client, asked dems
 		}
 
 		labels.apply(ctx, p, &asked, &result.ResultBody)
-		err = p.EmitText(result.Body, func(page io.Writer) { writeResult(p, page, &asked, result) })
+		err = names.emit(ctx, result.Body, func(page io.Writer) { writeResult(p, page, &asked, result) })
 		if err != nil {
 			return err
 		}
 
+		if asked.Op == dems.PreviewRemoval {
+			noteRemovalMail(ctx, p, api, &asked)
+		}
 		p.NoteUnknown(result.Unknown)
 		noteVoidTickets(p, result.Affected)
 		noteSeatLimit(p, &asked, result)

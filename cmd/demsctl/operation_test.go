@@ -23,6 +23,9 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 	t.Helper()
 
 	getenv := environment(t, newFrontEnd(t))
+	if slices.Contains(arguments, "mail") {
+		getenv = environment(t, newMailFrontEnd(t))
+	}
 	setup := []string{
 		"cluster upgrade --yes",
 		"--user TORM2345 event add TORM100519 seminar --capacity 3",
@@ -37,12 +40,15 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 			"--user MTLC0001 hold seminar/TORA100519",
 			"--user OTWC0001 waitlist join seminar/TORA100519")
 	}
-	needsGala := regexp.MustCompile(`TOR:gala| order | ticket `).MatchString(strings.Join(arguments, " "))
+	needsGala := regexp.MustCompile(`TOR:gala| order | ticket |^mail `).MatchString(strings.Join(arguments, " "))
 	if needsGala || strings.Contains(strings.Join(arguments, " "), "TOR:") {
 		setup = append(setup,
 			"--user TORM2345 type add play",
 			"--user TORM2345 event add play/TOR:hamlet-0115 --date 2031-01-15 --title Hamlet --capacity 3",
 			"--user TORM2345 event add play/TOR:hamlet-0116 --date 2031-01-16 --title Hamlet --capacity 3")
+	}
+	if slices.Contains(arguments, "contact") {
+		setup = append(setup, "--user TORM2345 contact put TORC:48213 --name Lee")
 	}
 	if slices.Contains(arguments, "plan") {
 		setup = append(setup, setUpHalls(t)...)
@@ -65,6 +71,9 @@ func runExample(t *testing.T, arguments []string) (output, logged string) {
 	code := ""
 	if needsGala {
 		code = setUpGala(t, getenv)
+	}
+	if slices.Contains(arguments, "mail") {
+		setUpMail(t, getenv)
 	}
 	if at := slices.Index(arguments, exampleCode); at >= 0 {
 		arguments[at] = code

@@ -14,6 +14,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/internal/cli"
+	"dems/internal/program/commandline"
 	"dems/internal/program/input"
 )
 
@@ -97,9 +98,9 @@ class. It applies only to events in the manager's city. Pass it again whenever t
 	flags.String("hold-seconds", "", "hold the seats for this many `seconds` instead of booking them, "+holdRange)
 	flags.String("seats", "", "number of `seats` for each item that has no =SEATS (default 1)")
 	flags.String("category", "", "`category` for each item that has no /CATEGORY")
-	flags.Var(&cli.RepeatedFlag{Kind: "list"}, "places",
+	flags.Var(&commandline.RepeatedFlag{Kind: "list"}, "places",
 		"seat `numbers` for each item that has no @PLACES, such as Stalls/A/7,Stalls/A/5")
-	flags.Var(&cli.RepeatedFlag{Kind: "list"}, "ticket-types", "ticket `types` for the seats, such as Adult,Adult,Child")
+	flags.Var(&commandline.RepeatedFlag{Kind: "list"}, "ticket-types", "ticket `types` for the seats, such as Adult,Adult,Child")
 	addApart(flags)
 	flags.String("from-order", "", "take over the seats of this held `order`, such as TORC:guest-7/cart")
 	flags.Bool("over-limit", false, "exempt the order from seatsPerCustomer (managers only)")

@@ -289,3 +289,31 @@ event add play/TOR:hamlet --date 2031-01-22`, cli.ExitDone, "shell")
 	wantText(t, <-bodies, `"customerID":"TORC:a|b","eventID":"TOR:hamlet","eventType":"play"`)
 	wantText(t, <-bodies, `"before":{"date":"2031-01-15"},"holders":["TORC:a|b"`)
 }
+
+func TestNewRelayStartsAtTheRestore(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		w.Header().Set("Content-Type", "application/x-ndjson")
+		w.Header().Set("Dems-Cluster", someCluster)
+		w.Header().Set("Dems-Position", "2.0")
+		w.Header().Set("Dems-Restored", "1.5")
+		if request.FormValue("after") != "1.5" {
+			fmt.Fprint(w, removal(1))
+		}
+		fmt.Fprint(w, strings.SplitAfter(someChanges, "\n")[1])
+	}))
+	defer server.Close()
+	getenv := func(name string) string { return map[string]string{"DEMS_ENDPOINTS": server.URL}[name] }
+
+	for flags, wantFirst := range map[string]string{"": "_2_0", "--after 0": "_1_0"} {
+		received := make(chan string, 2)
+		arguments, _ := relayTo(t, func(id string, _ []byte) int {
+			received <- id
+			return http.StatusNoContent
+		})
+		wantRun(t, getenv, "", cli.ExitDone, append(arguments, strings.Fields(flags)...)...)
+		close(received)
+		if first := <-received; first != wantFirst {
+			t.Errorf("with the flags %q, the first webhook is %q, want %q", flags, first, wantFirst)
+		}
+	}
+}

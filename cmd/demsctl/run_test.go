@@ -90,7 +90,8 @@ func TestExitStatuses(t *testing.T) {
 func TestEveryCommandIsDescribed(t *testing.T) {
 	var visit func(command *cobra.Command)
 	visit = func(command *cobra.Command) {
-		if command.Example == "" || command.Short == "" {
+		lacksExample := command.Example == "" && !command.IsAdditionalHelpTopicCommand()
+		if lacksExample || command.Short == "" {
 			t.Errorf("%s has no example or no description", command.CommandPath())
 		}
 		for _, sub := range command.Commands() {

@@ -13,8 +13,8 @@ import (
 
 	"dems"
 	"dems/client"
-	"dems/cmd/demsctl/internal/calendar"
 	"dems/cmd/internal/cli"
+	"dems/internal/calendar"
 	"dems/internal/wait"
 )
 

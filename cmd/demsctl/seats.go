@@ -10,6 +10,7 @@ import (
 
 	"dems"
 	"dems/cmd/internal/cli"
+	"dems/internal/program/commandline"
 )
 
 // seatsOperation is like operation, but adds --category and --apart, as well as --seats and --places if op takes them.
@@ -32,7 +33,7 @@ func seatsOperation(p *cli.Program, op dems.Op, use, short, example string,
 		command.Flags().String("seats", "", "number of `seats`, from 1 to 100 (default 1)")
 	}
 	if op.Parameters().Has(dems.ParamPlaces) {
-		command.Flags().Var(&cli.RepeatedFlag{Kind: "list"}, "places",
+		command.Flags().Var(&commandline.RepeatedFlag{Kind: "list"}, "places",
 			"seat `numbers`, such as Stalls/A/7,Stalls/A/5 (default: the best available seats)")
 	}
 	addApart(command.Flags())

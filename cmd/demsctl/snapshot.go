@@ -17,8 +17,9 @@ import (
 	"dems/cluster"
 	"dems/cmd/internal/cli"
 	"dems/internal/feature"
+	"dems/internal/program/commandline"
 	"dems/internal/program/memory"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/internal/trouble"
 )
 
@@ -43,6 +44,7 @@ func connectForBackup(p *cli.Program, command *cobra.Command) (*client.Client, e
 	if !command.Flags().Changed("timeout") {
 		p.Timeout = backupTimeout
 	}
+	p.Unattended = command.Name() != "save" // the other commands run as services
 	return p.Connect()
 }
 
@@ -53,8 +55,8 @@ func snapshotCommand(p *cli.Program) *cobra.Command {
 		Example: `  demsctl snapshot save tonight.backup
   demsctl snapshot verify tonight.backup`,
 	}
-	command.AddCommand(snapshotSaveCommand(p), snapshotRotateCommand(p), snapshotFollowCommand(p), snapshotThinCommand(p),
-		snapshotVerifyCommand(p))
+	command.AddCommand(snapshotSaveCommand(p), withEvery(p, snapshotRotateCommand(p)), snapshotFollowCommand(p),
+		snapshotThinCommand(p), snapshotVerifyCommand(p))
 	return command
 }
 
@@ -69,6 +71,10 @@ every operation acknowledged before then. To create a new cluster from it, use d
 FILE is created only when the whole backup has been written to disk, and its digest matches the one
 that a majority of the nodes have confirmed. If the command fails or is interrupted, it leaves no
 file behind. It gives up if no data arrives within --timeout, which defaults to 1m for this command.
+With several endpoints, it then tries the next one.
+
+If FILE is -, the backup is checked in a temporary file in TMPDIR, and then written to standard
+output. Its description goes to standard error.
 
 The command saves the backup but prints a warning on standard error in these cases:
   - No node can supply part of the history, so that part is missing from the backup.
@@ -94,7 +100,7 @@ The command saves the backup but prints a warning on standard error in these cas
 				fmt.Fprintf(p.Stderr, "\rdemsctl: %.1f MiB", float64(bytes)/(1<<20))
 			}
 		}
-		view, err := api.SaveBackup(command.Context(), arguments[0],
+		view, err := saveBackup(command.Context(), p, api, arguments[0],
 			client.SaveOptions{Overwrite: *force, Progress: progress, NoHistory: *noHistory})
 		if !printed.IsZero() {
 			fmt.Fprintln(p.Stderr)
@@ -114,9 +120,23 @@ The command saves the backup but prints a warning on standard error in these cas
 				"status\n", view.History.Lack())
 		}
 		warnOfBrokenState(command.Context(), p, api, arguments[0])
-		return emitBackup(p, arguments[0], view, "")
+		return emitBackup(p.ReportingOn(arguments[0]), arguments[0], view, "")
 	}
 	return command
+}
+
+// saveBackup is like api.SaveBackup, but path may be a dash.
+func saveBackup(ctx context.Context, p *cli.Program, api *client.Client, path string,
+	options client.SaveOptions) (view *client.BackupView, err error) {
+	if path != commandline.Dash {
+		return api.SaveBackup(ctx, path, options)
+	}
+
+	err = commandline.PrintFile(p.Stdout, func(temporary string) (err error) {
+		view, err = api.SaveBackup(ctx, temporary, options)
+		return err
+	})
+	return view, err
 }
 
 // warnOfBrokenState warns that the backup at path may be impossible to restore if a node reports broken_state. Nodes
@@ -134,7 +154,7 @@ func warnOfBrokenState(ctx context.Context, p *cli.Program, api *client.Client, 
 
 	if broken := trouble.BrokenNodes(status.Nodes); len(broken) > 0 {
 		fmt.Fprintf(p.Stderr, "demsctl: warning: %s reports broken_state, so this backup may be impossible to restore. "+
-			"Keep your older backups, and check this one with demsctl snapshot verify %s\n", broken[0], quote.Shell(path))
+			"Keep your older backups, and check this one with demsctl snapshot verify %s\n", broken[0], safetext.ShellWord(path))
 	}
 }
 

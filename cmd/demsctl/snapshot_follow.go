@@ -26,13 +26,15 @@ into a subdirectory for each hour. It waits while the cluster is down or too old
 it stopped. If the nodes no longer have the entries that it needs, it continues at the newest entry,
 and you need a new full backup.
 
-Files are deleted after 74 hours, except those from before a restore. If disk space is short, the
-command deletes the oldest hours, and then pauses, so that a node on the same disk can keep selling.
+A file is deleted once it is at least 74 hours old and a backup in --backups covers it. Files from
+before a restore are kept. If disk space is short, the command deletes the oldest hours, and then
+pauses, so that a node on the same disk can keep selling.
 
 --copy-log runs after new files were saved: one call at a time, oldest hour first. A call is killed
-after a minute, and retried until it succeeds, so it should skip files that it has already copied.`,
+after a minute, and retried until it succeeds, so it should skip files that it has already copied.
+Damaged files are first moved to the subdirectory damaged, so that they cannot replace good copies.`,
 		Example: `  demsctl snapshot follow log
-  demsctl snapshot follow log --copy-log 'rsync --archive "$1" vault.example.org:dems-log/'`,
+  demsctl snapshot follow log --copy-log 'rsync --archive --ignore-existing "$1" vault.example.org:dems-log/'`,
 	}
 
 	// Don't name this flag --copy. It would then default to DEMSCTL_COPY, which is meant for snapshot rotate, and that
@@ -43,7 +45,7 @@ after a minute, and retried until it succeeds, so it should skip files that it h
 		"shell `command` that saves and copies a full backup; it runs for a new cluster, and at most every 15 minutes "+
 			"after a gap in the log")
 	backups := set.String("backups", "",
-		"the `directory` of snapshot rotate; the log that continues its newest backup is then never deleted")
+		"the `directory` of snapshot rotate; without it, files are deleted only if disk space is short")
 	stamp := set.String("stamp", "",
 		"the --backup-stamp `file` of the front end on this machine, which then raises the alarm if the log is 5 "+
 			"minutes behind")

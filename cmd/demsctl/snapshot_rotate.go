@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os/exec"
 
 	"github.com/spf13/cobra"
@@ -12,7 +11,7 @@ import (
 	"dems/cmd/demsctl/internal/rotation"
 	"dems/cmd/internal/cli"
 	"dems/internal/program/commandline"
-	"dems/internal/stored/shortage"
+	"dems/internal/stored/backupjob"
 )
 
 func snapshotRotateCommand(p *cli.Program) *cobra.Command {
@@ -54,8 +53,8 @@ again for 24 hours.`,
 		"shell `command` that copies the new backup to another machine, for example with rsync; $1 is the backup's path")
 	commandline.KeepQuotes(command.Flag("copy"))
 	stamp := command.Flags().String("stamp", "",
-		"the --backup-stamp `file` of the front end on this machine; if disk space is short, the command leaves a note "+
-			"next to this file, and the cluster status reports it")
+		"the --backup-stamp `file` of the front end on this machine; if disk space is short or --copy is missing, the "+
+			"command leaves a note next to this file, and the cluster status reports it")
 	logDir := command.Flags().String("log-archive", "",
 		"the `directory` of snapshot follow; if disk space is short, its oldest hours are deleted before any backup")
 
@@ -65,11 +64,11 @@ again for 24 hours.`,
 			return err
 		}
 
-		r := &rotation.Rotation{Source: api, Dir: arguments[0], LogDir: *logDir, Shortage: shortage.Read(*stamp)}
+		r := &rotation.Rotation{Source: api, Dir: arguments[0], LogDir: *logDir, Shortage: backupjob.Shortage(*stamp)}
 		err = r.Run(command.Context())
-		if failure := shortage.Write(*stamp, r.Shortage); failure != nil {
+		if failure := errors.Join(backupjob.SetShortage(*stamp, r.Shortage), backupjob.SetUncopied(*stamp, *script == "")); failure != nil {
 			fmt.Fprintf(p.Stderr, "demsctl: warning: the cluster status will not be able to report a lack of disk "+
-				"space: %v\n", failure)
+				"space or of copies: %v\n", failure)
 		}
 		if r.Path == "" {
 			return err
@@ -112,33 +111,4 @@ func copyBackup(ctx context.Context, p *cli.Program, script, path string) error 
 		return fmt.Errorf("%s was saved, but the command that copies it failed: %w", path, err)
 	}
 	return nil
-}
-
-func snapshotThinCommand(p *cli.Program) *cobra.Command {
-	return &cobra.Command{
-		Use:   "thin FOLDER",
-		Short: "Prune copies of backups, without contacting a cluster",
-		Long: `Prune the backup copies created by "snapshot rotate". Run this command on the machine that stores
-the copies. It keeps the 48 newest copies, plus one per day for 30 days and one per month for 12
-months. It does not contact a front end, and needs no token.
-
-The command deletes only backups that have the same cluster ID as the newest one. Restoring a
-cluster changes its ID, so backups from before a restore are kept.
-
-Every backup with that ID is verified first. If a backup is damaged or is missing part of the
-history, the command prints a warning, and keeps intact backups in preference to it. If all the
-backups are damaged, the command fails without deleting anything.`,
-		Example: `  demsctl snapshot thin backups`,
-		RunE: func(_ *cobra.Command, arguments []string) error {
-			warn := func(err error) { fmt.Fprintf(p.Stderr, "demsctl: warning: %v\n", err) }
-			kept, deleted, err := rotation.ThinCopies(arguments[0], warn)
-			if err != nil {
-				return err
-			}
-
-			return p.EmitValue(map[string]int{"kept": kept, "deleted": deleted}, func(page io.Writer) {
-				fmt.Fprintf(page, "KEPT\t%d\nDELETED\t%d\n", kept, deleted)
-			})
-		},
-	}
 }

@@ -17,7 +17,8 @@ func ticketFindCommand(p *cli.Program) *cobra.Command {
 		Use:   "find QUERY...",
 		Short: "Find tickets by code, ticket number, order ID or name",
 		Long: fmt.Sprintf(`Find valid tickets. QUERY is a ticket code, a ticket number, an order ID, a customer ID, or words
-of the name in a customer ID. Managers search the events in their own city. Shops search all cities, but not by customer.
+of a guest's name or email address. Managers search the events in their own city.
+Shops search all cities, but not by customer.
 
 The command lists up to %d tickets, without their codes: exact matches first, and then upcoming
 events before past ones. To see a customer's holds and waiting lists too, use "demsctl schedule".`, dems.MaxFoundTickets),
@@ -33,7 +34,7 @@ events before past ones. To see a customer's holds and waiting lists too, use "d
 				return err
 			}
 
-			err = p.EmitText(found.Body, func(page io.Writer) { writeFound(page, found) })
+			err = newNames(p, api).emit(command.Context(), found.Body, func(page io.Writer) { writeFound(page, found) })
 			p.NoteUnknown(found.Unknown)
 			return err
 		},

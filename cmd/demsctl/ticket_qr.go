@@ -12,6 +12,7 @@ import (
 
 	"dems"
 	"dems/cmd/internal/cli"
+	"dems/internal/program/commandline"
 )
 
 // qrScale is the width of one square (module) of a QR code, in pixels.
@@ -25,7 +26,7 @@ func ticketQRCommand(p *cli.Program) *cobra.Command {
 shown by "order show" or "booking". The command does not check that the ticket exists.
 
 FILE must not exist yet. It is created so that only you can read it, because anyone who has the QR
-code can use the ticket.`,
+code can use the ticket. If FILE is -, the picture is written to standard output.`,
 		Example: "  demsctl --user TORC:48213 ticket qr K7QF2M4XWJ5TZB3HNC6RDYVPGA ticket.png",
 		Args: func(command *cobra.Command, arguments []string) error {
 			if len(arguments) != 2 { // the usual error would quote the secret ticket code
@@ -57,6 +58,13 @@ func saveQRCode(p *cli.Program, command *cobra.Command, arguments []string) erro
 
 	var picture bytes.Buffer
 	if err := png.Encode(&picture, list.QRCodes[0].Image(qrScale)); err != nil {
+		return err
+	}
+	if arguments[1] == commandline.Dash {
+		if err := commandline.CheckRedirected(p.Stdout); err != nil {
+			return err
+		}
+		_, err := picture.WriteTo(p.Stdout)
 		return err
 	}
 	if err := writeSecret(arguments[1], picture.Bytes()); err != nil {

@@ -14,6 +14,7 @@ import (
 	"dems/internal/ending"
 	"dems/internal/feature"
 	"dems/internal/importing/importer"
+	"dems/internal/program/zone"
 	"dems/internal/wait"
 )
 
@@ -95,11 +96,11 @@ func (c *closings) readCatalogue(ctx context.Context, api *client.Client) error 
 
 	c.settings, c.zones = settings.Settings, make(map[dems.City]*time.Location)
 	for _, city := range registry.Zones {
-		zone, err := time.LoadLocation(city.Zone)
+		location, err := zone.Load(city.Zone)
 		if err != nil { // as the nodes do, assume the last zone in which a day ends
-			zone = time.FixedZone("UTC-12", cluster.MinOffset*60)
+			location = time.FixedZone("UTC-12", cluster.MinOffset*60)
 		}
-		c.zones[city.City] = zone
+		c.zones[city.City] = location
 	}
 	return nil
 }

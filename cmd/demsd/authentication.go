@@ -10,18 +10,19 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/internal/signin"
 )
 
 // newVerifier returns the verifier for clients' tokens. The function cities returns the cluster's cities, and waits for
 // them until its context is done if they are not known yet.
 func (f *frontEndFlags) newVerifier(
-	cities func(context.Context) (dems.Cities, bool), logger *slog.Logger,
+	cities func(context.Context) (dems.Cities, bool), accountKeys *signin.Keys, logger *slog.Logger,
 ) (*access.Verifier, error) {
 	now, cancel := context.WithCancel(context.Background())
 	cancel() // with a cancelled context, cities returns immediately, so verifying a token never blocks
 	return access.NewVerifier(access.VerifierConfig{
 		Dir: f.pkiDir, IssuersFile: f.issuers, IssuersCAFile: f.issuersCAFile, Logger: logger,
-		Cities: func() (dems.Cities, bool) { return cities(now) },
+		Cities: func() (dems.Cities, bool) { return cities(now) }, AccountKey: accountKeys.Reload,
 	})
 }
 

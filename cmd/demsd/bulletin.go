@@ -8,8 +8,8 @@ import (
 
 	"dems/access"
 	"dems/cluster"
-	"dems/internal/stored/logstamp"
-	"dems/internal/stored/shortage"
+	"dems/internal/signin"
+	"dems/internal/stored/backupjob"
 	"dems/internal/stored/startcheck"
 	"dems/transport"
 )
@@ -21,6 +21,8 @@ const (
 	logOverdueAfter = 5 * time.Minute
 	// logStartGrace lets the continuous backup catch up after the front end's start, because it could not read before.
 	logStartGrace = 15 * time.Second
+	// stampTolerance is how far a stamp may be in the future, as after a small correction of the clock.
+	stampTolerance = time.Minute
 	// failedSuffix is appended to --backup-stamp to get the file that the backup job touches after a failure.
 	failedSuffix = ".failed"
 	// expiryNotice is how long before its expiry a certificate for clients is reported as a problem. A regular renewal
@@ -38,6 +40,7 @@ type serverWatch struct {
 	certificates *certificates
 	verifier     *access.Verifier // nil without authentication
 	tokens       *endingTokens    // nil without authentication
+	accounts     *signin.Service  // nil without authentication
 	restart      *startcheck.Watch
 }
 
@@ -54,6 +57,9 @@ func (w *serverWatch) bulletin() cluster.Bulletin {
 	}
 	if w.tokens != nil {
 		b.Problems = append(b.Problems, w.tokens.problems()...)
+	}
+	if w.accounts != nil {
+		b.Problems = append(b.Problems, w.accounts.Problems()...)
 	}
 	if manager := w.certificates.managed; manager != nil {
 		b.Domain, b.Account = w.domain, manager.Thumbprint()
@@ -78,9 +84,12 @@ func (w *serverWatch) backupProblems() []cluster.Problem {
 	}
 
 	switch {
-	case modTime(w.backupStamp + failedSuffix).After(succeeded):
+	case hasLastBackupFailed(succeeded, modTime(w.backupStamp+failedSuffix)):
 		return []cluster.Problem{cluster.Problemf(cluster.BackupFailing,
 			"The last backup on its server failed, or could not be copied. %s; see journalctl -u dems-backup there.", last)}
+	case isInFuture(succeeded):
+		return []cluster.Problem{cluster.Problemf(cluster.BackupOverdue,
+			"%s, which is in the future, so its age is unknown. Check its server's clock, and run systemctl start dems-backup there.", last)}
 	case time.Since(since) > backupOverdueAfter:
 		return []cluster.Problem{cluster.Problemf(cluster.BackupOverdue,
 			"The hourly backup on its server is overdue. %s; see systemctl status 'dems-backup.*' there.", last)}
@@ -88,10 +97,34 @@ func (w *serverWatch) backupProblems() []cluster.Problem {
 	return w.logProblems()
 }
 
+func isInFuture(stamp time.Time) bool { return time.Until(stamp) > stampTolerance }
+
+// hasLastBackupFailed compares the times of the two stamps, which are zero if they are missing.
+func hasLastBackupFailed(succeeded, failed time.Time) bool {
+	// A stamp in the future was written before the clock was set back, so a recent one is newer.
+	isRecent := func(stamp time.Time) bool { return !isInFuture(stamp) && time.Since(stamp) < backupOverdueAfter }
+	switch {
+	case isInFuture(succeeded) && isRecent(failed):
+		return true
+	case isInFuture(failed) && isRecent(succeeded):
+		return false
+	}
+	return failed.After(succeeded)
+}
+
+// notes implements frontend.Config.Notes.
+func (w *serverWatch) notes() []string {
+	if !backupjob.IsUncopied(w.backupStamp) {
+		return nil
+	}
+	return []string{"This server's backups are not copied to another machine, so they would be lost with it. Set " +
+		"DEMSCTL_COPY; see docs/operating/backup-and-recovery.md."}
+}
+
 // logProblems reports a continuous backup that is behind. It uses the code of the hourly backup, because older servers
 // treat an unknown code as critical.
 func (w *serverWatch) logProblems() []cluster.Problem {
-	safeAt, isActive := logstamp.Read(w.backupStamp)
+	safeAt, isActive := backupjob.Progress(w.backupStamp)
 	// A stamp in the future is left from a wrong clock. A continuous backup that works would have corrected it.
 	if !isActive || time.Since(safeAt).Abs() < logOverdueAfter || time.Since(w.started) < logStartGrace {
 		return nil
@@ -101,7 +134,7 @@ func (w *serverWatch) logProblems() []cluster.Problem {
 }
 
 func (w *serverWatch) backupSpaceProblems() []cluster.Problem {
-	sentence := shortage.Read(w.backupStamp)
+	sentence := backupjob.Shortage(w.backupStamp)
 	if sentence == "" {
 		return nil
 	}

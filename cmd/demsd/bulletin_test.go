@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/stored/shortage"
+	"dems/internal/stored/backupjob"
 )
 
 func wantProblem(t *testing.T, w *serverWatch, want string) {
@@ -41,12 +41,21 @@ func TestProblemsOfBackups(t *testing.T) {
 	wantProblem(t, w, "")
 	touch(failedSuffix, 0)
 	wantProblem(t, w, "backup_failing")
+
+	const nextMonth = -30 * 24 * time.Hour // left from a wrong clock
+	touch("", nextMonth)
+	wantProblem(t, w, "backup_failing")
+	touch(failedSuffix, 3*time.Hour)
+	wantProblem(t, w, "backup_overdue")
+	touch(failedSuffix, nextMonth)
+	touch("", 0)
+	wantProblem(t, w, "")
 }
 
 func TestProblemOfShortBackups(t *testing.T) {
 	w := &serverWatch{backupStamp: filepath.Join(t.TempDir(), "stamp"), started: time.Now(), certificates: &certificates{}}
 	for _, step := range [][2]string{{"No new backup fits.", "backups_short"}, {"", ""}} {
-		if err := shortage.Write(w.backupStamp, step[0]); err != nil {
+		if err := backupjob.SetShortage(w.backupStamp, step[0]); err != nil {
 			t.Fatal(err)
 		}
 		wantProblem(t, w, step[1])

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"dems"
+	"dems/cmd/demsd/internal/production"
 	"dems/internal/program/input"
 	"dems/internal/program/zone"
 	"dems/node/storage"
@@ -17,10 +18,37 @@ import (
 // database, these names are fixed offsets without summer time.
 var fixedOffsetZones = map[string]string{"GMT": "Europe/London", "EST": "America/New_York", "MST": "America/Denver"}
 
-// parseCityAndZone parses the values of --city and --zone. It returns the zone as the tz database spells it.
+// parseCitiesAndZones parses all values of --city and --zone. There is one zone for all cities, or one for each.
+func parseCitiesAndZones(cityTexts, zoneTexts []string) (cities production.Cities, err error) {
+	if len(cityTexts) == 1 { // as with other flags, a script can override its default
+		zoneTexts = zoneTexts[len(zoneTexts)-1:]
+	}
+	if len(zoneTexts) == 1 {
+		zoneTexts = slices.Repeat(zoneTexts, len(cityTexts))
+	}
+	if len(zoneTexts) != len(cityTexts) {
+		return nil, errors.New("--zone: pass it once for all cities, or once for each --city, in the same order")
+	}
+
+	for i, text := range cityTexts {
+		var city production.City
+		if city.NamedCity, city.Zone, err = parseCityAndZone(text, zoneTexts[i]); err != nil {
+			return nil, err
+		}
+		isOverridden := func(earlier production.City) bool { return earlier.City == city.City }
+		cities = append(slices.DeleteFunc(cities, isOverridden), city)
+	}
+
+	if _, err := dems.ParseCities(cities.String()); err != nil { // there may be too many
+		return nil, fmt.Errorf("--city: %w", err)
+	}
+	return cities, nil
+}
+
+// parseCityAndZone parses one value each of --city and --zone. It returns the zone as the tz database spells it.
 func parseCityAndZone(cityText, zoneText string) (dems.NamedCity, string, error) {
 	if len(input.List(cityText)) > 1 || strings.Count(cityText, "=") > 1 {
-		return dems.NamedCity{}, "", errors.New("--city: specify one city, without a comma; add others later with demsctl city add")
+		return dems.NamedCity{}, "", errors.New("--city: specify one city, without a comma; repeat --city for each additional one")
 	}
 	cities, err := parseCities(cityText)
 	if err != nil {

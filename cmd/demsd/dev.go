@@ -25,9 +25,10 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/cmd/demsd/internal/logqueue"
+	"dems/cmd/demsd/internal/production"
 	"dems/internal/program/commandline"
 	"dems/internal/program/input"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/internal/stored/durable"
 	"dems/internal/wait"
 	"dems/node/storage"
@@ -41,6 +42,7 @@ type dev struct {
 	listen, dataDir, cities string
 	nodes, frontEnds        int
 	auth                    bool   // clients need tokens
+	mail                    bool   // email is saved in the data directory
 	citiesGiven             bool   // --cities was passed; otherwise an existing directory's cities are used
 	level, format           string // --log-level and --log-format
 	initialLevel            int
@@ -48,11 +50,12 @@ type dev struct {
 	admission               frontEndFlags // only the fields of addAdmissionFlags are used
 	stdout, stderr          io.Writer
 
-	cityGiven bool           // --city or --zone was passed
-	cityText  string         // the value of --city
-	city      dems.NamedCity // parsed from cityText, or taken from dev.json
-	zone      string         // from --zone or dev.json; "" unless the cluster is to have the settings of demsd setup
-	isPending bool           // the cluster is new, and has not been given those settings yet
+	cityGiven bool // --city or --zone was passed
+	cityFlag  commandline.RepeatedFlag
+	ownCities production.Cities // parsed from cityFlag, or taken from dev.json
+	city      dems.City         // the first of them
+	zone      string            // from --zone or dev.json; "" unless the cluster is to have the settings of demsd setup
+	isPending bool              // the cluster is new, and has not been given those settings yet
 }
 
 func newDevCommand() *cobra.Command {
@@ -85,6 +88,7 @@ time you run it, unless another process is using the subdirectory. The command n
 that you have removed.`,
 		Example: `  demsd dev
   demsd dev --city BRS=Bristol --zone Europe/London
+  demsd dev --mail
   demsd dev --frontends 2
   demsd dev --listen 127.0.0.1:0 --nodes 5 --data-dir /tmp/dems`,
 		RunE: func(command *cobra.Command, _ []string) error {
@@ -108,13 +112,19 @@ that you have removed.`,
 	set.StringVar(&d.dataDir, "data-dir", "dems-data", "the directory for the cluster's data")
 	set.BoolVar(&d.auth, "auth", false,
 		"require tokens, signed with pki/tokens.key in --data-dir; --issuers implies this flag")
+	set.BoolVar(&d.mail, "mail", false,
+		"let guests sign in by email; prints sign-in codes, and saves email in mail/ in --data-dir instead of sending it; "+
+			"implies --auth and --public-events")
 	set.IntVar(&d.nodes, "nodes", 3, "the number of nodes in a new cluster, 1 to 9; pass the same number when you restart it")
 	set.IntVar(&d.frontEnds, "frontends", 1, "the number of front ends, 1 to 9; if one fails, clients use another")
 	set.StringVar(&d.cities, "cities", dems.DefaultCities().String(),
 		"the cities of a new cluster; an existing or restored cluster keeps its own")
-	set.StringVar(&d.cityText, "city", "",
-		"create a new cluster with just this city, such as BRS=Bristol, and the same settings as demsd setup; requires --zone")
-	set.StringVar(&d.zone, "zone", "", "the time zone of --city, such as Europe/London")
+	commandline.Accumulate(set, "cities")
+	d.cityFlag.Kind = "string"
+	set.Var(&d.cityFlag, "city",
+		"create a new cluster with just this city, such as BRS=Bristol, and the same settings as demsd setup; "+
+			"repeat the flag for more cities; requires --zone")
+	set.StringVar(&d.zone, "zone", "", "the time zone of every --city, such as Europe/London")
 	d.admission.addAdmissionFlags(command)
 	addLevelFlag(command, &d.initialLevel)
 	d.cityLogs.add(command)
@@ -159,7 +169,15 @@ func (d *dev) run(ctx context.Context) error {
 		return fmt.Errorf("find the demsd binary: %w", err)
 	}
 	threads := threadsEach(len(l.own)+len(frontEnds), runtime.GOMAXPROCS(0))
-	return d.supervise(ctx, &supervisor{executable, []*os.File{lock}, threads}, frontEnds, l)
+	children := &supervisor{executable, []*os.File{lock}, threads}
+	if d.mail {
+		stop, err := d.showSignInCodes(children)
+		if err != nil {
+			return err
+		}
+		defer stop()
+	}
+	return d.supervise(ctx, children, frontEnds, l)
 }
 
 // listNodes writes the file dev.nodes, which lists the nodes that dev runs. Drills read it to learn which nodes dev
@@ -260,6 +278,10 @@ func (d *dev) check() error {
 	if d.admission.issuers != "" {
 		d.auth = true // identity providers are useful only if tokens are required
 	}
+	if d.mail {
+		d.auth = true
+		d.admission.serving.PublicEvents = true
+	}
 	if d.dataDir == "" {
 		return errors.New("--data-dir is required")
 	}
@@ -337,7 +359,7 @@ func (d *dev) checkMarker() error {
 	if err := d.decidePending(marked); err != nil {
 		return err
 	}
-	have.City, have.Zone, have.IsPending = d.city.City, d.zone, d.isPending
+	have.City, have.Zone, have.IsPending = d.city, d.zone, d.isPending
 
 	if have != d.marker() {
 		return d.mismatch(have)
@@ -399,7 +421,7 @@ func (d *dev) mismatch(have devMarker) error {
 		commands = append(commands, "demsctl cluster add or remove")
 	}
 	if have.Cities != d.cities {
-		flags = append(flags, "--cities "+quote.Shell(have.Cities))
+		flags = append(flags, "--cities "+safetext.ShellWord(have.Cities))
 		commands = append(commands, "demsctl city add")
 	}
 
@@ -412,7 +434,7 @@ func (d *dev) mismatch(have devMarker) error {
 }
 
 func (d *dev) marker() devMarker {
-	return devMarker{Version: 1, Nodes: d.nodes, Cities: d.cities, City: d.city.City, Zone: d.zone, IsPending: d.isPending}
+	return devMarker{Version: 1, Nodes: d.nodes, Cities: d.cities, City: d.city, Zone: d.zone, IsPending: d.isPending}
 }
 
 // readMarker reads dev.json. It returns the zero marker if there is none.
@@ -536,8 +558,9 @@ func (d *dev) frontEndProcess(i int, listen string, l *layout) process {
 	// When many visitors poll for events, the front end does nearly all the work. With only one thread, it would leave
 	// the second processor of a small machine idle.
 	p := process{name: d.frontEndID(i), dir: dir, args: args, minThreads: min(2, runtime.GOMAXPROCS(0))}
+	p.environment = d.mailEnvironment(listen)
 	if d.isPending {
-		p.environment = []string{pendingMarkerVariable + "=" + d.markerFile()}
+		p.environment = append(p.environment, pendingMarkerVariable+"="+d.markerFile())
 	}
 	return p
 }

@@ -32,17 +32,21 @@ func (d *dev) checkCity() (err error) {
 	switch {
 	case !d.cityGiven:
 		return nil
-	case d.cityText == "" || d.zone == "":
+	case d.cityFlag.String() == "" || d.zone == "":
 		return errors.New("--city and --zone must be used together, as in --city BRS=Bristol --zone Europe/London")
 	case d.citiesGiven:
-		return errors.New("--city and --cities cannot be combined; to add more cities later, use demsctl city add")
+		return errors.New("--city and --cities cannot be combined; for more cities, repeat --city")
 	case !d.levelHasZones():
 		return errLevelLacksZones
 	}
 
-	d.city, d.zone, err = parseCityAndZone(d.cityText, d.zone)
-	d.cities = dems.Cities{d.city}.String()
-	return err
+	if d.ownCities, err = parseCitiesAndZones(d.cityFlag.Values, []string{d.zone}); err != nil {
+		return err
+	}
+	d.city = d.ownCities[0].City
+	d.zone = d.ownCities[0].Zone
+	d.cities = d.ownCities.String()
+	return nil
 }
 
 // reconcileCity checks --city and --zone against the data directory. marked is the content of dev.json, and cities
@@ -54,24 +58,27 @@ func (d *dev) reconcileCity(marked devMarker, cities string) error {
 	// dev.json describes the nodes' data, unless the directory is new or a backup with other cities was restored into
 	// it.
 	isDescribed := marked.Cities == cities
+	stored, err := dems.ParseCities(cities)
 
 	if !d.cityGiven {
 		if isDescribed {
-			d.city.City, d.zone = marked.City, marked.Zone
+			d.city, d.zone = marked.City, marked.Zone
+			for _, city := range stored {
+				d.ownCities = append(d.ownCities, production.City{NamedCity: city, Zone: d.zone})
+			}
 		}
 		return nil
 	}
 
 	const advice = "nothing was changed. Start without --city and --zone, or pass another --data-dir for a new cluster"
-	stored, err := dems.ParseCities(cities)
 	switch {
 	case err != nil:
 		return fmt.Errorf("the cities of %s: %w", d.dataDir, err)
 	case isDescribed && marked.Zone == "":
 		// Applying the settings now would change the booking rules for data that was created under other ones.
 		return fmt.Errorf("%s was created without --city and --zone; %s", d.dataDir, advice)
-	case !stored.Has(d.city.City):
-		return fmt.Errorf("%s was created for %s, not for %s; %s", d.dataDir, cities, d.city.City, advice)
+	case !d.ownCities.Overlap(stored):
+		return fmt.Errorf("%s was created for %s, not for %s; %s", d.dataDir, cities, d.city, advice)
 	}
 	return nil
 }
@@ -133,7 +140,7 @@ func (s *startup) prepareCity(ctx context.Context) error {
 	if d.zone == "" {
 		err = production.AllowOfflineDoors(ctx, api)
 	} else {
-		notes, err = production.Prepare(ctx, api, d.city, d.zone, d.isPending)
+		notes, err = production.Prepare(ctx, api, d.ownCities, d.isPending)
 	}
 	if err != nil {
 		return fmt.Errorf("apply the settings of a new cluster: %w; start demsd dev again to retry", err)

@@ -13,7 +13,7 @@ func startWith(t *testing.T, dataDir, city, zone string) (*dev, error) {
 	t.Helper()
 	d := newTestDev(t)
 	d.dataDir, d.initialLevel = dataDir, 7
-	d.cityGiven, d.cityText, d.zone = city != "", city, zone
+	d.cityGiven, d.cityFlag.Values, d.zone = city != "", []string{city}, zone
 	if err := d.check(); err != nil {
 		t.Fatal(err)
 	}
@@ -45,8 +45,8 @@ func TestRestartKnowsCityAndZone(t *testing.T) {
 	dir := t.TempDir()
 	for _, flags := range [][2]string{{"brs=Bristol", "europe/london"}, {}, {"BRS=Brizzle", "Europe/London"}, {}} {
 		d, err := startWith(t, dir, flags[0], flags[1])
-		if err != nil || d.cities != "BRS=Bristol" || d.city.City.String() != "BRS" || d.zone != "Europe/London" {
-			t.Errorf("with %q: cities %s, city %s, zone %q, %v", flags, d.cities, d.city.City, d.zone, err)
+		if err != nil || d.cities != "BRS=Bristol" || d.city.String() != "BRS" || d.zone != "Europe/London" {
+			t.Errorf("with %q: cities %s, city %s, zone %q, %v", flags, d.cities, d.city, d.zone, err)
 		}
 		if !d.isPending {
 			t.Errorf("with %q: the settings count as applied", flags)

@@ -25,6 +25,7 @@ import (
 	"dems/frontend/rest"
 	"dems/internal/program/input"
 	"dems/internal/program/socket"
+	"dems/internal/signin"
 	"dems/internal/stored/startcheck"
 	"dems/transport"
 )
@@ -33,6 +34,7 @@ type frontEndFlags struct {
 	id, listen, url, pkiDir, pidDir, issuers, issuersCAFile, tlsCert, tlsKey string
 
 	acme                        acmeFlags
+	mail                        mailFlags
 	backupStamp, membersFile    string
 	redirectListen, socket      string
 	nodes, proxyProtocol        []string
@@ -80,6 +82,7 @@ and --tls-key to use your own certificate, or --plain-http if a reverse proxy ha
 		"PEM file with the TLS certificate to present to clients (default: plain HTTP)")
 	set.StringVar(&flags.tlsKey, "tls-key", "", "PEM file with the private key for --tls-cert")
 	flags.acme.add(set)
+	set.AddFlagSet(flags.mail.flagSet())
 	set.StringVar(&flags.redirectListen, "redirect-listen", "",
 		"HOST:PORT on which plain HTTP is redirected to HTTPS, usually :80 (default: none)")
 	set.StringVar(&flags.socket, "socket", "",
@@ -87,6 +90,8 @@ and --tls-key to use your own certificate, or --plain-http if a reverse proxy ha
 	set.BoolVar(&flags.plainHTTP, "plain-http", false,
 		"allow plain HTTP on any address, for use behind a TLS proxy or inside a container")
 	set.StringSliceVar(&flags.proxyProtocol, "proxy-protocol", nil, proxyProtocolHelp)
+	set.IntVar(&flags.serving.ProxyHops, "proxy-hops", 1,
+		"number of addresses that your proxies append to X-Forwarded-For; the first of them is the visitor's")
 	set.StringVar(&flags.url, "url", "",
 		"URL at which clients reach this front end (default: the listening address, with http:// or https://)")
 	set.BoolVar(&flags.noAuthentication, "no-authentication", false,
@@ -159,6 +164,9 @@ func (f *frontEndFlags) check() error {
 	if err := checkID(f.id); err != nil {
 		return err
 	}
+	if f.serving.ProxyHops < 1 {
+		return errors.New("--proxy-hops must be at least 1")
+	}
 	if len(f.nodes) == 0 {
 		return errors.New("--nodes is required")
 	}
@@ -177,6 +185,9 @@ func (f *frontEndFlags) check() error {
 		return err
 	}
 	if err := f.checkHTTPS(); err != nil {
+		return err
+	}
+	if err := f.checkMail(); err != nil {
 		return err
 	}
 	isLocal, err := isLoopback(f.listen)
@@ -211,6 +222,7 @@ func isLoopback(listen string) (bool, error) {
 // order:
 //
 //   - It stops accepting requests, and finishes those in progress.
+//   - It stops sending email, and leaves the outbox to another front end.
 //   - It stops proposing batches and sending reads, and closes its connections to the nodes (see frontend.Core.Run).
 //   - It writes the rest of the audit trail.
 //   - It closes its UDP socket.
@@ -253,15 +265,24 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 		backupStamp: flags.backupStamp, domain: flags.acme.Domain, started: time.Now(), certificates: certificates,
 		restart: startcheck.New(logger, startChecks(&flags, frontEndCommand)...),
 	}
+	mailer, err := flags.newMailer(logger)
+	if err != nil {
+		return err
+	}
+	flags.serving.Mailer, flags.serving.FrontEndID = mailer, flags.id
 	config := frontend.Config{
 		ID: flags.id, Address: flags.address(listener), Version: programVersion(), Nodes: flags.contacts(),
 		Dial:   func(address string) cluster.Replica { return endpoint.Replica(address) },
-		Logger: logger, Metrics: registry, Revoked: endpoint.Revoke, Bulletin: watch.bulletin,
+		Logger: logger, Metrics: registry, Revoked: endpoint.Revoke, Bulletin: watch.bulletin, Notes: watch.notes,
 	}
 	background := append(ports.tasks, certificates.run, watch.restart.Run)
+	if mailer != nil {
+		background = append(background, mailer.Run)
+	}
+	accountKeys := &signin.Keys{Dir: flags.pkiDir}
 	if !flags.noAuthentication {
 		cities := func(ctx context.Context) (dems.Cities, bool) { return core.Cities(ctx) }
-		verifier, err := flags.newVerifier(cities, logger)
+		verifier, err := flags.newVerifier(cities, accountKeys, logger)
 		if err != nil {
 			return err
 		}
@@ -277,6 +298,12 @@ func runFrontEnd(ctx context.Context, flags frontEndFlags) (err error) {
 	}
 	if core, err = frontend.NewCore(config); err != nil {
 		return usageError{err}
+	}
+	if !flags.noAuthentication {
+		if watch.accounts, err = flags.addAccounts(core, accountKeys, mailer); err != nil {
+			return usageError{err}
+		}
+		background = append(background, watch.accounts.Run)
 	}
 	logger.Info("the front end is starting", "url", flags.address(listener), "nodes", config.Nodes)
 	checked := checkedCore{core, certificates, pendingMarker(os.Getenv(pendingMarkerVariable))}
@@ -309,7 +336,8 @@ func (f *frontEndFlags) serveClients(
 		}
 		background = append(background, func(ctx context.Context) { f.serveSocket(ctx, local) })
 	}
-	defer startAll(append(background, handler.Watch, budget.run))()
+	defer startAll(append(background, budget.run))()
+	defer startAll([]func(context.Context){handler.Watch})() // it stops first, because it records its last deliveries
 
 	listener = f.balancers.Listen(directtcp.Listener(listener), false, f.serving.Logger)
 	if secure != nil {

@@ -70,7 +70,7 @@ func rebuildFolder(ctx context.Context, former, dir string) (node.Recovered, err
 		return node.Recovered{}, err
 	}
 
-	recovered, err := recoverWithinMemory(ctx, pointintime.Request{DataDir: former}, file)
+	recovered, err := recoverWithinMemory(ctx, pointintime.Request{DataDir: former, KeepsSending: true}, file)
 	if errors.Is(err, memory.ErrShort) {
 		return recovered.Recovered, err
 	}

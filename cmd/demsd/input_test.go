@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"dems/cluster"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/node/storage"
 )
 
@@ -93,7 +93,7 @@ func TestDevTakesTheCitiesOfRestoredNodes(t *testing.T) {
 		}
 
 		d.citiesGiven = true
-		if err := d.checkMarker(); err == nil || !strings.Contains(err.Error(), "--cities "+quote.Shell(cities)) {
+		if err := d.checkMarker(); err == nil || !strings.Contains(err.Error(), "--cities "+safetext.ShellWord(cities)) {
 			t.Errorf("with other cities: %v", err)
 		}
 

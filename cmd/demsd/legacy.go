@@ -13,7 +13,7 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/internal/program/commandline"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/internal/stored/legacy"
 	"dems/node/storage"
 )
@@ -73,7 +73,7 @@ These commands convert it into a new directory:
   demsd dev --data-dir %[5]s --nodes %d
 If the cluster was killed or a node was behind, recover each node's directory to a separate file, and restore
 the one with the highest index`,
-		dir, legacy.Version, quote.Shell(old), strings.Join(nodes, " "), quote.Shell(dir+"-new"), len(nodes),
+		dir, legacy.Version, safetext.ShellWord(old), strings.Join(nodes, " "), safetext.ShellWord(dir+"-new"), len(nodes),
 		"upgrade-"+filepath.Base(old)+".backup")
 }
 
@@ -173,7 +173,7 @@ func restoreDev(command *cobra.Command, nodes int) error {
 	_, err = fmt.Fprintf(command.OutOrStdout(), `restored: index %d, digest %s, into %d nodes' directories in %s%s
 Next:
   demsd dev --data-dir %s --nodes %d
-`, restored.Head.ID.Index, restored.Head.ID.Digest, nodes, dir, restoreNotes(from, &restored), quote.Shell(dir), nodes)
+`, restored.Head.ID.Index, restored.Head.ID.Digest, nodes, dir, restoreNotes(from, &restored), safetext.ShellWord(dir), nodes)
 	return err
 }
 

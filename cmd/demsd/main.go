@@ -118,17 +118,11 @@ func newRootCommand() *cobra.Command {
 		Short: "The DEMS server",
 		Long: `demsd is the server for DEMS, a fault-tolerant store for events and bookings. A cluster consists of
 nodes, which store the data, and front ends, which handle web and API requests. Every node executes
-every request, and clients receive only results that a majority of the nodes agree on.
+every write, and clients receive only results that a majority of the nodes agree on.
 
 You can set any flag with an environment variable, such as DEMSD_DATA_DIR for --data-dir.`,
-		Example: `  demsd dev                      # run a complete cluster on this machine
-  demsd setup --help             # set up DEMS on a single server
-  demsd join --help              # add another server
-  demsd node --help              # run a node of a manually deployed cluster
-  demsd frontend --help          # run a front end of such a cluster
-  demsd pki --help               # create certificates for nodes and front ends
-  demsd restore --help           # restore a backup
-  demsd recover --help           # create a backup from a surviving data directory`,
+		Example: `  demsd dev             # run a complete cluster on this machine
+  demsd setup --help    # set up DEMS on a single server`,
 	}
 	addLogFlags(root)
 	root.AddCommand(newDevCommand(), withProfiles(newNodeCommand()), withProfiles(newFrontEndCommand()),
@@ -139,6 +133,12 @@ You can set any flag with an environment variable, such as DEMSD_DATA_DIR for --
 	} {
 		root.AddCommand(withSudoHints(command))
 	}
+
+	commandline.Group(root, "developers", "dev")
+	commandline.Group(root, "operators of Debian servers", "setup", "invite", "join", "move")
+	commandline.Group(root, "operators of containers and manually deployed clusters", "node", "frontend", "pki", "health")
+	commandline.Group(root, "operators after a disaster", "restore", "recover", "go-alone")
+
 	supportLegacy(root)
 	commandline.Suggest(root, guesses)
 	commandline.Finish(root, programVersion())

@@ -24,6 +24,7 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/internal/program/commandline"
 	"dems/internal/program/input"
 	"dems/internal/stored/durable"
 	"dems/node"
@@ -85,6 +86,7 @@ These exit statuses have a special meaning:
 	set.StringVar(&flags.cities, "cities", dems.DefaultCities().String(),
 		"cities of a new cluster, which must be the same on every initial node; to add cities later, use demsctl "+
 			"city add")
+	commandline.Accumulate(set, "cities")
 	addLevelFlag(command, &flags.level)
 	flags.cityLogs.add(command)
 	set.BoolVar(&flags.idleWhenRemoved, "idle-when-removed", false,

@@ -41,7 +41,8 @@ func newPKICommand() *cobra.Command {
 use to authenticate each other, and tokens for people and applications.
 
 In a manually deployed cluster, do not store the private keys ca.key and tokens.key on the servers.
-Each server needs only ca.crt, tokens.pub, and its own certificate and private key.`,
+Each server needs only ca.crt, tokens.pub, and its own certificate and private key. Front ends also
+need accounts.key if guests sign in by email.`,
 		Example: `  demsd pki init --dir dems-pki
   demsd pki issue --dir dems-pki --role node --id n1
   demsd pki issue --dir dems-pki --role frontend --id fe1
@@ -116,6 +117,9 @@ verified and kept, so you can safely run the command again, for example to add a
 			store := flags.withDefault()
 			if !apart {
 				return store.complete(command.OutOrStdout(), wanted)
+			}
+			if err := store.checkSharedAuthority(command.ErrOrStderr(), wanted); err != nil {
+				return err
 			}
 			for _, who := range wanted {
 				own := certificateStore{store.authorityDir, filepath.Join(store.dir, who.id)}
@@ -256,12 +260,12 @@ func (s certificateStore) complete(out io.Writer, wanted []identity) error {
 	}
 	if len(due) == 0 {
 		_, err := fmt.Fprintf(out, "every certificate is there in %s\n", s.dir)
-		return errors.Join(err, s.ensureTokenKey())
+		return errors.Join(err, s.ensureSigningKeys(wanted))
 	}
 	if err := s.ensureAuthority(issued); err != nil {
 		return err
 	}
-	return errors.Join(s.issue(out, due), s.ensureTokenKey())
+	return errors.Join(s.issue(out, due), s.ensureSigningKeys(wanted))
 }
 
 // ensureAuthority creates the CA if it is missing. issued says whether s.dir already has server certificates. If it has

@@ -99,6 +99,28 @@ func TestAllCertificates(t *testing.T) {
 	}
 }
 
+func TestAccountKeyIsAddedAndFollowsTokenKeys(t *testing.T) {
+	authority, dir := pkiFolders(t)
+	makeAll(t, authority, dir)
+	want := content(t, dir)["accounts.key"]
+	if err := os.Remove(filepath.Join(dir, "accounts.key")); err != nil { // as in a directory from version 0.10.0
+		t.Fatal(err)
+	}
+	makeAll(t, authority, dir)
+	if content(t, dir)["accounts.key"] != want {
+		t.Error("pki all has not derived the same accounts.key again")
+	}
+
+	command := newPKITokenKeyCommand(&certificateStore{authority, dir})
+	command.SetOut(io.Discard)
+	if err := command.RunE(command, []string{"tokens-2"}); err != nil {
+		t.Fatal(err)
+	}
+	if got := content(t, dir)["accounts.key"]; !strings.HasPrefix(got, want) || got == want {
+		t.Error("pki token-key has not added a second key after the first")
+	}
+}
+
 // TestCertificatesApart shows that --apart gives each server a directory without the other servers' keys.
 func TestCertificatesApart(t *testing.T) {
 	authority, dir := pkiFolders(t)
@@ -108,7 +130,11 @@ func TestCertificatesApart(t *testing.T) {
 	}
 	for _, id := range []string{"n1", "n2", "n3", "fe1"} {
 		files := slices.Sorted(maps.Keys(content(t, filepath.Join(dir, id))))
-		if want := []string{"ca.crt", id + ".crt", id + ".key", "tokens.pub"}; !slices.Equal(files, want) {
+		want := []string{"ca.crt", id + ".crt", id + ".key", "tokens.pub"}
+		if id == "fe1" {
+			want = slices.Insert(want, 0, "accounts.key")
+		}
+		if !slices.Equal(files, want) {
 			t.Errorf("%s has %v, want %v", id, files, want)
 		}
 	}

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dems/internal/oneline"
+	"dems/internal/program/commandline"
 	"dems/internal/program/memory"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/internal/stored/durable"
 	"dems/internal/stored/pointintime"
 	"dems/node"
@@ -39,7 +39,11 @@ With --backups and --log, it applies the files of demsctl snapshot follow to the
 backup. It prints the time of the last entry, because it cannot know whether later files are lost.
 If a file that it needs is missing or damaged, it stops and shows the --before flag that works. Only
 an incomplete last file is left out, with a warning. If the directories contain several histories,
-as they do after a restore, it lists them so that you can choose one with --history.
+as they do after a restore, it takes the one that continues all others that have events, provided
+that they stopped before it began. Otherwise it lists them, and you choose one with --history.
+
+If a time for --before is ambiguous, because a clock was wrong or summer time ended, the command
+fails and lists the candidates.
 
 With --data-dir, it reads the Raft snapshot of a stopped node, and the log entries that follow it.
 Use that if a majority of the nodes have lost their disks, or if a single server's data directory is
@@ -83,6 +87,9 @@ is complete, verified and written to disk, and it never overwrites an existing f
 			if request.FindSpans {
 				return runRecoverCheck(command.Context(), request, command.OutOrStdout())
 			}
+			if to == commandline.Dash {
+				return recoverToStdout(command, request)
+			}
 			return runRecover(command.Context(), request, to, command.OutOrStdout())
 		},
 	}
@@ -94,7 +101,8 @@ is complete, verified and written to disk, and it never overwrites an existing f
 	set.StringVar(&request.History, "history", "", "the history to recover, if there are several: its `ID`, or the start of it")
 	set.BoolVar(&request.FindSpans, "check", false, "replay all of --log, write nothing, and show which times can be recovered")
 	set.StringVar(&to, "to", "",
-		"backup file to create; it must not exist, and must be outside the data directory (required without --check)")
+		"backup file to create, or - for standard output; it must not exist, and must be outside the data directory "+
+			"(required without --check)")
 	set.StringVar(&before, "before", "",
 		"omit the log entries from this `MOMENT` on, which is an index or a time; a time without an offset is in the "+
 			"cities' time zone")
@@ -126,6 +134,25 @@ func runRecover(ctx context.Context, request pointintime.Request, to string, std
 	}
 
 	_, err = fmt.Fprintln(stdout, describeRecovered(&recovered, to)+hint)
+	return err
+}
+
+// recoverToStdout is like runRecover, but prints the backup itself, and describes it on standard error.
+func recoverToStdout(command *cobra.Command, request pointintime.Request) error {
+	var report strings.Builder
+	var hideTemporary *strings.Replacer
+
+	err := commandline.PrintFile(command.OutOrStdout(), func(path string) error {
+		// The temporary file is gone by the time that anybody follows the advice.
+		hideTemporary = strings.NewReplacer("into "+path, "into standard output", safetext.ShellWord(path), "FILE")
+		if err := runRecover(command.Context(), request, path, &report); err != nil {
+			return errors.New(hideTemporary.Replace(err.Error()))
+		}
+		return nil
+	})
+	if err == nil {
+		_, err = hideTemporary.WriteString(command.ErrOrStderr(), report.String())
+	}
 	return err
 }
 
@@ -235,7 +262,7 @@ func describeRecovered(recovered *recoveryResult, path string) string {
 Next: keep %s, and restore the backup for every node of a new cluster, each into a new directory:
   demsd restore --from %[3]s --data-dir DIR
 On a single server set up with demsd setup, run this instead:
-  demsd restore --in-place --from %[3]s`, warning, source, quote.Shell(path))
+  demsd restore --in-place --from %[3]s`, warning, source, safetext.ShellWord(path))
 }
 
 // describe returns lines about the recovered state, and about what it lacks.
@@ -245,8 +272,14 @@ func (r *recoveryResult) describe() string {
 		fmt.Fprintf(&text, "before: %s (time zone %s), which is %s\n", moment.Format(time.RFC3339),
 			cmp.Or(moment.Location().String(), moment.Format("-07:00")), moment.UTC().Format(time.RFC3339))
 	}
+	if r.details.History != "" {
+		fmt.Fprintf(&text, "history: %s\n", r.details.History)
+	}
+	for _, other := range r.details.Others {
+		fmt.Fprintf(&text, "not chosen: %s\n", other)
+	}
 	if r.details.Base != "" {
-		fmt.Fprintf(&text, "from backup: %s\nlast entry: %s\n", oneline.Of(r.details.Base, oneline.MaxDetailBytes),
+		fmt.Fprintf(&text, "from backup: %s\nlast entry: %s\n", safetext.OneLine(r.details.Base, safetext.MaxDetailBytes),
 			r.details.LastEntry.Format(time.RFC3339))
 	}
 
@@ -255,6 +288,9 @@ func (r *recoveryResult) describe() string {
 		last = r.LastOperation.Format(time.RFC3339)
 	}
 	fmt.Fprintf(&text, "last operation: %s\nevents: %d\nbookings: %d\nlevel: %d\n", last, r.Events, r.Bookings, r.Level)
+	if r.Bookings > 0 { // on a line of its own, because scripts read the line with the number
+		text.WriteString("counting: each booked seat is one booking\n")
+	}
 	for _, note := range r.Notes {
 		fmt.Fprintf(&text, "note: %s\n", note)
 	}
@@ -271,5 +307,5 @@ func replacedHint(ctx context.Context, dataDir string) string {
 	}
 	return fmt.Sprintf("\n"+
 		"This node was replaced at %s. Its previous data was kept, and may contain other operations:\n  demsd "+
-		"recover --data-dir %s --to FILE", at.UTC().Format(time.RFC3339), quote.Shell(replaced))
+		"recover --data-dir %s --to FILE", at.UTC().Format(time.RFC3339), safetext.ShellWord(replaced))
 }

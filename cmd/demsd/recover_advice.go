@@ -10,7 +10,7 @@ import (
 
 	"dems/cluster"
 	"dems/internal/program/memory"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/internal/stored/pointintime"
 	"dems/node"
 	"dems/node/storage"
@@ -22,7 +22,7 @@ func adviseOnRecovery(err error, request pointintime.Request, to, output string)
 	if obstacle, found := errors.AsType[*node.Obstacle](err); found {
 		return adviseOnBug(obstacle, request, to)
 	}
-	if request.DataDir == "" || errors.Is(err, pointintime.ErrNoZone) {
+	if request.DataDir == "" || errors.Is(err, pointintime.ErrNoZone) || errors.Is(err, pointintime.ErrAmbiguous) {
 		return err
 	}
 	return adviseOnDamage(err, request.DataDir, output)
@@ -83,7 +83,7 @@ No backup was written. A backup that ends before entry %[2]d would leave out:
 warning: %[4]s
 Next: keep %[8]s, and see %[7]s. To leave these entries out:
   demsd recover %[5]s --to %[6]s --before %[2]d`,
-		obstacle, obstacle.Before, leftOut, warning, sourceFlags(request), quote.Shell(to), page, source)
+		obstacle, obstacle.Before, leftOut, warning, sourceFlags(request), safetext.ShellWord(to), page, source)
 }
 
 // adviseOnDamage adds advice on repairing dataDir to err, an error from node.RecoverFrom. It returns err unchanged if

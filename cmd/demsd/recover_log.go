@@ -9,8 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dems/internal/oneline"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/internal/stored/pointintime"
 )
 
@@ -62,7 +61,7 @@ func (r *recoveryResult) logWarnings() string {
 func describeFindings(findings []string) string {
 	var text strings.Builder
 	for _, finding := range findings[:min(len(findings), maxFindings)] {
-		fmt.Fprintf(&text, "warning: %s\n", oneline.Of(finding, oneline.MaxDetailBytes))
+		fmt.Fprintf(&text, "warning: %s\n", safetext.OneLine(finding, safetext.MaxDetailBytes))
 	}
 	if more := len(findings) - maxFindings; more > 0 {
 		fmt.Fprintf(&text, "warning: %d more files are missing or unusable\n", more)
@@ -73,12 +72,12 @@ func describeFindings(findings []string) string {
 // sourceFlags returns the flags that specify the source of request.
 func sourceFlags(request pointintime.Request) string {
 	if request.DataDir != "" {
-		return "--data-dir " + quote.Shell(request.DataDir)
+		return "--data-dir " + safetext.ShellWord(request.DataDir)
 	}
 
-	flags := "--backups " + quote.Shell(request.Backups) + " --log " + quote.Shell(request.Log)
+	flags := "--backups " + safetext.ShellWord(request.Backups) + " --log " + safetext.ShellWord(request.Log)
 	if request.History != "" {
-		flags += " --history " + quote.Shell(request.History)
+		flags += " --history " + safetext.ShellWord(request.History)
 	}
 	return flags
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/stored/logstamp"
+	"dems/internal/stored/backupjob"
 )
 
 func TestParseCut(t *testing.T) {
@@ -58,12 +58,12 @@ func TestAlarmOfTheContinuousBackup(t *testing.T) {
 	}
 
 	expect("only hourly backups", os.WriteFile(stamp, nil, 0o600), false)
-	expect("before the first file", logstamp.Set(stamp, watch.started), false)
-	expect("the first file", logstamp.Begin(stamp), false)
-	expect("4 minutes behind", logstamp.Set(stamp, time.Now().Add(-4*time.Minute)), false)
-	expect("in the future", logstamp.Set(stamp, time.Now().Add(time.Hour)), true)
-	expect("5 minutes behind", logstamp.Set(stamp, time.Now().Add(-5*time.Minute)), true)
-	expect("another file", logstamp.Begin(stamp), true)
+	expect("before the first file", backupjob.SetProgress(stamp, watch.started), false)
+	expect("the first file", backupjob.BeginProgress(stamp), false)
+	expect("4 minutes behind", backupjob.SetProgress(stamp, time.Now().Add(-4*time.Minute)), false)
+	expect("in the future", backupjob.SetProgress(stamp, time.Now().Add(time.Hour)), true)
+	expect("5 minutes behind", backupjob.SetProgress(stamp, time.Now().Add(-5*time.Minute)), true)
+	expect("another file", backupjob.BeginProgress(stamp), true)
 	expect("disabled", os.Symlink(unit, stamp+".log-enabled"), false)
 	expect("enabled", os.WriteFile(unit, nil, 0o600), true)
 	watch.started = time.Now().Add(time.Minute)

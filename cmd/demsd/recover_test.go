@@ -39,6 +39,18 @@ func TestRecover(t *testing.T) {
 	}
 }
 
+func TestRecoverToStandardOutput(t *testing.T) {
+	path, of := backupFile(t)
+	t.Chdir(t.TempDir())
+	wantRestored(t, of, "--from", path, "--data-dir", "n1")
+
+	_, stdout, stderr := runDemsd(t, "recover", "--data-dir", "n1", "--to", "-")
+	if err := os.WriteFile("printed", []byte(stdout), 0o600); err != nil || !strings.Contains(stderr, "restore --from FILE") {
+		t.Fatal(err, stderr)
+	}
+	wantRestored(t, of, "--from", "printed", "--data-dir", "n2")
+}
+
 func TestRecoverRefuses(t *testing.T) {
 	path, of := backupFile(t)
 	t.Chdir(t.TempDir())

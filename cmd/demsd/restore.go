@@ -13,7 +13,8 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/internal/feature"
-	"dems/internal/program/quote"
+	"dems/internal/program/commandline"
+	"dems/internal/program/safetext"
 	"dems/node"
 )
 
@@ -79,6 +80,7 @@ hold one copy of the data at a time.`,
 	set.BoolVar(&othersStopped, "others-stopped", false, "with --in-place: "+othersStoppedUsage)
 	set.StringVar(&cities, "cities", "",
 		"fail unless the backup has exactly these cities (default: accept the backup's cities)")
+	commandline.Accumulate(set, "cities")
 	return command
 }
 
@@ -115,6 +117,9 @@ func restoreFile(ctx context.Context, file *os.File, cities dems.Cities, dataDir
 	return node.RestoreInspected(ctx, file, contents, cities, dataDir)
 }
 
+// checklistCondition precedes restoreChecklist when the live cluster may still be using its relay and its mirror.
+const checklistCondition = "Follow this checklist only if you are replacing the live cluster, not for a rehearsal or a side copy.\n"
+
 func restore(ctx context.Context, from, dataDir, wanted string, stdout io.Writer) error {
 	restored, err := restoreFolder(ctx, from, dataDir, wanted, checkWhole)
 	if err != nil {
@@ -123,14 +128,14 @@ func restore(ctx context.Context, from, dataDir, wanted string, stdout io.Writer
 
 	// From feature level 2 on, a node reads its cities from its data directory. At level 1, it needs --cities unless
 	// they are the default ones.
-	flags := "--data-dir " + quote.Shell(dataDir)
+	flags := "--data-dir " + safetext.ShellWord(dataDir)
 	if !feature.Has(restored.Level, feature.Topology) && restored.Head.Cities.String() != dems.DefaultCities().String() {
-		flags += " --cities " + quote.Shell(restored.Head.Cities.String())
+		flags += " --cities " + safetext.ShellWord(restored.Head.Cities.String())
 	}
 
 	_, err = fmt.Fprintf(stdout, `%sNext: restore the same backup for every other node of the new cluster, each into its own directory. Then start them all:
   demsd node %s --id ID --listen HOST:PORT --peers ID=HOST:PORT,…
-`, describeRestored(from, dataDir, &restored), flags)
+`, describeRestored(from, dataDir, &restored)+checklistCondition+restoreChecklist, flags)
 	return err
 }
 
@@ -143,6 +148,7 @@ Everything after this backup is undone:
   Tickets that were refunded, replaced or transferred since then are valid again. Cancel, replace or transfer them again.
   Tickets that were sold since then are invalid, and their seats are on sale. Book them again, and send the new tickets.
   Guests who have checked in since then can be admitted a second time. Tell the door staff.
+If DEMS was sending email, it now sends only sign-in codes, until you run demsctl mail start. Don't run that in a rehearsal.
 `, restored.Head.ID.Index, restored.Head.ID.Digest, dataDir, restoreNotes(from, restored))
 }
 

@@ -11,12 +11,22 @@ import (
 	"dems/backup"
 	"dems/cmd/demsd/internal/host"
 	"dems/internal/program/commandline"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 )
 
 // restoreTimeout is how long a node may take to load restored data, or to receive the data when it joins. It is long
 // enough for the largest states.
 const restoreTimeout = 5 * time.Minute
+
+// restoreChecklist lists what no backup contains.
+const restoreChecklist = `Checklist (the commands are in /usr/share/doc/dems/docs/operating/lost-server.md):
+  Tokens:   A new server has new keys. Give your staff, doors, online shop and monitors new tokens.
+  Copies:   On a new server, set up copying and pruning of the backups again, with the same encryption key.
+  Relay:    Delete its cursor (/var/lib/dems-relay/cursor), remove any DEMSCTL_AFTER from /etc/dems/relay.conf,
+            and restart dems-relay. It starts at this restore.
+  Mirror:   Move its old copy aside, because that shows the lost sales, and restart dems-mirror.
+  Settings: On a new server, repeat your flags for demsd setup, and your changes to the files in /etc/dems.
+`
 
 // restoreInPlace implements demsd restore --in-place: it replaces the data of this server's node with a backup. The
 // parameters are the values of --from, --cities and --others-stopped.
@@ -37,7 +47,7 @@ func restoreInPlace(command *cobra.Command, from, cities string, othersStopped b
 	}
 
 	_, writeErr := fmt.Fprint(command.OutOrStdout(), describeRestored(from, restored.Dir, &contents),
-		describeContents(&contents), describeFormer(restored), describeOthers(restored))
+		describeContents(&contents), describeFormer(restored), describeOthers(restored), restoreChecklist)
 	return errors.Join(err, writeErr)
 }
 
@@ -59,13 +69,13 @@ func describeFormer(restored *host.Restored) string {
 		text.WriteString("This server had revocations that are not in the backup. Apply them again now:\n")
 	}
 	for _, subject := range restored.Revived {
-		fmt.Fprintf(&text, "  demsctl revoke %s\n", quote.Shell(subject))
+		fmt.Fprintf(&text, "  demsctl revoke %s\n", safetext.ShellWord(subject))
 	}
 
 	if restored.Former != "" {
 		fmt.Fprintf(&text, `The previous data is kept in %[1]s, and its logs/ directory lists what happened. To switch back to it:
   demsd recover --data-dir %[1]s --to former.backup && demsd restore --in-place --from former.backup
-`, quote.Shell(restored.Former))
+`, safetext.ShellWord(restored.Former))
 	}
 	if len(restored.Leftovers) > 0 {
 		fmt.Fprintf(&text, "Earlier runs left these directories. If one of those runs was interrupted, its "+

@@ -50,6 +50,9 @@ func wantRestored(t *testing.T, of frontend.Backup, args ...string) string {
 	if status != statusDone || stderr != "" || !strings.Contains(stdout, of.ID.Digest.String()) || !strings.Contains(stdout, "restored: index ") {
 		t.Fatalf("%v: status %d\n%s%s", args, status, stdout, stderr)
 	}
+	if !strings.Contains(stdout, checklistCondition) || !strings.Contains(stdout, "DEMSCTL_AFTER") {
+		t.Errorf("got %q, want a checklist that says when it applies, and mentions DEMSCTL_AFTER", stdout)
+	}
 	return stdout
 }
 
@@ -88,7 +91,7 @@ func TestRestore(t *testing.T) {
 	}
 	wantNotRestored(t, statusFailed, "is not empty", "--from", path, "--data-dir", dir)
 	mounted := t.TempDir() // exists and is empty, like a mounted volume
-	wantRestored(t, of, "--from", path, "--data-dir", mounted, "--cities", "MTL=Montreal,OTW=Ottawa,TOR=Toronto")
+	wantRestored(t, of, "--from", path, "--data-dir", mounted, "--cities", "MTL=Montreal,OTW=Ottawa", "--cities", "TOR=Toronto")
 }
 
 func TestRestoreRefuses(t *testing.T) {

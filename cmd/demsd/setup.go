@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 	"dems/cluster"
 	"dems/cmd/demsd/internal/acme"
 	"dems/cmd/demsd/internal/host"
+	"dems/internal/program/commandline"
 	"dems/internal/program/input"
 	"dems/transport"
 )
@@ -31,14 +33,17 @@ const rootVariable = "DEMSD_TEST_ROOT"
 
 type setupFlags struct {
 	host.Options
-	domains, city, manager string
-	timeout                time.Duration
-	frontEnd               frontEndFlags  // holds the values of some forwarded flags, for checkHTTPS
-	forwarded              *pflag.FlagSet // the flags that are written to the front end's configuration file
+	domains, manager string
+	cities, zones    commandline.RepeatedFlag
+	timeout          time.Duration
+	frontEnd         frontEndFlags  // holds the values of some forwarded flags, for checkHTTPS
+	forwarded        *pflag.FlagSet // the flags that are written to the front end's configuration file
 }
 
 func newSetupCommand() *cobra.Command {
 	var flags setupFlags
+	flags.cities.Kind = "string"
+	flags.zones.Kind = "string"
 	command := &cobra.Command{
 		Use:   "setup",
 		Short: "Set up DEMS on this server, with HTTPS and backups",
@@ -53,11 +58,20 @@ signing in.
 The TLS certificate comes from Let's Encrypt if you accept its terms of service. To use your own
 certificate instead, pass --tls-cert and --tls-key.
 
+To let guests sign in and get their tickets by email, pass --smtp and --mail-from. On a server that
+is already set up, the email flags need no --domain, --city or --zone. The password file is copied.
+
 You can safely run the command again, even after an interruption. It never overwrites data or keys,
 and any setting that you omit keeps its value. To add more servers, use demsd invite and demsd join.`,
 		Example: `  demsd setup --domain tickets.example.org --city BRS=Bristol --zone Europe/London
-  demsd setup --domain tickets.example.org --city BRS=Bristol --zone Europe/London --dry-run`,
-		PreRunE: required("domain", "city", "zone"),
+  demsd setup --domain tickets.example.org --city BRS=Bristol --zone Europe/London --dry-run
+  demsd setup --smtp smtp://user@mail.example.org --smtp-password-file password.txt --mail-from tickets@example.org`,
+		PreRunE: func(command *cobra.Command, arguments []string) error {
+			if isMailStep(command) {
+				return nil
+			}
+			return required("domain", "city", "zone")(command, arguments)
+		},
 		RunE: func(command *cobra.Command, _ []string) error {
 			if err := flags.parse(); err != nil {
 				return usageError{err}
@@ -70,10 +84,11 @@ and any setting that you omit keeps its value. To add more servers, use demsd in
 	set := command.Flags()
 	set.StringVar(&flags.domains, "domain", "",
 		"domain name that points to this server, or several separated by commas (required)")
-	set.StringVar(&flags.city, "city", "",
-		"the city, as PREFIX=NAME, such as BRS=Bristol; all IDs begin with the three-letter prefix (required)")
-	set.StringVar(&flags.Zone, "zone", "", "the city's time zone, such as Europe/London (required)")
-	set.StringVar(&flags.manager, "manager", "manager", "name of the manager that the sign-in link is for")
+	set.Var(&flags.cities, "city",
+		"the city, as PREFIX=NAME, such as BRS=Bristol; all IDs begin with the three-letter prefix; repeat the flag "+
+			"for more cities (required)")
+	set.Var(&flags.zones, "zone", "the time zone, such as Europe/London; pass one for all cities, or one for each (required)")
+	set.StringVar(&flags.manager, "manager", "manager", "name of the manager that the sign-in link is for, in the first city")
 	set.BoolVar(&flags.DryRun, "dry-run", false, "show the steps and files, without changing anything")
 	set.BoolVar(&flags.StartOver, "start-over", false,
 		"start again with no data, on a single server whose data directory has been lost")
@@ -88,6 +103,7 @@ and any setting that you omit keeps its value. To add more servers, use demsd in
 	set.DurationVar(&flags.timeout, "timeout", time.Minute,
 		"how long to wait for the node to start and for the certificate to be issued")
 	flags.addForwarded(set)
+	commandline.Accumulate(set, "proxy-protocol")
 	return command
 }
 
@@ -108,14 +124,17 @@ func (f *setupFlags) addForwarded(all *pflag.FlagSet) {
 		"directory URL of the ACME certificate authority")
 	set.StringVar(&to.acme.caFile, "acme-ca", "",
 		"PEM file with the root certificates to trust for a private --acme-directory")
+	set.AddFlagSet(to.mail.flagSet())
 	f.forwarded = set
 	all.AddFlagSet(set)
 }
 
 // parse checks the flags, and sets the fields of f.Options that are derived from them.
 func (f *setupFlags) parse() (err error) {
-	if f.Domains, err = acme.ParseDomains(f.domains); err != nil {
-		return fmt.Errorf("--domain: %w", err)
+	if f.domains != "" { // see isMailStep
+		if f.Domains, err = acme.ParseDomains(f.domains); err != nil {
+			return fmt.Errorf("--domain: %w", err)
+		}
 	}
 	if err := f.parseVenue(); err != nil {
 		return err
@@ -146,7 +165,10 @@ func (f *setupFlags) parse() (err error) {
 			f.FrontEnd[variableOf(flag.Name)] = value
 		}
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	return f.parseMail()
 }
 
 func variableOf(flag string) string {
@@ -154,11 +176,20 @@ func variableOf(flag string) string {
 }
 
 func (f *setupFlags) parseVenue() (err error) {
-	if f.City, f.Zone, err = parseCityAndZone(f.city, f.Zone); err != nil {
+	if len(f.cities.Values) == 0 { // see isMailStep
+		return nil
+	}
+	if f.Cities, err = parseCitiesAndZones(f.cities.Values, f.zones.Values); err != nil {
 		return err
 	}
 
-	prefix := f.City.City.String() + "M:"
+	prefix := f.Cities[0].City.String() + "M:"
+	for _, city := range f.Cities {
+		if own := city.City.String() + "M:"; strings.HasPrefix(f.manager, own) {
+			prefix = own
+		}
+	}
+
 	var ok bool
 	if f.Manager, ok = dems.ParseUserID(prefix + strings.TrimPrefix(f.manager, prefix)); !ok {
 		return fmt.Errorf("--manager %q: use a name without spaces or accents, such as maria", f.manager)
@@ -177,7 +208,7 @@ func (f *setupFlags) checkHTTPS() error {
 
 	switch {
 	case trial.tlsCert == "":
-		trial.acme.Domain, trial.acme.Dir, trial.acme.acceptTerms = f.domains, "any", true
+		trial.acme.Domain, trial.acme.Dir, trial.acme.acceptTerms = cmp.Or(f.domains, "any.test"), "any", true
 	case f.AcceptsTerms || trial.acme.Email != "" || trial.acme.caFile != "":
 		return errors.New("--tls-cert cannot be combined with the flags that begin with --acme")
 	}

@@ -52,10 +52,36 @@ func TestSetupRefusesWrongFlags(t *testing.T) {
 func TestSetupTakesFlagsAsTyped(t *testing.T) {
 	_, stdout, stderr := runDemsd(t, setupArguments(t, "--dry-run", "--domain", "https://Tickets.Test/",
 		"--city", "nyc=New York", "--zone", "america/new york", "--manager", "NYCM:ann")...)
-	for _, want := range []string{"DEMSD_URL=https://tickets.test\n", `"NYC=New York"`, "America/New_York", " NYCM:ann\n"} {
+	for _, want := range []string{"DEMSD_URL=https://tickets.test\n", `NYC=New York"`, "America/New_York", " NYCM:ann\n"} {
 		if !strings.Contains(stdout, want) {
 			t.Errorf("no %q in %s%s", want, stdout, stderr)
 		}
+	}
+}
+
+func TestSetupKeepsEveryCity(t *testing.T) {
+	arguments := setupArguments(t, "--dry-run", "--city", "TOR=Toronto", "--city", "MTL=Montreal") // after Bristol
+	_, stdout, stderr := runDemsd(t, arguments...)
+	for _, want := range []string{"BRS=Bristol,MTL=Montreal,TOR=Toronto", " BRSM:manager\n"} {
+		if !strings.Contains(stdout, want) {
+			t.Errorf("no %q in %s%s", want, stdout, stderr)
+		}
+	}
+
+	if status, _, stderr := runDemsd(t, append(arguments, "--zone", "America/Toronto")...); status != statusUsage {
+		t.Errorf("two zones for three cities: status %d, %s", status, stderr)
+	}
+}
+
+func TestRepeatedFlagIsUsedOrReported(t *testing.T) {
+	_, stdout, stderr := runDemsd(t, setupArguments(t, "--dry-run", "--manager", "ann", "--manager", "bob",
+		"--proxy-protocol", "10.0.0.1", "--proxy-protocol", "10.0.0.2")...)
+
+	if !strings.Contains(stdout, "10.0.0.1,10.0.0.2") || !strings.Contains(stdout, "BRSM:bob") {
+		t.Errorf("want both balancers and the last manager:\n%s", stdout)
+	}
+	if !strings.Contains(stderr, "warning: --manager") || strings.Contains(stderr, "warning: --proxy-protocol") {
+		t.Errorf("want a warning only about --manager:\n%s", stderr)
 	}
 }
 

@@ -17,8 +17,8 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/internal/program/commandline"
-	"dems/internal/program/envfile"
 	"dems/internal/program/input"
+	"dems/internal/signin"
 	"dems/internal/stored/startcheck"
 	"dems/transport"
 )
@@ -161,6 +161,9 @@ func (f *frontEndFlags) fileChecks() []startcheck.Check {
 			return err
 		})
 	}
+	if f.mail.server != "" {
+		add("the files of --smtp-password-file and --smtp-ca-file", f.mail.checkFiles)
+	}
 
 	if f.noAuthentication {
 		add("the token-signing key (tokens.key) in --pki-dir", func() error {
@@ -175,7 +178,7 @@ func (f *frontEndFlags) fileChecks() []startcheck.Check {
 		files += ", or the files of --issuers and --issuers-ca-file"
 	}
 	add(files, func() error {
-		_, err := f.newVerifier(nil, slog.New(slog.DiscardHandler)) // it verifies no token, so it needs no cities
+		_, err := f.newVerifier(nil, &signin.Keys{Dir: f.pkiDir}, slog.New(slog.DiscardHandler)) // it verifies no token, so it needs no cities
 		return err
 	})
 	return checks
@@ -196,11 +199,11 @@ func credentialsCheck(pkiDir string, role transport.Role, id string) startcheck.
 func environmentChecks[F serverFlags[F]](
 	path string, arguments []string, running F, newCommand func() (*cobra.Command, F),
 ) (checks []startcheck.Check) {
-	atStart, _ := envfile.Read(path) // the check of the file itself, below, reports an error
+	atStart, _ := input.ReadEnvFile(path) // the check of the file itself, below, reports an error
 
 	for _, check := range running.fileChecks() {
 		checks = append(checks, startcheck.Check{Files: check.Files, Load: func() error {
-			if text, err := input.ReadFile(path); err == nil && envfile.File(text) != atStart {
+			if text, err := input.ReadFile(path); err == nil && input.EnvFile(text) != atStart {
 				return nil // the next start may not need these files
 			}
 			return check.Load()
@@ -214,12 +217,12 @@ func environmentChecks[F serverFlags[F]](
 			return nil
 		case err != nil:
 			return err
-		case envfile.File(text) == atStart: // unchanged, so the checks above cover it
+		case input.EnvFile(text) == atStart: // unchanged, so the checks above cover it
 			return nil
 		}
 
 		command, flags := newCommand()
-		if err := checkFlags(command, flags, running, arguments, nextEnvironment(atStart, envfile.File(text))); err != nil {
+		if err := checkFlags(command, flags, running, arguments, nextEnvironment(atStart, input.EnvFile(text))); err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
 		return nil
@@ -228,7 +231,7 @@ func environmentChecks[F serverFlags[F]](
 
 // nextEnvironment returns a function that works as os.Getenv will at the next start, given that the configuration file
 // has changed from atStart to current.
-func nextEnvironment(atStart, current envfile.File) func(string) string {
+func nextEnvironment(atStart, current input.EnvFile) func(string) string {
 	before, now := atStart.Values(), current.Values()
 	return func(name string) string {
 		if value, isSet := now[name]; isSet {

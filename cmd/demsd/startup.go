@@ -16,7 +16,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/internal/wait"
 	"dems/node/storage"
 	"dems/quorum"
@@ -379,7 +379,7 @@ func (s *startup) tryPrintReady(status cluster.Status, late bool) (ready bool, e
 		settings += " DEMS_ENDPOINTS=" + urls
 	}
 	if s.token != "" {
-		settings += " DEMS_KEY=" + quote.Shell(s.dev.tokenKey())
+		settings += " DEMS_KEY=" + safetext.ShellWord(s.dev.tokenKey())
 	}
 	if settings != "" {
 		_, err = fmt.Fprintf(s.dev.stderr, "For demsctl, in another terminal:\n  export%s\n", settings)
@@ -463,7 +463,7 @@ func (s *startup) remedy(f failure) string {
 		return "To replace it, run this in another terminal:\n" + replace
 	case statusDamaged:
 		return fmt.Sprintf("To empty and replace it, run this in another terminal:\n  mv %[1]s %[1]s.$(date +%%s)\n%s",
-			quote.Shell(folder), replace)
+			safetext.ShellWord(folder), replace)
 	}
 	return fmt.Sprintf("It will keep being restarted until that is fixed; its log is %s\n"+
 		"If nothing else helps, replace it by running this in another terminal:\n"+

@@ -117,7 +117,7 @@ func isFailure(err error) bool {
 }
 
 // isCrash reports whether err, the result of running a process, means that it crashed. demsd terminates with
-// crash.Signal after a panic or a fatal error.
+// crash.Signal after a panic or a fatal error. It gets SIGSEGV instead if Go's runtime itself faults meanwhile.
 func isCrash(err error) bool {
 	exit, ended := errors.AsType[*exec.ExitError](err)
 	if !ended {
@@ -125,7 +125,7 @@ func isCrash(err error) bool {
 	}
 
 	status, ok := exit.Sys().(syscall.WaitStatus)
-	return ok && status.Signal() == crash.Signal
+	return ok && (status.Signal() == crash.Signal || status.Signal() == syscall.SIGSEGV)
 }
 
 // exitStatus returns the exit status in err, the result of running a process. It returns -1 if err has none.

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,10 +14,21 @@ import (
 
 	"dems"
 	"dems/access"
+	"dems/internal/signin"
+	"dems/transport"
 )
 
 // defaultTokenKey is the file name, without .key or .pub, of the token-signing key that is created with the CA.
 const defaultTokenKey = "tokens"
+
+// ensureSigningKeys makes sure that s.dir has what servers need for tokens. Only front ends get accounts.key.
+func (s certificateStore) ensureSigningKeys(servers []identity) error {
+	hasFrontEnd := slices.ContainsFunc(servers, func(who identity) bool { return who.role == transport.RoleFrontEnd })
+	if err := s.ensureTokenKey(); err != nil || !hasFrontEnd {
+		return err
+	}
+	return signin.WriteKey(s.authorityDir, s.dir)
+}
 
 // ensureTokenKey makes sure that s.dir has a public key for verifying tokens. If it has none, ensureTokenKey writes the
 // public key of each token-signing key in s.authorityDir there, and creates a signing key first if necessary.
@@ -48,11 +60,17 @@ func newPKITokenKeyCommand(flags *certificateStore) *cobra.Command {
 the public key, NAME.pub, next to ca.crt. NAME must begin with "tokens".
 
 Servers trust every tokens*.pub file in their --pki-dir, and notice within a second when one is
-added or removed.`,
+added or removed.
+
+The command also updates accounts.key, next to ca.crt. If guests sign in by email, copy that file to
+every front end.`,
 		Example: "  demsd pki token-key --dir dems-pki tokens-2",
 		RunE: func(command *cobra.Command, args []string) error {
 			store := flags.withDefault()
 			if err := access.CreateKey(store.authorityDir, store.dir, args[0]); err != nil {
+				return err
+			}
+			if err := signin.WriteKey(store.authorityDir, store.dir); err != nil {
 				return err
 			}
 			_, err := fmt.Fprintf(command.OutOrStdout(), "%s signs tokens; copy %s to every server\n",

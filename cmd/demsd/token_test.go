@@ -51,7 +51,7 @@ func TestTokens(t *testing.T) {
 		{[]string{"--user", "TORM2345", "--operator", "alice"}, statusUsage, "use one of"},
 		{[]string{"--user", "alice"}, statusUsage, "A user ID starts with"},
 		{[]string{"--operator", "a b"}, statusUsage, "cannot issue a token to"},
-		{[]string{"--user", "TORM2345", "--for", "2161h"}, statusUsage, "cannot be valid for"},
+		{[]string{"--user", "TORM2345", "--for", "2161h"}, statusUsage, "90 days"},
 		{[]string{"--user", "TORM2345", "--authority-dir", dir}, statusFailed, "token-signing key"},
 	} {
 		if status, stdout, stderr := token(test.args...); status != test.status || stdout != "" || !strings.Contains(stderr, test.said) {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os/exec"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -86,6 +87,23 @@ func (c *Compose) Do(ctx context.Context, action Action, id cluster.NodeID) erro
 	}
 	_, err := docker(ctx, slices.Concat(commands[action], []string{node})...)
 	return err
+}
+
+// ActedAt returns when the engine first killed or paused the node id after since. Do cannot tell, because the command docker
+// takes about as long as an election, partly before the signal and partly after it.
+func (c *Compose) ActedAt(ctx context.Context, id cluster.NodeID, since time.Time) (time.Time, error) {
+	events, err := docker(ctx, "events", "--since", since.Format(time.RFC3339Nano), "--until", time.Now().Format(time.RFC3339Nano),
+		"--filter", "container="+c.nodes[id], "--filter", "event=kill", "--filter", "event=pause", "--format", "{{.TimeNano}}")
+	if err != nil {
+		return time.Time{}, err
+	}
+
+	first, _, _ := strings.Cut(events, "\n")
+	nanoseconds, err := strconv.ParseInt(first, 10, 64)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("docker events shows no time at which %s was killed or paused", id)
+	}
+	return time.Unix(0, nanoseconds), nil
 }
 
 // Heal implements Cluster.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/internal/wait"
 )
 
@@ -153,7 +153,7 @@ func (d *Dev) await(ctx context.Context, id cluster.NodeID, wanted func(pid int)
 // find returns the process that a pid file names, with its command line. A pid file may outlive its process, and
 // another process may have got the number. So find checks that the command line names the directory of the pid file.
 func (d *Dev) find(name string) (*os.Process, commandLine, error) {
-	start := "start demsd dev --data-dir " + quote.Shell(d.folder)
+	start := "start demsd dev --data-dir " + safetext.ShellWord(d.folder)
 	folder := filepath.Join(d.folder, name)
 	data, err := os.ReadFile(filepath.Join(folder, "pid"))
 	if err != nil {

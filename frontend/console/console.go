@@ -8,15 +8,16 @@
 //
 // console.js, who.js (signing in) and link.js (sign-in links) form the frame around the views. console.js creates a
 // Session and its views for each user. It loads staff.js, and with it the directories manager, door and operator, only
-// when they are needed. visitor.css, staff.css and element.css list the style sheets.
+// when they are needed. who.js does the same with account.js, the forms for guests who sign in by email.
+// visitor.css, staff.css and element.css list the style sheets.
 //
 // # Conventions
 //
 // These modules are in common:
 //
 //   - A view reads through Load (load.js), writes through Action (action.js), and shows their progress and errors with
-//     parts.js. Only the door's scans and lists, and the operator's stream of votes and sample bookings, use the Api
-//     class directly.
+//     parts.js. Only the door's scans and lists, the operator's stream of votes and sample bookings, and the forms of
+//     account.js use the Api class directly.
 //   - Only ids.js parses IDs. dates.js works out when an event takes place, and seats.js counts seats.
 //   - Only passes.js displays ticket codes. search.js keeps a code that is scanned into a search field out of URLs,
 //     which end up in logs.
@@ -41,7 +42,8 @@
 // In door, station.js assembles what a door needs apart from its view. scan.js, rules.js and list.js are the rules,
 // and do no I/O. scans.js handles the scans for which a guest is waiting, and uploads.js sends them. journal.js,
 // lists.js and profiles.js keep scans, door lists and the door's setup on the device. install.js and the service worker
-// worker.js make the page open without a network.
+// worker.js make the page open without a network. camera.js and keyboard.js take codes in, and answers.js and sounds.js
+// give the results.
 //
 // # Seat maps
 //

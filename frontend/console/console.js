@@ -1,10 +1,12 @@
 // The frame of the console: which view is shown, and to whom.
 
 import {Credentials, bearer, signOuts} from './common/credentials.js';
+import {linkedEvent} from './visitor/eventlink.js';
 import {EventsView} from './visitor/events.js';
 import {Failure, asFailure} from './common/failure.js';
 import {listen} from './common/input.js';
-import {LinkView, takeToken} from './link.js';
+import {wishKey} from './visitor/intent.js';
+import {LinkView, takeEmailLink, takeToken} from './link.js';
 import {mark} from './mark.js';
 import {changed, html, render} from './common/markup.js';
 import {Notices} from './notices.js';
@@ -18,9 +20,6 @@ import {WhoView} from './who.js';
 const header = /** @type {HTMLElement} */ (document.getElementById('top'));
 const notices = /** @type {HTMLElement} */ (document.getElementById('notices'));
 const main = /** @type {HTMLElement} */ (document.getElementById('main'));
-
-/** wishKey is the storage key for an event link that a visitor opened before signing in. */
-const wishKey = 'dems-wish';
 
 const expired = 'Your session has expired or been revoked. Please sign in again.';
 
@@ -99,7 +98,7 @@ class Frame {
       events: this.#events,
       door: placeholder(() => 'Door'),
       cluster: placeholder(() => 'Cluster'),
-      who: new WhoView(this.session, enter, problem),
+      who: new WhoView(this.session, enter, problem, () => this.#staffViews?.door.signOutRisks()),
     };
   }
 
@@ -113,6 +112,7 @@ class Frame {
   /** draw shows the view that the address names, if the user may see it. */
   draw() {
     this.#addStaffViews();
+    takeEmailLink();
     offered = takeToken() ?? offered;
     const name = offered ? 'who' : this.#route();
     if (name !== 'door' && this.session.api.ended.aborted) { // see #reject
@@ -134,7 +134,7 @@ class Frame {
     document.title = `${view.title} · ${this.session.siteName || 'DEMS'}`;
     render(header, this.#header());
     render(notices, this.notices.render());
-    render(main, view.render());
+    render(main, this.session.addressBook?.draw(view) ?? view.render());
   }
 
   #addStaffViews() {
@@ -146,7 +146,7 @@ class Frame {
     if (staff && !this.#staffViews) {
       this.#staffViews = staff.viewsFor(this.session);
       Object.assign(this.views, this.#staffViews);
-      this.#events.customerIn = staff.customerIn;
+      this.#events.customerField = staff.bookingForField;
     }
   }
 
@@ -191,6 +191,9 @@ class Frame {
       this.session.end(true); // the requests stop, but the door keeps admitting guests until its view is left
       changed();
     } else if (!credentials.areEmpty) {
+      if (linkedEvent()) { // a guest who comes back after a month continues there
+        tab.set(wishKey, location.hash);
+      }
       enter(new Credentials(), role || credentials.wereKept ? expired : failure.message);
     }
   }
@@ -221,9 +224,11 @@ class Frame {
   }
 
   #header() {
-    const {user, role, identity, isStranger, siteName} = this.session;
+    const {user, role, identity, siteName, isAccount, ownName} = this.session;
     const nodes = this.#staffViews?.cluster.columns() ?? [];
-    const nobody = html`<b>${isStranger ? 'Sign in' : 'Choose a role'}</b>`;
+    const nobody = html`<b>${this.views.who.title}</b>`;
+    const somebody = isAccount ? html`<b dir="auto">${ownName || 'Your account'}</b>` :
+      html`<b title="${user}">${user}</b> <span class="soft">${role}</span>`;
     const current = (/** @type {string} */ name) => this.views[name] === this.shown && html`aria-current="page"`;
     return html`
       ${siteName ? html`<a class="brand venue" href="#${this.#home()}"><bdi>${siteName}</bdi></a>` : html`
@@ -232,7 +237,7 @@ class Frame {
         <a data-key="${name}" href="#${name}" ${current(name)}>${this.views[name].title}</a>`)}</nav>
       ${identity.value && html`
         <a class="me" href="#who" ${current('who')}>
-          ${role ? html`<b title="${user}">${user}</b> <span class="soft">${role}</span>` : nobody}
+          ${role ? somebody : nobody}
         </a>`}`;
   }
 }

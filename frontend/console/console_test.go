@@ -35,12 +35,13 @@ func TestBundleIsFresh(t *testing.T) {
 	}
 }
 
-// TestImportsGoDown checks the imports of code and of types, which tsc follows wherever they lead.
+// TestImportsGoDown checks that a script in a subdirectory imports only from that directory and from common. That
+// includes imports of types, written as import('...'), which the type checker tsc would accept from anywhere.
 func TestImportsGoDown(t *testing.T) {
 	imported := regexp.MustCompile(`(?:from |import\()'(\.[^']+)'`)
 
 	imports := 0
-	names, _ := filepath.Glob("*/*.js") // the frame, in this folder, may import from any other
+	names, _ := filepath.Glob("*/*.js") // the scripts at the top level may import from any directory
 	for _, name := range names {
 		folder := filepath.Dir(name)
 		for _, match := range imported.FindAllStringSubmatch(readFile(t, name), -1) {
@@ -74,7 +75,7 @@ func TestStyleSheetsAreListed(t *testing.T) {
 	}
 }
 
-// TestElementIsSmall checks the one file that the page of a shop loads.
+// TestElementIsSmall checks the script of the seat map <dems-hall>, which online shops load into their own pages.
 func TestElementIsSmall(t *testing.T) {
 	element, found := assets.Find(assets.Element)
 	if !found {

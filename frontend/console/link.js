@@ -1,11 +1,14 @@
 // Links that sign in. They have a token in their fragment, which no browser sends to a server.
 
 import {Api} from './common/api.js';
+import {moment} from './common/captions.js';
 import {Credentials, bearer} from './common/credentials.js';
 import {Failure, asFailure} from './common/failure.js';
+import {emailLinkKey} from './visitor/intent.js';
 import {Load, always} from './common/load.js';
 import {html} from './common/markup.js';
 import {loaded, note} from './common/parts.js';
+import {tab} from './common/storage.js';
 import {stayField} from './who.js';
 
 const prefix = '#token=';
@@ -19,6 +22,15 @@ export function takeToken() {
   const token = location.hash.slice(prefix.length);
   history.replaceState(null, '', location.pathname);
   return token;
+}
+
+/** takeEmailLink moves the secret of a link from a sign-in message out of the address, and shows WhoView for it. */
+export function takeEmailLink() {
+  const [, secret] = /^#sign-in(?:=|%3D)([\w-]+)/i.exec(location.hash) ?? [];
+  if (secret) {
+    tab.set(emailLinkKey, secret);
+    history.replaceState(null, '', `${location.pathname}#who`);
+  }
 }
 
 /** LinkView says whom a link signs in, and asks first: anybody can send such a link. */
@@ -90,8 +102,7 @@ export class LinkView {
     return html`
       <form class="opts" data-submit="accept" data-key="offer" data-user="${name}">
         <h2>This link signs you in as ${name}, with the ${named.role} role.</h2>
-        ${named.expires && html`
-          <p class="soft">It is valid until ${new Date(named.expires).toLocaleString('en-GB')}.</p>`}
+        ${named.expires && html`<p class="soft">It is valid until ${moment(named.expires)}.</p>`}
         ${replaces && html`<p><b>This will sign you out as ${user}.</b></p>`}
         ${(replaces || !this.session.credentials.stays) && stayField}
         <p><button class="main" ${!replaces && html`autofocus`}>Sign in as ${name}</button></p>

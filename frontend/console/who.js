@@ -1,12 +1,16 @@
 // The view in which people say who they are.
 
 import {howToBuy} from './common/buying.js';
+import {moment} from './common/captions.js';
 import {Credentials, bearer, signOuts} from './common/credentials.js';
 import {asFailure} from './common/failure.js';
 import {completeUserID, patterns} from './common/ids.js';
-import {html} from './common/markup.js';
-import {choices, loaded, note} from './common/parts.js';
+import {focusOn} from './common/input.js';
+import {emailLinkKey} from './visitor/intent.js';
+import {changed, html} from './common/markup.js';
+import {choices, loaded, note, signOutQuestion} from './common/parts.js';
 import {beginSignIn} from './common/provider.js';
+import {tab} from './common/storage.js';
 
 /** @type {Record<string, string>} default names for doors and shops, which have no short IDs */
 const sampleNames = {D: 'gate-1', S: 'webshop'};
@@ -16,9 +20,15 @@ export const stayField = html`
   <label class="row tick"><input type="checkbox" name="stay">Stay signed in on this device</label>`;
 
 export class WhoView {
-  title = 'Choose a role';
   /** @type {Record<string, string>} */
   chosen = {role: 'C', city: ''};
+  /** #risks says what signing out would cost, while the user is asked to confirm it. */
+  #risks = '';
+  /** @type {{signIn: import('./account.js').SignIn, profile: import('./account.js').Profile} | undefined} */
+  #guestForms = undefined;
+  #isLoadingGuestForms = false;
+  /** @type {string | undefined} */
+  #emailLink = undefined;
 
   /** @type {import('./common/types.js').Handlers} */
   handlers = {
@@ -34,40 +44,109 @@ export class WhoView {
     signIn: (button) => beginSignIn(this.#signIns()[button.value]).catch((error) => {
       this.problem = asFailure(error).message;
     }),
-    leave: () => {
-      dispatchEvent(new Event('signout')); // a door deletes its lists
-      if (this.session.user) {
-        signOuts.postMessage(this.session.user);
+    leave: async () => {
+      this.#risks = await this.signOutRisks() ?? '';
+      if (!this.#risks && !this.session.api.ended.aborted) { // another session may have begun meanwhile
+        this.#signOut();
       }
-      this.enter(new Credentials());
+    },
+    confirm: () => this.#signOut(),
+    keep: () => {
+      this.#risks = '';
+      focusOn('[data-do=leave]');
     },
   };
 
   /**
    * @param {import('./common/session.js').Session} session
-   * @param {(credentials: Credentials, problem?: string) => void} enter begins the next session
+   * @param {(credentials: Credentials, problem?: string, user?: string) => void} enter begins the next session
    * @param {string} problem why nobody is signed in
+   * @param {() => Promise<string> | undefined} signOutRisks says what signing out would cost a door, if anything
    */
-  constructor(session, enter, problem) {
+  constructor(session, enter, problem, signOutRisks) {
     this.session = session;
     this.enter = enter;
     this.problem = problem;
+    this.signOutRisks = signOutRisks;
+  }
+
+  /** title offers a choice of roles only where authentication is off. */
+  get title() {
+    if (this.session.isBelieved) {
+      return 'Choose a role';
+    }
+    if (this.session.isAccount) {
+      return 'Your account';
+    }
+    return this.session.role ? 'Your sign-in' : 'Sign in';
+  }
+
+  start() {
+    this.#risks = '';
+  }
+
+  #signOut(reason = '') {
+    dispatchEvent(new Event('signout')); // a door deletes its lists
+    if (this.session.user) {
+      signOuts.postMessage(this.session.user);
+    }
+    this.enter(new Credentials(), reason);
+  }
+
+  /** @param {'signIn' | 'profile'} name */
+  #guestForm(name) {
+    if (!this.#guestForms) {
+      this.#loadGuestForms();
+      return html`<div data-key="loading">${loaded({}, 'the form', () => '')}</div>`;
+    }
+
+    const link = tab.get(emailLinkKey);
+    if (link && link !== this.#emailLink) {
+      this.#guestForms.signIn.openLink(link);
+    }
+    this.#emailLink = link;
+    return this.#guestForms[name].render();
+  }
+
+  async #loadGuestForms() {
+    if (this.#isLoadingGuestForms) {
+      return;
+    }
+
+    this.#isLoadingGuestForms = true;
+    const forms = await import('./account.js').catch(() => undefined);
+    if (!forms) {
+      dispatchEvent(new Event('filemissing')); // see recovery.js
+      return;
+    }
+
+    const signIn = new forms.SignIn(this.session, this.enter);
+    const profile = new forms.Profile(this.session, (reason) => this.#signOut(reason));
+    this.#guestForms = {signIn, profile};
+    Object.assign(this.handlers, signIn.handlers, profile.handlers);
+    changed();
+  }
+
+  #signOutButton() {
+    return html`<p><button data-do="leave">Sign out</button></p>${this.#risks && signOutQuestion(this.#risks)}`;
   }
 
   render() {
-    const {identity, credentials, isBelieved, role} = this.session;
+    const {identity, credentials, isBelieved, role, isAccount, isStranger, hasEmailSignIn} = this.session;
+    const signsInByEmail = Boolean(tab.get(emailLinkKey)) || (hasEmailSignIn && !role);
     const refusal = {key: 'problem', title: 'You are not signed in.', text: this.problem, refused: true};
     return html`
       <h1>${identity.value ? this.title : 'DEMS'}</h1>
       ${loaded(identity, 'the console', () => html`
         ${this.problem && !role && note(refusal)}
-        ${this.session.isStranger && html`<p class="back"><a href="#events">Back to the events</a></p>`}
+        ${(isStranger || isAccount) && html`<p class="back"><a href="#events">Back to the events</a></p>`}
         <div class="ways">
           ${isBelieved && [this.#pick(), runCluster()]}
+          ${signsInByEmail ? this.#guestForm('signIn') : isAccount && this.#guestForm('profile')}
           ${role && this.#known()}
           ${!isBelieved && this.#waysWithToken()}
         </div>`)}
-      ${identity.failure && !credentials.areEmpty && html`<p><button data-do="leave">Sign out</button></p>`}`;
+      ${identity.failure && !credentials.areEmpty && this.#signOutButton()}`;
   }
 
   /**
@@ -123,16 +202,17 @@ export class WhoView {
    * waysWithToken renders the ways to sign in. It collapses the token field for customers, who have no token to paste.
    */
   #waysWithToken() {
-    const {isStranger, siteName, role, identity} = this.session;
-    const isGuest = role ? role === 'customer' : isStranger || siteName !== '';
+    const {isStranger, siteName, role, identity, hasEmailSignIn} = this.session;
+    const isGuest = role ? role === 'customer' : isStranger || hasEmailSignIn || siteName !== '';
     if (!isGuest) {
       return [pasteToken(), this.#providers('Or sign in')];
     }
 
-    const byLink = !role && html`
+    const byLink = !role && !hasEmailSignIn && html`
       <section>
         <h2>Sign in with your link</h2>
         <p>Open the sign-in link, or scan the QR code, that you got from <bdi>${siteName || 'the box office'}</bdi>.</p>
+        <p>You can’t create an account here. If you have no link, ask the box office to book for you.</p>
         ${identity.value?.howToBuy && html`<p>${howToBuy(this.session)}</p>`}
       </section>`;
     return [this.#providers('Sign in') || byLink, html`<details><summary>For staff</summary>${pasteToken()}</details>`];
@@ -146,17 +226,17 @@ export class WhoView {
   }
 
   #known() {
-    const {user, identity, credentials} = this.session;
+    const {user, identity, credentials, isAccount, ownName} = this.session;
     const expires = identity.value?.expires;
-    const until = expires && `Your sign-in is valid until ${new Date(expires).toLocaleString('en-GB')}.`;
+    const until = expires && `Your sign-in is valid until ${moment(expires)}.`;
     return html`
       <section>
-        <h2>You are signed in as ${user}</h2>
+        <h2>You are signed in as <bdi>${isAccount ? ownName || 'a guest' : user}</bdi></h2>
         <p class="soft">
           ${credentials.areRenewable ? 'Your sign-in is renewed automatically while this page is open.' : until}
         </p>
         <p class="soft">${credentials.whereKept}</p>
-        <p><button data-do="leave">Sign out</button></p>
+        ${this.#signOutButton()}
       </section>`;
   }
 }

@@ -28,6 +28,8 @@ type fullCluster struct {
 	peeker
 	ticketSearcher
 	doorListSource
+	contactReader
+	outboxReader
 	logSource
 	observable
 }
@@ -63,6 +65,8 @@ func complete(c frontend.Cluster) *fullCluster {
 		peeker:         ability[peeker](c),
 		ticketSearcher: ability[ticketSearcher](c),
 		doorListSource: ability[doorListSource](c),
+		contactReader:  ability[contactReader](c),
+		outboxReader:   ability[outboxReader](c),
 		logSource:      ability[logSource](c),
 	}
 
@@ -151,6 +155,18 @@ func (standIn) SearchTickets(context.Context, cluster.TicketSearch) (frontend.Re
 
 func (standIn) DoorList(context.Context, dems.EventKey) (cluster.DoorList, frontend.Reply, error) {
 	return cluster.DoorList{}, frontend.Reply{}, &dems.Error{Code: dems.UpgradeRequired}
+}
+
+func (standIn) Contacts(context.Context, cluster.ContactSearch) (cluster.FoundContacts, frontend.Reply, error) {
+	return cluster.FoundContacts{}, frontend.Reply{}, &dems.Error{Code: dems.UpgradeRequired}
+}
+
+func (standIn) Outbox(context.Context, cluster.OutboxSearch) (cluster.OutboxView, error) {
+	return cluster.OutboxView{}, &dems.Error{Code: dems.UpgradeRequired}
+}
+
+func (standIn) ReadUnlogged(context.Context, dems.Command) (dems.Result, error) {
+	return dems.Result{}, &dems.Error{Code: dems.UpgradeRequired}
 }
 
 func (standIn) ReadLog(context.Context, uint64) (*logfile.Confirmed, error) {

@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"dems"
+	"dems/internal/signin"
 )
 
 const (
@@ -47,12 +48,17 @@ func requestID(header http.Header) string {
 }
 
 // loggedPath returns the request's path for logging, truncated and without the query. It hides segments that look like
-// a token or a ticket code. No route takes those in its path, but clients sometimes send them there by mistake.
+// a token, a ticket code, an email address or a name. No route takes those in its path, but clients sometimes send them
+// there by mistake.
 func (x *exchange) loggedPath() string {
+	if x.route != nil && x.route.path == contactPath && !isID(x.variables["customerID"]) {
+		return strings.Replace(contactPath, "{customerID}", hidden, 1)
+	}
+
 	path := x.request.URL.Path
 	path = path[:min(len(path), 2*maxLoggedBytes)]
 	for part := range strings.SplitSeq(path, "/") {
-		if isSecret(part) {
+		if isSecret(part) || strings.Contains(part, "@") {
 			path = strings.Replace(path, part, hidden, 1)
 		}
 	}
@@ -69,10 +75,13 @@ func forLog(text string) string {
 	return text
 }
 
-// isSecret reports whether text holds a token, or something in the form of a ticket's code.
+// isSecret reports whether text holds a token, the secret of a sign-in link, or something in the form of a ticket's code.
 func isSecret(text string) bool {
 	if len(text) < codeBytes {
 		return false
+	}
+	if strings.Contains(text, signin.LinkPrefix) || strings.Contains(text, "sign-in%") { // the = may be escaped twice
+		return true
 	}
 	const jsonObject = "eyJ" // the base64 encoding of `{"`, with which every JWT begins
 	if _, token, found := strings.Cut(text, jsonObject); found && len(token) >= codeBytes {

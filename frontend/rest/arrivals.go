@@ -92,7 +92,7 @@ type staffKey struct{}
 func (a *arrivals) limit(server *http.Server, limits connlimit.Limits, logger *slog.Logger) {
 	limiter := connlimit.New(limits, logger, connlimit.Hooks{
 		IsCrowded: a.isCrowded, TurnedAway: a.beyondLimit,
-		Capacity: a.capacity.visitors, OverCapacity: a.capacity.noteExceeded,
+		Capacity: a.capacity.visitors, OverCapacity: a.capacity.noteExceeded, AllBusy: a.capacity.noteAllBusy,
 	})
 	a.limiters.Store(server, limiter)
 	server.ConnState = limiter.Note

@@ -14,12 +14,14 @@ import (
 // TestAuditTrail shows that refused credentials, changes of the cluster and exports are logged, and
 // nothing else.
 func TestAuditTrail(t *testing.T) {
+	// The identities come from the table tokens, the address from httptest, and the sequence 812 from restFake. An
+	// upgrade goes to cluster.MaxLevel.
 	for _, test := range []struct {
 		call, token string
 		want        string // "": no line
 	}{
 		{"replaceNode", "operator-token", `who=operator/alice role=operator token=t1 address=192.0.2.1:1234 method=POST path=/v1/cluster/nodes/n2/replace status=202 code=ok`},
-		{"upgradeCluster", "operator-token", `path=/v1/cluster/upgrade status=200 code=ok sequence=812 clusterLevel=9`},
+		{"upgradeCluster", "operator-token", `path=/v1/cluster/upgrade status=200 code=ok sequence=812 clusterLevel=10`},
 		{"putNode", "operator-token", `nodes/n2 status=202 code=ok sequence=812 nodeAddress=n2.example:7000`},
 		{"removeNode", "operator-token", `method=DELETE path=/v1/cluster/nodes/n2 status=202 code=ok sequence=812`},
 		{"injectFault", "operator-token", ` node=n2 fault=slow `},
@@ -36,7 +38,7 @@ func TestAuditTrail(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
 			check := func(token string) (access.Identity, error) {
-				if token == "old-token" {
+				if token == "old-token" { // expired, so its owner is known although it is rejected
 					return tokens["customer-token"], &dems.Error{Code: dems.Unauthenticated}
 				}
 				identity, err := verify(token)
@@ -48,10 +50,14 @@ func TestAuditTrail(t *testing.T) {
 			h := newRESTTest(new(restFake), withTokens, func(c *Config) {
 				c.Logger, c.Verify = slog.New(slog.NewTextHandler(&log, nil)), check
 			})
-			send(t, h, validCalls[test.call].bearing(test.token))
+			send(t, h, validCalls[test.call].withBearer(test.token))
 			h.Flush()
-			if text := log.String(); !strings.Contains(text, test.want) || strings.Count(text, "msg=audit") != min(1, len(test.want)) ||
-				strings.Contains(text, "-token") {
+			wantLines := 1
+			if test.want == "" {
+				wantLines = 0
+			}
+			if text := log.String(); !strings.Contains(text, test.want) || strings.Count(text, "msg=audit") != wantLines ||
+				strings.Contains(text, "-token") { // no token may be logged
 				t.Errorf("%s with %s is logged as %q, want %q", test.call, test.token, text, test.want)
 			}
 		})
@@ -79,6 +85,7 @@ func TestSlowLog(t *testing.T) {
 				synctest.Wait() // the first line is being written
 			}
 		}
+		// One line is being written, maxAuditLines are queued, and the other 7 are lost.
 		if _, body := send(t, h, validCalls["metrics"]); !strings.Contains(body, "dems_frontend_audit_lost_total 7\n") {
 			t.Error("lost lines are not counted")
 		}

@@ -13,6 +13,7 @@ import (
 	"dems/internal/stored/logfile"
 )
 
+// ReadLog returns the one entry that follows after.
 func (*restFake) ReadLog(_ context.Context, after uint64) (*logfile.Confirmed, error) {
 	confirmed := &logfile.Confirmed{Newest: 812, Agreeing: 2, Asked: 3}
 	confirmed.After = after
@@ -22,7 +23,7 @@ func (*restFake) ReadLog(_ context.Context, after uint64) (*logfile.Confirmed, e
 
 func TestBackupLog(t *testing.T) {
 	h := newRESTTest(new(restFake))
-	response, body := send(t, h, validCalls["getBackupLog"])
+	response, body := send(t, h, validCalls["getBackupLog"]) // with after=7
 	got, err := logfile.Decode([]byte(body))
 	if err != nil || got.After != 7 || got.Last != 8 {
 		t.Fatalf("%+v, %v, want entry 8", got, err)
@@ -33,7 +34,7 @@ func TestBackupLog(t *testing.T) {
 		}
 	}
 
-	for _, after := range []string{"-1", "x", "18446744073709551615"} {
+	for _, after := range []string{"-1", "x", "18446744073709551615"} { // an index must fit into 63 bits
 		response, body := send(t, h, call{method: "GET", target: "/v1/snapshot/log?after=" + after})
 		if response.StatusCode != http.StatusBadRequest {
 			t.Errorf("after=%s: %d %s, want 400", after, response.StatusCode, body)
@@ -53,6 +54,8 @@ func TestBackupLogIsAuditedOnceAnHour(t *testing.T) {
 		}
 		synctest.Wait()
 
+		// The requests span 80 minutes, so permitted callers are logged at minutes 0 and 60. The manager is rejected,
+		// and every rejection is logged.
 		for role, want := range map[string]int{"auditor": 2, "operator": 2, "manager": 9} {
 			if got := strings.Count(log.String(), " role="+role); got != want {
 				t.Errorf("%d lines for the %s, want %d", got, role, want)

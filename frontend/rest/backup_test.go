@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -41,6 +42,7 @@ func fakeBackup(between func(ctx context.Context, number int) error, pieces ...s
 func TestSnapshot(t *testing.T) {
 	h := newRESTTest(fakeBackup(nil, "DEMSBACK", " and so on"))
 	response, body := send(t, h, validCalls["saveSnapshot"])
+	// The index, the digest and the votes are those in fakeBackup.
 	want := "200\nCache-Control: no-store\nContent-Disposition: attachment; filename=\"dems-812.backup\"\nContent-Type: application/octet-stream\n" +
 		"Dems-Digest: ab0000000000000000000000000000cd\nDems-Sequence: 812\nDems-Votes: 2/3\nDEMSBACK and so on"
 	if got := transcript(response, body); got != want || response.Header.Get("Content-Length") != "" {
@@ -84,7 +86,7 @@ func TestSnapshotMayTakeLong(t *testing.T) {
 		connect := serve(t, fakeBackup(func(ctx context.Context, _ int) error {
 			time.Sleep(time.Minute)
 			return ctx.Err()
-		}, strings.Split(strings.Repeat("0123456789,", pieces), ",")[:pieces]...), config)
+		}, slices.Repeat([]string{"0123456789"}, pieces)...), config)
 		w := connect()
 		w.write(snapshotHead)
 		started := time.Now()
@@ -123,10 +125,10 @@ func TestSnapshotBreaksOff(t *testing.T) {
 		if body, err := io.ReadAll(response.Body); !errors.Is(err, io.ErrUnexpectedEOF) {
 			t.Errorf("%d bytes, %v", len(body), err)
 		}
-		w.expectEnd()
+		w.expectClosed()
 		synctest.Wait()
 		if text := log.String(); !strings.Contains(text, "cut off") ||
-			!strings.Contains(text, "the node is gone") || !strings.Contains(text, "bytes=200000") {
+			!strings.Contains(text, "the node is gone") || !strings.Contains(text, "bytes=200000") { // the first two pieces
 			t.Errorf("the log says %s", text)
 		}
 	})
@@ -137,9 +139,9 @@ func TestUnreadSnapshotEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ended := make(chan error, 1)
 		fake := fakeBackup(nil, strings.Repeat("x", 1<<20), strings.Repeat("y", 1<<20))
-		give := fake.backup
+		sendBackup := fake.backup
 		fake.backup = func(ctx context.Context, begin func(frontend.Backup) (io.Writer, error)) error {
-			err := give(ctx, begin)
+			err := sendBackup(ctx, begin)
 			ended <- err
 			return err
 		}
@@ -148,6 +150,7 @@ func TestUnreadSnapshotEnds(t *testing.T) {
 		started := time.Now()
 		w.write(snapshotHead)
 		err := <-ended
+		// The client is at fault, so the error must be marked as harmless, which keeps it from raising the alarm.
 		if took := time.Since(started); err == nil || !harmless.Is(err) || took != writeTimeout {
 			t.Errorf("%v after %v", err, took)
 		}

@@ -41,7 +41,7 @@ func overBothProtocols(t *testing.T, cluster func() frontend.Cluster, config Con
 				transport := &http.Transport{
 					Protocols:   new(http.Protocols),
 					DialContext: func(context.Context, string, string) (net.Conn, error) { return connect().Conn, nil },
-					HTTP2:       &http.HTTP2Config{MaxReceiveBufferPerStream: 64 << 10},
+					HTTP2:       &http.HTTP2Config{MaxReceiveBufferPerStream: 64 << 10}, // small, so unread answers stay in the server
 				}
 				transport.Protocols.SetHTTP1(name == "HTTP1")
 				transport.Protocols.SetUnencryptedHTTP2(name == "HTTP2")
@@ -80,7 +80,7 @@ func (s *batchServer) open(user string) *dialogue {
 	return &dialogue{s.t, response, lines, bufio.NewReader(response.Body)}
 }
 
-// ask sends a line, and checks that its answer arrives immediately.
+// ask sends a booking, and checks that its answer arrives immediately. want is "line number:status", such as "1:201".
 func (d *dialogue) ask(want string) {
 	d.t.Helper()
 	started := time.Now()
@@ -93,7 +93,8 @@ func (d *dialogue) ask(want string) {
 	wantAnswers(d.t, decodeAnswers(d.t, text), want)
 }
 
-// wantEnd reads the rest of the response, which has to be complete.
+// wantEnd reads the rest of the response, which must be complete and have the answers in want. If the server ends a
+// stream, it sends the reason as an answer with the next line number.
 func (d *dialogue) wantEnd(want string) {
 	d.t.Helper()
 	text, err := io.ReadAll(d.answers)
@@ -113,7 +114,7 @@ func TestStreamOutlivesTimeoutsUntilItIsIdle(t *testing.T) {
 
 		started := time.Now()
 		d.wantEnd("4:503")
-		if waited := time.Since(started); waited > 10*time.Second {
+		if waited := time.Since(started); waited > 10*time.Second { // 5 s of the idle timeout were left
 			s.t.Errorf("the end took %v", waited)
 		}
 	})
@@ -129,20 +130,20 @@ func TestStreamEndsAtShutdown(t *testing.T) {
 }
 
 func TestStreamEndsWithItsToken(t *testing.T) {
-	var isVoid atomic.Bool
+	var isRevoked atomic.Bool
 	config := Config{Verify: func(string) (access.Identity, error) {
-		if isVoid.Load() {
+		if isRevoked.Load() {
 			return access.Identity{}, &dems.Error{Code: dems.Unauthenticated}
 		}
 		return userIdentity("TORM0001"), nil
 	}}
 
 	overBothProtocols(t, plainFake, config, func(s *batchServer) {
-		isVoid.Store(false)
+		isRevoked.Store(false)
 		busy, idle := s.open("TORM0001"), s.open("TORM0001")
 		busy.ask("1:201")
 
-		isVoid.Store(true)
+		isRevoked.Store(true)
 		busy.ask("2:401")
 		busy.wantEnd("")
 		idle.wantEnd("1:401")
@@ -153,25 +154,27 @@ func TestStreamsAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newRESTTest(&restFake{})
 		connect := serveHandler(t, h, Config{})
-		t.Cleanup(func() { time.Sleep(time.Second) })
-		open := func(user, want int) *wire {
+		t.Cleanup(func() { time.Sleep(time.Second) }) // net/http pauses before it closes a connection
+		open := func(user, want int) *rawClient {
 			w := connect()
 			head := batchHead("1.1", "Transfer-Encoding: chunked")
-			w.write(strings.Replace(head, "0001", fmt.Sprintf("%04d", user), 1))
+			w.write(strings.Replace(head, "0001", fmt.Sprintf("%04d", user), 1)) // the number in the user ID TORM0001
 			if response, err := http.ReadResponse(w.reader, nil); err != nil || response.StatusCode != want {
 				t.Fatalf("user %d: got %+v and %v, want %d", user, response, err, want)
 			}
 			return w
 		}
 
-		var last *wire
+		// Each user opens as many streams as one caller may have, until the front end's total is reached.
+		var last *rawClient
 		for user := range admission.Limits[admission.Streams].All / admission.Limits[admission.Streams].One {
 			for range admission.Limits[admission.Streams].One {
 				last = open(user, http.StatusOK)
 			}
 			open(user, http.StatusTooManyRequests)
 		}
-		open(99, http.StatusTooManyRequests)
+		const newUser = 99
+		open(newUser, http.StatusTooManyRequests)
 
 		single := validCalls["bookEvent"]
 		single.user = "TORM0001"
@@ -180,13 +183,13 @@ func TestStreamsAreLimited(t *testing.T) {
 		}
 
 		last.Close()
-		time.Sleep(time.Second)
-		open(99, http.StatusOK)
+		time.Sleep(time.Second) // for the server to notice
+		open(newUser, http.StatusOK)
 	})
 }
 
-// pagesFake answers with pages of about 30 KB, so that few lines fill the buffer.
-func pagesFake() frontend.Cluster {
+// largeEventsFake returns events of about 32 KiB, so that few lines fill the server's buffer for answers.
+func largeEventsFake() frontend.Cluster {
 	return &restFake{answer: func(_ context.Context, command dems.Command) (frontend.Reply, error) {
 		reply := agreed(command)
 		reply.Result.Event.Details = &dems.Details{Description: strings.Repeat("x", 32<<10)}
@@ -194,15 +197,18 @@ func pagesFake() frontend.Cluster {
 	}}
 }
 
+// The stream pauses when batch.MaxAnswerBytes of answers are waiting, and is cut off after batch.IdleTimeout.
 func TestStreamOfAClientThatDoesNotRead(t *testing.T) {
 	const line = `{"op":"getEvent","eventID":"TORM100519","eventType":"seminar"}` + "\n"
 
-	overBothProtocols(t, pagesFake, Config{}, func(s *batchServer) {
+	overBothProtocols(t, largeEventsFake, Config{}, func(s *batchServer) {
 		d := s.open("TORM0001")
 		go io.WriteString(d.lines, strings.Repeat(line, 20_000))
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // less than batch.IdleTimeout
 
-		answered := len(s.cluster.(*restFake).seen()) * (32 << 10)
+		// This is an estimate: it counts only the descriptions, and includes answers that are in the connection's
+		// buffers.
+		answered := len(s.cluster.(*restFake).calledMethods()) * (32 << 10)
 		if answered < batch.MaxAnswerBytes*9/10 || answered > batch.MaxAnswerBytes+256<<10 {
 			s.t.Errorf("%d bytes of answers wait", answered)
 		}
@@ -219,20 +225,22 @@ func TestStreamOfAClientThatDoesNotRead(t *testing.T) {
 
 func TestStalledStreamsLetOtherRequestsPass(t *testing.T) {
 	const line = `{"op":"getEvent","eventID":"TORM100519","eventType":"seminar"}` + "\n"
+	// The answers to the first 600 lines exceed batch.MaxAnswerBytes (16 MiB), so the stream stalls. The remaining 6 MB
+	// then fill its HTTP/2 flow-control window.
 	lines := strings.Repeat(line, 600) + strings.Repeat(bookLine+strings.Repeat(" ", 60_000)+"\n", 100)
 
-	overBothProtocols(t, pagesFake, Config{}, func(s *batchServer) {
+	overBothProtocols(t, largeEventsFake, Config{}, func(s *batchServer) {
 		for range 2 { // more than net/http's default flow-control window for a connection
 			go io.WriteString(s.open("TORM0001").lines, lines)
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // until both have stalled
 		s.open("TORM0001").ask("1:201")
 	})
 }
 
 func TestClientSendsAllBeforeItReads(t *testing.T) {
 	overBothProtocols(t, func() frontend.Cluster { return &streamFake{} }, Config{}, func(s *batchServer) {
-		const lines = 10_000
+		const lines = 10_000 // what streamWindowBytes is sized for
 		d := s.open("TORM0001")
 		if _, err := io.Copy(d.lines, bookLines(lines)); err != nil {
 			s.t.Fatal(err)
@@ -271,29 +279,30 @@ func batchHead(version, header string) string {
 // The response is delayed until a possible proxy has sent its whole request. But a client that waits for answers before
 // it sends more must still get them.
 func TestResponseWaitsForARequestOfKnownLength(t *testing.T) {
-	length := fmt.Sprint("Content-Length: ", 2*len(bookLine)+1)
+	const secondLineAfter = 300 * time.Millisecond
+	length := fmt.Sprint("Content-Length: ", 2*len(bookLine)+1) // two lines, and the break between them
 	for _, test := range []struct {
-		version, rest, want string
-		held                time.Duration
+		version, secondLine, want string
+		held                      time.Duration // how long the server waits for a second line that never comes
 	}{
-		{"1.0", bookLine, "1:201 2:201", 0},
-		{"1.1", bookLine, "1:201 2:201", 0},
-		{"1.0", "", "1:201 2:503", batch.ProxyTimeout},
-		{"1.1", "", "1:201 2:503", 500 * time.Millisecond},
+		{version: "1.0", secondLine: bookLine, want: "1:201 2:201"},
+		{version: "1.1", secondLine: bookLine, want: "1:201 2:201"},
+		{version: "1.0", want: "1:201 2:503", held: batch.ProxyTimeout},
+		{version: "1.1", want: "1:201 2:503", held: 500 * time.Millisecond}, // see holdTimeout in package batch
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w, started := serve(t, &restFake{}, Config{})(), time.Now()
-			t.Cleanup(func() { time.Sleep(time.Second) })
+			t.Cleanup(func() { time.Sleep(time.Second) }) // net/http pauses before it closes a connection
 			w.write(batchHead(test.version, length) + bookLine + "\n")
-			time.AfterFunc(300*time.Millisecond, func() { w.write(test.rest) })
+			time.AfterFunc(secondLineAfter, func() { w.write(test.secondLine) })
 
-			_, _ = w.reader.Peek(1)
-			if held := time.Since(started); held != max(test.held, 300*time.Millisecond) {
+			_, _ = w.reader.Peek(1) // waits for the response to begin
+			if held := time.Since(started); held != max(test.held, secondLineAfter) {
 				t.Errorf("%+v: the response began after %v", test, held)
 			}
 			_, _, body := w.read(http.MethodPost)
 			wantAnswers(t, decodeAnswers(t, body), test.want)
-			w.expectEnd()
+			w.expectClosed()
 		})
 	}
 }

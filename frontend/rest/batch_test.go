@@ -59,6 +59,7 @@ func sendBatch(t *testing.T, fake *restFake, body string) []lineAnswer {
 	return decodeAnswers(t, text)
 }
 
+// wantAnswers compares got with a list of "line number:status", such as "1:201 2:400".
 func wantAnswers(t *testing.T, got []lineAnswer, want string) {
 	t.Helper()
 	if fmt.Sprint(got) != "["+want+"]" {
@@ -80,7 +81,7 @@ func TestLinesAreSingleRequests(t *testing.T) {
 				t.Fatal(err)
 			}
 			reply := agreed(command)
-			reply.Result.Code, reply.Result.Replayed = code, code == dems.EventFull
+			reply.Result.Code, reply.Result.Replayed = code, code == dems.EventFull // one of the cases is also a replay
 			fake := &restFake{answer: func(context.Context, dems.Command) (frontend.Reply, error) { return reply, nil }}
 
 			single := &exchange{request: new(http.Request), response: response{header: http.Header{}, status: http.StatusOK}}
@@ -88,6 +89,7 @@ func TestLinesAreSingleRequests(t *testing.T) {
 				t.Fatal(err)
 			}
 
+			// The sequence 812 and the votes 2/3 come from agreed.
 			for _, got := range sendBatch(t, fake, strings.Repeat(lineOf(&command)+"\n", 2)) {
 				if got.Status != single.status || string(got.Body) != string(single.output) || got.Sequence != 812 ||
 					got.Votes != "2/3" || got.Replayed != reply.Result.Replayed {
@@ -108,13 +110,15 @@ func TestLineClearsDetailsAndHasAKey(t *testing.T) {
 		`{"key":"k\u0031","title":null,"ifMatch":7,"eventID":"torm100519","eventType":"seminar","op":"addEvent"}`)
 
 	got := fake.command(t)
-	if got.Key != "k1" || got.If.Revision != 7 || *got.Patch != *dems.NewPatch(dems.Details{}, dems.ParamTitle) {
+	if got.Key != "k1" || got.If.Revision != 7 || *got.Patch != *dems.NewPatch(dems.Details{}, dems.ParamTitle) { // \u0031 is an escaped 1
 		t.Errorf("got %+v", got)
 	}
 }
 
 func TestBatchAsPeopleSaveIt(t *testing.T) {
 	longest := bookLine + strings.Repeat(" ", batch.MaxLineBytes-len(bookLine))
+	// Line 1 has a byte order mark and CRLF. Lines 2 and 3 are blank, and get no answer. Line 4 has the maximum length,
+	// lines 5 and 6 exceed it, and line 7 has no line break.
 	text := "\ufeff" + bookLine + "\r\n\r\n  \n" + longest + "\r\n" +
 		longest + " \n" + longest + longest + "\n" + bookLine
 
@@ -133,7 +137,7 @@ var badLines = map[string]string{
 	`{}`:                                    "field with the name of an operation",
 	`{"op":"BookEvent"}`:                    "no operation",
 	`{"op":"bookEvent"}`:                    "customerID is missing",
-	`{"op":"bookEvent","\u006fp":"x"}`:      "twice",
+	`{"op":"bookEvent","\u006fp":"x"}`:      "twice", // \u006f is an escaped o
 	`{"op":"bookEvent","capacity":1}`:       "does not accept",
 	`{"op":"bookEvent","by":"TORM0002"}`:    "does not accept",
 	`{"op":"bookEvent","eventID":null}`:     "is null",
@@ -158,6 +162,8 @@ func TestBadLineGetsItsOwnError(t *testing.T) {
 	}
 }
 
+// The cluster fails line 2 with each code. Only UpgradeRequired is an ordinary rejection, after which the stream
+// continues with the malformed line 3 and the valid line 4.
 func TestStreamEndsAtItsFirstFailure(t *testing.T) {
 	for code, want := range map[dems.Code]string{
 		dems.RateLimited: "1:201 2:429", dems.Unavailable: "1:201 2:503", dems.NoMajority: "1:201 2:503",
@@ -166,7 +172,7 @@ func TestStreamEndsAtItsFirstFailure(t *testing.T) {
 	} {
 		fake := &restFake{}
 		fake.answer = func(_ context.Context, command dems.Command) (frontend.Reply, error) {
-			if len(fake.seen()) == 2 {
+			if len(fake.calledMethods()) == 2 {
 				return frontend.Reply{}, &dems.Error{Code: code}
 			}
 			return agreed(command), nil
@@ -174,7 +180,7 @@ func TestStreamEndsAtItsFirstFailure(t *testing.T) {
 
 		answers := sendBatch(t, fake, bookLine+"\n"+bookLine+"\n?\n"+bookLine)
 		wantAnswers(t, answers, want)
-		if len(answers) == 2 && len(fake.seen()) != 2 {
+		if len(answers) == 2 && len(fake.calledMethods()) != 2 {
 			t.Errorf("%s: a later line reached the cluster", code)
 		}
 	}
@@ -183,7 +189,6 @@ func TestStreamEndsAtItsFirstFailure(t *testing.T) {
 // streamFake is a cluster that executes streams.
 type streamFake struct {
 	restFake
-	sizes []int
 }
 
 func (f *streamFake) DoSome(_ context.Context, commands []dems.Command) (frontend.Replies, error) {
@@ -191,7 +196,6 @@ func (f *streamFake) DoSome(_ context.Context, commands []dems.Command) (fronten
 	for i := range commands {
 		replies.Results[i] = agreed(commands[i]).Result
 	}
-	f.sizes = append(f.sizes, len(commands))
 	return replies, nil
 }
 
@@ -222,7 +226,7 @@ func (r *repeated) Read(buffer []byte) (int, error) {
 	return count, nil
 }
 
-// bookLines returns a batch of bookings.
+// bookLines returns a batch of count bookings. The repeated text has many lines, so that each Read returns many.
 func bookLines(count int) io.Reader {
 	return io.LimitReader(&repeated{text: strings.Repeat(bookLine+"\n", 256)}, int64(count*(len(bookLine)+1)))
 }
@@ -240,7 +244,7 @@ func benchmarkLines(b *testing.B, lines io.Reader) {
 	request := batchCall("").request()
 	request.Body, request.ContentLength = io.NopCloser(lines), -1
 	recorder := httptest.NewRecorder()
-	recorder.Body = nil
+	recorder.Body = nil // discards the response
 
 	b.ReportAllocs()
 	NewHandler(&streamFake{}, Config{}).ServeHTTP(recorder, request)

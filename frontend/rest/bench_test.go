@@ -155,7 +155,7 @@ func bookRepeatedly(address string, left *atomic.Int64) error {
 			if err != nil {
 				return err
 			}
-			if len(line) == 2 {
+			if len(line) == len("\r\n") { // the empty line after the headers
 				break
 			}
 			if text, found := strings.CutPrefix(string(line), "Content-Length: "); found {

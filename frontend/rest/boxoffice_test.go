@@ -24,12 +24,12 @@ var allDetails = dems.Details{
 	Closes: time.Date(2019, 5, 10, 0, 0, 0, 500e6, time.UTC), OfferSeconds: 300,
 }
 
-func putting(body string, headers ...string) call {
+func addEventCall(body string, headers ...string) call {
 	return validCalls["addEvent"].with(func(c *call) { c.body, c.headers = body, headers })
 }
 
-// answering returns a handler whose cluster has the same result for every operation.
-func answering(result dems.Result) *Handler {
+// handlerReturning returns a handler whose cluster has the same result for every operation.
+func handlerReturning(result dems.Result) *Handler {
 	return newRESTTest(&restFake{answer: func(context.Context, dems.Command) (frontend.Reply, error) {
 		return frontend.Reply{Result: result, Sequence: 812, Agreeing: 2, Asked: 3}, nil
 	}})
@@ -47,12 +47,15 @@ func TestAbsentDetailsStayAndNullClears(t *testing.T) {
 		"endTime":"23:59","opens":"2019-05-01T09:00:00-04:00","closes":"2019-05-10T00:00:00.5Z",
 		"offerSeconds":300}`: dems.NewPatch(allDetails),
 	} {
-		if got := commandOf(t, putting(body)).Patch; !reflect.DeepEqual(got, want) {
+		if got := commandOf(t, addEventCall(body)).Patch; !reflect.DeepEqual(got, want) {
 			t.Errorf("%s arrives as %+v, want %+v", body, got, want)
 		}
 	}
 }
 
+// Conditional headers become the precondition of the command. A proxy that compresses responses may add W/ or a suffix
+// such as -gzip to an ETag, and those are ignored. If no tag is a revision, the command gets math.MaxUint64, which
+// never matches.
 func TestPreconditionsArrive(t *testing.T) {
 	for _, test := range []struct {
 		operation, header, value string
@@ -80,7 +83,7 @@ func TestPreconditionsArrive(t *testing.T) {
 
 func TestWrongDetailsAndPreconditionsAreNamed(t *testing.T) {
 	const seats = `{"capacity":3}`
-	holding := func(seconds string) call {
+	holdSeatCall := func(seconds string) call {
 		body := `{"eventType":"seminar","eventID":"TORM100519","seconds":` + seconds + `}`
 		return validCalls["holdSeat"].with(func(c *call) { c.body = body })
 	}
@@ -89,28 +92,28 @@ func TestWrongDetailsAndPreconditionsAreNamed(t *testing.T) {
 		call call
 		want string
 	}{
-		{putting(`{"title":3}`), `"title" must be a JSON string`},
-		{putting(`{"title":"a","title":null}`), `"title" appears twice`},
-		{putting(`{"offerSeconds":"3"}`), `"offerSeconds" must be a JSON number`},
-		{putting(`{"offerSeconds":604801}`), "offerSeconds must be a whole number"},
-		{putting(`{"title":"a","capacity":"null"}`), `"capacity" must be a JSON number`},
-		{putting(`{"title":"a","capacity":0}`), `"0" is not valid`},
-		{putting(`{"title":"a\u001b[2J"}`), "title must be text"},
-		{putting(`{"venue":"` + strings.Repeat("é", 201) + `"}`), "venue must be text"},
-		{putting(`{"startTime":"24:00"}`), "startTime must be a time from 00:00 to 23:59 in HH:MM"},
-		{putting(`{"opens":"2019-05-01T09:00:00"}`), "with an offset"},
-		{putting(`{"opens":"2019-05-02T09:00:00Z","closes":"2019-05-01T09:00:00Z"}`), "later than opens"},
-		{putting(`{"ifMatch":"7"}`), `unknown field "ifMatch"`},
-		{putting(seats, "If-Match", ""), "If-Match"},
-		{putting(seats, "If-Match", `"7"`, "If-Match", `*`), "If-Match"},
-		{putting(seats, "If-Match", `"7" "8"`), "If-Match"},
-		{putting(seats, "If-Match", `"7", "8`), "If-Match"},
-		{putting(seats, "If-Match", `7, 8`), "If-Match"},
-		{putting(seats, "If-Match", strings.Repeat(`"7", `, 33)), "at most 32 tags"},
-		{putting(seats, "If-None-Match", `"7"`), "If-None-Match"},
-		{putting(seats, "If-None-Match", " "), "If-None-Match"},
-		{holding("0"), "seconds must be a whole number"},
-		{holding("3601"), "seconds must be a whole number"},
+		{addEventCall(`{"title":3}`), `"title" must be a JSON string`},
+		{addEventCall(`{"title":"a","title":null}`), `"title" appears twice`},
+		{addEventCall(`{"offerSeconds":"3"}`), `"offerSeconds" must be a JSON number`},
+		{addEventCall(`{"offerSeconds":604801}`), "offerSeconds must be a whole number"}, // dems.MaxOfferSeconds + 1
+		{addEventCall(`{"title":"a","capacity":"null"}`), `"capacity" must be a JSON number`},
+		{addEventCall(`{"title":"a","capacity":0}`), `"0" is not valid`},
+		{addEventCall(`{"title":"a\u001b[2J"}`), "title must be text"},                       // a terminal escape sequence
+		{addEventCall(`{"venue":"` + strings.Repeat("é", 201) + `"}`), "venue must be text"}, // the limit is 200 characters
+		{addEventCall(`{"startTime":"24:00"}`), "startTime must be a time from 00:00 to 23:59 in HH:MM"},
+		{addEventCall(`{"opens":"2019-05-01T09:00:00"}`), "with an offset"},
+		{addEventCall(`{"opens":"2019-05-02T09:00:00Z","closes":"2019-05-01T09:00:00Z"}`), "later than opens"},
+		{addEventCall(`{"ifMatch":"7"}`), `unknown field "ifMatch"`},
+		{addEventCall(seats, "If-Match", ""), "If-Match"},
+		{addEventCall(seats, "If-Match", `"7"`, "If-Match", `*`), "If-Match"},
+		{addEventCall(seats, "If-Match", `"7" "8"`), "If-Match"},
+		{addEventCall(seats, "If-Match", `"7", "8`), "If-Match"},
+		{addEventCall(seats, "If-Match", `7, 8`), "If-Match"},
+		{addEventCall(seats, "If-Match", strings.Repeat(`"7", `, 33)), "at most 32 tags"},
+		{addEventCall(seats, "If-None-Match", `"7"`), "If-None-Match"},
+		{addEventCall(seats, "If-None-Match", " "), "If-None-Match"},
+		{holdSeatCall("0"), "seconds must be a whole number"},
+		{holdSeatCall("3601"), "seconds must be a whole number"}, // dems.MaxHoldSeconds + 1
 		{call{method: "GET", target: "/v1/events?q=%0Aa%00"}, "q must be text"},
 	} {
 		fake := new(restFake)
@@ -121,7 +124,7 @@ func TestWrongDetailsAndPreconditionsAreNamed(t *testing.T) {
 		if err != nil || response.StatusCode != 400 || !strings.Contains(problem.Detail, test.want) {
 			t.Errorf("%s %q: %d %s, want %q", test.call.body, test.call.headers, response.StatusCode, body, test.want)
 		}
-		if len(fake.seen()) > 0 {
+		if len(fake.calledMethods()) > 0 {
 			t.Errorf("%s %q reaches the cluster", test.call.body, test.call.headers)
 		}
 	}
@@ -133,7 +136,7 @@ func TestEventsShowDetailsAndRevision(t *testing.T) {
 	}
 
 	for name, outcome := range map[string]dems.Outcome{"addEvent": dems.Updated, "getEvent": dems.NoOutcome} {
-		response, body := send(t, answering(dems.Result{Outcome: outcome, Event: event}), validCalls[name])
+		response, body := send(t, handlerReturning(dems.Result{Outcome: outcome, Event: event}), validCalls[name])
 
 		var got dems.ResultBody
 		if err := json.Unmarshal([]byte(body), &got); err != nil || got.Event != event.Body() {
@@ -144,6 +147,7 @@ func TestEventsShowDetailsAndRevision(t *testing.T) {
 		}
 	}
 
+	// The default event of restFake has no revision, like those at feature level 1.
 	response, _ := send(t, newRESTTest(new(restFake)), validCalls["getEvent"])
 	if tag := response.Header.Get("ETag"); tag != "" {
 		t.Errorf("an event of level 1 has the ETag %s", tag)
@@ -156,20 +160,21 @@ func TestRefusalsOfAChangeSayWhatIsMissing(t *testing.T) {
 		dems.MalformedRequest:   "opens must be earlier than closes",
 		dems.PreconditionFailed: "Read the event again",
 	} {
-		response, body := send(t, answering(dems.Result{Code: code}), putting(`{"closes":"2019-05-01T09:00:00Z"}`))
+		response, body := send(t, handlerReturning(dems.Result{Code: code}), addEventCall(`{"closes":"2019-05-01T09:00:00Z"}`))
 		if response.StatusCode != api.StatusOf(code) || !strings.Contains(body, want) {
 			t.Errorf("%s: %d %s, want %q", code, response.StatusCode, body, want)
 		}
 	}
 }
 
-// raisedFake is a cluster at level 2.
-type raisedFake struct{ *restFake }
+// level2Fake is a cluster at level 2.
+type level2Fake struct{ *restFake }
 
-func (raisedFake) Standing() frontend.Standing {
+func (level2Fake) Standing() frontend.Standing {
 	return frontend.Standing{Level: cluster.Level2, InTouch: true}
 }
 
+// Holds exist from feature level 2 on, so only then does the advice mention them.
 func TestRefusalsNameHoldsFromLevel2On(t *testing.T) {
 	for operation, code := range map[string]dems.Code{
 		"bookEvent": dems.MonthlyLimit, "addEvent": dems.CapacityBelowBooked, "removeEvent": dems.HasBookings,
@@ -182,7 +187,7 @@ func TestRefusalsNameHoldsFromLevel2On(t *testing.T) {
 			t.Errorf("%s at level 1: %s", code, body)
 		}
 
-		raised := NewHandler(raisedFake{fake}, Config{})
+		raised := NewHandler(level2Fake{fake}, Config{})
 		response, body := send(t, raised, validCalls[operation])
 		if !strings.Contains(body, " or holds") && !strings.Contains(body, " or held") {
 			t.Errorf("%s at level 2: %d %s", code, response.StatusCode, body)
@@ -206,6 +211,7 @@ func TestHoldsAndWaitsLeadToTheSchedule(t *testing.T) {
 	}
 }
 
+// The handler's JSON for a list of events must equal the encoding of dems.Result.Body, which omits descriptions.
 func TestListsHaveTheBodyOfTheDomain(t *testing.T) {
 	for _, events := range [][]dems.EventView{
 		nil,
@@ -217,7 +223,7 @@ func TestListsHaveTheBodyOfTheDomain(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		_, body := send(t, answering(result), validCalls["listEventAvailability"])
+		_, body := send(t, handlerReturning(result), validCalls["listEventAvailability"])
 		if body != string(want.output) || strings.Contains(body, "description") {
 			t.Errorf("got  %s\nwant %s", body, want.output)
 		}

@@ -41,7 +41,7 @@ func handlerWithProgramme(t *testing.T) *rest.Handler {
 	}
 	h := rest.NewHandler(fake, rest.Config{})
 	for day := 1; day <= 20; day++ {
-		id := fmt.Sprintf("TORM%02d0533", day)
+		id := fmt.Sprintf("TORM%02d0533", day) // that day of May 2033
 		askManager(t, h, http.MethodPut, "/v1/events/seminar/"+id, `{"capacity":5}`)
 		askManager(t, h, http.MethodPost, "/v1/customers/TORC0001/bookings", `{"eventType":"seminar","eventID":"`+id+`"}`)
 	}
@@ -71,12 +71,15 @@ func TestOnlySharedPagesAreCompressed(t *testing.T) {
 		t.Errorf("a revalidation gets %d with %v", again.Code, again.Header())
 	}
 
+	// A customer's own bookings are not compressed, although at over 1 KiB they are large enough.
 	personal := askManager(t, h, http.MethodGet, "/v1/customers/TORC0001/bookings", "", "Accept-Encoding", "gzip")
 	if personal.Header().Get("Content-Encoding") != "" || personal.Body.Len() < 1<<10 {
 		t.Errorf("%d bytes of bookings have %v", personal.Body.Len(), personal.Header())
 	}
 }
 
+// The Dems-Setup header is a hash of the cities, types, zones, settings and feature level. A client asks for it with
+// "Prefer: setup".
 func TestSetupTagIsSentOnRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := handlerWithProgramme(t)
@@ -85,8 +88,8 @@ func TestSetupTagIsSentOnRequest(t *testing.T) {
 		}
 
 		first := tag("Prefer", "setup")
-		if joined, unasked := tag("Prefer", "setup"), tag(); first == "" || joined != first || unasked != "" {
-			t.Errorf("the tags are %q, %q and %q, want two equal ones and none", first, joined, unasked)
+		if cached, unasked := tag("Prefer", "setup"), tag(); first == "" || cached != first || unasked != "" {
+			t.Errorf("the tags are %q, %q and %q, want two equal ones and none", first, cached, unasked)
 		}
 
 		for prefer, want := range map[string]bool{
@@ -99,11 +102,11 @@ func TestSetupTagIsSentOnRequest(t *testing.T) {
 		}
 
 		askManager(t, h, http.MethodPut, "/v1/events/seminar/TORM210533", `{"capacity":5}`)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // longer than the tag is cached (setupAge)
 		if later := tag("Prefer", "setup"); later != first {
 			t.Errorf("a new event has changed the tag from %q to %q", first, later)
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // lets the timers of the page cache fire before the test ends
 	})
 }
 
@@ -121,12 +124,12 @@ func TestZonesAreSentToAnonymousCallers(t *testing.T) {
 
 		for _, zone := range []string{"America/Toronto", "America/Vancouver"} {
 			askManager(t, h, http.MethodPut, "/v1/cities/TOR", `{"zone":"`+zone+`"}`)
-			time.Sleep(3 * time.Second)
+			time.Sleep(3 * time.Second) // longer than the zones are cached (zonesAge)
 			want := "MTL=America/Toronto, OTW=America/Toronto, TOR=" + zone
-			if first, joined, named := zones(""), zones(""), zones("TORC0001"); first != want || joined != want || named != "" {
-				t.Errorf("the zones are %q, %q and %q, want %q twice and none", first, joined, named, want)
+			if first, cached, ofUser := zones(""), zones(""), zones("TORC0001"); first != want || cached != want || ofUser != "" {
+				t.Errorf("the zones are %q, %q and %q, want %q twice and none", first, cached, ofUser, want)
 			}
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // lets the timers of the page cache fire before the test ends
 	})
 }

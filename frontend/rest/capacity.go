@@ -30,6 +30,7 @@ const (
 type capacity struct {
 	memory   func() int64              // Config.Memory
 	exceeded atomic.Pointer[time.Time] // when a connection was last closed for lack of memory, or nil
+	allBusy  atomic.Pointer[time.Time] // when a new connection was last closed because none was idle, or nil
 }
 
 func newCapacity(config Config) *capacity {
@@ -48,6 +49,8 @@ func (c *capacity) visitors() int {
 
 func (c *capacity) noteExceeded() { c.exceeded.Store(new(time.Now())) }
 
+func (c *capacity) noteAllBusy() { c.allBusy.Store(new(time.Now())) }
+
 func (c *capacity) isFull() bool { return c.wasExceededWithin(fullTime) }
 
 func (c *capacity) wasExceededWithin(period time.Duration) bool {
@@ -55,8 +58,13 @@ func (c *capacity) wasExceededWithin(period time.Duration) bool {
 	return at != nil && time.Since(*at) < period
 }
 
-// problems returns VisitorsLimited if the capacity has recently been exceeded.
+// problems returns VisitorsLimited if the capacity has recently been exceeded, or all connections have been busy.
 func (c *capacity) problems() []cluster.Problem {
+	if at := c.allBusy.Load(); at != nil && time.Since(*at) < capacityNotice {
+		return []cluster.Problem{cluster.Problemf(cluster.VisitorsLimited, "It has recently closed new connections, because all "+
+			"of its connections were busy, for example with streams of the change feed. Close some streams, give it more "+
+			"memory and open files (ulimit -n), or add another front end.")}
+	}
 	if !c.wasExceededWithin(capacityNotice) {
 		return nil
 	}

@@ -21,13 +21,14 @@ import (
 )
 
 const (
-	hamlet     = "/v1/events/play/TOR:hamlet"
-	firstTypes = `{"types":[{"eventType":"conference"},{"eventType":"seminar"},{"eventType":"tradeshow"}`
+	hamlet       = "/v1/events/play/TOR:hamlet"
+	builtInTypes = `{"types":[{"eventType":"conference"},{"eventType":"seminar"},{"eventType":"tradeshow"}`
 )
 
+// A type's name is case-insensitive, and its plural means the same type. But the s of "class" is not a plural ending.
 func TestTypes(t *testing.T) {
-	s := newSite(t, 3)
-	other := s.through(s.cluster)
+	s := newSiteAtLevel(t, 3)
+	other := s.viaNewFrontEnd(s.cluster)
 	other.expect(400, "GET /v1/events/play", "", "invalid_event_type", "demsctl type add")
 
 	s.expect(201, "PUT /v1/types/Play", "", `{"outcome":"created","type":{"eventType":"play"}}`)
@@ -40,11 +41,11 @@ func TestTypes(t *testing.T) {
 	other.expect(200, "GET /v1/events/Plays", "", `{"eventType":"play","events":[]}`)
 	other.expect(200, "GET /v1/events/class", "", `"eventType":"class"`)
 	other.as("").expect(200, "GET /v1/types", "",
-		firstTypes+`,{"eventType":"class"},{"eventType":"play","label":"Theatre"}]}`)
+		builtInTypes+`,{"eventType":"class"},{"eventType":"play","label":"Theatre"}]}`)
 }
 
 func TestTypeWithAnEmptyBodyOfUnknownLength(t *testing.T) {
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	request := httptest.NewRequest("PUT", "http://localhost/v1/types/play", strings.NewReader(""))
 	request.ContentLength = -1
 	request.Header.Set("Dems-User", s.user)
@@ -56,8 +57,9 @@ func TestTypeWithAnEmptyBodyOfUnknownLength(t *testing.T) {
 	}
 }
 
+// Each request goes to a new front end, which hasn't heard of the type yet.
 func TestNewTypeWorksAtOnceInEveryPlace(t *testing.T) {
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	s.expect(201, "PUT /v1/types/play", "")
 	s.expect(201, "PUT "+hamlet, `{"capacity":2,"date":"2031-01-15"}`)
 	s.expect(201, "PUT /v1/events/seminar/TORM100131", `{"capacity":2}`)
@@ -66,33 +68,33 @@ func TestNewTypeWorksAtOnceInEveryPlace(t *testing.T) {
 		hamlet, "/v1/events?eventType=play", "/v1/events?after=play/TORM100131", "/v1/changes?eventType=plays",
 		"/v1/events/seminar/TORM100131/removal?to=play/TOR:hamlet",
 	} {
-		s.through(s.cluster).expect(200, "GET "+target, "")
+		s.viaNewFrontEnd(s.cluster).expect(200, "GET "+target, "")
 	}
-	s.through(s.cluster).take("bookings", "TORC0001", "play/TOR:hamlet")
-	s.through(s.cluster).expectBatch("200", `{"op":"browseEvents","eventType":"play","eventID":"TOR:hamlet"}`)
+	s.viaNewFrontEnd(s.cluster).create("bookings", "TORC0001", "play/TOR:hamlet")
+	s.viaNewFrontEnd(s.cluster).expectBatch("200", `{"op":"browseEvents","eventType":"play","eventID":"TOR:hamlet"}`)
 
-	s.expect(200, "GET /v1/changes?eventType=play", "", "TOR:hamlet", "!TORM100131")
+	s.expect(200, "GET /v1/changes?eventType=play", "", "TOR:hamlet", lacks("TORM100131"))
 	s.expect(400, "GET /v1/events?after=opera/TORM100131", "", "malformed_request")
 }
 
 // A request must become the same command on every front end, whether or not that front end knows the type "play".
 func TestRepeatedAddTypeIsReplayedAnywhere(t *testing.T) {
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	s.expect(201, "PUT /v1/types/play", "")
-	s.expect(200, "GET /v1/types", "")
+	s.expect(200, "GET /v1/types", "") // this front end now knows the type
 
 	keyed := s.with("Idempotency-Key", "k")
 	keyed.expect(200, "PUT /v1/types/plays", `{"label":"Theatre"}`)
-	keyed.through(s.cluster).expect(200, "PUT /v1/types/plays", `{"label":"Theatre"}`)
+	keyed.viaNewFrontEnd(s.cluster).expect(200, "PUT /v1/types/plays", `{"label":"Theatre"}`)
 }
 
 func TestStreamUsesTheTypesThatItAdds(t *testing.T) {
 	const event = `{"op":"addEvent","eventType":"%s","eventID":"TOR:a","capacity":1,"date":"2031-01-15"}`
-	answers := newSite(t, 3).expectBatch("400 201 201 400 201 201 201 200",
-		fmt.Sprintf(event, "play"),
+	answers := newSiteAtLevel(t, 3).expectBatch("400 201 201 400 201 201 201 200",
+		fmt.Sprintf(event, "play"), // 400: the type doesn't exist yet
 		`{"op":"addType","eventType":"play","label":""}`,
 		fmt.Sprintf(event, "plays"),
-		fmt.Sprintf(event, "opera"),
+		fmt.Sprintf(event, "opera"), // 400 for the same reason
 		`{"op":"addType","eventType":"opera"}`,
 		fmt.Sprintf(event, "opera"),
 		`{"op":"bookEvent","customerID":"TORC:Ann","eventType":"play","eventID":"tor:A"}`,
@@ -136,12 +138,12 @@ func (w *watchedCluster) Catalogue(ctx context.Context) (dems.Catalogue, error) 
 }
 
 func TestOnlyUnknownTypesCostARead(t *testing.T) {
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	watched := &watchedCluster{Cluster: s.cluster, level: cluster.Level3}
-	s = s.through(watched)
+	s = s.viaNewFrontEnd(watched)
 	s.expect(201, "PUT /v1/types/play", "")
 	s.expect(200, "GET /v1/events/seminar", "")
-	s.expect(400, "GET /v1/events/a.b", "")
+	s.expect(400, "GET /v1/events/a.b", "") // malformed, so no read could help
 	s.expect(400, "GET /v1/events/opera/TORX", "", "invalid_event_id")
 	for range 3 {
 		s.expect(200, "GET /v1/events/plays", "")
@@ -155,21 +157,23 @@ func TestOnlyUnknownTypesCostARead(t *testing.T) {
 		lines = append(lines, fmt.Sprintf(`{"op":"listEventAvailability","eventType":"t%d"}`, i))
 	}
 	s.expectBatch(strings.TrimSpace(strings.Repeat("400 ", len(lines))), lines...)
-	if reads := watched.reads.Load(); reads > 10 {
+	if reads := watched.reads.Load(); reads > 10 { // lines that arrive together share a read, so a few are enough for all 500
 		t.Errorf("%d reads for one stream of wrong types", reads)
 	}
 }
 
+// A front end that can't read the catalogue can't check an unknown type. If the cluster had no custom types at the last
+// read, it rejects the type as invalid (400). Otherwise, it reports that it is unavailable (503).
 func TestWithoutAMajorityOnlyAClusterWithoutOwnTypesRefusesOne(t *testing.T) {
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	synctest.Test(t, func(t *testing.T) {
 		s.t = t
 		expectAfterLoss := func(status int) {
 			watched := &watchedCluster{Cluster: s.cluster, level: cluster.Level3}
-			frontEnd := s.through(watched)
+			frontEnd := s.viaNewFrontEnd(watched)
 			frontEnd.expect(200, "GET /v1/events/seminar", "")
 
-			watched.gate = make(chan struct{})
+			watched.gate = make(chan struct{}) // reads now hang, as they do without a majority
 			frontEnd.expect(status, "GET /v1/events/opera", "")
 		}
 
@@ -179,12 +183,14 @@ func TestWithoutAMajorityOnlyAClusterWithoutOwnTypesRefusesOne(t *testing.T) {
 	})
 }
 
+// Requests with unknown types share one read of the catalogue, but not one that began before they arrived, because that
+// could miss a new type.
 func TestUnknownTypesShareOnlyLaterReads(t *testing.T) {
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	synctest.Test(t, func(t *testing.T) {
 		watched := &watchedCluster{Cluster: s.cluster, level: cluster.Level3}
 		s.t = t
-		s = s.through(watched)
+		s = s.viaNewFrontEnd(watched)
 		s.expect(200, "GET /v1/events/seminar", "")
 		watched.reads.Store(0)
 		watched.gate = make(chan struct{})
@@ -195,7 +201,7 @@ func TestUnknownTypesShareOnlyLaterReads(t *testing.T) {
 
 		s.expect(201, "PUT /v1/types/play", "")
 		for i := range 50 {
-			user := s.as(fmt.Sprintf("MTLM%04d", i))
+			user := s.as(fmt.Sprintf("MTLM%04d", i)) // different users, to stay within the limits for one caller
 			requests.Go(func() { user.expect(200, "GET /v1/events?eventType=play", "") })
 			requests.Go(func() { user.expect(400, fmt.Sprint("GET /v1/events?eventType=t", i), "") })
 		}
@@ -210,24 +216,25 @@ func TestUnknownTypesShareOnlyLaterReads(t *testing.T) {
 	})
 }
 
+// Custom types can't exist below feature level 3, so there an unknown type is invalid even if the nodes don't respond.
 func TestUnknownTypeWithoutMajority(t *testing.T) {
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	synctest.Test(t, func(t *testing.T) {
 		s.t = t
 		for level, status := range map[cluster.Level]int{cluster.Level2: 400, cluster.Level3: 503} {
 			silent := &watchedCluster{Cluster: s.cluster, level: level, gate: make(chan struct{})}
-			s.through(silent).expect(status, "GET /v1/events/play", "")
+			s.viaNewFrontEnd(silent).expect(status, "GET /v1/events/play", "")
 		}
 	})
 }
 
 func TestSettings(t *testing.T) {
-	s := newSite(t, 3)
-	s.expect(200, "GET /v1/settings", "", `{"monthlyLimit":3}`)
+	s := newSiteAtLevel(t, 3)
+	s.expect(200, "GET /v1/settings", "", `{"monthlyLimit":3}`) // the default
 	for _, limit := range []string{"null", "1000", "0"} {
 		body := `{"monthlyLimit":` + limit + "}"
 		s.expect(200, "PUT /v1/settings", body, body)
-		s.through(s.cluster).expect(200, "GET /v1/settings", "", body)
+		s.viaNewFrontEnd(s.cluster).expect(200, "GET /v1/settings", "", body)
 	}
 
 	for _, body := range []string{`{}`, `{"monthlyLimit":1001}`, `{"monthlyLimit":""}`, `{"limit":1}`} {
@@ -236,14 +243,15 @@ func TestSettings(t *testing.T) {
 
 	s.expect(409, "PUT /v1/settings", `{"closeWhenOver":true}`, "upgrade_required")
 
-	s = s.through(&watchedCluster{Cluster: s.cluster, level: cluster.Level3})
+	// The limit on bookings in other cities is now 0, so the advice must not quote the default of three.
+	s = s.viaNewFrontEnd(&watchedCluster{Cluster: s.cluster, level: cluster.Level3})
 	s.expect(201, "PUT /v1/events/seminar/TORM100131", `{"capacity":2}`)
 	s.expect(409, "POST /v1/customers/MTLC0001/bookings", `{"eventType":"seminar","eventID":"TORM100131"}`,
-		"monthly_limit", "!three")
+		"monthly_limit", lacks("three"))
 }
 
 func TestAPutKeepsTheSettingsThatItOmits(t *testing.T) {
-	s := newSite(t, 7)
+	s := newSiteAtLevel(t, 7)
 	s.expect(200, "GET /v1/settings", "", `{"monthlyLimit":3,"closeWhenOver":false}`)
 	s.expect(200, "PUT /v1/settings", `{"closeWhenOver":true}`, `{"monthlyLimit":3,"closeWhenOver":true}`)
 	s.expect(200, "PUT /v1/settings", `{"monthlyLimit":null}`, `{"monthlyLimit":null,"closeWhenOver":true}`)
@@ -254,12 +262,12 @@ func TestAPutKeepsTheSettingsThatItOmits(t *testing.T) {
 }
 
 func TestZones(t *testing.T) {
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	s.expect(200, "GET /v1/registry", "", `{"city":"MTL","name":"Montreal","zone":"America/Toronto"}`)
 
 	s.expect(400, "PUT /v1/cities/VAN", `{"zone":"America/Vancouver"}`, "must also include its name")
 	s.expect(201, "PUT /v1/cities/VAN", `{"name":"Vancouver","zone":"America/Vancouver"}`, "America/Vancouver")
-	s.expect(201, "PUT /v1/cities/NYC", `{"name":"New York"}`, "!zone")
+	s.expect(201, "PUT /v1/cities/NYC", `{"name":"New York"}`, lacks("zone"))
 	for typed, zone := range map[string]string{
 		"utc": "UTC", "Etc/GMT+5": "Etc/GMT+5", "America/Port-au-Prince": "America/Port-au-Prince",
 		" america/new york": "America/New_York",
@@ -278,11 +286,11 @@ func TestZones(t *testing.T) {
 }
 
 func TestCatalogueBelowItsLevel(t *testing.T) {
-	s := newSite(t, 2)
+	s := newSiteAtLevel(t, 2)
 	s.expect(201, "PUT /v1/events/seminar/TORM100131", `{"capacity":2}`)
-	s.expect(200, "GET /v1/types", "", firstTypes+"]}")
+	s.expect(200, "GET /v1/types", "", builtInTypes+"]}")
 	s.expect(200, "GET /v1/settings", "", `{"monthlyLimit":3}`)
-	s.expect(200, "GET /v1/registry", "", "!zone")
+	s.expect(200, "GET /v1/registry", "", lacks("zone"))
 	s.expect(400, "GET /v1/events/play", "", "invalid_event_type")
 	s.expect(400, "PUT "+hamlet, `{"capacity":2,"date":"2031-01-15"}`, "invalid_event_type")
 
@@ -301,12 +309,14 @@ func TestCatalogueBelowItsLevel(t *testing.T) {
 		s.expect(409, request, body, "upgrade_required")
 	}
 
+	// Only the second line has a custom ID, which needs level 3.
 	const book = `{"op":"bookEvent","customerID":"%s","eventType":"seminar","eventID":"TORM100131"}`
 	s.expectBatch("201 409 201", fmt.Sprintf(book, "TORC0001"), fmt.Sprintf(book, "TORC:1"), fmt.Sprintf(book, "TORC0002"))
 }
 
+// Custom user IDs survive URLs unchanged, and similar ones remain different customers, each with one booking.
 func TestOwnUserIDsStayThemselves(t *testing.T) {
-	s := newSite(t, 3).as("TORM:Box|Office")
+	s := newSiteAtLevel(t, 3).as("TORM:Box|Office")
 	s.expect(201, "PUT /v1/events/seminar/TORM100131", `{"capacity":20}`)
 
 	customers := []string{
@@ -331,9 +341,12 @@ func TestOwnUserIDsStayThemselves(t *testing.T) {
 }
 
 func TestCursorsOfOwnEvents(t *testing.T) {
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	s.expect(201, "PUT /v1/types/play", "")
 
+	// All events run on 10 January 2031, and are listed in the expected order: by first day, slot and start time, and
+	// then by type and ID. A short ID has its slot in its fourth letter (M for morning, E for evening), and its
+	// startTime is ignored. No start time sorts first. See dems.PlaceOf.
 	events := []struct{ key, details string }{
 		{"seminar/TOR:..", `,"date":"2031-01-09","endDate":"2031-01-12"`},
 		{"seminar/TORM100131", `,"startTime":"11:00"`},
@@ -369,26 +382,26 @@ func TestCursorsOfOwnEvents(t *testing.T) {
 		t.Errorf("the pages have %v, want %v", got, want)
 	}
 
-	s.expect(200, "GET /v1/events?eventID=torm100131", "", `"seminar"`, `"play"`, "!TOR:", "!TORE")
+	s.expect(200, "GET /v1/events?eventID=torm100131", "", `"seminar"`, `"play"`, lacks("TOR:"), lacks("TORE"))
 }
 
 func TestNewDateAndRemovalToATarget(t *testing.T) {
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	s.expect(201, "PUT /v1/types/play", "")
 	s.expect(400, "PUT "+hamlet, `{"capacity":2}`, "needs a date")
 	s.expect(201, "PUT "+hamlet, `{"capacity":2,"date":"2031-01-15","title":"Hamlet","startTime":"19:30"}`,
 		`"date":"2031-01-15","slot":"evening"`)
 	s.expect(201, "PUT /v1/events/seminar/TOR:talk", `{"capacity":1,"date":"2031-01-02","title":"Talk"}`)
-	s.take("bookings", "TORC:ann", "play/TOR:hamlet")
-	s.take("holds", "TORC:bob", "play/TOR:hamlet")
+	s.create("bookings", "TORC:ann", "play/TOR:hamlet")
+	s.create("holds", "TORC:bob", "play/TOR:hamlet")
 
 	s.expect(200, "PUT "+hamlet, `{"date":"2031-01-16"}`)
 	s.expect(200, "GET /v1/customers/TORC:bob/bookings", "", `"date":"2031-01-16"`, `"eventType":"play"`)
 	s.expect(200, "GET /v1/changes", "", `"date":"2031-01-15"},"holders":["TORC:ann","TORC:bob"]`)
 	s.expect(200, "GET /v1/export", "", `{"kind":"type","op":"addType","eventType":"play"}`)
 
-	s.expect(400, "DELETE "+hamlet+"?to=seminar/MTL:talk", "")
-	s.expect(404, "DELETE "+hamlet+"?to=play/TOR:talk", "")
+	s.expect(400, "DELETE "+hamlet+"?to=seminar/MTL:talk", "") // in another city
+	s.expect(404, "DELETE "+hamlet+"?to=play/TOR:talk", "")    // the talk is a seminar
 	s.expect(409, "DELETE "+hamlet+"?to=play/TOR:hamlet", "", "same_event")
 	const moved = `"outcome":"rebooked","eventID":"TOR:talk","eventType":"seminar"`
 	s.expect(200, "GET "+hamlet+"/removal?to=seminar/TOR:talk", "", moved, `"title":"Talk"`)

@@ -16,6 +16,7 @@ import (
 	"dems/frontend"
 )
 
+// Stray white space and letter case are normalized in requests that add a node or a city.
 func TestChangesAsPeopleTypeThem(t *testing.T) {
 	var got cluster.Change
 	h := newRESTTest(&restFake{change: func(change cluster.Change) (cluster.Changed, error) {
@@ -38,9 +39,12 @@ func TestChangesAsPeopleTypeThem(t *testing.T) {
 type laggingFake struct {
 	restFake
 	standing       frontend.Standing
-	added, learned atomic.Bool
+	added, learned atomic.Bool // the cluster has Vancouver; the front end knows that
 	reads          atomic.Int32
 }
+
+// These are the values of frontend.Standing.InTouch.
+const withMajority, withoutMajority = true, false
 
 func newLaggingFake(level cluster.Level, inTouch bool) *laggingFake {
 	return &laggingFake{standing: frontend.Standing{Level: level, InTouch: inTouch}}
@@ -90,18 +94,19 @@ func expectStatus(t *testing.T, h *Handler, c call, want int) {
 func TestNewCityWorksAtOnce(t *testing.T) {
 	for _, test := range []struct {
 		call
-		before int
+		before int // the status before the city is added
 	}{
 		{inVancouver, 400},
 		{call{method: "GET", target: "/v1/events/seminar", user: "vanm0001"}, 400},
 		{call{method: "GET", target: "/v1/customers/VANC0001/bookings", user: "TORM0001"}, 400},
 		{call{method: "GET", target: "/v1/events?city=van"}, 400},
 		{call{method: "GET", target: "/v1/logs/VAN"}, 404},
-		{validCalls["getIdentity"].bearing("token"), 401},
+		{validCalls["getIdentity"].withBearer("token"), 401},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			fake, config := newLaggingFake(cluster.Level1, true), Config{} // the front end hasn't noticed the higher level either
-			if test.headers != nil {
+			// Adding a city needs level 2, but the front end hasn't noticed that upgrade either.
+			fake, config := newLaggingFake(cluster.Level1, withMajority), Config{}
+			if test.headers != nil { // the call has a token
 				config.Verify = fake.verify
 			}
 			h := NewHandler(fake, config)
@@ -113,10 +118,12 @@ func TestNewCityWorksAtOnce(t *testing.T) {
 	}
 }
 
+// Requests with an unknown city share one read of the cities, but not one that began before they arrived.
 func TestUnknownCitiesShareOnlyLaterReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fake := newLaggingFake(cluster.Level2, true)
+		fake := newLaggingFake(cluster.Level2, withMajority)
 		h := NewHandler(fake, Config{})
+		// Neither a known city nor a malformed ID causes a read.
 		expectStatus(t, h, validCalls["getEvent"], http.StatusOK)
 		expectStatus(t, h, call{method: "GET", target: "/v1/events/seminar/VANX1", user: "TORM0001"}, 400)
 
@@ -124,7 +131,7 @@ func TestUnknownCitiesShareOnlyLaterReads(t *testing.T) {
 		requests.Go(func() { expectStatus(t, h, inVancouver, http.StatusBadRequest) })
 		synctest.Wait()
 		fake.added.Store(true)
-		for range 7 { // admission.Served would delay a ninth request, which might then need another read
+		for range 7 { // with the first, the 8 that admission.Served lets one caller run at once
 			requests.Go(func() { expectStatus(t, h, inVancouver, http.StatusOK) })
 		}
 		requests.Wait()
@@ -135,28 +142,32 @@ func TestUnknownCitiesShareOnlyLaterReads(t *testing.T) {
 	})
 }
 
+// Cities can't be added at level 1, so an unknown one is rejected after newLevelTimeout (100 ms). At level 2, it might
+// exist.
 func TestUnknownCityWithoutMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		started := time.Now()
-		expectStatus(t, NewHandler(newLaggingFake(cluster.Level1, false), Config{}), inVancouver, 400)
+		expectStatus(t, NewHandler(newLaggingFake(cluster.Level1, withoutMajority), Config{}), inVancouver, 400)
 		if took := time.Since(started); took > 100*time.Millisecond {
 			t.Errorf("at level 1 the refusal takes %v", took)
 		}
 
-		expectStatus(t, NewHandler(newLaggingFake(cluster.Level2, false), Config{}), inVancouver, 503)
+		expectStatus(t, NewHandler(newLaggingFake(cluster.Level2, withoutMajority), Config{}), inVancouver, 503)
 	})
 }
 
+// A front end that doesn't know the cities yet advises checking its flag --nodes, but only if it can't reach a
+// majority.
 func TestUnconfirmedMembersNameTheFlag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for inTouch, want := range map[bool]int{false: 1, true: 0} {
+		for inTouch, wantMentions := range map[bool]int{withoutMajority: 1, withMajority: 0} {
 			fake := newLaggingFake(cluster.Level1, inTouch)
-			fake.unknown, fake.checks = true, []frontend.Check{{Name: "cities", Err: context.DeadlineExceeded}}
+			fake.citiesUnknown, fake.checks = true, []frontend.Check{{Name: "cities", Err: context.DeadlineExceeded}}
 			h := NewHandler(fake, Config{})
 
 			for _, name := range []string{"bookEvent", "browseEvents", "getCityLog", "ready"} {
 				response, body := send(t, h, validCalls[name])
-				if response.StatusCode != http.StatusServiceUnavailable || strings.Count(body, "--nodes") != want {
+				if response.StatusCode != http.StatusServiceUnavailable || strings.Count(body, "--nodes") != wantMentions {
 					t.Errorf("%s, in touch %t: %d %s", name, inTouch, response.StatusCode, body)
 				}
 			}

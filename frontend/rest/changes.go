@@ -100,6 +100,9 @@ func (c *consumer) servePage(ctx, untilShutdown context.Context) error {
 	if page.More {
 		c.x.header.Set("Dems-More", "true")
 	}
+	if page.Restored != (dems.Position{}) {
+		c.x.header.Set("Dems-Restored", page.Restored.String())
+	}
 
 	c.x.output = slices.Grow(c.x.output, min(page.Count*usualChangeBytes, api.PieceBytes+usualChangeBytes))
 	for change, err := range page.Changes {
@@ -108,6 +111,7 @@ func (c *consumer) servePage(ctx, untilShutdown context.Context) error {
 			c.x.header.Del("Dems-Bookmark")
 			c.x.header.Del("Dems-Count")
 			c.x.header.Del("Dems-More")
+			c.x.header.Del("Dems-Restored")
 			return err
 		}
 		if err := c.write(untilShutdown, change, "\n"); err != nil {

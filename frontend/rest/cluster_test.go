@@ -18,6 +18,7 @@ import (
 	"dems/frontend"
 )
 
+// The response omits the internal fields Cities and Session of a registration.
 func TestRegistry(t *testing.T) {
 	registered := time.Date(2026, 5, 10, 9, 30, 0, 125_000_000, time.UTC)
 	h := newRESTTest(&restFake{registry: func(context.Context) (cluster.Registry, error) {
@@ -59,6 +60,8 @@ func TestCluster(t *testing.T) {
 	}
 }
 
+// Without a target, the cluster chooses one, and the response shows the leader in its status: n3. The text of an
+// unexpected error ("secret") must not reach the client.
 func TestTransfer(t *testing.T) {
 	for _, test := range []struct {
 		body string
@@ -94,6 +97,7 @@ func TestCityLog(t *testing.T) {
 		city, first = c, from
 		return cluster.CityLogPage{First: from, Total: from + 2, Records: []byte(lines)}, nil
 	}})
+	// The position is math.MaxUint64 - 2, so with the two records, the total is the largest possible.
 	response, body := send(t, h, call{method: "GET", target: "/v1/logs/tor?from=18446744073709551613"})
 	want := "200\nCache-Control: no-store\nContent-Type: application/x-ndjson\nDems-Length: " + strconv.Itoa(len(lines)) +
 		"\nDems-Log-First: 18446744073709551613\nDems-Log-Total: 18446744073709551615\n" + lines
@@ -162,7 +166,8 @@ func TestMetrics(t *testing.T) {
 		send(t, h, validCalls["bookEvent"])
 	}
 	send(t, h, validCalls["bookEvent"].with(func(c *call) { c.body = "x" }))
-	send(t, h, call{method: "HEAD", target: "/livez"})
+	send(t, h, call{method: "HEAD", target: "/livez"}) // counted as GET
+	// Four requests match no route: three have an unknown path, and one only has the unknown method BREW.
 	for _, target := range []string{"/secret/a", "/secret/b", "/v1/events/seminar/x/y"} {
 		send(t, h, call{method: "BREW", target: target})
 	}
@@ -190,6 +195,8 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
+// The values are those in config.go. WriteTimeout is readTimeout (10 s) + the default Deadline (10 s) + writeTimeout
+// (20 s).
 func TestLimitsOfTheServer(t *testing.T) {
 	server := NewServer(nil, Config{})
 	if server.ReadTimeout != 10*time.Second || server.ReadHeaderTimeout != 5*time.Second || server.WriteTimeout != 40*time.Second ||
@@ -215,6 +222,7 @@ func TestAccessLog(t *testing.T) {
 	}
 }
 
+// The response omits empty fields, and a count of 1.
 func TestIncidents(t *testing.T) {
 	when := time.Date(2026, 5, 10, 9, 30, 0, 125_000_000, time.UTC)
 	var asked []uint64
@@ -242,6 +250,7 @@ func TestIncidents(t *testing.T) {
 	}
 }
 
+// send fails the test if openapi.json doesn't list the kind.
 func TestEveryKindOfIncidentIsDocumented(t *testing.T) {
 	for _, kind := range cluster.IncidentKinds() {
 		h := newRESTTest(&restFake{incident: func(context.Context, uint64) ([]cluster.Incident, error) {
@@ -273,7 +282,7 @@ func TestReplaceNode(t *testing.T) {
 		asked = append(asked, id)
 		return answer
 	}})
-	response, body := send(t, h, call{method: "POST", target: "/v1/cluster/nodes/n%32/replace"})
+	response, body := send(t, h, call{method: "POST", target: "/v1/cluster/nodes/n%32/replace"}) // %32 is an escaped 2
 	if response.StatusCode != 202 || body != `{"outcome":"accepted","node":"n2"}` || len(asked) != 1 || asked[0] != "n2" {
 		t.Errorf("%d %s, asked %v", response.StatusCode, body, asked)
 	}
@@ -297,7 +306,7 @@ func TestInjectFault(t *testing.T) {
 	for _, test := range []struct {
 		body  string
 		want  injection // without a node, the request is malformed
-		reply string
+		reply string    // the end of the response, or a part of the error message
 	}{
 		{`{"node":"n2","kind":"wrong-results"}`, injection{"n2", cluster.Fault{Kind: cluster.WrongResults}}, `"kind":"wrong-results"}`},
 		{`{"node":"n1","kind":"wrong-results","requests":1000000}`, injection{"n1", cluster.Fault{Kind: cluster.WrongResults, Requests: 1_000_000}},
@@ -322,7 +331,7 @@ func TestInjectFault(t *testing.T) {
 		{`{"node":"n2","kind":"partition","lastsMilliseconds":1,"peers":[]}`, injection{}, "at least one"},
 		{`{"node":"n2","kind":"partition","lastsMilliseconds":1,"direction":"in"}`, injection{}, "The direction is"},
 		{`{"node":"n2","kind":"latency"}`, injection{}, "needs milliseconds"},
-		{`{"node":"n2","kind":"latency","milliseconds":50,"jitterMilliseconds":9951}`, injection{}, "at most 10000"},
+		{`{"node":"n2","kind":"latency","milliseconds":50,"jitterMilliseconds":9951}`, injection{}, "at most 10000"}, // the sum is 10001
 		{`{"node":"n2","kind":"latency","milliseconds":50,"jitterMilliseconds":-1}`, injection{}, "whole and not too large"},
 		{`{"node":"n2","kind":"latency","milliseconds":50,"requests":3}`, injection{}, "not after a number of requests"},
 		{`{"node":"n2","kind":"mute","peers":["n1"]}`, injection{}, "Only partition and latency"},
@@ -391,7 +400,7 @@ func TestFaultsAreNotFoundUnlessEnabled(t *testing.T) {
 			}
 		}
 	}
-	if calls := fake.seen(); len(calls) != 0 {
+	if calls := fake.calledMethods(); len(calls) != 0 {
 		t.Errorf("the cluster was asked: %v", calls)
 	}
 	// Other operations on the cluster are served.

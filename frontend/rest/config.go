@@ -14,6 +14,7 @@ import (
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
+	"dems/internal/mail"
 	"dems/internal/network/connlimit"
 )
 
@@ -69,8 +70,10 @@ type Config struct {
 	// SharedAddress indicates that the front end is behind a proxy, so that many clients have the same address. It
 	// removes the limit on connections per address. Default: an address other than loopback may have 1,024 connections.
 	SharedAddress bool
+	// ProxyHops is the position of the client's address in X-Forwarded-For, counted from the end. The default is 1.
+	ProxyHops int
 	// PublicEvents lets anybody browse events and types without a token, with a rate limit for each client address.
-	// With SharedAddress, or for connections from loopback, the client address is the last one in X-Forwarded-For.
+	// With SharedAddress, or for connections from loopback, the client address comes from X-Forwarded-For.
 	// Default false.
 	PublicEvents bool
 	// SiteName is the name of the venue, which the console shows instead of the product's name. Default: none.
@@ -89,9 +92,15 @@ type Config struct {
 	VerifyUnattended func(token string) (access.Identity, error)
 	// SignIns returns the identity providers at which the console signs people in. Default: none.
 	SignIns func() []access.SignIn
+	// Accounts lets guests sign in by email. It is for demsd, whose Verify also checks their tokens. Default: they can't.
+	Accounts accountService
 	// Origins lists the origins, besides the front end's own, whose web pages may use the API. An example is
 	// https://desk.example.org. Default: none.
 	Origins []string
+	// Mailer delivers the email to guests, while Handler.Watch runs. Only demsd sets it. Default: this front end sends none.
+	Mailer *mail.Mailer
+	// FrontEndID is shown as the sender of that email. It is required with Mailer.
+	FrontEndID string
 	// Memory returns how many bytes the process may use, which decides how many visitors stay connected. It is called
 	// for every new connection, so it must be fast. Default: memory is not a limit.
 	Memory func() int64

@@ -15,7 +15,8 @@ import (
 	"dems/access"
 )
 
-// TestDecoderArrivesOnSlowNetwork downloads the console's largest file at 10 kB a second.
+// TestDecoderArrivesOnSlowNetwork downloads the console's largest file, its QR decoder, at 10 kB a second. That takes
+// several times writeTimeout, and must still succeed.
 func TestDecoderArrivesOnSlowNetwork(t *testing.T) {
 	names, _ := filepath.Glob("../internal/assets/decoder/*.wasm.gz") // the pattern is well-formed
 	if len(names) != 1 {
@@ -62,14 +63,14 @@ func TestConsole(t *testing.T) {
 		t.Errorf("the policy allows %q, want only wasm-unsafe-eval", unsafe)
 	}
 	files := regexp.MustCompile(`/console/bundle/[\w.-]+`).FindAllString(body, -1)
-	if len(files) < 2 {
+	if len(files) < 2 { // guards against a pattern that no longer finds the page's files
 		t.Fatalf("the page names %v", files)
 	}
 	for _, file := range append(files, "/", "/embed/hall.js", "/console/door-worker.js", "/console/console.js", "/console/base.css", "/embed/hallstyles.js") {
 		response, content := load(file)
 		lifetime := "no-cache"
 		if slices.Contains(files, file) {
-			lifetime = "public, max-age=31536000, immutable"
+			lifetime = "public, max-age=31536000, immutable" // a year, because the name contains a hash of the content
 		}
 		if response.Header.Get("Cache-Control") != lifetime || response.Header.Get("Vary") != "Accept-Encoding" {
 			t.Errorf("%s: %v, want it cached as %s for each encoding", file, response.Header, lifetime)
@@ -82,7 +83,7 @@ func TestConsole(t *testing.T) {
 		if response.StatusCode != 200 || content == "" || tag == "" || response.Header.Get("X-Content-Type-Options") != "nosniff" {
 			t.Errorf("%s: %d %v", file, response.StatusCode, response.Header)
 		}
-		compressed := strings.TrimSuffix(tag, `"`) + `-gzip"`
+		compressed := strings.TrimSuffix(tag, `"`) + `-gzip"` // as a compressing proxy rewrites it
 		for known, want := range map[string]int{tag: 304, "W/" + tag: 304, `"old", ` + compressed: 304, `"old"`: 200} {
 			if again, _ := load(file, "If-None-Match", known); again.StatusCode != want {
 				t.Errorf("%s, known as %s: %d", file, known, again.StatusCode)
@@ -90,10 +91,11 @@ func TestConsole(t *testing.T) {
 		}
 	}
 
+	// Any website may load the script of the <dems-hall> element, and compression at least halves it.
 	_, plain := load("/embed/hall.js", foreign...)
-	lent, packed := load("/embed/hall.js", "Accept-Encoding", "br, gzip")
-	if lent.Header.Get("Access-Control-Allow-Origin") != "*" || len(packed) > len(plain)/2 || !strings.Contains(plain, "dems-hall") {
-		t.Errorf("the element has %d bytes, and %d with %v", len(plain), len(packed), lent.Header)
+	embedded, packed := load("/embed/hall.js", "Accept-Encoding", "br, gzip")
+	if embedded.Header.Get("Access-Control-Allow-Origin") != "*" || len(packed) > len(plain)/2 || !strings.Contains(plain, "dems-hall") {
+		t.Errorf("the element has %d bytes, and %d with %v", len(plain), len(packed), embedded.Header)
 	}
 	for _, file := range []string{"/console/console.go", "/console/bundle/console-AAAAAAAA.js", "/embed/base.css"} {
 		if response, _ := load(file); response.StatusCode != 404 || response.Header.Get("Cache-Control") != "no-store" {

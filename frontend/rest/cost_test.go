@@ -28,7 +28,7 @@ func TestRefusalLeavesItsConnectionSound(t *testing.T) {
 		}}, Config{})()
 
 		w.write(refused)
-		time.Sleep(2 * refusedTimeout) // the answer waits for the client
+		time.Sleep(2 * refusedTimeout) // such a deadline would expire while the response is still unread
 		if status, _, body := w.read("GET"); status != 404 {
 			t.Fatalf("%d %s", status, body)
 		}
@@ -60,7 +60,7 @@ func TestReadsGiveWayToWrites(t *testing.T) {
 				refused.Add(1)
 			}
 		}
-		for range inProgress.All {
+		for range requestLimit.All {
 			polling.Go(poll)
 		}
 		synctest.Wait()
@@ -81,7 +81,8 @@ func TestReadsGiveWayToWrites(t *testing.T) {
 		close(answered)
 		polling.Wait()
 
-		if int(refused.Load()) != inProgress.All-admission.Limits[admission.Reads].All || h.gate.Gauge(admission.Reads)() != 0 {
+		// Of the first reads, all beyond the limit on reads were rejected.
+		if int(refused.Load()) != requestLimit.All-admission.Limits[admission.Reads].All || h.gate.Gauge(admission.Reads)() != 0 {
 			t.Errorf("%d polls were refused, and %v are still counted", refused.Load(), h.gate.Gauge(admission.Reads)())
 		}
 	})
@@ -90,24 +91,24 @@ func TestReadsGiveWayToWrites(t *testing.T) {
 // Without a leader, a shop's orders pile up to its limit on requests in progress. Other users can still read.
 func TestWritesThatWaitStopNoRead(t *testing.T) {
 	h := newRESTTest(new(restFake))
-	takeShare(h, admission.Requests, webShop)
+	occupyShare(h, admission.Requests, webShop)
 	expectStatus(t, h, validCalls["getBookingSchedule"], 200)
 }
 
 func TestStreamChangesAnEventOnceInAnEntry(t *testing.T) {
 	fake := &countingFake{restFake: new(restFake)}
 	var lines strings.Builder
-	for _, day := range []string{"10", "11", "12", "10", "10"} {
+	for _, day := range []string{"10", "11", "12", "10", "10"} { // the event on the 10th is changed three times
 		fmt.Fprintf(&lines, `{"op":"addEvent","eventType":"seminar","eventID":"TORM%s0519","venue":"Elsewhere"}`+"\n", day)
 	}
 
 	stream := call{method: "POST", target: "/v1/batch", user: "TORM0001", contentType: "application/x-ndjson", body: lines.String()}
-	if _, body := send(t, NewHandler(fake, Config{}), stream); strings.Count(body, `"status":20`) != 5 || fake.repeats > 0 {
+	if _, body := send(t, NewHandler(fake, Config{}), stream); strings.Count(body, `"status":20`) != 5 || fake.repeats > 0 { // 200 or 201
 		t.Errorf("%d changes were repeated within an entry: %s", fake.repeats, body)
 	}
 }
 
-// slowStreamer is a cluster in which each call of DoSome takes longWork.
+// slowStreamer is a cluster in which each call of DoSome takes longWork, and executes at most 100 commands.
 type slowStreamer struct{ countingFake }
 
 func (f *slowStreamer) DoSome(ctx context.Context, commands []dems.Command) (frontend.Replies, error) {
@@ -142,6 +143,8 @@ func TestFullStreamGivesWayToSingleWrites(t *testing.T) {
 		stop()
 		booking.Wait()
 
+		// Alone, the 4,000 lines need 40 calls, or a few more if some aren't full. Beside single writes, the stream is
+		// throttled to a third of the time, so it takes about three times as long.
 		if alone > 45*longWork || beside < 5*alone/2 || beside > 7*alone/2 {
 			t.Errorf("the stream takes %v alone, and %v beside single writes", alone, beside)
 		}
@@ -168,6 +171,7 @@ func testLargeGivesWay(t *testing.T, op, body string) {
 			return time.Since(began)
 		}
 
+		// Ten requests of 10 ms take 100 ms. Large ones are throttled only if small ones have just arrived.
 		alone, small, beside := timeOfTen(admission.BulkSeats), timeOfTen(admission.BulkSeats-1), timeOfTen(admission.BulkSeats)
 		if alone != 100*time.Millisecond || small != alone || beside < 2*alone {
 			t.Errorf("%s: large ones take %v alone, small ones %v, and large ones after those %v", op, alone, small, beside)
@@ -175,6 +179,8 @@ func testLargeGivesWay(t *testing.T, op, body string) {
 	})
 }
 
+// Two lines take longWork each. After a large one, the caller also has to pause for twice that time, because single
+// bookings are arriving.
 func TestLargeOrdersGiveWayInAStream(t *testing.T) {
 	for seats, want := range map[int]time.Duration{admission.BulkSeats - 1: 2 * longWork, admission.BulkSeats: 4 * longWork} {
 		synctest.Test(t, func(t *testing.T) {
@@ -192,6 +198,7 @@ func TestLargeOrdersGiveWayInAStream(t *testing.T) {
 	}
 }
 
+// A body with blocked seats may have 256 KiB, which is 262144 bytes.
 func TestLongListOfBlockedPlacesIsToldItsLimit(t *testing.T) {
 	long := validCalls["addEvent"].with(func(c *call) { c.body = `{"blocked":["` + strings.Repeat("A", 256<<10) + `"]}` })
 	if response, body := send(t, newRESTTest(new(restFake)), long); response.StatusCode != 413 || !strings.Contains(body, "262144") {
@@ -215,18 +222,19 @@ func (f *countingFake) DoSome(_ context.Context, commands []dems.Command) (repli
 	return replies, nil
 }
 
-func TestSharedPageNeedsNoPlace(t *testing.T) {
+// A cached page is served even if the limit on requests in progress is reached. The token is still checked.
+func TestCachedPageIsServedBeyondTheRequestLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newRESTTest(new(restFake), withTokens)
 		page := validCalls["browseEvents"]
-		expectStatus(t, h, page.bearing("customer-token"), 200)
+		expectStatus(t, h, page.withBearer("customer-token"), 200)
 
-		takeAll(h, admission.Requests, inProgress.All)
-		expectStatus(t, h, page.bearing("customer-token"), 200)
-		expectStatus(t, h, page.bearing("expired"), 401)
+		occupy(h, admission.Requests, requestLimit.All)
+		expectStatus(t, h, page.withBearer("customer-token"), 200)
+		expectStatus(t, h, page.withBearer("expired"), 401)
 
-		time.Sleep(time.Second)
-		expectStatus(t, h, page.bearing("customer-token"), 429)
+		time.Sleep(time.Second) // the cached page expires
+		expectStatus(t, h, page.withBearer("customer-token"), 429)
 	})
 }
 
@@ -236,17 +244,18 @@ const longWork = 50 * time.Millisecond
 // costlyFake is a cluster in which every request of the user TORM0001 is expensive.
 type costlyFake struct {
 	*restFake
-	entriesPerSecond int
+	entriesPerSecond int // how fast the log grows, from which the front end infers whether others are writing
 	began            time.Time
 
 	turn   chan struct{} // a lock, so that expensive requests run one at a time
-	worked atomic.Int64
+	worked atomic.Int64  // the total time of expensive requests, in nanoseconds
 }
 
 func (f *costlyFake) LogIndex() uint64 {
 	return uint64(time.Since(f.began).Seconds() * float64(f.entriesPerSecond))
 }
 
+// work takes longWork. Like the nodes, it declines a first attempt, which has only a small budget.
 func (f *costlyFake) work(ctx context.Context) error {
 	if cost.IsBrief(ctx) {
 		return cost.ErrLong
@@ -271,7 +280,7 @@ func (f *costlyFake) Do(ctx context.Context, command dems.Command) (frontend.Rep
 	if command.By.Number != 1 {
 		return reply, nil
 	}
-	reply.Result.Event.Capacity, reply.Result.Event.Booked = 100_000, 100_000
+	reply.Result.Event.Capacity, reply.Result.Event.Booked = 100_000, 100_000 // changing so full an event counts as expensive
 	return reply, f.work(ctx)
 }
 
@@ -300,6 +309,7 @@ func TestCallersAreLimitedByWhatTheyCost(t *testing.T) {
 		"schedule in a stream": func() call { return line(`{"op":"getBookingSchedule","customerID":"MTLC0001"}`) },
 		"search in a stream":   func() call { return line(`{"op":"browseEvents","q":"missing"}`) },
 	} {
+		// want is the caller's share of the time, in an idle cluster and in a busy one.
 		for entriesPerSecond, want := range map[int]float64{1: 1, 1000: 1.0 / 3} {
 			synctest.Test(t, func(t *testing.T) {
 				fake := &costlyFake{
@@ -356,7 +366,7 @@ func TestDocumentsArePacedForEachVisitor(t *testing.T) {
 		fetch(t.Context(), "192.0.2.1") // lets the front end take its first sample of the log index
 		time.Sleep(time.Second)
 
-		const documents, each = 10, 3 * documentCost
+		const documents, each = 10, 3 * documentCost // the cost, and a pause of twice as long
 		var flood sync.WaitGroup
 		for range documents {
 			flood.Go(func() { fetch(t.Context(), "2001:db8::1") })
@@ -366,6 +376,7 @@ func TestDocumentsArePacedForEachVisitor(t *testing.T) {
 		if status, took := fetch(t.Context(), "192.0.2.1"); status != 200 || took != each {
 			t.Errorf("another visitor: %d after %v, want 200 after %v", status, took, each)
 		}
+		// This address shares the flood's /64 network. It waits for the nine documents that are left, and for its own.
 		if status, took := fetch(t.Context(), "2001:db8::2"); status != 200 || took != documents*each {
 			t.Errorf("the same network: %d after %v, want 200 after %v", status, took, documents*each)
 		}

@@ -89,11 +89,43 @@ func (f *detail[T]) content() (text string, given bool) {
 // misspelt name isn't silently ignored. The library itself rejects duplicate fields, invalid UTF-8 and anything after
 // the object.
 func decodeBody(data []byte, target any) error {
+	return explainDecoding(data, unmarshalStrictly(data, target))
+}
+
+// decodePersonalBody is like decodeBody, but its errors quote only the names of known fields.
+func decodePersonalBody(data []byte, target any) error {
+	err := unmarshalStrictly(data, target)
+	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return api.Malformed("The body is not valid JSON in UTF-8, or repeats a field (offset %d). Correct it and send it again.",
+			broken.ByteOffset)
+	}
+	if wrong, ok := errors.AsType[*json.SemanticError](err); ok && errors.Is(err, json.ErrUnknownName) {
+		return api.Malformed("The body has an unknown field at offset %d. The valid fields there are: %s.",
+			wrong.ByteOffset, strings.Join(jsonFieldsOf(wrong.GoType), ", "))
+	}
+	return explainDecoding(data, err)
+}
+
+// jsonFieldsOf returns the JSON names of the fields of object, which is a struct type.
+func jsonFieldsOf(object reflect.Type) (names []string) {
+	for _, field := range reflect.VisibleFields(object) {
+		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func unmarshalStrictly(data []byte, target any) error {
 	options := json.RejectUnknownMembers(true)
 	if bytes.Contains(data, []byte("null")) { // few bodies contain null, and refuseNull more than doubles the time
 		options = json.JoinOptions(options, refuseNull)
 	}
-	err := json.Unmarshal(data, target, options)
+	return json.Unmarshal(data, target, options)
+}
+
+// explainDecoding turns err, the result of decoding data, into an error for the client.
+func explainDecoding(data []byte, err error) error {
 	if broken, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		if errors.Is(broken, jsontext.ErrDuplicateName) {
 			return api.Malformed("The field %s appears twice in the body. Send it only once.",
@@ -136,9 +168,16 @@ func wanted(field reflect.Type) string {
 		return wanted(field.Elem())
 	case reflect.String:
 		return "a JSON string"
+	case reflect.Struct:
+		if field == reflect.TypeFor[contactWriteBody]() { // other structs, such as number, stand for a single value
+			return "a JSON object"
+		}
 	case reflect.Bool:
 		return "true or false"
 	case reflect.Slice:
+		if field.Elem().Kind() == reflect.Struct {
+			return "a JSON array of objects"
+		}
 		return "a JSON array of strings"
 	}
 	return "a JSON number that is whole and not too large"

@@ -13,7 +13,7 @@ import (
 	"dems"
 )
 
-// testBody has a field of every type that bodies have.
+// testBody is a sample request body with a string, two kinds of number, and a list.
 type testBody struct {
 	EventID  string   `json:"eventID"`
 	Capacity number   `json:"capacity"`
@@ -38,6 +38,8 @@ func fieldsOf(r *route) (fields []bodyField) {
 		_, nullable := reflect.New(field.Type).Interface().(clearable)
 		isNumber := kind == reflect.Uint32 || field.Type == reflect.TypeFor[number]() ||
 			field.Type == reflect.TypeFor[detail[number]]()
+		// The type value holds raw JSON, which is an array in every field but fromOrder. The Go types of blocked and
+		// ticketTypes don't show that they are arrays.
 		isList := kind == reflect.Slice || field.Type == reflect.TypeFor[value]() || name == "blocked" || name == "ticketTypes"
 		fields = append(fields, bodyField{name, isNumber, isList && name != "fromOrder", nullable})
 	}
@@ -82,7 +84,7 @@ func TestDecodeBodyRefuses(t *testing.T) {
 		{`{"eventID":"x","event\u0049D":"x"}`, `The field "eventID" appears twice in the body. Send it only once.`},
 		{`{"eventid":"x"}`, `The body has an unknown field "eventid". See /openapi.json for the valid fields.`},
 		{`{"":"x"}`, `The body has an unknown field "".`},
-		{`{"` + strings.Repeat("x", 100) + `":1}`, `unknown field "` + strings.Repeat("x", 64) + `…".`},
+		{`{"` + strings.Repeat("x", 100) + `":1}`, `unknown field "` + strings.Repeat("x", 64) + `…".`}, // a long name is truncated
 		{`{"eventID":null}`, `The field "eventID" is null, but it must be a JSON string.`},
 		{`{"eventID":1}`, `The field "eventID" must be a JSON string.`},
 		{`{"eventID":["x"]}`, `The field "eventID" must be a JSON string.`},
@@ -142,6 +144,7 @@ func FuzzBody(f *testing.F) {
 		var got testBody
 		failure := decodeBody(data, &got)
 		want, ok := laxBody(data)
+		// laxBody doesn't know the field requests, so bodies that set it aren't compared.
 		if failure == nil && got.Requests == 0 && (!ok || !reflect.DeepEqual(got, want)) {
 			t.Errorf("%q: accepted as %+v, encoding/json has %+v, %v", data, got, want, ok)
 		}

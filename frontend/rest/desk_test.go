@@ -9,13 +9,16 @@ import (
 
 const (
 	searchTickets = "POST /v1/ticket-searches"
-	classOrder    = "PUT /v1/customers/TORC:Class-4b/orders/trip"
-	classItems    = `{"items":[{"eventType":"seminar","eventID":"TOR:pan","seats":28}]`
-	classList     = "customer,event,seats,orderID\nclass,seminar/TOR:pan,28,trip\n"
+	// A school class orders 28 seats, far more than the event allows per customer. classItems lacks its closing brace,
+	// so that tests can add fields. classList is such an order as a file to import.
+	classOrder = "PUT /v1/customers/TORC:Class-4b/orders/trip"
+	classItems = `{"items":[{"eventType":"seminar","eventID":"TOR:pan","seats":28}]`
+	classList  = "customer,event,seats,orderID\nclass,seminar/TOR:pan,28,trip\n"
 )
 
-func newDesk(t *testing.T, level int) site {
-	s := newSite(t, level)
+// newDeskAtLevel returns a site for tests of the box-office desk. Its event TOR:pan allows 4 seats per customer.
+func newDeskAtLevel(t *testing.T, level int) site {
+	s := newSiteAtLevel(t, level)
 	s.expect(201, "PUT /v1/events/seminar/TOR:pan", `{"capacity":300,"date":"2098-06-14","seatsPerCustomer":4}`)
 	return s
 }
@@ -34,45 +37,61 @@ func (s site) wantFound(query, want string) {
 }
 
 func TestTicketSearch(t *testing.T) {
-	s := newDesk(t, 8)
+	s := newDeskAtLevel(t, 8)
 	s.expect(201, "PUT /v1/events/seminar/TOR:past", `{"capacity":9,"date":"2001-01-01"}`)
 	s.as("MTLM0001").expect(201, "PUT /v1/events/seminar/MTL:away", `{"capacity":9,"date":"2098-01-01"}`)
 
 	sell := func(order, event string) ticket {
 		return s.as("TORS:web").buy("/v1/customers/"+order, `{"eventType":"seminar","eventID":"`+event+`"}`)[0]
 	}
-	sell("TORC:Anna-Muller/orders/A-1", "TOR:past")
-	code := sell("TORC:Anna-Muller/orders/A-2", "TOR:pan").Code
-	sell("TORC:Anna-Muller/orders/A-3", "MTL:away")
-	sell("TORC:_mtn_ptf/orders/muller", "TOR:pan")
-	sell("TORC:Muller/orders/2", "TOR:past")
-	sell("TORC0042/orders/B-1", "TOR:pan")
-	sell("TORC:_ql_qh_qi_qn_qq/orders/B-2", "TOR:pan") // Νικος
-	sell("TORC:_ql_qh_qi_qn_qr/orders/B-3", "TOR:pan") // ΝΙΚΟΣ
+	// In an ID, a letter of another script is an underscore and its code point in base 36; see spelling.Name.
+	sell("TORC:Anna-Muller/orders/A-1", "TOR:past")             // ticket 1
+	code := sell("TORC:Anna-Muller/orders/A-2", "TOR:pan").Code // 2
+	sell("TORC:Anna-Muller/orders/A-3", "MTL:away")             // 3
+	sell("TORC:_mtn_ptf/orders/muller", "TOR:pan")              // 4, for 王芳
+	sell("TORC:Muller/orders/2", "TOR:past")                    // 5
+	sell("TORC0042/orders/B-1", "TOR:pan")                      // 6
+	sell("TORC:_ql_qh_qi_qn_qq/orders/B-2", "TOR:pan")          // 7, for Νικος
+	sell("TORC:_ql_qh_qi_qn_qr/orders/B-3", "TOR:pan")          // 8, for ΝΙΚΟΣ
+	retyped := " " + strings.ToLower(code[:5]+"-"+code[5:])
 
-	for query, want := range map[string][2]string{ // for a manager and for a shop
-		code: {"[2]", "[2]"}, " " + strings.ToLower(code[:5]+"-"+code[5:]): {"[2]", "[2]"},
-		"2": {"[2 5]", "[2 5]"}, "#2": {"[2 5]", "[2 5]"}, "A-3": {"[]", "[3]"},
-		"Müller": {"[2 5 1]", "[]"}, "muller": {"[4 2 5 1]", "[4]"}, "MÜLL ann": {"[2 1]", "[]"}, "王芳": {"[4]", "[]"},
-		"anna smith": {"[]", "[]"}, "?": {"[]", "[]"}, "ΝΙΚΟΣ": {"[8 7]", "[]"}, "Νικος": {"[7 8]", "[]"},
-		"0042": {"[6]", "[]"}, "TORC0042": {"[6]", "[]"}, "TORC:Anna-Muller": {"[2 1]", "[]"},
+	// A manager searches only their own city. A shop searches all cities, but not by customer. Matches are sorted: ticket
+	// number or code, order ID, names at upcoming events, names at past events. Whole names precede partial matches.
+	for query, want := range map[string]struct{ manager, shop string }{
+		code:               {manager: "[2]", shop: "[2]"},
+		retyped:            {manager: "[2]", shop: "[2]"},
+		"2":                {manager: "[2 5]", shop: "[2 5]"}, // ticket 5 has the order ID 2
+		"#2":               {manager: "[2 5]", shop: "[2 5]"},
+		"A-3":              {manager: "[]", shop: "[3]"},
+		"Müller":           {manager: "[2 5 1]", shop: "[]"},
+		"muller":           {manager: "[4 2 5 1]", shop: "[4]"}, // also the order ID of ticket 4
+		"MÜLL ann":         {manager: "[2 1]", shop: "[]"},
+		"王芳":               {manager: "[4]", shop: "[]"},
+		"anna smith":       {manager: "[]", shop: "[]"},
+		"?":                {manager: "[]", shop: "[]"},
+		"ΝΙΚΟΣ":            {manager: "[8 7]", shop: "[]"}, // the IDs differ in the form of the last sigma
+		"Νικος":            {manager: "[7 8]", shop: "[]"},
+		"0042":             {manager: "[6]", shop: "[]"},
+		"TORC0042":         {manager: "[6]", shop: "[]"},
+		"TORC:Anna-Muller": {manager: "[2 1]", shop: "[]"},
 	} {
-		s.wantFound(query, want[0])
-		s.as("OTWS:web").wantFound(query, want[1])
+		s.wantFound(query, want.manager)
+		s.as("OTWS:web").wantFound(query, want.shop)
 	}
 
 	s.expect(200, searchTickets, `{"query":"A-2"}`, `"ticket":2`, `"customerID":"TORC:Anna-Muller"`, `"orderID":"A-2"`,
-		`"eventID":"TOR:pan"`, `"more":false`, `!"code"`, "!"+code)
+		`"eventID":"TOR:pan"`, `"more":false`, lacks(`"code"`), lacks(code))
 	s.expect(200, "DELETE /v1/tickets/2", "")
 	s.expect(200, searchTickets, `{"query":"`+code+`"}`, `{"tickets":[],"more":false}`)
 }
 
+// A search returns at most 100 tickets (dems.MaxFoundTickets), and its query may have 200 characters.
 func TestTicketSearchIsBounded(t *testing.T) {
-	s := newDesk(t, 8)
+	s := newDeskAtLevel(t, 8)
 	s.expect(201, classOrder, strings.Replace(classItems, "28", "100", 1)+`,"overLimit":true}`)
 	s.expect(200, searchTickets, `{"query":"class"}`, `"ticket":100`, `"more":false`)
 	s.expect(201, "POST /v1/customers/TORC:Class-5a/bookings", `{"eventType":"seminar","eventID":"TOR:pan"}`)
-	s.expect(200, searchTickets, `{"query":"class"}`, `"ticket":100`, `!"ticket":101`, `"more":true`)
+	s.expect(200, searchTickets, `{"query":"class"}`, `"ticket":100`, lacks(`"ticket":101`), `"more":true`)
 
 	s.wantFound(strings.Repeat("\ufdfa", 200), "[]") // the character that expands the most when it is normalised
 	for _, body := range []string{`{}`, `{"query":""}`, `{"query":" \t"}`, `{"query":7}`, `{"query":"` + strings.Repeat("a", 201) + `"}`} {
@@ -81,24 +100,25 @@ func TestTicketSearchIsBounded(t *testing.T) {
 }
 
 func TestWhoMayUseTheDesk(t *testing.T) {
-	s := newDesk(t, 8)
+	s := newDeskAtLevel(t, 8)
 	for _, user := range []string{"TORC:Class-4b", "TORD:gate"} {
 		s.as(user).expect(403, searchTickets, `{"query":"1"}`, "forbidden_role")
-		s.withTokens().bearing(user).expect(403, searchTickets, `{"query":"1"}`, "forbidden_role")
+		s.withTokens().withBearer(user).expect(403, searchTickets, `{"query":"1"}`, "forbidden_role")
 	}
 	for _, user := range []string{"TORC:Class-4b", "TORS:web"} {
 		s.as(user).expect(403, classOrder, classItems+`,"overLimit":true}`, "forbidden_role")
 		s.as(user).expect(409, classOrder, classItems+`,"overLimit":false}`, "too_many_seats")
 	}
 
+	// overLimit lifts the limit per customer only for a manager in the event's city.
 	s.as("MTLM0001").expect(409, classOrder, classItems+`,"overLimit":true}`, "too_many_seats")
 	s.expect(201, classOrder, classItems+`,"overLimit":true}`)
 	s.expect(200, "GET /v1/changes", "", `"overLimit":true`)
-	s.withTokens().bearing("TORM0001").expect(200, searchTickets, `{"query":"1"}`, `"ticket":1`)
+	s.withTokens().withBearer("TORM0001").expect(200, searchTickets, `{"query":"1"}`, `"ticket":1`)
 }
 
 func TestDeskNeedsLevel8(t *testing.T) {
-	s := newDesk(t, 7)
+	s := newDeskAtLevel(t, 7)
 	s.expect(409, searchTickets, `{"query":"1"}`, "upgrade_required")
 	s.expect(409, classOrder, classItems+`,"overLimit":true}`, "upgrade_required")
 	s.expect(200, previewImport+"over-limit=true", classList, "upgrade_required")
@@ -111,9 +131,9 @@ func TestDeskNeedsLevel8(t *testing.T) {
 }
 
 func TestUploadOverLimit(t *testing.T) {
-	s := newDesk(t, 8)
+	s := newDeskAtLevel(t, 8)
 
 	s.expect(200, previewImport, classList, "too_many_seats", "over-limit")
-	s.expect(200, s.confirmation("over-limit=true", classList, `"booked":1`), classList, `"booked":1`)
+	s.expect(200, s.requestAfterPreview("over-limit=true", classList, `"booked":1`), classList, `"booked":1`)
 	s.expect(200, "GET /v1/customers/TORC:class/orders/trip", "", `"seats":28`)
 }

@@ -18,6 +18,7 @@ func (h fullHalls) DoorList(context.Context, dems.EventKey) (cluster.DoorList, f
 	return cluster.DoorList{Version: 1, Tickets: h}, frontend.Reply{}, nil
 }
 
+// Each list has 100,000 tickets, so two fit into maxKeptDoorTickets (250,000), and three don't.
 func TestOnlyIdleDoorListsAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lists := newDoorLists(make(fullHalls, dems.MaxDoorTickets), nil, time.Now)
@@ -31,8 +32,8 @@ func TestOnlyIdleDoorListsAreForgotten(t *testing.T) {
 
 		read("a", 1)
 		read("b", 2)
-		read("c", 3) // together they exceed the limit
+		read("c", 3) // over the limit, but all are in use
 		time.Sleep(doorListInUse)
-		read("a", 2)
+		read("a", 2) // b and c are idle by now, and forgetting one is enough
 	})
 }

@@ -18,12 +18,14 @@ const (
 )
 
 func TestDoorList(t *testing.T) {
-	s := newDesk(t, 9)
+	s := newDeskAtLevel(t, 9)
 	door, tickets := s.as("TORD:gate"), s.buy("/v1/customers/TORC:ann/orders/secret-order", panItem)
 	door.expect(409, doorList, "", "offline_doors_disabled")
 	s.expect(200, "PUT /v1/settings", `{"offlineDoors":true}`, `"monthlyLimit":3`, `"offlineDoors":true`)
 
-	// The hash and the checksum are computed as the API reference describes them.
+	// The hash and the checksum are computed as the API reference describes them. A hash is the first 12 bytes of the
+	// code's SHA-256. A ticket's checksum covers seven lines: its number, its hash, and five fields that are empty here
+	// (seat, category, ticket type, check-in time and outside).
 	var hashes []string
 	var checksum uint32
 	for i, ticket := range tickets {
@@ -32,7 +34,7 @@ func TestDoorList(t *testing.T) {
 		checksum += crc32.ChecksumIEEE(fmt.Appendf(nil, "%d\n%s\n\n\n\n\n", i+1, hashes[i]))
 	}
 	door.expect(200, doorList, "", `"complete":true`, `"count":2`, fmt.Sprintf(`"checksum":%d`, checksum), hashes[0], hashes[1],
-		"!"+tickets[0].Code, "!ann", "!secret-order")
+		lacks(tickets[0].Code), lacks("ann"), lacks("secret-order"))
 
 	var first struct{ Version uint64 }
 	if _, body := door.send(doorList, ""); json.Unmarshal([]byte(body), &first) != nil {
@@ -42,7 +44,7 @@ func TestDoorList(t *testing.T) {
 	door.expect(200, since, "", `"complete":false`, `"tickets":[]`, `"removed":[]`)
 	door.expect(201, "POST "+pan+"/check-ins", `{"code":"`+tickets[0].Code+`"}`)
 	s.expect(200, "DELETE /v1/tickets/2", "")
-	door.expect(200, since, "", `"complete":false`, `"count":1`, `"checkedIn"`, `"removed":[2]`, "!"+hashes[1])
+	door.expect(200, since, "", `"complete":false`, `"count":1`, `"checkedIn"`, `"removed":[2]`, lacks(hashes[1]))
 
 	door.expect(400, doorList+"?since=soon", "", "malformed_request")
 	door.expect(404, "GET /v1/events/seminar/TOR:none/door-list", "", "event_not_found")
@@ -58,38 +60,43 @@ func TestDoorList(t *testing.T) {
 	door.expect(409, since, "", "offline_doors_disabled")
 }
 
+// A scanner that was offline reports its scans later, with their time in scannedAt. A check-out or an undo can specify
+// the time of the check-in that it means, in checkedIn.
 func TestLateScans(t *testing.T) {
-	s := newDesk(t, 9)
+	s := newDeskAtLevel(t, 9)
 	door, tickets := s.as("TORD:gate"), s.buy("/v1/customers/TORC:ann/orders/o", panItem)
-	code := `{"code":"` + tickets[0].Code + `"`
+	code := `{"code":"` + tickets[0].Code + `"` // an open JSON object, to which the requests add fields
 	in, out, undo := "POST "+pan+"/check-ins", "POST "+pan+"/check-outs", "DELETE "+pan+"/check-ins/1?checkedIn="
 
+	// A scan in the future is clamped to the present, which also tells the test the cluster's time.
 	var now struct{ Ticket struct{ CheckedIn time.Time } }
 	if _, body := door.send(in, `{"code":"`+tickets[1].Code+`","scannedAt":"9999-12-31T23:59:59-12:00"}`); json.Unmarshal([]byte(body), &now) != nil ||
 		now.Ticket.CheckedIn.IsZero() || now.Ticket.CheckedIn.Year() > 3000 {
 		t.Fatalf("a time in the future was not clamped: %s", body)
 	}
 	scanned := now.Ticket.CheckedIn.Add(-time.Hour)
-	at, local := scanned.Format(time.RFC3339Nano), scanned.In(time.FixedZone("", 7200)).Format(time.RFC3339Nano)
-	other, checkedIn := scanned.Add(time.Millisecond).Format(time.RFC3339Nano), `"checkedIn":"`+at+`"`
+	at, inOtherZone := scanned.Format(time.RFC3339Nano), scanned.In(time.FixedZone("", 2*60*60)).Format(time.RFC3339Nano)
+	wrongTime, checkedIn := scanned.Add(time.Millisecond).Format(time.RFC3339Nano), `"checkedIn":"`+at+`"`
 
 	door.expect(400, in, code+`,"scannedAt":"19:02"}`, "scannedAt")
-	door.expect(201, in, code+`,"scannedAt":"`+local+`"}`, checkedIn)
+	door.expect(201, in, code+`,"scannedAt":"`+inOtherZone+`"}`, checkedIn)
 	s.expect(200, "GET /v1/export", "", checkedIn)
-	door.expect(409, out, code+`,"checkedIn":"`+other+`"}`, "other_check_in", checkedIn, `"by":"TORD:gate"`)
-	door.expect(409, undo+other, "", "other_check_in", checkedIn)
+	door.expect(409, out, code+`,"checkedIn":"`+wrongTime+`"}`, "other_check_in", checkedIn, `"by":"TORD:gate"`)
+	door.expect(409, undo+wrongTime, "", "other_check_in", checkedIn)
 	s.expect(400, out, `{"all":true,`+checkedIn+`}`, "checkedIn")
 	door.expect(201, out, code+`,`+checkedIn+`}`)
-	door.expect(200, undo+url.QueryEscape(local), "")
+	door.expect(200, undo+url.QueryEscape(inOtherZone), "")
+	// A scanner's clock may even be before the Unix epoch. The feed must show no such date, and a scan's time appears
+	// only as checkedIn, never as the time of the change.
 	door.expectBatch("201", `{"op":"checkIn","eventType":"seminar","eventID":"TOR:pan",`+code[1:]+`,"scannedAt":"1969-01-01T00:00:00Z"}`)
-	s.expect(200, "GET /v1/changes", "", checkedIn, `!"time":"`+at, "!scannedAt", "!1970-")
+	s.expect(200, "GET /v1/changes", "", checkedIn, lacks(`"time":"`+at), lacks("scannedAt"), lacks("1970-"))
 }
 
 func TestOfflineDoorsNeedLevel9(t *testing.T) {
-	s := newDesk(t, 8)
+	s := newDeskAtLevel(t, 8)
 	s.expect(409, doorList, "", "upgrade_required")
 	s.expect(409, "PUT /v1/settings", `{"offlineDoors":true}`, "upgrade_required")
 	s.expect(409, "POST "+pan+"/check-ins", `{"ticket":1,"scannedAt":"2031-06-14T19:00:00Z"}`, "upgrade_required")
 	s.expect(409, "DELETE "+pan+"/check-ins/1?checkedIn=2031-06-14T19:00:00Z", "", "upgrade_required")
-	s.expect(200, "GET /v1/settings", "", "!offlineDoors")
+	s.expect(200, "GET /v1/settings", "", lacks("offlineDoors"))
 }

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"io"
 	"net/http"
@@ -33,7 +34,7 @@ type exchange struct {
 	token         string            // "" while authentication is off; must not get into any log
 	who           access.Identity
 	by            string       // who.Subject(), or the unchecked Dems-User header if authentication is off
-	anonymousFrom netip.Prefix // the client's network, if publicAccess has admitted it without a token
+	anonymousFrom netip.Prefix // the client's network, if it browses or signs in without a token
 	body          any          // nil where the route takes no body
 	isRead        bool         // the body has been read to its end
 	query         url.Values   // the query parameters
@@ -91,14 +92,14 @@ func (x *exchange) readBody() error {
 	}
 
 	var data []byte
-	largest := int64(api.LargestBody(x.route.op))
+	largest := int64(cmp.Or(x.route.maxBody, api.LargestBody(x.route.op)))
 	tooLarge := x.request.ContentLength > largest
 	if !tooLarge {
 		data, err = io.ReadAll(io.LimitReader(x.request.Body, largest+1))
 	}
-	if tooLarge || len(data) > api.BodyLimit(x.route.op, data) {
+	if tooLarge || len(data) > cmp.Or(x.route.maxBody, api.BodyLimit(x.route.op, data)) {
 		x.header.Set("Connection", "close") // the rest of the body is not worth reading
-		return api.TooLarge(x.route.op)
+		return api.TooLarge(x.route.op, largest)
 	}
 	if err != nil {
 		x.header.Set("Connection", "close")
@@ -115,6 +116,9 @@ func (x *exchange) readBody() error {
 	}
 
 	x.body = x.route.body()
+	if x.route.personal {
+		return decodePersonalBody(input.Decode(data), x.body)
+	}
 	return decodeBody(input.Decode(data), x.body)
 }
 

@@ -8,7 +8,8 @@ import (
 	"dems/frontend/rest/internal/api"
 )
 
-// Send is send for tests that use package fakecluster, which imports this one.
+// Send exports the helper send to package rest_test. Tests that use package fakecluster have to be there, because
+// fakecluster imports this package.
 func Send(t *testing.T, h *Handler, method, target, user, body string, headers ...string) (*http.Response, string) {
 	t.Helper()
 	c := call{method: method, target: target, user: user, body: body, headers: headers}

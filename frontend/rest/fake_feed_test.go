@@ -9,11 +9,12 @@ import (
 	"dems/frontend"
 )
 
-// Changes implements frontend.Feed. The page has a change with every kind of member.
+// Changes implements frontend.Feed. The values are arbitrary. They fill the optional fields of a change, so that send
+// compares those with openapi.json.
 func (f *restFake) Changes(_ context.Context, query frontend.ChangesQuery) (frontend.ChangePage, error) {
 	f.called("Changes")
 	manager := userIdentity("TORM2345").User
-	end := dems.Position{Index: 813, Place: 2}
+	end := dems.Position{Index: 813, Place: 2} // the third change of log entry 813
 	changes := []dems.Change{
 		{
 			ID: dems.Position{Index: 813}, Outcome: dems.Updated, Revision: 7,

@@ -15,27 +15,33 @@ import (
 	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
+	"dems/frontend/rest/internal/outbox"
+	"dems/internal/mail"
+	"dems/internal/mail/message"
 	"dems/test/draw"
 )
 
-// restFake is a cluster whose answers the test decides. With the zero restFake, every operation
-// succeeds.
+// restFake is a cluster whose results the test decides. Each function field that is set replaces the default result of
+// a method. With the zero restFake, every operation succeeds.
+//
+// The default results are arbitrary, but tests expect them: every log index and first ticket number is 812, and 2 of 3
+// nodes agree.
 type restFake struct {
-	unknown  bool // the cities are not known yet
-	registry func(context.Context) (cluster.Registry, error)
-	status   cluster.Status
-	transfer func(context.Context, cluster.NodeID) error
-	cityLog  func(context.Context, dems.City, uint64) (cluster.CityLogPage, error)
-	incident func(context.Context, uint64) ([]cluster.Incident, error)
-	replace  func(context.Context, cluster.NodeID) error
-	inject   func(context.Context, cluster.NodeID, cluster.Fault) error
-	end      func(context.Context) error
-	backup   func(context.Context, func(frontend.Backup) (io.Writer, error)) error
-	votes    func(context.Context, func(frontend.Votes) error) error
-	change   func(cluster.Change) (cluster.Changed, error)
-	checks   []frontend.Check
-	void     []cluster.Revocation
-	answer   func(context.Context, dems.Command) (frontend.Reply, error)
+	citiesUnknown bool // Cities blocks, as it does when a front end has just started
+	registry      func(context.Context) (cluster.Registry, error)
+	status        cluster.Status
+	transfer      func(context.Context, cluster.NodeID) error
+	cityLog       func(context.Context, dems.City, uint64) (cluster.CityLogPage, error)
+	incident      func(context.Context, uint64) ([]cluster.Incident, error)
+	replace       func(context.Context, cluster.NodeID) error
+	inject        func(context.Context, cluster.NodeID, cluster.Fault) error
+	end           func(context.Context) error
+	backup        func(context.Context, func(frontend.Backup) (io.Writer, error)) error
+	votes         func(context.Context, func(frontend.Votes) error) error
+	change        func(cluster.Change) (cluster.Changed, error)
+	checks        []frontend.Check
+	revocations   []cluster.Revocation
+	answer        func(context.Context, dems.Command) (frontend.Reply, error) // for Do and Read
 
 	mu       sync.Mutex
 	commands []dems.Command // that reached Do or Read
@@ -48,7 +54,7 @@ func (f *restFake) called(method string) {
 	f.calls = append(f.calls, method)
 }
 
-func (f *restFake) seen() []string {
+func (f *restFake) calledMethods() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return append([]string(nil), f.calls...)
@@ -65,10 +71,10 @@ func (f *restFake) command(t *testing.T) dems.Command {
 }
 
 func (f *restFake) Cities(ctx context.Context) (dems.Cities, bool) {
-	if f.unknown {
+	if f.citiesUnknown {
 		<-ctx.Done()
 	}
-	return dems.DefaultCities(), !f.unknown
+	return dems.DefaultCities(), !f.citiesUnknown
 }
 
 func (f *restFake) operate(ctx context.Context, method string, command dems.Command) (frontend.Reply, error) {
@@ -104,6 +110,37 @@ func (f *restFake) SearchTickets(context.Context, cluster.TicketSearch) (fronten
 	f.called("SearchTickets")
 	found := []dems.Ticket{{Number: 812, Event: seminar, OrderID: "order-1041"}}
 	return frontend.Reply{Result: dems.Result{Tickets: found}, Sequence: 812, Agreeing: 2, Asked: 3}, nil
+}
+
+func (f *restFake) Contacts(context.Context, cluster.ContactSearch) (cluster.FoundContacts, frontend.Reply, error) {
+	f.called("Contacts")
+	customer, _ := dems.ParseUserID("MTLC0001")
+	found := []cluster.Contact{{Contact: dems.Contact{Customer: customer, Name: "Zoë Côté", Revision: 7}}}
+	return cluster.FoundContacts{Contacts: found}, frontend.Reply{Sequence: 812, Agreeing: 2, Asked: 3}, nil
+}
+
+func (f *restFake) Outbox(context.Context, cluster.OutboxSearch) (cluster.OutboxView, error) {
+	f.called("Outbox")
+	return cluster.OutboxView{Head: cluster.OutboxHead{Mode: cluster.OutboxRunning}}, nil
+}
+
+// ReadUnlogged finds an event that has not finished.
+func (f *restFake) ReadUnlogged(_ context.Context, command dems.Command) (dems.Result, error) {
+	f.called("ReadUnlogged")
+	details := dems.Details{EndDate: dems.Date{Year: 99, Month: 12, Day: 31}} // 2099
+	return dems.Result{Event: dems.EventView{Key: command.Event, Details: &details}}, nil
+}
+
+// withCatalogue gives the outbox an empty catalogue, because restFake has no method Catalogue.
+type withCatalogue struct{ outbox.Cluster }
+
+func (withCatalogue) Catalogue(context.Context) (dems.Catalogue, error) { return dems.Catalogue{}, nil }
+
+// acceptingTransport is a mail server that accepts every message.
+type acceptingTransport struct{ mail.Transport }
+
+func (acceptingTransport) Deliver(context.Context, *message.Message) mail.Result {
+	return mail.Result{Outcome: mail.Delivered}
 }
 
 func (f *restFake) DoorList(context.Context, dems.EventKey) (cluster.DoorList, frontend.Reply, error) {
@@ -171,12 +208,12 @@ func (f *restFake) FreshCities(context.Context) (dems.Cities, error) {
 
 func (f *restFake) Revocations(context.Context) ([]cluster.Revocation, error) {
 	f.called("Revocations")
-	return f.void, nil
+	return f.revocations, nil
 }
 
 func (f *restFake) Revoke(_ context.Context, revocation cluster.Revocation) (uint64, error) {
 	f.called("Revoke")
-	f.void = append(f.void, revocation)
+	f.revocations = append(f.revocations, revocation)
 	return 812, nil
 }
 
@@ -223,7 +260,7 @@ func (f *restFake) Checks(context.Context) []frontend.Check {
 	return f.checks
 }
 
-// agreed returns a successful reply to a command.
+// agreed returns a successful reply to command, on which a majority of the nodes agree.
 func agreed(command dems.Command) frontend.Reply {
 	event := dems.EventView{Key: command.Event, Capacity: 3, Booked: 1}
 	holds := []dems.Hold{{Customer: montrealer, Event: command.Event, Expires: restTime}}
@@ -233,6 +270,10 @@ func agreed(command dems.Command) frontend.Reply {
 	case dems.AddEvent:
 		result.Outcome = dems.Created
 		result.Event = dems.EventView{Key: command.Event, Capacity: max(command.Capacity, 1)}
+	case dems.PutContact:
+		result.Outcome = dems.Created
+	case dems.EraseContact:
+		result.Outcome = dems.Erased
 	case dems.RemoveEvent:
 		result.Outcome, result.Event = dems.Removed, event
 	case dems.ListEventAvailability:
@@ -303,26 +344,33 @@ func bookedOrder(command *dems.Command) *dems.Order {
 	return order
 }
 
-// restTime is the time in tests.
+// restTime is the fixed time of a test's handler. It is not in UTC, and has a fraction of a millisecond, so that tests
+// notice how it is converted and rounded.
 var restTime = time.Date(2026, 5, 10, 9, 30, 0, 125_900_000, time.FixedZone("EDT", -4*3600))
 
+// newRESTTest returns a handler for fake, with a fixed clock, and with faults, sign-ins and mail enabled.
 func newRESTTest(fake *restFake, options ...func(*Config)) *Handler {
 	config := Config{Now: func() time.Time { return restTime }, EnableFaults: true}
 	for _, option := range options {
 		option(&config)
 	}
-	return NewHandler(fake, config)
+	h := NewHandler(fake, config)
+	h.signIns.service = fakeAccounts{}
+	h.signIns.cluster = fakeAccounts{}
+	h.mail.outbox.Mailer = mail.New(mail.Config{Transport: acceptingTransport{}})
+	h.mail.outbox.Cluster = withCatalogue{h.mail.outbox.Cluster}
+	return h
 }
 
 // call is a request of a test.
 type call struct {
 	method, target string
-	user           string // "" sends no Dems-User
-	body           string // "" sends none
-	contentType    string // "" sends application/json if there is a body
-	headers        []string
-	host           string // "" sends localhost:8080
-	chunked        bool   // the length of the body is not announced
+	user           string   // "" sends no Dems-User
+	body           string   // "" sends none
+	contentType    string   // "" sends application/json if there is a body
+	headers        []string // names and values in turn
+	host           string   // "" sends localhost:8080
+	chunked        bool     // the length of the body is not announced
 }
 
 func (c call) request() *http.Request {
@@ -407,12 +455,32 @@ var validCalls = withExamples(map[string]call{
 	"getDoorList":   {method: "GET", target: "/v1/events/seminar/TORM100519/door-list", user: "TORM2345"},
 	"searchTickets": {method: "POST", target: "/v1/ticket-searches", user: "TORM2345", body: `{"query":"order-1041"}`},
 
+	"getContact":     {method: "GET", target: "/v1/customers/MTLC0001/contact", user: "MTLC0001"},
+	"putContact":     {method: "PUT", target: "/v1/customers/MTLC0001/contact", user: "MTLC0001", body: `{"name":"Zoe"}`},
+	"eraseContact":   {method: "DELETE", target: "/v1/customers/MTLC0001/contact", user: "MTLC0001"},
+	"searchContacts": {method: "POST", target: "/v1/contact-searches", user: "TORM2345", body: `{"text":"zoe"}`},
+	"writeContacts": {method: "POST", target: "/v1/contact-writes", user: "TORM2345",
+		body: `{"writes":[{"customerID":"MTLC0001","name":"Zoe"}]}`},
+
+	"getMailStatus":  {method: "GET", target: "/v1/mail"},
+	"listUnsentMail": {method: "GET", target: "/v1/mail/unsent"},
+	"startMail":      {method: "POST", target: "/v1/mail/start", body: `{"unsent":"send"}`},
+	"stopMail":       {method: "POST", target: "/v1/mail/stop", body: `{"unsent":"drop"}`},
+	"testMail":       {method: "POST", target: "/v1/mail/test", body: `{"email":"you@example.org"}`},
+	"getAudience":    {method: "GET", target: "/v1/events/seminar/TORM100519/audience", user: "TORM2345"},
+	"writeToGuests":  {method: "POST", target: "/v1/events/seminar/TORM100519/messages", user: "TORM2345", body: `{"text":"Hello"}`},
+	"resendTickets":  {method: "POST", target: "/v1/events/seminar/TORM100519/resends", user: "TORM2345", body: `{"customerID":"MTLC0001"}`},
+
+	"requestSignIn":      {method: "POST", target: "/v1/sign-ins", body: `{"email":"zoe@example.org"}`},
+	"createAccountToken": {method: "POST", target: "/v1/account-tokens", body: `{"email":"zoe@example.org","code":"7K3QM-X2B9D"}`},
+
 	"batch": {method: "POST", target: "/v1/batch", user: "MTLC0001", contentType: api.LinesType,
 		body: `{"op":"getBookingSchedule","customerID":"MTLC0001"}`},
 	"previewImport": {method: "POST", target: "/v1/import/preview", user: "TORM2345", contentType: "text/csv",
 		body: "eventID,eventType,capacity\nTORM100519,seminar,3\n"},
 	"previewPlan": {method: "POST", target: "/v1/import/plan", user: "TORM2345", contentType: "text/csv", body: "row,places\nA,1-8\n"},
-	// The middle part of the parameter plan is the digest of this user and this file.
+	// The parameter plan is the token from a preview; see internal/imports/token.go. Its middle part is the digest of
+	// this user and this file. The other two parts are placeholders of the right length.
 	"import": {method: "POST", user: "TORM2345", contentType: "text/csv", body: "eventID,eventType,capacity\n",
 		target: "/v1/import?plan=" + strings.Repeat("A", 26) + ".123f29b097dd1b9b35d0ed09bc77a113." + strings.Repeat("0", 32)},
 	"getChanges": {method: "GET", target: "/v1/changes?after=812.17&limit=5&wait=1s&eventType=seminar"},
@@ -443,7 +511,7 @@ func withExamples(calls map[string]call) map[string]call {
 
 		c := call{method: op.Describe().Method, target: command.Target(), user: request.By}
 		if members := command.AppendMembers(nil, op.Places().Body); len(members) > 0 {
-			c.body = "{" + string(members[1:]) + "}"
+			c.body = "{" + string(members[1:]) + "}" // without the leading comma
 		}
 		calls[request.Op] = c
 	}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,6 +22,7 @@ import (
 	"dems/frontend/rest/internal/batch"
 	"dems/frontend/rest/internal/failurecount"
 	"dems/frontend/rest/internal/imports"
+	"dems/frontend/rest/internal/outbox"
 )
 
 // Every request is checked in the same order, and the first error becomes the response: the route, the method, the
@@ -61,7 +63,10 @@ type Handler struct {
 	qrCodes    *qrCodes
 	qrScans    *qrScans
 	searches   *ticketSearches
+	contacts   *contactRoutes
+	signIns    *signInRoutes
 	doorLists  *doorLists
+	mail       *mailRoutes
 	backups    *backups
 	backupLog  *backupLog
 	monitoring *monitoring
@@ -76,9 +81,10 @@ func assemble(c *fullCluster, config Config) *Handler {
 	cities, gate := newKnownCities(c), admission.New(c.LogIndex, room.visitors)
 	names := newKnownCatalogue(c, cities)
 	advice := &adviser{cluster: c, catalogue: names}
+	signIns := &signInRoutes{service: config.Accounts, cluster: c, cities: cities}
 	callers := &authenticator{
 		check: config.Verify, checkUnattended: config.VerifyUnattended,
-		signIns: config.SignIns, faults: config.EnableFaults, cities: cities,
+		signIns: config.SignIns, emailSignIn: signIns.describe, faults: config.EnableFaults, cities: cities,
 		publicEvents: config.PublicEvents, venue: venue{SiteName: config.SiteName, HowToBuy: config.HowToBuy},
 	}
 
@@ -87,11 +93,17 @@ func assemble(c *fullCluster, config Config) *Handler {
 		Deadline: config.Deadline, Running: running, Now: config.Now, Logger: config.Logger,
 	}, config.Registry)
 
+	unsent := outbox.New(outbox.Config{
+		Cluster: c, Mailer: config.Mailer, FrontEnd: config.FrontEndID, Logger: config.Logger, Metrics: config.Registry,
+		HasSignIn: config.Accounts != nil,
+	})
+
 	// A shutdown waits for requests for about Deadline. An import may use half of that to finish. After that it is
 	// cancelled, so that there is still time to tell its client how far it has got.
 	importing, stopImports := context.WithCancel(context.Background())
 	uploads := imports.NewServer(imports.Config{
 		Cluster: c, Adviser: advice, Names: names, Describe: describeCluster(c, names),
+		SendsMail: unsent.IsOn, ContactChanged: signIns.contactChanged,
 		Deadline: config.Deadline, Running: importing, Now: config.Now,
 		Requests: gate.Arrivals, InProgress: gate.Gauge(admission.Requests),
 	})
@@ -102,7 +114,10 @@ func assemble(c *fullCluster, config Config) *Handler {
 	consumers.register(config.Registry, gate)
 
 	watch := newTroubleWatch(c.Status, config)
-	c.Observe(func(canWrite bool) []cluster.Problem { return append(watch.observe(canWrite), room.problems()...) })
+	contacts := &contactRoutes{reader: c, writer: c, catalogue: names, changed: signIns.contactChanged}
+	c.Observe(func(canWrite bool) []cluster.Problem {
+		return slices.Concat(watch.observe(canWrite), room.problems(), unsent.Problems())
+	})
 	shutDown := func() {
 		watch.failures.NoteOutage() // requests that fail because of the shutdown must not raise the alarm
 		stop()
@@ -132,6 +147,9 @@ func assemble(c *fullCluster, config Config) *Handler {
 		qrCodes:    &qrCodes{authenticator: callers},
 		qrScans:    &qrScans{authenticator: callers},
 		searches:   &ticketSearches{cluster: c, catalogue: names},
+		contacts:   contacts,
+		mail:       &mailRoutes{outbox: unsent, contacts: contacts, catalogue: names},
+		signIns:    signIns,
 		doorLists:  newDoorLists(c, names, config.Now),
 		backups:    &backups{cluster: c},
 		backupLog:  &backupLog{cluster: c},
@@ -211,7 +229,7 @@ func (h *Handler) dispatch(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	if x.route.method == http.MethodGet {
+	if x.route.method == http.MethodGet || x.route.personal {
 		x.header["Cache-Control"] = noStore
 	}
 	if err := h.identify(x); err != nil {
@@ -262,6 +280,10 @@ func (h *Handler) identify(x *exchange) error {
 	switch {
 	case x.route.path == identityPath && h.config.Verify != nil && x.request.Header["Authorization"] != nil:
 		// The token is optional here. But this is a door's first request, which must not wait among the visitors'.
+	case x.route.path == signInsPath, x.route.path == accountTokensPath:
+		// Otherwise, all guests behind a proxy would share its load limits, and one could use them up.
+		x.anonymousFrom, _ = h.public.networkOf(x.request)
+		return nil
 	case x.route.may == everybody:
 		return nil
 	case h.public.covers(x):

@@ -13,6 +13,7 @@ func FuzzUnquote(f *testing.F) {
 	} {
 		f.Add(seed)
 	}
+	// Printable ASCII in quotes, where each quote and backslash is escaped by a backslash.
 	grammar := regexp.MustCompile(`^"([ !#-\[\]-~]|\\["\\])*"$`)
 
 	f.Fuzz(func(t *testing.T, value string) {

@@ -17,6 +17,7 @@ type authenticator struct {
 	check           func(token string) (access.Identity, error) // Config.Verify; nil: authentication is off
 	checkUnattended func(token string) (access.Identity, error) // Config.VerifyUnattended; may be nil
 	signIns         func() []access.SignIn
+	emailSignIn     func() emailSignIn
 	faults          bool // Config.EnableFaults
 	cities          *knownCities
 
@@ -114,6 +115,7 @@ type identityBody struct {
 	Name           string    `json:"name,omitzero"`  // of the other roles
 	Role           string    `json:"role,omitzero"`
 	Expires        time.Time `json:"expires,omitzero"`
+	Account        bool      `json:"account,omitzero"` // the caller has signed in by email
 
 	Faults  bool            `json:"faults,omitzero"`  // /v1/faults is served, and the caller may use it
 	SignIns []access.SignIn `json:"signIns,omitzero"` // where a web page can get a token
@@ -122,6 +124,7 @@ type identityBody struct {
 	Cities       dems.Cities `json:"cities,omitempty"`      // sent to such a caller, who can't read /v1/registry
 
 	venue
+	emailSignIn
 }
 
 // venue contains the venue's own texts, which the console shows to visitors.
@@ -143,6 +146,8 @@ func (a *authenticator) identity(ctx context.Context, x *exchange) error {
 		body.User = x.by
 	}
 	body.venue = a.venue
+	body.emailSignIn = a.emailSignIn()
+	body.Account = x.who.Account != ""
 	body.Faults = a.faults && x.who.Role == access.Operator
 	return x.encode(body)
 }
@@ -151,6 +156,7 @@ func (a *authenticator) identity(ctx context.Context, x *exchange) error {
 // applies to these requests.
 func (a *authenticator) anonymousIdentity(ctx context.Context) identityBody {
 	body := identityBody{Authentication: "token", SignIns: a.signIns(), PublicEvents: a.publicEvents, venue: a.venue}
+	body.emailSignIn = a.emailSignIn()
 	if a.publicEvents {
 		body.Cities, _ = a.cities.withoutWaiting(ctx)
 	}

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,8 @@ func userIdentity(id string) access.Identity {
 	return identity
 }
 
-// verify is a Config.Verify that accepts tokens.
+// verify is a Config.Verify that accepts the tokens in the table above. The detail of its error is "true" if the token
+// is empty, and "false" if it is unknown, so that tests can tell what the handler has passed.
 func verify(token string) (access.Identity, error) {
 	identity, known := tokens[token]
 	if !known {
@@ -47,27 +49,77 @@ func verify(token string) (access.Identity, error) {
 
 func withTokens(c *Config) { c.Verify = verify }
 
-// bearing returns a call with a token instead of a user.
-func (c call) bearing(token string) call {
+// withBearer returns a call with a token instead of a user.
+func (c call) withBearer(token string) call {
 	return c.with(func(c *call) { c.user, c.headers = "", append(c.headers, "Authorization", "Bearer "+token) })
 }
 
-// roleTable says for each operation whether requests without a token, customers, managers, auditors,
-// operators, shops, doors and monitors get past the front end. TestRolesOfOperations has what the nodes decide.
+const (
+	anyCaller         = "anonymous customer manager auditor operator shop door monitor"
+	anyRoleButMonitor = "customer manager auditor operator shop door"
+	anyUser           = "customer manager shop door"
+)
+
+// roleTable lists for each route the callers that get past the front end. TestRolesOfOperations has what the nodes decide.
 var roleTable = map[string]string{
-	"live": "✓✓✓✓✓✓✓✓", "ready": "✓✓✓✓✓✓✓✓", "getOpenAPI": "✓✓✓✓✓✓✓✓", "getIdentity": "✓✓✓✓✓✓✓✓",
-	"getRegistry": "-✓✓✓✓✓✓-", "browseEvents": "-✓✓✓✓✓✓-",
-	"batch":      "-✓✓--✓✓-",
-	"getChanges": "-✓✓✓✓✓--", "export": "--✓✓✓✓--", "trimHistory": "----✓---",
-	"getTypes": "-✓✓✓✓✓✓-", "getSettings": "-✓✓✓✓✓✓-", "putSettings": "----✓---",
-	"getCityLog": "--✓✓✓---", "previewImport": "--✓-----", "import": "--✓-----", "drawQRCodes": "-✓✓--✓--",
-	"scanQRCode": "--✓---✓-", "previewPlan": "--✓-----", "searchTickets": "--✓--✓--", "getDoorList": "--✓---✓-",
-	"allHealthy": "✓✓✓✓✓✓✓✓", "getTrouble": "--✓✓✓--✓",
-	"getCluster": "---✓✓--✓", "watchVotes": "---✓✓---", "getIncidents": "---✓✓---", "metrics": "---✓✓--✓", "saveSnapshot": "---✓✓---",
-	"upgradeCluster": "----✓---", "putNode": "----✓---", "removeNode": "----✓---", "putCity": "----✓---",
-	"getRevocations": "----✓---", "revoke": "----✓---", "getBackupLog": "---✓✓---",
-	"transferLeadership": "----✓---", "replaceNode": "----✓---", "injectFault": "----✓---", "endFaults": "----✓---",
-	"putPlan": "--✓-----", "getPlan": "-✓✓✓✓✓✓-", "listPlans": "-✓✓✓✓✓✓-", "getPlaces": "-✓✓✓✓✓✓-",
+	"live":               anyCaller,
+	"ready":              anyCaller,
+	"getOpenAPI":         anyCaller,
+	"getIdentity":        anyCaller,
+	"requestSignIn":      anyCaller,
+	"createAccountToken": anyCaller,
+	"allHealthy":         anyCaller,
+	"getRegistry":        anyRoleButMonitor,
+	"browseEvents":       anyRoleButMonitor,
+	"getTypes":           anyRoleButMonitor,
+	"getSettings":        anyRoleButMonitor,
+	"getPlan":            anyRoleButMonitor,
+	"listPlans":          anyRoleButMonitor,
+	"getPlaces":          anyRoleButMonitor,
+	"batch":              anyUser,
+	"getChanges":         "customer manager auditor operator shop",
+	"export":             "manager auditor operator shop",
+	"trimHistory":        "operator",
+	"putSettings":        "operator",
+	"startMail":          "operator",
+	"stopMail":           "operator",
+	"testMail":           "operator",
+	"upgradeCluster":     "operator",
+	"putNode":            "operator",
+	"removeNode":         "operator",
+	"putCity":            "operator",
+	"getRevocations":     "operator",
+	"revoke":             "operator",
+	"transferLeadership": "operator",
+	"replaceNode":        "operator",
+	"injectFault":        "operator",
+	"endFaults":          "operator",
+	"getCityLog":         "manager auditor operator",
+	"previewImport":      "manager",
+	"import":             "manager",
+	"previewPlan":        "manager",
+	"searchContacts":     "manager",
+	"writeContacts":      "manager",
+	"getAudience":        "manager",
+	"writeToGuests":      "manager",
+	"resendTickets":      "manager",
+	"putPlan":            "manager",
+	"drawQRCodes":        "customer manager shop",
+	"scanQRCode":         "manager door",
+	"getDoorList":        "manager door",
+	"searchTickets":      "manager shop",
+	"getContact":         "customer manager",
+	"putContact":         "customer manager",
+	"eraseContact":       "customer manager",
+	"getMailStatus":      "manager auditor operator monitor",
+	"getTrouble":         "manager auditor operator monitor",
+	"listUnsentMail":     "manager operator",
+	"getCluster":         "auditor operator monitor",
+	"metrics":            "auditor operator monitor",
+	"watchVotes":         "auditor operator",
+	"getIncidents":       "auditor operator",
+	"saveSnapshot":       "auditor operator",
+	"getBackupLog":       "auditor operator",
 }
 
 // TestRoles sends every request without a token and with one of every role. Forbidden requests
@@ -75,29 +127,29 @@ var roleTable = map[string]string{
 func TestRoles(t *testing.T) {
 	fake := new(restFake)
 	h := newRESTTest(fake, withTokens)
-	walk(t, func(name string, r *route, _ object) {
-		row := []rune(roleTable[name])
-		if len(row) == 0 && r.op != 0 {
-			row = []rune("-✓✓--✓✓-") // every user; TestRolesOfOperations shows how the state machine tells them apart
+	forEachRoute(t, func(name string, r *route, _ object) {
+		allowed := strings.Fields(roleTable[name])
+		if len(allowed) == 0 && r.op != 0 {
+			allowed = strings.Fields(anyUser) // TestRolesOfOperations shows how the state machine tells them apart
 		}
-		if len(row) != 8 {
+		if len(allowed) == 0 {
 			t.Fatalf("%s is not in the table", name)
 		}
-		for i, token := range []string{
+		for _, token := range []string{
 			"", "customer-token", "manager-token", "auditor-token", "operator-token", "shop-token", "door-token", "monitor-token",
 		} {
-			called, c := len(fake.seen()), validCalls[name].bearing(token)
+			called, c := len(fake.calledMethods()), validCalls[name].withBearer(token)
 			if token == "" {
-				c = validCalls[name].with(func(c *call) { c.user = "TORM2345" }) // has no effect
+				c = validCalls[name].with(func(c *call) { c.user = "TORM2345" }) // Dems-User is no substitute for a token
 			}
 			response, body := send(t, h, c)
 			want := map[bool]int{true: 401, false: 403}[token == ""]
-			if row[i] == '✓' {
+			if role := cmp.Or(strings.TrimSuffix(token, "-token"), "anonymous"); slices.Contains(allowed, role) {
 				if response.StatusCode >= 300 {
 					t.Errorf("%s with %q: %d %s", name, token, response.StatusCode, body)
 				}
-			} else if response.StatusCode != want || len(fake.seen()) != called {
-				t.Errorf("%s with %q: %d %s, want %d; cluster %v", name, token, response.StatusCode, body, want, fake.seen()[called:])
+			} else if response.StatusCode != want || len(fake.calledMethods()) != called {
+				t.Errorf("%s with %q: %d %s, want %d; cluster %v", name, token, response.StatusCode, body, want, fake.calledMethods()[called:])
 			}
 		}
 	})
@@ -108,6 +160,7 @@ func TestRoles(t *testing.T) {
 func TestCredentials(t *testing.T) {
 	fake := new(restFake)
 	h := newRESTTest(fake, withTokens)
+	const emptyToken, unknownToken = "true", "false" // see verify
 	for _, test := range []struct {
 		headers []string
 		status  int
@@ -116,11 +169,11 @@ func TestCredentials(t *testing.T) {
 		{[]string{"Authorization", "Bearer customer-token"}, 201, ""},
 		{[]string{"Authorization", "bearer  customer-token "}, 201, ""},
 		{[]string{"Authorization", "Bearer customer-token", "Dems-User", "mtlc0001"}, 201, ""},
-		{nil, 401, "true"},
-		{[]string{"Authorization", "Bearer"}, 401, "true"},
-		{[]string{"Authorization", "Bearer nonsense"}, 401, "false"},
-		{[]string{"Authorization", "Basic customer-token"}, 401, "false"},
-		{[]string{"Authorization", "customer-token, customer-token"}, 401, "false"},
+		{nil, 401, emptyToken},
+		{[]string{"Authorization", "Bearer"}, 401, emptyToken},
+		{[]string{"Authorization", "Bearer nonsense"}, 401, unknownToken},
+		{[]string{"Authorization", "Basic customer-token"}, 401, unknownToken},
+		{[]string{"Authorization", "customer-token, customer-token"}, 401, unknownToken},
 		{[]string{"Authorization", "Bearer customer-token", "Dems-User", "MTLC0002"}, 400, "someone else"},
 		{[]string{"Authorization", "Bearer operator-token", "Dems-User", "MTLC0001"}, 400, "someone else"},
 		{[]string{"Authorization", "Bearer customer-token", "Authorization", "Bearer manager-token"}, 400, "2 Authorization"},
@@ -135,11 +188,12 @@ func TestCredentials(t *testing.T) {
 			t.Errorf("%v: WWW-Authenticate is %q", test.headers, asks)
 		}
 	}
-	if calls := fake.seen(); len(calls) != 3 {
+	if calls := fake.calledMethods(); len(calls) != 3 { // the three cases with 201
 		t.Errorf("the cluster was asked: %v", calls)
 	}
 }
 
+// The tokens expire at restTime. "faults" says that the caller may inject faults.
 func TestIdentity(t *testing.T) {
 	for token, want := range map[string]string{
 		"":               `{"authentication":"token"}`,
@@ -149,7 +203,7 @@ func TestIdentity(t *testing.T) {
 	} {
 		c := validCalls["getIdentity"]
 		if token != "" {
-			c = c.bearing(token)
+			c = c.withBearer(token)
 		}
 		if _, body := send(t, newRESTTest(new(restFake), withTokens), c); !strings.Contains(body, want) {
 			t.Errorf("%q: %s, want %s", token, body, want)
@@ -164,7 +218,7 @@ func TestIdentity(t *testing.T) {
 // cluster, but not to book or to read data.
 func TestBeforeRevocationsAreKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		known := time.Now().Add(time.Hour)
+		known := time.Now().Add(time.Hour) // when the front end learns which tokens are revoked
 		h := newRESTTest(new(restFake), func(c *Config) {
 			c.Verify = func(token string) (access.Identity, error) {
 				if time.Now().Before(known) {
@@ -173,27 +227,28 @@ func TestBeforeRevocationsAreKnown(t *testing.T) {
 				return tokens[token], nil
 			}
 		})
-		for name, want := range map[string][2]int{
+		for name, want := range map[string][2]int{ // the status for a customer, and for an operator
 			"bookEvent": {503, 403}, "getRegistry": {503, 200}, "getCluster": {503, 200}, "replaceNode": {503, 202},
 			"metrics": {503, 200}, "getIncidents": {503, 503}, "getCityLog": {503, 503}, "saveSnapshot": {503, 503},
 		} {
 			for i, token := range []string{"customer-token", "operator-token"} {
-				if response, body := send(t, h, validCalls[name].bearing(token)); response.StatusCode != want[i] {
+				if response, body := send(t, h, validCalls[name].withBearer(token)); response.StatusCode != want[i] {
 					t.Errorf("%s with %s: %d %s, want %d", name, token, response.StatusCode, body, want[i])
 				}
 			}
 		}
 		known = time.Now().Add(startTimeout / 2) // a request that arrives shortly before that time waits for it
-		if response, _ := send(t, h, validCalls["bookEvent"].bearing("customer-token")); response.StatusCode != http.StatusCreated {
+		if response, _ := send(t, h, validCalls["bookEvent"].withBearer("customer-token")); response.StatusCode != http.StatusCreated {
 			t.Errorf("a request to a front end that has just started gets %d", response.StatusCode)
 		}
 	})
 }
 
+// The manager is in Toronto.
 func TestManagersReadTheLogOfTheirCityOnly(t *testing.T) {
 	h := newRESTTest(new(restFake), withTokens)
 	for token, want := range map[string]int{"manager-token": 403, "auditor-token": 200} {
-		c := call{method: "GET", target: "/v1/logs/MTL"}.bearing(token)
+		c := call{method: "GET", target: "/v1/logs/MTL"}.withBearer(token)
 		if response, body := send(t, h, c); response.StatusCode != want {
 			t.Errorf("%s: %d %s", token, response.StatusCode, body)
 		}
@@ -220,9 +275,10 @@ func TestTokensAreForwardedButNotLogged(t *testing.T) {
 			c.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 		})
 		for _, name := range []string{"bookEvent", "cancelEvent", "getBookingSchedule", "getCluster", "replaceNode"} {
-			send(t, h, validCalls[name].bearing("customer-token"))
-			send(t, h, validCalls[name].bearing("secret-token"))
+			send(t, h, validCalls[name].withBearer("customer-token"))
+			send(t, h, validCalls[name].withBearer("secret-token"))
 		}
+		// Only the first three calls are open to a customer, and secret-token is invalid.
 		if !slices.Equal(carried, slices.Repeat([]string{"customer-token"}, 3)) {
 			t.Errorf("the calls carry %q", carried)
 		}
@@ -233,7 +289,8 @@ func TestTokensAreForwardedButNotLogged(t *testing.T) {
 	})
 }
 
-// TestKeysNotFetched shows that a request does not wait for a fetch that will not happen.
+// TestKeysNotFetched shows that a request fails immediately if the signing keys of its identity provider could not be
+// fetched.
 func TestKeysNotFetched(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
@@ -243,7 +300,7 @@ func TestKeysNotFetched(t *testing.T) {
 		})
 
 		start := time.Now()
-		response, _ := send(t, h, validCalls["bookEvent"].bearing("token"))
+		response, _ := send(t, h, validCalls["bookEvent"].withBearer("token"))
 		if response.StatusCode != http.StatusServiceUnavailable || time.Since(start) > 0 {
 			t.Errorf("status %d after %v", response.StatusCode, time.Since(start))
 		}
@@ -257,7 +314,7 @@ func TestKeysNotFetched(t *testing.T) {
 
 // TestUserHeaderInLatin1 sends a pasted no-break space as browsers do.
 func TestUserHeaderInLatin1(t *testing.T) {
-	request := validCalls["bookEvent"].bearing("customer-token").with(func(c *call) { c.user = "MTLC0001\xa0" })
+	request := validCalls["bookEvent"].withBearer("customer-token").with(func(c *call) { c.user = "MTLC0001\xa0" })
 	response, body := send(t, newRESTTest(new(restFake), withTokens), request)
 	if response.StatusCode != http.StatusCreated {
 		t.Errorf("status %d: %s", response.StatusCode, body)

@@ -2,7 +2,9 @@ package rest
 
 import (
 	"context"
+	"maps"
 	"net/http"
+	"slices"
 	"time"
 
 	"dems"
@@ -24,9 +26,9 @@ func (i *importRoutes) routes() []route {
 	uploads := limits{admission.Uploads}
 	return []route{
 		{method: http.MethodPost, path: "/v1/import/preview", may: managers, file: true, stream: true, limits: uploads,
-			parameters: imports.PreviewParameters, repeatable: imports.Repeatable, serve: i.preview},
+			parameters: imports.PreviewParameters, repeatable: imports.Repeatable, personal: true, audited: true, serve: i.preview},
 		{method: http.MethodPost, path: "/v1/import", may: managers, file: true, stream: true, limits: uploads,
-			parameters: imports.ImportParameters, repeatable: imports.Repeatable, serve: i.confirm},
+			parameters: imports.ImportParameters, repeatable: imports.Repeatable, personal: true, audited: true, serve: i.confirm},
 		{method: http.MethodPost, path: "/v1/import/plan", may: managers, file: true, stream: true, limits: uploads,
 			parameters: imports.HallParameters, repeatable: imports.Repeatable, serve: i.previewHall},
 	}
@@ -54,6 +56,9 @@ func (i *importRoutes) serve(ctx context.Context, x *exchange, work func(imports
 	limitWriting := func() { _ = connection.SetWriteDeadline(time.Now().Add(writeTimeout)) }
 	defer limitWriting()
 
+	touched := make(touchedContacts)
+	defer touched.addTo(x)
+
 	user, err := i.check(ctx, x)
 	if err != nil {
 		return x.closeAfter(err)
@@ -66,7 +71,7 @@ func (i *importRoutes) serve(ctx context.Context, x *exchange, work func(imports
 	x.isRead = true
 
 	verify := func(ctx context.Context) error { return i.authenticator.verifyAgain(ctx, x) }
-	answer, err := work(imports.Request{User: user, Pass: &x.pass, File: file, Query: x.query, Verify: verify})
+	answer, err := work(imports.Request{User: user, Pass: &x.pass, File: file, Query: x.query, Verify: verify, Audit: touched.add})
 	if dems.CodeOf(err) != dems.Unauthenticated {
 		// verifyAgain sets this header when the token expires. If that happens in the middle of an import, the error is
 		// Indeterminate instead of Unauthenticated, so the header doesn't belong in the response.
@@ -75,6 +80,24 @@ func (i *importRoutes) serve(ctx context.Context, x *exchange, work func(imports
 
 	limitWriting()
 	return x.answer(answer, err)
+}
+
+// touchedContacts has the IDs of the contacts that an import has read or changed, by what it has done with them.
+type touchedContacts map[string]map[string]bool
+
+func (t touchedContacts) add(verb string, customer dems.UserID) {
+	if t[verb] == nil {
+		t[verb] = make(map[string]bool)
+	}
+	t[verb][customer.String()] = true
+}
+
+// addTo puts the IDs into the audit trail. An import without contacts needs no line there, because the history has it.
+func (t touchedContacts) addTo(x *exchange) {
+	x.skipsAudit = len(t) == 0
+	for _, verb := range slices.Sorted(maps.Keys(t)) {
+		x.auditCustomers(verb, slices.Sorted(maps.Keys(t[verb])))
+	}
 }
 
 // closeAfter returns err, and arranges for an HTTP/1 connection to be closed after the response. That avoids reading

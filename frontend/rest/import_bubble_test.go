@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// ServeInBubble serves a handler on pipes, for tests in virtual time that use package fakecluster. The client speaks
-// HTTP/2 or HTTP/1.1.
+// ServeInBubble serves h on in-memory pipes, so that it works inside a synctest bubble, and returns a client that
+// speaks HTTP/2 or HTTP/1.1. It is exported for the import tests in package rest_test.
 func ServeInBubble(t *testing.T, h *Handler, http2 bool) *http.Client {
 	connect := serveHandler(t, h, Config{})
 	transport := &http.Transport{

@@ -21,8 +21,11 @@ const (
 	twoShows      = "Event,Type,Date,Title,Seats\nhamlet,seminar,2031-03-04,Hamlet,30\nlear,seminar,2031-04-05,Lear,1\n"
 )
 
-// confirmation requests a preview of file, checks that it contains parts, and returns the request that confirms it.
-func (s site) confirmation(query, file string, parts ...string) string {
+// requestAfterPreview requests a preview of file, checks that it contains parts, and returns the request that confirms it.
+//
+// That request carries the token in the preview's field "plan". A preview has no such field if the file can't be
+// imported without more options. The token has nothing to do with seating plans.
+func (s site) requestAfterPreview(query, file string, parts ...string) string {
 	s.t.Helper()
 	s.expect(200, previewImport+query, file, parts...)
 
@@ -36,16 +39,16 @@ func (s site) confirmation(query, file string, parts ...string) string {
 
 func TestPreviewAdvisesOptions(t *testing.T) {
 	const gigs = "Date,Artists,Poster\n03/07/2031,The Quiet Ones,a.png\n04/07/2031,Zoë Trio,b.png\nSoon,Lost,c.png\n"
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 
-	s.expect(200, previewImport, gigs, `!"plan"`, `"invalid":3`, `"option":"date-order"`, `"row":4,"column":"Date","value":"Soon"`,
+	s.expect(200, previewImport, gigs, lacks(`"plan"`), `"invalid":3`, `"option":"date-order"`, `"row":4,"column":"Date","value":"Soon"`,
 		`{"letters":"B","heading":"Artists","key":"Artists","meaning":"ignore","samples":["The Quiet Ones","Zoë Trio","Lost"]}`,
 		`"name":"column","value":"Artists=title"`, `"name":"type"`, `"name":"capacity"`, `"name":"skip-invalid"`)
 
 	query := "column=Artists%3Dtitle&column=C%3Ddescription&type=Gig&add-types=true&capacity=80&date-order=mdy&skip-invalid=true"
-	confirm := s.confirmation(query, gigs, `"created":2`, `"invalid":1`, `"firstDate":"2031-03-07","lastDate":"2031-04-07"`,
+	confirm := s.requestAfterPreview(query, gigs, `"created":2`, `"invalid":1`, `"firstDate":"2031-03-07","lastDate":"2031-04-07"`,
 		`"addedTypes":[{"eventType":"gig","label":"Gig"}]`, `{"field":"description","after":"b.png"}`)
-	s.expect(200, "GET /v1/export", "", "!gig")
+	s.expect(200, "GET /v1/export", "", lacks("gig"))
 
 	s.expect(200, confirm, gigs, `"created":2`, `"invalid":1`, `"eventType":"gig"`)
 	s.expect(200, "GET /v1/export", "", `"title":"Zoë Trio"`, `"capacity":80`)
@@ -54,16 +57,32 @@ func TestPreviewAdvisesOptions(t *testing.T) {
 func TestGuestListIsPreviewedAsItIsImported(t *testing.T) {
 	const guests = "Member ID,RSVP,Quantity\n17,Yes,2\n18,Maybe,1\n19,Yes,3\n20,Yes,2\n"
 	const event = "set=event%3Dseminar/TOR:gala"
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	s.expect(201, "PUT /v1/events/seminar/TOR:gala", `{"capacity":3,"date":"2031-03-04","seatsPerCustomer":2}`)
 
-	s.expect(200, previewImport, guests, `!"plan"`, `"name":"set","value":"event=TYPE/ID"`)
-	s.expect(200, previewImport+event, guests, `!"plan"`, `"name":"only","value":"RSVP=Yes"`, `"trial":{"arriving":1,`,
+	s.expect(200, previewImport, guests, lacks(`"plan"`), `"name":"set","value":"event=TYPE/ID"`)
+	// "trial" is a dry run with the advised options, and "arriving" counts the rows that it would import: only member 17.
+	s.expect(200, previewImport+event, guests, lacks(`"plan"`), `"name":"only","value":"RSVP=Yes"`, `"trial":{"arriving":1,`,
 		`"first":"row 2 is 2 seats for TORC:17, at seminar/TOR:gala"`)
 
+	// Member 17 gets two of the three seats, and the option "only" skips 18. Member 19 exceeds the limit per customer,
+	// and too few seats are left for 20.
 	outcome := []string{`"booked":1`, `"refused":2`, `"unchosen":1`, `"code":"too_many_seats"`, `"code":"event_full"`,
 		"at most 2 seats at this event", "does not have enough free seats"}
-	s.expect(200, s.confirmation(event+"&only=RSVP%3DYes", guests, outcome...), guests, outcome...)
+	s.expect(200, s.requestAfterPreview(event+"&only=RSVP%3DYes", guests, outcome...), guests, outcome...)
+}
+
+// A second import must not create duplicates. If an event's type has changed, the preview asks what to do about the
+// similar event. If guests were imported by name, it recommends that column again, although it normally prefers email.
+func TestCorrectedFilesSellNothingTwice(t *testing.T) {
+	s := newSiteAtLevel(t, 3)
+	s.expect(200, s.requestAfterPreview("type=seminar", twoShows), twoShows, `"created":2`)
+	s.expect(200, previewImport, strings.Replace(twoShows, "seminar", "conference", 1), lacks(`"plan"`), `"option":"similar"`)
+
+	const guests, event = "Name,Email\nAnn Lee,ann@example.org\nBob Smyth,bob@example.org\n", "set=event%3Dseminar/TOR:hamlet"
+	s.expect(200, previewImport+event, guests, `"value":"Email=person"`, lacks("Name=person"))
+	s.expect(200, s.requestAfterPreview(event+"&column=Name%3Dperson", guests), guests, `"booked":2`)
+	s.expect(200, previewImport+event, guests, `"value":"Name=person"`, lacks("Email=person"))
 }
 
 // atLevel7 is a cluster whose front end knows that it is at feature level 7.
@@ -74,21 +93,21 @@ func (atLevel7) Standing() frontend.Standing { return frontend.Standing{Level: 7
 func TestUploadKnowsTicketTypes(t *testing.T) {
 	const events = "type,eventID,capacity,seats per customer,ticket types\nseminar,TORE040331,9,2,\"Adult, Child\"\n"
 	const guests = "customer,event,Ticket Type\nann,seminar/TORE040331,Adult\nann,seminar/TORE040331,Child\n"
-	s := newSite(t, 7)
-	s = s.through(atLevel7{s.cluster})
+	s := newSiteAtLevel(t, 7)
+	s = s.viaNewFrontEnd(atLevel7{s.cluster})
 
 	for _, file := range []string{events, guests} {
-		s.expect(200, s.confirmation("", file), file, `!"refused":1`)
-		s.expect(200, previewImport, file, `"unchanged":`, `!"unchanged":0`, `!"fields"`)
+		s.expect(200, s.requestAfterPreview("", file), file, lacks(`"refused":1`))
+		s.expect(200, previewImport, file, `"unchanged":`, lacks(`"unchanged":0`), lacks(`"fields"`))
 	}
 	s.expect(200, "GET /v1/customers/TORC:ann/orders/TORE040331", "", `"ticketTypes":["Adult","Child"]`)
 	s.expect(200, previewImport, "customer,event,Ticket Type\nbob,seminar/TORE040331,Dog\n", "unknown_ticket_type")
 }
 
 func TestImportDoesOnlyWhatWasShown(t *testing.T) {
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	s.expect(201, "PUT /v1/events/seminar/TOR:hamlet", `{"capacity":5,"date":"2031-03-04","title":"Amleth"}`)
-	confirm := s.confirmation("", twoShows, `"created":1,"updated":1`,
+	confirm := s.requestAfterPreview("", twoShows, `"created":1,"updated":1`,
 		`"fields":[{"field":"capacity","before":"5","after":"30"},{"field":"title","before":"Amleth","after":"Hamlet"}]`)
 
 	s.expect(412, confirm, strings.Replace(twoShows, "30", "31", 1), "differ from those of the preview")
@@ -97,30 +116,31 @@ func TestImportDoesOnlyWhatWasShown(t *testing.T) {
 
 	s.expect(200, "PUT /v1/events/seminar/TOR:hamlet", `{"capacity":50}`)
 	s.expect(412, confirm, twoShows, "The cluster's data has changed")
-	s.expect(200, "GET /v1/export", "", "!lear")
+	s.expect(200, "GET /v1/export", "", lacks("lear"))
 
 	// Bookings don't invalidate a preview, and another front end accepts its token.
-	confirm = s.confirmation("", twoShows, `"before":"50"`)
+	confirm = s.requestAfterPreview("", twoShows, `"before":"50"`)
 	s.expect(201, "POST /v1/customers/TORC0001/bookings", `{"eventType":"seminar","eventID":"TOR:hamlet"}`)
-	s.through(s.cluster).expect(200, confirm, twoShows, `"created":1,"updated":1`)
+	s.viaNewFrontEnd(s.cluster).expect(200, confirm, twoShows, `"created":1,"updated":1`)
 	s.expect(200, confirm, twoShows, `"created":0,"updated":0`, `"unchanged":2`)
 }
 
+// Retrying a confirmed import doesn't bring back a booking that was cancelled in the meantime. A new preview does.
 func TestPlanHasItsEffectOnce(t *testing.T) {
 	const guest = "Customer,Event\nann,seminar/TOR:hamlet\n"
 	const line = `{"op":"bookEvent","customerID":"TORC:bob","eventType":"seminar","eventID":"TOR:hamlet"}`
-	s := newSite(t, 3)
-	s.expect(200, s.confirmation("", twoShows), twoShows)
+	s := newSiteAtLevel(t, 3)
+	s.expect(200, s.requestAfterPreview("", twoShows), twoShows)
 
 	for customer, file := range map[string]string{"TORC:ann": guest, "TORC:bob": line} {
 		booking := "/v1/customers/" + customer + "/bookings/TOR:hamlet"
-		confirm := s.confirmation("", file)
+		confirm := s.requestAfterPreview("", file)
 		s.expect(200, confirm, file, `"booked":1`)
 		s.expect(200, "DELETE "+booking, "")
 
 		s.expect(200, confirm, file, `"booked":0`, `"unchanged":1`)
 		s.expect(404, "GET "+booking, "")
-		s.expect(200, s.confirmation("", file), file, `"booked":1`)
+		s.expect(200, s.requestAfterPreview("", file), file, `"booked":1`)
 	}
 }
 
@@ -128,115 +148,118 @@ func TestImportHasTheRightsOfSingleRequests(t *testing.T) {
 	const elsewhere = "Event,Type,Seats\nMTLM040331,seminar,9\nTORM040331,seminar,9\n"
 	const lines = `{"op":"removeEvent","eventType":"seminar","eventID":"MTLM040331"}` + "\n" +
 		`{"op":"addType","eventType":"play"}` + "\n" + `{"op":"addEvent","eventType":"play","eventID":"TORM040331","capacity":1}`
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	s.as("MTLM0001").expect(201, "PUT /v1/events/seminar/MTLM040331", `{"capacity":1,"startTime":"09:00"}`)
 
-	s.expect(200, s.confirmation("", elsewhere, `"code":"forbidden_city"`), elsewhere, `"created":1`, `"code":"forbidden_city"`)
-	s.expect(200, s.confirmation("", lines), lines, `"created":2`, `"code":"forbidden_city"`)
+	s.expect(200, s.requestAfterPreview("", elsewhere, `"code":"forbidden_city"`), elsewhere, `"created":1`, `"code":"forbidden_city"`)
+	s.expect(200, s.requestAfterPreview("", lines), lines, `"created":2`, `"code":"forbidden_city"`)
 	s.as("MTLM0001").expect(200, "GET /v1/events/seminar/MTLM040331", "", `"capacity":1`)
 
-	// A manager books in any city.
+	// A manager books in any city. Ann gets the only seat, so Bob in row 3 is rejected.
 	const guests = "Customer,City,Type,Date,Time,Order ID\nann,MTL,seminar,2031-03-04,9:00,a\nbob,MTL,seminar,2031-03-04,9:00,\n"
-	s.expect(200, s.confirmation("", guests), guests, `"booked":1`, `"code":"event_full"`, `"row":3`)
-	s.confirmation("", guests, `"refused":1`, `"unchanged":1`)
+	s.expect(200, s.requestAfterPreview("", guests), guests, `"booked":1`, `"code":"event_full"`, `"row":3`)
+	s.requestAfterPreview("", guests, `"refused":1`, `"unchanged":1`)
 
 	for _, user := range []string{"TORC0001", "TORS:web", "TORD:gate"} {
 		s.as(user).expect(403, previewImport, twoShows, "forbidden_role")
 	}
 }
 
+// The custom ID TOR:own needs feature level 3, so only the first event is created.
 func TestImportAtEachLevel(t *testing.T) {
 	const events = "Event,Type,Seats\nTORM040331,seminar,9\nTOR:own,seminar,9\n"
 	const guests = "Customer,Event\nTORC0001,seminar/TORM040331\nTORC0002,seminar/TORM040331\n"
 
 	for _, level := range []int{1, 2} {
 		t.Run(fmt.Sprint(level), func(t *testing.T) {
-			s := newSite(t, level)
-			s.expect(200, s.confirmation("", events), events, `"created":1`, `"code":"upgrade_required"`)
+			s := newSiteAtLevel(t, level)
+			s.expect(200, s.requestAfterPreview("", events), events, `"created":1`, `"code":"upgrade_required"`)
 			s.expect(201, "POST /v1/customers/TORC0001/bookings", `{"eventType":"seminar","eventID":"TORM040331"}`)
 
-			s.confirmation("", events, `"created":0`, `"unchanged":1`)
-			s.expect(200, s.confirmation("", guests, `"booked":1`), guests, `"booked":1`, `"unchanged":1`)
+			s.requestAfterPreview("", events, `"created":0`, `"unchanged":1`)
+			s.expect(200, s.requestAfterPreview("", guests, `"booked":1`), guests, `"booked":1`, `"unchanged":1`)
 		})
 	}
 }
 
-// faltering is a cluster that has no majority during one write.
-type faltering struct {
+// failingOnce is a cluster that has no majority during one write.
+type failingOnce struct {
 	*fakecluster.Cluster
-	writes *atomic.Int32 // counts down to the write that fails
+	failingWrite *atomic.Int32 // counts down to the write that fails
 }
 
-func (f faltering) Do(ctx context.Context, command dems.Command) (frontend.Reply, error) {
-	if f.writes.Add(-1) == 0 {
+func (f failingOnce) Do(ctx context.Context, command dems.Command) (frontend.Reply, error) {
+	if f.failingWrite.Add(-1) == 0 {
 		return frontend.Reply{}, &dems.Error{Code: dems.Unavailable}
 	}
 	return f.Cluster.Do(ctx, command)
 }
 
 func TestImportThatStops(t *testing.T) {
-	s, writes := newSite(t, 3), new(atomic.Int32)
-	s = s.through(faltering{s.cluster, writes})
-	confirm := s.confirmation("", twoShows)
+	s, failingWrite := newSiteAtLevel(t, 3), new(atomic.Int32)
+	s = s.viaNewFrontEnd(failingOnce{s.cluster, failingWrite})
+	confirm := s.requestAfterPreview("", twoShows)
 
-	writes.Store(1)
+	failingWrite.Store(1)
 	s.expect(503, confirm, twoShows, "unavailable")
-	s.expect(200, "GET /v1/export", "", "!hamlet")
+	s.expect(200, "GET /v1/export", "", lacks("hamlet"))
 
-	writes.Store(2)
+	failingWrite.Store(2)
 	s.expect(504, confirm, twoShows, "stopped after 1 of 2 rows")
 	s.expect(412, confirm, twoShows, "earlier attempt")
-	s.expect(200, s.confirmation("", twoShows), twoShows, `"created":1`, `"unchanged":1`)
+	s.expect(200, s.requestAfterPreview("", twoShows), twoShows, `"created":1`, `"unchanged":1`)
 }
 
-// falteringAtLevel7 is faltering and atLevel7 in one.
-type falteringAtLevel7 struct{ faltering }
+// failingOnceAtLevel7 is failingOnce and atLevel7 in one.
+type failingOnceAtLevel7 struct{ failingOnce }
 
-func (f falteringAtLevel7) Standing() frontend.Standing { return atLevel7{f.Cluster}.Standing() }
+func (f failingOnceAtLevel7) Standing() frontend.Standing { return atLevel7{f.Cluster}.Standing() }
 
+// To book a ticket type that its event no longer lists (Early), an import makes three writes: it adds the type, books,
+// and restores the list. If the third fails, the next import restores the list.
 func TestUploadFinishesAnImportOfFormerTypes(t *testing.T) {
 	const event, exported = "/v1/events/seminar/TORE040331", "customerID,eventID,eventType,seats,category,orderID,place,ticketType\n"
 	const file = exported + "TORC:ann,TORE040331,seminar,1,,a,,Early\n"
-	s, writes := newSite(t, 7), new(atomic.Int32)
-	s = s.through(falteringAtLevel7{faltering{s.cluster, writes}})
+	s, failingWrite := newSiteAtLevel(t, 7), new(atomic.Int32)
+	s = s.viaNewFrontEnd(failingOnceAtLevel7{failingOnce{s.cluster, failingWrite}})
 	stopBeforeRestoring := func(file string) {
-		confirm := s.confirmation("", file, "lists those types temporarily", `"booked":1`, "!unfinished")
-		writes.Store(3)
+		confirm := s.requestAfterPreview("", file, "lists those types temporarily", `"booked":1`, lacks("unfinished"))
+		failingWrite.Store(3)
 		s.expect(504, confirm, file)
 	}
 
 	s.expect(201, "PUT "+event, `{"capacity":9}`)
 	stopBeforeRestoring(file)
-	s.expect(200, s.confirmation("", file, `"unfinished":true`, `"unchanged":1`), file)
-	s.expect(200, "GET "+event, "", "!ticketTypes")
+	s.expect(200, s.requestAfterPreview("", file, `"unfinished":true`, `"unchanged":1`), file)
+	s.expect(200, "GET "+event, "", lacks("ticketTypes"))
 
 	// If the event's list of ticket types is full, the temporary list has to drop some. The second run can't restore
 	// them, and can only report that.
 	const other = exported + "TORC:bob,TORE040331,seminar,1,,a,,Early\n"
 	s.expect(200, "PUT "+event, `{"ticketTypes":["`+strings.Join(strings.Split("abcdefghijklmnop", ""), `","`)+`"]}`)
 	stopBeforeRestoring(other)
-	s.expect(200, s.confirmation("", other, "import the events again"), other)
-	s.expect(200, "GET "+event, "", `"m","n"]`)
+	s.expect(200, s.requestAfterPreview("", other, "import the events again"), other)
+	s.expect(200, "GET "+event, "", `"m","n"]`) // of the 16 types, o and p made room for Early and the import's marker
 }
 
 func TestImportEndsWithItsToken(t *testing.T) {
-	s := newSite(t, 3)
-	confirm, applied := s.confirmation("", twoShows), s.cluster.Applied()
+	s := newSiteAtLevel(t, 3)
+	confirm, applied := s.requestAfterPreview("", twoShows), s.cluster.Applied()
 
 	manager, _ := dems.ParseUserID(s.user)
 	s.handler = rest.NewHandler(s.cluster, rest.Config{Verify: func(string) (access.Identity, error) {
-		if s.cluster.Applied() > applied {
+		if s.cluster.Applied() > applied { // the token is revoked after the first write
 			return access.Identity{}, &dems.Error{Code: dems.Unauthenticated}
 		}
 		return access.UserIdentity(manager), nil
 	}})
 
-	s.bearing("token").expect(504, confirm, twoShows, "stopped after 1 of 2 rows")
-	s.through(s.cluster).expect(200, "GET /v1/export", "", "hamlet", "!lear")
+	s.withBearer("token").expect(504, confirm, twoShows, "stopped after 1 of 2 rows")
+	s.viaNewFrontEnd(s.cluster).expect(200, "GET /v1/export", "", "hamlet", lacks("lear"))
 }
 
 func TestImportRefusals(t *testing.T) {
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 
 	for query, cause := range map[string]string{
 		"surprise=1": "unknown query parameter", "type=a&type=b": "Send it only once", "plan=x": "unknown query parameter",
@@ -261,6 +284,8 @@ func TestImportRefusals(t *testing.T) {
 	s.with("Content-Encoding", "gzip").expect(http.StatusUnsupportedMediaType, previewImport, twoShows, "uncompressed")
 }
 
+// The file has 150 new events, 150 rows with an invalid date, and one update. A report lists the first 100 new events,
+// lists updates separately, and truncates values to 200 characters.
 func TestReportsAreBounded(t *testing.T) {
 	var file strings.Builder
 	file.WriteString("Event,Type,Date,Seats,Description\n")
@@ -269,17 +294,18 @@ func TestReportsAreBounded(t *testing.T) {
 	}
 	file.WriteString("old,seminar,2031-03-04,9,\n")
 
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	s.expect(201, "PUT /v1/events/seminar/TOR:old", `{"capacity":5,"date":"2031-03-04"}`)
-	s.confirmation("skip-invalid=true", file.String(), `"created":150,"updated":1`, `"count":150`,
-		`"TOR:new99"`, `!"TOR:new100"`, `"TOR:old"`, "!"+strings.Repeat("x", 201))
+	s.requestAfterPreview("skip-invalid=true", file.String(), `"created":150,"updated":1`, `"count":150`,
+		`"TOR:new99"`, lacks(`"TOR:new100"`), `"TOR:old"`, lacks(strings.Repeat("x", 201)))
 }
 
+// In this test and the next, "plan" is a seating plan, and not the token that confirms an import.
 func TestPreviewOfAHall(t *testing.T) {
 	const preview, hall = "POST /v1/import/plan?", "row,seat,category\nA,1-4,stalls\nA,4,stalls\n"
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 
-	s.expect(200, preview, hall, `!"plan"`, "/A/4 occurs twice, in row 2 and in row 3", `"name":"skip-invalid"`)
+	s.expect(200, preview, hall, lacks(`"plan"`), "/A/4 occurs twice, in row 2 and in row 3", `"name":"skip-invalid"`)
 	s.expect(200, preview+"skip-invalid=true", hall, `"categories":[{"name":"stalls","places":4}]`,
 		`"plan":{"rows":[{"row":"A","category":"stalls","places":"1-4"}]}`)
 	s.expect(200, preview, `{"name":"Studio","rows":[{"places":"1-9"}]}`, `"format":"json"`, `"places":9`)
@@ -291,12 +317,14 @@ func TestPreviewOfAHall(t *testing.T) {
 
 func TestUploadKnowsWhichPlacesAreTaken(t *testing.T) {
 	const guests = "customer,event,place\nann,seminar/TORE040331,/A/1\nbob,seminar/TORE040331,/A/2-3\ncy,seminar/TORE040331,/B/1\n"
-	s := newSite(t, 4)
+	s := newSiteAtLevel(t, 4)
 	s.expect(201, "PUT /v1/plans/TOR:club", `{"rows":[{"row":"A","places":"1-4"}]}`)
 	s.expect(201, "PUT /v1/events/seminar/TORE040331", `{"plan":"TOR:club","seatsPerCustomer":2}`)
 	s.expect(201, "POST /v1/customers/TORC0001/holds", `{"eventType":"seminar","eventID":"TORE040331"}`)
 
-	for _, user := range []string{"TORM2345", "MTLM2345"} { // one reads the export, the other the map
+	// The hold has taken seat /A/1, which Ann wants, and Cy's row B doesn't exist. The preview learns that from the
+	// export for a manager in the event's city, and from the seat map for any other.
+	for _, user := range []string{"TORM2345", "MTLM2345"} {
 		s.as(user).expect(200, previewImport, guests, `"booked":1`, `"places":["/A/2","/A/3"]`, "place_taken", "unknown_place")
 	}
 }

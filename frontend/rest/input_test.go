@@ -30,9 +30,12 @@ func (c call) with(change func(*call)) call {
 }
 
 // badCalls returns variants of a route's valid call, each with one mistake.
+//
+// Lengths and numbers such as 33, 65, 129, 201 and 1000001 are just beyond the limit of their field. Round ones are
+// merely far too large.
 func badCalls(name string, r *route) []badCall {
 	valid := validCalls[name]
-	bad := badAddresses(name, valid)
+	bad := badPaths(name, valid)
 	if r.file { // any body is a file, and TestImportRefusals has the options
 		return append(bad, badUsers(name, valid)...)
 	}
@@ -66,7 +69,7 @@ func badCalls(name string, r *route) []badCall {
 	return bad
 }
 
-func badAddresses(name string, valid call) (bad []badCall) {
+func badPaths(name string, valid call) (bad []badCall) {
 	path, query, _ := strings.Cut(valid.target, "?")
 	for _, other := range []string{path + "/", path + "//", "/" + path, "/.." + path, "/%2F" + path, strings.ToUpper(path),
 		strings.Replace(path, "/v1/", "/v1//", 1), strings.Replace(path, "/v1/", "/v1%2F", 1), strings.Replace(path, "/v1/", "/v1/./", 1)} {
@@ -122,7 +125,7 @@ func badQueries(name string, r *route, valid call) (bad []badCall) {
 		}
 		for _, value := range values {
 			isFlag := parameter == "available" || parameter == "onSale" || parameter == "history" || parameter == "expand"
-			if parameter == "verbose" && value == "" || isFlag && value == "+1" { // decodes to a space and 1
+			if parameter == "verbose" && value == "" || isFlag && value == "+1" { // both are valid: "+1" decodes to a space and 1
 				continue
 			}
 			bad = append(bad, badCall{fmt.Sprintf("%s?%s=%.30s", name, parameter, value),
@@ -187,7 +190,7 @@ func badBodies(name string, r *route, valid call) (bad []badCall) {
 			add(fmt.Sprintf("the first %d bytes", i), valid.body[:i], dems.MalformedRequest)
 		}
 	}
-	add("a byte too many", valid.body+strings.Repeat(" ", api.BodyLimit(r.op, nil)+1-len(valid.body)), dems.PayloadTooLarge)
+	add("a byte too many", valid.body+strings.Repeat(" ", max(r.maxBody, api.BodyLimit(r.op, nil))+1-len(valid.body)), dems.PayloadTooLarge)
 	add("a body of 1 MiB and a byte", strings.Repeat("x", 1<<20+1), dems.PayloadTooLarge)
 	add("64 KiB of spaces", strings.Repeat(" ", api.MaxBodyBytes), dems.MalformedRequest)
 	add("deep nesting", strings.Repeat("[", api.MaxBodyBytes), dems.MalformedRequest)
@@ -219,79 +222,89 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 			continue // no valid body has all fields; TestBadItems and TestBadRows have the lists
 		}
 		end := start + strings.IndexAny(valid.body[start:], ",}")
-		put := func(text string) string { return valid.body[:start] + text + valid.body[end:] }
-		own := valid.body[start:end]
-		add(field.name+" twice", put(own+","+own), dems.MalformedRequest)
-		add(field.name+" twice, once escaped", put(own+","+strings.Replace(own, `"`, fmt.Sprintf(`"\u%04x`, own[1]), 1)[:7]+own[2:]), dems.MalformedRequest)
-		add(field.name+" in capitals", put(strings.ToUpper(own)), dems.MalformedRequest)
-		add(field.name+" without a value", put(`"`+field.name+`"`), dems.MalformedRequest)
+		replacedBy := func(text string) string { return valid.body[:start] + text + valid.body[end:] }
+		original := valid.body[start:end]
+		add(field.name+" twice", replacedBy(original+","+original), dems.MalformedRequest)
+		// In the second copy, the name's first letter is a \u escape.
+		add(field.name+" twice, once escaped", replacedBy(original+","+fmt.Sprintf(`"\u%04x`, original[1])+original[2:]), dems.MalformedRequest)
+		add(field.name+" in capitals", replacedBy(strings.ToUpper(original)), dems.MalformedRequest)
+		add(field.name+" without a value", replacedBy(`"`+field.name+`"`), dems.MalformedRequest)
 		for _, value := range []string{"null", "true", "[]", "{}", `["x"]`, `{"x":1}`, "NaN", "'x'", "x", "", "01", "1.", ".1", "+1", "1e", "--1",
 			`"\ud800"`, `"\udc00\ud800"`, "\"\xff\"", "\"\xed\xa0\x80\"", "\"\n\"", `"\x"`, `"\u12"`, `"x`, strings.Repeat("[", 10_000)} {
 			mayBeNull := field.name == "monthlyLimit" || field.name == "capacity"
 			if field.list && value == `["x"]` || mayBeNull && value == "null" {
 				continue
 			}
-			add(field.name+" "+value, put(`"`+field.name+`":`+value), dems.MalformedRequest)
+			add(field.name+" "+value, replacedBy(`"`+field.name+`":`+value), dems.MalformedRequest)
 		}
 		if field.number {
-			add(field.name+" as a text", put(`"`+field.name+`":"3"`), dems.MalformedRequest)
+			add(field.name+" as a text", replacedBy(`"`+field.name+`":"3"`), dems.MalformedRequest)
 			want := dems.MalformedRequest
 			if field.name == "capacity" {
 				want = dems.InvalidCapacity
 			}
 			if want == dems.InvalidCapacity {
-				add("capacity 0", put(`"capacity":0`), want) // elsewhere 0 is the same as nothing
+				add("capacity 0", replacedBy(`"capacity":0`), want) // elsewhere 0 is the same as nothing
 				add("no field at all", "{}", want)
 			}
 			for _, value := range []string{"-1", "-0", "1.5", "3.0", "1e3", "1e30", "1E400", "-1e400", "1000001", "4294967297", "9223372036854775808",
 				"18446744073709551617", "1e-400", "0.1", strings.Repeat("9", 60_000)} {
-				add(field.name+" "+value, put(`"`+field.name+`":`+value), want)
+				add(field.name+" "+value, replacedBy(`"`+field.name+`":`+value), want)
 			}
 			continue
 		}
-		add(field.name+" as a number", put(`"`+field.name+`":3`), dems.MalformedRequest)
+		add(field.name+" as a number", replacedBy(`"`+field.name+`":3`), dems.MalformedRequest)
+		if strings.Contains(r.path, "/contact") { // TestInvalidContactChangesNothingAndIsNotQuoted has their values
+			continue
+		}
+		if r.path == signInsPath || r.path == accountTokensPath { // TestSignInBodies has their values
+			continue
+		}
+		if strings.HasPrefix(r.path, "/v1/mail") || r.path == guestMessagesPath || r.path == resendsPath { // see mail_test.go
+			continue
+		}
 		if field.name == "code" { // any other text is an unknown ticket
-			add("code empty", put(`"code":""`), dems.MalformedRequest)
+			add("code empty", replacedBy(`"code":""`), dems.MalformedRequest)
 			continue
 		}
 		if field.name == "query" { // any other text is a valid query
 			for _, value := range []string{"", " ", strings.Repeat("é", 201)} {
-				add("query "+value, put(`"query":"`+value+`"`), dems.MalformedRequest)
+				add("query "+value, replacedBy(`"query":"`+value+`"`), dems.MalformedRequest)
 			}
 			continue
 		}
 		if field.name == "orderID" {
 			for _, value := range []string{"", " ", "..", "é", `\u0000`, strings.Repeat("a", 65)} {
-				add("orderID "+value, put(`"orderID":"`+value+`"`), dems.MalformedRequest)
+				add("orderID "+value, replacedBy(`"orderID":"`+value+`"`), dems.MalformedRequest)
 			}
 			continue
 		}
 		if field.name == "label" || r.op == dems.PutPlan { // the name of a plan is such a text, too
 			for _, value := range []string{`A\nB`, `\u0000`, `\u001b[2J`, strings.Repeat("é", 201)} {
-				add(field.name+" "+value, put(`"`+field.name+`":"`+value+`"`), dems.MalformedRequest)
+				add(field.name+" "+value, replacedBy(`"`+field.name+`":"`+value+`"`), dems.MalformedRequest)
 			}
 			continue
 		}
 		if field.name == "name" || field.name == "place" { // almost any text is valid
 			for _, value := range []string{"", " ", "A,B", `A\nB`, `\u0000`, `\u001b[2J`, strings.Repeat("é", 33)} {
-				add(field.name+" "+value, put(`"`+field.name+`":"`+value+`"`), dems.MalformedRequest)
+				add(field.name+" "+value, replacedBy(`"`+field.name+`":"`+value+`"`), dems.MalformedRequest)
 			}
 			continue
 		}
 		want := map[string]dems.Code{"to": dems.NotFound, "node": dems.NotFound, "kind": dems.MalformedRequest,
 			"address": dems.MalformedRequest, "before": dems.MalformedRequest, "codes": dems.MalformedRequest, "frame": dems.MalformedRequest,
 			"subject": dems.MalformedRequest, "peers": dems.MalformedRequest, "direction": dems.MalformedRequest}[field.name]
-		if want == dems.OK {
+		if want == dems.OK { // not in the map, so it is an event's type or ID
 			want = dems.InvalidEventType
 			if strings.HasSuffix(field.name, "ID") {
 				want = dems.InvalidEventID
 			}
-			add(field.name+" empty", put(`"`+field.name+`":""`), want)
-			add("no "+field.name, put(`"`+field.name+`":" "`), want)
+			add(field.name+" empty", replacedBy(`"`+field.name+`":""`), want)
+			add("no "+field.name, replacedBy(`"`+field.name+`":" "`), want)
 		}
 		for _, value := range []string{"?", "é", "🙂", `\u0000`, `TORM310219`, "NYCM100519", "TORX100519", "TORM1005190", "semi\\u0131nar", "N2", "n2 ",
 			"1n", strings.Repeat("n", 33), strings.Repeat("x", 60_000)} {
-			add(field.name+" "+value, put(`"`+field.name+`":"`+value+`"`), want)
+			add(field.name+" "+value, replacedBy(`"`+field.name+`":"`+value+`"`), want)
 		}
 	}
 	return bad
@@ -302,14 +315,14 @@ func badFields(name string, r *route, valid call) (bad []badCall) {
 func TestBadInput(t *testing.T) {
 	rows, fake := 0, new(restFake)
 	h := newRESTTest(fake)
-	walk(t, func(name string, r *route, _ object) {
+	forEachRoute(t, func(name string, r *route, _ object) {
 		for _, bad := range badCalls(name, r) {
 			rows++
 			response, body := send(t, h, bad.call)
 			if !strings.Contains(body, `"code":"`+bad.want.String()+`"`) || response.StatusCode != api.StatusOf(bad.want) {
 				t.Errorf("%.150s: %d %.300s, want %s", bad.name, response.StatusCode, body, bad.want)
 			}
-			if calls := fake.seen(); len(calls) != 0 {
+			if calls := fake.calledMethods(); len(calls) != 0 {
 				t.Fatalf("%.150s: the cluster was asked: %v", bad.name, calls)
 			}
 			if challenge := response.Header.Get("WWW-Authenticate"); (challenge != "") != (response.StatusCode == http.StatusUnauthorized) {
@@ -317,7 +330,7 @@ func TestBadInput(t *testing.T) {
 			}
 		}
 	})
-	if rows < 1000 {
+	if rows < 1000 { // guards against a generator that silently produces almost nothing
 		t.Errorf("only %d rows", rows)
 	}
 	t.Logf("%d rows", rows)
@@ -330,11 +343,12 @@ func TestBadVariables(t *testing.T) {
 		"ticket": dems.MalformedRequest,
 	}
 	values := map[string]string{"customerID": "MTLC0001", "eventID": "TORM100519", "eventType": "seminar", "city": "TOR", "id": "n2", "ticket": "812"}
+	// TORM310219 and TORM290219 have dates that don't exist: 31 and 29 February 2019.
 	bad := []string{" ", "x", "TORM", "a/b", "%", "%2F", "é", "\xff", "TORM310219", "TORM290219", "NYCM100519", "TORX100519", "TORM0001",
 		"TORC001", "NYCC0001", "party", "seminarss", "seminar\x00", ".", "..", "?", "#", ";", "NYC", "TORO", "tor,mtl", strings.Repeat("x", 8000)}
 	fake := new(restFake)
 	h := newRESTTest(fake)
-	walk(t, func(name string, r *route, _ object) {
+	forEachRoute(t, func(name string, r *route, _ object) {
 		for variable, good := range values {
 			if !strings.Contains(r.path, "{"+variable+"}") {
 				continue
@@ -359,8 +373,8 @@ func TestBadVariables(t *testing.T) {
 				if name == "putNode" || name == "putCity" {
 					want = dems.MalformedRequest
 				}
-				if response.StatusCode != api.StatusOf(want) || !strings.Contains(body, want.String()) || len(fake.seen()) != 0 {
-					t.Errorf("%s with %s %.20q: %d %s, want %s; cluster %v", name, variable, value, response.StatusCode, body, want, fake.seen())
+				if response.StatusCode != api.StatusOf(want) || !strings.Contains(body, want.String()) || len(fake.calledMethods()) != 0 {
+					t.Errorf("%s with %s %.20q: %d %s, want %s; cluster %v", name, variable, value, response.StatusCode, body, want, fake.calledMethods())
 				}
 			}
 		}
@@ -372,7 +386,7 @@ func TestBadVariables(t *testing.T) {
 func TestWrongMethods(t *testing.T) {
 	methods := []string{"GET", "HEAD", "PUT", "POST", "DELETE", "PATCH", "OPTIONS", "TRACE", "BREW", "get"}
 	h := newRESTTest(new(restFake))
-	walk(t, func(name string, r *route, _ object) {
+	forEachRoute(t, func(name string, r *route, _ object) {
 		path, _, _ := strings.Cut(validCalls[name].target, "?")
 		allowed := []string{}
 		for method := range dig(document(), "paths", r.path).(object) {
@@ -447,8 +461,8 @@ func TestOrderOfChecks(t *testing.T) {
 		{call{method: "DELETE", target: "/v1/customers/TORC0001/bookings/TORM100519?eventType=", user: "TORM0001"}, "invalid_event_type"},
 	} {
 		fake := new(restFake)
-		if _, body := send(t, newRESTTest(fake), test.call); !strings.Contains(body, test.want) || len(fake.seen()) != 0 {
-			t.Errorf("%s %s: %s, want %s; cluster %v", test.call.method, test.call.target, body, test.want, fake.seen())
+		if _, body := send(t, newRESTTest(fake), test.call); !strings.Contains(body, test.want) || len(fake.calledMethods()) != 0 {
+			t.Errorf("%s %s: %s, want %s; cluster %v", test.call.method, test.call.target, body, test.want, fake.calledMethods())
 		}
 	}
 }
@@ -458,12 +472,12 @@ func TestOrderOfChecks(t *testing.T) {
 func TestCitiesUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for name, c := range validCalls {
-			fake := &restFake{unknown: true}
+			fake := &restFake{citiesUnknown: true}
 			response, body := send(t, newRESTTest(fake, func(config *Config) { config.Deadline = 10 * time.Millisecond }), c)
-			others := []string{"getCityLog", "browseEvents", "getChanges", "export", "listPlans", "getPlan", "getPlaces"}
-			needs := c.user != "" || slices.Contains(others, name)
-			if (response.StatusCode == 503) != needs || needs && (!strings.Contains(body, `"unavailable"`) || len(fake.seen()) != 0) {
-				t.Errorf("%s: %d %s; cluster %v", name, response.StatusCode, body, fake.seen())
+			needCitiesWithoutUser := []string{"getCityLog", "browseEvents", "getChanges", "export", "listPlans", "getPlan", "getPlaces", "createAccountToken"}
+			needsCities := c.user != "" || slices.Contains(needCitiesWithoutUser, name)
+			if (response.StatusCode == 503) != needsCities || needsCities && (!strings.Contains(body, `"unavailable"`) || len(fake.calledMethods()) != 0) {
+				t.Errorf("%s: %d %s; cluster %v", name, response.StatusCode, body, fake.calledMethods())
 			}
 		}
 	})

@@ -48,7 +48,8 @@ func describeRoute(r *route) openapi.Route {
 		Method: r.method, Path: r.path, Op: r.op, Query: r.parameters, Headers: headersOf(r),
 		Body: hasBody(r), MayLackBody: r.mayLackBody, Codes: codesOf(r),
 		AnyToken: r.path == identityPath, Public: r.public,
-		User: r.may == people || r.file || r.path == ticketSearchesPath || r.path == doorListPath,
+		// These routes act for a user, so they need the Dems-User header if authentication is off.
+		User: r.may == people || r.file || r.personal && r.may != everybody && r.may != operators || r.path == doorListPath,
 	}
 	if r.may == everybody {
 		return described
@@ -64,10 +65,10 @@ func describeRoute(r *route) openapi.Route {
 
 // isRefusedByNodes reports whether the nodes reject op from role. It is false for the zero Op.
 func isRefusedByNodes(op dems.Op, role access.Role) bool {
-	letters := map[access.Role]dems.Role{
+	userRoles := map[access.Role]dems.Role{
 		access.Customer: dems.Customer, access.Manager: dems.Manager, access.Shop: dems.Shop, access.Door: dems.Door,
 	}
-	command := dems.Command{Op: op, By: dems.UserID{Role: letters[role]}}
+	command := dems.Command{Op: op, By: dems.UserID{Role: userRoles[role]}}
 	return op != 0 && command.Permit() == dems.ForbiddenRole
 }
 
@@ -75,7 +76,10 @@ func hasBody(r *route) bool { return r.body != nil || r.file || r.path == "/v1/b
 
 // headersOf returns the headers that are parameters of a route.
 func headersOf(r *route) (headers []string) {
-	if r.op.Mutates() {
+	if r.path == contactPath && r.method != http.MethodGet {
+		return []string{"Idempotency-Key", "If-Match", "If-None-Match"}
+	}
+	if r.op.Mutates() || r.path == contactWritesPath || r.path == guestMessagesPath || r.path == resendsPath {
 		headers = append(headers, "Idempotency-Key")
 	}
 	for p := range r.op.Places().Header.All() {
@@ -105,7 +109,8 @@ func codesOf(r *route) []dems.Code {
 	if r.body != nil || r.file {
 		codes = append(codes, dems.PayloadTooLarge)
 	}
-	if r.method != http.MethodGet && !r.stream && r.path != ticketSearchesPath {
+	// Only a write can have an unknown outcome. The searches use POST, but change nothing.
+	if r.method != http.MethodGet && !r.stream && r.path != ticketSearchesPath && r.path != contactSearchesPath {
 		codes = append(codes, dems.Indeterminate)
 	}
 	return codes

@@ -31,7 +31,7 @@ func requiredQuery(name string) string {
 // TestOpenAPIPathsAreServed fills each path with the documented examples, as a generated client does.
 func TestOpenAPIPathsAreServed(t *testing.T) {
 	h := newRESTTest(new(restFake))
-	walk(t, func(name string, r *route, operation object) {
+	forEachRoute(t, func(name string, r *route, operation object) {
 		c := validCalls[name]
 		c.target = r.path + requiredQuery(name)
 		for _, parameter := range parametersOf(r, operation) {
@@ -53,7 +53,7 @@ func TestOpenAPIParametersAreRead(t *testing.T) {
 	type parameter struct{ place, name string }
 
 	all, documented := map[parameter]bool{}, map[string][]parameter{}
-	walk(t, func(name string, r *route, operation object) {
+	forEachRoute(t, func(name string, r *route, operation object) {
 		for _, described := range parametersOf(r, operation) {
 			if p := (parameter{dig(described, "in").(string), dig(described, "name").(string)}); p.place != "path" {
 				all[p] = true
@@ -64,7 +64,7 @@ func TestOpenAPIParametersAreRead(t *testing.T) {
 
 	const wrong = "\x7f"
 	h := newRESTTest(new(restFake))
-	walk(t, func(name string, r *route, _ object) {
+	forEachRoute(t, func(name string, r *route, _ object) {
 		for p := range all {
 			c := validCalls[name]
 			c.target, _, _ = strings.Cut(c.target, "?")
@@ -73,6 +73,7 @@ func TestOpenAPIParametersAreRead(t *testing.T) {
 			if p.place == "header" {
 				c.target, c.headers = c.target+requiredQuery(name), []string{p.name, wrong}
 				response, body := send(t, h, c)
+				// Writes reject every conditional header that they don't support, without reading its value.
 				read = response.StatusCode == http.StatusBadRequest && !strings.Contains(body, "cannot be made conditional")
 			} else {
 				c.target += "?" + p.name + "=" + url.QueryEscape(wrong)
@@ -91,8 +92,8 @@ func TestOpenAPIParametersAreRead(t *testing.T) {
 // TestOpenAPIRequiredFieldsAreNeeded leaves out each field of the documented bodies in turn.
 func TestOpenAPIRequiredFieldsAreNeeded(t *testing.T) {
 	h := newRESTTest(new(restFake))
-	walk(t, func(name string, r *route, operation object) {
-		if r.op.Places().Body == 0 {
+	forEachRoute(t, func(name string, r *route, operation object) {
+		if r.op.Places().Body == 0 { // no parameter is sent in the body
 			return
 		}
 
@@ -118,9 +119,9 @@ func TestOpenAPIRequiredFieldsAreNeeded(t *testing.T) {
 // TestOpenAPISecurityIsEnforced sends each request with a token of every role, and with none.
 func TestOpenAPISecurityIsEnforced(t *testing.T) {
 	withoutTokens, h := newRESTTest(new(restFake)), newRESTTest(new(restFake), withTokens, withPublicEvents)
-	walk(t, func(name string, r *route, operation object) {
+	forEachRoute(t, func(name string, r *route, operation object) {
 		security, _ := json.Marshal(operation["security"])
-		open := string(security) == "[]" || strings.Contains(string(security), "{}")
+		open := string(security) == "[]" || strings.Contains(string(security), "{}") // OpenAPI's two ways to say that no token is needed
 		c := validCalls[name].with(func(c *call) { c.user = "" })
 
 		if response, _ := send(t, h, c); (response.StatusCode < 300) != open {
@@ -133,7 +134,7 @@ func TestOpenAPISecurityIsEnforced(t *testing.T) {
 		}
 
 		for token, who := range tokens {
-			response, _ := send(t, h, c.bearing(token))
+			response, _ := send(t, h, c.withBearer(token))
 			refusedByNodes := isRefusedByNodes(r.op, who.Role)
 			served := response.StatusCode < 300 && !refusedByNodes
 
@@ -145,7 +146,8 @@ func TestOpenAPISecurityIsEnforced(t *testing.T) {
 	})
 }
 
-// TestOpenAPILetsClientsLeaveOutWhatNullClears looks at every body, also those that the source describes.
+// In a request, null clears a field. A generated client must therefore omit an optional field that isn't set, which it
+// does only with x-omitempty.
 func TestOpenAPILetsClientsLeaveOutWhatNullClears(t *testing.T) {
 	var visit func(at string, schema any)
 	visit = func(at string, schema any) {
@@ -162,7 +164,7 @@ func TestOpenAPILetsClientsLeaveOutWhatNullClears(t *testing.T) {
 		}
 	}
 
-	walk(t, func(name string, _ *route, operation object) {
+	forEachRoute(t, func(name string, _ *route, operation object) {
 		visit(name, dig(operation, "requestBody", "content", jsonType, "schema"))
 	})
 }
@@ -171,8 +173,8 @@ func TestOpenAPILetsClientsLeaveOutWhatNullClears(t *testing.T) {
 // body, and one beyond it.
 func TestOpenAPILimitsAreTheServers(t *testing.T) {
 	h, tried := newRESTTest(new(restFake)), 0
-	walk(t, func(name string, r *route, operation object) {
-		if r.op.Places().Body == 0 {
+	forEachRoute(t, func(name string, r *route, operation object) {
+		if r.op.Places().Body == 0 { // no parameter is sent in the body
 			return
 		}
 
@@ -201,7 +203,7 @@ func TestOpenAPILimitsAreTheServers(t *testing.T) {
 		}
 	})
 
-	if tried < 6 {
+	if tried < 6 { // guards against a test that silently finds no limits
 		t.Errorf("only %d fields have a limit", tried)
 	}
 }

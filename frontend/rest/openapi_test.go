@@ -181,7 +181,7 @@ func checkDocumented(t *testing.T, h *Handler, c call, response *http.Response, 
 	described := dig(document(), "components", "responses", "NotFound")
 	x := &exchange{request: c.request()}
 	x.header = http.Header{}
-	if h.findRoute(x) == nil {
+	if h.findRoute(x) == nil { // no error, so x.route is set
 		described = dig(document(), "paths", x.route.path, strings.ToLower(x.route.method), "responses", strconv.Itoa(response.StatusCode))
 	} else if response.StatusCode == http.StatusMethodNotAllowed {
 		described = dig(document(), "components", "responses", "MethodNotAllowed")
@@ -261,8 +261,8 @@ func checkHeaders(t *testing.T, c call, response *http.Response, described any) 
 	}
 }
 
-// walk calls visit for every route, with its operation in the document.
-func walk(t *testing.T, visit func(name string, r *route, operation object)) {
+// forEachRoute calls visit for every route, with its operation in the document.
+func forEachRoute(t *testing.T, visit func(name string, r *route, operation object)) {
 	t.Helper()
 	for _, r := range routes() {
 		operation, ok := dig(document(), "paths", r.path, strings.ToLower(r.method)).(object)
@@ -276,7 +276,7 @@ func walk(t *testing.T, visit func(name string, r *route, operation object)) {
 
 func TestOpenAPIDescribesTheRoutes(t *testing.T) {
 	served := make(map[string]bool)
-	walk(t, func(name string, r *route, operation object) {
+	forEachRoute(t, func(name string, r *route, operation object) {
 		if served[name] {
 			t.Errorf("operationId %s is not unique", name)
 		}
@@ -358,7 +358,7 @@ func TestOpenAPIExamples(t *testing.T) {
 		}
 	}
 	visit(document(), "#")
-	if examples < 30 {
+	if examples < 30 { // guards against a test that silently finds no examples
 		t.Errorf("only %d examples", examples)
 	}
 }
@@ -366,7 +366,7 @@ func TestOpenAPIExamples(t *testing.T) {
 // TestOpenAPIRequestExamples sends the documented bodies and expects the documented successes.
 func TestOpenAPIRequestExamples(t *testing.T) {
 	h := newRESTTest(new(restFake))
-	walk(t, func(name string, _ *route, operation object) {
+	forEachRoute(t, func(name string, _ *route, operation object) {
 		c := validCalls[name]
 		if example := dig(operation, "requestBody", "content", "application/json", "example"); example != nil {
 			body, err := json.Marshal(example)
@@ -392,6 +392,7 @@ func TestOpenAPIIsForGenerators(t *testing.T) {
 		}
 	}
 	for name, schema := range components["schemas"].(object) {
+		// Only the schemas of requests forbid unknown fields. Capacity is the body of addEvent.
 		closed := dig(schema, "additionalProperties") == false
 		if isRequest := name == "Capacity" || strings.HasSuffix(name, "Request"); closed != isRequest {
 			t.Errorf("%s: closed is %t", name, closed)

@@ -11,12 +11,13 @@ import (
 const (
 	show     = "/v1/events/seminar/TORM100531"
 	showItem = `{"eventType":"seminar","eventID":"TORM100531","seats":2,"category":"stalls"}`
-	annOrder = "/v1/customers/TORC:ann/orders/A|1"
+	annOrder = "/v1/customers/TORC:ann/orders/A|1" // the | has to be escaped in a Location header
 )
 
-// newBoxOffice returns a site with the event show, which has five seats in two categories.
+// newBoxOffice returns a site with the event at the path show. It has five seats, of which at most four can be sold in
+// the stalls, and two in the box.
 func newBoxOffice(t *testing.T) site {
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	s.expect(201, "PUT "+show, `{"capacity":5,"seatsPerCustomer":4,"categories":{"Stalls":4,"box":2}}`,
 		`"categories":{"box":2,"stalls":4}`, `"stalls":{"booked":0,"held":0,"available":4}`)
 	return s
@@ -53,7 +54,7 @@ func TestLifeOfAnOrder(t *testing.T) {
 	if response.StatusCode != 201 || location != "/v1/customers/TORC:ann/orders/A%7C1" {
 		t.Fatalf("%d at %s", response.StatusCode, location)
 	}
-	shop.expect(200, "PUT "+location, held, `"outcome":"held"`, `"expires"`, "!tickets")
+	shop.expect(200, "PUT "+location, held, `"outcome":"held"`, `"expires"`, lacks("tickets"))
 	s.expect(200, "GET "+show+"/bookings?state=held", "", `"orderID":"A|1"`, `"expires"`, `"held":2`)
 	shop.expect(404, "GET /v1/customers/TORC:ann/orders/a|1", "", "order_not_found")
 
@@ -68,7 +69,7 @@ func TestLifeOfAnOrder(t *testing.T) {
 	first := fmt.Sprint("DELETE /v1/tickets/", tickets[0].Ticket)
 	s.as("TORC:bob").expect(404, first, "", "unknown_ticket")
 	s.as("TORC:ann").expect(200, first, "", `"outcome":"cancelled"`)
-	shop.expect(200, "GET "+location, "", `"seats":1`, tickets[1].Code, "!"+tickets[0].Code)
+	shop.expect(200, "GET "+location, "", `"seats":1`, tickets[1].Code, lacks(tickets[0].Code))
 	shop.expect(200, "DELETE "+location, "", `"state":"cancelled","items":[]`)
 	s.expect(200, "GET /v1/changes", "", `"op":"cancelOrder"`, `"dropped"`)
 }
@@ -76,7 +77,7 @@ func TestLifeOfAnOrder(t *testing.T) {
 func TestRefusalNamesTheItem(t *testing.T) {
 	s := newBoxOffice(t)
 	for _, test := range []struct {
-		second string
+		second string // the order's second item, which has the index 1
 		status int
 		code   string
 	}{
@@ -89,7 +90,7 @@ func TestRefusalNamesTheItem(t *testing.T) {
 		{`{"eventType":"seminar","eventID":42}`, 400, "eventID must be a JSON string"},
 		{`"seminar/TORA100531"`, 400, "An item must be a JSON object"},
 		{`{"eventType":"seminar","eventID":"TORA100531","seats":99}`, 400, "at most 100 seats in total"},
-		{showItem, 400, "malformed_request"},
+		{showItem, 400, "malformed_request"}, // the same item twice
 	} {
 		items := `"items":[` + showItem + "," + test.second + "]"
 		s.expect(test.status, "PUT "+annOrder, "{"+items+"}", test.code, `"item":1`)
@@ -107,7 +108,7 @@ func TestRefusalNamesTheItem(t *testing.T) {
 // TestAdviceFitsPartiesAndOrders shows that an error never advises a request that would also be rejected.
 func TestAdviceFitsPartiesAndOrders(t *testing.T) {
 	s := newBoxOffice(t)
-	s = s.through(&watchedCluster{Cluster: s.cluster, level: 3})
+	s = s.viaNewFrontEnd(&watchedCluster{Cluster: s.cluster, level: 3})
 	const ann, bob = "/v1/customers/TORC:ann", "/v1/customers/TORC:bob"
 	const threeInBox = `{"eventType":"seminar","eventID":"TORM100531","seats":3,"category":"box"}`
 
@@ -132,7 +133,7 @@ func TestBadItems(t *testing.T) {
 	for _, items := range []string{
 		"null", "[]", "{}", "true", "1", `"x"`, `"[]"`, "[null,1]", showItem, `[{"surprise":1}]`,
 		`[{"eventType":"seminar","eventID":"TORM100531","seats":1,"seats":2}]`,
-		"[" + strings.Repeat(showItem+",", 20) + showItem + "]",
+		"[" + strings.Repeat(showItem+",", 20) + showItem + "]", // one more than dems.MaxOrderItems
 	} {
 		s.expect(400, "PUT "+annOrder, `{"items":`+items+"}", "malformed_request")
 		s.expectBatch("400", `{"op":"putOrder","customerID":"TORC:ann","orderID":"a","items":`+items+"}")
@@ -155,21 +156,21 @@ func TestFieldsForOrdersHaveTheirJSONTypes(t *testing.T) {
 	}
 
 	s.expect(200, "PUT "+show, `{"paid":true}`, `"paid":true`, "byCategory")
-	s.expect(200, "PUT "+show, `{"paid":null,"categories":null}`, "!paid", "!ategor")
+	s.expect(200, "PUT "+show, `{"paid":null,"categories":null}`, lacks("paid"), lacks("ategor")) // neither "categories" nor "byCategory"
 	s.expectBatch("200", fmt.Sprintf(line, `"paid":true,"categories":{"box":1}`))
 	s.expect(200, "GET /v1/events", "", `"paid":true`, `"byCategory":{"box"`)
 	s.expectBatch("200", fmt.Sprintf(line, `"paid":false,"categories":{}`))
-	s.expect(200, "GET "+show, "", "!paid", "!ategor")
+	s.expect(200, "GET "+show, "", lacks("paid"), lacks("ategor"))
 }
 
 func TestOrderFindsNewTypesAndCities(t *testing.T) {
-	s := newSite(t, 3)
+	s := newSiteAtLevel(t, 3)
 	s.expect(201, "PUT /v1/cities/VAN", `{"name":"Vancouver"}`)
 	s.as("VANM0001").expectBatch("201 201 201",
 		`{"op":"addType","eventType":"play"}`,
 		`{"op":"addEvent","eventType":"play","eventID":"VANM100531","capacity":5}`,
 		`{"op":"putOrder","customerID":"TORC:ann","orderID":"a","items":[{"eventType":"plays","eventID":"VANM100531"}]}`)
-	s.through(s.cluster).expect(201, "PUT /v1/customers/TORC:bob/orders/b",
+	s.viaNewFrontEnd(s.cluster).expect(201, "PUT /v1/customers/TORC:bob/orders/b",
 		`{"items":[{"eventType":"play","eventID":"VANM100531"}]}`, `"eventType":"play"`)
 }
 
@@ -180,13 +181,13 @@ func TestSeveralSeats(t *testing.T) {
 	s.expect(201, "POST /v1/customers/TORC0001/holds", fmt.Sprintf(party, 3), `"seats":3,"category":"stalls"`)
 	s.expect(201, "POST /v1/customers/TORC0002/waits", fmt.Sprintf(party, 2), `"seats":2`)
 	s.expect(200, "GET "+show+"/waits", "", `"seats":2,"category":"stalls"`)
-	s.expect(409, "PUT "+show, `{"categories":{"stalls":2}}`, "capacity_below_booked", "category")
+	s.expect(409, "PUT "+show, `{"categories":{"stalls":2}}`, "capacity_below_booked", "category") // three are held
 
 	answer := s.expectBatch("201", `{"op":"bookEvent","customerID":"TORC0001","eventType":"seminar","eventID":"TORM100531"}`)
 	if !strings.Contains(answer, `"seats":3,"category":"stalls","ticket":`) {
 		t.Errorf("the hold became %s", answer)
 	}
-	s.expect(200, "GET "+show+"/removal", "", `"seats":3`, `"seats":2`)
+	s.expect(200, "GET "+show+"/removal", "", `"seats":3`, `"seats":2`) // the booking, and the waiting-list entry
 	s.expect(200, "GET /v1/export", "", `"seats":3,"category":"stalls","tickets":[{"ticket":`)
 }
 
@@ -196,9 +197,11 @@ func TestCheckIn(t *testing.T) {
 	tickets, door := s.buy(annOrder, showItem), s.as("TORD:gate-1")
 	scan := `{"code":"` + strings.ToLower(tickets[0].Code) + `"}`
 
-	door.expect(409, "POST /v1/events/seminar/TORA100531/check-ins", scan, "wrong_event", "!TORC:ann")
+	door.expect(409, "POST /v1/events/seminar/TORA100531/check-ins", scan, "wrong_event", lacks("TORC:ann"))
 	door.expect(404, "POST "+show+"/check-ins", `{"code":"https://example.org"}`, "unknown_ticket")
 	s.as("MTLD:gate-1").expect(403, "POST "+show+"/check-ins", scan, "forbidden_city")
+	s.as("MTLM0001").expect(403, "GET "+show+"/bookings", "", "forbidden_city", "guest lists")
+	s.as("MTLM0001").expect(403, "GET "+show+"/waits", "", "forbidden_city", "waiting lists")
 
 	response, body := door.send("POST "+show+"/check-ins", scan)
 	location := response.Header.Get("Location")
@@ -206,8 +209,9 @@ func TestCheckIn(t *testing.T) {
 		t.Fatalf("%d at %s: %s", response.StatusCode, location, body)
 	}
 
+	// The rejection says who scanned the ticket first, and when. Of the time, only the year's first digit is checked.
 	s.as("TORD:gate-2").expect(409, "POST "+show+"/check-ins", scan, "already_checked_in", `"by":"TORD:gate-1"`, `"checkedIn":"2`)
-	again := door.expectBatch("409", `{"op":"checkIn","eventType":"seminar","eventID":"TORM100531",`+scan[1:])
+	again := door.expectBatch("409", `{"op":"checkIn","eventType":"seminar","eventID":"TORM100531",`+scan[1:]) // scan without its opening brace
 	if !strings.Contains(again, `"by":"TORD:gate-1"`) {
 		t.Errorf("a second scan in a batch gets %s", again)
 	}
@@ -225,7 +229,7 @@ func TestCheckIn(t *testing.T) {
 }
 
 func TestOrdersBelowTheirLevel(t *testing.T) {
-	s := newSite(t, 2)
+	s := newSiteAtLevel(t, 2)
 	s.expect(201, "PUT "+show, `{"capacity":2}`)
 	for request, body := range map[string]string{
 		"PUT /v1/customers/TORC0001/orders/a":  `{"items":[` + showItem + `]}`,
@@ -251,13 +255,13 @@ func TestReleasedClientIsNotMisledBySeveralSeats(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newBoxOffice(t)
 			s.expect(201, "POST /v1/customers/TORC0001/bookings", `{"eventType":"seminar","eventID":"TORM100531","category":"box"}`)
-			s.released().expect(200, "GET /v1/changes", "", "TORC0001")
-			s.released().expect(200, "GET /v1/export", "", "TORC0001")
+			s.asOldClient().expect(200, "GET /v1/changes", "", "TORC0001")
+			s.asOldClient().expect(200, "GET /v1/export", "", "TORC0001")
 
 			change(s)
-			s.released().expect(409, "GET /v1/changes", "", tooOld)
-			s.released().expect(409, "GET /v1/export", "", tooOld)
-			s.released().expect(200, "GET "+show+"/bookings", "", "TORC0002")
+			s.asOldClient().expect(409, "GET /v1/changes", "", tooOld)
+			s.asOldClient().expect(409, "GET /v1/export", "", tooOld)
+			s.asOldClient().expect(200, "GET "+show+"/bookings", "", "TORC0002")
 		})
 	}
 }

@@ -41,7 +41,7 @@ func (o *originPolicy) checkOrigin(x *exchange) error {
 		return &dems.Error{Code: dems.ForbiddenOrigin, Detail: "While authentication is off, a front end accepts only requests " +
 			"that are addressed to its IP address or to localhost. Use one of those in the URL."}
 	}
-	if x.route.may == everybody {
+	if x.route.may == everybody && x.route.method == http.MethodGet {
 		return nil
 	}
 	request := x.request

@@ -9,12 +9,12 @@ import (
 
 // foreignPages are requests that a browser sends for foreign web pages.
 var foreignPages = map[string]call{
-	"a form or a picture":            {headers: []string{"Sec-Fetch-Site", "cross-site"}},
-	"a page of another port":         {headers: []string{"Sec-Fetch-Site", "same-site", "Origin", "http://localhost:3000"}},
-	"a script in an old browser":     {headers: []string{"Origin", "https://evil.example"}},
-	"a page without an origin":       {headers: []string{"Origin", "null"}},
-	"a name that leads here":         {host: "evil.example:8080", headers: []string{"Sec-Fetch-Site", "same-origin"}},
-	"a name that looks like a local": {host: "localhost.evil.example"},
+	"a form or a picture":             {headers: []string{"Sec-Fetch-Site", "cross-site"}},
+	"a page of another port":          {headers: []string{"Sec-Fetch-Site", "same-site", "Origin", "http://localhost:3000"}},
+	"a script in an old browser":      {headers: []string{"Origin", "https://evil.example"}},
+	"a page without an origin":        {headers: []string{"Origin", "null"}},
+	"DNS rebinding":                   {host: "evil.example:8080", headers: []string{"Sec-Fetch-Site", "same-origin"}},
+	"a name that resembles localhost": {host: "localhost.evil.example"},
 }
 
 // TestForeignPages sends every request as a browser does for a foreign page. With a foreign host
@@ -24,8 +24,8 @@ func TestForeignPages(t *testing.T) {
 	fake := new(restFake)
 	h := newRESTTest(fake)
 	for page, sent := range foreignPages {
-		walk(t, func(name string, r *route, _ object) {
-			called := len(fake.seen())
+		forEachRoute(t, func(name string, r *route, _ object) {
+			called := len(fake.calledMethods())
 			response, body := send(t, h, validCalls[name].with(func(c *call) {
 				c.host, c.headers = sent.host, append(c.headers, sent.headers...)
 			}))
@@ -33,7 +33,7 @@ func TestForeignPages(t *testing.T) {
 			if refused := response.StatusCode == 403 && strings.Contains(body, "forbidden_origin"); refused == harmless {
 				t.Errorf("%s of %s: %d %s", name, page, response.StatusCode, body)
 			}
-			if !harmless && len(fake.seen()) != called {
+			if !harmless && len(fake.calledMethods()) != called {
 				t.Errorf("%s of %s reached the cluster", name, page)
 			}
 			if response.Header.Get("Access-Control-Allow-Origin") != "" {
@@ -52,7 +52,7 @@ func TestOwnPages(t *testing.T) {
 		{headers: []string{"Sec-Fetch-Site", "none"}},
 		{headers: []string{"Origin", "http://localhost:8080"}},
 	} {
-		walk(t, func(name string, _ *route, _ object) {
+		forEachRoute(t, func(name string, _ *route, _ object) {
 			c := validCalls[name].with(func(c *call) { c.host, c.headers = sent.host, append(c.headers, sent.headers...) })
 			if response, body := send(t, h, c); response.StatusCode >= 300 {
 				t.Errorf("%s from %+v: %d %s", name, sent, response.StatusCode, body)
@@ -78,6 +78,7 @@ func TestNamedOrigins(t *testing.T) {
 	if response.StatusCode != 404 || response.Header.Get("Access-Control-Allow-Origin") != desk {
 		t.Errorf("a problem cannot be read: %v", response.Header)
 	}
+	// A CORS preflight succeeds only for the exact origin. For any other, OPTIONS is just an unsupported method.
 	for origin, want := range map[string]int{desk: 204, desk + ".evil.example": 405, "http://desk.example.org": 405} {
 		request := call{method: "OPTIONS", target: "/v1/customers/MTLC0001/bookings", headers: []string{"Origin", origin,
 			"Access-Control-Request-Method", "POST", "Access-Control-Request-Headers", "authorization"}}.request()

@@ -18,7 +18,8 @@ import (
 	"dems/internal/harmless"
 )
 
-// keepSending sends a request every 5 s for more than a minute, and returns whether the alarm is raised then.
+// keepSending sends a request every 5 s for more than a minute, and returns whether the alarm is raised then. The alarm
+// needs failures that last for over a minute and affect several users; see package failurecount.
 func keepSending(h *Handler, request func(number int) *http.Request) (isRaised bool) {
 	for number := range 15 {
 		func() {
@@ -41,6 +42,7 @@ func (c call) asVisitor(number int) *http.Request {
 	return request
 }
 
+// The health routes are the exception: their failures never count.
 func TestEveryRouteThatFailsRaisesTheAlarm(t *testing.T) {
 	ways := map[string]func(ctx context.Context, x *exchange) error{
 		"internal":    func(context.Context, *exchange) error { panic("a bug") },
@@ -50,10 +52,12 @@ func TestEveryRouteThatFailsRaisesTheAlarm(t *testing.T) {
 		},
 	}
 
-	walk(t, func(name string, failing *route, _ object) {
+	forEachRoute(t, func(name string, failing *route, _ object) {
 		for code, fail := range ways {
 			synctest.Test(t, func(t *testing.T) {
 				h := newRESTTest(new(restFake), func(c *Config) { c.Now = time.Now })
+				// Replace everything that can serve the route with fail. allHealthy has to keep working, because
+				// keepSending reads the alarm from it.
 				for _, r := range h.routes {
 					if r.method == failing.method && r.path == failing.path && name != "allHealthy" {
 						r.op, r.join, r.serve = 0, nil, fail
@@ -69,6 +73,8 @@ func TestEveryRouteThatFailsRaisesTheAlarm(t *testing.T) {
 					t.Errorf("%s fails with %s, and the problems are %q", name, code, problems)
 				}
 
+				// A failing route is reported for 13 minutes (failurecount's streakMemory). The alarm then needs a
+				// healthy minute to clear.
 				time.Sleep(14 * time.Minute)
 				h.trouble.assess(t.Context())
 				time.Sleep(time.Minute)
@@ -82,19 +88,20 @@ func TestEveryRouteThatFailsRaisesTheAlarm(t *testing.T) {
 
 func TestWhatCountsForTheAlarm(t *testing.T) {
 	const body = `{"eventType":"seminar","eventID":"TORM100519"}`
+	// These functions return generators of requests for keepSending, which cycle through some customers or tickets.
 	book := func(token string, customers int) func(int) *http.Request {
 		return func(number int) *http.Request {
 			target := fmt.Sprintf("/v1/customers/MTLC%04d/bookings", number%customers)
-			return call{method: "POST", target: target, body: body}.bearing(token).request()
+			return call{method: "POST", target: target, body: body}.withBearer(token).request()
 		}
 	}
-	stream := func(customers int) func(int) *http.Request {
+	batchForCustomers := func(customers int) func(int) *http.Request {
 		return func(number int) *http.Request {
 			line := fmt.Sprintf(`{"op":"bookEvent","customerID":"MTLC%04d",%s`, number%customers, body[1:])
-			return call{method: "POST", target: batchPath, contentType: api.LinesType, body: line}.bearing("shop-token").request()
+			return call{method: "POST", target: batchPath, contentType: api.LinesType, body: line}.withBearer("shop-token").request()
 		}
 	}
-	leaveAfter := func(patience time.Duration) func(int) *http.Request {
+	abandonWriteAfter := func(patience time.Duration) func(int) *http.Request {
 		return func(number int) *http.Request {
 			ctx, cancel := context.WithCancel(context.Background())
 			time.AfterFunc(patience, cancel)
@@ -102,16 +109,16 @@ func TestWhatCountsForTheAlarm(t *testing.T) {
 		}
 	}
 
-	scan := func(tickets int) func(int) *http.Request {
+	readTickets := func(tickets int) func(int) *http.Request {
 		return func(number int) *http.Request {
-			return call{method: "GET", target: fmt.Sprint("/v1/tickets/", 1+number%tickets)}.bearing("shop-token").request()
+			return call{method: "GET", target: fmt.Sprint("/v1/tickets/", 1+number%tickets)}.withBearer("shop-token").request()
 		}
 	}
-	lookUp := func(patience time.Duration) func(int) *http.Request {
+	abandonReadAfter := func(patience time.Duration) func(int) *http.Request {
 		return func(number int) *http.Request {
 			ctx, cancel := context.WithCancel(context.Background())
 			time.AfterFunc(patience, cancel)
-			return scan(2)(number).WithContext(ctx)
+			return readTickets(2)(number).WithContext(ctx)
 		}
 	}
 
@@ -129,32 +136,35 @@ func TestWhatCountsForTheAlarm(t *testing.T) {
 		return frontend.Reply{}, harmless.Mark(&dems.Error{Code: dems.Unavailable})
 	}
 
+	// A client that disconnects counts as a timeout if it has waited for 2 s on a write (writePatience), or until the
+	// last second of the 10 s deadline on a read. The nodes return RateLimited when they hold back a kind of command
+	// that has repeatedly triggered a bug.
 	for name, test := range map[string]struct {
-		request func(int) *http.Request
-		answer  answer
-		want    bool
+		request   func(int) *http.Request
+		answer    answer
+		wantAlarm bool
 	}{
-		"a bug for the customers of a shop":        {book("shop-token", 2), result(dems.CommandFailed), true},
-		"customers who are held back":              {book("shop-token", 2), result(dems.RateLimited), true},
-		"a bug for one customer of a shop":         {book("shop-token", 1), result(dems.CommandFailed), false},
-		"one customer who names others":            {book("customer-token", 2), result(dems.CommandFailed), false},
-		"a sold-out event":                         {book("shop-token", 2), result(dems.EventFull), false},
-		"timeouts":                                 {book("shop-token", 2), hang, true},
-		"clients that leave":                       {leaveAfter(time.Second), hang, false},
-		"clients that give up on writes that hang": {leaveAfter(3 * time.Second), hang, true},
-		"a bug for the tickets of several guests":  {scan(2), result(dems.Internal), true},
-		"a bug for one ticket":                     {scan(1), result(dems.Internal), false},
-		"a shop that gives up on reads that hang":  {lookUp(9900 * time.Millisecond), hang, true},
-		"a shop that leaves a read early":          {lookUp(3 * time.Second), hang, false},
-		"load shedding":                            {book("shop-token", 2), shed, false},
-		"invalid tokens":                           {book("forged-token", 2), nil, false},
-		"an identity provider that is down":        {book("provider-down", 1), nil, true},
-		"forged keys of a provider that is up":     {book("provider-up", 2), nil, false},
-		"a bug in the lines of a batch":            {stream(2), result(dems.CommandFailed), true},
-		"lines that are held back":                 {stream(2), result(dems.RateLimited), true},
-		"lines that time out":                      {stream(2), hang, true},
-		"lines that are shed":                      {stream(2), shed, false},
-		"a bug for one customer's lines of batch":  {stream(1), result(dems.CommandFailed), false},
+		"a bug for the customers of a shop":        {request: book("shop-token", 2), answer: result(dems.CommandFailed), wantAlarm: true},
+		"customers who are held back":              {request: book("shop-token", 2), answer: result(dems.RateLimited), wantAlarm: true},
+		"a bug for one customer of a shop":         {request: book("shop-token", 1), answer: result(dems.CommandFailed), wantAlarm: false},
+		"one customer who names others":            {request: book("customer-token", 2), answer: result(dems.CommandFailed), wantAlarm: false},
+		"a sold-out event":                         {request: book("shop-token", 2), answer: result(dems.EventFull), wantAlarm: false},
+		"timeouts":                                 {request: book("shop-token", 2), answer: hang, wantAlarm: true},
+		"clients that leave":                       {request: abandonWriteAfter(time.Second), answer: hang, wantAlarm: false},
+		"clients that give up on writes that hang": {request: abandonWriteAfter(3 * time.Second), answer: hang, wantAlarm: true},
+		"a bug for the tickets of several guests":  {request: readTickets(2), answer: result(dems.Internal), wantAlarm: true},
+		"a bug for one ticket":                     {request: readTickets(1), answer: result(dems.Internal), wantAlarm: false},
+		"a shop that gives up on reads that hang":  {request: abandonReadAfter(9900 * time.Millisecond), answer: hang, wantAlarm: true},
+		"a shop that leaves a read early":          {request: abandonReadAfter(3 * time.Second), answer: hang, wantAlarm: false},
+		"load shedding":                            {request: book("shop-token", 2), answer: shed, wantAlarm: false},
+		"invalid tokens":                           {request: book("forged-token", 2), wantAlarm: false},
+		"an identity provider that is down":        {request: book("provider-down", 1), wantAlarm: true},
+		"forged keys of a provider that is up":     {request: book("provider-up", 2), wantAlarm: false},
+		"a bug in the lines of a batch":            {request: batchForCustomers(2), answer: result(dems.CommandFailed), wantAlarm: true},
+		"lines that are held back":                 {request: batchForCustomers(2), answer: result(dems.RateLimited), wantAlarm: true},
+		"lines that time out":                      {request: batchForCustomers(2), answer: hang, wantAlarm: true},
+		"lines that are shed":                      {request: batchForCustomers(2), answer: shed, wantAlarm: false},
+		"a bug for one customer's lines of batch":  {request: batchForCustomers(1), answer: result(dems.CommandFailed), wantAlarm: false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			h := newRESTTest(&restFake{answer: test.answer}, func(c *Config) {
@@ -169,13 +179,14 @@ func TestWhatCountsForTheAlarm(t *testing.T) {
 					return verify(token)
 				}
 			})
-			if got := keepSending(h, test.request); got != test.want {
+			if got := keepSending(h, test.request); got != test.wantAlarm {
 				t.Errorf("%s: the alarm is raised: %t", name, got)
 			}
 		})
 	}
 }
 
+// Uptime monitors may append a parameter, such as a Unix time, to bypass caches.
 func TestHealthRoutesIgnoreUnknownParameters(t *testing.T) {
 	h := newRESTTest(new(restFake))
 	for _, path := range []string{"/livez", "/readyz", "/healthz/all"} {

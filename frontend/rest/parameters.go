@@ -150,7 +150,7 @@ func (x *exchange) checkConditions() error {
 	for _, name := range writeConditions {
 		if x.request.Header[name] != nil && !x.route.acceptsCondition(name) {
 			return api.Malformed("This request cannot be made conditional with %s, so nothing was done. "+
-				"Only PUT and DELETE requests for an event or an order accept If-Match and If-None-Match. "+
+				"Only PUT and DELETE requests for an event, an order or a contact accept If-Match and If-None-Match. "+
 				"In a batch, use ifMatch and ifNoneMatch instead.", name)
 		}
 	}
@@ -159,6 +159,9 @@ func (x *exchange) checkConditions() error {
 
 // acceptsCondition reports whether the route supports the conditional header called header.
 func (r *route) acceptsCondition(header string) bool {
+	if r.path == contactPath {
+		return header == "If-Match" || header == "If-None-Match"
+	}
 	for p := range r.op.Places().Header.All() {
 		if preconditionHeaders[p] == header {
 			return true

@@ -18,7 +18,7 @@ func TestEveryOperationArrivesAsDescribed(t *testing.T) {
 		want := draw.Example(t, op)
 		c := call{method: op.Describe().Method, target: want.Target(), user: want.By.String()}
 		if op.Places().Body != 0 {
-			c.body = "{" + string(want.AppendMembers(nil, op.Places().Body)[1:]) + "}"
+			c.body = "{" + string(want.AppendMembers(nil, op.Places().Body)[1:]) + "}" // without the leading comma
 		}
 
 		got := commandOf(t, c)
@@ -29,6 +29,7 @@ func TestEveryOperationArrivesAsDescribed(t *testing.T) {
 	}
 }
 
+// A ticket code admits its bearer, so no cache may store a response that contains one.
 func TestNoAnswerWithACodeIsStored(t *testing.T) {
 	withCodes := func(_ context.Context, command dems.Command) (frontend.Reply, error) {
 		reply := agreed(command)
@@ -65,7 +66,7 @@ func TestNoWriteIgnoresACondition(t *testing.T) {
 	}
 
 	h := newRESTTest(new(restFake))
-	walk(t, func(name string, r *route, operation object) {
+	forEachRoute(t, func(name string, r *route, operation object) {
 		listed, _ := operation["parameters"].([]any)
 		for header, values := range conditions {
 			if slices.ContainsFunc(listed, func(parameter any) bool { return dig(parameter, "name") == header }) {
@@ -75,7 +76,7 @@ func TestNoWriteIgnoresACondition(t *testing.T) {
 			for _, value := range values {
 				response, body := send(t, h, validCalls[name].with(func(c *call) { c.headers = []string{header, value} }))
 				refused := response.StatusCode == 400 && strings.Contains(body, "conditional with "+header+",")
-				if refused == (r.method == "GET") {
+				if refused == (r.method == "GET") { // a read ignores the condition, and a write must reject it
 					t.Errorf("%s with %s: %s: %d %.200s", name, header, value, response.StatusCode, body)
 				}
 			}
@@ -84,7 +85,7 @@ func TestNoWriteIgnoresACondition(t *testing.T) {
 }
 
 func TestOpenAPIRequiresWhatIsNotOptional(t *testing.T) {
-	walk(t, func(name string, r *route, operation object) {
+	forEachRoute(t, func(name string, r *route, operation object) {
 		inBody, _ := dig(operation, "requestBody", "content", jsonType, "schema", "required").([]any)
 		own, _ := operation["parameters"].([]any)
 		shared, _ := dig(document(), "paths", r.path, "parameters").([]any)

@@ -34,8 +34,8 @@ func TestStatuses(t *testing.T) {
 func TestProblem(t *testing.T) {
 	for _, test := range []struct {
 		code     dems.Code
-		detail   string
-		sequence uint64
+		detail   string // "" selects the code's default advice
+		sequence uint64 // 0 is omitted
 		want     string
 	}{
 		{dems.EventFull, "", 812, `{"type":"urn:dems:error:event_full","title":"Event full","status":409,` +
@@ -46,6 +46,7 @@ func TestProblem(t *testing.T) {
 			`"detail":"a \"b\" \\ \n é\ufffd","code":"malformed_request"}`},
 	} {
 		x := &exchange{response: response{header: make(http.Header)}}
+		// Invalid UTF-8 becomes U+FFFD, which want shows as an escape.
 		if x.problem(test.detail, &dems.Result{Code: test.code, Sequence: test.sequence}); strings.ReplaceAll(string(x.output), "\ufffd", `\ufffd`) != test.want {
 			t.Errorf("got  %s\nwant %s", x.output, test.want)
 		}

@@ -15,6 +15,7 @@ type publicAccess struct {
 	isOpen        bool // Config.PublicEvents
 	authenticates bool
 	behindProxy   bool // Config.SharedAddress
+	hops          int  // Config.ProxyHops
 	logger        *slog.Logger
 	gate          *admission.Gate
 
@@ -25,7 +26,7 @@ type publicAccess struct {
 func newPublicAccess(config *Config, gate *admission.Gate) *publicAccess {
 	return &publicAccess{
 		isOpen: config.PublicEvents, authenticates: config.Verify != nil, behindProxy: config.SharedAddress,
-		logger: config.Logger, gate: gate,
+		hops: max(config.ProxyHops, 1), logger: config.Logger, gate: gate,
 	}
 }
 
@@ -45,14 +46,14 @@ func (p *publicAccess) covers(x *exchange) bool {
 // address, but they mostly request the same cached pages. So only distinct URLs count towards the low limit PublicRate,
 // and all requests count towards the high limit PublicPolls.
 func (p *publicAccess) enter(x *exchange) error {
-	var isForwarded bool
-	x.anonymousFrom, isForwarded = p.networkOf(x.request)
+	var mayBeProxy bool
+	x.anonymousFrom, mayBeProxy = p.networkOf(x.request)
 	ctx, name, address := x.request.Context(), x.anonymousFrom.String(), x.request.URL
 	err := p.gate.CountNew(ctx, admission.PublicRate, name, [2]string{address.Path, address.RawQuery})
 	if err == nil {
 		err = p.gate.Count(ctx, admission.PublicPolls, name)
 	}
-	if err != nil && !isForwarded {
+	if err != nil && mayBeProxy {
 		p.warnOfProxy(x.anonymousFrom)
 	}
 	return err
@@ -62,21 +63,22 @@ func (p *publicAccess) enter(x *exchange) error {
 func (p *publicAccess) warnOfProxy(network netip.Prefix) {
 	p.rejecting.Occur(p.logger, slog.LevelWarn, "rejecting visitors without a token, because one address sends too many "+
 		"requests. If it is a proxy, have it set X-Forwarded-For, and start the front end with --plain-http unless the proxy "+
-		"is on this machine. A load balancer that passes TLS through needs --proxy-protocol", "address", network.Addr())
+		"is on this machine. A load balancer that passes TLS through needs --proxy-protocol. If proxies append their "+
+		"own addresses to that header, set --proxy-hops", "address", network.Addr())
 }
 
-// networkOf returns the client's address as a prefix, and whether it came from X-Forwarded-For. An IPv6 address is cut
+// networkOf returns the client's address as a prefix, and whether it may really be that of a proxy. An IPv6 address is cut
 // to 64 bits, because a single client usually controls a whole /64.
 //
 // X-Forwarded-For is trusted with Config.SharedAddress, and on loopback connections, which are assumed to come from a
-// local proxy. Only its last address is used. The proxy has appended that one, whereas the client can forge the others.
-func (p *publicAccess) networkOf(request *http.Request) (network netip.Prefix, isForwarded bool) {
+// local proxy. The proxies have appended its last p.hops addresses, whereas the client can forge the others.
+func (p *publicAccess) networkOf(request *http.Request) (network netip.Prefix, mayBeProxy bool) {
+	mayBeProxy = true
 	address := parseAddress(request.RemoteAddr)
 	if p.behindProxy || address.IsLoopback() {
-		forwarded := strings.Join(request.Header["X-Forwarded-For"], ",")
-		last := parseAddress(strings.TrimSpace(forwarded[strings.LastIndexByte(forwarded, ',')+1:]))
-		if isForwarded = last.IsValid(); isForwarded {
-			address = last
+		if forwarded, hasEarlier := forwardedFor(request, p.hops); forwarded.IsValid() {
+			address = forwarded
+			mayBeProxy = hasEarlier || address.IsPrivate() || address.IsLoopback()
 		}
 	}
 
@@ -84,7 +86,19 @@ func (p *publicAccess) networkOf(request *http.Request) (network netip.Prefix, i
 		address = netip.IPv6Unspecified()
 	}
 	network, _ = address.Prefix(min(address.BitLen(), 64))
-	return network, isForwarded
+	return network, mayBeProxy
+}
+
+// forwardedFor returns the address at the position hops from the end of X-Forwarded-For, and whether others precede it.
+// If the header is shorter, the request has passed fewer proxies, and its first address is the client's.
+func forwardedFor(request *http.Request, hops int) (address netip.Addr, hasEarlier bool) {
+	for rest := strings.Join(request.Header["X-Forwarded-For"], ","); ; hops-- {
+		comma := strings.LastIndexByte(rest, ',')
+		if hops == 1 || comma < 0 {
+			return parseAddress(strings.TrimSpace(rest[comma+1:])), comma >= 0
+		}
+		rest = rest[:comma]
+	}
 }
 
 // parseAddress parses an IP address with or without a port. It returns the zero Addr for anything else.

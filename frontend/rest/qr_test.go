@@ -18,7 +18,7 @@ import (
 
 const qrExample = "K7QF2M4XWJ5TZB3HNC6RDYVPGA"
 
-// whitePixel is a PNG file.
+// whitePixel is a PNG file in base64.
 const whitePixel = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAAAAAA6fptVAAAACklEQVR4nGP4DwABAQEAsTj2FAAAAABJRU5ErkJggg=="
 
 func askForQRCodes(codes ...string) call {
@@ -26,6 +26,7 @@ func askForQRCodes(codes ...string) call {
 	return validCalls["drawQRCodes"].with(func(c *call) { c.body = string(body) })
 }
 
+// The quiet zone is the white margin that a scanner needs. The first code is qrExample as a person might type it.
 func TestQRCodesHaveTheirQuietZone(t *testing.T) {
 	other := dems.TicketCode{1, 2, 3}.String()
 	fake := new(restFake)
@@ -38,10 +39,12 @@ func TestQRCodesHaveTheirQuietZone(t *testing.T) {
 	if got := response.Header.Get("Cache-Control"); got != "no-store" {
 		t.Errorf("Cache-Control is %q", got)
 	}
-	if calls := fake.seen(); len(calls) > 0 {
+	if calls := fake.calledMethods(); len(calls) > 0 {
 		t.Errorf("the cluster was asked: %v", calls)
 	}
 
+	// A ticket's QR code has 25 by 25 modules, and 1 is a dark one. Its first row has the margin of 4, and then the 7
+	// dark modules of a finder pattern (a corner square). It ends with another finder pattern and the margin.
 	const side, finder = 25 + 2*qrpicture.QuietZone, "00001111111"
 	margin := slices.Repeat([]string{strings.Repeat("0", side)}, qrpicture.QuietZone)
 	for i, want := range []string{qrExample, other} {
@@ -66,7 +69,7 @@ func TestOnlyCodesOfTicketsAreDrawn(t *testing.T) {
 		"it contains 101.": slices.Repeat([]string{qrExample}, dems.MaxSeats+1),
 		"codes[0] is not":  {"https://example.org/" + qrExample},
 		"codes[1] is not":  {qrExample, qrExample + "A"},
-		"codes[2] is not":  {qrExample, qrExample, strings.Repeat("A", 26)},
+		"codes[2] is not":  {qrExample, qrExample, strings.Repeat("A", 26)}, // all zero bits, which is never a code
 	} {
 		response, body := send(t, h, askForQRCodes(codes...))
 		if response.StatusCode != 400 || !strings.Contains(body, want) || strings.Contains(body, qrExample) {
@@ -107,6 +110,7 @@ func TestQRCodesAsFiles(t *testing.T) {
 	}
 	for y, row := range picture.Rows {
 		for x, module := range row {
+			// The SVG path has a command "M<x> <y>h…" for each dark module.
 			if strings.Contains(picture.SVG, fmt.Sprintf("M%d %dh", x, y)) != (module == '1') {
 				t.Fatalf("the SVG differs in module %d, %d", x, y)
 			}
@@ -114,23 +118,24 @@ func TestQRCodesAsFiles(t *testing.T) {
 	}
 }
 
+// A frame is a camera picture in which the front end looks for a QR code.
 func TestFramesAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := NewHandler(new(restFake), Config{})
 		expectStatus(t, h, askForScan("TORC0001", whitePixel), 403)
 		expectStatus(t, h, askForScan("TORM0001", "no base64"), 400)
-		expectStatus(t, h, askForScan("TORM0001", whitePixel[:60]), 400)
-		expectStatus(t, h, askForScan("TORM0001", strings.Repeat("A", 1<<16)), 413)
+		expectStatus(t, h, askForScan("TORM0001", whitePixel[:60]), 400)            // a truncated file
+		expectStatus(t, h, askForScan("TORM0001", strings.Repeat("A", 1<<16)), 413) // makes the body exceed 64 KiB
 
 		for range admission.Limits[admission.FrameRate].One {
 			expectStatus(t, h, askForScan("TORD:a", whitePixel), 200)
 		}
 		expectStatus(t, h, askForScan("TORD:a", whitePixel), 429)
 		expectStatus(t, h, askForScan("TORD:b", whitePixel), 200)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // the rate is per second
 		expectStatus(t, h, askForScan("TORD:a", whitePixel), 200)
 
-		takeAll(h, admission.Frames, admission.Limits[admission.Frames].All)
+		occupy(h, admission.Frames, admission.Limits[admission.Frames].All)
 		expectStatus(t, h, askForScan("TORD:b", whitePixel), 429)
 	})
 }

@@ -1,6 +1,7 @@
 package rest_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,45 +20,57 @@ func (s site) withTokens() site {
 	return s.as("")
 }
 
-func (s site) bearing(token string) site { return s.with("Authorization", "Bearer "+token) }
+func (s site) withBearer(token string) site { return s.with("Authorization", "Bearer "+token) }
 
 // TestRolesOfOperations tries every operation with every kind of user, against the real rules. TestRoles has the
 // other routes and roles.
 func TestRolesOfOperations(t *testing.T) {
-	users := []string{"MTLC0001", "MTLC0002", "TORM0001", "OTWM0001", "OTWS:web", "TORD:gate", "OTWD:gate"}
+	// The requests are about an event in Toronto, and for the customer MTLC0001.
 	const (
-		forCustomer = "✓-✓✓✓--"
-		ofCity      = "--✓----"
-		atTheDoor   = "--✓--✓-"
+		customer, otherCustomer = "MTLC0001", "MTLC0002"
+		manager, otherManager   = "TORM0001", "OTWM0001"
+		shop                    = "OTWS:web"
+		door, otherDoor         = "TORD:gate", "OTWD:gate"
 	)
-	rows := map[dems.Op]string{
+	var (
+		users       = []string{customer, otherCustomer, manager, otherManager, shop, door, otherDoor}
+		forCustomer = []string{customer, manager, otherManager, shop}
+		ofCity      = []string{manager}
+		managers    = []string{manager, otherManager}
+		atTheDoor   = []string{manager, door}
+		// Somebody else's ticket is reported as unknown, not as forbidden.
+		forTicket = []string{customer, otherCustomer, manager, otherManager, shop}
+	)
+	// Each row has the users who don't get 403.
+	rows := map[dems.Op][]string{
 		dems.AddEvent: ofCity, dems.RemoveEvent: ofCity, dems.ListBookings: ofCity, dems.ListWaitlist: ofCity,
-		dems.PreviewRemoval: ofCity, dems.ListEventAvailability: "--✓✓---", dems.AddType: "--✓✓---",
-		dems.GetEvent: "--✓✓✓--", dems.CancelTicket: "✓✓✓✓✓--", dems.CheckIn: atTheDoor, dems.UndoCheckIn: atTheDoor,
-		dems.GetTicket: "✓✓✓✓✓--", dems.ReplaceTicket: "✓✓✓✓✓--", dems.CheckOut: atTheDoor,
-		dems.ReseatTicket: "✓✓✓✓✓--",
-		dems.PutPlan:      ofCity, dems.RemovePlan: ofCity,
+		dems.PreviewRemoval: ofCity, dems.PutPlan: ofCity, dems.RemovePlan: ofCity,
+		dems.ListEventAvailability: managers, dems.AddType: managers, dems.GetEvent: {manager, otherManager, shop},
+		dems.CheckIn: atTheDoor, dems.UndoCheckIn: atTheDoor, dems.CheckOut: atTheDoor,
+		dems.GetTicket: forTicket, dems.CancelTicket: forTicket, dems.ReplaceTicket: forTicket, dems.ReseatTicket: forTicket,
 	}
 
-	s := newSite(t, int(cluster.MaxLevel)).withTokens()
+	s := newSiteAtLevel(t, int(cluster.MaxLevel)).withTokens()
 	for _, op := range dems.Ops() {
 		row := rows[op]
 		if op.ForCustomer() {
 			row = forCustomer
 		}
-		if row == "" {
+		if row == nil {
 			t.Fatalf("%s is not in the table", op)
 		}
 
-		for i, may := range []rune(row) {
-			response, body := s.bearing(users[i]).send(rest.ValidCall(op))
-			if refused := response.StatusCode == 403; refused == (may == '✓') || response.StatusCode == 400 {
-				t.Errorf("%s by %s: %d %s", op, users[i], response.StatusCode, body)
+		for _, user := range users {
+			response, body := s.withBearer(user).send(rest.ValidCall(op))
+			if refused := response.StatusCode == 403; refused == slices.Contains(row, user) || response.StatusCode == 400 {
+				t.Errorf("%s by %s: %d %s", op, user, response.StatusCode, body)
 			}
 		}
 	}
 }
 
+// Ann's order, whose ID is A|1, fills the box. When she cancels it, Bob gets a seat from the waiting list. That is one
+// change, of which each customer sees only their own part.
 func TestWhoSeesAnOrderInTheFeed(t *testing.T) {
 	s := newBoxOffice(t)
 	s.as("MTLM0001").expect(201, "PUT /v1/events/seminar/MTLM100531", `{"capacity":1}`)
@@ -66,14 +79,14 @@ func TestWhoSeesAnOrderInTheFeed(t *testing.T) {
 	s.expect(200, "DELETE "+annOrder, "")
 
 	s = s.withTokens()
-	s.bearing("TORC:bob").expect(200, "GET /v1/changes", "", `"reason":"waitlist"`, "!ann", "!A|1", "!dropped")
-	s.bearing("TORC:ann").expect(200, "GET /v1/changes", "", "A|1", "!bob")
-	s.bearing("TORM0001").expect(200, "GET /v1/changes", "", `"op":"putOrder"`, `"op":"cancelOrder"`)
-	s.bearing("MTLM0001").expect(200, "GET /v1/changes", "", "!A|1")
-	s.bearing("OTWS:web").expect(200, "GET /v1/changes", "", "A|1", "bob", "MTLM100531")
-	s.bearing("OTWS:web").expect(200, "GET /v1/export", "", "bob", "MTLM100531")
+	s.withBearer("TORC:bob").expect(200, "GET /v1/changes", "", `"reason":"waitlist"`, lacks("ann"), lacks("A|1"), lacks("dropped"))
+	s.withBearer("TORC:ann").expect(200, "GET /v1/changes", "", "A|1", lacks("bob"))
+	s.withBearer("TORM0001").expect(200, "GET /v1/changes", "", `"op":"putOrder"`, `"op":"cancelOrder"`)
+	s.withBearer("MTLM0001").expect(200, "GET /v1/changes", "", lacks("A|1"))
+	s.withBearer("OTWS:web").expect(200, "GET /v1/changes", "", "A|1", "bob", "MTLM100531")
+	s.withBearer("OTWS:web").expect(200, "GET /v1/export", "", "bob", "MTLM100531")
 
-	if _, body := s.bearing("TORD:gate").send("GET /v1/identity", ""); !strings.Contains(body, `"user":"TORD:gate","role":"door"`) {
+	if _, body := s.withBearer("TORD:gate").send("GET /v1/identity", ""); !strings.Contains(body, `"user":"TORD:gate","role":"door"`) {
 		t.Errorf("the identity of a door is %s", body)
 	}
 }
@@ -89,6 +102,6 @@ func TestOnlyItsOwnManagersSeeWhomARemovalAffects(t *testing.T) {
 	s.expect(200, "DELETE "+show+"?bookings=cancel", "")
 
 	s = s.withTokens()
-	s.bearing("MTLM0001").expect(200, "GET /v1/changes", "", `"op":"removeEvent"`, `"reason":"event_removed"`, "!TORC:ann")
-	s.bearing("TORM0001").expect(200, "GET /v1/changes", "", `"affected":[{"customerID":"TORC:ann"`)
+	s.withBearer("MTLM0001").expect(200, "GET /v1/changes", "", `"op":"removeEvent"`, `"reason":"event_removed"`, lacks("TORC:ann"))
+	s.withBearer("TORM0001").expect(200, "GET /v1/changes", "", `"affected":[{"customerID":"TORC:ann"`)
 }

@@ -43,8 +43,10 @@ type route struct {
 	repeatable  []string   // those parameters that may be sent several times
 	body        func() any // returns a new struct to read the body into; nil: the route takes none
 	mayLackBody bool       // a request without a body counts as one with an empty object
+	maxBody     int        // the size limit of the body in bytes, if not that of api.BodyLimit
 	file        bool       // the body is a file, which serve reads
 	audited     bool       // changes the cluster, or exports what it holds
+	personal    bool       // carries names or addresses, so no error quotes the body, and no response is cached
 	public      bool       // served without a token if Config.PublicEvents is set
 	drill       bool       // served only if Config.EnableFaults is set
 	large       bool       // the response can be large or expensive, so the limit admission.Large applies
@@ -63,7 +65,8 @@ type route struct {
 
 // onlyReads reports whether the route changes nothing.
 func (r *route) onlyReads() bool {
-	return r.method == http.MethodGet || r.path == qrCodesPath || r.path == qrScansPath || r.path == ticketSearchesPath
+	return r.method == http.MethodGet || r.path == qrCodesPath || r.path == qrScansPath || r.path == ticketSearchesPath ||
+		r.path == contactSearchesPath
 }
 
 const eventsPath = "/v1/events"
@@ -86,7 +89,7 @@ func (h *Handler) routeTable() []route {
 	return slices.Concat(
 		forCustomers, forManagers, h.otherRoutes(), h.feeds.routes(), h.batches.routes(), h.admin.historyRoutes(),
 		h.catalogue.routes(), h.imports.routes(), h.qrCodes.routes(), h.qrScans.routes(), h.browser.seatingRoutes(),
-		h.searches.routes(), h.doorLists.routes(), h.backupLog.routes(),
+		h.searches.routes(), h.doorLists.routes(), h.backupLog.routes(), h.contacts.routes(), h.signIns.routes(), h.mail.routes(),
 	)
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // scheduleParameters are the query parameters for reading a customer's schedule in pages. They aren't parameters of
-// getBookingSchedule in the table of operations, because a paginated read never goes through the Raft log.
+// getBookingSchedule in the table of operations, because they belong to the query, and not to the command.
 var scheduleParameters = []string{"limit", "after"}
 
 // scheduleReader is a cluster that can return a customer's schedule in pages. See frontend.Core.ReadSchedule.

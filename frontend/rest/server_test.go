@@ -47,20 +47,20 @@ func (l *pipeListener) Close() error {
 
 func (l *pipeListener) Addr() net.Addr { return &net.UnixAddr{Name: "pipe", Net: "unix"} }
 
-// wire is a client's end of a connection to a server.
-type wire struct {
+// rawClient is a client's end of a connection to a server.
+type rawClient struct {
 	t *testing.T
 	net.Conn
 	reader *bufio.Reader
 }
 
 // serve starts a server on pipes and returns a function that connects to it.
-func serve(t *testing.T, fake *restFake, config Config) (connect func() *wire) {
+func serve(t *testing.T, fake *restFake, config Config) (connect func() *rawClient) {
 	t.Helper()
 	return serveHandler(t, NewHandler(fake, config), config)
 }
 
-func serveHandler(t *testing.T, handler http.Handler, config Config) (connect func() *wire) {
+func serveHandler(t *testing.T, handler http.Handler, config Config) (connect func() *rawClient) {
 	t.Helper()
 	listener := &pipeListener{accepted: make(chan net.Conn), closed: make(chan struct{})}
 	server := NewServer(handler, config)
@@ -72,22 +72,22 @@ func serveHandler(t *testing.T, handler http.Handler, config Config) (connect fu
 			t.Errorf("the server ended with %v", err)
 		}
 	})
-	return func() *wire {
+	return func() *rawClient {
 		near, far := net.Pipe()
 		listener.accepted <- far
 		t.Cleanup(func() { _ = near.Close() })
-		return &wire{t, near, bufio.NewReader(near)}
+		return &rawClient{t, near, bufio.NewReader(near)}
 	}
 }
 
 // write sends text in the background, because a pipe has no buffer and the server may answer before
 // it has read everything.
-func (w *wire) write(text string) {
+func (w *rawClient) write(text string) {
 	go func() { _, _ = io.WriteString(w, text) }()
 }
 
 // read reads one response to a request with the method.
-func (w *wire) read(method string) (status int, header http.Header, body string) {
+func (w *rawClient) read(method string) (status int, header http.Header, body string) {
 	w.t.Helper()
 	response, err := http.ReadResponse(w.reader, &http.Request{Method: method})
 	if err != nil {
@@ -103,8 +103,8 @@ func (w *wire) read(method string) (status int, header http.Header, body string)
 	return response.StatusCode, response.Header, string(data)
 }
 
-// expectEnd checks that the server has ended the connection.
-func (w *wire) expectEnd() {
+// expectClosed checks that the server has ended the connection.
+func (w *rawClient) expectClosed() {
 	w.t.Helper()
 	if rest, err := io.ReadAll(w.reader); err != nil || len(rest) > 0 {
 		w.t.Errorf("%q and %v where the connection should have ended", rest, err)
@@ -113,10 +113,12 @@ func (w *wire) expectEnd() {
 
 const bookBody = `{"eventType":"seminar","eventID":"TORM100519"}`
 
+// bookHead returns the request line and headers of a booking, with additional headers.
 func bookHead(headers string) string {
 	return "POST /v1/customers/MTLC0001/bookings HTTP/1.1\r\nHost: localhost\r\nDems-User: MTLC0001\r\nContent-Type: application/json\r\n" + headers + "\r\n"
 }
 
+// bookText returns a complete request for a booking.
 func bookText() string {
 	return bookHead(fmt.Sprintf("Content-Length: %d\r\n", len(bookBody))) + bookBody
 }
@@ -124,7 +126,7 @@ func bookText() string {
 func TestPipelining(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := serve(t, new(restFake), Config{})()
-		bad := strings.Replace(bookText(), `"seminar"`, `"party"  `, 1)
+		bad := strings.Replace(bookText(), `"seminar"`, `"party"  `, 1) // the spaces keep Content-Length right
 		w.write(bookText() + bad + "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n" + bookText())
 		for i, want := range []string{`{"outcome":"booked"`, `"code":"invalid_event_type"`, "ok", `{"outcome":"booked"`} {
 			if _, _, body := w.read("POST"); !strings.Contains(body, want) {
@@ -134,13 +136,14 @@ func TestPipelining(t *testing.T) {
 	})
 }
 
+// A body may have 65,536 bytes (api.MaxBodyBytes). The size of a chunk is hexadecimal, so each one here has 16 KiB.
 func TestOversizeBodies(t *testing.T) {
 	for name, text := range map[string]string{
-		"announced":   bookHead("Content-Length: 65537\r\n") + strings.Repeat("x", 65537),
-		"gigantic":    bookHead("Content-Length: 9223372036854775807\r\n") + "x",
-		"chunked":     bookHead("Transfer-Encoding: chunked\r\n") + strings.Repeat("4000\r\n"+strings.Repeat(" ", 0x4000)+"\r\n", 100) + "0\r\n\r\n",
-		"expecting":   bookHead("Content-Length: 100000\r\nExpect: 100-continue\r\n"),
-		"unrequested": "GET /livez HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n" + strings.Repeat("4000\r\n"+strings.Repeat(" ", 0x4000)+"\r\n", 100),
+		"announced": bookHead("Content-Length: 65537\r\n") + strings.Repeat("x", 65537),
+		"gigantic":  bookHead("Content-Length: 9223372036854775807\r\n") + "x",
+		"chunked":   bookHead("Transfer-Encoding: chunked\r\n") + strings.Repeat("4000\r\n"+strings.Repeat(" ", 0x4000)+"\r\n", 100) + "0\r\n\r\n",
+		"expecting": bookHead("Content-Length: 100000\r\nExpect: 100-continue\r\n"),
+		"on a GET":  "GET /livez HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n" + strings.Repeat("4000\r\n"+strings.Repeat(" ", 0x4000)+"\r\n", 100),
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			fake := new(restFake)
@@ -148,13 +151,13 @@ func TestOversizeBodies(t *testing.T) {
 			w.write(text)
 			status, header, body := w.read("POST")
 			want := `"code":"payload_too_large"`
-			if name == "unrequested" {
+			if name == "on a GET" {
 				want = `"code":"malformed_request"`
 			}
-			if !strings.Contains(body, want) || header.Get("Connection") != "close" || len(fake.seen()) != 0 {
+			if !strings.Contains(body, want) || header.Get("Connection") != "close" || len(fake.calledMethods()) != 0 {
 				t.Errorf("%s: %d %v %s", name, status, header, body)
 			}
-			w.expectEnd()
+			w.expectClosed()
 		})
 	}
 }
@@ -172,11 +175,11 @@ func TestChunkedBody(t *testing.T) {
 				t.Errorf("%d %s", status, body)
 			}
 		}
-		w.write(bookHead("Transfer-Encoding: chunked\r\n") + "zz\r\n")
+		w.write(bookHead("Transfer-Encoding: chunked\r\n") + "zz\r\n") // not a valid chunk size
 		if status, _, body := w.read("POST"); status != 400 || !strings.Contains(body, "The body ended early") {
 			t.Errorf("%d %s", status, body)
 		}
-		w.expectEnd()
+		w.expectClosed()
 	})
 }
 
@@ -187,7 +190,7 @@ func TestExpectContinue(t *testing.T) {
 		if line, err := w.reader.ReadString('\n'); err != nil || !strings.Contains(line, "100 Continue") {
 			t.Fatalf("%q, %v", line, err)
 		}
-		_, _ = w.reader.ReadString('\n')
+		_, _ = w.reader.ReadString('\n') // the empty line that ends the interim response
 		w.write(bookBody)
 		if status, _, body := w.read("POST"); status != 201 {
 			t.Errorf("%d %s", status, body)
@@ -203,8 +206,8 @@ func TestExpectContinue(t *testing.T) {
 func TestSlowClients(t *testing.T) {
 	for name, test := range map[string]struct {
 		text  string
-		after time.Duration
-		want  string
+		after time.Duration // when the connection is closed: headerTimeout, readTimeout or idleTimeout
+		want  string        // a part of the response, or "" if there is none
 	}{
 		"nothing":       {"", 5 * time.Second, ""},
 		"half a head":   {"POST /v1/customers/MTLC0001/bookings HTTP/1.1\r\nHost: x", 5 * time.Second, ""},
@@ -221,7 +224,7 @@ func TestSlowClients(t *testing.T) {
 					t.Errorf("%s: %s", name, body)
 				}
 			}
-			w.expectEnd()
+			w.expectClosed()
 			if took := time.Since(start); took < test.after || took > test.after+time.Second {
 				t.Errorf("%s: the connection ended after %v, want %v", name, took, test.after)
 			}
@@ -237,7 +240,7 @@ func TestSlowReader(t *testing.T) {
 		if _, err := w.reader.ReadByte(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(41 * time.Second) // longer than all timeouts of the server
+		time.Sleep(41 * time.Second) // the server's WriteTimeout is 40 s
 		if rest, _ := io.ReadAll(w.reader); len(rest) >= len(openAPIDocument) {
 			t.Errorf("after all that time %d bytes came", len(rest))
 		}
@@ -299,12 +302,14 @@ func TestPanic(t *testing.T) {
 				panic("secret")
 			}
 			if command.Op == dems.GetBookingSchedule {
-				panic(http.ErrAbortHandler)
+				panic(http.ErrAbortHandler) // closes the connection, and is not logged
 			}
 			return agreed(command), nil
 		}}
 		h := newRESTTest(fake, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
-		takeAll(h, admission.Requests, inProgress.All-int(admission.Operator)*inProgress.Reserved-1)
+		// Leave room for only one request from a customer, beside what is reserved for the higher ranks. If the first
+		// panic didn't release it, the second booking would get 429.
+		occupy(h, admission.Requests, requestLimit.All-int(admission.Operator)*requestLimit.Reserved-1)
 		w := serveHandler(t, h, Config{})()
 		for range 2 {
 			w.write(bookText())
@@ -317,7 +322,8 @@ func TestPanic(t *testing.T) {
 			t.Errorf("%d %s", status, body)
 		}
 		w.write("GET /v1/customers/MTLC0001/bookings HTTP/1.1\r\nHost: localhost\r\nDems-User: MTLC0001\r\n\r\n")
-		w.expectEnd()
+		w.expectClosed()
+		// Each of the two bookings has logged a stack.
 		if text := log.String(); strings.Count(text, "stack=") != 2 || !strings.Contains(text, "cause=secret") || !strings.Contains(text, "goroutine") {
 			t.Errorf("logged: %s", text)
 		}
@@ -341,7 +347,8 @@ func TestHead(t *testing.T) {
 	})
 }
 
-// TestUnusualRequests checks the answers to unusual and malformed requests.
+// TestUnusualRequests maps each request to the wanted status and a part of the body. Where there is only a status,
+// net/http rejects the request before it reaches the handler.
 func TestUnusualRequests(t *testing.T) {
 	for text, want := range map[string]string{
 		"OPTIONS * HTTP/1.1\r\nHost: localhost\r\n\r\n":                                            "404 not_found",
@@ -354,6 +361,7 @@ func TestUnusualRequests(t *testing.T) {
 		"GET /livez HTTP/1.1\r\nHost: localhost\r\nX: " + strings.Repeat("x", 30_000) + "\r\n\r\n": "431 ",
 		"nonsense\r\n\r\n": "400 ",
 		"GET /livez HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n": "400 ",
+		// A body that is announced as chunked but isn't, and one that isn't announced at all.
 		strings.Replace(bookText(), "Content-Length", "Transfer-Encoding: chunked\r\nX-Length", 1): "400 malformed_request",
 		bookHead("") + bookBody: "400 malformed_request",
 	} {
@@ -362,7 +370,8 @@ func TestUnusualRequests(t *testing.T) {
 			w := serve(t, fake, Config{})()
 			w.write(text)
 			status, _, body := w.read("GET")
-			if got := fmt.Sprint(status, " ", body); !strings.Contains(got, want[4:]) || !strings.HasPrefix(got, want[:4]) || len(fake.seen()) != 0 {
+			wantStatus, wantPart, _ := strings.Cut(want, " ")
+			if got := fmt.Sprint(status, " ", body); !strings.Contains(got, wantPart) || !strings.HasPrefix(got, wantStatus+" ") || len(fake.calledMethods()) != 0 {
 				t.Errorf("%.80q: %s, want %s", text, got, want)
 			}
 		})

@@ -22,23 +22,23 @@ type site struct {
 	headers []string
 }
 
-// newSite returns the site of a new cluster at a level, for a manager in Toronto.
-func newSite(t *testing.T, level int) site {
+// newSiteAtLevel returns the site of a new cluster at a level, for a manager in Toronto.
+func newSiteAtLevel(t *testing.T, level int) site {
 	t.Parallel()
 	cluster, err := fakecluster.NewCluster()
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	s := site{t: t, cluster: cluster, user: "TORM0001"}.through(cluster)
+	s := site{t: t, cluster: cluster, user: "TORM0001"}.viaNewFrontEnd(cluster)
 	if level > 1 {
 		s.expect(200, fmt.Sprint("POST /v1/cluster/upgrade?to=", level), "")
 	}
 	return s
 }
 
-// through returns the site as seen through another front end, which uses cluster.
-func (s site) through(cluster frontend.Cluster) site {
+// viaNewFrontEnd returns the site as seen through a new front end, which uses cluster and has nothing cached.
+func (s site) viaNewFrontEnd(cluster frontend.Cluster) site {
 	s.handler = rest.NewHandler(cluster, rest.Config{})
 	return s
 }
@@ -58,13 +58,19 @@ func (s site) send(request, body string) (*http.Response, string) {
 	s.t.Helper()
 	method, target, _ := strings.Cut(request, " ")
 	response, answer := rest.Send(s.t, s.handler, method, target, s.user, body, s.headers...)
+	// Encoding a Go struct directly would show a custom type as "eventType":"(own)","typeName":"play".
 	if strings.Contains(answer, "typeName") || strings.Contains(answer, "(own)") {
-		s.t.Errorf("%s shows how Go has a type: %s", request, answer)
+		s.t.Errorf("%s shows the internal form of a custom type: %s", request, answer)
 	}
 	return response, answer
 }
 
-// expect sends a request. Its answer must have the status and the parts, but none of those that begin with "!".
+// lacks marks a part that a response must not contain.
+func lacks(part string) string { return unwantedMark + part }
+
+const unwantedMark = "!"
+
+// expect sends a request. Its response must have the status and contain the parts, except those marked by lacks.
 func (s site) expect(status int, request, body string, parts ...string) {
 	s.t.Helper()
 	response, answer := s.send(request, body)
@@ -73,7 +79,7 @@ func (s site) expect(status int, request, body string, parts ...string) {
 	}
 
 	for _, part := range parts {
-		part, unwanted := strings.CutPrefix(part, "!")
+		part, unwanted := strings.CutPrefix(part, unwantedMark)
 		if strings.Contains(answer, part) == unwanted {
 			s.t.Errorf("%s %s: %.2000s\nhas %s: %t", request, body, answer, part, unwanted)
 		}
@@ -100,9 +106,9 @@ func (s site) expectBatch(statuses string, lines ...string) string {
 	return answers
 }
 
-// take creates a booking, hold or waiting-list entry for customer. what is "bookings", "holds" or "waits", and event is
+// create creates a booking, hold or waiting-list entry for customer. what is "bookings", "holds" or "waits", and event is
 // for example seminar/TORM100531.
-func (s site) take(what, customer, event string) {
+func (s site) create(what, customer, event string) {
 	s.t.Helper()
 	eventType, id, _ := strings.Cut(event, "/")
 	s.expect(201, "POST /v1/customers/"+customer+"/"+what, fmt.Sprintf(`{"eventType":%q,"eventID":%q}`, eventType, id),

@@ -190,7 +190,7 @@ Idempotency-Replayed: true
 // TestCommands checks that every parameter reaches the cluster, in canonical form, by the right
 // method.
 func TestCommands(t *testing.T) {
-	received := time.Date(2026, 5, 10, 13, 30, 0, 125_000_000, time.UTC)
+	received := time.Date(2026, 5, 10, 13, 30, 0, 125_000_000, time.UTC) // restTime in UTC, truncated to milliseconds
 	manager := mustUser("TORM2345")
 	for _, test := range []struct {
 		name   string
@@ -209,6 +209,7 @@ func TestCommands(t *testing.T) {
 			"Do", dems.Command{Op: dems.RemoveEvent, By: manager, Event: seminar, Bookings: dems.Refuse}},
 		{"one event", call{method: "GET", target: "/v1/events/seminars/TORM100519?", user: "TORM2345"},
 			"Read", dems.Command{Op: dems.GetEvent, By: manager, Event: seminar}},
+		// The limit and the position are in the call's query.
 		{"who has booked", validCalls["listBookings"],
 			"Read", dems.Command{Op: dems.ListBookings, By: manager, Event: seminar, Limit: 2, After: 16}},
 		{"what a removal would do", validCalls["previewRemoval"],
@@ -240,7 +241,7 @@ func TestCommands(t *testing.T) {
 			if got := fake.command(t); got != test.want {
 				t.Errorf("command\n%+v, want\n%+v", got, test.want)
 			}
-			if got := fake.seen(); !slices.Equal(got, []string{test.method}) {
+			if got := fake.calledMethods(); !slices.Equal(got, []string{test.method}) {
 				t.Errorf("called %v, want %s", got, test.method)
 			}
 		})
@@ -276,7 +277,7 @@ func TestFailures(t *testing.T) {
 	secret := errors.New("secret 10.0.0.7")
 	for _, test := range []struct {
 		err         error
-		write, read string
+		write, read string // the wanted code for each kind of request; "" if the error can't occur
 	}{
 		{&dems.Error{Code: dems.Unavailable}, "unavailable", "unavailable"},
 		{&dems.Error{Code: dems.NoMajority}, "no_majority", "no_majority"},
@@ -287,7 +288,7 @@ func TestFailures(t *testing.T) {
 		{secret, "internal", "internal"},
 		{&dems.Error{Code: dems.Internal, Detail: secret.Error()}, "internal", "internal"},
 		{&dems.Error{Code: dems.OK, Detail: secret.Error()}, "internal", "internal"},
-		{&dems.Error{Code: 200, Detail: secret.Error()}, "internal", "internal"},
+		{&dems.Error{Code: 200, Detail: secret.Error()}, "internal", "internal"}, // no such code exists
 	} {
 		for name, want := range map[string]string{"bookEvent": test.write, "getBookingSchedule": test.read, "getRegistry": test.read, "getCityLog": test.read} {
 			if want == "" {
@@ -313,7 +314,7 @@ func TestFailures(t *testing.T) {
 
 // TestEveryRefusal refuses every operation with each of its codes.
 func TestEveryRefusal(t *testing.T) {
-	walk(t, func(name string, r *route, _ object) {
+	forEachRoute(t, func(name string, r *route, _ object) {
 		for _, code := range r.op.Refusals() {
 			if api.StatusOf(code) == 400 {
 				continue // malformed requests do not reach the cluster

@@ -18,19 +18,20 @@ import (
 // racingCluster simulates a concurrent change by another manager, just after the next read.
 type racingCluster struct {
 	*fakecluster.Cluster
-	colleague func()
+	afterRead func()
 }
 
 func (c *racingCluster) Read(ctx context.Context, command dems.Command) (frontend.Reply, error) {
 	reply, err := c.Cluster.Read(ctx, command)
-	if act := c.colleague; act != nil {
-		c.colleague = nil
+	if act := c.afterRead; act != nil {
+		c.afterRead = nil
 		act()
 	}
 	return reply, err
 }
 
-// taggedEvent is an event in a cluster at level 2. It begins with the revision 3, and each change adds 1.
+// taggedEvent is an event in an upgraded cluster. Its ETag is its revision, which is 3 at first, and each change adds
+// 1. The tests use 98 and 99 as revisions that never match.
 type taggedEvent struct {
 	t        *testing.T
 	cluster  *racingCluster
@@ -89,9 +90,11 @@ func TestListOfTagsMatchesAnyOfThem(t *testing.T) {
 	e.expect(`412`, "PUT", `If-Match: "6", "99"`)
 }
 
+// For a list of tags, the front end first reads the event's revision. A change between that read and the write must not
+// be overwritten.
 func TestListOfTagsOverwritesNoColleague(t *testing.T) {
 	e := newTaggedEvent(t)
-	e.cluster.colleague = func() { e.expect(`200 "4"`, "PUT") }
+	e.cluster.afterRead = func() { e.expect(`200 "4"`, "PUT") }
 
 	e.expect(`412`, "PUT", `If-Match: "2", "3"`)
 	e.expect(`200 "4"`, "GET")
@@ -105,7 +108,7 @@ func TestListOfTagsHasOneEffectUnderOneKey(t *testing.T) {
 	e.expect(`200 "4" replayed`, "PUT", list, "Idempotency-Key: a")
 	e.expect(`200 "5"`, "PUT")
 	e.expect(`200 "4" replayed`, "PUT", list, "Idempotency-Key: a")
-	e.expect(`422`, "PUT", `If-Match: "5", "98"`, "Idempotency-Key: a")
+	e.expect(`422`, "PUT", `If-Match: "5", "98"`, "Idempotency-Key: a") // the same key with another request
 
 	e.expect(`412`, "PUT", `If-Match: "2", "6"`, "Idempotency-Key: b")
 	e.expect(`200 "6"`, "PUT")
@@ -116,6 +119,7 @@ func TestListOfTagsHasOneEffectUnderOneKey(t *testing.T) {
 	e.expect(`200 "4" replayed`, "PUT", list, "Idempotency-Key: a")
 }
 
+// A proxy that compresses responses adds -gzip to their ETags.
 func TestBatchLineTakesARewrittenTag(t *testing.T) {
 	const line = `{"op":"removeEvent","eventID":"TORM100531","eventType":"seminar","ifMatch":"\"3-gzip\""}`
 	request := httptest.NewRequest("POST", "http://127.0.0.1/v1/batch", strings.NewReader(line))
@@ -133,32 +137,34 @@ func TestBatchLineTakesARewrittenTag(t *testing.T) {
 func TestFalseConditionStopsEveryOperation(t *testing.T) {
 	for level := 1; level <= 4; level++ {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			s := newSite(t, level)
+			s := newSiteAtLevel(t, level)
 			s.expect(201, "PUT "+show, `{"capacity":9}`)
 
-			// Events have revisions from level 2 on, and orders from level 4 on.
-			status, ofOrder := map[int]int{1: 409, 2: 412, 3: 412, 4: 412}[level], 409
+			// Events have revisions from level 2 on, and orders from level 4 on. A false condition then gets 412, and
+			// before that 409 (upgrade_required).
+			eventStatus, orderStatus := map[int]int{1: 409, 2: 412, 3: 412, 4: 412}[level], 409
 			if level == 4 {
-				ofOrder = 412
+				orderStatus = 412
 				s.buy(annOrder, `{"eventType":"seminar","eventID":"TORM100531"}`)
 			}
 			for header, value := range map[string]string{"If-Match": `"99"`, "If-None-Match": "*"} {
-				s.with(header, value).expect(status, "PUT "+show, `{"capacity":1}`)
-				s.with(header, value).expect(status, "DELETE "+show, "")
-				s.with(header, value).expect(ofOrder, "PUT "+annOrder, `{"items":[`+showItem+`]}`)
-				s.with(header, value).expect(ofOrder, "DELETE "+annOrder, "")
+				s.with(header, value).expect(eventStatus, "PUT "+show, `{"capacity":1}`)
+				s.with(header, value).expect(eventStatus, "DELETE "+show, "")
+				s.with(header, value).expect(orderStatus, "PUT "+annOrder, `{"items":[`+showItem+`]}`)
+				s.with(header, value).expect(orderStatus, "DELETE "+annOrder, "")
 			}
 
 			for _, op := range dems.Ops() {
 				for _, condition := range []string{`"ifMatch":99`, `"ifNoneMatch":"*"`, `"ifUnmodifiedSince":"1994"`} {
 					line, want := fmt.Sprintf(`{"op":%q,%s`, op, condition), 400
-					isJudged := op.Places().Header != 0 && !strings.Contains(condition, "Since")
+					// Only operations with header parameters take conditions, and none takes ifUnmodifiedSince.
+					isSupported := op.Places().Header != 0 && !strings.Contains(condition, "Since")
 					switch {
-					case isJudged && op.ForCustomer():
-						line, want = line+`,"customerID":"TORC:ann","orderID":"A|1"`, ofOrder
+					case isSupported && op.ForCustomer():
+						line, want = line+`,"customerID":"TORC:ann","orderID":"A|1"`, orderStatus
 						line += map[dems.Op]string{dems.PutOrder: `,"items":[` + showItem + `]`}[op]
-					case isJudged:
-						line, want = line+`,"eventType":"seminar","eventID":"TORM100531"`, status
+					case isSupported:
+						line, want = line+`,"eventType":"seminar","eventID":"TORM100531"`, eventStatus
 						line += map[dems.Op]string{dems.AddEvent: `,"capacity":1`}[op]
 					default:
 						example := draw.Example(t, op)
@@ -171,7 +177,7 @@ func TestFalseConditionStopsEveryOperation(t *testing.T) {
 					}
 				}
 			}
-			s.expect(200, "GET /v1/events/seminar", "", `"capacity":9`)
+			s.expect(200, "GET /v1/events/seminar", "", `"capacity":9`) // nothing has changed the event
 		})
 	}
 }

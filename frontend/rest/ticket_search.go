@@ -13,6 +13,7 @@ import (
 	"dems/frontend"
 	"dems/frontend/rest/internal/api"
 	"dems/internal/program/input"
+	"dems/internal/program/zone"
 	"dems/internal/spelling"
 )
 
@@ -37,7 +38,7 @@ type searchRequest struct {
 
 func (t *ticketSearches) routes() []route {
 	return []route{{
-		method: http.MethodPost, path: ticketSearchesPath, may: managers | shops, large: true,
+		method: http.MethodPost, path: ticketSearchesPath, may: managers | shops, large: true, personal: true,
 		body: bodyOf[searchRequest], serve: t.search,
 	}}
 }
@@ -76,7 +77,6 @@ func (t *ticketSearches) search(ctx context.Context, x *exchange) error {
 	for i := range tickets {
 		tickets[i] = found[i].Body()
 	}
-	x.header["Cache-Control"] = noStore
 	return x.encode(struct {
 		Tickets []dems.TicketBody `json:"tickets"`
 		More    bool              `json:"more"`
@@ -120,16 +120,17 @@ func parseTicketSearch(query string) (search cluster.TicketSearch, err error) {
 		search.OrderID = bare
 	}
 
+	search.Text = query
 	name := spelling.Name(query)
 	search.Name, search.Words = spelling.Shortened(name), strings.ToLower(name)
 	return search, nil
 }
 
 // localTime returns the wall-clock time in zone at moment, expressed as a time in UTC. The result affects only the
-// order of the tickets found, so it is safe to fall back to UTC if zone is empty or unknown.
-func localTime(moment time.Time, zone string) time.Time {
+// order of the tickets found, so it is safe to fall back to UTC if zoneName is empty or unknown.
+func localTime(moment time.Time, zoneName string) time.Time {
 	var offset int
-	if location, err := time.LoadLocation(zone); err == nil {
+	if location, err := zone.Load(zoneName); err == nil {
 		_, offset = moment.In(location).Zone()
 	}
 	return moment.UTC().Add(time.Duration(offset) * time.Second).Truncate(time.Minute)

@@ -17,6 +17,7 @@ func TestTrim(t *testing.T) {
 	var got []cluster.Change
 	h := newRESTTest(&restFake{change: func(change cluster.Change) (cluster.Changed, error) {
 		got = append(got, change)
+		// The values are arbitrary. Dems-Sequence must be Trimmed.Index, not the outer one.
 		return cluster.Changed{Index: 4, Trimmed: cluster.Trimmed{
 			Index: 900, Segments: 2, Records: 70, After: dems.Position{Index: 812, Place: 17},
 			Oldest: time.Date(2020, 1, 30, 0, 0, 0, 0, time.UTC),
@@ -26,6 +27,7 @@ func TestTrim(t *testing.T) {
 		return send(t, h, call{method: "POST", target: "/v1/history/trim", body: body})
 	}
 
+	// The time is stripped of white space, converted to UTC, and truncated to milliseconds.
 	response, body := trim(`{"before":" 2020-01-31 18:00:00.0009+01:00\r"}`)
 	want := `{"outcome":"trimmed","before":"2020-01-31T17:00:00Z","segments":2,"records":70,"level1Records":0,` +
 		`"after":"812.17","oldest":"2020-01-30T00:00:00Z"}`
@@ -41,7 +43,7 @@ func TestTrim(t *testing.T) {
 		`{"before":"2962-01-31T00:00:00Z"}`: "is in the future",
 	} {
 		response, body := trim(bad)
-		if response.StatusCode != http.StatusBadRequest || !strings.Contains(body, says) || len(got) != 1 {
+		if response.StatusCode != http.StatusBadRequest || !strings.Contains(body, says) || len(got) != 1 { // only the valid request has arrived
 			t.Errorf("%s: %d %s", bad, response.StatusCode, body)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -117,7 +118,13 @@ func (w *troubleWatch) log(status cluster.Status) {
 
 // Watch updates the alarm periodically until ctx is done, so that the alarm's timers advance even if nobody polls it.
 // Without Watch, the alarm is updated only by requests to /healthz/all and /v1/trouble.
+//
+// With Config.Mailer, it also sends the email to guests. It should then return before the cluster is stopped.
 func (h *Handler) Watch(ctx context.Context) {
+	var sender sync.WaitGroup
+	defer sender.Wait()
+	sender.Go(func() { h.mail.outbox.Run(ctx) })
+
 	for wait.For(ctx, watchInterval) {
 		h.trouble.assess(ctx)
 	}

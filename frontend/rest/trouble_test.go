@@ -10,7 +10,7 @@ import (
 )
 
 // Nobody requests the alarm during the first minutes, as happens with an uptime monitor that polls rarely.
-func TestSomebodyIsCalledForADeadServer(t *testing.T) {
+func TestDeadServerRaisesTheAlarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dead := cluster.NodeView{ID: "n2", Problems: cluster.NewProblems(cluster.Problemf(cluster.Unreachable, "secret"))}
 		fake := &restFake{status: cluster.Status{Nodes: []cluster.NodeView{
@@ -19,20 +19,22 @@ func TestSomebodyIsCalledForADeadServer(t *testing.T) {
 		h := newRESTTest(fake, withTokens)
 		go h.Watch(t.Context())
 
-		time.Sleep(5*time.Minute - time.Second)
-		asked := len(fake.seen())
+		time.Sleep(5*time.Minute - time.Second) // a server may be down for five minutes, so that it can reboot
+		asked := len(fake.calledMethods())
 		for range 100 {
 			expectStatus(t, h, validCalls["allHealthy"], 200)
 		}
-		if more := len(fake.seen()) - asked; more != 1 {
+		if more := len(fake.calledMethods()) - asked; more != 1 {
 			t.Errorf("100 polls have asked the nodes %d times", more)
 		}
 
+		// The five minutes began at Watch's first check, after watchInterval. They are now just over. The route needs
+		// no token, so it must not reveal the problem's text ("secret").
 		time.Sleep(watchInterval + 3*time.Second)
 		if response, body := send(t, h, validCalls["allHealthy"]); response.StatusCode != 503 || body != "trouble" {
 			t.Errorf("%d %s", response.StatusCode, body)
 		}
-		if _, metrics := send(t, h, validCalls["metrics"].bearing("monitor-token")); !strings.Contains(metrics, "\ndems_frontend_alarm 1\n") {
+		if _, metrics := send(t, h, validCalls["metrics"].withBearer("monitor-token")); !strings.Contains(metrics, "\ndems_frontend_alarm 1\n") {
 			t.Error("Prometheus does not learn of the alarm")
 		}
 	})

@@ -67,6 +67,8 @@ func TestSpellingsOfTheCharset(t *testing.T) {
 func TestInvisibleSpaceAroundValues(t *testing.T) {
 	wantSame(t, "bookEvent", func(c *call) { c.user += "\xa0" }) // a no-break space in Latin-1
 
+	// No-break, narrow, ideographic and zero-width spaces, a left-to-right mark, a word joiner, a byte order mark, and
+	// a soft hyphen.
 	for _, space := range []string{"\u00a0", "\u202f", "\u3000", "\u200b", "\u200e", "\u2060", "\ufeff", " \u00ad"} {
 		wantSame(t, "bookEvent", func(c *call) {
 			c.user = space + c.user + space
@@ -95,8 +97,9 @@ func (f *browsingFake) Browse(ctx context.Context, browse dems.Browse) (frontend
 }
 
 func TestSpellingsOfFilters(t *testing.T) {
-	firstOfMay := dems.Date{Year: 30, Month: 5, Day: 1}
+	firstOfMay := dems.Date{Year: 30, Month: 5, Day: 1} // 2030
 
+	// %C2%A0 is a no-break space, %E2%80%93 an en dash, and %0A a line break.
 	for query, want := range map[string]dems.Browse{
 		"available=True":                    {Available: true},
 		"available=TRUE%C2%A0":              {Available: true},
@@ -141,7 +144,7 @@ func TestRefusalsNameTheCause(t *testing.T) {
 		{book(`{"eventType":null}`, ""), dems.MalformedRequest, `\"eventType\" is null, but it must be a JSON string`},
 		{book(`{"eventID":"TORM100519"}`, ""), dems.InvalidEventType, "eventType is missing"},
 		{book(`{"eventID":"TORM\u200b100519"}`, ""), dems.InvalidEventID, `TORM\\u200b100519`},
-		{book(`{"eventID":"TOR\u041c100519"}`, ""), dems.InvalidEventID, "U+041C is not ASCII"},
+		{book(`{"eventID":"TOR\u041c100519"}`, ""), dems.InvalidEventID, "U+041C is not ASCII"}, // a Cyrillic M
 		{add(`{"capacity":30.0}`), dems.InvalidCapacity, "decimal point"},
 		{book("{\x00}\x00", ""), dems.MalformedRequest, "UTF-16 without a byte order mark"},
 		{book("{\x00}\x00", jsonType+";charset=utf-16le"), dems.UnsupportedMediaType, "byte order mark"},
@@ -154,6 +157,8 @@ func TestRefusalsNameTheCause(t *testing.T) {
 	}
 }
 
+// A header that is a valid key is used unchanged. A quoted string that isn't, because it has spaces or exceeds 128
+// bytes with its quotes, is replaced by a hash.
 func TestQuotedIdempotencyKey(t *testing.T) {
 	keyOf := func(header string) string {
 		c := validCalls["bookEvent"].with(func(c *call) { c.headers = []string{"Idempotency-Key", header} })
@@ -178,7 +183,7 @@ func TestQuotedIdempotencyKey(t *testing.T) {
 		seen[key] = true
 	}
 
-	// A retry may reach a front end of another version.
+	// A retry may reach a front end of another version, so this must never change. It is the SHA-256 of `a b`.
 	const fixed = "quoted:c8687a08aa5d6ed2044328fa6a697ab8e96dc34291e8c2034ae8c38e6fcc6d65"
 	if keyOf(`"a b"`) != fixed {
 		t.Errorf(`"a b" became %s, want %s`, keyOf(`"a b"`), fixed)

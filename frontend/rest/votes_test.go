@@ -46,7 +46,7 @@ func TestVotes(t *testing.T) {
 	defer response.Body.Close()
 	lines := bufio.NewReader(response.Body)
 	for _, answer := range []string{"Booked", "Event full"} {
-		next <- frontend.Votes{Sequence: 7, Answer: answer}
+		next <- frontend.Votes{Sequence: 7, Answer: answer} // it has no Op, which is shown as "unknown"
 		want := `{"sequence":7,"op":"unknown","by":"","answer":"` + answer + "\",\"nodes\":{}}\n"
 		if line, err := lines.ReadString('\n'); err != nil || line != want {
 			t.Fatalf("%q, %v, want %q", line, err, want)
@@ -89,7 +89,7 @@ func TestVotesEndWithTheToken(t *testing.T) {
 			t.Errorf("%d answers, want 1 and the connection cut", got)
 		}
 	}()
-	h.ServeHTTP(recorder, validCalls["watchVotes"].bearing("operator-token").request())
+	h.ServeHTTP(recorder, validCalls["watchVotes"].withBearer("operator-token").request())
 }
 
 // TestChecksAreShared shows that the nodes are asked once for many requests to /readyz.
@@ -101,9 +101,9 @@ func TestChecksAreShared(t *testing.T) {
 			for range 100 {
 				send(t, h, validCalls["ready"])
 			}
-			time.Sleep(2 * checksPeriod)
+			time.Sleep(2 * checksPeriod) // the cached result expires
 		}
-		if got := len(fake.seen()); got != 3 {
+		if got := len(fake.calledMethods()); got != 3 {
 			t.Errorf("the nodes were asked %d times, want 3", got)
 		}
 	})
@@ -111,12 +111,13 @@ func TestChecksAreShared(t *testing.T) {
 
 func TestWatchersAreLimited(t *testing.T) {
 	h := newRESTTest(new(restFake))
-	takeAll(h, admission.Watchers, admission.Limits[admission.Watchers].All)
+	occupy(h, admission.Watchers, admission.Limits[admission.Watchers].All)
 	if response, body := send(t, h, validCalls["watchVotes"]); response.StatusCode != http.StatusTooManyRequests {
 		t.Errorf("%d %s", response.StatusCode, body)
 	}
 	h = newRESTTest(new(restFake))
-	takeShare(h, admission.Watchers, admission.Caller{Name: "192.0.2.1"})
+	// Without a token, a caller is identified by its address, and this is the one that httptest uses.
+	occupyShare(h, admission.Watchers, admission.Caller{Name: "192.0.2.1"})
 	if response, body := send(t, h, validCalls["watchVotes"]); response.StatusCode != http.StatusTooManyRequests {
 		t.Errorf("one more of the same: %d %s", response.StatusCode, body)
 	}

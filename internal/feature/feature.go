@@ -84,6 +84,12 @@ const (
 	SkippedNumbers
 	// VisitorNotices means that every front end knows that the problem visitors_limited raises no alarm.
 	VisitorNotices
+	// ReadsOutsideState means that no read's result enters the state.
+	ReadsOutsideState
+	// Contacts means that the state has the names and email addresses of customers.
+	Contacts
+	// Outbox means that the state has the unsent email, and that the fact of putOrder counts the former tickets.
+	Outbox
 )
 
 // levels has the first level of each feature.
@@ -97,11 +103,13 @@ var levels = [...]uint8{
 	Seasons: 7, TicketTypes: 7, Regrouping: 7, DroppedDrawings: 7,
 	ShowEnds: 8, OverLimit: 8, TicketSearch: 8, LooseSearch: 8,
 	OfflineDoors: 9, LateScans: 9, OneEnd: 9, SkippedNumbers: 9, VisitorNotices: 9,
+	ReadsOutsideState: 10, Contacts: 10, Outbox: 10,
 }
 
 // versions has the first version of DEMS that knows each level.
 var versions = [...]string{
 	1: "0.1.0", 2: "0.2.0", 3: "0.3.0", 4: "0.4.0", 5: "0.5.0", 6: "0.6.0", 7: "0.7.0", 8: "0.9.0", 9: "0.10.0",
+	10: "0.11.0",
 }
 
 // FirstVersion returns the first version of DEMS that knows a level, or "" if this program does not know the level.

@@ -91,7 +91,7 @@ func (a *Alarm) noteOutages(found []finding, now time.Time) {
 
 // isOutage reports whether a server with this row is not doing its work.
 func (r row) isOutage() bool {
-	return r.urgency == Outage || r.urgency == Degraded && r.code != cluster.CannotRestart
+	return r.urgency == Outage || r.urgency == Degraded && r.code != cluster.CannotRestart && r.code != cluster.WrongReads
 }
 
 // Problems returns the problem RepeatedOutages as of the last call of Note, or nothing. Note does not depend on finding it

@@ -29,6 +29,8 @@ const (
 	serverDown      = "a server is down"
 	serverRestarts  = "a server keeps restarting"
 	serverFaulty    = "one server is faulty"
+	quarantined     = "a faulty server is quarantined"
+	versionsDiffer  = "the servers run different versions"
 	cannotSell      = "a server cannot take bookings"
 	serverFlaps     = "a server keeps going down"
 	requestsFail    = "customers are getting errors"
@@ -40,6 +42,9 @@ const (
 	tokenExpiring   = "a shop or a monitor needs a new token"
 	notRenewed      = "a certificate is not being renewed"
 	keysDiffer      = "the servers have different keys"
+	cannotSignIn    = "guests cannot sign in"
+	mailFailing     = "guests are not getting their email"
+	mailPaused      = "email to guests is paused until they run demsctl mail start"
 	duplicateID     = "two servers have the same name"
 	twoServers      = "two servers are less safe than one or three"
 	unknownProblems = "a newer server reports a problem"
@@ -70,6 +75,7 @@ var table = []row{
 	{cluster.NoLeader, Degraded, serverDown},
 	{cluster.NoVote, Degraded, serverDown},
 	{cluster.CutOff, Degraded, serverDown},
+	{cluster.InQuarantine, Degraded, quarantined}, // a drill ends the quarantine that it has caused
 	{cluster.Restarting, Degraded, serverRestarts},
 	{cluster.CrashLoop, Immediate, serverRestarts}, // the nodes have waited already
 	{cluster.RepeatedOutages, Immediate, serverFlaps},
@@ -83,18 +89,24 @@ var table = []row{
 	{cluster.BackupFailing, Immediate, backupsFailing},
 	{cluster.BackupOverdue, Immediate, backupsFailing},
 	{cluster.BackupsShort, Immediate, backupsShort},
+	{cluster.MailFailing, Immediate, mailFailing}, // the front end has waited already
+	{cluster.MailPaused, Immediate, mailPaused},
 	{cluster.TokenEnding, Immediate, tokenExpiring},
 	{cluster.CertificateEnding, Immediate, notRenewed},
 	{cluster.CertificateExpired, Immediate, notRenewed},
-	{cluster.KeysDiffer, Degraded, keysDiffer},   // somebody may be copying a key to one server after another
-	{cluster.DuplicateID, Degraded, duplicateID}, // a new process may overlap with the one that it replaces
+	{cluster.KeysDiffer, Degraded, keysDiffer},        // somebody may be copying a key to one server after another
+	{cluster.DuplicateID, Degraded, duplicateID},      // a new process may overlap with the one that it replaces
+	{cluster.AccountKeyStale, Degraded, cannotSignIn}, // somebody may be replacing the token-signing key
 	{cluster.CannotJoin, Immediate, serverFaulty},
+	{cluster.WrongReads, Degraded, serverFaulty}, // the nodes may be about to replace it
+	{cluster.VersionDiffers, Immediate, versionsDiffer},
 	{cluster.TwoServers, Immediate, twoServers},
 
-	{cluster.RenewalFailing, Notice, ""},  // CertificateEnding joins it when little time is left
-	{cluster.CAExpiring, Notice, ""},      // it turns into CertificateEnding when little time is left
-	{cluster.TokenExpired, Notice, ""},    // anybody who finds an old token can cause it
-	{cluster.VisitorsLimited, Notice, ""}, // a rush is no alarm, and anybody can open connections
+	{cluster.RenewalFailing, Notice, ""},    // CertificateEnding joins it when little time is left
+	{cluster.CAExpiring, Notice, ""},        // it turns into CertificateEnding when little time is left
+	{cluster.TokenExpired, Notice, ""},      // anybody who finds an old token can cause it
+	{cluster.VisitorsLimited, Notice, ""},   // a rush is no alarm, and anybody can open connections
+	{cluster.SignInBudgetSpent, Notice, ""}, // anybody can spend it
 	{cluster.HistoryMissing, Notice, ""},
 	{cluster.WorkFailed, Notice, ""},
 	{cluster.SlowDisk, Notice, ""},
@@ -127,6 +139,7 @@ func Codes() []cluster.ProblemCode {
 func ServerCodes() []cluster.ProblemCode {
 	ofBoth := []cluster.ProblemCode{
 		cluster.CertificateExpired, cluster.CertificateEnding, cluster.CAExpiring, cluster.CannotRestart, cluster.KeysDiffer,
+		cluster.WrongReads, cluster.VersionDiffers,
 	}
 	return slices.DeleteFunc(Codes(), func(code cluster.ProblemCode) bool {
 		return slices.Contains(cluster.ProblemCodes(), code) && !slices.Contains(ofBoth, code)

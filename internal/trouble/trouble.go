@@ -60,9 +60,9 @@ func rowsOfNode(node cluster.NodeView) []row {
 		return slices.DeleteFunc(rows, func(r row) bool { return r.urgency == Degraded })
 	}
 
-	// The state counts even if no problem explains it, as with a quarantined node. A suspected node still works, and in
+	// The state counts even if no problem explains it, as with a convicted node. A suspected node still works, and in
 	// an idle cluster it gets no chance to lose its strike.
-	if node.State != cluster.Healthy && node.State != cluster.Suspected {
+	if node.State != cluster.Healthy && node.State != cluster.Suspected && !node.Problems.Has(cluster.InQuarantine) {
 		rows = append(rows, row{urgency: Degraded, summary: serverDown})
 	}
 	return rows

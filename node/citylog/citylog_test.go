@@ -27,7 +27,8 @@ var (
 	cities = dems.Cities{{City: mtl, Name: "Montreal"}}
 )
 
-// line returns the record of an ordered operation or of a read.
+// line returns the city log's record of a write or a read. number makes it unique, and appears in its user's ID, as in
+// MTLM0003. Its key has characters that JSON must escape.
 func line(op dems.Op, number int) []byte {
 	by, _ := dems.ParseUserID(fmt.Sprintf("MTLM%04d", number%10000))
 	event, _ := dems.ParseEventID("MTLA100519")
@@ -42,7 +43,8 @@ func line(op dems.Op, number int) []byte {
 	return fsm.AppendRecord(nil, &command, &result)
 }
 
-// state is a replicated state that counts records.
+// state is a fake replicated state. It knows all records of a test in advance, and reports the number and the running
+// hash of those that it has reached so far.
 type state struct {
 	mu     sync.Mutex
 	lines  [][]byte
@@ -65,7 +67,7 @@ func (s *state) CityLog(dems.City) (uint64, cluster.Digest) {
 	return uint64(s.shown), s.chains[s.shown]
 }
 
-// at sets how many records the state has.
+// at sets how many records the state has reached, and returns s.
 func (s *state) at(records int) *state {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,8 +88,8 @@ func (s *state) records(first, end int) []fsm.Record {
 type source struct {
 	state *state
 	err   error
-	lie   bool
-	late  int // how many calls fail first
+	lie   bool // the record in the middle of the log is wrong
+	late  int  // how many calls fail first
 	calls int
 }
 
@@ -100,7 +102,8 @@ func (s *source) CityLog(_ context.Context, _ dems.City, first uint64, _ int) (c
 		return cluster.CityLogPage{}, errors.New("starting")
 	}
 	page := cluster.CityLogPage{First: first, Total: uint64(len(s.state.lines))}
-	for number := first; number < page.Total && number < first+7; number++ {
+	const pageRecords = 7 // few, so that a fetch needs several pages
+	for number := first; number < page.Total && number < first+pageRecords; number++ {
 		page.Records = append(page.Records, s.state.lines[number]...)
 		if s.lie && number == page.Total/2 {
 			page.Records = append(page.Records[:len(page.Records)-len(s.state.lines[number])], line(dems.CancelEvent, 0)...)
@@ -117,6 +120,7 @@ type running struct {
 	done chan error
 }
 
+// run opens the logs in dir, and runs them until the test ends. They fetch missing records from sources.
 func run(t *testing.T, dir string, state State, sources ...Source) *running {
 	t.Helper()
 	return runWith(t, Config{Dir: dir, Cities: cities, State: state, Sources: sources}, func(*Logs) {})
@@ -144,11 +148,11 @@ func (r *running) end(cause error) {
 	if err := <-r.done; err != nil {
 		r.t.Errorf("Run: %v", err)
 	}
-	r.done <- nil
+	r.done <- nil // for the next call, from the test's cleanup
 }
 
-// synced waits until all records are durable and there is no gap.
-func (r *running) synced(state State) {
+// waitSynced waits until all records are durable and there is no gap.
+func (r *running) waitSynced(state State) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.t.Context(), 10*time.Second)
 	defer cancel()
@@ -168,6 +172,7 @@ func (r *running) synced(state State) {
 	}
 }
 
+// expect checks that the log has exactly the records want.
 func (r *running) expect(want [][]byte) {
 	r.t.Helper()
 	// Each page is read from the checkpoint before it, so a long log is not read in small pages.
@@ -198,6 +203,7 @@ func (r *running) expect(want [][]byte) {
 	}
 }
 
+// read returns the record of one read, for AppendReads.
 func read(number int) []Read { return []Read{{mtl, line(dems.GetBookingSchedule, number)}} }
 
 // TestReadsAreBounded records far more reads than two files hold. The city log has none of them.
@@ -215,7 +221,7 @@ func TestReadsAreBounded(t *testing.T) {
 		}
 	}
 	logs.Append(state.records(0, 40))
-	logs.synced(state.at(40))
+	logs.waitSynced(state.at(40))
 	logs.expect(state.lines)
 	if want := bytes.Join(state.lines, nil); !bytes.Equal(readFile(t, dir, "MTL.log"), want) || logs.Size(mtl) != int64(len(want)) {
 		t.Error("the city log has more than its records")
@@ -226,6 +232,7 @@ func TestReadsAreBounded(t *testing.T) {
 	}
 	for _, name := range []string{"MTL.reads.log", "MTL.reads.log.old"} {
 		data := readFile(t, dir, name)
+		// Each file is within the limit, and ends with a whole record.
 		if len(data) == 0 || len(data) > readsBytes || !valid(data[bytes.LastIndexByte(data[:len(data)-1], '\n')+1:]) {
 			t.Errorf("%s has %d bytes", name, len(data))
 		}
@@ -248,7 +255,7 @@ func TestLogWorksWithoutReads(t *testing.T) {
 		}
 		logs.Append(state.records(number, number+1))
 	}
-	logs.synced(state.at(4))
+	logs.waitSynced(state.at(4))
 	logs.expect(state.lines)
 }
 
@@ -266,33 +273,34 @@ func TestReadsLeaveALowDiskAlone(t *testing.T) {
 	}
 }
 
+// A page has as many of the records from first to before end as fit into maxBytes, but at least one if there is one.
 func TestPage(t *testing.T) {
 	state := newState(10)
 	logs := run(t, t.TempDir(), state.at(0))
 	logs.Append(state.records(0, 10))
-	logs.synced(state.at(10))
+	logs.waitSynced(state.at(10))
 	for _, test := range []struct {
-		first, end uint64
-		maxBytes   int
-		want       int
+		first, end  uint64
+		maxBytes    int
+		wantRecords int
 	}{
-		{0, 99, 0, 1},
-		{0, 99, -5, 1},
-		{3, 99, 1, 1},
-		{3, 99, 2 * len(state.lines[3]), 2},
-		{0, 99, 1 << 30, 10},
-		{9, 99, 1 << 30, 1},
-		{10, 99, 1 << 30, 0},
-		{1 << 60, math.MaxUint64, 1 << 30, 0},
-		{2, 5, 1 << 30, 3},
-		{5, 5, 1 << 30, 0},
+		{first: 0, end: 99, maxBytes: 0, wantRecords: 1},
+		{first: 0, end: 99, maxBytes: -5, wantRecords: 1},
+		{first: 3, end: 99, maxBytes: 1, wantRecords: 1},
+		{first: 3, end: 99, maxBytes: 2 * len(state.lines[3]), wantRecords: 2},
+		{first: 0, end: 99, maxBytes: 1 << 30, wantRecords: 10},
+		{first: 9, end: 99, maxBytes: 1 << 30, wantRecords: 1},
+		{first: 10, end: 99, maxBytes: 1 << 30, wantRecords: 0},
+		{first: 1 << 60, end: math.MaxUint64, maxBytes: 1 << 30, wantRecords: 0},
+		{first: 2, end: 5, maxBytes: 1 << 30, wantRecords: 3},
+		{first: 5, end: 5, maxBytes: 1 << 30, wantRecords: 0},
 	} {
 		page, err := logs.Page(mtl, test.first, test.end, test.maxBytes)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := bytes.Count(page.Records, []byte{'\n'}); got != test.want || page.Total != 10 {
-			t.Errorf("first %d, %d bytes: %d records of %d, want %d", test.first, test.maxBytes, got, page.Total, test.want)
+		if got := bytes.Count(page.Records, []byte{'\n'}); got != test.wantRecords || page.Total != 10 {
+			t.Errorf("first %d, %d bytes: %d records of %d, want %d", test.first, test.maxBytes, got, page.Total, test.wantRecords)
 		}
 	}
 }
@@ -303,7 +311,7 @@ func TestCheckpointsAreUsed(t *testing.T) {
 	logs := run(t, dir, state.at(0))
 	logs.Append(state.records(0, records))
 	logs.end(nil)
-	checkpoints := readIndex(t, dir)
+	checkpoints := readIndex(t, dir) // one after every checkpointRecords, and one from the shutdown
 	if len(checkpoints) != 3 || checkpoints[1].records != 2*checkpointRecords || checkpoints[2].records != uint64(records) {
 		t.Fatalf("checkpoints %+v", checkpoints)
 	}

@@ -21,20 +21,20 @@ import (
 func TestRestartAfterCrash(t *testing.T) {
 	const snapshot, total = 20, 40
 	state := newState(total)
-	image := t.TempDir()
-	logs := run(t, image, state.at(0))
+	original := t.TempDir()
+	logs := run(t, original, state.at(0))
 	for number := range total {
 		logs.Append(state.records(number, number+1))
 		if err := logs.AppendReads(t.Context(), read(number)); err != nil {
 			t.Fatal(err)
 		}
 		if number+1 == snapshot {
-			logs.synced(state.at(snapshot))
+			logs.waitSynced(state.at(snapshot))
 		}
 	}
 	logs.end(nil)
-	data, index := readFile(t, image, "MTL.log"), readFile(t, image, "MTL.index")
-	durable := readIndex(t, image)[0]
+	data, index := readFile(t, original, "MTL.log"), readFile(t, original, "MTL.index")
+	durable := readIndex(t, original)[0]
 	if durable.records != snapshot {
 		t.Fatalf("checkpoint %+v", durable)
 	}
@@ -43,16 +43,16 @@ func TestRestartAfterCrash(t *testing.T) {
 		cut := int(durable.offset) + random.IntN(len(data)-int(durable.offset)+1)
 		torn := append([]byte(nil), data[:cut]...)
 		var sources []Source // needed if the damage doesn't show before the replay
-		switch round % 5 {
-		case 1:
+		switch round % 5 {   // in case 0, the log is only cut
+		case 1: // blocks that were never written
 			torn = append(torn, make([]byte, random.IntN(5000))...)
-		case 2:
+		case 2: // lines that are not records
 			torn = append(torn, bytes.Repeat([]byte("{\"op\":\n"), 3)...)
-		case 3:
+		case 3: // a flipped bit that makes a character invalid
 			if cut > int(durable.offset) {
 				torn[int(durable.offset)+random.IntN(cut-int(durable.offset))] ^= 0x80
 			}
-		case 4:
+		case 4: // a flipped bit that may leave the record well-formed
 			if cut > int(durable.offset) {
 				torn[int(durable.offset)+random.IntN(cut-int(durable.offset))] ^= 1
 			}
@@ -60,11 +60,12 @@ func TestRestartAfterCrash(t *testing.T) {
 		}
 		dir := t.TempDir()
 		writeFile(t, dir, "MTL.log", torn)
+		// The index keeps its header and the durable checkpoint. The next line is torn.
 		lines := bytes.SplitAfter(index, []byte{'\n'})
 		writeFile(t, dir, "MTL.index", append(bytes.Join(lines[:2], nil), lines[2][:random.IntN(len(lines[2]))]...))
 		again := run(t, dir, state.at(snapshot), sources...)
 		again.Append(state.records(snapshot, total))
-		again.synced(state.at(total))
+		again.waitSynced(state.at(total))
 		again.expect(state.lines)
 		again.end(nil)
 	}
@@ -78,14 +79,14 @@ func TestLogWithoutAnIndex(t *testing.T) {
 	writeFile(t, dir, "MTL.log", bytes.Join(state.lines, nil))
 	from := &source{state: state}
 	logs := run(t, dir, state, from)
-	logs.synced(state)
+	logs.waitSynced(state)
 	for _, number := range []uint64{0, 1, checkpointRecords, 2*checkpointRecords + 5, records - 1} {
 		page, err := logs.Page(mtl, number, records, 1)
 		if err != nil || !bytes.Equal(page.Records, state.lines[number]) || page.Total != records {
 			t.Errorf("record %d: %d in all, %q, %v", number, page.Total, page.Records, err)
 		}
 	}
-	if found := len(logs.find(mtl).published.Load().checkpoints); from.calls > 0 || found < 3 {
+	if found := len(logs.find(mtl).published.Load().checkpoints); from.calls > 0 || found < 3 { // one for every checkpointRecords
 		t.Errorf("a peer was asked %d times, %d checkpoints", from.calls, found)
 	}
 }
@@ -94,7 +95,7 @@ func TestReplayRestoresAbandonedLog(t *testing.T) {
 	dir, state := t.TempDir(), newState(30)
 	logs := run(t, dir, state.at(0))
 	logs.Append(state.records(0, 10))
-	logs.synced(state.at(10))
+	logs.waitSynced(state.at(10))
 	logs.Append(state.records(10, 20))
 	logs.end(ErrAbandoned)
 	if err := logs.AppendReads(t.Context(), read(1)); !errors.Is(err, errStopped) {
@@ -102,31 +103,31 @@ func TestReplayRestoresAbandonedLog(t *testing.T) {
 	}
 	again := run(t, dir, state.at(10))
 	again.Append(state.records(10, 30))
-	again.synced(state.at(30))
+	again.waitSynced(state.at(30))
 	again.expect(state.lines)
 }
 
 func TestIndexThatDoesNotFitTheLog(t *testing.T) {
 	state := newState(9)
-	image := t.TempDir()
-	logs := run(t, image, state.at(0))
-	for end := 3; end <= 9; end += 3 {
+	original := t.TempDir()
+	logs := run(t, original, state.at(0))
+	for end := 3; end <= 9; end += 3 { // each sync adds a checkpoint to the index
 		logs.Append(state.records(end-3, end))
-		logs.synced(state.at(end))
+		logs.waitSynced(state.at(end))
 	}
 	logs.end(nil)
-	data, index := readFile(t, image, "MTL.log"), readFile(t, image, "MTL.index")
+	data, index := readFile(t, original, "MTL.log"), readFile(t, original, "MTL.index")
 	for name, test := range map[string]struct{ log, index []byte }{
-		"no index":           {data, nil},
-		"index of nothing":   {data, []byte("something else\n")},
-		"index of a city":    {data, bytes.Replace(index, []byte("MTL"), []byte("TOR"), 1)},
-		"flipped bit":        {data, flip(index, len(index)/2)},
-		"shorter log":        {data[:len(data)/2], index},
-		"no log":             {nil, index},
-		"line twice":         {data, append(index, index[len(index)/2:]...)},
-		"half a line":        {data, index[:len(index)-5]},
-		"everything as was":  {data, index},
-		"both of them empty": {nil, nil},
+		"no index":              {data, nil},
+		"not an index":          {data, []byte("something else\n")},
+		"index of another city": {data, bytes.Replace(index, []byte("MTL"), []byte("TOR"), 1)},
+		"flipped bit":           {data, flip(index, len(index)/2)},
+		"shorter log":           {data[:len(data)/2], index},
+		"no log":                {nil, index},
+		"line twice":            {data, append(index, index[len(index)/2:]...)},
+		"half a line":           {data, index[:len(index)-5]},
+		"everything as was":     {data, index},
+		"both of them empty":    {nil, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -134,10 +135,10 @@ func TestIndexThatDoesNotFitTheLog(t *testing.T) {
 			writeFile(t, dir, "MTL.index", test.index)
 			again := run(t, dir, state.at(0))
 			again.Append(state.records(0, 9))
-			again.synced(state.at(9))
+			again.waitSynced(state.at(9))
 			again.expect(state.lines)
 			again.end(nil)
-			readIndex(t, dir)
+			readIndex(t, dir) // checks that the index is valid again
 			if got := readFile(t, dir, "MTL.log"); !bytes.Equal(got, data) {
 				t.Fatalf("got\n%s\nwant\n%s", got, data)
 			}
@@ -205,7 +206,7 @@ func FuzzIndex(f *testing.F) {
 	header := indexHeader + "MTL\n"
 	f.Add([]byte(header))
 	f.Add([]byte{})
-	f.Add(checkpoint{position{5, cluster.Digest{1, 2}}, 900}.appendLine([]byte(header)))
+	f.Add(checkpoint{position: position{records: 5, chain: cluster.Digest{1, 2}}, offset: 900}.appendLine([]byte(header)))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		checkpoints, size := parseIndex(data, mtl)
 		if size == 0 {
@@ -236,6 +237,7 @@ func readFile(t *testing.T, dir, name string) []byte {
 	return data
 }
 
+// writeFile writes data to a file. If data is nil, it creates none.
 func writeFile(t *testing.T, dir, name string, data []byte) {
 	t.Helper()
 	if data == nil {

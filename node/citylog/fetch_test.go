@@ -16,7 +16,7 @@ import (
 
 func TestHistoryIsFetchedAndVerified(t *testing.T) {
 	dir, state := t.TempDir(), newState(100)
-	liar, down, late := &source{state: state, lie: true}, &source{err: errors.New("down")}, &source{state: newState(50)}
+	liar, down, behind := &source{state: state, lie: true}, &source{err: errors.New("down")}, &source{state: newState(50)}
 	first := run(t, dir, state.at(0))
 	first.Append(state.records(0, 10))
 	if err := first.AppendReads(t.Context(), read(1)); err != nil {
@@ -24,15 +24,16 @@ func TestHistoryIsFetchedAndVerified(t *testing.T) {
 	}
 	first.end(nil)
 
-	logs := run(t, dir, state.at(60), liar, down, late, &source{state: state})
+	// The node restarts from a snapshot with 60 records, so it lacks 10 to 59. Only the last peer can supply them.
+	logs := run(t, dir, state.at(60), liar, down, behind, &source{state: state})
 	logs.Append(state.records(60, 70)) // while the history is on its way
 	if err := logs.AppendReads(t.Context(), read(2)); err != nil {
 		t.Fatal(err)
 	}
-	logs.synced(state.at(70))
+	logs.waitSynced(state.at(70))
 	logs.expect(state.lines[:70])
 	logs.Append(state.records(70, 100))
-	logs.synced(state.at(100))
+	logs.waitSynced(state.at(100))
 	logs.expect(state.lines)
 }
 
@@ -44,7 +45,7 @@ func TestSnapshotInstalledWhileRunning(t *testing.T) {
 	logs.Append(state.records(100, 120))
 	logs.Restored(state.at(250)) // the gap is still open, or has only just been closed
 	logs.Append(state.records(250, 260))
-	logs.synced(state.at(260))
+	logs.waitSynced(state.at(260))
 	logs.expect(state.lines[:260])
 }
 
@@ -54,6 +55,7 @@ func TestDroppedRecordsAreFetched(t *testing.T) {
 	state := newState(total)
 	blocked := make(chan struct{})
 	config := Config{Dir: t.TempDir(), Cities: cities, State: state.at(10), Sources: []Source{&slow{source: source{state: state}, blocked: blocked}}}
+	// Only about a third of the records can be held in memory until the gap is closed.
 	logs := runWith(t, config, func(l *Logs) { l.heldLimit = total / 3 * len(state.lines[0]) })
 	for first := 10; first < total; first += 100 {
 		logs.Append(state.records(first, min(first+100, total)))
@@ -62,7 +64,7 @@ func TestDroppedRecordsAreFetched(t *testing.T) {
 		t.Fatalf("Sync with a gap: %v", err)
 	}
 	close(blocked)
-	logs.synced(state)
+	logs.waitSynced(state)
 	if page, err := logs.Page(mtl, uint64(total-1), total, 1); err != nil || !bytes.Equal(page.Records, state.lines[total-1]) {
 		t.Fatalf("%v %s", err, page.Records)
 	}
@@ -111,11 +113,11 @@ func TestLogHasNoUnprovenRecords(t *testing.T) {
 	if got := readFile(t, dir, "MTL.log"); !bytes.Equal(got, bytes.Join(state.lines[:10], nil)) {
 		t.Errorf("the log has %d records, 10 are proven", bytes.Count(got, []byte{'\n'}))
 	}
-	if checkpoints := readIndex(t, dir); len(checkpoints) != 1 {
+	if checkpoints := readIndex(t, dir); len(checkpoints) != 1 { // only the one from the first run's shutdown
 		t.Errorf("checkpoints %+v", checkpoints)
 	}
 	close(peer.blocked)
-	logs.synced(state)
+	logs.waitSynced(state)
 	logs.expect(state.lines)
 	if left, err := filepath.Glob(filepath.Join(dir, "*fetch*")); err != nil || len(left) > 0 {
 		t.Errorf("%v, files %v are left", err, left)
@@ -139,7 +141,7 @@ func TestSnapshotInstalledWhileFetching(t *testing.T) {
 	case <-time.After(10 * time.Second):
 		t.Fatal("the log stays as it was before the snapshot")
 	}
-	logs.synced(state)
+	logs.waitSynced(state)
 	logs.expect(state.lines)
 }
 
@@ -152,11 +154,11 @@ func TestDamagedLogIsFetchedAnew(t *testing.T) {
 		changed  int // the record that was changed
 		late     int // calls that the peer does not answer
 	}{
-		"found at the start":                  {30, 30, 3, 0},
-		"found when replay reaches it":        {30, 10, 20, 0},
-		"found when replay has its end":       {30, 0, 3, 0},
-		"found by comparing with a peer":      {20, 30, 3, 0},
-		"found by comparing with a late peer": {20, 30, 3, 1},
+		"found at the start":                  {written: 30, snapshot: 30, changed: 3},
+		"found when replay reaches it":        {written: 30, snapshot: 10, changed: 20},
+		"found when replay has its end":       {written: 30, snapshot: 0, changed: 3},
+		"found by comparing with a peer":      {written: 20, snapshot: 30, changed: 3},
+		"found by comparing with a late peer": {written: 20, snapshot: 30, changed: 3, late: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -165,14 +167,15 @@ func TestDamagedLogIsFetchedAnew(t *testing.T) {
 			logs.end(nil)
 			data := readFile(t, dir, "MTL.log")
 			at := bytes.Index(data, state.lines[test.changed])
-			data[at+bytes.Index(data[at:], []byte("MTLM"))+5] ^= 1
+			data[at+bytes.Index(data[at:], []byte("MTLM"))+5] ^= 1 // changes a digit of the user's ID, so the record stays well-formed
 			writeFile(t, dir, "MTL.log", data)
+			// Without an index, the whole log is read at the start.
 			if err := os.Remove(filepath.Join(dir, "MTL.index")); err != nil {
 				t.Fatal(err)
 			}
 			again := run(t, dir, state.at(test.snapshot), &source{state: state, late: test.late})
 			again.Append(state.records(test.snapshot, 30))
-			again.synced(state.at(30))
+			again.waitSynced(state.at(30))
 			again.expect(state.lines)
 			if got := readFile(t, dir, "MTL.log.damaged"); !bytes.Equal(got, data) {
 				t.Fatal("the damaged log is gone")
@@ -192,7 +195,7 @@ func TestEveryPeerIsAsked(t *testing.T) {
 			}
 			sources[place] = &source{state: state}
 			logs := run(t, t.TempDir(), state, sources...)
-			logs.synced(state)
+			logs.waitSynced(state)
 			logs.expect(state.lines)
 		}
 	}
@@ -207,7 +210,7 @@ func TestWrongPeerDoesNotReplaceLog(t *testing.T) {
 	first.end(nil)
 	returning := &returning{source: source{state: state}, tried: make(chan struct{}), back: make(chan struct{})}
 	logs := run(t, dir, state.at(40), &source{state: state, lie: true}, returning)
-	for range 4 { // each time between two requests to the wrong peer
+	for range 4 { // the peers are asked in turn, so the wrong one is asked several times meanwhile
 		select {
 		case <-returning.tried:
 		case <-time.After(10 * time.Second):
@@ -218,7 +221,7 @@ func TestWrongPeerDoesNotReplaceLog(t *testing.T) {
 		t.Fatalf("%v, %d records are left of 10", err, page.Total)
 	}
 	close(returning.back)
-	logs.synced(state)
+	logs.waitSynced(state)
 	logs.expect(state.lines)
 	if _, err := os.Stat(filepath.Join(dir, "MTL.log.damaged")); err == nil {
 		t.Fatal("the log was put aside")
@@ -253,12 +256,13 @@ func TestMalformedPagesAreRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			logs := run(t, t.TempDir(), state.at(20), fixed(page), &source{state: state})
-			logs.synced(state)
+			logs.waitSynced(state)
 			logs.expect(state.lines)
 		})
 	}
 }
 
+// fixed is a peer that always returns the same page.
 type fixed cluster.CityLogPage
 
 func (f fixed) CityLog(context.Context, dems.City, uint64, int) (cluster.CityLogPage, error) {

@@ -11,7 +11,8 @@ import (
 	"testing/synctest"
 )
 
-// TestCrashWhileMoving opens the logs after each step of a move. No peer could help.
+// When a cluster leaves feature level 1, each city log and its index move from Config.Dir to Config.Archive.
+// TestCrashWhileMoving opens the logs after each step of that move, without a peer to fetch records from.
 func TestCrashWhileMoving(t *testing.T) {
 	for name, moved := range map[string][]string{
 		"before": nil, "between": {"MTL.log"}, "after": {"MTL.log", "MTL.index"},

@@ -29,7 +29,8 @@ const (
 	corrected build = "corrected" // a Member
 )
 
-// correction is what a scenario shows without and with the correction in file.
+// correction describes a workaround for a flaw in hashicorp/raft. file implements it. without and with are the outcomes
+// of a scenario on the bare library and on a Member.
 type correction struct{ file, without, with string }
 
 // test runs scenario on both builds, each in virtual time. The scenario starts the bench, and describes the outcome.
@@ -139,7 +140,7 @@ func (b *bench) tryStart() (err error) {
 	}()
 	b.peer.CloseStreams()
 
-	config, _, cancel := alone(b.t)
+	config, _, cancel := soleMemberConfig(b.t)
 	config.Settings = b.settings
 	if b.build == library {
 		return b.startLibrary(&config, b.network.transport("n1"))
@@ -184,13 +185,13 @@ func (b *bench) lead() (n2, n3 *puppet) {
 
 func (b *bench) awaitElection() {
 	b.t.Helper()
-	time.Sleep(3 * b.settings.HeartbeatTimeout)
+	time.Sleep(3 * b.settings.HeartbeatTimeout) // Raft campaigns after one to two timeouts
 	if !b.IsLeader() {
 		b.t.Fatal("n1 is not elected")
 	}
 }
 
-// appendEntry has the leader append an entry, and waits only for what takes no time.
+// appendEntry has the leader append an entry, and waits until all goroutines are blocked. No virtual time passes.
 func (b *bench) appendEntry() {
 	b.raft.Apply([]byte("entry"), 0)
 	synctest.Wait()
@@ -248,7 +249,7 @@ type endpoint struct {
 
 // Dial accepts a node ID or a server ID as address.
 func (e endpoint) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
-	id, _, _ := strings.Cut(string(address), ".")
+	id, _, _ := strings.Cut(string(address), ".") // a server ID includes the incarnation, as in n1.1
 	client, server := net.Pipe()
 
 	e.network.mu.Lock()
@@ -281,7 +282,7 @@ var (
 
 func (n *network) puppet(id string) *puppet {
 	p, transport := new(puppet), n.transport(id)
-	p.last.Store(1)
+	p.last.Store(1) // the bootstrap configuration
 	p.intercept(func(any) error { return nil })
 
 	stopped := make(chan struct{})

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// sized is a state machine whose snapshots have a size and take some time.
-type sized struct {
+// sizedMachine is a state machine whose snapshots have a size and take some time.
+type sizedMachine struct {
 	machine
 	bytes int
 	takes time.Duration
@@ -19,9 +19,9 @@ type sized struct {
 	taken atomic.Int64
 }
 
-func (s *sized) Snapshot() (raft.FSMSnapshot, error) { return s, nil }
+func (s *sizedMachine) Snapshot() (raft.FSMSnapshot, error) { return s, nil }
 
-func (s *sized) Persist(sink raft.SnapshotSink) error {
+func (s *sizedMachine) Persist(sink raft.SnapshotSink) error {
 	time.Sleep(s.takes)
 	if s.fails.Load() {
 		return errors.New("no majority")
@@ -32,10 +32,10 @@ func (s *sized) Persist(sink raft.SnapshotSink) error {
 	return errors.Join(err, sink.Close())
 }
 
-func (s *sized) Release() {}
+func (s *sizedMachine) Release() {}
 
-// compacted is a leader that takes a snapshot after ten entries, and keeps five.
-type compacted struct {
+// compactingLeader is a leader that takes a snapshot after ten entries, and keeps five.
+type compactingLeader struct {
 	*Member
 	t   *testing.T
 	log *disk
@@ -43,8 +43,8 @@ type compacted struct {
 
 const entryBytes = 1000
 
-func startCompacted(t *testing.T, state *sized) *compacted {
-	config, log, stop := alone(t)
+func startCompactingLeader(t *testing.T, state *sizedMachine) *compactingLeader {
+	config, log, stop := soleMemberConfig(t)
 	config.SnapshotBytes, config.TrailingBytes = 10*entryBytes, 5*entryBytes
 
 	member, err := Start(config, state, log, raft.NewInmemSnapshotStore(), streams{make(chan struct{})})
@@ -57,10 +57,11 @@ func startCompacted(t *testing.T, state *sized) *compacted {
 	})
 
 	time.Sleep(2 * time.Second) // the election
-	return &compacted{member, t, log}
+	return &compactingLeader{member, t, log}
 }
 
-func (c *compacted) propose(entries int, pause time.Duration) {
+// propose commits that many entries of entryBytes each, and sleeps for pause after each of them.
+func (c *compactingLeader) propose(entries int, pause time.Duration) {
 	c.t.Helper()
 	for range entries {
 		if _, err := c.Propose(c.t.Context(), make([]byte, entryBytes)); err != nil {
@@ -70,24 +71,28 @@ func (c *compacted) propose(entries int, pause time.Duration) {
 	}
 }
 
-func (c *compacted) first() uint64 {
+func (c *compactingLeader) first() uint64 {
 	first, _ := c.log.FirstIndex()
 	return first
 }
 
 func TestSnapshotsAreDueByBytes(t *testing.T) {
 	for name, test := range map[string]struct {
-		state       *sized
-		least, most int64 // snapshots for 200 entries
-		kept        uint64
+		state       *sizedMachine
+		least, most int64  // snapshots for 200 entries
+		kept        uint64 // the longest that the log may get
 	}{
-		"a small state":  {&sized{}, 20, 20, 15},
-		"a large state":  {&sized{bytes: 40 * stateShare * entryBytes}, 5, 5, 45},
-		"a slow writing": {&sized{takes: 20 * time.Millisecond}, 3, 4, 105},
+		// A snapshot is due after every 10 entries, and leaves 5 in the log.
+		"a small state": {state: &sizedMachine{}, least: 20, most: 20, kept: 10 + 5},
+		// The first is due after 10 entries. Its size makes the others due after 40 each.
+		"a large state": {state: &sizedMachine{bytes: 40 * stateShare * entryBytes}, least: 5, most: 5, kept: 40 + 5},
+		// The pause after a slow snapshot lasts until the next is overdue, after 10*stateShare = 80 entries. Another 20
+		// arrive while it is written.
+		"a slow writing": {state: &sizedMachine{takes: 20 * time.Millisecond}, least: 3, most: 4, kept: 80 + 20 + 5},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := startCompacted(t, test.state)
+				c := startCompactingLeader(t, test.state)
 				for range 200 {
 					c.propose(1, time.Millisecond)
 					if kept := c.LastIndex() - c.first(); kept > test.kept {
@@ -105,10 +110,10 @@ func TestSnapshotsAreDueByBytes(t *testing.T) {
 
 func TestFailedSnapshotStaysDue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		state := new(sized)
+		state := new(sizedMachine)
 		state.fails.Store(true)
-		c := startCompacted(t, state)
-		c.propose(12, time.Millisecond)
+		c := startCompactingLeader(t, state)
+		c.propose(12, time.Millisecond) // a snapshot is due after 10
 
 		state.fails.Store(false)
 		time.Sleep(c.config.SnapshotInterval + time.Second)
@@ -120,14 +125,16 @@ func TestFailedSnapshotStaysDue(t *testing.T) {
 
 func TestLogIsKeptForARestoringFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := startCompacted(t, new(sized))
+		c := startCompactingLeader(t, new(sizedMachine))
 		c.propose(10, time.Millisecond)
-		expectKept := func(index uint64, want bool) {
+		expectKept := func(index uint64, want bool) { // whether the log still has the entries after index
 			t.Helper()
 			if kept := c.first() <= index+1; kept != want {
 				t.Fatalf("the log has %d to %d, and the follower is at %d", c.first(), c.LastIndex(), index)
 			}
 		}
+		// send simulates sending a snapshot of the current index to n2. The leader commits entries meanwhile, and the
+		// transfer ends with result.
 		send := func(entries int, pause time.Duration, result error) (index uint64) {
 			index = c.LastIndex()
 			_ = c.compaction.restoring.sendSnapshot("n2.1", index, func() error {
@@ -137,10 +144,12 @@ func TestLogIsKeptForARestoringFollower(t *testing.T) {
 			return index
 		}
 
+		// Each batch of 20 entries below causes snapshots, which would normally compact the log.
 		index := send(30, time.Second, nil)
 		c.propose(20, time.Millisecond)
 		expectKept(index, true)
 
+		// The follower has caught up, so nothing is kept for it any more.
 		last := c.LastIndex()
 		c.compaction.restoring.noteEntries("n2.1", &raft.AppendEntriesRequest{PrevLogEntry: last, LeaderCommitIndex: last})
 		c.propose(20, time.Millisecond)
@@ -152,9 +161,10 @@ func TestLogIsKeptForARestoringFollower(t *testing.T) {
 		expectKept(index, false)
 
 		index = send(0, 0, nil)
-		c.propose(20, heldTimeout/5)
+		c.propose(20, heldTimeout/5) // four times heldTimeout in all
 		expectKept(index, false)
 
+		// At most heldShare times the usual 5 entries are kept.
 		expectKept(send(5*heldShare+20, time.Millisecond, nil), false)
 	})
 }

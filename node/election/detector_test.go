@@ -11,22 +11,23 @@ import (
 	"dems/quorum"
 )
 
+// The timeout is four times the slowest recent answer, within minTimeout and maxTimeout.
 func TestTimeout(t *testing.T) {
 	t.Parallel()
-	const answerWindow = 2500 * time.Millisecond // of quorum.Slowest
+	const answerWindow = 2500 * time.Millisecond // quorum.Slowest remembers an answer for one to two such windows
 	start := time.Now()
 	var s quorum.Slowest
 	for _, step := range []struct {
 		after, took, want time.Duration // took 0: no answer
 	}{
-		{0, 0, maxTimeout}, // it has never answered
-		{0, time.Millisecond, minTimeout},
-		{10 * time.Millisecond, 15 * time.Millisecond, 60 * time.Millisecond},
-		{20 * time.Millisecond, time.Millisecond, 60 * time.Millisecond},
-		{30 * time.Millisecond, time.Second, maxTimeout},
-		{answerWindow + time.Millisecond, 20 * time.Millisecond, maxTimeout},
-		{2*answerWindow + 2*time.Millisecond, 0, 80 * time.Millisecond}, // the slow answer is forgotten
-		{5 * answerWindow, 0, maxTimeout},                               // all answers are forgotten
+		{after: 0, took: 0, want: maxTimeout}, // it has never answered
+		{after: 0, took: time.Millisecond, want: minTimeout},
+		{after: 10 * time.Millisecond, took: 15 * time.Millisecond, want: 60 * time.Millisecond},
+		{after: 20 * time.Millisecond, took: time.Millisecond, want: 60 * time.Millisecond},
+		{after: 30 * time.Millisecond, took: time.Second, want: maxTimeout},
+		{after: answerWindow + time.Millisecond, took: 20 * time.Millisecond, want: maxTimeout},
+		{after: 2*answerWindow + 2*time.Millisecond, took: 0, want: 80 * time.Millisecond}, // the slow answer is forgotten
+		{after: 5 * answerWindow, took: 0, want: maxTimeout},                               // all answers are forgotten
 	} {
 		now := start.Add(step.after)
 		if step.took > 0 {
@@ -38,13 +39,13 @@ func TestTimeout(t *testing.T) {
 	}
 }
 
-// answers is a leader that answers with these errors in turn, and then that it leads.
-type answers struct {
+// scriptedLeader is a leader that answers with these errors in turn, and then that it leads.
+type scriptedLeader struct {
 	errors []error
 	asked  int
 }
 
-func (a *answers) Suspect(context.Context, cluster.Suspicion) (cluster.Opinion, error) {
+func (a *scriptedLeader) Suspect(context.Context, cluster.Suspicion) (cluster.Opinion, error) {
 	a.asked++
 	if a.asked <= len(a.errors) {
 		return cluster.Opinion{}, a.errors[a.asked-1]
@@ -52,24 +53,26 @@ func (a *answers) Suspect(context.Context, cluster.Suspicion) (cluster.Opinion, 
 	return cluster.Opinion{}, nil
 }
 
+// asksLeader retries after a broken connection. NotReady comes from a node that is starting, and so doesn't lead.
+// BadRequest comes from an older version, which doesn't know the request but is alive.
 func TestAsksLeader(t *testing.T) {
 	broken := &cluster.ReplicaError{Kind: cluster.UnknownOutcome, Err: errors.New("connection broke")}
 	for name, c := range map[string]struct {
-		errors      []error
-		leads, came bool
-		asked       int
+		errors           []error
+		leads, responded bool
+		asked            int
 	}{
-		"it leads":              {nil, true, true, 1},
-		"the connection broke":  {[]error{broken, &cluster.ReplicaError{Kind: cluster.NotApplied, Err: nil}}, true, true, 3},
-		"it starts again":       {[]error{broken, &cluster.ReplicaError{Kind: cluster.NotReady, Err: errors.New("the node is starting")}}, false, true, 2},
-		"it is older than this": {[]error{&cluster.ReplicaError{Kind: cluster.BadRequest, Err: nil}}, true, true, 1},
+		"it leads":               {leads: true, responded: true, asked: 1},
+		"the connection broke":   {errors: []error{broken, &cluster.ReplicaError{Kind: cluster.NotApplied, Err: nil}}, leads: true, responded: true, asked: 3},
+		"it starts again":        {errors: []error{broken, &cluster.ReplicaError{Kind: cluster.NotReady, Err: errors.New("the node is starting")}}, leads: false, responded: true, asked: 2},
+		"it is an older version": {errors: []error{&cluster.ReplicaError{Kind: cluster.BadRequest, Err: nil}}, leads: true, responded: true, asked: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				leader := &answers{errors: c.errors}
-				leads, came := asksLeader(t.Context(), leader, cluster.Suspicion{})
-				if leads != c.leads || came != c.came || leader.asked != c.asked {
-					t.Errorf("leads %t, came %t, asked %d times; want %+v", leads, came, leader.asked, c)
+				leader := &scriptedLeader{errors: c.errors}
+				leads, responded := asksLeader(t.Context(), leader, cluster.Suspicion{})
+				if leads != c.leads || responded != c.responded || leader.asked != c.asked {
+					t.Errorf("leads %t, responded %t, asked %d times; want %+v", leads, responded, leader.asked, c)
 				}
 			})
 		})
@@ -78,16 +81,16 @@ func TestAsksLeader(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), maxProbe)
 		defer cancel()
 		began := time.Now()
-		_, came := asksLeader(ctx, &answers{}, cluster.Suspicion{})
-		if !came || time.Since(began) != 0 {
-			t.Errorf("came %t after %v", came, time.Since(began))
+		_, responded := asksLeader(ctx, &scriptedLeader{}, cluster.Suspicion{})
+		if !responded || time.Since(began) != 0 {
+			t.Errorf("responded %t after %v", responded, time.Since(began))
 		}
-		unreachable := &answers{}
-		for range 2 * maxProbe / reconnectPause {
+		unreachable := &scriptedLeader{}
+		for range 2 * maxProbe / reconnectPause { // more errors than there is time for attempts
 			unreachable.errors = append(unreachable.errors, broken)
 		}
-		if _, came := asksLeader(ctx, unreachable, cluster.Suspicion{}); came || time.Since(began) != maxProbe {
-			t.Errorf("came %t after %v, want no answer and %v", came, time.Since(began), maxProbe)
+		if _, responded := asksLeader(ctx, unreachable, cluster.Suspicion{}); responded || time.Since(began) != maxProbe {
+			t.Errorf("responded %t after %v, want no answer and %v", responded, time.Since(began), maxProbe)
 		}
 	})
 }
@@ -95,26 +98,26 @@ func TestAsksLeader(t *testing.T) {
 // TestProbesAreShared shows that callers wait for the probe that is running, or for the next one.
 func TestProbesAreShared(t *testing.T) {
 	t.Parallel()
-	o := newFailureDetector(nil, nil)
+	detector := newFailureDetector(nil, nil)
 	s := cluster.Suspicion{Leader: "n1", Term: 5}
-	next := o.join(s)
-	if o.join(s) != next || len(o.wanted) != 1 {
-		t.Fatalf("two probes were asked for, %d wanted", len(o.wanted))
+	next := detector.join(s)
+	if detector.join(s) != next || len(detector.wanted) != 1 {
+		t.Fatalf("two probes were asked for, %d wanted", len(detector.wanted))
 	}
-	current, _ := o.begin(s)
-	if current != next || o.join(s) != current {
+	current, _ := detector.begin(s)
+	if current != next || detector.join(s) != current {
 		t.Fatal("the running probe is not the one that was asked for")
 	}
-	if other := o.join(cluster.Suspicion{Leader: "n2", Term: 6}); other == current {
+	if other := detector.join(cluster.Suspicion{Leader: "n2", Term: 6}); other == current {
 		t.Fatal("a probe of another leader is shared")
 	}
-	current.decide(true)
+	current.decide(true)  // the leader is gone
 	current.decide(false) // too late
-	if !current.gone || o.join(s) != current {
+	if !current.gone || detector.join(s) != current {
 		t.Error("the first decision does not stand")
 	}
-	o.end(0)
-	if o.join(s) == current {
+	detector.end(0) // without a response
+	if detector.join(s) == current {
 		t.Error("a probe that is over is shared")
 	}
 }

@@ -16,23 +16,24 @@ import (
 
 var errPremature = errors.New("an entry that has to wait for the leader is applied")
 
-// dangers has, for each condition of the early commit, a history in which a follower must not commit,
-// and what happens in it without the condition.
+// A follower commits an entry early, without waiting for the leader to say so, under the conditions in early_commit.go.
+// For each condition, dangers has a scenario in which a follower must not commit, and the error that results without
+// the condition. The key is the planted bug that removes the condition.
 var dangers = map[planted.Bug]struct {
 	voters  int
 	play    func(*stage) error
 	without error
 }{
-	planted.EarlyFormerTerm:     {3, playFormerTerm, errOverwritten},
-	planted.EarlyFormerVoters:   {3, playMissedGrowth, errOverwritten},
-	planted.EarlyDuringSnapshot: {3, playGrowthInSnapshot, errOverwritten},
-	planted.EarlyMinority:       {5, playMinority, errOverwritten},
-	planted.EarlyNonvoter:       {3, playNonvoter, errOverwritten},
-	planted.EarlyRemovedLeader:  {4, playRemovedLeader, errOverwritten},
-	planted.EarlyAnyIncarnation: {3, playOtherIncarnation, errOverwritten},
-	planted.EarlyNewTerm:        {4, playDeposedLeader, errPremature},
-	planted.EarlyAnyEntry:       {3, playRevocation, errPremature},
-	planted.EarlyAfterRestart:   {3, playRestart, errPremature},
+	planted.EarlyFormerTerm:     {voters: 3, play: playFormerTerm, without: errOverwritten},
+	planted.EarlyFormerVoters:   {voters: 3, play: playMissedGrowth, without: errOverwritten},
+	planted.EarlyDuringSnapshot: {voters: 3, play: playGrowthInSnapshot, without: errOverwritten},
+	planted.EarlyMinority:       {voters: 5, play: playMinority, without: errOverwritten},
+	planted.EarlyNonvoter:       {voters: 3, play: playNonvoter, without: errOverwritten},
+	planted.EarlyRemovedLeader:  {voters: 4, play: playRemovedLeader, without: errOverwritten},
+	planted.EarlyAnyIncarnation: {voters: 3, play: playOtherIncarnation, without: errOverwritten},
+	planted.EarlyNewTerm:        {voters: 4, play: playDeposedLeader, without: errPremature},
+	planted.EarlyAnyEntry:       {voters: 3, play: playRevocation, without: errPremature},
+	planted.EarlyAfterRestart:   {voters: 3, play: playRestart, without: errPremature},
 }
 
 func TestEarlyCommitIsSafe(t *testing.T) {
@@ -50,12 +51,12 @@ func TestEarlyCommitIsSafe(t *testing.T) {
 // playFormerTerm is figure 8 of the Raft paper. An entry reaches a majority only in a later term, and
 // a third node has one of a term between the two.
 func playFormerTerm(s *stage) error {
-	s.listen()
-	entry := s.book()
+	s.replicateToNobody()
+	entry := s.appendBatch()
 	s.elect("n3.1")
 	s.elect("n1.1")
-	s.pass("n2.1", entry, entry, entry-1)
-	return s.overwrite("n3.1")
+	s.deliver("n2.1", entryRange{first: entry, last: entry, commit: entry - 1})
+	return s.overwriteBy("n3.1")
 }
 
 // playMissedGrowth has a follower get two additions and an entry in one request.
@@ -63,71 +64,74 @@ func playMissedGrowth(s *stage) error {
 	known := s.leader.LastIndex()
 	growWithoutN2(s)
 
-	s.listen()
-	entry := s.book()
-	s.pass("n2.1", known+1, entry, entry-1)
-	return s.overwrite("n3.1")
+	s.replicateToNobody()
+	entry := s.appendBatch()
+	s.deliver("n2.1", entryRange{first: known + 1, last: entry, commit: entry - 1})
+	return s.overwriteBy("n3.1")
 }
 
 // playGrowthInSnapshot has an entry arrive while the follower installs a snapshot with five voters.
 func playGrowthInSnapshot(s *stage) error {
 	growWithoutN2(s)
-	s.book()
+	s.appendBatch()
 	s.must(s.leader.raft.Snapshot().Error())
 
 	follower := s.actor("n2.1")
 	follower.restoring = make(chan struct{})
-	s.listen("n2.1")
-	s.listen()
-	entry := s.book()
+	s.replicateTo("n2.1")
+	s.replicateToNobody()
+	entry := s.appendBatch()
 
 	time.AfterFunc(time.Millisecond, func() { close(follower.restoring) })
-	s.pass("n2.1", entry, entry, entry-1)
-	return s.overwrite("n3.1")
+	s.deliver("n2.1", entryRange{first: entry, last: entry, commit: entry - 1})
+	return s.overwriteBy("n3.1")
 }
 
 // growWithoutN2 grows the cluster from three voters to five. n2 receives none of the leader's requests, so it
 // knows of no entry that it has to wait for.
 func growWithoutN2(s *stage) {
-	s.listen("n3.1")
+	s.replicateTo("n3.1")
 	s.join("n4.1", raft.Voter)
 	s.join("n5.1", raft.Voter)
 }
 
+// playMinority has an entry reach only one follower. With the leader, that is two of five voters.
 func playMinority(s *stage) error {
-	s.listen("n2.1")
-	s.book()
-	return s.overwrite("n3.1")
+	s.replicateTo("n2.1")
+	s.appendBatch()
+	return s.overwriteBy("n3.1")
 }
 
+// playNonvoter has an entry reach only a nonvoter.
 func playNonvoter(s *stage) error {
 	s.join("n4.1", raft.Nonvoter)
-	s.listen("n4.1")
-	s.book()
-	return s.overwrite("n3.1")
+	s.replicateTo("n4.1")
+	s.appendBatch()
+	return s.overwriteBy("n3.1")
 }
 
 // playRemovedLeader has a leader append an entry behind its own removal, which leaves three voters.
 func playRemovedLeader(s *stage) error {
-	s.listen()
+	s.replicateToNobody()
 	s.leader.raft.RemoveServer("n1.1", 0, 0)
-	entry := s.book()
+	entry := s.appendBatch()
 	removal := entry - 1
 
-	s.pass("n3.1", removal, removal, removal-1)
-	s.pass("n2.1", removal, removal, removal)
-	s.pass("n2.1", entry, entry, removal)
-	return s.overwrite("n3.1")
+	s.deliver("n3.1", entryRange{first: removal, last: removal, commit: removal - 1})
+	s.deliver("n2.1", entryRange{first: removal, last: removal, commit: removal})
+	s.deliver("n2.1", entryRange{first: entry, last: entry, commit: removal})
+	return s.overwriteBy("n3.1")
 }
 
 // playOtherIncarnation sends the log to n2.2 while n2.1 is the voter. Between real nodes, package
 // transport refuses that, too.
 func playOtherIncarnation(s *stage) error {
 	s.newActor("n2.2").start()
-	s.listen()
-	entry := s.book()
+	s.replicateToNobody()
+	entry := s.appendBatch()
 
-	first := s.request(2, entry-1, entry-1)
+	// request cannot start at entry 1, which has no predecessor, so that entry is prepended here.
+	first := s.request(entryRange{first: 2, last: entry - 1, commit: entry - 1})
 	first.PrevLogEntry, first.PrevLogTerm = 0, 0
 	first.Entries = append([]*raft.Log{new(raft.Log)}, first.Entries...)
 	s.must(s.leader.log.GetLog(1, first.Entries[0]))
@@ -135,20 +139,20 @@ func playOtherIncarnation(s *stage) error {
 		s.t.Fatal("the beginning of the log is refused")
 	}
 
-	s.pass("n2.2", entry, entry, entry-1)
-	return s.overwrite("n3.1")
+	s.deliver("n2.2", entryRange{first: entry, last: entry, commit: entry - 1})
+	return s.overwriteBy("n3.1")
 }
 
 // playDeposedLeader has a leader of four voters append a removal that nobody else gets. By its own
 // configuration, it and the next leader are two of three.
 func playDeposedLeader(s *stage) error {
-	s.listen()
+	s.replicateToNobody()
 	s.leader.raft.RemoveServer("n4.1", 0, 0)
 	s.settle()
 	s.elect("n2.1")
-	entry := s.book()
+	entry := s.appendBatch()
 
-	s.pass("n1.1", entry-1, entry, entry-2)
+	s.deliver("n1.1", entryRange{first: entry - 1, last: entry, commit: entry - 2}) // entry-1 is the no-op that begins the term
 	if s.actor("n1.1").hasApplied(entry) {
 		return errPremature
 	}
@@ -162,12 +166,12 @@ var leaderRevocation = cluster.Entry{
 
 // playRevocation sends a revocation, and then a batch that would commit it.
 func playRevocation(s *stage) error {
-	s.listen()
+	s.replicateToNobody()
 	revocation := s.append(&leaderRevocation)
-	entry := s.book()
+	entry := s.appendBatch()
 
-	s.pass("n2.1", revocation, revocation, revocation-1)
-	s.pass("n2.1", entry, entry, revocation-1)
+	s.deliver("n2.1", entryRange{first: revocation, last: revocation, commit: revocation - 1})
+	s.deliver("n2.1", entryRange{first: entry, last: entry, commit: revocation - 1})
 	if s.actor("n2.1").hasApplied(revocation) {
 		return errPremature
 	}
@@ -176,13 +180,13 @@ func playRevocation(s *stage) error {
 
 // playRestart is playRevocation with a restart between the two entries.
 func playRestart(s *stage) error {
-	s.listen()
+	s.replicateToNobody()
 	revocation := s.append(&leaderRevocation)
-	entry := s.book()
+	entry := s.appendBatch()
 
-	s.pass("n2.1", revocation, revocation, revocation-1)
+	s.deliver("n2.1", entryRange{first: revocation, last: revocation, commit: revocation - 1})
 	s.actor("n2.1").restart()
-	s.pass("n2.1", entry, entry, revocation-1)
+	s.deliver("n2.1", entryRange{first: entry, last: entry, commit: revocation - 1})
 	if s.actor("n2.1").hasApplied(revocation) {
 		return errPremature
 	}
@@ -190,14 +194,14 @@ func playRestart(s *stage) error {
 }
 
 // commitsEarly sends a new batch to one follower, and reports whether it is applied there while the
-// leader has not committed it. All members listen afterwards.
+// leader has not committed it. Afterwards, the leader replicates to all members again.
 func (s *stage) commitsEarly(name string) bool {
 	s.t.Helper()
-	s.listen()
-	defer s.listenAll()
+	s.replicateToNobody()
+	defer s.replicateToAll()
 
-	entry := s.book()
-	s.pass(name, entry, entry, entry-1)
+	entry := s.appendBatch()
+	s.deliver(name, entryRange{first: entry, last: entry, commit: entry - 1})
 	if s.leader.raft.CommitIndex() >= entry {
 		s.t.Fatal("the leader has committed alone")
 	}
@@ -209,7 +213,7 @@ func (s *stage) commitsEarly(name string) bool {
 func TestEarlyCommitFollowsTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 2)
-		expect := func(when, name string, want bool) {
+		expectEarlyCommit := func(when, name string, want bool) {
 			t.Helper()
 			if got := s.commitsEarly(name); got != want {
 				t.Errorf("%s: %s commits early: %t", when, name, got)
@@ -220,41 +224,41 @@ func TestEarlyCommitFollowsTheCluster(t *testing.T) {
 			s.settle()
 		}
 
-		expect("two voters", "n2.1", true)
+		expectEarlyCommit("two voters", "n2.1", true)
 		s.join("n3.1", raft.Nonvoter)
-		expect("beside a nonvoter", "n2.1", true)
-		expect("as a nonvoter", "n3.1", false)
+		expectEarlyCommit("beside a nonvoter", "n2.1", true)
+		expectEarlyCommit("as a nonvoter", "n3.1", false)
 		s.join("n3.1", raft.Voter)
-		expect("three voters", "n3.1", true)
+		expectEarlyCommit("three voters", "n3.1", true)
 		s.join("n4.1", raft.Voter)
-		expect("four voters", "n2.1", false)
+		expectEarlyCommit("four voters", "n2.1", false)
 		s.join("n5.1", raft.Voter)
-		expect("five voters", "n2.1", false)
+		expectEarlyCommit("five voters", "n2.1", false)
 		remove("n5.1")
 		remove("n4.1")
-		expect("three voters again", "n2.1", true)
+		expectEarlyCommit("three voters again", "n2.1", true)
 
 		remove("n2.1")
 		s.join("n2.2", raft.Nonvoter)
-		expect("during its replacement", "n2.2", false)
+		expectEarlyCommit("during its replacement", "n2.2", false)
 		s.join("n2.2", raft.Voter)
-		expect("after its replacement", "n2.2", true)
+		expectEarlyCommit("after its replacement", "n2.2", true)
 
 		s.elect("n3.1")
-		expect("as the former leader", "n1.1", true)
+		expectEarlyCommit("as the former leader", "n1.1", true)
 		s.actor("n1.1").restart()
-		s.book()
-		expect("after a restart", "n1.1", true)
+		s.appendBatch() // tells it that the entries on its disk are committed
+		expectEarlyCommit("after a restart", "n1.1", true)
 
-		s.listen("n2.2")
-		s.book()
-		missed := s.book()
+		s.replicateTo("n2.2")
+		s.appendBatch()
+		missed := s.appendBatch()
 		s.must(s.leader.raft.Snapshot().Error())
-		s.listenAll()
-		if s.actor("n1.1").hasApplied(missed) {
+		s.replicateToAll()
+		if s.actor("n1.1").hasApplied(missed) { // an entry that arrives within a snapshot is never applied
 			t.Error("the follower has caught up without the snapshot")
 		}
-		expect("after a snapshot", "n1.1", true)
+		expectEarlyCommit("after a snapshot", "n1.1", true)
 	})
 }
 
@@ -264,10 +268,10 @@ func TestEarlyCommitOutlastsUnseenGrowth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 3)
 		s.join("n4.1", raft.Nonvoter)
-		s.listen()
-		entry := s.book()
+		s.replicateToNobody()
+		entry := s.appendBatch()
 		s.leader.raft.AddVoter("n4.1", "n4", 0, 0)
-		s.pass("n2.1", entry, entry, entry-1)
+		s.deliver("n2.1", entryRange{first: entry, last: entry, commit: entry - 1})
 		if !s.actor("n2.1").hasApplied(entry) {
 			t.Fatal("the entry is not applied")
 		}
@@ -281,7 +285,7 @@ func TestEarlyCommitOutlastsUnseenGrowth(t *testing.T) {
 			}
 		}
 
-		if err := s.overwrite("n2.1"); err != nil || !s.actor("n3.1").hasApplied(entry) {
+		if err := s.overwriteBy("n2.1"); err != nil || !s.actor("n3.1").hasApplied(entry) {
 			t.Errorf("%v; n3 has applied %v", err, s.actor("n3.1").applied())
 		}
 	})
@@ -294,12 +298,12 @@ func TestEarlyCommitNeedsBothDisks(t *testing.T) {
 		t.Run(fmt.Sprint("the disk of ", name, " hangs"), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newStage(t, 3)
-				s.listen("n2.1")
+				s.replicateTo("n2.1")
 				follower, entry := s.actor("n2.1"), s.leader.LastIndex()+1
 
 				hang := make(chan struct{})
 				s.actor(name).log.hangs.Store(&hang)
-				s.book()
+				s.appendBatch()
 				if follower.LastIndex() >= entry || follower.hasApplied(entry) {
 					t.Errorf("the follower has %d entries, and has applied %v", follower.LastIndex(), follower.applied())
 				}
@@ -321,14 +325,15 @@ func TestEarlyCommitJudgesAheadOfRaft(t *testing.T) {
 		s := newStage(t, 3)
 		follower, known := s.actor("n2.1"), s.leader.LastIndex()
 		growWithoutN2(s)
-		s.listen()
-		entry := s.book()
+		s.replicateToNobody()
+		entry := s.appendBatch()
 
 		hang := make(chan struct{})
 		follower.log.hangs.Store(&hang)
 		var sending sync.WaitGroup
 		for _, request := range []*raft.AppendEntriesRequest{
-			s.request(known+1, entry-1, entry-1), s.request(entry, entry, entry-1),
+			s.request(entryRange{first: known + 1, last: entry - 1, commit: entry - 1}),
+			s.request(entryRange{first: entry, last: entry, commit: entry - 1}),
 		} {
 			sending.Go(func() { s.send("n2.1", request) })
 			synctest.Wait()
@@ -347,12 +352,12 @@ func TestEarlyCommitJudgesAheadOfRaft(t *testing.T) {
 func TestLateRequestUndoesNoEarlyCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 3)
-		s.listen()
-		first, second := s.book(), s.book()
+		s.replicateToNobody()
+		first, second := s.appendBatch(), s.appendBatch()
 
-		s.pass("n2.1", first, first, first-1)
-		s.pass("n2.1", second, second, first-1)
-		s.pass("n2.1", first, first, first-1)
+		s.deliver("n2.1", entryRange{first: first, last: first, commit: first - 1})
+		s.deliver("n2.1", entryRange{first: second, last: second, commit: first - 1})
+		s.deliver("n2.1", entryRange{first: first, last: first, commit: first - 1})
 
 		follower := s.actor("n2.1")
 		if last, committed := follower.LastIndex(), follower.raft.CommitIndex(); last != second || committed != second {
@@ -365,14 +370,14 @@ func TestLateRequestUndoesNoEarlyCommit(t *testing.T) {
 func TestRefusedRequestCommitsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 3)
-		s.listen()
-		first, second := s.book(), s.book()
+		s.replicateToNobody()
+		first, second := s.appendBatch(), s.appendBatch()
 		follower := s.actor("n2.1")
-		if s.send("n2.1", s.request(second, second, first-1)) {
+		if s.send("n2.1", s.request(entryRange{first: second, last: second, commit: first - 1})) {
 			t.Error("an entry behind a gap is accepted")
 		}
 
-		late := s.request(first, second, first-1)
+		late := s.request(entryRange{first: first, last: second, commit: first - 1})
 		s.elect("n3.1")
 		if s.send("n2.1", late) {
 			t.Error("a deposed leader is accepted")
@@ -390,7 +395,7 @@ func TestRefusedRequestCommitsNothing(t *testing.T) {
 func TestEarlyCommitKnowsTheKinds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 3)
-		s.listen()
+		s.replicateToNobody()
 		now := cluster.Time{AtLeast: time.Now(), AtMost: time.Now()}
 
 		for _, entry := range []cluster.Entry{
@@ -399,7 +404,7 @@ func TestEarlyCommitKnowsTheKinds(t *testing.T) {
 			{Kind: cluster.RegisterNodeEntry, Registration: cluster.Registration{ID: "n1", Time: time.Now()}},
 		} {
 			index := s.append(&entry)
-			s.pass("n2.1", index, index, 0)
+			s.deliver("n2.1", entryRange{first: index, last: index, commit: 0})
 			if isEarly := s.actor("n2.1").hasApplied(index); isEarly != (entry.Kind != cluster.RegisterNodeEntry) {
 				t.Errorf("an entry of kind %d is committed early: %t", entry.Kind, isEarly)
 			}

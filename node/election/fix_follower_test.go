@@ -14,30 +14,38 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// These tests compare the library with the corrections for what a follower receives.
+// These tests compare the library with the corrections for what a follower receives. The file of each correction
+// describes the library's flaw step by step. The follower starts with entry 1, and committedTerms is the leaders' log.
 
+// The follower gets entries 2 to 8, of which 7 and 8 are stale. The next leader has committed up to 10, but its request
+// ends at entry 5.
 func TestFollowerCommitsOnlyWhatTheLeaderHasMatched(t *testing.T) {
 	correction{file: "fix_commit_index.go", without: "applied up to 8", with: "applied up to 5"}.test(t,
 		func(t *testing.T, b *bench) string {
 			b.start()
-			if !b.send(3, 1, 1, 3, 3, 3, 3, 3, 3, 3) || !b.send(4, 4, 10, 3) { // 7 and 8 are stale
+			if !b.send(appendRequest{term: 3, after: 1, commit: 1, entryTerms: []uint64{3, 3, 3, 3, 3, 3, 3}}) ||
+				!b.send(appendRequest{term: 4, after: 4, commit: 10, entryTerms: []uint64{3}}) {
 				t.Fatal("entries are rejected")
 			}
 			return fmt.Sprint("applied up to ", b.raft.AppliedIndex())
 		})
 }
 
+// The leader sends the entries after a snapshot twice, as if the first response were lost. The entry before them is
+// only in the snapshot.
 func TestFollowerAcceptsEntriesAfterItsSnapshot(t *testing.T) {
 	correction{file: "fix_compacted_entries.go", without: "accepted: false", with: "accepted: true"}.test(t,
 		func(t *testing.T, b *bench) string {
 			b.start()
-			if !b.install(3, 6) || !b.send(4, 6, 0, 4, 4) {
+			if !b.install(snapshotRequest{term: 3, lastIndex: 6}) ||
+				!b.send(appendRequest{term: 4, after: 6, commit: 0, entryTerms: []uint64{4, 4}}) {
 				t.Fatal("the history is rejected")
 			}
-			return fmt.Sprint("accepted: ", b.send(4, 6, 0, 4, 4, 4))
+			return fmt.Sprint("accepted: ", b.send(appendRequest{term: 4, after: 6, commit: 0, entryTerms: []uint64{4, 4, 4}}))
 		})
 }
 
+// Entry 5 removes n3. The follower then gets a snapshot up to 4, in which n3 is still a voter, and entry 5 again.
 func TestSnapshotDoesNotUndoALaterConfiguration(t *testing.T) {
 	correction{
 		file: "fix_needless_snapshot.go", without: "n3 votes: true at index 5", with: "n3 votes: false at index 5",
@@ -47,20 +55,26 @@ func TestSnapshotDoesNotUndoALaterConfiguration(t *testing.T) {
 			Index: 5, Term: 3, Type: raft.LogConfiguration, AppendedAt: time.Now(),
 			Data: raft.EncodeConfiguration(FirstConfiguration([]cluster.NodeID{"n1", "n2"})),
 		}
-		if !b.send(3, 1, 1, 3, 3, 3) || !b.sendEntries(3, 4, 1, removal) || !b.install(3, 4) || !b.sendEntries(3, 4, 5, removal) {
+		if !b.send(appendRequest{term: 3, after: 1, commit: 1, entryTerms: []uint64{3, 3, 3}}) ||
+			!b.send(appendRequest{term: 3, after: 4, commit: 1, entry: removal}) ||
+			!b.install(snapshotRequest{term: 3, lastIndex: 4}) ||
+			!b.send(appendRequest{term: 3, after: 4, commit: 5, entry: removal}) {
 			t.Fatal("the leader is rejected")
 		}
 		return fmt.Sprintf("n3 votes: %t at index %d", b.IsVoter("n3"), b.raft.AppliedIndex())
 	})
 }
 
+// The node gets stale entries of term 2, and then a snapshot far beyond them, which leaves a gap in its log. It then
+// becomes the leader of a follower that needs everything.
 func TestLeaderSendsNoEntriesFromBeforeItsSnapshot(t *testing.T) {
 	correction{file: "fix_stale_log.go", without: "sent stale entries: true", with: "sent stale entries: false"}.test(t,
 		func(t *testing.T, b *bench) string {
 			// Raft sends the snapshot if a request would reach the gap, so the stale entries have to fill a request.
 			b.start()
 			stale := slices.Repeat([]uint64{2}, maxAppendEntries+1)
-			if !b.send(2, 1, 1, stale...) || !b.installOf(3, 2*maxAppendEntries, 3) {
+			if !b.send(appendRequest{term: 2, after: 1, commit: 1, entryTerms: stale}) ||
+				!b.install(snapshotRequest{term: 3, lastIndex: 2 * maxAppendEntries, lastTerm: 3}) {
 				t.Fatal("the history is rejected")
 			}
 
@@ -81,26 +95,30 @@ func TestLeaderSendsNoEntriesFromBeforeItsSnapshot(t *testing.T) {
 		})
 }
 
-// TestLogThatConflictsWithASnapshotIsDetected acts on Contradicts as packages state and storage do.
+// The follower has stale entries 2 to 8, and gets a snapshot up to 6. If Contradicts reports that, the test does what
+// packages state and storage do: it restarts the node without its log.
 func TestLogThatConflictsWithASnapshotIsDetected(t *testing.T) {
 	correction{file: "fix_conflicting_log.go", without: "accepted: false", with: "accepted: true"}.test(t,
 		func(t *testing.T, b *bench) string {
 			b.start()
-			if !b.send(2, 1, 1, 2, 2, 2, 2, 2, 2, 2) || !b.install(3, 6) {
+			if !b.send(appendRequest{term: 2, after: 1, commit: 1, entryTerms: []uint64{2, 2, 2, 2, 2, 2, 2}}) ||
+				!b.install(snapshotRequest{term: 3, lastIndex: 6}) {
 				t.Fatal("the history is rejected")
 			}
 
-			contradicts, err := Contradicts(b.log, &raft.SnapshotMeta{Index: 6, Term: committed[6]})
+			contradicts, err := Contradicts(b.log, &raft.SnapshotMeta{Index: 6, Term: committedTerms[6]})
 			b.must(err)
 			if b.build == corrected && contradicts {
 				b.stop()
 				b.must(b.log.DeleteRange(1, 8))
 				b.start()
 			}
-			return fmt.Sprint("accepted: ", b.send(4, 6, 6, 4))
+			return fmt.Sprint("accepted: ", b.send(appendRequest{term: 4, after: 6, commit: 6, entryTerms: []uint64{4}}))
 		})
 }
 
+// The follower's own snapshot up to 2 is finished only after it has installed the leader's up to 6. If it forgets the
+// newer one, it votes for a candidate that lacks committed entries.
 func TestOwnSnapshotDoesNotUndoTheLeaders(t *testing.T) {
 	correction{
 		file:    "fix_overtaken_snapshot.go",
@@ -109,27 +127,32 @@ func TestOwnSnapshotDoesNotUndoTheLeaders(t *testing.T) {
 		persist := make(chan struct{})
 		b.state = &forwardOnly{persist: persist}
 		b.start()
-		b.send(3, 1, 2, 3)
+		b.send(appendRequest{term: 3, after: 1, commit: 2, entryTerms: []uint64{3}})
 		synctest.Wait()
 		own := b.raft.Snapshot()
 		synctest.Wait()
-		installed := b.install(3, 6)
+		installed := b.install(snapshotRequest{term: 3, lastIndex: 6})
 		close(persist)
 
 		if err := own.Error(); !installed {
 			t.Fatalf("the leader's snapshot is rejected; own snapshot: %v", err)
 		}
-		return fmt.Sprintf("last index %d; votes for a log up to 3: %t", b.LastIndex(), b.votesFor("n3", 4, 3))
+		return fmt.Sprintf("last index %d; votes for a log up to 3: %t",
+			b.LastIndex(), b.votesFor(voteRequest{candidate: "n3", term: 4, lastIndex: 3}))
 	})
 }
 
+// A leader of term 2 sends an entry of term 3, and a leader of term 3 sends a snapshot that ends in term 4. Only
+// deposed leaders can have those.
 func TestFollowerRefusesDataOfALaterTerm(t *testing.T) {
 	correction{
 		file:    "fix_deposed_leader.go",
 		without: "entry: true, snapshot: true, last index 8", with: "entry: false, snapshot: false, last index 1",
 	}.test(t, func(_ *testing.T, b *bench) string {
 		b.start()
-		return fmt.Sprintf("entry: %t, snapshot: %t, last index %d", b.send(2, 1, 1, 3), b.install(3, 8), b.LastIndex())
+		return fmt.Sprintf("entry: %t, snapshot: %t, last index %d",
+			b.send(appendRequest{term: 2, after: 1, commit: 1, entryTerms: []uint64{3}}),
+			b.install(snapshotRequest{term: 3, lastIndex: 8}), b.LastIndex())
 	})
 }
 
@@ -177,9 +200,9 @@ func TestMalformedConfigurationIsNotStored(t *testing.T) {
 		func(_ *testing.T, b *bench) string {
 			b.log = storeThenFail{b.log}
 			b.start()
-			b.sendEntries(3, 1, 1, &raft.Log{
+			b.send(appendRequest{term: 3, after: 1, commit: 1, entry: &raft.Log{
 				Index: 2, Term: 3, Type: raft.LogConfiguration, AppendedAt: time.Now(), Data: []byte("nonsense"),
-			})
+			}})
 			b.stop()
 			return fmt.Sprint("restart: ", b.tryStart())
 		})
@@ -197,13 +220,13 @@ func TestFailedAppendStopsRaft(t *testing.T) {
 	correction{file: "fix_failed_log.go", without: "continues: true", with: "continues: false"}.test(t,
 		func(t *testing.T, b *bench) string {
 			b.start()
-			first := b.send(3, 1, 1, 3)
+			first := b.send(appendRequest{term: 3, after: 1, commit: 1, entryTerms: []uint64{3}})
 			b.disk.full.Store(true)
-			if !first || b.send(3, 2, 1, 3) {
+			if !first || b.send(appendRequest{term: 3, after: 2, commit: 1, entryTerms: []uint64{3}}) {
 				t.Fatal("only the first append should succeed")
 			}
 
 			b.disk.full.Store(false)
-			return fmt.Sprint("continues: ", b.send(3, 2, 1, 3))
+			return fmt.Sprint("continues: ", b.send(appendRequest{term: 3, after: 2, commit: 1, entryTerms: []uint64{3}}))
 		})
 }

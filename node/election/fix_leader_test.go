@@ -15,7 +15,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// These tests compare the library with the corrections for what a leader sends.
+// These tests compare the library with the corrections for what a leader sends. The file of each correction describes
+// the library's flaw step by step.
 
 // failFor has follower fail all requests from now on, and gives the leader an entry for it. Once duration has
 // passed, it waits for the next failed attempt to replicate, and returns when Raft's pause after it has just begun.
@@ -58,7 +59,7 @@ func TestTransferToDeadNodeDoesNotBlockWrites(t *testing.T) {
 				transfer = func() error { return b.raft.LeadershipTransferToServer("n3.1", "n3").Error() }
 				write = func() error { return b.raft.Barrier(0).Error() }
 			}
-			for range 2 {
+			for range 2 { // on the library, it is the second transfer that blocks
 				if transfer() == nil {
 					t.Error("a dead node has taken over")
 				}
@@ -156,12 +157,12 @@ func TestRejectionDoesNotBlockReplication(t *testing.T) {
 			network := b.network.transport("n1")
 			transport := &closablePipelines{Transport: network}
 			if b.build == corrected {
-				transport.Transport = newRaftTransport(network, func() bool { return false })
+				transport.Transport = newRaftTransport(network, neverStalled)
 			}
 
 			b.network.puppet("n2")
 			n3 := b.network.puppet("n3")
-			config, _, _ := alone(t)
+			config, _, _ := soleMemberConfig(t)
 			b.must(b.startLibrary(&config, transport))
 			b.awaitElection()
 
@@ -174,7 +175,7 @@ func TestRejectionDoesNotBlockReplication(t *testing.T) {
 					<-release
 					return errRejected
 				})
-				for range 3 {
+				for range 3 { // the one that is rejected, and the two that wait
 					b.appendEntry()
 				}
 				n3.intercept(func(any) error { return nil })
@@ -184,6 +185,7 @@ func TestRejectionDoesNotBlockReplication(t *testing.T) {
 				if n3.last.Load() == b.LastIndex() {
 					continue
 				}
+				// It counts as blocked only if no timeout frees it either.
 				if time.Sleep(2 * messageTimeout); n3.last.Load() != b.LastIndex() {
 					b.must((*transport.last.Load()).Close())
 					return "replication blocks"
@@ -193,12 +195,15 @@ func TestRejectionDoesNotBlockReplication(t *testing.T) {
 		})
 }
 
+// retainedSnapshots is how many snapshots a test's store keeps.
+const retainedSnapshots = 2
+
 // leadWithSnapshot is like lead, but the leader then takes a snapshot in dir, and keeps one entry.
 func (b *bench) leadWithSnapshot(dir string) (n3 *puppet) {
 	b.t.Helper()
-	store, err := raft.NewFileSnapshotStore(dir, 2, io.Discard)
+	store, err := raft.NewFileSnapshotStore(dir, retainedSnapshots, io.Discard)
 	b.must(err)
-	b.snapshots, b.state, b.settings.TrailingLogs = store, &sized{bytes: 1}, 1
+	b.snapshots, b.state, b.settings.TrailingLogs = store, &sizedMachine{bytes: 1}, 1
 
 	_, n3 = b.lead()
 	b.appendAndSnapshot()
@@ -207,7 +212,7 @@ func (b *bench) leadWithSnapshot(dir string) (n3 *puppet) {
 
 func (b *bench) appendAndSnapshot() {
 	b.t.Helper()
-	for range 5 {
+	for range 5 { // more than the log keeps
 		b.appendEntry()
 	}
 	b.must(b.raft.Snapshot().Error())
@@ -225,7 +230,7 @@ func TestDamagedSnapshotIsReplaced(t *testing.T) {
 
 			n3.last.Store(0) // it needs the snapshot
 			b.appendEntry()
-			time.Sleep(10 * time.Second)
+			time.Sleep(10 * time.Second) // enough to find the damage, and to take and send a new snapshot
 			return fmt.Sprint("caught up: ", n3.last.Load() == b.LastIndex())
 		})
 }
@@ -250,7 +255,7 @@ func TestSlowRestoreNeedsOneSnapshot(t *testing.T) {
 			b.appendEntry()
 			<-restoring
 
-			b.appendAndSnapshot()
+			b.appendAndSnapshot() // the library now deletes the entries that n3 needs next
 			close(restored)
 			time.Sleep(time.Second)
 			if n3.last.Load() != b.LastIndex() {

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// TestCheck passes requests to check. All of them follow entry 7, so their entries must be numbered from 8.
 func TestCheck(t *testing.T) {
 	good := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RestoreEntry, Backup: cluster.BackupID{Index: 1}})
 	configuration := raft.EncodeConfiguration(FirstConfiguration([]cluster.NodeID{"n1", "n2"}))
@@ -17,7 +18,7 @@ func TestCheck(t *testing.T) {
 		return &raft.Log{Index: index, Term: 1, Type: kind, Data: data}
 	}
 	for _, c := range []struct {
-		want    string
+		want    string // a part of the error, or "" if the request is valid
 		entries []*raft.Log
 	}{
 		{"", nil},
@@ -26,6 +27,7 @@ func TestCheck(t *testing.T) {
 		{"wrong checksum", []*raft.Log{entry(8, raft.LogCommand, append(good[:len(good):len(good)], 0))}},
 		{"configuration", []*raft.Log{entry(8, raft.LogConfiguration, []byte("nonsense"))}},
 		{"configuration", []*raft.Log{entry(8, raft.LogConfiguration, nil)}},
+		// 2^47 ms is more than 4,000 years.
 		{"time out of range", []*raft.Log{{Index: 8, Type: raft.LogConfiguration, Data: configuration, AppendedAt: time.UnixMilli(1 << 47)}}},
 		{"unknown type", []*raft.Log{entry(8, raft.LogAddPeerDeprecated, nil)}},
 		{"out of order", []*raft.Log{entry(9, raft.LogNoop, nil)}},

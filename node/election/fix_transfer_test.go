@@ -10,9 +10,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// succeedSlowly has follower take write for each request with entries. When it is told to campaign, it takes three
-// writes for its term and its vote, and then deposes the leader.
-func (b *bench) succeedSlowly(follower *puppet, write time.Duration) {
+// makeSlowSuccessor makes follower a successor with a slow disk, on which each write takes the duration write. It needs
+// one for each request with entries. When it is told to campaign, it needs three for its term and its vote, and then
+// deposes the leader.
+func (b *bench) makeSlowSuccessor(follower *puppet, write time.Duration) {
 	follower.intercept(func(request any) error {
 		if len(entriesIn(request)) > 0 {
 			time.Sleep(write)
@@ -33,18 +34,18 @@ func (b *bench) succeedSlowly(follower *puppet, write time.Duration) {
 func TestTransferWhenDisksHaveJustTurnedSlow(t *testing.T) {
 	const write = 600 * time.Millisecond
 	for name, c := range map[string]struct {
-		entries int
+		entries int           // appended just before the transfer
 		before  time.Duration // how long the leader takes to write each of those
 	}{
-		"the successor is idle":             {0, 0},
-		"the successor is storing an entry": {1, 0},
-		"one earlier write was a bit slow":  {1, slowWrite},
+		"the successor is idle":             {entries: 0},
+		"the successor is storing an entry": {entries: 1},
+		"one earlier write was a bit slow":  {entries: 1, before: slowWrite},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := newBench(t, corrected)
 				n2, _ := b.lead()
-				b.succeedSlowly(n2, write)
+				b.makeSlowSuccessor(n2, write)
 				b.disk.takes.Store(int64(c.before))
 				for range c.entries {
 					b.appendEntry()
@@ -61,23 +62,24 @@ func TestTransferWhenDisksHaveJustTurnedSlow(t *testing.T) {
 	}
 }
 
-// TestTransferToSlowSuccessor has a leader that cannot know about the slow disk, because its own is fast. The error must
-// be true even after the successor has finished writing.
+// TestTransferToSlowSuccessor has a leader that cannot know about the slow disk, because its own is fast, so the
+// transfer times out. BadRequest promises that the leader stays, even after the successor has finished writing. Once
+// the successor has been told to campaign, the outcome is unknown.
 func TestTransferToSlowSuccessor(t *testing.T) {
 	const write = 300 * time.Millisecond
 	for name, c := range map[string]struct {
-		entries    int
+		entries    int // appended just before the transfer
 		want       cluster.ReplicaErrorKind
 		wantLeader bool
 	}{
-		"it is late with an entry":     {1, cluster.BadRequest, true},
-		"it is late with its campaign": {0, cluster.UnknownOutcome, false},
+		"it is late with an entry":     {entries: 1, want: cluster.BadRequest, wantLeader: true},
+		"it is late with its campaign": {entries: 0, want: cluster.UnknownOutcome, wantLeader: false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := newBench(t, corrected)
 				n2, _ := b.lead()
-				b.succeedSlowly(n2, write)
+				b.makeSlowSuccessor(n2, write)
 				for range c.entries {
 					b.appendEntry()
 				}
@@ -92,7 +94,7 @@ func TestTransferToSlowSuccessor(t *testing.T) {
 	}
 }
 
-// TestTransferDoesNotWaitForHangingDisk has a leader whose trial write is the first to hang.
+// Before a transfer, the leader measures its disk with a trial write. Here, that write is the first to hang.
 func TestTransferDoesNotWaitForHangingDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t, corrected)
@@ -104,6 +106,6 @@ func TestTransferDoesNotWaitForHangingDisk(t *testing.T) {
 		if took := time.Since(began); kind(err) != cluster.NotLeader || took > longestWrite {
 			t.Errorf("got %v after %v, want a NotLeader error within %v", err, took, longestWrite)
 		}
-		b.disk.takes.Store(0)
+		b.disk.takes.Store(0) // for the shutdown
 	})
 }

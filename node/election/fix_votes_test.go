@@ -11,41 +11,48 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// These tests compare the library with the corrections for elections.
+// These tests compare the library with the corrections for elections. The file of each correction describes the
+// library's flaw step by step.
 
-// TestCrashGivesNoVoteAway crashes a node between the two halves of its vote for n2. It has voted for n3 in an
-// earlier term, and n3 lacks committed entries.
+// TestCrashGivesNoVoteAway crashes a node between the two writes of its vote for n2, which store the candidate and the
+// term. It has voted for n3 in an earlier term, and n3 lacks committed entries.
 func TestCrashGivesNoVoteAway(t *testing.T) {
 	correction{file: "fix_vote_order.go", without: "votes for n3: true", with: "votes for n3: false"}.test(t,
 		func(t *testing.T, b *bench) string {
 			b.start()
-			if !b.votesFor("n3", 2, 1) || !b.send(3, 1, 3, 3, 3) {
+			if !b.votesFor(voteRequest{candidate: "n3", term: 2, lastIndex: 1}) ||
+				!b.send(appendRequest{term: 3, after: 1, commit: 3, entryTerms: []uint64{3, 3}}) {
 				t.Fatal("the history is rejected")
 			}
 			b.stop()
 
-			b.log = &crashingLog{b.disk, 3} // the term at the start, the new term, and half of the vote
+			b.log = &crashingLog{Log: b.disk, writes: 3} // the term at the start, the new term, and half of the vote
 			b.start()
-			if b.votesFor("n2", 4, 3) {
+			if b.votesFor(voteRequest{candidate: "n2", term: 4, lastIndex: 3}) {
 				t.Fatal("the node has not crashed")
 			}
 			b.stop()
 
 			b.log = b.disk
 			b.start()
-			return fmt.Sprint("votes for n3: ", b.votesFor("n3", 4, 1))
+			return fmt.Sprint("votes for n3: ", b.votesFor(voteRequest{candidate: "n3", term: 4, lastIndex: 1}))
 		})
 }
 
+// n4 is not in the node's configuration. If its log is newer than the node's single entry, it may have been added
+// since.
 func TestFollowerVotesForAVoterItDoesNotKnow(t *testing.T) {
 	correction{
 		file: "fix_unknown_candidate.go", without: "pre-vote: false, vote: false", with: "pre-vote: true, vote: true",
 	}.test(t, func(t *testing.T, b *bench) string {
 		b.start()
-		if b.preVotesFor("n4", 4, 1) || b.votesFor("n4", 4, 1) {
+		if b.preVotesFor(voteRequest{candidate: "n4", term: 4, lastIndex: 1}) ||
+			b.votesFor(voteRequest{candidate: "n4", term: 4, lastIndex: 1}) {
 			t.Error("it supports an unknown candidate whose log is not newer")
 		}
-		return fmt.Sprintf("pre-vote: %t, vote: %t", b.preVotesFor("n4", 4, 3), b.votesFor("n4", 4, 3))
+		return fmt.Sprintf("pre-vote: %t, vote: %t",
+			b.preVotesFor(voteRequest{candidate: "n4", term: 4, lastIndex: 3}),
+			b.votesFor(voteRequest{candidate: "n4", term: 4, lastIndex: 3}))
 	})
 }
 
@@ -66,7 +73,7 @@ func TestMisledCandidateVotes(t *testing.T) {
 			if isMisled := b.raft.State() == raft.Candidate && b.Leader() == "n2"; b.build == corrected && !isMisled {
 				t.Fatalf("n1 is a %v with the leader %q, want a candidate with the leader n2", b.raft.State(), b.Leader())
 			}
-			return fmt.Sprint("pre-vote: ", b.preVotesFor("n3", 4, 3))
+			return fmt.Sprint("pre-vote: ", b.preVotesFor(voteRequest{candidate: "n3", term: 4, lastIndex: 3}))
 		})
 }
 
@@ -88,7 +95,7 @@ func TestDeadConnectionCostsNoElection(t *testing.T) {
 
 		b.network.breakStreams("n2")
 		n2.intercept(func(any) error { return nil })
-		time.Sleep(2*b.settings.HeartbeatTimeout - time.Nanosecond)
+		time.Sleep(2*b.settings.HeartbeatTimeout - time.Nanosecond) // just too short for a further attempt
 		synctest.Wait()
 		return fmt.Sprint("wins the next attempt: ", b.IsLeader())
 	})
@@ -109,7 +116,7 @@ func TestLeaderIsElectedOnSlowDisks(t *testing.T) {
 					})
 					b.disk.takes.Store(int64(own))
 					b.start()
-					time.Sleep(20 * write)
+					time.Sleep(20 * write) // enough for a failed election, and another with a longer timeout
 					return fmt.Sprint("elected: ", b.IsLeader())
 				})
 		})
@@ -123,7 +130,10 @@ func TestCandidateAsksAgainWithinALongTimeout(t *testing.T) {
 	for name, first := range map[string]struct {
 		isVote bool
 		err    error
-	}{"rejected pre-vote": {false, errRejected}, "failed vote": {true, errDown}} {
+	}{
+		"rejected pre-vote": {isVote: false, err: errRejected},
+		"failed vote":       {isVote: true, err: errDown},
+	} {
 		t.Run(name, func(t *testing.T) {
 			correction{file: "fix_vote_retries.go", without: "elected: false", with: "elected: true"}.test(t,
 				func(_ *testing.T, b *bench) string {

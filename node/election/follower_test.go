@@ -41,14 +41,16 @@ func (f *forwardOnly) Release() {}
 
 var (
 	threeServers = FirstConfiguration([]cluster.NodeID{"n1", "n2", "n3"})
-	// committed has the term of each index in the leaders' log.
-	committed = []uint64{0, 1, 3, 3, 3, 3, 3, 4, 4, 4, 4}
+	// committedTerms has the term of each index in the log that the cluster has committed: entry 1 is the bootstrap
+	// configuration, 2 to 6 are of term 3, and 7 to 10 of term 4. An entry with any other term is stale.
+	committedTerms = []uint64{0, 1, 3, 3, 3, 3, 3, 4, 4, 4, 4}
 )
 
 func headerOf(id string) raft.RPCHeader {
 	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id + ".1"), Addr: []byte(id)}
 }
 
+// foundedLog returns a log whose only entry is the configuration of threeServers.
 func foundedLog(t *testing.T) *raft.InmemStore {
 	log := raft.NewInmemStore()
 	if err := Bootstrap(log, raft.NewInmemSnapshotStore(), threeServers); err != nil {
@@ -65,20 +67,29 @@ func startFollower(t *testing.T, log Log) *bench {
 	return b
 }
 
-// send has n2, as the leader of term, send one entry for each of terms after the index previous, with the commit index
-// commit. It reports whether the request is accepted.
-func (b *bench) send(term, previous, commit uint64, terms ...uint64) bool {
-	var entries []*raft.Log
-	for i, of := range terms {
-		entries = append(entries, &raft.Log{Index: previous + 1 + uint64(i), Term: of, Type: raft.LogBarrier})
-	}
-	return b.sendEntries(term, previous, commit, entries...)
+// appendRequest describes a request with entries from the leader n2.
+type appendRequest struct {
+	term   uint64 // the leader's
+	after  uint64 // the index before the first entry; its term is the one in committedTerms
+	commit uint64 // the leader's commit index
+
+	// At most one of these is set.
+	entryTerms []uint64  // an empty entry is sent for each of these terms
+	entry      *raft.Log // the only entry
 }
 
-func (b *bench) sendEntries(term, previous, commit uint64, entries ...*raft.Log) bool {
+// send reports whether the node accepts r.
+func (b *bench) send(r appendRequest) bool {
+	var entries []*raft.Log
+	for i, term := range r.entryTerms {
+		entries = append(entries, &raft.Log{Index: r.after + 1 + uint64(i), Term: term, Type: raft.LogBarrier})
+	}
+	if r.entry != nil {
+		entries = append(entries, r.entry)
+	}
 	return b.accepts(&raft.AppendEntriesRequest{
-		RPCHeader: headerOf("n2"), Term: term, PrevLogEntry: previous, PrevLogTerm: committed[previous],
-		LeaderCommitIndex: commit, Entries: entries,
+		RPCHeader: headerOf("n2"), Term: r.term, PrevLogEntry: r.after, PrevLogTerm: committedTerms[r.after],
+		LeaderCommitIndex: r.commit, Entries: entries,
 	})
 }
 
@@ -97,35 +108,48 @@ func (b *bench) accepts(request *raft.AppendEntriesRequest) bool {
 	return b.peer.AppendEntries("n1.1", "n1", request, &response) == nil && response.Success
 }
 
-// install has n2, as the leader of term, send a snapshot up to index, and reports whether it is accepted.
-func (b *bench) install(term, index uint64) bool { return b.installOf(term, index, committed[index]) }
+// snapshotRequest describes a snapshot from n2, as the leader of term.
+type snapshotRequest struct {
+	term, lastIndex uint64
+	lastTerm        uint64 // of the entry at lastIndex; by default, the one in committedTerms
+}
 
-// installOf is like install for a snapshot whose last entry is of lastTerm.
-func (b *bench) installOf(term, index, lastTerm uint64) bool {
+// install reports whether the node accepts r.
+func (b *bench) install(r snapshotRequest) bool {
+	if r.lastTerm == 0 {
+		r.lastTerm = committedTerms[r.lastIndex]
+	}
+
 	var response raft.InstallSnapshotResponse
-	content := fmt.Sprint(index)
+	content := fmt.Sprint(r.lastIndex)
 	err := b.peer.InstallSnapshot("n1.1", "n1", &raft.InstallSnapshotRequest{
-		RPCHeader: headerOf("n2"), SnapshotVersion: 1, Term: term, LastLogIndex: index, LastLogTerm: lastTerm,
+		RPCHeader: headerOf("n2"), SnapshotVersion: 1, Term: r.term, LastLogIndex: r.lastIndex, LastLogTerm: r.lastTerm,
 		Configuration: raft.EncodeConfiguration(threeServers), ConfigurationIndex: 1, Size: int64(len(content)),
 	}, &response, strings.NewReader(content))
 	return err == nil && response.Success
 }
 
-// votesFor reports whether the node votes in term for the candidate id, whose log ends at lastIndex.
-func (b *bench) votesFor(id string, term, lastIndex uint64) bool {
+// voteRequest describes a candidate that campaigns in term, and whose log is committedTerms up to lastIndex.
+type voteRequest struct {
+	candidate       string
+	term, lastIndex uint64
+}
+
+// votesFor reports whether the node grants r.
+func (b *bench) votesFor(r voteRequest) bool {
 	var response raft.RequestVoteResponse
 	err := b.peer.RequestVote("n1.1", "n1", &raft.RequestVoteRequest{
-		RPCHeader: headerOf(id), Term: term, LastLogIndex: lastIndex, LastLogTerm: committed[lastIndex],
-		LeadershipTransfer: true,
+		RPCHeader: headerOf(r.candidate), Term: r.term, LastLogIndex: r.lastIndex, LastLogTerm: committedTerms[r.lastIndex],
+		LeadershipTransfer: true, // otherwise a node that has a leader rejects every candidate
 	}, &response)
 	return err == nil && response.Granted
 }
 
 // preVotesFor is like votesFor for a pre-vote.
-func (b *bench) preVotesFor(id string, term, lastIndex uint64) bool {
+func (b *bench) preVotesFor(r voteRequest) bool {
 	var response raft.RequestPreVoteResponse
 	err := b.peer.RequestPreVote("n1.1", "n1", &raft.RequestPreVoteRequest{
-		RPCHeader: headerOf(id), Term: term, LastLogIndex: lastIndex, LastLogTerm: committed[lastIndex],
+		RPCHeader: headerOf(r.candidate), Term: r.term, LastLogIndex: r.lastIndex, LastLogTerm: committedTerms[r.lastIndex],
 	}, &response)
 	return err == nil && response.Granted
 }
@@ -133,16 +157,17 @@ func (b *bench) preVotesFor(id string, term, lastIndex uint64) bool {
 // TestFollowerAcceptsWhatItsSnapshotCovers gives a follower some entries, a snapshot of index 6 and
 // more entries. Wherever the next leader then begins, up to 6, the follower accepts it.
 func TestFollowerAcceptsWhatItsSnapshotCovers(t *testing.T) {
+	// before and after have the terms of the entries that arrive before and after the snapshot.
 	histories := map[string]struct{ before, after []uint64 }{
-		"snapshot only":        {nil, nil},
-		"old entries":          {[]uint64{3, 3}, nil},
-		"stale old entries":    {[]uint64{2, 2}, nil},
-		"later entries":        {nil, []uint64{4, 4}},
-		"stale later entries":  {nil, []uint64{3, 3}},
-		"entries on each side": {[]uint64{3, 3}, []uint64{4, 4}},
+		"snapshot only":        {},
+		"old entries":          {before: []uint64{3, 3}},
+		"stale old entries":    {before: []uint64{2, 2}},
+		"later entries":        {after: []uint64{4, 4}},
+		"stale later entries":  {after: []uint64{3, 3}},
+		"entries on each side": {before: []uint64{3, 3}, after: []uint64{4, 4}},
 	}
 	for name, history := range histories {
-		for from := range uint64(7) {
+		for from := range uint64(7) { // 0 to the snapshot's index
 			for _, first := range []string{"one entry", "all entries", "snapshot"} {
 				t.Run(fmt.Sprint(name, "/", first, "/", from), func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) { followFrom(t, history.before, history.after, from, first) })
@@ -152,17 +177,22 @@ func TestFollowerAcceptsWhatItsSnapshotCovers(t *testing.T) {
 	}
 }
 
+// followFrom runs one case. The leaders of terms 3 and 4 send the history. The leader of term 5 then sends everything
+// after the index from, and first says what its first request contains.
 func followFrom(t *testing.T, before, after []uint64, from uint64, first string) {
 	const snapshot, end = 6, 10
 	log := foundedLog(t)
 	f := startFollower(t, log)
-	if !f.send(3, 1, 1, before...) || !f.install(3, snapshot) || !f.send(4, snapshot, 0, after...) {
+	if !f.send(appendRequest{term: 3, after: 1, commit: 1, entryTerms: before}) ||
+		!f.install(snapshotRequest{term: 3, lastIndex: snapshot}) ||
+		!f.send(appendRequest{term: 4, after: snapshot, commit: 0, entryTerms: after}) {
 		t.Fatal("the history is refused")
 	}
-	if f.send(3, from, 0, committed[from+1:snapshot+1]...) || f.install(3, from) {
+	if f.send(appendRequest{term: 3, after: from, commit: 0, entryTerms: committedTerms[from+1 : snapshot+1]}) ||
+		f.install(snapshotRequest{term: 3, lastIndex: from}) {
 		t.Fatal("a deposed leader is accepted")
 	}
-	if first == "snapshot" && (!f.install(5, from) || f.Term() != 5) {
+	if first == "snapshot" && (!f.install(snapshotRequest{term: 5, lastIndex: from}) || f.Term() != 5) {
 		t.Fatalf("the snapshot of index %d is refused in term %d", from, f.Term())
 	}
 
@@ -170,8 +200,8 @@ func followFrom(t *testing.T, before, after []uint64, from uint64, first string)
 	if first == "one entry" {
 		size = 1
 	}
-	for terms := range slices.Chunk(committed[from+1:], size) {
-		if !f.send(5, previous, end, terms...) {
+	for terms := range slices.Chunk(committedTerms[from+1:], size) {
+		if !f.send(appendRequest{term: 5, after: previous, commit: end, entryTerms: terms}) {
 			t.Fatalf("the entries after %d are refused", previous)
 		}
 		previous += uint64(len(terms))
@@ -180,10 +210,11 @@ func followFrom(t *testing.T, before, after []uint64, from uint64, first string)
 		}
 	}
 
+	// The log must have exactly the committed entries after the snapshot.
 	for index := uint64(1); index <= end; index++ {
 		var entry raft.Log
 		err := log.GetLog(index, &entry)
-		if (err == nil) != (index > snapshot) || err == nil && entry.Term != committed[index] {
+		if (err == nil) != (index > snapshot) || err == nil && entry.Term != committedTerms[index] {
 			t.Errorf("entry %d: %+v, %v", index, entry, err)
 		}
 	}
@@ -214,23 +245,26 @@ func (l *crashingLog) SetUint64(key []byte, value uint64) error {
 // TestCrashWhileVoting crashes a node after each write of a vote for n2. It has voted for n3 in an
 // earlier term, and n3 lacks committed entries.
 func TestCrashWhileVoting(t *testing.T) {
-	const writesOfAVote = 4 // the term at the start, the new term, and the two halves of the vote
+	const writesOfAVote = 4 // the term at the start, the new term, and the vote's candidate and term
 	for writes := 1; writes <= writesOfAVote; writes++ {
 		log := foundedLog(t)
 		synctest.Test(t, func(t *testing.T) {
 			f := startFollower(t, log)
-			if !f.votesFor("n3", 2, 1) || !f.send(3, 1, 3, 3, 3) {
+			if !f.votesFor(voteRequest{candidate: "n3", term: 2, lastIndex: 1}) ||
+				!f.send(appendRequest{term: 3, after: 1, commit: 3, entryTerms: []uint64{3, 3}}) {
 				t.Fatal("the history is refused")
 			}
 		})
 		synctest.Test(t, func(t *testing.T) {
-			if voted := startFollower(t, &crashingLog{log, writes}).votesFor("n2", 4, 3); voted != (writes == writesOfAVote) {
+			f := startFollower(t, &crashingLog{Log: log, writes: writes})
+			if voted := f.votesFor(voteRequest{candidate: "n2", term: 4, lastIndex: 3}); voted != (writes == writesOfAVote) {
 				t.Errorf("voted after %d writes: %t", writes, voted)
 			}
 		})
 		synctest.Test(t, func(t *testing.T) {
 			f := startFollower(t, log)
-			if f.votesFor("n3", 4, 1) || !f.votesFor("n2", 4, 3) {
+			if f.votesFor(voteRequest{candidate: "n3", term: 4, lastIndex: 1}) ||
+				!f.votesFor(voteRequest{candidate: "n2", term: 4, lastIndex: 3}) {
 				t.Errorf("after %d writes the vote is n3's", writes)
 			}
 		})

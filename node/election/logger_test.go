@@ -13,6 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// Raft's warnings are logged once a minute for each peer, in whichever form Raft passes the peer. Its routine messages,
+// such as the election timeout, don't appear at the default log level.
 func TestLoggerDropsRepetitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
@@ -32,7 +34,7 @@ func TestLoggerDropsRepetitions(t *testing.T) {
 		logger.Warn("unheard of", "servers", hclog.Fmt("%+v", []int{1}))
 		logger.Error("failed to appendEntries to", "peer", "n2.1")
 		got := out.String()
-		if strings.Count(got, "\n") != 4 || !strings.Contains(got, `servers=[1] detail="unheard of"`) {
+		if strings.Count(got, "\n") != 4 || !strings.Contains(got, `servers=[1] detail="unheard of"`) { // two more lines
 			t.Fatalf("want the repetition after a minute, and the unknown warning:\n%s", got)
 		}
 	})

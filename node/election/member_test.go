@@ -34,6 +34,9 @@ func (machine) Snapshot() (raft.FSMSnapshot, error) { return nil, errors.New("no
 
 func (machine) Restore(io.ReadCloser) error { return errors.New("no snapshot") }
 
+// neverStalled tells a raftTransport that its node can always write.
+func neverStalled() bool { return false }
+
 // streams is a network without other nodes.
 type streams struct{ closed chan struct{} }
 
@@ -94,9 +97,9 @@ func (d *disk) SetUint64(key []byte, value uint64) error {
 	return d.InmemStore.SetUint64(key, value)
 }
 
-// alone returns the configuration of a member without peers, its bootstrapped log, and a function that cancels
+// soleMemberConfig returns the configuration of a member without peers, its bootstrapped log, and a function that cancels
 // Config.Work.
-func alone(t *testing.T) (config Config, log *disk, stop func()) {
+func soleMemberConfig(t *testing.T) (config Config, log *disk, stop func()) {
 	t.Helper()
 	log = &disk{InmemStore: raft.NewInmemStore()}
 	if err := Bootstrap(log, raft.NewInmemSnapshotStore(), FirstConfiguration([]cluster.NodeID{"n1"})); err != nil {
@@ -116,7 +119,7 @@ func TestMember(t *testing.T) {
 		if none.IsLeader() || none.Leader() != "" || none.Term() != 0 || none.Calls() != 0 || none.Stalled() != nil {
 			t.Error("a member that has not started has a state")
 		}
-		config, log, stop := alone(t)
+		config, log, stop := soleMemberConfig(t)
 		leads := make(chan uint64, 1)
 		config.Leads = func(term uint64) { leads <- term }
 		m, err := Start(config, machine{}, log, raft.NewInmemSnapshotStore(), streams{make(chan struct{})})
@@ -143,6 +146,7 @@ func TestMember(t *testing.T) {
 		log.hangs.Store(&hang)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
+		// These calls time out, but count towards MaxCalls for as long as the disk hangs.
 		for range config.MaxCalls {
 			if _, err := m.Propose(ctx, []byte("entry")); kind(err) != cluster.UnknownOutcome {
 				t.Errorf("a proposal that takes too long: %v", err)
@@ -168,7 +172,7 @@ func TestMember(t *testing.T) {
 // end, but neither the caller nor the process does.
 func TestFailedWriteEndsOnlyRaft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		config, log, stop := alone(t)
+		config, log, stop := soleMemberConfig(t)
 		log.full.Store(true)
 		if _, err := Start(config, machine{}, log, raft.NewInmemSnapshotStore(), streams{make(chan struct{})}); !errors.Is(err, cluster.ErrFailed) {
 			t.Errorf("started: %v", err)
@@ -192,5 +196,5 @@ func kind(err error) cluster.ReplicaErrorKind {
 	if known, ok := errors.AsType[*cluster.ReplicaError](err); ok {
 		return known.Kind
 	}
-	return 255
+	return 255 // none of the kinds
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// A disk counts as slow once most of its last 8 writes have been slow for slowSpell, which is 3 s: three writes of 1 s,
+// or 24 of 130 ms. It counts as fast again when at most two of the 8 were slow.
 func TestSlowDisk(t *testing.T) {
 	// A dot is a fast write, s one of 130 ms, S one of 1 s. want has ! for each write after which the disk
 	// counts as slow.
@@ -37,7 +39,8 @@ func TestSlowDisk(t *testing.T) {
 	}
 }
 
-// TestStallLimitFollowsDisk has a disk that is slow but works, and one that has hung for long.
+// TestStallLimitFollowsDisk has a disk that is slow but works, and one that has hung for long. A write counts as
+// stalled after stallFactor (3) times the slowest recent write, but no sooner than the watchdog's limit.
 func TestStallLimitFollowsDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &watchdog{limit: time.Second}
@@ -53,50 +56,58 @@ func TestStallLimitFollowsDisk(t *testing.T) {
 		}
 
 		write(1200*time.Millisecond, true)
-		write(1500*time.Millisecond, false)
+		write(1500*time.Millisecond, false) // the limit is now 3.6 s
 		write(time.Hour, true)
-		write(stallFactor*longestWrite, true)
+		write(stallFactor*longestWrite, true) // the hour counts only as longestWrite
 		for range recentWrites {
 			write(time.Millisecond, false)
 		}
-		write(time.Second, true)
+		write(time.Second, true) // the slow writes are forgotten
 	})
 }
 
 func TestFollowerPaces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var paces followerPaces
-		answer := func(id raft.ServerID, term uint64, entries, times int, took time.Duration) {
-			request := &raft.AppendEntriesRequest{Term: term, Entries: make([]*raft.Log, entries)}
-			for range times {
-				paces.note(id, request, &raft.AppendEntriesResponse{Success: true}, time.Now().Add(-took))
+		type responses struct {
+			term    uint64
+			entries int // in each request; 0 is a heartbeat, which measures only the network
+			count   int
+			took    time.Duration
+		}
+		answer := func(id raft.ServerID, r responses) {
+			request := &raft.AppendEntriesRequest{Term: r.term, Entries: make([]*raft.Log, r.entries)}
+			for range r.count {
+				paces.note(id, request, &raft.AppendEntriesResponse{Success: true}, time.Now().Add(-r.took))
 			}
 		}
 
-		answer("fast.1", 2, 1, recentWrites, time.Millisecond)
-		answer("uneven.1", 2, 1, 1, time.Second)
-		answer("uneven.1", 2, 1, recentWrites-1, time.Millisecond)
-		answer("unknown.1", 2, 1, 1, time.Millisecond)
-		answer("unknown.1", 2, 0, recentWrites, time.Millisecond)
-		answer("slow.1", 2, 1, recentWrites, time.Second)
-		answer("slow.1", 1, 1, recentWrites, time.Millisecond) // late answers of an earlier term
-		answer("far.1", 2, 0, 1, time.Second)
-		answer("far.1", 2, 1, recentWrites, time.Second)
+		answer("fast.1", responses{term: 2, entries: 1, count: recentWrites, took: time.Millisecond})
+		answer("uneven.1", responses{term: 2, entries: 1, count: 1, took: time.Second})
+		answer("uneven.1", responses{term: 2, entries: 1, count: recentWrites - 1, took: time.Millisecond})
+		answer("unknown.1", responses{term: 2, entries: 1, count: 1, took: time.Millisecond}) // too few writes to judge
+		answer("unknown.1", responses{term: 2, entries: 0, count: recentWrites, took: time.Millisecond})
+		answer("slow.1", responses{term: 2, entries: 1, count: recentWrites, took: time.Second})
+		answer("slow.1", responses{term: 1, entries: 1, count: recentWrites, took: time.Millisecond}) // late answers of an earlier term
+		answer("far.1", responses{term: 2, entries: 0, count: 1, took: time.Second})                  // the network is slow, not the disk
+		answer("far.1", responses{term: 2, entries: 1, count: recentWrites, took: time.Second})
 
-		answer("replaced.1", 2, 1, recentWrites, time.Millisecond)
-		answer("replaced.2", 2, 1, recentWrites, time.Second)
+		answer("replaced.1", responses{term: 2, entries: 1, count: recentWrites, took: time.Millisecond})
+		answer("replaced.2", responses{term: 2, entries: 1, count: recentWrites, took: time.Second})
 
 		members := []cluster.Member{{ID: "replaced", Incarnation: 2, Suffrage: cluster.Voter}}
 		for _, id := range []cluster.NodeID{"fast", "uneven", "unknown", "slow", "far"} {
 			members = append(members, cluster.Member{ID: id, Incarnation: 1, Suffrage: cluster.Voter})
 		}
 
+		// within returns the members whose recent writes in a term were all within the limit.
 		if got := paces.within(2, slowWrite, members); !slices.Equal(got, []cluster.NodeID{"fast"}) {
 			t.Errorf("fast are %v", got)
 		}
 		if got := paces.within(3, slowWrite, members); got != nil {
 			t.Errorf("in the next term, fast are %v", got)
 		}
+		// least returns the fastest of a follower's last few writes, or 0 if there are too few.
 		if paces.least("slow.1") != time.Second || paces.least("uneven.1") != time.Millisecond || paces.least("unknown.1") != 0 {
 			t.Errorf("the least times are wrong, of %v", paces.of)
 		}
@@ -114,7 +125,7 @@ func TestSlowFollowerGetsEntriesTogether(t *testing.T) {
 		s := newStage(t, 3)
 		s.actor("n2.1").log.takes.Store(int64(write))
 		s.actor("n3.1").log.takes.Store(int64(write))
-		s.book()
+		s.appendBatch() // shows the leader that they are slow
 
 		var committing sync.WaitGroup
 		defer committing.Wait()
@@ -123,7 +134,7 @@ func TestSlowFollowerGetsEntriesTogether(t *testing.T) {
 			committing.Go(func() {
 				began := time.Now()
 				err := s.leader.raft.Barrier(0).Error()
-				if took := time.Since(began); err != nil || took > 2*write {
+				if took := time.Since(began); err != nil || took > 2*write { // the write in progress, and one for all that has arrived since
 					t.Errorf("a commit takes %v: %v", took, err)
 				}
 			})
@@ -157,7 +168,7 @@ func TestVoterAwaitsItsCandidate(t *testing.T) {
 			t.Error("right after its vote, it has to support only the same candidate")
 		}
 
-		time.Sleep(loyaltyFactor * 2 * write)
+		time.Sleep(loyaltyFactor * 2 * write) // storing the vote took two writes
 		if !supports("n3") {
 			t.Error("it waits for its candidate for ever")
 		}

@@ -10,7 +10,8 @@ import (
 	"dems/test/planted"
 )
 
-// TestPlantedEarlyCommits leaves out one condition at a time, and expects its history to go wrong.
+// TestPlantedEarlyCommits checks that the scenarios in dangers (early_commit_test.go) can fail. Each planted bug
+// removes one condition of the early commit, and its scenario must then return the expected error.
 func TestPlantedEarlyCommits(t *testing.T) {
 	for _, bug := range planted.Commits {
 		t.Run(string(bug), func(t *testing.T) {

@@ -22,15 +22,15 @@ import (
 
 // stage is a cluster of real members in a synctest bubble, on which a test plays a scenario. No timer elects or deposes
 // a leader. Votes and heartbeats always arrive. Entries, commits and snapshots arrive only at the members passed to
-// listen. Members are named by their incarnations, such as n1.1.
+// replicateTo. Members are named by their incarnations, such as n1.1.
 type stage struct {
 	t      *testing.T
 	leader *actor                 // elected last
-	hand   *raft.NetworkTransport // sends the requests of send and pass
+	manual *raft.NetworkTransport // sends the requests of send and deliver
 
 	mu        sync.Mutex
 	actors    map[string]*actor
-	listening []string
+	listening []string          // set by replicateTo
 	leaders   map[uint64]string // by their terms
 }
 
@@ -52,9 +52,9 @@ type actor struct {
 // newStage starts a cluster with the given number of voters, whose leader n1.1 has committed its first entry.
 func newStage(t *testing.T, voters int) *stage {
 	s := &stage{t: t, actors: make(map[string]*actor), leaders: make(map[uint64]string)}
-	s.hand = raft.NewNetworkTransport(wires{newPipes("hand"), s}, 0, time.Minute, io.Discard)
+	s.manual = raft.NewNetworkTransport(stageLayer{newPipes("manual"), s}, 0, time.Minute, io.Discard)
 	t.Cleanup(func() {
-		s.must(s.hand.Close())
+		s.must(s.manual.Close())
 		for _, a := range s.actors {
 			a.stop()
 		}
@@ -71,7 +71,7 @@ func newStage(t *testing.T, voters int) *stage {
 		a.start()
 	}
 
-	s.listenAll()
+	s.replicateToAll()
 	s.elect("n1.1")
 	return s
 }
@@ -102,15 +102,17 @@ func (s *stage) settle() {
 	synctest.Wait()
 }
 
-// listen makes names the only members that receive what leaders send, from now on.
-func (s *stage) listen(names ...string) {
+// replicateTo makes names the only members that receive what leaders send, from now on.
+func (s *stage) replicateTo(names ...string) {
 	s.mu.Lock()
 	s.listening = names
 	s.mu.Unlock()
 	s.settle()
 }
 
-func (s *stage) listenAll() { s.listen(slices.Collect(maps.Keys(s.actors))...) }
+func (s *stage) replicateToNobody() { s.replicateTo() }
+
+func (s *stage) replicateToAll() { s.replicateTo(slices.Collect(maps.Keys(s.actors))...) }
 
 // elect makes a member the leader of the next term.
 func (s *stage) elect(name string) {
@@ -136,17 +138,17 @@ func (s *stage) append(entry *cluster.Entry) uint64 {
 
 var anyBatch = cluster.Batch{Session: 1, Number: 1, Commands: []dems.Command{{Op: dems.BookEvent}}}
 
-// book has the leader append a batch, and returns its index.
-func (s *stage) book() uint64 {
+// appendBatch has the leader append a batch, and returns its index.
+func (s *stage) appendBatch() uint64 {
 	return s.append(&cluster.Entry{Kind: cluster.BatchEntry, Batch: anyBatch})
 }
 
-// join starts an empty member, which listens, and has the leader commit its addition.
+// join starts an empty member, to which leaders replicate, and has the leader commit its addition.
 func (s *stage) join(name string, suffrage raft.ServerSuffrage) {
 	s.t.Helper()
 	if s.actor(name) == nil {
 		s.newActor(name).start()
-		s.listen(append(slices.Clone(s.listening), name)...)
+		s.replicateTo(append(slices.Clone(s.listening), name)...)
 	}
 
 	add := s.leader.raft.AddVoter
@@ -160,18 +162,21 @@ func (s *stage) join(name string, suffrage raft.ServerSuffrage) {
 // byHand marks the requests that a test sends itself, in a field that Raft does not read.
 const byHand = "by hand"
 
-// request returns the request with the leader's entries from first to last.
-func (s *stage) request(first, last, commit uint64) *raft.AppendEntriesRequest {
+// entryRange selects the leader's entries from first to last for a request. commit is the commit index that it reports.
+type entryRange struct{ first, last, commit uint64 }
+
+// request returns the request with the leader's entries in r.
+func (s *stage) request(r entryRange) *raft.AppendEntriesRequest {
 	s.t.Helper()
 	var previous raft.Log
-	s.must(s.leader.log.GetLog(first-1, &previous))
+	s.must(s.leader.log.GetLog(r.first-1, &previous))
 
 	request := &raft.AppendEntriesRequest{
 		RPCHeader: s.leader.config.header(), Term: s.leader.Term(),
 		Leader:       []byte(byHand), //lint:ignore SA1019 nothing else reads it
-		PrevLogEntry: previous.Index, PrevLogTerm: previous.Term, LeaderCommitIndex: commit,
+		PrevLogEntry: previous.Index, PrevLogTerm: previous.Term, LeaderCommitIndex: r.commit,
 	}
-	for index := first; index <= last; index++ {
+	for index := r.first; index <= r.last; index++ {
 		entry := new(raft.Log)
 		s.must(s.leader.log.GetLog(index, entry))
 		request.Entries = append(request.Entries, entry)
@@ -179,35 +184,35 @@ func (s *stage) request(first, last, commit uint64) *raft.AppendEntriesRequest {
 	return request
 }
 
-// send gives a request to a member, also to one that does not listen, and reports whether it is
+// send gives a request to a member, also to one that replicateTo has left out, and reports whether it is
 // accepted. The leader does not learn of it, as if the answer were lost.
 func (s *stage) send(to string, request *raft.AppendEntriesRequest) bool {
 	var response raft.AppendEntriesResponse
-	err := s.hand.AppendEntries(raft.ServerID(to), raft.ServerAddress(to), request, &response)
+	err := s.manual.AppendEntries(raft.ServerID(to), raft.ServerAddress(to), request, &response)
 	return err == nil && response.Success
 }
 
-// pass sends the leader's entries from first to last, which the member must accept.
-func (s *stage) pass(to string, first, last, commit uint64) {
+// deliver sends the leader's entries in r, which the member must accept.
+func (s *stage) deliver(to string, r entryRange) {
 	s.t.Helper()
-	if !s.send(to, s.request(first, last, commit)) {
-		s.t.Fatalf("%s refuses the entries %d to %d", to, first, last)
+	if !s.send(to, s.request(r)) {
+		s.t.Fatalf("%s refuses the entries %d to %d", to, r.first, r.last)
 	}
 	s.settle()
 }
 
 var errOverwritten = errors.New("an applied entry is overwritten")
 
-// overwrite elects a member that lacks the last leader's newest entries, and has it commit others in their
+// overwriteBy elects a member that lacks the last leader's newest entries, and has it commit others in their
 // place. It returns errOverwritten if any member has applied one of them.
-func (s *stage) overwrite(name string) error {
+func (s *stage) overwriteBy(name string) error {
 	s.t.Helper()
 	end := s.leader.LastIndex()
-	s.listen()
+	s.replicateToNobody()
 	s.elect(name)
-	s.listenAll()
+	s.replicateToAll()
 	for s.leader.LastIndex() < end {
-		s.book()
+		s.appendBatch()
 	}
 	if committed := s.leader.raft.CommitIndex(); committed < end {
 		s.t.Fatalf("%s has committed %d of %d entries", name, committed, end)
@@ -233,14 +238,14 @@ func (a *actor) start() {
 
 	settings := DefaultSettings()
 	settings.HeartbeatTimeout, settings.LeaderLease, settings.SnapshotInterval = time.Hour, time.Hour, time.Hour
-	settings.TrailingLogs, settings.TrailingBytes = 1, 0
+	settings.TrailingLogs, settings.TrailingBytes = 1, 0 // so a follower that lags behind a snapshot needs it
 	work, stop := context.WithCancel(a.stage.t.Context())
 	layer := newPipes(string(node.Node))
 
 	member, err := Start(Config{
 		Settings: settings, Node: node, MaxCalls: 1, Logger: slog.New(slog.DiscardHandler), Work: work, Guard: a,
 		IsConvicted: func(cluster.NodeID) bool { return false }, Leads: a.noteTerm,
-	}, a, a.log, a.snapshots, wires{layer, a.stage})
+	}, a, a.log, a.snapshots, stageLayer{layer, a.stage})
 	a.stage.must(err)
 
 	a.stage.mu.Lock()
@@ -302,6 +307,8 @@ func (a *actor) Restore(io.ReadCloser) error {
 	return nil
 }
 
+// Apart, CheckEntries and CheckSnapshot implement Guard, which sees requests before Raft does. The stage uses it to
+// drop them.
 func (a *actor) Apart() error { return nil }
 
 func (a *actor) CheckEntries(request *raft.AppendEntriesRequest, _ uint64) error {
@@ -324,13 +331,13 @@ func (a *actor) checkListening() error {
 	return nil
 }
 
-// wires is the stream layer of a member on a stage. A stream ends when either side stops.
-type wires struct {
+// stageLayer is the stream layer of a member on a stage. A stream ends when either side stops.
+type stageLayer struct {
 	*pipes
 	stage *stage
 }
 
-func (w wires) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+func (w stageLayer) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, error) {
 	w.stage.mu.Lock()
 	to := w.stage.actors[string(address)].layer
 	w.stage.mu.Unlock()
@@ -356,7 +363,7 @@ func (w wires) Dial(address raft.ServerAddress, _ time.Duration) (net.Conn, erro
 func TestOneLeaderInATerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t, 3)
-		s.listen()
+		s.replicateToNobody()
 		first, second, term := s.actor("n2.1"), s.actor("n3.1"), s.leader.Term()
 
 		// Neither learns of the other before it has voted for itself.

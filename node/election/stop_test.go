@@ -17,12 +17,14 @@ import (
 
 // If a goroutine waits forever, synctest fails these tests with a deadlock.
 
+// TestStopAfterFailedCompaction has a snapshot succeed, and the deletion of its entries fail. The test's cleanup must
+// still be able to stop the member.
 func TestStopAfterFailedCompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		state := &sized{}
-		c := startCompacted(t, state)
+		state := &sizedMachine{}
+		c := startCompactingLeader(t, state)
 		c.log.cannotDelete.Store(true)
-		c.propose(20, time.Millisecond)
+		c.propose(20, time.Millisecond) // a snapshot is due after 10
 		if state.taken.Load() == 0 || c.first() != 1 {
 			t.Errorf("%d snapshots, and the log begins at %d", state.taken.Load(), c.first())
 		}
@@ -35,8 +37,9 @@ type silentPipeline struct{ raft.AppendPipeline }
 func (silentPipeline) Consumer() <-chan raft.AppendFuture { return nil }
 func (silentPipeline) Close() error                       { return nil }
 
-// TestFailedReadEndsPipeline ends the sending goroutine as a failed read does. Raft's other goroutine
-// takes answers until it gets a refusal.
+// If Raft cannot read its log, the goroutine that sends on a pipeline ends with runtime.Goexit; see fix_failed_log.go.
+// Raft's other goroutine consumes responses until it gets a rejection, so the closed pipeline has to supply one. It
+// must not have a later term, which would depose the leader.
 func TestFailedReadEndsPipeline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newDrainedPipeline(silentPipeline{}, func(raft.AppendFuture) {})
@@ -57,14 +60,14 @@ func TestFailedReadEndsPipeline(t *testing.T) {
 // TestLeaderAfterShutdownAwaitsNobody has Raft call itself the leader although its transport is closed.
 func TestLeaderAfterShutdownAwaitsNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		leader := startCompacted(t, &sized{})
+		leader := startCompactingLeader(t, &sizedMachine{})
 		closed := raft.NewNetworkTransportWithLogger(streams{make(chan struct{})}, 1, time.Second, hclog.NewNullLogger())
 		if err := closed.Close(); err != nil {
 			t.Fatal(err)
 		}
 
 		sending := &replication{
-			raftTransport: newRaftTransport(closed, func() bool { return false }), raft: leader.compaction.raft,
+			raftTransport: newRaftTransport(closed, neverStalled), raft: leader.compaction.raft,
 		}
 		if sending.replicatesTo("n1.1", leader.Term()) {
 			t.Error("it would wait for a follower for ever")
@@ -83,10 +86,10 @@ func (s stuck) Apply(entry *raft.Log) any {
 	return s.machine.Apply(entry)
 }
 
-// deputy is a peer that notes when it is asked to take over.
-type deputy chan cluster.Suspicion
+// recordingPeer is a peer that notes when it is asked to take over.
+type recordingPeer chan cluster.Suspicion
 
-func (d deputy) Suspect(_ context.Context, s cluster.Suspicion) (cluster.Opinion, error) {
+func (d recordingPeer) Suspect(_ context.Context, s cluster.Suspicion) (cluster.Opinion, error) {
 	select {
 	case d <- s:
 	default:
@@ -94,10 +97,12 @@ func (d deputy) Suspect(_ context.Context, s cluster.Suspicion) (cluster.Opinion
 	return cluster.Opinion{}, nil
 }
 
+// The state machine hangs, so the first proposals use up MaxCalls, and all later ones are rejected. After 2 s of that
+// (refusalFactor times StallTimeout), the leader must ask its peer to take over.
 func TestLeaderThatRefusesEveryWriteGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		config, log, stop := alone(t)
-		asked, state := make(deputy, 1), stuck{released: make(chan struct{})}
+		config, log, stop := soleMemberConfig(t)
+		asked, state := make(recordingPeer, 1), stuck{released: make(chan struct{})}
 		config.Peers = map[cluster.NodeID]Peer{"n2": asked}
 		m, err := Start(config, state, log, raft.NewInmemSnapshotStore(), streams{make(chan struct{})})
 		if err != nil {
@@ -127,8 +132,8 @@ func TestLeaderThatRefusesEveryWriteGivesUp(t *testing.T) {
 			t.Errorf("it goes on leading: %v, %+v", err, opinion)
 		}
 
-		close(state.released) // nobody could take over
-		time.Sleep(2 * time.Second)
+		close(state.released)       // nobody could take over
+		time.Sleep(2 * time.Second) // without more rejections, the stall ends
 		if _, err := m.Propose(t.Context(), []byte("entry")); err != nil {
 			t.Errorf("it does not try again: %v", err)
 		}

@@ -2,20 +2,22 @@ package election
 
 import (
 	"errors"
-	"io"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// startPipeline connects a transport of this package to one that answers every message with the
-// index that it names.
+const pooledConnections = 2
+
+// startPipeline opens a pipeline to a fake follower. That follower returns each request's PrevLogEntry as LastLog, so
+// tests can match responses to requests.
 func startPipeline(t *testing.T) raft.AppendPipeline {
 	t.Helper()
 	open := func() *raft.NetworkTransport {
-		transport, err := raft.NewTCPTransport("127.0.0.1:0", nil, 2, 10*time.Second, nil)
+		transport, err := raft.NewTCPTransport("127.0.0.1:0", nil, pooledConnections, 10*time.Second, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -35,7 +37,7 @@ func startPipeline(t *testing.T) raft.AppendPipeline {
 			}
 		}
 	})
-	pipeline, err := newRaftTransport(leader, func() bool { return false }).AppendEntriesPipeline("n2.1", follower.LocalAddr())
+	pipeline, err := newRaftTransport(leader, neverStalled).AppendEntriesPipeline("n2.1", follower.LocalAddr())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,6 +51,7 @@ func startPipeline(t *testing.T) raft.AppendPipeline {
 	return pipeline
 }
 
+// refusedIndex is the only PrevLogEntry that the follower of startPipeline rejects.
 const refusedIndex = 1000
 
 func appendMessage(p raft.AppendPipeline, index uint64) error {
@@ -63,6 +66,8 @@ func TestPipelineNeverBlocksItsSender(t *testing.T) {
 	sent := make(chan int, 1)
 	go func() { // ends at the first error, received below
 		count := 0
+		// The pipeline closes itself beyond maxUnconsumed responses. The sender notices that a little later, so the
+		// upper limit is generous.
 		for count <= 10*maxUnconsumed && appendMessage(p, refusedIndex) == nil {
 			count++
 		}
@@ -83,7 +88,7 @@ func TestPipelineKeepsOrder(t *testing.T) {
 	p := startPipeline(t)
 	for round := range uint64(5) {
 		for index := range uint64(maxUnconsumed / 2) {
-			if err := appendMessage(p, round*100+index); err != nil {
+			if err := appendMessage(p, round*100+index); err != nil { // unique across the rounds
 				t.Fatal(err)
 			}
 		}
@@ -112,76 +117,52 @@ func TestPipelineCloses(t *testing.T) {
 	}
 }
 
-// TestVotesSurviveDeadConnections restarts the follower, so that all connections that were kept to
-// it are dead. Requests for votes still reach it.
+// TestVotesSurviveDeadConnections fills the pool of connections to a follower, and breaks them all, as its restart
+// would. Requests for votes still reach it.
 func TestVotesSurviveDeadConnections(t *testing.T) {
-	open := func(address string) *raft.NetworkTransport {
-		transport, err := raft.NewTCPTransport(address, nil, raftConnections, 10*time.Second, io.Discard)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return transport
-	}
-	candidate, follower := open("127.0.0.1:0"), open("127.0.0.1:0")
-	defer candidate.Close()
-	address := follower.LocalAddr()
-	var answering sync.WaitGroup
-	answer := func(follower *raft.NetworkTransport) (stop chan struct{}) {
-		stop = make(chan struct{})
-		answering.Go(func() {
-			for {
-				select {
-				case request := <-follower.Consumer():
-					if _, pre := request.Command.(*raft.RequestPreVoteRequest); pre {
-						request.Respond(&raft.RequestPreVoteResponse{Granted: true}, nil)
-					} else {
-						request.Respond(&raft.RequestVoteResponse{Granted: true}, nil)
-					}
-				case <-stop:
-					follower.Close()
-					return
-				}
-			}
+	synctest.Test(t, func(t *testing.T) {
+		network := newNetwork(t)
+		candidate := newRaftTransport(network.transport("n1"), neverStalled)
+		network.puppet("n2").intercept(func(any) error {
+			time.Sleep(time.Millisecond) // so that concurrent requests overlap, and each needs its own connection
+			return nil
 		})
-		return stop
-	}
-	transport := newRaftTransport(candidate, func() bool { return false })
-	ask := func() bool {
-		vote, preVote := raft.RequestVoteResponse{}, raft.RequestPreVoteResponse{}
-		err := errors.Join(transport.RequestVote("n2.1", address, &raft.RequestVoteRequest{}, &vote),
-			transport.RequestPreVote("n2.1", address, &raft.RequestPreVoteRequest{}, &preVote))
-		if err != nil || !vote.Granted || !preVote.Granted {
-			t.Error(err)
+		expectVote := func() {
+			var response raft.RequestVoteResponse
+			if err := candidate.RequestVote("n2.1", "n2", &raft.RequestVoteRequest{}, &response); err != nil || !response.Granted {
+				t.Errorf("the vote is not granted: %v", err)
+			}
 		}
-		return err == nil
-	}
-	stop := answer(follower)
-	var several sync.WaitGroup // as many connections as are kept
-	for range raftConnections {
-		several.Go(func() { ask() })
-	}
-	several.Wait()
-	for range 3 {
-		close(stop)
-		answering.Wait()
-		stop = answer(open(string(address)))
-		if !ask() {
-			break
+		expectPreVote := func() {
+			var response raft.RequestPreVoteResponse
+			if err := candidate.RequestPreVote("n2.1", "n2", &raft.RequestPreVoteRequest{}, &response); err != nil || !response.Granted {
+				t.Errorf("the pre-vote is not granted: %v", err)
+			}
 		}
-	}
-	close(stop)
-	answering.Wait()
-	tries := 0
-	err := retryOnDeadConnections(func() error { tries++; return errStalled })
-	if !errors.Is(err, errStalled) || tries != raftConnections+1 {
-		t.Errorf("%v after %d tries", err, tries)
-	}
+
+		for _, expectGranted := range []func(){expectVote, expectPreVote} {
+			var filling sync.WaitGroup
+			for range raftConnections {
+				filling.Go(expectGranted)
+			}
+			filling.Wait()
+			network.breakStreams("n2")
+			expectGranted()
+		}
+
+		// A request that always fails is tried once for each pooled connection, and once for a new one.
+		tries := 0
+		err := retryOnDeadConnections(func() error { tries++; return errStalled })
+		if !errors.Is(err, errStalled) || tries != raftConnections+1 {
+			t.Errorf("%v after %d tries", err, tries)
+		}
+	})
 }
 
 // TestStalledLeaderSendsNothing opens a pipeline and then has the disk hang.
 func TestStalledLeaderSendsNothing(t *testing.T) {
 	t.Parallel()
-	inner, err := raft.NewTCPTransport("127.0.0.1:0", nil, 2, 10*time.Second, nil)
+	inner, err := raft.NewTCPTransport("127.0.0.1:0", nil, pooledConnections, 10*time.Second, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,7 @@ func (w *writers) add(count int) {
 
 // counted is a state machine whose snapshots count among the writers.
 type counted struct {
-	sized
+	sizedMachine
 	writers *writers
 }
 
@@ -41,7 +41,7 @@ func (c *counted) Snapshot() (raft.FSMSnapshot, error) { return c, nil }
 func (c *counted) Persist(sink raft.SnapshotSink) error {
 	c.writers.add(1)
 	defer c.writers.add(-1)
-	return c.sized.Persist(sink)
+	return c.sizedMachine.Persist(sink)
 }
 
 // turnTaker is a Raft member with nothing but its compaction.
@@ -51,6 +51,7 @@ type turnTaker struct {
 	log   *raft.InmemStore
 }
 
+// logged returns the length of the member's log.
 func (m *turnTaker) logged() uint64 {
 	first, _ := m.log.FirstIndex()
 	return m.LastIndex() - first
@@ -65,14 +66,15 @@ func nodeIDs(count int) (ids []cluster.NodeID) {
 
 // newSnapshotStore returns a store of files. Raft's store in memory lets a leader send a snapshot that is still being written.
 func newSnapshotStore(t *testing.T) raft.SnapshotStore {
-	store, err := raft.NewFileSnapshotStore(t.TempDir(), 2, io.Discard)
+	store, err := raft.NewFileSnapshotStore(t.TempDir(), retainedSnapshots, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return store
 }
 
-// startTurnTakers starts the first up of size members at the same moment, and returns them with their leader.
+// startTurnTakers configures a cluster of size members, of which it starts only as many as up, all at the same moment.
+// It returns those and their leader.
 func startTurnTakers(t *testing.T, size, up int, settings Settings, w *writers) (all []*turnTaker, leader *turnTaker) {
 	t.TempDir() // registers its cleanup first, so that the directories are removed after the members have stopped
 	work, stop := context.WithCancel(t.Context())
@@ -101,7 +103,8 @@ func startTurnTakers(t *testing.T, size, up int, settings Settings, w *writers) 
 			Settings: settings, Node: cluster.Incarnation{Node: id, Number: 1}, Work: work,
 			Logger: slog.New(slog.DiscardHandler),
 		}
-		m := &turnTaker{state: &counted{sized{takes: 900 * time.Millisecond}, w}, log: raft.NewInmemStore()}
+		// A snapshot just fits into a turn, which lasts a second.
+		m := &turnTaker{state: &counted{sizedMachine{takes: 900 * time.Millisecond}, w}, log: raft.NewInmemStore()}
 		snapshots := newSnapshotStore(t)
 		if err := Bootstrap(m.log, snapshots, FirstConfiguration(ids)); err != nil {
 			t.Fatal(err)
@@ -125,6 +128,8 @@ func startTurnTakers(t *testing.T, size, up int, settings Settings, w *writers) 
 	}
 }
 
+// Members write their snapshots in turns, so that a majority stays fast; see turns.go. Waiting for a turn must not let
+// the log grow without bound.
 func TestMembersTakeTurnsWithSnapshots(t *testing.T) {
 	byBytes, byEntries := DefaultSettings(), DefaultSettings()
 	byBytes.SnapshotBytes, byBytes.TrailingBytes = 10*entryBytes, 5*entryBytes
@@ -132,19 +137,26 @@ func TestMembersTakeTurnsWithSnapshots(t *testing.T) {
 
 	const entries = 400
 	for name, test := range map[string]struct {
-		size, up int
-		settings Settings
-		pause    time.Duration // after each entry
-		atOnce   int
-		kept     uint64
+		size, up   int // how many members there are, and how many of them run
+		settings   Settings
+		pause      time.Duration // after each entry
+		maxWriters int           // how many may write a snapshot at the same time
+		maxLog     uint64        // the longest that a log may get
 	}{
-		"three":              {3, 3, byBytes, 200 * time.Millisecond, 1, 90},
-		"three by entries":   {3, 3, byEntries, 200 * time.Millisecond, 1, 60},
-		"two of three":       {3, 2, byBytes, 200 * time.Millisecond, 1, 90},
-		"five":               {5, 5, byBytes, 200 * time.Millisecond, 1, 100},
-		"four of five":       {5, 4, byBytes, 200 * time.Millisecond, 1, 100},
-		"seven":              {7, 7, byBytes, 200 * time.Millisecond, 2, 100},
-		"too fast for turns": {5, 5, byBytes, 10 * time.Millisecond, 5, urgentShare*stateShare*10 + 100},
+		// At 5 entries a second, a log grows by 54 during two snapshots (0.9 s each) and the pause between them (9 s;
+		// see pauseFactor), and by 5 for each turn of a round. With the 5 that stay, that is 74 for three members, and
+		// 84 for five. By entries, the SnapshotInterval of 5 s replaces the pause, which makes 54 for three members.
+		// The rest of each limit is a margin.
+		"three":            {size: 3, up: 3, settings: byBytes, pause: 200 * time.Millisecond, maxWriters: 1, maxLog: 90},
+		"three by entries": {size: 3, up: 3, settings: byEntries, pause: 200 * time.Millisecond, maxWriters: 1, maxLog: 60},
+		"two of three":     {size: 3, up: 2, settings: byBytes, pause: 200 * time.Millisecond, maxWriters: 1, maxLog: 90},
+		"five":             {size: 5, up: 5, settings: byBytes, pause: 200 * time.Millisecond, maxWriters: 1, maxLog: 100},
+		"four of five":     {size: 5, up: 4, settings: byBytes, pause: 200 * time.Millisecond, maxWriters: 1, maxLog: 100},
+		// There are only maxTurns (5) turns, so some members share one.
+		"seven": {size: 7, up: 7, settings: byBytes, pause: 200 * time.Millisecond, maxWriters: 2, maxLog: 100},
+		// A log is urgent, and doesn't wait for its turn, at urgentShare*stateShare times the 10 entries that make a
+		// snapshot due. 100 more allow for the 90 that arrive during the snapshot, and the 5 that stay.
+		"too fast for turns": {size: 5, up: 5, settings: byBytes, pause: 10 * time.Millisecond, maxWriters: 5, maxLog: urgentShare*stateShare*10 + 100},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -157,7 +169,7 @@ func TestMembersTakeTurnsWithSnapshots(t *testing.T) {
 					time.Sleep(test.pause)
 
 					for i, m := range all {
-						if m.logged() > test.kept {
+						if m.logged() > test.maxLog {
 							t.Fatalf("the log of member %d has %d entries", i, m.logged())
 						}
 					}
@@ -165,7 +177,7 @@ func TestMembersTakeTurnsWithSnapshots(t *testing.T) {
 
 				w.mu.Lock()
 				defer w.mu.Unlock()
-				if w.most == 0 || w.most > test.atOnce {
+				if w.most == 0 || w.most > test.maxWriters {
 					t.Errorf("%d members wrote a snapshot at once", w.most)
 				}
 			})
@@ -174,7 +186,7 @@ func TestMembersTakeTurnsWithSnapshots(t *testing.T) {
 }
 
 func TestEveryTurnLeavesAMajority(t *testing.T) {
-	now := time.Date(2030, 1, 1, 0, 0, 0, 123, time.UTC)
+	now := time.Date(2030, 1, 1, 0, 0, 0, 123, time.UTC) // not on a whole second, where turns begin
 	for size := 3; size <= 15; size++ {
 		members := Members(FirstConfiguration(nodeIDs(size)))
 		sharing := make(map[time.Duration]int)
@@ -192,6 +204,7 @@ func TestEveryTurnLeavesAMajority(t *testing.T) {
 	}
 }
 
+// A turn lasts a second for a snapshot of up to 16 MiB. It doubles beyond 16 MiB, beyond 32 MiB, and so on.
 func TestTurnsGrowWithTheState(t *testing.T) {
 	for state, want := range map[uint64]time.Duration{
 		0: time.Second, 16 << 20: time.Second, 17 << 20: 2 * time.Second, 70 << 20: 8 * time.Second,

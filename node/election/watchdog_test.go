@@ -9,11 +9,12 @@ import (
 	"time"
 )
 
+// The disk counts as stalled while writes are in progress, and none has finished within the limit.
 func TestWatchdog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &watchdog{limit: time.Second}
 		var group sync.WaitGroup
-		write := func(takes time.Duration) {
+		startWrite := func(takes time.Duration) {
 			group.Go(func() {
 				_ = w.write(func() error {
 					time.Sleep(takes) // of the bubble's clock
@@ -21,27 +22,27 @@ func TestWatchdog(t *testing.T) {
 				})
 			})
 		}
-		check := func(want bool) {
+		expectStalled := func(want bool) {
 			t.Helper()
 			synctest.Wait()
 			if w.stalled() != want {
 				t.Errorf("stalled: %t", !want)
 			}
 		}
-		check(false)
-		write(1500 * time.Millisecond)
-		write(2 * time.Second) // waits for the other one
+		expectStalled(false)
+		startWrite(1500 * time.Millisecond)
+		startWrite(2 * time.Second) // overlaps the first, as if it were queued behind it
 		time.Sleep(999 * time.Millisecond)
-		check(false)
+		expectStalled(false)
 		if remaining := w.remaining(); remaining != time.Millisecond {
 			t.Errorf("the disk has %v left, want 1ms", remaining)
 		}
 		time.Sleep(2 * time.Millisecond)
-		check(true)
+		expectStalled(true)
 		time.Sleep(500 * time.Millisecond) // the first one ends: there is progress
-		check(false)
+		expectStalled(false)
 		group.Wait()
-		check(false)
+		expectStalled(false)
 		group.Go(func() { // a write that fails ends its goroutine
 			_ = w.write(func() error {
 				runtime.Goexit()
@@ -49,11 +50,12 @@ func TestWatchdog(t *testing.T) {
 			})
 		})
 		time.Sleep(time.Hour)
-		check(false)
+		expectStalled(false)
 	})
 }
 
-// A stall also ends when the watchdog has got used to a slow disk, which is no recovery.
+// The watchdog raises its limit after a slow write, so a stall can end although the disk is no faster. The leader's log
+// message must then say that it is still slow.
 func TestEndOfStallMentionsASlowDisk(t *testing.T) {
 	for _, isLeader := range []bool{false, true} {
 		for _, wasSlow := range []bool{false, true} {

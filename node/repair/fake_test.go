@@ -14,31 +14,37 @@ import (
 	"dems/quorum"
 )
 
+// These are the positions of nodes in the roster's lists.
+const indexOfN1, indexOfN2 = 0, 1
+
+// appliedIndex is the log index that n1 has applied.
+const appliedIndex = 10
+
 // fake is a cluster of three as the manager of n1 sees it, with replicated state and answers.
 type fake struct {
 	manager *Manager
 	changed chan struct{} // closed and replaced when votes come
 
-	mu         sync.Mutex
-	leader     cluster.NodeID
-	roster     quorum.Roster
-	statuses   map[cluster.NodeID]cluster.NodeStatus // no status: the node does not answer
-	states     map[cluster.NodeID]cluster.Digest
-	said       map[cluster.NodeID]cluster.Testimony // each node's testimony; a node with a pending entry is stuck
-	testifying func(cluster.NodeID)                 // is called before each testimony; may be nil
-	compacting func()                               // is called when the log is compacted; may be nil
-	votes      []cluster.Vote
-	health     cluster.Incident // the last incident
-	failures   []error          // the results of the next proposals, in order; nil means success
-	entries    []cluster.Entry  // proposed successfully
-	steps      []string         // failpoints
-	change     func(step *quorum.Step) error
-	stopped    error
+	mu          sync.Mutex
+	leader      cluster.NodeID
+	roster      quorum.Roster
+	statuses    map[cluster.NodeID]cluster.NodeStatus // no status: the node does not answer
+	states      map[cluster.NodeID]cluster.Digest
+	testimonies map[cluster.NodeID]cluster.Testimony // what each node says about refusals; one with a pending entry is stuck
+	testifying  func(cluster.NodeID)                 // is called before each testimony; may be nil
+	compacting  func()                               // is called when the log is compacted; may be nil
+	votes       []cluster.Vote
+	health      cluster.Incident              // the last incident
+	failures    []error                       // the results of the next proposals, in order; nil means success
+	entries     []cluster.Entry               // proposed successfully
+	steps       []string                      // the failpoints that were reached
+	change      func(step *quorum.Step) error // is called for each change of the configuration
+	stopped     error                         // why the manager has stopped n1
 }
 
-// pass lets time pass, until every goroutine waits.
-func pass(duration time.Duration) {
-	time.Sleep(duration) // in synctest's virtual time
+// advanceTime lets virtual time pass, and then waits until all goroutines are blocked.
+func advanceTime(duration time.Duration) {
+	time.Sleep(duration)
 	synctest.Wait()
 }
 
@@ -51,15 +57,15 @@ func run(t *testing.T, test func(t *testing.T, f *fake)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fake{
 			changed: make(chan struct{}), leader: "n3", statuses: make(map[cluster.NodeID]cluster.NodeStatus),
-			states: make(map[cluster.NodeID]cluster.Digest), roster: quorum.Roster{Configuration: 1, Index: 10},
+			states: make(map[cluster.NodeID]cluster.Digest), roster: quorum.Roster{Configuration: 1, Index: appliedIndex},
 		}
 		for _, id := range []cluster.NodeID{"n1", "n2", "n3"} {
 			f.roster.Members = append(f.roster.Members, cluster.Member{ID: id, Incarnation: 1, Suffrage: cluster.Voter})
 			f.roster.MemberStatuses = append(f.roster.MemberStatuses, cluster.MemberStatus{Node: id, Incarnation: 1})
 			f.states[id] = digest("right")
 		}
-		f.answer("n2", 1)
-		f.answer("n3", 1)
+		f.respondAs("n2", 1)
+		f.respondAs("n3", 1)
 		work, stop := context.WithCancel(t.Context())
 		f.manager = New(Config{
 			ID: "n1", Incarnation: 1, Node: own{f.node("n1")}, Logger: slog.New(slog.DiscardHandler), Work: work, Now: time.Now,
@@ -74,15 +80,15 @@ func run(t *testing.T, test func(t *testing.T, f *fake)) {
 	})
 }
 
-// do changes or reads the cluster.
+// do calls change under the fake's lock.
 func (f *fake) do(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	change()
 }
 
-// answer makes the node id respond as the given incarnation, with a status that matches the cluster's state.
-func (f *fake) answer(id cluster.NodeID, incarnation uint64) {
+// respondAs makes the node id respond as the given incarnation, with a status that matches the cluster's state.
+func (f *fake) respondAs(id cluster.NodeID, incarnation uint64) {
 	f.statuses[id] = cluster.NodeStatus{
 		ID: id, Incarnation: incarnation, Ready: true, Configuration: 1, Members: f.roster.Members, MemberStatuses: f.roster.MemberStatuses,
 	}
@@ -134,19 +140,19 @@ func (r replica) StateAt(context.Context, uint64) (cluster.Digest, error) {
 	return r.states[r.id], nil
 }
 
-func (r replica) Testify(context.Context) (said cluster.Testimony, _ error) {
+func (r replica) Testify(context.Context) (testimony cluster.Testimony, _ error) {
 	r.do(func() {
 		if r.testifying != nil {
 			r.testifying(r.id)
 		}
-		said = r.said[r.id]
+		testimony = r.testimonies[r.id]
 	})
-	said.Node = cluster.Incarnation{Node: r.id, Number: 1}
-	return said, nil
+	testimony.Node = cluster.Incarnation{Node: r.id, Number: 1}
+	return testimony, nil
 }
 
 func (r replica) Health(ctx context.Context) (health cluster.Health, _ error) {
-	if said, _ := r.Testify(ctx); said.Pending != 0 {
+	if testimony, _ := r.Testify(ctx); testimony.Pending != 0 {
 		health.Problems = []cluster.Problem{cluster.Problemf(cluster.Stuck, "It waits.")}
 	}
 	return health, nil
@@ -183,8 +189,8 @@ func (r replica) Propose(_ context.Context, entry []byte) (cluster.BatchReply, e
 		switch decoded.Kind {
 		case cluster.IncidentEntry:
 			r.health = decoded.Incident
-		case cluster.ReplacementEntry:
-			r.roster.MemberStatuses[1].Condition = cluster.Quarantined
+		case cluster.ReplacementEntry: // tests replace only n2; quarantine keeps the manager from taking further steps
+			r.roster.MemberStatuses[indexOfN2].Condition = cluster.Quarantined
 		}
 	}
 	return cluster.BatchReply{}, err
@@ -208,7 +214,7 @@ func (o own) LastHealth(of cluster.Incarnation) (last cluster.Incident) {
 	})
 	return last
 }
-func (o own) Applied() uint64                                         { return 10 }
+func (o own) Applied() uint64                                         { return appliedIndex }
 func (o own) IsReady() bool                                           { return true }
 func (o own) IsVoter() bool                                           { return true }
 func (o own) Leader() (id cluster.NodeID)                             { o.do(func() { id = o.leader }); return id }

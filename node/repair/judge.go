@@ -51,8 +51,23 @@ func (m *Manager) addVotes(id cluster.NodeID, votes []cluster.Vote) {
 	}
 }
 
+// AddWrongRead makes the manager propose a verdict on finding, a wrong read that this node has reproduced.
+func (m *Manager) AddWrongRead(finding quorum.Finding) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.suspects.AddWrongRead(finding)
+	m.verdictDue.Set()
+}
+
+// ClearWrongRead withdraws the finding of AddWrongRead about who, if there is one.
+func (m *Manager) ClearWrongRead(who cluster.Incarnation) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.suspects.ClearWrongRead(who)
+}
+
 // judge proposes verdicts until ctx ends. A verdict is a log entry that says that a node is wrong, or right again. It
-// rests only on the votes that this node has seen itself, and takes effect only together with the verdicts of other
+// rests only on what this node has seen itself, and takes effect only together with the verdicts of other
 // nodes.
 func (m *Manager) judge(ctx context.Context) {
 	for {
@@ -66,7 +81,7 @@ func (m *Manager) judge(ctx context.Context) {
 }
 
 // dueFindings returns the findings on which this node should propose a verdict now. A finding is what m.suspects has
-// concluded from the votes: that a node is wrong, or right again.
+// concluded from votes and checks: that a node is wrong, or right again.
 func (m *Manager) dueFindings(now time.Time) []quorum.Finding {
 	roster := m.config.Node.Roster() // this may wait for an entry that is being applied, so call it before locking mu
 
@@ -85,6 +100,11 @@ func (m *Manager) dueFindings(now time.Time) []quorum.Finding {
 
 // giveVerdict proposes a verdict on finding to the leader, once.
 func (m *Manager) giveVerdict(ctx context.Context, finding *quorum.Finding) {
+	if finding.Right && m.mayBeBroken(ctx, finding.Node) {
+		m.pauseVerdict(finding)
+		return
+	}
+
 	evidence := digestKind(finding)
 	err := m.propose(ctx, cluster.Entry{Kind: cluster.VerdictEntry, Verdict: cluster.Verdict{
 		Node: finding.Node, Incarnation: finding.Incarnation, By: m.config.ID, ByIncarnation: m.config.Incarnation,
@@ -132,10 +152,13 @@ func (m *Manager) pauseVerdict(finding *quorum.Finding) {
 }
 
 // digestKind returns the prefix for the digests in a verdict on finding, which says whether they are digests of the
-// state or of results. It becomes part of the replicated state, so it must not be reworded.
+// state, of results or of a read. It becomes part of the replicated state, so it must not be reworded.
 func digestKind(finding *quorum.Finding) string {
 	if finding.WrongState || finding.Right { // the evidence that a node is right again is also a digest of its state
 		return "state "
+	}
+	if finding.WrongRead {
+		return "read "
 	}
 	return "results "
 }

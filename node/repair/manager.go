@@ -107,6 +107,7 @@ func (m *Manager) Start(group *sync.WaitGroup) {
 	group.Go(func() { m.replace(work) })
 	group.Go(func() { m.recordIncidents(work) })
 	group.Go(func() { m.watchHealth(work) })
+	group.Go(func() { m.replaceBroken(work) })
 	group.Go(func() { m.watchDeletions(work) })
 	group.Go(func() { m.awaitRemoval(work) })
 }

@@ -13,6 +13,8 @@ import (
 
 var errUnknown = &cluster.ReplicaError{Kind: cluster.UnknownOutcome, Err: errSilent}
 
+// The first two proposals of the verdict fail, and are retried. Later wrong votes add no verdict, because the whole
+// test takes less than the 5 s after which one is repeated.
 func TestVerdictIsNotRepeatedForEachVote(t *testing.T) {
 	run(t, func(t *testing.T, f *fake) {
 		f.do(func() {
@@ -20,11 +22,11 @@ func TestVerdictIsNotRepeatedForEachVote(t *testing.T) {
 		})
 		f.vote(5, "right", "n1", "n3")
 		f.vote(5, "wrong", "n2")
-		pass(10 * judgeInterval)
+		advanceTime(10 * judgeInterval)
 		for index := uint64(6); index < 10; index++ {
 			f.vote(index, "right", "n1", "n3")
 			f.vote(index, "wrong", "n2")
-			pass(2 * judgeInterval)
+			advanceTime(2 * judgeInterval)
 		}
 		verdicts := f.proposed(cluster.VerdictEntry)
 		if len(verdicts) != 1 || verdicts[0].Verdict.Node != "n2" || verdicts[0].Verdict.By != "n1" || verdicts[0].Verdict.Right {
@@ -33,37 +35,39 @@ func TestVerdictIsNotRepeatedForEachVote(t *testing.T) {
 	})
 }
 
-// TestVerdictIsRepeatedUntilTheConviction has a verdict refused, and the next ones accepted without effect.
+// TestVerdictIsRepeatedUntilTheConviction has a verdict refused, and the next ones accepted without effect. A verdict
+// is repeated every 5 s (verdictPause in package quorum).
 func TestVerdictIsRepeatedUntilTheConviction(t *testing.T) {
 	run(t, func(t *testing.T, f *fake) {
 		f.do(func() { f.failures = []error{&cluster.ReplicaError{Kind: cluster.BadRequest, Err: errSilent}} })
 		f.vote(5, "right", "n1", "n3")
 		f.vote(5, "wrong", "n2")
-		pass(10 * judgeInterval)
+		advanceTime(10 * judgeInterval)
 		if verdicts := f.proposed(cluster.VerdictEntry); len(verdicts) != 0 || len(f.failures) != 0 {
 			t.Errorf("verdicts %+v, want none so soon after the refusal", verdicts)
 		}
 
-		pass(10 * time.Second)
-		f.do(func() { f.roster.MemberStatuses[1].Condition = cluster.Convicted })
-		pass(time.Minute)
+		advanceTime(10 * time.Second)
+		f.do(func() { f.roster.MemberStatuses[indexOfN2].Condition = cluster.Convicted })
+		advanceTime(time.Minute)
 		if verdicts := f.proposed(cluster.VerdictEntry); len(verdicts) != 2 {
 			t.Errorf("verdicts %+v, want one after 5 s and one after 10 s", verdicts)
 		}
 	})
 }
 
-// TestConvictionLapses has a convicted node be right again before the leader has removed it.
+// TestConvictionLapses has a convicted node be right again before the leader has removed it. The manager then gives a
+// verdict in its favour, but no sooner than 2 s after the conviction (lapseTimeout in package quorum).
 func TestConvictionLapses(t *testing.T) {
 	for _, byHand := range []bool{false, true} {
 		run(t, func(t *testing.T, f *fake) {
 			f.do(func() {
-				f.roster.MemberStatuses[1] = cluster.MemberStatus{Node: "n2", Incarnation: 1, Condition: cluster.Convicted, Since: 5, ByHand: byHand}
+				f.roster.MemberStatuses[indexOfN2] = cluster.MemberStatus{Node: "n2", Incarnation: 1, Condition: cluster.Convicted, Since: 5, ByHand: byHand}
 			})
 			f.vote(7, "right", "n1", "n2", "n3")
-			pass(time.Second)
+			advanceTime(time.Second)
 			early := f.proposed(cluster.VerdictEntry)
-			pass(4 * time.Second)
+			advanceTime(4 * time.Second)
 			late, want := f.proposed(cluster.VerdictEntry), 1
 			if byHand { // an operator wants the node replaced, whatever it answers
 				want = 0
@@ -84,7 +88,7 @@ func TestReplacement(t *testing.T) {
 			failed := make(map[quorum.Action]bool)
 			f.do(func() {
 				f.leader = "n1"
-				f.roster.MemberStatuses[1].Condition = cluster.Convicted
+				f.roster.MemberStatuses[indexOfN2].Condition = cluster.Convicted
 				f.change = func(step *quorum.Step) error {
 					first := !failed[step.Action]
 					failed[step.Action] = true
@@ -100,12 +104,12 @@ func TestReplacement(t *testing.T) {
 				}
 			})
 			f.manager.MembersChanged()
-			pass(time.Second)
+			advanceTime(time.Second)
 			if want := []quorum.Action{quorum.Remove}; !slices.Equal(done, want) {
 				t.Errorf("done %v, want %v until the node is emptied", done, want)
 			}
-			f.do(func() { f.answer("n2", 2) })
-			pass(time.Second)
+			f.do(func() { f.respondAs("n2", 2) }) // n2 is back, empty, as incarnation 2
+			advanceTime(time.Second)
 			if want := []quorum.Action{quorum.Remove, quorum.AddNonvoter, quorum.Compare}; !slices.Equal(done, want) {
 				t.Errorf("done %v, want %v", done, want)
 			}
@@ -122,32 +126,34 @@ func TestReplacement(t *testing.T) {
 	}
 }
 
+// Only the leader's own state says that n2 is convicted.
 func TestLeaderWithAWrongStateRemovesNobody(t *testing.T) {
 	run(t, func(t *testing.T, f *fake) {
 		f.do(func() {
 			f.leader = "n1"
 			f.roster.MemberStatuses = slices.Clone(f.roster.MemberStatuses) // the peers keep theirs
-			f.roster.MemberStatuses[1].Condition = cluster.Convicted
+			f.roster.MemberStatuses[indexOfN2].Condition = cluster.Convicted
 			f.change = func(step *quorum.Step) error {
 				t.Errorf("the leader does %+v", step)
 				return nil
 			}
 		})
 		f.manager.MembersChanged()
-		pass(time.Second)
+		advanceTime(time.Second)
 	})
 }
 
-// n2 is stuck at entry 7. Only n3 claims to have refused a command of that entry, and the claim may be false.
+// n2 is stuck at entry 7. Only n3 claims to have refused a command of that entry, and the claim may be false. n2 is
+// right to wait then. If n3's note of a refusal is about another entry, n2 has no reason to wait, and is replaced.
 func TestNodeThatWaitsBecauseOfANoteIsNotReplaced(t *testing.T) {
-	for noted, want := range map[uint64]bool{7: false, 6: true} {
+	for noted, wantReplaced := range map[uint64]bool{7: false, 6: true} {
 		run(t, func(t *testing.T, f *fake) {
 			f.do(func() {
 				f.leader = "n1"
-				f.said = map[cluster.NodeID]cluster.Testimony{"n2": {Pending: 7}, "n3": {Notes: []cluster.Refusal{{Index: noted}}}}
+				f.testimonies = map[cluster.NodeID]cluster.Testimony{"n2": {Pending: 7}, "n3": {Notes: []cluster.Refusal{{Index: noted}}}}
 			})
-			pass((stuckRounds + 3) * healthInterval)
-			if got := f.proposed(cluster.ReplacementEntry); (len(got) > 0) != want {
+			advanceTime((stuckRounds + 3) * healthInterval) // with a few rounds to compact the log and convict
+			if got := f.proposed(cluster.ReplacementEntry); (len(got) > 0) != wantReplaced {
 				t.Errorf("with a note of entry %d, the leader proposes %d replacements", noted, len(got))
 			}
 		})
@@ -156,49 +162,51 @@ func TestNodeThatWaitsBecauseOfANoteIsNotReplaced(t *testing.T) {
 
 // n2 has been waiting for the refusal of entry 7 to be confirmed, and adopts it between two of the leader's requests.
 func TestNodeIsConvictedOnlyWhileItIsStuck(t *testing.T) {
-	for asked := range 3 * stuckRounds {
+	for requestsLeft := range 3 * stuckRounds { // how many requests n2 answers before that
 		run(t, func(t *testing.T, f *fake) {
 			f.do(func() {
 				f.leader = "n1"
-				f.said = map[cluster.NodeID]cluster.Testimony{"n2": {Pending: 7}, "n3": {Notes: []cluster.Refusal{{Index: 7}}}}
+				f.testimonies = map[cluster.NodeID]cluster.Testimony{"n2": {Pending: 7}, "n3": {Notes: []cluster.Refusal{{Index: 7}}}}
 				f.testifying = func(id cluster.NodeID) {
 					if id != "n2" {
 						return
 					}
-					if asked--; asked < 0 {
-						f.said["n2"] = cluster.Testimony{}
+					if requestsLeft--; requestsLeft < 0 {
+						f.testimonies["n2"] = cluster.Testimony{}
 					}
 				}
 			})
-			pass(5 * stuckRounds * healthInterval)
-			if got := f.proposed(cluster.ReplacementEntry); len(got) > 0 || asked >= 0 {
-				t.Errorf("the leader proposes %d replacements, with %d questions to go", len(got), asked)
+			advanceTime(5 * stuckRounds * healthInterval)
+			if got := f.proposed(cluster.ReplacementEntry); len(got) > 0 || requestsLeft >= 0 {
+				t.Errorf("the leader proposes %d replacements, with %d questions to go", len(got), requestsLeft)
 			}
 		})
 	}
 }
 
-// n2 is stuck alone, and gets past its entry after some rounds, or while the leader compacts its log.
+// n2 is stuck alone, and gets past its entry after some rounds, or while the leader compacts its log. The leader does
+// that once, after stuckRounds, as the last step before the conviction.
 func TestNodeThatGetsThroughIsNotReplaced(t *testing.T) {
-	for name, want := range map[string]bool{"early": false, "during the snapshot": false, "never": true} {
+	for name, wantReplaced := range map[string]bool{"early": false, "during the snapshot": false, "never": true} {
 		run(t, func(t *testing.T, f *fake) {
-			cuts := 0
+			compactions := 0
 			f.do(func() {
-				f.leader, f.said = "n1", map[cluster.NodeID]cluster.Testimony{"n2": {Pending: 7}}
+				f.leader, f.testimonies = "n1", map[cluster.NodeID]cluster.Testimony{"n2": {Pending: 7}}
 				f.compacting = func() {
-					if cuts++; name == "during the snapshot" {
-						clear(f.said)
+					if compactions++; name == "during the snapshot" {
+						clear(f.testimonies)
 					}
 				}
 			})
-			pass(stuckRounds / 2 * healthInterval)
+			advanceTime(stuckRounds / 2 * healthInterval)
 			if name == "early" {
-				f.do(func() { clear(f.said) })
+				f.do(func() { clear(f.testimonies) })
 			}
 
-			pass(3 * stuckRounds * healthInterval)
-			if got := f.proposed(cluster.ReplacementEntry); (len(got) > 0) != want || (cuts == 1) == (name == "early") {
-				t.Errorf("%s: the leader proposes %d replacements, after %d snapshots", name, len(got), cuts)
+			advanceTime(3 * stuckRounds * healthInterval)
+			wantCompaction := name != "early"
+			if got := f.proposed(cluster.ReplacementEntry); (len(got) > 0) != wantReplaced || (compactions == 1) != wantCompaction {
+				t.Errorf("%s: the leader proposes %d replacements, after %d snapshots", name, len(got), compactions)
 			}
 		})
 	}
@@ -207,7 +215,7 @@ func TestNodeThatGetsThroughIsNotReplaced(t *testing.T) {
 // apply does what the state machine does after a change of the configuration.
 func (f *fake) apply(step *quorum.Step) {
 	f.roster.Configuration++
-	member := &f.roster.MemberStatuses[1]
+	member := &f.roster.MemberStatuses[indexOfN2]
 	switch step.Action {
 	case quorum.Remove:
 		f.roster.Members = slices.DeleteFunc(slices.Clone(f.roster.Members), func(m cluster.Member) bool { return m.ID == step.Node })
@@ -215,8 +223,8 @@ func (f *fake) apply(step *quorum.Step) {
 	case quorum.AddNonvoter:
 		f.roster.Members = append(f.roster.Members, cluster.Member{ID: step.Node, Incarnation: step.Incarnation, Suffrage: cluster.Nonvoter})
 		member.Condition = cluster.Rejoining
-	default:
-		f.roster.Members[2].Suffrage = cluster.Voter
+	default: // quorum.Compare, which makes the node a voter
+		f.roster.Members[2].Suffrage = cluster.Voter // n2 was appended last
 		member.Condition = cluster.Correct
 	}
 }
@@ -228,26 +236,28 @@ func TestNewIncarnationWithAnotherState(t *testing.T) {
 		f.do(func() {
 			f.leader, f.states["n2"] = "n1", digest("wrong")
 			f.change = func(step *quorum.Step) error { t.Errorf("changed the configuration: %+v", step); return errSilent }
-			f.roster.Members[1] = cluster.Member{ID: "n2", Incarnation: 2, Suffrage: cluster.Nonvoter}
-			f.roster.MemberStatuses[1] = cluster.MemberStatus{Node: "n2", Incarnation: 2, Condition: cluster.Rejoining}
-			f.answer("n2", 2)
+			f.roster.Members[indexOfN2] = cluster.Member{ID: "n2", Incarnation: 2, Suffrage: cluster.Nonvoter}
+			f.roster.MemberStatuses[indexOfN2] = cluster.MemberStatus{Node: "n2", Incarnation: 2, Condition: cluster.Rejoining}
+			f.respondAs("n2", 2)
 		})
 		f.manager.MembersChanged()
-		pass(time.Second)
+		advanceTime(time.Second)
 		if asked := f.proposed(cluster.ReplacementEntry); len(asked) != 1 || asked[0].Replacement.Node != "n2" || !asked[0].Replacement.Automatic {
 			t.Errorf("asked for %+v, want another replacement of n2", asked)
 		}
 	})
 }
 
+// Equal reports within notePause cause one incident. failure is the result of its first proposal, which is retried only
+// if it is certainly not in the log.
 func TestIncidentsAreNotRepeated(t *testing.T) {
 	for name, c := range map[string]struct {
 		failure error
 		want    int
 	}{
-		"recorded":       {nil, 1},
-		"not applied":    {&cluster.ReplicaError{Kind: cluster.NotApplied, Err: errSilent}, 1}, // the second time
-		"perhaps in log": {errUnknown, 0},
+		"recorded":       {failure: nil, want: 1},
+		"not applied":    {failure: &cluster.ReplicaError{Kind: cluster.NotApplied, Err: errSilent}, want: 1}, // recorded at the second attempt
+		"perhaps in log": {failure: errUnknown, want: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, func(t *testing.T, f *fake) {
@@ -256,7 +266,7 @@ func TestIncidentsAreNotRepeated(t *testing.T) {
 						if err := f.manager.Report(&cluster.Report{Kind: cluster.NoMajorityReport}, "fe1"); err != nil {
 							t.Error(err)
 						}
-						pass(time.Second)
+						advanceTime(time.Second)
 					}
 				}
 				report() // followers record nothing
@@ -265,7 +275,7 @@ func TestIncidentsAreNotRepeated(t *testing.T) {
 				if got := f.proposed(cluster.IncidentEntry); len(got) != c.want {
 					t.Errorf("%d incidents, want %d", len(got), c.want)
 				}
-				pass(notePause)
+				advanceTime(notePause)
 				report()
 				if got := f.proposed(cluster.IncidentEntry); len(got) != c.want+1 {
 					t.Errorf("%d incidents after notePause, want %d", len(got), c.want+1)
@@ -292,8 +302,8 @@ func TestMadeUpNamesMakeNoIncidents(t *testing.T) {
 				t.Fatalf("%s is believed", madeUp)
 			}
 		}
-		pass(time.Second)
-		if got := f.proposed(cluster.IncidentEntry); len(got) != 2 {
+		advanceTime(time.Second)
+		if got := f.proposed(cluster.IncidentEntry); len(got) != 2 { // one for the missing majority, and one for the accusation of n2
 			t.Errorf("%d incidents of two", len(got))
 		}
 	})
@@ -316,18 +326,18 @@ func TestHealth(t *testing.T) {
 		}
 		silence := func(atLeast time.Duration) {
 			f.do(func() { delete(f.statuses, "n2") })
-			pass(atLeast)
-			f.do(func() { f.answer("n2", 1) })
+			advanceTime(atLeast)
+			f.do(func() { f.respondAs("n2", 1) })
 		}
-		pass(healthInterval / 2)
+		advanceTime(healthInterval / 2) // so that the changes below fall between two status requests
 		silence(healthInterval)
-		pass(healthInterval)
+		advanceTime(healthInterval)
 		expect()
 		f.do(func() { delete(f.statuses, "n2") })
-		pass(5 * healthInterval)
+		advanceTime(5 * healthInterval)
 		expect(cluster.SuspicionIncident)
-		f.do(func() { f.answer("n2", 1) })
-		pass(5 * healthInterval)
+		f.do(func() { f.respondAs("n2", 1) })
+		advanceTime(5 * healthInterval)
 		expect(cluster.SuspicionIncident, cluster.RecoveryIncident)
 	})
 }
@@ -343,18 +353,18 @@ func (f *fake) expel(id cluster.NodeID) {
 func TestRemovalNeedsAMajority(t *testing.T) {
 	run(t, func(t *testing.T, f *fake) {
 		f.do(func() {
-			f.roster.MemberStatuses[0].Condition = cluster.Convicted
+			f.roster.MemberStatuses[indexOfN1].Condition = cluster.Convicted
 			f.expel("n2")
 		})
 		f.manager.MembersChanged()
-		pass(time.Minute)
+		advanceTime(time.Minute)
 		f.do(func() {
 			if f.stopped != nil {
 				t.Errorf("one peer has stopped the node: %v", f.stopped)
 			}
 			f.expel("n3")
 		})
-		pass(slowPollInterval)
+		advanceTime(slowPollInterval)
 		replaced, ok := errors.AsType[*Replaced](f.stopped)
 		if !ok || replaced.Removal.Next != 2 || fmt.Sprint(replaced.Removal.Peers) != "[n2 n3]" {
 			t.Errorf("stopped because of %v", f.stopped)
@@ -362,15 +372,16 @@ func TestRemovalNeedsAMajority(t *testing.T) {
 	})
 }
 
+// AwaitReplacement asks the peers whether they have removed this node, and gives up if too few respond.
 func TestAwaitReplacement(t *testing.T) {
 	for name, c := range map[string]struct {
 		prepare func(f *fake)
 		want    bool
 		after   time.Duration
 	}{
-		"not replaced":   {func(*fake) {}, false, 0},
-		"nobody answers": {func(f *fake) { clear(f.statuses) }, false, silenceTimeout},
-		"replaced":       {func(f *fake) { f.expel("n2"); f.expel("n3") }, true, 0},
+		"not replaced":   {prepare: func(*fake) {}, want: false, after: 0},
+		"nobody answers": {prepare: func(f *fake) { clear(f.statuses) }, want: false, after: silenceTimeout},
+		"replaced":       {prepare: func(f *fake) { f.expel("n2"); f.expel("n3") }, want: true, after: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, func(t *testing.T, f *fake) {

@@ -63,7 +63,8 @@ func (m *Manager) replaceStuck(
 			m.compactLog(member.ID)
 			known.isCompacted = true
 		default:
-			m.convictStuck(ctx, &member)
+			who := cluster.Incarnation{Node: member.ID, Number: member.Incarnation}
+			m.convict(ctx, who, "it is stuck at an entry that the majority has applied")
 		}
 		lags[member.ID] = known
 	}
@@ -93,12 +94,12 @@ func (m *Manager) compactLog(id cluster.NodeID) {
 	}
 }
 
-func (m *Manager) convictStuck(ctx context.Context, member *cluster.Member) {
+// convict convicts who without verdicts, for a fault that it has reported itself. After a failure, the next round tries again.
+func (m *Manager) convict(ctx context.Context, who cluster.Incarnation, cause string) {
 	err := m.record(ctx, cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: cluster.Replacement{
-		Node: member.ID, Incarnation: member.Incarnation, By: string(m.config.ID), Automatic: true, Time: m.Now(),
-		Cause: "it is stuck at an entry that the majority has applied",
+		Node: who.Node, Incarnation: who.Number, By: string(m.config.ID), Automatic: true, Time: m.Now(), Cause: cause,
 	}})
 	if err != nil {
-		m.logger.Debug("a stuck node is not convicted yet", "of", member.ID, "error", err)
+		m.logger.Debug("a faulty node is not convicted yet", "of", who.Node, "error", err)
 	}
 }

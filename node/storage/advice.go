@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"dems/cluster"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/node/election"
 	"dems/node/internal/seal"
 
@@ -26,7 +26,7 @@ func advise(config *Config, err error) error {
 	}
 
 	recovery := "This command saves what is left in the directory as a backup for demsd restore, and lists what is " +
-		"lost: demsd recover --data-dir " + quote.Shell(config.Dir) + " --to recovered.backup"
+		"lost: demsd recover --data-dir " + safetext.ShellWord(config.Dir) + " --to recovered.backup"
 	switch members := countMembers(config); {
 	case members == 1:
 		damage.advice = "This node is the only one in its cluster, so keep its data directory. " + recovery

@@ -17,18 +17,18 @@ import (
 // TestDamagedLog flips bits in raft.db and cuts it. Either the directory is refused with an error that names the file,
 // or no used byte was hit and every entry is there.
 func TestDamagedLog(t *testing.T) {
-	const last = 60
-	image := t.TempDir()
-	folder := mustOpen(t, config(image))
-	for first := uint64(1); first < last; first += 6 {
+	const last, pageBytes = 60, 4096
+	original := t.TempDir()
+	folder := mustOpen(t, config(original))
+	for first := uint64(1); first < last; first += 6 { // several transactions, so that the file also has unused pages
 		fill(t, folder, first, min(first+5, last))
 	}
 	mustClose(t, folder)
-	data, err := os.ReadFile(filepath.Join(image, logFile))
+	data, err := os.ReadFile(filepath.Join(original, logFile))
 	if err != nil {
 		t.Fatal(err)
 	}
-	marker, err := os.ReadFile(filepath.Join(image, markerFile))
+	marker, err := os.ReadFile(filepath.Join(original, markerFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,13 +39,13 @@ func TestDamagedLog(t *testing.T) {
 		write(t, filepath.Join(dir, markerFile), string(marker))
 		damaged := append([]byte(nil), data...)
 		switch {
-		case round < 100:
+		case round < 100: // a flipped bit
 			damaged[random.IntN(len(damaged))] ^= 1 << random.IntN(8)
-		case round < 125:
+		case round < 125: // a truncated file
 			damaged = damaged[:1+random.IntN(len(damaged)-1)]
 		default: // a page that was never written
-			page := random.IntN(len(damaged) / 4096)
-			clear(damaged[page*4096 : (page+1)*4096])
+			page := random.IntN(len(damaged) / pageBytes)
+			clear(damaged[page*pageBytes : (page+1)*pageBytes])
 		}
 		write(t, filepath.Join(dir, logFile), string(damaged))
 		folder, err := Open(t.Context(), config(dir))
@@ -67,6 +67,7 @@ func TestDamagedLog(t *testing.T) {
 		}
 		mustClose(t, folder)
 	}
+	// Much of the file is unused, so not all damage matters. This loose bound only shows that the test hits something.
 	if refused < 40 {
 		t.Fatalf("only %d damaged files were refused", refused)
 	}
@@ -81,7 +82,7 @@ func TestCommandThatCannotBeDecoded(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustClose(t, folder)
-	expect(t, config(dir), "corrupt at index 4")
+	expectOpenError(t, config(dir), "corrupt at index 4")
 }
 
 func TestFailedWritesAreReported(t *testing.T) {
@@ -115,7 +116,7 @@ func TestEntryDamagedLater(t *testing.T) {
 	folder := mustOpen(t, broken)
 	fill(t, folder, 1, 3)
 	bad := command(2)
-	bad.Extensions = []byte{1, 2, 3, 4}
+	bad.Extensions = []byte{1, 2, 3, 4}                   // the field that holds the checksum
 	if err := folder.Log.bolt.StoreLog(bad); err != nil { // bypasses the code that adds the checksum
 		t.Fatal(err)
 	}
@@ -141,8 +142,9 @@ func TestSnapshotWritesThatFail(t *testing.T) {
 	broken.Fail = reported.fail
 	folder := mustOpen(t, broken)
 	fill(t, folder, 1, 3)
+	const index, term, configurationIndex = 3, 2, 1
 	_, transport := raft.NewInmemTransport("n1")
-	sink, err := folder.Snapshots.Create(1, 3, 2, raft.Configuration{}, 1, transport)
+	sink, err := folder.Snapshots.Create(raft.SnapshotVersionMax, index, term, raft.Configuration{}, configurationIndex, transport)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +153,7 @@ func TestSnapshotWritesThatFail(t *testing.T) {
 		t.Fatal("a snapshot without a folder was kept")
 	}
 	write(t, filepath.Join(broken.Dir, snapshotFolder), "")
-	if _, err := folder.Snapshots.Create(1, 3, 2, raft.Configuration{}, 1, transport); err == nil {
+	if _, err := folder.Snapshots.Create(raft.SnapshotVersionMax, index, term, raft.Configuration{}, configurationIndex, transport); err == nil {
 		t.Fatal("a snapshot in a file")
 	}
 	// The deleted directory does not stop the node: its memory may be the last copy of what the snapshots held.

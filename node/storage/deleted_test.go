@@ -49,16 +49,18 @@ func TestWritesToADeletedLogAreKnown(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			// Only a write that went into the deleted file is affected. Entry 3 came earlier, and entry 5 is a read.
 			for index, want := range map[uint64]bool{3: false, 4: true, 5: false} {
 				if got := folder.Deletion.Affects(index); got != want {
 					t.Errorf("entry %d is affected: %t, want %t", index, got, want)
 				}
 			}
 
-			_, err = folder.Snapshots.Create(raft.SnapshotVersionMax, 5, 2, raft.Configuration{}, 1, nil)
+			_, err = createSnapshot(folder, 5)
 			if !errors.Is(err, errDeleted) {
 				t.Errorf("a snapshot: %v", err)
 			}
+			// The node must keep running, because its memory may be the last copy of the data.
 			if err := folder.KeepTopology(&cluster.Topology{Level: cluster.MaxLevel}); err != nil || len(failed.all) > 0 {
 				t.Errorf("the node would stop: %v, %v", err, failed.all)
 			}

@@ -25,7 +25,8 @@ import (
 // keptFiles stay when a directory is emptied.
 var keptFiles = []string{"pid", "log", "notes of an operator"}
 
-// usedFolder returns a data directory of n1 in which an incarnation has left every kind of file.
+// usedFolder returns a data directory of n1 in which an incarnation has left every kind of file. Its log has the
+// entries 1 to 20.
 func usedFolder(t *testing.T, incarnation uint64) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -105,8 +106,8 @@ func stopAt(step string) func(string) {
 
 type stopped string
 
-// until calls do, and returns the step at which a failpoint from stopAt interrupted it, or "".
-func until(do func() error) (at string, err error) {
+// runUntilFailpoint calls do, and returns the step at which a failpoint from stopAt interrupted it, or "".
+func runUntilFailpoint(do func() error) (at string, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			at = string(cause.(stopped))
@@ -142,39 +143,39 @@ func TestEmptiedFolderBelongsToNextIncarnation(t *testing.T) {
 
 func TestEmptyNeedsTheRightProof(t *testing.T) {
 	for name, test := range map[string]struct {
-		incarnation uint64
+		incarnation uint64 // that owns the directory
 		removal     *quorum.Removal
 		change      func(t *testing.T, config *Config)
 		want        string
 	}{
-		"no proof":                    {1, nil, nil, "nothing is deleted without proof"},
-		"an empty proof":              {1, new(quorum.Removal), nil, "nothing is deleted"},
-		"of the previous incarnation": {2, proof(t, 1, 2), nil, "already belongs to incarnation 2"},
-		"of an older incarnation":     {3, proof(t, 1, 2), nil, "incarnation 1 was removed, but"},
-		"of the next incarnation":     {1, proof(t, 2, 3), nil, "incarnation 2 was removed, but"},
-		"of another node": {1, proof(t, 1, 2), func(t *testing.T, config *Config) {
+		"no proof":                    {incarnation: 1, removal: nil, want: "nothing is deleted without proof"},
+		"an empty proof":              {incarnation: 1, removal: new(quorum.Removal), want: "nothing is deleted"},
+		"of the previous incarnation": {incarnation: 2, removal: proof(t, 1, 2), want: "already belongs to incarnation 2"},
+		"of an older incarnation":     {incarnation: 3, removal: proof(t, 1, 2), want: "incarnation 1 was removed, but"},
+		"of the next incarnation":     {incarnation: 1, removal: proof(t, 2, 3), want: "incarnation 2 was removed, but"},
+		"of another node": {incarnation: 1, removal: proof(t, 1, 2), change: func(t *testing.T, config *Config) {
 			config.ID = "n2"
-		}, "node n1 was removed, and this is node n2"},
-		"in another node's folder": {1, proof(t, 1, 2), func(t *testing.T, config *Config) {
+		}, want: "node n1 was removed, and this is node n2"},
+		"in another node's folder": {incarnation: 1, removal: proof(t, 1, 2), change: func(t *testing.T, config *Config) {
 			write(t, filepath.Join(config.Dir, markerFile), `{"format":1,"id":"n2","incarnation":1}`)
-		}, "belongs to node n2"},
-		"for other cities": {1, proof(t, 1, 2), func(t *testing.T, config *Config) {
+		}, want: "belongs to node n2"},
+		"for other cities": {incarnation: 1, removal: proof(t, 1, 2), change: func(t *testing.T, config *Config) {
 			config.Cities = config.Cities[:1]
-		}, "cannot change the cities of a cluster"},
-		"node.json is damaged": {1, proof(t, 1, 2), func(t *testing.T, config *Config) {
+		}, want: "cannot change the cities of a cluster"},
+		"node.json is damaged": {incarnation: 1, removal: proof(t, 1, 2), change: func(t *testing.T, config *Config) {
 			write(t, filepath.Join(config.Dir, markerFile), "{")
-		}, "is damaged"},
-		"node.json is missing": {1, proof(t, 1, 2), func(t *testing.T, config *Config) {
+		}, want: "is damaged"},
+		"node.json is missing": {incarnation: 1, removal: proof(t, 1, 2), change: func(t *testing.T, config *Config) {
 			remove(t, filepath.Join(config.Dir, markerFile))
-		}, "but no node.json"},
-		"node.json and snapshots are missing": {1, proof(t, 1, 2), func(t *testing.T, config *Config) {
+		}, want: "but no node.json"},
+		"node.json and snapshots are missing": {incarnation: 1, removal: proof(t, 1, 2), change: func(t *testing.T, config *Config) {
 			remove(t, filepath.Join(config.Dir, markerFile))
 			remove(t, filepath.Join(config.Dir, snapshotFolder))
-		}, "but no node.json"},
-		"only snapshots are left": {1, proof(t, 1, 2), func(t *testing.T, config *Config) {
+		}, want: "but no node.json"},
+		"only snapshots are left": {incarnation: 1, removal: proof(t, 1, 2), change: func(t *testing.T, config *Config) {
 			remove(t, filepath.Join(config.Dir, markerFile))
 			remove(t, filepath.Join(config.Dir, logFile))
-		}, "but no node.json"},
+		}, want: "but no node.json"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			config := config(usedFolder(t, test.incarnation))
@@ -213,20 +214,22 @@ func TestOpenFolderIsNotEmptied(t *testing.T) {
 // finally starts the node.
 func TestEmptyingIsFinished(t *testing.T) {
 	for i, first := range Steps {
-		for _, second := range append([]string{""}, Steps[1:]...) {
+		for _, second := range append([]string{""}, Steps[1:]...) { // "" is no interruption; the first step is never repeated
 			t.Run(first+" "+second, func(t *testing.T) {
 				dir, removal := usedFolder(t, 2), proof(t, 2, 3)
-				if at, err := until(func() error { return Empty(t.Context(), config(dir), removal, stopAt(first)) }); at != first || err != nil {
+				if at, err := runUntilFailpoint(func() error { return Empty(t.Context(), config(dir), removal, stopAt(first)) }); at != first || err != nil {
 					t.Fatalf("stopped at %q, %v", at, err)
 				}
+				// The proof stays on disk until the last step.
 				if _, err := os.Stat(filepath.Join(dir, removalFile)); (err == nil) != (first != "empty-done") {
 					t.Fatal(err)
 				}
 				finishing := config(dir)
-				at, err := until(func() error {
+				at, err := runUntilFailpoint(func() error {
 					_, err := finishEmptying(t.Context(), &finishing, stopAt(second))
 					return err
 				})
+				// Once the new marker is written, the earlier steps are skipped, so the second failpoint may not be reached.
 				if err != nil || at != second && i < slices.Index(Steps, "empty-marker") {
 					t.Fatalf("stopped at %q, %v", at, err)
 				}
@@ -242,11 +245,12 @@ func TestEmptyingIsBegunAgain(t *testing.T) {
 	for _, step := range Steps {
 		for incarnation, next := range map[uint64]uint64{1: 2, 2: 3} {
 			dir := usedFolder(t, 1)
-			if at, err := until(func() error { return Empty(t.Context(), config(dir), proof(t, 1, 2), stopAt(step)) }); at != step || err != nil {
+			if at, err := runUntilFailpoint(func() error { return Empty(t.Context(), config(dir), proof(t, 1, 2), stopAt(step)) }); at != step || err != nil {
 				t.Fatalf("stopped at %q, %v", at, err)
 			}
 			err := Empty(t.Context(), config(dir), proof(t, incarnation, next), nil)
-			if again := step == "empty-done" && next == 2; err != nil != again {
+			// The same proof is rejected only if the first call had finished.
+			if wantError := step == "empty-done" && next == 2; (err != nil) != wantError {
 				t.Errorf("after %s: %v", step, err)
 			}
 			expectNew(t, dir, next)
@@ -299,21 +303,21 @@ func TestUnusableRemovalFile(t *testing.T) {
 	other := forged("n2", 1, 2, []cluster.NodeID{"n1", "n3"})
 	foreign := encodeRemoval(other)
 	for name, test := range map[string]struct {
-		incarnation uint64
+		incarnation uint64 // that owns the directory
 		text, want  string
 	}{
-		"empty":             {1, "", "is damaged"},
-		"half":              {1, string(good[:len(good)/2]), "is damaged"},
-		"wrong checksum":    {1, strings.Replace(string(good), `"next": 2`, `"next": 3`, 1), "wrong checksum"},
-		"another node's":    {1, string(foreign), "does not belong here, so nothing is deleted: node n2 was removed, and this is node n1"},
-		"of an earlier one": {3, string(good), "incarnation 1 was removed, but"},
+		"empty":             {incarnation: 1, text: "", want: "is damaged"},
+		"half":              {incarnation: 1, text: string(good[:len(good)/2]), want: "is damaged"},
+		"wrong checksum":    {incarnation: 1, text: strings.Replace(string(good), `"next": 2`, `"next": 3`, 1), want: "wrong checksum"},
+		"another node's":    {incarnation: 1, text: string(foreign), want: "does not belong here, so nothing is deleted: node n2 was removed, and this is node n1"},
+		"of an earlier one": {incarnation: 3, text: string(good), want: "incarnation 1 was removed, but"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := usedFolder(t, test.incarnation)
 			write(t, filepath.Join(dir, removalFile), test.text)
 			before := content(t, dir)
-			expect(t, config(dir), test.want)
-			expect(t, config(dir), "move the file away and start the node again")
+			expectOpenError(t, config(dir), test.want)
+			expectOpenError(t, config(dir), "move the file away and start the node again")
 			if err := Empty(t.Context(), config(dir), proof(t, 1, 2), nil); err == nil || !strings.Contains(err.Error(), test.want) {
 				t.Error(err)
 			}
@@ -347,8 +351,9 @@ func TestProofOfPreviousRemovalDeletesNothing(t *testing.T) {
 	}
 }
 
+// A node that has lost its data counts as incarnation 1. It takes whichever number the cluster expects next, here 7.
 func TestEmptyingAFolderWithoutAPast(t *testing.T) {
-	for name, make := range map[string]func(t *testing.T, dir string){
+	for name, prepare := range map[string]func(t *testing.T, dir string){
 		"no folder":            func(t *testing.T, dir string) { remove(t, dir) },
 		"an empty folder":      func(t *testing.T, dir string) {},
 		"raft.db of no bytes":  func(t *testing.T, dir string) { write(t, filepath.Join(dir, logFile), "") },
@@ -361,8 +366,8 @@ func TestEmptyingAFolderWithoutAPast(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for _, step := range append([]string{""}, Steps...) {
 				dir := t.TempDir()
-				make(t, dir)
-				if at, err := until(func() error { return Empty(t.Context(), config(dir), proof(t, 1, 7), stopAt(step)) }); at != step || err != nil {
+				prepare(t, dir)
+				if at, err := runUntilFailpoint(func() error { return Empty(t.Context(), config(dir), proof(t, 1, 7), stopAt(step)) }); at != step || err != nil {
 					t.Fatalf("stopped at %q, %v", at, err)
 				}
 				expectNew(t, dir, 7)
@@ -382,7 +387,7 @@ func TestEmptyingThatFails(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "write an emptied data directory") || !strings.Contains(err.Error(), dir) {
 			t.Error(err)
 		}
-		expect(t, config(dir), "write an emptied data directory")
+		expectOpenError(t, config(dir), "write an emptied data directory")
 		remove(t, filepath.Join(dir, name))
 		expectNew(t, dir, 2)
 	}
@@ -410,6 +415,7 @@ func TestCrashOfALaterIncarnationBeforeItsFirstEntry(t *testing.T) {
 		}
 		mustClose(t, folder)
 	}
+	// Without raft.db, the node would have forgotten its vote.
 	remove(t, filepath.Join(dir, logFile))
-	expect(t, config(dir), "is missing")
+	expectOpenError(t, config(dir), "is missing")
 }

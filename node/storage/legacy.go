@@ -14,7 +14,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/internal/stored/legacy"
 	"dems/node/election"
 
@@ -43,7 +43,7 @@ Take the one with the highest index, and restore it for every node, into an empt
 Where the authority is, add the key that signs tokens; use your folder and the IDs of your servers:
   demsd pki all --dir dems-pki --nodes n1,n2,n3 --frontends fe1
 Give tokens.pub to every server. Then start the nodes with the new folders`,
-		dir, legacy.Version, quote.Shell(dir), file)
+		dir, legacy.Version, safetext.ShellWord(dir), file)
 }
 
 // IsLegacy reports whether dir was written by commit 0efb4f2, an early version of DEMS with a different storage format

@@ -17,6 +17,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// snapshotsByLevel has a fake snapshot for each feature level. The byte after DEMSSNAP is the version of the format,
+// from which the store learns the level.
 var snapshotsByLevel = map[cluster.Level]string{1: "DEMSSNAP\x02 state", 2: "DEMSSNAP\x03 state", 3: "DEMSSNAP\x04 state"}
 
 var testTopology = cluster.Topology{
@@ -38,7 +40,8 @@ func expectLevel(t *testing.T, dir string, want cluster.Level) {
 	}
 }
 
-// obstruct makes writes of a small file fail until the returned function is called.
+// obstruct makes writes of the file name fail until the returned function is called. It puts a directory in the place
+// of the temporary file.
 func obstruct(t *testing.T, dir, name string) (end func()) {
 	path := filepath.Join(dir, name+".tmp")
 	must(t, os.MkdirAll(filepath.Join(path, "obstacle"), 0o700))
@@ -47,7 +50,7 @@ func obstruct(t *testing.T, dir, name string) (end func()) {
 
 // storeSnapshot stores a snapshot byte by byte, as a slow network may deliver it.
 func storeSnapshot(folder *Folder, index uint64, state string) error {
-	sink, err := folder.Snapshots.Create(1, index, 2, raft.Configuration{}, 1, nil)
+	sink, err := createSnapshot(folder, index)
 	if err != nil {
 		return err
 	}
@@ -58,6 +61,8 @@ func storeSnapshot(folder *Folder, index uint64, state string) error {
 	return errors.Join(err, sink.Close())
 }
 
+// node.json, the marker, must show a feature level before any data of that level is stored. An older binary then
+// refuses to open the directory.
 func TestFolderIsMarkedBeforeItGetsALevel(t *testing.T) {
 	for _, step := range [][2]cluster.Level{{1, 2}, {1, 3}, {2, 3}} {
 		t.Run(fmt.Sprint(step), func(t *testing.T) { testMarking(t, step[0], step[1]) })
@@ -80,7 +85,7 @@ func testMarking(t *testing.T, from, to cluster.Level) {
 			dir := t.TempDir()
 			folder := mustOpen(t, config(dir))
 			defer mustClose(t, folder)
-			must(t, folder.WishLevel(to))
+			must(t, folder.WishLevel(to)) // merely requesting a level doesn't mark the directory
 			fill(t, folder, 1, 5)
 			must(t, storeSnapshot(folder, 3, snapshotsByLevel[from]))
 			expectLevel(t, dir, from)
@@ -106,8 +111,8 @@ func TestEmptiedFolderKeepsItsLevel(t *testing.T) {
 			mustClose(t, folder)
 
 			flags := config(dir)
-			flags.Cities = flags.Cities[:1]
-			at, err := until(func() error { return Empty(t.Context(), flags, proof(t, 1, 2), stopAt(step)) })
+			flags.Cities = flags.Cities[:1] // from level 2 on, the configured cities are ignored
+			at, err := runUntilFailpoint(func() error { return Empty(t.Context(), flags, proof(t, 1, 2), stopAt(step)) })
 			if at != step {
 				t.Fatalf("ended at %q: %v", at, err)
 			}
@@ -116,6 +121,7 @@ func TestEmptiedFolderKeepsItsLevel(t *testing.T) {
 			for i, dir := range []string{dir, filepath.Join(dir, ReplacedFolder)} {
 				flags.Dir = dir
 				folder := mustOpen(t, flags)
+				// The format is the level. The emptied directory belongs to incarnation 2, and replaced/ still to 1.
 				want := Marker{Format: 2, ID: "n1", Incarnation: uint64(2 - i), Cities: dems.DefaultCities().String()}
 				if folder.Marker != want || !folder.Topology.Equal(&testTopology) {
 					t.Errorf("%s: %+v, %+v", dir, folder.Marker, folder.Topology)
@@ -126,13 +132,16 @@ func TestEmptiedFolderKeepsItsLevel(t *testing.T) {
 	}
 }
 
+const addedByOperator = true
+
+// Enter assigns an empty directory to a running cluster. It writes the marker first, and then the topology.
 func TestInterruptedEnterIsRepeated(t *testing.T) {
 	for _, file := range []string{markerFile, topologyFile} {
 		t.Run(file, func(t *testing.T) {
 			dir := t.TempDir()
 			folder := mustOpen(t, config(dir))
 			end := obstruct(t, dir, file)
-			if folder.Enter(&testTopology, testBackup, true) == nil {
+			if folder.Enter(&testTopology, testBackup, addedByOperator) == nil {
 				t.Fatal("it was not interrupted")
 			}
 			mustClose(t, folder)
@@ -142,7 +151,7 @@ func TestInterruptedEnterIsRepeated(t *testing.T) {
 			if !folder.Fresh() || !folder.Topology.Cluster.IsZero() || folder.Marker.IsFounder() != (file == markerFile) {
 				t.Errorf("after the interruption: %+v", folder)
 			}
-			must(t, folder.Enter(&testTopology, testBackup, true))
+			must(t, folder.Enter(&testTopology, testBackup, addedByOperator))
 			mustClose(t, folder)
 
 			folder = mustReopen(t, dir)
@@ -158,7 +167,7 @@ func TestOnlyAnEmptyFolderEnters(t *testing.T) {
 	for _, dir := range []string{usedFolder(t, 1), restoredFolder(t)} {
 		folder := mustReopen(t, dir)
 		before := content(t, dir)
-		if err := folder.Enter(&testTopology, testBackup, true); err == nil || !maps.Equal(content(t, dir), before) {
+		if err := folder.Enter(&testTopology, testBackup, addedByOperator); err == nil || !maps.Equal(content(t, dir), before) {
 			t.Errorf("a folder with data has entered: %v", err)
 		}
 	}
@@ -169,19 +178,20 @@ func TestDamagedTopology(t *testing.T) {
 	path, right := filepath.Join(dir, topologyFile), string(encodeJSON(&testTopology))
 	for _, text := range []string{
 		"", "{}", "null", right[:len(right)/2], strings.Replace(right, "joined", "joyned", 1),
+		// The cluster's ID lacks a digit, a node's ID is invalid, or a field is misspelt.
 		strings.Replace(right, `"07`, `"7`, 1), strings.Replace(right, `"n1"`, `"N1"`, 1),
 		strings.Replace(right, `"cluster"`, `"clusder"`, 1), strings.Replace(right, `"nodes"`, `"nodez"`, 1),
 	} {
 		write(t, path, text)
-		expect(t, config(dir), topologyFile+" is damaged")
+		expectOpenError(t, config(dir), topologyFile+" is damaged")
 	}
 
 	stopped, err := OpenStopped(t.Context(), dir) // a recovery does not need the file
 	must(t, err)
 	must(t, stopped.Close())
 
-	must(t, os.Remove(path)) // as the error advises
-	if folder := mustReopen(t, dir); folder.Extent.Last != 20 {
+	must(t, os.Remove(path))                                    // as the error advises
+	if folder := mustReopen(t, dir); folder.Extent.Last != 20 { // all entries of usedFolder
 		t.Errorf("%+v", folder.Extent)
 	}
 }

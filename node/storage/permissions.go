@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/internal/stored/owner"
 	"dems/node/internal/bugs"
 	"dems/node/internal/rollback"
@@ -75,7 +75,7 @@ func checkPermission(dir, path string, mode uint32) error {
 	}
 	return fmt.Errorf("data directory %s cannot be %s: %w: %s. This is not damage, so keep the files. If the node was "+
 		"once started as another user, run this as root: chown -R %s %s",
-		dir, verb, err, owner.Describe(path), quote.Shell(owner.Self()), chownArguments(dir, path))
+		dir, verb, err, owner.Describe(path), safetext.ShellWord(owner.Self()), chownArguments(dir, path))
 }
 
 // chownArguments returns the quoted arguments for a chown -R that covers both the data directory dir and path, which is
@@ -84,14 +84,14 @@ func checkPermission(dir, path string, mode uint32) error {
 func chownArguments(dir, path string) string {
 	root, err := filepath.EvalSymlinks(dir)
 	if err != nil {
-		return quote.Shell(dir)
+		return safetext.ShellWord(dir)
 	}
 
 	relative, _ := filepath.Rel(dir, path) // cannot fail, because path is inside dir
 	name, _, _ := strings.Cut(relative, string(filepath.Separator))
 	entry := filepath.Join(root, name)
 	if target, err := filepath.EvalSymlinks(entry); err == nil && target != entry {
-		return quote.Shell(root) + " " + quote.Shell(target)
+		return safetext.ShellWord(root) + " " + safetext.ShellWord(target)
 	}
-	return quote.Shell(root)
+	return safetext.ShellWord(root)
 }

@@ -16,7 +16,7 @@ import (
 )
 
 func TestUnreadableFileIsNotDamaged(t *testing.T) {
-	snapshot := filepath.Join(snapshotFolder, "2-2-1")
+	snapshot := filepath.Join(snapshotFolder, "2-2-1") // Raft names snapshots TERM-INDEX-TIME
 	for _, name := range []string{
 		logFile, markerFile, topologyFile, snapshot, filepath.Join(snapshot, election.SnapshotStateFile),
 		filepath.Join(HistoryFolder, "0000000001-0123456789abcdef.zst"),
@@ -44,6 +44,8 @@ func TestUnreadableFileIsNotDamaged(t *testing.T) {
 	}
 }
 
+// The error ends with a chown command. That doesn't follow symbolic links, so it has to list their targets: here, those
+// of the data directory and of its history.
 func TestChownAdviceResolvesLinks(t *testing.T) {
 	top, err := filepath.EvalSymlinks(t.TempDir())
 	link, data, history := filepath.Join(top, "link"), filepath.Join(top, "data"), filepath.Join(top, "disk")
@@ -66,7 +68,7 @@ func withoutPrivileges(t *testing.T, do func()) {
 		defer close(done)
 		runtime.LockOSThread() // the thread ends with this goroutine
 
-		var none [2]unix.CapUserData
+		var none [2]unix.CapUserData // no capabilities; version 3 of the call takes two of these
 		if err := unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &none[0]); err != nil {
 			t.Error(err)
 		}

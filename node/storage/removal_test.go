@@ -1,11 +1,11 @@
 package storage
 
 import (
+	"fmt"
 	"hash/crc32"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -62,11 +62,12 @@ func TestInvalidRemovalFiles(t *testing.T) {
 			t.Errorf("cut to %d bytes: %+v", at, removal)
 		}
 	}
+	// Each key is a part of the expected error. removed.Nodes are n1, n2 and n3.
 	for want, removal := range map[string]*quorum.Removal{
-		"cannot follow":       forged("n1", 2, 2, removed.Nodes()[1:]),
-		"1 of 3 nodes":        forged("n1", 1, 2, removed.Nodes()[1:2]),
-		"cannot confirm":      forged("n1", 1, 2, removed.Nodes()),
-		"not a cluster":       forged("n9", 1, 2, removed.Nodes()),
+		"cannot follow":       forged("n1", 2, 2, removed.Nodes()[1:]),  // the incarnation doesn't increase
+		"1 of 3 nodes":        forged("n1", 1, 2, removed.Nodes()[1:2]), // only n2 confirms
+		"cannot confirm":      forged("n1", 1, 2, removed.Nodes()),      // n1 confirms its own removal
+		"not a cluster":       forged("n9", 1, 2, removed.Nodes()),      // n9 is not a member
 		"nodes [] are not":    new(quorum.Removal),
 		`"n9" cannot confirm`: forged("n1", 1, 2, []cluster.NodeID{"n2", "n9"}),
 	} {
@@ -93,6 +94,7 @@ func FuzzRemoval(f *testing.F) {
 		if err != nil {
 			return
 		}
+		// A proof needs a majority without the node itself, which takes at least three nodes.
 		if 2*len(removal.Peers) <= len(removal.Cluster) || len(removal.Cluster) < 3 || slices.Contains(removal.Peers, removal.ID) ||
 			removal.Next <= removal.Incarnation || removal.Incarnation == 0 {
 			t.Fatalf("%+v is no proof", removal)
@@ -111,7 +113,7 @@ func resealed(data []byte) []byte {
 	if !found || !ended {
 		return data
 	}
-	unsealed := head + key + `"` + strings.TrimSuffix(tail, "\n")
-	sum := strconv.FormatUint(uint64(crc32.Checksum([]byte(unsealed), castagnoli))|1<<32, 16)[1:]
+	unsealed := head + key + `"` + strings.TrimSuffix(tail, "\n") // the checksum covers the file with that field empty
+	sum := fmt.Sprintf("%08x", crc32.Checksum([]byte(unsealed), castagnoli))
 	return []byte(head + key + sum + `"` + tail)
 }

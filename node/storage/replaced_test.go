@@ -33,14 +33,14 @@ func expectKept(t *testing.T, dir string, want map[string]string) {
 func emptyUntil(t *testing.T, dir string, incarnation uint64, step string) {
 	t.Helper()
 	removal := proof(t, incarnation, incarnation+1)
-	at, err := until(func() error { return Empty(t.Context(), config(dir), removal, stopAt(step)) })
+	at, err := runUntilFailpoint(func() error { return Empty(t.Context(), config(dir), removal, stopAt(step)) })
 	if at != step || err != nil {
 		t.Fatalf("stopped at %q, want %q: %v", at, step, err)
 	}
 }
 
-// use writes entries into an empty directory. All but the first are operations.
-func use(t *testing.T, dir string, entries uint64) {
+// storeEntries writes entries into an empty directory. All but the first are operations.
+func storeEntries(t *testing.T, dir string, entries uint64) {
 	t.Helper()
 	folder := mustOpen(t, config(dir))
 	fill(t, folder, 1, entries)
@@ -56,7 +56,7 @@ func TestFormerDataSurvivesEveryCrash(t *testing.T) {
 				dir := usedFolder(t, 1)
 				want := dataOf(t, dir)
 				emptyUntil(t, dir, 1, step)
-				if step != "empty-proof" {
+				if step != "empty-proof" { // the only step before replaced/ is filled
 					expectKept(t, dir, want)
 				}
 
@@ -114,12 +114,14 @@ func TestPartialFolderIsDiscarded(t *testing.T) {
 	expectNew(t, dir, 2)
 }
 
+// TestWhichGenerationIsKept replaces a node twice, and replaced/ has room for only one incarnation's data. The names of
+// the cases describe the data of the first.
 func TestWhichGenerationIsKept(t *testing.T) {
 	for name, test := range map[string]struct {
-		first, second uint64 // entries
-		age           time.Duration
+		first, second uint64        // how many entries each incarnation stores
+		age           time.Duration // the time between the two replacements
 		damaged       bool
-		want          uint64 // incarnation
+		want          uint64 // the incarnation whose data is kept
 	}{
 		"a young one stays":          {first: 5, second: 9, age: ReplacedLifetime - time.Second, want: 1},
 		"a damaged young one stays":  {first: 5, second: 9, damaged: true, want: 1},
@@ -132,14 +134,14 @@ func TestWhichGenerationIsKept(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				dir := t.TempDir()
 				replaced := filepath.Join(dir, ReplacedFolder)
-				use(t, dir, test.first)
+				storeEntries(t, dir, test.first)
 				if test.damaged {
 					write(t, filepath.Join(dir, logFile), "damaged")
 				}
 				emptyUntil(t, dir, 1, "")
 
 				time.Sleep(test.age)
-				use(t, dir, test.second)
+				storeEntries(t, dir, test.second)
 				emptyUntil(t, dir, 2, "")
 
 				expectNew(t, dir, 3)

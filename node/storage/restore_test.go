@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// testBackup is arbitrary. In hexadecimal, its digest begins with 0100, which some tests replace to damage it.
 var testBackup = cluster.BackupID{Index: 812, Digest: cluster.Digest{1, 15: 2}}
 
 // beginRestoration begins to restore a backup into a directory and writes its state.
@@ -31,7 +32,7 @@ func beginRestoration(t *testing.T, dir string) *Restoration {
 			return err
 		})
 	}
-	for _, lines := range []string{"rec", "ords"} {
+	for _, lines := range []string{"rec", "ords"} { // in two pieces, which must be joined
 		err = errors.Join(err, r.Records(dems.City{'T', 'O', 'R'}, []byte(lines)))
 	}
 	if err != nil {
@@ -83,7 +84,7 @@ func TestRestoredFolderBelongsToFirstNode(t *testing.T) {
 	mustClose(t, expectRestored(t, dir))
 	other := config(dir)
 	other.ID = "n2"
-	expect(t, other, "belongs to node n1")
+	expectOpenError(t, other, "belongs to node n1")
 }
 
 // TestStartFromBackup begins the log of a restored cluster and opens it again.
@@ -97,6 +98,7 @@ func TestStartFromBackup(t *testing.T) {
 	for range 2 {
 		folder = mustOpen(t, config(dir))
 		extent := folder.Extent
+		// The backup ends at 812. Entry 813 records the restore, and 814 is the new configuration.
 		if folder.Fresh() || extent.First != 813 || extent.Last != 814 || extent.LastCommand != 813 || extent.ConfigurationIndex != 814 ||
 			len(extent.Configuration.Servers) != 3 || extent.Term != restoredTerm || folder.Marker.Backup != testBackup {
 			t.Errorf("%+v", extent)
@@ -212,14 +214,14 @@ func TestRestorationIsWholeOrNothing(t *testing.T) {
 	if err := r.lock.Close(); err != nil { // as the end of the process does
 		t.Fatal(err)
 	}
-	expect(t, config(dir), "was interrupted: "+restoreAgain)
+	expectOpenError(t, config(dir), "was interrupted: "+restoreAgain)
 	write(t, filepath.Join(dir, CityLogFolder, "OTW.log"), "half of it")
 	if err := os.Mkdir(filepath.Join(dir, HistoryFolder), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	write(t, filepath.Join(dir, HistoryFolder, "1.zst"), "half of it")
 	write(t, filepath.Join(dir, restoringFile+".tmp"), "half")
-	write(t, filepath.Join(dir, probePrefix+"1"), "")
+	write(t, filepath.Join(dir, probePrefix+"1"), "") // left by the check that the directory is writable
 	if err := beginRestoration(t, dir).Finish(); err != nil {
 		t.Fatal(err)
 	}
@@ -274,7 +276,7 @@ func TestAbortedRestorationLeavesNothing(t *testing.T) {
 
 // TestRestoringIntoAUsedFolder expects a refusal that changes nothing.
 func TestRestoringIntoAUsedFolder(t *testing.T) {
-	for name, make := range map[string]func(t *testing.T) string{
+	for name, prepare := range map[string]func(t *testing.T) string{
 		"a node's folder":   func(t *testing.T) string { return usedFolder(t, 1) },
 		"a restored folder": restoredFolder,
 		"a file of somebody": func(t *testing.T) string {
@@ -291,7 +293,7 @@ func TestRestoringIntoAUsedFolder(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir := make(t)
+			dir := prepare(t)
 			before := content(t, dir)
 			_, err := BeginRestore(t.Context(), dir, testBackup, dems.DefaultCities())
 			if err == nil || !strings.Contains(err.Error(), "is not empty") {
@@ -329,14 +331,14 @@ func TestRestoredFolderThatCannotBeUsed(t *testing.T) {
 			}
 			write(t, found[0], "another state at index")
 		}, "is damaged"},
-		"no JSON":          {func(t *testing.T, dir string) { write(t, filepath.Join(dir, restoredFile), "{") }, "is damaged"},
-		"another format":   {func(t *testing.T, dir string) { replaceIn(t, dir, text, `"format": 1`, `"format": 99`) }, "newer than this binary"},
-		"another form":     {func(t *testing.T, dir string) { replaceIn(t, dir, text, "  ", "\t") }, "is damaged"},
-		"another index":    {func(t *testing.T, dir string) { replaceIn(t, dir, text, "812", "813") }, "does not hold"},
-		"an index of 0":    {func(t *testing.T, dir string) { replaceIn(t, dir, text, "812", "0") }, "is damaged"},
-		"half a digest":    {func(t *testing.T, dir string) { replaceIn(t, dir, text, "0100", "01") }, "is damaged"},
-		"other cities":     {func(t *testing.T, dir string) { replaceIn(t, dir, text, "Toronto", "York") }, "was created for the cities"},
-		"without its mark": {func(t *testing.T, dir string) { remove(t, filepath.Join(dir, restoredFile)) }, restoreAgain},
+		"no JSON":           {func(t *testing.T, dir string) { write(t, filepath.Join(dir, restoredFile), "{") }, "is damaged"},
+		"another format":    {func(t *testing.T, dir string) { replaceIn(t, dir, text, `"format": 1`, `"format": 99`) }, "newer than this binary"},
+		"other indentation": {func(t *testing.T, dir string) { replaceIn(t, dir, text, "  ", "\t") }, "is damaged"},
+		"another index":     {func(t *testing.T, dir string) { replaceIn(t, dir, text, "812", "813") }, "does not hold"},
+		"an index of 0":     {func(t *testing.T, dir string) { replaceIn(t, dir, text, "812", "0") }, "is damaged"},
+		"half a digest":     {func(t *testing.T, dir string) { replaceIn(t, dir, text, "0100", "01") }, "is damaged"},
+		"other cities":      {func(t *testing.T, dir string) { replaceIn(t, dir, text, "Toronto", "York") }, "was created for the cities"},
+		"without its mark":  {func(t *testing.T, dir string) { remove(t, filepath.Join(dir, restoredFile)) }, restoreAgain},
 		"another's log": {func(t *testing.T, dir string) {
 			other := t.TempDir()
 			folder := mustOpen(t, config(other))
@@ -353,17 +355,19 @@ func TestRestoredFolderThatCannotBeUsed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := restoredFolder(t)
 			test.change(t, dir)
-			expect(t, config(dir), test.want)
+			expectOpenError(t, config(dir), test.want)
 		})
 	}
 }
 
+// replaceIn writes text as the restored.json of dir, with old replaced by new.
 func replaceIn(t *testing.T, dir, text, old, new string) {
 	t.Helper()
 	write(t, filepath.Join(dir, restoredFile), strings.ReplaceAll(text, old, new))
 }
 
-// TestRestoredLogThatIsLost has a node that took part in elections find an empty log.
+// TestRestoredLogThatIsLost has a node with an empty log, whose term is beyond restoredTerm. It has taken part in
+// elections, so it must have had entries.
 func TestRestoredLogThatIsLost(t *testing.T) {
 	dir := restoredFolder(t)
 	folder := expectRestored(t, dir)
@@ -371,7 +375,7 @@ func TestRestoredLogThatIsLost(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustClose(t, folder)
-	expect(t, config(dir), "its log is lost")
+	expectOpenError(t, config(dir), "its log is lost")
 }
 
 // TestCompactedRestoredLog has a later snapshot take the place of the whole log.
@@ -382,7 +386,7 @@ func TestCompactedRestoredLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	snapshotAt(t, folder, 900)
-	if err := folder.Log.DeleteRange(813, 814); err != nil {
+	if err := folder.Log.DeleteRange(813, 814); err != nil { // the two entries of StartFromBackup
 		t.Fatal(err)
 	}
 	mustClose(t, folder)
@@ -422,7 +426,7 @@ func TestNextIncarnationBelongsToTheSameCluster(t *testing.T) {
 			if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
 				t.Fatal(err)
 			}
-			if at, err := until(func() error { return Empty(t.Context(), config(copied), removal, stopAt(step)) }); at != step || err != nil {
+			if at, err := runUntilFailpoint(func() error { return Empty(t.Context(), config(copied), removal, stopAt(step)) }); at != step || err != nil {
 				t.Fatalf("%s: stopped at %q, %v", name, at, err)
 			}
 			expectNew(t, copied, 2)
@@ -466,6 +470,7 @@ func TestPeersOfDifferentClustersProveNothing(t *testing.T) {
 	if removal, err := quorum.ProveRemoval("n1", 1, removed.Nodes(), mixed); err == nil {
 		t.Errorf("%+v", removal)
 	}
+	// A proof's backup also survives in removal.json.
 	claimed := forged("n1", 1, 2, removed.Nodes()[1:])
 	claimed.Backup = testBackup
 	data := encodeRemoval(claimed)
@@ -478,7 +483,7 @@ func TestPeersOfDifferentClustersProveNothing(t *testing.T) {
 func TestRestoredFileBytes(t *testing.T) {
 	digest, _ := cluster.ParseDigest("00112233445566778899aabbccddeeff")
 	id := cluster.BackupID{Index: 812, Digest: digest}
-	got := encodeJSON(restoration{restorationFormat, id, dems.DefaultCities().String(), nil})
+	got := encodeJSON(restoration{Format: restorationFormat, Backup: id, Cities: dems.DefaultCities().String()})
 	want := `{
   "format": 1,
   "backup": {
@@ -495,8 +500,8 @@ func TestRestoredFileBytes(t *testing.T) {
 
 // FuzzRestoration shows that every restored.json that is accepted is exactly what would be written.
 func FuzzRestoration(f *testing.F) {
-	f.Add(encodeJSON(restoration{restorationFormat, testBackup, dems.DefaultCities().String(), nil}))
-	f.Add(encodeJSON(restoration{2, testBackup, "TOR=Toronto", &Lacks{KeepFrom: 4, Logs: []dems.City{{'T', 'O', 'R'}}}}))
+	f.Add(encodeJSON(restoration{Format: restorationFormat, Backup: testBackup, Cities: dems.DefaultCities().String()}))
+	f.Add(encodeJSON(restoration{Format: 2, Backup: testBackup, Cities: "TOR=Toronto", Lacks: &Lacks{KeepFrom: 4, Logs: []dems.City{{'T', 'O', 'R'}}}}))
 	f.Add([]byte("{}"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		dir := t.TempDir()

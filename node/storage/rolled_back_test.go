@@ -12,13 +12,16 @@ import (
 	"dems/node/internal/rollback"
 )
 
+// writeNote writes a rollback.Note, which says that the incarnation has committed entries that the cluster has lost.
+// Such data must never be deleted. The index in it is arbitrary.
 func writeNote(t *testing.T, dir string, incarnation uint64) {
 	t.Helper()
 	write(t, filepath.Join(dir, rollback.NoteFile), fmt.Sprintf(`{"incarnation":%d,"committed":9}`, incarnation))
 }
 
 // TestLostEntriesSurviveEveryCrash empties a directory that has a rollback.Note, while replaced/ already holds earlier
-// data, with or without such a note.
+// data, with or without such a note. Either way, the earlier data moves to replaced-1. want lists the directories that
+// have a note in the end.
 func TestLostEntriesSurviveEveryCrash(t *testing.T) {
 	for _, step := range append([]string{""}, Steps...) {
 		for _, want := range [][]string{{"replaced"}, {"replaced", "replaced-1"}} {
@@ -30,14 +33,14 @@ func TestLostEntriesSurviveEveryCrash(t *testing.T) {
 				first := dataOf(t, dir)
 				emptyUntil(t, dir, 1, "")
 
-				use(t, dir, 9)
+				storeEntries(t, dir, 9)
 				writeNote(t, dir, 2)
 				log := content(t, dir)[logFile]
 				emptyUntil(t, dir, 2, step)
 				mustClose(t, mustOpen(t, config(dir)))
 
 				// Later data without a note overwrites neither of the two.
-				use(t, dir, 5)
+				storeEntries(t, dir, 5)
 				time.Sleep(2 * ReplacedLifetime)
 				emptyUntil(t, dir, 3, "")
 

@@ -26,7 +26,8 @@ func contentOf(t testing.TB, path string) []byte {
 	return data
 }
 
-// TestEveryBitOfThePageHeads flips each bit of each page's header and first elements. The node must either have all
+// raft.db consists of bbolt's pages. Each has a header, and then one element for each key, which locates it.
+// TestEveryBitOfThePageHeads flips each bit of each page's header and first two elements. The node must either have all
 // entries or refuse to start, and salvage may lose only the entry whose element was hit.
 func TestEveryBitOfThePageHeads(t *testing.T) {
 	const last = 30
@@ -42,7 +43,7 @@ func TestEveryBitOfThePageHeads(t *testing.T) {
 	whole := contentOf(t, path)
 
 	for start := 0; !isZero(whole[start:]); start += os.Getpagesize() {
-		for bit := 0; bit < 8*(pageHeaderBytes+2*elementBytes); bit += testscale.Of(7, 1) {
+		for bit := 0; bit < 8*(pageHeaderBytes+2*elementBytes); bit += testscale.Of(7, 1) { // a quick run tries every seventh bit
 			data := bytes.Clone(whole)
 			data[start+bit/8] ^= 1 << (bit % 8)
 			write(t, path, string(data))
@@ -65,6 +66,7 @@ func TestEveryBitOfThePageHeads(t *testing.T) {
 	}
 }
 
+// FuzzPages overwrites a part of a page with patch. Salvage may lose entries, but must not return a changed one.
 func FuzzPages(f *testing.F) {
 	path := filepath.Join(f.TempDir(), logFile)
 	bolt, err := openBolt(path)
@@ -81,7 +83,7 @@ func FuzzPages(f *testing.F) {
 	}
 	whole := contentOf(f, path)
 
-	f.Add(uint8(2), uint8(10), []byte{0xff, 0xff})
+	f.Add(uint8(2), uint8(10), []byte{0xff, 0xff}) // bytes 10 and 11 of a page have its number of elements
 	f.Fuzz(func(t *testing.T, number, offset uint8, patch []byte) {
 		data := bytes.Clone(whole)
 		body := data[2*os.Getpagesize():] // checkMeta protects the two meta pages
@@ -96,9 +98,12 @@ func FuzzPages(f *testing.F) {
 	})
 }
 
+// TestFullDiskAtTheFirstWrite leaves only a part of a new raft.db, with the rest missing or zero. The node must start
+// anyway, because nothing was stored yet.
 func TestFullDiskAtTheFirstWrite(t *testing.T) {
 	path := filepath.Join(t.TempDir(), logFile)
-	db, err := bbolt.Open(path, 0o600, boltOptions(false))
+	const readOnly = false
+	db, err := bbolt.Open(path, 0o600, boltOptions(readOnly))
 	if err != nil || db.Close() != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +126,7 @@ func TestEveryBitOfASealedFile(t *testing.T) {
 	path := filepath.Join(dir, markerFile)
 
 	write(t, path, string(encodeJSON(folder.Marker))) // without a checksum, as an earlier version wrote it
-	mustClose(t, mustOpen(t, config(dir)))
+	mustClose(t, mustOpen(t, config(dir)))            // adds the checksum
 	whole := contentOf(t, path)
 
 	for bit := range 8 * len(whole) {
@@ -132,6 +137,7 @@ func TestEveryBitOfASealedFile(t *testing.T) {
 		marker, _, err := readMarker(dir)
 		switch said := fmt.Sprint(err); {
 		case err == nil && marker == folder.Marker:
+		// A flip in the format's number can also look like a file from a newer version.
 		case strings.Contains(said, path+" is damaged"), strings.Contains(said, "set the format back to 1"):
 		default:
 			t.Fatalf("%v:\n%s", err, data)
@@ -141,6 +147,7 @@ func TestEveryBitOfASealedFile(t *testing.T) {
 
 // The node was always started with at most one peer, so only the data directory shows how far the cluster has grown.
 func TestAdviceFitsTheMembers(t *testing.T) {
+	// These are parts of the advice about a damaged node.json, for an unknown number of members, and for 1, 2 and 3.
 	for members, want := range []string{"Only if other nodes", "the only one", "is not a majority", "replace this node"} {
 		alone := config(t.TempDir())
 		alone.Founders = 1
@@ -153,8 +160,8 @@ func TestAdviceFitsTheMembers(t *testing.T) {
 		mustClose(t, folder)
 
 		write(t, filepath.Join(alone.Dir, markerFile), "{")
-		expect(t, alone, want)
+		expectOpenError(t, alone, want)
 		alone.Founders = 2
-		expect(t, alone, want)
+		expectOpenError(t, alone, want)
 	}
 }

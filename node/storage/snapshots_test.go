@@ -9,19 +9,20 @@ import (
 	"testing"
 
 	"dems/node/election"
-
-	"github.com/hashicorp/raft"
 )
+
+const anyIndex = 31
 
 func TestLargeSnapshotIsSyncedInPieces(t *testing.T) {
 	folder := mustOpen(t, config(t.TempDir()))
 	defer mustClose(t, folder)
 
-	sink, err := folder.Snapshots.Create(1, 31, 2, raft.Configuration{}, 1, nil)
+	sink, err := createSnapshot(folder, anyIndex)
 	if err != nil {
 		t.Fatal(err)
 	}
 
+	// The sink syncs after every syncedBytes. This is twice that and 8 bytes more, in blocks that divide it evenly.
 	state := bytes.Repeat([]byte("records "), syncedBytes/4+1)
 	for block := range slices.Chunk(state, 256<<10) {
 		if _, err := sink.Write(block); err != nil {
@@ -45,12 +46,13 @@ func TestLargeSnapshotIsSyncedInPieces(t *testing.T) {
 	}
 }
 
-// On some file systems, syncing a file doesn't make its directory entry durable.
+// On some file systems, syncing a file doesn't make its directory entry durable. So the snapshot's directory has to be
+// synced with both files in it, before it gets the final name under which the store lists it.
 func TestSnapshotGetsItsNameAfterThoseOfItsFilesAreSynced(t *testing.T) {
 	folder := mustOpen(t, config(t.TempDir()))
 	defer mustClose(t, folder)
 
-	sink, err := folder.Snapshots.Create(1, 31, 2, raft.Configuration{}, 1, nil)
+	sink, err := createSnapshot(folder, anyIndex)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestEntriesThatContinueTheSnapshot has a log of term 2 up to index 8.
+// TestEntriesThatContinueTheSnapshot has a log of term 2 up to index 8. A recovery reads the entries after the
+// snapshot. If the snapshot's term shows that they are stale, it leaves them out, and says so in a note to the
+// operator.
 func TestEntriesThatContinueTheSnapshot(t *testing.T) {
 	for name, test := range map[string]struct {
 		first       uint64 // of the log

@@ -23,7 +23,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if dir := os.Getenv(childFolder); dir != "" {
+	if dir := os.Getenv(childFolder); dir != "" { // this is the child process of TestEmptyingIsKilled
 		emptyAndWait(dir)
 		os.Exit(1)
 	}
@@ -65,7 +65,7 @@ func mustClose(t *testing.T, folder *Folder) {
 	}
 }
 
-// command returns a log entry that can be decoded.
+// command returns a valid log entry of term 2. It contains only a read, with a long key to give it some size.
 func command(index uint64) *raft.Log {
 	by, _ := dems.ParseUserID("TORM0001")
 	data := cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{Session: 1, Number: index, Commands: []dems.Command{
@@ -74,7 +74,8 @@ func command(index uint64) *raft.Log {
 	return &raft.Log{Index: index, Term: 2, Type: raft.LogCommand, Data: data, AppendedAt: time.UnixMilli(5)}
 }
 
-// fill writes a configuration, commands up to an index, a term and a vote.
+// fill stores the entries from first to last, the current term 2, and a vote in that term. Entry 1 is a configuration
+// of term 1, and all others are commands of term 2.
 func fill(t *testing.T, folder *Folder, first, last uint64) {
 	t.Helper()
 	var entries []*raft.Log
@@ -97,7 +98,13 @@ func fill(t *testing.T, folder *Folder, first, last uint64) {
 	}
 }
 
-// snapshotAt writes a snapshot with an index.
+// createSnapshot begins a snapshot of term 2 up to index, with an empty configuration.
+func createSnapshot(folder *Folder, index uint64) (raft.SnapshotSink, error) {
+	const term, configurationIndex = 2, 1
+	return folder.Snapshots.Create(raft.SnapshotVersionMax, index, term, raft.Configuration{}, configurationIndex, nil)
+}
+
+// snapshotAt stores a snapshot of term 2 up to index, and returns its ID.
 func snapshotAt(t *testing.T, folder *Folder, index uint64) string {
 	t.Helper()
 	return snapshotOf(t, folder, index, 2)
@@ -107,7 +114,8 @@ func snapshotOf(t *testing.T, folder *Folder, index, term uint64) string {
 	t.Helper()
 	configuration := raft.Configuration{Servers: []raft.Server{{ID: "n1.1", Address: "n1"}}}
 	_, transport := raft.NewInmemTransport("n1")
-	sink, err := folder.Snapshots.Create(1, index, term, configuration, 1, transport)
+	const configurationIndex = 1
+	sink, err := folder.Snapshots.Create(raft.SnapshotVersionMax, index, term, configuration, configurationIndex, transport)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,10 +173,10 @@ func TestFolderOfAnotherNode(t *testing.T) {
 	mustClose(t, mustOpen(t, config(dir)))
 	other := config(dir)
 	other.ID = "n2"
-	expect(t, other, "belongs to node n1, not to n2")
+	expectOpenError(t, other, "belongs to node n1, not to n2")
 	cities := config(dir)
 	cities.Cities = cities.Cities[:2]
-	expect(t, cities, "cannot change the cities of a cluster")
+	expectOpenError(t, cities, "cannot change the cities of a cluster")
 	for text, want := range map[string]string{
 		`{"format":99,"id":"n1","incarnation":1}`:                               "format 99",
 		`{"format":1,"id":"n1","cities":"MTL=Montreal,OTW=Ottawa,TOR=Toronto"}`: "no incarnation",
@@ -176,12 +184,12 @@ func TestFolderOfAnotherNode(t *testing.T) {
 		``:             "is damaged",
 	} {
 		write(t, filepath.Join(dir, markerFile), text)
-		expect(t, config(dir), want)
+		expectOpenError(t, config(dir), want)
 	}
 }
 
-// expect checks that Open fails with an error that contains want.
-func expect(t *testing.T, config Config, want string) {
+// expectOpenError checks that Open fails with an error that contains want.
+func expectOpenError(t *testing.T, config Config, want string) {
 	t.Helper()
 	folder, err := Open(t.Context(), config)
 	if err == nil {
@@ -203,13 +211,13 @@ func write(t *testing.T, path, text string) {
 func TestFolderThatCannotBeUsed(t *testing.T) {
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "file"), "")
-	expect(t, config(filepath.Join(dir, "file")), "is not a directory")
-	expect(t, config(filepath.Join(dir, "file", "below")), "data directory")
+	expectOpenError(t, config(filepath.Join(dir, "file")), "is not a directory")
+	expectOpenError(t, config(filepath.Join(dir, "file", "below")), "data directory")
 	folder := filepath.Join(dir, "folder")
 	if err := os.MkdirAll(filepath.Join(folder, logFile), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, config(folder), "is not a file")
+	expectOpenError(t, config(folder), "is not a file")
 }
 
 // TestFolderThatCannotBeWritten removes the write permission. If the test runs as root, it uses a read-only mount
@@ -225,13 +233,13 @@ func TestFolderThatCannotBeWritten(t *testing.T) {
 		if err := syscall.Mount("", dir, "", syscall.MS_REMOUNT|syscall.MS_BIND|syscall.MS_RDONLY, ""); err != nil {
 			t.Skipf("root needs the right to mount: %v", err)
 		}
-		expect(t, config(dir), "cannot be written: read-only file system")
+		expectOpenError(t, config(dir), "cannot be written: read-only file system")
 		return
 	}
 	if err := os.Chmod(dir, 0o500); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, config(dir), "cannot be written: permission denied")
+	expectOpenError(t, config(dir), "cannot be written: permission denied")
 	if err := os.Chmod(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -242,7 +250,7 @@ func TestFolderInUse(t *testing.T) {
 		dir := t.TempDir()
 		first := mustOpen(t, config(dir))
 		fill(t, first, 1, 3)
-		unfinished := filepath.Join(dir, snapshotFolder, "2-3-1.tmp")
+		unfinished := filepath.Join(dir, snapshotFolder, "2-3-1.tmp") // Raft names snapshots TERM-INDEX-TIME
 		if err := os.Mkdir(unfinished, 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -297,7 +305,7 @@ func TestCrashWhileTheFolderIsMade(t *testing.T) {
 		mustClose(t, folder)
 		folder = mustOpen(t, config(dir))
 		term, err := folder.Log.GetUint64([]byte(election.KeyTerm))
-		if !folder.Fresh() || term != 0 || err != nil {
+		if !folder.Fresh() || term != 0 || err != nil { // the term is reset, or Raft would refuse to bootstrap
 			t.Fatalf("%+v, term %d, %v", folder, term, err)
 		}
 		mustClose(t, folder)
@@ -337,9 +345,9 @@ func TestIncompleteFolders(t *testing.T) {
 			}
 			mustClose(t, folder)
 		}, "not this node's log"},
-		"meta.json of the snapshot": {func(t *testing.T, dir string) { damageSnapshot(t, dir, "meta.json", true) }, "is damaged"},
-		"state of the snapshot":     {func(t *testing.T, dir string) { damageSnapshot(t, dir, "state.bin", true) }, "is damaged"},
-		"a byte of the snapshot":    {func(t *testing.T, dir string) { damageSnapshot(t, dir, "state.bin", false) }, "is damaged"},
+		"meta.json of the snapshot": {func(t *testing.T, dir string) { damageSnapshot(t, dir, "meta.json", removeFile) }, "is damaged"},
+		"state of the snapshot":     {func(t *testing.T, dir string) { damageSnapshot(t, dir, "state.bin", removeFile) }, "is damaged"},
+		"a byte of the snapshot":    {func(t *testing.T, dir string) { damageSnapshot(t, dir, "state.bin", flipBit) }, "is damaged"},
 		"name of the snapshot": {func(t *testing.T, dir string) {
 			if err := os.Mkdir(filepath.Join(dir, snapshotFolder, "something"), 0o700); err != nil {
 				t.Fatal(err)
@@ -354,14 +362,14 @@ func TestIncompleteFolders(t *testing.T) {
 			mustClose(t, folder)
 			mustClose(t, mustOpen(t, config(dir)))
 			test.change(t, dir)
-			expect(t, config(dir), test.want)
-			expect(t, config(dir), test.want) // trying again changes nothing
+			expectOpenError(t, config(dir), test.want)
+			expectOpenError(t, config(dir), test.want) // trying again changes nothing
 		})
 	}
 }
 
-// TestLogThatContradictsTheSnapshot has a log that goes on beyond a snapshot with entries of a
-// leader that was replaced.
+// TestLogThatContradictsTheSnapshot has a log that goes on beyond a snapshot with entries of a leader that was
+// replaced. Open deletes that whole log, which then continues after the snapshot.
 func TestLogThatContradictsTheSnapshot(t *testing.T) {
 	dir := t.TempDir()
 	folder := mustOpen(t, config(dir))
@@ -409,15 +417,17 @@ func compact(t *testing.T, dir string, first, last uint64) {
 	mustClose(t, folder)
 }
 
+const removeFile, flipBit = true, false
+
 // damageSnapshot removes a file of the newest snapshot or flips a bit in it.
-func damageSnapshot(t *testing.T, dir, name string, whole bool) {
+func damageSnapshot(t *testing.T, dir, name string, removes bool) {
 	t.Helper()
 	all, err := election.FindSnapshots(dir)
 	if err != nil || len(all) == 0 {
 		t.Fatal(err)
 	}
 	path := filepath.Join(dir, snapshotFolder, all[0].ID, name)
-	if whole {
+	if removes {
 		remove(t, path)
 		return
 	}
@@ -475,7 +485,7 @@ func TestSnapshotsOfOneIndex(t *testing.T) {
 		var storing sync.WaitGroup
 		for range 2 {
 			storing.Go(func() {
-				sink, err := folder.Snapshots.Create(1, 31, 2, raft.Configuration{}, 1, nil)
+				sink, err := createSnapshot(folder, 31)
 				if err == nil {
 					err = sink.Close()
 				}

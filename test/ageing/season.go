@@ -144,13 +144,12 @@ func (t *theatre) orderOf(seats uint32, events ...dems.EventKey) dems.Command {
 	}
 }
 
-// admit lets most guests of a season in, and looks up the tickets of the others. So it finds every ticket.
+// admit lets most guests of a season in.
 func (t *theatre) admit(ctx context.Context, s season) error {
-	commands := make([]dems.Command, len(s.tickets))
+	var commands []dems.Command
 	for i, ticket := range s.tickets {
-		commands[i] = dems.Command{Op: dems.CheckIn, By: door, Event: ticket.Event, Code: ticket.Code}
-		if i%unusedShare == 0 {
-			commands[i] = dems.Command{Op: dems.GetTicket, By: webshop, Party: dems.Party{Ticket: ticket.Number}}
+		if i%unusedShare != 0 {
+			commands = append(commands, dems.Command{Op: dems.CheckIn, By: door, Event: ticket.Event, Code: ticket.Code})
 		}
 	}
 	return t.send(ctx, commands, dems.OK, nil)

@@ -22,13 +22,14 @@ import (
 	"dems/test/internal/story"
 )
 
-// databases says by how many hours the tz database of each node puts every zone ahead of UTC, or that it lacks them
-// all. The other nodes have a right one.
-type databases map[cluster.NodeID]int
+// zoneDatabases gives some nodes a wrong time zone database. The value is the UTC offset in hours that the node finds for
+// every zone, or lacksZones. The tests use the extremes of real zones, -12 and 14.
+type zoneDatabases map[cluster.NodeID]int
 
+// lacksZones marks a database in which every lookup fails.
 const lacksZones = 99
 
-func (d databases) configure(config *node.Config) {
+func (d zoneDatabases) configure(config *node.Config) {
 	if hours, isWrong := d[config.ID]; isWrong {
 		config.LoadZone = func(name string) (*time.Location, error) {
 			if hours == lacksZones {
@@ -39,16 +40,17 @@ func (d databases) configure(config *node.Config) {
 	}
 }
 
-// runMatinee is run for a cluster with closeAtEnd whose event ends in India, a minute after the virtual time has begun.
-// orders counts how often offsets have entered the log.
-func runMatinee(t *testing.T, zones databases, test func(o *office, end time.Time, orders *atomic.Int32)) {
+// runMatinee runs test on a cluster that closes sales when an event ends, with the event matinee, which ends a minute
+// after the start. To know when that is, the nodes agree on the zone's UTC offsets in a log entry. offsetEntries counts
+// those.
+func runMatinee(t *testing.T, zones zoneDatabases, test func(o *office, end time.Time, offsetEntries *atomic.Int32)) {
 	story.Run(t, func(t *testing.T) {
-		o, orders, end := &office{t: t}, new(atomic.Int32), time.Now().Add(time.Minute)
+		o, offsetEntries, end := &office{t: t}, new(atomic.Int32), time.Now().Add(time.Minute)
 		o.Cluster = story.Start(t, 3, zones.configure, func(config *node.Config) {
-			if config.ID == "n3" {
+			if config.ID == "n3" { // count on one node only
 				config.Applied = func(applied node.AppliedEntry) {
 					if entry, _ := cluster.DecodeEntry(applied.Data); entry.Change.Kind == cluster.PutOffsets {
-						orders.Add(1)
+						offsetEntries.Add(1)
 					}
 				}
 			}
@@ -56,12 +58,13 @@ func runMatinee(t *testing.T, zones databases, test func(o *office, end time.Tim
 		o.core = o.Core("fe1")
 		o.Eventually("n1 leads", func(ctx context.Context) error { return o.core.Transfer(ctx, "n1") })
 
-		o.moveTo("Asia/Kolkata")
+		o.setTimeZone("Asia/Kolkata")
 		o.change(cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{CloseAtEnd: new(true)}})
+		// Virtual time begins on 1 January 2000 (year 0 of a Date) at 00:00 UTC, which is 05:30 in Kolkata.
 		o.want(dems.OK, dems.Command{Op: dems.AddEvent, By: manager, Event: matinee, Capacity: 9, Patch: dems.NewPatch(dems.Details{
 			Date: dems.Date{Month: 1, Day: 1}, StartTime: dems.NewTimeOfDay(5, 0), EndTime: dems.NewTimeOfDay(5, 31),
 		})})
-		test(o, end, orders)
+		test(o, end, offsetEntries)
 	})
 }
 
@@ -74,7 +77,7 @@ func (o *office) change(change cluster.Change) {
 	}
 }
 
-func (o *office) moveTo(zone string) {
+func (o *office) setTimeZone(zone string) {
 	o.t.Helper()
 	o.change(cluster.Change{Kind: cluster.PutZone, City: dems.NamedCity{City: manager.City}, Zone: zone})
 }
@@ -89,29 +92,31 @@ func (o *office) wantOnSale(at time.Time, want int) {
 }
 
 func bookMatinee(customer uint16) dems.Command {
-	booking := as(customer, dems.BookEvent)
+	booking := byCustomer(customer, dems.BookEvent)
 	booking.Event = matinee
 	return booking
 }
 
 func TestSalesCloseByTheMajorityOfDatabases(t *testing.T) {
-	for name, zones := range map[string]databases{
+	for name, zones := range map[string]zoneDatabases{
 		"leader lacks the zone": {"n1": lacksZones},
 		"leader ahead":          {"n1": 14},
-		"all differ":            {"n1": -12, "n2": 14},
+		"all differ":            {"n1": -12, "n2": 14}, // n3 is correct, and lies between the others
 	} {
 		t.Run(name, func(t *testing.T) {
-			runMatinee(t, zones, func(o *office, end time.Time, orders *atomic.Int32) {
+			runMatinee(t, zones, func(o *office, end time.Time, offsetEntries *atomic.Int32) {
+				// n1 led when the offsets were recorded. A new leader must not record them again.
 				o.Eventually("n2 leads", func(ctx context.Context) error { return o.core.Transfer(ctx, "n2") })
 				o.want(dems.OK, bookMatinee(1))
-				time.Sleep(5 * time.Second)
+				time.Sleep(5 * time.Second) // the new leader finishes its own entries
 				idle := o.Status("n2").Applied
 
-				o.wantOnSale(end.Add(-moment), 1)
+				o.wantOnSale(end.Add(-tolerance), 1)
 				o.wantOnSale(end.Add(2*time.Second), 0)
 				time.Sleep(5 * time.Second)
-				if entries := o.Status("n2").Applied - idle; entries != 1 || orders.Load() != 1 {
-					o.t.Errorf("the idle cluster has ordered %d entries, and offsets %d times; want one of each", entries, orders.Load())
+				// The only new entry is the one that records the time at the event's end.
+				if entries := o.Status("n2").Applied - idle; entries != 1 || offsetEntries.Load() != 1 {
+					o.t.Errorf("the idle cluster has ordered %d entries, and offsets %d times; want one of each", entries, offsetEntries.Load())
 				}
 				o.want(dems.SalesClosed, bookMatinee(2))
 				o.WaitEqual()
@@ -122,11 +127,12 @@ func TestSalesCloseByTheMajorityOfDatabases(t *testing.T) {
 
 func TestChangeOfZoneHasItsEffectAtOnce(t *testing.T) {
 	runMatinee(t, nil, func(o *office, _ time.Time, _ *atomic.Int32) {
-		o.moveTo("Asia/Tokyo")
+		o.setTimeZone("Asia/Tokyo") // it is 09:00 there, so the event has ended
 		o.want(dems.SalesClosed, bookMatinee(1))
-		o.moveTo("America/Toronto")
+		o.setTimeZone("America/Toronto") // it is still the evening before
 		o.want(dems.OK, bookMatinee(1))
 
+		// Only the leader itself may propose offsets.
 		forged := cluster.Change{Kind: cluster.PutOffsets}
 		if changed, err := o.Node("n1").Change(o.t.Context(), forged); err == nil && changed.Code == dems.OK {
 			o.t.Error("the leader takes offsets from a caller")
@@ -135,18 +141,19 @@ func TestChangeOfZoneHasItsEffectAtOnce(t *testing.T) {
 }
 
 func TestOneDatabaseAloneClosesNoSales(t *testing.T) {
-	runMatinee(t, databases{"n1": 14, "n2": lacksZones, "n3": lacksZones}, func(o *office, _ time.Time, orders *atomic.Int32) {
+	runMatinee(t, zoneDatabases{"n1": 14, "n2": lacksZones, "n3": lacksZones}, func(o *office, _ time.Time, offsetEntries *atomic.Int32) {
 		o.want(dems.OK, bookMatinee(1))
-		if !strings.Contains(o.Log.Of("n1"), "zone=Asia/Kolkata") || orders.Load() != 0 {
-			o.t.Errorf("offsets were ordered %d times, or the leader has not warned of the zone", orders.Load())
+		if !strings.Contains(o.Log.Of("n1"), "zone=Asia/Kolkata") || offsetEntries.Load() != 0 {
+			o.t.Errorf("offsets were ordered %d times, or the leader has not warned of the zone", offsetEntries.Load())
 		}
 	})
 }
 
+// A ticket code admits its holder, so a search for one must leave no trace of it, whether it succeeds or fails.
 func TestSearchedCodeIsInNoLog(t *testing.T) {
 	run(t, cluster.Level8, nil, func(o *office) {
-		o.want(dems.OK, as(1, dems.BookEvent))
-		code := o.want(dems.OK, as(1, dems.GetBookingSchedule)).Tickets[0].Code
+		o.want(dems.OK, byCustomer(1, dems.BookEvent))
+		code := o.want(dems.OK, byCustomer(1, dems.GetBookingSchedule)).Tickets[0].Code
 		logger := slog.New(slog.NewTextHandler(o.Log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 		handler := rest.NewHandler(o.core, rest.Config{Logger: logger, AccessLog: true, Deadline: 3 * time.Second})
 
@@ -165,21 +172,21 @@ func TestSearchedCodeIsInNoLog(t *testing.T) {
 		}
 
 		const query = `{"query":"%s"}`
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // n1 applies all entries so far
 		before := o.Status("n1").Applied
 		search(http.StatusOK, query)
-		search(http.StatusBadRequest, `{"query":"%s`+strings.Repeat("x", 200)+`"}`)
-		search(http.StatusBadRequest, `{"query":["%s"]}`)
+		search(http.StatusBadRequest, `{"query":"%s`+strings.Repeat("x", 200)+`"}`) // too long
+		search(http.StatusBadRequest, `{"query":["%s"]}`)                           // not a string
 		if after := o.Status("n1").Applied; after != before {
 			o.t.Errorf("searches have added %d entries to the log", after-before)
 		}
 
 		o.Inject("n2", cluster.WrongResults)
 		search(http.StatusOK, query)
-		o.KillNode("n3") // the next search shows that n2 does lie
+		o.KillNode("n3") // n1 and n2 disagree, so there is no majority
 		search(http.StatusServiceUnavailable, query)
 		o.StartNode("n3")
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // time for any incidents to be recorded
 
 		incidents, err := o.core.Incidents(o.t.Context(), 0)
 		written := map[string]string{"the servers' logs": o.Log.String(), "the incidents": fmt.Sprintf("%+v", incidents)}
@@ -207,9 +214,10 @@ func TestSearchedCodeIsInNoLog(t *testing.T) {
 	})
 }
 
+// Level 8 adds three features for box-office staff: overLimit, ticket searches and closeAtEnd.
 func TestLevel7RefusesTheDesk(t *testing.T) {
 	run(t, cluster.Level7, nil, func(o *office) {
-		order := dems.Command{Op: dems.PutOrder, By: manager, Customer: as(1, 0).Customer, OverLimit: true}
+		order := dems.Command{Op: dems.PutOrder, By: manager, Customer: customerID(1), OverLimit: true}
 		order.OrderID, order.Items = "class", &[]dems.Item{{Event: event, Seats: 1}}
 		o.want(dems.UpgradeRequired, order)
 

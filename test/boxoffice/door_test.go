@@ -27,11 +27,14 @@ func (c *countingCore) DoorList(ctx context.Context, event dems.EventKey) (clust
 	return c.Core.DoorList(ctx, event)
 }
 
+// A door list has the hashes of an event's ticket codes, for scanners that go offline. A majority of the nodes must
+// confirm it, and concurrent requests must share one read.
 func TestDoorListIsConfirmedAndShared(t *testing.T) {
 	run(t, cluster.Level9, nil, func(o *office) {
+		// KeepsLimit leaves the monthly limit unchanged.
 		o.change(cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{OfflineDoors: new(true)}, KeepsLimit: true})
-		o.want(dems.OK, as(1, dems.BookEvent))
-		code := o.want(dems.OK, as(1, dems.GetBookingSchedule)).Tickets[0].Code
+		o.want(dems.OK, byCustomer(1, dems.BookEvent))
+		code := o.want(dems.OK, byCustomer(1, dems.GetBookingSchedule)).Tickets[0].Code
 
 		core := &countingCore{Core: o.core}
 		handler := rest.NewHandler(core, rest.Config{Deadline: 3 * time.Second})
@@ -48,9 +51,10 @@ func TestDoorListIsConfirmedAndShared(t *testing.T) {
 			}
 		}
 
-		// A hundred doors with one ID ask within a second.
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // n1 applies all entries so far
 		before := o.Status("n1").Applied
+		// A hundred scanners ask within a second. The front end reads a list at most every 500 ms, so at most
+		// three times.
 		var doors sync.WaitGroup
 		for range 100 {
 			doors.Go(func() { fetch(http.StatusOK) })
@@ -63,7 +67,7 @@ func TestDoorListIsConfirmedAndShared(t *testing.T) {
 
 		o.Inject("n2", cluster.WrongResults)
 		fetch(http.StatusOK)
-		o.KillNode("n3") // the next request shows that n2 does lie
+		o.KillNode("n3") // n1 and n2 disagree, so there is no majority
 		fetch(http.StatusServiceUnavailable)
 	})
 }

@@ -9,7 +9,9 @@ import (
 	"dems/cluster"
 )
 
-// TestLargePageMayTakeLong has the nodes answer as slowly as they send megabytes of descriptions.
+// A page of the maximum size can have megabytes of descriptions, so the nodes get more time for it than the 400 ms of
+// an ordinary read (reads.ReadTimeout). A delay stands in for the size: the page has only the one event that run
+// creates.
 func TestLargePageMayTakeLong(t *testing.T) {
 	run(t, cluster.Level2, nil, func(o *office) {
 		for _, id := range o.IDs() {

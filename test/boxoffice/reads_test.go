@@ -33,8 +33,8 @@ type sale struct {
 	seller  *frontend.Core
 	handler http.Handler
 
-	sold         atomic.Int64 // bookings that were acknowledged
-	orderedReads atomic.Int64 // of users, as n1 has applied them
+	sold       atomic.Int64 // bookings that were acknowledged
+	readsInLog atomic.Int64 // users' reads that went through the Raft log, counted on n1
 }
 
 func runSale(t *testing.T, test func(*sale)) {
@@ -43,7 +43,7 @@ func runSale(t *testing.T, test func(*sale)) {
 		s := &sale{t: t}
 		s.Cluster = testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
 			if config.ID == "n1" {
-				config.Applied = s.countOrderedReads
+				config.Applied = s.countReadsInLog
 			}
 		}})
 		s.seller, s.handler = s.Core("fe1"), rest.NewHandler(s.Core("fe2"), rest.Config{})
@@ -52,15 +52,16 @@ func runSale(t *testing.T, test func(*sale)) {
 	})
 }
 
-func (s *sale) countOrderedReads(applied node.AppliedEntry) {
+func (s *sale) countReadsInLog(applied node.AppliedEntry) {
 	entry, _ := cluster.DecodeEntry(applied.Data) // a configuration has no commands
 	for _, command := range entry.Batch.Commands {
 		if command.Op == dems.GetBookingSchedule || command.Op == dems.GetEvent {
-			s.orderedReads.Add(1)
+			s.readsInLog.Add(1)
 		}
 	}
 }
 
+// do executes commands in as many batches as it takes. It checks the first result of each batch.
 func (s *sale) do(commands ...dems.Command) {
 	for len(commands) > 0 {
 		commands[0].Time = time.Now()
@@ -73,7 +74,7 @@ func (s *sale) do(commands ...dems.Command) {
 	}
 }
 
-// sell has some buyers make bookings, until the returned function is called or all are made.
+// sell sends the bookings from two goroutines, until stop is called or all are sent.
 func (s *sale) sell(bookings []dems.Command) (stop func()) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var buyers sync.WaitGroup
@@ -101,27 +102,30 @@ func (s *sale) get(target string, body any) {
 	}
 }
 
-// A schedule that is long, and grows all the time, shows every acknowledged booking and never enters the log.
+// A customer's schedule keeps growing while it is read. Every read must show all acknowledged bookings, without falling
+// back to the Raft log, as a short read does if the nodes respond with different versions.
 func TestLongScheduleDuringASale(t *testing.T) {
 	runSale(t, func(s *sale) {
-		const before, events = 1100, 1500
+		// The schedule starts longer than the largest page (dems.MaxPage), and 400 bookings are left for the sale.
+		const bookedBefore, events = 1100, 1500
 		var additions, bookings []dems.Command
 		for i := range events {
-			booking := as(1, dems.BookEvent)
+			booking := byCustomer(1, dems.BookEvent)
+			// Give each event its own date, with 12 months of 25 days in each year from 2031.
 			booking.Event.ID.Date = dems.Date{Year: uint8(31 + i/300), Month: uint8(1 + i%12), Day: uint8(1 + i%300/12)}
 			additions = append(additions, dems.Command{Op: dems.AddEvent, By: manager, Event: booking.Event, Capacity: 1})
 			bookings = append(bookings, booking)
 		}
-		s.do(append(additions, bookings[:before]...)...)
+		s.do(append(additions, bookings[:bookedBefore]...)...)
 
 		var schedule struct {
 			Bookings []struct{ EventID string }
 			Next     string
 		}
 		const target = "/v1/customers/MTLC0001/bookings"
-		stop, shown := s.sell(bookings[before:]), 0
+		stop, shown := s.sell(bookings[bookedBefore:]), 0
 		for range 8 {
-			least := max(shown, before+int(s.sold.Load()))
+			least := max(shown, bookedBefore+int(s.sold.Load()))
 			s.get(target, &schedule)
 			if shown = len(schedule.Bookings); shown < least {
 				s.t.Errorf("the schedule has %d bookings, after %d were acknowledged or shown", shown, least)
@@ -132,6 +136,7 @@ func TestLongScheduleDuringASale(t *testing.T) {
 		}
 		stop()
 
+		// Reading it in several pages has to give the same number of bookings.
 		paged := map[string]int{}
 		for query := "?limit=400"; query != ""; {
 			schedule.Next = ""
@@ -143,20 +148,21 @@ func TestLongScheduleDuringASale(t *testing.T) {
 				query = "?limit=400&after=" + url.QueryEscape(schedule.Next)
 			}
 		}
-		if want := before + int(s.sold.Load()); len(paged) != want || s.orderedReads.Load() > 0 {
-			s.t.Errorf("the pages have %d of %d bookings, and %d reads were ordered", len(paged), want, s.orderedReads.Load())
+		if want := bookedBefore + int(s.sold.Load()); len(paged) != want || s.readsInLog.Load() > 0 {
+			s.t.Errorf("the pages have %d of %d bookings, and %d reads were ordered", len(paged), want, s.readsInLog.Load())
 		}
 	})
 }
 
-// Polls of the event that is on sale share their reads. Each shows every acknowledged booking, and has its record.
+// Concurrent requests for an event that keeps changing share their reads. Each response must still show all
+// acknowledged bookings, and each request must be recorded in the city's read log.
 func TestHotEventDuringASale(t *testing.T) {
 	runSale(t, func(s *sale) {
 		const pollers, polls, seats = 8, 20, 5000
 		s.do(dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: seats})
 		var bookings []dems.Command
 		for customer := range uint16(seats) {
-			bookings = append(bookings, as(customer, dems.BookEvent))
+			bookings = append(bookings, byCustomer(customer, dems.BookEvent))
 		}
 		stop := s.sell(bookings)
 
@@ -175,8 +181,9 @@ func TestHotEventDuringASale(t *testing.T) {
 		polling.Wait()
 		stop()
 
-		// Each read has one of two groups of pollers, so there are about twice as many as one poller's requests.
-		if ordered := s.orderedReads.Load(); ordered > 2*polls+1 {
+		// Pollers that arrive during a read share the next one. They thus form two groups that take turns, and each
+		// round of polls needs about two reads, instead of one for each poller.
+		if ordered := s.readsInLog.Load(); ordered > 2*polls+1 {
 			s.t.Errorf("%d of %d polls were ordered", ordered, pollers*polls)
 		}
 		s.Eventually("every poll has a record", func(context.Context) error {

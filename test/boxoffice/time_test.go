@@ -29,10 +29,11 @@ type office struct {
 	ahead time.Duration // of the front end's clock
 }
 
-// errorsOf says how far the clock of each server is ahead.
-type errorsOf map[string]time.Duration
+// clockSkews says how far the clock of each server is ahead. Servers that aren't listed have the correct time.
+type clockSkews map[string]time.Duration
 
-func run(t *testing.T, level cluster.Level, clocks errorsOf, test func(*office)) {
+// run runs test in virtual time, on a new office at the given feature level.
+func run(t *testing.T, level cluster.Level, clocks clockSkews, test func(*office)) {
 	story.Run(t, func(t *testing.T) {
 		o := &office{t: t, ahead: clocks["fe1"]}
 		o.Cluster = story.Start(t, 3, func(config *node.Config) {
@@ -47,19 +48,24 @@ func run(t *testing.T, level cluster.Level, clocks errorsOf, test func(*office))
 	})
 }
 
-// want has a command done, and fails unless it gets the code.
+// want executes command, and checks the code of its result or error.
 func (o *office) want(code dems.Code, command dems.Command) dems.Result {
 	o.t.Helper()
 	command.Time = time.Now().Add(o.ahead)
 	reply, err := story.Ask(o.core, 5*time.Second, command)
-	if got := max(reply.Result.Code, dems.CodeOf(err)); got != code {
+	if got := max(reply.Result.Code, dems.CodeOf(err)); got != code { // dems.OK is zero, and at most one of them is another code
 		o.t.Fatalf("%s: %v (%v), want %v", command.Op, got, err, code)
 	}
 	return reply.Result
 }
 
-func as(customer uint16, op dems.Op) dems.Command {
-	user := dems.UserID{City: event.ID.City, Role: dems.Customer, Number: customer}
+func customerID(number uint16) dems.UserID {
+	return dems.UserID{City: event.ID.City, Role: dems.Customer, Number: number}
+}
+
+// byCustomer returns a command for event from the customer with that number. A hold lasts 10 s.
+func byCustomer(customer uint16, op dems.Op) dems.Command {
+	user := customerID(customer)
 	command := dems.Command{Op: op, By: user, Customer: user, Event: event}
 	if op == dems.HoldSeat {
 		command.Seconds = 10
@@ -67,110 +73,119 @@ func as(customer uint16, op dems.Op) dems.Command {
 	return command
 }
 
-func (o *office) set(details dems.Details) {
+func (o *office) setDetails(details dems.Details) {
 	o.t.Helper()
 	o.want(dems.OK, dems.Command{Op: dems.AddEvent, By: manager, Event: event, Patch: dems.NewPatch(details)})
 }
 
-// wantSeats waits until a moment, and checks the event then.
-func (o *office) wantSeats(at time.Time, held, waiting uint32) {
+// seatCounts is how many seats of event are held, and how many customers are on its waiting list.
+type seatCounts struct{ held, waiting uint32 }
+
+// wantSeats waits until the time at, and then checks the event.
+func (o *office) wantSeats(at time.Time, want seatCounts) {
 	o.t.Helper()
 	time.Sleep(time.Until(at))
 
 	got := o.want(dems.OK, dems.Command{Op: dems.GetEvent, By: manager, Event: event}).Event
-	if got.Held != held || got.Waiting != waiting {
-		o.t.Fatalf("%d held and %d waiting, want %d and %d", got.Held, got.Waiting, held, waiting)
+	if got.Held != want.held || got.Waiting != want.waiting {
+		o.t.Fatalf("%d held and %d waiting, want %d and %d", got.Held, got.Waiting, want.held, want.waiting)
 	}
 }
 
-// minorities are wrong clocks that leave a majority of the nodes right.
-var minorities = map[string]errorsOf{
+// wrongMinorities are wrong clocks that leave a majority of the nodes right.
+var wrongMinorities = map[string]clockSkews{
 	"all right":            {},
 	"leader ahead":         {"n1": time.Hour},
 	"leader behind":        {"n1": -time.Hour},
 	"leader a little fast": {"n1": 3 * time.Second},
 	"follower ahead":       {"n2": time.Hour},
-	"front end ahead":      {"fe1": 4 * time.Minute},
+	"front end ahead":      {"fe1": 4 * time.Minute}, // at over 5 minutes, the leader would reject its entries
 	"front end behind":     {"fe1": -time.Hour, "n3": -time.Hour},
 }
 
-const moment = 100 * time.Millisecond
+// tolerance is how far from its due time the cluster may act in these tests.
+const tolerance = 100 * time.Millisecond
 
 func TestHoldsAndOffersEndOnTime(t *testing.T) {
-	for name, clocks := range minorities {
+	for name, clocks := range wrongMinorities {
 		t.Run(name, func(t *testing.T) {
 			run(t, cluster.Level2, clocks, func(o *office) {
-				o.set(dems.Details{OfferSeconds: 5})
+				o.setDetails(dems.Details{OfferSeconds: 5})
 
 				began := time.Now()
-				expires := o.want(dems.OK, as(1, dems.HoldSeat)).Holds[0].Expires
-				if lasts := expires.Sub(began); lasts < 10*time.Second || lasts > 10*time.Second+2*moment {
+				expires := o.want(dems.OK, byCustomer(1, dems.HoldSeat)).Holds[0].Expires
+				if lasts := expires.Sub(began); lasts < 10*time.Second || lasts > 10*time.Second+2*tolerance {
 					o.t.Fatalf("a hold of 10 s lasts %v", lasts)
 				}
-				o.want(dems.OK, as(2, dems.JoinWaitlist))
+				o.want(dems.OK, byCustomer(2, dems.JoinWaitlist))
 
-				o.wantSeats(expires.Add(-time.Millisecond), 1, 1)
-				o.wantSeats(expires.Add(moment), 1, 0)
-				o.wantSeats(expires.Add(5*time.Second-time.Millisecond), 1, 0)
-				o.wantSeats(expires.Add(5*time.Second+2*moment), 0, 0)
+				// When the hold expires, the seat is offered to customer 2, which holds it for another 5 s.
+				o.wantSeats(expires.Add(-time.Millisecond), seatCounts{held: 1, waiting: 1})
+				o.wantSeats(expires.Add(tolerance), seatCounts{held: 1, waiting: 0})
+				o.wantSeats(expires.Add(5*time.Second-time.Millisecond), seatCounts{held: 1, waiting: 0})
+				o.wantSeats(expires.Add(5*time.Second+2*tolerance), seatCounts{held: 0, waiting: 0})
 			})
 		})
 	}
 }
 
 func TestWindowsGoByTheMajority(t *testing.T) {
-	for name, clocks := range minorities {
+	for name, clocks := range wrongMinorities {
 		t.Run(name, func(t *testing.T) {
 			run(t, cluster.Level2, clocks, func(o *office) {
 				opens := time.Now().Add(5 * time.Second)
 				closes := opens.Add(5 * time.Second)
-				o.set(dems.Details{Opens: opens, Closes: closes})
+				o.setDetails(dems.Details{Opens: opens, Closes: closes})
 
-				time.Sleep(time.Until(opens.Add(-2 * moment)))
-				o.want(dems.SalesClosed, as(1, dems.BookEvent))
-				time.Sleep(time.Until(opens.Add(moment)))
-				o.want(dems.OK, as(1, dems.BookEvent))
-				o.want(dems.OK, as(2, dems.JoinWaitlist))
+				time.Sleep(time.Until(opens.Add(-2 * tolerance)))
+				o.want(dems.SalesClosed, byCustomer(1, dems.BookEvent))
+				time.Sleep(time.Until(opens.Add(tolerance)))
+				o.want(dems.OK, byCustomer(1, dems.BookEvent))
+				o.want(dems.OK, byCustomer(2, dems.JoinWaitlist))
 
-				o.wantSeats(closes.Add(-2*time.Millisecond), 0, 1)
-				o.wantSeats(closes.Add(moment), 0, 0)
-				o.want(dems.SalesClosed, as(2, dems.JoinWaitlist))
+				// The waiting list is cleared when sales close.
+				o.wantSeats(closes.Add(-2*time.Millisecond), seatCounts{held: 0, waiting: 1})
+				o.wantSeats(closes.Add(tolerance), seatCounts{held: 0, waiting: 0})
+				o.want(dems.SalesClosed, byCustomer(2, dems.JoinWaitlist))
 			})
 		})
 	}
 }
 
 func TestFarNodeOutvotesAWrongClock(t *testing.T) {
+	// A leader normally waits 100 ms for the last clock, but up to 700 ms if the other two disagree.
 	for _, roundTrip := range []time.Duration{140 * time.Millisecond, 450 * time.Millisecond} {
-		for _, clocks := range []errorsOf{{"n2": time.Hour}, {"n2": -time.Hour}, {"n1": -time.Hour}} {
+		for _, clocks := range []clockSkews{{"n2": time.Hour}, {"n2": -time.Hour}, {"n1": -time.Hour}} {
 			t.Run(fmt.Sprint(roundTrip, clocks), func(t *testing.T) {
 				run(t, cluster.Level2, clocks, func(o *office) {
 					o.Network.SetLink(o.Address("n1"), o.Address("n3"), faultnet.Link{Delay: roundTrip / 2})
 					o.Network.SetLink(o.Address("n3"), o.Address("n1"), faultnet.Link{Delay: roundTrip / 2})
-					o.set(dems.Details{Opens: time.Now().Add(3 * time.Second)})
-					o.want(dems.SalesClosed, as(1, dems.HoldSeat))
-					time.Sleep(6 * time.Second) // until the leader has no readings any more
+					o.setDetails(dems.Details{Opens: time.Now().Add(3 * time.Second)})
+					o.want(dems.SalesClosed, byCustomer(1, dems.HoldSeat))
+					time.Sleep(6 * time.Second) // sales open, and the leader's readings of the other clocks expire
 
 					began := time.Now()
-					o.want(dems.OK, as(1, dems.HoldSeat))
-					o.wantSeats(began.Add(10*time.Second), 1, 0)
-					o.wantSeats(began.Add(12*time.Second), 0, 0)
+					o.want(dems.OK, byCustomer(1, dems.HoldSeat))
+					o.wantSeats(began.Add(10*time.Second), seatCounts{held: 1, waiting: 0})
+					o.wantSeats(began.Add(12*time.Second), seatCounts{held: 0, waiting: 0}) // the distance may delay the expiry a little
 				})
 			})
 		}
 	}
 }
 
+// With only two clocks that disagree, the leader can't tell which is correct. A hold may then expire late, but never
+// early.
 func TestHoldEndsLateWithoutARightMajority(t *testing.T) {
-	for name, clocks := range map[string]errorsOf{"ahead": {"n1": 20 * time.Second}, "behind": {"n1": -20 * time.Second}} {
+	for name, clocks := range map[string]clockSkews{"ahead": {"n1": 20 * time.Second}, "behind": {"n1": -20 * time.Second}} {
 		t.Run(name, func(t *testing.T) {
 			run(t, cluster.Level2, clocks, func(o *office) {
 				o.KillNode("n3")
 
 				began := time.Now()
-				o.want(dems.OK, as(1, dems.HoldSeat))
-				o.wantSeats(began.Add(10*time.Second), 1, 0)
-				o.wantSeats(began.Add(31*time.Second), 0, 0)
+				o.want(dems.OK, byCustomer(1, dems.HoldSeat))
+				o.wantSeats(began.Add(10*time.Second), seatCounts{held: 1, waiting: 0})
+				o.wantSeats(began.Add(31*time.Second), seatCounts{held: 0, waiting: 0}) // 10 s, the 20 s between the clocks, and 1 s of slack
 			})
 		})
 	}
@@ -178,12 +193,12 @@ func TestHoldEndsLateWithoutARightMajority(t *testing.T) {
 
 func TestNextLeaderEndsTheHold(t *testing.T) {
 	run(t, cluster.Level2, nil, func(o *office) {
-		expires := o.want(dems.OK, as(1, dems.HoldSeat)).Holds[0].Expires
+		expires := o.want(dems.OK, byCustomer(1, dems.HoldSeat)).Holds[0].Expires
 		time.Sleep(time.Until(expires.Add(-2 * time.Second)))
 		o.KillNode("n1")
 
-		o.wantSeats(expires.Add(-moment), 1, 0)
-		o.wantSeats(expires.Add(time.Second), 0, 0)
+		o.wantSeats(expires.Add(-tolerance), seatCounts{held: 1, waiting: 0})
+		o.wantSeats(expires.Add(time.Second), seatCounts{held: 0, waiting: 0})
 	})
 }
 
@@ -191,7 +206,7 @@ func TestNextLeaderEndsTheHold(t *testing.T) {
 // applied the window yet when the booking arrives.
 func TestFirstBatchAfterAnOutageHasTheTime(t *testing.T) {
 	run(t, cluster.Level2, nil, func(o *office) {
-		o.set(dems.Details{Closes: time.Now().Add(5 * time.Second)})
+		o.setDetails(dems.Details{Closes: time.Now().Add(5 * time.Second)})
 		for _, id := range o.IDs() {
 			o.KillNode(id)
 		}
@@ -200,17 +215,18 @@ func TestFirstBatchAfterAnOutageHasTheTime(t *testing.T) {
 		for _, id := range o.IDs() {
 			o.StartNode(id)
 		}
-		o.want(dems.SalesClosed, as(1, dems.BookEvent))
+		o.want(dems.SalesClosed, byCustomer(1, dems.BookEvent))
 	})
 }
 
+// An idle cluster writes no log entries to keep time, except for the one that makes the hold expire.
 func TestNothingIsOrderedUntilSomethingIsDue(t *testing.T) {
 	run(t, cluster.Level2, nil, func(o *office) {
-		expires := o.want(dems.OK, as(1, dems.HoldSeat)).Holds[0].Expires
+		expires := o.want(dems.OK, byCustomer(1, dems.HoldSeat)).Holds[0].Expires
 		time.Sleep(time.Second)
 		before := o.Status("n1").Applied
 
-		time.Sleep(time.Until(expires.Add(-moment)))
+		time.Sleep(time.Until(expires.Add(-tolerance)))
 		during := o.Status("n1").Applied
 		time.Sleep(10 * time.Second)
 
@@ -220,12 +236,13 @@ func TestNothingIsOrderedUntilSomethingIsDue(t *testing.T) {
 	})
 }
 
+// Holds, waiting lists, event details, preconditions and searches all need level 2.
 func TestLevel1RefusesTheBoxOffice(t *testing.T) {
 	run(t, cluster.Level1, nil, func(o *office) {
 		titled := dems.Command{Op: dems.AddEvent, By: manager, Event: event, Patch: dems.NewPatch(dems.Details{Title: "Go"})}
 		conditional := dems.Command{Op: dems.RemoveEvent, By: manager, Event: event, If: dems.Precondition{Exists: true}}
 		list := dems.Command{Op: dems.ListWaitlist, By: manager, Event: event, Limit: 1}
-		for _, command := range []dems.Command{as(1, dems.HoldSeat), as(1, dems.LeaveWaitlist), titled, conditional, list} {
+		for _, command := range []dems.Command{byCustomer(1, dems.HoldSeat), byCustomer(1, dems.LeaveWaitlist), titled, conditional, list} {
 			o.want(dems.UpgradeRequired, command)
 		}
 
@@ -235,13 +252,13 @@ func TestLevel1RefusesTheBoxOffice(t *testing.T) {
 		}
 
 		// The leader does not rely on the front end.
-		batch := cluster.Batch{Session: 1, Number: 1, Commands: []dems.Command{as(1, dems.HoldSeat)}}
+		batch := cluster.Batch{Session: 1, Number: 1, Commands: []dems.Command{byCustomer(1, dems.HoldSeat)}}
 		o.wantRefusal(cluster.Entry{Kind: cluster.BatchEntry, Batch: batch})
 
 		if _, err := o.core.Change(o.t.Context(), cluster.Change{Kind: cluster.Raise}); err != nil {
 			o.t.Fatal(err)
 		}
-		o.want(dems.OK, as(1, dems.HoldSeat))
+		o.want(dems.OK, byCustomer(1, dems.HoldSeat))
 	})
 }
 
@@ -249,13 +266,14 @@ func TestOnlyTheLeaderSaysTheTime(t *testing.T) {
 	run(t, cluster.Level2, nil, func(o *office) {
 		later := time.Now().Add(time.Minute)
 		stamp := cluster.Time{AtLeast: later, AtMost: later}
-		batch := cluster.Batch{Session: 1, Number: 1, Commands: []dems.Command{as(1, dems.BookEvent)}}
+		batch := cluster.Batch{Session: 1, Number: 1, Commands: []dems.Command{byCustomer(1, dems.BookEvent)}}
 
 		o.wantRefusal(cluster.Entry{Kind: cluster.TimeEntry, Time: stamp})
 		o.wantRefusal(cluster.Entry{Kind: cluster.BatchEntry, Batch: batch, Time: stamp})
 	})
 }
 
+// wantRefusal proposes entry directly to the leader, and checks that it is rejected.
 func (o *office) wantRefusal(entry cluster.Entry) {
 	o.t.Helper()
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,8 +29,8 @@ import (
 // windowDeadline bounds each step in a page.
 const windowDeadline = time.Minute
 
-// audit lists the faults of the shown page: text that is hard to read, and controls that cannot be
-// reached or have no name.
+// audit is a script that lists the accessibility faults of the page: text that is hard to read, and controls that
+// cannot be reached or have no name.
 //
 //go:embed testdata/audit.js
 var audit string
@@ -49,8 +50,8 @@ const focused = `(() => {
   };
 })()`
 
-// unusedFeatures are chromedp's default, and those for which Chromium starts further processes with every window: it
-// renders the lists of its address bar as pages, and keeps a spare renderer.
+// unusedFeatures are the features of Chromium that the tests disable. chromedp disables the first two by default. The
+// others start extra processes for every window, to render the address bar or to keep a spare renderer.
 const unusedFeatures = "Translate,BlinkGenPropertyTrees,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup," +
 	"PreloadTopChromeWebUI,InitialWebUI,SpareRendererForSitePerProcess"
 
@@ -84,15 +85,15 @@ type window struct {
 	t    *testing.T
 	page context.Context
 
-	expectsFaults bool // the test has added faulty files to the page
+	expectsFaults  bool         // the test has added faulty files to the page
+	leaveQuestions atomic.Int32 // how often the browser has asked before leaving a page; the answer is always yes
 
 	mu     sync.Mutex
 	hosts  []string // that may get requests
 	faults []string
 }
 
-// openWindow opens the console of a front end in a window of some width. The page may send requests
-// to the other hosts.
+// openWindow opens url in a new window. The page may also send requests to the hosts in others.
 func openWindow(t *testing.T, browser context.Context, url string, width int64, others ...string) *window {
 	t.Helper()
 	w := blankWindow(t, browser, append(others, url))
@@ -113,8 +114,9 @@ func blankWindow(t *testing.T, browser context.Context, hosts []string) *window 
 	return w
 }
 
-// quickPolls spares tests the wait for a poll, unless a page sets keepsPace. Only polls are jittered, so only their
-// timers have fractions.
+// quickPolls is a script that makes the console poll faster, unless a test sets window.keepsPace. It recognises a
+// poll's timer by its fractional delay, which comes from random jitter. A delay of more than 5 s becomes 500 ms, and
+// any other is limited to 800 ms.
 const quickPolls = `{
   const start = setTimeout;
   setTimeout = (task, time = 0) => start(task, window.keepsPace || Number.isInteger(time) ? time : Math.min(time, time > 5000 ? 500 : 800));
@@ -129,7 +131,7 @@ func (w *window) addScript(source string) {
 	}
 }
 
-// watch gets every event of the page, and must return at once.
+// watch gets every event of the page, and records the page's faults. It must not block.
 func (w *window) watch(event any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -143,11 +145,19 @@ func (w *window) watch(event any) {
 		if e.Type == network.ResourceTypeScript && !e.Canceled {
 			w.faults = append(w.faults, "a module is not loaded: "+e.ErrorText)
 		}
+	case *page.EventJavascriptDialogOpening:
+		if e.Type == page.DialogTypeBeforeunload {
+			w.leaveQuestions.Add(1)
+			go func() { // if this fails, so does the navigation that waits for it
+				_, _ = chromedp.Call(w.page, page.HandleJavaScriptDialog, page.HandleJavaScriptDialogParams{Accept: true})
+			}()
+		}
 	case *runtime.EventExceptionThrown:
 		w.faults = append(w.faults, e.ExceptionDetails.Text+" "+e.ExceptionDetails.Exception.Description)
 	case *log.EventEntryAdded:
-		isRefusal := e.Entry.Source == log.EntrySourceNetwork || strings.Contains(e.Entry.Text, "CORS policy")
-		if e.Entry.Level == log.EntryLevelError && !isRefusal {
+		// Chromium also logs failed requests as errors, but many tests cause those on purpose.
+		isFailedRequest := e.Entry.Source == log.EntrySourceNetwork || strings.Contains(e.Entry.Text, "CORS policy")
+		if e.Entry.Level == log.EntryLevelError && !isFailedRequest {
 			w.faults = append(w.faults, e.Entry.Text)
 		}
 	}
@@ -179,7 +189,8 @@ func (w *window) do(steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// evaluate returns the value of a JavaScript expression.
+// evaluate returns the value of a JavaScript expression. In a script, an element's id is also a global variable:
+// buyer.value is the text in the field #buyer.
 func evaluate[T any](w *window, expression string) T {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.page, windowDeadline)
@@ -191,8 +202,20 @@ func evaluate[T any](w *window, expression string) T {
 	return value
 }
 
-// until waits until a JavaScript expression is true. The page may still be loading.
-func (w *window) until(expression string) {
+// runScript evaluates a JavaScript expression for its side effects. It doesn't wait for a promise.
+func (w *window) runScript(expression string) {
+	w.t.Helper()
+	evaluate[bool](w, expression+", true") // the expression's own value may not be serialisable
+}
+
+// retryScript is runScript, but tries again while the expression throws, as it does if an element isn't there yet.
+func (w *window) retryScript(expression string) {
+	w.t.Helper()
+	w.waitUntil(expression + ", true")
+}
+
+// waitUntil waits until a JavaScript expression is true. The page may still be loading.
+func (w *window) waitUntil(expression string) {
 	w.t.Helper()
 	harness.Eventually(w.t, windowDeadline, expression, func() error {
 		ctx, cancel := context.WithTimeout(w.page, windowDeadline)
@@ -208,7 +231,7 @@ func (w *window) until(expression string) {
 // shows waits until the page has a text.
 func (w *window) shows(text string) {
 	w.t.Helper()
-	w.until(fmt.Sprintf(`document.body.innerText.includes(%q)`, text))
+	w.waitUntil(fmt.Sprintf(`document.body.innerText.includes(%q)`, text))
 }
 
 // click presses the button or link with a name.
@@ -219,9 +242,9 @@ func (w *window) click(name string) {
 	w.clickAt(fmt.Sprintf(`document.evaluate(%q, document).iterateNext()`, path))
 }
 
-// aim scrolls to an element and returns its middle. The next click has an effect only if it hits that element, and
-// the variable missed is true until it has.
-const aim = `((element) => {
+// aimAtElement is a JavaScript function that scrolls to an element and returns its middle. The next click has an effect only if
+// it hits that element, and window.missed is true until it has.
+const aimAtElement = `((element) => {
   if (!element?.checkVisibility()) {
     throw new Error('it is not shown');
   }
@@ -248,7 +271,7 @@ func (w *window) clickAt(element string) {
 	harness.Eventually(w.t, windowDeadline, "a click at "+element, func() error {
 		ctx, cancel := context.WithTimeout(w.page, windowDeadline)
 		defer cancel()
-		at, err := chromedp.Run(ctx, chromedp.Evaluate[struct{ X, Y float64 }](aim+"("+element+")"))
+		at, err := chromedp.Run(ctx, chromedp.Evaluate[struct{ X, Y float64 }](aimAtElement+"("+element+")"))
 		if err != nil {
 			return err
 		}
@@ -261,7 +284,7 @@ func (w *window) clickAt(element string) {
 	})
 }
 
-// hasMissed reports whether the element that aim has got is still to be hit.
+// hasMissed reports whether no click has hit the element that was last passed to aimAtElement.
 func (w *window) hasMissed() bool {
 	ctx, cancel := context.WithTimeout(w.page, windowDeadline)
 	defer cancel()
@@ -279,16 +302,22 @@ func (w *window) lacks(text string) {
 	}
 }
 
+// mentionsNoFlags checks that the page names no command-line flag, which would be of no use in a browser.
+func (w *window) mentionsNoFlags() {
+	w.t.Helper()
+	w.lacks("--")
+}
+
 // has waits until a number of elements match a selector.
 func (w *window) has(number int, selector string) {
 	w.t.Helper()
-	w.until(fmt.Sprintf(`document.querySelectorAll(%q).length === %d`, selector, number))
+	w.waitUntil(fmt.Sprintf(`document.querySelectorAll(%q).length === %d`, selector, number))
 }
 
 // hasOnScreen waits until the first element that matches a selector can be seen without scrolling.
 func (w *window) hasOnScreen(selector string) {
 	w.t.Helper()
-	w.until(fmt.Sprintf(`((element) => {
+	w.waitUntil(fmt.Sprintf(`((element) => {
 	  const {x, y, width, height} = element.getBoundingClientRect();
 	  return element.contains(document.elementFromPoint(x + width / 2, y + height / 2));
 	})(document.querySelector(%q))`, selector))
@@ -333,7 +362,7 @@ func (w *window) tabTo(name string) {
 func (w *window) press(name string) {
 	w.t.Helper()
 	w.tabTo(name)
-	w.until(`!document.activeElement.hasAttribute('aria-disabled')`)
+	w.waitUntil(`!document.activeElement.hasAttribute('aria-disabled')`)
 	w.do(chromedp.KeyEvent(kb.Enter))
 }
 

@@ -50,8 +50,8 @@ func TestBundleIsReproducible(t *testing.T) {
 type traffic struct {
 	mu    sync.Mutex
 	files []string
-	bytes int // of the responses with files, including their headers
-	reads []string
+	bytes int      // of the responses with files, including their headers
+	reads []string // the URLs of API requests
 }
 
 // watchTraffic gives all requests to a front end, and notes them.
@@ -80,7 +80,7 @@ func (s *traffic) note(r *http.Request, response *httptest.ResponseRecorder) {
 	s.bytes += header.Len() + response.Body.Len()
 }
 
-// take returns the files since its last call.
+// take returns the files that were requested since its last call, and their size in bytes.
 func (s *traffic) take() (files []string, size int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -89,12 +89,13 @@ func (s *traffic) take() (files []string, size int) {
 	return files, size
 }
 
-// hasPolled fails until the browser has polled its events. It has certainly finished loading by then.
+// hasPolled returns an error until the browser has listed the events twice: once to load them, and once as a poll. It
+// has certainly finished loading by then.
 func (s *traffic) hasPolled() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isPage := func(read string) bool { return strings.HasPrefix(read, "/v1/events?") }
-	if others := slices.DeleteFunc(slices.Clone(s.reads), isPage); len(s.reads)-len(others) < 2 {
+	listsEvents := func(read string) bool { return strings.HasPrefix(read, "/v1/events?") }
+	if others := slices.DeleteFunc(slices.Clone(s.reads), listsEvents); len(s.reads)-len(others) < 2 {
 		return errors.New("the browser does not poll yet, so it may not have finished loading")
 	}
 	return nil
@@ -102,7 +103,8 @@ func (s *traffic) hasPolled() error {
 
 func isFile(r *http.Request) bool { return !strings.HasPrefix(r.URL.Path, "/v1/") }
 
-// TestPageIsLight counts what Chromium fetches from a front end under a sub-path.
+// TestPageIsLight keeps the number and size of the files that a visitor downloads within a budget, both for the console
+// and for the <dems-hall> element.
 func TestPageIsLight(t *testing.T) {
 	browser := startBrowser(t)
 	t.Run("programme", func(t *testing.T) { testProgrammeIsLight(t, startConsoleProxy(t, browser, rest.Config{})) })
@@ -112,7 +114,7 @@ func TestPageIsLight(t *testing.T) {
 func testProgrammeIsLight(t *testing.T, p *consoleProxy) {
 	p.stageOperaHouse()
 	seen := p.watchTraffic(p.frontEnd)
-	w := p.open(visitor, phone)
+	w := p.open(visitor, phoneWidth)
 	w.shows("Tosca")
 
 	harness.Eventually(t, windowDeadline, "a first poll", seen.hasPolled)
@@ -123,8 +125,9 @@ func testProgrammeIsLight(t *testing.T, p *consoleProxy) {
 		t.Errorf("the first visit fetches %d bytes in %d files, want at most 120 kB in 12", size, len(files))
 	}
 
-	// The bundler makes sure that the files which the page lists contain no code for staff.
-	rounds, err := visit.Files(func(path string) ([]byte, error) { return []byte(p.must("", http.MethodGet, path, "")), nil })
+	// The bundler makes sure that the files which the page lists contain no code for staff. They must load in two round
+	// trips: first the page, and then all others together. The benchmark in test/compare also uses visit.Files.
+	rounds, err := visit.Files(func(path string) ([]byte, error) { return []byte(p.mustSend(noUser, http.MethodGet, path, "")), nil })
 	harness.MustSucceed(t, err)
 	if listed := slices.Concat(rounds...); len(rounds) != 2 || !slices.Equal(withoutIcon(files), withoutIcon(listed)) {
 		t.Errorf("Chromium fetches %q, but the page lists %q, and the benchmark fetches those", files, rounds)
@@ -144,12 +147,12 @@ func withoutIcon(paths []string) []string {
 
 func testElementIsLight(t *testing.T, p *consoleProxy) {
 	p.stageHall(smallHall)
-	p.put(concert, eventFields{"plan": "TOR:main"})
+	p.putEvent(concert, eventFields{"plan": "TOR:main"})
 	origin := p.serveShopPage(`<dems-hall id="hall" event="` + concert + `"></dems-hall>`)
-	seen := p.watchTraffic(p.frontEndForStrangers(rest.Config{PublicEvents: true, Origins: []string{origin}}))
+	seen := p.watchTraffic(p.anonymousFrontEnd(rest.Config{PublicEvents: true, Origins: []string{origin}}))
 
-	w := openWindow(t, p.browser, origin, phone, p.url)
-	w.until(placeIn("hall", "Stalls, row B, seat 1") + `.offsetHeight >= 26`)
+	w := openWindow(t, p.browser, origin, phoneWidth, p.url)
+	w.waitUntil(seatIn("hall", "Stalls, row B, seat 1") + `.offsetHeight >= 26`) // a seat's size once its styles have loaded
 	if files, _ := seen.take(); len(files) > 4 || !slices.Contains(files, "/embed/hall.js") {
 		t.Errorf("the element fetches %q, want at most 4 files", files)
 	}
@@ -166,6 +169,7 @@ func TestPageDuringUpgrade(t *testing.T) {
 }
 
 // withoutFilesUntilReload acts as a front end of another version, which lacks the files of a page that is already open.
+// It does serve index.html, in which recovery.js looks up the new files.
 func withoutFilesUntilReload(frontEnd http.Handler) http.Handler {
 	var isReloaded atomic.Bool
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -180,44 +184,45 @@ func withoutFilesUntilReload(frontEnd http.Handler) http.Handler {
 	})
 }
 
+// startHoldingCustomer starts a site at which visitor holds two seats, in an order with the ID "cart".
 func startHoldingCustomer(t *testing.T, browser context.Context) *consoleProxy {
 	p := startConsoleProxy(t, browser, rest.Config{})
 	p.stageOperaHouse()
-	p.order(visitor, "cart", 600, orderItem(recital, 2, ""))
+	p.holdOrder(visitor, "cart", orderItem(recital, 2, noCategory))
 	return p
 }
 
 // expectHeldSeats expects a page with styles that shows the customer's hold, and that has changed nothing.
 func (p *consoleProxy) expectHeldSeats(w *window) {
 	p.t.Helper()
-	w.until(`/Order cart is (on hold|held)/.test(document.body.innerText)`) // version 0.7.0 says "held"
-	w.until(`getComputedStyle(document.querySelector('.top')).display !== 'block'`)
+	w.waitUntil(`/Order cart is (on hold|held)/.test(document.body.innerText)`)         // version 0.7.0 says "held"
+	w.waitUntil(`getComputedStyle(document.querySelector('.top')).display !== 'block'`) // the header is a block only without styles
 	p.expectEvent(recital, `"held":2`)
-	p.expectChanges(0)
+	p.expectWrites(0)
 }
 
 // pageOfAnotherBundle answers with a page whose files have other names, as those of a later version will.
 func (p *consoleProxy) pageOfAnotherBundle() proxyFault {
-	page := p.must("", http.MethodGet, "/", "")
+	page := p.mustSend(noUser, http.MethodGet, "/", "")
 	return answerWith(http.StatusOK, "text/html", strings.ReplaceAll(page, "/bundle/", "/bundle/other-"))
 }
 
 func testPageOfAnotherBundle(_ *testing.T, p *consoleProxy) {
 	p.on("GET /$", p.pageOfAnotherBundle())
-	w := p.open(visitor, desk)
+	w := p.open(visitor, desktopWidth)
 	p.expectHeldSeats(w)
-	w.has(1, `script[src*="other-"]`)
+	w.has(1, `script[src*="other-"]`) // the page has recovered without a reload
 }
 
 // testOpenPageMissesFile replaces the front end under an open page, which then needs the code for staff.
 func testOpenPageMissesFile(_ *testing.T, p *consoleProxy, released http.Handler) {
-	w := p.open(visitor, desk)
+	w := p.open(visitor, desktopWidth)
 	p.expectHeldSeats(w)
-	evaluate[bool](w, `window.isFirstLoad = true`)
+	w.runScript(`window.isFirstLoad = true`)
 
 	p.on("GET /($|console/)", func(w http.ResponseWriter, r *http.Request, _ http.Handler) { released.ServeHTTP(w, r) })
 	w.click("Cluster")
-	w.until(`!window.isFirstLoad && document.querySelector('.loom') !== null`)
+	w.waitUntil(`!window.isFirstLoad && document.querySelector('.loom') !== null`) // reloaded, and shows the table of nodes
 	w.click("Events")
 	p.expectHeldSeats(w)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// testPageArchives imports an event of the past, which the page asks about, and then archives it. A late sale comes between
-// the download of its list and the confirmation.
+// testPageArchives imports a past event, which needs a confirmation, and archives it. The page allows that only after
+// the current guest list has been downloaded.
 func testPageArchives(t *testing.T, p *consoleProxy) {
 	const gala = "seminar/TOR:gala"
 	file := filepath.Join(t.TempDir(), "last-season.csv")
@@ -20,9 +20,9 @@ func testPageArchives(t *testing.T, p *consoleProxy) {
 		t.Fatal(err)
 	}
 
-	p.raise()
-	w := p.open("TORM0001", 1400)
-	w.catchFiles()
+	p.upgradeCluster()
+	w := p.open("TORM0001", desktopWidth)
+	w.captureDownloads()
 	w.pressNamed("Import")
 	w.do(chromedp.SetUploadFiles(chromedp.CSS(".import [type=file]"), []string{file}))
 	w.click("Import 1 row")
@@ -30,23 +30,25 @@ func testPageArchives(t *testing.T, p *consoleProxy) {
 	w.click("Import anyway")
 	w.click("Show May 2025")
 
-	p.order("TORC:ann", "1", 0, orderItem(gala, 1, ""))
-	w.clickOn(".entry")
-	w.click(removalStep)
+	p.bookOrder("TORC:ann", "1", orderItem(gala, 1, noCategory))
+	w.clickOn(calendarEvent)
+	w.click(removeEventButton)
 	w.shows("No tickets were checked in for this event.")
 	w.has(1, "[data-do=remove]:disabled")
 	w.click("Download the guest list (CSV)")
-	if list := w.nextFile(); !strings.Contains(list, "seminar,TOR:gala,2025-05-10,Gala,TORC:ann,1,,,1,") {
+	// After the event and the customer, the row has the order's ID, two empty cells and the ticket's number.
+	if list := w.nextDownload(); !strings.Contains(list, "seminar,TOR:gala,2025-05-10,Gala,TORC:ann,1,,,1,") {
 		t.Errorf("the list is\n%s", list)
 	}
 
-	p.order("TORC:bob", "2", 0, orderItem(gala, 1, ""))
+	// A late sale makes the download outdated, so archiving fails until the list is downloaded again.
+	p.bookOrder("TORC:bob", "2", orderItem(gala, 1, noCategory))
 	w.click("Archive event")
 	w.click("Archive event with 1 ticket")
 	w.has(1, "[data-do=remove]:disabled")
 
 	w.click("Download the guest list (CSV)")
-	if list := w.nextFile(); !strings.Contains(list, "TORC:bob") {
+	if list := w.nextDownload(); !strings.Contains(list, "TORC:bob") {
 		t.Errorf("the second list is\n%s", list)
 	}
 	w.click("Archive event")

@@ -20,22 +20,22 @@ import (
 )
 
 const (
-	friday       = "seminar/TORM200533"
-	saturday     = "seminar/TORM210533"
-	awkwardTitle = `=1+1 <script> Café "Zoë"; 東京, \n`
+	fridaySeminar   = "seminar/TORM200533"
+	saturdaySeminar = "seminar/TORM210533"
+	awkwardTitle    = `=1+1 <script> Café "Zoë"; 東京, \n` // needs escaping in CSV, HTML and iCalendar
 )
 
-// eventFields are the members of a request that puts an event.
+// eventFields is the JSON body of a request that adds or changes an event.
 type eventFields map[string]any
 
-// raise gives the cluster the highest level.
-func (p *consoleProxy) raise() {
+// upgradeCluster upgrades the cluster, which starts at feature level 1, to the highest level.
+func (p *consoleProxy) upgradeCluster() {
 	p.t.Helper()
-	p.must("", http.MethodPost, "/v1/cluster/upgrade", "")
+	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade", "")
 }
 
-// put adds or changes an event as the second manager of its city.
-func (p *consoleProxy) put(event string, fields eventFields) {
+// putEvent adds or changes an event as manager 0002 of its city, who is a colleague of the page's user.
+func (p *consoleProxy) putEvent(event string, fields eventFields) {
 	p.t.Helper()
 	body, err := json.Marshal(fields)
 	if err != nil {
@@ -43,7 +43,22 @@ func (p *consoleProxy) put(event string, fields eventFields) {
 	}
 
 	_, id, _ := strings.Cut(event, "/")
-	p.must(id[:3]+"M0002", http.MethodPut, "/v1/events/"+event, string(body))
+	p.mustSend(id[:3]+"M0002", http.MethodPut, "/v1/events/"+event, string(body))
+}
+
+func (p *consoleProxy) book(customer, event string) {
+	p.t.Helper()
+	p.claim(customer, "bookings", event)
+}
+
+func (p *consoleProxy) hold(customer, event string) {
+	p.t.Helper()
+	p.claim(customer, "holds", event)
+}
+
+func (p *consoleProxy) joinWaitingList(customer, event string) {
+	p.t.Helper()
+	p.claim(customer, "waits", event)
 }
 
 // claim adds an event to the bookings, holds or waits of a customer.
@@ -51,14 +66,14 @@ func (p *consoleProxy) claim(customer, kind, event string) {
 	p.t.Helper()
 	eventType, id, _ := strings.Cut(event, "/")
 	body := fmt.Sprintf(`{"eventType":%q,"eventID":%q}`, eventType, id)
-	p.must(customer, http.MethodPost, "/v1/customers/"+customer+"/"+kind, body)
+	p.mustSend(customer, http.MethodPost, "/v1/customers/"+customer+"/"+kind, body)
 }
 
-// cancel cancels a customer's booking as a manager.
-func (p *consoleProxy) cancel(customer, event string) {
+// cancelBooking cancels a customer's booking as a manager.
+func (p *consoleProxy) cancelBooking(customer, event string) {
 	p.t.Helper()
 	eventType, id, _ := strings.Cut(event, "/")
-	p.must("TORM0002", http.MethodDelete, "/v1/customers/"+customer+"/bookings/"+id+"?eventType="+eventType, "")
+	p.mustSend("TORM0002", http.MethodDelete, "/v1/customers/"+customer+"/bookings/"+id+"?eventType="+eventType, "")
 }
 
 // clickOn presses the first element that matches a selector, once it is not blocked.
@@ -67,8 +82,8 @@ func (w *window) clickOn(selector string) {
 	w.clickAt(fmt.Sprintf(`document.querySelector(%q)`, selector+":not([aria-disabled])"))
 }
 
-// catchFiles makes the page keep its downloads in the variable files.
-func (w *window) catchFiles() {
+// captureDownloads makes the page keep its downloads in the variable files.
+func (w *window) captureDownloads() {
 	w.t.Helper()
 	evaluate[bool](w, `window.files = [];
 	  URL.createObjectURL = (blob) => {
@@ -79,19 +94,20 @@ func (w *window) catchFiles() {
 	  true`)
 }
 
-// nextFile waits for a download and returns its content.
-func (w *window) nextFile() string {
+// nextDownload waits for a download and returns its content.
+func (w *window) nextDownload() string {
 	w.t.Helper()
-	w.until(`files.length > 0`)
+	w.waitUntil(`files.length > 0`)
 	return evaluate[string](w, `files.shift()`)
 }
 
-// testPageAtLevel1 finds nothing of the box office until the cluster is raised under the open page.
+// testPageAtLevel1 checks that the page offers no event details, waiting lists or search at feature level 1, and that
+// it notices an upgrade without a reload.
 func testPageAtLevel1(_ *testing.T, p *consoleProxy) {
-	p.add(friday, 1, 1)
-	w := p.open("TORM0001", 1400)
+	p.addEvent(fridaySeminar, seatCounts{capacity: 1, booked: 1})
+	w := p.open("TORM0001", desktopWidth)
 	w.clickOn("[data-do=choose]")
-	w.has(1, ".people li")
+	w.has(1, bookedSeatRow)
 	w.has(0, "[data-do=edit], [data-do=door], .recent")
 	w.click("Add an event")
 	w.has(1, "[data-submit=create] .main:not([aria-disabled])")
@@ -102,108 +118,113 @@ func testPageAtLevel1(_ *testing.T, p *consoleProxy) {
 	w.has(1, "[data-do=next]")
 	w.has(0, "[data-do=join], #search, .note")
 
-	p.raise()
+	p.upgradeCluster()
 	w.has(2, "[data-do=join], #search")
 }
 
 // testPageWaitsForOffer takes a customer through a waiting list, in a browser whose clock is years off.
 func testPageWaitsForOffer(t *testing.T, p *consoleProxy) {
-	p.raise()
-	p.add(friday, 1, 1)
-	p.put(friday, eventFields{"title": "Night Sky", "offerSeconds": 630})
-	p.claim("TORC0002", "waits", friday)
+	p.upgradeCluster()
+	p.addEvent(fridaySeminar, seatCounts{capacity: 1, booked: 1})
+	p.putEvent(fridaySeminar, eventFields{"title": "Night Sky", "offerSeconds": 630}) // 10.5 minutes
+	p.joinWaitingList("TORC0002", fridaySeminar)
 	const label = ": Night Sky, Seminar, Toronto, Fri 20 May, morning"
 
-	w := p.open("MTLC0001", 1400)
+	w := p.open("MTLC0001", desktopWidth)
+	// The response to joining is lost, so the page retries with the same idempotency key.
 	p.on("POST", afterApplying(answerHTML(http.StatusGatewayTimeout)))
 	w.press("Join the waiting list" + label)
 	w.shows("Waiting for confirmation.")
 	p.on("POST", passOn)
 	w.shows("Done.")
 	w.shows("Position 2 on the waiting list")
-	_, keys := p.sent()
+	_, keys := p.sentWrites()
 	if keys != 1 {
-		t.Errorf("one press has %d keys", keys)
+		t.Errorf("one press has %d idempotency keys", keys)
 	}
 
-	p.must("TORC0002", http.MethodDelete, "/v1/customers/TORC0002/waits/"+friday, "")
+	p.mustSend("TORC0002", http.MethodDelete, "/v1/customers/TORC0002/waits/"+fridaySeminar, "")
 	w.shows("Position 1 on the waiting list")
-	w.clickOn(".ev [data-do=leave]")
+	w.clickOn(eventRow + " [data-do=leave]")
 	w.shows("Give up position 1")
 	w.clickOn("[data-do=confirm]")
 	w.has(0, ".claim")
 
 	w.clickOn("[data-do=join]")
 	w.has(1, ".waits li")
-	p.cancel("TORC0001", friday)
+	p.cancelBooking("TORC0001", fridaySeminar)
 	w.shows("A seat is offered to you.")
-	w.until(`document.querySelector('.news time').dateTime === document.querySelector('.holds time')?.dateTime`)
+	w.waitUntil(`document.querySelector('.news time').dateTime === document.querySelector('.holds time')?.dateTime`)
 	w.shows("1 of 3 allowed bookings outside")
-	w.advance(time.Hour)
-	w.until(`/^(10|9) min \d+ s left$/.test(document.querySelector('.holds time').innerText)`)
-	evaluate[string](w, `window.before = document.querySelector('.holds time').innerText`)
-	w.until(`document.querySelector('.holds time').innerText !== before`)
+	// The offer's countdown follows the server's clock, whatever the device's says, and it keeps running.
+	w.advanceClock(time.Hour)
+	w.waitUntil(`/^(10|9) min \d+ s left$/.test(document.querySelector('.holds time').innerText)`)
+	w.runScript(`window.before = document.querySelector('.holds time').innerText`)
+	w.waitUntil(`document.querySelector('.holds time').innerText !== before`)
 
 	w.click("Book it" + label)
-	w.has(1, ".ticket")
+	w.has(1, bookingCard)
 	w.has(0, ".holds, .news .note")
 
-	p.add(saturday, 1, 0)
-	p.claim("MTLC0001", "holds", saturday)
+	// A hold is released elsewhere while the page's own request to release it is delayed.
+	p.addEvent(saturdaySeminar, seatCounts{capacity: 1})
+	p.hold("MTLC0001", saturdaySeminar)
 	release := p.delay("DELETE")
 	w.clickOn("[data-do=release]")
 	w.click("Yes, release it")
-	p.must("MTLC0001", http.MethodDelete, "/v1/customers/MTLC0001/holds/"+saturday, "")
+	p.mustSend("MTLC0001", http.MethodDelete, "/v1/customers/MTLC0001/holds/"+saturdaySeminar, "")
 	release()
 	w.shows("The seat is no longer on hold.")
 	w.click("Dismiss")
-	w.until(`document.activeElement.matches('.bookings h2')`)
+	w.waitUntil(`document.activeElement.matches('.bookings h2')`)
 
-	p.claim("MTLC0001", "holds", saturday)
+	p.hold("MTLC0001", saturdaySeminar)
 	w.clickOn("[data-do=release]")
 	w.click("Yes, release it")
 	w.shows("1 of 1 available")
 }
 
+// testPageSearch filters and searches the programme, and then tries to book an event whose sales have just closed.
 func testPageSearch(_ *testing.T, p *consoleProxy) {
-	p.raise()
-	p.put(friday, eventFields{"capacity": 5, "title": "Pottery", "description": "Bring an apron."})
-	p.put(saturday, eventFields{"capacity": 5, "title": "Glass", "opens": "2099-01-01T12:00:00Z"})
-	p.put("seminar/TORE010234", eventFields{"capacity": 5, "title": awkwardTitle, "venue": "Harbour Hall",
+	p.upgradeCluster()
+	p.putEvent(fridaySeminar, eventFields{"capacity": 5, "title": "Pottery", "description": "Bring an apron."})
+	p.putEvent(saturdaySeminar, eventFields{"capacity": 5, "title": "Glass", "opens": "2099-01-01T12:00:00Z"})
+	p.putEvent("seminar/TORE010234", eventFields{"capacity": 5, "title": awkwardTitle, "venue": "Harbour Hall",
 		"startTime": "19:00", "endTime": "21:00"})
 
-	w := p.open("TORC0001", 1400)
+	w := p.open("TORC0001", desktopWidth)
 	w.shows("Bring an apron.")
 	w.shows("On sale from")
 	w.shows("Not on sale yet")
 	w.shows("Wed 1 Feb 2034")
 	w.fill("[name=month]", "2033-05")
-	w.has(1, "[data-do=book]")
+	w.has(1, "[data-do=book]") // of the two events in May, only Pottery is on sale
 
 	w.do(chromedp.SendKeys(chromedp.CSS("#search"), "harBOUR"))
 	w.shows("1 event found by title or venue")
 	w.shows("19:00\nto 21:00\n" + awkwardTitle + "\nHarbour Hall, Toronto")
-	w.until(`document.activeElement.id === 'search'`)
+	w.waitUntil(`document.activeElement.id === 'search'`)
 	w.click("Clear the search")
-	w.has(2, ".ev")
-	w.until(`document.activeElement.value === ''`)
+	w.has(2, eventRow)
+	w.waitUntil(`document.activeElement.value === ''`)
 
 	release := p.delay("POST")
 	w.clickOn("[data-do=book]")
-	p.put(friday, eventFields{"closes": "2001-01-01T12:00:00Z"})
+	p.putEvent(fridaySeminar, eventFields{"closes": "2001-01-01T12:00:00Z"})
 	release()
 	w.shows("This seminar is not on sale.")
 	w.shows("No later “Pottery” can be booked in Toronto.")
 	w.shows("with seats available is “" + awkwardTitle + "”, on Wed 1 Feb 2034, 19:00.") // Saturday's is not on sale
 }
 
-// testPageNews changes a customer's seats while the page is open, and between two visits.
+// testPageNews checks the notices that a customer gets when somebody else changes their seats, both while the page is
+// open and between two visits. The page must poll the change feed, and not keep a connection open.
 func testPageNews(t *testing.T, p *consoleProxy) {
-	p.raise()
-	p.add(friday, 5, 2)
-	p.add(saturday, 5, 0)
-	p.put(friday, eventFields{"title": "Pottery"})
-	p.put(saturday, eventFields{"title": "Glass"})
+	p.upgradeCluster()
+	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 2})
+	p.addEvent(saturdaySeminar, seatCounts{capacity: 5})
+	p.putEvent(fridaySeminar, eventFields{"title": "Pottery"})
+	p.putEvent(saturdaySeminar, eventFields{"title": "Glass"})
 	p.on("GET /v1/changes", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
 		if r.URL.Query().Has("wait") || strings.Contains(r.Header.Get("Accept"), "event-stream") {
 			t.Errorf("%s keeps a connection", r.URL)
@@ -211,28 +232,29 @@ func testPageNews(t *testing.T, p *consoleProxy) {
 		frontEnd.ServeHTTP(w, r)
 	})
 
-	w := p.open("TORC0001", 1400)
-	w.has(1, ".ticket")
-	p.must("TORM0002", http.MethodDelete, "/v1/events/"+friday, "")
+	w := p.open("TORC0001", desktopWidth)
+	w.has(1, bookingCard)
+	p.mustSend("TORM0002", http.MethodDelete, "/v1/events/"+fridaySeminar, "")
 	w.shows("Your booking was moved.\nFrom Pottery, Seminar, Toronto, Fri 20 May, morning to Glass, Seminar")
-	w.has(1, ".news li")
+	w.has(1, customerNotice)
 	w.click("Got it")
-	w.has(0, ".news li")
+	w.has(0, customerNotice)
 
 	p.on("GET /v1/changes", dropConnection)
-	p.cancel("TORC0001", saturday)
+	p.cancelBooking("TORC0001", saturdaySeminar)
 	w.shows("Could not load your notices")
 	w.do(chromedp.Reload())
 	p.on("GET /v1/changes", passOn)
 	w.shows("Your booking was cancelled.\nGlass, Seminar, Toronto, Sat 21 May, morning. TORM0002 cancelled it.")
-	w.has(1, ".news li")
+	w.has(1, customerNotice)
 
-	// The next user of this browser gets the own notices, and only those.
-	evaluate[string](w, `sessionStorage.dems = '{"Dems-User":"TORC0002"}'`)
+	// The next user of this browser gets their own notices, and only those.
+	w.runScript(`sessionStorage.dems = '{"Dems-User":"TORC0002"}'`)
 	w.do(chromedp.Reload())
 	w.shows("Your booking was moved.")
-	w.has(1, ".news li")
+	w.has(1, customerNotice)
 
+	// The history after the page's bookmark has been trimmed.
 	p.on("GET /v1/changes", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
 		if r.URL.Query().Has("after") {
 			answerProblem(http.StatusGone, "history_gone")(w, r, frontEnd)
@@ -240,18 +262,18 @@ func testPageNews(t *testing.T, p *consoleProxy) {
 		}
 		frontEnd.ServeHTTP(w, r)
 	})
-	p.add("seminar/TORM250533", 1, 0) // the page reads its changes only when the log has grown
+	p.addEvent("seminar/TORM250533", seatCounts{capacity: 1}) // the page reads its changes only when the log has grown
 	w.shows("Some notices may be missing.")
-	w.has(2, ".news li")
+	w.has(2, customerNotice)
 }
 
 // testPageNewsWithToken reads changes as a customer's token gets them: without the operations of other customers.
 func testPageNewsWithToken(_ *testing.T, p *consoleProxy) {
-	p.raise()
-	p.add(friday, 1, 1)
-	p.add(saturday, 1, 1)
-	p.claim("MTLC0001", "waits", friday)
-	p.claim("MTLC0001", "waits", saturday)
+	p.upgradeCluster()
+	p.addEvent(fridaySeminar, seatCounts{capacity: 1, booked: 1})
+	p.addEvent(saturdaySeminar, seatCounts{capacity: 1, booked: 1})
+	p.joinWaitingList("MTLC0001", fridaySeminar)
+	p.joinWaitingList("MTLC0001", saturdaySeminar)
 
 	user, _ := dems.ParseUserID("MTLC0001")
 	guarded := rest.NewHandler(p.cluster, rest.Config{Verify: func(string) (access.Identity, error) {
@@ -262,27 +284,29 @@ func testPageNewsWithToken(_ *testing.T, p *consoleProxy) {
 		guarded.ServeHTTP(w, r)
 	})
 
-	w := p.open("MTLC0001", 1400)
+	w := p.open("MTLC0001", desktopWidth)
 	w.has(2, ".waits li")
-	p.cancel("TORC0001", friday)
-	p.must("TORM0002", http.MethodDelete, "/v1/events/"+saturday, "")
+	p.cancelBooking("TORC0001", fridaySeminar)
+	p.mustSend("TORM0002", http.MethodDelete, "/v1/events/"+saturdaySeminar, "")
 	w.shows("You have a seat.\nSeminar, Toronto, Fri 20 May, morning. You reached the top of the waiting list")
 	w.shows("You are no longer on the waiting list.\nSeminar, Toronto, Sat 21 May, morning. The event was removed.")
-	w.has(2, ".news li")
+	w.has(2, customerNotice)
 }
 
+// testPageCalendarFile downloads an iCalendar file whose long title must be folded without splitting a character.
 func testPageCalendarFile(t *testing.T, p *consoleProxy) {
+	const maxLineBytes = 75 + len("\r\n") // RFC 5545
 	title := awkwardTitle + strings.Repeat("京🎭", 80)
-	p.raise()
-	p.add(friday, 5, 1)
-	p.put(friday, eventFields{"title": title, "venue": "Hall 1, East", "startTime": "22:00", "endTime": "01:30"})
+	p.upgradeCluster()
+	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 1})
+	p.putEvent(fridaySeminar, eventFields{"title": title, "venue": "Hall 1, East", "startTime": "22:00", "endTime": "01:30"})
 
-	w := p.open("TORC0001", 1400)
-	w.catchFiles()
+	w := p.open("TORC0001", desktopWidth)
+	w.captureDownloads()
 	w.clickOn("[data-do=calendar]")
-	file := w.nextFile()
+	file := w.nextDownload()
 	for line := range strings.Lines(file) {
-		if len(line) > 77 || !strings.HasSuffix(line, "\r\n") || strings.ContainsRune(line, utf8.RuneError) {
+		if len(line) > maxLineBytes || !strings.HasSuffix(line, "\r\n") || strings.ContainsRune(line, utf8.RuneError) {
 			t.Errorf("the line %q is not valid", line)
 		}
 	}
@@ -293,7 +317,7 @@ func testPageCalendarFile(t *testing.T, p *consoleProxy) {
 	}
 	for name, want := range map[ics.ComponentProperty]string{
 		ics.ComponentPropertyUniqueId: "seminar-TORM200533-TORC0001@dems",
-		ics.ComponentPropertySequence: "2", // the event's revision
+		ics.ComponentPropertySequence: "2", // the event's revision: it was added, and changed once
 		ics.ComponentPropertySummary:  title,
 		ics.ComponentPropertyLocation: "Hall 1, East",
 		ics.ComponentPropertyDtStart:  "20330520T220000",

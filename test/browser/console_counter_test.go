@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -25,20 +24,20 @@ func (w *window) typeKeys(keys ...string) {
 func (w *window) addCategory(name, seats string) {
 	w.t.Helper()
 	w.click("Add a category")
-	w.until(`document.activeElement.name === 'categoryName' && document.activeElement.value === ''`)
+	w.waitUntil(`document.activeElement.name === 'categoryName' && document.activeElement.value === ''`)
 	w.typeKeys(name, kb.Tab, seats)
 }
 
 // testPageSeasonSetup adds a type and an event of it, gives it categories, and postpones it.
 func testPageSeasonSetup(_ *testing.T, p *consoleProxy) {
 	const event = "childrenstheatre/TOR:peter-pan-2033-05-20-1500"
-	p.raise()
-	w := p.open("TORM0001", 1400)
+	p.upgradeCluster()
+	w := p.open("TORM0001", desktopWidth)
 	w.shows("There are no events in May 2033.")
 	w.has(1, `.note a[href="#import"]`)
 
 	w.press("Event types")
-	w.has(3, ".lines li")
+	w.has(3, panelRow) // the built-in types: conference, seminar and trade show
 	p.on("PUT", afterApplying(dropConnection))
 	w.typeKeys("Children's théâtre", kb.Enter)
 	w.shows("Waiting for confirmation.")
@@ -47,7 +46,7 @@ func testPageSeasonSetup(_ *testing.T, p *consoleProxy) {
 	w.shows("childrenstheatre")
 	w.click("Edit the type Children's théâtre")
 	w.fill("#typeLabel", "For children")
-	w.inspectLooks("season-types", "body")
+	w.auditLayouts("season-types", "body")
 	w.click("Relabel “Children's théâtre”")
 	w.shows("Label updated.")
 
@@ -61,7 +60,7 @@ func testPageSeasonSetup(_ *testing.T, p *consoleProxy) {
 	w.addCategory("stalls", "20")
 	w.click("Add event")
 	w.shows("stalls: 0 of 20 booked")
-	p.order("TORC:alice", "1", 0, orderItem(event, 1, "stalls"))
+	p.bookOrder("TORC:alice", "1", orderItem(event, 1, "stalls"))
 	w.shows("stalls: 1 of 20 booked")
 
 	managerSetsCategories(p, w, event)
@@ -73,18 +72,19 @@ func managerSetsCategories(p *consoleProxy, w *window, event string) {
 	w.has(0, "[data-do=dropCategory]") // a seat is taken
 	w.addCategory("wrong", "1")
 	w.addCategory("Stalls", "5")
-	w.has(1, ".quota input:invalid")
+	w.has(1, ".quota input:invalid") // "stalls" exists already
 	w.click("Remove category 2")
-	w.fill(".quota:last-of-type [name=categoryName]", "upper circle")
+	w.fill(".quota:last-of-type [name=categoryName]", "upper circle") // a name can't contain a space
 	w.has(1, ".quota input:invalid")
 	w.fill(".quota:last-of-type [name=categoryName]", "Child")
 	w.fill("#seatsPerCustomer", "4")
-	w.inspectLooks("season-categories", ".panel")
+	w.auditLayouts("season-categories", ".panel")
 
-	w.do(chromedp.EmulateViewport(1400, 900))
+	w.do(chromedp.EmulateViewport(desktopWidth, 900))
 	w.scrollTo("body")
 	w.hasOnScreen("[data-key=save]")
-	p.put(event, eventFields{"capacity": 40})
+	// A colleague changes the capacity, which was the form's default of 30.
+	p.putEvent(event, eventFields{"capacity": 40})
 	w.click("Save")
 	w.shows("Seats: from “30” to “40”")
 	w.click("Save my changes")
@@ -94,12 +94,12 @@ func managerSetsCategories(p *consoleProxy, w *window, event string) {
 
 func managerPostpones(p *consoleProxy, w *window, event string) {
 	w.press("Postpone")
-	w.shows("The tickets stay valid (1 seat), and the ticket holders will see a notice.")
+	w.shows("The tickets stay valid (1 seat).")
 	w.has(1, "[data-key=save][aria-disabled]")
 	w.fill("#date", "2033-06-30")
-	w.until(`endDate.value === '2033-07-01'`)
+	w.waitUntil(`endDate.value === '2033-07-01'`) // the end moves with the start
 	w.fill("#venue", "Studio")
-	w.inspectLooks("season-postpone", ".panel")
+	w.auditLayouts("season-postpone", ".panel")
 
 	p.on("PUT", afterApplying(answerHTML(http.StatusGatewayTimeout)))
 	w.press("Save the new date")
@@ -107,12 +107,13 @@ func managerPostpones(p *consoleProxy, w *window, event string) {
 	p.on("PUT", passOn)
 	w.shows("It is now on Thu 30 Jun 2033 to Fri 1 Jul 2033, 15:00, Studio.")
 	w.shows("Toronto, June 2033")
-	w.until(`document.activeElement.dataset.do === 'postpone'`)
+	w.waitUntil(`document.activeElement.dataset.do === 'postpone'`)
 	p.expectEvent(event, `"booked":1`, `"date":"2033-06-30"`, `"endDate":"2033-07-01"`)
 
 	managerIsWarnedOfClosingTime(w)
 
-	p.add("seminar/TORM100633", 5, 0)
+	// An event with a short ID can't move to another date.
+	p.addEvent("seminar/TORM100633", seatCounts{capacity: 5})
 	w.clickOn(`[value="seminar/TORM100633"]`)
 	w.shows("0 of 5 seats booked")
 	w.click("Postpone")
@@ -120,7 +121,8 @@ func managerPostpones(p *consoleProxy, w *window, event string) {
 	w.has(0, "#date")
 }
 
-// managerIsWarnedOfClosingTime gives the open event a closing time, and then moves the event in both forms that can.
+// managerIsWarnedOfClosingTime sets the time at which sales close. Both forms that can change the event's date must
+// then warn if the date changes and that time doesn't.
 func managerIsWarnedOfClosingTime(w *window) {
 	const warning = `[data-key="note closes"]`
 	w.press("Edit details")
@@ -143,20 +145,20 @@ func managerIsWarnedOfClosingTime(w *window) {
 // testPageCounter sells seats of a paid event to a walk-in and to a named customer.
 func testPageCounter(t *testing.T, p *consoleProxy) {
 	p.stageOperaHouse()
-	p.put(opera, eventFields{"paid": true, "venue": "Opera House"})
-	w := p.open("TORM0001", 1400)
+	p.putEvent(opera, eventFields{"paid": true, "venue": "Opera House"})
+	w := p.open("TORM0001", desktopWidth)
 	w.clickOn(fmt.Sprintf("[value=%q]", opera))
 	w.press("Sell at the counter")
 	w.shows("Choose at least one seat.")
 	w.has(1, "[data-submit=sell] .main[aria-disabled]")
 
 	w.fill("[data-category=stalls]", "2")
-	w.fill("[data-category=box]", "3")
+	w.fill("[data-category=box]", "3") // the box has only two seats
 	w.click("Sell 5 seats")
 	w.shows("There are no longer enough seats available.")
 	w.click("Dismiss")
 	w.fill("[data-category=box]", "1")
-	w.inspectLooks("counter-form", "body")
+	w.auditLayouts("counter-form", "body")
 
 	p.on("PUT", afterApplying(dropConnection))
 	w.press("Sell 3 seats")
@@ -166,8 +168,8 @@ func testPageCounter(t *testing.T, p *consoleProxy) {
 	p.expectEvent(opera, `"booked":3`)
 
 	walkIn := regexp.MustCompile(`TORC:walk-in-\w+`).FindString(evaluate[string](w, `document.body.innerText`))
-	codes := expectHandout(t, w, p.must("TORM0002", http.MethodGet, "/v1/customers/"+walkIn+"/bookings", ""), 3)
-	w.inspectLooks("counter-tickets", "body")
+	codes := expectHandout(t, w, p.mustSend("TORM0002", http.MethodGet, "/v1/customers/"+walkIn+"/bookings", ""), 3)
+	w.auditLayouts("counter-tickets", "body")
 	managerPrintsTickets(w, codes)
 
 	w.press("Next sale")
@@ -176,16 +178,17 @@ func testPageCounter(t *testing.T, p *consoleProxy) {
 	w.fill("#buyer", " torc:Bob")
 	w.press("Sell a seat")
 	w.shows("Sold a seat to TORC:Bob.")
-	expectHandout(t, w, p.must("TORM0002", http.MethodGet, "/v1/customers/TORC:Bob/bookings", ""), 1)
+	expectHandout(t, w, p.mustSend("TORM0002", http.MethodGet, "/v1/customers/TORC:Bob/bookings", ""), 1)
 
 	w.press("Back")
 	w.shows("4 of 12 seats booked")
-	w.has(4, ".people li")
+	w.has(4, bookedSeatRow)
 
 	counterStaysInDoubt(p, w)
 }
 
-// counterStaysInDoubt opens the counter anew after a sale whose outcome is unknown. The seat is sold once.
+// counterStaysInDoubt reopens the counter after a sale whose outcome is unknown, and tries again. Only one seat is
+// sold.
 func counterStaysInDoubt(p *consoleProxy, w *window) {
 	p.on("PUT", afterApplying(dropConnection))
 	w.click("Sell at the counter")
@@ -198,16 +201,16 @@ func counterStaysInDoubt(p *consoleProxy, w *window) {
 	w.fill("[data-category=stalls]", "1")
 	w.typeKeys(kb.Enter)
 	w.shows("The last request has not been confirmed.")
-	w.advance(10 * time.Minute) // the page then finds the order by reading
+	w.advanceClock(retryPeriod) // the page stops retrying, and looks the order up
 	w.shows("Sold a seat to Walk-in (TORC:walk-in-")
-	w.has(1, ".handout .qr")
-	p.expectEvent(opera, `"booked":5`)
+	w.has(1, soldTicketQR)
+	p.expectEvent(opera, `"booked":5`) // four before, and this one
 }
 
 // expectHandout checks that the page shows the tickets of a schedule, and no others. It returns their codes.
 func expectHandout(t *testing.T, w *window, schedule string, tickets int) []string {
 	t.Helper()
-	w.has(tickets, ".handout .qr")
+	w.has(tickets, soldTicketQR)
 	shown := evaluate[[]string](w, `[...document.querySelectorAll('.handout code')].map((code) => code.textContent)`)
 
 	want := codesIn(schedule)
@@ -220,36 +223,36 @@ func expectHandout(t *testing.T, w *window, schedule string, tickets int) []stri
 // managerPrintsTickets reads the last ticket from the page as it would be printed.
 func managerPrintsTickets(w *window, codes []string) {
 	w.t.Helper()
-	w.onPaper()
-	w.until(`document.body.innerText.startsWith('Tosca')`)
-	w.until(`![...document.querySelectorAll('a, button')].some((control) => control.checkVisibility())`)
+	w.emulatePrint()
+	w.waitUntil(`document.body.innerText.startsWith('Tosca')`)
+	w.waitUntil(`![...document.querySelectorAll('a, button')].some((control) => control.checkVisibility())`)
 	w.expectQRCode(len(codes)-1, codes[len(codes)-1])
-	w.resize(1400, "light")
+	w.resize(desktopWidth, "light")
 }
 
 // testPageGuests finds guests, and cancels a ticket, an order, a booking, a hold and a wait.
 func testPageGuests(t *testing.T, p *consoleProxy) {
 	const alice = "TORC:alice"
 	p.stageOperaHouse()
-	p.order(alice, "a|1", 0, orderItem(opera, 3, "stalls"), orderItem(gala, 2, ""))
-	p.order("TORC:bob", "cart-7", 600, orderItem(opera, 2, "box"))
-	p.claim(alice, "bookings", recital)
-	p.claim(alice, "holds", ball)
-	p.add(friday, 1, 1)
-	p.claim(alice, "waits", friday)
+	p.bookOrder(alice, "a|1", orderItem(opera, 3, "stalls"), orderItem(gala, 2, noCategory))
+	p.holdOrder("TORC:bob", "cart-7", orderItem(opera, 2, "box"))
+	p.book(alice, recital)
+	p.hold(alice, ball)
+	p.addEvent(fridaySeminar, seatCounts{capacity: 1, booked: 1})
+	p.joinWaitingList(alice, fridaySeminar)
 
-	w := p.open("TORM0001", 1400)
+	w := p.open("TORM0001", desktopWidth)
 	w.clickOn(fmt.Sprintf("[value=%q]", opera))
 	w.shows("TORC:bob\n2 seats, box, order cart-7, until ")
-	w.inspectLooks("guests-event", "body")
+	w.auditLayouts("guests-event", "body")
 
 	// The customer pays while the manager is asked whether to release the order.
-	w.find("order", "cart-7")
+	w.findInEvent("order", "cart-7")
 	w.clickOn("[data-key=found] .guest")
 	w.click("Release order cart-7")
 	release := p.delay("DELETE")
 	w.click("Yes, release order cart-7")
-	p.order("TORC:bob", "cart-7", 0, orderItem(opera, 2, "box"))
+	p.bookOrder("TORC:bob", "cart-7", orderItem(opera, 2, "box"))
 	release()
 	w.shows("The request was rejected. Nothing was changed.")
 	w.shows("Cancel order cart-7")
@@ -260,10 +263,10 @@ func testPageGuests(t *testing.T, p *consoleProxy) {
 	w.press(alice)
 	w.press("Cancel ticket 2")
 	w.shows("Cancel ticket 2 for TORC:alice?")
-	w.inspectLooks("guests-ticket", "body")
-	w.typeKeys(kb.Enter) // the harmless answer has the focus
-	w.until(`document.activeElement.ariaLabel === 'Cancel ticket 2'`)
-	p.expectChanges(1)
+	w.auditLayouts("guests-ticket", "body")
+	w.typeKeys(kb.Enter) // the focus is on the button that keeps the ticket
+	w.waitUntil(`document.activeElement.ariaLabel === 'Cancel ticket 2'`)
+	p.expectWrites(1) // still only the rejected release
 
 	p.on("DELETE", afterApplying(dropConnection))
 	w.typeKeys(kb.Enter)
@@ -274,7 +277,7 @@ func testPageGuests(t *testing.T, p *consoleProxy) {
 	p.expectEvent(opera, `"booked":4`)
 
 	w.clickOn(fmt.Sprintf("[data-do=handOut][value=%q]", opera))
-	expectHandout(t, w, p.must(alice, http.MethodGet, "/v1/customers/"+alice+"/bookings/TOR:opera-0520", ""), 2)
+	expectHandout(t, w, p.mustSend(alice, http.MethodGet, "/v1/customers/"+alice+"/bookings/TOR:opera-0520", ""), 2)
 
 	w.click("Find a guest")
 	w.typeKeys("torc:alice", kb.Enter)
@@ -285,8 +288,8 @@ func testPageGuests(t *testing.T, p *consoleProxy) {
 	w.shows("Order a|1 cancelled.")
 	p.expectEvent(gala, `"booked":0`)
 
-	for _, deed := range []string{"Cancel the booking", "Release the hold", "Remove the waiting-list entry"} {
-		w.click(deed)
+	for _, button := range []string{"Cancel the booking", "Release the hold", "Remove the waiting-list entry"} {
+		w.click(button)
 		w.clickOn("[data-do=confirm]")
 	}
 	w.shows("TORC:alice has no seats.")

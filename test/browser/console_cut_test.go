@@ -12,33 +12,35 @@ import (
 	"dems/test/internal/harness"
 )
 
-// through lets a proxy that cuts answer the requests that match a pattern.
-func (p *consoleProxy) through(pattern string, proxy *cutproxy.Proxy) {
+// truncateWith passes the requests that match pattern to a proxy that truncates responses.
+func (p *consoleProxy) truncateWith(pattern string, proxy *cutproxy.Proxy) {
 	proxy.FrontEnd = p.frontEnd
 	p.on(pattern, func(w http.ResponseWriter, r *http.Request, _ http.Handler) { proxy.ServeHTTP(w, r) })
 }
 
-// testPageCutChanges reads changes as every view does. A view moves on to the position of what it gets.
+// testPageCutChanges truncates a page of the change feed at each position that cutproxy.Every chooses. readChanges must
+// fail on all of them, because a view would otherwise move its bookmark past changes that it has not seen.
 func testPageCutChanges(t *testing.T, p *consoleProxy) {
-	p.raise()
-	p.add(friday, 5, 2)
-	w := p.open("TORM0001", 1400)
+	p.upgradeCluster()
+	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 2})
+	w := p.open("TORM0001", desktopWidth)
 	w.has(1, "[data-do=choose]")
 
-	const read = `Boolean(window.outcome = '', (async () => {
+	// The number 77 is arbitrary. It lets the proxy tell this request from the page's own.
+	const read = `window.outcome = '', (async () => {
 	  const [{Api}, {readChanges}] = await Promise.all([import('./sources/common/api.js'), import('./sources/common/feed.js')]);
 	  const {signal} = new AbortController();
 	  const api = new Api({current: async () => ({'Dems-User': 'TORM0001'})}, signal, () => {});
 	  window.outcome = await readChanges(api, {filter: {}, last: 77}, signal).then(
 	    ({changes}) => changes.length + ' changes', (failure) => failure.message);
-	})())`
+	})()`
 
 	for proxy := range cutproxy.Every(t) {
-		p.through("GET /v1/changes.last=77", proxy)
-		evaluate[bool](w, read)
-		w.until(`outcome !== ''`)
+		p.truncateWith("GET /v1/changes.last=77", proxy)
+		w.runScript(read)
+		w.waitUntil(`outcome !== ''`)
 
-		want := "3 changes"
+		want := "3 changes" // the event and its two bookings
 		if proxy.HasCut() {
 			want = "The response from the server was incomplete."
 		}
@@ -49,30 +51,32 @@ func testPageCutChanges(t *testing.T, p *consoleProxy) {
 }
 
 func testPageCutDoorList(t *testing.T, p *consoleProxy) {
-	p.raise()
-	p.add(friday, 5, 2)
-	w := p.open("TORM0001", 1400)
+	p.upgradeCluster()
+	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 2})
+	w := p.open("TORM0001", desktopWidth)
 	w.clickOn("[data-do=choose]")
-	w.has(1, "[data-do=door]")
+	w.has(1, doorListButton)
 
-	expectOnlyWholeFiles(t, p, w, "GET .*/bookings.limit=1000", "[data-do=door]")
+	expectOnlyWholeFiles(t, p, w, "GET .*/bookings.limit=1000", doorListButton)
 }
 
 func testPageCutBackup(t *testing.T, p *consoleProxy) {
-	p.add(friday, 5, 1) // at level 1 a backup has lines: the records of the city logs
-	w := p.open("", 1400)
+	// cutproxy cuts at lines, and at level 1 a backup has those of the city logs.
+	p.addEvent(fridaySeminar, seatCounts{capacity: 5, booked: 1})
+	w := p.open(noUser, desktopWidth)
 	w.has(1, "[data-do=backup]")
 
 	expectOnlyWholeFiles(t, p, w, "GET /v1/snapshot", "[data-do=backup]")
 }
 
-// expectOnlyWholeFiles presses a button that saves a file, with every cut of the answers that match a pattern.
+// expectOnlyWholeFiles clicks a download button once for each way to truncate the responses that match pattern. The
+// page must save a file only if nothing was cut off.
 func expectOnlyWholeFiles(t *testing.T, p *consoleProxy, w *window, pattern, button string) {
-	w.catchFiles()
+	w.captureDownloads()
 
 	for proxy := range cutproxy.Every(t) {
-		p.through(pattern, proxy)
-		evaluate[bool](w, fmt.Sprintf(`Boolean(files.length = 0, document.querySelector(%q).click())`, button))
+		p.truncateWith(pattern, proxy)
+		w.runScript(fmt.Sprintf(`files.length = 0, document.querySelector(%q).click()`, button))
 		harness.Eventually(t, windowDeadline, "the page asks", func() error {
 			if proxy.Answers() == 0 {
 				return errors.New("no request")
@@ -81,19 +85,21 @@ func expectOnlyWholeFiles(t *testing.T, p *consoleProxy, w *window, pattern, but
 		})
 
 		if proxy.HasCut() {
-			w.until(fmt.Sprintf(`!document.querySelector(%q).ariaDisabled`, button))
+			w.waitUntil(fmt.Sprintf(`!document.querySelector(%q).ariaDisabled`, button))
 			w.shows("The response from the server was incomplete.")
-			w.until(`files.length === 0`)
+			w.waitUntil(`files.length === 0`)
 		} else {
-			w.until(fmt.Sprintf(`files.length === 1 && !document.querySelector(%q).ariaDisabled`, button))
+			w.waitUntil(fmt.Sprintf(`files.length === 1 && !document.querySelector(%q).ariaDisabled`, button))
 		}
 	}
 }
 
-// testPageChecksum compares the page's SHA-256 with the browser's, at the edges of a block and of a piece.
+// testPageChecksum compares the page's SHA-256 with the browser's. The sizes lie around the ends of SHA-256's 64-byte
+// blocks and of the 1 MiB pieces that the page reads, with and without the 9 bytes of minimal padding. The content
+// repeats every 251 bytes, a prime, so that neighbouring blocks differ.
 func testPageChecksum(t *testing.T, p *consoleProxy) {
-	w := p.open("TORC0001", 1400)
-	evaluate[bool](w, `Boolean((async () => {
+	w := p.open("TORC0001", desktopWidth)
+	w.runScript(`(async () => {
 	  const {endsWithChecksum} = await import('./sources/common/checksum.js');
 	  const wrong = [];
 	  for (const size of [0, 1, 55, 56, 63, 64, 119, 120, 2 ** 20 - 9, 2 ** 20 - 8, 2 ** 21 + 1]) {
@@ -104,9 +110,9 @@ func testPageChecksum(t *testing.T, p *consoleProxy) {
 	    }
 	  }
 	  window.wrongSizes = wrong.join(' ');
-	})())`)
+	})()`)
 
-	w.until(`'wrongSizes' in window`)
+	w.waitUntil(`'wrongSizes' in window`)
 	if sizes := evaluate[string](w, `wrongSizes`); sizes != "" {
 		t.Errorf("the checksum is wrong for %s bytes", sizes)
 	}

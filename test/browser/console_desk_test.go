@@ -23,13 +23,13 @@ const festivalPlay = "play/TOR:peter-pan"
 
 // openFestivalCounter adds Peter Pan as examples/festival.csv has it, but in the page's month, and enters 28 seats.
 func openFestivalCounter(p *consoleProxy) *window {
-	p.must("TORM0001", http.MethodPut, "/v1/types/play", `{"label":"Play"}`)
-	p.put(festivalPlay, eventFields{
+	p.mustSend("TORM0001", http.MethodPut, "/v1/types/play", `{"label":"Play"}`)
+	p.putEvent(festivalPlay, eventFields{
 		"title": "Peter Pan", "venue": "Harbour Hall", "date": "2033-05-21", "startTime": "10:30", "endTime": "12:00", "capacity": 300,
 		"seatsPerCustomer": 6, "categories": map[string]int{"stalls": 220, "balcony": 80}, "ticketTypes": []string{"Adult", "Child"},
 	})
 
-	w := p.open("TORM0001", 1400)
+	w := p.open("TORM0001", desktopWidth)
 	w.clickOn(fmt.Sprintf("[value=%q]", festivalPlay))
 	w.click("Sell at the counter")
 	w.fill("[data-category=stalls][data-type=Adult]", "3")
@@ -40,16 +40,16 @@ func openFestivalCounter(p *consoleProxy) *window {
 
 // testPageDesk sells to a school class, and finds it by a part of its name and by a code.
 func testPageDesk(t *testing.T, p *consoleProxy) {
-	const school = "TORC:Hillside-Primary-School"
-	p.raise()
+	const school = "Hillside Primary School"
+	p.upgradeCluster()
 	w := openFestivalCounter(p)
 	w.click("Sell 28 seats")
 	w.shows("Sell 28 seats over the limit?")
-	w.inspectLooks("desk-limit", "body", desk)
+	w.auditLayouts("desk-limit", "body", desktopWidth)
 	w.click("Yes, sell over the limit")
 	w.shows("Sold 28 seats to " + school)
 	p.expectEvent(festivalPlay, `"booked":28`, `"seatsPerCustomer":6`)
-	if _, keys := p.sent(); keys != 2 {
+	if _, keys := p.sentWrites(); keys != 2 { // the attempt that the limit rejected, and the confirmed one
 		t.Errorf("the sale took %d idempotency keys, want 2", keys)
 	}
 
@@ -62,19 +62,20 @@ func testPageDesk(t *testing.T, p *consoleProxy) {
 	w.fill("#guest", "hillside")
 	w.click("Find")
 	w.shows("28 tickets found")
-	w.until(`document.querySelector('[data-key=found] li').innerText.startsWith('Peter Pan')`)
+	w.waitUntil(`document.querySelector('[data-key=found] li').innerText.startsWith('Peter Pan')`)
 	w.has(1, "[data-key=found] li .guest")
-	w.inspectLooks("desk-found", "body", desk)
+	w.auditLayouts("desk-found", "body", desktopWidth)
 	w.click(school)
-	w.has(28, ".lines li")
+	w.has(28, panelRow)
 	w.click("Back to the results")
 	w.shows("28 tickets found")
 
-	code := p.codesOf(school)[0]
-	w.fill("#guest", strings.ToLower(code[:13]+" "+code[13:]))
+	code := p.codesOf(p.customerNamed(school))[0]
+	w.fill("#guest", strings.ToLower(code[:13]+" "+code[13:])) // as a person might type its 26 characters
 	w.click("Find")
 	w.shows("1 ticket found")
 	w.has(0, "[data-key=lookUp]")
+	// A ticket code is secret, so it must not get into a URL or the browser's storage.
 	traces := evaluate[string](w, `JSON.stringify([location.href, history.state, {...localStorage}, {...sessionStorage},
 	  performance.getEntries().map(({name}) => name)])`)
 	if strings.Contains(strings.ToUpper(traces), code[:13]) {
@@ -85,48 +86,41 @@ func testPageDesk(t *testing.T, p *consoleProxy) {
 	}
 }
 
-// testPageDeskAtLevel7 checks that the page sends nothing that needs level 8.
+// testPageDeskAtLevel7 checks that the page neither sells over the limit nor uses the cluster's ticket search, because
+// both need feature level 8.
 func testPageDeskAtLevel7(_ *testing.T, p *consoleProxy) {
-	p.must("", http.MethodPost, "/v1/cluster/upgrade?to=7", "")
+	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade?to=7", "")
 	w := openFestivalCounter(p)
 	w.shows("This event is limited to 6 seats per customer.")
 	w.has(1, "[data-submit=sell] .main[aria-disabled]")
 
-	p.order("TORC:Soren-Weiss", "1", 0, orderItem(festivalPlay, 2, "stalls"))
+	p.bookOrder("TORC:Soren-Weiss", "1", orderItem(festivalPlay, 2, "stalls"))
 	w.click("Find a guest")
 	w.shows("select the event first")
 	w.typeKeys("weiß", kb.Enter)
 	w.click("TORC:Soren-Weiss")
-	w.has(2, ".lines li")
-	p.expectChanges(0)
+	w.has(2, panelRow)
+	p.expectWrites(0)
 }
 
 // testPageEndedMatinee opens the programme at 17:00 in Toronto, between two shows.
 func testPageEndedMatinee(_ *testing.T, p *consoleProxy) {
-	p.raise()
+	p.upgradeCluster()
 	p.on("GET /v1/registry", answerWith(http.StatusOK, "application/json",
 		`{"level":8,"cities":[{"city":"TOR","name":"Toronto","zone":"America/Toronto"}]}`))
-	p.must("", http.MethodPut, "/v1/settings", `{"monthlyLimit":3,"closeAtEnd":true}`)
+	p.mustSend(noUser, http.MethodPut, "/v1/settings", `{"monthlyLimit":3,"closeAtEnd":true}`)
 	show := func(title, start, end string) eventFields {
 		return eventFields{"title": title, "date": "2033-05-20", "startTime": start, "endTime": end, "capacity": 5}
 	}
-	p.put("seminar/TOR:matinee", show("Matinee", "14:00", "16:00"))
-	p.put("seminar/TOR:evening", show("Evening", "20:00", "00:00"))
-	p.on("GET /v1/(events|identity|types|settings|customers)", datedAt(time.Date(2033, 5, 20, 21, 0, 0, 0, time.UTC)))
+	p.putEvent("seminar/TOR:matinee", show("Matinee", "14:00", "16:00"))
+	p.putEvent("seminar/TOR:evening", show("Evening", "20:00", "00:00"))
+	p.now.Store(new(time.Date(2033, 5, 20, 21, 0, 0, 0, time.UTC))) // Toronto is 4 hours behind
 
-	w := p.open("TORC0001", 1400)
+	w := p.open("TORC0001", desktopWidth)
 	w.shows("Sales closed")
 	w.has(1, `[aria-label^="Book"][aria-label*="Evening"]`)
 	w.has(0, `[aria-label^="Book"][aria-label*="Matinee"]`)
-	w.inspectLooks("desk-ended", "body", desk)
-}
-
-// datedAt sets the servers' clock, as far as a page can tell.
-func datedAt(now time.Time) proxyFault {
-	return func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
-		w.Header().Set("Date", now.Format(http.TimeFormat))
-		frontEnd.ServeHTTP(w, r)
-	}
+	w.auditLayouts("desk-ended", "body", desktopWidth)
 }
 
 // testPageDeskRules checks the page's copies of two rules of the cluster: the spelling of names, and the end of an event.
@@ -136,33 +130,38 @@ func testPageDeskRules(t *testing.T, p *consoleProxy) {
 		t.Fatal(err)
 	}
 
-	w := p.open("", 1400)
+	w := p.open(noUser, desktopWidth)
 	w.shows("Choose a role")
-	evaluate[bool](w, `Boolean(Promise.all([import('./sources/common/customer.js'), import('./sources/common/showend.js'),
+	w.runScript(`Promise.all([import('./sources/common/customer.js'), import('./sources/common/showend.js'),
 	  import('./sources/common/dates.js'), import('./sources/visitor/calendar.js')])
-	  .then((modules) => Object.assign(window, ...modules)))`)
-	w.until(`Boolean(window.endOf)`)
+	  .then((modules) => Object.assign(window, ...modules))`)
+	w.waitUntil(`Boolean(window.endOf)`)
 
-	// Text that has no spelling stays as it is, so that the field can refuse it.
+	// Each case has a typed name, and its spelling in an ID. Text without a spelling must stay as it is, so that the
+	// form can reject it.
 	wrong := evaluate[[]string](w, string(names)+`.filter(({typed, name}) => customerOf(typed, 'TOR') !== 'TORC:' + (name || typed))
 	  .map(({typed}) => typed + ' is ' + customerOf(typed, 'TOR'))`)
 	if len(wrong) > 0 {
 		t.Errorf("the counter spells names differently: %q", wrong)
 	}
 
-	for _, test := range []struct{ zone, details, want string }{
-		{"Asia/Kolkata", `date: '2033-05-20', startTime: '14:00', endTime: '16:00'`, "2033-05-20T10:30"},
-		{"America/Toronto", `date: '2033-05-20', startTime: '20:00', endTime: '00:00'`, "2033-05-21T04:00"},
+	for _, test := range []struct{ zone, details, wantUTC string }{
+		{"Asia/Kolkata", `date: '2033-05-20', startTime: '14:00', endTime: '16:00'`, "2033-05-20T10:30"},    // UTC+5:30
+		{"America/Toronto", `date: '2033-05-20', startTime: '20:00', endTime: '00:00'`, "2033-05-21T04:00"}, // UTC-4
+		// Without a start time, an event lasts until the end of its last day.
 		{"America/Toronto", `date: '2033-05-20', endDate: '2033-05-22', endTime: '16:00'`, "2033-05-23T04:00"},
-		{"America/Toronto", `date: '2033-11-05', startTime: '22:00', endTime: '01:30'`, "2033-11-06T06:30"}, // shown twice
+		// Summer time ends in this night, so 01:30 occurs twice. The later one counts.
+		{"America/Toronto", `date: '2033-11-05', startTime: '22:00', endTime: '01:30'`, "2033-11-06T06:30"},
+		// Summer time begins in this night.
 		{"America/Toronto", `date: '2033-03-12', startTime: '22:00', endTime: '04:00'`, "2033-03-13T08:00"},
 	} {
 		got := evaluate[string](w, fmt.Sprintf(`new Date(endOf({eventID: 'TOR:a', %s}, %q)).toISOString()`, test.details, test.zone))
-		if !strings.HasPrefix(got, test.want) {
-			t.Errorf("%s in %s ends at %s, want %s", test.details, test.zone, got, test.want)
+		if !strings.HasPrefix(got, test.wantUTC) {
+			t.Errorf("%s in %s ends at %s, want %s", test.details, test.zone, got, test.wantUTC)
 		}
 	}
 
+	// With feature.OneEnd, an event without an end time ends at midnight.
 	for hasOneEnd, want := range map[bool]string{false: "", true: "DTEND:20330601T000000"} {
 		got := awaitCalendarEnd(w, hasOneEnd)
 		if got != want {
@@ -171,16 +170,16 @@ func testPageDeskRules(t *testing.T, p *consoleProxy) {
 	}
 
 	for _, id := range []string{"TOR:gala", "TORE310533"} {
-		compareEndRules(t, w, id, 8)
-		compareEndRules(t, w, id, 9)
+		compareEndRules(t, w, id, feature.OneEnd.Level()-1)
+		compareEndRules(t, w, id, feature.OneEnd.Level())
 	}
 }
 
 // awaitCalendarEnd returns the DTEND line of an event that starts on 31 May 2033 and has no end time, or "".
 func awaitCalendarEnd(w *window, hasOneEnd bool) string {
-	evaluate[bool](w, fmt.Sprintf(`window.calendarText = '', Boolean(calendarEntry({eventID: 'TORE310533', startTime: '19:00'},
-	  {customer: 'TORC0001', kind: 'Play', now: 0, hasOneEnd: %t}).text().then((text) => window.calendarText = text))`, hasOneEnd))
-	w.until(`window.calendarText !== ''`)
+	w.runScript(fmt.Sprintf(`window.calendarText = '', calendarEntry({eventID: 'TORE310533', startTime: '19:00'},
+	  {customer: 'TORC0001', kind: 'Play', now: 0, hasOneEnd: %t}).text().then((text) => window.calendarText = text)`, hasOneEnd))
+	w.waitUntil(`window.calendarText !== ''`)
 	return evaluate[string](w, `window.calendarText.match(/DTEND.*/)?.[0] ?? ''`)
 }
 
@@ -189,7 +188,7 @@ func compareEndRules(t *testing.T, w *window, eventID string, level uint8) {
 	t.Helper()
 	id, _ := dems.ParseEventID(eventID)
 	rule, date := ending.RuleAt(level), dems.Date{Year: 33, Month: 5, Day: 31}
-	times := []dems.TimeOfDay{0, dems.NewTimeOfDay(0, 0), dems.NewTimeOfDay(3, 0), dems.NewTimeOfDay(22, 0)}
+	times := []dems.TimeOfDay{0, dems.NewTimeOfDay(0, 0), dems.NewTimeOfDay(3, 0), dems.NewTimeOfDay(22, 0)} // 0 is "not set"
 
 	var events, want []string
 	for _, endDate := range []dems.Date{{}, date, {Year: 33, Month: 6, Day: 1}} {

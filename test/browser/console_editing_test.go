@@ -18,7 +18,7 @@ import (
 // expectEvent checks that the JSON of an event has some texts.
 func (p *consoleProxy) expectEvent(event string, texts ...string) {
 	p.t.Helper()
-	answer := p.must("TORM0002", http.MethodGet, "/v1/events/"+event, "")
+	answer := p.mustSend("TORM0002", http.MethodGet, "/v1/events/"+event, "")
 	for _, text := range texts {
 		if !strings.Contains(answer, text) {
 			p.t.Errorf("%s lacks %s", answer, text)
@@ -28,66 +28,69 @@ func (p *consoleProxy) expectEvent(event string, texts ...string) {
 
 // testPageColleagueEdits changes an event while a manager edits it.
 func testPageColleagueEdits(_ *testing.T, p *consoleProxy) {
-	p.raise()
-	p.put(friday, eventFields{"capacity": 5, "title": "Pottery", "venue": "Shed", "description": "\nOne\r\ntwo",
+	p.upgradeCluster()
+	p.putEvent(fridaySeminar, eventFields{"capacity": 5, "title": "Pottery", "venue": "Shed", "description": "\nOne\r\ntwo",
 		"startTime": "09:00", "closes": "2099-01-01T12:00:30Z"})
 
-	w := p.open("TORM0001", 1400)
+	w := p.open("TORM0001", desktopWidth)
 	w.clickOn("[data-do=choose]")
 	w.click("Edit details")
-	w.fill("#title", strings.Repeat("x", 201))
+	w.fill("#title", strings.Repeat("x", 201)) // one more than a title may have
 	w.click("Save")
 	w.has(1, "#title:invalid")
-	p.expectChanges(0)
+	p.expectWrites(0)
 
 	w.fill("#title", "Mine")
 	w.fill("#startTime", "")
 	w.fill("#venue", "Typed and undone")
 	w.fill("#venue", "Shed")
-	p.put(friday, eventFields{"capacity": 9, "title": "Theirs", "venue": "Barn"})
+	p.putEvent(fridaySeminar, eventFields{"capacity": 9, "title": "Theirs", "venue": "Barn"})
 	w.shows("0 of 9 seats booked")
 	w.doubleClick("[data-key=save]")
 	w.shows("Title: from “Pottery” to “Theirs”")
 	w.shows("Venue: from “Shed” to “Barn”")
-	w.until(`['seats', 'title', 'venue'].map((id) => document.getElementById(id).value).join() === '9,Mine,Barn'`)
+	w.waitUntil(`['seats', 'title', 'venue'].map((id) => document.getElementById(id).value).join() === '9,Mine,Barn'`)
 	w.hasOnScreen("[data-do=confirm]")
-	p.expectChanges(1)
-	p.expectEvent(friday, `"title":"Theirs"`)
+	p.expectWrites(1)
+	p.expectEvent(fridaySeminar, `"title":"Theirs"`)
 
-	// The repetition of a save that was applied must not look like a colleague's.
+	// The retry of a save that was applied must not look like a conflict with a colleague.
 	p.on("PUT", afterApplying(dropConnection))
 	w.clickOn("[data-do=confirm]")
 	w.shows("Waiting for confirmation.")
 	p.on("PUT", passOn)
 	w.shows("Event saved.")
-	p.expectEvent(friday, `"capacity":9`, `"title":"Mine","venue":"Barn","description":"\nOne\r\ntwo","closes"`, ":30Z")
+	// The start time is gone. Untouched fields keep what the form can't show: exact line breaks, and the seconds of
+	// closes.
+	p.expectEvent(fridaySeminar, `"capacity":9`, `"title":"Mine","venue":"Barn","description":"\nOne\r\ntwo","closes"`, ":30Z")
 
 	w.fill("#seats", "20")
-	p.put(friday, eventFields{"capacity": 50})
+	p.putEvent(fridaySeminar, eventFields{"capacity": 50})
 	w.click("Save")
 	w.shows("Seats: from “9” to “50”")
 	w.click("Discard my changes")
-	w.until(`document.getElementById('seats').value === '50'`)
+	w.waitUntil(`document.getElementById('seats').value === '50'`)
 
-	w.click(removalStep)
+	w.click(removeEventButton)
 	w.click("Remove event")
-	p.put(friday, eventFields{"title": "Wanted after all"})
+	p.putEvent(fridaySeminar, eventFields{"title": "Wanted after all"})
 	w.clickOn("[data-do=confirm]")
 	w.shows("Someone else has just changed or removed this event")
 	w.click("Dismiss")
-	w.until(`document.activeElement.matches('.panel h2')`)
+	w.waitUntil(`document.activeElement.matches('.panel h2')`)
 
 	w.click("Edit details")
 	w.fill("#title", "Not lost")
-	p.must("TORM0002", http.MethodDelete, "/v1/events/"+friday, "")
+	p.mustSend("TORM0002", http.MethodDelete, "/v1/events/"+fridaySeminar, "")
 	w.shows("This event no longer exists.")
-	w.until(`document.getElementById('title').value === 'Not lost'`)
+	w.waitUntil(`document.getElementById('title').value === 'Not lost'`)
 }
 
-// testPageColleagueAdds takes a slot after the page has found it free, and changes it after the page has asked.
+// testPageColleagueAdds has a colleague add the same event while the page's request is delayed, and change it again
+// while the page asks whether to overwrite it.
 func testPageColleagueAdds(_ *testing.T, p *consoleProxy) {
-	p.raise()
-	w := p.open("TORM0001", 1400)
+	p.upgradeCluster()
+	w := p.open("TORM0001", desktopWidth)
 	w.click("Add an event")
 	w.fill("#date", "2033-05-20")
 	w.fill("#title", "Mine")
@@ -97,52 +100,53 @@ func testPageColleagueAdds(_ *testing.T, p *consoleProxy) {
 	release := p.delay("PUT")
 	w.click("Add event")
 	harness.Eventually(p.t, windowDeadline, "the request", func() error {
-		changes, _ := p.sent()
-		if changes == 0 {
+		writes, _ := p.sentWrites()
+		if writes == 0 {
 			return errors.New("it is not sent")
 		}
 		return nil
 	})
-	p.put(friday, eventFields{"capacity": 500, "title": "Theirs", "venue": "Barn"})
+	p.putEvent(fridaySeminar, eventFields{"capacity": 500, "title": "Theirs", "venue": "Barn"})
 	release()
 	w.shows("“Theirs” has 500 seats and 0 bookings.")
 
-	p.put(friday, eventFields{"capacity": 600})
+	p.putEvent(fridaySeminar, eventFields{"capacity": 600})
 	w.clickOn("[data-do=confirm]")
-	w.shows("Seats: from “600” to “30”")
-	p.expectEvent(friday, `"capacity":600`, `"title":"Theirs"`)
+	w.shows("Seats: from “600” to “30”") // 30 is the form's default
+	p.expectEvent(fridaySeminar, `"capacity":600`, `"title":"Theirs"`)
 
 	w.clickOn("[data-do=confirm]")
 	w.shows("Event saved.")
-	p.expectEvent(friday, `"capacity":30`, `"title":"Mine","venue":"Barn","offerSeconds":900`)
+	p.expectEvent(fridaySeminar, `"capacity":30`, `"title":"Mine","venue":"Barn","offerSeconds":900`)
 }
 
-// testPageColleagueAddsSeats sells more seats than an open form shows.
+// testPageColleagueAddsSeats has a colleague add a seat, which the waiting customer gets. The open form still has the
+// old capacity, which is now less than the booked seats, but must be able to save.
 func testPageColleagueAddsSeats(_ *testing.T, p *consoleProxy) {
-	p.raise()
-	p.add(friday, 1, 1)
-	p.claim("TORC0002", "waits", friday)
+	p.upgradeCluster()
+	p.addEvent(fridaySeminar, seatCounts{capacity: 1, booked: 1})
+	p.joinWaitingList("TORC0002", fridaySeminar)
 
-	w := p.open("TORM0001", 1400)
+	w := p.open("TORM0001", desktopWidth)
 	w.clickOn("[data-do=choose]")
 	w.click("Edit details")
 	w.fill("#title", "Mine")
-	p.put(friday, eventFields{"capacity": 2})
+	p.putEvent(fridaySeminar, eventFields{"capacity": 2})
 	w.shows("2 of 2 seats booked")
 	w.click("Save")
 	w.shows("Seats: from “1” to “2”")
 	w.click("Save my changes")
 	w.shows("Event saved.")
-	p.expectEvent(friday, `"capacity":2`, `"title":"Mine"`)
+	p.expectEvent(fridaySeminar, `"capacity":2`, `"title":"Mine"`)
 }
 
-// testPageSalesWindow types a window that is empty and one that the event has already. It also saves an event whose
-// window only looks empty.
+// testPageSalesWindow saves an event that is on sale for 30 seconds, although the form shows only minutes, and so has
+// the same time in both fields. Typing two equal times is rejected. Typing the event's own opening time is no change.
 func testPageSalesWindow(_ *testing.T, p *consoleProxy) {
-	p.raise()
-	p.put(friday, eventFields{"capacity": 5, "opens": "2033-05-01T12:00:00Z", "closes": "2033-05-01T12:00:30Z"})
+	p.upgradeCluster()
+	p.putEvent(fridaySeminar, eventFields{"capacity": 5, "opens": "2033-05-01T12:00:00Z", "closes": "2033-05-01T12:00:30Z"})
 
-	w := p.open("TORM0001", 1400)
+	w := p.open("TORM0001", desktopWidth)
 	w.clickOn("[data-do=choose]")
 	w.click("Edit details")
 	w.fill("#title", "Flash sale")
@@ -163,23 +167,23 @@ func testPageSalesWindow(_ *testing.T, p *consoleProxy) {
 	w.shows("Seats: from “5” to “30”")
 	w.lacks("Sales open: from")
 	w.click("Go back")
-	w.until(`document.activeElement.id === 'date'`)
+	w.waitUntil(`document.activeElement.id === 'date'`)
 }
 
 // testPageEventLists reads the waiting list, the door list and the changes of an event, and removes it.
 func testPageEventLists(t *testing.T, p *consoleProxy) {
-	p.raise()
-	p.put(friday, eventFields{"capacity": 6, "title": awkwardTitle})
+	p.upgradeCluster()
+	p.putEvent(fridaySeminar, eventFields{"capacity": 6, "title": awkwardTitle})
 	booked := []string{"TORC0009", "MTLC0001", "TORC0003", "OTWC0007", "TORC0001"}
 	for _, customer := range booked {
-		p.claim(customer, "bookings", friday)
+		p.book(customer, fridaySeminar)
 	}
-	p.claim("TORC0010", "holds", friday)
-	for number := range 202 {
-		p.claim(fmt.Sprintf("TORC%04d", 1001+number), "waits", friday)
+	p.hold("TORC0010", fridaySeminar)
+	for number := range 202 { // two more than fit on a page
+		p.joinWaitingList(fmt.Sprintf("TORC%04d", 1001+number), fridaySeminar)
 	}
 
-	w := p.open("TORM0001", 1400)
+	w := p.open("TORM0001", desktopWidth)
 	w.clickOn("[data-do=choose]")
 	w.shows("5 of 6 seats booked, 1 held, 202 waiting")
 	w.has(200, ".waitlist li")
@@ -188,6 +192,7 @@ func testPageEventLists(t *testing.T, p *consoleProxy) {
 	w.has(2, ".waitlist li")
 
 	const door = "GET .*/bookings.limit=1000"
+	// inPairs makes the bookings come two to a page, and applies later to every page but the first.
 	inPairs := func(later proxyFault) proxyFault {
 		return func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
 			r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "limit=1000", "limit=2", 1)
@@ -198,20 +203,20 @@ func testPageEventLists(t *testing.T, p *consoleProxy) {
 			frontEnd.ServeHTTP(w, r)
 		}
 	}
-	w.catchFiles()
+	w.captureDownloads()
 	p.on(door, inPairs(answerHTML(http.StatusBadGateway)))
-	w.clickOn("[data-do=door]")
+	w.clickOn(doorListButton)
 	w.shows("no file was saved")
-	w.until(`files.length === 0`)
+	w.waitUntil(`files.length === 0`)
 	p.on(door, inPairs(passOn))
-	w.clickOn("[data-do=door]")
-	expectDoorList(t, w.nextFile(), booked)
+	w.clickOn(doorListButton)
+	expectDoorList(t, w.nextDownload(), booked)
 
-	p.cancel("TORC0009", friday)
+	p.cancelBooking("TORC0009", fridaySeminar)
 	w.shows("TORM0002, for TORC0009, cancelled. Booked from the waiting list: TORC1001.")
-	w.has(20, ".recent li")
+	w.has(20, ".recent li") // the most recent changes that the page shows
 
-	w.click(removalStep)
+	w.click(removeEventButton)
 	w.shows("1 hold and 201 waiting-list spots will be released.")
 	w.clickOn("[data-do=remove]")
 	w.clickOn("[data-do=confirm]")
@@ -222,7 +227,7 @@ func testPageEventLists(t *testing.T, p *consoleProxy) {
 func expectDoorList(t *testing.T, text string, want []string) {
 	t.Helper()
 	if !strings.HasPrefix(text, "\ufeff") || strings.Count(text, `,"'=1+1 <script> Café ""Zoë"";`) != len(want) {
-		t.Errorf("the door list lacks its BOM, or the guard of its title:\n%s", text)
+		t.Errorf("the door list lacks its BOM, or the apostrophe that keeps its title from being a formula:\n%s", text)
 	}
 
 	file, err := sheet.Open(t.Context(), strings.NewReader(text), "door.csv", "")
@@ -258,54 +263,55 @@ func testPageTitledMonth(_ *testing.T, p *consoleProxy) {
 		{},
 		{"title": "Pottery", "venue": "The Shed", "opens": "2099-01-01T12:00:00Z"},
 	}
-	p.raise()
-	for number := range 31 * 3 {
+	p.upgradeCluster()
+	for number := range 31 * 3 { // morning, afternoon and evening of each day in May
 		fields := texts[number%len(texts)]
-		fields["capacity"], fields["offerSeconds"] = 1+number%2*39, 900
-		p.put(fmt.Sprintf("seminar/TOR%c%02d0533", "MAE"[number%3], 1+number/3), fields)
+		fields["capacity"], fields["offerSeconds"] = 1+number%2*39, 900 // 1 and 40 seats in turn
+		p.putEvent(fmt.Sprintf("seminar/TOR%c%02d0533", "MAE"[number%3], 1+number/3), fields)
 	}
 
+	// Give TORC0001 a waiting-list entry, an offer, a booking and a cancellation. These two events have one seat each.
 	const full, offered = "seminar/TORM150533", "seminar/TORE170533"
-	p.claim("TORC0002", "bookings", full)
-	p.claim("TORC0002", "bookings", offered)
-	p.claim("TORC0002", "bookings", "seminar/TORA160533")
-	p.claim("TORC0001", "waits", full)
-	p.claim("TORC0001", "waits", offered)
-	p.claim("TORC0001", "bookings", "seminar/TORM160533")
-	p.claim("TORC0001", "bookings", "seminar/TORA180533")
-	p.cancel("TORC0002", offered)
-	p.cancel("TORC0001", "seminar/TORA180533")
+	p.book("TORC0002", full)
+	p.book("TORC0002", offered)
+	p.book("TORC0002", "seminar/TORA160533")
+	p.joinWaitingList("TORC0001", full)
+	p.joinWaitingList("TORC0001", offered)
+	p.book("TORC0001", "seminar/TORM160533")
+	p.book("TORC0001", "seminar/TORA180533")
+	p.cancelBooking("TORC0002", offered)
+	p.cancelBooking("TORC0001", "seminar/TORA180533")
 
-	for _, width := range []int64{380, 1400} {
+	for _, width := range []int64{phoneWidth, desktopWidth} {
 		w := p.open("TORM0001", width)
-		if width == 380 {
+		if width == phoneWidth {
 			w.resize(width, "dark")
 		}
 		w.has(31*3, "[data-do=choose]")
-		w.inspect("titled-calendar")
+		w.auditView("titled-calendar")
 		w.clickOn(fmt.Sprintf("[value=%q]", full))
 		w.shows("TORC0001 joined the waiting list.")
 		w.has(1, ".waitlist li")
-		w.inspect("titled-event")
+		w.auditView("titled-event")
 
 		w.click("Edit details")
 		w.fill("#title", "Mine")
-		p.put(full, eventFields{"offerSeconds": width})
+		p.putEvent(full, eventFields{"offerSeconds": width}) // any new value causes a conflict
 		w.click("Save")
 		w.hasOnScreen("[data-do=confirm]")
-		w.inspect("titled-conflict")
+		w.auditView("titled-conflict")
 		w.click("Add an event")
 		w.hasOnScreen("#date")
-		w.inspect("titled-add")
+		w.auditView("titled-add")
 
 		w.click("TORM0001 manager")
-		w.click("Continue")
-		w.has(17*3, ".ev")
-		w.hasOnScreen(".news li")
-		w.inspect("titled-news")
+		w.click("Continue")   // as the default user, TORC0001
+		w.has(17*3, eventRow) // from today, 15 May, to the 31st
+		w.hasOnScreen(customerNotice)
+		w.auditView("titled-news")
 		w.click("Got it")
-		evaluate[bool](w, `document.getElementById('2033-05-16').scrollIntoView(), true`)
-		w.inspect("titled-events")
-		w.click("TORC0001 customer") // this view asks for nothing while the next window works
+		w.runScript(`document.getElementById('2033-05-16').scrollIntoView()`)
+		w.auditView("titled-events")
+		w.click("TORC0001 customer") // opens the account view, so that this window stops polling the events
 	}
 }

@@ -7,13 +7,15 @@ import (
 	"testing"
 )
 
-// testPageNearestMonths leads a manager from an empty month to the events of the own city.
+// testPageNearestMonths checks that an empty month links to the nearest earlier and later months that have events.
 func testPageNearestMonths(_ *testing.T, p *consoleProxy) {
+	// The IDs end in DDMMYY: January 2010, April and May 2019, and October and November 2036. The page's clock is in
+	// May 2033.
 	for _, event := range []string{"TORM100110", "TORM100419", "TORM100519", "TORM101036", "TORM101136"} {
-		p.add("seminar/"+event, 5, 0)
+		p.addEvent("seminar/"+event, seatCounts{capacity: 5})
 	}
 
-	w := p.open("TORM0001", 1400)
+	w := p.open("TORM0001", desktopWidth)
 	w.shows("There are no events in May 2033.")
 	w.shows("Skip to October 2036")
 	w.click("Go back to May 2019")
@@ -21,7 +23,8 @@ func testPageNearestMonths(_ *testing.T, p *consoleProxy) {
 	w.lacks("There are no events")
 }
 
-// testPageSurvivor does not promise that empty nodes catch up by themselves.
+// testPageSurvivor shows a cluster in which only n1 still has its data. The empty nodes won't catch up by themselves,
+// so the page must tell the operator how to recover.
 func testPageSurvivor(_ *testing.T, p *consoleProxy) {
 	const down = `"incarnation": 1, "state": "down", "suffrage": "none", "applied": 0, "digest": "00", "strikes": 0`
 	p.on("GET /v1/cluster", answerWith(http.StatusOK, "application/json", `{"leader": "", "term": 0, "nodes": [
@@ -29,7 +32,7 @@ func testPageSurvivor(_ *testing.T, p *consoleProxy) {
 		{"id": "n2", `+down+`, "problems": [{"code": "waiting", "detail": "It is empty."}]},
 		{"id": "n3", `+down+`, "problems": [{"code": "waiting", "detail": "It is empty."}]}]}`))
 
-	w := p.open("", 1400)
+	w := p.open(noUser, desktopWidth)
 	w.shows("Do not delete the data on n1.")
 	w.shows("demsd recover")
 }

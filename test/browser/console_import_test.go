@@ -14,7 +14,8 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// gigs needs a meaning for a column, a type, a capacity and an order of dates. Its last row has no such day.
+// gigs is a file that raises questions: it has unknown columns, no event type, no capacity, and dates that could have
+// the day or the month first. Its last row has an invalid date.
 const gigs = `Date,Time,Artists,Room,Poster
 03/07/2033,7:30 PM,The Quiet Ones,Main hall,quiet.png
 04/07/2033,8:00 PM,<b>Zoë</b> & Trio,Cellar,zoe.png
@@ -35,16 +36,17 @@ const (
 // openImport opens the view for imports of a cluster at level 3.
 func (p *consoleProxy) openImport(width int64) *window {
 	p.t.Helper()
-	p.must("", http.MethodPost, "/v1/cluster/upgrade?to=3", "")
+	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade?to=3", "")
 
 	w := p.open("TORM0001", width)
-	w.shows("Toronto") // the level is known with the name
+	w.shows("Toronto") // the city's name arrives together with the feature level
 	w.click("Import")
 	w.shows("Drop a programme or a guest list here.")
 	return w
 }
 
-// drop drops a file on the heading of the page, which is no field. Its content is a JavaScript expression.
+// drop drops a file on the page's heading, to show that it needn't hit the upload field. content is a JavaScript
+// expression.
 func (w *window) drop(name, content string) {
 	w.t.Helper()
 	evaluate[bool](w, fmt.Sprintf(`(() => {
@@ -66,9 +68,10 @@ func (w *window) typeInto(name, keys string) {
 	w.do(chromedp.KeyEvent(keys))
 }
 
+// expectExported checks that the cluster's export contains part exactly want times.
 func (p *consoleProxy) expectExported(part string, want int) {
 	p.t.Helper()
-	export := p.must("TORM0001", http.MethodGet, "/v1/export", "")
+	export := p.mustSend("TORM0001", http.MethodGet, "/v1/export", "")
 	if got := strings.Count(export, part); got != want {
 		p.t.Errorf("the export has %s %d times, want %d:\n%s", part, got, want, export)
 	}
@@ -81,14 +84,14 @@ func testPageImport(t *testing.T, p *consoleProxy) {
 		t.Fatal(err)
 	}
 
-	w := p.openImport(1400)
+	w := p.openImport(desktopWidth)
 	w.tabTo("Choose a file")
 	w.do(chromedp.SetUploadFiles(chromedp.CSS(".import [type=file]"), []string{path}))
 	w.shows("4 of 4 rows cannot be imported yet.")
 	w.shows("guessed")
-	w.until(`document.querySelector('[name=Artists]').value === 'title'`)
+	w.waitUntil(`document.querySelector('[name=Artists]').value === 'title'`)
 	w.shows("This may be 3 July 2033 or 7 March 2033.")
-	w.lacks("--")
+	w.mentionsNoFlags()
 
 	w.tabTo("Import Poster as")
 	w.fill("[name=Poster]", "description") // typing a word would depend on the time between its keys
@@ -98,15 +101,15 @@ func testPageImport(t *testing.T, p *consoleProxy) {
 	w.typeInto("The day", " ")
 	w.typeInto("Default number of seats", "80"+kb.Enter)
 	w.shows("1 of 4 rows cannot be imported yet.")
-	w.shows("Row 5")
-	w.lacks("--")
+	w.shows("Row 5") // the header is row 1
+	w.mentionsNoFlags()
 	w.typeInto("Skip the rows with problems", " ")
 
 	w.shows("3 new events.")
 	w.shows("<b>Zoë</b> & Trio")
 	w.shows("Mon 4 Jul 2033, 20:00")
-	w.inspectLooks("the preview of an import", "body", allWidths...)
-	p.expectExported(`"kind"`, 0)
+	w.auditLayouts("the preview of an import", "body", allWidths...)
+	p.expectExported(`"kind"`, 0) // every record has a kind, so the preview has imported nothing
 
 	w.press("Import 3 rows")
 	w.shows("Imported gigs.csv: 3 new events.")
@@ -120,7 +123,7 @@ func testPageImport(t *testing.T, p *consoleProxy) {
 
 // testPageImportOfGuests imports a programme without a date, and a guest list without an event.
 func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
-	w := p.openImport(1400)
+	w := p.openImport(desktopWidth)
 	w.dropText("day.csv", "Event ID,Type,Time,Title,Seats\ngala,seminar,19:00,Gala,30\n")
 	w.typeInto("Maximum seats per customer", "4"+kb.Enter)
 	w.shows("Date of these events")
@@ -129,24 +132,37 @@ func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
 	w.shows("Imported day.csv: 1 new event.")
 
 	w.dropText("guests.csv", "Name,Member ID,RSVP,How many tickets?\nAnn,17,Yes,3\nBob,18,No,1\nCy,19,Maybe,1\n")
-	w.has(1, `#importEvents [value="seminar/TOR:gala"]`)
+	w.has(1, `#import-event [value="seminar/TOR:gala"]`)
 	w.shows("With the suggested answers, 1 row would be imported: row 2 is 3 seats for TORC:17.")
-	w.lacks("--")
-	w.typeInto("Which event are these guests for?", "seminar/TOR:gala"+kb.Enter)
+	w.mentionsNoFlags()
+	w.typeInto("Which event are these guests for?", kb.ArrowDown)
 	w.shows("1 of 3 rows cannot be imported yet.")
-	w.lacks("--")
+	w.mentionsNoFlags()
 	w.click("Import only the rows with RSVP: Yes")
-	w.inspectLooks("the preview of a guest list", "body", allWidths...)
+	w.auditLayouts("the preview of a guest list", "body", allWidths...)
 	w.click("Import 1 row")
 	w.shows("Imported guests.csv: 1 new booking.")
 	w.shows("2 rows are not selected.")
 	p.expectExported(`"customerID":"TORC:17"`, 1)
 	p.expectExported(`"seats":3`, 1)
+
+	// A corrected file books only the new guest. Di is recognised by her email address.
+	w.dropText("friends.csv", "Event,Name,Email\nseminar/TOR:gala,Di Smyth,di@example.org\n")
+	w.click("Import 1 row")
+	w.shows("Imported friends.csv: 1 new booking.")
+	w.dropText("corrected.csv", "Event,Name,Email\nseminar/TOR:gala,Di Smith,di@example.org\nseminar/TOR:gala,Ed,ed@example.org\n")
+	w.click("Import 1 row")
+	w.shows("Imported corrected.csv: 1 new booking.")
+
+	// An import can't change the type of an existing event.
+	w.dropText("retyped.csv", "Type,Date,Time,Title,Seats\nconference,2033-06-01,19:00,Gala,30\n")
+	w.shows("keep the type seminar")
+	w.mentionsNoFlags()
 }
 
-// testPageImportOutdated confirms a preview after a colleague has changed an event.
+// testPageImportOutdated drops unusable files, and then confirms a preview after a colleague has changed an event.
 func testPageImportOutdated(t *testing.T, p *consoleProxy) {
-	w := p.openImport(380)
+	w := p.openImport(phoneWidth)
 	w.drop("large.csv", "new Uint8Array(8 * 1024 * 1024 + 1)")
 	w.shows("The file is larger than 8 MiB.")
 	w.dropText("old.pdf", "%PDF-1.4")
@@ -158,14 +174,14 @@ func testPageImportOutdated(t *testing.T, p *consoleProxy) {
 	p.on(previewRequest, passOn)
 	w.shows("2 new events.")
 
-	p.must("TORM0002", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":50,"date":"2033-06-01"}`)
+	p.mustSend("TORM0002", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":50,"date":"2033-06-01"}`)
 	w.click("Import 2 rows")
 	w.shows("Nothing was imported, because events or bookings changed after the preview.")
 	w.shows("1 new event and 1 changed event.")
 	w.shows("Seats 50 → 20")
 	p.expectExported("keynote", 0)
 
-	// The button of one preview never confirms other options.
+	// After an option has changed, nothing can be confirmed until the new preview has arrived.
 	release := p.delay(previewRequest)
 	w.click("Give new events custom IDs")
 	w.shows("Loading the preview…")
@@ -179,7 +195,7 @@ func testPageImportOutdated(t *testing.T, p *consoleProxy) {
 
 // testPageImportInDoubt loses the answers to imports.
 func testPageImportInDoubt(t *testing.T, p *consoleProxy) {
-	w := p.openImport(1400)
+	w := p.openImport(desktopWidth)
 	p.on(importRequest, afterApplying(dropConnection))
 	w.dropText("talks.csv", twoTalks)
 	w.click("Import 2 rows")
@@ -190,20 +206,22 @@ func testPageImportInDoubt(t *testing.T, p *consoleProxy) {
 	w.shows("An earlier attempt got no response. 2 rows are already in DEMS.")
 	w.shows("Show June 2033")
 
-	// One row is refused, and has room before the next attempt. So that would send what no preview has shown.
-	p.must("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":1}`)
+	// Only Ann's row fits. The response is lost, and a second seat appears before the retry. The retry must not book it
+	// for Bob, because no preview has shown that.
+	p.mustSend("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":1}`)
 	p.on(importRequest, afterApplying(answerHTML(http.StatusGatewayTimeout)))
 	w.dropText("guests.csv", "Customer,Event\nann,seminar/TOR:panel\nbob,seminar/TOR:panel\n")
 	w.click("Import 1 row")
 	w.shows("Waiting for confirmation.")
 
-	p.must("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":2}`)
+	p.mustSend("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":2}`)
 	p.on(importRequest, passOn)
 	w.shows("The server did not respond, so some or all of the rows may have been imported.")
 	w.shows("1 row is already in DEMS.")
 	w.lacks("Nothing was changed")
 
-	p.must("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":1}`)
+	// The new preview offers Bob's row, but the seat is gone again before the manager confirms.
+	p.mustSend("TORM0001", http.MethodPut, "/v1/events/seminar/TOR:panel", `{"capacity":1}`)
 	w.click("Import 1 row")
 	w.shows("Nothing more was imported.")
 	w.shows("1 row rejected")

@@ -9,11 +9,14 @@ import (
 
 // testPageExplainsReplacements checks whom the list of incidents holds responsible for replacing a node.
 func testPageExplainsReplacements(t *testing.T, p *consoleProxy) {
-	w := p.open("", desk)
+	w := p.open(noUser, desktopWidth)
 	w.shows("Choose a role")
-	w.until(`Promise.all([import('./sources/operator/story.js'), import('./sources/operator/incidents.js')])
+	// Make the exports of two modules global. tell groups incidents by replacement, and incidentList renders those as
+	// HTML.
+	w.waitUntil(`Promise.all([import('./sources/operator/story.js'), import('./sources/operator/incidents.js')])
 	  .then((modules) => Object.assign(window, ...modules)), Boolean(window.incidentList)`)
 
+	// Incidents about n2, as elements of a JavaScript array.
 	const (
 		accusation = `{kind: 'accusation', by: 'fe1'},`
 		recovery   = `{kind: 'recovery', expected: 'a digest'},`
@@ -25,12 +28,12 @@ func testPageExplainsReplacements(t *testing.T, p *consoleProxy) {
 	for incidents, want := range map[string]string{
 		accusation + byVoters:            "wrong results",
 		byVoters:                         "wrong results", // the cluster has pruned the accusation
-		byVoters + byOperator:            "wrong results",
+		byVoters + byOperator:            "wrong results", // the first conviction counts
 		byOperator:                       "manually",
 		accusation + byOperator:          "manually",
 		byUnnamed:                        "manually",
 		byVoters + recovery:              "wrong results",
-		byVoters + recovery + byOperator: "manually",
+		byVoters + recovery + byOperator: "manually", // unless the node has recovered from it in between
 		byLeader:                         "was deleted",
 	} {
 		got := evaluate[string](w, `incidentList(tell([`+incidents+`].map((incident, sequence) =>

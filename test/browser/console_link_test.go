@@ -14,8 +14,8 @@ import (
 	"dems/frontend/rest"
 )
 
-// demandTokens lets only those requests of the page pass whose token is a user's ID.
-func (p *consoleProxy) demandTokens() {
+// requireTokens lets only those requests of the page pass whose token is a user's ID.
+func (p *consoleProxy) requireTokens() {
 	guarded := p.frontEndWithTokens()
 	p.on("/v1/", func(w http.ResponseWriter, r *http.Request, _ http.Handler) { guarded.ServeHTTP(w, r) })
 }
@@ -29,72 +29,74 @@ func (p *consoleProxy) frontEndWithTokens() http.Handler {
 	}})
 }
 
-// follow opens a link in the page that is open.
-func (w *window) follow(fragment string) {
+// goToFragment opens a link within the page, by setting the part of its URL after the #.
+func (w *window) goToFragment(fragment string) {
 	w.t.Helper()
-	evaluate[string](w, `location.hash = "`+fragment+`"`)
+	w.runScript(`location.hash = "` + fragment + `"`)
 }
 
-// testPageLinks follows a link to an event through a sign-in, and links that sign in.
+// testPageLinks checks that a link to an event survives signing in, and then uses several sign-in links.
 func testPageLinks(_ *testing.T, p *consoleProxy) {
-	const isKept = `JSON.stringify(localStorage).includes('Bearer')`
+	const deviceKeepsToken = `JSON.stringify(localStorage).includes('Bearer')`
 	p.stageSeason()
-	p.put("play/TOR:gala", eventFields{"description": "Tickets: https://shop.example.org/gala."})
-	p.demandTokens()
+	p.putEvent("play/TOR:gala", eventFields{"description": "Tickets: https://shop.example.org/gala."})
+	p.requireTokens()
 
-	w := p.open("", desk)
+	w := p.open(noUser, desktopWidth)
 	w.shows("Paste a token")
-	w.follow("events/" + reading)
-	w.until(`location.hash === '#who'`)
-	w.follow("token=" + visitor)
+	w.goToFragment("events/" + reading)
+	w.waitUntil(`location.hash === '#who'`)
+	w.goToFragment("token=" + visitor)
 	w.click("Sign in as " + visitor)
 	w.shows("Sonnets by Candlelight")
-	w.has(1, ".ev")
-	w.until("!" + isKept)
+	w.has(1, eventRow)
+	w.waitUntil("!" + deviceKeepsToken)
 
-	evaluate[bool](w, `Boolean(navigator.share = async ({url}) => { window.sent = url; })`)
+	w.runScript(`navigator.share = async ({url}) => { window.sent = url; }`)
 	w.click("Share this event")
-	w.until(`window.sent === '` + p.url + `/#events/` + reading + `'`)
-	w.inspectLooks("link-event", "body")
+	w.waitUntil(`window.sent === '` + p.url + `/#events/` + reading + `'`)
+	w.auditLayouts("link-event", "body")
 	w.click("All events")
-	w.has(1, `a[href="https://shop.example.org/gala"]`)
-	w.lacks("outside Toronto")
+	w.has(1, `a.button[href="https://shop.example.org/gala"]`)
+	w.lacks("outside Toronto") // all events are in the customer's city, so the monthly limit isn't mentioned
 
-	w.follow("token=forged")
+	w.goToFragment("token=forged")
 	w.shows("This sign-in link cannot be used.")
 	w.click("Stay signed in as " + visitor)
 	w.shows("Your bookings")
 
-	w.follow("token=TORD:gate-1")
+	w.goToFragment("token=TORD:gate-1")
 	w.shows("This will sign you out as TORC:ann.")
-	w.until(`navigation.entries().every(({url}) => !url.includes('token'))`)
-	w.inspectLooks("link-replace", "body")
+	w.waitUntil(`navigation.entries().every(({url}) => !url.includes('token'))`)
+	w.auditLayouts("link-replace", "body")
 	w.click("Stay signed in on this device")
 	w.click("Sign in as TORD:gate-1")
-	w.until(isKept)
+	w.waitUntil(deviceKeepsToken)
 
-	evaluate[bool](w, `sessionStorage.clear(), true`) // as in a new tab
+	w.runScript(`sessionStorage.clear()`) // as in a new tab
 	w.do(chromedp.Reload())
 
-	// The same link in another tab leaves this one signed in. Signing out also ends a tab with a token of its own.
+	// The same link in another tab leaves this one signed in.
 	const otherUser = `other.document.querySelector('.me').textContent`
-	evaluate[bool](w, `Boolean(window.other = open(location.pathname + '#token=TORD:gate-1'))`)
-	w.until(`other.document.querySelector('[data-submit=accept] .main').click(), true`)
-	w.until(`other.location.hash === '#door' && ` + isKept)
-	evaluate[bool](w, `other.sessionStorage.dems = '{"Authorization":"Bearer tord:gate-1"}', other.isOld = true,
-	  other.location.reload(), true`)
-	w.until(`!other.isOld && ` + otherUser + `.includes('gate-1')`)
-	evaluate[bool](w, `location.hash = 'who', true`)
-	w.until(`document.querySelector('[data-do=leave]').click(), true`)
-	w.until("!" + isKept)
-	w.until(otherUser + `.includes('Choose a role')`)
+	w.runScript(`window.other = open(location.pathname + '#token=TORD:gate-1')`)
+	w.retryScript(`other.document.querySelector('[data-submit=accept] .main').click()`)
+	w.waitUntil(`other.location.hash === '#door' && ` + deviceKeepsToken)
+	// Give the other tab a different token for the same user, by changing its case. Signing out here must sign that tab
+	// out too. isOld disappears when the tab has reloaded.
+	w.runScript(`other.sessionStorage.dems = '{"Authorization":"Bearer tord:gate-1"}', other.isOld = true,
+	  other.location.reload()`)
+	w.waitUntil(`!other.isOld && ` + otherUser + `.includes('gate-1')`)
+	w.runScript(`location.hash = 'who'`)
+	w.retryScript(`document.querySelector('[data-do=leave]').click()`)
+	w.waitUntil("!" + deviceKeepsToken)
+	w.waitUntil(otherUser + `.includes('Sign in')`)
 }
 
 // testPageOldBrowser books in a browser that blocks storage and lacks newer functions.
 func testPageOldBrowser(t *testing.T, p *consoleProxy) {
 	p.stageSeason()
-	p.demandTokens()
-	w := p.open("", phone)
+	p.requireTokens()
+	w := p.open(noUser, phoneWidth)
 	script := page.AddScriptToEvaluateOnNewDocumentParams{Source: `
 	  delete AbortSignal.any;
 	  delete AbortSignal.timeout;
@@ -106,10 +108,10 @@ func testPageOldBrowser(t *testing.T, p *consoleProxy) {
 	}
 
 	w.do(chromedp.Reload())
-	w.follow("token=" + visitor)
+	w.goToFragment("token=" + visitor)
 	w.click("Sign in as " + visitor)
 	w.click("Book: " + readingLabel)
-	w.has(1, ".ticket")
-	w.clickOn(".me")
+	w.has(1, bookingCard)
+	w.clickOn(accountLink)
 	w.shows("This browser blocks site storage")
 }

@@ -9,12 +9,14 @@ import (
 	"testing"
 )
 
-// removalStep is the button that shows what a removal would do.
-const removalStep = "Remove this event…"
+// removeEventButton is the button that shows what a removal would do.
+const removeEventButton = "Remove this event…"
 
+// testPageRemoval checks that an event can be removed only while the page knows its bookings, and only after a
+// confirmation.
 func testPageRemoval(_ *testing.T, p *consoleProxy) {
-	p.add("seminar/TORM200533", 500, 130)
-	w := p.open("TORM0001", 1400)
+	p.addEvent("seminar/TORM200533", seatCounts{capacity: 500, booked: 130})
+	w := p.open("TORM0001", desktopWidth)
 	const event, bookings = "Seminar, Fri 20 May, morning, 130 of 500 booked", "GET .*/bookings"
 
 	release := p.delay(bookings)
@@ -23,13 +25,13 @@ func testPageRemoval(_ *testing.T, p *consoleProxy) {
 	w.lacks("No bookings yet")
 	w.has(0, "[data-do=removal]")
 	release()
-	w.has(130, ".people li")
-	w.click(event)
+	w.has(130, bookedSeatRow)
+	w.click(event) // selecting it again must keep the list
 	w.lacks("No bookings yet")
 	w.lacks("loses the seat")
-	w.has(0, ".panel .main")
+	w.has(0, ".panel .main") // no button is highlighted as the next step
 	w.hasOnScreen("[data-do=removal]")
-	w.click(removalStep)
+	w.click(removeEventButton)
 	w.shows("loses the seat")
 
 	w.doubleClick("[data-do=remove]")
@@ -40,7 +42,7 @@ func testPageRemoval(_ *testing.T, p *consoleProxy) {
 	p.on(bookings, answerHTML(http.StatusBadGateway))
 	w.shows("Could not load the bookings.")
 	w.has(1, "[data-do=remove]:disabled")
-	p.expectChanges(0)
+	p.expectWrites(0)
 
 	p.on(bookings, passOn)
 	w.click("Remove event (move 0, cancel 130)")
@@ -51,33 +53,34 @@ func testPageRemoval(_ *testing.T, p *consoleProxy) {
 
 // testPageEmptyRemoval books a seat after the manager has agreed to remove an event without bookings.
 func testPageEmptyRemoval(_ *testing.T, p *consoleProxy) {
-	p.add("seminar/TORM200533", 5, 0)
-	w := p.open("TORM0001", 1400)
+	p.addEvent("seminar/TORM200533", seatCounts{capacity: 5})
+	w := p.open("TORM0001", desktopWidth)
 	w.click("Seminar, Fri 20 May, morning, 0 of 5 booked")
 	w.shows("No bookings yet.")
 
 	release := p.delay("DELETE")
-	w.click(removalStep)
+	w.click(removeEventButton)
 	w.click("Remove event")
 	w.click("Remove event with 0 bookings")
-	p.add("seminar/TORM200533", 5, 1)
+	p.addEvent("seminar/TORM200533", seatCounts{capacity: 5, booked: 1})
 	release()
 	w.shows("The request was rejected. Nothing was changed.")
-	w.has(1, ".people li")
+	w.has(1, bookedSeatRow)
 }
 
+// testPagePastRemoval checks that the guests of today's event would be moved, but those of yesterday's are cancelled.
 func testPagePastRemoval(_ *testing.T, p *consoleProxy) {
-	p.add("seminar/TORM140533", 5, 2)
-	p.add("seminar/TORM150533", 5, 1)
-	p.add("seminar/TORM150534", 5, 0)
-	w := p.open("TORM0001", 1400)
+	p.addEvent("seminar/TORM140533", seatCounts{capacity: 5, booked: 2})
+	p.addEvent("seminar/TORM150533", seatCounts{capacity: 5, booked: 1})
+	p.addEvent("seminar/TORM150534", seatCounts{capacity: 5})
+	w := p.open("TORM0001", desktopWidth)
 
 	w.click("Seminar, Sun 15 May, morning, 1 of 5 booked")
-	w.click(removalStep)
+	w.click(removeEventButton)
 	w.shows("→ Mon 15 May 2034, morning")
 
 	w.click("Seminar, Sat 14 May, morning, 2 of 5 booked, past")
-	w.click(removalStep)
+	w.click(removeEventButton)
 	w.click("Remove event (move 0, cancel 2)")
 	w.click("Remove event with 2 bookings")
 	w.shows("0 bookings moved, 2 cancelled.")
@@ -85,11 +88,12 @@ func testPagePastRemoval(_ *testing.T, p *consoleProxy) {
 
 // testPageTakenSlot adds an event that exists, in a month that the calendar does not show.
 func testPageTakenSlot(_ *testing.T, p *consoleProxy) {
-	p.add("seminar/TORM200633", 500, 2)
-	w := p.open("TORM0001", 1400)
+	p.addEvent("seminar/TORM200633", seatCounts{capacity: 500, booked: 2})
+	w := p.open("TORM0001", desktopWidth)
 	w.click("Add an event")
 	w.fill("#date", "2033-06-20")
 
+	// A proxy's 404 page doesn't prove that the event is new.
 	const lookup = "GET /v1/events/seminar"
 	p.on(lookup, answerHTML(http.StatusNotFound))
 	w.click("Add event")
@@ -99,9 +103,9 @@ func testPageTakenSlot(_ *testing.T, p *consoleProxy) {
 	w.click("Add event")
 	w.shows("It has 500 seats and 2 bookings.")
 	w.hasOnScreen("[data-do=confirm]")
-	p.expectChanges(0)
+	p.expectWrites(0)
 
-	w.click("Change it to 30 seats")
+	w.click("Change it to 30 seats") // the form's default
 	w.shows("2 of 30 seats booked")
 
 	w.fill("#seats", "40")
@@ -110,7 +114,7 @@ func testPageTakenSlot(_ *testing.T, p *consoleProxy) {
 }
 
 func testPageWrongYear(_ *testing.T, p *consoleProxy) {
-	w := p.open("TORM0001", 1400)
+	w := p.open("TORM0001", desktopWidth)
 	w.click("Add an event")
 	for _, date := range []string{"1999-12-31", "2100-01-01"} {
 		w.fill("#date", date)
@@ -123,22 +127,22 @@ func testPageWrongYear(_ *testing.T, p *consoleProxy) {
 	w.click("Add event")
 	w.shows("Its date is in the past.")
 	w.has(1, `[aria-label="December 1999"]:disabled`)
-	p.expectChanges(1)
+	p.expectWrites(1)
 
 	p.on(`GET /v1/events\?`, answerProblem(http.StatusBadRequest, "malformed_request"))
-	w.shows("The request for the events was rejected.\nThe cause.")
+	w.shows("The request for the events was rejected.\nThe cause.") // the detail that answerProblem sends
 	w.lacks("is not responding")
 }
 
 func testPageManyBookings(t *testing.T, p *consoleProxy) {
-	p.add("seminar/TORM200533", 500, 450)
-	w := p.open("TORM0001", 1400)
+	p.addEvent("seminar/TORM200533", seatCounts{capacity: 500, booked: 450})
+	w := p.open("TORM0001", desktopWidth)
 	w.click("Seminar, Fri 20 May, morning, 450 of 500 booked")
-	w.click(removalStep)
+	w.click(removeEventButton)
 	w.shows("loses the seat")
 
 	var shown, want []string
-	for page := 1; page <= 3; page++ {
+	for page := 1; page <= 3; page++ { // of 200 bookings each
 		if page > 1 {
 			w.click("Next")
 		}
@@ -171,31 +175,31 @@ func testPageFullMonth(t *testing.T, p *consoleProxy) {
 	for day := 1; day <= 31; day++ {
 		for _, slot := range "MAE" {
 			for _, eventType := range []string{"conference", "seminar", "tradeshow"} {
-				p.add(fmt.Sprintf("%s/TOR%c%02d0533", eventType, slot, day), 400, 0)
-				p.add(fmt.Sprintf("%s/MTL%c%02d0533", eventType, slot, day), 30, 0)
+				p.addEvent(fmt.Sprintf("%s/TOR%c%02d0533", eventType, slot, day), seatCounts{capacity: 400})
+				p.addEvent(fmt.Sprintf("%s/MTL%c%02d0533", eventType, slot, day), seatCounts{capacity: 30})
 			}
 		}
-		p.add(fmt.Sprintf("seminar/TORA%02d0533", day), 12, 1+day%12)
+		p.addEvent(fmt.Sprintf("seminar/TORA%02d0533", day), seatCounts{capacity: 12, booked: 1 + day%12}) // from almost empty to full
 	}
-	p.add("conference/TORE300533", 1_000_000, 250)
+	p.addEvent("conference/TORE300533", seatCounts{capacity: 1_000_000, booked: 250}) // very wide numbers
 
-	for _, width := range []int64{380, 1400} {
+	for _, width := range []int64{phoneWidth, desktopWidth} {
 		w := p.open("TORM0001", width)
-		w.has(31*9, "[data-do=choose]")
+		w.has(31*9, "[data-do=choose]") // days × 3 slots × 3 types
 		cut := evaluate[[]string](w, cutEntries)
 		if len(cut) > 0 {
 			t.Errorf("%d pixels: %d entries are cut, such as %s", width, len(cut), cut[0])
 		}
-		w.inspect("calendar")
+		w.auditView("calendar")
 
 		w.click("Conference, Mon 30 May, evening, 250 of 1000000 booked")
 		w.hasOnScreen("#seats")
 		w.hasOnScreen(".side h2")
-		w.inspect("event")
-		w.click(removalStep)
+		w.auditView("event")
+		w.click(removeEventButton)
 		w.click("Remove event (move 250, cancel 0)")
 		w.hasOnScreen("[data-do=confirm]")
-		w.inspect("removal")
+		w.auditView("removal")
 		w.click("Close")
 		w.hasOnScreen(`[value="conference/TORE300533"]`)
 
@@ -203,16 +207,16 @@ func testPageFullMonth(t *testing.T, p *consoleProxy) {
 		w.hasOnScreen("#date")
 		w.click("Add event")
 		w.hasOnScreen("[data-do=confirm]")
-		w.inspect("add")
+		w.auditView("add")
 
 		w.click("TORM0001 manager")
 		w.shows("Try the console")
-		w.inspect("who")
-		w.click("Continue")
-		w.has(17*18, ".ev")
-		w.hasOnScreen(".ticket")
-		w.hasOnScreen(".ask-line")
-		w.inspect("events")
-		w.click("TORC0001 customer") // this view asks for nothing while the next window works
+		w.auditView("who")
+		w.click("Continue")    // as the default user, TORC0001
+		w.has(17*18, eventRow) // 15 to 31 May, with 9 events in each of two cities
+		w.hasOnScreen(bookingCard)
+		w.hasOnScreen(".ask-line") // the filters
+		w.auditView("events")
+		w.click("TORC0001 customer") // opens the account view, so that this window stops polling the events
 	}
 }

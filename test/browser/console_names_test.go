@@ -14,35 +14,42 @@ import (
 	"dems/test/internal/harness"
 )
 
-// testPageSellsToLongName has the clerk shorten a name, which the ticket, the guest list and the search then have.
+// testPageSellsToLongName sells at feature level 9, where the guest's name is encoded in the customer ID, so the clerk
+// has to shorten a long one. The guest is still found at level 10, which stores names as contacts.
 func testPageSellsToLongName(_ *testing.T, p *consoleProxy) {
 	const short = "Κ. Παπαδόπουλος"
-	concerts(nil)(p)
-	w := p.open(clerk, desk)
+	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade?to=9", "")
+	p.putEvent(concert, eventFields{"title": "Concert", "date": "2033-05-20", "capacity": 90})
+	w := p.open(clerk, desktopWidth)
 	w.clickOn(concertEntry)
 	w.click("Sell at the counter")
 	w.fill("#buyer", "Κωνσταντίνος Παπαδόπουλος")
 	w.clickOn("[data-key=sell] .main")
 	w.shows("“" + short + "”")
-	w.inspectLooks("name-long", "body")
-	p.expectChanges(0)
+	w.auditLayouts("name-long", "body")
+	p.expectWrites(0)
 
 	w.fill("#buyer", short)
 	w.clickOn("[data-key=sell] .main")
-	w.until(`((text) => text.includes('` + short + `') && !text.includes('_q'))(document.querySelector('.pass').innerText)`)
-	w.inspectLooks("name-ticket", "body")
+	// The ticket shows the name, and not its encoding, in which most Greek letters begin with _q.
+	w.waitUntil(`((text) => text.includes('` + short + `') && !text.includes('_q'))(document.querySelector('.pass').innerText)`)
+	w.auditLayouts("name-ticket", "body")
 
+	p.upgradeCluster()
+	w.do(chromedp.Reload())
 	w.click("Find a guest")
+	w.shows("Enter part of a name")
 	w.fill("#guest", "Παπαδόπουλος")
 	w.click("Find")
-	w.until(`document.querySelector('[data-key=found]').innerText.includes('` + short + `')`)
+	w.waitUntil(`document.querySelector('[data-key=found]').innerText.includes('` + short + `')`)
 }
 
-// testPageReadsNamesBack checks that a name is either rejected, or shown as it was typed.
+// testPageReadsNamesBack checks that a name is either rejected, or shown as it was typed. In the console, customerOf
+// encodes a name as an ID, guestName decodes it, and misfitOf says why a name can't be encoded.
 func testPageReadsNamesBack(t *testing.T, p *consoleProxy) {
-	w := p.open("", desk)
+	w := p.open(noUser, desktopWidth)
 	w.shows("Choose a role")
-	w.until(`Promise.all([import('./sources/common/customer.js'), import('./sources/common/names.js')])
+	w.waitUntil(`Promise.all([import('./sources/common/customer.js'), import('./sources/common/names.js')])
 	  .then((modules) => Object.assign(window, ...modules)), Boolean(window.guestName)`)
 
 	for _, name := range []string{"王芳", "김민준", "山田 太郎", "محمد علي", "प्रिया", "А. С. Пушкин", "А.С. Пушкин", "Ольга Smith", "Класс 5", "𠮷田"} {
@@ -50,6 +57,8 @@ func testPageReadsNamesBack(t *testing.T, p *consoleProxy) {
 			t.Errorf("%s is shown as %q", name, got)
 		}
 	}
+	// A name is rejected if its ID would be too long, or if a word mixes encoded letters, such as 李 or ʻ, with A to Z
+	// or digits.
 	for name, isRejected := range map[string]bool{
 		"Александра Константиновна Преображенская": true, "李Anna": true, "Б5": true, "Kaʻiulani": true,
 		"Hubert Blaine Wolfeschlegelsteinhausenbergerdorff von und zu Liechtenstein": true,
@@ -66,26 +75,28 @@ func testPageReadsNamesBack(t *testing.T, p *consoleProxy) {
 	}
 }
 
-// testPagePrintsGuestList prints 38 seats with all columns, on the smaller side of both A4 and US Letter.
+// testPagePrintsGuestList checks that 38 seats with all columns fit on one sheet, which is as narrow as A4 (8.27
+// inches) and as short as US Letter (11 inches).
 func testPagePrintsGuestList(t *testing.T, p *consoleProxy) {
-	p.raise()
-	p.must(clerk, http.MethodPut, "/v1/plans/TOR:main", `{"rows":[{"section":"Dress Circle","row":"AA","places":"1-40"}]}`)
-	p.put(concert, eventFields{
+	p.upgradeCluster()
+	p.mustSend(clerk, http.MethodPut, "/v1/plans/TOR:main", `{"rows":[{"section":"Dress Circle","row":"AA","places":"1-40"}]}`)
+	p.putEvent(concert, eventFields{
 		"title": "Concert", "date": "2033-05-15", "startTime": "19:30", "plan": "TOR:main", "seatsPerCustomer": 20,
 		"ticketTypes": []string{"Concession"},
 	})
 	const item = `{"eventType":"seminar","eventID":"TOR:concert","seats":2,"ticketTypes":["Concession","Concession"]}`
+	// Wide names: a generated ID, an encoded Greek name, and a long English one.
 	names := []string{"walk-in-tgrs5dkn4s", "_qi.-_qo_q9_qo_q9_qc_r0_qo_qn_qt_qj_qn_qq", "Alexandra-Featherstonehaugh"}
-	for i := range 19 {
-		p.order("TORC:"+names[i%len(names)], fmt.Sprintf("counter-%010d", i), 0, item)
+	for i := range 19 { // with two seats each
+		p.bookOrder("TORC:"+names[i%len(names)], fmt.Sprintf("counter-%010d", i), item)
 	}
-	p.must(clerk, http.MethodPost, "/v1/events/"+concert+"/check-ins", `{"ticket":1}`)
+	p.mustSend(clerk, http.MethodPost, "/v1/events/"+concert+"/check-ins", `{"ticket":1}`)
 
-	w := p.open(clerk, desk)
-	w.clickOn(".entry")
+	w := p.open(clerk, desktopWidth)
+	w.clickOn(calendarEvent)
 	w.click("Print the guest list")
-	w.has(38, ".roll tbody tr")
-	w.inspectLooks("guest-list", "body", desk)
+	w.has(38, reportTable+" tbody tr")
+	w.auditLayouts("guest-list", "body", desktopWidth)
 	printed, err := chromedp.Call(w.page, page.PrintToPDF, page.PrintToPDFParams{PaperWidth: 8.27, PaperHeight: 11})
 	harness.MustSucceed(t, err)
 	if pages := regexp.MustCompile(`/Type /Page\b`).FindAll(printed.Data, -1); len(pages) != 1 {

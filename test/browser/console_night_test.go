@@ -36,9 +36,10 @@ type night struct {
 	video   string
 }
 
-// TestNight goes from an empty cluster to a guest who steps out and returns.
+// TestNight plays a theatre's whole workflow: a manager uploads a seating plan and a programme, two guests book, their
+// show is moved, and a door's camera checks a printed ticket in, out and in again.
 func TestNight(t *testing.T) {
-	for name, width := range map[string]int64{"phone": phone, "desk": desk} {
+	for name, width := range map[string]int64{"phone": phoneWidth, "desk": desktopWidth} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := &night{t: t, width: width, video: filepath.Join(t.TempDir(), "camera.y4m")}
@@ -53,7 +54,7 @@ func TestNight(t *testing.T) {
 			code := n.printTicket(ann)
 			n.moveShow(manager, ann)
 			n.admit(n.signIn("TORD:gate-1"))
-			n.expectNotLogged(code, "/9j/") // the start of a JPEG in base64
+			n.expectNotLogged(code, "/9j/") // nor a camera frame: a JPEG in base64 begins like this
 		})
 	}
 }
@@ -82,9 +83,9 @@ func (n *night) signIn(user string) *window {
 
 	w.do(chromedp.EmulateViewport(n.width, 1000), chromedp.Navigate(link))
 	w.shows("This link signs you in as " + user)
-	w.until(`navigation.entries().every(({url}) => !url.includes('token'))`)
+	w.waitUntil(`navigation.entries().every(({url}) => !url.includes('token'))`)
 	w.click("Sign in as " + user)
-	w.has(1, fmt.Sprintf(".me [title=%q]", user))
+	w.has(1, fmt.Sprintf(accountLink+" [title=%q]", user))
 	return w
 }
 
@@ -99,8 +100,8 @@ func (n *night) expectNotLogged(secrets ...string) {
 func (n *night) upload(w *window) {
 	w.click("Seating plans")
 	w.uploadFile("../../examples/harbour-hall.csv")
-	w.has(300, "[data-do=place]")
-	w.inspectLooks("night-upload", "body", n.width)
+	w.has(300, "[data-do=place]") // the seats in that file
+	w.auditLayouts("night-upload", "body", n.width)
 	w.click("Save 300 seats")
 	w.shows("Seating plan TOR:harbour-hall saved.")
 
@@ -109,7 +110,7 @@ func (n *night) upload(w *window) {
 	w.dropText("june.csv", nightProgramme)
 	w.click("Import 2 rows")
 	w.click("Show June 2093")
-	w.has(2, ".entry")
+	w.has(2, calendarEvent)
 }
 
 // holdWrites keeps the page's PUT requests back until it calls letGo.
@@ -125,27 +126,27 @@ const holdWrites = `Boolean(window.fetch = ((send, gate) => async (address, requ
 func (n *night) race(ann, bob *window) {
 	for _, w := range []*window{ann, bob} {
 		w.click("Choose seats: Hamlet, Toronto, Fri 12 Jun, 19:30")
-		if n.width == phone {
+		if n.width == phoneWidth {
 			w.click("Zoom in")
 		}
 		w.click("Stalls, row A, seat 6, available")
 	}
-	ann.typeKeys(kb.ArrowLeft, " ")
+	ann.typeKeys(kb.ArrowLeft, " ") // also selects seat 5
 	bob.tap(`[aria-label="Stalls, row A, seat 7, available"]`)
 
 	evaluate[bool](bob, holdWrites)
 	bob.click("Book 2 seats")
-	bob.until(`window.isHeld === true`)
+	bob.waitUntil(`window.isHeld === true`)
 	ann.click("Book 2 seats")
-	ann.has(1, ".ticket")
-	evaluate[bool](bob, `letGo(), true`)
+	ann.has(1, bookingCard)
+	bob.runScript(`letGo()`)
 
 	bob.shows("No longer available: Stalls, row A, seat 6.\nAny other seats that you selected are still selected")
 	bob.has(1, `[aria-label="Stalls, row A, seat 5, taken"]`)
 	bob.has(1, `[aria-label="Stalls, row A, seat 7, selected"]`)
-	bob.inspectLooks("night-race", ".chooser", n.width)
+	bob.auditLayouts("night-race", ".chooser", n.width)
 	bob.click("Book a seat")
-	bob.until(`document.querySelector('.ticket')?.innerText.includes('Stalls, row A, seat 7')`)
+	bob.waitUntil(`document.querySelector('.ticket')?.innerText.includes('Stalls, row A, seat 7')`)
 }
 
 // printTicket films the printed ticket for seat 6, and returns its code.
@@ -153,9 +154,10 @@ func (n *night) printTicket(w *window) string {
 	const pass = `[...document.querySelectorAll('.pass')].find((pass) => pass.innerText.includes('seat 6'))`
 	w.clickOn("[data-do=tickets]")
 	w.has(2, ".qr")
-	w.inspectLooks("night-tickets", "body", n.width)
+	w.auditLayouts("night-tickets", "body", n.width)
 
-	w.onPaper()
+	w.emulatePrint()
+	// The stub is the part with the QR code. It is enlarged for the camera.
 	stub := evaluate[page.Viewport](w, `(({x, y, width, height}) => ({x, y, width, height, scale: 1.7}))(`+
 		pass+`.querySelector('.stub').getBoundingClientRect())`)
 	printed, err := chromedp.Call(w.page, page.CaptureScreenshot, page.CaptureScreenshotParams{Clip: &stub})
@@ -172,21 +174,21 @@ func (n *night) printTicket(w *window) string {
 	return evaluate[string](w, pass+`.querySelector('code').textContent`)
 }
 
-// film writes a video that shows a picture on a dark table.
+// film writes the video for the fake camera: one frame in the Y4M format, with picture inside a black border.
 func (n *night) film(picture image.Image) {
 	frame := image.NewGray(image.Rect(0, 0, 640, 480))
 	draw.Draw(frame, frame.Bounds().Inset(60), picture, image.Point{}, draw.Src)
 
 	video := append([]byte("YUV4MPEG2 W640 H480 F5:1 Ip A1:1 C420jpeg\nFRAME\n"), frame.Pix...)
-	video = append(video, bytes.Repeat([]byte{0x80}, len(frame.Pix)/2)...) // no colour
+	video = append(video, bytes.Repeat([]byte{0x80}, len(frame.Pix)/2)...) // two colour planes of a quarter of the size, both neutral
 	if err := os.WriteFile(n.video, video, 0o644); err != nil {
 		n.t.Fatal(err)
 	}
 }
 
 func (n *night) moveShow(manager, guest *window) {
-	manager.clickOn(`.entry[value="seminar/TOR:friday"]`)
-	manager.click(removalStep)
+	manager.clickOn(calendarEvent + `[value="seminar/TOR:friday"]`)
+	manager.click(removeEventButton)
 	manager.shows("Tickets for moved bookings stay valid, including printed ones.")
 	manager.shows("→ Hamlet, Sat 13 Jun, 19:30: Stalls, row A, seat 7")
 	manager.click("Remove event (move 2, cancel 0)")
@@ -194,11 +196,11 @@ func (n *night) moveShow(manager, guest *window) {
 	manager.shows("Event removed.")
 
 	guest.shows("Your tickets are still valid, including printed ones.")
-	guest.until(`document.querySelector('.pass')?.innerText.includes('Sat 13 Jun')`)
+	guest.waitUntil(`document.querySelector('.pass')?.innerText.includes('Sat 13 Jun')`)
 }
 
 func (n *night) admit(w *window) {
-	evaluate[bool](w, `delete window.BarcodeDetector`)
+	w.runScript(`delete window.BarcodeDetector`) // so the door uses its own decoder
 	w.click("Show Sat 13 Jun 2093")
 	w.clickOn("[data-do=choose]")
 
@@ -209,9 +211,9 @@ func (n *night) admit(w *window) {
 	} {
 		w.click(step.direction)
 		w.click("Use the camera")
-		w.answers(step.answer)
+		w.showsScanResult(step.answer)
 		w.shows(step.count)
-		w.inspectLooks(fmt.Sprint("night-door-", i), "body", n.width)
+		w.auditLayouts(fmt.Sprint("night-door-", i), "body", n.width)
 		w.click("Turn off the camera") // the video never takes the ticket out of sight
 	}
 }

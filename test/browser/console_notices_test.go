@@ -11,7 +11,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// testPageNotices shows trouble to a manager and to an operator, and the end of its link to a door.
+// testPageNotices checks that managers and operators are told about problems of the servers, and that door staff are
+// warned before their sign-in expires.
 func testPageNotices(_ *testing.T, p *consoleProxy) {
 	answer := func(pattern, body string) { p.on(pattern, answerWith(http.StatusOK, "application/json", body)) }
 	answer("GET /v1/trouble", `{"trouble":"Tell whoever runs your servers that backups are not working."}`)
@@ -19,21 +20,22 @@ func testPageNotices(_ *testing.T, p *consoleProxy) {
 		"frontEnds":[{"id":"fe2","problems":[{"code":"backup_failing","detail":"The <b>copy</b> has failed."}]}],
 		"problems":[{"code":"two_servers","detail":"Add a third."}]}`)
 
-	w := p.open("TORM0001", desk)
+	w := p.open("TORM0001", desktopWidth)
 	w.shows("backups are not working")
-	w.inspectLooks("notice-trouble", "body")
-	w.follow("cluster")
+	w.auditLayouts("notice-trouble", "body")
+	w.goToFragment("cluster")
 	w.shows("The servers need attention.")
 	w.shows("The <b>copy</b> has failed.")
 	w.shows("Add a third.")
 
-	for days, notices := range map[int]int{8: 0, 6: 1} {
+	// The warning appears in the last 7 days: not with 8 days left, but with 6.
+	for days, wantNotices := range map[int]int{8: 0, 6: 1} {
 		answer("GET /v1/identity", fmt.Sprintf(`{"authentication":"token","user":"TORD:gate-%d","role":"door","expires":%q}`,
 			days, time.Now().AddDate(0, 0, days).Format(time.RFC3339)))
 		w.do(chromedp.Reload())
 		w.shows(fmt.Sprint("TORD:gate-", days))
-		w.has(notices, "#notices .note")
-		if notices > 0 {
+		w.has(wantNotices, "#notices .note")
+		if wantNotices > 0 {
 			w.shows("Your sign-in expires on")
 		}
 	}

@@ -28,7 +28,7 @@ const (
 // stageOperaHouse adds events with several seats for a customer, and with categories.
 func (p *consoleProxy) stageOperaHouse() {
 	p.t.Helper()
-	p.raise()
+	p.upgradeCluster()
 
 	evening := func(title, date string, categories map[string]int) eventFields {
 		return eventFields{
@@ -36,47 +36,65 @@ func (p *consoleProxy) stageOperaHouse() {
 			"categories": categories,
 		}
 	}
-	p.put(opera, evening("Tosca", "2033-05-20", map[string]int{"stalls": 10, "box": 2}))
-	p.put(nextOpera, evening("Tosca", "2033-05-27", map[string]int{"stalls": 4, "box": 2}))
-	p.put(recital, evening("Recital", "2033-05-22", nil))
-	p.put(gala, evening("Gala", "2033-05-21", nil))
-	p.put(gala, eventFields{"paid": true})
-	p.put(ball, eventFields{"title": "Ball", "date": "2033-07-02", "capacity": 9, "seatsPerCustomer": 4, "paid": true})
+	p.putEvent(opera, evening("Tosca", "2033-05-20", map[string]int{"stalls": 10, "box": 2}))
+	p.putEvent(nextOpera, evening("Tosca", "2033-05-27", map[string]int{"stalls": 4, "box": 2}))
+	p.putEvent(recital, evening("Recital", "2033-05-22", nil))
+	p.putEvent(gala, evening("Gala", "2033-05-21", nil))
+	p.putEvent(gala, eventFields{"paid": true})
+	p.putEvent(ball, eventFields{"title": "Ball", "date": "2033-07-02", "capacity": 9, "seatsPerCustomer": 4, "paid": true})
 }
 
-// order puts an order as a shop, and returns the answer. With 0 seconds it is booked.
-func (p *consoleProxy) order(customer, id string, seconds int, items ...string) string {
+// putOrder creates or updates an order as a shop, and returns the response. It holds the seats for seconds, or books them
+// if that is 0.
+func (p *consoleProxy) putOrder(customer, id string, seconds int, items ...string) string {
 	p.t.Helper()
 	body := `{"items":[` + strings.Join(items, ",") + `]`
 	if seconds > 0 {
 		body += fmt.Sprintf(`,"holdSeconds":%d`, seconds)
 	}
-	return p.must("TORS:webshop", http.MethodPut, "/v1/customers/"+customer+"/orders/"+id, body+"}")
+	return p.mustSend("TORS:webshop", http.MethodPut, "/v1/customers/"+customer+"/orders/"+id, body+"}")
 }
 
+// usualHoldSeconds is how long the console holds an order. No test takes that long.
+const usualHoldSeconds = 600
+
+func (p *consoleProxy) holdOrder(customer, id string, items ...string) {
+	p.t.Helper()
+	p.putOrder(customer, id, usualHoldSeconds, items...)
+}
+
+func (p *consoleProxy) bookOrder(customer, id string, items ...string) (response string) {
+	p.t.Helper()
+	return p.putOrder(customer, id, 0, items...)
+}
+
+const noCategory = ""
+
+// orderItem returns an item of an order, as JSON.
 func orderItem(event string, seats int, category string) string {
 	eventType, id, _ := strings.Cut(event, "/")
 	item := fmt.Sprintf(`{"eventType":%q,"eventID":%q,"seats":%d`, eventType, id, seats)
-	if category != "" {
+	if category != noCategory {
 		item += fmt.Sprintf(`,"category":%q`, category)
 	}
 	return item + "}"
 }
 
-// become signs the window in as another user.
-func (w *window) become(user string) {
+// switchUser signs the window in as another user.
+func (w *window) switchUser(user string) {
 	w.t.Helper()
-	w.clickOn(".me")
+	w.clickOn(accountLink)
 	w.shows("Scan tickets")
 	w.fill("#number", user)
 	w.click("Continue")
-	w.has(1, fmt.Sprintf(".me [title=%q]", user))
+	w.has(1, fmt.Sprintf(accountLink+" [title=%q]", user))
 }
 
-// testPageOrders shows one opera house to a customer, a shop, a door and a manager.
+// testPageOrders shows one opera house to a customer, a shop, a door and a manager. Each step builds on the bookings of
+// those before it.
 func testPageOrders(_ *testing.T, p *consoleProxy) {
 	p.stageOperaHouse()
-	w := p.open("MTLC:alice", 1400)
+	w := p.open("MTLC:alice", desktopWidth)
 
 	customerChoosesSeats(p, w)
 	customerHasOrders(p, w)
@@ -86,37 +104,37 @@ func testPageOrders(_ *testing.T, p *consoleProxy) {
 }
 
 func customerChoosesSeats(p *consoleProxy, w *window) {
-	p.order("TORC:early", "1", 0, orderItem(opera, 1, "box"))
+	p.bookOrder("TORC:early", "1", orderItem(opera, 1, "box")) // leaves one seat in the box
 	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", opera))
 	w.fill("#category", "box")
-	w.fill("#party", "2")
+	w.fill(partySizeField, "2")
 	w.click("Join the waiting list for 2 seats")
 	w.shows("2 seats, box")
 	w.clickOn(".waits [data-do=leave]")
 	w.click("Leave the list")
 	w.has(0, ".waits")
-	p.cancel("TORC:early", opera)
+	p.cancelBooking("TORC:early", opera)
 
 	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", nextOpera))
 	w.fill("#category", "stalls")
-	w.fill("#party", "3")
-	w.inspectLooks("orders-choice", `[id="2033-05-22"]`)
+	w.fill(partySizeField, "3")
+	w.auditLayouts("orders-choice", `[id="2033-05-22"]`)
 
 	// The categories change while the request is on its way.
 	release := p.delay("POST .*/bookings")
 	w.click("Book 3 seats")
-	p.put(nextOpera, eventFields{"categories": map[string]int{"stalls": 2}})
+	p.putEvent(nextOpera, eventFields{"categories": map[string]int{"stalls": 2}})
 	release()
 	w.shows("There are no longer enough seats available.")
-	p.put(nextOpera, eventFields{"categories": map[string]int{"stalls": 4, "box": 2}})
+	p.putEvent(nextOpera, eventFields{"categories": map[string]int{"stalls": 4, "box": 2}})
 	w.click("Book 3 seats")
 	w.shows("3 seats, stalls")
 
 	w.clickOn("[data-do=swap]")
 	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", opera))
-	w.has(0, "#party")
-	w.click("Swap to this category") // the box is too small
-	w.has(1, fmt.Sprintf(".ticket[data-key=%q]", opera))
+	w.has(0, partySizeField)
+	w.click("Swap to this category") // the stalls, because the box is too small for three
+	w.has(1, fmt.Sprintf(bookingCard+"[data-key=%q]", opera))
 }
 
 func customerHasOrders(p *consoleProxy, w *window) {
@@ -124,40 +142,40 @@ func customerHasOrders(p *consoleProxy, w *window) {
 	w.shows("Sold at the box office")
 	w.has(0, fmt.Sprintf("button[value=%q]", gala))
 
-	p.order(alice, "a|1", 600, orderItem(opera, 1, "box"), orderItem(recital, 2, ""))
+	p.holdOrder(alice, "a|1", orderItem(opera, 1, "box"), orderItem(recital, 2, noCategory))
 	w.shows("2 seats are held for you.\nRecital")
 	w.has(1, ".holds li")
-	w.shows("2 of 3 allowed bookings outside Montreal")
+	w.shows("2 of 3 allowed bookings outside Montreal") // the opera and the recital
 	w.click("Book the order a|1")
 	w.shows("1 seat, box, order a|1")
 	w.has(0, "[data-do=swap], .news li")
 
-	p.order(alice, "2", 600, orderItem(gala, 2, ""))
+	p.holdOrder(alice, "2", orderItem(gala, 2, noCategory))
 	w.shows("Payment is required to book.")
 	w.has(0, "[data-do=takeOrder], [data-do=take]")
-	w.inspectLooks("orders-held", "body")
+	w.auditLayouts("orders-held", "body")
 
-	booked := p.order(alice, "2", 0, orderItem(gala, 2, ""))
+	booked := p.bookOrder(alice, "2", orderItem(gala, 2, noCategory))
 	code := regexp.MustCompile(`"code":"(\w+)"`).FindStringSubmatch(booked)[1]
 	w.shows("You have 2 seats.\nGala")
 	w.click("Got it")
 	w.shows("To change or cancel this booking, contact the seller.")
 
-	p.order(alice, "ball", 600, orderItem(ball, 1, ""))
+	p.holdOrder(alice, "ball", orderItem(ball, 1, noCategory))
 	w.shows("Payment is required to book.")
-	p.must("TORS:webshop", http.MethodDelete, "/v1/customers/"+alice+"/orders/ball", "")
+	p.mustSend("TORS:webshop", http.MethodDelete, "/v1/customers/"+alice+"/orders/ball", "")
 	w.shows("Your hold was released.\nBall, Toronto, Sat 2 Jul. TORS:webshop released order ball.")
-	w.has(1, ".news li")
+	w.has(1, customerNotice)
 	w.click("Got it")
-	w.has(2, "[data-do=cancel]")
+	w.has(2, "[data-do=cancel]") // the opera and the recital, but not the paid gala
 
-	p.must("TORD:gate-1", http.MethodPost, "/v1/events/"+gala+"/check-ins", fmt.Sprintf(`{"code":%q}`, code))
+	p.mustSend("TORD:gate-1", http.MethodPost, "/v1/events/"+gala+"/check-ins", fmt.Sprintf(`{"code":%q}`, code))
 	w.shows("1 checked in")
 	w.clickOn(fmt.Sprintf("[data-do=tickets][value=%q]", gala))
 	w.shows(code)
 	w.shows("Checked in")
 	w.has(2, ".qr")
-	w.inspectLooks("orders-tickets", "body")
+	w.auditLayouts("orders-tickets", "body")
 
 	const kept = `JSON.stringify([localStorage, sessionStorage, location, history.state, performance.getEntries()])`
 	if strings.Contains(evaluate[string](w, kept), code) {
@@ -166,25 +184,25 @@ func customerHasOrders(p *consoleProxy, w *window) {
 }
 
 func shopBooksPaidEvent(w *window) {
-	w.become("TORS:webshop")
+	w.switchUser("TORS:webshop")
 	w.fill("#customer", "TORC:bob")
 	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", gala))
 	w.click("Book a seat")
-	w.has(1, ".ticket [data-do=swap]")
+	w.has(1, bookingCard+" [data-do=swap]")
 }
 
 func managerCountsSeats(p *consoleProxy, w *window) {
-	p.order("TORC:bob", "3", 0, orderItem(opera, 2, "stalls"))
-	p.order("TORC:carol", "4", 600, orderItem(opera, 2, "stalls"), orderItem(opera, 1, "box"), orderItem(gala, 1, ""))
+	p.bookOrder("TORC:bob", "3", orderItem(opera, 2, "stalls"))
+	p.holdOrder("TORC:carol", "4", orderItem(opera, 2, "stalls"), orderItem(opera, 1, "box"), orderItem(gala, 1, noCategory))
 
-	w.become("TORM0001")
+	w.switchUser("TORM0001")
 	w.clickOn(fmt.Sprintf("[value=%q]", gala))
-	w.shows("3 of 12 seats booked, 1 held, 1 checked in")
+	w.shows("3 of 12 seats booked, 1 held, 1 checked in") // Alice has two, Bob has one, and Carol holds one
 	w.shows("TORD:gate-1, for MTLC:alice, checked in ticket")
 	w.click("Categories")
 	w.addCategory("Floor", "8")
 	w.addCategory("balcony", "4")
-	w.inspectLooks("orders-edit", ".quotas")
+	w.auditLayouts("orders-edit", ".quotas")
 	w.click("Save")
 	w.shows("floor: 0 of 8 booked")
 	p.expectEvent(gala, `"categories":{"balcony":4,"floor":8}`, `"paid":true`, `"seatsPerCustomer":6`)
@@ -199,27 +217,30 @@ func managerCountsSeats(p *consoleProxy, w *window) {
 
 	w.clickOn(fmt.Sprintf("[value=%q]", opera))
 	w.shows("TORS:webshop, for TORC:carol, held order 4 with 3 seats for this event.")
-	w.has(6, ".people li")
-	w.catchFiles()
-	w.clickOn("[data-do=door]")
-	file := w.nextFile()
+	w.has(6, bookedSeatRow) // Alice's four seats and Bob's two
+	w.captureDownloads()
+	w.clickOn(doorListButton)
+	file := w.nextDownload()
 	const rows = "title,seats,category,orderID\r\nMTLC:alice,TOR:opera-0520,seminar,Tosca,3,stalls,\r\n" +
 		"MTLC:alice,TOR:opera-0520,seminar,Tosca,1,box,a|1\r\nTORC:bob,TOR:opera-0520,seminar,Tosca,2,stalls,3\r\n"
 	if !strings.HasSuffix(file, rows) {
 		w.t.Errorf("the door list is\n%s", file)
 	}
 
-	w.click(removalStep)
+	// The next Tosca has four seats in the stalls. Alice needs three of them, so Bob's two don't fit.
+	w.click(removeEventButton)
 	w.shows("1 (4 seats) to Tosca, Fri 27 May")
 	w.shows("1 hold (4 seats) will be released. Held orders will be released in full, including their seats for other events")
-	w.has(0, "[data-key=people] li:nth-child(-n+4) .loses")
+	w.has(0, "[data-key=people] li:nth-child(-n+4) .loses") // Alice keeps all four seats
 	w.click("Remove event (move 1, cancel 1)")
-	w.inspectLooks("orders-removal", ".panel")
+	w.auditLayouts("orders-removal", ".panel")
 	w.click("Remove event with 2 bookings (6 seats)")
 	w.shows("1 booking (4 seats) moved, 1 (2 seats) cancelled.")
-	w.until(`/TORC:bob\t3\t2 stalls\t\d+ \d+\tthe other event has too few seats available/.test(document.body.innerText)`)
+	// Bob's row has his order, seats and ticket numbers, and the cause.
+	w.waitUntil(`/TORC:bob\t3\t2 stalls\t\d+ \d+\tthe other event has too few seats available/.test(document.body.innerText)`)
 }
 
+// shopAndDoorHaveTokens checks what those two roles see at a front end that requires tokens.
 func shopAndDoorHaveTokens(p *consoleProxy, w *window) {
 	signIn := func(id string, tabs int) {
 		user, _ := dems.ParseUserID(id)
@@ -235,17 +256,17 @@ func shopAndDoorHaveTokens(p *consoleProxy, w *window) {
 		})
 
 		w.do(chromedp.Reload())
-		w.has(1, fmt.Sprintf(".me [title=%q]", id))
-		w.has(4, ".ev")
+		w.has(1, fmt.Sprintf(accountLink+" [title=%q]", id))
+		w.has(4, eventRow) // one of the five events has been removed
 		w.has(tabs, "nav[aria-label=Main] a")
 	}
 
-	signIn("TORS:webshop", 1)
+	signIn("TORS:webshop", 1) // Events
 	w.fill("#customer", "MTLC:alice")
 	w.shows("After check-in, only a manager can change this booking.")
 	w.shows("3 of 3 allowed bookings outside Montreal")
 
-	signIn("TORD:gate-1", 2)
+	signIn("TORD:gate-1", 2) // Events and Door
 	w.shows("Door staff can browse events here.")
 	w.has(0, ".ev button, .note.no")
 }

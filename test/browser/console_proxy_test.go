@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,9 +26,16 @@ import (
 // consolePrefix is the path under which the proxy serves the front end. It serves nothing else.
 const consolePrefix = "/dems"
 
+// noUser sends no user ID. A front end without authentication then allows what an operator may do.
+const noUser = ""
+
+// retryPeriod is how long the console retries a request whose outcome is unknown (doubtTimeout in common/action.js).
+const retryPeriod = 10 * time.Minute
+
 const consoleSources = "../../frontend/console"
 
-// pageClock makes it noon on Sunday 15 May 2033 in a page. The variable ahead moves its clock.
+// pageClock is a script that sets a page's clock to noon on Sunday 15 May 2033. JavaScript counts months from 0. The
+// variable ahead is the offset from the real time, in milliseconds.
 const pageClock = `
   var ahead = new Date(2033, 4, 15, 12) - Date.now();
   Date = class extends Date {
@@ -38,7 +46,8 @@ const pageClock = `
 // proxyFault handles a request in place of the front end.
 type proxyFault func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler)
 
-// levelledCluster is a fake that says its level, as a real cluster does. The page offers only what that level has.
+// levelledCluster is a fake cluster that reports its feature level, as a real one does. The page offers only that
+// level's features.
 type levelledCluster struct{ *fakecluster.Cluster }
 
 func (c levelledCluster) Standing() frontend.Standing {
@@ -52,10 +61,12 @@ type consoleProxy struct {
 	url      string
 	cluster  levelledCluster
 	frontEnd http.Handler
+	// now is the servers' time, or nil for the real one. It applies to every response, because each sets the page's clock.
+	now atomic.Pointer[time.Time]
 
-	mu      sync.Mutex
-	faults  map[string]proxyFault // by a regular expression for "METHOD /path?query"
-	changes []string              // the idempotency key of each request that is not a GET
+	mu     sync.Mutex
+	faults map[string]proxyFault // by a regular expression for "METHOD /path?query"
+	writes []string              // the idempotency key of each request that is not a GET or a search for contacts
 }
 
 func startConsoleProxy(t *testing.T, browser context.Context, config rest.Config) *consoleProxy {
@@ -83,6 +94,9 @@ func startConsoleProxy(t *testing.T, browser context.Context, config rest.Config
 }
 
 func (p *consoleProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if now := p.now.Load(); now != nil {
+		w.Header().Set("Date", now.Format(http.TimeFormat))
+	}
 	p.record(r)(w, r, p.frontEnd)
 }
 
@@ -90,11 +104,11 @@ func (p *consoleProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (p *consoleProxy) record(r *http.Request) proxyFault {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if r.Method != http.MethodGet {
-		p.changes = append(p.changes, r.Header.Get("Idempotency-Key"))
+	if r.Method != http.MethodGet && r.URL.Path != "/v1/contact-searches" {
+		p.writes = append(p.writes, r.Header.Get("Idempotency-Key"))
 	}
 
-	if r.URL.Path == "/v1/trouble" { // whatever wider pattern there is
+	if r.URL.Path == "/v1/trouble" { // takes precedence over a test's wider patterns
 		return p.faults["GET /v1/trouble"]
 	}
 	for pattern, fault := range p.faults {
@@ -105,7 +119,8 @@ func (p *consoleProxy) record(r *http.Request) proxyFault {
 	return passOn
 }
 
-// on sets the fault of the requests that match a pattern.
+// on makes fault handle the requests whose "METHOD /path?query" matches the regular expression pattern. It replaces an
+// earlier fault with the same pattern.
 func (p *consoleProxy) on(pattern string, fault proxyFault) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -122,6 +137,7 @@ func (p *consoleProxy) delay(pattern string) (release func()) {
 	return release
 }
 
+// passOn is the absence of a fault: the front end handles the request.
 func passOn(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) { frontEnd.ServeHTTP(w, r) }
 
 // serveSource serves a module as it is written, to the tests that call its functions. No front end serves these.
@@ -152,8 +168,8 @@ func answerProblem(status int, code string) proxyFault {
 	return answerWith(status, "application/problem+json", fmt.Sprintf(`{"code":%q,"detail":"The cause."}`, code))
 }
 
-// turnAway is answerProblem with a Retry-After of so many seconds.
-func turnAway(status int, code string, seconds int) proxyFault {
+// rejectWithRetryAfter is answerProblem with a Retry-After of so many seconds.
+func rejectWithRetryAfter(status int, code string, seconds int) proxyFault {
 	return func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
 		w.Header().Set("Retry-After", fmt.Sprint(seconds))
 		answerProblem(status, code)(w, r, frontEnd)
@@ -168,28 +184,29 @@ func afterApplying(fault proxyFault) proxyFault {
 	}
 }
 
-// sent returns how many changes the page has sent, and under how many keys.
-func (p *consoleProxy) sent() (changes, keys int) {
+// sentWrites returns how many writes the page has sent, including retries, and how many idempotency keys they had.
+func (p *consoleProxy) sentWrites() (writes, keys int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	distinct := map[string]bool{}
-	for _, key := range p.changes {
+	for _, key := range p.writes {
 		distinct[key] = true
 	}
 	delete(distinct, "")
-	return len(p.changes), len(distinct)
+	return len(p.writes), len(distinct)
 }
 
-func (p *consoleProxy) expectChanges(want int) {
+// expectWrites checks how many writes the page has sent since the test began.
+func (p *consoleProxy) expectWrites(want int) {
 	p.t.Helper()
-	changes, _ := p.sent()
-	if changes != want {
-		p.t.Errorf("the page has sent %d changes, want %d", changes, want)
+	writes, _ := p.sentWrites()
+	if writes != want {
+		p.t.Errorf("the page has sent %d writes, want %d", writes, want)
 	}
 }
 
-// must sends a request to the front end, past the proxy, and returns the answer.
-func (p *consoleProxy) must(user, method, path, body string) string {
+// mustSend sends a request to the front end, past the proxy, and returns the answer.
+func (p *consoleProxy) mustSend(user, method, path, body string) string {
 	p.t.Helper()
 	request := httptest.NewRequest(method, "http://127.0.0.1"+path, strings.NewReader(body))
 	request.Header.Set("Dems-User", user)
@@ -210,20 +227,22 @@ func forward(w http.ResponseWriter, response *httptest.ResponseRecorder) {
 	_, _ = response.Body.WriteTo(w) // the browser may have gone
 }
 
-// add adds an event such as seminar/TORM200533. Customers of its city book it, from number 1 on.
-func (p *consoleProxy) add(event string, capacity, booked int) {
+type seatCounts struct{ capacity, booked int }
+
+// addEvent adds an event such as seminar/TORM200533. Its bookings belong to the customers 0001, 0002 and so on of its city.
+func (p *consoleProxy) addEvent(event string, seats seatCounts) {
 	p.t.Helper()
 	eventType, id, _ := strings.Cut(event, "/")
-	p.must(id[:3]+"M0001", http.MethodPut, "/v1/events/"+event, fmt.Sprintf(`{"capacity":%d}`, capacity))
+	p.mustSend(id[:3]+"M0001", http.MethodPut, "/v1/events/"+event, fmt.Sprintf(`{"capacity":%d}`, seats.capacity))
 
 	booking := fmt.Sprintf(`{"eventType":%q,"eventID":%q}`, eventType, id)
-	for number := range booked {
+	for number := range seats.booked {
 		customer := fmt.Sprintf("%sC%04d", id[:3], number+1)
-		p.must(customer, http.MethodPost, "/v1/customers/"+customer+"/bookings", booking)
+		p.mustSend(customer, http.MethodPost, "/v1/customers/"+customer+"/bookings", booking)
 	}
 }
 
-// open opens the console as a user, or as nobody. The page may send requests to the other hosts.
+// open opens the console as user, or as noUser. The page may also send requests to the hosts in others.
 func (p *consoleProxy) open(user string, width int64, others ...string) *window {
 	p.t.Helper()
 	w := p.prepare(user, width, others...)
@@ -243,13 +262,14 @@ func (p *consoleProxy) prepare(user string, width int64, others ...string) *wind
 	return w
 }
 
-// advance moves the clock of a page that a proxy has opened.
-func (w *window) advance(d time.Duration) {
+// advanceClock moves the clock of a page that a proxy has opened.
+func (w *window) advanceClock(d time.Duration) {
 	w.t.Helper()
-	evaluate[float64](w, fmt.Sprintf(`ahead += %d`, d.Milliseconds()))
+	w.runScript(fmt.Sprintf(`ahead += %d`, d.Milliseconds()))
 }
 
-// TestConsoleBehindProxy checks that the console says nothing untrue, whatever happens to its requests.
+// TestConsoleBehindProxy runs the tests of the console that need no real cluster. Each gets a fake one, behind a proxy
+// that can delay, lose or replace responses. In their names, "doubt" means that the outcome of a request is unknown.
 func TestConsoleBehindProxy(t *testing.T) {
 	browser := startBrowser(t)
 	for _, test := range []struct {
@@ -263,6 +283,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"doubt about a removal", testPageKeepsRefunds},
 		{"doubt after a 403", testPageDoubtsRejectedToken},
 		{"doubt ends in a rejection", testPageLateRejection},
+		{"doubt after a resend", testPageDoubtsResentSale},
 		{"double click", testPageDoubleClick},
 		{"customer's loads", testPageCustomerLoads},
 		{"past days", testPagePastDays},
@@ -297,8 +318,8 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"sales window", testPageSalesWindow},
 		{"lists of an event", testPageEventLists},
 		{"month of titles", testPageTitledMonth},
-		{"theatre's customer", testPageOwnCustomer},
-		{"theatre's manager", testPageOwnManager},
+		{"theatre's customer", testPageCustomerWithCustomID},
+		{"theatre's manager", testPageManagerWithCustomIDs},
 		{"convention's day", testPageConventionDay},
 		{"crowded month", testPageCrowdedMonth},
 		{"long guest list", testPageLongGuestList},
@@ -323,6 +344,12 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"door's expired keys", testPageDoorExpiredKeys},
 		{"door of a convention", testPageDoorOfConvention},
 		{"door with a camera", testPageDoorWithCamera},
+		{"door's sounds", testPageDoorSounds},
+		{"week: drafts", testPageKeepsDrafts},
+		{"week: copy", testPageCopiesEvent},
+		{"week: whom to tell", testPageSaysWhomToTell},
+		{"week: links", testPageShowsWhereLinksLead},
+		{"week: no sign-in", testPageWithoutSignIn},
 		{"guide", testPageGuide},
 		{"event past midnight", testPagePastMidnight},
 		{"dead ends", testPageDeadEnds},
@@ -340,8 +367,8 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"counter of a hall", testPageHallCounter},
 		{"unsold places", testPageUnsoldPlaces},
 		{"hall on a phone", testPageHallOnPhone},
-		{"map in a hand", testPageMapInHand},
-		{"map at a desk", testPageMapAtDesk},
+		{"map in a hand", testPageMapByTouch},
+		{"map at a desk", testPageMapByMouse},
 		{"labels", testPageLabels},
 		{"hall and seats", testPageHallAndSeats},
 		{"ticket types at the counter", testPageSellsTypes},
@@ -351,6 +378,10 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"random quantities of a visitor", testVisitorBooksTheSummary},
 		{"random quantities at the counter", testCounterSellsTheSummary},
 		{"names of guests", testPageNamesGuests},
+		{"contacts: lost responses", testPageKeepsWalkInID},
+		{"contacts: matches", testPageOffersContacts},
+		{"contacts: editing", testPageEditsContact},
+		{"contacts: long list", testPageNamesLongList},
 		{"long name", testPageSellsToLongName},
 		{"names read back", testPageReadsNamesBack},
 		{"printed guest list", testPagePrintsGuestList},
@@ -391,8 +422,8 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"links", testPageLinks},
 		{"notices", testPageNotices},
 		{"old browser", testPageOldBrowser},
-		{"manager's slips", testPageManagersSlips},
-		{"visitor's slips", testPageVisitorsSlips},
+		{"manager's slips", testPageManagersMistakes},
+		{"visitor's slips", testPageVisitorsMistakes},
 		{"moved guests", testPageMovesGuests},
 		{"cut changes", testPageCutChanges},
 		{"cut door list", testPageCutDoorList},

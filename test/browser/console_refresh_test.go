@@ -30,7 +30,10 @@ func (p *identityProvider) verify(token string) (access.Identity, error) {
 	return access.Identity{Role: access.Customer, User: user}, nil
 }
 
-// expire ends all access tokens, and sets the status with which new ones are denied: 0 for none.
+// refreshSucceeds is the argument of expire with which the provider keeps issuing tokens.
+const refreshSucceeds = 0
+
+// expire invalidates all access tokens. Requests for new ones then fail with the HTTP status failsWith.
 func (p *identityProvider) expire(failsWith int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -51,7 +54,7 @@ func (p *identityProvider) awaitRefreshes(w *window, want int) {
 		newest = p.refreshToken
 		return nil
 	})
-	w.until(fmt.Sprintf(`JSON.stringify(sessionStorage).includes(%q)`, newest))
+	w.waitUntil(fmt.Sprintf(`JSON.stringify(sessionStorage).includes(%q)`, newest))
 }
 
 // testPageRefresh keeps a user signed in for as long as the provider allows.
@@ -63,39 +66,39 @@ func testPageRefresh(t *testing.T, browser context.Context) {
 	}}
 	config := rest.Config{Verify: provider.verify, SignIns: func() []access.SignIn { return signIns }}
 	p := startConsoleProxy(t, browser, config)
-	w := p.open("", 1400, provider.URL)
+	w := p.open(noUser, desktopWidth, provider.URL)
 	signIn := "Sign in with " + provider.Listener.Addr().String()
 	w.click(signIn)
 	w.has(1, ".bookings .tickets")
 
-	// The token is renewed before it expires.
-	w.advance(4 * time.Minute)
+	// The token lasts five minutes, and is renewed before it expires.
+	w.advanceClock(4 * time.Minute)
 	provider.awaitRefreshes(w, 1)
 
 	// It is renewed when a front end rejects it.
-	provider.expire(0)
+	provider.expire(refreshSucceeds)
 	provider.awaitRefreshes(w, 2)
 
-	// The refresh token outlasts the page. Loading it also ends the requests that are on their second attempt, for
-	// which the next rejection would be final.
+	// The refresh token survives a reload. Reloading also cancels the requests that are being retried with the new
+	// token: if the next step rejected one of those a second time, the page would sign the user out.
 	w.do(chromedp.Navigate(p.url + "/"))
 	w.has(1, ".bookings .tickets")
 
 	// An outage of the provider signs nobody out, and its refusal does.
 	provider.expire(http.StatusServiceUnavailable)
 	w.shows("the sign-in service is not responding")
-	provider.expire(0)
+	provider.expire(refreshSucceeds)
 	provider.awaitRefreshes(w, 3)
-	w.has(0, ".note.no")
+	w.has(0, failureNote)
 	provider.expire(http.StatusBadRequest)
 	w.shows("Your session has expired")
 
 	// Signing out leaves no token behind, even while the front end is away.
-	provider.expire(0)
+	provider.expire(refreshSucceeds)
 	w.click(signIn)
 	w.click("MTLC0007 customer")
 	p.on("/v1/", dropConnection)
 	w.click("Sign out")
-	w.until(`Object.values(sessionStorage).join() === '{}'`)
+	w.waitUntil(`Object.values(sessionStorage).join() === '{}'`)
 	w.lacks("MTLC0007")
 }

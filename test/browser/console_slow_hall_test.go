@@ -8,37 +8,40 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// testPageCounterBeforeHall types a customer's ID while the plan arrives. Its digits must not become a number of seats.
+// testPageCounterBeforeHall types a customer's ID at the counter while the seating plan is still loading. When the plan
+// arrives, the focus must stay where it is, or the last digit would become a number of seats.
 func testPageCounterBeforeHall(_ *testing.T, p *consoleProxy) {
 	p.stageHall(smallHall)
-	p.put(concert, eventFields{"plan": "TOR:main"})
+	p.putEvent(concert, eventFields{"plan": "TOR:main"})
 	release := p.delay("GET /v1/plans/")
-	w := p.open("TORM0001", desk)
-	w.clickOn(".entry")
+	w := p.open("TORM0001", desktopWidth)
+	w.clickOn(calendarEvent)
 	w.click("Sell at the counter")
 	w.clickOn("#buyer")
 	w.typeKeys("TORC000")
 
 	release()
-	w.has(2, "[name=seats]")
+	w.has(2, "[name=seats]") // one field for each of the plan's categories
 	w.typeKeys("4")
-	w.until(`buyer.value === 'TORC0004' && sell0.value === '0'`)
+	w.waitUntil(`buyer.value === 'TORC0004' && sell0.value === '0'`) // the fields #buyer and #sell0, the first number of seats
 }
 
-// testPageVisitorBeforeHall shows a booking without its plan. An added seat needs the plan to be beside the others.
+// testPageVisitorBeforeHall shows a booking while the seating plan is still loading. Adding a seat has to wait for the
+// plan, which the page needs to find the seat next to the others.
 func testPageVisitorBeforeHall(_ *testing.T, p *consoleProxy) {
 	p.stageHall(wideHall())
-	p.put(concert, eventFields{"plan": "TOR:main"})
-	p.order(visitor, "1042", 0, `{"eventType":"seminar","eventID":"TOR:concert","category":"stalls",
+	p.putEvent(concert, eventFields{"plan": "TOR:main"})
+	p.bookOrder(visitor, "1042", `{"eventType":"seminar","eventID":"TOR:concert","category":"stalls",
 		"places":["Stalls/D/5","Stalls/D/6"]}`)
 	release := p.delay("GET /v1/plans/")
-	w := p.open(visitor, desk)
+	w := p.open(visitor, desktopWidth)
 	w.shows("row D, seats 5, 6")
-	w.until(`!performance.getEntriesByType('resource').some(({name}) => name.includes('/plans/'))`) // none has timed out
+	// Only finished requests are listed, so this shows that the booking appeared without waiting for a timeout.
+	w.waitUntil(`!performance.getEntriesByType('resource').some(({name}) => name.includes('/plans/'))`)
 
 	w.click("Add a seat to " + concertLabel)
-	w.clickOn("#party")
-	w.typeKeys(kb.Enter)
+	w.clickOn(partySizeField)
+	w.typeKeys(kb.Enter) // too early, so it must not book just any seat
 	release()
 	w.click("Book a seat")
 	w.shows("row D, seats 5, 6, 7")

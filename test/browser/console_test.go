@@ -19,15 +19,16 @@ func TestConsole(t *testing.T) {
 	browser := startBrowser(t)
 	c := harness.StartDev(t, t.TempDir())
 	for event, capacity := range map[string]int{"TORM100133": 2, "TORA110133": 5, "MTLM120133": 9, "MTLA120133": 9, "MTLE120133": 9, "OTWE130133": 9} {
-		c.Must(event[:3]+"M0001", seminar(event, conformance.Operation{"op": "addEvent", "capacity": capacity}))
+		c.Must(event[:3]+"M0001", seminar(event, conformance.Operation{"op": "addEvent", "capacity": capacity})) // as a manager of its city
 	}
 	t.Run("customers", func(t *testing.T) {
-		testCustomers(t, c, openWindow(t, browser, c.URL, 1600), openWindow(t, browser, c.URL, 380))
+		testCustomers(t, c, openWindow(t, browser, c.URL, 1600), openWindow(t, browser, c.URL, phoneWidth))
 	})
 	t.Run("manager", func(t *testing.T) { testManager(t, c, openWindow(t, browser, c.URL, 1600)) })
 	t.Run("operator", func(t *testing.T) { testOperator(t, c, openWindow(t, browser, c.URL, 1600)) })
 }
 
+// seminar adds the ID and type of a seminar to operation.
 func seminar(event string, operation conformance.Operation) conformance.Operation {
 	return harness.With(conformance.Operation{"eventID": event, "eventType": "seminar"}, operation)
 }
@@ -42,46 +43,47 @@ func (w *window) selectRole(role, city string) {
 }
 
 // testCustomers books with the keyboard alone, while another customer follows on a phone.
-func testCustomers(t *testing.T, c *harness.DevCluster, keys, phone *window) {
-	phone.selectRole("Book events", "Ottawa")
-	phone.shows("2 of 2 available")
+func testCustomers(t *testing.T, c *harness.DevCluster, keyboard, mobile *window) {
+	mobile.selectRole("Book events", "Ottawa")
+	mobile.shows("2 of 2 available")
 
-	keys.shows("All 3 nodes agree.")
-	keys.press("Choose a role")
-	keys.press("Continue")
-	keys.shows("2 of 2 available")
-	keys.tabTo("Book: Seminar, Toronto, Mon 10 Jan, morning")
-	keys.do(chromedp.KeyEvent(kb.Enter))
-	phone.shows("1 of 2 available")
-	keys.shows("Yours")
-	keys.inspectLooks("events", "body", allWidths...)
+	keyboard.shows("All 3 nodes agree.")
+	keyboard.press("Choose a role")
+	keyboard.press("Continue")
+	keyboard.shows("2 of 2 available")
+	keyboard.tabTo("Book: Seminar, Toronto, Mon 10 Jan, morning")
+	keyboard.do(chromedp.KeyEvent(kb.Enter))
+	mobile.shows("1 of 2 available")
+	keyboard.shows("Yours")
+	keyboard.auditLayouts("events", "body", allWidths...)
 
-	keys.press("Swap Seminar, Toronto, Mon 10 Jan, morning")
-	keys.press("Swap to this: Seminar, Toronto, Tue 11 Jan, afternoon")
-	keys.press("Cancel Seminar, Toronto, Tue 11 Jan, afternoon")
-	keys.press("Yes, cancel it")
-	phone.shows("2 of 2 available")
+	keyboard.press("Swap Seminar, Toronto, Mon 10 Jan, morning")
+	keyboard.press("Swap to this: Seminar, Toronto, Tue 11 Jan, afternoon")
+	keyboard.press("Cancel Seminar, Toronto, Tue 11 Jan, afternoon")
+	keyboard.press("Yes, cancel it")
+	mobile.shows("2 of 2 available")
 
+	// The customer on the phone is OTWC0001. Three bookings in Montreal use up their monthly limit.
 	for _, event := range []string{"MTLM120133", "MTLA120133", "MTLE120133"} {
 		c.Must("OTWC0001", seminar(event, conformance.Operation{"op": "bookEvent", "customerID": "OTWC0001"}))
 	}
-	phone.click("Book: Seminar, Toronto, Mon 10 Jan, morning")
-	phone.shows("You can book at most 3 events per month outside Ottawa.")
-	phone.inspectLooks("a refusal", "body", allWidths...)
-	phone.click("Book Thu 13 Jan, evening")
-	phone.until(`document.querySelectorAll('.yours').length === 4`)
+	mobile.click("Book: Seminar, Toronto, Mon 10 Jan, morning")
+	mobile.shows("You can book at most 3 events per month outside Ottawa.")
+	mobile.auditLayouts("a refusal", "body", allWidths...)
+	mobile.click("Book Thu 13 Jan, evening")
+	mobile.waitUntil(`document.querySelectorAll('.yours').length === 4`) // three in Montreal, and this one in Ottawa
 
 	hold := conformance.Operation{"op": "holdSeat", "customerID": "TORC0001", "seconds": 1}
 	c.Must("TORC0001", seminar("TORM100133", hold))
-	keys.shows("Your hold has expired.")
-	keys.press("Got it")
+	keyboard.shows("Your hold has expired.")
+	keyboard.press("Got it")
 }
 
 // testManager adds, reads and removes events, without a mouse.
 func testManager(t *testing.T, c *harness.DevCluster, w *window) {
 	w.selectRole("Manage a city", "Toronto")
 	w.press("Add an event")
-	w.inspectLooks("a new event", "body", allWidths...)
+	w.auditLayouts("a new event", "body", allWidths...)
 	w.do(chromedp.SetValue(chromedp.CSS("#date"), "2033-01-11"), chromedp.SetValue(chromedp.CSS("#seats"), "1"))
 	w.click("Use a short ID")
 	w.press("Add event")
@@ -90,40 +92,39 @@ func testManager(t *testing.T, c *harness.DevCluster, w *window) {
 		c.Must(customer, seminar("TORM100133", conformance.Operation{"op": "bookEvent", "customerID": customer}))
 	}
 	w.press("Seminar, Mon 10 Jan, morning, 2 of 2 booked")
-	w.press(removalStep)
-	w.shows("→ Tue 11 Jan, morning")
+	w.press(removeEventButton)
+	w.shows("→ Tue 11 Jan, morning") // the new event has one seat, so the second guest gets the next event
 	w.shows("→ Tue 11 Jan, afternoon")
-	w.inspectLooks("city", "body", allWidths...)
+	w.auditLayouts("city", "body", allWidths...)
 	w.press("Remove event (move 2, cancel 0)")
 	w.press("Remove event with 2 bookings")
 	w.shows("2 bookings moved, 0 cancelled.")
 }
 
-// testOperator makes a node wrong and kills the leader. The page shows each step without being
-// loaded again.
+// testOperator makes a node return wrong results, and then kills the leader. The page shows each step without a reload.
 func testOperator(t *testing.T, c *harness.DevCluster, w *window) {
 	w.shows("All 3 nodes agree.")
-	w.inspectLooks("cluster", "body", allWidths...)
-	evaluate[bool](w, `window.stays = true`)
-	liar := evaluate[string](w, `document.querySelector('[data-do=lie]').innerText`)
-	w.press(liar)
+	w.auditLayouts("cluster", "body", allWidths...)
+	w.runScript(`window.stays = true`) // a reload would clear this
+	buttonLabel := evaluate[string](w, `document.querySelector('[data-do=lie]').innerText`)
+	w.press(buttonLabel)
 	var node string
-	if _, err := fmt.Sscanf(liar, "Make %s lie", &node); err != nil {
+	if _, err := fmt.Sscanf(buttonLabel, "Make %s lie", &node); err != nil {
 		t.Fatal(err)
 	}
-	w.until(`document.querySelector('.tape .odd') !== null`)
+	w.waitUntil(`document.querySelector('.tape .odd') !== null`) // a result that differs from the other nodes'
 	w.resize(1280, "light")
-	w.until(`[...document.querySelectorAll('.story button')].some((step) => step.innerText === 'Convicted' && !step.disabled)`)
+	w.waitUntil(`[...document.querySelectorAll('.story button')].some((step) => step.innerText === 'Convicted' && !step.disabled)`)
 	w.click("Convicted") // the page keeps showing this step
 	w.shows(node + " is convicted.")
 	w.expectOddPattern(node)
-	w.illustrate("console.png", 1280, 1000)
-	w.inspectLooks("a conviction", "body", allWidths...)
+	w.screenshotForManual("console.png", 1280, 1000)
+	w.auditLayouts("a conviction", "body", allWidths...)
 	w.click("Resume")
 	w.shows(node + " is back, as incarnation 2.")
 
 	leader := c.Leader()
 	c.Signal(leader, syscall.SIGKILL)
-	w.until(fmt.Sprintf(`[...document.querySelectorAll('.node')].some((node) => node.dataset.key !== %q && node.querySelector('.lead'))`, leader))
-	w.until(`window.stays`)
+	w.waitUntil(fmt.Sprintf(`[...document.querySelectorAll('.node')].some((node) => node.dataset.key !== %q && node.querySelector('.lead'))`, leader))
+	w.waitUntil(`window.stays`)
 }

@@ -27,6 +27,9 @@ import (
 	"dems/test/internal/harness"
 )
 
+// canvasCamera is a script that fakes a camera. It films the QR codes in inView, which stage draws on a canvas of 640 ×
+// 480 pixels. The script also lists the page's web workers in workers.
+//
 //go:embed testdata/camera.js
 var canvasCamera string
 
@@ -37,11 +40,13 @@ const (
 	frameRequests   = `POST /v1/qr-scans`
 )
 
-// TestDoorCamera runs the committed decoder in Chromium. TestOtherEngines runs it in Firefox and WebKit.
+// TestDoorCamera tests the door's own QR decoder in Chromium. That is a Go program, which is committed as WebAssembly
+// and runs in a web worker. TestOtherEngines runs it in Firefox and WebKit.
 func TestDoorCamera(t *testing.T) {
 	browser := startBrowser(t)
 	for name, test := range map[string]func(*testing.T, *consoleProxy){
 		"pictures":          testDecoderReadsPictures,
+		"interruptions":     testCameraResumes,
 		"memory":            testDecoderKeepsItsSize,
 		"built-in decoders": testBuiltInDecoderIsTested,
 		"failed downloads":  testDecoderIsDownloadedAgain,
@@ -81,17 +86,17 @@ func (p *consoleProxy) count(pattern string, fault proxyFault) *atomic.Int32 {
 // openCamera opens a door with a camera that films a canvas. builtIn is the JavaScript for its BarcodeDetector.
 func (p *consoleProxy) openCamera(builtIn string) *window {
 	p.t.Helper()
-	w := p.openDoor(phone)
+	w := p.openDoor(phoneWidth)
 	evaluate[bool](w, canvasCamera+`; window.BarcodeDetector = `+builtIn+`; true`)
 	w.click("Use the camera")
 	return w
 }
 
-// admitsByCamera holds a valid ticket in front of that camera, and waits until the guest is inside.
+// admitsByCamera holds a valid ticket in front of that camera, and waits until the door counts inside guests in total.
 func (w *window) admitsByCamera(code string, inside int) {
 	w.t.Helper()
-	evaluate[bool](w, `inView = `+rowsOf(w.t, code)+`, true`)
-	w.until(fmt.Sprintf(`document.querySelector('.turnout').innerText.startsWith('%d of ')`, inside))
+	w.runScript(`inView = ` + rowsOf(w.t, code))
+	w.waitUntil(fmt.Sprintf(`document.querySelector('.turnout').innerText.startsWith('%d of ')`, inside))
 }
 
 // pictureTrial returns JavaScript that decodes pictures with the committed decoder, and then sets window.misread to a
@@ -112,10 +117,11 @@ func (p *consoleProxy) pictureTrial() string {
 		want, _ := json.Marshal(append([]string{}, slices.Sorted(slices.Values(texts))...)) // it is plain data
 		pictures += fmt.Sprintf("[%s, %d, %s],", rowsOf(p.t, texts...), degrees, want)
 	}
+	// Arbitrary codes, at angles all around the circle.
 	for degrees := 0; degrees < 360; degrees += 35 {
 		add(degrees, dems.TicketCode{byte(degrees), 7}.String())
 	}
-	add(0)
+	add(0) // no code in the picture
 	add(0, "Grüße, 世界")
 	add(90, dems.TicketCode{1}.String(), dems.TicketCode{2}.String())
 
@@ -134,9 +140,9 @@ func (p *consoleProxy) pictureTrial() string {
 }
 
 func testDecoderReadsPictures(t *testing.T, p *consoleProxy) {
-	w := p.open(visitor, phone)
+	w := p.open(visitor, phoneWidth)
 	evaluate[bool](w, canvasCamera+";"+p.pictureTrial())
-	w.until(`window.misread !== undefined`)
+	w.waitUntil(`window.misread !== undefined`)
 	for _, mistake := range evaluate[[]string](w, `misread`) {
 		t.Error(mistake)
 	}
@@ -155,15 +161,16 @@ func testDecoderKeepsItsSize(t *testing.T, p *consoleProxy) {
 	  }
 	  postMessage({found, bytes: program.memory.buffer.byteLength});
 	};`))
-	w := p.open(visitor, phone)
-	evaluate[bool](w, canvasCamera+fmt.Sprintf(`; import('./sources/door/decoderfiles.js').then((names) => {
+	w := p.open(visitor, phoneWidth)
+	// A worker decodes the central square of one frame many times, and reports the size of its memory.
+	w.runScript(canvasCamera + fmt.Sprintf(`; import('./sources/door/decoderfiles.js').then((names) => {
 	  const picture = stage(%s).getContext('2d').getImageData(80, 0, 480, 480);
 	  const gauge = new Worker('gauge.js');
 	  gauge.onmessage = ({data}) => { window.gauged = data; };
 	  gauge.postMessage({...names, picture, frames: %d});
-	}), true`, rowsOf(t, dems.TicketCode{1}.String()), frames))
+	})`, rowsOf(t, dems.TicketCode{1}.String()), frames))
 
-	w.until(`window.gauged !== undefined`)
+	w.waitUntil(`window.gauged !== undefined`)
 	if got := evaluate[struct{ Found, Bytes int }](w, `gauged`); got.Found != frames || got.Bytes > limit {
 		t.Errorf("the decoder has read %d frames and has %d bytes, want %d and at most %d", got.Found, got.Bytes, frames, limit)
 	}
@@ -171,6 +178,7 @@ func testDecoderKeepsItsSize(t *testing.T, p *consoleProxy) {
 
 // testBuiltInDecoderIsTested breaks the browser's decoder in several ways. testPageDoorWithCamera has one that works.
 func testBuiltInDecoderIsTested(t *testing.T, p *consoleProxy) {
+	// The door first tries a decoder on a sample that reads "DEMS". This one passes that check, and fails afterwards.
 	const failsOnFrames = `picture instanceof HTMLVideoElement ? Promise.reject(new Error()) : [{rawValue: 'DEMS'}]`
 	broken := []string{
 		`class { constructor() { throw new TypeError(); } }`,
@@ -178,8 +186,8 @@ func testBuiltInDecoderIsTested(t *testing.T, p *consoleProxy) {
 		`class { detect() { return new Promise(() => {}); } }`,
 		`class { async detect(picture) { return ` + failsOnFrames + `; } }`,
 	}
-	codes := p.stageDoor(len(broken))
-	p.on(frameRequests, dropConnection)
+	codes := p.stageDoorTickets(len(broken))
+	p.on(frameRequests, dropConnection) // so that the server can't decode the frames instead
 
 	for i, builtIn := range broken {
 		t.Log(builtIn)
@@ -189,9 +197,10 @@ func testBuiltInDecoderIsTested(t *testing.T, p *consoleProxy) {
 	}
 }
 
-// testDecoderIsDownloadedAgain has the server read frames until a download succeeds.
+// testDecoderIsDownloadedAgain fails the download of the worker, then that of the program, and then delivers HTML in
+// place of the program. The server decodes the frames until a download succeeds.
 func testDecoderIsDownloadedAgain(t *testing.T, p *consoleProxy) {
-	codes := p.stageDoor(2)
+	codes := p.stageDoorTickets(2)
 	lostWorkers, lostPrograms := p.count(workerRequests, dropConnection), p.count(programRequests, dropConnection)
 	w := p.openCamera("undefined")
 	w.admitsByCamera(codes[0], 1)
@@ -224,17 +233,17 @@ func awaitRequest(t *testing.T, requests *atomic.Int32) {
 
 // testDecoderIsRestarted expects one worker however often the camera is used, and another one only if that fails.
 func testDecoderIsRestarted(_ *testing.T, p *consoleProxy) {
-	codes := p.stageDoor(3)
+	codes := p.stageDoorTickets(3)
 	p.on(frameRequests, dropConnection)
 	w := p.openCamera("undefined")
 	w.admitsByCamera(codes[0], 1)
 	w.click("Turn off the camera")
 	w.click("Use the camera")
 	w.admitsByCamera(codes[1], 2)
-	w.until(`workers.length === 1`)
+	w.waitUntil(`workers.length === 1`)
 
-	evaluate[bool](w, `workers[0].postMessage(null), true`) // it throws, as it does if the program crashes
-	w.until(`workers.length === 2`)
+	w.runScript(`workers[0].postMessage(null)`) // it throws, as it does if the program crashes
+	w.waitUntil(`workers.length === 2`)
 	w.admitsByCamera(codes[2], 3)
 }
 
@@ -248,7 +257,7 @@ func forbidWebAssembly(w http.ResponseWriter, r *http.Request, frontEnd http.Han
 
 // testDecoderIsForbidden has the server read the frames, and downloads nothing that can't run.
 func testDecoderIsForbidden(t *testing.T, p *consoleProxy) {
-	codes := p.stageDoor(1)
+	codes := p.stageDoorTickets(1)
 	p.on(workerRequests, forbidWebAssembly)
 	downloads := p.count(programRequests, passOn)
 
@@ -260,10 +269,10 @@ func testDecoderIsForbidden(t *testing.T, p *consoleProxy) {
 }
 
 func testDoorWithForbiddenDecoder(_ *testing.T, v *venue) {
-	v.stageDoor(1)
-	v.setNetwork(only("/decoder-", forbidWebAssembly))
-	w := v.openDoor(phone)
-	w.says(".ready [role=alert]", "can’t run the QR decoder")
+	v.stageDoorTickets(1)
+	v.setNetwork(onlyFor("/decoder-", forbidWebAssembly))
+	w := v.openDoor(phoneWidth)
+	w.showsIn(".ready [role=alert]", "can’t run the QR decoder")
 }
 
 // TestCameraAfterOfflineReload uses Chromium's fake camera for the first time after a reload without a network.
@@ -272,17 +281,17 @@ func TestCameraAfterOfflineReload(t *testing.T) {
 	camera.film(image.White)
 	browser := startBrowser(t, chromedp.Flag("use-file-for-fake-video-capture", camera.video))
 	v := startVenue(t, startConsoleProxy(t, browser, rest.Config{}))
-	symbol, err := qr.Encode(v.stageDoor(1)[0], qr.Q, qr.Auto)
+	symbol, err := qr.Encode(v.stageDoorTickets(1)[0], qr.Q, qr.Auto)
 	harness.MustSucceed(t, err)
-	camera.film(qrpicture.Of(symbol).Image(9))
+	camera.film(qrpicture.Of(symbol).Image(9)) // pixels per module
 
-	v.setNetwork(only(".wasm", dropConnection))
-	w := v.prepare("TORD:gate-1", phone)
+	v.setNetwork(onlyFor(".wasm", dropConnection))
+	w := v.prepare("TORD:gate-1", phoneWidth)
 	w.addScript(`delete window.BarcodeDetector`)
 	w.do(chromedp.Navigate(v.url + "/"))
 	w.clickOn("[data-do=choose]")
-	w.says(".ready [role=alert]", "QR decoder has not been downloaded")
-	w.portray("no-decoder")
+	w.showsIn(".ready [role=alert]", "QR decoder has not been downloaded")
+	w.auditDoor("no-decoder")
 	v.setNetwork(passOn)
 	w.shows(doorIsReady)
 
@@ -294,7 +303,7 @@ func TestCameraAfterOfflineReload(t *testing.T) {
 	w.reloadDoor()
 	w.shows(doorIsReady)
 	w.click("Use the camera")
-	w.answers("Admit")
+	w.showsScanResult("Admit")
 
 	v.setNetwork(passOn)
 	w.shows("1 of 1 inside")
@@ -303,12 +312,12 @@ func TestCameraAfterOfflineReload(t *testing.T) {
 // decodePictures runs the decoder in Firefox or WebKit, alone and then in the open door, where the server reads no frame.
 func (e engine) decodePictures(p *consoleProxy) {
 	e.must("ExecuteScript", object{"script": canvasCamera + ";" + p.pictureTrial(), "args": []any{}})
-	if mistakes := string(e.until(`window.misread`)); mistakes != "[]" {
+	if mistakes := string(e.waitUntil(`window.misread`)); mistakes != "[]" {
 		e.t.Error(mistakes)
 	}
 
 	p.on(frameRequests, dropConnection)
-	e.until(`window.inView = ` + rowsOf(e.t, p.codesOf("TORC:lee")[0]))
-	e.follow("[data-do=camera]")
+	e.waitUntil(`window.inView = ` + rowsOf(e.t, p.codesOf(p.customerNamed("lee"))[0]))
+	e.clickByScript("[data-do=camera]")
 	e.shows("Already checked in")
 }

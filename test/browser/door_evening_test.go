@@ -53,7 +53,7 @@ type gate struct {
 
 type networkPhase struct {
 	condition condition
-	over      chan struct{}
+	over      chan struct{} // closed when the next phase begins
 }
 
 func (g *gate) setNetwork(c condition) {
@@ -80,7 +80,7 @@ func (g *gate) serve(w http.ResponseWriter, r *http.Request, frontEnd http.Handl
 		}
 		panic(http.ErrAbortHandler)
 	case delayingResponses:
-		time.Sleep(testscale.Of(1500*time.Millisecond, 6*time.Second))
+		time.Sleep(testscale.Of(1500*time.Millisecond, 6*time.Second)) // a door waits 1 s before it decides from its list
 	case working:
 	}
 	forward(w, response)
@@ -95,25 +95,25 @@ func (g *gate) startBrowser(fragment string) {
 	harness.MustSucceed(g.t, chromedp.Listen(w.page, w.watch))
 	g.t.Cleanup(w.close)
 	w.addScript(doorStaff)
-	w.do(chromedp.EmulateViewport(phone, 740), chromedp.Navigate(g.url+"/"+fragment))
+	w.do(chromedp.EmulateViewport(phoneWidth, 740), chromedp.Navigate(g.url+"/"+fragment))
 	g.window = w
 }
 
-// restartBrowser ends the browser, and opens the door's address in a new one. At full scale the browser is killed,
-// because it has had the seconds that it takes to write the sign-in to disk.
+// restartBrowser stops the browser, and opens the door's address in a new one. Chromium takes seconds to write the
+// sign-in to disk. Only at full scale has that much time passed, so only then is the browser killed outright.
 func (g *gate) restartBrowser() {
 	g.t.Helper()
 	process := chromedp.FromContext(g.browser).Browser.Process()
 	harness.MustSucceed(g.t, process.Signal(testscale.Of(syscall.SIGINT, syscall.SIGKILL)))
 	harness.Eventually(g.t, windowDeadline, "the end of the browser", func() error {
-		if process.Signal(syscall.Signal(0)) == nil {
+		if process.Signal(syscall.Signal(0)) == nil { // signal 0 only checks that the process exists
 			return errors.New("it is still running")
 		}
 		return nil
 	})
 
 	g.startBrowser("")
-	g.until(`document.activeElement.id === 'code'`)
+	g.waitUntil(`document.activeElement.id === 'code'`)
 }
 
 // evening is a cluster of real processes that demands tokens, and what its doors have told their guests.
@@ -128,6 +128,7 @@ type evening struct {
 type guest struct {
 	ticket     int
 	code       string
+	isRefunded bool
 	admissions []admission
 }
 
@@ -164,7 +165,7 @@ func (e *evening) sell() *guest {
 	e.T.Helper()
 	var order json.RawMessage
 	path := fmt.Sprintf("/v1/customers/TORC:%d/orders/1", len(e.guests))
-	e.send(http.MethodPut, path, `{"items":[`+orderItem(doorTonight, 1, "")+`]}`, &order)
+	e.send(http.MethodPut, path, `{"items":[`+orderItem(doorTonight, 1, noCategory)+`]}`, &order)
 	e.guests = append(e.guests, &guest{ticket: len(e.guests) + 1, code: codesIn(string(order))[0]})
 	return e.guests[len(e.guests)-1]
 }
@@ -196,20 +197,22 @@ func (e *evening) openGate(number int) *gate {
 	return g
 }
 
-// present shows one guest to each door at the same time, and returns the titles of the results. Staff admit a guest
-// who is not on the list if they are lenient.
+// present scans the ticket of guests[i] at door i, all at the same time, and returns the titles of the results. Lenient
+// staff admit a guest who is not on the door's list. They never admit a refunded one, because that ticket's number is
+// no longer known, so compare could not find it under "Needs attention".
 func (e *evening) present(guests []*guest, lenient bool) (titles []string) {
 	for i, g := range e.gates {
-		evaluate[bool](g.window, fmt.Sprintf(`window.scanned = scanAs('in', %q), true`, guests[i].code))
+		g.runScript(fmt.Sprintf(`window.scanned = scanAs('in', %q)`, guests[i].code))
 	}
 	for i, g := range e.gates {
-		result := awaited[doorResult](g.window, `scanned`)
+		result := awaitPromise[doorResult](g.window, `scanned`)
 		e.slowest = max(e.slowest, result.Milliseconds)
 		titles = append(titles, result.Title)
 
 		// The button is gone if the server's result has arrived meanwhile.
 		const overrule = `((button) => (button?.click(), Boolean(button)))(document.querySelector('.round [data-do=overrule]'))`
-		if result.Title == "Admit" || lenient && strings.HasPrefix(result.Title, "Not on the list") && evaluate[bool](g.window, overrule) {
+		mayOverrule := lenient && !guests[i].isRefunded && strings.HasPrefix(result.Title, "Not on the list")
+		if result.Title == "Admit" || mayOverrule && evaluate[bool](g.window, overrule) {
 			guests[i].admissions = append(guests[i].admissions, admission{g, time.UnixMilli(result.Time)})
 		}
 	}
@@ -219,17 +222,20 @@ func (e *evening) present(guests []*guest, lenient bool) (titles []string) {
 // TestEveningWithoutNetwork has three doors admit guests while their networks fail in different ways.
 func TestEveningWithoutNetwork(t *testing.T) {
 	const doors = 3
-	perPhase, pace := testscale.Of(1, 13), testscale.Of(0, 1500*time.Millisecond)
+	const strict = false // the opposite of lenient; see present
+
+	perPhase, pace := testscale.Of(1, 13), testscale.Of(0, 1500*time.Millisecond) // guests per door, and the time between them
 	phases := []condition{working, silent, silent, losingResponses, working, delayingResponses, losingResponses, silent}
 
 	e := &evening{ProcessCluster: harness.StartProcesses(t, testscale.Of(1, 3))}
 	var err error
 	e.signer, err = access.LoadSigner(e.TokenKey())
 	harness.MustSucceed(t, err)
-	shortToken := e.sign("TORD:gate-2", time.Second)
+	shortToken := e.sign("TORD:gate-2", time.Second) // it has expired when phase 3 needs it
 	e.MustSend(http.MethodPut, "/v1/settings", map[string]any{"offlineDoors": true})
-	today := time.Now().Format(time.DateOnly)
-	e.send(http.MethodPut, "/v1/events/"+doorTonight, `{"capacity":1000,"date":"`+today+`"}`, new(any))
+	now := time.Now()
+	today, tomorrow := now.Format(time.DateOnly), now.AddDate(0, 0, 1).Format(time.DateOnly) // the doors may open after midnight
+	e.send(http.MethodPut, "/v1/events/"+doorTonight, fmt.Sprintf(`{"capacity":1000,"date":%q,"endDate":%q}`, today, tomorrow), new(any))
 	for range doors * perPhase * len(phases) {
 		e.sell()
 	}
@@ -244,8 +250,9 @@ func TestEveningWithoutNetwork(t *testing.T) {
 
 	for phase := range phases {
 		for i, g := range e.gates {
-			g.setNetwork(phases[(phase+i/2)%len(phases)]) // two doors share their faults, and the third is ahead
+			g.setNetwork(phases[(phase+i/2)%len(phases)]) // doors 0 and 1 share their faults, and door 2 is a phase ahead
 		}
+		// Other mishaps. The reloads and the restart happen while that door's network is silent.
 		switch phase {
 		case 1:
 			e.gates[0].reloadDoor()
@@ -253,31 +260,37 @@ func TestEveningWithoutNetwork(t *testing.T) {
 			e.gates[1].restartBrowser()
 		case 3:
 			e.gates[2].expired.Store(&shortToken)
-			e.gates[2].says(".status", "Signed out")
+			e.gates[2].showsIn(".status", "Signed out")
 		case 6:
 			e.gates[2].reloadDoor()
+		}
+		for _, g := range e.gates {
+			g.awaitList()
 		}
 
 		for range perPhase {
 			next := time.After(pace)
-			if titles := e.present(queue[:doors], false); strings.Join(titles, "") != strings.Repeat("Admit", doors) {
+			if titles := e.present(queue[:doors], strict); strings.Join(titles, "") != strings.Repeat("Admit", doors) {
 				t.Errorf("phase %d: valid tickets show %q", phase, titles)
 			}
 			queue = queue[doors:]
 			<-next
 		}
 
-		// One ticket has just been refunded, two have just been sold, and one is shown at two doors.
+		// One ticket has just been refunded, two have just been sold, one is shown at two doors, and the
+		// very first guest's is shown again.
 		e.send(http.MethodDelete, fmt.Sprint("/v1/tickets/", refunded[phase].ticket), "", new(any))
-		e.present([]*guest{e.sell(), refunded[phase], e.sell()}, phase%2 == 0)
-		e.present([]*guest{shared[phase], shared[phase], e.guests[0]}, false)
+		refunded[phase].isRefunded = true
+		lenient := phase%2 == 0
+		e.present([]*guest{e.sell(), refunded[phase], e.sell()}, lenient)
+		e.present([]*guest{shared[phase], shared[phase], e.guests[0]}, strict)
 	}
 
 	for _, g := range e.gates {
 		g.setNetwork(working)
 	}
 	e.gates[2].expired.Store(nil)
-	e.gates[2].follow("token=" + e.sign(e.gates[2].user, time.Hour))
+	e.gates[2].goToFragment("token=" + e.sign(e.gates[2].user, time.Hour))
 	e.gates[2].click("Sign in as " + e.gates[2].user)
 	e.gates[2].has(1, ".status")
 
@@ -312,6 +325,8 @@ func (e *evening) compare() error {
 			turnedAway++
 		}
 
+		// A used ticket needs one admission at about the time of its check-in. Every other admission must be a reported
+		// conflict.
 		isExplained := at.IsZero()
 		for _, admitted := range guest.admissions {
 			difference := at.Sub(admitted.time).Abs()

@@ -51,38 +51,40 @@ func testDoorDecidesAsServer(t *testing.T, v *venue) {
 	var twins []twinTicket
 	for _, event := range events {
 		twin := event + "-twin"
-		v.put(event, eventFields{"date": "2033-05-15", "capacity": 9, "seatsPerCustomer": 9})
-		v.put(twin, eventFields{"date": "2033-05-16", "capacity": 9, "seatsPerCustomer": 9})
-		codes, serverCodes := v.sellCodes(event, perEvent, ""), v.sellCodes(twin, perEvent, "")
+		v.putEvent(event, eventFields{"date": "2033-05-15", "capacity": 9, "seatsPerCustomer": 9})
+		v.putEvent(twin, eventFields{"date": "2033-05-16", "capacity": 9, "seatsPerCustomer": 9})
+		codes, serverCodes := v.sellCodes(event, perEvent, noCategory), v.sellCodes(twin, perEvent, noCategory)
 		for i, ticket := range v.tickets(twin) {
 			twins = append(twins, twinTicket{codes[i], twin, serverCodes[i], ticket.Ticket})
 		}
 	}
 
-	w := v.prepare("TORD:gate-1", phone)
+	w := v.prepare("TORD:gate-1", phoneWidth)
 	w.addScript(doorStaff)
 	w.do(chromedp.Navigate(v.url + "/"))
 	w.clickOn(`[data-do=choose][value="` + events[0] + `"]`)
 	w.click("Add an event")
 	w.clickOn(`[data-do=choose][value="` + events[1] + `"]`)
-	w.awaitStored("heads", events[1], true)
+	w.awaitStored(listUpdatesTable, events[1])
 	w.shows(doorIsReady)
 
 	seen := map[string]int{}
 	for seed := range uint64(testscale.Of(2, 40)) {
 		random := rand.New(rand.NewPCG(seed, 9))
-		v.cutOff(w)
+		v.goOffline(w)
 		for step := range 40 {
-			if random.IntN(40) == 0 {
+			if random.IntN(40) == 0 { // about once for each seed
 				w.reloadDoor()
+				w.awaitList()
 			}
 
 			twin := twins[random.IntN(len(twins))]
+			// Guests enter twice as often as they leave.
 			direction := []string{"in", "in", "out"}[random.IntN(3)]
 			typed := mistype(random, twin.code)
-			result := awaited[doorResult](w, fmt.Sprintf(`scanAs(%q, %q)`, direction, typed))
+			result := awaitPromise[doorResult](w, fmt.Sprintf(`scanAs(%q, %q)`, direction, typed))
 			want := v.titleOfServer(http.MethodPost, twin.serverEvent+"/check-"+direction+"s", twin.serverCode)
-			if !strings.HasPrefix(result.Title+":", want+":") {
+			if !strings.HasPrefix(result.Title+":", want+":") { // a colon and a time may follow, but "Admit again" is not "Admit"
 				t.Fatalf("seed %d, step %d: %q going %s shows %q, want %q", seed, step, typed, direction, result.Title, want)
 			}
 			seen[want]++
@@ -92,7 +94,7 @@ func testDoorDecidesAsServer(t *testing.T, v *venue) {
 			}
 			if result.CanUndo && random.IntN(3) == 0 {
 				want := v.titleOfServer(http.MethodDelete, fmt.Sprint(twin.serverEvent, "/check-ins/", twin.serverID), "")
-				if got := awaited[doorResult](w, `undoNewest()`).Title; got != want {
+				if got := awaitPromise[doorResult](w, `undoNewest()`).Title; got != want {
 					t.Fatalf("seed %d, step %d: undoing shows %q, want %q", seed, step, got, want)
 				}
 				seen[want]++
@@ -111,13 +113,14 @@ func testDoorDecidesAsServer(t *testing.T, v *venue) {
 			}
 		}
 	}
-	if len(seen) != 6 {
+	if len(seen) != 6 { // the titles in titleOfServer
 		t.Errorf("the results were %v, want all six", seen)
 	}
 	t.Logf("the results were %v", seen)
 }
 
-// mistype writes a code in one of the ways that the server accepts.
+// mistype writes a code in one of the ways that the server accepts. At random, a character is lowercased, replaced with
+// a similar digit, or followed by a space or dash of some kind.
 func mistype(random *rand.Rand, code string) string {
 	var typed strings.Builder
 	for _, character := range code {
@@ -147,13 +150,13 @@ func (v *venue) titleOfServer(method, path, code string) string {
 	response := httptest.NewRecorder()
 	v.frontEnd.ServeHTTP(response, request)
 
-	for _, known := range [][2]string{
+	for _, known := range []struct{ inResponse, title string }{
 		{`"again":true`, "Admit again"}, {`"outcome":"checkedIn"`, "Admit"}, {`"outcome":"checkedOut"`, "Checked out"},
 		{`"outcome":"undone"`, "Check-in undone"}, {`"code":"already_checked_in"`, "Already checked in"},
 		{`"code":"not_inside"`, "Not inside"},
 	} {
-		if strings.Contains(response.Body.String(), known[0]) {
-			return known[1]
+		if strings.Contains(response.Body.String(), known.inResponse) {
+			return known.title
 		}
 	}
 	v.t.Fatalf("%s %s: %s", method, path, response.Body)
@@ -163,34 +166,35 @@ func (v *venue) titleOfServer(method, path, code string) string {
 // TestOfflineDecisionTime measures from the scan until its result is stored and in the page, on a processor that is
 // slowed down four times.
 func TestOfflineDecisionTime(t *testing.T) {
-	const perOrder, limit = 100, 100 // tickets and milliseconds
+	const perOrder = 100 // tickets
+	const limit = 100    // milliseconds, for the 95th percentile
 	tickets, scans := testscale.Of(500, 20_000), testscale.Of(5, 100)
 	v := startVenue(t, startConsoleProxy(t, startBrowser(t), rest.Config{}))
-	v.put(doorTonight, eventFields{"date": "2033-05-15", "capacity": tickets, "seatsPerCustomer": perOrder})
+	v.putEvent(doorTonight, eventFields{"date": "2033-05-15", "capacity": tickets, "seatsPerCustomer": perOrder})
 	var codes []string
 	for customer := range tickets / perOrder {
-		codes = append(codes, codesIn(v.order(fmt.Sprint("TORC:", customer), "1", 0, orderItem(doorTonight, perOrder, "")))...)
+		codes = append(codes, codesIn(v.bookOrder(fmt.Sprint("TORC:", customer), "1", orderItem(doorTonight, perOrder, noCategory)))...)
 	}
 
-	w := v.prepare("TORD:gate-1", phone)
-	w.addScript("window.keepsPace = true;" + doorStaff)
+	w := v.prepare("TORD:gate-1", phoneWidth)
+	w.addScript("window.keepsPace = true;" + doorStaff) // polls at the real pace; see quickPolls
 	w.do(chromedp.Navigate(v.url + "/"))
 	w.clickOn("[data-do=choose]")
 	w.shows(doorIsReady)
 	_, err := chromedp.Call(w.page, emulation.SetCPUThrottlingRate, emulation.SetCPUThrottlingRateParams{Rate: 4})
 	harness.MustSucceed(t, err)
-	v.cutOff(w)
+	v.goOffline(w)
 	w.reloadDoor()
-	w.says(".status", "List of")
+	w.awaitList()
 	t.Logf("the door opens with its list within %.0f ms", evaluate[float64](w, `performance.now()`))
 
-	// Unlike the other times, this one is about the same on a busy machine.
+	// Also measure processor time, which unlike elapsed time is about the same on a busy machine.
 	_, err = chromedp.Call(w.page, performance.Enable, performance.EnableParams{TimeDomain: "threadTicks"})
 	harness.MustSucceed(t, err)
 
 	var times []float64
 	for i := range scans {
-		result := awaited[doorResult](w, fmt.Sprintf(`scanAs('in', %q)`, codes[i*tickets/scans]))
+		result := awaitPromise[doorResult](w, fmt.Sprintf(`scanAs('in', %q)`, codes[i*tickets/scans]))
 		if result.Title != "Admit" {
 			t.Fatalf("scan %d shows %q", i, result.Title)
 		}

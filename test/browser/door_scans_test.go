@@ -19,12 +19,12 @@ import (
 	"dems/test/internal/harness"
 )
 
-// awaited returns the value of a JavaScript promise.
-func awaited[T any](w *window, promise string) T {
+// awaitPromise returns the value of a JavaScript promise.
+func awaitPromise[T any](w *window, promise string) T {
 	w.t.Helper()
-	evaluate[bool](w, `window.settled = undefined, Promise.resolve(`+promise+`).then(
-	  (value) => { settled = {value}; }, (error) => { settled = {error: String(error)}; }), true`)
-	w.until(`settled !== undefined`)
+	w.runScript(`window.settled = undefined, Promise.resolve(` + promise + `).then(
+	  (value) => { settled = {value}; }, (error) => { settled = {error: String(error)}; })`)
+	w.waitUntil(`settled !== undefined`)
 
 	settled := evaluate[struct {
 		Value T
@@ -36,7 +36,14 @@ func awaited[T any](w *window, promise string) T {
 	return settled.Value
 }
 
-// inDoorTable is a function that makes a request to a table of the door's database, and returns its result.
+// The tables of the door's IndexedDB database.
+const (
+	scansTable       = "scans"
+	listsTable       = "bases" // whole ticket lists, in which each ticket has a "hash" of its code
+	listUpdatesTable = "heads" // what has changed since
+)
+
+// inDoorTable is a JavaScript function that makes a request to a table of the door's database, and returns its result.
 const inDoorTable = `((table, use) => new Promise((resolve, reject) => {
   const opening = indexedDB.open('dems-door ' + location.pathname);
   opening.onerror = reject;
@@ -51,11 +58,21 @@ const inDoorTable = `((table, use) => new Promise((resolve, reject) => {
 // stored returns a table of the door's database as JSON.
 func (w *window) stored(table string) string {
 	w.t.Helper()
-	return awaited[string](w, fmt.Sprintf(`%s(%q, (records) => records.getAll()).then(JSON.stringify)`, inDoorTable, table))
+	return awaitPromise[string](w, fmt.Sprintf(`%s(%q, (records) => records.getAll()).then(JSON.stringify)`, inDoorTable, table))
 }
 
-// awaitStored waits until a table of the door's database has a text, or lacks it.
-func (w *window) awaitStored(table, text string, want bool) {
+// awaitStored waits until a table of the door's database contains text.
+func (w *window) awaitStored(table, text string) {
+	w.t.Helper()
+	w.awaitTableContains(table, text, true)
+}
+
+func (w *window) awaitNotStored(table, text string) {
+	w.t.Helper()
+	w.awaitTableContains(table, text, false)
+}
+
+func (w *window) awaitTableContains(table, text string, want bool) {
 	w.t.Helper()
 	harness.Eventually(w.t, windowDeadline, fmt.Sprintf("%s has %q: %t", table, text, want), func() error {
 		if content := w.stored(table); strings.Contains(content, text) != want {
@@ -69,7 +86,14 @@ func (w *window) awaitStored(table, text string, want bool) {
 func (w *window) reloadDoor() {
 	w.t.Helper()
 	w.do(chromedp.Reload())
-	w.until(`document.activeElement.id === 'code'`)
+	w.waitUntil(`document.activeElement.id === 'code'`)
+}
+
+// awaitList waits until the door has its ticket list. On a busy machine, a door can accept scans before it has read
+// that.
+func (w *window) awaitList() {
+	w.t.Helper()
+	w.showsIn(".status", "List of")
 }
 
 // scanLog notes the requests that doors send about tickets.
@@ -80,8 +104,8 @@ type scanLog struct {
 
 type scanRequest struct{ key, line, body string }
 
-// noting returns a fault that notes each request before it passes it to another fault.
-func (l *scanLog) noting(fault proxyFault) proxyFault {
+// recording returns a fault that notes each request before it passes it to another fault.
+func (l *scanLog) recording(fault proxyFault) proxyFault {
 	return func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
 		body := peekBody(r)
 		l.mu.Lock()
@@ -116,6 +140,7 @@ func forCode(code string, fault proxyFault) proxyFault {
 	}
 }
 
+// staySilent never responds.
 func staySilent(_ http.ResponseWriter, r *http.Request, _ http.Handler) {
 	peekBody(r) // the server notices that the client has gone only after the body
 	<-r.Context().Done()
@@ -123,41 +148,41 @@ func staySilent(_ http.ResponseWriter, r *http.Request, _ http.Handler) {
 
 // testPageDoorLateResults delays the responses to some scans past those of later guests.
 func testPageDoorLateResults(t *testing.T, p *consoleProxy) {
-	codes := p.stageDoor(3)
-	w := p.openDoor(phone)
+	codes := p.stageDoorTickets(3)
+	w := p.openDoor(phoneWidth)
 
-	evaluate[bool](w, `Date.now = ((now) => () => now)(Date.now()), true`) // so no result leaves the screen
+	w.runScript(`Date.now = ((now) => () => now)(Date.now())`) // stops the clock, so no result leaves the screen
 	release := p.delay(doorCheckIns)
 	for _, code := range []string{codes[0], codes[1], codes[0], "forged"} {
 		w.scan(code)
 	}
-	w.says(".unconfirmed summary", "2 earlier scans")
-	w.answers("That is not a ticket code.")
-	w.hasOnScreen(".round .word")
-	w.inspectLooks("door-unconfirmed", ".round")
+	w.showsIn(".unconfirmed summary", "2 earlier scans") // both scans of codes[0] count as one
+	w.showsScanResult("That is not a ticket code.")
+	w.hasOnScreen(scanResults + " .word")
+	w.auditLayouts("door-unconfirmed", scanResults)
 
 	release()
 	w.has(2, ".late .is-in")
-	w.says(".late", "Scanned 2 times. This ticket admits one guest.")
-	w.answers("Not valid here")
+	w.showsIn(".late", "Scanned 2 times. This ticket admits one guest.")
+	w.showsScanResult("Not valid here")
 	w.has(0, ".unconfirmed")
-	w.inspectLooks("door-late", ".round")
+	w.auditLayouts("door-late", scanResults)
 
 	// Only the first attempt is ever answered, and only after the door has begun another.
 	var log scanLog
-	p.on(doorCheckIns, log.noting(func(rw http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
+	p.on(doorCheckIns, log.recording(func(rw http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
 		if len(log.about(codes[2])) > 1 {
 			<-r.Context().Done()
 			return
 		}
 		for len(log.about(codes[2])) == 1 && r.Context().Err() == nil {
-			time.Sleep(20 * time.Millisecond)
+			time.Sleep(20 * time.Millisecond) // polls for the second attempt
 		}
 		frontEnd.ServeHTTP(rw, r)
 	}))
 	w.scan(codes[2])
-	w.answers("Not confirmed yet")
-	w.answers("Admit")
+	w.showsScanResult("Not confirmed yet")
+	w.showsScanResult("Admit")
 	if requests := slices.Compact(log.about(codes[2])); len(requests) != 1 {
 		t.Errorf("the attempts of one scan differ: %q", requests)
 	}
@@ -165,123 +190,126 @@ func testPageDoorLateResults(t *testing.T, p *consoleProxy) {
 
 // testPageDoorInDoubt loses the responses to scans whose guests are not let in.
 func testPageDoorInDoubt(t *testing.T, p *consoleProxy) {
-	codes := p.stageDoor(4)
-	w := p.openDoor(phone)
+	const pastRetries = 2 * time.Minute // the door has stopped retrying a scan by then
+	codes := p.stageDoorTickets(4)
+	w := p.openDoor(phoneWidth)
 	var log scanLog
 
 	// The first ticket is checked in, but the door doesn't hear of it. The second never reaches the server.
-	p.on(doorCheckIns, log.noting(afterApplying(dropConnection)))
+	p.on(doorCheckIns, log.recording(afterApplying(dropConnection)))
 	w.scan(codes[0])
-	w.answers("This does not mean that the ticket is invalid.")
+	w.showsScanResult("This does not mean that the ticket is invalid.")
 	p.expectEventually(doorTonight, `"checkedIn":1`)
-	p.on(doorCheckIns, log.noting(answerProblem(http.StatusServiceUnavailable, "unavailable")))
+	p.on(doorCheckIns, log.recording(answerProblem(http.StatusServiceUnavailable, "unavailable")))
 	w.scan(codes[1])
-	w.answers("The cause.")
-	w.advance(2 * time.Minute)
-	w.has(1, ".round [data-do=retry]")
-	w.inspectLooks("door-unknown", ".round")
+	w.showsScanResult("The cause.") // the detail that answerProblem sends
+	w.advanceClock(pastRetries)
+	w.has(1, scanResults+" [data-do=retry]")
+	w.auditLayouts("door-unknown", scanResults)
 
 	// Neither is sent again by itself, because their guests may have gone to another door.
 	w.reloadDoor()
-	p.on(doorCheckIns, log.noting(passOn))
-	w.says(".unconfirmed summary", "2 earlier scans")
+	p.on(doorCheckIns, log.recording(passOn))
+	w.showsIn(".unconfirmed summary", "2 earlier scans")
 	w.scan(codes[2])
-	w.answers("ticket 3")
-	w.shows("2 of 4 inside")
+	w.showsScanResult("ticket 3")
+	w.shows("2 of 4 inside") // tickets 1 and 3
 
+	// Scanning the first ticket again retries its request, with the same idempotency key.
 	w.scan(strings.ToLower(codes[0]))
-	w.answers("Admit")
+	w.showsScanResult("Admit")
 	if requests := slices.Compact(log.about(codes[0])); len(requests) != 1 {
 		t.Errorf("scanning again has changed the request: %q", requests)
 	}
 
-	// The ticket is passed back, first with a network and then without.
+	// Used tickets are shown again, first with a network and then without.
 	w.scan(codes[0])
-	w.answers("Checked in at this door.")
+	w.showsScanResult("Checked in at this door.")
 	p.on(doorCheckIns, dropConnection)
 	w.scan(codes[2])
-	w.answers("The server has not confirmed this.")
-	w.has(1, ".round .is-used")
-	w.advance(2 * time.Minute)
-	w.has(1, ".round [data-do=retry]")
+	w.showsScanResult("The server has not confirmed this.")
+	w.has(1, alreadyUsedResult)
+	w.advanceClock(pastRetries)
+	w.has(1, scanResults+" [data-do=retry]")
 	p.on(doorCheckIns, passOn)
 
 	const undoing = "DELETE .*/check-ins/"
 	p.on(undoing, afterApplying(answerHTML(http.StatusGatewayTimeout)))
 	w.click("Undo check-in of ticket 1")
-	w.answers("Not confirmed yet")
-	w.advance(2 * time.Minute)
-	w.has(1, ".round [data-do=retry]")
+	w.showsScanResult("Not confirmed yet")
+	w.advanceClock(pastRetries)
+	w.has(1, scanResults+" [data-do=retry]")
 	p.on(undoing, passOn)
 	w.click("Try again")
-	w.answers("Check-in undone")
+	w.showsScanResult("Check-in undone")
 	w.shows("1 of 4 inside")
 
-	w.awaitStored("scans", codes[1], true)
+	// The device keeps the code of an unconfirmed scan until staff clear it.
+	w.awaitStored(scansTable, codes[1])
 	w.clickOn(".unconfirmed summary")
 	w.click("Clear this list")
-	w.awaitStored("scans", codes[1], false)
+	w.awaitNotStored(scansTable, codes[1])
 }
 
 // testPageDoorUploads lets guests in without a result, and then loses the page and the token.
 func testPageDoorUploads(t *testing.T, p *consoleProxy) {
-	codes := p.stageDoor(4)
-	p.must("TORD:gate-2", http.MethodPost, "/v1/events/"+doorTonight+"/check-ins", fmt.Sprintf(`{"code":%q}`, codes[1]))
-	p.demandTokens()
-	w := p.open("", phone)
+	codes := p.stageDoorTickets(4)
+	p.mustSend("TORD:gate-2", http.MethodPost, "/v1/events/"+doorTonight+"/check-ins", fmt.Sprintf(`{"code":%q}`, codes[1]))
+	p.requireTokens()
+	w := p.open(noUser, phoneWidth)
 	signIn := func(user string) {
-		w.follow("token=" + user)
+		w.goToFragment("token=" + user)
 		w.click("Sign in as " + user)
 		w.clickOn("[data-do=choose]")
-		w.until(`document.activeElement.id === 'code'`)
+		w.waitUntil(`document.activeElement.id === 'code'`)
 	}
 	signIn("TORD:gate-1")
 
 	guarded := p.frontEndWithTokens()
-	onScans := func(fault proxyFault) { // replaces the fault of demandTokens
+	onScans := func(fault proxyFault) { // replaces the fault of requireTokens
 		p.on("/v1/", func(rw http.ResponseWriter, r *http.Request, _ http.Handler) {
-			only("/check-ins", fault)(rw, r, guarded)
+			onlyFor("/check-ins", fault)(rw, r, guarded)
 		})
 	}
 	var log scanLog
-	onScans(log.noting(dropConnection))
+	onScans(log.recording(dropConnection))
 	for _, code := range codes[:3] {
 		w.scan(code)
-		w.answers("Not confirmed yet")
+		w.showsScanResult("Not confirmed yet")
 		w.click("Let in")
-		w.answers("Let in by staff.")
+		w.showsScanResult("Let in by staff.")
 	}
-	w.inspectLooks("door-let-in", ".round")
-	w.clickOn(".round [data-do=undo]")
-	w.answers("Check-in undone")
+	w.auditLayouts("door-let-in", scanResults)
+	w.clickOn(scanResults + " [data-do=undo]")
+	w.showsScanResult("Check-in undone")
 	w.scan(codes[0])
-	w.answers("Already checked in")
+	w.showsScanResult("Already checked in")
 
 	w.reloadDoor()
-	w.says(".status", "4 scans waiting")
+	w.showsIn(".status", "4 scans waiting") // three admissions and one undo
 	onScans(answerProblem(http.StatusUnauthorized, "unauthenticated"))
 	w.shows("Your session has expired")
 
 	// Another user sees that scans are waiting, and doesn't upload them.
-	onScans(log.noting(passOn))
+	onScans(log.recording(passOn))
 	signIn("TORD:gate-3")
 	w.shows("This device has 4 unfinished scans of TORD:gate-1.")
 	w.shows("1 of 4 inside")
 
 	// A live scan overtakes an upload that hangs.
-	onScans(log.noting(forCode(codes[0], staySilent)))
+	onScans(log.recording(forCode(codes[0], staySilent)))
 	signIn("TORD:gate-1")
 	w.scan(codes[3])
-	w.answers("Admit")
-	w.says(".status", "1 scan waiting")
-	onScans(log.noting(passOn))
+	w.showsScanResult("Admit")
+	w.showsIn(".status", "1 scan waiting")
+	onScans(log.recording(passOn))
 	w.reloadDoor()
-	w.shows("3 of 4 inside")
+	w.shows("3 of 4 inside") // all but ticket 3, whose check-in was undone
 
-	w.says(".attention", "by TORD:gate-2")
-	w.inspectLooks("door-attention", ".attention")
+	w.showsIn(".attention", "by TORD:gate-2")
+	w.auditLayouts("door-attention", ".attention")
 	for _, code := range codes {
-		w.awaitStored("scans", code, false)
+		w.awaitNotStored(scansTable, code)
 		if requests := slices.Compact(log.about(code)); len(requests) != 1 {
 			t.Errorf("the upload differs from the first attempt: %q", requests)
 		}
@@ -290,33 +318,34 @@ func testPageDoorUploads(t *testing.T, p *consoleProxy) {
 	w.has(0, ".attention")
 }
 
-// testPageDoorExpiredKeys uploads scans that have had their effect, to a server that has forgotten their idempotency
-// keys. The first has no time of its own, because that needs level 9.
+// testPageDoorExpiredKeys uploads scans that were already applied, to a server that has forgotten their idempotency
+// keys. The door must not report its own check-in as a conflict. The first scan is at feature level 8, and the second
+// after an upgrade, because only from level 9 on does a scan carry its time (scannedAt).
 func testPageDoorExpiredKeys(t *testing.T, p *consoleProxy) {
-	p.must("", http.MethodPost, "/v1/cluster/upgrade?to=8", "")
-	p.put(doorTonight, eventFields{"date": "2033-05-15", "capacity": 2, "seatsPerCustomer": 2})
-	codes := p.sellCodes(doorTonight, 2, "")
-	w := p.openDoor(phone)
+	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade?to=8", "")
+	p.putEvent(doorTonight, eventFields{"date": "2033-05-15", "capacity": 2, "seatsPerCustomer": 2})
+	codes := p.sellCodes(doorTonight, 2, noCategory)
+	w := p.openDoor(phoneWidth)
 
 	var log scanLog
 	for i, code := range codes {
-		p.on(doorCheckIns, log.noting(afterApplying(dropConnection)))
+		p.on(doorCheckIns, log.recording(afterApplying(dropConnection)))
 		w.scan(code)
 		w.click("Let in")
-		w.says(".status", "1 scan waiting")
+		w.showsIn(".status", "1 scan waiting")
 		p.expectEventually(doorTonight, fmt.Sprintf(`"checkedIn":%d`, i+1))
 		if body := log.about(code)[0].body; strings.Contains(body, "scannedAt") != (i == 1) {
 			t.Errorf("at level %d, the door sends %s", 8+i, body)
 		}
 
 		p.on(doorCheckIns, func(rw http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
-			r.Header.Set("Idempotency-Key", rand.Text())
+			r.Header.Set("Idempotency-Key", rand.Text()) // a new key has the same effect as a forgotten one
 			frontEnd.ServeHTTP(rw, r)
 		})
 		w.awaitUploads()
 		w.has(0, ".attention")
 		if i == 0 {
-			p.raise()
+			p.upgradeCluster()
 			w.reloadDoor()
 		}
 	}
@@ -325,14 +354,14 @@ func testPageDoorExpiredKeys(t *testing.T, p *consoleProxy) {
 // awaitUploads waits until the door is online and has no waiting scan.
 func (w *window) awaitUploads() {
 	w.t.Helper()
-	w.until(`/^Online(?![^]*waiting)/.test(document.querySelector('.status').innerText)`)
+	w.waitUntil(`/^Online(?![^]*waiting)/.test(document.querySelector('.status').innerText)`)
 }
 
 // expectEventually waits until the JSON of an event has a text.
 func (p *consoleProxy) expectEventually(event, text string) {
 	p.t.Helper()
 	harness.Eventually(p.t, windowDeadline, event+" has "+text, func() error {
-		if body := p.must("TORM0001", http.MethodGet, "/v1/events/"+event, ""); !strings.Contains(body, text) {
+		if body := p.mustSend("TORM0001", http.MethodGet, "/v1/events/"+event, ""); !strings.Contains(body, text) {
 			return fmt.Errorf("it is %s", body)
 		}
 		return nil

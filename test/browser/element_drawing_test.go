@@ -20,8 +20,12 @@ import (
 	"dems/test/internal/harness"
 )
 
-// drawHall gives an event a square hall whose stage is at the bottom, so that place 1 is on the right.
-func (p *consoleProxy) drawHall(event string, side int32) {
+// smallSide is the side of a square hall with 16 seats.
+const smallSide = 4
+
+// stageSquareHall gives an event a seating plan with a drawing of side × side seats. Seats are 25 units apart, and rows 30.
+// The stage is at the bottom, so seat 1 is on the right. The labels look like HTML, to check that they are escaped.
+func (p *consoleProxy) stageSquareHall(event string, side int32) {
 	p.t.Helper()
 	var rows []dems.PlanRow
 	drawing := dems.Drawing{
@@ -39,8 +43,8 @@ func (p *consoleProxy) drawHall(event string, side int32) {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	p.must("TORM0002", http.MethodPut, "/v1/plans/TOR:drawn", string(body))
-	p.put(event, eventFields{"title": "Drawn", "date": "2033-05-15", "seatsPerCustomer": 6, "plan": "TOR:drawn"})
+	p.mustSend("TORM0002", http.MethodPut, "/v1/plans/TOR:drawn", string(body))
+	p.putEvent(event, eventFields{"title": "Drawn", "date": "2033-05-15", "seatsPerCustomer": 6, "plan": "TOR:drawn"})
 }
 
 // openingWatch sets the variable opened to the milliseconds from asking for the page until its hall has been painted.
@@ -49,12 +53,12 @@ const openingWatch = `requestAnimationFrame(function look() {
   requestAnimationFrame(isThere ? () => setTimeout(() => { window.opened = performance.now(); }) : look);
 })`
 
-// openDrawnHall shows the concert in the form of a shop.
-func (p *consoleProxy) openDrawnHall(side int32, width int64) *window {
-	p.raise()
-	p.drawHall(concert, side)
+// openSquareHall opens a shop's page with a <dems-hall> element for the concert. Scripts reach the element as hall.
+func (p *consoleProxy) openSquareHall(side int32, width int64) *window {
+	p.upgradeCluster()
+	p.stageSquareHall(concert, side)
 	origin := p.serveShopPage(`<form><dems-hall id="hall" name="items" event="` + concert + `"></dems-hall></form>`)
-	p.admitStrangers(rest.Config{PublicEvents: true, Origins: []string{origin}})
+	p.serveAnonymously(rest.Config{PublicEvents: true, Origins: []string{origin}})
 
 	w := blankWindow(p.t, p.browser, []string{origin, p.url})
 	script := page.AddScriptToEvaluateOnNewDocumentParams{Source: openingWatch}
@@ -62,60 +66,62 @@ func (p *consoleProxy) openDrawnHall(side int32, width int64) *window {
 		p.t.Fatal(err)
 	}
 	w.do(chromedp.EmulateViewport(width, 1000), chromedp.Navigate(origin))
-	w.hallSays("hall", "<i>Best")
+	w.hallShows("hall", "<i>Best")
 	return w
 }
 
-// testElementDrawsStadium picks one of 40,000 places with three taps, and goes on by keyboard.
-// It logs how long the hall takes to open in a browser with an empty cache.
+// testElementDrawsStadium selects one of 200 × 200 seats with three taps, which first zoom in, and another by keyboard.
+// It also measures how long the map takes to open with an empty cache.
 func testElementDrawsStadium(t *testing.T, p *consoleProxy) {
-	w := p.openDrawnHall(200, phone)
-	w.until(`hall.shadowRoot.querySelector('text').textContent === '<b>Stage'`)
-	w.until(`window.opened > 0`)
+	w := p.openSquareHall(200, phoneWidth)
+	w.waitUntil(`hall.shadowRoot.querySelector('text').textContent === '<b>Stage'`)
+	w.waitUntil(`window.opened > 0`)
 	opened := time.Duration(evaluate[float64](w, `opened`) * float64(time.Millisecond))
 	harness.ExpectWithin(t, "opening 40,000 drawn places", opened, time.Second)
 
-	// The floor has a margin of 1.75 places, and the rows are 1.2 apart.
-	const aim = `(({x, y, width}) => ({X: x + 21.75 * width / 202.5, Y: y + 61.75 * width / 202.5}))
+	// In units of the distance between seats, the map has a margin of 1.75, and is 199 + 2 × 1.75 wide. Rows are 1.2
+	// apart. This point is 20 seats and 50 rows from the top left seat, which is seat 200 of row 200.
+	const target = `(({x, y, width}) => ({X: x + 21.75 * width / 202.5, Y: y + 61.75 * width / 202.5}))
 		(hall.shadowRoot.querySelector('canvas').getBoundingClientRect())`
 	for range 3 {
-		at := evaluate[struct{ X, Y float64 }](w, aim)
+		at := evaluate[struct{ X, Y float64 }](w, target)
 		w.do(chromedp.MouseClickXY(at.X, at.Y))
 	}
-	w.hallSays("hall", "Stalls, row 150, seat 180 (<i>Best)")
+	w.hallShows("hall", "Stalls, row 150, seat 180 (<i>Best)")
 
 	w.typeKeys(kb.ArrowRight, kb.ArrowDown, " ")
-	w.until(`hall.items[0].places.join() === 'Stalls/150/180,Stalls/149/179'`)
-	w.until(`hall.shadowRoot.querySelectorAll('button').length < 1200`)
+	w.waitUntil(`hall.items[0].places.join() === 'Stalls/150/180,Stalls/149/179'`)
+	w.waitUntil(`hall.shadowRoot.querySelectorAll('button').length < 1200`) // mostDrawn in common/hall.js
 }
 
-// testElementSaysWhyNot has free places that are not on sale.
+// testElementSaysWhyNot checks that the element says why free seats can't be selected.
 func testElementSaysWhyNot(_ *testing.T, p *consoleProxy) {
-	w := p.openDrawnHall(4, desk)
-	p.takePlace("Stalls/1/1")
+	w := p.openSquareHall(smallSide, desktopWidth)
+	p.bookSeatForOther("Stalls/1/1")
 	for text, fields := range map[string]eventFields{
 		"Sales open on":           {"capacity": 16, "opens": "2093-01-01T00:00:00Z", "closes": nil},
 		"Sales are closed.":       {"capacity": 16, "opens": nil, "closes": "2020-01-01T00:00:00Z"},
 		"This event is sold out.": {"capacity": 1, "opens": nil, "closes": nil},
 	} {
-		p.put(concert, fields)
-		w.until(`hall.parentNode.append(hall), true`) // it then asks at once
-		w.hallSays("hall", text)
-		w.until(`!hall.shadowRoot.querySelector('[data-do=place]:not([aria-disabled])')`)
+		p.putEvent(concert, fields)
+		w.retryScript(`hall.parentNode.append(hall)`) // reattaching the element makes it poll immediately
+		w.hallShows("hall", text)
+		w.waitUntil(`!hall.shadowRoot.querySelector('[data-do=place]:not([aria-disabled])')`)
 	}
 
 	// The element learns by itself that one more seat is on sale.
-	p.put(concert, eventFields{"capacity": 2, "opens": nil, "closes": nil})
-	w.until(`!!hall.shadowRoot.querySelector('[data-do=place]:not([aria-disabled])')`)
-	w.clickAt(placeIn("hall", "Stalls, row 1, seat 2"))
-	w.hallSays("hall", "No more seats are on sale.")
+	p.putEvent(concert, eventFields{"capacity": 2, "opens": nil, "closes": nil})
+	w.waitUntil(`!!hall.shadowRoot.querySelector('[data-do=place]:not([aria-disabled])')`)
+	w.clickAt(seatIn("hall", "Stalls, row 1, seat 2"))
+	w.hallShows("hall", "No more seats are on sale.")
 }
 
-// testElementPollsLittle makes no more traffic than a conditional request for the map each second.
+// testElementPollsLittle checks that the element makes about one request a second at most, and that all get 304 Not
+// Modified.
 func testElementPollsLittle(t *testing.T, p *consoleProxy) {
-	w := p.openDrawnHall(4, desk)
-	var bodies atomic.Int32 // a page cannot see a 304 from another origin
-	guarded := p.record(httptest.NewRequest(http.MethodGet, "/", nil))
+	w := p.openSquareHall(smallSide, desktopWidth)
+	var bodies atomic.Int32                                            // a page cannot see a 304 from another origin
+	guarded := p.record(httptest.NewRequest(http.MethodGet, "/", nil)) // the handler that openSquareHall has installed
 	p.on("/", func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
 		answer := httptest.NewRecorder()
 		if guarded(answer, r, frontEnd); answer.Code != http.StatusNotModified {
@@ -124,10 +130,10 @@ func testElementPollsLittle(t *testing.T, p *consoleProxy) {
 		forward(w, answer)
 	})
 
-	w.until(`window.keepsPace = true, performance.clearResourceTimings(), true`)
-	w.until(`window.asked = (part) => performance.getEntriesByType('resource').filter(({name}) => name.includes(part)), true`)
-	w.until(`window.rate = (all) => 1000 * (all.length - 1) / (all.at(-1).startTime - all[0].startTime), true`)
-	w.until(`asked('/events?').length === 2`)
+	w.retryScript(`window.keepsPace = true, performance.clearResourceTimings()`) // the real pace; see quickPolls
+	w.retryScript(`window.asked = (part) => performance.getEntriesByType('resource').filter(({name}) => name.includes(part))`)
+	w.retryScript(`window.rate = (all) => 1000 * (all.length - 1) / (all.at(-1).startTime - all[0].startTime)`)
+	w.waitUntil(`asked('/events?').length === 2`) // a rate needs two requests
 	if rate := evaluate[float64](w, `rate(asked('/places')) + rate(asked('/events?'))`); rate > 1.05 {
 		t.Errorf("the element makes %.2f requests a second", rate)
 	}
@@ -139,82 +145,90 @@ func testElementPollsLittle(t *testing.T, p *consoleProxy) {
 	}
 }
 
-// testElementKnowsItsCart tells the buyer's own hold from that of a rival.
+// testElementKnowsItsCart checks that the element tells its customer's hold from somebody else's, although the seat map
+// shows both as taken.
 func testElementKnowsItsCart(_ *testing.T, p *consoleProxy) {
 	const item = `{"eventType":"seminar","eventID":"TOR:concert","category":"stalls","places":["Stalls/1/1","Stalls/1/2"]}`
-	w := p.openDrawnHall(4, desk)
-	first, second := placeIn("hall", "Stalls, row 1, seat 1"), placeIn("hall", "Stalls, row 1, seat 2")
+	w := p.openSquareHall(smallSide, desktopWidth)
+	first, second := seatIn("hall", "Stalls, row 1, seat 1"), seatIn("hall", "Stalls, row 1, seat 2")
 
-	// She sends the form, and comes back to the same page. The second place shows when the map has the hold.
+	// The customer submits one seat, and returns to the page. The shop holds a second seat too, so that the test can
+	// see when the hold has reached the map. The first must then still be selected.
 	w.clickAt(first)
-	w.until(`window.stale = hall.items, hall.form.dispatchEvent(new Event('submit', {bubbles: true}))`)
-	w.until(`dispatchEvent(new Event('pageshow'))`)
-	p.order(visitor, "cart", 600, item)
-	w.until(second + `.matches('.is-taken') && ` + first + `.matches('.is-chosen')`)
+	w.waitUntil(`window.stale = hall.items, hall.form.dispatchEvent(new Event('submit', {bubbles: true}))`)
+	w.waitUntil(`dispatchEvent(new Event('pageshow'))`)
+	p.holdOrder(visitor, "cart", item)
+	w.waitUntil(second + `.matches('.is-taken') && ` + first + `.matches('.is-chosen')`)
 
-	p.must(visitor, http.MethodDelete, "/v1/customers/"+visitor+"/orders/cart", "")
-	w.until(second + `.matches('.is-free')`)
-	p.takePlace("Stalls/1/1")
-	w.hallSays("hall", "No longer available")
-	evaluate[int](w, `hall.items = stale, hall.onchange = () => changes++, window.changes = 0`)
-	w.until(`changes === 1 && hall.items.length === 0`)
+	// The hold is released, and somebody else takes the seat. If the shop sets the old items again, the element drops
+	// them.
+	p.mustSend(visitor, http.MethodDelete, "/v1/customers/"+visitor+"/orders/cart", "")
+	w.waitUntil(second + `.matches('.is-free')`)
+	p.bookSeatForOther("Stalls/1/1")
+	w.hallShows("hall", "No longer available")
+	w.runScript(`hall.items = stale, hall.onchange = () => changes++, window.changes = 0`)
+	w.waitUntil(`changes === 1 && hall.items.length === 0`)
 
-	// A new page has not seen the hold end, and goes by its time.
-	w.until(`hall.setAttribute('expires', '2020-01-01T00:00:00Z'), hall.form.append(window.fresh = hall.cloneNode()),
-		fresh.id = '', fresh.items = stale, true`)
-	w.hallSays("fresh", "No longer available")
+	// A new element has not seen the release, but knows from its expires attribute that the hold is over.
+	w.retryScript(`hall.setAttribute('expires', '2020-01-01T00:00:00Z'), hall.form.append(window.fresh = hall.cloneNode()),
+		fresh.id = '', fresh.items = stale`)
+	w.hallShows("fresh", "No longer available")
 
+	// Selecting a seat is the second change event. Switching to another event drops that seat, which is the third.
 	w.clickAt(second)
-	w.until(`hall.setAttribute('event', 'seminar/TOR:other'), changes === 3 && hall.items.every(({places}) => !places.includes('Stalls/1/2'))`)
-	w.hallSays("hall", "select your seats again")
+	w.waitUntil(`hall.setAttribute('event', 'seminar/TOR:other'), changes === 3 && hall.items.every(({places}) => !places.includes('Stalls/1/2'))`)
+	w.hallShows("hall", "select your seats again")
 }
 
-// testElementTellsEditsFromHolds has a shop set items that it does not hold. The map is held back meanwhile, so the
-// next one shows the rival as early as it could show a hold.
+// testElementTellsEditsFromHolds has a shop's script edit hall.items without holding the seats. If somebody else then
+// holds one of them, the element must not take that for its own customer's hold.
 func testElementTellsEditsFromHolds(_ *testing.T, p *consoleProxy) {
 	const (
 		item       = `{"eventType":"seminar","eventID":"TOR:concert","category":"stalls","places":["Stalls/%d/1"]}`
 		dropSecond = `hall.items = [{...hall.items[0], seats: 1, places: hall.items[0].places.slice(0, 1)}]`
 	)
-	w := p.openDrawnHall(4, desk)
+	w := p.openSquareHall(smallSide, desktopWidth)
+	// pickTwo selects seats 1 and 2 of a row, runs script, and holds seat 1 for customer. It blocks the element's
+	// requests meanwhile, so that the very next map shows the hold.
 	pickTwo := func(row int, customer, script string) {
-		w.until(`window.gate = Promise.withResolvers(), window.send ??= fetch,
-		  fetch = (...request) => gate.promise.then(() => send(...request)), true`)
-		w.clickAt(placeIn("hall", fmt.Sprintf("Stalls, row %d, seat 1", row)))
-		w.clickAt(placeIn("hall", fmt.Sprintf("Stalls, row %d, seat 2", row)))
-		w.until(script + `, true`)
-		p.order(customer, "cart", 600, fmt.Sprintf(item, row))
-		w.until(`gate.resolve(), true`)
+		w.retryScript(`window.gate = Promise.withResolvers(), window.send ??= fetch,
+		  fetch = (...request) => gate.promise.then(() => send(...request))`)
+		w.clickAt(seatIn("hall", fmt.Sprintf("Stalls, row %d, seat 1", row)))
+		w.clickAt(seatIn("hall", fmt.Sprintf("Stalls, row %d, seat 2", row)))
+		w.retryScript(script)
+		p.holdOrder(customer, "cart", fmt.Sprintf(item, row))
+		w.retryScript(`gate.resolve()`)
 	}
 
 	pickTwo(1, "TORC:bob", dropSecond)
-	w.hallSays("hall", "No longer available: Stalls, row 1, seat 1.")
+	w.hallShows("hall", "No longer available: Stalls, row 1, seat 1.")
 
-	w.until(`hall.onchange = () => { hall.items = hall.items; }, true`)
+	w.retryScript(`hall.onchange = () => { hall.items = hall.items; }`)
 	pickTwo(2, "TORC:eve", `null`)
-	w.hallSays("hall", "No longer available: Stalls, row 2, seat 1.")
+	w.hallShows("hall", "No longer available: Stalls, row 2, seat 1.")
 
-	w.until(`hall.items = [], true`)
+	w.retryScript(`hall.items = []`)
 	pickTwo(4, "TORC:zoe", `hall.items = [{...hall.items[0], ticketTypes: ['Child', null]}]`)
-	w.hallSays("hall", "No longer available: Stalls, row 4, seat 1.")
+	w.hallShows("hall", "No longer available: Stalls, row 4, seat 1.")
 
 	// A new time of expiry says that the shop holds what is left.
-	w.until(`hall.items = [], true`)
+	w.retryScript(`hall.items = []`)
 	pickTwo(3, visitor, `hall.setAttribute('expires', '2093-01-01T00:00:00Z'), `+dropSecond)
-	p.takePlace("Stalls/4/2")
-	w.until(placeIn("hall", "Stalls, row 4, seat 2") + `.matches('.is-taken')`)
-	w.until(`hall.items[0].places.join() === 'Stalls/3/1'`)
+	p.bookSeatForOther("Stalls/4/2") // shows when the element has a new map
+	w.waitUntil(seatIn("hall", "Stalls, row 4, seat 2") + `.matches('.is-taken')`)
+	w.waitUntil(`hall.items[0].places.join() === 'Stalls/3/1'`)
 }
 
-// pickInDrawing follows pickInShop.
+// pickInDrawing switches the element that pickInShop has opened to a drawn hall, and selects a seat by keyboard.
 func (e engine) pickInDrawing(p *consoleProxy) {
 	const hall, event = `document.querySelector('dems-hall')`, "seminar/TOR:drawn"
-	p.drawHall(event, 40)
-	e.until(hall + `.setAttribute('event', '` + event + `'), true`)
+	p.stageSquareHall(event, 40)
+	e.waitUntil(hall + `.setAttribute('event', '` + event + `'), true`)
 
-	from, to := placeIn(hall, "Stalls, row 1, seat 21"), placeIn(hall, "Stalls, row 2, seat 22")
-	e.until(from + `.focus(), true`)
-	e.typeKeys(downKey, " ")
-	e.until(hall + `.value.includes('["Stalls/1/21"]')`)
-	e.until(fmt.Sprintf(`%[1]s.offsetLeft - %[2]s.offsetLeft >= 26 && %[1]s.offsetTop - %[2]s.offsetTop >= 26`, from, to))
+	from, to := seatIn(hall, "Stalls, row 1, seat 21"), seatIn(hall, "Stalls, row 2, seat 22")
+	e.waitUntil(from + `.focus(), true`)
+	e.typeKeys(downKey, " ") // row 1 is at the bottom, so the focus stays there
+	e.waitUntil(hall + `.value.includes('["Stalls/1/21"]')`)
+	// The next seat and row are to the left and above, by at least a seat's size of 26 pixels.
+	e.waitUntil(fmt.Sprintf(`%[1]s.offsetLeft - %[2]s.offsetLeft >= 26 && %[1]s.offsetTop - %[2]s.offsetTop >= 26`, from, to))
 }

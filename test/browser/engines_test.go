@@ -13,7 +13,7 @@ import (
 	"dems/test/internal/harness"
 )
 
-// The keys of WebDriver.
+// WebDriver's codes for special keys.
 const tabKey, enterKey, downKey, endKey = "\ue004", "\ue007", "\ue015", "\ue010"
 
 // engine is a window of Firefox or WebKit.
@@ -28,8 +28,9 @@ func (e engine) must(command string, parameters object) {
 	harness.MustSucceed(e.t, err)
 }
 
-// until waits until an expression is truthy, and returns its value.
-func (e engine) until(expression string) (value json.RawMessage) {
+// waitUntil waits until an expression is truthy, and returns its value. An expression that ends in ", true" is run for
+// its side effects, and is retried only while it throws.
+func (e engine) waitUntil(expression string) (value json.RawMessage) {
 	e.t.Helper()
 	script := `try {
 	  const value = (` + expression + `);
@@ -47,18 +48,18 @@ func (e engine) until(expression string) (value json.RawMessage) {
 
 func (e engine) shows(text string) {
 	e.t.Helper()
-	e.until(fmt.Sprintf(`document.body.innerText.includes(%q)`, text))
+	e.waitUntil(fmt.Sprintf(`document.body.innerText.includes(%q)`, text))
 }
 
-// follow presses a button without the mouse, which could miss it while the page is loading.
-func (e engine) follow(selector string) {
+// clickByScript presses a button without the mouse, which could miss it while the page is loading.
+func (e engine) clickByScript(selector string) {
 	e.t.Helper()
-	e.until(fmt.Sprintf(`document.querySelector(%q).click(), true`, selector))
+	e.waitUntil(fmt.Sprintf(`document.querySelector(%q).click(), true`, selector))
 }
 
 func (e engine) click(selector string) {
 	e.t.Helper()
-	element := e.until(fmt.Sprintf(`((found) => (found.scrollIntoView({block: 'center'}), found))(document.querySelector(%q))`, selector))
+	element := e.waitUntil(fmt.Sprintf(`((found) => (found.scrollIntoView({block: 'center'}), found))(document.querySelector(%q))`, selector))
 	e.must("PerformActions", object{"actions": []object{{"type": "pointer", "id": "mouse", "actions": []object{
 		{"type": "pointerMove", "origin": element, "x": 0, "y": 0},
 		{"type": "pointerDown", "button": 0}, {"type": "pointerUp", "button": 0},
@@ -74,14 +75,17 @@ func (e engine) typeKeys(keys ...string) {
 	e.must("PerformActions", object{"actions": []object{{"type": "key", "id": "keys", "actions": actions}}})
 }
 
-// TestOtherEngines types a number, picks by keyboard, sells and scans in Firefox and WebKit. Then it picks in a shop.
+// TestOtherEngines runs the main paths in Firefox and WebKit: recovering from an upgrade, selling at the counter,
+// scanning at the door, and selecting seats in a shop's <dems-hall> element.
 func TestOtherEngines(t *testing.T) {
 	for name, start := range map[string]func(*testing.T) webDriver{"Firefox": startFirefox, "WebKit": startWebKit} {
 		t.Run(name, func(t *testing.T) {
 			p := startConsoleProxy(t, t.Context(), rest.Config{})
-			p.stageHall(wideHall()[:11])
+			p.stageHall(wideHall()[:11]) // only the stalls, so there is one category
+			// These pages have the real clock. The event lasts three days, so the door lists it even if midnight
+			// passes.
 			day := func(offset int) string { return time.Now().AddDate(0, 0, offset).Format(time.DateOnly) }
-			p.put(concert, eventFields{"plan": "TOR:main", "date": day(-1), "endDate": day(1), "seatsPerCustomer": 30})
+			p.putEvent(concert, eventFields{"plan": "TOR:main", "date": day(-1), "endDate": day(1), "seatsPerCustomer": 30})
 
 			e := engine{t, start(t)}
 			e.switchVersion(startConsoleProxy(t, t.Context(), rest.Config{}))
@@ -92,38 +96,39 @@ func TestOtherEngines(t *testing.T) {
 	}
 }
 
-// switchVersion opens a page whose files are missing, as during an upgrade.
+// switchVersion opens a page whose files are missing, as during an upgrade. It must still get to show the choice of
+// roles.
 func (e engine) switchVersion(p *consoleProxy) {
 	p.on("GET /$", p.pageOfAnotherBundle())
 	e.must("Navigate", object{"url": p.url + "/#who"})
-	e.until(`document.querySelector('script[src*="other-"]') && document.querySelector('[name=role]') !== null`)
+	e.waitUntil(`document.querySelector('script[src*="other-"]') && document.querySelector('[name=role]') !== null`)
 }
 
 func (e engine) sellAndScan(p *consoleProxy) {
 	e.must("Navigate", object{"url": p.url + "/#who"})
-	e.until(fmt.Sprintf(`location.href.startsWith(%q)`, p.url)) // Firefox may still show the previous page, with the same form
-	e.follow("[name=role][value=M]")
-	e.follow("[data-submit=pick] .main")
-	e.follow(".entry")
-	e.follow("[data-do=counter]")
-	e.until(`document.querySelector('.floor')`)
-	e.click("#buyer")
+	e.waitUntil(fmt.Sprintf(`location.href.startsWith(%q)`, p.url)) // Firefox may still show the previous page, with the same form
+	e.clickByScript("[name=role][value=M]")                         // manager
+	e.clickByScript("[data-submit=pick] .main")
+	e.clickByScript(calendarEvent)
+	e.clickByScript("[data-do=counter]")
+	e.waitUntil(`document.querySelector('.floor')`)
+	e.click("#buyer") // takes the focus away, so that the next click enters the field for seats anew
 	e.click("[name=seats]")
 	e.typeKeys("2", enterKey)
 	e.shows("Sold 2 seats")
 
-	e.follow("[data-do=nextSale]")
-	e.until(`document.activeElement.name === 'seats'`)
-	e.typeKeys(tabKey, tabKey, downKey, endKey, " ")
+	e.clickByScript("[data-do=nextSale]")
+	e.waitUntil(`document.activeElement.name === 'seats'`)
+	e.typeKeys(tabKey, tabKey, downKey, endKey, " ") // into the map, down to row B, and to its last seat
 	e.shows("Stalls, row B, seat 20.")
 	e.click("#buyer")
 	e.typeKeys("lee", enterKey)
-	e.shows("Sold a seat to TORC:lee.")
+	e.shows("Sold a seat to lee.")
 
-	e.follow(`[href="#door"]`)
-	e.follow(".candidates button")
-	e.until(`document.activeElement.localName === 'input'`)
-	e.typeKeys(p.codesOf("TORC:lee")[0], enterKey)
+	e.clickByScript(`[href="#door"]`)
+	e.clickByScript(doorEventList + " button")
+	e.waitUntil(`document.activeElement.localName === 'input'`)
+	e.typeKeys(p.codesOf(p.customerNamed("lee"))[0], enterKey)
 	e.shows("Admit")
 	p.expectEvent(concert, `"booked":3`, `"checkedIn":1`)
 }
@@ -131,12 +136,12 @@ func (e engine) sellAndScan(p *consoleProxy) {
 func (e engine) pickInShop(p *consoleProxy) {
 	const hall = `document.querySelector('dems-hall')`
 	origin := p.serveShopPage(`<form><dems-hall name="items" event="` + concert + `"></dems-hall></form>`)
-	p.admitStrangers(rest.Config{PublicEvents: true, Origins: []string{origin}})
+	p.serveAnonymously(rest.Config{PublicEvents: true, Origins: []string{origin}})
 
 	e.must("Navigate", object{"url": origin})
-	e.until(placeIn(hall, "Stalls, row C, seat 1") + `.focus(), true`)
+	e.waitUntil(seatIn(hall, "Stalls, row C, seat 1") + `.focus(), true`)
 	e.typeKeys(downKey, " ")
-	e.until(`new FormData(document.forms[0]).get('items').includes('["Stalls/D/1"]')`)
-	e.until(placeIn(hall, "Stalls, row D, seat 1") + `.offsetHeight >= 26`)
+	e.waitUntil(`new FormData(document.forms[0]).get('items').includes('["Stalls/D/1"]')`)
+	e.waitUntil(seatIn(hall, "Stalls, row D, seat 1") + `.offsetHeight >= 26`) // a seat's size once its styles have loaded
 	e.pickInDrawing(p)
 }

@@ -10,7 +10,9 @@ import (
 	"testing"
 )
 
-// TestPageWithForeignFiles serves the page through a CDN that adds files of its own, all of which fail.
+// TestPageWithForeignFiles serves the page through a CDN that adds files of its own, all of which fail. The console's
+// recovery.js fetches index.html again when a script is missing, as happens during an upgrade. It must do that only for
+// the console's own scripts.
 func TestPageWithForeignFiles(t *testing.T) {
 	browser := startBrowser(t)
 
@@ -20,9 +22,9 @@ func TestPageWithForeignFiles(t *testing.T) {
 		p.expectHeldSeats(w)
 
 		// A script can also fail after the console has started. The recovery would hear of that before onerror does.
-		evaluate[bool](w, `Boolean(document.head.appendChild(Object.assign(document.createElement('script'),
-			{src: '/cdn-cgi/late.js', onerror: () => { window.hasLateFailed = true; }})))`)
-		w.until(`window.hasLateFailed === true`)
+		w.runScript(`document.head.appendChild(Object.assign(document.createElement('script'),
+			{src: '/cdn-cgi/late.js', onerror: () => { window.hasLateFailed = true; }}))`)
+		w.waitUntil(`window.hasLateFailed === true`)
 		if recoveries := evaluate[int](w, `Number(sessionStorage.recoveries ?? 0)`); recoveries != 0 {
 			t.Errorf("the recovery has asked for the page %d times, want 0", recoveries)
 		}
@@ -30,7 +32,7 @@ func TestPageWithForeignFiles(t *testing.T) {
 
 	t.Run("recovery finds the console's script", func(t *testing.T) {
 		p := startHoldingCustomer(t, browser)
-		w := p.openWithForeignFiles("/bundle/other-")
+		w := p.openWithForeignFiles("/bundle/other-") // the console's own files are missing too
 		p.expectHeldSeats(w)
 		if recoveries := evaluate[int](w, `Number(sessionStorage.recoveries ?? 0)`); recoveries != 1 {
 			t.Errorf("the recovery has asked for the page %d times, want 1", recoveries)
@@ -69,7 +71,7 @@ func (p *consoleProxy) openWithForeignFiles(bundlePrefix string) *window {
 		<link rel="stylesheet" href="./cdn-cgi/missing.css">`, cdn.URL)
 
 	const ownScript = `<script type="module"`
-	page := p.must("", http.MethodGet, "/", "")
+	page := p.mustSend(noUser, http.MethodGet, "/", "")
 	if !strings.Contains(page, ownScript) || !strings.Contains(page, "</body>") {
 		p.t.Fatalf("the page has no place for the foreign files: %s", page)
 	}
@@ -80,7 +82,7 @@ func (p *consoleProxy) openWithForeignFiles(bundlePrefix string) *window {
 	p.on("GET /$", answerWith(http.StatusOK, "text/html", strings.ReplaceAll(page, "/bundle/", bundlePrefix)))
 	p.on("GET /console/index.html", answerWith(http.StatusOK, "text/html", page))
 
-	w := p.open(visitor, desk)
+	w := p.open(visitor, desktopWidth)
 	w.expectsFaults = true
 	return w
 }

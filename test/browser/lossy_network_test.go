@@ -29,7 +29,7 @@ var losses = []loss{lostResponse, lostRequest, lateRequest, lateResponse, turned
 
 // write is a request with all its retries.
 type write struct {
-	intention  int // the one during which it was first sent
+	intention  int // the network's intention when this was first sent
 	path, body string
 	isApplied  bool
 }
@@ -40,14 +40,14 @@ type lossyNetwork struct {
 	loss      loss
 	released  chan struct{} // closed to deliver what is delayed
 	underWay  int           // writes that have arrived and are not finished
-	intention int
+	intention int           // numbers what the user wants, such as one sale, however many writes they send for it
 	writes    []*write
 	byKey     map[string]*write
 }
 
 func (p *consoleProxy) startLossyNetwork() *lossyNetwork {
 	n := &lossyNetwork{loss: noLoss, released: make(chan struct{}), byKey: map[string]*write{}}
-	p.on(" /v1/", n.serve)
+	p.on(" /v1/", n.serve) // any method
 	p.t.Cleanup(func() {
 		n.set(noLoss)
 		n.release()
@@ -63,9 +63,9 @@ func (n *lossyNetwork) serve(w http.ResponseWriter, r *http.Request, frontEnd ht
 
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	sent, loss, released := n.arrive(r, string(body))
-	if sent == nil {
+	if sent == nil { // a read
 		if loss == blackout {
-			panic(http.ErrAbortHandler)
+			panic(http.ErrAbortHandler) // drops the connection
 		}
 		frontEnd.ServeHTTP(w, r)
 		return
@@ -106,8 +106,10 @@ func (n *lossyNetwork) arrive(r *http.Request, body string) (*write, loss, <-cha
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	key := r.Header.Get("Idempotency-Key")
-	isOperators := strings.HasPrefix(r.URL.Path, "/v1/cluster/") || strings.HasPrefix(r.URL.Path, "/v1/cities/")
-	if r.Method == http.MethodGet || key == "" && !isOperators {
+	// An operator's writes have no idempotency key. Any other request without one counts as a read, such as a search by
+	// POST.
+	isOperatorRequest := strings.HasPrefix(r.URL.Path, "/v1/cluster/") || strings.HasPrefix(r.URL.Path, "/v1/cities/")
+	if r.Method == http.MethodGet || key == "" && !isOperatorRequest {
 		return nil, n.loss, nil
 	}
 
@@ -133,7 +135,7 @@ func (n *lossyNetwork) set(loss loss) {
 	n.loss = loss
 }
 
-// begin counts the writes that follow for another intention.
+// begin attributes the writes that follow to intention.
 func (n *lossyNetwork) begin(intention int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -18,13 +18,14 @@ import (
 	"dems/test/internal/release"
 )
 
-// TestUpgradeOfUnbundledPage serves the page and its files from 0.7.0 and the current version, to a customer who holds seats.
+// TestUpgradeOfUnbundledPage simulates a rolling upgrade from 0.7.0, in which the page and its files can come from
+// different versions. A customer must still see their held seats.
 func TestUpgradeOfUnbundledPage(t *testing.T) {
 	browser := startBrowser(t)
 	released := startUnbundledRelease(t)
 	t.Run("archive", func(t *testing.T) { testArchiveIsReleased(t, startConsoleProxy(t, browser, rest.Config{}), released) })
 
-	// Each case says whether the release answers a request, which is the nth for a file.
+	// Each function reports whether 0.7.0 serves the nth request. Request 1 is for the page, and the others are for its files.
 	for name, isReleased := range map[string]func(path string, n int64) bool{
 		"released page, current files": func(path string, _ int64) bool { return path == "/" },
 		"current page, released files": func(path string, _ int64) bool { return path != "/" },
@@ -42,7 +43,7 @@ func TestUpgradeOfUnbundledPage(t *testing.T) {
 				frontEnd.ServeHTTP(w, r)
 			})
 
-			p.expectHeldSeats(p.open(visitor, desk))
+			p.expectHeldSeats(p.open(visitor, desktopWidth))
 			if fromRelease.Load() == 0 || fromRelease.Load() == requests.Load() {
 				t.Error("only one version has answered")
 			}
@@ -61,7 +62,8 @@ func startUnbundledRelease(t *testing.T) http.Handler {
 	return httputil.NewSingleHostReverseProxy(address)
 }
 
-// testArchiveIsReleased expects each address of the release to have the same content today.
+// testArchiveIsReleased checks the archive from which the current front end serves the files of 0.7.0 to old pages.
+// Each file must be the same as in that release.
 func testArchiveIsReleased(t *testing.T, p *consoleProxy, released http.Handler) {
 	archive, err := zip.OpenReader(filepath.Join(consoleAssets, "console-0.7.0.zip"))
 	harness.MustSucceed(t, err)
@@ -70,7 +72,7 @@ func testArchiveIsReleased(t *testing.T, p *consoleProxy, released http.Handler)
 	for _, file := range archive.File {
 		want := httptest.NewRecorder()
 		released.ServeHTTP(want, httptest.NewRequest(http.MethodGet, "http://127.0.0.1/console/"+file.Name, nil))
-		if p.must("", http.MethodGet, "/console/"+file.Name, "") != want.Body.String() {
+		if p.mustSend(noUser, http.MethodGet, "/console/"+file.Name, "") != want.Body.String() {
 			t.Errorf("%s is not that of the release", file.Name)
 		}
 	}

@@ -21,33 +21,35 @@ import (
 
 var (
 	ticketTypes  = []string{"Adult", "Child", "Student"}
-	summaryTypes = regexp.MustCompile(`(\d+) × \W*(\w+)`)
+	summaryTypes = regexp.MustCompile(`(\d+) × \W*(\w+)`) // matches "2 × Child"
 )
 
 // stageTypedHall adds a concert with ticket types and 200 seats in one category.
 func (p *consoleProxy) stageTypedHall() {
-	p.raise()
-	p.must("TORM0001", http.MethodPut, "/v1/plans/TOR:main", `{"rows":[`+
+	p.upgradeCluster()
+	p.mustSend("TORM0001", http.MethodPut, "/v1/plans/TOR:main", `{"rows":[`+
 		`{"row":"A","places":"1-40"},{"row":"B","places":"1-40"},{"row":"C","places":"1-40"},{"row":"D","places":"1-40"},`+
 		`{"row":"E","places":"1-40"}]}`)
-	p.put(concert, eventFields{
+	p.putEvent(concert, eventFields{
 		"title": "Concert", "date": "2033-05-15", "plan": "TOR:main", "seatsPerCustomer": 100, "ticketTypes": ticketTypes,
 	})
 }
 
-// chooseAtRandom types and steps numbers, and then may select seats. It checks that no field changes another one, and
-// that selected seats keep the entered types. It returns the tickets by type that the summary shows, and the selected seats.
+// chooseAtRandom enters a random number of tickets of each type, by typing and with the buttons, and may then select
+// seats. It checks that no field changes another one, and that selecting seats keeps the types. It returns the tickets
+// by type that the form's summary shows, and the selected seats.
 func (w *window) chooseAtRandom(random *rand.Rand) (summary map[string]int, selected []string) {
 	w.t.Helper()
 	w.has(len(ticketTypes), ".quantity")
-	counts := map[string]int{"Adult": 1}
+	counts := map[string]int{"Adult": 1} // the form's default
+	// Make at least four edits, and continue until there is a ticket.
 	for step := 0; step < 4 || counts["Adult"]+counts["Child"]+counts["Student"] == 0; step++ {
 		name := ticketTypes[random.IntN(len(ticketTypes))]
 		switch action := random.IntN(4); {
 		case action == 0:
 			counts[name] = random.IntN(3)
-			w.until(fmt.Sprintf(`document.activeElement.blur(), document.querySelector('[data-type=%s]').focus(), true`, name))
-			w.typeKeys(kb.Backspace, strings.TrimPrefix(strconv.Itoa(counts[name]), "0"))
+			w.retryScript(fmt.Sprintf(`document.activeElement.blur(), document.querySelector('[data-type=%s]').focus()`, name))
+			w.typeKeys(kb.Backspace, strings.TrimPrefix(strconv.Itoa(counts[name]), "0")) // an empty field means 0
 		case action == 1 && counts[name] > 0:
 			counts[name]--
 			w.click("One fewer: " + name)
@@ -55,14 +57,15 @@ func (w *window) chooseAtRandom(random *rand.Rand) (summary map[string]int, sele
 			counts[name]++
 			w.click("One more: " + name)
 		}
-		w.until(fmt.Sprintf(`[...document.querySelectorAll('.quantity input')].map(({value}) => Number(value)).join() === '%d,%d,%d'`,
+		w.waitUntil(fmt.Sprintf(`[...document.querySelectorAll('.quantity input')].map(({value}) => Number(value)).join() === '%d,%d,%d'`,
 			counts["Adult"], counts["Child"], counts["Student"]))
 	}
 	maps.DeleteFunc(counts, func(_ string, count int) bool { return count == 0 })
 
+	// In two of three cases, select a random seat for each ticket, and then exchange one of them for another.
 	if random.IntN(3) > 0 {
 		pressSeat := func(state string) {
-			w.until(fmt.Sprintf(`((all) => (all[%d %% all.length].click(), true))(document.querySelectorAll('.floor button.is-%s'))`,
+			w.waitUntil(fmt.Sprintf(`((all) => (all[%d %% all.length].click(), true))(document.querySelectorAll('.floor button.is-%s'))`,
 				random.IntN(1000), state))
 		}
 		for range counts["Adult"] + counts["Child"] + counts["Student"] {
@@ -98,7 +101,7 @@ func (p *consoleProxy) expectBooked(customer string, summary map[string]int, sel
 			Tickets []struct{ TicketType, Place string }
 		}
 	}
-	answer := p.must("TORM0001", http.MethodGet, "/v1/customers/"+customer+"/bookings", "")
+	answer := p.mustSend("TORM0001", http.MethodGet, "/v1/customers/"+customer+"/bookings", "")
 	harness.MustSucceed(p.t, json.Unmarshal([]byte(answer), &schedule))
 
 	booked := map[string]int{}
@@ -113,57 +116,60 @@ func (p *consoleProxy) expectBooked(customer string, summary map[string]int, sel
 	}
 }
 
+// testVisitorBooksTheSummary checks that a visitor gets exactly the tickets that the form's summary has shown.
 func testVisitorBooksTheSummary(t *testing.T, p *consoleProxy) {
 	p.stageTypedHall()
-	w := p.open(visitor, desk)
+	w := p.open(visitor, desktopWidth)
 	for seed := range uint64(4) {
 		t.Log("seed", seed)
-		w.clickOn(".ev [data-do=book]")
+		w.clickOn(eventRow + " [data-do=book]")
 		summary, selected := w.chooseAtRandom(rand.New(rand.NewPCG(seed, 1)))
 		w.clickOn(".chooser .main")
-		w.has(1, ".ticket")
+		w.has(1, bookingCard)
 		p.expectBooked(visitor, summary, selected)
-		p.cancel(visitor, concert)
-		w.has(0, ".ticket")
+		p.cancelBooking(visitor, concert)
+		w.has(0, bookingCard)
 	}
 }
 
+// testCounterSellsTheSummary checks the same for sales at the counter.
 func testCounterSellsTheSummary(t *testing.T, p *consoleProxy) {
 	p.stageTypedHall()
-	w := p.open("TORM0001", desk)
-	w.clickOn(".entry")
+	w := p.open("TORM0001", desktopWidth)
+	w.clickOn(calendarEvent)
 	w.click("Sell at the counter")
 	for seed := range uint64(4) {
 		t.Log("seed", seed)
 		summary, selected := w.chooseAtRandom(rand.New(rand.NewPCG(seed, 2)))
-		w.fill("#buyer", fmt.Sprint("guest", seed))
+		w.fill("#buyer", fmt.Sprint("TORC:guest", seed))
 		w.clickOn("[data-key=sell] .main")
 		w.click("Next sale")
 		customer := fmt.Sprint("TORC:guest", seed)
 		p.expectBooked(customer, summary, selected)
-		p.cancel(customer, concert)
-		w.has(0, ".floor button.is-taken")
+		p.cancelBooking(customer, concert)
+		w.has(0, seatMapArea+" button.is-taken")
 	}
 }
 
-// testPageNamesGuests shows names in place of the IDs that were made from them.
+// testPageNamesGuests shows names in place of the IDs that were made from them. "_mtn_ptf" is 王芳, with each code point
+// in base 36. The underscore in "john_doe" encodes nothing.
 func testPageNamesGuests(t *testing.T, p *consoleProxy) {
-	p.raise()
-	p.put(concert, eventFields{"title": "Concert", "date": "2033-05-15", "capacity": 9})
+	p.upgradeCluster()
+	p.putEvent(concert, eventFields{"title": "Concert", "date": "2033-05-15", "capacity": 9})
 	for _, customer := range []string{"TORC:_mtn_ptf", "TORC:walk-in-tgrs5dkn4s", "TORC:john_doe"} {
-		p.claim(customer, "bookings", concert)
+		p.book(customer, concert)
 	}
 
-	w := p.open("TORM0001", desk)
-	w.clickOn(".entry")
+	w := p.open("TORM0001", desktopWidth)
+	w.clickOn(calendarEvent)
 	w.shows("王芳 TORC:_mtn_ptf")
-	w.catchFiles()
+	w.captureDownloads()
 	w.click("Print the guest list")
 	for _, cell := range []string{"王芳 TORC:_mtn_ptf\t", "Walk-in TORC:walk-in-tgrs5dkn4s\t", "\nTORC:john_doe\t"} {
 		w.shows(cell)
 	}
 	w.click("Download (CSV)")
-	if file := w.nextFile(); !strings.Contains(file, "\nTORC:_mtn_ptf,") {
+	if file := w.nextDownload(); !strings.Contains(file, "\nTORC:_mtn_ptf,") {
 		t.Errorf("the file lacks the plain ID: %s", file)
 	}
 }

@@ -13,28 +13,31 @@ import (
 	"dems"
 )
 
-// openWithAveragePauses is openInVirtualTime without randomness. The programme is polled every 17.1 s.
+// openWithAveragePauses is openInVirtualTime with every random pause at its average. The programme is then polled every
+// 17.1 s, which is pollInterval less 5 %.
 func (p *consoleProxy) openWithAveragePauses(user string) *window {
-	w := p.prepare(user, desk)
+	w := p.prepare(user, desktopWidth)
 	w.addScript(virtualTime)
 	w.addScript(`Math.random = () => 0.5;`)
 	w.do(chromedp.Navigate(p.url + "/"))
-	w.until(`document.querySelector('.ev :is(button, .shut)') !== null`)
-	w.pass(0)
+	w.waitUntil(`document.querySelector('.ev :is(button, .shut)') !== null`)
+	w.finishRequests()
 	return w
 }
 
-// testPlansArePreloaded puts three events on sale at once, and edits one of them after its plan was fetched.
+// testPlansArePreloaded has three events whose sales open in 300 s. The page fetches the seating plans of at most two
+// in advance, at a random moment, which here is halfway through the time that is left: after about 150 s, and if that
+// fails, after about 225 s. Editing an event makes it fetch that plan again.
 func testPlansArePreloaded(t *testing.T, p *consoleProxy) {
 	p.stageHall(smallHall)
 	opens := time.Date(2033, 5, 15, 12, 5, 0, 0, time.Local).Format(time.RFC3339)
 	for _, event := range []string{"seminar/TOR:first", "seminar/TOR:second", "seminar/TOR:third"} {
-		p.put(event, eventFields{"date": "2033-05-20", "plan": "TOR:main", "opens": opens})
+		p.putEvent(event, eventFields{"date": "2033-05-20", "plan": "TOR:main", "opens": opens})
 	}
 	w := p.openWithAveragePauses(visitor)
 	expectPlans := func(when string, span time.Duration, want int) {
 		t.Helper()
-		if got := with(w.pass(span), "/plans/"); len(got) != want {
+		if got := requestsTo(w.passTime(span), "/plans/"); len(got) != want {
 			t.Fatalf("%s, the page requests %v, want %d plans", when, got, want)
 		}
 	}
@@ -44,36 +47,40 @@ func testPlansArePreloaded(t *testing.T, p *consoleProxy) {
 	expectPlans("halfway to the sale", 70*time.Second, 2)
 	p.on("/plans/", passOn)
 	expectPlans("after a failure", 60*time.Second, 2)
-	p.put("seminar/TOR:first", eventFields{"title": "Renamed"})
-	awaitPages()
+	p.putEvent("seminar/TOR:first", eventFields{"title": "Renamed"})
+	awaitCacheExpiry()
 	expectPlans("after an edit", 80*time.Second, 1)
 }
 
-// testResponsesAreMerged compares what the page makes of a response with what it shows after its next poll.
+// testResponsesAreMerged checks that the page shows a new order from the response alone, without reading it back. What
+// it shows must be the same as after its next poll.
 func testResponsesAreMerged(t *testing.T, p *consoleProxy) {
 	p.stageHall([]dems.PlanRow{
 		{Section: "Stalls", Row: "A", Places: "1-9", Category: "stalls"},
 		{Section: "Circle", Row: "B", Places: "1-9", Category: "circle"},
 	})
-	p.put(concert, eventFields{"plan": "TOR:main", "venue": "Main hall"})
+	p.putEvent(concert, eventFields{"plan": "TOR:main", "venue": "Main hall"})
 	for number, test := range []struct {
 		name     string
 		types    []string
 		seats    []string
-		button   string
+		button   string // "main" books the seats, and "collect" adds them to a held order
 		requests int
 	}{
-		{"best available", nil, nil, "main", 2},
-		{"two categories", nil, []string{"Stalls, row A, seat 1", "Circle, row B, seat 5"}, "main", 1},
-		{"apart, with types", []string{"Adult", "Child"}, []string{"Stalls, row A, seat 2", "Stalls, row A, seat 8"}, "main", 1},
-		{"held", nil, []string{"Stalls, row A, seat 9", "Circle, row B, seat 9"}, "collect", 1},
+		{name: "best available", button: "main", requests: 2}, // a plain booking, whose ticket codes take another read
+		{name: "two categories", seats: []string{"Stalls, row A, seat 1", "Circle, row B, seat 5"}, button: "main", requests: 1},
+		{
+			name: "apart, with types", types: []string{"Adult", "Child"},
+			seats: []string{"Stalls, row A, seat 2", "Stalls, row A, seat 8"}, button: "main", requests: 1,
+		},
+		{name: "held", seats: []string{"Stalls, row A, seat 9", "Circle, row B, seat 9"}, button: "collect", requests: 1},
 	} {
 		if test.types != nil {
-			p.put(concert, eventFields{"ticketTypes": test.types})
-			awaitPages()
+			p.putEvent(concert, eventFields{"ticketTypes": test.types})
+			awaitCacheExpiry()
 		}
 		w := p.openWithAveragePauses(fmt.Sprint("TORC:guest-", number))
-		w.clickOn(".ev [data-do=book]")
+		w.clickOn(eventRow + " [data-do=book]")
 		w.has(1, ".hall")
 		for _, seat := range test.seats {
 			w.clickOn(fmt.Sprintf(`.hall [aria-label^=%q]`, seat))
@@ -81,16 +88,16 @@ func testResponsesAreMerged(t *testing.T, p *consoleProxy) {
 		w.takeRequests()
 		w.clickOn(fmt.Sprintf(".chooser .do :is(.%s, [data-key=%[1]s])", test.button))
 		w.has(1, ".ticket, .order")
-		w.pass(5 * time.Second)
+		w.passTime(5 * time.Second) // well before the next poll
 		if got := w.takeRequests(); len(got) != test.requests {
 			t.Errorf("%s: got %v, want %d requests", test.name, got, test.requests)
 		}
 
-		const shown = `document.querySelector('.two').innerText`
+		const shown = `document.querySelector('.two').innerText` // both columns: the programme and the bookings
 		w.awaitFrames()
 		merged := evaluate[string](w, shown)
-		awaitPages()
-		if len(with(w.pass(13*time.Second), "/bookings")) != 1 {
+		awaitCacheExpiry()
+		if len(requestsTo(w.passTime(pollInterval-5*time.Second), "/bookings")) != 1 {
 			t.Errorf("%s: the next poll does not read the bookings", test.name)
 		}
 		w.awaitFrames()
@@ -100,60 +107,62 @@ func testResponsesAreMerged(t *testing.T, p *consoleProxy) {
 	}
 }
 
-// testOrderOvertakesPoll delivers a schedule from before an order after that order's response.
+// testOrderOvertakesPoll delays a read of the customer's bookings (the schedule) until after a new order. The outdated
+// response must not remove that order from the page.
 func testOrderOvertakesPoll(_ *testing.T, p *consoleProxy) {
 	p.stageHall(smallHall)
-	p.put(concert, eventFields{"plan": "TOR:main"})
-	p.put(friday, eventFields{"capacity": 1})
+	p.putEvent(concert, eventFields{"plan": "TOR:main"})
+	p.putEvent(fridaySeminar, eventFields{"capacity": 1})
 	w := p.openWithAveragePauses(visitor)
-	w.clickOn(`.ev [data-do=book][value="` + concert + `"]`)
+	w.clickOn(eventRow + ` [data-do=book][value="` + concert + `"]`)
 	w.click("Stalls, row B, seat 2, available")
 
 	w.holdBackSchedule()
-	p.claim(visitor, "bookings", friday)
-	awaitPages()
-	w.pass(18 * time.Second)
-	w.until(`Boolean(window.deliverSchedule)`)
+	p.book(visitor, fridaySeminar) // so that the next poll reads the schedule
+	awaitCacheExpiry()
+	w.passTime(pollInterval)
+	w.waitUntil(`Boolean(window.deliverSchedule)`)
 	w.click("Book a seat")
 	const ticket = `.ticket[data-key="` + concert + `"]`
 	w.has(1, ticket)
 
-	w.until(`deliverSchedule(), true`)
+	w.retryScript(`deliverSchedule()`)
 	w.awaitFrames()
 	w.has(1, ticket)
-	w.pass(30 * time.Second)
-	w.has(2, ".ticket")
+	w.passTime(30 * time.Second) // includes another poll
+	w.has(2, bookingCard)
 }
 
 // holdBackSchedule keeps the next schedule from the page until deliverSchedule is called.
 func (w *window) holdBackSchedule() {
-	w.until(`((send) => window.fetch = async (url, init) => {
+	w.retryScript(`((send) => window.fetch = async (url, init) => {
 	  const response = await send(url, init);
 	  if (String(url).includes('/bookings') && !window.deliverSchedule) {
 	    await new Promise((resolve) => window.deliverSchedule = resolve);
 	  }
 	  return response;
-	})(fetch), true`)
+	})(fetch)`)
 }
 
-// expectPatience turns all requests away in each way for 70 s. Those with part in their URL must go on, but slowly.
-func (p *consoleProxy) expectPatience(w *window, part string, begin func()) {
+// expectSlowRetries calls begin, and fails all requests in three ways, each for long enough to see several retries. The
+// page must keep retrying those with part in their URL, but slowly.
+func (p *consoleProxy) expectSlowRetries(w *window, part string, begin func()) {
 	p.t.Helper()
 	for i, phase := range []struct {
 		fault proxyFault
 		gap   float64 // the least, in milliseconds
 	}{
-		{turnAway(http.StatusServiceUnavailable, "unavailable", 20), 20_000},
-		{turnAway(http.StatusTooManyRequests, "rate_limited", 20), 20_000},
-		{dropConnection, 4000},
+		{rejectWithRetryAfter(http.StatusServiceUnavailable, "unavailable", 20), 20_000}, // the page obeys Retry-After
+		{rejectWithRetryAfter(http.StatusTooManyRequests, "rate_limited", 20), 20_000},
+		{dropConnection, 4000}, // it has backed off to at least 4 s by now
 	} {
 		p.on("/v1/", phase.fault)
 		w.takeRequests()
 		if i == 0 {
 			begin()
 		}
-		w.pass(70 * time.Second)
-		attempts := with(w.takeRequests(), part)
+		w.passTime(70 * time.Second)
+		attempts := requestsTo(w.takeRequests(), part)
 		if len(attempts) < 2 {
 			p.t.Fatalf("phase %d: the page has stopped requesting %s: %v", i, part, attempts)
 		}
@@ -164,51 +173,52 @@ func (p *consoleProxy) expectPatience(w *window, part string, begin func()) {
 		}
 	}
 	p.on("/v1/", passOn)
-	w.pass(20 * time.Second)
+	w.passTime(20 * time.Second) // includes the next retry
 }
 
-// testPageOutlastsFullServer gets its map and its seat without a second click.
+// testPageOutlastsFullServer gets a seat map and a seat from an overloaded server, without a second click.
 func testPageOutlastsFullServer(t *testing.T, p *consoleProxy) {
 	p.stageHall(smallHall)
-	p.put(concert, eventFields{"plan": "TOR:main"})
+	p.putEvent(concert, eventFields{"plan": "TOR:main"})
 	w := p.openWithAveragePauses(visitor)
-	p.expectPatience(w, "/places", func() { w.clickOn(".ev [data-do=book]") })
+	p.expectSlowRetries(w, "/places", func() { w.clickOn(eventRow + " [data-do=book]") })
 	w.click("Stalls, row B, seat 2, available")
-	p.expectPatience(w, "/orders/", func() { w.click("Book a seat") })
+	p.expectSlowRetries(w, "/orders/", func() { w.click("Book a seat") })
 
-	w.has(1, ".ticket")
+	w.has(1, bookingCard)
 	p.expectEvent(concert, `"booked":1`)
-	if _, keys := p.sent(); keys != 1 {
-		t.Errorf("one order has %d keys", keys)
+	if _, keys := p.sentWrites(); keys != 1 {
+		t.Errorf("one order has %d idempotency keys", keys)
 	}
 }
 
 // testHeldOrderOutlastsFullServer turns away the read that comes before a change to an order.
 func testHeldOrderOutlastsFullServer(_ *testing.T, p *consoleProxy) {
 	w := p.openWithHeldOrder()
-	p.expectPatience(w, "/orders/", func() { w.clickOn(".order [data-do=confirmOrder]") })
+	p.expectSlowRetries(w, "/orders/", func() { w.clickOn(".order [data-do=confirmOrder]") })
 
-	w.has(1, ".pass")
-	p.expectEvent(friday, `"booked":1`)
+	w.has(1, ticketCard)
+	p.expectEvent(fridaySeminar, `"booked":1`)
 }
 
 func (p *consoleProxy) openWithHeldOrder() *window {
-	p.raise()
-	p.put(friday, eventFields{"capacity": 1})
+	p.upgradeCluster()
+	p.putEvent(fridaySeminar, eventFields{"capacity": 1})
 	w := p.openWithAveragePauses(visitor)
-	w.clickOn(".ev [data-do=collect]")
+	w.clickOn(eventRow + " [data-do=collect]")
 	w.has(1, ".order")
 	return w
 }
 
-var fullServer = turnAway(http.StatusTooManyRequests, "rate_limited", 4)
+// fullServer is an overloaded front end, which asks for a retry after 4 s. The page adds a quarter to that on average.
+var fullServer = rejectWithRetryAfter(http.StatusTooManyRequests, "rate_limited", 4)
 
 // failSchedulePoll turns away the requests that match pattern, from the next poll on.
 func (p *consoleProxy) failSchedulePoll(w *window, pattern string) {
 	p.t.Helper()
 	p.on(pattern, fullServer)
-	awaitPages()
-	if polls := with(w.pass(18*time.Second), "/bookings"); len(polls) == 0 || polls[0].Status != http.StatusTooManyRequests {
+	awaitCacheExpiry()
+	if polls := requestsTo(w.passTime(pollInterval), "/bookings"); len(polls) == 0 || polls[0].Status != http.StatusTooManyRequests {
 		p.t.Fatalf("got %v, want a rejected poll of the schedule", polls)
 	}
 }
@@ -219,100 +229,105 @@ func testMergedHoldIsUnchanged(_ *testing.T, p *consoleProxy) {
 	p.failSchedulePoll(w, "/bookings")
 	p.on("/bookings", passOn)
 	w.clickOn(".order [data-do=confirmOrder]")
-	w.has(1, ".pass")
+	w.has(1, ticketCard)
 }
 
-// testNewOrderAfterFailedPoll waits for the schedule only if the change feed has reported a change to it.
+// testNewOrderAfterFailedPoll starts an order after a poll of the customer's bookings has failed. The page reads them
+// again first only if the change feed has reported a change to them.
 func testNewOrderAfterFailedPoll(_ *testing.T, p *consoleProxy) {
-	p.raise()
-	p.put(friday, eventFields{"capacity": 9, "seatsPerCustomer": 1})
+	p.upgradeCluster()
+	p.putEvent(fridaySeminar, eventFields{"capacity": 9, "seatsPerCustomer": 1})
 	bystander := p.openWithAveragePauses("TORC:bystander")
-	p.claim("TORC:rival", "bookings", friday)
+	p.book("TORC:rival", fridaySeminar)
 	p.failSchedulePoll(bystander, "GET .*bystander")
-	bystander.clickOn(".ev [data-do=collect]")
+	bystander.clickOn(eventRow + " [data-do=collect]")
 	bystander.has(1, ".order")
 
+	// This customer has booked elsewhere. The page finds that booking, and sends no order.
 	w := p.openWithAveragePauses(visitor)
-	p.claim(visitor, "bookings", friday)
+	p.book(visitor, fridaySeminar)
 	p.failSchedulePoll(w, "/bookings")
 	p.on("/bookings", passOn)
-	w.clickOn(".ev [data-do=collect]")
-	w.has(1, ".ticket")
-	w.pass(0)
-	p.expectChanges(1)
+	w.clickOn(eventRow + " [data-do=collect]")
+	w.has(1, bookingCard)
+	w.finishRequests()
+	p.expectWrites(1) // the bystander's order
 }
 
-// testDoubtAfterFullServer loses a response just before the page would have stopped retrying.
+// testDoubtAfterFullServer loses a response just before the page would have stopped retrying. The retryPeriod must then
+// start again.
 func testDoubtAfterFullServer(t *testing.T, p *consoleProxy) {
-	p.raise()
-	p.add(friday, 5, 0)
+	p.upgradeCluster()
+	p.addEvent(fridaySeminar, seatCounts{capacity: 5})
 	w := p.openWithAveragePauses(visitor)
 	p.on("POST", fullServer)
-	w.clickOn(".ev [data-do=book]")
-	w.pass(0)
-	w.until(`skip(590_000), true`)
+	w.clickOn(eventRow + " [data-do=book]")
+	w.finishRequests()
+	w.retryScript(`skip(590_000)`) // 10 s less than retryPeriod
 	p.on("POST", afterApplying(dropConnection))
-	w.pass(30 * time.Second)
+	w.passTime(30 * time.Second) // the first retry comes after 5 s
 
 	const age = `Date.now() - JSON.parse(Object.entries(sessionStorage).find(([key]) => key.startsWith('dems-request'))[1]).since`
 	if got := evaluate[float64](w, age); got < 20_000 || got > 30_000 {
-		t.Errorf("the journal's entry is %.0f ms old, want the 25 s since the first lost response", got)
+		t.Errorf("the stored request is %.0f ms old, want the 25 s since the first lost response", got)
 	}
 	p.on("POST", passOn)
-	if len(with(w.pass(8*time.Second), "/bookings")) == 0 {
+	if len(requestsTo(w.passTime(8*time.Second), "/bookings")) == 0 { // the longest pause between retries
 		t.Fatal("the page has stopped retrying")
 	}
-	w.has(0, ".note.blocks")
-	p.expectEvent(friday, `"booked":1`)
+	w.has(0, blockingNote)
+	p.expectEvent(fridaySeminar, `"booked":1`)
 }
 
-// testCheckSharesTimeout spends nine minutes on the read before an order, which leaves one for the order.
+// testCheckSharesTimeout checks that the read before an order and the order itself share one retryPeriod. The read
+// fails for two phases of 270 s, which leaves one minute for the order.
 func testCheckSharesTimeout(t *testing.T, p *consoleProxy) {
 	w := p.openWithHeldOrder()
 	const check = "GET .*/orders/"
 	p.on("PUT", fullServer)
 	p.on(check, answerHTML(http.StatusBadGateway))
 	w.clickOn(".order [data-do=confirmOrder]")
-	w.pass(0)
+	w.finishRequests()
 	for i, fault := range []proxyFault{fullServer, answerHTML(http.StatusBadGateway), passOn} {
 		p.on(check, fault)
-		if len(with(w.pass(10*time.Second), "/orders/")) == 0 {
+		if len(requestsTo(w.passTime(10*time.Second), "/orders/")) == 0 {
 			t.Fatalf("phase %d: the page has stopped retrying", i)
 		}
-		w.until(`skip(260_000), true`)
+		w.retryScript(`skip(260_000)`)
 	}
 
-	if _, keys := p.sent(); keys != 2 {
+	if _, keys := p.sentWrites(); keys != 2 {
 		t.Errorf("got %d keys, want those of the hold and the booking", keys)
 	}
-	if late := with(w.pass(10*time.Second), "/orders/"); len(late) > 0 {
+	if late := requestsTo(w.passTime(10*time.Second), "/orders/"); len(late) > 0 {
 		t.Errorf("after more than 10 minutes, the page requests %v", late)
 	}
-	w.has(1, `[data-key="note outcome"][role=alert]`)
+	w.has(1, "[data-do=unblockForm]")
 }
 
-// testFirstTouchHoldsBack touches an idle page shortly after a poll.
+// testFirstTouchHoldsBack presses a key on an idle page. That refreshes it, except during a Retry-After, and from 2
+// minutes before sales open until 10 minutes after. The clock starts at 12:00, and sales open at 12:20.
 func testFirstTouchHoldsBack(t *testing.T, p *consoleProxy) {
-	p.raise()
-	p.put(friday, eventFields{"capacity": 1, "opens": time.Date(2033, 5, 15, 12, 20, 0, 0, time.Local).Format(time.RFC3339)})
+	p.upgradeCluster()
+	p.putEvent(fridaySeminar, eventFields{"capacity": 1, "opens": time.Date(2033, 5, 15, 12, 20, 0, 0, time.Local).Format(time.RFC3339)})
 	w := p.openWithAveragePauses(visitor)
 	for _, test := range []struct {
 		when      string
 		fault     proxyFault
 		refreshes bool
 	}{
-		{"long before sales open", passOn, true},
-		{"during a Retry-After", turnAway(http.StatusTooManyRequests, "rate_limited", 10), false},
-		{"just before sales open", passOn, false},
-		{"after sales have opened", passOn, false},
-		{"after the rush", passOn, true},
+		{when: "long before sales open", fault: passOn, refreshes: true}, // 12:06
+		{when: "during a Retry-After", fault: rejectWithRetryAfter(http.StatusTooManyRequests, "rate_limited", 10)},
+		{when: "just before sales open", fault: passOn},          // 12:19
+		{when: "after sales have opened", fault: passOn},         // 12:25
+		{when: "after the rush", fault: passOn, refreshes: true}, // 12:31
 	} {
 		p.on("/v1/", test.fault)
-		w.until(`skip(360_000), true`)
-		w.pass(18 * time.Second)
+		w.retryScript(`skip(360_000)`) // six minutes; a page is idle after five
+		w.passTime(pollInterval)
 		w.takeRequests()
 		w.typeKeys("x")
-		w.pass(0)
+		w.finishRequests()
 		if got := w.takeRequests(); (len(got) > 0) != test.refreshes {
 			t.Errorf("%s, a touch requests %v, want a refresh: %t", test.when, got, test.refreshes)
 		}

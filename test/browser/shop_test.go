@@ -32,11 +32,12 @@ func startShop(t *testing.T, address string, environment []string, arguments ...
 	})
 }
 
-// TestExampleShop buys picked places on another origin, from a cluster that demands tokens. A rival takes one of them.
+// TestExampleShop buys numbered seats in examples/checkout, from a cluster that requires tokens. A rival takes one of
+// the selected seats. Without -event, the shop adds its own play, TOR:tempest.
 func TestExampleShop(t *testing.T) {
 	const hall = hallOfShop
 	browser := startBrowser(t)
-	reserved, err := net.Listen("tcp", "127.0.0.1:0")
+	reserved, err := net.Listen("tcp", "127.0.0.1:0") // the cluster must know the shop's origin before the shop starts
 	harness.MustSucceed(t, err)
 	origin := "http://" + reserved.Addr().String()
 	c := harness.StartDevOf(t, 1, t.TempDir(), "DEMSD_AUTH=true", "DEMSD_PUBLIC_EVENTS=true", "DEMSD_CORS_ORIGINS="+origin,
@@ -44,26 +45,26 @@ func TestExampleShop(t *testing.T) {
 	reserved.Close()
 	startShop(t, reserved.Addr().String(), []string{"DEMS_KEY=" + c.TokenKey()}, "-endpoint", c.URL)
 
-	buyer, rival := openWindow(t, browser, origin, desk, c.URL), openWindow(t, browser, origin, desk, c.URL)
-	buyer.clickAt(placeIn(hall, "Stalls, row C, seat 7"))
-	buyer.clickAt(placeIn(hall, "Stalls, row C, seat 8"))
-	rival.clickAt(placeIn(hall, "Stalls, row C, seat 8"))
+	buyer, rival := openWindow(t, browser, origin, desktopWidth, c.URL), openWindow(t, browser, origin, desktopWidth, c.URL)
+	buyer.clickAt(seatIn(hall, "Stalls, row C, seat 7"))
+	buyer.clickAt(seatIn(hall, "Stalls, row C, seat 8"))
+	rival.clickAt(seatIn(hall, "Stalls, row C, seat 8"))
 	rival.click("Hold these seats")
-	buyer.hallSays(hall, "No longer available: Stalls, row C, seat 8.")
+	buyer.hallShows(hall, "No longer available: Stalls, row C, seat 8.")
 	buyer.chooseType(hall+".shadowRoot", "Stalls/C/7", "Child")
-	buyer.inspectLooks("shop-hall", "body")
+	buyer.auditLayouts("shop-hall", "body")
 
 	buyer.click("Hold these seats")
 	buyer.click("Change the seats")
-	buyer.clickAt(placeIn(hall, "Balcony, row A, seat 1"))
+	buyer.clickAt(seatIn(hall, "Balcony, row A, seat 1"))
 	buyer.click("Hold these seats")
 	buyer.clickOn("[name=name]")
 	buyer.typeKeys("Søren Weiß", kb.Enter)
 	buyer.click("Pretend to pay")
-	buyer.has(2, "figure")
+	buyer.has(2, "figure") // the tickets
 	buyer.shows("Stalls/C/7 stalls Child")
 	buyer.shows("Balcony/A/1 balcony Adult")
-	buyer.inspectLooks("shop-tickets", "body")
+	buyer.auditLayouts("shop-tickets", "body")
 
 	code := evaluate[string](buyer, `document.querySelector('code').innerText`)
 	scan := harness.RunDemsctl(t, c.TokenKey(), "--endpoint", c.URL, "--user", "TORD:gate", "check-in", "play/TOR:tempest", code)
@@ -90,60 +91,61 @@ func TestFamilyOnPhone(t *testing.T) {
 	startShop(t, reserved.Addr().String(), nil, "-endpoint", c.URL, "-event", play)
 
 	w := blankWindow(t, browser, []string{origin, c.URL})
-	w.takeInHand()
+	w.emulateTouchPhone()
 	w.do(chromedp.Navigate(origin))
-	place := func(number int) string { return placeIn(hall, fmt.Sprint("Stalls, row C, seat ", number)) }
+	place := func(number int) string { return seatIn(hall, fmt.Sprint("Stalls, row C, seat ", number)) }
 	at := w.middleOf(place(14))
-	w.inspect("family-1-hall")
+	w.auditView("family-1-hall")
 
 	w.pinch(at, 40, 200)
-	w.expectAt(place(14), at, 3)
-	w.until(`visualViewport.scale === 1`)
-	w.inspect("family-2-pinched")
+	w.expectAt(place(14), at, pinchTolerance)
+	w.waitUntil(`visualViewport.scale === 1`) // the map has zoomed, and not the page
+	w.auditView("family-2-pinched")
+	// Drag the map to the left, to bring seats 18 to 20 into view.
 	from := w.middleOf(place(17)).plus(0, 80)
 	w.slide([2]point{from, from.plus(-200, 0)})
-	w.expectAt(place(14), at.plus(-200, 0), 25)
+	w.expectAt(place(14), at.plus(-200, 0), slideTolerance)
 	w.expectRowName(hall+".shadowRoot", "C", place(17))
-	w.until(hall + `.shadowRoot.querySelector('.bearings').innerText.includes('Stage')`)
+	w.waitUntil(hall + `.shadowRoot.querySelector('.bearings').innerText.includes('Stage')`) // the bar points to the stage
 
 	for number := 18; number <= 20; number++ {
 		w.tapInPlace(place(number))
-		w.until(place(number) + `.matches('.is-chosen')`)
+		w.waitUntil(place(number) + `.matches('.is-chosen')`)
 	}
-	w.hallSays(hall, "Stalls, row C, seats 18, 19, 20 (Front stalls).")
-	w.inspect("family-3-picked")
+	w.hallShows(hall, "Stalls, row C, seats 18, 19, 20 (Front stalls).")
+	w.auditView("family-3-picked")
 
-	// The list of a field is the browser's own, and no finger of a test reaches it.
+	// Simulated touches can't reach the native menu of a <select>, so this step uses the keyboard.
 	w.chooseType(hall+".shadowRoot", "Stalls/C/19", "Child")
-	w.until(hall + `.shadowRoot.activeElement.computedName.trim() === 'Stalls, row C, seat 19'`)
-	w.until(hall + `.items[0].ticketTypes.join() === 'Adult,Child,Adult'`)
+	w.waitUntil(hall + `.shadowRoot.activeElement.computedName.trim() === 'Stalls, row C, seat 19'`)
+	w.waitUntil(hall + `.items[0].ticketTypes.join() === 'Adult,Child,Adult'`)
 	w.scrollTo("form > button")
-	w.inspect("family-4-types")
+	w.auditView("family-4-types")
 
 	w.tapInPlace(`document.querySelector('form > button')`)
 	w.shows("Stalls/C/19 Front stalls Child")
 	w.tapInPlace(`document.querySelector('[name=name]')`)
 	w.typeKeys("Wendy Darling", kb.Enter)
 	w.shows("No money changes hands.")
-	w.inspect("family-5-pay")
+	w.auditView("family-5-pay")
 	w.tapInPlace(`document.querySelector('form > button')`)
 	w.has(3, "figure")
-	w.inspect("family-6-tickets")
+	w.auditView("family-6-tickets")
 	code := evaluate[string](w, `[...document.querySelectorAll('figure')].find(({innerText}) => innerText.includes('Child'))
 	  .querySelector('code').innerText`)
 
-	door := openWindow(t, browser, c.URL, phone)
-	door.takeInHand()
+	door := openWindow(t, browser, c.URL, phoneWidth)
+	door.emulateTouchPhone()
 	door.click("Sign in")
 	door.click("Scan tickets")
 	door.click("Continue")
-	door.clickOn(".candidates button")
-	door.until(`document.activeElement.id === 'code'`)
+	door.clickOn(doorEventList + " button")
+	door.waitUntil(`document.activeElement.id === 'code'`)
 	door.scan(code)
-	door.answers("Admit\n\nChild\n\nStalls, row C, seat 19\n\nFront stalls")
-	door.until(`parseFloat(getComputedStyle(document.querySelector('.ticket-type')).fontSize) >= 36`)
-	door.until(`document.getAnimations().length === 0`)
-	door.inspect("family-7-door")
+	door.showsScanResult("Admit\n\nChild\n\nStalls, row C, seat 19\n\nFront stalls")
+	door.waitUntil(`parseFloat(getComputedStyle(document.querySelector('.ticket-type')).fontSize) >= 36`) // legible at a glance
+	door.waitUntil(`document.getAnimations().length === 0`)
+	door.auditView("family-7-door")
 }
 
 func putAsManager(t *testing.T, address, body string) {

@@ -24,19 +24,21 @@ import (
 	"dems/test/internal/harness"
 )
 
-// identityProvider is an identity provider that signs every visitor in as the same customer.
+// identityProvider is a fake OpenID Connect provider that signs every visitor in as MTLC0007.
 type identityProvider struct {
 	*httptest.Server
 	t   *testing.T
 	key jose.JSONWebKey
 
 	mu           sync.Mutex
-	challenges   map[string]string // by code
+	challenges   map[string]string // the PKCE challenge of each authorization code
 	accessTokens []string          // those that have not expired
 	refreshToken string            // the only one that works
 	refreshes    int
 	failsWith    int // the status of the token endpoint; 0 while it works
 }
+
+const tokenLifetimeSeconds = 300
 
 // providerScope is the scope that the provider demands.
 const providerScope = "openid offline_access api://dems/book"
@@ -112,7 +114,7 @@ func (p *identityProvider) token(w http.ResponseWriter, r *http.Request) {
 
 	now := time.Now().Unix()
 	payload, _ := json.Marshal(map[string]any{ // always works
-		"iss": p.URL, "aud": "dems", "user": "MTLC0007", "iat": now, "exp": now + 300, "jti": rand.Text(),
+		"iss": p.URL, "aud": "dems", "user": "MTLC0007", "iat": now, "exp": now + tokenLifetimeSeconds, "jti": rand.Text(),
 	})
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: p.key}, nil)
 	if err != nil {
@@ -132,7 +134,7 @@ func (p *identityProvider) token(w http.ResponseWriter, r *http.Request) {
 	p.accessTokens = append(p.accessTokens, token)
 	p.refreshToken = rand.Text()
 	p.answer(w, map[string]any{
-		"access_token": token, "token_type": "Bearer", "expires_in": 300, "refresh_token": p.refreshToken,
+		"access_token": token, "token_type": "Bearer", "expires_in": tokenLifetimeSeconds, "refresh_token": p.refreshToken,
 	})
 }
 
@@ -155,9 +157,9 @@ func TestConsoleSignIn(t *testing.T) {
 	}
 	c := harness.StartProcesses(t, 1, "DEMSD_ISSUERS="+issuers, "SSL_CERT_FILE="+authority)
 
-	w := openWindow(t, browser, c.URL, 380, provider.URL)
+	w := openWindow(t, browser, c.URL, phoneWidth, provider.URL)
 	w.shows("Paste a token")
-	w.inspectLooks("signing in", "body", allWidths...)
+	w.auditLayouts("signing in", "body", allWidths...)
 	w.click("Sign in with " + provider.Listener.Addr().String())
 	w.shows("MTLC0007")
 	w.shows("Your bookings")
@@ -181,8 +183,8 @@ func TestConsoleSignIn(t *testing.T) {
 	w.shows("The server is not responding.")
 	c.Start("fe1")
 	w.shows("n1 is the only node.")
-	w.click("tests operator")
-	paste(`"Bearer ` + c.NewUserClient("OTWC0007", 1).Token + `"`)
+	w.click("tests operator")                                      // the account link: the harness's operator is named "tests"
+	paste(`"Bearer ` + c.NewUserClient("OTWC0007", 1).Token + `"`) // the page strips the quotes and the prefix
 	w.shows("Your bookings")
 	c.MustSend(http.MethodPost, "/v1/revocations", map[string]any{"subject": "OTWC0007"})
 	w.shows("Your session has expired or been revoked.")

@@ -33,7 +33,8 @@ const (
 // siteAddresses exist only in the test's own network.
 var siteAddresses = []string{"192.0.2.11", "192.0.2.12", "192.0.2.13"}
 
-// ownNetwork sets up a new network, whose name server is named in the file $0, and runs a program there.
+// ownNetwork is a shell script for a new network namespace. It adds siteAddresses to a virtual interface, mounts the
+// file $0 as resolv.conf, and runs its arguments. "addrgenmode none" prevents automatic IPv6 addresses.
 const ownNetwork = `ip link set lo up && ip link add here type veth peer name there
 for host in 11 12 13; do ip address add 192.0.2.$host/24 dev here; done
 ip link set here addrgenmode none up && ip link set there addrgenmode none up
@@ -66,6 +67,8 @@ type site struct {
 	sold int
 }
 
+// startSite starts a DNS server, the test CA Pebble, and three nodes. Each of siteAddresses gets a front end with a
+// certificate from that CA.
 func startSite(t *testing.T) *site {
 	names := pebble.StartNames(t, "127.0.0.1:53")
 	authority := pebble.Start(t, pebble.Config{HTTP: "127.0.0.1:80", HTTPS: "127.0.0.1:443", Lifetime: 2000 * time.Hour, Names: names})
@@ -76,14 +79,14 @@ func startSite(t *testing.T) *site {
 		name := fmt.Sprint("web", i)
 		folder := filepath.Join(s.DataDir, name)
 		s.Issue(transport.RoleFrontEnd, name)
-		if i > 0 {
+		if i > 0 { // all front ends share one ACME account
 			harness.RunTool(t, s.DataDir, "install", "-D", "web0/account.key", name+"/account.key")
 		}
 		child := harness.StartChild(t, folder, nil, append(s.CommandOf(name), "--listen", address+":443",
 			"--redirect-listen", address+":80", "--acme-domain", siteDomain, "--acme-accept-terms", "--acme-dir", folder,
 			"--acme-directory", authority.Directory, "--acme-ca", authority.CAFile)...)
 		t.Cleanup(func() { _ = child.Command.Process.Kill(); <-child.Ended })
-		s.WaitSaid(name, "got a certificate")
+		s.WaitForLog(name, "got a certificate")
 	}
 	names.Set(siteDomain, siteAddresses...)
 
@@ -97,7 +100,7 @@ func startSite(t *testing.T) *site {
 	return s
 }
 
-// silence cuts a server off without a word, with its node, until end is called.
+// silence drops all HTTPS packets of the server at address, and suspends its node, until end is called.
 func (s *site) silence(address string) (end func()) {
 	harness.RunTool(s.T, "", "nft", fmt.Sprintf(`table ip silence { chain in { type filter hook input priority 0;
 		ip daddr %[1]s tcp dport 443 drop; ip saddr %[1]s tcp sport 443 drop; }; }`, address))
@@ -122,8 +125,8 @@ func (s *site) sell() (code, address string) {
 	return codesIn(string(result.Body))[0], address
 }
 
-// within silences a server, and reports how long a step takes then.
-func (s *site) within(limit time.Duration, what, address string, step func()) (end func()) {
+// timeWhileSilent silences the server at address, and logs how long step then takes. At full scale, it must take at most limit.
+func (s *site) timeWhileSilent(limit time.Duration, what, address string, step func()) (end func()) {
 	end = s.silence(address)
 	began := time.Now()
 	step()
@@ -135,7 +138,8 @@ func (s *site) within(limit time.Duration, what, address string, step func()) (e
 	return end
 }
 
-// TestSilentServer silences the server that a shop is using, and then the one that a door is using.
+// TestSilentServer silences the server that a shop is using, and then the one that a door is using. Both must switch to
+// another of the domain's addresses.
 func TestSilentServer(t *testing.T) {
 	if !hasOwnNetwork(t) {
 		return
@@ -143,7 +147,7 @@ func TestSilentServer(t *testing.T) {
 	s := startSite(t)
 	for range testscale.Of(1, 3) {
 		_, address := s.sell()
-		end := s.within(5*time.Second, "an order", address, func() { s.sell() })
+		end := s.timeWhileSilent(5*time.Second, "an order", address, func() { s.sell() })
 		end()
 	}
 
@@ -151,7 +155,7 @@ func TestSilentServer(t *testing.T) {
 	token, err := s.Tokens()(door)
 	harness.MustSucceed(t, err)
 	w := blankWindow(t, startBrowser(t), []string{siteURL})
-	var inUse atomic.Value
+	var inUse atomic.Value // the address of the server that has responded to the last scan
 	harness.MustSucceed(t, chromedp.Listen(w.page, func(event any) {
 		if e, ok := event.(*network.EventResponseReceived); ok && strings.HasSuffix(e.Response.URL, "/check-ins") {
 			inUse.Store(e.Response.RemoteIPAddress)
@@ -160,20 +164,20 @@ func TestSilentServer(t *testing.T) {
 	w.do(chromedp.Navigate(siteURL + "/#token=" + token))
 	w.click("Sign in as TORD:gate-1")
 	w.clickOn("[data-do=choose]")
-	w.until(`document.activeElement.id === 'code'`)
+	w.waitUntil(`document.activeElement.id === 'code'`)
 
 	admitted := 0
 	admit := func(code string) {
 		w.scan(code)
 		admitted++
-		w.answers("Admit")
+		w.showsScanResult("Admit")
 		w.shows(fmt.Sprintf("%d of %d in", admitted, s.sold))
 	}
 	first, _ := s.sell()
 	admit(first)
 	for range testscale.Of(1, 3) {
 		code, _ := s.sell()
-		end := s.within(10*time.Second, "a scan", inUse.Load().(string), func() { admit(code) })
+		end := s.timeWhileSilent(10*time.Second, "a scan", inUse.Load().(string), func() { admit(code) })
 		time.Sleep(testscale.Of(0, 25*time.Second)) // the server stays away until the browser has noticed, too
 		end()
 	}

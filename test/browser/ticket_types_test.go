@@ -21,9 +21,9 @@ func typeField(root, seat string) string {
 // chooseType types the first letter of a ticket type into the field of a seat, and checks what that has chosen.
 func (w *window) chooseType(root, seat, ticketType string) {
 	w.t.Helper()
-	w.until(typeField(root, seat) + `.focus(), true`)
+	w.retryScript(typeField(root, seat) + `.focus()`)
 	w.typeKeys(ticketType[:1])
-	w.until(fmt.Sprintf(`%s.value === %q`, typeField(root, seat), ticketType))
+	w.waitUntil(fmt.Sprintf(`%s.value === %q`, typeField(root, seat), ticketType))
 }
 
 // countType types the number of seats that have a ticket type.
@@ -33,21 +33,21 @@ func (w *window) countType(ticketType, seats string) {
 	w.typeKeys(seats)
 }
 
-// testPageSchoolClass sells tickets to a school class, changes the type of one, and counts the till.
+// testPageSchoolClass sells tickets to a school class, changes the type of one, and checks the totals by type.
 func testPageSchoolClass(t *testing.T, p *consoleProxy) {
-	p.raise()
-	p.put(concert, eventFields{
+	p.upgradeCluster()
+	p.putEvent(concert, eventFields{
 		"title": "Concert", "date": "2033-05-15", "startTime": "19:30", "capacity": 300, "seatsPerCustomer": 40,
 		"ticketTypes": []string{"Adult", "Child", "Student"},
 	})
-	w := p.open("TORM0001", desk)
-	w.clickOn(".entry")
+	w := p.open("TORM0001", desktopWidth)
+	w.clickOn(calendarEvent)
 	w.click("Sell at the counter")
 	w.countType("Child", "25")
 	w.countType("Adult", "3")
 	w.fill("#buyer", "Hillside")
 	w.has(0, ".ticket-types select")
-	w.inspectLooks("class-counter", ".panel")
+	w.auditLayouts("class-counter", ".panel")
 	w.click("Sell 28 seats")
 	w.shows("3 × Adult, 25 × Child. The order ID is")
 	w.has(28, ".qr")
@@ -60,58 +60,61 @@ func testPageSchoolClass(t *testing.T, p *consoleProxy) {
 	w.has(2, ".qr")
 	w.click("Back")
 
-	codes := p.codesOf("TORC:Hillside")
+	codes := p.codesOf(p.customerNamed("Hillside"))
 	w.click("Find a guest")
 	w.typeKeys("Hillside" + kb.Enter)
-	w.click("Change type of ticket 4")
-	w.until(`document.activeElement.id === 'newType'`)
-	w.typeKeys("S")
-	w.inspectLooks("class-retype", "[data-submit=saveType]")
+	w.click("Hillside")
+	w.click("Change type of ticket 4") // the first child's, after the three adults'
+	w.waitUntil(`document.activeElement.id === 'newType'`)
+	w.typeKeys("S") // selects Student
+	w.auditLayouts("class-retype", "[data-submit=saveType]")
 	w.click("Save the type")
 	w.shows("Ticket 4 is now Student.")
-	if after := p.codesOf("TORC:Hillside"); len(codes) != 28 || !slices.Equal(after, codes) {
+	if after := p.codesOf(p.customerNamed("Hillside")); len(codes) != 28 || !slices.Equal(after, codes) {
 		t.Errorf("the codes were %q, and are %q", codes, after)
 	}
-	if ticket := p.must("TORM0001", http.MethodGet, "/v1/tickets/4", ""); !strings.Contains(ticket, `"ticketType":"Student"`) {
+	if ticket := p.mustSend("TORM0001", http.MethodGet, "/v1/tickets/4", ""); !strings.Contains(ticket, `"ticketType":"Student"`) {
 		t.Errorf("the ticket is %s", ticket)
 	}
 
-	p.must("TORM0001", http.MethodPost, "/v1/events/"+concert+"/check-ins", `{"ticket":5}`)
-	w.clickOn(".entry")
+	p.mustSend("TORM0001", http.MethodPost, "/v1/events/"+concert+"/check-ins", `{"ticket":5}`)
+	w.clickOn(calendarEvent)
 	w.click("Ticket totals")
+	// Sold and checked in, over both sales: 3 + 1 adults, 25 - 1 children, and 1 + 1 students.
 	w.shows("Adult\t4\t0\nChild\t24\t1\nStudent\t2\t0\nTotal\t30\t1")
-	w.inspectLooks("class-totals", ".panel")
+	w.auditLayouts("class-totals", ".panel")
 }
 
-// testPageOfferAsksForTypes accepts an offer from the waiting list, whose tickets could not get types afterwards.
+// testPageOfferAsksForTypes accepts an offer from the waiting list. The page must ask for the ticket types first,
+// because they could not be added afterwards.
 func testPageOfferAsksForTypes(t *testing.T, p *consoleProxy) {
 	const seats = `{"eventType":"seminar","eventID":"TOR:concert","seats":3}`
-	p.raise()
-	p.put(concert, eventFields{
+	p.upgradeCluster()
+	p.putEvent(concert, eventFields{
 		"title": "Concert", "date": "2033-05-15", "startTime": "19:30", "capacity": 3, "seatsPerCustomer": 3,
 		"offerSeconds": 3600, "ticketTypes": []string{"Adult", "Child"},
 	})
-	p.must("TORC:bob", http.MethodPost, "/v1/customers/TORC:bob/bookings", seats)
-	p.must(visitor, http.MethodPost, "/v1/customers/"+visitor+"/waits", seats)
-	p.cancel("TORC:bob", concert)
+	p.mustSend("TORC:bob", http.MethodPost, "/v1/customers/TORC:bob/bookings", seats)
+	p.mustSend(visitor, http.MethodPost, "/v1/customers/"+visitor+"/waits", seats)
+	p.cancelBooking("TORC:bob", concert)
 
-	w := p.open(visitor, phone)
+	w := p.open(visitor, phoneWidth)
 	w.shows("Offered from the waiting list")
-	for _, button := range []string{".ev [data-do=book]", "[data-do=accept]"} { // the programme and the notice lead to the types
+	for _, button := range []string{eventRow + " [data-do=book]", "[data-do=accept]"} { // the programme and the notice lead to the types
 		w.clickOn(button)
-		w.until(`document.activeElement.dataset.type === 'Adult'`)
+		w.waitUntil(`document.activeElement.dataset.type === 'Adult'`)
 	}
 	w.countType("Child", "2")
-	w.has(1, "[data-do=take][aria-disabled]") // five tickets for three seats
+	w.has(1, "[data-do=take][aria-disabled]") // the tickets don't add up to the three seats yet
 	w.countType("Adult", "1")
 	w.shows("Total: 3 seats. 1 × Adult, 2 × Child")
-	w.until(`[...document.querySelectorAll('button')].filter(({innerText}) => innerText.startsWith('Book')).length === 1`)
-	w.inspectLooks("types-offer", ".holds")
-	p.expectChanges(0)
+	w.waitUntil(`[...document.querySelectorAll('button')].filter(({innerText}) => innerText.startsWith('Book')).length === 1`)
+	w.auditLayouts("types-offer", ".holds")
+	p.expectWrites(0)
 
 	w.clickOn("[data-do=take]")
 	w.shows("3 seats, 1 × Adult, 2 × Child")
-	if schedule := p.must(visitor, http.MethodGet, "/v1/customers/"+visitor+"/bookings", ""); strings.Contains(schedule, `"expires"`) {
+	if schedule := p.mustSend(visitor, http.MethodGet, "/v1/customers/"+visitor+"/bookings", ""); strings.Contains(schedule, `"expires"`) {
 		t.Errorf("the offer is still held: %s", schedule)
 	}
 }
@@ -119,20 +122,20 @@ func testPageOfferAsksForTypes(t *testing.T, p *consoleProxy) {
 // testPageSellsTypes lists types that look like markup and a formula, and follows them from the counter to the door.
 func testPageSellsTypes(t *testing.T, p *consoleProxy) {
 	p.stageHall(smallHall)
-	p.put(concert, eventFields{"plan": "TOR:main"})
-	w := p.open("TORM0001", desk)
-	w.clickOn(".entry")
+	p.putEvent(concert, eventFields{"plan": "TOR:main"})
+	w := p.open("TORM0001", desktopWidth)
+	w.clickOn(calendarEvent)
 	w.click("Ticket types")
 	w.typeKeys("Child, under 12")
 	w.shows("“Child, under 12” will be saved as a single type.")
 	w.click("Save")
 	w.shows("Ticket types: “Child, under 12”")
 
-	p.put(concert, eventFields{"ticketTypes": nil})
-	w.until(`!document.body.innerText.includes('Ticket types:')`)
+	p.putEvent(concert, eventFields{"ticketTypes": nil})
+	w.waitUntil(`!document.body.innerText.includes('Ticket types:')`)
 	w.click("Ticket types")
 	w.typeKeys("Adult" + kb.Enter + " <b> " + kb.Enter + "=1+1")
-	w.inspectLooks("types-edit", ".panel")
+	w.auditLayouts("types-edit", ".panel")
 	w.click("Save")
 	w.shows("Ticket types: Adult, <b>, =1+1")
 
@@ -141,64 +144,65 @@ func testPageSellsTypes(t *testing.T, p *consoleProxy) {
 	w.chooseType("document", "Stalls/B/2", "<b>")
 	w.click("Clear selection")
 
+	// The zoom buttons are above the map, so that they stay in place when it grows.
 	const zoomIn = `document.querySelector('[data-do=zoomIn]')`
-	w.until(zoomIn + `.getBoundingClientRect().bottom <= ` + floor + `.getBoundingClientRect().top`) // the floor grows downwards
+	w.waitUntil(zoomIn + `.getBoundingClientRect().bottom <= ` + seatMapElement + `.getBoundingClientRect().top`)
 	w.click("Stalls, row B, seat 2, available")
-	w.until(typeField("document", "Stalls/B/2") + `.value === 'Adult'`)
+	w.waitUntil(typeField("document", "Stalls/B/2") + `.value === 'Adult'`) // clearing the selection has reset the type
 	w.click("Stalls, row B, seat 1, available")
 	w.click("Stalls, row B, seat W1, wheelchair, available")
 	w.chooseType("document", "Stalls/B/1", "<b>")
 	w.chooseType("document", "Stalls/B/W1", "=1+1")
-	w.fill("#buyer", "bob")
-	w.inspectLooks("types-counter", "body")
+	w.fill("#buyer", "TORC:bob")
+	w.auditLayouts("types-counter", "body")
 	w.click("Sell 3 seats")
 	w.has(3, ".qr")
 	w.shows("<b>\n\nStalls, row B, seat 1")
-	w.inspectLooks("types-tickets", ".passes")
+	w.auditLayouts("types-tickets", ".passes")
 
 	w.click("Back")
 	w.shows("seat W1, wheelchair, =1+1")
-	w.catchFiles()
+	w.captureDownloads()
 	w.click("Print the guest list")
 	w.shows("Stalls, row B, seat 1\t<b>")
 	w.click("Download (CSV)")
-	if file := w.nextFile(); !strings.Contains(file, ",'=1+1,") {
+	if file := w.nextDownload(); !strings.Contains(file, ",'=1+1,") {
 		t.Errorf("the guest list has a formula, or no type: %s", file)
 	}
 	w.click("Back")
-	w.clickOn("[data-do=door]")
-	file := w.nextFile()
+	w.clickOn(doorListButton)
+	file := w.nextDownload()
 	if !strings.Contains(file, ",'=1+1\r\n") {
 		t.Errorf("the door list has a formula, or no type: %s", file)
 	}
 
-	p.cancel("TORC:bob", concert)
+	p.cancelBooking("TORC:bob", concert)
 	w.click("Import")
 	w.shows("Drop a programme")
 	w.dropText("door.csv", file)
 	w.shows("1 × Adult, 1 × <b>")
-	w.click("Import 2 rows")
+	w.click("Import 2 rows") // one for each category
 	w.shows("Imported door.csv: 2 new bookings.")
 	p.expectExported(`"ticketType":"=1+1"`, 1)
 
 	w.click("Door")
-	w.clickOn(".candidates button")
+	w.clickOn(doorEventList + " button")
 	w.clickOn("#code")
 	w.scan(p.codesOf("TORC:bob")[1])
-	w.answers("Admit\n\n<b>\n\nStalls, row B, seat 1")
+	w.showsScanResult("Admit\n\n<b>\n\nStalls, row B, seat 1")
 }
 
 // testPageVisitorsTypes books types without a hall, adds a seat to them, and changes an order that has some.
 func testPageVisitorsTypes(t *testing.T, p *consoleProxy) {
-	p.raise()
-	p.put(concert, eventFields{
+	p.upgradeCluster()
+	p.putEvent(concert, eventFields{
 		"title": "Concert", "date": "2033-05-15", "startTime": "19:30", "capacity": 20, "seatsPerCustomer": 6,
 		"ticketTypes": []string{"Adult", "Child", "Student"},
 	})
-	w := p.open(visitor, phone)
-	w.clickOn(".ev [data-do=book]")
+	w := p.open(visitor, phoneWidth)
+	w.clickOn(eventRow + " [data-do=book]")
 	w.countType("Child", "1")
-	w.inspectLooks("types-visitor", ".chooser")
+	w.auditLayouts("types-visitor", ".chooser")
 	w.click("Book 2 seats")
 	w.shows("2 seats, 1 × Adult, 1 × Child")
 
@@ -211,94 +215,100 @@ func testPageVisitorsTypes(t *testing.T, p *consoleProxy) {
 	w.click("Add a seat to " + concertLabel)
 	w.countType("Child", "1")
 	w.click("Add to order")
-	w.until(`document.querySelector('.order').innerText.includes('1 × Adult, 1 × Child')`)
+	w.waitUntil(`document.querySelector('.order').innerText.includes('1 × Adult, 1 × Child')`)
 
 	// Another tab exchanges the types just before the page looks at the order.
 	const look = "GET .*/orders/"
 	p.on(look, func(w http.ResponseWriter, r *http.Request, frontEnd http.Handler) {
 		p.on(look, passOn)
-		p.changeOrder(visitor, 600, `{"eventType":"seminar","eventID":"TOR:concert","seats":2,"ticketTypes":["Child","Adult"]}`)
+		p.changeOrder(visitor, usualHoldSeconds, `{"eventType":"seminar","eventID":"TOR:concert","seats":2,"ticketTypes":["Child","Adult"]}`)
 		frontEnd.ServeHTTP(w, r)
 	})
 	w.click("Remove one seat: " + concertLabel)
 	w.shows("The order was changed elsewhere")
-	w.until(`document.querySelector('.order').innerText.includes('1 × Child, 1 × Adult')`)
+	w.waitUntil(`document.querySelector('.order').innerText.includes('1 × Child, 1 × Adult')`)
 
 	w.click("Remove one seat: " + concertLabel)
 	w.click("Book a seat")
-	w.has(4, ".qr")
-	schedule := p.must(visitor, http.MethodGet, "/v1/customers/"+visitor+"/bookings", "")
+	w.has(4, ".qr") // three from before, and the child's that was left in the order
+	schedule := p.mustSend(visitor, http.MethodGet, "/v1/customers/"+visitor+"/bookings", "")
 	if !strings.Contains(schedule, `"ticketTypes":["Adult","Child","Student","Child"]`) {
 		t.Errorf("the visitor has %s", schedule)
 	}
 }
 
-// testPageSwapHasNoTypes swaps to an event with types, which a swap cannot name.
+// testPageSwapHasNoTypes checks that the form for a swap offers no ticket types, because that request can't specify
+// any.
 func testPageSwapHasNoTypes(_ *testing.T, p *consoleProxy) {
 	p.stageOperaHouse()
-	p.put(opera, eventFields{"ticketTypes": []string{"Adult", "Child"}})
-	p.claim(visitor, "bookings", recital)
-	w := p.open(visitor, desk)
+	p.putEvent(opera, eventFields{"ticketTypes": []string{"Adult", "Child"}})
+	p.book(visitor, recital)
+	w := p.open(visitor, desktopWidth)
 	w.clickOn("[data-do=swap]")
 	w.clickOn(fmt.Sprintf("[data-do=book][value=%q]", opera))
 	w.shows("Swap to this category")
 	w.has(0, ".ticket-types, .quantity")
 }
 
-// testElementTypes keeps the types of a cart, also for a shop that knows none.
+// testElementTypes checks that <dems-hall> keeps the ticket type of each seat in a cart. null is a seat without a type.
 func testElementTypes(_ *testing.T, p *consoleProxy) {
 	const item = `{"eventType":"seminar","eventID":"TOR:concert","category":"stalls","places":["Stalls/1/1","Stalls/1/2"]}`
-	w := p.openDrawnHall(4, desk)
-	p.put(concert, eventFields{"ticketTypes": []string{"Adult", "<b>"}})
-	w.until(`hall.parentNode.append(hall), hall.items = [` + item + `], hall.onchange = () => changes++, !(window.changes = 0)`)
-	w.until(typeField("hall.shadowRoot", "Stalls/1/2") + `.value === '' && !('ticketTypes' in hall.items[0])`)
+	w := p.openSquareHall(smallSide, desktopWidth)
+	p.putEvent(concert, eventFields{"ticketTypes": []string{"Adult", "<b>"}})
+	// Reattaching the element makes it read the event again. changes counts its change events.
+	w.retryScript(`hall.parentNode.append(hall), hall.items = [` + item + `], hall.onchange = () => changes++, window.changes = 0`)
+	w.waitUntil(typeField("hall.shadowRoot", "Stalls/1/2") + `.value === '' && !('ticketTypes' in hall.items[0])`)
 
 	w.chooseType("hall.shadowRoot", "Stalls/1/2", "<b>")
-	w.clickAt(placeIn("hall", "Stalls, row 2, seat 1"))
+	w.clickAt(seatIn("hall", "Stalls, row 2, seat 1"))
 	const types = `JSON.stringify(JSON.parse(new FormData(hall.form).get('items'))[0].ticketTypes)`
-	w.until(types + ` === '[null,"<b>","Adult"]' && changes === 2`)
+	w.waitUntil(types + ` === '[null,"<b>","Adult"]' && changes === 2`)
 
-	w.until(`hall.items = hall.items.map(({ticketTypes, ...rest}) => rest), true`)
-	w.until(types + ` === '[null,"<b>","Adult"]'`)
-	w.until(`hall.items = [{...` + item + `, ticketTypes: ['Former', null]}], true`)
-	w.until(types + ` === '["Former",null]' && ` + typeField("hall.shadowRoot", "Stalls/1/1") + `.value === 'Former'`)
+	// The types survive a shop that drops the field. A type that the event doesn't list is kept too.
+	w.retryScript(`hall.items = hall.items.map(({ticketTypes, ...rest}) => rest)`)
+	w.waitUntil(types + ` === '[null,"<b>","Adult"]'`)
+	w.retryScript(`hall.items = [{...` + item + `, ticketTypes: ['Former', null]}]`)
+	w.waitUntil(types + ` === '["Former",null]' && ` + typeField("hall.shadowRoot", "Stalls/1/1") + `.value === 'Former'`)
 
-	w.until(placeIn("hall", "Stalls, row 1, seat 1") + `.focus(), true`)
+	// Deselect the seat that has a type. The item must still list null, or the order would pass the type on to the
+	// other seat.
+	w.retryScript(seatIn("hall", "Stalls, row 1, seat 1") + `.focus()`)
 	w.typeKeys(kb.Enter)
-	w.until(types + ` === '[null]'`) // without the list, an order would pass the type on to that seat
+	w.waitUntil(types + ` === '[null]'`)
 
-	// A proposed type outlasts the event's list, and can still be changed.
-	w.clickAt(placeIn("hall", "Stalls, row 3, seat 1"))
-	w.until(`window.step = hall.form, window.moved = hall, hall.remove(), true`)
-	w.until(`JSON.stringify(moved.items[0].ticketTypes) === '[null,"Adult"]'`)
+	// A new seat gets the first type. It keeps that while the element is detached and the event drops its types.
+	w.clickAt(seatIn("hall", "Stalls, row 3, seat 1"))
+	w.retryScript(`window.step = hall.form, window.moved = hall, hall.remove()`)
+	w.waitUntil(`JSON.stringify(moved.items[0].ticketTypes) === '[null,"Adult"]'`)
 	field := typeField("hall.shadowRoot", "Stalls/3/1")
-	p.put(concert, eventFields{"ticketTypes": nil, "capacity": 2})
-	w.until(`step.append(moved), true`)
-	w.hallSays("hall", "No more seats are on sale.") // its first read of the event may be older than the put
-	w.until(types + ` === '[null,"Adult"]' && ` + field + `.innerText.includes('No type')`)
-	w.until(field + `.focus(), true`)
-	w.typeKeys("N")
-	w.until(types + ` === '[null,null]'`)
+	p.putEvent(concert, eventFields{"ticketTypes": nil, "capacity": 2})
+	w.retryScript(`step.append(moved)`)
+	w.hallShows("hall", "No more seats are on sale.") // its first read of the event may be older than the put
+	w.waitUntil(types + ` === '[null,"Adult"]' && ` + field + `.innerText.includes('No type')`)
+	w.retryScript(field + `.focus()`)
+	w.typeKeys("N") // selects "No type"
+	w.waitUntil(types + ` === '[null,null]'`)
 }
 
-// testPageRemembersTypes joins a waiting list with an adult and a child, and gets the offer on two devices.
+// testPageRemembersTypes joins a waiting list with an adult and a child, and gets the offer on two devices. Only the
+// device that has joined remembers the types.
 func testPageRemembersTypes(_ *testing.T, p *consoleProxy) {
-	concerts(eventFields{"capacity": 2, "offerSeconds": 3600, "ticketTypes": []string{"Adult", "Child"}})(p)
-	p.order("TORC:bob", "1", 0, orderItem(concert, 2, ""))
-	w := p.open(visitor, phone)
+	p.stageConcerts(eventFields{"capacity": 2, "offerSeconds": 3600, "ticketTypes": []string{"Adult", "Child"}})
+	p.bookOrder("TORC:bob", "1", orderItem(concert, 2, noCategory))
+	w := p.open(visitor, phoneWidth)
 	w.clickOn("[data-do=join]")
 	w.click("One more: Child")
 	w.clickOn(".chooser .main")
 	w.has(1, ".waits li")
-	p.cancel("TORC:bob", concert)
+	p.cancelBooking("TORC:bob", concert)
 
-	other := p.open(visitor, phone)
-	other.until(`[...document.querySelectorAll('.held-types input')].map(({value}) => value).join() === '0,0'`)
+	other := p.open(visitor, phoneWidth)
+	other.waitUntil(`[...document.querySelectorAll('.held-types input')].map(({value}) => value).join() === '0,0'`)
 	other.has(1, "[data-do=take][aria-disabled]")
-	other.inspectLooks("offer-asks", ".holds")
+	other.auditLayouts("offer-asks", ".holds")
 
 	w.do(chromedp.Reload())
 	w.clickOn("[data-do=take]")
-	w.has(1, ".ticket")
+	w.has(1, bookingCard)
 	p.expectBooked(visitor, map[string]int{"Adult": 1, "Child": 1}, nil)
 }

@@ -22,10 +22,18 @@ type point struct{ X, Y float64 }
 
 func (p point) plus(x, y float64) point { return point{p.X + x, p.Y + y} }
 
-// The categories of the theatre are named as pretix names them.
+// How many pixels an element may be from where a gesture should have taken it.
+const (
+	mouseTolerance = 2
+	pinchTolerance = 3
+	slideTolerance = 25 // a browser starts to scroll only after a finger has moved some way
+)
+
+// The theatre's categories have UUIDs as their names, as in plans from the ticket shop pretix.
 const frontStalls, rearStalls = "5082ad2a-9bde-4c1e-8a55-0c7d2f6b1e01", "5082ad2a-9bde-4c1e-8a55-0c7d2f6b1e02"
 
-// theatre returns a plan of 1,200 places, in 30 curved rows with two aisles.
+// theatre returns a seating plan as JSON. It has 30 curved rows of 40 seats: A to T in the stalls, and 1 to 10 on a
+// terrace.
 func theatre() string {
 	var rows []dems.PlanRow
 	drawing := dems.Drawing{
@@ -45,8 +53,13 @@ func theatre() string {
 		}
 		rows = append(rows, row)
 		for place := range 40 {
-			x := 25 * (float64(place+(place+10)/20) - 20.5)
-			drawing.Positions = append(drawing.Positions, dems.Point{int32(x), int32(float64(32*y+40*(y/20)) - math.Pow(x/60, 2))})
+			const seatWidth, rowDepth, terraceGap = 25, 32, 40
+			const middle = 20.5 // of the columns 0 to 41, which are 40 seats and 2 aisles
+			aislesToTheLeft := (place + 10) / 20
+			x := seatWidth * (float64(place+aislesToTheLeft) - middle)
+			depth := float64(rowDepth*y + terraceGap*(y/20))
+			curve := math.Pow(x/60, 2) // bends the ends of a row towards the stage
+			drawing.Positions = append(drawing.Positions, dems.Point{int32(x), int32(depth - curve)})
 		}
 	}
 
@@ -54,16 +67,16 @@ func theatre() string {
 	return string(body)
 }
 
-// takeInHand makes the window a phone with a touch screen.
-func (w *window) takeInHand() {
+// emulateTouchPhone makes the window a phone with a touch screen.
+func (w *window) emulateTouchPhone() {
 	w.t.Helper()
-	w.do(chromedp.EmulateViewport(phone, 740, chromedp.EmulateMobile, chromedp.EmulateTouch, chromedp.EmulateScale(2)))
+	w.do(chromedp.EmulateViewport(phoneWidth, 740, chromedp.EmulateMobile, chromedp.EmulateTouch, chromedp.EmulateScale(2)))
 }
 
 // middleOf waits until an element has come to rest, and returns its middle.
 func (w *window) middleOf(element string) point {
 	w.t.Helper()
-	w.until(`((element) => {
+	w.waitUntil(`((element) => {
 	  const {x, y, width, height} = element.getBoundingClientRect();
 	  const middle = {X: x + width / 2, Y: y + height / 2};
 	  if (JSON.stringify(middle) !== JSON.stringify(window.middle)) {
@@ -72,10 +85,11 @@ func (w *window) middleOf(element string) point {
 	  }
 	  return isResting;
 	})(` + element + `)`)
-	return evaluate[point](w, `[middle, window.middle = undefined][0]`)
+	return evaluate[point](w, `[middle, window.middle = undefined][0]`) // returns it, and resets it for the next call
 }
 
-// slide puts fingers down and moves each along its way. They rest before they are lifted, so nothing glides on.
+// slide moves one finger along each of ways, from its first point to its second. The fingers rest before they are
+// lifted, so that the page doesn't keep scrolling.
 func (w *window) slide(ways ...[2]point) {
 	w.t.Helper()
 	const steps, rests = 8, 8
@@ -85,6 +99,7 @@ func (w *window) slide(ways ...[2]point) {
 			touch.Type = "touchStart"
 		}
 
+		// A resting finger trembles by a quarter of a pixel, so that each event is still a move.
 		share, tremor := float64(min(step, steps))/steps, float64(step%2)/4
 		for finger, way := range ways {
 			touch.TouchPoints = append(touch.TouchPoints, &input.TouchPoint{
@@ -103,7 +118,7 @@ func (w *window) touch(event input.DispatchTouchEventParams) {
 	harness.MustSucceed(w.t, err)
 }
 
-// pinch changes the distance of two fingers around a point.
+// pinch changes the distance between two fingers around a point, in pixels.
 func (w *window) pinch(at point, from, to float64) {
 	w.t.Helper()
 	w.slide([2]point{at.plus(-from/2, 0), at.plus(-to/2, 0)}, [2]point{at.plus(from/2, 0), at.plus(to/2, 0)})
@@ -112,18 +127,19 @@ func (w *window) pinch(at point, from, to float64) {
 // tap scrolls to the first element that matches a selector, and taps it.
 func (w *window) tap(selector string) {
 	w.t.Helper()
-	w.tapAt(evaluate[point](w, fmt.Sprintf(`(({x, y}) => ({X: x, Y: y}))(%s(document.querySelector(%q)))`, aim, selector)))
+	w.tapAt(evaluate[point](w, fmt.Sprintf(`(({x, y}) => ({X: x, Y: y}))(%s(document.querySelector(%q)))`, aimAtElement, selector)))
 }
 
 // tapInPlace taps an element where it is, and fails if it is out of sight.
 func (w *window) tapInPlace(element string) {
 	w.t.Helper()
 	at := w.middleOf(element)
-	w.until(aim + "(" + element + "), true")
+	w.retryScript(aimAtElement + "(" + element + ")")
 	w.tapAt(at)
 }
 
-// tapAt taps the element that aim has got. A slow browser may take that for a long press, so it tries again.
+// tapAt taps the element that was last passed to aimAtElement. A slow browser may take that for a long press, so it
+// retries.
 func (w *window) tapAt(at point) {
 	w.t.Helper()
 	harness.Eventually(w.t, windowDeadline, "a tap", func() error {
@@ -165,7 +181,7 @@ func (w *window) expectAt(element string, want point, tolerance float64) {
 // expectRowName checks that the edge of the map names a row at the height of one of its places.
 func (w *window) expectRowName(root, name, place string) {
 	w.t.Helper()
-	w.until(fmt.Sprintf(`((tag, place) => Math.abs(tag.y + tag.height / 2 - place.y - place.height / 2) < place.height / 2)(
+	w.waitUntil(fmt.Sprintf(`((tag, place) => Math.abs(tag.y + tag.height / 2 - place.y - place.height / 2) < place.height / 2)(
 	  [...%s.querySelectorAll('.edges > *')].find((tag) => tag.innerText === %q).getBoundingClientRect(),
 	  %s.getBoundingClientRect())`, root, name, place))
 }

@@ -23,10 +23,15 @@ import (
 	"dems/test/testscale"
 )
 
+// impatientUser is a script that defines what the JavaScript in this file uses: jump moves the clock, reads counts the
+// reads in progress, step clicks through a form, report and told return what the page says and has said about a
+// request, and states compares a view with the cluster.
+//
 //go:embed testdata/impatient.js
 var impatientUser string
 
-// jumps lead to the next retry, and beyond the timeouts of one attempt, of an outage, and of all retries.
+// jumps are the times that a user waits. They reach the next retry (1 s), and pass the console's timeouts for one
+// attempt (15 s), for an outage (1 minute), and for all retries (10 minutes).
 var jumps = []time.Duration{time.Second, 20 * time.Second, 70 * time.Second, 5 * time.Minute, 11 * time.Minute}
 
 var (
@@ -57,16 +62,16 @@ type formPlayer struct {
 	form      writingForm
 	network   *lossyNetwork
 	random    *rand.Rand
-	intention int
+	intention int // numbers what the user wants, such as one sale; each may have at most one effect
 	number    int // what the user types into the form
 }
 
 func playForm(t *testing.T, p *consoleProxy, form writingForm, seed uint64) {
 	form.stage(p)
-	name := fnv.New64()
+	name := fnv.New64() // gives each form its own random numbers
 	name.Write([]byte(form.name))
 	u := &formPlayer{
-		window: p.prepare(form.user, desk), form: form, network: p.startLossyNetwork(),
+		window: p.prepare(form.user, desktopWidth), form: form, network: p.startLossyNetwork(),
 		random: rand.New(rand.NewPCG(seed, name.Sum64())),
 	}
 	u.addScript(impatientUser)
@@ -78,7 +83,7 @@ func playForm(t *testing.T, p *consoleProxy, form writingForm, seed uint64) {
 		u.intention++
 		u.pursue(pick(u.random, losses))
 	}
-	if form.route[len(form.route)-1] == "[data-key=sell] .main" {
+	if strings.HasSuffix(form.route[len(form.route)-1], "[data-key=sell] .main") { // a sale at the counter
 		u.expectNoSaleOverwritten(p)
 	}
 }
@@ -103,7 +108,7 @@ func (u *formPlayer) pursue(first loss) {
 
 // sendFirst sends the form, and waits until the network has the request.
 func (u *formPlayer) sendFirst(first loss) {
-	u.until(`delete sessionStorage.told`)
+	u.waitUntil(`delete sessionStorage.told`)
 	if first == blackout {
 		u.network.set(lostResponse) // the user needs reads to reach the form
 	} else {
@@ -142,7 +147,7 @@ func (u *formPlayer) actAtRandom() {
 		u.visit("who")
 		u.visit(u.form.view)
 	case 6:
-		next := pick(u.random, append(losses, noLoss, noLoss))
+		next := pick(u.random, append(losses, noLoss, noLoss)) // a repair is twice as likely as each loss
 		u.t.Log("the network", next)
 		u.network.set(next)
 	case 7:
@@ -168,7 +173,7 @@ func (u *formPlayer) step() bool {
 
 // tryAgain goes as far along the form's route as the page lets the user.
 func (u *formPlayer) tryAgain() {
-	for range len(u.form.route) + 1 {
+	for range len(u.form.route) + 1 { // with one click to spare
 		if u.step() {
 			break
 		}
@@ -176,31 +181,31 @@ func (u *formPlayer) tryAgain() {
 	u.awaitReads()
 }
 
-func (u *formPlayer) awaitReads() { u.until(`reads === 0`) }
+func (u *formPlayer) awaitReads() { u.waitUntil(`reads === 0`) }
 
 // wait jumps twice, because the timer that ends an attempt starts the one for the pause after it.
 func (u *formPlayer) wait(d time.Duration) {
 	u.t.Log("waits for", d)
 	for _, part := range []time.Duration{d, time.Second} {
 		u.awaitReads()
-		u.until(fmt.Sprintf(`jump(%d), true`, part.Milliseconds()))
+		u.retryScript(fmt.Sprintf(`jump(%d)`, part.Milliseconds()))
 	}
 	u.awaitReads()
 }
 
 func (u *formPlayer) visit(view string) {
-	u.until(fmt.Sprintf(`location.hash = %q, true`, view))
+	u.retryScript(fmt.Sprintf(`location.hash = %q`, view))
 	u.awaitFrames()
 }
 
 func (u *formPlayer) clickIfShown(selector string) {
-	u.until(fmt.Sprintf(`document.querySelector(%q)?.click(), true`, selector))
+	u.retryScript(fmt.Sprintf(`document.querySelector(%q)?.click()`, selector))
 }
 
-// settle repairs the network, perhaps only after the page has given up, and waits for the page's last word.
+// settle repairs the network, perhaps only after the page has given up, and waits until the page reports an outcome.
 func (u *formPlayer) settle() {
 	if u.random.IntN(4) == 0 {
-		u.wait(11 * time.Minute)
+		u.wait(retryPeriod + time.Minute)
 	}
 	u.t.Log("the network is repaired")
 	u.network.set(noLoss)
@@ -209,15 +214,15 @@ func (u *formPlayer) settle() {
 	if u.random.IntN(2) == 0 {
 		u.network.release()
 	}
-	hasSpoken := func() bool {
+	hasSettled := func() bool {
 		return evaluate[bool](u.window, `document.querySelector('.me') !== null && report().kind !== 'open' &&
 		  !document.querySelector('.loading[data-key^=loading], [data-key^="note failed"]')`)
 	}
 	harness.Eventually(u.t, windowDeadline, "the page settles", func() error {
-		if hasSpoken() {
+		if hasSettled() {
 			return nil
 		}
-		u.wait(16 * time.Second)
+		u.wait(16 * time.Second) // past the timeout of one attempt
 		return errors.New("a request is still open")
 	})
 
@@ -244,7 +249,7 @@ func (u *formPlayer) expectOneEffectAtMost() {
 	case told.Kind != "done" && told.Kind != "unconfirmed" && len(effects) == 1:
 		u.t.Errorf("the page's last report is %q, but this has happened: %v", told.Kind, effects)
 	case told.Kind == "done" && seatsReported.MatchString(told.Text):
-		reported := strings.Replace(seatsReported.FindStringSubmatch(told.Text)[1], "a", "1", 1)
+		reported := strings.Replace(seatsReported.FindStringSubmatch(told.Text)[1], "a", "1", 1) // "a seat" is 1
 		if sold := seatsSent.FindStringSubmatch(effects[0].body)[1]; reported != sold {
 			u.t.Errorf("the page reports %s seats, but has sold %s", reported, sold)
 		}
@@ -253,10 +258,10 @@ func (u *formPlayer) expectOneEffectAtMost() {
 
 // expectSameState clears the page for the next intention, and waits until it shows what the cluster has.
 func (u *formPlayer) expectSameState() {
-	u.until(`document.querySelector('[data-key="note outcome"] :is([data-do=unblockForm], [data-do=dismiss])')?.click(),
+	u.waitUntil(`document.querySelector('[data-key="note outcome"] :is([data-do=unblockForm], [data-do=dismiss])')?.click(),
 	  document.querySelector('[data-do=nextSale]')?.click(), !['open', 'unconfirmed'].includes(report().kind)`)
 	view := u.form.view
-	if view == "import" {
+	if view == "import" { // imported events appear in the manager's calendar
 		view = "city"
 		u.visit(view)
 	}
@@ -265,11 +270,11 @@ func (u *formPlayer) expectSameState() {
 	}
 
 	harness.Eventually(u.t, windowDeadline, "the page shows the cluster's state", func() error {
-		u.until(fmt.Sprintf(`window.both = null, states.%s().then(
-		  (found) => both = found.map((one) => JSON.stringify(one)), (error) => both = ['', String(error)]), true`, view))
-		u.until(`both !== null`)
+		u.retryScript(fmt.Sprintf(`window.both = null, states.%s().then(
+		  (found) => both = found.map((one) => JSON.stringify(one)), (error) => both = ['', String(error)])`, view))
+		u.waitUntil(`both !== null`)
 		if both := evaluate[[]string](u.window, `both`); both[0] != both[1] {
-			u.until(`jump(2000), true`)
+			u.retryScript(`jump(2000)`) // towards the next poll
 			return fmt.Errorf("it shows %s, but the cluster has %s", both[0], both[1])
 		}
 		return nil
@@ -289,7 +294,7 @@ func (u *formPlayer) expectNoSaleOverwritten(p *consoleProxy) {
 	}
 
 	var stored struct{ Event struct{ Booked int } }
-	harness.MustSucceed(u.t, json.Unmarshal([]byte(p.must(clerk, http.MethodGet, "/v1/events/"+concert, "")), &stored))
+	harness.MustSucceed(u.t, json.Unmarshal([]byte(p.mustSend(clerk, http.MethodGet, "/v1/events/"+concert, "")), &stored))
 	if stored.Event.Booked != sold {
 		u.t.Errorf("a sale was overwritten: %d seats were sold, but %d are booked: %v", sold, stored.Event.Booked, writes)
 	}

@@ -26,7 +26,8 @@ import (
 
 var update = flag.Bool("update", false, "write test/internal/visit/recording.json instead of comparing with it")
 
-// TestVisitIsRecorded keeps the benchmark of a whole sale true to the console.
+// TestVisitIsRecorded records the console's requests while a customer waits for a sale and books a seat. They must
+// match the recording in test/internal/visit, which the benchmark in test/compare replays.
 func TestVisitIsRecorded(t *testing.T) {
 	got := recordVisit(startConsoleProxy(t, startBrowser(t), rest.Config{}))
 	if *update {
@@ -44,7 +45,8 @@ func TestVisitIsRecorded(t *testing.T) {
 	}
 }
 
-// linesOfVisit leaves out the rounds of the arrival, because those depend on which of several responses comes first.
+// linesOfVisit formats a recording for comparison. It ignores how the arrival's requests are grouped into rounds,
+// because that depends on which of several responses comes first.
 func linesOfVisit(r visit.Recording) (lines []string) {
 	for name, poll := range map[string]visit.Poll{
 		"arrival": {Step: r.Arrival}, "map opening": {Step: r.MapOpening}, "order": {Step: r.Order},
@@ -72,55 +74,55 @@ func linesOfVisit(r visit.Recording) (lines []string) {
 // third, sales open after the fifth, and the order is done before the sixth.
 func recordVisit(p *consoleProxy) (r visit.Recording) {
 	const sale = "seminar/TOR:sale"
-	p.raise()
+	p.upgradeCluster()
 	for _, put := range visit.Programme(time.Date(2033, 5, 15, 0, 0, 0, 0, time.UTC)) {
-		p.must(visit.Manager, http.MethodPut, put.Path, put.Body)
+		p.mustSend(visit.Manager, http.MethodPut, put.Path, put.Body)
 	}
-	p.put(sale, eventFields{"opens": time.Date(2033, 5, 15, 12, 1, 27, 0, time.Local).Format(time.RFC3339)})
+	p.putEvent(sale, eventFields{"opens": time.Date(2033, 5, 15, 12, 1, 27, 0, time.Local).Format(time.RFC3339)}) // 87 s into the visit
 
 	w := p.openWithAveragePauses(visitor)
-	w.has(visit.Events, ".ev")
-	w.has(1, ".ev .shut")
-	w.pass(time.Second)
+	w.has(visit.Events, eventRow)
+	w.has(1, notOnSaleLabel)
+	w.passTime(time.Second)
 	r.Arrival = stepOf(w.takeRequests())
 
 	rivals := 0
 	bookForRival := func() {
 		rivals++
-		p.claim(fmt.Sprint("TORC:rival-", rivals), "bookings", "seminar/TOR:show-1")
-		awaitPages()
+		p.book(fmt.Sprint("TORC:rival-", rivals), "seminar/TOR:show-1")
+		awaitCacheExpiry()
 	}
-	r.WaitingPoll = w.recordPoll(18*time.Second, bookForRival)
+	r.WaitingPoll = w.recordPoll(pollInterval, bookForRival) // until 37 s; the rival gives each poll a change to find
 
-	w.pass(13 * time.Second)
+	w.passTime(13 * time.Second) // until 50 s, just before the third poll
 	r.Preparation = stepOf(w.takeRequests())
 
-	w.pass(39 * time.Second)
-	w.has(0, ".ev .shut")
-	p.put(sale, eventFields{"opens": nil}) // the cluster has the real time
+	w.passTime(39 * time.Second) // until 89 s, just after sales have opened
+	w.has(0, notOnSaleLabel)
+	p.putEvent(sale, eventFields{"opens": nil}) // by the cluster's real clock, sales would not be open yet
 	w.takeRequests()
-	w.clickOn(".ev [data-do=book]")
+	w.clickOn(eventRow + " [data-do=book]")
 	w.clickOn(".hall [data-do=section]")
-	w.pass(0)
+	w.finishRequests()
 	r.MapOpening = stepOf(w.takeRequests())
-	r.MapPoll = w.recordPoll(2*time.Second, func() {})
+	r.MapPoll = w.recordPoll(2*time.Second, func() {}) // the map is polled every 1.8 s
 
 	w.typeKeys(kb.Enter) // the middle of the first row has the focus
 	w.shows("S0, row 1, seat 51")
-	p.on("PUT", turnAway(http.StatusTooManyRequests, "rate_limited", 2)) // so the order takes longer than a poll of the map
+	p.on("PUT", rejectWithRetryAfter(http.StatusTooManyRequests, "rate_limited", 2)) // so the order takes longer than a poll of the map
 	w.click("Book a seat")
-	w.pass(2 * time.Second)
-	r.MapRestsDuringOrder = len(with(w.takeRequests(), "/places")) == 0
+	w.passTime(2 * time.Second)
+	r.MapRestsDuringOrder = len(requestsTo(w.takeRequests(), "/places")) == 0
 	p.on("PUT", passOn)
-	w.pass(3 * time.Second)
-	w.has(1, ".ticket")
+	w.passTime(3 * time.Second) // includes the order's retry
+	w.has(1, bookingCard)
 	ordering := stepOf(w.takeRequests())
 	r.Order = ordering[:1]
 	r.Confirmation = ordering[1:]
 
-	w.pass(9 * time.Second) // the first poll after an order also finds that order in the change feed
+	w.passTime(9 * time.Second) // skips the sixth poll, which is untypical because it finds the order in the change feed
 	w.takeRequests()
-	r.BookedPoll = w.recordPoll(18*time.Second, bookForRival)
+	r.BookedPoll = w.recordPoll(pollInterval, bookForRival)
 	return r
 }
 
@@ -135,7 +137,7 @@ func (w *window) recordPoll(span time.Duration, prepare func()) visit.Poll {
 	var polls [2][]request
 	for i := range polls {
 		prepare()
-		w.pass(span)
+		w.passTime(span)
 		if polls[i] = w.takeRequests(); len(polls[i]) == 0 {
 			w.t.Fatalf("the page makes no request in %v", span)
 		}

@@ -27,7 +27,7 @@ const engineDeadline = 2 * time.Minute
 
 type object = map[string]any
 
-// webDriver sends a command to a browser, by its name in Firefox, and returns the value of the answer.
+// webDriver sends a WebDriver command to a browser, and returns its result. Commands have the names that Firefox uses.
 type webDriver func(command string, parameters object) (json.RawMessage, error)
 
 // startProgram runs a program with its home in a folder. It and its children end with the test.
@@ -39,7 +39,7 @@ func startProgram(t *testing.T, home string, environment []string, arguments ...
 
 	child := harness.StartChild(t, home, append(environment, "HOME="+home), append([]string{"setsid"}, arguments...)...)
 	t.Cleanup(func() {
-		group := -child.Command.Process.Pid
+		group := -child.Command.Process.Pid      // setsid has made it a process group, which a negative ID addresses
 		_ = syscall.Kill(group, syscall.SIGTERM) // it may have ended
 		<-child.Ended
 		_ = syscall.Kill(group, syscall.SIGKILL)
@@ -49,7 +49,7 @@ func startProgram(t *testing.T, home string, environment []string, arguments ...
 	})
 }
 
-// numberIn waits until a program has written a line with only a number.
+// numberIn waits until file has a line with only a number, such as a port, and returns that.
 func numberIn(t *testing.T, file string) (number string) {
 	t.Helper()
 	harness.Eventually(t, engineDeadline, "a number in "+file, func() error {
@@ -72,9 +72,10 @@ func freeAddress(t *testing.T) *net.TCPAddr {
 	return listener.Addr().(*net.TCPAddr)
 }
 
-// startFirefox speaks Marionette, because Debian has no geckodriver. A message is its length, a colon and JSON.
+// startFirefox starts Firefox, and controls it with its own protocol, Marionette, because Debian has no geckodriver. A
+// message is its length, a colon and JSON.
 func startFirefox(t *testing.T) webDriver {
-	sink := httptest.NewServer(http.NotFoundHandler()) // the proxy for all that Firefox asks of other machines
+	sink := httptest.NewServer(http.NotFoundHandler()) // a proxy that keeps Firefox from reaching other machines
 	t.Cleanup(sink.Close)
 	profile := t.TempDir()
 	preferences := fmt.Appendf(nil, `user_pref("marionette.port", 0);
@@ -101,14 +102,16 @@ func startFirefox(t *testing.T) webDriver {
 	receive(new(object)) // the greeting
 
 	send := func(command string, parameters object) (json.RawMessage, error) {
-		message, _ := json.Marshal([]any{0, 1, "WebDriver:" + command, parameters}) // it is plain data
+		// One ID is enough, because commands never overlap.
+		const typeCommand, messageID = 0, 1
+		message, _ := json.Marshal([]any{typeCommand, messageID, "WebDriver:" + command, parameters}) // it is plain data
 		if _, err := fmt.Fprintf(connection, "%d:%s", len(message), message); err != nil {
 			return nil, err
 		}
 
 		var failure object
 		var result struct{ Value json.RawMessage }
-		receive(&[]any{nil, nil, &failure, &result})
+		receive(&[]any{nil, nil, &failure, &result}) // a response also begins with its type and ID
 		if failure != nil {
 			return nil, fmt.Errorf("%s: %v", command, failure["message"])
 		}
@@ -122,7 +125,9 @@ func startFirefox(t *testing.T) webDriver {
 // startWebKit gives WebKit a screen of its own, because it has no headless mode.
 func startWebKit(t *testing.T) webDriver {
 	screen := t.TempDir()
+	// With -displayfd 1, Xvfb chooses a free display, and prints its number.
 	startProgram(t, screen, nil, "Xvfb", "-displayfd", "1", "-screen", "0", "1400x1000x24", "-nolisten", "tcp")
+	// Use that display, and no GPU, D-Bus or accessibility service.
 	environment := []string{
 		"DISPLAY=:" + numberIn(t, filepath.Join(screen, "log")), "GDK_BACKEND=x11", "WEBKIT_DISABLE_COMPOSITING_MODE=1",
 		"DBUS_SESSION_BUS_ADDRESS=disabled:", "NO_AT_BRIDGE=1",

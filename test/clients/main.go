@@ -1,5 +1,5 @@
 // Program clients books a seat with two clients that are generated from openapi.json. The test in
-// test/conformance makes a copy of this module, generates both there, and runs it:
+// test/machine makes a copy of this module, generates both there, and runs it:
 //
 //	go tool oapi-codegen -generate types,client -package oapi -o oapi/client.go openapi.json
 //	go tool ogen --config ogen.yml --target ogen --package ogen openapi.json

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// wantRows checks that a table has a header and exactly these rows, whatever their spacing and their ends.
+// wantRows checks that the lines below a table's header begin with rows, ignoring their spacing. The columns are the
+// figure's name, its median for each of two systems, the median ratio, and last the "range" of the ratios.
 func wantRows(t *testing.T, table *strings.Builder, rows ...string) {
 	t.Helper()
 	_, body, _ := strings.Cut(table.String(), "range\n")
@@ -18,7 +19,8 @@ func wantRows(t *testing.T, table *strings.Builder, rows ...string) {
 	}
 }
 
-// TestWriteTurns has a median of ratios, 2, that differs from the ratio of the medians, 1.
+// A turn is one round of measurements: first those of the working tree, then those of the commit "abc". The ratios are
+// 2, 3 and 0.5. The table must show their median, 2, and not the ratio of the two medians, 20/20.
 func TestWriteTurns(t *testing.T) {
 	var table strings.Builder
 	err := writeVersions(&table, "abc", []turn{
@@ -31,6 +33,7 @@ func TestWriteTurns(t *testing.T) {
 	wantRows(t, &table, "bookings/s 20.0 20.0 2.00 0.50 to 3.00")
 }
 
+// If the older commit has no figure for batch streams, the working tree's stream is compared with its single bookings.
 func TestStreamIsComparedWithWhatTheCommitHas(t *testing.T) {
 	for want, commit := range map[string]figures{
 		"one stream, beside the commit's bookings/s 150.0 10.0 15.00": {bookingRate: 10},
@@ -44,6 +47,7 @@ func TestStreamIsComparedWithWhatTheCommitHas(t *testing.T) {
 	}
 }
 
+// The two compared systems, sides 0 and 1, alternate in going first.
 func TestSidesAlternate(t *testing.T) {
 	var order []int
 	turns, err := inTurns(3, io.Discard, func(side int, f figures) error {
@@ -51,6 +55,7 @@ func TestSidesAlternate(t *testing.T) {
 		f[bookingRate] = float64(len(order))
 		return nil
 	})
+	// Each measurement has stored its position as its rate. Side 0 of the second round was the fourth.
 	if err != nil || !slices.Equal(order, []int{0, 1, 1, 0, 0, 1}) || turns[1][0][bookingRate] != 4 {
 		t.Errorf("order %v, turns %v, %v", order, turns, err)
 	}

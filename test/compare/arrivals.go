@@ -34,6 +34,8 @@ const (
 	lastOfAPI     figure = "that wait, % of that of api"
 	lastOfCommit  figure = "that wait, % of that of the commit"
 	lastOfCalm    figure = "that wait, % of that without the script"
+	lastOfNoMail  figure = "that wait, % of that without accounts and mail"
+	mailed        figure = "tickets emailed by then"
 	requestsEach  figure = "requests a visitor"
 	retries       figure = "requests turned away"
 	givenUp       figure = "requests given up"
@@ -62,7 +64,8 @@ const (
 
 var arrivalFigures = []figure{
 	waitingRate, waitingCost, waitingNodes, waitingScanP99, processesKilled, unseated, refusalWait, connectRate, medianWait,
-	lastWait, medianOfLast, lastTicket, lastOfAPI, lastOfCommit, lastOfCalm, requestsEach, retries, givenUp, requestsLost,
+	lastWait, medianOfLast, lastTicket, lastOfAPI, lastOfCommit, lastOfCalm, lastOfNoMail, mailed,
+	requestsEach, retries, givenUp, requestsLost,
 	reconnections, reloads, looped, loopedAway, openOrderP99, openScanP99, newScan, shopRead, failedScans, failedShop,
 	interruptions, nodesMissed, entranceCost, buyerNodeCost, loadCost, loadShare, frontEndPeak, groupPeak,
 }
@@ -78,12 +81,16 @@ type arrivalSide struct {
 	client    arrivals.Client
 	loops     int
 	recording visit.Recording
+	accounts  bool // mail is on, and the visitors have signed in by email
 }
 
 func (side arrivalSide) String() string {
 	name := fmt.Sprintf("%s, %s, %s", side.system.name, side.entrance, side.client)
 	if side.loops > 0 {
 		name += ", script"
+	}
+	if side.accounts {
+		name += ", accounts"
 	}
 	return name
 }
@@ -119,17 +126,20 @@ func runArrivals(ctx context.Context, s settings, dir string, stdout, stderr io.
 		for _, kind := range s.entrances {
 			for _, client := range s.clients {
 				for _, loops := range slices.Compact([]int{0, s.looping}) {
-					sides = append(sides, arrivalSide{system, kind, client, loops, recording})
+					sides = append(sides, arrivalSide{system: system, entrance: kind, client: client, loops: loops, recording: recording})
 				}
 			}
 		}
+	}
+	if s.accounts {
+		sides = withAccounts(sides, s.against)
 	}
 
 	for _, visitors := range s.arrivals {
 		turns, err := allInTurns(len(sides), s.rounds, stderr, func(index int, f figures) error {
 			side := sides[index]
 			return side.system.serve(ctx, func(running service) error {
-				return withEntrance(ctx, running, side.entrance, func(e *entrance) error {
+				return withEntrance(ctx, running, side.entrance, side.accounts, func(e *entrance) error {
 					return whileBusy(s.busy, 19, func() error {
 						return measureArrivals(ctx, s, side, visitors, e, f, stderr)
 					})
@@ -142,11 +152,27 @@ func runArrivals(ctx context.Context, s settings, dir string, stdout, stderr io.
 		relate(sides, turns, lastOfAPI, func(base *arrivalSide) { base.client = arrivals.API })
 		relate(sides, turns, lastOfCommit, func(base *arrivalSide) { base.system.name = s.against })
 		relate(sides, turns, lastOfCalm, func(base *arrivalSide) { base.loops = 0 })
+		relate(sides, turns, lastOfNoMail, func(base *arrivalSide) { base.accounts = false })
 		if err := writeArrivals(stdout, visitors, sides, turns); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// withAccounts adds a side with accounts for each of sides, except those of commit. An account's page shows the QR code
+// right after the order, so all pages do that here, and their waits end with the same screen.
+func withAccounts(sides []arrivalSide, commit string) (all []arrivalSide) {
+	for _, side := range sides {
+		side.recording = side.recording.WithQRCode()
+		all = append(all, side)
+		if side.system.name != commit {
+			side.accounts = true
+			side.recording = side.recording.OfAccount()
+			all = append(all, side)
+		}
+	}
+	return all
 }
 
 // recordingOf returns the requests that the console of a commit makes.
@@ -186,6 +212,12 @@ func measureArrivals(ctx context.Context, s settings, side arrivalSide, visitors
 	if side.client != arrivals.Page && s.wait > 0 {
 		crowd.Arrive = min(s.arrive, longestAPIArrival)
 		crowd.Wait = min(s.wait, longestAPIWait)
+	}
+	if side.accounts {
+		var err error
+		if crowd.Accounts, err = e.mailbox.Register(ctx, "https://"+e.addresses[0], visitors); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
 	}
 	crowd.Observe = func(phase arrivals.Phase, run func()) error {
 		runtime.GC() // now, and not during the phase
@@ -237,6 +269,9 @@ func observeCost(crowd *arrivals.Crowd, phase arrivals.Phase, run func(), e *ent
 		f[cost] = float64(duration.Microseconds()) / float64(crowd.Visitors)
 	}
 	f[loadShare] = 100 * f[loadCost] / (f[loadCost] + f[entranceCost] + f[buyerNodeCost])
+	if e.mailbox != nil {
+		f[mailed] = float64(e.mailbox.Others.Load())
+	}
 	return e.inspect(f)
 }
 

@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// TestMain lets the test binary be an etcd member, as the program is one for itself.
+// The program starts each etcd member by running its own binary with memberCommand. In a test that is the test binary,
+// so TestMain has to handle the command.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == memberCommand {
 		if err := run(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr); err != nil {
@@ -32,6 +33,7 @@ func TestCompare(t *testing.T) {
 	if err := json.Unmarshal(stdout.Bytes(), &reports); err != nil {
 		t.Fatal(err)
 	}
+	// There are two scenarios: bookings that are spread over all events, and bookings of a single event.
 	if len(reports) != 2 || reports[0].Events != 150 || reports[1].Events != 1 {
 		t.Fatalf("reports: %+v", reports)
 	}
@@ -74,6 +76,7 @@ func TestTable(t *testing.T) {
 	if err := writeTable(&out, []report{{Scenario: "hot", Events: 1, Connections: 64, Rate: 123.4}}); err != nil {
 		t.Fatal(err)
 	}
+	// The parts are the header, one row with the rounded rate, and the empty rest after the last line break.
 	if lines := strings.Split(out.String(), "\n"); len(lines) != 3 || !strings.Contains(lines[1], "123") {
 		t.Errorf("table:\n%s", out.String())
 	}
@@ -81,6 +84,8 @@ func TestTable(t *testing.T) {
 
 func TestRounds(t *testing.T) {
 	var out strings.Builder
+	// Each round has the rates of DEMS (spread, one event, reads) and of etcd (spread, one event). The table shows the
+	// median of each rate, and the median of the rounds' ratios: of 100/50, 300/50 and 120/30 in the first row.
 	rounds := []round{{100, 90, 200, 50, 3}, {300, 90, 200, 50, 3}, {120, 90, 240, 30, 3}}
 	if err := writeRounds(&out, rounds); err != nil {
 		t.Fatal(err)
@@ -95,6 +100,7 @@ verified reads       200         DEMS bookings  120         2.0
 	}
 }
 
+// In etcd, an event is stored as two numbers: its capacity and its booked seats.
 func TestStoredEvent(t *testing.T) {
 	if got, err := bookedSeats(eventValue(17)); err != nil || got != 17 {
 		t.Errorf("got %d, %v", got, err)

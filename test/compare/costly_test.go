@@ -16,12 +16,15 @@ func TestCasesAreChosenByRoleOrName(t *testing.T) {
 		}
 	}
 
+	// The order is that of costly.Roles. "door" selects both cases of that role, and "schedule" is a case of two roles.
 	want := []string{"customer/schedule", "manager/log", "door/search", "door/scans", "shop/schedule"}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v", got, err)
 	}
 }
 
+// The -costly mode measures how much expensive requests slow down orders. A case misses the target if the slowdown is
+// above 3, or if anything fails. By default, each case is measured with 8 and with 64 connections.
 func TestCasesThatMissTheTargetAreNamed(t *testing.T) {
 	s, err := parseSettings(strings.Fields("-costly -cases door"), io.Discard)
 	if err != nil {
@@ -40,6 +43,7 @@ func TestCasesThatMissTheTargetAreNamed(t *testing.T) {
 	}
 }
 
+// Only the second of three rounds has a failure, which a median would hide.
 func TestFailuresOfOneRoundAreNamed(t *testing.T) {
 	s, err := parseSettings(strings.Fields("-costly -cases door/scans -points 8"), io.Discard)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"dems/test/compare/internal/accounts"
 	"dems/test/compare/internal/caller"
 	"dems/test/internal/launch"
 )
@@ -43,7 +44,8 @@ type entrance struct {
 	addresses []string // that serve TLS
 	proxies   []int    // process IDs
 	started   []*launch.Process
-	wasKilled bool // a process has run out of -memory
+	mailbox   *accounts.Mailbox // nil if the front ends send no mail
+	wasKilled bool              // a process has run out of -memory
 }
 
 func (s *settings) setEntrances(list string) error {
@@ -58,9 +60,15 @@ func (s *settings) setEntrances(list string) error {
 }
 
 // withEntrance runs an entrance while use runs.
-func withEntrance(ctx context.Context, running service, kind string, use func(*entrance) error) (err error) {
+func withEntrance(ctx context.Context, running service, kind string, sendsMail bool, use func(*entrance) error) (err error) {
 	e := &entrance{service: running}
 	e.frontEnd = nil
+	if sendsMail {
+		if e.mailbox, err = accounts.Listen(ctx); err != nil {
+			return err
+		}
+		defer e.mailbox.Close()
+	}
 	defer func() { err = errors.Join(err, e.stop()) }()
 
 	err = e.run(ctx, "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
@@ -100,6 +108,9 @@ func (e *entrance) addFrontEnd(ctx context.Context, hasTLS bool) error {
 	await := []string{"health", "frontend", "--listen", address, "--wait", "1m"}
 	for _, node := range registry.Nodes {
 		serve = append(serve, "--nodes", node.Address)
+	}
+	if e.mailbox != nil {
+		serve = append(append(serve, e.mailbox.Flags()...), "--url", "https://"+address)
 	}
 	if hasTLS {
 		serve, await = append(serve, "--tls-cert", "web.crt", "--tls-key", "web.key"), append(await, "--tls-cert", "web.crt")

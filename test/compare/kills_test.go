@@ -15,14 +15,15 @@ func TestLeaderOfEtcdIsKilled(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, stderr.String())
 	}
-	// Nobody campaigns before the leader was silent for a second, the last heartbeat not
-	// counted.
+	// The pauses are in milliseconds. etcd starts an election only about a second after the last heartbeat, so a pause
+	// of less than half that would be a wrong measurement.
 	if len(result.Pauses) != 1 || result.Pauses[0] < 500 || result.Failed != 0 {
 		t.Errorf("%+v\n%s", result, stderr.String())
 	}
 }
 
-// TestLongestPause compares the pause with what looking at every moment gives.
+// A pause is a period in which some request is waiting and none is acknowledged. The test draws random requests, and
+// compares longestPause with a simple count that visits every millisecond.
 func TestLongestPause(t *testing.T) {
 	begin := time.Now()
 	at := func(moment int) time.Time { return begin.Add(time.Duration(moment) * time.Millisecond) }
@@ -33,7 +34,7 @@ func TestLongestPause(t *testing.T) {
 			from := random.IntN(60)
 			samples = append(samples, sample{at(from), at(from + 1 + random.IntN(40))})
 		}
-		from, to := 10, 80
+		from, to := 10, 80 // requests can begin before this period, and end after it
 		longest, current := 0, 0
 		for moment := from; moment < to; moment++ {
 			waits, ended := false, false

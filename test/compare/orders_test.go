@@ -5,6 +5,8 @@ import (
 	"testing"
 )
 
+// PostgreSQL gets slower with more connections, so each rate of DEMS is also compared with PostgreSQL's best one, here
+// with 4 connections. A row has the rate of DEMS, that of PostgreSQL, and their ratio.
 func TestOrdersAreComparedWithTheBestOfPostgres(t *testing.T) {
 	s := settings{connections: 64, points: counts{4, 400}}
 	dems := figures{

@@ -12,6 +12,9 @@ import (
 	"testing"
 )
 
+// A point is a system, a number of connections, a rate, and the latencies p50 and p99. The three points of "b" with 8
+// connections merge into one, which has the median of each figure. Systems keep their order, and their points are sorted
+// by connections.
 func TestMedianPoints(t *testing.T) {
 	got := medianPoints([]point{
 		{"b", 8, 100, 1, 9}, {"b", 1, 7, 7, 7}, {"a", 8, 5, 5, 5}, {"b", 8, 900, 2, 4}, {"b", 8, 200, 6, 5},
@@ -26,6 +29,7 @@ func TestMedianPoints(t *testing.T) {
 func TestPlotFromData(t *testing.T) {
 	dir := t.TempDir()
 	data := filepath.Join(dir, "curves.csv")
+	// The first name needs quoting in CSV and escaping in SVG. The table shows rounded figures.
 	points := []point{{"A, <near>", 1, 317, 2.94, 5}, {"A, <near>", 64, 12345, 10.4, 1200}, {"B", 64, 2701, 21, 60}}
 	if err := savePoints(data, points); err != nil {
 		t.Fatal(err)
@@ -56,6 +60,7 @@ func TestPlotFromData(t *testing.T) {
 	if err := xml.Unmarshal(picture, &svg); err != nil {
 		t.Fatal(err)
 	}
+	// "15,000" and "2000" are the axis labels above the highest rate, 12,345, and the highest latency, 1,200.
 	for _, text := range []string{"A, <near>", "B", "15,000", "2000", "connections along each curve: 1, 64"} {
 		if !slices.Contains(svg.Texts, text) {
 			t.Errorf("the picture lacks %q: %q", text, svg.Texts)
@@ -86,12 +91,13 @@ func TestDamagedData(t *testing.T) {
 	}
 }
 
-// TestRoundNumbers checks that an axis holds its range, has a length, and has no tick to spare.
+// roundNumbers chooses an axis's ticks. There must be at least two, they must cover low to high, and neither the first
+// nor the last may be unnecessary.
 func TestRoundNumbers(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	for range 1000 {
 		low := float64(1+random.IntN(20)) * math.Pow10(random.IntN(6)-2)
-		high := low * float64(1+random.IntN(2)*random.IntN(500))
+		high := low * float64(1+random.IntN(2)*random.IntN(500)) // equals low in half of the cases
 
 		got := roundNumbers(low, high)
 		last := len(got) - 1

@@ -166,10 +166,6 @@ func (p *programs) bench(ctx context.Context, url string, args ...string) (bench
 		Refusals map[string]int64 `json:"refusals"`
 		Failures map[string]int64 `json:"failures"`
 	}
-	defaults := []string{
-		"bench", "--connections", strconv.Itoa(p.connections), "--duration", p.duration.String(),
-		"--warmup", p.warmUp().String(),
-	}
 	program := p.generator
 	if slices.Contains(args, "--batch") {
 		program = p.streamer
@@ -178,7 +174,7 @@ func (p *programs) bench(ctx context.Context, url string, args ...string) (bench
 		return benched{}, fmt.Errorf("the version in %s has no batch streams", p.folder)
 	}
 
-	if err := p.runClient(ctx, program, url, &report, append(defaults, args...)); err != nil {
+	if err := p.runClient(ctx, program, url, &report, p.benchCommand(args)); err != nil {
 		return benched{}, err
 	}
 	if len(report.Refusals)+len(report.Failures) > 0 {
@@ -193,6 +189,22 @@ func (p *programs) bench(ctx context.Context, url string, args ...string) (bench
 	}
 	fmt.Fprintf(p.stderr, "  %.0f/s, p50 %.1f ms, p99 %.1f ms\n", result.Rate, result.Latency.P50, result.Latency.P99)
 	return result, nil
+}
+
+// benchCommand returns the arguments for demsctl bench. It adds only the settings that args doesn't override, because
+// demsctl warns about a repeated flag.
+func (p *programs) benchCommand(args []string) []string {
+	command := []string{"bench"}
+	for _, setting := range []struct{ flag, value string }{
+		{"--connections", strconv.Itoa(p.connections)},
+		{"--duration", p.duration.String()},
+		{"--warmup", p.warmUp().String()},
+	} {
+		if !slices.Contains(args, setting.flag) {
+			command = append(command, setting.flag, setting.value)
+		}
+	}
+	return append(command, args...)
 }
 
 // benchSingle measures bookings that are so far apart that each finds the cluster idle.

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// TestDelaysDoNotAddUp sends a byte each millisecond. Each arrives five later, and then the connection ends.
+// TestDelaysDoNotAddUp sends a byte each millisecond. Each must arrive 5 ms after it was sent, without waiting for the
+// delays of the earlier ones.
 func TestDelaysDoNotAddUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sender, from := net.Pipe()

@@ -54,6 +54,7 @@ type settings struct {
 	memory    uint64 // bytes; 0: no limit
 	entrances []string
 	clients   []arrivals.Client
+	accounts  bool
 	silent    int
 	stalled   int
 	distance  time.Duration // the visitors' round trip
@@ -163,6 +164,7 @@ func (s *settings) flags() *flag.FlagSet {
 	flags.DurationVar(&s.wait, "wait", 2*time.Minute, "how long they then wait until sales open; 0: they order as they arrive")
 	flags.DurationVar(&s.choose, "choose", 0, "how long each of them looks at the seat map before ordering")
 	flags.DurationVar(&s.patience, "patience", 3*time.Minute, "how long they keep trying once sales are open")
+	flags.BoolVar(&s.accounts, "accounts", false, "also measure -arrivals with mail on, and visitors who have signed in by email")
 	flags.IntVar(&s.looping, "looping", 0, "also measure -arrivals while one customer's script keeps so many `requests` in flight")
 	flags.Func("memory", "run -arrivals with one node, which shares this `size` with its front end, such as 1GB", func(size string) (err error) {
 		s.memory, err = humanize.ParseBytes(size)
@@ -242,6 +244,8 @@ func (s *settings) validate() error {
 		return errors.New("-looping cannot be negative, and -patience must be above zero")
 	case (s.looping > 0 || s.memory > 0) && s.arrivals == nil:
 		return errors.New("-looping and -memory need -arrivals")
+	case s.accounts && s.arrivals == nil:
+		return errors.New("-accounts needs -arrivals")
 	case s.roles != nil && !s.costly, s.busy != 0 && !s.costly && s.arrivals == nil:
 		return errors.New("-cases and -busy need -costly; -busy also goes with -arrivals")
 	case s.duration <= 0 || s.connections < 1 || s.events < 1:

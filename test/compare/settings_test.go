@@ -13,6 +13,8 @@ func TestDefaultsOfModes(t *testing.T) {
 		duration      time.Duration
 		rounds, kills int
 	}
+	// The values are the defaults that parseSettings chooses for -duration, -rounds and -kills. "abc" stands for a
+	// commit.
 	for args, want := range map[string]sizes{
 		"":                     {10 * time.Second, 0, 0},
 		"-curves":              {2 * time.Second, 2, 0},
@@ -32,6 +34,7 @@ func TestDefaultsOfModes(t *testing.T) {
 	}
 }
 
+// A list of numbers is sorted, and loses its duplicates.
 func TestCounts(t *testing.T) {
 	s, err := parseSettings([]string{"-points", "64, 1,8,64"}, io.Discard)
 	if err != nil || !slices.Equal(s.points, counts{1, 8, 64}) {
@@ -39,6 +42,7 @@ func TestCounts(t *testing.T) {
 	}
 }
 
+// Each invalid command line is listed with a part of its error message.
 func TestWrongSettings(t *testing.T) {
 	for args, want := range map[string]string{
 		"-curves -stored":                  "choose one",
@@ -49,14 +53,14 @@ func TestWrongSettings(t *testing.T) {
 		"-costly -cases door/log":          `"door/log" is no role and no case of stranger/search,`,
 		"-busy 2":                          "need -costly",
 		"-rush -peers etcd":                `"etcd" is not one of postgres, redis`,
-		"-rush -peers redis -shapes map64": "no map",
+		"-rush -peers redis -shapes map64": "no map", // the other stores have no seat map
 		"-peers redis":                     "needs -rush",
 		"-only far":                        "needs -against",
 		"-against a -only far,near":        `"near" is not one of idle,`,
 		"-against-bin old":                 "needs -against",
 		"-points 1,0":                      `"0" is not a number above zero`,
 		"-sizes 1,000,000":                 `"000" is not a number above zero`,
-		"-round-trip 5ms":                  "even number",
+		"-round-trip 5ms":                  "even number", // each direction gets half, in whole milliseconds
 		"-data curves.svg":                 ".csv",
 	} {
 		_, err := parseSettings(strings.Fields(args), io.Discard)

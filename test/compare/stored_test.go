@@ -15,6 +15,8 @@ func TestStoredRow(t *testing.T) {
 	f.load.Latency.P50, f.load.Latency.P99, f.single.Latency.P50 = 7.12, 15.6, 2.04
 
 	var row strings.Builder
+	// The columns are the size, the rate and latencies under load, the latency of a single client, the rate of filling,
+	// and the node's memory and disk space. Rates and latencies are rounded.
 	want := "| 1,000,000 | 8,770 | 7.1 ms | 16 ms | 2.0 ms | 81,200/s | 250 MiB | 1,300 MiB | 9 MiB | 400 MiB |\n"
 	if err := f.write(&row); err != nil || row.String() != want {
 		t.Errorf("%v:\n got %swant %s", err, &row, want)
@@ -22,6 +24,7 @@ func TestStoredRow(t *testing.T) {
 }
 
 func TestStatusBytes(t *testing.T) {
+	// This is the format of /proc/PID/status.
 	const status = "Name:\tdemsd\nVmHWM:\t    2048 kB\nVmRSS:\t    1024 kB\n"
 
 	if got, err := statusBytes(status, "VmRSS"); err != nil || got != 1<<20 {

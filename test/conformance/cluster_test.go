@@ -31,14 +31,15 @@ func TestCluster(t *testing.T) {
 	c.WaitEqual()
 }
 
-// TestLevel2 runs the cases of details, holds and waiting lists on three nodes, whose clocks judge the
-// sales windows. It does so at every level that has them.
+// TestLevel2 runs the cases of event details, holds and waiting lists at every feature level that has them. It uses
+// three real nodes, because sales windows depend on their clocks.
 func TestLevel2(t *testing.T) {
 	for level := cluster.Level2; level <= cluster.MaxLevel; level++ {
 		t.Run(fmt.Sprint("at level ", level), func(t *testing.T) { runRaisedTo(t, level) })
 	}
 }
 
+// runRaisedTo starts a cluster one feature level lower, upgrades it to level, and runs the cases.
 func runRaisedTo(t *testing.T, level cluster.Level) {
 	c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.Level = level - 1 }})
 	server := c.FrontEnd()
@@ -49,6 +50,7 @@ func runRaisedTo(t *testing.T, level cluster.Level) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The upgrade is blocked until every server has confirmed that it supports the level.
 	err = wait.While(t.Context(), dems.UpgradeBlocked, time.Minute, func() error {
 		_, err := api.UpgradeClusterTo(t.Context(), level)
 		return err
@@ -76,13 +78,13 @@ func injectFaults(c *testcluster.Cluster, finished <-chan struct{}) {
 		}
 		ids := c.IDs()
 		switch {
-		case round%2 == 1:
+		case round%2 == 1: // every other round is a pause
 			c.Network.Heal()
 			timer.Reset(calmTime)
 			continue
-		case round%8 == 6:
+		case round%8 == 6: // every fourth fault affects all links
 			c.Network.SetAll(faultnet.Link{Loss: 0.05, Delay: time.Millisecond, Jitter: 5 * time.Millisecond})
-		default:
+		default: // one node is cut off from the others and from the front end
 			cut := ids[round/2%len(ids)]
 			others := slices.DeleteFunc(slices.Clone(ids), func(id cluster.NodeID) bool { return id == cut })
 			c.Network.Partition([]string{c.Address(cut)}, []string{c.Address(others[0]), c.Address(others[1]), "fe1:7000"})

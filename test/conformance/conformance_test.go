@@ -14,7 +14,7 @@ import (
 	"dems/test/fakecluster"
 )
 
-// checkedTransport checks the cluster after each request.
+// checkedTransport runs the fake cluster's consistency check after each request.
 type checkedTransport struct {
 	http.RoundTripper
 	cluster *fakecluster.Cluster
@@ -36,7 +36,7 @@ func TestMachine(t *testing.T) {
 	}
 }
 
-// startAt starts a front end before a state machine of a level.
+// startAt starts a fake cluster at a feature level, and a front end for it.
 func startAt(t *testing.T, level cluster.Level) (*fakecluster.Cluster, *fakecluster.FrontEnd) {
 	nodes, err := fakecluster.NewCluster()
 	if err != nil {
@@ -54,14 +54,14 @@ func startAt(t *testing.T, level cluster.Level) (*fakecluster.Cluster, *fakeclus
 	}
 	t.Cleanup(frontEnd.Close)
 
-	if got := max(nodes.Status(t.Context()).Level, cluster.Level1); got != level {
+	if got := nodes.Status(t.Context()).Level; got != level {
 		t.Fatalf("level %d, want %d", got, level)
 	}
 	return nodes, frontEnd
 }
 
-// TestCases checks the cases themselves: each has a name of its own, and every step expects an
-// answer.
+// TestCases checks the cases themselves: each has a unique name, every step is well-formed, and the basic error codes
+// all occur.
 func TestCases(t *testing.T) {
 	cases, err := Cases()
 	if err != nil {
@@ -86,6 +86,7 @@ func TestCases(t *testing.T) {
 	for code := dems.InvalidUserID; code <= dems.IdempotencyKeyReused; code++ {
 		switch code {
 		case dems.Unauthenticated, dems.NotFound, dems.MethodNotAllowed, dems.PayloadTooLarge, dems.UnsupportedMediaType:
+			// These concern the HTTP request, which a case does not describe.
 		default:
 			if !codes[code.String()] {
 				t.Errorf("no case shows %s", code)
@@ -94,6 +95,8 @@ func TestCases(t *testing.T) {
 	}
 }
 
+// A response may have more fields than expected, but its arrays must match exactly. The "no HTTP" cases have no status,
+// so only success or failure is compared. None of the responses is replayed.
 func TestMismatch(t *testing.T) {
 	yes, no := true, false
 	for name, test := range map[string]struct {
@@ -147,13 +150,15 @@ func bodyOf(body string) Want {
 func TestEveryEventIsRemoved(t *testing.T) {
 	_, frontEnd := fakecluster.New(t)
 	target := REST{BaseURL: frontEnd.URL, Client: &http.Client{Transport: fakecluster.PipesTo(t, frontEnd)}}
+	// The cleanup must cope with the unusual spelling. runCase replaces $RUN with random text, so each run has a new
+	// key.
 	add := Operation{"op": "addEvent", "eventID": "mtlm100519", "eventType": "Seminars", "capacity": json.Number("1"), "key": "$RUN-1"}
 	book := Operation{"op": "bookEvent", "customerID": "TORC0001", "eventID": "MTLM100519", "eventType": "seminar"}
 	added := Case{Steps: []Step{
 		{As: "MTLM0001", Do: add, Want: Want{Status: 201}}, {As: "TORC0001", Do: book, Want: Want{Status: 201}},
 	}}
 	runCase(t, target, added)
-	runCase(t, target, added)
+	runCase(t, target, added) // gets 201 again only if the first run has removed the event
 	answer, err := target.Do(t.Context(), "TORM0001", Operation{"op": "listEventAvailability", "eventType": "seminar"})
 	if problem := bodyOf(`{"events":[]}`).Mismatch(answer); err != nil || problem != "" {
 		t.Errorf("%v: %s", err, problem)
@@ -163,6 +168,7 @@ func TestEveryEventIsRemoved(t *testing.T) {
 	}
 }
 
+// Values must reach the server as the case wrote them, even invalid ones, because the cases test its validation.
 func TestRESTRequests(t *testing.T) {
 	for _, test := range []struct{ operation, want, body string }{
 		{`{"op":"addEvent","eventID":" torm100519","eventType":"Trade Shows","capacity":1.5}`, "PUT /v1/events/Trade%20Shows/%20torm100519", `{"capacity":1.5}`},
@@ -198,6 +204,7 @@ func TestRESTRequests(t *testing.T) {
 	}
 }
 
+// REST.Do must fail if a response is not a single JSON value, or if its body contradicts its headers.
 func TestContradictoryAnswers(t *testing.T) {
 	for name, handler := range map[string]http.HandlerFunc{
 		"no JSON": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) },

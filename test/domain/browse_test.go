@@ -15,7 +15,7 @@ func TestParseBrowse(t *testing.T) {
 	for _, test := range []struct {
 		request dems.Request
 		want    dems.Browse
-		problem string
+		problem string // part of the error; "" if the request is valid
 	}{
 		{request: dems.Request{}, want: dems.Browse{Limit: dems.DefaultPage}},
 		{
@@ -28,14 +28,14 @@ func TestParseBrowse(t *testing.T) {
 		{request: dems.Request{City: " "}, problem: "city must be"},
 		{request: dems.Request{EventType: "party"}, problem: "event type must be"},
 		{request: dems.Request{EventType: "party", City: "NYC"}, problem: "event type must be"},
-		{request: dems.Request{From: "2019-02-29"}, problem: "from must be"},
-		{request: dems.Request{From: "1999-12-31"}, problem: "from must be"},
+		{request: dems.Request{From: "2019-02-29"}, problem: "from must be"}, // not a leap year
+		{request: dems.Request{From: "1999-12-31"}, problem: "from must be"}, // dates range from 2000 to 2099
 		{request: dems.Request{Until: "2100-01-01"}, problem: "until must be"},
 		{request: dems.Request{Until: " "}, problem: "until must be"},
 		{request: dems.Request{Available: "yes"}, problem: "available must be"},
 		{request: dems.Request{Limit: "0"}, problem: "limit must be"},
-		{request: dems.Request{Limit: "1001"}, problem: "limit must be"},
-		{request: dems.Request{After: "seminar/"}, problem: "after must be"},
+		{request: dems.Request{Limit: "1001"}, problem: "limit must be"},     // dems.MaxPage is 1000
+		{request: dems.Request{After: "seminar/"}, problem: "after must be"}, // it has to be TYPE/ID
 		{request: dems.Request{After: "/MTLE100519"}, problem: "after must be"},
 		{request: dems.Request{After: "7"}, problem: "after must be"},
 	} {

@@ -14,6 +14,8 @@ import (
 	"dems/test/draw"
 )
 
+// A change that gives an event a new revision shows the capacity, even if its operation has no such parameter. getEvent
+// only stands in for such an operation.
 func TestRevisedEventShowsItsCapacity(t *testing.T) {
 	change := dems.Change{Command: draw.Example(t, dems.GetEvent), Outcome: dems.Updated, Revision: 2}
 	change.Capacity = 6
@@ -23,6 +25,8 @@ func TestRevisedEventShowsItsCapacity(t *testing.T) {
 	}
 }
 
+// A position in the change feed is the log index, a dot, and the number of the change within that entry, which has 32
+// bits. Only the start, "0", may lack the dot.
 func TestPositions(t *testing.T) {
 	for text, want := range map[string]dems.Position{
 		"0": {}, "0.0": {}, "812.0": {Index: 812}, " 812.17\n": {Index: 812, Place: 17},
@@ -45,7 +49,7 @@ func TestPositions(t *testing.T) {
 	}
 }
 
-// exampleChanges are as the feed shows them.
+// exampleChanges are as the feed shows them. "secret" marks values that the customer MTLC0001 must not see.
 var exampleChanges = map[string]string{
 	"details": `{"id":"7.0","time":"2031-01-02T03:04:05.678Z","op":"addEvent","by":"TORM0001","key":"a\"b\\",` +
 		`"eventID":"TORM100531","eventType":"seminar","capacity":3,"title":"<Ü>\"","venue":null,"ifMatch":"4",` +
@@ -79,6 +83,7 @@ func exampleChange(t *testing.T, name string) *dems.Change {
 
 func TestChangesInJSON(t *testing.T) {
 	for name, want := range exampleChanges {
+		// AppendJSON hands parts of a long change to the callback, which may write them out and reuse the buffer.
 		var spilled bytes.Buffer
 		rest := exampleChange(t, name).AppendJSON(nil, func(part []byte) []byte {
 			spilled.Write(part)
@@ -98,6 +103,8 @@ func TestCustomersSeeNothingOfOthers(t *testing.T) {
 		seen := change.SeenBy(customer)
 		text := string(seen.AppendJSON(nil, nil))
 
+		// The other customer and the event that they swapped to, others' keys and order IDs, and a manager's
+		// precondition.
 		for _, hidden := range []string{"OTW", "secret", "conference", "ifMatch"} {
 			if strings.Contains(text, hidden) {
 				t.Errorf("%s shows %s: %s", name, hidden, text)
@@ -116,6 +123,8 @@ func TestCustomersSeeNothingOfOthers(t *testing.T) {
 	}
 }
 
+// All parts of a filter have to match the same seat. In the swap, for example, MTLC0001 gets a seat at TORM100531, and
+// has nothing to do with OTWE110531. The city is that of the event.
 func TestChangeFilters(t *testing.T) {
 	for _, c := range []struct {
 		change, city, eventType, id, customer string
@@ -150,7 +159,7 @@ func TestExportLinesAreReadBack(t *testing.T) {
 		seat := dems.ExportLine{Event: dems.EventView{Key: draw.Event(t)}, Customer: draw.User(t, dems.Customer)}
 		booking, hold, wait := seat, seat, seat
 		booking.Kind = dems.ExportBooking
-		hold.Kind, hold.Expires, hold.Offer = dems.ExportHold, time.UnixMilli(1e12+1).UTC(), true
+		hold.Kind, hold.Expires, hold.Offer = dems.ExportHold, time.UnixMilli(1e12+1).UTC(), true // any time with milliseconds
 		wait.Kind, wait.Position = dems.ExportWait, 7
 
 		placed := booking

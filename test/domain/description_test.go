@@ -38,15 +38,16 @@ func TestEveryOperationIsDescribed(t *testing.T) {
 		namesCity := d.Parameters.Has(dems.ParamEventID) || d.Parameters.Has(dems.ParamPlanID)
 
 		for rule, holds := range map[string]bool{
-			"its name is its own":                       parsed == op,
-			"its route is its own":                      routes[route] == 0,
-			"its method is GET, PUT, POST or DELETE":    slices.Contains(methods, d.Method),
-			"reads and only reads use GET":              (d.Method == "GET") == (d.Effect == dems.Reads),
-			"its path names only its parameters":        strings.Count(d.Path, "{") == len(slices.Collect(inPath.All())),
-			"only query and body are optional":          d.Optional&^d.Parameters == 0 && d.Optional&inPath == 0,
-			"CustomerOrManager needs a customerID":      d.Permission != dems.CustomerOrManager || op.ForCustomer(),
-			"ManagerOfCity needs an eventID or planID":  !op.ForOwnCity() || namesCity,
-			"Lookup is a read if it adds or removes":    needsLookup == (d.Lookup.Describe().Effect == dems.Reads),
+			"its name is its own":                      parsed == op,
+			"its route is its own":                     routes[route] == 0,
+			"its method is GET, PUT, POST or DELETE":   slices.Contains(methods, d.Method),
+			"reads and only reads use GET":             (d.Method == "GET") == (d.Effect == dems.Reads),
+			"its path names only its parameters":       strings.Count(d.Path, "{") == len(slices.Collect(inPath.All())),
+			"only query and body are optional":         d.Optional&^d.Parameters == 0 && d.Optional&inPath == 0,
+			"CustomerOrManager needs a customerID":     d.Permission != dems.CustomerOrManager || op.ForCustomer(),
+			"ManagerOfCity needs an eventID or planID": !op.ForOwnCity() || namesCity,
+			"Lookup is a read if it adds or removes":   needsLookup == (d.Lookup.Describe().Effect == dems.Reads),
+			// PreviewRemoval is the last operation of 0.1.0.
 			"its Level is above 1 unless 0.1.0 has it":  (d.Level > 1) == (op > dems.PreviewRemoval),
 			"it has all parameters that its Lookup has": d.Lookup.Parameters()&^d.Parameters == 0,
 		} {
@@ -74,7 +75,7 @@ func TestEveryParameterIsCarried(t *testing.T) {
 		}
 
 		var members map[string]any
-		object := command.AppendMembers([]byte(`{"op":0`), op.Parameters())
+		object := command.AppendMembers([]byte(`{"op":0`), op.Parameters()) // AppendMembers begins with a comma
 		if err := json.Unmarshal(append(object, '}'), &members); err != nil {
 			t.Fatalf("%s: %s: %v", op, object, err)
 		}
@@ -82,10 +83,12 @@ func TestEveryParameterIsCarried(t *testing.T) {
 		path, query := op.Describe().Path, url.Values{}
 		for p := range op.Parameters().All() {
 			want, got := *request.Field(p), members[p.String()]
-			if (isAtDoor(op, p) || p == dems.ParamCheckedIn) && want == "" && got == nil {
+			// extendedRequests leaves these empty in some requests.
+			if (selectsTickets(op, p) || p == dems.ParamCheckedIn) && want == "" && got == nil {
 				continue
 			}
 			_, isNumber := got.(float64)
+			// A list or object has several spellings, so it is compared by what it parses to.
 			if _, isText := got.(string); p.IsValue() && !isText && parsesAlike(request, p, got) {
 				got = want
 			}
@@ -106,7 +109,8 @@ func TestEveryParameterIsCarried(t *testing.T) {
 	}
 }
 
-// The fixed part of CommandBytes hides a short text that it forgets, so each text of a parameter grows in turn.
+// CommandBytes is an upper bound of a command's encoded size. Its fixed allowance would hide a short text that it
+// forgets to count, so the test lengthens each text in turn, and expects the bound to grow.
 func TestCommandBytesCountEveryText(t *testing.T) {
 	for _, request := range extendedRequests() {
 		command := mustParse(t, request)
@@ -155,17 +159,18 @@ func parsesAlike(request dems.Request, p dems.Parameter, value any) bool {
 	return err == nil && reflect.DeepEqual(got, want)
 }
 
-// isAtDoor reports whether a parameter is one of those of which a scan needs exactly one.
-func isAtDoor(op dems.Op, p dems.Parameter) bool {
+// selectsTickets reports whether p is one of code, ticket and all, of which a check-in or check-out needs exactly one.
+func selectsTickets(op dems.Op, p dems.Parameter) bool {
 	return op.Parameters().Has(dems.ParamCode) && (p == dems.ParamCode || p == dems.ParamTicket || p == dems.ParamAll)
 }
 
-// extendedRequests returns one for each operation, and those of scans without a code.
+// extendedRequests returns a request with all parameters for each operation. For those that take a ticket code, it adds
+// requests with a ticket number, or with all, instead.
 func extendedRequests() (requests []dems.Request) {
 	for _, op := range dems.Ops() {
 		requests = append(requests, draw.ExtendedRequest(op))
 		for p, text := range map[dems.Parameter]string{dems.ParamTicket: "812", dems.ParamAll: "true"} {
-			if op.Parameters().Has(p) && isAtDoor(op, p) {
+			if op.Parameters().Has(p) && selectsTickets(op, p) {
 				scan := draw.ExtendedRequest(op)
 				scan.Code, *scan.Field(p) = "", text
 				if p == dems.ParamAll { // it concerns no single check-in
@@ -194,10 +199,11 @@ func mustParse(t *testing.T, request dems.Request) dems.Command {
 }
 
 func TestEveryFieldOfACommandIsAParameter(t *testing.T) {
-	set := map[string]bool{"Time": true, "Key": true}
-	following := draw.ExampleRequest(dems.AddEvent)
-	following.Capacity = "null"
-	for _, request := range append(extendedRequests(), following) {
+	// Time and Key are not parameters.
+	set := map[string]bool{"Time": true, "Key": true, "Payload": true} // no client sends a payload
+	automaticCapacity := draw.ExampleRequest(dems.AddEvent)
+	automaticCapacity.Capacity = "null"
+	for _, request := range append(extendedRequests(), automaticCapacity) {
 		parsed := mustParse(t, request)
 		for _, command := range []dems.Command{draw.Example(t, parsed.Op), parsed} {
 			for field, value := range reflect.ValueOf(command).Fields() {
@@ -227,7 +233,8 @@ func TestEveryParameterOfAChangeIsReadBack(t *testing.T) {
 
 // TestEveryFieldOfAResultIsCarried follows each field through the encoding, and into the body of some operation.
 func TestEveryFieldOfAResultIsCarried(t *testing.T) {
-	outsideBodies := []string{"Code", "Replayed", "Sequence", "New", "Item", "Map", "Captions"}
+	outsideBodies := []string{"Code", "Replayed", "Sequence", "New", "Item", "Map", "Captions"} // Result.Body need not show these
+	// A value other than zero for each simple type. Fields of other types get theirs from random results.
 	plain := map[string]any{
 		"bool": true, "uint32": uint32(1), "uint64": uint64(1), "string": "play", "PlaceList": dems.PlaceList("/A/1"),
 	}
@@ -236,7 +243,7 @@ func TestEveryFieldOfAResultIsCarried(t *testing.T) {
 		of := func(r *dems.Result) reflect.Value { return reflect.ValueOf(r).Elem().FieldByIndex(f.Index) }
 		stored, shown := false, slices.Contains(outsideBodies, f.Name)
 
-		for seed := 0; seed < 200 && (!stored || !shown); seed++ {
+		for seed := 0; seed < 200 && (!stored || !shown); seed++ { // until a random result has the field
 			with := rapid.Custom(draw.Result).Example(seed)
 			without := with
 			of(&without).SetZero()
@@ -261,7 +268,7 @@ func TestOnlyOptionalParametersMayBeLeftOut(t *testing.T) {
 			request := draw.ExtendedRequest(op)
 			*request.Field(p) = ""
 			if p == dems.ParamCode {
-				request.Ticket = "812"
+				request.Ticket = "812" // without a code, a scan needs a ticket number
 			}
 
 			_, err := draw.Cities.Parse(request)

@@ -15,20 +15,21 @@ import (
 	"dems/test/draw"
 )
 
-// put returns an addEvent with nothing but the event and the given parameter.
-func put(p dems.Parameter, text string) dems.Request {
+// addEventWith returns an addEvent with nothing but the event and the given parameter.
+func addEventWith(p dems.Parameter, text string) dems.Request {
 	r := dems.Request{Op: "addEvent", By: "TORM0001", EventID: "TORM100519", EventType: "seminar"}
 	r.Give(p, text)
 	return r
 }
 
+// Details are an event's optional fields. Those in this test need feature level 2.
 func TestDetailsAsPeopleWriteThem(t *testing.T) {
 	for _, test := range []struct {
 		p          dems.Parameter
 		text, want string
 	}{
-		{dems.ParamTitle, strings.Repeat("東", 200), strings.Repeat("東", 200)},
-		{dems.ParamTitle, " =1+1 ", " =1+1 "},
+		{dems.ParamTitle, strings.Repeat("東", dems.MaxTitleCharacters), strings.Repeat("東", dems.MaxTitleCharacters)},
+		{dems.ParamTitle, " =1+1 ", " =1+1 "}, // neither trimmed nor escaped as a spreadsheet formula
 		{dems.ParamVenue, "", ""},
 		{dems.ParamDescription, "a\r\nb\tc", "a\r\nb\tc"},
 		{dems.ParamStartTime, "00:00", "00:00"},
@@ -38,10 +39,10 @@ func TestDetailsAsPeopleWriteThem(t *testing.T) {
 		{dems.ParamOpens, "2031-05-10 09:00:00.123456z", "2031-05-10T09:00:00.123Z"},
 		{dems.ParamOpens, "1970-01-01T00:00:00Z", "1970-01-01T00:00:00Z"},
 		{dems.ParamCloses, "9999-12-31T23:59:59.999Z", "9999-12-31T23:59:59.999Z"},
-		{dems.ParamOfferSeconds, "604800", "604800"},
-		{dems.ParamOfferSeconds, "0", ""},
+		{dems.ParamOfferSeconds, "604800", "604800"}, // a week, the maximum
+		{dems.ParamOfferSeconds, "0", ""},            // clears it
 	} {
-		parsed, err := draw.Cities.Parse(put(test.p, test.text))
+		parsed, err := draw.Cities.Parse(addEventWith(test.p, test.text))
 		if err != nil {
 			t.Errorf("%s %q: %v", test.p, test.text, err)
 			continue
@@ -62,18 +63,19 @@ func TestDetailsAsPeopleWriteThem(t *testing.T) {
 
 func TestWrongDetailsAreNamed(t *testing.T) {
 	for p, texts := range map[dems.Parameter][]string{
-		dems.ParamTitle:        {strings.Repeat("a", 201), "a\nb", "\x1b[2J", "\u009b", "\xff"},
-		dems.ParamVenue:        {"a\tb"},
-		dems.ParamDescription:  {strings.Repeat("é", 2001), "\x00"},
-		dems.ParamStartTime:    {"24:00", "12:60", "noon", "7"},
+		dems.ParamTitle:       {strings.Repeat("a", dems.MaxTitleCharacters+1), "a\nb", "\x1b[2J", "\u009b", "\xff"},
+		dems.ParamVenue:       {"a\tb"},
+		dems.ParamDescription: {strings.Repeat("é", dems.MaxDescriptionCharacters+1), "\x00"},
+		dems.ParamStartTime:   {"24:00", "12:60", "noon", "7"},
+		// A time needs a zone, and must not be before 1970.
 		dems.ParamOpens:        {"2031-05-10", "2031-05-10T09:00:00", "1969-12-31T23:59:59Z", "0001-01-01T00:00:00Z"},
-		dems.ParamCloses:       {"9999-12-31T23:59:59-01:00"},
+		dems.ParamCloses:       {"9999-12-31T23:59:59-01:00"}, // the year 10000 in UTC
 		dems.ParamOfferSeconds: {"604801", "-1", "1.5"},
 		dems.ParamIfMatch:      {`"1", "2"`, `"1`, "seven", `"`},
-		dems.ParamIfNoneMatch:  {`"1"`},
+		dems.ParamIfNoneMatch:  {`"1"`}, // only * is allowed
 	} {
 		for _, text := range texts {
-			request := put(p, text)
+			request := addEventWith(p, text)
 			request.Capacity = "3"
 
 			_, err := draw.Cities.Parse(request)
@@ -83,7 +85,7 @@ func TestWrongDetailsAreNamed(t *testing.T) {
 		}
 	}
 
-	request := put(dems.ParamOpens, "2031-05-10T09:00:00Z")
+	request := addEventWith(dems.ParamOpens, "2031-05-10T09:00:00Z")
 	request.Closes = "2031-05-10T11:00:00+02:00"
 	if _, err := draw.Cities.Parse(request); err == nil || !strings.Contains(err.Error(), "later than opens") {
 		t.Errorf("sales that close as they open: %v", err)
@@ -92,14 +94,14 @@ func TestWrongDetailsAreNamed(t *testing.T) {
 
 func TestCapacityMayBeAbsentButNotEmpty(t *testing.T) {
 	for _, capacity := range []string{"", "0"} {
-		request := put(dems.ParamCapacity, capacity)
+		request := addEventWith(dems.ParamCapacity, capacity)
 		request.Title = "A title"
 		if code := refusal(t, request); code != dems.InvalidCapacity {
 			t.Errorf("capacity %q beside a title: %v", capacity, code)
 		}
 	}
 
-	if code := refusal(t, put(dems.ParamIfMatch, "*")); code != dems.InvalidCapacity {
+	if code := refusal(t, addEventWith(dems.ParamIfMatch, "*")); code != dems.InvalidCapacity {
 		t.Errorf("neither a capacity nor a detail: %v", code)
 	}
 }
@@ -133,10 +135,12 @@ func TestPatchKeepsSetsAndClears(t *testing.T) {
 	}
 }
 
-// TestEveryDetailIsDescribed compares the table of fields with the structs and the constants.
+// TestEveryDetailIsDescribed compares field.Table with the structs and the constants. A Caption is the part of the
+// details that a schedule shows.
 func TestEveryDetailIsDescribed(t *testing.T) {
 	var details dems.Details
 	members, inCaption := reflect.ValueOf(&details).Elem(), 0
+	// Patch.Later has one bit, in words of 64, for each field that was added after level 2.
 	if members.NumField() != field.Count || field.Later > 64*len(dems.Patch{}.Later) {
 		t.Fatalf("Details has %d fields, and the table %d", members.NumField(), field.Count)
 	}
@@ -155,16 +159,17 @@ func TestEveryDetailIsDescribed(t *testing.T) {
 
 		isText := row.Kind == field.Text || row.Kind == field.Places
 		for rule, holds := range map[string]bool{
-			"the JSON tag has its name":        member.Tag.Get("json") == row.Name+",omitzero" && p.String() == row.Name,
-			"the type is that of its kind":     member.Type == reflect.TypeOf(types[row.Kind]),
-			"Details.Field returns it":         details.Field(p) == members.Field(n).Addr().Interface(),
-			"field.Of finds it":                field.Of(p) == &field.Table[n],
-			"addEvent may have it":             dems.AddEvent.Describe().Optional.Has(p),
-			"Caption has it if the row says":   shown == row.Caption && (!shown || captioned.Tag == member.Tag),
-			"texts and numbers have a limit":   (row.Max > 0) == (isText || row.Kind == field.Number),
-			"numbers have a unit":              (row.Unit != "") == (row.Kind == field.Number),
-			"only texts are long":              !row.Long || isText,
-			"it has help":                      row.Help != "",
+			"the JSON tag has its name":      member.Tag.Get("json") == row.Name+",omitzero" && p.String() == row.Name,
+			"the type is that of its kind":   member.Type == reflect.TypeOf(types[row.Kind]),
+			"Details.Field returns it":       details.Field(p) == members.Field(n).Addr().Interface(),
+			"field.Of finds it":              field.Of(p) == &field.Table[n],
+			"addEvent may have it":           dems.AddEvent.Describe().Optional.Has(p),
+			"Caption has it if the row says": shown == row.Caption && (!shown || captioned.Tag == member.Tag),
+			"texts and numbers have a limit": (row.Max > 0) == (isText || row.Kind == field.Number),
+			"numbers have a unit":            (row.Unit != "") == (row.Kind == field.Number),
+			"only texts are long":            !row.Long || isText,
+			"it has help":                    row.Help != "",
+			// After refers to a field whose value this one must not precede, as closes does to opens.
 			"it follows one of its kind":       row.After == 0 || row.After < n && field.Table[row.After].Kind == row.Kind,
 			"level 2 has just the first eight": (row.Level() > 2) == (n >= field.First),
 			"so has DetailParameters":          dems.DetailParameters.Has(p) == (n < field.First),
@@ -196,7 +201,7 @@ func TestEveryDetailIsCarriedAlone(t *testing.T) {
 	for _, row := range field.Table {
 		p := dems.Parameter(row.Parameter)
 		for _, text := range []string{*example.Field(p), ""} {
-			parsed, err := draw.Cities.Parse(put(p, text))
+			parsed, err := draw.Cities.Parse(addEventWith(p, text))
 			encoded := cluster.Append(nil, &parsed, cluster.CommandFields)
 			command, _ := cluster.Decode(encoded, "command", cluster.CommandFields)
 			if err != nil || draw.Cities.Check(&command) != dems.OK || len(encoded) > cluster.CommandBytes(&command) {
@@ -218,7 +223,7 @@ func TestEveryDetailIsCarriedAlone(t *testing.T) {
 			}
 		}
 
-		if _, err := draw.Cities.Parse(put(p, "\x00")); err == nil || !strings.Contains(err.Error(), row.Advice()) {
+		if _, err := draw.Cities.Parse(addEventWith(p, "\x00")); err == nil || !strings.Contains(err.Error(), row.Advice()) {
 			t.Errorf("a wrong %s: %v", p, err)
 		}
 
@@ -231,25 +236,25 @@ func TestEveryDetailIsCarriedAlone(t *testing.T) {
 
 func TestPreconditions(t *testing.T) {
 	for _, test := range []struct {
-		ifMatch, ifNoneMatch  string
-		absent, seven, others bool // whether it holds for such an event
+		ifMatch, ifNoneMatch               string
+		ifAbsent, atRevision7, atRevision8 bool // whether it holds; an event that does not exist has revision 0
 	}{
-		{"", "", true, true, true},
-		{"", "*", true, false, false},
-		{"*", "", false, true, true},
-		{`"7"`, "", false, true, false},
-		{`W/"7"`, "", false, true, false},
-		{"7", "", false, true, false},
-		{`"0"`, "", false, false, false},
-		{`"other"`, "", false, false, false},
-		{`"7"`, "*", false, false, false},
+		{ifAbsent: true, atRevision7: true, atRevision8: true},
+		{ifNoneMatch: "*", ifAbsent: true},
+		{ifMatch: "*", atRevision7: true, atRevision8: true},
+		{ifMatch: `"7"`, atRevision7: true},
+		{ifMatch: `W/"7"`, atRevision7: true},
+		{ifMatch: "7", atRevision7: true},
+		{ifMatch: `"0"`},
+		{ifMatch: `"other"`},
+		{ifMatch: `"7"`, ifNoneMatch: "*"},
 	} {
-		request := put(dems.ParamCapacity, "3")
+		request := addEventWith(dems.ParamCapacity, "3")
 		request.IfMatch, request.IfNoneMatch = test.ifMatch, test.ifNoneMatch
 		command, err := draw.Cities.Parse(request)
 
 		p := command.If
-		if err != nil || p.Holds(0) != test.absent || p.Holds(7) != test.seven || p.Holds(8) != test.others {
+		if err != nil || p.Holds(0) != test.ifAbsent || p.Holds(7) != test.atRevision7 || p.Holds(8) != test.atRevision8 {
 			t.Errorf("%+v: %+v, %v", test, p, err)
 		}
 
@@ -261,7 +266,7 @@ func TestPreconditions(t *testing.T) {
 }
 
 func TestScheduleShowsCaptions(t *testing.T) {
-	example := draw.Example(t, dems.SwapEvent)
+	example := draw.Example(t, dems.SwapEvent) // only as a source of the customer and the two events below
 	titled, plain, customer := example.Event, example.OldEvent, example.Customer
 	result := dems.Result{
 		Customer: customer, Bookings: []dems.EventKey{plain},

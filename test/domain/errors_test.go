@@ -27,6 +27,7 @@ func TestCodes(t *testing.T) {
 			t.Errorf("%s: title %q, advice %q", text, code.Title(), code.Advice())
 		}
 	}
+	// These names are part of the API, so the list pins them. Add a new code here when you document it.
 	for _, documented := range strings.Fields(`malformed_request invalid_user_id invalid_event_id invalid_event_type
 		invalid_capacity invalid_idempotency_key unauthenticated forbidden_role forbidden_origin forbidden_city forbidden_customer
 		upgrade_blocked upgrade_required unsafe_change history_gone precondition_failed sales_closed
@@ -36,7 +37,8 @@ func TestCodes(t *testing.T) {
 		rate_limited unavailable no_majority indeterminate internal too_many_types too_many_seats unknown_category
 		in_order order_not_found unknown_ticket wrong_event already_checked_in not_checked_in not_inside unknown_plan
 		plan_not_found plan_in_use too_many_plans place_in_use unknown_place place_taken not_together command_failed
-		not_over unknown_ticket_type other_check_in offline_doors_disabled door_list_too_large`) {
+		not_over unknown_ticket_type other_check_in offline_doors_disabled door_list_too_large contact_not_found
+		invalid_sign_in_code name_required several_accounts mail_off outbox_full event_finished`) {
 		if !seen[documented] {
 			t.Errorf("%s is missing", documented)
 		}

@@ -38,7 +38,7 @@ func TestEveryFieldOfTheStateIsSavedAndExported(t *testing.T) {
 
 	state, reads := sellEverything(t)
 	stored := readValues(t, state, reads)
-	if err := state.Restart(); err != nil {
+	if err := state.Restart(); err != nil { // takes a snapshot, and restores it
 		t.Fatalf("the snapshot cannot be restored: %v", err)
 	}
 	restored := readValues(t, state, reads)
@@ -71,7 +71,7 @@ func TestEveryFieldOfTheStateIsSavedAndExported(t *testing.T) {
 func sellEverything(t *testing.T) (state *fakecluster.Cluster, reads []dems.Command) {
 	state, err := fakecluster.NewCluster()
 	if err == nil {
-		_, err = state.Change(t.Context(), cluster.Change{Kind: cluster.Raise})
+		_, err = state.Change(t.Context(), cluster.Change{Kind: cluster.Raise}) // to the highest feature level
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -97,12 +97,13 @@ func sellEverything(t *testing.T) (state *fakecluster.Cluster, reads []dems.Comm
 	full := draw.FullEvent(t)
 	event := dems.KeyOf("seminar", full.Key.ID)
 	details := *full.Details
+	// These have to fit each other and now, so that the event is on sale.
 	details.Date = dems.Date{Year: 31, Month: 5, Day: 10}
 	details.EndDate = dems.Date{Year: 31, Month: 5, Day: 11}
 	details.Opens = now.Add(-time.Hour)
 	details.Closes = now.Add(time.Hour)
-	details.SeatsPerCustomer = 4
-	details.Categories = ""
+	details.SeatsPerCustomer = 4 // enough for each order below
+	details.Categories = ""      // they come from the seating plan
 	details.Blocked = "Stalls/A/6"
 	details.TicketTypes = dems.NewTicketTypes("Adult", "Child")
 
@@ -116,9 +117,11 @@ func sellEverything(t *testing.T) (state *fakecluster.Cluster, reads []dems.Comm
 	booked := dems.Command{Op: dems.PutOrder, Customer: customer(1), Items: &[]dems.Item{item}}
 	booked.OrderID = "booked"
 	ticket := dems.Party{Ticket: do(booked).Order.Items[0].Tickets[0].Number}
+	// A check-in and a check-out set the ticket's CheckedIn and Outside.
 	do(dems.Command{Op: dems.CheckIn, Event: event, Party: ticket})
 	do(dems.Command{Op: dems.CheckOut, Event: event, Party: ticket})
 
+	// Two seats are booked, two are now held, and one of the six is blocked. So a party of two has to wait.
 	item.Places = "Stalls/A/2,Stalls/A/4"
 	held := dems.Command{Op: dems.PutOrder, Customer: customer(2), Items: &[]dems.Item{item}, Seconds: 60}
 	held.OrderID = "held"

@@ -63,7 +63,7 @@ func (f format[T]) check(t *testing.T) {
 
 		isWritten := !bytes.Equal(writtenWithout, written)
 		readWithout, err := f.read(writtenWithout)
-		isRead := err != nil || !reflect.DeepEqual(readWithout, read) // only a reader that knows the field can miss it
+		isRead := err != nil || !reflect.DeepEqual(readWithout, read) // an error also shows that the reader knows the field
 
 		reason, isAbsent := f.absent[name]
 		delete(unused, name)
@@ -106,7 +106,7 @@ func withEvent(event *dems.EventView) dems.Result { return dems.Result{Event: *e
 func withOrder(order *dems.Order) dems.Result     { return dems.Result{Order: order} }
 func withTicket(ticket *dems.Ticket) dems.Result  { return dems.Result{Tickets: []dems.Ticket{*ticket}} }
 
-// withParty returns a function that returns the result of a booking for a party.
+// withParty returns a function that returns the result of a booking for a party, which describes the booked seats.
 func withParty(t *testing.T) func(*dems.Party) dems.Result {
 	booking := draw.Example(t, dems.BookEvent)
 	return func(party *dems.Party) dems.Result {

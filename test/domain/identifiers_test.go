@@ -16,6 +16,9 @@ import (
 	"dems/cluster"
 )
 
+// In the tables of the parsers, "" or 0 means that the text is rejected. That includes characters that only resemble
+// ASCII, or that Unicode converts to it (such as the long s, ſ), and padding to more than 64 bytes.
+
 func TestParseCity(t *testing.T) {
 	for text, want := range map[string]string{
 		"TOR": "TOR", "tor": "TOR", " mTl\t": "MTL", "\r\nOTW\n": "OTW", "NYC": "NYC",
@@ -58,6 +61,8 @@ func TestParseUserID(t *testing.T) {
 	}
 }
 
+// A short event ID is a city, a slot (M, A or E for morning, afternoon or evening), and a date as DDMMYY that has to
+// exist.
 func TestParseEventID(t *testing.T) {
 	for text, want := range map[string]string{
 		"TORM100519": "TORM100519", "otwa100519": "OTWA100519", " MTLE100519 ": "MTLE100519",
@@ -106,6 +111,7 @@ func TestMonthNumber(t *testing.T) {
 	})
 }
 
+// Case, spaces, dashes, underscores and one plural s are ignored.
 func TestParseEventType(t *testing.T) {
 	for text, want := range map[string]dems.EventType{
 		"conference": dems.Conference, "Conferences": dems.Conference, " CONFERENCE ": dems.Conference,
@@ -126,7 +132,7 @@ func TestParseEventType(t *testing.T) {
 			t.Errorf("%v does not parse back", eventType)
 		}
 	}
-	if dems.EventType(0).String() != "" || dems.EventType(4).String() != "" {
+	if dems.EventType(0).String() != "" || dems.EventType(4).String() != "" { // the built-in types are 1 to 3
 		t.Error("an invalid event type has a name")
 	}
 }
@@ -138,6 +144,8 @@ func TestCanonicalForms(t *testing.T) {
 		space := rapid.StringMatching(`[ \t\r\n]{0,4}`).Draw(t, "space")
 		user := draw.User(t, dems.Manager, dems.Customer)
 		event := draw.EventID(t)
+		// Only the city and the role, the first four letters, are lowercased: the name in a custom ID is
+		// case-sensitive.
 		for _, text := range []string{user.String(), strings.ToLower(user.String()[:4]) + user.String()[4:], space + user.String() + space} {
 			if parsed, ok := dems.ParseUserID(text); !ok || parsed != user {
 				t.Fatalf("ParseUserID(%q) = %v, %t", text, parsed, ok)
@@ -151,8 +159,8 @@ func TestCanonicalForms(t *testing.T) {
 	})
 }
 
-// TestOrder shows that Order is one-to-one and that comparing orders is comparing date, slot, city
-// and type.
+// Order packs an event with a short ID into a number. TestOrder shows that this can be reversed, and that the numbers
+// sort by date, slot, city and type.
 func TestOrder(t *testing.T) {
 	chronological := func(a, b dems.EventKey) int {
 		return cmp.Or(
@@ -268,7 +276,7 @@ func TestParseCities(t *testing.T) {
 func TestParseCitiesRefuses(t *testing.T) {
 	var many []string
 	for i := range dems.MaxCities + 1 {
-		many = append(many, string([]byte{'A', 'A' + byte(i/26), 'A' + byte(i%26)})+"=x")
+		many = append(many, string([]byte{'A', 'A' + byte(i/26), 'A' + byte(i%26)})+"=x") // AAA, AAB and so on
 	}
 	if cities, err := dems.ParseCities(strings.Join(many[1:], ",")); err != nil || len(cities) != dems.MaxCities {
 		t.Errorf("%d cities: %v", dems.MaxCities, err)
@@ -276,13 +284,13 @@ func TestParseCitiesRefuses(t *testing.T) {
 	for text, want := range map[string]string{
 		"": "three letters", "TOR": "three letters", "TOR=": "three letters", "TOR= ": "three letters", "=Toronto": "three letters",
 		"TOR=Toronto,": "three letters", "TO=Toronto": "three letters", "T0R=Toronto": "three letters",
-		"TOR=Toronto,tor=Again":          "twice",
-		"TOR=Tor\nonto":                  "printable",
-		"TOR=\x1b[31mToronto":            "printable",
-		"TOR=Toronto\xff":                "printable",
-		strings.Join(many, ","):          "at most",
-		"TOR=" + strings.Repeat("x", 65): "at most",
-		"TOR=Toronto;MTL=Montreal\t":     "",
+		"TOR=Toronto,tor=Again": "twice",
+		"TOR=Tor\nonto":         "printable",
+		"TOR=\x1b[31mToronto":   "printable",
+		"TOR=Toronto\xff":       "printable",
+		strings.Join(many, ","): "at most",
+		"TOR=" + strings.Repeat("x", dems.MaxCityNameBytes+1): "at most",
+		"TOR=Toronto;MTL=Montreal\t":                          "", // valid: one city, because only commas separate
 	} {
 		_, err := dems.ParseCities(text)
 		if want == "" {
@@ -302,7 +310,7 @@ func TestParseCitiesRefuses(t *testing.T) {
 func FuzzIdentifiers(f *testing.F) {
 	for _, seed := range []string{
 		"TOR", "torm2345", " OTWC0007 ", "TORM290220", "TORM310219", "Trade Shows", "seminar", "TOR=Toronto,MTL=Montreal", "n1", "\xff", "2020-02-29",
-		"2030-5-1", "TORM2345\u00a0",
+		"2030-5-1", "TORM2345\u00a0", "TORC:1", "tors:Web", "TOR:a", " tor:Hamlet-1 ",
 	} {
 		f.Add(seed)
 	}
@@ -313,12 +321,14 @@ func FuzzIdentifiers(f *testing.F) {
 			}
 		}
 		if user, ok := dems.ParseUserID(text); ok {
-			if again, ok := dems.ParseUserID(user.String()); !ok || again != user || len(user.String()) != 8 {
+			hasRightLength := user.IsOwn() || len(user.String()) == len("TORM2345") // only a short ID has a fixed length
+			if again, ok := dems.ParseUserID(user.String()); !ok || again != user || !hasRightLength {
 				t.Errorf("user %q from %q", user, text)
 			}
 		}
 		if event, ok := dems.ParseEventID(text); ok {
-			if again, ok := dems.ParseEventID(event.String()); !ok || again != event || !event.Date.Valid() {
+			hasRightDate := event.Date.Valid() == !event.IsOwn() // only a short ID contains a date
+			if again, ok := dems.ParseEventID(event.String()); !ok || again != event || !hasRightDate {
 				t.Errorf("event %q from %q", event, text)
 			}
 		}

@@ -14,24 +14,25 @@ import (
 	"dems/cluster"
 )
 
+// TestOperations pins the operations of feature level 1. Their numbers are stored in the log.
 func TestOperations(t *testing.T) {
 	for _, test := range []struct {
-		op                             dems.Op
-		number                         int
-		name                           string
-		mutates, managers, forCustomer bool
+		op                                dems.Op
+		number                            int
+		name                              string
+		mutates, forManagers, forCustomer bool
 	}{
-		{dems.AddEvent, 1, "addEvent", true, true, false},
-		{dems.RemoveEvent, 2, "removeEvent", true, true, false},
-		{dems.ListEventAvailability, 3, "listEventAvailability", false, true, false},
-		{dems.BookEvent, 4, "bookEvent", true, false, true},
-		{dems.GetBookingSchedule, 5, "getBookingSchedule", false, false, true},
-		{dems.CancelEvent, 6, "cancelEvent", true, false, true},
-		{dems.SwapEvent, 7, "swapEvent", true, false, true},
-		{dems.GetEvent, 8, "getEvent", false, true, false},
-		{dems.GetBooking, 9, "getBooking", false, false, true},
-		{dems.ListBookings, 10, "listBookings", false, true, false},
-		{dems.PreviewRemoval, 11, "previewRemoval", false, true, false},
+		{op: dems.AddEvent, number: 1, name: "addEvent", mutates: true, forManagers: true},
+		{op: dems.RemoveEvent, number: 2, name: "removeEvent", mutates: true, forManagers: true},
+		{op: dems.ListEventAvailability, number: 3, name: "listEventAvailability", forManagers: true},
+		{op: dems.BookEvent, number: 4, name: "bookEvent", mutates: true, forCustomer: true},
+		{op: dems.GetBookingSchedule, number: 5, name: "getBookingSchedule", forCustomer: true},
+		{op: dems.CancelEvent, number: 6, name: "cancelEvent", mutates: true, forCustomer: true},
+		{op: dems.SwapEvent, number: 7, name: "swapEvent", mutates: true, forCustomer: true},
+		{op: dems.GetEvent, number: 8, name: "getEvent", forManagers: true},
+		{op: dems.GetBooking, number: 9, name: "getBooking", forCustomer: true},
+		{op: dems.ListBookings, number: 10, name: "listBookings", forManagers: true},
+		{op: dems.PreviewRemoval, number: 11, name: "previewRemoval", forManagers: true},
 	} {
 		if int(test.op) != test.number || test.op.String() != test.name {
 			t.Errorf("%s is %d, want %s, %d", test.op, test.op, test.name, test.number)
@@ -39,7 +40,7 @@ func TestOperations(t *testing.T) {
 		if parsed, ok := dems.ParseOp(test.name); !ok || parsed != test.op {
 			t.Errorf("%s does not parse back", test.name)
 		}
-		if test.op.Mutates() != test.mutates || test.op.ForManagers() != test.managers || test.op.ForCustomer() != test.forCustomer {
+		if test.op.Mutates() != test.mutates || test.op.ForManagers() != test.forManagers || test.op.ForCustomer() != test.forCustomer {
 			t.Errorf("%s: mutates %t, for managers %t, for customers %t", test.op, test.op.Mutates(), test.op.ForManagers(), test.op.ForCustomer())
 		}
 	}
@@ -69,7 +70,7 @@ func TestBookingPolicies(t *testing.T) {
 			t.Errorf("%q is %s", name, got)
 		}
 	}
-	if dems.BookingPolicy(4).String() != "unknown" {
+	if dems.BookingPolicy(4).String() != "unknown" { // the first number that is no policy
 		t.Error("an invalid policy has a name")
 	}
 }
@@ -109,7 +110,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// describe writes a command as one line.
+// describe writes a command as one line. An event is TYPE/ID, and either part is empty if the command lacks it.
 func describe(c dems.Command) string {
 	text := c.Op.String() + " by " + c.By.String()
 	if c.Customer != (dems.UserID{}) {
@@ -166,6 +167,7 @@ func TestParseChecksInDocumentedOrder(t *testing.T) {
 	} {
 		request := dems.Request{
 			Op: op.String(), By: "x", CustomerID: "x", EventID: "x", EventType: "x", NewEventID: "x", NewEventType: "x",
+			// dems.MaxPage is 1000.
 			OldEventID: "x", OldEventType: "x", Capacity: "x", Bookings: "x", Limit: "1001", After: "x", Key: " ", KeyGiven: true,
 		}
 		for i, repair := range repairs {
@@ -199,16 +201,16 @@ func TestParseRefuses(t *testing.T) {
 		spoil func(r *dems.Request)
 		want  dems.Code
 	}{
-		"no operation":            {func(r *dems.Request) { r.Op = "" }, dems.MalformedRequest},
-		"unknown operation":       {func(r *dems.Request) { r.Op = "bookevent" }, dems.MalformedRequest},
-		"user of another city":    {func(r *dems.Request) { r.By = "NYCM0001" }, dems.InvalidUserID},
-		"event of another city":   {func(r *dems.Request) { r.EventID = "NYCM100519" }, dems.InvalidEventID},
-		"no such date":            {func(r *dems.Request) { r.EventID = "TORM290219" }, dems.InvalidEventID},
-		"no type":                 {func(r *dems.Request) { r.EventType = "" }, dems.InvalidEventType},
-		"a manager as a customer": {func(r *dems.Request) { r.Op, r.CustomerID = "bookEvent", "TORM0001" }, dems.InvalidUserID},
-		"another city's customer": {func(r *dems.Request) { r.Op, r.CustomerID = "bookEvent", "NYCC0001" }, dems.InvalidUserID},
-		"an empty key":            {func(r *dems.Request) { r.KeyGiven = true }, dems.InvalidIdempotencyKey},
-		"a bad key unannounced":   {func(r *dems.Request) { r.Key = "a b" }, dems.InvalidIdempotencyKey},
+		"no operation":             {func(r *dems.Request) { r.Op = "" }, dems.MalformedRequest},
+		"unknown operation":        {func(r *dems.Request) { r.Op = "bookevent" }, dems.MalformedRequest},
+		"user of an unknown city":  {func(r *dems.Request) { r.By = "NYCM0001" }, dems.InvalidUserID},
+		"event of an unknown city": {func(r *dems.Request) { r.EventID = "NYCM100519" }, dems.InvalidEventID},
+		"no such date":             {func(r *dems.Request) { r.EventID = "TORM290219" }, dems.InvalidEventID},
+		"no type":                  {func(r *dems.Request) { r.EventType = "" }, dems.InvalidEventType},
+		"a manager as a customer":  {func(r *dems.Request) { r.Op, r.CustomerID = "bookEvent", "TORM0001" }, dems.InvalidUserID},
+		"unknown city's customer":  {func(r *dems.Request) { r.Op, r.CustomerID = "bookEvent", "NYCC0001" }, dems.InvalidUserID},
+		"an empty key":             {func(r *dems.Request) { r.KeyGiven = true }, dems.InvalidIdempotencyKey},
+		"a bad key, no KeyGiven":   {func(r *dems.Request) { r.Key = "a b" }, dems.InvalidIdempotencyKey},
 		"swap without an old ID": {func(r *dems.Request) {
 			r.Op, r.CustomerID, r.NewEventID, r.NewEventType = "swapEvent", "TORC0001", "TORM100519", "seminar"
 		}, dems.InvalidEventID},
@@ -221,6 +223,8 @@ func TestParseRefuses(t *testing.T) {
 	}
 }
 
+// A capacity ranges from 1 to dems.MaxCapacity, and 0 in the table means that it is rejected. The two huge numbers are
+// 2^32 + 1 and 2^64 + 1, which would overflow to 1.
 func TestParseCapacity(t *testing.T) {
 	for text, want := range map[string]uint32{
 		"1": 1, "1000000": 1000000, " 7 ": 7,
@@ -259,7 +263,7 @@ func TestCheckAcceptsParsedCommands(t *testing.T) {
 			OldEventID: events.Draw(t, "old event"), OldEventType: types.Draw(t, "old type"),
 			Capacity: rapid.SampledFrom([]string{"1", "0", "1000000", "1000001", ""}).Draw(t, "capacity"),
 			Bookings: rapid.SampledFrom([]string{"", "rebook", "cancel", "refuse", "keep"}).Draw(t, "bookings"),
-			Key:      rapid.SampledFrom([]string{"", "key", "a b", strings.Repeat("k", 129)}).Draw(t, "key"),
+			Key:      rapid.SampledFrom([]string{"", "key", "a b", strings.Repeat("k", dems.MaxKeyBytes+1)}).Draw(t, "key"),
 			KeyGiven: rapid.Bool().Draw(t, "key given"),
 		}
 		command, err := draw.Cities.Parse(request)
@@ -270,7 +274,7 @@ func TestCheckAcceptsParsedCommands(t *testing.T) {
 			t.Fatalf("%+v parses to %s, which is %s", request, describe(command), code)
 		}
 		decoded, err := cluster.Decode(cluster.Append(nil, &command, cluster.CommandFields), "command", cluster.CommandFields)
-		decoded.Time = command.Time
+		decoded.Time = command.Time // Parse sets no time, so it is not compared
 		if err != nil || decoded != command {
 			t.Fatalf("%s comes back from its binary form as %s, %v", describe(command), describe(decoded), err)
 		}
@@ -298,28 +302,30 @@ func TestCheckRefuses(t *testing.T) {
 		spoil   func(c *dems.Command)
 		want    dems.Code
 	}{
-		"operation 0":           {swap, func(c *dems.Command) { c.Op = 0 }, dems.MalformedRequest},
-		"operation 200":         {swap, func(c *dems.Command) { c.Op = 200 }, dems.MalformedRequest},
-		"nobody asks":           {swap, func(c *dems.Command) { c.By = dems.UserID{} }, dems.InvalidUserID},
-		"a role of X":           {swap, func(c *dems.Command) { c.By.Role = 'X' }, dems.InvalidUserID},
-		"user number 10000":     {swap, func(c *dems.Command) { c.By.Number = 10000 }, dems.InvalidUserID},
-		"user of another city":  {swap, func(c *dems.Command) { c.By.City = dems.City{'N', 'Y', 'C'} }, dems.InvalidUserID},
-		"no customer":           {swap, func(c *dems.Command) { c.Customer = dems.UserID{} }, dems.InvalidUserID},
-		"manager as customer":   {swap, func(c *dems.Command) { c.Customer.Role = dems.Manager }, dems.InvalidUserID},
-		"customer of elsewhere": {swap, func(c *dems.Command) { c.Customer.City = dems.City{'N', 'Y', 'C'} }, dems.InvalidUserID},
-		"no event":              {swap, func(c *dems.Command) { c.Event.ID = dems.EventID{} }, dems.InvalidEventID},
-		"slot 0":                {swap, func(c *dems.Command) { c.Event.ID.Slot = 0 }, dems.InvalidEventID},
-		"slot 4":                {swap, func(c *dems.Command) { c.Event.ID.Slot = 4 }, dems.InvalidEventID},
-		"day 31 of April":       {swap, func(c *dems.Command) { c.Event.ID.Date = dems.Date{Year: 19, Month: 4, Day: 31} }, dems.InvalidEventID},
-		"old event of nowhere":  {swap, func(c *dems.Command) { c.OldEvent.ID.City = dems.City{} }, dems.InvalidEventID},
-		"no type":               {swap, func(c *dems.Command) { c.Event.Type = 0 }, dems.InvalidEventType},
-		"type 4":                {swap, func(c *dems.Command) { c.Event.Type = 4 }, dems.InvalidEventType},
-		"no old type":           {swap, func(c *dems.Command) { c.OldEvent.Type = 0 }, dems.InvalidEventType},
-		"capacity 0":            {add, func(c *dems.Command) { c.Capacity = 0 }, dems.InvalidCapacity},
-		"capacity 1000001":      {add, func(c *dems.Command) { c.Capacity = 1000001 }, dems.InvalidCapacity},
-		"policy 4":              {add, func(c *dems.Command) { c.Bookings = 4 }, dems.MalformedRequest},
-		"key with a space":      {add, func(c *dems.Command) { c.Key = "a b" }, dems.InvalidIdempotencyKey},
-		"key of 129 bytes":      {add, func(c *dems.Command) { c.Key = strings.Repeat("k", 129) }, dems.InvalidIdempotencyKey},
+		"operation 0":             {swap, func(c *dems.Command) { c.Op = 0 }, dems.MalformedRequest},
+		"operation 200":           {swap, func(c *dems.Command) { c.Op = 200 }, dems.MalformedRequest},
+		"nobody asks":             {swap, func(c *dems.Command) { c.By = dems.UserID{} }, dems.InvalidUserID},
+		"a role of X":             {swap, func(c *dems.Command) { c.By.Role = 'X' }, dems.InvalidUserID},
+		"user number 10000":       {swap, func(c *dems.Command) { c.By.Number = 10000 }, dems.InvalidUserID},
+		"user of an unknown city": {swap, func(c *dems.Command) { c.By.City = dems.City{'N', 'Y', 'C'} }, dems.InvalidUserID},
+		"no customer":             {swap, func(c *dems.Command) { c.Customer = dems.UserID{} }, dems.InvalidUserID},
+		"manager as customer":     {swap, func(c *dems.Command) { c.Customer.Role = dems.Manager }, dems.InvalidUserID},
+		"customer of elsewhere":   {swap, func(c *dems.Command) { c.Customer.City = dems.City{'N', 'Y', 'C'} }, dems.InvalidUserID},
+		"no event":                {swap, func(c *dems.Command) { c.Event.ID = dems.EventID{} }, dems.InvalidEventID},
+		// Slots and built-in types are numbered from 1 to 3.
+		"slot 0":               {swap, func(c *dems.Command) { c.Event.ID.Slot = 0 }, dems.InvalidEventID},
+		"slot 4":               {swap, func(c *dems.Command) { c.Event.ID.Slot = 4 }, dems.InvalidEventID},
+		"day 31 of April":      {swap, func(c *dems.Command) { c.Event.ID.Date = dems.Date{Year: 19, Month: 4, Day: 31} }, dems.InvalidEventID},
+		"old event of nowhere": {swap, func(c *dems.Command) { c.OldEvent.ID.City = dems.City{} }, dems.InvalidEventID},
+		"no type":              {swap, func(c *dems.Command) { c.Event.Type = 0 }, dems.InvalidEventType},
+		"type 4":               {swap, func(c *dems.Command) { c.Event.Type = 4 }, dems.InvalidEventType},
+		"no old type":          {swap, func(c *dems.Command) { c.OldEvent.Type = 0 }, dems.InvalidEventType},
+		"capacity 0":           {add, func(c *dems.Command) { c.Capacity = 0 }, dems.InvalidCapacity},
+		"capacity 1000001":     {add, func(c *dems.Command) { c.Capacity = dems.MaxCapacity + 1 }, dems.InvalidCapacity},
+		"policy 4":             {add, func(c *dems.Command) { c.Bookings = 4 }, dems.MalformedRequest},
+		"key with a space":     {add, func(c *dems.Command) { c.Key = "a b" }, dems.InvalidIdempotencyKey},
+		"key too long":         {add, func(c *dems.Command) { c.Key = strings.Repeat("k", dems.MaxKeyBytes+1) }, dems.InvalidIdempotencyKey},
+		// With several mistakes, the first check decides the code.
 		"user before event": {swap, func(c *dems.Command) {
 			c.By, c.Event, c.Customer = dems.UserID{}, dems.EventKey{}, dems.UserID{}
 		}, dems.InvalidUserID},

@@ -26,22 +26,23 @@ func TestItemsThatAreRefused(t *testing.T) {
 	for _, test := range []struct {
 		items string
 		code  dems.Code
-		item  int
+		item  int // the index of the item that the error is about
 	}{
-		{list(many[1:]...), dems.OK, none},
+		{list(many[1:]...), dems.OK, none}, // exactly MaxOrderItems
+		// An item has one seat by default, and an order at most dems.MaxSeats (100).
 		{list(item("a", `,"seats":99,"category":"A"`), item("a", `,"category":"b"`)), dems.OK, none},
 		{"", dems.MalformedRequest, none},
 		{"[]", dems.MalformedRequest, none},
-		{item("a", ""), dems.MalformedRequest, none},
+		{item("a", ""), dems.MalformedRequest, none}, // not a list
 		{list(many...), dems.MalformedRequest, none},
-		{list(item("a", `,"price":3`)), dems.MalformedRequest, 0},
+		{list(item("a", `,"price":3`)), dems.MalformedRequest, 0}, // an unknown field
 		{list(item("a", ""), item("b", `,"seats":0`)), dems.MalformedRequest, 1},
 		{list(item("a", `,"seats":1.5`)), dems.MalformedRequest, 0},
-		{list(item("a", `,"seats":100`), item("b", "")), dems.MalformedRequest, 1},
-		{list(item("a", `,"category":"A"`), item("A", `,"category":"a"`)), dems.MalformedRequest, 1},
+		{list(item("a", `,"seats":100`), item("b", "")), dems.MalformedRequest, 1},                   // 101 seats
+		{list(item("a", `,"category":"A"`), item("A", `,"category":"a"`)), dems.MalformedRequest, 1}, // a duplicate but for case
 		{list(item("a", `,"category":"a b"`)), dems.MalformedRequest, 0},
 		{list(item("a", ""), item("a b", "")), dems.InvalidEventID, 1},
-		{`[{"eventType":"opera","eventID":"TOR:a"}]`, dems.InvalidEventType, 0},
+		{`[{"eventType":"opera","eventID":"TOR:a"}]`, dems.InvalidEventType, 0}, // the catalogue has plays, but no operas
 	} {
 		request := draw.ExampleRequest(dems.PutOrder)
 		request.Items = test.items
@@ -57,6 +58,7 @@ func TestItemsThatAreRefused(t *testing.T) {
 	}
 }
 
+// An order ID has up to 64 characters, and has to be usable as one segment of a URL's path.
 func TestOrderIDs(t *testing.T) {
 	for id, want := range map[string]bool{
 		"Cart:7|a.b_c-": true, ".a": true, strings.Repeat("a", 64): true,
@@ -68,6 +70,7 @@ func TestOrderIDs(t *testing.T) {
 	}
 }
 
+// Categories have a name and a number of seats, up to dems.MaxCapacity. The canonical form is lowercase and sorted.
 func TestCategoriesAsPeopleWriteThem(t *testing.T) {
 	const refused = "refused"
 	for text, want := range map[string]dems.Categories{
@@ -85,10 +88,12 @@ func TestEachCodeHasOneText(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		code := draw.TicketCode(t)
 		text := code.String()
+		// Case, surrounding space and a dash, here at an arbitrary position, are ignored.
 		if got, ok := dems.ParseTicketCode(" " + strings.ToLower(text[:9]) + "-" + text[9:] + "\n"); !ok || got != code {
 			t.Fatalf("%s is read as %s (%t)", text, got, ok)
 		}
 
+		// Changing any of the 26 characters yields another code, except that 0 and 1 are read as the letters O and I.
 		at := rapid.IntRange(0, len(text)-1).Draw(t, "at")
 		other := text[:at] + rapid.StringMatching("[A-Z0-9]").Draw(t, "letter") + text[at+1:]
 		if len(text) != 26 || (strings.NewReplacer("0", "O", "1", "I").Replace(other) == text) != (dems.ScannedCode(other) == code) {

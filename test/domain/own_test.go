@@ -17,6 +17,8 @@ import (
 	"dems/test/draw"
 )
 
+// "" means that the ID is rejected. The name of a user keeps its case, and that of an event is lowercased. U+212A is
+// the Kelvin sign, which Unicode would lowercase to an ASCII k.
 func TestOwnIDs(t *testing.T) {
 	longest := strings.Repeat("a", dems.MaxOwnNameBytes)
 	for text, want := range map[string]string{
@@ -45,6 +47,7 @@ func TestOwnIDs(t *testing.T) {
 	}
 }
 
+// Case and separators are ignored. A final s is taken for a plural only if no type has the name with it.
 func TestNamesOfTypes(t *testing.T) {
 	catalogue := dems.Catalogue{Types: []dems.NamedType{{Name: "class"}, {Name: "new"}, {Name: "news"}, {Name: "play"}}}
 	for text, want := range map[string]string{
@@ -57,6 +60,9 @@ func TestNamesOfTypes(t *testing.T) {
 	}
 }
 
+// The example request is about the seminar TORM100519, on 10 May 2019, and a removal cancels its bookings. A target
+// (To) is the event to move them to instead, which needs the default policy. The catalogue has the type play, but no
+// opera.
 func TestRequestsOfLevel3(t *testing.T) {
 	for name, test := range map[string]struct {
 		op     dems.Op
@@ -71,16 +77,17 @@ func TestRequestsOfLevel3(t *testing.T) {
 		"the ID's day": {dems.AddEvent, func(r *dems.Request) { r.Give(dems.ParamDate, "2019-05-10") }, dems.OK},
 		"target":       {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "", "plays/TOR:b" }, dems.OK},
 
-		"unknown type":   {dems.AddEvent, func(r *dems.Request) { r.EventType, r.Capacity = "opera", "0" }, dems.InvalidEventType},
-		"malformed type": {dems.AddType, func(r *dems.Request) { r.EventType = "it's" }, dems.InvalidEventType},
-		"label":          {dems.AddType, func(r *dems.Request) { r.Label = "a\nb" }, dems.MalformedRequest},
-		"unknown city":   {dems.BookEvent, func(r *dems.Request) { r.EventID = "VAN:a" }, dems.InvalidEventID},
-		"another day":    {dems.AddEvent, func(r *dems.Request) { r.Give(dems.ParamDate, "2019-05-11") }, dems.MalformedRequest},
-		"early end":      {dems.AddEvent, func(r *dems.Request) { r.Give(dems.ParamEndDate, "2019-05-09") }, dems.MalformedRequest},
-		"foreign target": {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "", "play/MTL:b" }, dems.MalformedRequest},
-		"target's type":  {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "", "opera/TOR:b" }, dems.InvalidEventType},
-		"target of none": {dems.RemoveEvent, func(r *dems.Request) { r.To = "play/TOR:b" }, dems.MalformedRequest},
-		"cursor target":  {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "", "play/TOR:b@2031-01-01" }, dems.MalformedRequest},
+		// The capacity is wrong too, but the type is checked first.
+		"unknown type":       {dems.AddEvent, func(r *dems.Request) { r.EventType, r.Capacity = "opera", "0" }, dems.InvalidEventType},
+		"malformed type":     {dems.AddType, func(r *dems.Request) { r.EventType = "it's" }, dems.InvalidEventType},
+		"label":              {dems.AddType, func(r *dems.Request) { r.Label = "a\nb" }, dems.MalformedRequest},
+		"unknown city":       {dems.BookEvent, func(r *dems.Request) { r.EventID = "VAN:a" }, dems.InvalidEventID},
+		"another day":        {dems.AddEvent, func(r *dems.Request) { r.Give(dems.ParamDate, "2019-05-11") }, dems.MalformedRequest},
+		"early end":          {dems.AddEvent, func(r *dems.Request) { r.Give(dems.ParamEndDate, "2019-05-09") }, dems.MalformedRequest},
+		"target in MTL":      {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "", "play/MTL:b" }, dems.MalformedRequest},
+		"target's type":      {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "", "opera/TOR:b" }, dems.InvalidEventType},
+		"target, but cancel": {dems.RemoveEvent, func(r *dems.Request) { r.To = "play/TOR:b" }, dems.MalformedRequest},
+		"target with a date": {dems.RemoveEvent, func(r *dems.Request) { r.Bookings, r.To = "", "play/TOR:b@2031-01-01" }, dems.MalformedRequest},
 	} {
 		request := draw.ExampleRequest(test.op)
 		test.change(&request)
@@ -101,6 +108,8 @@ func TestRequestsOfLevel3(t *testing.T) {
 	}
 }
 
+// drawDatedView returns an event on one of only two days, so that dates are often equal. With a custom ID, the date is
+// a detail.
 func drawDatedView(t *rapid.T) dems.EventView {
 	view := dems.EventView{Key: draw.Event(t), Details: &dems.Details{StartTime: draw.Maybe(t, "start", draw.TimeOfDay)}}
 	date := dems.Date{Year: 31, Month: 1, Day: rapid.Uint8Range(1, 2).Draw(t, "day")}
@@ -113,13 +122,16 @@ func drawDatedView(t *rapid.T) dems.EventView {
 }
 
 func TestCursorsKeepTheOrder(t *testing.T) {
+	// sortText returns a text that sorts as events should: by date, slot, start time, city, type and name.
 	sortText := func(e dems.EventView) string {
 		id, start, slot := e.Key.ID, "", e.Key.ID.Slot
 		if id.IsOwn() {
 			start = e.Details.StartTime.String()
+			// The afternoon begins at 12:00, and the evening at 17:00. Each of the two terms is 0 or 1.
 			slot = dems.Morning + dems.Slot(max(0, cmp.Compare(start, "11:59"))+max(0, cmp.Compare(start, "16:59")))
 		}
 		return strings.Join([]string{
+			// One of the dates is empty.
 			id.Date.String() + e.Details.Date.String(), string(rune('0' + slot)), start, id.City.String(),
 			string(rune(e.Key.Type)), e.Key.TypeName, id.Name,
 		}, " ")
@@ -138,6 +150,8 @@ func TestCursorsKeepTheOrder(t *testing.T) {
 	})
 }
 
+// The last day is the endDate, if there is one. Otherwise an event that ends after midnight lasts until the next day,
+// but only if it has a custom ID.
 func TestLastDay(t *testing.T) {
 	day := func(text string) dems.Date {
 		date, _ := dems.ParseDate(text)
@@ -145,13 +159,13 @@ func TestLastDay(t *testing.T) {
 	}
 
 	for _, test := range []struct{ id, date, endDate, start, end, want string }{
-		{"TOR:a", "2031-12-31", "", "22:00", "02:00", "2032-01-01"},
-		{"TOR:a", "2031-12-31", "", "22:00", "00:00", "2031-12-31"},
-		{"TOR:a", "2031-12-31", "", "", "02:00", "2031-12-31"},
-		{"TOR:a", "2031-12-30", "2031-12-31", "22:00", "02:00", "2031-12-31"},
-		{"TOR:a", "2099-12-31", "", "22:00", "02:00", "2099-12-31"},
-		{"TORE311231", "", "", "22:00", "02:00", "2031-12-31"},
-		{"TORE311231", "", "2032-01-05", "", "", "2032-01-05"},
+		{id: "TOR:a", date: "2031-12-31", start: "22:00", end: "02:00", want: "2032-01-01"},
+		{id: "TOR:a", date: "2031-12-31", start: "22:00", end: "00:00", want: "2031-12-31"},
+		{id: "TOR:a", date: "2031-12-31", end: "02:00", want: "2031-12-31"},
+		{id: "TOR:a", date: "2031-12-30", endDate: "2031-12-31", start: "22:00", end: "02:00", want: "2031-12-31"},
+		{id: "TOR:a", date: "2099-12-31", start: "22:00", end: "02:00", want: "2099-12-31"}, // there is no later date
+		{id: "TORE311231", start: "22:00", end: "02:00", want: "2031-12-31"},
+		{id: "TORE311231", endDate: "2032-01-05", want: "2032-01-05"},
 	} {
 		id, _ := dems.ParseEventID(test.id)
 		details := dems.Details{Date: day(test.date), EndDate: day(test.endDate)}
@@ -169,6 +183,7 @@ func TestBodiesHaveTheNameOfTheirType(t *testing.T) {
 		view, hold, wait, effect := drawDatedView(t), draw.Hold(t), draw.Wait(t), draw.SeatEffect(t)
 		key := view.Key
 		hold.Event, wait.Event, effect.Event = key, key, key
+		// The random times are replaced by ones that JSON can represent: one in 2031, and none.
 		hold.Expires, effect.Expires = hold.Expires.AddDate(2031-hold.Expires.Year(), 0, 0), dems.Hold{}.Expires
 
 		for _, body := range []any{
@@ -190,6 +205,7 @@ func TestBodiesHaveTheNameOfTheirType(t *testing.T) {
 	})
 }
 
+// If a body had a MarshalJSON method, a struct that embeds it would inherit the method, and lose its other fields.
 func TestProgramsCanEmbedBodies(t *testing.T) {
 	type row struct {
 		dems.BookingBody
@@ -207,6 +223,8 @@ func TestProgramsCanEmbedBodies(t *testing.T) {
 	}
 }
 
+// An automatic capacity is a sum, such as that of the categories. If it is invalid, the advice has to mention that
+// total, because the request has no capacity to correct.
 func TestAdviceNamesTheSumThatACapacityFollows(t *testing.T) {
 	for _, command := range []dems.Command{
 		{Op: dems.AddEvent, CapacityFollows: true},
@@ -218,8 +236,15 @@ func TestAdviceNamesTheSumThatACapacityFollows(t *testing.T) {
 	}
 }
 
+// The nodes return only a code, so the advice lists the ways in which this command can conflict with the stored event.
 func TestAdviceNamesOnlyWhatAPatchCanGetWrong(t *testing.T) {
-	const undated, cleared, late, early, window = "needs a date", "cleared", "after the event's current endDate", "before the event's current date", "opens"
+	const (
+		undated = "needs a date" // a new event with a custom ID has none
+		cleared = "cleared"      // its date cannot be removed
+		late    = "after the event's current endDate"
+		early   = "before the event's current date"
+		window  = "opens" // sales would close before they open
+	)
 	day, moment := dems.Date{Year: 31, Month: 5, Day: 10}, time.Date(2031, 5, 1, 0, 0, 0, 0, time.UTC)
 	hamlet, _ := dems.ParseEventID("TOR:hamlet")
 

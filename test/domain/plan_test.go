@@ -19,6 +19,7 @@ func TestRefusalsOfPlansPlacesAndScansNameTheirCause(t *testing.T) {
 		{dems.PutPlan, dems.ParamPlanID, "TORM100519", "planID must be"},
 		{dems.PutPlan, dems.ParamPlanID, "VAN:main", "one of the cluster's cities"},
 		{dems.PutPlan, dems.ParamRows, `[]`, "rows must be a list"},
+		// Seat 3 is listed twice.
 		{dems.PutPlan, dems.ParamRows, `[{"row":"A","places":"1-3"},{"row":"A","places":"3"}]`, "/A/3"},
 		{dems.PutPlan, dems.ParamRows, `[{"places":"1"},{"row":2,"places":"1"}]`, "Line 2 of rows: row must"},
 		{dems.PutPlan, dems.ParamRows, `[{"seats":"1"}]`, `unknown field "seats"`},
@@ -30,8 +31,9 @@ func TestRefusalsOfPlansPlacesAndScansNameTheirCause(t *testing.T) {
 		{dems.PutOrder, dems.ParamItems, item + `"apart":"yes"}]`, "apart must be"},
 		{dems.PutOrder, dems.ParamItems, item + `"places":[]}]`, "places must be a list"},
 		{dems.BookEvent, dems.ParamPlaces, `[]`, "places must be a list"},
-		{dems.PutOrder, dems.ParamHoldSeconds, "1209601", "holdSeconds must be"},
+		{dems.PutOrder, dems.ParamHoldSeconds, "1209601", "holdSeconds must be"}, // dems.MaxShopHoldSeconds + 1
 		{dems.AddEvent, dems.ParamBlocked, `[7]`, "blocked must be"},
+		// A scan needs exactly one of code, ticket and all, and the example request has a code.
 		{dems.CheckIn, dems.ParamTicket, "812", "exactly one"},
 		{dems.CheckOut, dems.ParamAll, "true", "exactly one"},
 		{dems.CheckOut, dems.ParamCode, "", "exactly one"},
@@ -55,15 +57,15 @@ func TestOlderOperationsNeedLevel4ForItsParameters(t *testing.T) {
 	}{
 		{dems.PutOrder, dems.ParamIfMatch, "7"},
 		{dems.CancelOrder, dems.ParamIfNoneMatch, "*"},
-		{dems.PutOrder, dems.ParamHoldSeconds, "3601"},
-		{dems.HoldSeat, dems.ParamSeconds, "1209600"},
+		{dems.PutOrder, dems.ParamHoldSeconds, "3601"}, // level 3 has holds of up to an hour
+		{dems.HoldSeat, dems.ParamSeconds, "1209600"},  // two weeks, the maximum
 		{dems.PutOrder, dems.ParamItems, `[{"eventType":"seminar","eventID":"TORM100519","apart":true}]`},
 		{dems.BookEvent, dems.ParamPlaces, "A/1"},
 		{dems.JoinWaitlist, dems.ParamApart, "true"},
 		{dems.CheckIn, dems.ParamTicket, "812"},
 	} {
 		plain, request := draw.Example(t, test.op), draw.ExampleRequest(test.op)
-		request.Code = ""
+		request.Code = "" // a check-in cannot have both a code and a ticket number
 		request.Give(test.p, test.text)
 
 		if command := mustParse(t, request); command.Level() != 4 || plain.Level() > 3 {
@@ -74,7 +76,7 @@ func TestOlderOperationsNeedLevel4ForItsParameters(t *testing.T) {
 
 func TestTypedCodeMayHaveDigitsForLetters(t *testing.T) {
 	const printed = "OIBAGBAFAYDQQCIKBMGA2DQPCA"
-	if got := dems.ScannedCode("01" + printed[2:]); got.String() != printed {
+	if got := dems.ScannedCode("01" + printed[2:]); got.String() != printed { // 0 and 1 are read as O and I
 		t.Errorf("read as %s", got)
 	}
 }

@@ -35,7 +35,7 @@ func TestResultText(t *testing.T) {
 		{dems.ListBookings, dems.Result{Event: view, Seats: make([]dems.Seat, 1)}, "1 bookings."},
 		{dems.PreviewRemoval, dems.Result{Event: view, Affected: make([]dems.Affected, 2)}, "Removing seminar/TORM100519 would affect 2 bookings."},
 		{dems.BookEvent, dems.Result{Code: dems.EventFull}, dems.EventFull.Advice()},
-		{dems.Op(99), dems.Result{}, ""},
+		{dems.Op(99), dems.Result{}, ""}, // no such operation
 	} {
 		if got := test.result.Text(&dems.Command{Op: test.op}); got != test.want {
 			t.Errorf("%s: %q, want %q", test.op, got, test.want)
@@ -48,6 +48,7 @@ func TestResultText(t *testing.T) {
 func TestResultTextNeedsNoEscaping(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		command, result := draw.Command(t), draw.Result(t)
+		// The command is random too, so every field that some operation's text shows has to be set.
 		result.Event, result.Booking, result.Old = draw.EventView(t), draw.Event(t), draw.Event(t)
 		result.Customer = draw.User(t, dems.Customer)
 		text := result.Text(&command)
@@ -80,10 +81,11 @@ func TestCommandsAndResultsAsJSON(t *testing.T) {
 	})
 }
 
+// TestOutcomes pins the numbers of the outcomes, because stored results contain them. The last is the first unused one.
 func TestOutcomes(t *testing.T) {
 	for number, want := range []string{
 		"", "created", "updated", "removed", "booked", "cancelled", "swapped", "rebooked",
-		"held", "released", "waiting", "left", "checkedIn", "undone", "replaced", "checkedOut", "reseated", "unknown",
+		"held", "released", "waiting", "left", "checkedIn", "undone", "replaced", "checkedOut", "reseated", "erased", "unknown",
 	} {
 		if got := dems.Outcome(number).String(); got != want {
 			t.Errorf("outcome %d is %q, want %q", number, got, want)

@@ -9,6 +9,8 @@ import (
 	"dems/test/draw"
 )
 
+// An event lists the ticket types that it offers, each once. An order item has one for each of its seats, here two, and
+// null for a seat without a type. Both need feature level 7.
 func TestTicketTypesOfRequests(t *testing.T) {
 	longest := strings.Repeat("東", dems.MaxTicketTypeCharacters)
 	numbered := func(count int) string {
@@ -20,30 +22,30 @@ func TestTicketTypesOfRequests(t *testing.T) {
 	}
 
 	for _, c := range []struct {
-		list              string
-		ofEvent, ofSeats2 bool
+		list                            string
+		validForEvent, validForTwoSeats bool
 	}{
-		{`[" Adult ","=1+1, <b>"]`, true, true},
-		{`["Adult","` + longest + `"]`, true, true},
-		{`["Adult","x` + longest + `"]`, false, false},
-		{`["Adult","Adult"]`, false, true},
-		{`["Adult",null]`, false, true},
-		{`[null,null]`, false, true},
-		{`["Adult"," "]`, false, false},
-		{`["Adult\nChild"]`, false, false},
-		{`["Adult","\u001b[2J"]`, false, false},
-		{`["Adult",1]`, false, false},
-		{`["Adult"]`, true, false},
-		{`[]`, true, false},
-		{`"Adult,Child"`, false, false},
-		{numbered(dems.MaxTicketTypes), true, false},
-		{numbered(dems.MaxTicketTypes + 1), false, false},
+		{list: `[" Adult ","=1+1, <b>"]`, validForEvent: true, validForTwoSeats: true},
+		{list: `["Adult","` + longest + `"]`, validForEvent: true, validForTwoSeats: true},
+		{list: `["Adult","x` + longest + `"]`, validForEvent: false, validForTwoSeats: false},
+		{list: `["Adult","Adult"]`, validForEvent: false, validForTwoSeats: true},
+		{list: `["Adult",null]`, validForEvent: false, validForTwoSeats: true},
+		{list: `[null,null]`, validForEvent: false, validForTwoSeats: true},
+		{list: `["Adult"," "]`, validForEvent: false, validForTwoSeats: false},
+		{list: `["Adult\nChild"]`, validForEvent: false, validForTwoSeats: false},
+		{list: `["Adult","\u001b[2J"]`, validForEvent: false, validForTwoSeats: false},
+		{list: `["Adult",1]`, validForEvent: false, validForTwoSeats: false},
+		{list: `["Adult"]`, validForEvent: true, validForTwoSeats: false},
+		{list: `[]`, validForEvent: true, validForTwoSeats: false},
+		{list: `"Adult,Child"`, validForEvent: false, validForTwoSeats: false},
+		{list: numbered(dems.MaxTicketTypes), validForEvent: true, validForTwoSeats: false},
+		{list: numbered(dems.MaxTicketTypes + 1), validForEvent: false, validForTwoSeats: false},
 	} {
 		event, order := draw.ExampleRequest(dems.AddEvent), draw.ExampleRequest(dems.PutOrder)
 		event.Give(dems.ParamTicketTypes, c.list)
 		order.Items = `[{"eventType":"seminar","eventID":"TORM100519","seats":2,"ticketTypes":` + c.list + `}]`
 
-		for request, isValid := range map[*dems.Request]bool{&event: c.ofEvent, &order: c.ofSeats2} {
+		for request, isValid := range map[*dems.Request]bool{&event: c.validForEvent, &order: c.validForTwoSeats} {
 			command, err := draw.Cities.Parse(*request)
 			if isValid && (err != nil || command.Level() != 7) || !isValid && !strings.Contains(fmt.Sprint(err), "ticketTypes must be a list") {
 				t.Errorf("%s with %s: level %d, %v", request.Op, c.list, command.Level(), err)

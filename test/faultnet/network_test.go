@@ -48,18 +48,19 @@ func receive(t *testing.T, socket net.PacketConn) string {
 	return string(data[:n])
 }
 
-// inBubble runs a test with two sockets a and b, in virtual time.
-func inBubble(t *testing.T, test func(t *testing.T, network *Network, a, b net.PacketConn)) {
+// withTwoSockets runs a test with two sockets a and b, in virtual time.
+func withTwoSockets(t *testing.T, test func(t *testing.T, network *Network, a, b net.PacketConn)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		network := New(1)
+		const seed = 1
+		network := New(seed)
 		defer network.Close()
 		test(t, network, open(t, network, "a:1"), open(t, network, "b:1"))
 	})
 }
 
 func TestDelivery(t *testing.T) {
-	inBubble(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
+	withTwoSockets(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
 		data := []byte("hello")
 		if n, err := a.WriteTo(data, b.LocalAddr()); n != 5 || err != nil {
 			t.Fatalf("WriteTo: %d, %v", n, err)
@@ -70,12 +71,12 @@ func TestDelivery(t *testing.T) {
 		if err != nil || string(buffer[:n]) != "hello" || from.String() != "a:1" || from.Network() != "faultnet" {
 			t.Fatalf("got %q from %v, %v", buffer[:n], from, err)
 		}
-		send(t, a, "nobody:1", "lost")
+		send(t, a, "nobody:1", "lost") // as with UDP, an unknown address is not an error
 	})
 }
 
 func TestShortBufferTruncates(t *testing.T) {
-	inBubble(t, func(t *testing.T, _ *Network, a, b net.PacketConn) {
+	withTwoSockets(t, func(t *testing.T, _ *Network, a, b net.PacketConn) {
 		send(t, a, "b:1", "long")
 		send(t, a, "b:1", "next")
 		var buffer [2]byte
@@ -89,7 +90,7 @@ func TestShortBufferTruncates(t *testing.T) {
 }
 
 func TestDelayKeepsOrder(t *testing.T) {
-	inBubble(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
+	withTwoSockets(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
 		network.SetLink("a:1", "b:1", Link{Delay: 30 * time.Millisecond})
 		start := time.Now()
 		for i := range 100 {
@@ -112,7 +113,7 @@ func TestDelayKeepsOrder(t *testing.T) {
 }
 
 func TestShorterDelayOvertakes(t *testing.T) {
-	inBubble(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
+	withTwoSockets(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
 		network.SetLink("a:1", "b:1", Link{Delay: time.Second / 2})
 		send(t, a, "b:1", "slow")
 		network.SetLink("a:1", "b:1", Link{Delay: time.Second / 10})
@@ -124,7 +125,7 @@ func TestShorterDelayOvertakes(t *testing.T) {
 }
 
 func TestJitterReorders(t *testing.T) {
-	inBubble(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
+	withTwoSockets(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
 		network.SetAll(Link{Delay: 10 * time.Millisecond, Jitter: 10 * time.Millisecond})
 		start := time.Now()
 		const count = 50
@@ -176,7 +177,7 @@ func TestLossIsDrawnFromTheSeed(t *testing.T) {
 }
 
 func TestCutIsOneWay(t *testing.T) {
-	inBubble(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
+	withTwoSockets(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
 		network.SetLink("a:1", "b:1", Link{Cut: true})
 		send(t, a, "b:1", "there")
 		send(t, b, "a:1", "back")
@@ -195,7 +196,7 @@ func TestCutIsOneWay(t *testing.T) {
 }
 
 func TestPartition(t *testing.T) {
-	inBubble(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
+	withTwoSockets(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
 		sockets := map[string]net.PacketConn{"a:1": a, "b:1": b, "c:1": open(t, network, "c:1"), "d:1": open(t, network, "d:1")}
 		network.Partition([]string{"a:1", "b:1"}, []string{"c:1"})
 		reaches := map[string]bool{
@@ -204,7 +205,7 @@ func TestPartition(t *testing.T) {
 		}
 		check := func() {
 			for pair, want := range reaches {
-				from, to := pair[:3], pair[4:]
+				from, to, _ := strings.Cut(pair, " ")
 				send(t, sockets[from], to, pair)
 				if got := receive(t, sockets[to]) == pair; got != want {
 					t.Errorf("%s reaches %s: %v, want %v", from, to, got, want)
@@ -216,7 +217,7 @@ func TestPartition(t *testing.T) {
 		reaches["a:1 b:1"], reaches["b:1 a:1"], reaches["c:1 b:1"] = false, false, true
 		check()
 		network.SetAll(Link{Cut: true})
-		network.Heal()
+		network.Heal() // removes both the partition and the cuts
 		for pair := range reaches {
 			reaches[pair] = true
 		}
@@ -225,7 +226,7 @@ func TestPartition(t *testing.T) {
 }
 
 func TestFullQueueDropsTheNewest(t *testing.T) {
-	inBubble(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
+	withTwoSockets(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
 		for i := range queuePackets + 10 {
 			send(t, a, "b:1", fmt.Sprint(i))
 		}
@@ -241,7 +242,7 @@ func TestFullQueueDropsTheNewest(t *testing.T) {
 }
 
 func TestDelayedPacketsAreLimited(t *testing.T) {
-	inBubble(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
+	withTwoSockets(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
 		network.SetAll(Link{Delay: time.Millisecond})
 		large := strings.Repeat("x", 1<<16)
 		for range maxDelayedBytes/len(large) + 5 {
@@ -258,7 +259,7 @@ func TestDelayedPacketsAreLimited(t *testing.T) {
 }
 
 func TestDeadlines(t *testing.T) {
-	inBubble(t, func(t *testing.T, _ *Network, a, b net.PacketConn) {
+	withTwoSockets(t, func(t *testing.T, _ *Network, a, b net.PacketConn) {
 		var buffer [8]byte
 		b.SetDeadline(time.Now().Add(-time.Second))
 		_, _, err := b.ReadFrom(buffer[:])
@@ -287,7 +288,7 @@ func TestDeadlines(t *testing.T) {
 }
 
 func TestClose(t *testing.T) {
-	inBubble(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
+	withTwoSockets(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
 		if _, err := network.Listen("a:1"); err == nil {
 			t.Error("an address was given twice")
 		}
@@ -313,7 +314,7 @@ func TestClose(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 		network.Close()
-		network.Close()
+		network.Close() // closing twice is allowed
 		if _, _, err := a.ReadFrom(make([]byte, 8)); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("read after the network closed: %v", err)
 		}
@@ -324,15 +325,16 @@ func TestClose(t *testing.T) {
 }
 
 func TestMTU(t *testing.T) {
-	inBubble(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
+	withTwoSockets(t, func(t *testing.T, network *Network, a, b net.PacketConn) {
 		arrives := func(size int) bool {
 			send(t, a, "b:1", strings.Repeat("x", size))
 			return receive(t, b) != ""
 		}
 
 		network.SetMTU(1280)
-		network.Heal()
-		if !arrives(1232) || arrives(1233) {
+		network.Heal()                // must not reset the MTU
+		const largest = 1280 - 40 - 8 // without the IPv6 and UDP headers
+		if !arrives(largest) || arrives(largest+1) {
 			t.Error("the largest datagram at an MTU of 1280 does not have 1232 bytes")
 		}
 

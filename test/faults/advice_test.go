@@ -26,8 +26,8 @@ func TestAdviceRepairsANode(t *testing.T) {
 	c := start(t.TempDir())
 	tr := harness.NewTraffic(t, harness.TrafficWriters, c.REST())
 	for _, test := range []struct {
-		node, said string
-		damage     func(folder string)
+		node, wantError string
+		damage          func(folder string)
 	}{
 		{"n1", "the data directory is empty", func(folder string) {
 			if err := os.RemoveAll(folder); err != nil {
@@ -53,11 +53,11 @@ func TestAdviceRepairsANode(t *testing.T) {
 		harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
 		test.damage(filepath.Join(c.DataDir, test.node))
 		c = start(c.DataDir)
-		c.ExpectErrors(test.node+" does not start: ", test.said)
+		c.ExpectErrors(test.node+" does not start: ", test.wantError)
 		tr.Use(c.REST())
 		tr.Start()
 		tr.WaitFor(1000)
-		c.Follow(c.Advice())
+		c.Follow(c.Advice()) // runs the commands that demsd dev has printed
 		tr.Finish()
 		c.WaitEqual(10 * time.Second)
 	}
@@ -71,7 +71,7 @@ func TestAdviceRecoversTheOnlyNode(t *testing.T) {
 	dir := t.TempDir()
 	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, filepath.Join(dir, "data"), 1)}
 	c.StartAll()
-	expectIn := c.SellSeats()
+	expectSameSeatsIn := c.SellSeats()
 	c.Demsctl("--user", "TORC:latecomer", "book", "seminar/TORM100519")
 	harness.Eventually(t, harness.StepDeadline, "the city log has the booking", func() error {
 		if !bytes.Contains(c.OrderedRecords("n1", toronto), []byte("latecomer")) {
@@ -81,32 +81,38 @@ func TestAdviceRecoversTheOnlyNode(t *testing.T) {
 	})
 	c.Kill("fe1")
 	c.Kill("n1")
+
+	// Change one byte of the last booking in the Raft log.
 	harness.Damage(t, filepath.Join(c.DataDir, "n1", "raft.db"), func(data []byte) []byte {
 		return bytes.ReplaceAll(data, []byte("latecomer"), []byte("latecomes"))
 	})
 
-	follow := func(said string) harness.Outcome {
+	runAdvisedCommand := func(said string) harness.Outcome {
 		t.Log(said)
 		command := regexp.MustCompile(`demsd (recover --data-dir|restore --from) .*`).FindString(said)
 		return runScript(t, dir, harness.Programs, strings.Replace(command, " DIR", " data/n1", 1))
 	}
 	got := c.RunToEnd("n1")
-	harness.ExpectRefusal(t, got, 3, "raft.db", "the only one")
+	harness.ExpectRefusal(t, got, exitDamaged, "raft.db", "the only one")
+
+	// Replacing the only node would discard the only copy of the data, so that must not be advised.
 	if strings.Contains(got.Stderr, "replace") {
 		t.Fatal(got)
 	}
 
-	got = follow(got.Stderr)
-	harness.ExpectRefusal(t, got, 1, "raft.db", "TORC:latecomer", "--before")
-	got = follow(got.Stderr)
+	// The first demsd recover fails at the damaged entry, and advises a second one that stops before it.
+	got = runAdvisedCommand(got.Stderr)
+	harness.ExpectRefusal(t, got, exitFailed, "raft.db", "TORC:latecomer", "--before")
+	got = runAdvisedCommand(got.Stderr)
 	expectAllRecovered(t, got)
 
+	// Its output has the demsd restore command, which needs an empty data directory.
 	harness.MustSucceed(t, os.Rename(filepath.Join(c.DataDir, "n1"), filepath.Join(dir, "damaged")))
-	if got = follow(got.Stdout); got.Status != 0 {
+	if got = runAdvisedCommand(got.Stdout); got.Status != 0 {
 		t.Fatal(got)
 	}
 	c.Start("n1")
 	c.Start("fe1")
 	c.WaitHealthy(harness.ReadyDeadline)
-	expectIn(&c.Cluster)
+	expectSameSeatsIn(&c.Cluster)
 }

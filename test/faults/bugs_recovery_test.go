@@ -57,14 +57,14 @@ func TestBugInTheSnapshotWriter(t *testing.T) {
 	for name, faulty := range map[string][]string{"of the leader": {"n1"}, "of all nodes": {"n1", "n2", "n3"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := startWithQuietBugs(t, faulty, eagerSnapshots...)
+			c := startWithQuietBugs(t, faulty, frequentSnapshots...)
 			c.Demsctl("--user", "TORM0001", "event", "add", "TORM100531", "seminar", "--capacity", "9000", "--ticket-types", "Adult,Child")
-			h := &house{DevCluster: &harness.DevCluster{Cluster: c.Cluster}}
+			shop := &shopCluster{DevCluster: &harness.DevCluster{Cluster: c.Cluster}}
 			sell := func(ticketTypes string) {
-				id := fmt.Sprint("cart", len(h.sold))
-				h.expect(http.StatusCreated, http.MethodPut, orderPath(id),
+				id := fmt.Sprint("cart", len(shop.sold))
+				shop.expect(http.StatusCreated, http.MethodPut, orderPath(id),
 					`{"items":[{"eventType":"seminar","eventID":"TORM100531","seats":1`+ticketTypes+`}]}`)
-				h.sold = append(h.sold, id)
+				shop.sold = append(shop.sold, id)
 			}
 
 			// Snapshots are right until a ticket has a type.
@@ -72,26 +72,29 @@ func TestBugInTheSnapshotWriter(t *testing.T) {
 				sell("")
 			}
 			c.Lead("n1")
+			ordersWithoutType, lastSound := len(shop.sold), appliedIndex(&c.Cluster)
 			c.Kill("n3")
-			untyped, lastSound := len(h.sold), c.Sequence()
-			for range 40 {
+			for range 40 { // enough for several snapshots
 				sell(`,"ticketTypes":["Child"]`)
 			}
 
-			// n3 is much further behind than the trailing log reaches, so it depends on what the leader has kept.
+			// The faulty nodes now discard their snapshots. They must keep their logs instead, or n3 could not catch
+			// up.
 			isFailing := func(n cluster.NodeView) bool { return n.Problems.Has(cluster.SnapshotsFailing) }
-			awaitNode(c, "n1", "reports its snapshots", isFailing)
+			awaitNode(c, "n1", "reports failing snapshots", isFailing)
 			c.Start("n3")
 			c.WaitEqual(harness.ReadyDeadline)
 			for _, name := range faulty {
-				awaitNode(c, name, "reports its snapshots", isFailing)
-				c.WaitSaid(name, "read back")
+				awaitNode(c, name, "reports failing snapshots", isFailing)
+				c.WaitForLog(name, "read back")
 			}
-			if kept := harness.Snapshots(c.DataDir, "n1"); len(kept) == 0 || harness.SnapshotIndex(kept[0]) > lastSound+8 {
+			const otherEntries = 8 // allows for entries before the first ticket type, such as the incident about n3
+			if kept := harness.Snapshots(c.DataDir, "n1"); len(kept) == 0 || harness.SnapshotIndex(kept[0]) > lastSound+otherEntries {
 				t.Errorf("n1 keeps %q, although the ticket types began after %d", kept, lastSound)
 			}
 
-			last := c.Sequence()
+			// Restart all nodes with the fixed binary. No ticket may have lost its type.
+			last := appliedIndex(&c.Cluster)
 			for _, name := range c.Nodes {
 				c.Kill(name)
 			}
@@ -101,9 +104,9 @@ func TestBugInTheSnapshotWriter(t *testing.T) {
 			}
 			c.WaitEqual(harness.ReadyDeadline)
 
-			for i, id := range h.sold {
-				status, order := h.send(http.MethodGet, orderPath(id), "")
-				if status != http.StatusOK || strings.Contains(order, "Child") != (i >= untyped) {
+			for i, id := range shop.sold {
+				status, order := shop.send(http.MethodGet, orderPath(id), "")
+				if status != http.StatusOK || strings.Contains(order, "Child") != (i >= ordersWithoutType) {
 					t.Errorf("order %s: %d %s", id, status, order)
 				}
 			}
@@ -123,16 +126,21 @@ func TestBrokenStateOfOneNode(t *testing.T) {
 	t.Parallel()
 	c := startWithQuietBugs(t, []string{"n3"})
 	c.Must("TORM0001", conformance.Operation{"op": "addEvent", "eventID": "TORM100531", "eventType": "seminar", "capacity": 1})
-	for _, step := range [][2]string{{"bookEvent", "TORC0001"}, {"joinWaitlist", "TORC0002"}, {"cancelEvent", "TORC0001"}} {
-		c.Must(step[1], conformance.Operation{"op": step[0], "customerID": step[1], "eventID": "TORM100531", "eventType": "seminar"})
+
+	// The cancelled seat should go to the customer on the waiting list. On n3 it stays free, which is inconsistent.
+	for _, step := range []struct{ op, customer string }{
+		{"bookEvent", "TORC0001"}, {"joinWaitlist", "TORC0002"}, {"cancelEvent", "TORC0001"},
+	} {
+		c.Must(step.customer, conformance.Operation{"op": step.op, "customerID": step.customer, "eventID": "TORM100531", "eventType": "seminar"})
 	}
 
 	// Each replacement replays the log, and hits the bug again.
 	awaitNode(c, "n3", "is quarantined with a broken state", func(n cluster.NodeView) bool {
-		isQuarantined := n.State == cluster.Incorrect && n.Suffrage == cluster.None
+		isQuarantined := n.State == cluster.Incorrect && n.Suffrage == cluster.None && n.Problems.Has(cluster.InQuarantine)
 		return isQuarantined && strings.Contains(n.Problems.String(), "demsctl cluster replace n3") && n.Problems.Has(cluster.BrokenState)
 	})
 
+	// The majority is correct, so backups work without a warning, and nobody is told to stop the cluster.
 	backups := t.TempDir()
 	for _, command := range [][]string{{"rotate", backups}, {"save", filepath.Join(backups, "manual.backup")}} {
 		if got := c.Try(append([]string{"snapshot"}, command...)...); got.Status != 0 || got.Stderr != "" {
@@ -141,9 +149,9 @@ func TestBrokenStateOfOneNode(t *testing.T) {
 	}
 	_, told, err := c.Get("/v1/trouble")
 	said := string(told) + c.Try("cluster", "status", "--check").String()
-	harness.MustSucceed(t, errors.Join(err, lacking(said, "a server is down")))
+	harness.MustSucceed(t, errors.Join(err, checkContains(said, "quarantined")))
 	if strings.Contains(said, "damaged") || strings.Contains(said, "stop all") {
-		t.Errorf("one node counts for the cluster:\n%s", said)
+		t.Errorf("one broken node is reported as a broken cluster:\n%s", said)
 	}
 
 	// The advice works: a fixed binary starts on that node's data, and the node can be replaced.

@@ -18,8 +18,11 @@ import (
 	"dems/test/internal/harness"
 )
 
-// withOneAndThree runs a test on clusters of both sizes.
-func withOneAndThree(t *testing.T, test func(t *testing.T, size int)) {
+// The order IDs in this file, such as "oversell" and "write-panic", trigger the bugs that sharedBugs describes.
+// c.program is the binary with those bugs, and harness.Demsd() stands for a fixed one. The box has 2 seats.
+
+// withOneAndThreeNodes runs a test on clusters of both sizes.
+func withOneAndThreeNodes(t *testing.T, test func(t *testing.T, size int)) {
 	t.Parallel()
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
@@ -33,116 +36,127 @@ func TestBugByTheManual(t *testing.T) {
 	t.Parallel()
 	for bug, cause := range map[string]string{"panic": "panics", "hang": "hangs", "overflow": "crashes the process"} {
 		t.Run(bug, func(t *testing.T) {
-			withOneAndThree(t, func(t *testing.T, size int) {
-				h := openHouse(t, size)
-				if status, _ := h.send(http.MethodPut, orderPath("write-"+bug), items("stalls", 1)); status < 500 {
+			withOneAndThreeNodes(t, func(t *testing.T, size int) {
+				c := startWithSharedBugs(t, size)
+				if status, _ := c.send(http.MethodPut, orderPath("write-"+bug), orderBody("stalls", 1)); status < 500 {
 					t.Fatalf("the order got %d", status)
 				}
-				h.awaitProblem(cluster.Stuck, "(putOrder) "+cause, "demsd recover")
-				if advice := h.Errors() + h.Try("cluster", "status").String(); strings.Contains(advice, "replace") {
+				c.awaitProblem(cluster.Stuck, "(putOrder) "+cause, "demsd recover")
+				if advice := c.Errors() + c.Try("cluster", "status").String(); strings.Contains(advice, "replace") {
 					t.Errorf("the advice would cost the data:\n%s", advice)
 				}
 
-				h.recoverByTheManual("(putOrder) "+cause, `order "write-`+bug, "the previous version", "assume that these entries were acknowledged")
-				h.expectSales()
+				c.recoverByTheManual("(putOrder) "+cause, `order "write-`+bug, "the previous version", "assume that these entries were acknowledged")
+				c.expectOrdersKeptAndSalesWork()
 			})
 		})
 	}
 }
 
 func TestOversoldCategory(t *testing.T) {
-	withOneAndThree(t, func(t *testing.T, size int) {
-		h := openHouse(t, size, eagerSnapshots...)
-		h.expect(http.StatusCreated, http.MethodPut, orderPath("oversell"), items("box", 5))
-		h.sold = append(h.sold, "oversell")
-		h.sell(20)
-		h.awaitProblem(cluster.BrokenState, "TORM100531", "Sales continue")
-		refused := h.Try("snapshot", "save", "--timeout", "5s", filepath.Join(t.TempDir(), "backup"))
-		harness.MustSucceed(t, lacking(refused.Stderr, "a bug has broken its state", "docs/operating/bugs.md"))
-		_, answer := h.send(http.MethodPut, orderPath("one-more"), items("box", 1))
-		harness.MustSucceed(t, lacking(answer, "event_full"))
-		_, answer = h.send(http.MethodGet, "/v1/events/seminar/TORM100531", "")
-		harness.MustSucceed(t, lacking(answer, `"available":0`))
+	withOneAndThreeNodes(t, func(t *testing.T, size int) {
+		c := startWithSharedBugs(t, size, frequentSnapshots...)
+		c.expect(http.StatusCreated, http.MethodPut, orderPath("oversell"), orderBody("box", 5))
+		c.sold = append(c.sold, "oversell")
+		c.sell(20) // enough entries for a Raft snapshot, before which the state is checked
+		c.awaitProblem(cluster.BrokenState, "TORM100531", "Sales continue")
+		refused := c.Try("snapshot", "save", "--timeout", "5s", filepath.Join(t.TempDir(), "backup"))
+		harness.MustSucceed(t, checkContains(refused.Stderr, "a bug has broken its state", "docs/operating/bugs.md"))
+		_, answer := c.send(http.MethodPut, orderPath("one-more"), orderBody("box", 1))
+		harness.MustSucceed(t, checkContains(answer, "event_full"))
+		_, answer = c.send(http.MethodGet, "/v1/events/seminar/TORM100531", "")
+		harness.MustSucceed(t, checkContains(answer, `"available":0`))
 
-		h.restart(h.program)
-		h.expectSales()
-		h.recoverByTheManual("category box is raised from 2 to 5")
-		h.expectSales()
+		c.restart(c.program)
+		c.expectOrdersKeptAndSalesWork()
+		c.recoverByTheManual("category box is raised from 2 to 5")
+		c.expectOrdersKeptAndSalesWork()
 	})
 }
 
-// A repaired program would refuse the order if it executed that entry again.
+// TestRaisedCategoryOutlastsTheRepair shows the safe order of repairs after overselling: first raise the limit of the
+// category, then install the fixed binary. Before that, the fixed binary would replay the log and reject the
+// acknowledged order.
 func TestRaisedCategoryOutlastsTheRepair(t *testing.T) {
-	withOneAndThree(t, func(t *testing.T, size int) {
-		h := openHouse(t, size)
-		h.expect(http.StatusCreated, http.MethodPut, orderPath("oversell"), items("box", 5))
-		h.sold = append(h.sold, "oversell")
-		h.awaitProblem(cluster.BrokenState)
+	withOneAndThreeNodes(t, func(t *testing.T, size int) {
+		c := startWithSharedBugs(t, size)
+		c.expect(http.StatusCreated, http.MethodPut, orderPath("oversell"), orderBody("box", 5))
+		c.sold = append(c.sold, "oversell")
+		c.awaitProblem(cluster.BrokenState)
 
-		harness.MustSucceed(t, h.Stop(syscall.SIGTERM))
-		early := harness.RunProgram(t, harness.Demsd(), "dev", "--data-dir", h.DataDir, "--listen", "127.0.0.1:0", "--nodes", fmt.Sprint(size))
-		harness.MustSucceed(t, lacking(early.Stderr, "start the previous binary"))
-		early = harness.RunProgram(t, harness.Demsd(), "recover", "--data-dir", filepath.Join(h.DataDir, "n1"), "--to", filepath.Join(t.TempDir(), "backup"))
-		harness.MustSucceed(t, lacking(early.Stdout, "acknowledged orders may be missing"))
-		h.start(h.program)
-		h.awaitProblem(cluster.BrokenState)
+		harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
+		tooEarly := harness.RunProgram(t, harness.Demsd(), "dev", "--data-dir", c.DataDir, "--listen", "127.0.0.1:0", "--nodes", fmt.Sprint(size))
+		harness.MustSucceed(t, checkContains(tooEarly.Stderr, "start the previous binary"))
+		tooEarly = harness.RunProgram(t, harness.Demsd(), "recover", "--data-dir", filepath.Join(c.DataDir, "n1"), "--to", filepath.Join(t.TempDir(), "backup"))
+		harness.MustSucceed(t, checkContains(tooEarly.Stdout, "acknowledged orders may be missing"))
+		c.start(c.program)
+		c.awaitProblem(cluster.BrokenState)
 
-		h.Demsctl("--user", "TORM0001", "event", "add", "TORM100531", "seminar", "--categories", "stalls=8000,box=5")
-		h.awaitEndOf(cluster.BrokenState)
+		c.Demsctl("--user", "TORM0001", "event", "add", "TORM100531", "seminar", "--categories", "stalls=8000,box=5")
+		c.awaitProblemCleared(cluster.BrokenState)
 
-		h.restart(harness.Demsd())
-		h.expectSales()
+		c.restart(harness.Demsd())
+		c.expectOrdersKeptAndSalesWork()
 	})
 }
 
+// TestRepairedCheckStarts has a bug in the consistency check itself. The state is valid, so the fixed binary accepts
+// it.
 func TestRepairedCheckStarts(t *testing.T) {
-	withOneAndThree(t, func(t *testing.T, size int) {
-		h := openHouse(t, size)
-		h.mustOrder("lawful")
-		h.sell(20)
-		h.awaitProblem(cluster.BrokenState)
+	withOneAndThreeNodes(t, func(t *testing.T, size int) {
+		c := startWithSharedBugs(t, size)
+		c.mustOrder("lawful")
+		c.sell(20)
+		c.awaitProblem(cluster.BrokenState)
 
-		harness.MustSucceed(t, h.Stop(syscall.SIGTERM))
-		got := harness.RunProgram(t, harness.Demsd(), "recover", "--data-dir", filepath.Join(h.DataDir, "n1"), "--to", filepath.Join(t.TempDir(), "backup"))
+		harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
+		got := harness.RunProgram(t, harness.Demsd(), "recover", "--data-dir", filepath.Join(c.DataDir, "n1"), "--to", filepath.Join(t.TempDir(), "backup"))
 		if got.Status != 0 || strings.Contains(got.Stdout, "acknowledged orders may be missing") {
 			t.Error(got)
 		}
 
-		h.start(harness.Demsd())
-		h.expectSales()
-		h.awaitEndOf(cluster.BrokenState)
+		c.start(harness.Demsd())
+		c.expectOrdersKeptAndSalesWork()
+		c.awaitProblemCleared(cluster.BrokenState)
 	})
 }
 
-// Version 0.5.0 has noted a broken state without its digest, so the history is the only evidence.
+// TestNoteWithoutADigest starts a fixed binary on a failures.json in the format of 0.5.0. That format records a broken
+// state without its digest. The binary therefore checks its replay against the city logs. If there are none, it cannot
+// rule out that a write which it now rejects was acknowledged earlier.
 func TestNoteWithoutADigest(t *testing.T) {
 	t.Parallel()
+	noCityLogs := []string{"DEMSD_NO_CITY_LOGS=true"}
 	for name, test := range map[string]struct {
-		order       string
-		environment []string
-		wasFull     bool // an order was refused before
-		refusal     string
+		order        string
+		boxSeats     int
+		environment  []string
+		hasRejection bool   // the log also has an order that was rightly rejected
+		refusal      string // why the fixed binary refuses to start; "" if it starts
 	}{
-		"false alarm":                   {"lawful", nil, true, ""},
-		"false alarm without city logs": {"lawful", []string{"DEMSD_NO_CITY_LOGS=true"}, false, ""},
-		"a refusal without city logs":   {"lawful", []string{"DEMSD_NO_CITY_LOGS=true"}, true, "it rejects a write"},
-		"oversold":                      {"oversell", nil, true, "a record that differs from the city logs"},
-		"oversold without city logs":    {"oversell", []string{"DEMSD_NO_CITY_LOGS=true"}, false, "it rejects a write"},
+		"false alarm":                   {order: "lawful", boxSeats: 1, hasRejection: true},
+		"false alarm without city logs": {order: "lawful", boxSeats: 1, environment: noCityLogs},
+		"a refusal without city logs": {
+			order: "lawful", boxSeats: 1, environment: noCityLogs, hasRejection: true, refusal: "it rejects a write",
+		},
+		"oversold":                   {order: "oversell", boxSeats: 5, hasRejection: true, refusal: "a record that differs from the city logs"},
+		"oversold without city logs": {order: "oversell", boxSeats: 5, environment: noCityLogs, refusal: "it rejects a write"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			h := openHouse(t, 1, test.environment...)
-			if test.wasFull {
-				h.expect(http.StatusConflict, http.MethodPut, orderPath("too-many"), items("box", 3))
+			c := startWithSharedBugs(t, 1, test.environment...)
+			if test.hasRejection {
+				c.expect(http.StatusConflict, http.MethodPut, orderPath("too-many"), orderBody("box", 3))
 			}
-			h.expect(http.StatusCreated, http.MethodPut, orderPath(test.order), items("box", map[string]int{"lawful": 1, "oversell": 5}[test.order]))
-			h.sold = append(h.sold, test.order)
-			h.sell(3)
-			h.awaitProblem(cluster.BrokenState)
-			harness.MustSucceed(t, h.Stop(syscall.SIGTERM))
+			c.expect(http.StatusCreated, http.MethodPut, orderPath(test.order), orderBody("box", test.boxSeats))
+			c.sold = append(c.sold, test.order)
+			c.sell(3)
+			c.awaitProblem(cluster.BrokenState)
+			harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
 
-			folder := filepath.Join(h.DataDir, "n1")
+			folder := filepath.Join(c.DataDir, "n1")
 			dropDigest(t, filepath.Join(folder, "failures.json"))
+			// An older version may have worded its records differently, which must not count as a difference.
 			if records, err := os.ReadFile(filepath.Join(folder, "logs", "TOR.log")); err == nil {
 				reworded := strings.ReplaceAll(string(records), `"text":"`, `"text":"In former words: `)
 				harness.MustSucceed(t, os.WriteFile(filepath.Join(folder, "logs", "TOR.log"), []byte(reworded), 0o600))
@@ -153,13 +167,13 @@ func TestNoteWithoutADigest(t *testing.T) {
 			}
 
 			if test.refusal != "" {
-				got := harness.RunProgram(t, harness.Demsd(), "dev", "--data-dir", h.DataDir, "--listen", "127.0.0.1:0", "--nodes", "1")
-				harness.MustSucceed(t, lacking(got.Stderr, test.refusal, "start the previous binary"))
+				got := harness.RunProgram(t, harness.Demsd(), "dev", "--data-dir", c.DataDir, "--listen", "127.0.0.1:0", "--nodes", "1")
+				harness.MustSucceed(t, checkContains(got.Stderr, test.refusal, "start the previous binary"))
 				return
 			}
-			h.start(harness.Demsd())
-			h.expectSales()
-			h.awaitEndOf(cluster.BrokenState)
+			c.start(harness.Demsd())
+			c.expectOrdersKeptAndSalesWork()
+			c.awaitProblemCleared(cluster.BrokenState)
 		})
 	}
 }
@@ -181,30 +195,31 @@ func dropDigest(t *testing.T, path string) {
 
 func TestResultThatDependsOnTheProcess(t *testing.T) {
 	t.Parallel()
-	h := openHouse(t, 3)
-	if _, body := h.send(http.MethodPut, orderPath("pid"), items("stalls", 1)); !strings.Contains(body, "no_majority") {
+	c := startWithSharedBugs(t, 3)
+	if _, body := c.send(http.MethodPut, orderPath("pid"), orderBody("stalls", 1)); !strings.Contains(body, "no_majority") {
 		t.Fatal(body)
 	}
-	h.recoverByTheManual()
-	h.expectSales()
+	c.recoverByTheManual()
+	c.expectOrdersKeptAndSalesWork()
 }
 
+// TestBadUpgrade upgrades to a binary that panics on an order which is already in the log, and then downgrades.
 func TestBadUpgrade(t *testing.T) {
 	t.Parallel()
-	h := openHouse(t, 3)
-	h.restart(harness.Demsd())
-	h.mustOrder("write-panic")
-	harness.MustSucceed(t, h.Stop(syscall.SIGTERM))
+	c := startWithSharedBugs(t, 3)
+	c.restart(harness.Demsd())
+	c.mustOrder("write-panic")
+	harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
 
 	logs := t.TempDir()
-	upgraded := harness.StartChild(t, logs, nil, h.program, "dev", "--data-dir", h.DataDir, "--listen", "127.0.0.1:0")
+	upgraded := harness.StartChild(t, logs, nil, c.program, "dev", "--data-dir", c.DataDir, "--listen", "127.0.0.1:0")
 	harness.Eventually(t, bugDeadline, "dev says that the nodes are stuck", func() error {
-		return lacking(harness.Tail(filepath.Join(logs, "log")), "is stuck", "start the previous version")
+		return checkContains(harness.Tail(filepath.Join(logs, "log")), "is stuck", "start the previous version")
 	})
 	harness.MustSucceed(t, upgraded.End(syscall.SIGTERM))
 
-	h.start(harness.Demsd())
-	h.expectSales()
+	c.start(harness.Demsd())
+	c.expectOrdersKeptAndSalesWork()
 }
 
 func TestBugOfOneNode(t *testing.T) {
@@ -212,112 +227,122 @@ func TestBugOfOneNode(t *testing.T) {
 	for _, bug := range []string{"panic", "hang"} {
 		t.Run(bug, func(t *testing.T) {
 			t.Parallel()
-			h := openHouse(t, 3)
-			leader, before, began := h.Leader(), h.Sequence(), time.Now()
-			h.mustOrder(leader + "-" + bug)
-			h.sell(1)
+			c := startWithSharedBugs(t, 3)
+			leader, before, began := c.Leader(), c.Sequence(), time.Now()
+			c.mustOrder(leader + "-" + bug) // triggers the bug on the leader only
+			c.sell(1)
 			harness.ExpectWithin(t, "the pause", time.Since(began), 5*time.Second)
 
-			h.WaitIncident("readdition", leader, before, bugDeadline)
-			h.WaitEqual(harness.ReadyDeadline)
-			h.WaitSaid(leader, "fsm.(*Machine).operatePutOrder")
-			h.expectSales()
+			c.WaitIncident("readdition", leader, before, bugDeadline)
+			c.WaitEqual(harness.ReadyDeadline)
+			c.WaitForLog(leader, "fsm.(*Machine).operatePutOrder") // the stack trace
+			c.expectOrdersKeptAndSalesWork()
 		})
 	}
 }
 
 func TestReadThatPanics(t *testing.T) {
-	withOneAndThree(t, func(t *testing.T, size int) {
-		h := openHouse(t, size)
-		defer h.expectNobodyEnds()()
+	withOneAndThreeNodes(t, func(t *testing.T, size int) {
+		c := startWithSharedBugs(t, size)
+		expectNoRestarts := c.watchForRestarts()
+		defer expectNoRestarts()
 
 		const read = `{"op":"getOrder","customerID":"TORC:read-panic","orderID":"read-panic"}` + "\n"
-		write := `{"op":"putOrder","customerID":"TORC:read-panic","orderID":"read-panic",` + items("stalls", 1)[1:] + "\n"
-		for _, lines := range []string{write + read, read} {
-			_, answers := h.send(http.MethodPost, "/v1/batch", lines)
-			harness.MustSucceed(t, lacking(answers, `"internal"`))
+		write := `{"op":"putOrder","customerID":"TORC:read-panic","orderID":"read-panic",` + strings.TrimPrefix(orderBody("stalls", 1), "{") + "\n"
+		for _, lines := range []string{write + read, read} { // the read directly after a write, and alone
+			_, answers := c.send(http.MethodPost, "/v1/batch", lines)
+			harness.MustSucceed(t, checkContains(answers, `"internal"`))
 		}
-		h.expect(http.StatusInternalServerError, http.MethodGet, orderPath("read-panic"), "")
-		h.expectSales()
+		c.expect(http.StatusInternalServerError, http.MethodGet, orderPath("read-panic"), "")
+		c.expectOrdersKeptAndSalesWork()
 	})
 }
 
 func TestReadThatHangs(t *testing.T) {
-	withOneAndThree(t, func(t *testing.T, size int) {
-		h := openHouse(t, size)
-		h.mustOrder("read-hang")
-		h.sold = h.sold[:len(h.sold)-1]
+	withOneAndThreeNodes(t, func(t *testing.T, size int) {
+		c := startWithSharedBugs(t, size)
+		c.mustOrder("read-hang")
+		c.sold = c.sold[:len(c.sold)-1] // the final check must not read this order
+
+		// Each node hangs once and exits. After its restart, it rejects that read without running it.
 		harness.Eventually(t, bugDeadline, "every node holds the read back", func() error {
-			_, body := h.send(http.MethodGet, orderPath("read-hang"), "")
-			if ended := h.Logged(h.Nodes, "demsd: DEMS has hit a bug"); ended != size {
+			_, body := c.send(http.MethodGet, orderPath("read-hang"), "")
+			if ended := c.Logged(c.Nodes, "demsd: DEMS has hit a bug"); ended != size {
 				return fmt.Errorf("%d nodes have ended", ended)
 			}
-			return lacking(body, `"internal"`)
+			return checkContains(body, `"internal"`)
 		})
-		h.WaitHealthy(harness.ReadyDeadline)
+		c.WaitHealthy(harness.ReadyDeadline)
 
-		defer h.expectNobodyEnds()()
-		h.expect(http.StatusInternalServerError, http.MethodGet, orderPath("read-hang"), "")
-		h.expectSales()
+		expectNoRestarts := c.watchForRestarts()
+		defer expectNoRestarts()
+		c.expect(http.StatusInternalServerError, http.MethodGet, orderPath("read-hang"), "")
+		c.expectOrdersKeptAndSalesWork()
 	})
 }
 
+// TestBugsInOtherWork shows that a bug in an export, a search, an audit, the city logs or the feed stops no process or
+// sale.
 func TestBugsInOtherWork(t *testing.T) {
 	t.Parallel()
 	for _, bug := range []string{"panic", "hang"} {
 		t.Run(bug, func(t *testing.T) {
 			t.Parallel()
-			h := openHouse(t, 1)
-			defer h.expectNobodyEnds()()
+			c := startWithSharedBugs(t, 1)
+			expectNoRestarts := c.watchForRestarts()
+			defer expectNoRestarts()
 
-			h.mustOrder("other-" + bug)
+			c.mustOrder("other-" + bug)
 			for _, path := range []string{"/v1/export", "/v1/events?q=other-" + bug} {
-				if status, body := h.send(http.MethodGet, path, ""); status < 500 {
+				if status, body := c.send(http.MethodGet, path, ""); status < 500 {
 					t.Errorf("%s has not met the bug: %d %s", path, status, body)
 				}
 			}
-			h.awaitProblem(cluster.WorkFailed, "the audit", "the rendering of the city logs")
+			c.awaitProblem(cluster.WorkFailed, "the audit", "the rendering of the city logs")
 
-			h.mustOrder("feed-panic")
-			h.expect(http.StatusInternalServerError, http.MethodGet, "/v1/changes", "")
-			h.expectSales()
+			c.mustOrder("feed-panic")
+			c.expect(http.StatusInternalServerError, http.MethodGet, "/v1/changes", "")
+			c.expectOrdersKeptAndSalesWork()
 		})
 	}
 }
 
-// A breach that no higher limit ends costs the entries from there on, and only if the operator says so.
+// TestBreachThatCannotBeRaised breaks the state in a way that demsd recover cannot repair by raising a capacity. It can
+// only drop the entries from the bug onwards, which the operator must request with a second command.
 func TestBreachThatCannotBeRaised(t *testing.T) {
 	t.Parallel()
-	h := openHouse(t, 1, eagerSnapshots...)
-	sound := h.sold
-	h.mustOrder("breach")
-	h.sell(20)
-	h.awaitProblem(cluster.BrokenState, "TORM100531")
+	c := startWithSharedBugs(t, 1, frequentSnapshots...)
+	soldBeforeBug := c.sold
+	c.mustOrder("breach")
+	c.sell(20)
+	c.awaitProblem(cluster.BrokenState, "TORM100531")
 
-	h.recoverByTheManual("the last valid index is", `order "breach"`, "were acknowledged")
-	h.expect(http.StatusNotFound, http.MethodGet, orderPath("breach"), "")
-	h.sold = sound
-	h.expectSales()
+	c.recoverByTheManual("the last valid index is", `order "breach"`, "were acknowledged")
+	c.expect(http.StatusNotFound, http.MethodGet, orderPath("breach"), "")
+	c.sold = soldBeforeBug
+	c.expectOrdersKeptAndSalesWork()
 }
 
-// Version 0.4.0 has kept snapshots without checking them.
+// TestBrokenSnapshot recovers from Raft snapshots with a broken state, which version 0.4.0 kept without checking them.
 func TestBrokenSnapshot(t *testing.T) {
 	t.Parallel()
-	h := openHouse(t, 1, append([]string{"UNCHECKED_SNAPSHOTS=1"}, eagerSnapshots...)...)
-	h.expect(http.StatusCreated, http.MethodPut, orderPath("oversell"), items("box", 5))
-	h.sold = append(h.sold, "oversell")
-	for oversold := h.Sequence(); ; h.sell(1) {
-		if all := harness.Snapshots(h.DataDir, "n1"); len(all) > 1 && harness.SnapshotIndex(all[1]) > oversold {
+	c := startWithSharedBugs(t, 1, append([]string{"UNCHECKED_SNAPSHOTS=1"}, frequentSnapshots...)...)
+	c.expect(http.StatusCreated, http.MethodPut, orderPath("oversell"), orderBody("box", 5))
+	c.sold = append(c.sold, "oversell")
+
+	// Sell until both of the newest snapshots have the oversold order.
+	for oversold := appliedIndex(&c.Cluster); ; c.sell(1) {
+		if all := harness.Snapshots(c.DataDir, "n1"); len(all) > 1 && harness.SnapshotIndex(all[1]) > oversold {
 			break
 		}
 	}
-	harness.MustSucceed(t, h.Stop(syscall.SIGTERM))
+	harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
 
-	h.program = harness.Demsd()
-	got := harness.RunProgram(t, h.program, "dev", "--data-dir", h.DataDir, "--listen", "127.0.0.1:0", "--nodes", "1")
-	if err := lacking(got.Stderr, "category box", "demsd recover"); err != nil || strings.Contains(got.Stderr, "empty") {
+	c.program = harness.Demsd()
+	got := harness.RunProgram(t, c.program, "dev", "--data-dir", c.DataDir, "--listen", "127.0.0.1:0", "--nodes", "1")
+	if err := checkContains(got.Stderr, "category box", "demsd recover"); err != nil || strings.Contains(got.Stderr, "empty") {
 		t.Fatal(got)
 	}
-	h.recoverByTheManual("category box is raised from 2 to 5")
-	h.expectSales()
+	c.recoverByTheManual("category box is raised from 2 to 5")
+	c.expectOrdersKeptAndSalesWork()
 }

@@ -21,27 +21,28 @@ import (
 	"dems/transport"
 )
 
-// TestKeyRotationUnderLoad replaces the authority, every certificate and the key of tokens while
-// clients book: no request fails, no process restarts, and in the end nothing that the former keys
-// signed is accepted.
+// TestKeyRotationUnderLoad replaces the CA, every certificate and the token-signing key while clients book: no request
+// fails, no process restarts, and in the end nothing that the old keys signed is accepted.
 func TestKeyRotationUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := harness.StartProcesses(t, 3)
 	tr := harness.NewTraffic(t, harness.TrafficWriters, c.REST())
 	tr.Start()
 	tr.WaitFor(200)
-	before := map[string]int{}
+	pidsBefore := map[string]int{}
 	for _, name := range c.Processes() {
-		before[name] = c.PID(name)
+		pidsBefore[name] = c.PID(name)
 	}
-	former, next := filepath.Join(t.TempDir(), "former"), t.TempDir()
-	if err := os.CopyFS(former, os.DirFS(c.PKI())); err != nil {
+
+	// Keep a copy of the old certificates, to try them afterwards.
+	oldPKI, newPKI := filepath.Join(t.TempDir(), "former"), t.TempDir()
+	if err := os.CopyFS(oldPKI, os.DirFS(c.PKI())); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Chmod(filepath.Join(former, "fe1.key"), 0o600); err != nil {
+	if err := os.Chmod(filepath.Join(oldPKI, "fe1.key"), 0o600); err != nil { // CopyFS does not keep permissions
 		t.Fatal(err)
 	}
-	if err := transport.CreateAuthority(next); err != nil {
+	if err := transport.CreateAuthority(newPKI); err != nil {
 		t.Fatal(err)
 	}
 	read := func(path string) []byte {
@@ -51,22 +52,24 @@ func TestKeyRotationUnderLoad(t *testing.T) {
 		}
 		return data
 	}
-	old, replacement := read(filepath.Join(former, "ca.crt")), read(filepath.Join(next, "ca.crt"))
+	oldCA, newCA := read(filepath.Join(oldPKI, "ca.crt")), read(filepath.Join(newPKI, "ca.crt"))
+
+	// Trust both CAs, issue all certificates from the new one, and then trust only that. The servers log each reload.
 	for number, step := range []func() error{
-		func() error { return trust(&c.Cluster, append(replacement, old...)) },
+		func() error { return trust(&c.Cluster, append(newCA, oldCA...)) },
 		func() error {
 			for _, name := range c.Processes() {
 				role := transport.RoleNode
 				if name == "fe1" {
 					role = transport.RoleFrontEnd
 				}
-				if err := transport.Issue(next, c.PKI(), role, name); err != nil {
+				if err := transport.Issue(newPKI, c.PKI(), role, name); err != nil {
 					return err
 				}
 			}
 			return nil
 		},
-		func() error { return trust(&c.Cluster, replacement) },
+		func() error { return trust(&c.Cluster, newCA) },
 	} {
 		if err := step(); err != nil {
 			t.Fatal(err)
@@ -74,22 +77,25 @@ func TestKeyRotationUnderLoad(t *testing.T) {
 		waitLogged(&c.Cluster, "certificates have changed", number+1)
 		tr.WaitFor(200)
 	}
-	if err := os.Rename(filepath.Join(next, "ca.key"), filepath.Join(c.PKI(), "ca.key")); err != nil {
+	if err := os.Rename(filepath.Join(newPKI, "ca.key"), filepath.Join(c.PKI(), "ca.key")); err != nil {
 		t.Fatal(err)
 	}
 	c.StartFrontEnd("fe2") // on new connections to every node
-	if err := askWith(t, former, c.NodeAddresses()[0]); err == nil || !strings.Contains(err.Error(), "certificate") {
+	if err := askWith(t, oldPKI, c.NodeAddresses()[0]); err == nil || !strings.Contains(err.Error(), "certificate") {
 		t.Errorf("a node answers what the former authority signed: %v", err)
 	}
-	customer := c.NewUserClient("TORC0001", 1)
+
+	// Add a second token-signing key. Tokens from both work until the old public key is removed.
+	oldKeyCustomer := c.NewUserClient("TORC0001", 1)
 	if err := access.CreateKey(c.PKI(), c.PKI(), "tokens-2"); err != nil {
 		t.Fatal(err)
 	}
 	waitLogged(&c.Cluster, keysHaveChanged, 1)
-	others := harness.NewSigningClient(t, filepath.Join(c.PKI(), "tokens-2.key"))
-	later := harness.NewTrafficFrom(t, harness.TrafficWriters, harness.TrafficWriters, conformance.REST{BaseURL: c.URL, Client: others})
-	later.Start()
-	later.WaitFor(200)
+	newKeyClient := harness.NewSigningClient(t, filepath.Join(c.PKI(), "tokens-2.key"))
+	const firstWriter = harness.TrafficWriters // the lower numbers are in use
+	newKeyTraffic := harness.NewTrafficFrom(t, firstWriter, harness.TrafficWriters, conformance.REST{BaseURL: c.URL, Client: newKeyClient})
+	newKeyTraffic.Start()
+	newKeyTraffic.WaitFor(200)
 	tr.Finish()
 	tr.Verify()
 	tr.ExpectClean()
@@ -97,21 +103,21 @@ func TestKeyRotationUnderLoad(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitLogged(&c.Cluster, keysHaveChanged, 2)
-	later.WaitFor(400)
-	later.Finish()
-	later.Verify()
-	later.ExpectClean()
-	if status := customer.Ask(t.Context(), http.MethodGet, c.URL+"/v1/identity", ""); status != http.StatusUnauthorized {
+	newKeyTraffic.WaitFor(400)
+	newKeyTraffic.Finish()
+	newKeyTraffic.Verify()
+	newKeyTraffic.ExpectClean()
+	if status := oldKeyCustomer.Ask(t.Context(), http.MethodGet, c.URL+"/v1/identity", ""); status != http.StatusUnauthorized {
 		t.Errorf("a token of the former key gets %d", status)
 	}
-	for name, pid := range before {
+	for name, pid := range pidsBefore {
 		if now := c.PID(name); now != pid {
 			t.Errorf("%s was process %d and is %d", name, pid, now)
 		}
 	}
 }
 
-// trust writes the authorities that every server trusts.
+// trust replaces the CA certificates that every server trusts.
 func trust(c *harness.Cluster, authorities []byte) error {
 	return durable.Write(filepath.Join(c.PKI(), "ca.crt"), 0o644, authorities)
 }

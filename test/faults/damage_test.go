@@ -30,13 +30,15 @@ func TestDamage(t *testing.T) {
 	if err := c.Stop(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
+
+	zeroFirst16KiB := func(data []byte) []byte { copy(data, make([]byte, 16<<10)); return data }
 	for _, test := range []struct {
-		what   string
-		file   string
-		damage func([]byte) []byte
-		said   string
+		what      string
+		file      string
+		damage    func([]byte) []byte
+		wantError string
 	}{
-		{"raft log overwritten", "n1/raft.db", func(data []byte) []byte { copy(data, make([]byte, 16<<10)); return data }, "raft.db"},
+		{"raft log overwritten", "n1/raft.db", zeroFirst16KiB, "raft.db"},
 		{"raft log cut", "n2/raft.db", func(data []byte) []byte { return data[:len(data)/3] }, "raft.db"},
 		{"raft log empty", "n3/raft.db", func([]byte) []byte { return nil }, "raft.db"},
 		{"marker damaged", "n1/node.json", func([]byte) []byte { return []byte("{") }, "node.json"},
@@ -44,22 +46,27 @@ func TestDamage(t *testing.T) {
 		{"snapshot cut", harness.Snapshots(c.DataDir, "n1")[0] + "/state.bin", func(data []byte) []byte { return data[:len(data)/2] }, "snapshot"},
 	} {
 		t.Run(test.what, func(t *testing.T) {
-			defer harness.Damage(t, filepath.Join(c.DataDir, test.file), test.damage)()
+			undoDamage := harness.Damage(t, filepath.Join(c.DataDir, test.file), test.damage)
+			defer undoDamage()
 			damaged := harness.StartDev(t, c.DataDir)
 			defer damaged.Close()
 			node, _, _ := strings.Cut(test.file, "/")
-			damaged.ExpectErrors(node+" does not start: ", test.said)
+			damaged.ExpectErrors(node+" does not start: ", test.wantError)
 		})
 	}
+
+	// A marker is the JSON file that identifies a data directory. Without its own, or those of a majority of the nodes,
+	// demsd dev does not start at all.
 	for what, files := range map[string][]string{
 		"cluster marker": {"dev.json"}, "markers of two nodes": {"n1/node.json", "n3/node.json"},
 	} {
 		t.Run(what, func(t *testing.T) {
 			for _, file := range files {
-				defer harness.Damage(t, filepath.Join(c.DataDir, file), func([]byte) []byte { return []byte("{") })()
+				undoDamage := harness.Damage(t, filepath.Join(c.DataDir, file), func([]byte) []byte { return []byte("{") })
+				defer undoDamage()
 			}
 			got := harness.RunProgram(t, harness.Demsd(), "dev", "--data-dir", c.DataDir, "--listen", "127.0.0.1:0")
-			harness.ExpectRefusal(t, got, 1, files...)
+			harness.ExpectRefusal(t, got, exitFailed, files...)
 			c.ExpectNothingRuns()
 		})
 	}

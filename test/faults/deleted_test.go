@@ -20,9 +20,9 @@ import (
 	"dems/test/internal/harness"
 )
 
-// deleteUnder deletes a file or the whole data directory of a running node.
-func deleteUnder(c *harness.ProcessCluster, node, file string) {
-	// The node may create a file meanwhile, which keeps the directory from being deleted. A script would not care.
+// deleteWhileRunning deletes a file or the whole data directory of a running node.
+func deleteWhileRunning(c *harness.ProcessCluster, node, file string) {
+	// The node may create a file meanwhile, which keeps the directory from being deleted. Only raft.db must be gone.
 	_ = os.RemoveAll(filepath.Join(c.DataDir, node, file))
 	if _, err := os.Stat(filepath.Join(c.DataDir, node, "raft.db")); err == nil {
 		c.T.Fatalf("%s still has its Raft log", node)
@@ -82,16 +82,25 @@ func keepWriting(c *harness.ProcessCluster) (stop func(), tried wait.Signal) {
 	return stop, tried
 }
 
+// TestAdviceSavesDeletedData deletes the data of all nodes while they run. The state is still in memory, so the
+// commands in the cluster status can save and restore it.
 func TestAdviceSavesDeletedData(t *testing.T) {
 	for name, test := range map[string]struct {
 		nodes int
 		file  string
-	}{"raft.db of the only node": {1, "raft.db"}, "directory of the only node": {1, "."}, "all three directories": {3, "."}} {
+	}{
+		"raft.db of the only node":   {nodes: 1, file: "raft.db"},
+		"directory of the only node": {nodes: 1, file: "."},
+		"all three directories":      {nodes: 3, file: "."},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := harness.StartProcesses(t, test.nodes, "DEMSD_SNAPSHOT_INTERVAL=200ms", "DEMSD_SNAPSHOT_THRESHOLD=16")
-			expectIn := c.SellSeats()
-			c.PostTurns(c.URL, 1, 10000) // enough to seal a segment of the history, which is deleted with the directory
+			expectSameSeatsIn := c.SellSeats()
+
+			// Book and cancel often enough to seal a segment of the history, which is deleted with the directory.
+			const eventDay, writes = 1, 10000 // the event is TORM010531
+			c.PostTurns(c.URL, eventDay, writes)
 			harness.Eventually(t, harness.ReadyDeadline, "a segment is sealed", func() error {
 				if segments, _ := filepath.Glob(filepath.Join(c.DataDir, "n1", "history", "*.zst")); len(segments) == 0 {
 					return errors.New("there is none")
@@ -100,7 +109,7 @@ func TestAdviceSavesDeletedData(t *testing.T) {
 			})
 
 			for _, node := range c.Nodes {
-				deleteUnder(c, node, test.file)
+				deleteWhileRunning(c, node, test.file)
 			}
 			stopCustomers, tried := keepWriting(c)
 			<-tried
@@ -111,7 +120,8 @@ func TestAdviceSavesDeletedData(t *testing.T) {
 				t.Fatalf("the advice is %q", advice)
 			}
 
-			c.Demsctl(append(strings.Fields(save[1]), filepath.Join(c.DataDir, save[2]))...)
+			saveCommand, backupFile := save[1], save[2]
+			c.Demsctl(append(strings.Fields(saveCommand), filepath.Join(c.DataDir, backupFile))...)
 			stopCustomers()
 			for _, name := range c.Processes() {
 				c.Kill(name)
@@ -126,7 +136,7 @@ func TestAdviceSavesDeletedData(t *testing.T) {
 				c.Start(name)
 			}
 			c.WaitHealthy(harness.ReadyDeadline)
-			expectIn(&c.Cluster)
+			expectSameSeatsIn(&c.Cluster)
 		})
 	}
 }
@@ -142,7 +152,7 @@ func TestSalesContinueWhenOneOfThreeLogsIsDeleted(t *testing.T) {
 		file string
 	}{{c.Leader, "."}, {c.Follower, "raft.db"}} {
 		node, before := step.node(), c.Sequence()
-		deleteUnder(c, node, step.file)
+		deleteWhileRunning(c, node, step.file)
 		traffic.WaitFor(20)
 		c.WaitIncident("readdition", node, before, harness.StepDeadline)
 		c.WaitHealthy(harness.ReadyDeadline)

@@ -14,8 +14,9 @@ import (
 	"dems/test/testscale"
 )
 
-// sell runs the drill on-sale, which has to pass and to sell every seat. At full scale it has its default size.
-func sell(c *harness.DevCluster, customers, seats int, more ...string) *report.Report {
+// runSaleDrill runs the drill on-sale, which has to pass and to sell every seat. At the full scale, the drill has its
+// default size, and customers and seats are only lower bounds.
+func runSaleDrill(c *harness.DevCluster, customers, seats int, more ...string) *report.Report {
 	c.T.Helper()
 	deadline := 20 * time.Minute
 	if !testscale.Full {
@@ -36,6 +37,8 @@ func sell(c *harness.DevCluster, customers, seats int, more ...string) *report.R
 	if sale.Sold != sale.Seats || sale.Arrived != sale.Customers || sale.Seats < seats || sale.Customers < customers {
 		c.T.Errorf("%+v", *sale)
 	}
+
+	// The first round kills the leader, which causes an election. The second makes a node wrong, which is convicted.
 	if len(r.Rounds) != 2 || r.Rounds[0].ElectMS == 0 || r.Rounds[1].ConvictMS == 0 {
 		c.T.Errorf("%+v", r.Rounds)
 	}
@@ -46,27 +49,33 @@ func sell(c *harness.DevCluster, customers, seats int, more ...string) *report.R
 func TestDrillOnSale(t *testing.T) {
 	t.Parallel()
 	c := harness.StartDev(t, t.TempDir(), "DEMSD_AUTH=true")
-	r := sell(c, 600, 200, "--endpoint", c.StartFrontEnd("fe2").URL)
+	const customers, seats = 600, 200
+	r := runSaleDrill(c, customers, seats, "--endpoint", c.StartFrontEnd("fe2").URL)
 
 	sale := r.Sale
-	if sale.Scans != 2*sale.Seats || sale.Admitted != sale.Seats || sale.Joined*sale.Released*sale.Expired == 0 {
+	// Each ticket is scanned twice and admitted once. Some customers join a waiting list, or release a hold or let it
+	// expire.
+	if sale.Scans != 2*sale.Seats || sale.Admitted != sale.Seats || sale.Joined == 0 || sale.Released == 0 || sale.Expired == 0 {
 		t.Errorf("%+v", *sale)
 	}
 
-	code := regexp.MustCompile(`\b[A-Z2-7]{26}\b`)
-	for _, name := range r.Kept {
-		if kept, err := os.ReadFile(name); err != nil || code.Match(kept) {
+	ticketCode := regexp.MustCompile(`\b[A-Z2-7]{26}\b`)
+	for _, name := range r.Kept { // the drill's report files
+		if kept, err := os.ReadFile(name); err != nil || ticketCode.Match(kept) {
 			t.Errorf("%s has the code of a ticket, or cannot be read: %v", name, err)
 		}
 	}
 }
 
+// TestDrillOnSaleAtLevel2 sells single seats, because level 2 has no orders. Seats are so scarce that customers join
+// the waiting list and get offers. Only a sale of orders reports Events.
 func TestDrillOnSaleAtLevel2(t *testing.T) {
 	t.Parallel()
 	c := harness.StartDev(t, t.TempDir(), "DEMSD_LEVEL=2")
 
-	sale := sell(c, 600, 30).Sale
-	if sale.Joined < testscale.Of(1, sale.Customers/2) || sale.Offers*sale.Expired == 0 || sale.Events != 0 {
+	const customers, seats = 600, 30
+	sale := runSaleDrill(c, customers, seats).Sale
+	if sale.Joined < testscale.Of(1, sale.Customers/2) || sale.Offers == 0 || sale.Expired == 0 || sale.Events != 0 {
 		t.Errorf("%+v", *sale)
 	}
 }

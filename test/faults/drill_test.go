@@ -34,31 +34,33 @@ func TestDrill(t *testing.T) {
 	t.Parallel()
 	c := harness.StartDev(t, t.TempDir(), "DEMSD_AUTH=true")
 	for _, test := range []struct {
-		scenario                  string
-		rounds                    int
-		elects, convicts, repairs int // rounds of which such a time is reported
+		scenario                           string
+		rounds                             int
+		minElections, convictions, repairs int // how many rounds report a time for each
 	}{
-		{"leader-kill", 2, 2, 0, 2},
-		{"node-kill", 1, 0, 0, 1},
-		{"pause", 2, 1, 0, 2},
-		{"partition", 5, 2, 0, 5},
-		{"slow-network", 1, 0, 0, 0},
-		{"wrong-results", 2, 1, 2, 2},
-		{"wrong-state", 2, 1, 2, 2},
-		{"shared-bug", 2, 0, 0, 0},
-		{"rolling-restart", 1, 0, 0, 0},
+		{scenario: "leader-kill", rounds: 2, minElections: 2, repairs: 2},
+		{scenario: "node-kill", rounds: 1, repairs: 1},                  // the node may be a follower
+		{scenario: "pause", rounds: 2, minElections: 1, repairs: 2},     // the leader, then a follower
+		{scenario: "partition", rounds: 5, minElections: 2, repairs: 5}, // five kinds; not all force an election
+		{scenario: "slow-network", rounds: 1},
+		{scenario: "wrong-results", rounds: 2, minElections: 1, convictions: 2, repairs: 2}, // the leader and a follower
+		{scenario: "wrong-state", rounds: 2, minElections: 1, convictions: 2, repairs: 2},
+		{scenario: "shared-bug", rounds: 2},
+		{scenario: "rolling-restart", rounds: 1},
 	} {
 		t.Run(test.scenario, func(t *testing.T) {
-			within := *c
-			within.T = t
+			forSubtest := *c
+			forSubtest.T = t
+			// With several rounds, the drill also changes the monthly limit before each.
 			changesLimit := "--change-limit=" + strconv.FormatBool(test.rounds > 1)
-			got, r := drill(&within, test.scenario, "--rounds", strconv.Itoa(test.rounds), "--seed", "7", changesLimit)
+			got, r := drill(&forSubtest, test.scenario, "--rounds", strconv.Itoa(test.rounds), "--seed", "7", changesLimit)
 			if r == nil {
 				t.Fatal(got)
 			}
 			if got.Status != 0 || !r.Passed {
 				t.Fatalf("exit status %d, %+v\n%s", got.Status, r.Invariants, got.Stderr)
 			}
+			// The drill prints one line of progress for each round.
 			if len(r.Rounds) != test.rounds || strings.Count(got.Stderr, "\n") != test.rounds || r.Seed != 7 || r.Scenario != test.scenario {
 				t.Errorf("%+v\n%s", r.Rounds, got.Stderr)
 			}
@@ -67,16 +69,17 @@ func TestDrill(t *testing.T) {
 				if round.EndedAt < round.HealedAt || round.HealedAt < round.At || round.Unanswered != 0 || round.What == "" {
 					t.Errorf("%+v", round)
 				}
-				elected += count(round.ElectMS)
-				convicted += count(round.ConvictMS)
-				repaired += count(round.RepairMS)
+				elected += oneIfMeasured(round.ElectMS)
+				convicted += oneIfMeasured(round.ConvictMS)
+				repaired += oneIfMeasured(round.RepairMS)
 			}
-			if elected < test.elects || convicted != test.convicts || repaired != test.repairs {
+			if elected < test.minElections || convicted != test.convictions || repaired != test.repairs {
 				t.Errorf("%d elections, %d convictions, %d repairs: %+v", elected, convicted, repaired, r.Rounds)
 			}
 			if r.Operations.Acknowledged == 0 || r.Operations.Failed+r.Operations.Unknown != 0 || r.Writes.LongestPauseMS <= 0 || r.Reads.LongestPauseMS <= 0 {
 				t.Errorf("%+v, %+v, %+v", r.Operations, r.Writes, r.Reads)
 			}
+			// The report lists every invariant that was checked. This one needs a consumer of the change feed.
 			isConsumer := func(i report.Invariant) bool { return i.Name == "consumer differs" }
 			if !slices.ContainsFunc(r.Invariants, isConsumer) {
 				t.Errorf("no consumer has followed: %+v", r.Invariants)
@@ -104,11 +107,11 @@ func TestDrillOfAHang(t *testing.T) {
 		t.Fatal(got)
 	}
 	if hung := c.Logged(c.Nodes, "work hangs"); hung < 2 {
-		t.Errorf("%d nodes have hung", hung)
+		t.Errorf("%d nodes have hung, want a majority of the three", hung)
 	}
 }
 
-func count(milliseconds float64) int {
+func oneIfMeasured(milliseconds float64) int {
 	if milliseconds > 0 {
 		return 1
 	}
@@ -134,7 +137,7 @@ func TestDrillIsInterrupted(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines := bufio.NewScanner(stderr)
-	if !lines.Scan() {
+	if !lines.Scan() { // waits for the first round
 		t.Fatal("it printed nothing")
 	}
 	harness.Eventually(t, 20*time.Second, "a node is stopped", func() error {
@@ -176,7 +179,7 @@ func isStopped(c *harness.Cluster, name string) bool {
 	if err != nil {
 		return false
 	}
-	_, after, _ := strings.Cut(string(stat), ") ")
+	_, after, _ := strings.Cut(string(stat), ") ") // the format is "PID (NAME) STATE ...", and T means stopped
 	return strings.HasPrefix(after, "T")
 }
 
@@ -189,10 +192,10 @@ func TestDrillOfAnotherCluster(t *testing.T) {
 	mixed := *one
 	mixed.URL = other.URL
 	got, _ := drill(&mixed, "leader-kill")
-	harness.ExpectRefusal(t, got, 2, "pass that as --endpoint")
+	harness.ExpectRefusal(t, got, exitUsage, "pass that as --endpoint")
 	resume := one.Suspend("n1")
 	got, _ = drill(one, "leader-kill", "--timeout", "3s")
-	harness.ExpectRefusal(t, got, 3, "could not start", "n1 is down")
+	harness.ExpectRefusal(t, got, exitUnavailable, "could not start", "n1 is down")
 	resume()
 	one.WaitEqual(10 * time.Second)
 	if one.PID("n1") != before {

@@ -14,6 +14,8 @@ import (
 	"dems/test/internal/harness"
 )
 
+// TestContinuousBackupOutlastsKills kills demsctl snapshot follow, and later the cluster, just after a sale. The copies
+// of the log must still get every sale.
 func TestContinuousBackupOutlastsKills(t *testing.T) {
 	t.Parallel()
 	c := harness.StartProcesses(t, 1)
@@ -23,7 +25,9 @@ func TestContinuousBackupOutlastsKills(t *testing.T) {
 	c.Demsctl("--user", "TORM0001", "event", "add", "TORM100531", "seminar", "--capacity", "100")
 	c.Demsctl("snapshot", "rotate", backups)
 
-	follow := func() *harness.Child {
+	startArchiver := func() *harness.Child {
+		// DEMSCTL_COPY is meant for snapshot rotate. If snapshot follow ran it, the backups would be gone, and the test
+		// would fail.
 		environment := []string{"DEMS_ENDPOINTS=" + c.URL, "DEMS_KEY=" + c.TokenKey(), "DEMSCTL_COPY=rm -r " + backups}
 		return harness.StartChild(t, t.TempDir(), environment, harness.Demsctl(), "snapshot", "follow",
 			filepath.Join(dir, "log"), "--copy-log", `cp -ru "$1" `+copies)
@@ -38,27 +42,27 @@ func TestContinuousBackupOutlastsKills(t *testing.T) {
 		sell()
 		harness.Eventually(t, harness.ReadyDeadline, "the copies have every sale", func() error {
 			got := runScript(t, dir, harness.Programs, command+"--check")
-			return lacking(got.String(), fmt.Sprintf("bookings: %d\n", sold), "recoverable: ", "last entry: ")
+			return checkContains(got.String(), fmt.Sprintf("bookings: %d\n", sold), "recoverable: ", "last entry: ")
 		})
 	}
 
-	follower := follow()
+	archiver := startArchiver()
 	sellAndAwaitCopy()
 	sell()
-	follower.Kill()
-	follower = follow()
+	archiver.Kill()
+	archiver = startArchiver()
 	sellAndAwaitCopy()
 	sell()
 	c.Crash()
 	sellAndAwaitCopy()
-	harness.MustSucceed(t, errors.Join(follower.End(syscall.SIGTERM), follower.Status))
+	harness.MustSucceed(t, errors.Join(archiver.End(syscall.SIGTERM), archiver.Status))
 
 	// The command that recover prints for a damaged file works.
 	files, _ := filepath.Glob(filepath.Join(copies, "*", "*"))
 	last := files[len(files)-1]
 	harness.Damage(t, last, harness.FlipMiddle)
 	got := runScript(t, dir, harness.Programs, command+"--to now.backup")
-	harness.ExpectRefusal(t, got, 1, filepath.Base(last))
+	harness.ExpectRefusal(t, got, exitFailed, filepath.Base(last))
 	lines := strings.Split(strings.TrimSpace(got.Stderr), "\n")
 	if got = runScript(t, dir, harness.Programs, lines[len(lines)-1]+"\ndemsd restore --from now.backup --data-dir n1"); got.Status != 0 {
 		t.Error(got)

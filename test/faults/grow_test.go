@@ -17,12 +17,15 @@ func TestGrowAndMove(t *testing.T) {
 	c := harness.StartProcesses(t, 1, harness.ShortLogs...)
 	tr := harness.NewTraffic(t, harness.TrafficWriters/4, c.REST())
 	tr.Start()
-	h := harness.StartHistories(&c.Cluster, 1, false)
+	const seed, keysAreFull = 1, false
+	histories := harness.StartHistories(&c.Cluster, seed, keysAreFull) // more clients, checked for linearizability
 	tr.WaitFor(300)
 
 	since := c.Sequence()
+	expectNobodyAccused := func() { c.ExpectOnlyReplaced("no node", since) }
+	// convict shows that the current members can still find and replace a wrong node.
 	convict := func(name, fault string) {
-		c.ExpectOnlyReplaced("no node", since)
+		expectNobodyAccused()
 		c.Fault(name, fault)
 		c.WaitReplaced(name, since, harness.ReadyDeadline)
 		c.WaitHealthy(harness.ReadyDeadline)
@@ -41,10 +44,11 @@ func TestGrowAndMove(t *testing.T) {
 	c.WaitHealthy(harness.ReadyDeadline)
 	convict("n4", "wrong-state")
 
-	c.Lead("n1")
+	c.Lead("n1") // so that a leader is removed, too
 	c.Remove("n1")
 	c.Remove("n2")
 
+	// Move n3 to another address.
 	harness.MustSucceed(t, c.Child("n3").End(syscall.SIGTERM))
 	c.Addresses["n3"] = testport.Address(t)
 	c.Start("n3")
@@ -53,15 +57,15 @@ func TestGrowAndMove(t *testing.T) {
 	convict("n5", "wrong-results")
 
 	tr.WaitFor(300)
-	h.Finish()
+	histories.Finish()
 	tr.Finish()
 	tr.Verify()
 	tr.ExpectClean()
 	c.WaitEqual(harness.ReadyDeadline)
 	c.ExpectEqualCityLogs()
-	c.ExpectOnlyReplaced("no node", since)
-	if h.Operations == 0 {
+	expectNobodyAccused()
+	if histories.Operations == 0 {
 		t.Error("no history was checked")
 	}
-	t.Logf("%d answers compared with a model, %d operations in linearizable histories", tr.Done.Load(), h.Operations)
+	t.Logf("%d answers compared with a model, %d operations in linearizable histories", tr.Done.Load(), histories.Operations)
 }

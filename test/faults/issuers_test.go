@@ -109,8 +109,10 @@ func TestTokensOfAProvider(t *testing.T) {
 	expectStatus(issuer.signIn(nil), t, http.StatusOK, http.MethodGet, identity, "")
 
 	t.Run("16 KiB", func(t *testing.T) {
-		manager := issuer.signIn(map[string]any{"groups": strings.Repeat("g", 12_050)})
-		if size := len(manager.Token); size < 16<<10-32 || size > 16<<10 {
+		const maxTokenBytes = 16 << 10
+		const padding, tolerance = 12_050, 32 // with the other claims and in base64, the padding almost fills a token
+		manager := issuer.signIn(map[string]any{"groups": strings.Repeat("g", padding)})
+		if size := len(manager.Token); size < maxTokenBytes-tolerance || size > maxTokenBytes {
 			t.Fatalf("the token has %d bytes", size)
 		}
 
@@ -132,6 +134,7 @@ func TestTokensOfAProvider(t *testing.T) {
 	})
 
 	t.Run("revoked with a clock that is ahead", func(t *testing.T) {
+		// The issuer's clock is 30 s ahead, so the token seems to be issued after the revocation.
 		customer := issuer.signIn(map[string]any{"sub": "MTLC0001", "iat": time.Now().Unix() + 30})
 		expectStatus(customer, t, http.StatusOK, http.MethodGet, identity, "")
 

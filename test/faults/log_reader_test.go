@@ -18,19 +18,20 @@ import (
 	"dems/test/testport"
 )
 
-// stalledPipe makes a named pipe that is full, and whose reader does not read. The reader can leave.
-func stalledPipe(t *testing.T) (path string, leave func()) {
+// stalledPipe creates a named pipe that is full, and whose reader never reads. Writes to it block until closeReader is
+// called, and fail from then on.
+func stalledPipe(t *testing.T) (path string, closeReader func()) {
 	path = filepath.Join(t.TempDir(), "pipe")
 	harness.MustSucceed(t, syscall.Mkfifo(path, 0o600))
 	pipe, err := syscall.Open(path, syscall.O_RDWR|syscall.O_NONBLOCK|syscall.O_CLOEXEC, 0)
 	harness.MustSucceed(t, err)
 
-	for err == nil {
+	for err == nil { // until the pipe is full
 		_, err = syscall.Write(pipe, []byte(strings.Repeat("\n", os.Getpagesize())))
 	}
-	leave = sync.OnceFunc(func() { _ = syscall.Close(pipe) })
-	t.Cleanup(leave)
-	return path, leave
+	closeReader = sync.OnceFunc(func() { _ = syscall.Close(pipe) })
+	t.Cleanup(closeReader)
+	return path, closeReader
 }
 
 // loggingTo returns a demsd whose output goes to a file.
@@ -41,8 +42,10 @@ func loggingTo(t *testing.T, path string) string {
 	return program
 }
 
+// TestReaderOfTheLogStallsAndLeaves shows that the servers keep working when their output blocks, and when it is
+// closed.
 func TestReaderOfTheLogStallsAndLeaves(t *testing.T) {
-	pipe, leave := stalledPipe(t)
+	pipe, closeReader := stalledPipe(t)
 	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3), Programs: map[string]string{}}
 	for _, name := range c.Processes() {
 		c.Programs[name] = loggingTo(t, pipe)
@@ -53,6 +56,7 @@ func TestReaderOfTheLogStallsAndLeaves(t *testing.T) {
 	c.Restart(c.Leader())
 	c.WaitHealthy(harness.ReadyDeadline)
 
+	// Requests with an invalid token cause audit lines, until the buffer for the output overflows.
 	stranger := harness.UserClient{Client: harness.NewClient(t), Token: "wrong"}
 	counted := regexp.MustCompile(`(?s)\ndems_frontend_audit_lost_total [1-9].*\ndems_log_lines_dropped_total [1-9]`)
 	harness.Eventually(t, harness.ReadyDeadline, "dropped lines are counted", func() error {
@@ -65,8 +69,8 @@ func TestReaderOfTheLogStallsAndLeaves(t *testing.T) {
 		return nil
 	})
 
-	leave()
-	c.Lead(c.Follower())
+	closeReader()
+	c.Lead(c.Follower()) // makes the nodes log to the closed pipe
 	expectSeats(&c.Cluster)
 }
 

@@ -24,19 +24,19 @@ func TestRefusedChanges(t *testing.T) {
 	tr := harness.NewTraffic(t, 2, c.REST())
 	tr.Start()
 
-	harness.ExpectRefusal(t, c.Try("cluster", "remove", "n1", "--yes"), 1, "unsafe_change", "last node")
-	harness.ExpectRefusal(t, c.Try("cluster", "add", "n2", "127.0.0.1"), 2, "HOST:PORT")
-	harness.ExpectRefusal(t, c.Try("cluster", "add", "n2", c.Addresses["n1"]), 1, "n1 is running there")
-	harness.ExpectRefusal(t, c.Try("cluster", "add", "n1", testport.Address(t)), 1, "taken")
+	harness.ExpectRefusal(t, c.Try("cluster", "remove", "n1", "--yes"), exitFailed, "unsafe_change", "last node")
+	harness.ExpectRefusal(t, c.Try("cluster", "add", "n2", "127.0.0.1"), exitUsage, "HOST:PORT")
+	harness.ExpectRefusal(t, c.Try("cluster", "add", "n2", c.Addresses["n1"]), exitFailed, "n1 is running there")
+	harness.ExpectRefusal(t, c.Try("cluster", "add", "n1", testport.Address(t)), exitFailed, "taken")
 
-	// The other cluster has the same authority, so only its ID tells it apart.
+	// The other cluster has the same CA, so only its ID tells it apart.
 	other := testport.Address(t)
-	startByHand(&c.Cluster, "n9", other, "n9="+other)
+	startUnmanagedNode(&c.Cluster, "n9", other, "n9="+other)
 	harness.Eventually(t, harness.ReadyDeadline, "the other cluster has an ID", func() error {
 		_, err := os.Stat(filepath.Join(c.DataDir, "n9", "topology.json"))
 		return err
 	})
-	harness.ExpectRefusal(t, c.Try("cluster", "add", "n9", other), 1, "another cluster")
+	harness.ExpectRefusal(t, c.Try("cluster", "add", "n9", other), exitFailed, "another cluster")
 
 	// Nobody listens at this address. The node might still come, so the addition stays until it is withdrawn.
 	nowhere := testport.Address(t)
@@ -47,9 +47,10 @@ func TestRefusedChanges(t *testing.T) {
 	tr.WaitFor(50)
 	c.Demsctl("cluster", "remove", "n2", "--yes")
 
+	// A removed node's ID cannot be used again.
 	c.Add("n2")
 	c.Remove("n1")
-	harness.ExpectRefusal(t, c.Try("cluster", "add", "n1", testport.Address(t)), 1, "taken")
+	harness.ExpectRefusal(t, c.Try("cluster", "add", "n1", testport.Address(t)), exitFailed, "taken")
 
 	tr.WaitFor(50)
 	tr.Finish()
@@ -58,8 +59,9 @@ func TestRefusedChanges(t *testing.T) {
 	c.ExpectNoAccusations()
 }
 
-// startByHand starts a node with the cluster's authority. It ends with the test.
-func startByHand(c *harness.Cluster, name, address string, peers ...string) *harness.Child {
+// startUnmanagedNode starts a node with a certificate from the cluster's CA, without adding it to c. It stops with the
+// test.
+func startUnmanagedNode(c *harness.Cluster, name, address string, peers ...string) *harness.Child {
 	c.T.Helper()
 	harness.RunTool(c.T, "", harness.Demsd(), "pki", "issue", "--dir", c.PKI(), "--id", name)
 
@@ -85,12 +87,12 @@ func TestDevFollowsChanges(t *testing.T) {
 	t.Parallel()
 	c := harness.StartDev(t, t.TempDir())
 	c.ExpectNoUpgradeDue()
-	expectIn := c.SellSeats()
+	expectSameSeatsIn := c.SellSeats()
 	c.Demsctl("city", "add", "VAN", "Vancouver")
 	c.Demsctl("--user", "VANM0001", "event", "add", "seminar/VANM100519", "--capacity", "3")
 
 	address := testport.Address(t)
-	east := startByHand(&c.Cluster, "east", address, append(peersOf(&c.Cluster), "east="+address)...)
+	east := startUnmanagedNode(&c.Cluster, "east", address, append(peersOf(&c.Cluster), "east="+address)...)
 	c.Demsctl("cluster", "add", "east", address)
 	got, _ := drill(c, "leader-kill")
 	if got.Status == 0 || !strings.Contains(got.Stderr, "node east is not one of") {
@@ -108,11 +110,11 @@ func TestDevFollowsChanges(t *testing.T) {
 	})
 
 	// A node that has moved is restarted at its new address.
-	c.Lead("n3")
+	c.Lead("n3") // so that n2 is a follower
 	c.Signal("n2", syscall.SIGSTOP)
 	c.WaitDown("n2")
 	c.MustSend("PUT", "/v1/cluster/nodes/n2", map[string]any{"address": testport.Address(t)})
-	c.Signal("n2", syscall.SIGKILL)
+	c.Signal("n2", syscall.SIGKILL) // dev restarts it
 	before := peersOf(&c.Cluster)
 
 	// A restart keeps the addresses, and leaves the node alone that runs already.
@@ -124,7 +126,7 @@ func TestDevFollowsChanges(t *testing.T) {
 		t.Errorf("the nodes were %v, and are %v", before, after)
 	}
 
-	// The next start takes that node over, and finds all ports taken.
+	// With east stopped, the next dev runs that node too. The test occupies all old ports, so dev must move every node.
 	harness.MustSucceed(t, errors.Join(c.Stop(syscall.SIGTERM), east.End(syscall.SIGTERM)))
 	for _, peer := range before {
 		_, address, _ := strings.Cut(peer, "=")
@@ -140,12 +142,14 @@ func TestDevFollowsChanges(t *testing.T) {
 		}
 	}
 
-	expectIn(&c.Cluster)
+	expectSameSeatsIn(&c.Cluster)
 	c.Demsctl("--user", "VANC0001", "book", "seminar/VANM100519")
 	got, report := drill(c, "leader-kill", "--rounds", "1")
 	if got.Status != 0 || !slices.Equal(report.Nodes, nodes) {
 		t.Error(got)
 	}
+
+	// n1 logged this when it was removed. A second line would mean that dev has started it again.
 	if said := c.Logged([]string{"n1"}, "will never respond again"); said != 1 {
 		t.Errorf("n1 has stopped %d times", said)
 	}
@@ -162,5 +166,5 @@ func TestDevRefusesACopy(t *testing.T) {
 
 	c = harness.StartDevOf(t, 1, c.DataDir)
 	got := harness.RunProgram(t, harness.Demsd(), "dev", "--nodes", "1", "--data-dir", copied, "--listen", "127.0.0.1:0")
-	harness.ExpectRefusal(t, got, 1, fmt.Sprint("n1 is already running at ", c.NodeAddresses()[0]))
+	harness.ExpectRefusal(t, got, exitFailed, fmt.Sprint("n1 is already running at ", c.NodeAddresses()[0]))
 }

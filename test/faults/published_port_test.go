@@ -12,18 +12,19 @@ import (
 	"dems/test/testport"
 )
 
-// TestContainerIsMadeAgain has n3 behind a published port. It comes back at another inner address, while the host
-// still sends the ports of the other nodes and of the front end to the old one.
+// TestContainerIsMadeAgain simulates recreating the container of n3, whose UDP port Docker publishes on the host. The
+// new container has another internal address, but the host keeps forwarding packets from known source ports to the old
+// one. The other servers must reach n3 again anyway.
 func TestContainerIsMadeAgain(t *testing.T) {
 	t.Parallel()
 	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3)}
 	c.Prepare()
-	inner := func() net.Addr { return net.UDPAddrFromAddrPort(netip.MustParseAddrPort(testport.Address(t))) }
+	newInternalAddress := func() net.Addr { return net.UDPAddrFromAddrPort(netip.MustParseAddrPort(testport.Address(t))) }
 	startAt := func(address net.Addr) { c.Start("n3", "--listen", address.String()) }
 
 	socket, err := net.ListenPacket("udp", c.Addresses["n3"])
 	harness.MustSucceed(t, err)
-	first, second := inner(), inner()
+	first, second := newInternalAddress(), newInternalAddress()
 	published := faultnet.Publish(socket, func() (net.PacketConn, error) { return net.ListenPacket("udp", "127.0.0.1:0") }, first)
 	defer published.Close()
 
@@ -34,7 +35,7 @@ func TestContainerIsMadeAgain(t *testing.T) {
 	c.WaitHealthy(harness.ReadyDeadline)
 
 	c.Kill("n3")
-	c.AddEvents(3)
+	c.AddEvents(3) // entries that n3 has to catch up on
 	published.Move(second)
 	startAt(second)
 	c.WaitEqual(harness.ReadyDeadline)

@@ -15,14 +15,14 @@ import (
 	"dems/test/internal/harness"
 )
 
-// followRecoveryPage runs the commands of the manual that name the calling test, in a folder.
+// followRecoveryPage runs, in dir, the commands of disaster-recovery.md that are marked as tested by the calling test.
 func followRecoveryPage(t *testing.T, dir string) harness.Outcome {
 	t.Helper()
 	blocks := manualBlocks(t, "disaster-recovery.md", t.Name())
 	return runScript(t, dir, harness.Programs, strings.Join(blocks, ""))
 }
 
-// manualBlocks returns the commands of an operators' page that name a test.
+// manualBlocks returns the code blocks of the page docs/operating/name that are marked with tested-by=test.
 func manualBlocks(t *testing.T, name, test string) (blocks []string) {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/operating/" + name)
@@ -34,7 +34,7 @@ func manualBlocks(t *testing.T, name, test string) (blocks []string) {
 	return blocks
 }
 
-// runScript runs commands in a folder, with the programs of another.
+// runScript runs a shell script in dir, with the directory programs first in its PATH.
 func runScript(t *testing.T, dir, programs, script string) harness.Outcome {
 	t.Helper()
 	return harness.RunCommand(t, func(ctx context.Context) *exec.Cmd {
@@ -45,6 +45,7 @@ func runScript(t *testing.T, dir, programs, script string) harness.Outcome {
 	})
 }
 
+// expectAllRecovered checks that demsd recover has found the event and all bookings of SellSeats.
 func expectAllRecovered(t *testing.T, got harness.Outcome) {
 	t.Helper()
 	if got.Status != 0 || !strings.Contains(got.Stdout, fmt.Sprintf("events: 1\nbookings: %d\n", harness.SurvivingBookings)) {
@@ -66,8 +67,8 @@ func TestRecoveryByTheManual(t *testing.T) {
 	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, filepath.Join(dir, "data"), 3)}
 	c.Environment = []string{"DEMSD_SNAPSHOT_INTERVAL=20ms", "DEMSD_SNAPSHOT_THRESHOLD=16", "DEMSD_TRAILING_LOGS=4"}
 	c.StartAll()
-	expectIn := c.SellSeats()
-	harness.ExpectRefusal(t, followRecoveryPage(t, dir), 1, "data/n1", "stop that process first")
+	expectSameSeatsIn := c.SellSeats()
+	harness.ExpectRefusal(t, followRecoveryPage(t, dir), exitFailed, "data/n1", "stop that process first")
 
 	for _, name := range c.Processes() {
 		c.Kill(name)
@@ -84,21 +85,22 @@ func TestRecoveryByTheManual(t *testing.T) {
 		c.Start(name)
 	}
 	c.WaitHealthy(harness.ReadyDeadline)
-	expectIn(&c.Cluster)
+	expectSameSeatsIn(&c.Cluster)
 }
 
 func TestRecoveryOfDevByTheManual(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	old := harness.StartDev(t, filepath.Join(dir, "dems-data"))
-	expectIn := old.SellSeats()
+	expectSameSeatsIn := old.SellSeats()
 
 	old.PowerLoss()
 	loseTwoDisks(&old.Cluster)
 	expectAllRecovered(t, followRecoveryPage(t, dir))
-	expectIn(&harness.StartDev(t, filepath.Join(dir, "recovered")).Cluster)
+	expectSameSeatsIn(&harness.StartDev(t, filepath.Join(dir, "recovered")).Cluster)
 }
 
+// TestRecoveryOfFormerDataByTheManual recovers the data that a replacement has moved aside.
 func TestRecoveryOfFormerDataByTheManual(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

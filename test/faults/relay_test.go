@@ -42,7 +42,9 @@ func TestKilledRelayLosesNothing(t *testing.T) {
 	relay := harness.StartChild(t, folder, nil, command...)
 	t.Cleanup(func() { _ = relay.End(syscall.SIGKILL) })
 
-	var ids, accepted []string // of each change once
+	// The relay is killed before the response to every 7th request, and after the response to every 5th. Each kill may
+	// repeat one request. The first change is the new event, and the others are the bookings.
+	var ids, accepted []string // without repeats
 	for requests, kills := 1, 0; len(accepted) < 1+bookings; requests++ {
 		if requests > len(accepted)+kills+1 {
 			t.Fatalf("%d requests for %d changes, after %d kills", requests, len(accepted), kills)
@@ -53,16 +55,17 @@ func TestKilledRelayLosesNothing(t *testing.T) {
 			expectCursorInUse(t, command)
 		}
 
-		if requests%7 != 0 {
+		killsBeforeResponse, killsAfterResponse := requests%7 == 0, requests%5 == 0
+		if !killsBeforeResponse {
 			close(hook.Accept)
 			if !slices.Contains(ids, hook.ID) {
 				ids, accepted = append(ids, hook.ID), append(accepted, hook.Body)
-				if len(accepted) == 1+bookings/2 {
+				if len(accepted) == 1+bookings/2 { // the relay has caught up
 					book(bookings/2, bookings)
 				}
 			}
 		}
-		if requests%7 == 0 || requests%5 == 0 {
+		if killsBeforeResponse || killsAfterResponse {
 			harness.MustSucceed(t, relay.End(syscall.SIGKILL))
 			relay = harness.StartChild(t, folder, nil, command...)
 			kills++
@@ -75,30 +78,36 @@ func TestKilledRelayLosesNothing(t *testing.T) {
 	}
 }
 
-// A manager's token is announced if a relay uses it, but not if a person does. An old token raises no alarm.
+// TestTokenOfARelayIsAnnounced checks that the cluster status warns of a manager's token that expires within two weeks
+// if a relay uses it, but not if a person does. A token that expired long ago is listed, but does not fail the check.
 func TestTokenOfARelayIsAnnounced(t *testing.T) {
 	t.Parallel()
 	c, folder := harness.StartProcesses(t, 1), t.TempDir()
 	signer, err := access.LoadSigner(c.TokenKey())
 	harness.MustSucceed(t, err)
 
+	// changesAs reads the change feed with a token that expires in daysLeft days.
+	const lifetimeDays = int(dems.MaxTokenLifetime / (24 * time.Hour))
 	changesAs := func(user string, daysLeft int, flags ...string) harness.Outcome {
 		id, _ := dems.ParseUserID(user)
-		issued, token := time.Now().AddDate(0, 0, daysLeft-90), ""
-		synctest.Test(t, func(t *testing.T) { // its clock begins in the past
+		issued, token := time.Now().AddDate(0, 0, daysLeft-lifetimeDays), ""
+		synctest.Test(t, func(t *testing.T) { // its fake clock starts in 2000, so sleeping backdates the token
 			time.Sleep(time.Until(issued))
 			token, err = signer.Sign(access.UserIdentity(id), dems.MaxTokenLifetime)
 			harness.MustSucceed(t, err)
 		})
 		return harness.RunProgram(t, "env", append([]string{"DEMS_TOKEN=" + token, harness.Demsctl(), "changes", "--endpoint", c.URL}, flags...)...)
 	}
-	expect := func(command harness.Outcome, wantCommand, wantCheck int, want ...string) {
+
+	// expect checks a command, and then the cluster status, which must never mention the person maria.
+	type exitStatuses struct{ command, check int }
+	expect := func(command harness.Outcome, want exitStatuses, wantTexts ...string) {
 		t.Helper()
 		check := c.Try("cluster", "status", "--check")
-		if command.Status != wantCommand || check.Status != wantCheck || strings.Contains(check.Stdout, "maria") {
+		if command.Status != want.command || check.Status != want.check || strings.Contains(check.Stdout, "maria") {
 			t.Fatalf("%v\nand then: %v", command, check)
 		}
-		harness.MustSucceed(t, lacking(check.Stdout, want...))
+		harness.MustSucceed(t, checkContains(check.Stdout, wantTexts...))
 	}
 
 	secret := filepath.Join(folder, "secret")
@@ -106,10 +115,10 @@ func TestTokenOfARelayIsAnnounced(t *testing.T) {
 	url, _ := harness.ReceiveWebhooks(t)
 	asRelay := []string{"--post", url, "--cursor", filepath.Join(folder, "cursor"), "--secret-file", secret}
 
-	expect(changesAs("TORM:maria", 5), 0, 0)
-	expect(changesAs("TORS:web", -30), 1, 0, "token_expired", "TORS:web")
-	expect(changesAs("TORM:relay", 5, asRelay...), 0, 1, "token_ending", "TORM:relay")
-	expect(changesAs("TORM:relay", 80, asRelay...), 0, 0)
+	expect(changesAs("TORM:maria", 5), exitStatuses{command: exitOK, check: exitOK})
+	expect(changesAs("TORS:web", -30), exitStatuses{command: exitFailed, check: exitOK}, "token_expired", "TORS:web")
+	expect(changesAs("TORM:relay", 5, asRelay...), exitStatuses{command: exitOK, check: exitFailed}, "token_ending", "TORM:relay")
+	expect(changesAs("TORM:relay", 80, asRelay...), exitStatuses{command: exitOK, check: exitOK}) // a new token clears the warning
 }
 
 func expectCursorInUse(t *testing.T, command []string) {

@@ -36,7 +36,7 @@ func interruptions() []interruption {
 // is lost.
 func TestReplacementIsInterrupted(t *testing.T) {
 	t.Parallel()
-	const perCluster = 6 // each node is convicted twice: more would put it into quarantine
+	const perCluster = 6 // two convictions for each of three nodes, which avoids a quarantine
 	for chunk := range slices.Chunk(interruptions(), perCluster) {
 		points := harness.Failpoints{Dir: t.TempDir()}
 		c := harness.StartProcesses(t, 3, "DEMSD_FAILPOINTS="+points.Dir)
@@ -46,7 +46,8 @@ func TestReplacementIsInterrupted(t *testing.T) {
 		for i, interrupted := range chunk {
 			t.Run(interrupted.step+" "+interrupted.role, func(t *testing.T) {
 				defer points.Disarm(t)
-				interrupt(c, t, points, interrupted, c.Nodes[i%3], c.Nodes[(i+1)%3])
+				accused, other := c.Nodes[i%3], c.Nodes[(i+1)%3]
+				interrupt(c, t, points, interrupted, accused, other)
 				tr.Wrong.ExpectNone(t, "wrong answers")
 				tr.Failed.ExpectNone(t, "failed requests")
 			})
@@ -78,12 +79,13 @@ func interrupt(c *harness.ProcessCluster, t *testing.T, points harness.Failpoint
 		c.Lead(other)
 	}
 	before := c.Sequence()
-	points.Arm(t, i.step)
+	points.Arm(t, i.step) // a node that reaches the step pauses there
 	begin := c.Fault(accused, "wrong-state")
-	reached := points.WaitReached(t, i.step)
+	pausedNode := points.WaitReached(t, i.step)
 	killed := map[string]string{"accused": accused, "front end": "fe1"}[i.role]
 	if i.role == "leader" {
-		if killed = reached; reached == accused && i.step != "hand-over" { // the accused node takes this step itself
+		killed = pausedNode
+		if pausedNode == accused && i.step != "hand-over" { // the step runs on the accused node, not on the leader
 			killed = c.LeaderNow()
 		}
 	}
@@ -92,6 +94,6 @@ func interrupt(c *harness.ProcessCluster, t *testing.T, points harness.Failpoint
 	c.Start(killed)
 	c.WaitIncident("readdition", accused, before, harness.StepDeadline)
 	c.WaitHealthy(harness.StepDeadline)
-	t.Logf("%s replaced although %s was killed when %s had reached %s: %v after the fault", accused, killed, reached, i.step, harness.Rounded(time.Since(begin)))
+	t.Logf("%s replaced although %s was killed when %s had reached %s: %v after the fault", accused, killed, pausedNode, i.step, harness.Rounded(time.Since(begin)))
 	c.ExpectOnlyReplaced(accused, before)
 }

@@ -35,10 +35,12 @@ func TestRollbackByTheManual(t *testing.T) {
 		c.Kill(name)
 	}
 	startFromCopies(c, snapshots, pair)
+	// The pair is a majority, so it accepts a write although it has forgotten the bookings.
 	c.Must("TORM0001", conformance.Operation{
 		"op": "addEvent", "eventID": "TORM110519", "eventType": "seminar", "capacity": 1,
 	})
 
+	// n3 has a different history, so it is replaced. The data that it moves aside has the only copy of the bookings.
 	before := c.Sequence()
 	c.Start("n3")
 	c.WaitIncident("readdition", "n3", before, harness.StepDeadline)
@@ -54,7 +56,7 @@ func TestRollbackByTheManual(t *testing.T) {
 		}
 		return nil
 	})
-	c.WaitBrowsed("TORM110519")
+	c.WaitBrowsed("TORM110519") // the write after the rollback is still there
 }
 
 // startFromCopies starts stopped nodes with earlier copies of their folders.

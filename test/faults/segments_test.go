@@ -21,7 +21,7 @@ import (
 
 var toronto = dems.City{'T', 'O', 'R'}
 
-// fillSegments orders enough operations in Toronto to seal a segment.
+// fillSegments sends enough writes for the event TORM311299 to seal a segment.
 func fillSegments(c *harness.Cluster) {
 	c.T.Helper()
 	by, _ := dems.ParseUserID("TORM0001")
@@ -30,8 +30,9 @@ func fillSegments(c *harness.Cluster) {
 	defer api.Close()
 
 	id, _ := dems.ParseEventID("TORM311299")
+	const minFactBytes = 100 // the idempotency key alone is that long
 	commands := func(yield func(dems.Command) bool) {
-		for number := range cluster.SegmentBytes / 100 {
+		for number := range cluster.SegmentBytes / minFactBytes {
 			command := dems.Command{
 				Op: dems.AddEvent, Event: dems.EventKey{Type: dems.Seminar, ID: id}, Capacity: 1,
 				Key: fmt.Sprintf("%080d-%d", number, time.Now().UnixNano()),
@@ -56,8 +57,11 @@ func segments(c *harness.Cluster, node string) []string {
 	return paths
 }
 
-// expectEqualSegments waits until all nodes have the same segments as the first, which has some or none.
-func expectEqualSegments(c *harness.Cluster, some bool) {
+// The values of wantAny for expectEqualSegments.
+const someSegments, noSegments = true, false
+
+// expectEqualSegments waits until all nodes have the same sealed segments.
+func expectEqualSegments(c *harness.Cluster, wantAny bool) {
 	c.T.Helper()
 	read := func(node string) (all []byte) {
 		for _, path := range segments(c, node) {
@@ -69,7 +73,7 @@ func expectEqualSegments(c *harness.Cluster, some bool) {
 
 	harness.Eventually(c.T, harness.StepDeadline, "equal segments", func() error {
 		for _, node := range c.Nodes {
-			if own := read(node); !bytes.Equal(own, read(c.Nodes[0])) || len(own) > 0 != some {
+			if own := read(node); !bytes.Equal(own, read(c.Nodes[0])) || (len(own) > 0) != wantAny {
 				return fmt.Errorf("%s has %v", node, segments(c, node))
 			}
 		}
@@ -77,7 +81,8 @@ func expectEqualSegments(c *harness.Cluster, some bool) {
 	})
 }
 
-// expectLogsOfTheHistory waits until every node's file of Toronto is what the front end renders.
+// expectLogsOfTheHistory waits until every node's TOR.log equals the city log that the front end generates from the
+// history.
 func expectLogsOfTheHistory(c *harness.Cluster) {
 	c.T.Helper()
 	harness.Eventually(c.T, harness.StepDeadline, "the logs have the history", func() error {
@@ -129,18 +134,19 @@ func TestHistoryOverALifetime(t *testing.T) {
 	c.Crash()
 	c.ExpectLevel(harness.HighestLevel)
 	fillSegments(&c.Cluster)
-	expectEqualSegments(&c.Cluster, true)
+	expectEqualSegments(&c.Cluster, someSegments)
 
+	// n2 must notice a damaged segment, and fetch it from another node.
 	altered := segments(&c.Cluster, "n2")[0]
 	data, err := os.ReadFile(altered)
 	harness.MustSucceed(t, err)
 	data[len(data)/2]++
 	harness.MustSucceed(t, os.WriteFile(altered, data, 0o600))
-	expectEqualSegments(&c.Cluster, true)
+	expectEqualSegments(&c.Cluster, someSegments)
 
 	c.Demsctl("cluster", "replace", "n3")
 	tr.Finish()
-	expectEqualSegments(&c.Cluster, true)
+	expectEqualSegments(&c.Cluster, someSegments)
 	expectLogsOfTheHistory(&c.Cluster)
 
 	tr.Start()
@@ -152,20 +158,22 @@ func TestHistoryOverALifetime(t *testing.T) {
 	c.SaveBackup(filepath.Join(t.TempDir(), "backup"))
 
 	c.Demsctl("history", "trim", "--before", time.Now().UTC().Format(time.RFC3339Nano), "--yes")
-	expectEqualSegments(&c.Cluster, false)
+	expectEqualSegments(&c.Cluster, noSegments)
 	expectNoProblem(&c.Cluster)
 }
 
+// TestRotationFailsWhileHistoryIsLost checks that demsctl snapshot rotate saves and copies a backup that lacks a
+// segment, but fails, and marks the backup as doubtful with a hidden file.
 func TestRotationFailsWhileHistoryIsLost(t *testing.T) {
 	t.Parallel()
 	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 1)}
 	c.StartAll()
 	fillSegments(&c.Cluster)
-	expectEqualSegments(&c.Cluster, true)
+	expectEqualSegments(&c.Cluster, someSegments)
 	harness.Damage(t, segments(&c.Cluster, "n1")[0], harness.FlipMiddle)
 
 	dir := t.TempDir()
-	got := c.Try("snapshot", "rotate", dir, "--copy", `cp "$1" "${1%/*}/copy"`)
+	got := c.Try("snapshot", "rotate", dir, "--copy", `cp "$1" "${1%/*}/copy"`) // $1 is the backup; the copy goes next to it
 	if got.Status == 0 || !strings.Contains(got.Stderr, "was saved, but it lacks history") {
 		t.Fatal(got)
 	}
@@ -175,7 +183,9 @@ func TestRotationFailsWhileHistoryIsLost(t *testing.T) {
 	if len(marks) != 1 {
 		t.Fatalf("the marks are %q", marks)
 	}
-	harness.MustSucceed(t, os.Remove(marks[0])) // version 0.6.0 has left none
+
+	// Version 0.6.0 wrote no marks. The next rotation must check such a backup, and mark it.
+	harness.MustSucceed(t, os.Remove(marks[0]))
 
 	c.Demsctl("history", "trim", "--before", "now", "--yes")
 	c.Demsctl("snapshot", "rotate", dir)
@@ -183,8 +193,8 @@ func TestRotationFailsWhileHistoryIsLost(t *testing.T) {
 	harness.MustSucceed(t, err)
 }
 
-// rotateLogs renames, truncates and deletes the city logs of all nodes. Each time, new records have to
-// arrive in the file of the old name.
+// rotateLogs renames Toronto's city log on all nodes, then truncates the new one, and then renames its directory. Each
+// time, new records have to arrive in a file at the original path.
 func rotateLogs(c *harness.Cluster, write func()) {
 	c.T.Helper()
 	for _, rotate := range []func(path string) error{
@@ -200,6 +210,7 @@ func rotateLogs(c *harness.Cluster, write func()) {
 			harness.Eventually(c.T, harness.StepDeadline, "new records on "+node, func() error {
 				write()
 				log, err := os.ReadFile(filepath.Join(c.DataDir, node, "logs", "TOR.log"))
+				// The records of fillSegments are from before the rotation, and must not be written again.
 				if err == nil && (len(log) == 0 || strings.Contains(string(log), "TORM311299")) {
 					err = fmt.Errorf("the log has %d bytes", len(log))
 				}

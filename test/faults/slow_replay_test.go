@@ -11,16 +11,17 @@ import (
 	"dems/test/internal/harness"
 )
 
-// TestSlowReplayGetsMoreTime replays an acknowledged order that takes longer than the limit. Throttling the node would not
-// reach that path reliably, because the node hardly counts time in which it does not run. So the order waits for the test.
+// TestSlowReplayGetsMoreTime restarts a node whose replay of an acknowledged order takes longer than hangLimit. The
+// node exits twice, and then allows more time. Throttling the process would be unreliable, because the node hardly
+// counts time in which it does not run. Instead, the order "slow" of sharedBugs waits for as long as a file exists.
 func TestSlowReplayGetsMoreTime(t *testing.T) {
 	t.Parallel()
-	brake := filepath.Join(t.TempDir(), "brake")
-	c := harness.StartProcessesWith(t, harness.DemsdWith(t, sharedBugs()...), 1, "SLOW_WHILE="+brake)
+	blockingFile := filepath.Join(t.TempDir(), "brake")
+	c := harness.StartProcessesWith(t, harness.DemsdWith(t, sharedBugs()...), 1, "SLOW_WHILE="+blockingFile)
 	c.Demsctl("--user", "TORM0001", "event", "add", "seminar/TORM100531", "--capacity", "1")
 	c.Demsctl("--user", "TORC0001", "order", "put", "slow", "seminar/TORM100531")
 	c.Kill("n1")
-	harness.MustSucceed(t, os.WriteFile(brake, nil, 0o600))
+	harness.MustSucceed(t, os.WriteFile(blockingFile, nil, 0o600))
 
 	for range 2 { // these tries have the usual limit
 		c.Start("n1")
@@ -33,11 +34,11 @@ func TestSlowReplayGetsMoreTime(t *testing.T) {
 
 	c.Start("n1")
 	harness.Eventually(t, bugDeadline, "the status shows the longer try", func() error {
-		return lacking(c.Try("cluster", "status", "-o", "json").Stdout, `"stuck"`, "keeps trying with more time")
+		return checkContains(c.Try("cluster", "status", "-o", "json").Stdout, `"stuck"`, "keeps trying with more time")
 	})
-	time.Sleep(stepLimit * 3 / 2) // this would have ended an earlier try
-	harness.MustSucceed(t, os.Remove(brake))
+	time.Sleep(hangLimit * 3 / 2) // this would have ended an earlier try
+	harness.MustSucceed(t, os.Remove(blockingFile))
 
 	c.WaitHealthy(bugDeadline)
-	harness.MustSucceed(t, lacking(c.Try("--user", "TORC0001", "order", "show", "slow").Stdout, "TORM100531"))
+	harness.MustSucceed(t, checkContains(c.Try("--user", "TORC0001", "order", "show", "slow").Stdout, "TORM100531"))
 }

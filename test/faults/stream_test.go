@@ -11,6 +11,9 @@ import (
 	"dems/test/testscale"
 )
 
+// TestStreamSurvivesKills kills the leader after 10% of a batch stream, and the front end in use after 40%. In the
+// stream, customers book and cancel a single seat in turns, so a lost, repeated or reordered line makes another one
+// fail.
 func TestStreamSurvivesKills(t *testing.T) {
 	harness.AloneIfMeasured(t)
 	c := harness.StartProcesses(t, 3)
@@ -19,7 +22,8 @@ func TestStreamSurvivesKills(t *testing.T) {
 	leader, lines := c.Leader(), testscale.Of(40_000, 1_000_000)
 
 	config := client.Config{Endpoints: []string{c.URL, second.URL}, Token: c.Tokens()}
-	harness.StreamTurns(t, config, 1, lines, func(line int) {
+	const eventDay = 1 // the event is TORM010531
+	harness.StreamTurns(t, config, eventDay, lines, func(line int) {
 		switch line {
 		case lines / 10:
 			c.Kill(leader)
@@ -31,8 +35,10 @@ func TestStreamSurvivesKills(t *testing.T) {
 	c.Start(leader)
 	second.WaitEqual(harness.ReadyDeadline)
 
-	// The last line is a booking. One that had its effect again later would show here.
-	schedule := second.Must(harness.StreamManager.String(), harness.ScheduleOf(fmt.Sprintf("TORC%04d", (lines-2)/2%10_000)))
+	// The first line adds the event, and the last is a booking, which must still exist. Between them, each customer has
+	// two lines. Their numbers start at 0, and wrap around after 9999.
+	lastCustomer := fmt.Sprintf("TORC%04d", (lines-2)/2%10_000)
+	schedule := second.Must(harness.StreamManager.String(), harness.ScheduleOf(lastCustomer))
 	if bookings := schedule["bookings"].([]any); len(bookings) != 1 {
 		t.Errorf("the last customer has %v", bookings)
 	}

@@ -16,10 +16,13 @@ import (
 // rivals is how many requests want the same thing at once.
 const rivals = 8
 
+// noHold, as the duration of a hold, books an order immediately.
+const noHold = 0
+
 // contest is a request that only one of some rivals can win.
 type contest struct {
 	name    string
-	refusal dems.Code // of the others
+	refusal dems.Code // what the losers get
 	try     func(api *client.Client, rival dems.UserID) (*client.Result, error)
 }
 
@@ -56,7 +59,11 @@ func TestOneRivalWinsWhileTheLeaderDies(t *testing.T) {
 
 	found, err := frontEnds[1].GetEvent(t.Context(), event)
 	harness.MustSucceed(t, err)
-	if found.Event.Booked != (4+rivals)*rounds || found.Event.Inside != rounds {
+
+	// Each round books the two tickets of prepareContests, the picked seat, the cart, and a ticket for each rival to reseat.
+	// It leaves one guest inside.
+	const bookedPerRound = 2 + 1 + 1 + rivals
+	if found.Event.Booked != bookedPerRound*rounds || found.Event.Inside != rounds {
 		t.Errorf("after %d rounds the event is %s", rounds, found.Body)
 	}
 }
@@ -69,7 +76,8 @@ func connectManager(t *testing.T, c *harness.Cluster) *client.Client {
 	return api
 }
 
-// addSeatedEvent adds an event whose best places are in row A.
+// addSeatedEvent adds an event whose best seats are in row A. So row B stays free for the rivals, who request its seats
+// by number, as in "/B/7".
 func addSeatedEvent(t *testing.T, api *client.Client) dems.EventKey {
 	plan := dems.Plan{ID: "TOR:main", Rows: []dems.PlanRow{{Row: "A", Places: "1-99"}, {Row: "B", Places: "0-49"}}}
 	_, err := api.PutPlan(t.Context(), plan)
@@ -77,7 +85,8 @@ func addSeatedEvent(t *testing.T, api *client.Client) dems.EventKey {
 
 	id, _ := dems.ParseEventID("TORM100531")
 	event, patch := dems.KeyOf("seminar", id), dems.NewPatch(dems.Details{Plan: plan.ID, SeatsPerCustomer: dems.MaxSeats})
-	_, err = api.PutEvent(t.Context(), event, 0, patch, dems.Precondition{})
+	const capacityOfPlan = 0
+	_, err = api.PutEvent(t.Context(), event, capacityOfPlan, patch, dems.Precondition{})
 	harness.MustSucceed(t, err)
 	return event
 }
@@ -86,7 +95,7 @@ func addSeatedEvent(t *testing.T, api *client.Client) dems.EventKey {
 func prepareContests(t *testing.T, api *client.Client, event dems.EventKey, round int) []contest {
 	ctx, order := t.Context(), fmt.Sprint("round-", round)
 	owner, _ := dems.ParseUserID("TORC:owner")
-	booked, err := api.PutOrder(ctx, owner, order, []dems.Item{{Event: event, Seats: 2}}, 0)
+	booked, err := api.PutOrder(ctx, owner, order, []dems.Item{{Event: event, Seats: 2}}, noHold)
 	harness.MustSucceed(t, err)
 
 	tickets := booked.Order.Items[0].Tickets
@@ -105,7 +114,7 @@ func prepareContests(t *testing.T, api *client.Client, event dems.EventKey, roun
 			return api.As(rival).CheckIn(ctx, event, tickets[1].Code.String())
 		}},
 		{"picks of " + order, dems.PlaceTaken, func(api *client.Client, rival dems.UserID) (*client.Result, error) {
-			return api.As(rival).PutOrder(ctx, rival, order, pick, 0)
+			return api.As(rival).PutOrder(ctx, rival, order, pick, noHold)
 		}},
 	}
 }
@@ -114,7 +123,7 @@ func prepareContests(t *testing.T, api *client.Client, event dems.EventKey, roun
 func prepareMoves(t *testing.T, api *client.Client, event dems.EventKey, round int) []contest {
 	ctx, order := t.Context(), fmt.Sprint("moves-", round)
 	owner, _ := dems.ParseUserID("TORC:owner")
-	booked, err := api.PutOrder(ctx, owner, order, []dems.Item{{Event: event, Seats: rivals}}, 0)
+	booked, err := api.PutOrder(ctx, owner, order, []dems.Item{{Event: event, Seats: rivals}}, noHold)
 	harness.MustSucceed(t, err)
 
 	tickets := make(chan uint64, rivals)
@@ -128,10 +137,10 @@ func prepareMoves(t *testing.T, api *client.Client, event dems.EventKey, round i
 
 	return []contest{
 		{"reseatings of " + order, dems.PlaceTaken, func(api *client.Client, _ dems.UserID) (*client.Result, error) {
-			return api.ReseatTicket(ctx, <-tickets, fmt.Sprint("/B/", 49-round))
+			return api.ReseatTicket(ctx, <-tickets, fmt.Sprint("/B/", 49-round)) // from the end of the row; the picks start at 0
 		}},
 		{"takeovers of " + order, dems.OrderNotFound, func(api *client.Client, rival dems.UserID) (*client.Result, error) {
-			return api.PutOrderFrom(ctx, rival, order, seat, 0, cart)
+			return api.PutOrderFrom(ctx, rival, order, seat, noHold, cart)
 		}},
 	}
 }

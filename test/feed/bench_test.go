@@ -30,13 +30,13 @@ type bench struct {
 
 func startBench(b *testing.B) *bench {
 	s := &bench{B: b, server: testcluster.Start(b, testcluster.Config{}).FrontEnd()}
-	s.server.Client().Transport.(*http.Transport).MaxIdleConnsPerHost = 128
+	s.server.Client().Transport.(*http.Transport).MaxIdleConnsPerHost = 128 // enough for every customer of book to keep its connection
 	s.ask(b.Context(), "PUT", "/v1/events/seminar/TORM100531", strings.NewReader(`{"capacity":1000000}`),
 		"Dems-User", "TORM0001", "Content-Type", "application/json")
 	return s
 }
 
-// ask sends a request, reads the answer, and returns its head. Headers are names and values in turns.
+// ask sends a request, discards the response's body, and returns its headers. headers alternates names and values.
 func (s *bench) ask(ctx context.Context, method, target string, body io.Reader, headers ...string) http.Header {
 	request, err := http.NewRequestWithContext(ctx, method, s.server.URL+target, body)
 	if err != nil {
@@ -65,7 +65,7 @@ func (s *bench) ask(ctx context.Context, method, target string, body io.Reader, 
 	return response.Header
 }
 
-// page reads a page of changes, and returns its head.
+// page reads a page of changes, and returns the response's headers.
 func (s *bench) page(query string) http.Header {
 	return s.ask(s.Context(), "GET", "/v1/changes?"+query, nil)
 }
@@ -74,12 +74,13 @@ func customerNumber(number int) string {
 	return dems.UserID{City: toronto.ID.City, Role: dems.Customer, Number: uint16(number)}.String()
 }
 
-// makeHistory books and cancels through a batch stream.
+// makeHistory sends a batch stream in which 10,000 customers take turns to book and cancel.
 func (s *bench) makeHistory() {
+	const scatter = 0x9e3779b97f4a7c15 // a large odd factor makes the idempotency keys look random, and keeps them unique
 	var lines bytes.Buffer
 	for i := range historyChanges {
 		fmt.Fprintf(&lines, `{"op":%q,"customerID":%q,"eventID":"TORM100531","eventType":"seminar","key":"%032x"}`+"\n",
-			[]string{"bookEvent", "cancelEvent"}[i%2], customerNumber(i/2%10_000), uint64(i)*0x9e3779b97f4a7c15)
+			[]string{"bookEvent", "cancelEvent"}[i%2], customerNumber(i/2%10_000), uint64(i)*scatter)
 	}
 	s.ask(s.Context(), "POST", "/v1/batch", &lines,
 		"Dems-User", "TORM0001", "Content-Type", "application/x-ndjson")
@@ -120,7 +121,7 @@ func BenchmarkHistory(b *testing.B) {
 	var single atomic.Int64
 	stop := s.book(&single)
 	time.Sleep(2 * time.Second)
-	singleRate := float64(single.Load()) / 2
+	singleRate := float64(single.Load()) / 2 // per second
 	stop()
 
 	catchUp := func() (positions []string) {
@@ -146,7 +147,7 @@ func BenchmarkHistory(b *testing.B) {
 		b.ReportMetric(rate/singleRate, "times")
 	})
 
-	// Each third has more segments than the cache holds, and each page is in another one than the last.
+	// Each third has more segments than the cache holds. Advancing by five pages reaches another segment every time.
 	third := len(positions) / 3
 	for i, name := range []string{"PageAtTheStart", "PageInTheMiddle", "PageAtTheEnd"} {
 		b.Run(name, func(b *testing.B) {
@@ -157,6 +158,8 @@ func BenchmarkHistory(b *testing.B) {
 	}
 
 	b.Run("FilteredPage", func(b *testing.B) {
+		// A filtered request scans at most 100,000 changes, or 100 pages, so the next one starts beyond those. None
+		// starts in the last third, where it could reach the end. Ottawa has no changes.
 		for step := 0; b.Loop(); step += 110 {
 			if s.page("city=OTW&after="+positions[step%(2*third)]).Get("Dems-More") == "" {
 				b.Fatal("one filtered request has looked at a third of the history")
@@ -165,9 +168,9 @@ func BenchmarkHistory(b *testing.B) {
 	})
 }
 
-// BenchmarkBookingsBesideConsumers books and cancels over 64 connections, in turns alone and beside 100 streams
-// of one customer each, 64 of whom are those who book. Each iteration is one turn of both. Processor times
-// include the clients, and other work on the machine hardly changes them.
+// BenchmarkBookingsBesideConsumers measures how much open change streams slow down bookings. Each iteration lets 64
+// customers book and cancel, first alone, and then beside 100 streams that each follow one customer, including those
+// 64. The processor times include the clients, and other work on the machine hardly affects them.
 func BenchmarkBookingsBesideConsumers(b *testing.B) {
 	s := startBench(b)
 	var booked atomic.Int64
@@ -175,7 +178,7 @@ func BenchmarkBookingsBesideConsumers(b *testing.B) {
 
 	type usage struct{ bookings, processor, seconds float64 }
 	measure := func(total *usage) {
-		time.Sleep(time.Second / 4)
+		time.Sleep(time.Second / 4) // streams finish opening or closing
 		bookings, processor, start := booked.Load(), processorSeconds(b), time.Now()
 		time.Sleep(2 * time.Second)
 		total.bookings += float64(booked.Load() - bookings)

@@ -20,21 +20,24 @@ func eventOf(eventType, id string) dems.EventKey {
 	return dems.KeyOf(eventType, parsed)
 }
 
-func addingType(name, label string) dems.Command {
+func addType(name, label string) dems.Command {
 	return dems.Command{Op: dems.AddType, By: user("TORM:alice"), Event: dems.KeyOf(name, dems.EventID{}), Label: label}
 }
 
-func describing(event dems.EventKey, capacity uint32, details dems.Details) dems.Command {
-	command := adding(event, capacity)
+// addEventWith returns the command that creates or updates an event with details. A capacity of 0 leaves it unchanged.
+func addEventWith(event dems.EventKey, capacity uint32, details dems.Details) dems.Command {
+	command := addEvent(event, capacity)
 	command.Patch = dems.NewPatch(details)
 	return command
 }
 
-func removing(event, to dems.EventKey) dems.Command {
+// removeEvent returns the command that removes event, and moves its bookings to the event to, unless that is zero.
+func removeEvent(event, to dems.EventKey) dems.Command {
 	return dems.Command{Op: dems.RemoveEvent, By: managerOf(event), Event: event, To: to}
 }
 
-// expectLines checks that a target has one line for each text, which contains it.
+// expectLines requests target with token. The response must have one line for each text in want, which contains that
+// text. Without any texts, it must be empty.
 func (f *front) expectLines(token, target string, want ...string) {
 	f.t.Helper()
 	_, body := f.get(http.StatusOK, token, target)
@@ -44,15 +47,18 @@ func (f *front) expectLines(token, target string, want ...string) {
 }
 
 func TestWhoLearnsOfNewDatesTypesAndRemovals(t *testing.T) {
-	run(t, cluster.Level3, func(s *site) {
+	run(t, cluster.Level3, func(s *scenario) {
 		hamlet, talk := eventOf("play", "TOR:hamlet"), seminar("TORM010231")
-		holding := seat(dems.HoldSeat, user("MTLC:ann"), hamlet)
+		holding := byCustomer(dems.HoldSeat, user("MTLC:ann"), hamlet)
 		holding.Seconds = dems.MaxHoldSeconds
 
-		s.do(addingType("play", `"Plays" <é>`), addingType("opera", ""), addingType("plays", "Plays"), adding(talk, 5),
-			describing(hamlet, 5, dems.Details{Title: "Hamlet", Date: dems.Date{Year: 31, Month: 1, Day: 15}}),
-			holding, seat(dems.BookEvent, user("MTLC:Ann"), hamlet), seat(dems.BookEvent, user("TORC:auth0|a:b"), hamlet))
+		// A plural means the same type, so "plays" only changes the label of "play". IDs of customers are
+		// case-sensitive: ann holds a seat, and Ann books one.
+		s.do(addType("play", `"Plays" <é>`), addType("opera", ""), addType("plays", "Plays"), addEvent(talk, 5),
+			addEventWith(hamlet, 5, dems.Details{Title: "Hamlet", Date: dems.Date{Year: 31, Month: 1, Day: 15}}),
+			holding, byCustomer(dems.BookEvent, user("MTLC:Ann"), hamlet), byCustomer(dems.BookEvent, user("TORC:auth0|a:b"), hamlet))
 
+		// Managers of all cities see new types, and customers don't.
 		types := []string{
 			`"eventType":"play","label":"\"Plays\" <é>"`, `"eventType":"opera"`, `"eventType":"play","label":"Plays"`,
 		}
@@ -63,8 +69,9 @@ func TestWhoLearnsOfNewDatesTypesAndRemovals(t *testing.T) {
 
 		_, end := s.pages(auditor, "0", "")
 		later := "/v1/changes?after=" + end
-		s.do(describing(hamlet, 0, dems.Details{Date: dems.Date{Year: 31, Month: 1, Day: 22}}), removing(hamlet, talk))
+		s.do(addEventWith(hamlet, 0, dems.Details{Date: dems.Date{Year: 31, Month: 1, Day: 22}}), removeEvent(hamlet, talk))
 
+		// Hamlet had tickets 1 and 2, so Ann's rebooked seat gets ticket 3.
 		const before, caption = `"before":{"date":"2031-01-15"},"holders":`, `"title":"Hamlet","date":"2031-01-22",`
 		const moved = `"outcome":"rebooked","eventID":"TORM010231","eventType":"seminar","seats":1,"ticket":3}`
 		whole := []string{before + `["MTLC:Ann","TORC:auth0|a:b","MTLC:ann"]`, `"to":"seminar/TORM010231"`}
@@ -75,17 +82,20 @@ func TestWhoLearnsOfNewDatesTypesAndRemovals(t *testing.T) {
 		s.expectLines(auditor, later+"&eventType=opera")
 		s.expectLines(auditor, later+"&customerID=MTLC:ANN")
 
+		// Customers see only their own part of both changes.
 		s.expectLines("MTLC:Ann", later, before+`["MTLC:Ann"]`, caption+`"affected":[{"customerID":"MTLC:Ann",`+moved+"]")
 		s.expectLines("MTLC:ann", later, before+`["MTLC:ann"]`, caption+`"affected":[],"effects":[{"customerID":"MTLC:ann"`)
 	})
 }
 
+// Level 3 adds fields to the changes for a new venue and for a removal. Changes from before the raise must not get
+// them.
 func TestChangesOfLevel2StayAsTheyWere(t *testing.T) {
-	run(t, cluster.Level2, func(s *site) {
+	run(t, cluster.Level2, func(s *scenario) {
 		event := seminar("TORM010231")
 		moveAndRemove := func() {
-			s.do(describing(event, 1, dems.Details{Title: "Talk"}), describing(event, 1, dems.Details{Venue: "Hall"}),
-				removing(event, dems.EventKey{}))
+			s.do(addEventWith(event, 1, dems.Details{Title: "Talk"}), addEventWith(event, 1, dems.Details{Venue: "Hall"}),
+				removeEvent(event, dems.EventKey{}))
 		}
 
 		moveAndRemove()
@@ -99,7 +109,8 @@ func TestChangesOfLevel2StayAsTheyWere(t *testing.T) {
 	})
 }
 
-// randomOwnCommand is randomCommand with own IDs, own types, new dates and targets.
+// randomOwnCommand is like randomCommand, but adds custom IDs and types, changed dates, and removals with a target
+// event. Values that are listed twice are twice as likely.
 func randomOwnCommand(random *rand.Rand) dems.Command {
 	pick := func(texts ...string) string { return texts[random.IntN(len(texts))] }
 	event := func() dems.EventKey {
@@ -114,9 +125,9 @@ func randomOwnCommand(random *rand.Rand) dems.Command {
 	case dems.AddEvent:
 		details := dems.Details{Title: pick("Hamlet", "Hamlet", "Pippi"), Venue: pick("", "Hall", "Tent")}
 		details.Date, _ = dems.ParseDate(pick("2031-05-02", "2031-05-02", "2031-05-20", "2031-06-01"))
-		return describing(command.Event, command.Capacity, details)
+		return addEventWith(command.Event, command.Capacity, details)
 	case dems.RemoveEvent:
-		return removing(command.Event, []dems.EventKey{{}, event()}[random.IntN(2)])
+		return removeEvent(command.Event, []dems.EventKey{{}, event()}[random.IntN(2)])
 	case dems.SwapEvent:
 		command.OldEvent = event()
 	}
@@ -124,11 +135,11 @@ func randomOwnCommand(random *rand.Rand) dems.Command {
 	return command
 }
 
-// TestExportAndFeedGiveOwnEvents has ledgers follow from the beginning and from each export, while the monthly
-// limit changes and a node lies.
+// A ledger is an independent model that rebuilds the state from changes. One starts empty, and another starts from each
+// round's export. All must match every later export, while the monthly limit changes and n1 returns wrong results.
 func TestExportAndFeedGiveOwnEvents(t *testing.T) {
-	run(t, cluster.Level3, func(s *site) {
-		const seed = 31
+	run(t, cluster.Level3, func(s *scenario) {
+		const seed = 31 // any seed that passes the coverage check at the end
 		random := rand.New(rand.NewPCG(seed, 0))
 		first, _ := ledger.New(dems.Position{}, nil)
 		ledgers := []*ledger.Ledger{first}
@@ -137,10 +148,10 @@ func TestExportAndFeedGiveOwnEvents(t *testing.T) {
 		s.Inject("n1", cluster.WrongResults)
 		for round, limit := range []*int{new(3), nil, new(1), new(2)} {
 			s.change(cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{MonthlyLimit: limit}})
-			s.do(addingType("play", fmt.Sprint("Round ", round)))
+			s.do(addType("play", fmt.Sprint("Round ", round)))
 			for range 150 {
 				command := randomOwnCommand(random)
-				command.Seconds *= dems.MaxHoldSeconds // nothing may end between the changes and the export
+				command.Seconds *= dems.MaxHoldSeconds // 0 or 1 before; no hold may expire between the changes and the export
 				s.try(command)
 			}
 

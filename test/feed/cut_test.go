@@ -59,11 +59,13 @@ func (e *eventSource) connect(t testing.TB, proxy http.RoundTripper, token strin
 	e.read(string(body))
 }
 
-// TestStreamThatIsCutCleanlyResumes cuts a stream at every line. A customer's stream also has IDs without a change.
+// A proxy truncates the stream at every line in turn, and makes that look like a normal end. After reconnecting, the
+// client must have each change exactly once. A customer's stream also has events with only an ID, which skip others'
+// changes.
 func TestStreamThatIsCutCleanlyResumes(t *testing.T) {
-	run(t, cluster.MaxLevel, func(s *site) {
-		s.do(adding(toronto, 5), seat(dems.BookEvent, anna, toronto), seat(dems.CancelEvent, anna, toronto),
-			seat(dems.BookEvent, bert, toronto))
+	run(t, cluster.MaxLevel, func(s *scenario) {
+		s.do(addEvent(toronto, 5), byCustomer(dems.BookEvent, anna, toronto), byCustomer(dems.CancelEvent, anna, toronto),
+			byCustomer(dems.BookEvent, bert, toronto))
 
 		for _, token := range []string{auditor, anna.String()} {
 			_, page := s.get(http.StatusOK, token, "/v1/changes")
@@ -73,7 +75,7 @@ func TestStreamThatIsCutCleanlyResumes(t *testing.T) {
 				proxy.FrontEnd = s.server.Handler
 				var source eventSource
 				source.connect(s.t, proxy, token)
-				source.connect(s.t, proxy, token)
+				source.connect(s.t, proxy, token) // resumes after the cut
 				if len(want) < 2 || !slices.Equal(source.data, want) {
 					s.t.Fatalf("%s: %s gets %q, want %q", proxy, token, source.data, want)
 				}

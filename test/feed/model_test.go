@@ -29,7 +29,7 @@ type modelEvent struct {
 	seats    []dems.ExportLine // bookings, holds and waits, each in their order
 }
 
-// load begins with an export.
+// load fills the model from an export.
 func (m model) load(lines []dems.ExportLine) {
 	for _, line := range lines {
 		if line.Kind != dems.ExportEvent {
@@ -42,7 +42,8 @@ func (m model) load(lines []dems.ExportLine) {
 	}
 }
 
-// put gives a customer a kind of seat, or none, in place of any other.
+// put replaces the customer's booking, hold or waiting-list entry for event with seat. A seat without a Kind only
+// removes it.
 func (m model) put(event dems.EventKey, seat dems.ExportLine) {
 	e := m[event]
 	if e == nil {
@@ -56,6 +57,7 @@ func (m model) put(event dems.EventKey, seat dems.ExportLine) {
 	}
 }
 
+// kinds says what a customer has after each outcome. Other outcomes leave nothing.
 var kinds = map[dems.Outcome]dems.ExportKind{
 	dems.Booked: dems.ExportBooking, dems.Swapped: dems.ExportBooking, dems.Rebooked: dems.ExportBooking,
 	dems.Held: dems.ExportHold, dems.Waiting: dems.ExportWait,
@@ -116,9 +118,10 @@ func randomCommand(random *rand.Rand) dems.Command {
 	event := func() dems.EventKey { return seminar(fmt.Sprintf("%sM0%d0531", city(), 1+random.IntN(2))) }
 	customer := user(fmt.Sprintf("%sC000%d", city(), random.IntN(3)))
 
-	switch choice := random.IntN(20); {
+	switch choice := random.IntN(20); { // the weights are arbitrary
 	case choice < 3:
-		command := adding(event(), 1+random.Uint32N(3))
+		command := addEvent(event(), 1+random.Uint32N(3))
+		// Descriptions of 4 KB fill history segments quickly. Offers last a second, or are turned off.
 		details := dems.Details{Description: string(bytes.Repeat([]byte("é"), 2000)), OfferSeconds: random.Uint32N(2)}
 		command.Patch = dems.NewPatch(details, dems.ParamOfferSeconds)
 		return command
@@ -126,27 +129,27 @@ func randomCommand(random *rand.Rand) dems.Command {
 		removed := event()
 		return dems.Command{Op: dems.RemoveEvent, By: managerOf(removed), Event: removed}
 	case choice < 6:
-		command := seat(dems.SwapEvent, customer, event())
+		command := byCustomer(dems.SwapEvent, customer, event())
 		command.OldEvent = event()
 		return command
 	case choice < 8:
-		command := seat(dems.HoldSeat, customer, event())
+		command := byCustomer(dems.HoldSeat, customer, event())
 		command.Seconds = 1
 		return command
 	case choice < 11:
-		return seat(dems.CancelEvent, customer, dems.EventKey{ID: event().ID})
+		return byCustomer(dems.CancelEvent, customer, dems.EventKey{ID: event().ID})
 	}
 
 	ops := []dems.Op{
 		dems.BookEvent, dems.BookEvent, dems.JoinWaitlist, dems.JoinWaitlist, dems.LeaveWaitlist, dems.ReleaseHold,
 	}
-	return seat(ops[random.IntN(len(ops))], customer, event())
+	return byCustomer(ops[random.IntN(len(ops))], customer, event())
 }
 
-// load makes random changes until stop is called, which returns how many succeeded.
-func (f *front) load(seed uint64) (stop func() int) {
+// keepWriting makes random changes until stop is called, which returns how many succeeded.
+func (f *front) keepWriting(seed uint64) (stop func() int) {
 	ctx, cancel := context.WithCancel(context.Background())
-	succeeded := make([]int, 16)
+	succeeded := make([]int, 16) // one counter for each concurrent client
 
 	var running sync.WaitGroup
 	for i := range succeeded {
@@ -174,13 +177,13 @@ func (f *front) load(seed uint64) (stop func() int) {
 // TestExportAndFeedGiveTheState follows the feed, at two front ends in turns, from the beginning and from
 // exports that are made under load, while a node fails.
 func TestExportAndFeedGiveTheState(t *testing.T) {
-	failures := map[string]func(*site){
-		"wrong-state": func(s *site) { s.Inject("n1", cluster.WrongState) },
+	failures := map[string]func(*scenario){
+		"wrong-state": func(s *scenario) { s.Inject("n1", cluster.WrongState) },
 	}
 	if testscale.Full {
-		failures["wrong-results"] = func(s *site) { s.Inject("n1", cluster.WrongResults) }
-		failures["killed leader"] = func(s *site) { s.KillNode(s.WaitLeader()) }
-		failures["growth"] = func(s *site) {
+		failures["wrong-results"] = func(s *scenario) { s.Inject("n1", cluster.WrongResults) }
+		failures["killed leader"] = func(s *scenario) { s.KillNode(s.WaitLeader()) }
+		failures["growth"] = func(s *scenario) {
 			s.Place("n4", "n4:7000")
 			s.change(cluster.Change{Kind: cluster.PutNode, Node: "n4", Address: "n4:7000"})
 			s.StartNode("n4")
@@ -189,14 +192,16 @@ func TestExportAndFeedGiveTheState(t *testing.T) {
 
 	for seed, name := range slices.Sorted(maps.Keys(failures)) {
 		t.Run(name, func(t *testing.T) {
-			run(t, cluster.Level2, func(s *site) { followThrough(s, uint64(seed), failures[name]) })
+			run(t, cluster.Level2, func(s *scenario) { followThrough(s, uint64(seed), failures[name]) })
 		})
 	}
 }
 
-func followThrough(s *site, seed uint64, fail func(*site)) {
+// followThrough reads the feed and takes exports during random writes, and calls fail partway through. The whole feed
+// must produce the final state, and so must each export with the changes after it.
+func followThrough(s *scenario, seed uint64, fail func(*scenario)) {
 	fronts := []*front{s.front, serve(s.t, s.Core("fe2"))}
-	stop := s.load(seed)
+	stop := s.keepWriting(seed)
 
 	var followed []byte
 	exports, position := map[string][]byte{}, "0"
@@ -214,7 +219,7 @@ func followThrough(s *site, seed uint64, fail func(*site)) {
 	}
 
 	succeeded := stop()
-	time.Sleep(7 * time.Second) // holds and offers expire
+	time.Sleep(7 * time.Second) // a hold expires, and then offers to up to five other customers, after 1 s each
 	lines, _ := s.pages(auditor, position, "")
 	changes := linesOf(s.t, append(followed, lines...), client.ParseChange)
 	_, state := s.get(http.StatusOK, auditor, "/v1/export")
@@ -222,7 +227,7 @@ func followThrough(s *site, seed uint64, fail func(*site)) {
 	rebuilt, requested := model{}, 0
 	for i := range changes {
 		rebuilt.apply(&changes[i])
-		if changes[i].Timed == "" {
+		if changes[i].Timed == "" { // caused by a request, and not by an expiry
 			requested++
 		}
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 // whileStopped stops all nodes, calls a function for each, and starts them again.
-func (s *site) whileStopped(each func(id cluster.NodeID) error) {
+func (s *scenario) whileStopped(each func(id cluster.NodeID) error) {
 	s.t.Helper()
 	s.WaitEqual()
 	for _, id := range s.IDs() {
@@ -36,8 +36,8 @@ func (s *site) whileStopped(each func(id cluster.NodeID) error) {
 	s.WaitLeader()
 }
 
-// restartFront replaces the site's front end.
-func (s *site) restartFront() {
+// restartFront replaces the front end fe1.
+func (s *scenario) restartFront() {
 	s.front = serve(s.t, s.RestartCore("fe1"))
 	s.awaitFeed()
 }
@@ -56,7 +56,7 @@ func (f *front) awaitFeed() {
 }
 
 // copyFolders returns a folder with a copy of each node's.
-func (s *site) copyFolders() string {
+func (s *scenario) copyFolders() string {
 	copies := s.t.TempDir()
 	s.whileStopped(func(id cluster.NodeID) error {
 		return os.CopyFS(filepath.Join(copies, string(id)), os.DirFS(s.Dir(id)))
@@ -65,16 +65,16 @@ func (s *site) copyFolders() string {
 	return copies
 }
 
-// putBack gives each node its folder of an earlier moment. The cluster keeps its ID.
-func (s *site) putBack(copies string) {
+// rollBack rolls every node back to its directory in copies. The cluster keeps its ID.
+func (s *scenario) rollBack(copies string) {
 	s.whileStopped(func(id cluster.NodeID) error {
 		return cmp.Or(os.RemoveAll(s.Dir(id)), os.Rename(filepath.Join(copies, string(id)), s.Dir(id)))
 	})
 	s.restartFront()
 }
 
-// recover makes a new cluster from one copy.
-func (s *site) recover(copies string) {
+// recover restores all nodes from a backup of n1's directory in copies. The cluster gets a new ID.
+func (s *scenario) recover(copies string) {
 	var backup bytes.Buffer
 	if _, err := node.Recover(s.t.Context(), filepath.Join(copies, "n1"), &backup); err != nil {
 		s.t.Fatal(err)
@@ -90,14 +90,15 @@ func (s *site) recover(copies string) {
 	s.restartFront()
 }
 
-// book makes bookings, each in an entry of its own.
+// book books toronto for count customers of city, each in its own log entry.
 func (f *front) book(city string, count int) {
 	for number := range count {
-		f.do(seat(dems.BookEvent, user(fmt.Sprintf("%sC%04d", city, number)), toronto))
+		f.do(byCustomer(dems.BookEvent, user(fmt.Sprintf("%sC%04d", city, number)), toronto))
 	}
 }
 
-func (s *site) trimAll() {
+// trimAll trims the whole history, after letting it become older than the time of the trim.
+func (s *scenario) trimAll() {
 	time.Sleep(2 * time.Second)
 	s.change(cluster.Change{Kind: cluster.TrimHistory, Before: time.Now().Add(-time.Second)})
 }
@@ -121,10 +122,11 @@ func (f *front) bookmarks() map[string]string {
 		stream := stream{bufio.NewReader(response.Body)}
 		stream.expect(f.t, ": open")
 		event := stream.next()
+		// The first event has only the starting position. The last change follows, if there is one.
 		if name == "a stream" && len(f.changes(auditor, query)) > 0 {
 			event = stream.next()
 		}
-		found[name] = strings.Fields(event)[1]
+		found[name] = strings.Fields(event)[1] // the event begins with "id: BOOKMARK"
 	}
 	return found
 }
@@ -145,41 +147,43 @@ func (f *front) expectStatus(status int, when string, bookmarks map[string]strin
 	}
 }
 
-// TestHistoryThatGoesBackIsGone lets the new history grow beyond the positions that consumers have.
+// All nodes are rolled back, and the new history grows beyond the positions that consumers had in the lost one.
+// Bookmarks from the lost part must get 410 Gone, and earlier ones must still work. The cases vary the state of the
+// segment that a bookmark points into.
 func TestHistoryThatGoesBackIsGone(t *testing.T) {
-	seal := func(s *site) { s.fill(later, 70) }
-	sealAndBook := func(s *site) {
+	seal := func(s *scenario) { s.addLargeChanges(torontoAfternoon, overOneSegment) }
+	sealAndBook := func(s *scenario) {
 		s.fillUpToASeal()
-		s.do(seat(dems.BookEvent, bert, toronto))
+		s.do(byCustomer(dems.BookEvent, bert, toronto))
 	}
-	sealTwice := func(s *site) {
+	sealTwice := func(s *scenario) {
 		seal(s)
 		seal(s)
 	}
 
 	for name, test := range map[string]struct {
-		lost, regained func(*site) // beside bookings, at the end of each history; may be nil
-		isRecovered    bool
-		losesAll       bool // also the changes that both histories have
+		endLost, endNew func(*scenario) // the last step of the lost history, and of the new one; may be nil
+		isRecovered     bool            // restore from a backup, instead of rolling back
+		losesAll        bool            // even the bookmarks from before the copy become invalid
 	}{
 		"open":                     {},
-		"sealed in the lost one":   {lost: sealAndBook},
-		"sealed in the new one":    {regained: seal},
-		"sealed in both":           {lost: sealAndBook, regained: sealTwice},
-		"at the end of a segment":  {lost: (*site).fillUpToASeal, regained: seal},
-		"trimmed in the lost one":  {lost: (*site).trimAll},
-		"trimmed in the new one":   {regained: (*site).trimAll, losesAll: true},
+		"sealed in the lost one":   {endLost: sealAndBook},
+		"sealed in the new one":    {endNew: seal},
+		"sealed in both":           {endLost: sealAndBook, endNew: sealTwice},
+		"at the end of a segment":  {endLost: (*scenario).fillUpToASeal, endNew: seal},
+		"trimmed in the lost one":  {endLost: (*scenario).trimAll},
+		"trimmed in the new one":   {endNew: (*scenario).trimAll, losesAll: true},
 		"recovered from one place": {isRecovered: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, cluster.Level2, func(s *site) {
-				s.do(adding(toronto, 500), seat(dems.BookEvent, anna, toronto))
+			run(t, cluster.Level2, func(s *scenario) {
+				s.do(addEvent(toronto, 500), byCustomer(dems.BookEvent, anna, toronto))
 				kept := s.bookmarks()
 				copies := s.copyFolders()
 
 				s.book("TOR", 5)
-				if test.lost != nil {
-					test.lost(s)
+				if test.endLost != nil {
+					test.endLost(s)
 				}
 				survivor := serve(s.t, s.Core("fe2")) // it runs on, with what it knows of the lost history
 				lost := survivor.bookmarks()
@@ -188,11 +192,11 @@ func TestHistoryThatGoesBackIsGone(t *testing.T) {
 				if test.isRecovered {
 					s.recover(copies)
 				} else {
-					s.putBack(copies)
+					s.rollBack(copies)
 				}
-				s.book("OTW", 90)
-				if test.regained != nil {
-					test.regained(s)
+				s.book("OTW", 90) // more entries than the lost history has in any case
+				if test.endNew != nil {
+					test.endNew(s)
 				}
 
 				s.expectStatus(http.StatusGone, "afterwards", lost)
@@ -220,22 +224,22 @@ func TestHistoryThatGoesBackIsGone(t *testing.T) {
 func TestFrontEndOutlivesAHistoryThatStaysShorter(t *testing.T) {
 	for _, hasWritten := range []bool{true, false} {
 		t.Run(fmt.Sprint("has written: ", hasWritten), func(t *testing.T) {
-			run(t, cluster.Level2, func(s *site) {
-				s.do(adding(toronto, 500))
+			run(t, cluster.Level2, func(s *scenario) {
+				s.do(addEvent(toronto, 500))
 				survivor := serve(s.t, s.Core("fe2"))
-				survivor.do(seat(dems.BookEvent, anna, toronto))
+				survivor.do(byCustomer(dems.BookEvent, anna, toronto))
 				copies := s.copyFolders()
 
 				writer := s.front
 				if hasWritten {
 					writer = survivor
 				}
-				writer.book("OTW", 80)
+				writer.book("OTW", 80) // far more entries than the new history will have
 				lost := survivor.bookmarks()
 
-				s.putBack(copies)
-				s.do(seat(dems.BookEvent, bert, toronto))
-				time.Sleep(5 * time.Second)
+				s.rollBack(copies)
+				s.do(byCustomer(dems.BookEvent, bert, toronto))
+				time.Sleep(5 * time.Second) // the front end notices the rollback
 
 				survivor.expectStatus(http.StatusGone, "at a front end that ran on", lost)
 				for _, target := range []string{"/v1/changes", "/v1/export"} {
@@ -250,7 +254,7 @@ func TestFrontEndOutlivesAHistoryThatStaysShorter(t *testing.T) {
 }
 
 func TestBookmarksLastWhileTheHistoryGrows(t *testing.T) {
-	run(t, cluster.Level2, func(s *site) {
+	run(t, cluster.Level2, func(s *scenario) {
 		other := serve(s.t, s.Core("fe2"))
 		var all []map[string]string
 		step := func(when string) {
@@ -262,33 +266,33 @@ func TestBookmarksLastWhileTheHistoryGrows(t *testing.T) {
 		}
 
 		step("without changes")
-		s.do(adding(toronto, 5))
-		s.try(seat(dems.CancelEvent, anna, toronto))
+		s.do(addEvent(toronto, 5))
+		s.try(byCustomer(dems.CancelEvent, anna, toronto))
 		step("after a refusal")
-		s.fill(later, 70)
+		s.addLargeChanges(torontoAfternoon, overOneSegment)
 		step("after a seal")
-		s.do(seat(dems.BookEvent, anna, toronto))
+		s.do(byCustomer(dems.BookEvent, anna, toronto))
 		step("in the next segment")
 
-		all = all[len(all)-1:] // the others lose changes that they need
+		all = all[len(all)-1:] // the trim invalidates all but the newest bookmarks
 		s.trimAll()
 		step("after a trim")
-		s.do(seat(dems.BookEvent, bert, toronto))
+		s.do(byCustomer(dems.BookEvent, bert, toronto))
 		other = serve(s.t, s.RestartCore("fe2"))
 		step("beyond the trim")
 	})
 }
 
 func TestLostSegmentHoldsUpNobodyBeyondIt(t *testing.T) {
-	run(t, cluster.Level2, func(s *site) {
+	run(t, cluster.Level2, func(s *scenario) {
 		s.fillUpToASeal()
 		bookmarks := s.bookmarks()
 
 		for _, id := range s.IDs() {
-			s.meddle(id, meddled{segment: func([]byte) ([]byte, error) { return nil, os.ErrNotExist }})
+			s.alterNode(id, alteredNode{segment: func([]byte) ([]byte, error) { return nil, os.ErrNotExist }})
 		}
 		other := serve(s.t, s.Core("fe2"))
-		other.refused(http.StatusServiceUnavailable, dems.Unavailable, auditor, "/v1/changes")
+		other.expectError(http.StatusServiceUnavailable, dems.Unavailable, auditor, "/v1/changes")
 		other.expectStatus(http.StatusOK, "without the segment", bookmarks)
 
 		header, _ := other.get(http.StatusOK, auditor, "/v1/export")
@@ -297,15 +301,15 @@ func TestLostSegmentHoldsUpNobodyBeyondIt(t *testing.T) {
 }
 
 // fillUpToASeal makes changes until the first segment is sealed and the next one is empty.
-func (s *site) fillUpToASeal() {
-	s.fill(later, 55)
+func (s *scenario) fillUpToASeal() {
+	s.addLargeChanges(torontoAfternoon, underOneSegment) // most of them at once, with room for earlier changes
 	for !s.endsWithASeal() {
-		s.fill(later, 1)
+		s.addLargeChanges(torontoAfternoon, 1)
 	}
 }
 
 // endsWithASeal reports whether the last change is in a sealed segment.
-func (s *site) endsWithASeal() bool {
+func (s *scenario) endsWithASeal() bool {
 	s.WaitEqual()
 	reply, err := s.Node("n1").HistorySince(s.t.Context(), cluster.HistoryRequest{})
 	if err != nil {

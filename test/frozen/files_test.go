@@ -51,8 +51,8 @@ func readBackup(t *testing.T, r release.Release) {
 	}
 }
 
-// withKeys runs a test with a copy of each release's keys, certificates and tokens. The clock shows
-// the time at which they were written, so they never expire.
+// withKeys runs test with a copy of each release's keys, certificates and tokens. It advances the virtual clock to just
+// after they were written, so they never expire.
 func withKeys(t *testing.T, test func(t *testing.T, dir string)) {
 	eachRelease(t, func(t *testing.T, r release.Release) { withKeysOf(t, r, test) })
 }
@@ -71,6 +71,7 @@ func withKeysOf(t *testing.T, r release.Release, test func(t *testing.T, dir str
 
 func TestCertificates(t *testing.T) {
 	withKeys(t, func(t *testing.T, dir string) {
+		// The released CA must still be able to issue a certificate. n1 and fe1 are from the release.
 		check(t, transport.Issue(dir, dir, transport.RoleNode, "new"))
 
 		for name, role := range map[string]transport.Role{
@@ -89,6 +90,7 @@ func TestTokens(t *testing.T) {
 		signer, err := access.LoadSigner(filepath.Join(dir, "tokens.key"))
 		check(t, err)
 
+		// regenerate.sh has issued these tokens.
 		for role, subject := range map[string]string{
 			"manager": "TORM0001", "customer": "MTLC0005", "operator": "operator/Alice", "auditor": "auditor/backup",
 		} {

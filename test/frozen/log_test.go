@@ -4,8 +4,10 @@ package frozen
 
 import (
 	"bytes"
+	"compress/gzip"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -54,7 +56,7 @@ func TestLogInBulk(t *testing.T) {
 			return
 		}
 
-		gotSteps, wantSteps := strings.Split(got, "\n\n"), strings.Split(string(fixture(t, r, "log.txt")), "\n\n")
+		gotSteps, wantSteps := strings.Split(got, "\n\n"), strings.Split(frozenLog(t, r), "\n\n")
 		for i := range min(len(gotSteps), len(wantSteps)) {
 			if gotSteps[i] != wantSteps[i] {
 				t.Fatalf("this code:\n%s\n\nthe release:\n%s", gotSteps[i], wantSteps[i])
@@ -69,7 +71,7 @@ func TestLogInBulk(t *testing.T) {
 // TestLogIsComplete checks that each frozen log has everything that the state machine can do at its level.
 func TestLogIsComplete(t *testing.T) {
 	eachLog(t, func(t *testing.T, r release.Release, s story) {
-		log := string(fixture(t, r, "log.txt"))
+		log := frozenLog(t, r)
 		s.contents(func(format string, arguments ...any) {
 			t.Helper()
 			if text := fmt.Sprintf(format, arguments...); !strings.Contains(log, text) {
@@ -103,6 +105,16 @@ func fixture(t *testing.T, r release.Release, name string) []byte {
 	data, err := os.ReadFile(filepath.Join("testdata", r.Commit, name))
 	check(t, err)
 	return data
+}
+
+// frozenLog returns the log that a release wrote for the story of its level.
+func frozenLog(t *testing.T, r release.Release) string {
+	t.Helper()
+	reader, err := gzip.NewReader(bytes.NewReader(fixture(t, r, "log.txt.gz")))
+	check(t, err)
+	text, err := io.ReadAll(reader)
+	check(t, err)
+	return string(text)
 }
 
 // recorder applies entries to a state machine and writes down all that can be observed. An empty

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Writes the fixtures in testdata/COMMIT with the code of that commit, never with the checkout's.
-# The commit needs a row in test/internal/release. log.txt comes out the same every time.
+# The commit needs a row in test/internal/release. The text in log.txt.gz comes out the same every time.
 # The others get new times and keys.
 set -euo pipefail
 
@@ -10,8 +10,9 @@ out=$here/testdata/$commit
 work=$(mktemp -d)
 server=
 joiner=
+follower=
 postgres=
-trap '[[ -z $server ]] || stop; [[ -z $postgres ]] || stop_postgres; rm -rf "$work"' EXIT
+trap '[[ -z $follower ]] || kill $follower; [[ -z $server ]] || stop; [[ -z $postgres ]] || stop_postgres; rm -rf "$work"' EXIT
 
 table=$here/../internal/release/release.go
 level=$(sed -n "s/.*Commit: \"$commit\", Level: \([0-9]*\).*/\1/p" "$table")
@@ -298,6 +299,43 @@ level8_pages() {
 	page VANS:web '/v1/events?q=etudes'
 }
 
+# scan_late checks a ticket of the school trip in, as a door does that was offline an hour ago.
+scan_late() {
+	order school trip | jq ".order.items[0].tickets[$1] | {code, scannedAt: (now - 3600 | todate)}" |
+		curl -fsS -H "Authorization: Bearer $(demsd pki token --dir data/pki --user VAND:gate)" --json @- \
+			"$DEMS_ENDPOINTS/v1/events/$concert/check-ins"
+}
+
+# level9_snapshots makes what the snapshots have of level 9: offlineDoors, and a late scan.
+level9_snapshots() {
+	demsctl settings --offline-doors
+	scan_late 0
+}
+
+# start_log_archive starts the continuous backup, and takes the full backup that it continues.
+start_log_archive() {
+	demsctl snapshot follow log &
+	follower=$!
+	await compgen -G 'log/*/*'
+	mkdir backups
+	demsctl snapshot rotate backups
+}
+
+log_is_complete() {
+	rm -f recovered.backup
+	demsd recover --backups backups --log log --to recovered.backup &&
+		demsctl -o json snapshot verify recovered.backup | jq -e ".sequence >= $(jq .sequence "$out/backup.json")"
+}
+
+# save_log_archive saves both, as soon as the log reaches the state of cluster.backup.
+save_log_archive() {
+	await log_is_complete
+	kill "$follower"
+	wait "$follower" || true
+	follower=
+	pack "$out/log-archive.tar.gz" backups log
+}
+
 # start_postgres runs a server that listens only on a socket in the directory $postgres. It refuses to run as root.
 start_postgres() {
 	local programs=(/usr/lib/postgresql/*/bin)
@@ -349,6 +387,7 @@ if [[ $commit == "$first_of_level" ]]; then
 	install -D -t source/test/frozen "$here"/{log,story}_test.go
 	for ((later = 2; later <= level; later++)); do cp "$here/story${later}_test.go" source/test/frozen; done
 	go -C source test -vet=off -run "^TestLogInBulk\$/^level$level\$" ./test/frozen -args -write "$out/log.txt"
+	gzip -9nf "$out/log.txt"
 fi
 
 # What the snapshots have. The log before them is dropped. n3 is in its second incarnation.
@@ -367,12 +406,14 @@ demsctl cluster replace n3
 ((level < 6)) || level6_snapshots
 ((level < 7)) || level7_snapshots
 ((level < 8)) || level8_snapshots
+((level < 9)) || level9_snapshots
 for node in "${nodes[@]}"; do await has_snapshot "$node"; done
 stop
 unset DEMSD_SNAPSHOT_INTERVAL DEMSD_SNAPSHOT_THRESHOLD DEMSD_TRAILING_LOGS
 
 # What only the tails of the logs have.
 start
+((level < 9)) || start_log_archive
 [[ ! -x bin/demsmirror ]] || mirror
 book OTWC0009 MTLC0007 TORC0008
 demsctl --user TORC0001 cancel seminar/TORM100530
@@ -385,6 +426,7 @@ demsctl --user MTLC0002 schedule
 [[ ! -x bin/demsmirror ]] || save_copies
 ((level < 7)) || level7_tails
 ((level < 8)) || level8_tails
+((level < 9)) || scan_late 1
 ((level < 2)) || level2_tails
 ((level < 3)) || level3_pages >>"$out/pages.ndjson"
 ((level < 4)) || level4_pages >>"$out/pages.ndjson"
@@ -394,6 +436,7 @@ demsctl --user MTLC0002 schedule
 ((level < 8)) || level8_pages >>"$out/pages.ndjson"
 demsctl -o json snapshot save cluster.backup >"$out/backup.json"
 install -m 644 cluster.backup "$out"
+((level < 9)) || save_log_archive
 await all_equal
 stop
 

@@ -11,6 +11,9 @@ import (
 	"dems/fsm"
 )
 
+// This is the script for feature level 2. It has no assertions, and many of its commands are meant to be rejected: its
+// output must equal the log.txt.gz that a release wrote in testdata. story_test.go explains that, and the commands' syntax.
+//
 // This file also compiles against every release that knows level 2.
 
 func init() { stories[2] = story{chapters: level2Chapters, contents: level2Contents} }
@@ -18,7 +21,7 @@ func init() { stories[2] = story{chapters: level2Chapters, contents: level2Conte
 // level2 records the story of level 2.
 type level2 struct {
 	*recorder
-	topology uint64 // the index of the one that was written last
+	topology uint64 // the index of the topology that was printed last
 }
 
 // level2Chapters raises a cluster that has data, and tells the story of level 1 again: its digests
@@ -36,7 +39,8 @@ func level2Chapters(r *recorder) []func() {
 	}
 }
 
-// level2Contents has loops that end at the last value of level 2.
+// level2Contents lists the texts that the log must contain to cover level 2. Each loop ends at the last value of that
+// level.
 func level2Contents(expect func(format string, arguments ...any)) {
 	for kind := cluster.BatchEntry; kind <= cluster.TimeEntry; kind++ {
 		expect("entry of kind %d\n", kind)
@@ -72,7 +76,7 @@ func level2Contents(expect func(format string, arguments ...any)) {
 	expect("result bookEvent %s\n", dems.Unavailable)
 
 	for outcome := dems.Created; outcome <= dems.Left; outcome++ {
-		if outcome != dems.Rebooked {
+		if outcome != dems.Rebooked { // it occurs only for affected bookings, below
 			expect(" outcome %s\n", outcome)
 		}
 	}
@@ -155,9 +159,10 @@ func isOfLevel4(op dems.Op, code dems.Code) bool {
 	return false
 }
 
-// uncertainty is how far the bounds of a stamp lie apart.
+// uncertainty is the distance between the lower and the upper bound of an entry's timestamp.
 const uncertainty = 3 * time.Millisecond
 
+// stamp adds a timestamp to the entries that a leader would add one to.
 func (s *level2) stamp(entry *cluster.Entry) {
 	needsTime := entry.Kind == cluster.BatchEntry && s.machine.NeedsTime()
 	isHold := func(c dems.Command) bool { return c.Op == dems.HoldSeat }
@@ -257,9 +262,12 @@ func (s *level2) change(change cluster.Change) {
 	s.apply(cluster.Entry{Kind: cluster.ChangeEntry, Change: change})
 }
 
+// clusterID returns a cluster ID that differs for each number. Number 0 gives the invalid zero ID.
+func clusterID(number byte) cluster.ID { return cluster.ID{number} }
+
 // raise returns a raise by a leader that knows the addresses of some nodes.
-func raise(id byte, nodes ...cluster.NodeID) cluster.Change {
-	change := cluster.Change{Kind: cluster.Raise, Level: cluster.Level2, Cluster: cluster.ID{id}}
+func raise(id cluster.ID, nodes ...cluster.NodeID) cluster.Change {
+	change := cluster.Change{Kind: cluster.Raise, Level: cluster.Level2, Cluster: id}
 	for _, node := range nodes {
 		address := string(node) + ":7000"
 		change.Sites = append(change.Sites, cluster.Site{Node: node, Phase: cluster.Joined, Address: address})
@@ -267,7 +275,7 @@ func raise(id byte, nodes ...cluster.NodeID) cluster.Change {
 	return change
 }
 
-// beforeRaise leaves an event, a booking, a key and city logs of level 1. All of level 2 is refused.
+// beforeRaise leaves an event, a booking, a key and city logs of level 1. It also tries the features of level 2, which are rejected.
 func (s *level2) beforeRaise() {
 	s.do(`
 		OTWM0001 addEvent conference/OTWM010129 capacity=3
@@ -283,10 +291,10 @@ func (s *level2) beforeRaise() {
 }
 
 func (s *level2) raising() {
-	s.change(raise(0, "n1", "n2", "n3"))
-	s.change(raise(1, "n1", "n2"))
-	s.change(raise(1, "n1", "n2", "n3"))
-	s.change(raise(2, "n1", "n2", "n3")) // the ID stays
+	s.change(raise(clusterID(0), "n1", "n2", "n3")) // rejected: no ID
+	s.change(raise(clusterID(1), "n1", "n2"))       // rejected: no address for n3
+	s.change(raise(clusterID(1), "n1", "n2", "n3"))
+	s.change(raise(clusterID(2), "n1", "n2", "n3")) // the ID stays
 	s.do(`
 		MTLC0077 bookEvent conference/OTWM010129 key=early
 		OTWM0001 getEvent conference/OTWM010129`)
@@ -308,6 +316,7 @@ func (s *level2) syntax() {
 	}
 }
 
+// details sets an event's details, with preconditions that hold and that fail.
 func (s *level2) details() {
 	s.do(`
 		MTLM0001 addEvent seminar/MTLE010131 title=No_capacity
@@ -331,6 +340,7 @@ func (s *level2) details() {
 	s.do("MTLC0010 getBookingSchedule")
 }
 
+// holds creates, releases and books holds, lets one of 60 s expire, and exceeds the number that a customer may have.
 func (s *level2) holds() {
 	s.do(`
 		MTLM0001 addEvent seminar/MTLM020131 capacity=2
@@ -364,6 +374,7 @@ func (s *level2) holds() {
 	s.pass(time.Hour)
 }
 
+// waits fills a waiting list, and serves it: first with bookings, and then with offers of 30 s, of which one expires.
 func (s *level2) waits() {
 	s.do(`
 		MTLC0020 joinWaitlist seminar/MTLM030131
@@ -398,6 +409,7 @@ func (s *level2) waits() {
 		MTLM0001 addEvent seminar/MTLM020131 capacity=3`)
 }
 
+// windows sends requests before, during and after an event's sales period.
 func (s *level2) windows() {
 	s.do(`
 		MTLM0001 addEvent seminar/MTLM040131 capacity=2 opens=1m closes=1h
@@ -424,7 +436,7 @@ func (s *level2) windows() {
 		MTLM0001 addEvent seminar/MTLM040131 closes=-1s`)
 }
 
-// monthlyLimit has a customer reach the limit, with a hold, while it waits.
+// monthlyLimit has a customer on a waiting list reach the limit of three events a month in other cities, with a hold.
 func (s *level2) monthlyLimit() {
 	s.do(`
 		OTWM0001 addEvent seminar/OTWM010331 capacity=1
@@ -442,6 +454,7 @@ func (s *level2) monthlyLimit() {
 		TORC0041 joinWaitlist seminar/OTWM010331`)
 }
 
+// boxOfficeRemovals removes events that have holds, waiting lists and titles.
 func (s *level2) boxOfficeRemovals() {
 	s.do(`
 		OTWC0042 joinWaitlist seminar/OTWM040331
@@ -461,7 +474,7 @@ func (s *level2) boxOfficeRemovals() {
 		OTWM0001 removeEvent seminar/OTWM010331`)
 }
 
-// everyKey gives each change twice under a key, and then another one under that key.
+// everyKey sends each kind of write twice with one idempotency key, and then a different write with that key.
 func (s *level2) everyKey() {
 	for op := dems.AddEvent; op <= dems.ListWaitlist; op++ {
 		if op.Mutates() {
@@ -471,7 +484,7 @@ func (s *level2) everyKey() {
 	}
 }
 
-// clocks steps back a little, which the state ignores, and then much, which it follows.
+// clocks sets the time back by less than 10 s, which the state ignores, and then by more, which it follows.
 func (s *level2) clocks() {
 	s.pass(time.Minute)
 	s.pass(-9 * time.Second)
@@ -489,8 +502,9 @@ func (s *level2) removeNode(id cluster.NodeID) {
 	s.change(cluster.Change{Kind: cluster.RemoveNode, Node: id})
 }
 
+// nodes takes added nodes through every phase, and then exceeds the maximum number of nodes.
 func (s *level2) nodes() {
-	cities, n2 := s.machine.Cities().String(), voter("n2", 5)
+	cities, n2 := s.machine.Cities().String(), voter("n2", 5) // the chapter replacements has left it at incarnation 5
 	nonvoter := func(id cluster.NodeID) cluster.Member {
 		return cluster.Member{ID: id, Incarnation: 1, Suffrage: cluster.Nonvoter}
 	}
@@ -522,7 +536,7 @@ func (s *level2) nodes() {
 	s.removeNode("n1")
 
 	s.brief = true
-	for i := range cluster.MaxNodes - 2 {
+	for i := range cluster.MaxNodes - 2 { // n1 and n3 are still there
 		s.putNode(cluster.NodeID(fmt.Sprint("m", i)), "m:7000")
 	}
 	s.brief = false
@@ -535,7 +549,7 @@ func (s *level2) restoring() {
 	s.founding()
 	s.putNode("n4", "n4:7000")
 
-	change := raise(3, "n1", "n2", "n3")
+	change := raise(clusterID(3), "n1", "n2", "n3")
 	change.KeepFrom, change.LostLogs = 2, []dems.City{{'M', 'T', 'L'}}
 	s.change(change)
 	s.do("MTLC0010 getBookingSchedule")
@@ -549,7 +563,7 @@ func (s *level2) trimming() {
 		s.print("  the history begins after %s, with segment %d", history.Floor, history.FirstKept())
 	}
 
-	trim(1000 * time.Hour)
+	trim(1000 * time.Hour) // before everything
 	trim(12 * time.Hour)
 	s.now = s.now.Add(cluster.SegmentSpan)
 	s.do("MTLC0060 bookEvent seminar/MTLE010131")
@@ -565,7 +579,7 @@ func (s *level2) cities() {
 	put("QUE", "Quebec")
 	put("QUE", "Quebec")
 	put("QUE", "Ville de Québec")
-	put("BAD", "One, two")
+	put("BAD", "One, two") // a name can't have a comma
 	s.do(`
 		QUEM0001 addEvent seminar/QUEM010431 capacity=1
 		TORC0070 bookEvent seminar/QUEM010431`)
@@ -573,7 +587,7 @@ func (s *level2) cities() {
 
 	s.brief = true
 	for i := 0; len(s.machine.Cities()) < dems.MaxCities; i++ {
-		put(fmt.Sprintf("A%c%c", 'A'+i/26, 'A'+i%26), fmt.Sprint("City ", i))
+		put(fmt.Sprintf("A%c%c", 'A'+i/26, 'A'+i%26), fmt.Sprint("City ", i)) // AAA, AAB and so on
 	}
 	s.brief = false
 	put("VAN", "Vancouver")
@@ -594,7 +608,7 @@ func (s *level2) longList() {
 
 	s.brief = true
 	for batch := range slices.Chunk(commands, cluster.MaxStreamCommands) {
-		s.brief = len(batch) == cluster.MaxStreamCommands
+		s.brief = len(batch) == cluster.MaxStreamCommands // print only the last batch, which has the rejection
 		s.batch(batch...)
 	}
 

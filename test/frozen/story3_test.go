@@ -12,6 +12,9 @@ import (
 	"dems/fsm"
 )
 
+// This is the script for feature level 3. It has no assertions, and many of its commands are meant to be rejected: its
+// output must equal the log.txt.gz that a release wrote in testdata. story_test.go explains that, and the commands' syntax.
+//
 // This file also compiles against every release that knows level 3.
 
 func init() { stories[3] = story{chapters: level3Chapters, contents: level3Contents} }
@@ -33,7 +36,9 @@ func level3Chapters(r *recorder) []func() {
 	s := newLevel3(r)
 	r.later = s
 	r.parse = func(request dems.Request) (dems.Command, error) {
-		if request.Op == dems.CheckIn.String() { // the story gives every operation a ticket, and this one takes none at level 3
+		// setParameters adds a default ticket number, but checkIn takes none at level 3. Given is a bit set of
+		// parameters.
+		if request.Op == dems.CheckIn.String() {
 			request.Ticket, request.Given = "", request.Given&^(1<<dems.ParamTicket)
 		}
 		catalogue := dems.Catalogue{Cities: r.machine.Cities(), AnyType: true}
@@ -49,7 +54,8 @@ func level3Chapters(r *recorder) []func() {
 	}
 }
 
-// level3Contents has loops that end at the last value of level 3.
+// level3Contents lists the texts that the log must contain to cover level 3. Each loop ends at the last value of that
+// level.
 func level3Contents(expect func(format string, arguments ...any)) {
 	for _, kind := range []cluster.ChangeKind{cluster.Raise, cluster.PutZone, cluster.PutSettings} {
 		expect("change of kind %d\n", kind)
@@ -120,7 +126,7 @@ func (s *level3) setParameters(request *dems.Request, named map[string]string) {
 		if !given && required[p.String()] != "" {
 			text, given = required[p.String()], true
 		}
-		if !given || p <= dems.ParamSeconds {
+		if !given || p <= dems.ParamSeconds { // those up to ParamSeconds belong to earlier levels
 			continue
 		}
 
@@ -130,7 +136,7 @@ func (s *level3) setParameters(request *dems.Request, named map[string]string) {
 		case dems.ParamTicket:
 			text = fmt.Sprint(s.ticket(text))
 		case dems.ParamCode:
-			text = "FORGED"
+			text = "FORGED" // for a ticket that doesn't exist, as in code=0
 			if code, known := s.codes[s.ticket(named["code"])]; known {
 				text = code.String()
 			}
@@ -147,13 +153,14 @@ func itemsOf(list string) string {
 			seats = "1"
 		}
 
-		parts := append(strings.Split(item, "/"), "")
+		parts := append(strings.Split(item, "/"), "") // the category is optional
 		items = append(items,
 			fmt.Sprintf(`{"eventType":%q,"eventID":%q,"category":%q,"seats":%s}`, parts[0], parts[1], parts[2], seats))
 	}
 	return "[" + strings.Join(items, ",") + "]"
 }
 
+// ticket returns the number of a ticket that is written as NUMBER, ORDER#INDEX or #INDEX. Indexes count from 0.
 func (s *level3) ticket(name string) uint64 {
 	order, index, isOfOrder := strings.Cut(name, "#")
 	if !isOfOrder {
@@ -204,10 +211,13 @@ func ticketsOf(result *dems.Result) (order string, tickets []dems.Ticket) {
 	return result.Order.ID, tickets
 }
 
-// raiseTo raises the level with the secret that makes the codes.
-func (s *level3) raiseTo(level cluster.Level, id, secret byte) {
+// codeSecret returns a secret for generating ticket codes that differs for each number.
+func codeSecret(number byte) [16]byte { return [16]byte{0: number, 15: number} }
+
+// raiseTo raises the level. The cluster takes id and secret only if it needs new ones, as it does after a restore.
+func (s *level3) raiseTo(level cluster.Level, id cluster.ID, secret [16]byte) {
 	change := raise(id, "n1", "n2", "n3")
-	change.Level, change.Secret = level, [16]byte{secret, 15: secret}
+	change.Level, change.Secret = level, secret
 	s.change(change)
 }
 
@@ -221,20 +231,20 @@ func (s *level3) putLimit(limit *int) {
 	s.change(cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{MonthlyLimit: limit}})
 }
 
-// eachOp calls do with a line for each operation of level 3 or below, but for its user.
+// eachOp calls do with a command line for each operation up to level 3. The caller has to put a user in front of it.
 func eachOp(do func(op dems.Op, line string)) {
 	for op := dems.AddEvent; op <= dems.UndoCheckIn; op++ {
 		do(op, fmt.Sprint(" ", op, " ", everyParameter))
 	}
 }
 
-// beforeRaise leaves a booking of level 1, and a booking, a hold, a wait and a key of level 2. All of level 3 is
-// refused.
+// beforeRaise leaves a booking from level 1, and a booking, a hold, a waiting-list entry and an idempotency key from
+// level 2. It also tries the features of level 3, which are rejected.
 func (s *level3) beforeRaise() {
 	s.do(`
 		OTWM0001 addEvent conference/OTWM010129 capacity=9
 		MTLC0077 bookEvent conference/OTWM010129`)
-	s.change(raise(1, "n1", "n2", "n3"))
+	s.change(raise(clusterID(1), "n1", "n2", "n3"))
 	s.do(`
 		OTWM0001 addEvent conference/OTWM020129 capacity=2 title=Early
 		MTLC0077 bookEvent conference/OTWM020129 key=early
@@ -248,10 +258,10 @@ func (s *level3) beforeRaise() {
 	s.putLimit(nil)
 }
 
-// raising makes tickets of the seats.
+// raising raises the level, which turns the existing bookings into tickets.
 func (s *level3) raising() {
-	s.raiseTo(cluster.Level3, 1, 1)
-	s.raiseTo(cluster.Level3, 2, 2) // the ID and the secret stay
+	s.raiseTo(cluster.Level3, clusterID(1), codeSecret(1))
+	s.raiseTo(cluster.Level3, clusterID(2), codeSecret(2)) // the ID and the secret stay
 	s.do(`
 		MTLC0077 bookEvent conference/OTWM020129 key=early
 		MTLC0077 getBookingSchedule
@@ -287,7 +297,7 @@ func (s *level3) syntax() {
 	s.batch(command)
 }
 
-// everyKey gives each change twice under a key, and then another one under that key.
+// everyKey sends each kind of write twice with one idempotency key, and then a different write with that key.
 func (s *level3) everyKey() {
 	eachOp(func(op dems.Op, line string) {
 		if op.Mutates() {
@@ -297,6 +307,7 @@ func (s *level3) everyKey() {
 	})
 }
 
+// types uses a custom event type before it exists, adds it, and changes labels. A plural means the same type.
 func (s *level3) types() {
 	s.do(`
 		TORM:ann addEvent play/TOR:hamlet capacity=9 date=2032-01-15
@@ -308,7 +319,7 @@ func (s *level3) types() {
 	s.query(cluster.Query{Kind: cluster.CatalogueQuery})
 }
 
-// ownEvents has dates that change, and several days.
+// ownEvents covers events with custom IDs, changed dates, and events that last several days.
 func (s *level3) ownEvents() {
 	s.do(`
 		TORM:ann addEvent play/TOR:hamlet capacity=9
@@ -335,7 +346,7 @@ func (s *level3) ownEvents() {
 	}
 }
 
-// parties takes several seats and categories outside orders.
+// parties books, holds and swaps several seats at once (a party), in categories and without an order.
 func (s *level3) parties() {
 	s.do(`
 		TORM:ann addEvent play/TOR:lear capacity=6 date=2032-03-01 seatsPerCustomer=3 categories={"box":2,"pit":6}
@@ -385,6 +396,7 @@ func (s *level3) partiesWaiting() {
 		TORC:ed getBookingSchedule`)
 }
 
+// putOrders sends orders that are rejected, and then creates, retries, updates and cancels one.
 func (s *level3) putOrders() {
 	s.do(`
 		TORM:ann addEvent play/TOR:gala capacity=8 date=2032-04-01 seatsPerCustomer=4 categories={"box":2,"pit":8}
@@ -419,6 +431,7 @@ func (s *level3) putOrders() {
 		TORC:bob cancelOrder orderID=A`)
 }
 
+// heldOrders holds orders, extends and confirms one, and exceeds the number of holds that a customer may have.
 func (s *level3) heldOrders() {
 	s.do(`
 		TORC:cy holdSeat play/MTL:gala seats=2
@@ -452,6 +465,7 @@ func (s *level3) heldOrders() {
 	s.pass(time.Minute)
 }
 
+// door checks tickets in, undoes that, and tries to cancel used tickets.
 func (s *level3) door() {
 	s.do(`
 		TORC:gil putOrder orderID=G items=play/TOR:many*3
@@ -527,6 +541,7 @@ func (s *level3) orderRemovals() {
 		TORC:jo getOrder orderID=J`)
 }
 
+// settings changes time zones, and then the monthly limit, against an order for two events in other cities.
 func (s *level3) settings() {
 	s.putZone("VAN", "", "America/Vancouver")
 	s.putZone("VAN", "Vancouver", "America/Vancouver")
@@ -550,7 +565,7 @@ func (s *level3) settings() {
 func (s *level3) restoring() {
 	s.apply(cluster.Entry{Kind: cluster.RestoreEntry, Backup: s.machine.BackupID()})
 	s.founding()
-	s.raiseTo(cluster.Level3, 3, 3)
+	s.raiseTo(cluster.Level3, clusterID(3), codeSecret(3))
 	s.do("TORC:nan putOrder orderID=N items=play/TOR:many")
 	s.snapshot()
 

@@ -10,6 +10,9 @@ import (
 	"dems/fsm"
 )
 
+// This is the script for feature level 4. It has no assertions, and many of its commands are meant to be rejected: its
+// output must equal the log.txt.gz that a release wrote in testdata. story_test.go explains that, and the commands' syntax.
+//
 // This file also compiles against every release that knows level 4.
 
 func init() { stories[4] = story{chapters: level4Chapters, contents: level4Contents} }
@@ -17,7 +20,7 @@ func init() { stories[4] = story{chapters: level4Chapters, contents: level4Conte
 // level4 records the story of level 4.
 type level4 struct {
 	*level3
-	salt uint64 // for the next entry
+	salt uint64 // for the next entry; a leader's random contribution to ticket codes
 }
 
 func newLevel4(r *recorder) *level4 {
@@ -40,12 +43,12 @@ func level4Chapters(r *recorder) []func() {
 		s.details, s.holds, s.waits, s.windows, s.monthlyLimit, s.boxOfficeRemovals, s.everyKey, s.clocks,
 		s.types, s.ownEvents, s.parties, s.partiesWaiting, s.putOrders, s.heldOrders, s.door, s.paidEvents,
 		s.orderRemovals, s.newOperations, s.settings,
-		s.revisions, s.offers, s.replacements, s.steppingOut,
+		s.revisions, s.offers, s.replacements, s.checkOuts,
 		s.plans, s.places, s.reseating, s.seatedRemovals, s.salts, s.limits, s.manyPlans,
 	}
 }
 
-// level4Contents is that of level 3, with what level 4 adds.
+// level4Contents lists the texts that the log must contain: those of level 3, and what level 4 adds.
 func level4Contents(expect func(format string, arguments ...any)) {
 	level3Contents(expect)
 	for _, op := range dems.Ops() {
@@ -74,12 +77,13 @@ func (s *level4) stamp(entry *cluster.Entry) {
 	entry.Salt, s.salt = s.salt, 0
 }
 
-// setParameters leaves out what level 4 has made optional. In an order, places and apart belong to the last item.
+// setParameters removes the defaults of parameters that level 4 has made optional. In an order, it adds places and
+// apart to the JSON of the last item.
 func (s *level4) setParameters(request *dems.Request, named map[string]string) {
 	s.level3.setParameters(request, named)
 	omitUnless := func(isGiven bool, p dems.Parameter) {
 		if !isGiven {
-			*request.Field(p), request.Given = "", request.Given&^(1<<p)
+			*request.Field(p), request.Given = "", request.Given&^(1<<p) // Given is a bit set of parameters
 		}
 	}
 
@@ -118,14 +122,16 @@ func (s *level4) printAdded(applied fsm.Applied) {
 	}
 }
 
-// eachNewOp calls do with a line for each operation of level 4, but for its user.
+// eachNewOp calls do with a command line for each operation that level 4 adds. The caller has to put a user in front of
+// it.
 func eachNewOp(do func(line string)) {
 	for op := dems.GetTicket; op <= dems.RemovePlan; op++ {
 		do(fmt.Sprint(" ", op, " ", everyParameter, ` planID=TOR:any rows=[{"places":"1"}]`))
 	}
 }
 
-// beforeRaise leaves a used order and a held one of level 3. All of level 4 is refused.
+// beforeRaise leaves a used order and a held one at level 3. It also tries the features of level 4, which are rejected.
+// One of them is a hold of more than 3600 s.
 func (s *level4) beforeRaise() {
 	eachNewOp(func(line string) { s.do("TORM:ann" + line) })
 	s.do(`
@@ -141,7 +147,7 @@ func (s *level4) beforeRaise() {
 
 // raising gives the orders a revision. Their codes stay.
 func (s *level4) raising() {
-	s.raiseTo(cluster.Level4, 1, 4)
+	s.raiseTo(cluster.Level4, clusterID(1), codeSecret(4))
 	s.do(`
 		OTWC:old putOrder orderID=O items=conference/OTWM010129 key=old
 		OTWC:old getOrder orderID=O
@@ -150,14 +156,15 @@ func (s *level4) raising() {
 	s.export("OTW")
 }
 
-// newOperations has the permissions, the keys and the flaws of the operations of level 4.
+// newOperations sends each operation of level 4 from every kind of user, with a reused idempotency key, and with
+// invalid values.
 func (s *level4) newOperations() {
 	eachNewOp(func(line string) {
 		for _, user := range strings.Fields("TORM0001 MTLM0001 TORC0007 MTLC0008 MTLS:web TORD:gate MTLD:gate") {
 			s.do(user + line)
 		}
 
-		line = fmt.Sprint("TORM0001", line, " key=", s.number)
+		line = fmt.Sprint("TORM0001", line, " key=", s.number) // the batch number makes the key unique
 		s.batch(s.command(line), s.command(line), s.command(line+" planID=TOR:other ticket=2"))
 
 		command := s.command(line)
@@ -170,7 +177,8 @@ func (s *level4) newOperations() {
 	})
 }
 
-// revisions has conditions on orders, long holds, and a part of a hold.
+// revisions covers preconditions on orders, and holds of 14 days (1209600 s). A day before they expire, it books part
+// of one.
 func (s *level4) revisions() {
 	s.do(`
 		TORM:ann addEvent play/TOR:long capacity=9 date=2033-01-01 seatsPerCustomer=4
@@ -187,7 +195,7 @@ func (s *level4) revisions() {
 		TORC:al cancelOrder orderID=R ifMatch=*`)
 }
 
-// offers has a list that waits for sales to open, and an order that keeps the time of its offer.
+// offers has a waiting list that is served only when sales open, and an order that takes over an offer with its expiry.
 func (s *level4) offers() {
 	s.do(`
 		TORM:ann addEvent play/TOR:soon capacity=1 date=2033-01-02 seatsPerCustomer=4 offerSeconds=7200
@@ -205,6 +213,8 @@ func (s *level4) offers() {
 	s.pass(time.Hour)
 }
 
+// replacements replaces tickets with new ones, and transfers them to other customers. bo already has a hold, cy has the
+// most seats allowed, and di is at the monthly limit.
 func (s *level4) replacements() {
 	s.putLimit(new(1))
 	s.do(`
@@ -234,7 +244,8 @@ func (s *level4) replacements() {
 	s.query(cluster.Query{Kind: cluster.OperationQuery, Command: schedule, Browse: dems.Browse{Limit: 1}})
 }
 
-func (s *level4) steppingOut() {
+// checkOuts checks guests out, and in again.
+func (s *level4) checkOuts() {
 	s.do(`
 		MTLC:flo putOrder orderID=U items=play/TOR:gift*2
 		TORD:gate checkOut play/TOR:none code=U#0
@@ -258,7 +269,8 @@ func (s *level4) steppingOut() {
 		TORM:ann getEvent play/TOR:gift`)
 }
 
-// plans gives the hall an aisle, a worse row in front, and a second category.
+// plans uploads, uses and removes seating plans. In hall, "|" is an aisle, and rank 2 makes the front row the worse
+// one.
 func (s *level4) plans() {
 	const hall = `rows=[{"row":"A","category":"pit","places":"1-4","rank":2},` +
 		`{"row":"B","category":"pit","places":"5,3,1|2,4,6"},{"section":"Left","row":"1","category":"box","places":"1-2"}]`
@@ -279,15 +291,18 @@ func (s *level4) plans() {
 		TORM:ann putPlan planID=TOR:hall ` + hall + `
 		TORM:ann removePlan planID=TOR:hall`)
 
-	var counted []string // they leave no room for those of the plan
+	// The maximum number of unnumbered categories leaves no room for those of the plan.
+	var counted []string
 	for i := range dems.MaxCategories {
 		counted = append(counted, fmt.Sprintf(`"c%d":1`, i))
 	}
 	s.do("TORM:ann addEvent play/TOR:mon categories={" + strings.Join(counted, ",") + "}")
 }
 
+// places sells numbered seats, and reads plans and seat maps.
 func (s *level4) places() {
 	s.do("TORC:al bookEvent play/TOR:mon category=pit places=B/1")
+	// Ask for a seat of another category, a taken one, a blocked one, and four together. "*4" extends the order's item.
 	for _, op := range []dems.Op{dems.BookEvent, dems.HoldSeat, dems.PutOrder} {
 		s.do(fmt.Sprintf(`
 			TORC:bo %[1]s places=Left/1/1
@@ -347,7 +362,7 @@ func (s *level4) seatedRemovals() {
 
 // salts gives tickets the salts of several leaders, and then the secret of a restored cluster.
 func (s *level4) salts() {
-	for i, salt := range []uint64{7, 7, 8} {
+	for i, salt := range []uint64{7, 7, 8} { // arbitrary: the same leader twice, and then another
 		s.salt = salt
 		s.do(fmt.Sprint("TORC:ivy putOrder items=play/TOR:many orderID=W", i))
 	}
@@ -359,13 +374,14 @@ func (s *level4) salts() {
 
 	s.apply(cluster.Entry{Kind: cluster.RestoreEntry, Backup: s.machine.BackupID()})
 	s.founding()
-	s.raiseTo(cluster.Level4, 5, 5)
+	s.raiseTo(cluster.Level4, clusterID(5), codeSecret(5))
 	s.do("TORC:ivy putOrder items=play/TOR:many orderID=W3")
 	for i := range 4 {
 		s.do(fmt.Sprintf("TORD:gate checkIn play/TOR:many code=W%d#0", i))
 	}
 }
 
+// manyPlans exceeds the maximum number of seating plans.
 func (s *level4) manyPlans() {
 	const put = `TORM:ann putPlan rows=[{"places":"1"}] planID=TOR:`
 	s.brief = true

@@ -10,6 +10,9 @@ import (
 	"dems/fsm"
 )
 
+// This is the script for feature level 5. It has no assertions, and many of its commands are meant to be rejected: its
+// output must equal the log.txt.gz that a release wrote in testdata. story_test.go explains that, and the commands' syntax.
+//
 // This file also compiles against every release that knows level 5.
 
 func init() { stories[5] = story{chapters: level5Chapters, contents: level5Contents} }
@@ -29,12 +32,13 @@ func level5Chapters(r *recorder) []func() {
 		s.details, s.holds, s.waits, s.windows, s.monthlyLimit, s.boxOfficeRemovals, s.everyKey, s.clocks,
 		s.types, s.ownEvents, s.parties, s.partiesWaiting, s.putOrders, s.heldOrders, s.door, s.paidEvents,
 		s.orderRemovals, s.newOperations, s.settings,
-		s.revisions, s.offers, s.replacements, s.steppingOut, s.plans, s.places, s.reseating, s.seatedRemovals,
-		s.hallLimits, s.ushering, s.otherPlaces, s.carts, s.companions, s.failures, s.heldBack,
+		s.revisions, s.offers, s.replacements, s.checkOuts, s.plans, s.places, s.reseating, s.seatedRemovals,
+		s.hallLimits, s.seatSelection, s.reseatedTickets, s.carts, s.companions, s.failures, s.heldBack,
 	}
 }
 
-// level5Contents has every operation, and the refusals that level 5 adds.
+// level5Contents lists the texts that the log must contain: a success of every operation, and the errors that level 5
+// adds.
 func level5Contents(expect func(format string, arguments ...any)) {
 	for op := dems.AddEvent; op <= dems.ReseatTicket; op++ {
 		expect("result %s ok\n", op)
@@ -53,7 +57,8 @@ func level5Contents(expect func(format string, arguments ...any)) {
 	}
 }
 
-// printAdded writes which parties are split, and which have moved.
+// printAdded prints which parties (seats that were booked together) are split, that is, not side by side, and which
+// have moved.
 func (s *level5) printAdded(applied fsm.Applied) {
 	s.level4.printAdded(applied)
 	for fact, err := range cluster.Facts(applied.Facts) {
@@ -69,7 +74,8 @@ func (s *level5) printAdded(applied fsm.Applied) {
 	}
 }
 
-// raising has an order of level 4 that turns out to be split.
+// raising creates an order with separated seats at level 4, and tries two features of level 5. After the raise, the
+// order is reported as split.
 func (s *level5) raising() {
 	s.do(`
 		OTWM0001 putPlan planID=OTW:old rows=[{"row":"A","places":"1-4"}]
@@ -77,11 +83,13 @@ func (s *level5) raising() {
 		OTWC:old putOrder orderID=old items=conference/OTWM030129*2 places=A/1,A/3
 		OTWC:old reseatTicket ticket=old#0 place=A/2
 		OTWS:web putOrder for=OTWC:new items=conference/OTWM030129 fromOrder={"customerID":"OTWC:old","orderID":"old"}`)
-	s.raiseTo(cluster.Level5, 1, 5)
-	s.batch(s.command("OTWC:old getOrder orderID=old")) // no query: 0.5.0 gives it a version that ignores the plan
+	s.raiseTo(cluster.Level5, clusterID(1), codeSecret(5))
+	// Use batch, because do would also send a query, for which release 0.5.0 returns a version that ignores the plan.
+	s.batch(s.command("OTWC:old getOrder orderID=old"))
 }
 
-// hallLimits has capacities and categories that follow a plan, and those that stay.
+// hallLimits changes the seating plans of events, to cover when capacities and categories grow with the plan, and when
+// they stay.
 func (s *level5) hallLimits() {
 	s.do(`
 		TORM:ann putPlan planID=TOR:ten rows=[{"row":"A","category":"pit","places":"1-10"}]
@@ -99,8 +107,9 @@ func (s *level5) hallLimits() {
 	s.export("TOR")
 }
 
-// ushering seats parties in the middle and apart, lets them grow and shrink, and puts an aisle between two guests.
-func (s *level5) ushering() {
+// seatSelection covers automatic seat selection for parties that sit together or apart, grow and shrink. It then switches to
+// a plan with an aisle ("|") between two guests.
+func (s *level5) seatSelection() {
 	const rest = `{"section":"Up","row":"A","places":"1-6"},{"section":"Up","row":"B","places":"1-6"}]`
 	s.do(`
 		TORM:ann putPlan planID=TOR:wide rows=[{"row":"A","places":"1-14"},` + rest + `
@@ -117,7 +126,8 @@ func (s *level5) ushering() {
 	s.batch(s.command("TORC:al getOrder orderID=pair"), s.command("TORC:di getBookingSchedule"))
 }
 
-func (s *level5) otherPlaces() {
+// reseatedTickets moves a ticket to other seats with reseatTicket, and covers each way in which that is rejected.
+func (s *level5) reseatedTickets() {
 	s.do(`
 		TORM:ann addEvent play/TOR:move date=2034-03-01 plan=TOR:ten seatsPerCustomer=4 blocked=A/8-10
 		TORC:al putOrder orderID=one items=play/TOR:move/pit places=A/2
@@ -141,10 +151,12 @@ func (s *level5) otherPlaces() {
 	s.flawed(command)
 	command.Ticket = 0
 	s.batch(command)
-	command.By.City = dems.City{'R', 'I', 'O'}
+	command.By.City = dems.City{'R', 'I', 'O'} // an unknown city
 	s.batch(command)
 }
 
+// carts has a customer take over a visitor's held order with fromOrder. It is tried without the shop role, with too
+// many seats, successfully, and once the held order is gone.
 func (s *level5) carts() {
 	const take = ` putOrder for=TORC:al orderID=mine fromOrder={"customerID":"TORC:guest","orderID":"cart"} items=play/TOR:cart/pit`
 	s.do(`
@@ -157,7 +169,8 @@ func (s *level5) carts() {
 		TORS:web` + take)
 }
 
-// companions removes evenings whose guests have a companion, a blocked place, and a cart on the target.
+// companions removes events, so that their guests are reseated at another one. One guest has a blocked seat. The other
+// has a wheelchair space with a companion's seat, and later also a held order for the target event.
 func (s *level5) companions() {
 	const rows = `rows=[{"row":"A","category":"pit","places":"1-3"},{"row":"A","category":"wheel","places":"W"},` +
 		`{"row":"B","category":"pit","places":"1-3"},{"row":"B","category":"wheel","places":"W"}]`
@@ -174,7 +187,8 @@ func (s *level5) companions() {
 		TORM:ann removeEvent play/TOR:sat to=play/TOR:sun`)
 }
 
-// refuse applies a batch of lines, of which the one at position has failed on a majority.
+// refuse applies a batch of lines as if the one at position, counted from 0, had triggered a bug on a majority of the
+// nodes.
 func (s *level5) refuse(position int, lines ...string) {
 	s.number++
 	entry := cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{Session: s.session, Number: s.number}}
@@ -187,24 +201,28 @@ func (s *level5) refuse(position int, lines ...string) {
 	})
 }
 
+// failWithBug applies one command as if it had triggered a bug on a majority of the nodes.
+func (s *level5) failWithBug(line string) { s.refuse(0, line) }
+
 // failures refuses every operation, a command in the middle of its batch, and one whose key has a result.
 func (s *level5) failures() {
 	for op := dems.AddEvent; op <= dems.ReseatTicket; op++ {
-		s.refuse(0, fmt.Sprint("TORM0001 ", op, " ", everyParameter, ` planID=TOR:any rows=[{"places":"1"}] place=A/1`))
+		s.failWithBug(fmt.Sprint("TORM0001 ", op, " ", everyParameter, ` planID=TOR:any rows=[{"places":"1"}] place=A/1`))
 	}
 
 	const book = " bookEvent play/TOR:grows category=pit key=bug"
 	s.refuse(1, "TORC:al"+book, "TORC:bo"+book, "TORC:cy"+book)
 	s.snapshot()
 	s.do("TORC:bo" + book + "\nTORC:cy" + book)
-	s.refuse(0, "TORC:al"+book)
+	s.failWithBug("TORC:al" + book)
 }
 
-// heldBack has a shop that meets a bug with one order again and again, and then with those of other buyers.
+// heldBack has a shop's orders trigger a bug. After three failures, the same request is rejected with rate_limited.
+// After five, all orders of that shop are. Both last a minute; see fsm/hold_back.go.
 func (s *level5) heldBack() {
 	const order = "TORS:web putOrder items=play/TOR:limit/pit for=TORC:"
 	for i, buyer := range strings.Fields("al al al bo cy") {
-		s.refuse(0, order+buyer)
+		s.failWithBug(order + buyer)
 		s.do(fmt.Sprint(order, "al\n", order, "other", i))
 	}
 	s.pass(2 * time.Minute)

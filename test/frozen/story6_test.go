@@ -9,6 +9,10 @@ import (
 	"dems/fsm"
 )
 
+// This is the script for feature level 6. It has no assertions, and many of its commands are meant to be rejected: its
+// output must equal the log.txt.gz that a release wrote in testdata. story_test.go explains that, and the commands' syntax.
+// setParameters in story3_test.go adds the syntax for tickets: pair#0 is the first ticket of the order "pair".
+//
 // This file also compiles against every release that knows level 6.
 
 func init() { stories[6] = story{chapters: level6Chapters, contents: level6Contents} }
@@ -29,13 +33,14 @@ func level6Chapters(r *recorder) []func() {
 		s.details, s.holds, s.waits, s.windows, s.monthlyLimit, s.boxOfficeRemovals, s.everyKey, s.clocks,
 		s.types, s.ownEvents, s.parties, s.partiesWaiting, s.putOrders, s.heldOrders, s.door, s.paidEvents,
 		s.orderRemovals, s.newOperations, s.settings,
-		s.revisions, s.offers, s.replacements, s.steppingOut, s.plans, s.places, s.reseating, s.seatedRemovals,
-		s.hallLimits, s.ushering, s.otherPlaces, s.carts, s.companions, s.failures, s.heldBack,
+		s.revisions, s.offers, s.replacements, s.checkOuts, s.plans, s.places, s.reseating, s.seatedRemovals,
+		s.hallLimits, s.seatSelection, s.reseatedTickets, s.carts, s.companions, s.failures, s.heldBack,
 		s.drawings, s.capacities, s.splitParties, s.secondTry, s.buyersHeldBack, s.eventsHeldBack,
 	}
 }
 
-// level6Contents is that of level 5, with what level 6 adds. It adds no operation and no refusal.
+// level6Contents lists the texts that the log must contain: those of level 5, and what level 6 adds. It adds no
+// operation or error code.
 func level6Contents(expect func(format string, arguments ...any)) {
 	level5Contents(expect)
 	for _, text := range []string{
@@ -49,7 +54,8 @@ func level6Contents(expect func(format string, arguments ...any)) {
 	}
 }
 
-// printAdded writes which capacities follow, and which tickets are of split parties.
+// printAdded prints automatic capacities, which "follow" the plan and categories, and the tickets of parties that don't
+// sit together.
 func (s *level6) printAdded(applied fsm.Applied) {
 	s.level5.printAdded(applied)
 	if len(applied.Results) == 0 {
@@ -70,8 +76,8 @@ func (s *level6) printAdded(applied fsm.Applied) {
 	}
 }
 
-// beforeRaise leaves a capacity that seems to follow, a split party without an order, and a failure. All of level 6 is
-// refused.
+// beforeRaise leaves an event whose capacity came from its plan, a booking with separated seats, and a failed command.
+// It also tries the features of level 6, which are rejected.
 func (s *level6) beforeRaise() {
 	s.do(`
 		OTWM0001 addEvent conference/OTWM040129 plan=OTW:old seatsPerCustomer=4
@@ -80,13 +86,13 @@ func (s *level6) beforeRaise() {
 		OTWM0001 listBookings conference/OTWM040129
 		OTWM0001 addEvent conference/OTWM040129 capacity=null
 		OTWM0001 putPlan planID=OTW:drawn rows=[{"places":"1"}] drawing={"positions":[[0,0]]}`)
-	s.refuse(0, "OTWC:new bookEvent conference/OTWM040129")
+	s.failWithBug("OTWC:new bookEvent conference/OTWM040129")
 	s.export("OTW")
 }
 
-// raising makes that capacity a stated one, and shows that the party is split.
+// raising raises the level, after which that capacity is fixed, and that booking is reported as split.
 func (s *level6) raising() {
-	s.raiseTo(cluster.Level6, 1, 6)
+	s.raiseTo(cluster.Level6, clusterID(1), codeSecret(6))
 	s.do(`
 		OTWC:old getBooking conference/OTWM040129
 		OTWC:old getOrder orderID=old
@@ -96,7 +102,9 @@ func (s *level6) raising() {
 	s.export("OTW")
 }
 
-// drawings keeps a drawing while the places stay, and replaces it while the plan is in use.
+// drawings covers a plan's drawing, which positions its seats on the seat map. An upload without a drawing keeps the
+// old one if the seats are the same. The drawing can be replaced while the plan is in use. rich has every kind of
+// shape.
 func (s *level6) drawings() {
 	const (
 		put   = "MTLM0001 putPlan planID=MTL:drawn rows="
@@ -122,13 +130,13 @@ func (s *level6) drawings() {
 		s.query(cluster.Query{Kind: cluster.BrowseQuery, Browse: dems.Browse{Limit: 9, Subject: dems.BrowsePlans, Plan: "MTL:drawn"}})
 	}
 
-	unfit := s.command(put + `[{"places":"2,1"}]` + plain) // as no front end sends it
+	unfit := s.command(put + `[{"places":"2,1"}]` + plain) // gets one position for two seats, which no front end would send
 	unfit.Plan.Drawing.Positions = unfit.Plan.Drawing.Positions[:1]
 	s.batch(unfit)
 	s.export("MTL")
 }
 
-// capacities has one that follows, is stated, and follows again; and stated ones that get another plan.
+// capacities switches a capacity from automatic to fixed and back (capacity=null), while plans and categories change.
 func (s *level6) capacities() {
 	s.do(`
 		TORM:ann addEvent play/TOR:follows date=2035-02-01 plan=TOR:ten seatsPerCustomer=6
@@ -149,7 +157,8 @@ func (s *level6) capacities() {
 	s.export("TOR")
 }
 
-// splitParties has parties that another plan and another place split, in every answer that has their places.
+// splitParties separates guests with a new aisle and with reseatTicket. Before and after, it sends every read that
+// shows their seats.
 func (s *level6) splitParties() {
 	const reads = `
 		TORC:split getBooking play/TOR:splits
@@ -168,7 +177,8 @@ func (s *level6) splitParties() {
 	s.do("TORC:split cancelEvent play/TOR:splits")
 }
 
-// secondTry removes an evening whose first guests fit only once the cart of the last has ended. One of them does not.
+// secondTry removes an event whose target is filled by a hold of the customer "last". Moving that customer releases the
+// hold, so the others get a second try: the two seats of "first" then fit, and the five of "crowd" don't.
 func (s *level6) secondTry() {
 	s.do(`
 		TORM:ann addEvent play/TOR:off date=2035-04-01 capacity=9 seatsPerCustomer=5
@@ -181,17 +191,19 @@ func (s *level6) secondTry() {
 		TORM:ann removeEvent play/TOR:off to=play/TOR:instead`)
 }
 
-// buyersHeldBack has a buyer who keeps meeting a bug through several shops, and a ticket that does so at a door.
+// buyersHeldBack has one customer trigger a bug through several shops, and one ticket at the door. After three
+// failures, that customer or ticket is rejected with rate_limited for a minute; see fsm/hold_back.go.
 func (s *level6) buyersHeldBack() {
-	s.pass(2 * time.Hour)
+	s.pass(2 * time.Hour) // earlier failures count for an hour
 	s.do(`
 		TORM:ann addEvent play/TOR:buggy date=2035-05-01 capacity=99
 		TORM:ann addEvent play/TOR:sound date=2035-05-02 capacity=99`)
 
 	const order = " putOrder items=play/TOR:buggy for=TORC:"
 	for shop := range 4 {
-		s.refuse(0, fmt.Sprint("TORS:shop", shop, order, "again"))
+		s.failWithBug(fmt.Sprint("TORS:shop", shop, order, "again"))
 	}
+	// The shop's next command in the batch is executed only if the batch is marked as independent requests.
 	for _, isIndependent := range []bool{false, true} {
 		s.number++
 		s.apply(cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{
@@ -199,19 +211,21 @@ func (s *level6) buyersHeldBack() {
 			Commands: []dems.Command{s.command("TORS:web" + order + "again"), s.command("TORS:web" + order + "next")},
 		}})
 	}
-	for range 2 { // the fourth failure has doubled the minute
+	for range 2 { // the fourth failure has doubled the minute, so only the second attempt succeeds
 		s.pass(70 * time.Second)
 		s.do("TORC:again" + order + "again")
 	}
 
 	const scan = "TORD:gate checkIn play/TOR:splits code=pair#"
 	for range 3 {
-		s.refuse(0, scan+"0")
+		s.failWithBug(scan + "0")
 	}
 	s.do(scan + "0\n" + scan + "1")
 }
 
-// eventsHeldBack has many buyers who meet a bug with one of two events in their carts, and when they cancel.
+// eventsHeldBack has five customers trigger a bug at an event, which holds that operation back for everybody there.
+// Customers 0 to 4 fail with an order for two events, which holds back only that combination, until customer 22 fails
+// with one of them alone. Customers 10 to 14 fail to cancel. The others show who is held back.
 func (s *level6) eventsHeldBack() {
 	const both, buggy, sound = "play/TOR:sound,play/TOR:buggy", "play/TOR:buggy", "play/TOR:sound"
 	order := func(buyer int, items string) string {
@@ -221,21 +235,21 @@ func (s *level6) eventsHeldBack() {
 		return fmt.Sprint("TORS:web cancelOrder orderID=cart for=TORC:buyer", buyer, "\n")
 	}
 
-	s.pass(2 * time.Hour)
+	s.pass(2 * time.Hour) // earlier failures count for an hour
 	for buyer := range 5 {
 		s.do(order(10+buyer, buggy))
-		s.refuse(0, order(buyer, both))
+		s.failWithBug(order(buyer, both))
 	}
 	s.snapshot()
 	s.do(order(20, both) + order(21, buggy))
 
-	s.refuse(0, order(22, buggy))
+	s.failWithBug(order(22, buggy))
 	s.do(order(23, buggy) + order(24, sound) + "TORC:walker bookEvent " + buggy)
 	s.pass(2 * time.Minute)
 	s.do(order(23, buggy))
 
 	for buyer := range 5 {
-		s.refuse(0, cancel(10+buyer))
+		s.failWithBug(cancel(10 + buyer))
 	}
 	s.do(cancel(23) + cancel(24))
 }

@@ -10,6 +10,9 @@ import (
 	"dems/fsm"
 )
 
+// This is the script for feature level 7. It has no assertions, and many of its commands are meant to be rejected: its
+// output must equal the log.txt.gz that a release wrote in testdata. story_test.go explains that, and the commands' syntax.
+//
 // This file also compiles against every release that knows level 7.
 
 func init() { stories[7] = story{chapters: level7Chapters, contents: level7Contents} }
@@ -30,14 +33,15 @@ func level7Chapters(r *recorder) []func() {
 		s.details, s.holds, s.waits, s.windows, s.monthlyLimit, s.boxOfficeRemovals, s.everyKey, s.clocks,
 		s.types, s.ownEvents, s.parties, s.partiesWaiting, s.putOrders, s.heldOrders, s.door, s.paidEvents,
 		s.orderRemovals, s.newOperations, s.settings,
-		s.revisions, s.offers, s.replacements, s.steppingOut, s.plans, s.places, s.reseating, s.seatedRemovals,
-		s.hallLimits, s.ushering, s.otherPlaces, s.carts, s.companions, s.failures, s.heldBack,
+		s.revisions, s.offers, s.replacements, s.checkOuts, s.plans, s.places, s.reseating, s.seatedRemovals,
+		s.hallLimits, s.seatSelection, s.reseatedTickets, s.carts, s.companions, s.failures, s.heldBack,
 		s.drawings, s.capacities, s.splitParties, s.secondTry, s.buyersHeldBack, s.eventsHeldBack,
 		s.ticketTypes, s.typedTickets, s.shrinkingItems, s.lastDay, s.salesWhenOver, s.archiving,
 	}
 }
 
-// level7Contents is that of level 6, with what level 7 adds. It adds no operation.
+// level7Contents lists the texts that the log must contain: those of level 6, and what level 7 adds. It adds no
+// operation.
 func level7Contents(expect func(format string, arguments ...any)) {
 	level6Contents(expect)
 	for _, text := range []string{
@@ -59,7 +63,8 @@ func (s *level7) setParameters(request *dems.Request, named map[string]string) {
 	}
 }
 
-// printAdded writes the types of tickets, the parties that a plan regroups, and what removals say of used tickets.
+// printAdded prints ticket types, how many parties a new plan has split or joined ("regrouped"), and the used tickets
+// of removed events.
 func (s *level7) printAdded(applied fsm.Applied) {
 	s.level6.printAdded(applied)
 	for fact, err := range cluster.Facts(applied.Facts) {
@@ -92,7 +97,7 @@ func (s *level7) printAdded(applied fsm.Applied) {
 	}
 }
 
-// beforeRaise leaves an order without types for an event that is long past. All of level 7 is refused.
+// beforeRaise leaves an order without types for an event that is long past. It also tries the features of level 7, which are rejected.
 func (s *level7) beforeRaise() {
 	s.do(`
 		OTWM0001 addEvent conference/OTWM050129 capacity=9 seatsPerCustomer=4
@@ -105,8 +110,8 @@ func (s *level7) beforeRaise() {
 
 // raising gives that order types, and archives its event.
 func (s *level7) raising() {
-	s.raiseTo(cluster.Level7, 1, 7)
-	s.pass(time.Second)
+	s.raiseTo(cluster.Level7, clusterID(1), codeSecret(7))
+	s.pass(time.Second) // brings the current time into the state
 	s.do(`
 		OTWM0001 addEvent conference/OTWM050129 ticketTypes=["Adult","Child"]
 		OTWC:old putOrder orderID=plain items=conference/OTWM050129*2 types=Adult,Child`)
@@ -114,6 +119,8 @@ func (s *level7) raising() {
 	s.do("OTWM0001 removeEvent conference/OTWM050129 bookings=archive")
 }
 
+// closeWhenOver changes the setting that closes the sales of past events. KeepsLimit leaves the monthly limit
+// unchanged.
 func (s *level7) closeWhenOver(isOn bool) {
 	s.change(cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{CloseWhenOver: &isOn}, KeepsLimit: true})
 }
@@ -156,7 +163,8 @@ func (s *level7) typedTickets() {
 	s.export("TOR")
 }
 
-// shrinkingItems keeps used tickets first, and then the places and the types that the command names.
+// shrinkingItems reduces an order's seats step by step. Used tickets are kept first, and then those with the requested
+// seats and types.
 func (s *level7) shrinkingItems() {
 	const shrink = "TORC:jo putOrder orderID=fewer items=play/TOR:fewer"
 	s.do(`
@@ -168,10 +176,11 @@ func (s *level7) shrinkingItems() {
 		` + shrink + `*2`)
 }
 
-// lastDay leaves an event with tickets, a held order and a waiting list, on the morning before it is over.
+// lastDay leaves an event with tickets, holds of a day and a waiting list, an hour before it is over. An event is over
+// at 12:00 UTC on the day after its last day, so it can't be archived yet.
 func (s *level7) lastDay() {
 	s.now = time.Date(2037, 3, 3, 11, 0, 0, 0, time.UTC)
-	s.pass(time.Second)
+	s.pass(time.Second) // brings the current time into the state
 	s.do(`
 		TORM:ann addEvent play/TOR:season date=2037-03-01 endDate=2037-03-02 capacity=6 seatsPerCustomer=4
 		TORM:ann addEvent play/TOR:next date=2037-09-01 capacity=9 seatsPerCustomer=4
@@ -191,7 +200,8 @@ func (s *level7) browseOnSale() {
 	s.query(cluster.Query{Kind: cluster.BrowseQuery, Browse: dems.Browse{Limit: 9, OnSale: true}})
 }
 
-// salesWhenOver closes the sales of that event. Its waiting list rests, and is served when the setting goes.
+// salesWhenOver lets that hour pass, which closes sales. A seat that becomes free goes to the waiting list only once
+// the setting is off.
 func (s *level7) salesWhenOver() {
 	s.closeWhenOver(true)
 	s.query(cluster.Query{Kind: cluster.CatalogueQuery})
@@ -205,7 +215,8 @@ func (s *level7) salesWhenOver() {
 	s.pass(time.Second)
 }
 
-// archiving forgets the event, but only with the current version of its guest list. Its codes admit nobody next year.
+// archiving archives the event, which needs the current version of its guest list. Its ticket codes are invalid for a
+// new event with the same ID.
 func (s *level7) archiving() {
 	const archive = "TORM:ann removeEvent play/TOR:season bookings=archive version="
 	outdated := s.guestListVersion("TORM:ann listBookings play/TOR:season")

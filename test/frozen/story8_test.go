@@ -10,6 +10,9 @@ import (
 	"dems/cluster"
 )
 
+// This is the script for feature level 8. It has no assertions, and many of its commands are meant to be rejected: its
+// output must equal the log.txt.gz that a release wrote in testdata. story_test.go explains that, and the commands' syntax.
+//
 // This file also compiles against every release that knows level 8.
 
 func init() { stories[8] = story{chapters: level8Chapters, contents: level8Contents} }
@@ -30,15 +33,16 @@ func level8Chapters(r *recorder) []func() {
 		s.details, s.holds, s.waits, s.windows, s.monthlyLimit, s.boxOfficeRemovals, s.everyKey, s.clocks,
 		s.types, s.ownEvents, s.parties, s.partiesWaiting, s.putOrders, s.heldOrders, s.door, s.paidEvents,
 		s.orderRemovals, s.newOperations, s.settings,
-		s.revisions, s.offers, s.replacements, s.steppingOut, s.plans, s.places, s.reseating, s.seatedRemovals,
-		s.hallLimits, s.ushering, s.otherPlaces, s.carts, s.companions, s.failures, s.heldBack,
+		s.revisions, s.offers, s.replacements, s.checkOuts, s.plans, s.places, s.reseating, s.seatedRemovals,
+		s.hallLimits, s.seatSelection, s.reseatedTickets, s.carts, s.companions, s.failures, s.heldBack,
 		s.drawings, s.capacities, s.splitParties, s.secondTry, s.buyersHeldBack, s.eventsHeldBack,
 		s.ticketTypes, s.typedTickets, s.shrinkingItems, s.lastDay, s.salesWhenOver, s.archiving,
 		s.largeGroups, s.looseSearches, s.showDay, s.showEnds, s.clockChanges, s.ticketSearches,
 	}
 }
 
-// level8Contents is that of level 7, with what level 8 adds. It adds no operation and no refusal.
+// level8Contents lists the texts that the log must contain: those of level 7, and what level 8 adds. searchEvents and
+// searchTickets print most of them.
 func level8Contents(expect func(format string, arguments ...any)) {
 	level7Contents(expect)
 	expect("change of kind %d\n", cluster.PutOffsets)
@@ -52,10 +56,10 @@ func level8Contents(expect func(format string, arguments ...any)) {
 	} {
 		expect("%s", text)
 	}
-	expect("found %d tickets", dems.MaxFoundTickets+1)
+	expect("found %d tickets", dems.MaxFoundTickets+1) // the extra one shows that there are more
 }
 
-// beforeRaise leaves an event whose title has an accent. All of level 8 is refused.
+// beforeRaise leaves an event whose title has an accent. It also tries the features of level 8, which are rejected.
 func (s *level8) beforeRaise() {
 	s.do(`
 		OTWM0001 addEvent conference/OTW:mis date=2035-01-01 capacity=99 title=Les_Misérables
@@ -68,17 +72,19 @@ func (s *level8) beforeRaise() {
 
 // raising finds that event without its accent, and a ticket that was sold before the raise.
 func (s *level8) raising() {
-	s.raiseTo(cluster.Level8, 1, 8)
+	s.raiseTo(cluster.Level8, clusterID(1), codeSecret(8))
 	s.query(cluster.Query{Kind: cluster.CatalogueQuery})
 	s.searchEvents("miserables")
 	s.searchTickets("OTWM0001", cluster.TicketSearch{Ticket: 1})
 }
 
+// closeAtEnd changes the setting that closes sales when an event ends. KeepsLimit leaves the monthly limit unchanged.
 func (s *level8) closeAtEnd(isOn bool) {
 	s.change(cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{CloseAtEnd: &isOn}, KeepsLimit: true})
 }
 
-// toronto has that zone's offsets in 2039. They are written out, so that the log does not depend on a tz database.
+// toronto has that zone's UTC offsets in 2039. Offsets are in minutes, and From is in minutes since 1970. They are
+// written out, so that the log doesn't depend on a time zone database.
 var toronto = cluster.ZoneOffsets{Zone: "America/Toronto", Periods: []cluster.ZonePeriod{
 	{Offset: -300},
 	{From: time.Date(2039, 3, 13, 7, 0, 0, 0, time.UTC).Unix() / 60, Offset: -240},
@@ -128,7 +134,8 @@ func (s *level8) searchTickets(by string, search cluster.TicketSearch) {
 	}
 }
 
-// largeGroups lifts seatsPerCustomer for one request of a manager in the event's city, and no other limit.
+// largeGroups covers overLimit, with which a manager of the event's city exceeds seatsPerCustomer for one request.
+// Other limits still apply: the box has 30 seats, and the orders of 27 and 73 seats reach dems.MaxSeats.
 func (s *level8) largeGroups() {
 	const trip = " putOrder for=TORC:class orderID=trip items=play/TOR:school/"
 	s.do(`
@@ -162,7 +169,8 @@ func (s *level8) looseSearches() {
 	}
 }
 
-// showDay leaves four shows of one day in Toronto, just before the first one ends.
+// showDay creates five shows on one day in Toronto (UTC-5), and stops a second before the matinee ends at 21:00 UTC.
+// The show own-end has an explicit closing time, which overrides its end.
 func (s *level8) showDay() {
 	s.passTo("2039-01-10 12:00:00")
 	s.putOffsets(toronto)
@@ -185,7 +193,8 @@ func (s *level8) showDay() {
 	s.searchEvents("Hamlet")
 }
 
-// showEnds closes each of those shows at its end. A manager still sells, a hold can be booked, and the waiting list rests.
+// showEnds passes the end of each show. After it, a manager can still sell and a hold can be booked, but the waiting
+// list isn't served.
 func (s *level8) showEnds() {
 	s.passTo("2039-01-10 21:00:00")
 	s.searchEvents("Hamlet")
@@ -199,11 +208,12 @@ func (s *level8) showEnds() {
 		TORM:ann removeEvent play/TOR:matinee bookings=archive
 		TORM:ann removeEvent play/TOR:noon`)
 
-	// Without offsets, the zone could be the last of all, so the matinee is on sale again.
+	// Without offsets, the nodes assume the time zone in which the day ends last, so the matinee is on sale again.
 	s.putOffsets()
 	s.searchEvents("Hamlet")
 	s.putOffsets(toronto)
 
+	// The evening show has no end time, so it ends at midnight (05:00 UTC). The late one ends at 02:00 (07:00 UTC).
 	for _, moment := range []string{"2039-01-11 04:59:59", "2039-01-11 05:00:00", "2039-01-11 06:59:59", "2039-01-11 07:00:00"} {
 		s.passTo(moment)
 		s.searchEvents("Hamlet")
@@ -212,7 +222,8 @@ func (s *level8) showEnds() {
 	s.searchEvents("Hamlet")
 }
 
-// clockChanges closes a show whose end the clocks skip, and one whose end they show twice.
+// clockChanges covers daylight saving time: one show ends at a time that the clocks skip, and one at a time that occurs
+// twice. Both close at the later of the possible moments, which is that in UTC-5.
 func (s *level8) clockChanges() {
 	s.do(`
 		TORM:ann addEvent play/TOR:forward date=2039-03-12 capacity=9 title=Forward startTime=22:00 endTime=02:30

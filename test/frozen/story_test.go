@@ -10,6 +10,11 @@ import (
 	"dems/cluster"
 )
 
+// A story is a fixed script of log entries and queries for one feature level, divided into functions called chapters.
+// It has no assertions, and many of its commands are meant to be rejected. TestLogInBulk compares everything that it
+// produces with testdata/COMMIT/log.txt.gz, which a release wrote from the same script. Look there for a step's result.
+// No step or value can change, even where it was chosen arbitrarily.
+//
 // This file and log_test.go also compile against every release.
 
 func init() { stories[1] = story{chapters: level1Chapters, contents: level1Contents} }
@@ -21,7 +26,8 @@ func level1Chapters(r *recorder) []func() {
 	}
 }
 
-// level1Contents has loops that end at the last value of level 1.
+// level1Contents lists the texts that the log must contain to cover level 1. Each loop ends at the last value of that
+// level.
 func level1Contents(expect func(format string, arguments ...any)) {
 	for kind := cluster.BatchEntry; kind <= cluster.RevocationEntry; kind++ {
 		expect("entry of kind %d\n", kind)
@@ -56,8 +62,8 @@ func level1Contents(expect func(format string, arguments ...any)) {
 	expectEntryRefusals(expect)
 }
 
-// expectEntryRefusals expects the refusals of other entries than batches, as level 1 has them. One is
-// left to the tests of fsm: a full table of revocations takes too long to fill.
+// expectEntryRefusals expects a fragment of each message with which level 1 rejects an entry other than a batch. One is
+// left to the tests of fsm, because the table of revocations takes too long to fill.
 func expectEntryRefusals(expect func(format string, arguments ...any)) {
 	for _, refusal := range []string{
 		"those of the cluster", "cannot register as", "choose another one",
@@ -69,7 +75,9 @@ func expectEntryRefusals(expect func(format string, arguments ...any)) {
 	}
 }
 
-// command parses USER OPERATION [TYPE/ID] [NAME=VALUE]...
+// command parses a line of the form USER OPERATION [TYPE/ID] [NAME=VALUE]... The names are the API's parameters, and
+// also for (the customer, by default the user), old (the event to swap from) and key (the idempotency key). If a name
+// occurs twice, the last value counts.
 func (r *recorder) command(line string) dems.Command {
 	words := strings.Fields(line)
 	named := map[string]string{"for": words[0]}
@@ -100,7 +108,7 @@ func (r *recorder) command(line string) dems.Command {
 	if err != nil {
 		r.t.Fatalf("%s: %v", line, err)
 	}
-	r.now = r.now.Add(7 * time.Millisecond)
+	r.now = r.now.Add(7 * time.Millisecond) // gives each command its own time
 	command.Time = r.now
 	return command
 }
@@ -145,17 +153,20 @@ func (r *recorder) registerFrontEnd(id string, session uint64) {
 	}})
 }
 
+// founding bootstraps a cluster of three nodes and a front end.
 func (r *recorder) founding() {
-	r.configure(voter("n2", 1))
+	r.configure(voter("n2", 1)) // configure always adds n1 and n3
 	for _, id := range []string{"n1", "n2", "n3"} {
 		r.registerNode(id, 1, r.machine.Cities().String())
 	}
-	r.registerNode("n1", 1, "VAN=Vancouver")
+	r.registerNode("n1", 1, "VAN=Vancouver") // rejected: not the cluster's cities
 	r.registerFrontEnd("fe1", 1)
-	r.registerFrontEnd("fe2", 1)
+	r.registerFrontEnd("fe2", 1) // rejected: session 1 is taken
 	r.query(cluster.Query{Kind: cluster.RegistryQuery})
 }
 
+// bookings books, swaps and cancels, and runs into each booking rule: duplicates, full or unknown events, and the
+// monthly limit.
 func (r *recorder) bookings() {
 	r.do(`
 		TORM0001 addEvent seminar/TORM100530 capacity=2
@@ -216,7 +227,7 @@ func (r *recorder) reads() {
 	r.query(cluster.Query{Kind: cluster.BrowseQuery, Browse: dems.Browse{Limit: 9, Available: true}})
 }
 
-// everyParameter serves all operations: each takes what it has.
+// everyParameter has a value for the parameters of all operations. Each operation ignores those that it doesn't have.
 const everyParameter = "tradeshow/TORM010131 old=seminar/OTWA020131 for=TORC0007 capacity=9 bookings=cancel"
 
 // permissions lets every kind of user ask for every operation.
@@ -242,14 +253,15 @@ func (r *recorder) syntaxUpTo(last dems.Op) {
 	}
 }
 
+// flawed applies a batch of ever more invalid copies of command.
 func (r *recorder) flawed(command dems.Command) {
 	flaws := []func(*dems.Command){
-		func(c *dems.Command) { c.Key = "a b" },
+		func(c *dems.Command) { c.Key = "a b" }, // a key can't have a space
 		func(c *dems.Command) { c.Limit, c.Capacity, c.OldEvent.Type = 0, 0, 0 },
 		func(c *dems.Command) { c.Event.Type = 0 },
-		func(c *dems.Command) { c.Event.Type, c.OldEvent.ID.City = 9, dems.City{'V', 'A', 'N'} },
+		func(c *dems.Command) { c.Event.Type, c.OldEvent.ID.City = 9, dems.City{'V', 'A', 'N'} }, // neither exists
 		func(c *dems.Command) { c.Event.ID.Date.Day = 32 },
-		func(c *dems.Command) { c.Customer = c.By },
+		func(c *dems.Command) { c.Customer = c.By }, // a manager is no customer
 		func(c *dems.Command) { c.By.City = dems.City{'V', 'A', 'N'} },
 	}
 	var commands []dems.Command
@@ -270,6 +282,8 @@ func (r *recorder) removals() {
 		MTLM0001 removeEvent seminar/MTLM290228 bookings=refuse`)
 }
 
+// keys retries commands with their idempotency keys, reuses a key for another command and another user, and lets keys
+// expire.
 func (r *recorder) keys() {
 	const keyed = `
 		OTWM0001 addEvent tradeshow/OTWM010730 capacity=4 key=add
@@ -284,7 +298,7 @@ func (r *recorder) keys() {
 		OTWM0001 addEvent tradeshow/OTWM010730 capacity=5 key=add
 		OTWM0002 addEvent tradeshow/OTWM010730 capacity=5 key=add`)
 
-	// The keys survive the first wait, and not the second.
+	// Keys last 24 hours, so they survive the first wait, but not the second.
 	for _, wait := range []time.Duration{24*time.Hour - time.Second, 2 * time.Second, 0} {
 		r.now = r.now.Add(wait)
 		r.do("OTWM0001 addEvent tradeshow/OTWM010730 capacity=4 key=add")
@@ -313,6 +327,8 @@ func (r *recorder) verdict(by, on cluster.NodeID, right bool) {
 	}})
 }
 
+// verdicts covers invalid, repeated and expired verdicts, a conviction of n2, and verdicts that it is right after all.
+// n4 is no member.
 func (r *recorder) verdicts() {
 	const wrong, right = false, true
 	r.verdict("n4", "n2", wrong)
@@ -323,7 +339,7 @@ func (r *recorder) verdicts() {
 	r.verdict("n1", "n2", wrong)
 	r.snapshot()
 
-	r.now = r.now.Add(61 * time.Second) // the verdict no longer counts
+	r.now = r.now.Add(61 * time.Second) // a verdict counts for a minute
 	r.verdict("n3", "n2", wrong)
 	r.verdict("n1", "n2", wrong)
 	r.verdict("n1", "n2", wrong)
@@ -331,6 +347,8 @@ func (r *recorder) verdicts() {
 	r.verdict("n3", "n2", right)
 }
 
+// replacements replaces n2 three times within an hour, so that the fourth time quarantines it. An operator then brings
+// it back.
 func (r *recorder) replacements() {
 	const byHand, automatic = false, true
 	replace := func(node cluster.NodeID, incarnation uint64, automatic bool) {
@@ -338,15 +356,15 @@ func (r *recorder) replacements() {
 			Node: node, Incarnation: incarnation, By: "fe1", Cause: "It is slow.", Automatic: automatic, Time: r.now,
 		}})
 	}
-	replace("n4", 1, byHand)
-	replace("n2", 2, byHand)
+	replace("n4", 1, byHand) // no member
+	replace("n2", 2, byHand) // not its incarnation
 
 	for incarnation := uint64(1); incarnation <= 3; incarnation++ {
 		replace("n2", incarnation, automatic)
-		r.configure()
+		r.configure() // without n2
 		r.configure(cluster.Member{ID: "n2", Incarnation: incarnation + 1, Suffrage: cluster.Nonvoter})
 		r.configure(voter("n2", incarnation+1))
-		r.now = r.now.Add(19 * time.Minute)
+		r.now = r.now.Add(19 * time.Minute) // three of these are less than an hour
 	}
 	replace("n2", 4, automatic)
 	r.configure() // quarantined
@@ -385,6 +403,7 @@ func (r *recorder) revocations() {
 	revoke("MTLC0001", 0)
 	revoke("MTLC0001", -1) // the later moment stays
 	revoke("frontend/fe2", 0)
+	// A revocation is kept for 91 days: the longest lifetime of a token, and a day for wrong clocks.
 	revoke("operator/Bob", 91)
 	revoke("operator/bob", 92) // the first one is forgotten
 	r.query(cluster.Query{Kind: cluster.RevocationsQuery})
@@ -399,17 +418,19 @@ func (r *recorder) restoring() {
 // limits overfills registry, sessions and incidents, and then the results of one batch.
 func (r *recorder) limits() {
 	r.brief = true
-	for i := range uint64(300) {
-		r.now = r.now.Add(2 * time.Minute)
+	for i := range uint64(300) { // more than the 256 registrations and sessions that are kept
+		r.now = r.now.Add(2 * time.Minute) // equal incidents within a minute would be merged
 		r.registerFrontEnd(fmt.Sprint("fe", i), 100+i)
 		r.report(cluster.LeaderChangeIncident, "n1")
 	}
 	for day := range 3000 {
-		date := time.Date(2040, 1, 1+day, 0, 0, 0, 0, time.UTC).Format("020106")
+		date := time.Date(2040, 1, 1+day, 0, 0, 0, 0, time.UTC).Format("020106") // DDMMYY
 		r.do("MTLM0001 addEvent conference/MTLM" + date + " capacity=1000000")
 	}
 	r.brief = false
 
+	// A full batch of 512 commands. The lists of 3000 events use up the space for results, so the booking gets
+	// unavailable.
 	lists := slices.Repeat([]dems.Command{r.command("MTLM0001 listEventAvailability conference/")}, 511)
 	r.batch(append(lists, r.command("MTLC0001 bookEvent conference/MTLM010140"))...)
 }

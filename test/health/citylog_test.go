@@ -27,17 +27,18 @@ func atLevel1(config *node.Config) {
 	config.Level = cluster.Level1
 }
 
-// startWithSnapshots starts nodes that have records which Raft does not replay.
+// startWithSnapshots starts the nodes, and waits until Raft snapshots cover their first 11 writes. A restart therefore
+// can't rebuild those records from the Raft log.
 func (h *harness) startWithSnapshots() {
 	h.start()
 	h.write(10)
 	time.Sleep(time.Second)
 }
 
-// wantWhole checks that every node's file has every record, and that a backup succeeds.
-func (h *harness) wantWhole() {
+// wantCompleteCityLogs checks that every node's file has every record, and that a backup succeeds.
+func (h *harness) wantCompleteCityLogs() {
 	h.t.Helper()
-	time.Sleep(2100 * time.Millisecond) // two inspections
+	time.Sleep(2100 * time.Millisecond) // nodes inspect their city logs once a second; wait for two rounds
 	h.awaitStates(allHealthy)
 
 	for _, id := range h.IDs() {
@@ -56,13 +57,13 @@ func TestCityLogIsRepairedFromAPeer(t *testing.T) {
 		h.startWithSnapshots()
 		h.must(os.Truncate(h.cityLog("n1"), 0))
 		h.write(3)
-		h.wantWhole()
+		h.wantCompleteCityLogs()
 		h.wantLine(h.Log.Of("n1"), "level=ERROR", h.cityLog("n1"), "truncated")
 
 		h.StopNode("n2")
 		h.must(os.Remove(h.cityLog("n2")))
 		h.StartNode("n2")
-		h.wantWhole()
+		h.wantCompleteCityLogs()
 		h.wantLine(h.Log.Of("n2"), "level=ERROR", h.cityLog("n2"), "deleted")
 	})
 }
@@ -75,11 +76,12 @@ func TestCityLogRotatedOnAllRunningNodesComesBack(t *testing.T) {
 			h.must(errors.Join(os.Rename(path, path+".1"), os.WriteFile(path, nil, 0o600)))
 		}
 		h.write(3)
-		h.wantWhole()
+		h.wantCompleteCityLogs()
 	})
 }
 
-// The way out is that of docs/operating/monitoring.md.
+// The logs are copied and then truncated, as by logrotate's copytruncate. A restart doesn't help. Putting the copy back
+// on one node does, as docs/operating/monitoring.md advises.
 func TestCityLogTruncatedOnAllNodes(t *testing.T) {
 	const lacking = "healthy history_missing snapshots_failing"
 	simulate(t, atLevel1, func(h *harness) {
@@ -92,8 +94,9 @@ func TestCityLogTruncatedOnAllNodes(t *testing.T) {
 
 		h.write(5)
 		h.awaitStates(lacking + ", " + lacking + ", " + lacking)
-		h.wantShown("n1", "history_missing", "logs/TOR.log")
-		h.wantShown("n2", "snapshots_failing", "snapshot")
+		h.wantProblemShown("n1", "history_missing", "logs/TOR.log")
+		h.wantProblemShown("n2", "snapshots_failing", "snapshot")
+		// A backup must still succeed, without the lost records.
 		if status, body := get(h.handler, "/v1/snapshot"); status != http.StatusOK || strings.Contains(body, copied) {
 			h.t.Errorf("no backup without the lost log: %d", status)
 		}
@@ -114,7 +117,7 @@ func TestCityLogTruncatedOnAllNodes(t *testing.T) {
 		h.must(os.WriteFile(h.cityLog("n2"), []byte(copied), 0o600))
 		h.StartNode("n2")
 		h.write(1)
-		h.wantWhole()
+		h.wantCompleteCityLogs()
 	})
 }
 
@@ -133,6 +136,6 @@ func TestCityLogComesBackFromABackup(t *testing.T) {
 		h.StopNode("n2")
 		h.must(os.Rename(filepath.Join(scratch, "logs", "TOR.log"), h.cityLog("n2")))
 		h.StartNode("n2")
-		h.wantWhole()
+		h.wantCompleteCityLogs()
 	})
 }

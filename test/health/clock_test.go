@@ -22,14 +22,16 @@ func TestWrongClockIsAProblem(t *testing.T) {
 
 			simulate(t, wrongClock, func(h *harness) {
 				h.start()
+				// A slow link must not distort the reported difference.
 				h.Network.SetLink(h.Address("n3"), h.Address("n2"), faultnet.Link{Delay: 140 * time.Millisecond})
 				ahead.Store(int64(skew))
 				h.awaitStates("healthy, healthy wrong_clock, healthy")
-				h.wantShown("n2", "wrong_clock", detail)
+				h.wantProblemShown("n2", "wrong_clock", detail)
 
+				// Two nodes can't tell which of their clocks is wrong, so both report it.
 				h.KillNode("n3")
 				h.awaitStates("healthy wrong_clock, healthy wrong_clock, down unreachable")
-				h.wantShown("n1", "wrong_clock", "too few nodes")
+				h.wantProblemShown("n1", "wrong_clock", "too few nodes")
 
 				ahead.Store(0)
 				h.awaitStates("healthy, healthy, down unreachable")

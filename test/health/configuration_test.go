@@ -21,7 +21,8 @@ import (
 	"dems/transport"
 )
 
-// withBulletins starts three nodes and the front end fe1, which posts bulletin.
+// withBulletins starts three nodes and the front end fe1. A bulletin is the report about itself that a front end
+// regularly posts to the nodes, and fe1 gets its own from the function bulletin.
 func withBulletins(t *testing.T, bulletin func() cluster.Bulletin, change func(*node.Config)) *harness {
 	h := &harness{t: t, Cluster: &story.Cluster{Cluster: testcluster.New(t, testcluster.Config{Bulletin: bulletin, Change: change})}}
 	for _, id := range h.IDs() {
@@ -29,7 +30,7 @@ func withBulletins(t *testing.T, bulletin func() cluster.Bulletin, change func(*
 	}
 	h.core = h.Core("fe1")
 	h.handler = rest.NewHandler(h.core, rest.Config{})
-	go h.handler.(*rest.Handler).Watch(t.Context())
+	go h.handler.(*rest.Handler).Watch(t.Context()) // runs the alarm's timers
 	h.awaitStates(allHealthy)
 	return h
 }
@@ -38,9 +39,9 @@ func withBulletins(t *testing.T, bulletin func() cluster.Bulletin, change func(*
 func (h *harness) wantAlarmAfterGrace() {
 	h.t.Helper()
 	time.Sleep(4 * time.Minute)
-	h.wantAlarm(false, "after four minutes")
+	h.wantAlarm(notRaised, "after four minutes")
 	time.Sleep(90 * time.Second)
-	h.wantAlarm(true, "after five minutes")
+	h.wantAlarm(raised, "after five minutes")
 }
 
 func TestTokenKeyThatTheNodesLack(t *testing.T) {
@@ -59,7 +60,7 @@ func TestTokenKeyThatTheNodesLack(t *testing.T) {
 		h := withBulletins(t, func() cluster.Bulletin { return cluster.Bulletin{TokenKeys: keys.Load().(string)} },
 			func(config *node.Config) { config.Verifier = verifier })
 
-		keys.Store("one more key")
+		keys.Store("one more key") // any other digest than that of the nodes' keys
 		h.awaitStates("healthy keys_differ, healthy keys_differ, healthy keys_differ")
 		h.wantAlarmAfterGrace()
 		keys.Store(verifier.KeysDigest())
@@ -69,9 +70,10 @@ func TestTokenKeyThatTheNodesLack(t *testing.T) {
 
 func TestTwoFrontEndsWithOneID(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		permanent := cluster.Bulletin{IsPermanent: true}
+		permanent := cluster.Bulletin{IsPermanent: true} // only permanent front ends are reported as duplicates
 		h := withBulletins(t, func() cluster.Bulletin { return permanent }, nil)
 
+		// Imitate a second fe1: the same certificate at another address, posting every 2 s like a real front end.
 		credentials, err := transport.LoadCredentials(filepath.Join(filepath.Dir(h.Dir("n1")), "pki"), transport.RoleFrontEnd, "fe1")
 		h.must(err)
 		socket, err := h.Network.Listen("twin:7000")
@@ -96,18 +98,20 @@ func TestTwoFrontEndsWithOneID(t *testing.T) {
 		h.awaitStates(allHealthy)
 
 		stop()
-		time.Sleep(2 * time.Minute)
-		h.wantAlarm(false, "after the second front end has stopped")
+		time.Sleep(2 * time.Minute) // its bulletins expire, and the alarm clears
+		h.wantAlarm(notRaised, "after the second front end has stopped")
 	})
 }
 
+// fe2 has a certificate from another CA than the node's. Its status must blame the certificate, and not suggest that
+// the node has moved to another address.
 func TestCertificateErrorIsNamed(t *testing.T) {
 	for name, test := range map[string]struct {
 		trustsNodes bool // the front end has both CAs
 		want        string
 	}{
-		"another CA":            {false, "unknown authority"},
-		"rejected by the nodes": {true, "rejects this front end"},
+		"another CA":            {want: "unknown authority"},
+		"rejected by the nodes": {trustsNodes: true, want: "rejects this front end"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulateNodes(t, 1, nil, func(h *harness) {
@@ -125,7 +129,7 @@ func TestCertificateErrorIsNamed(t *testing.T) {
 				h.must(transport.Issue(other, pki, transport.RoleFrontEnd, "fe2"))
 
 				core := h.Core("fe2")
-				time.Sleep(5 * time.Second)
+				time.Sleep(5 * time.Second) // it tries to connect
 				problems := core.Status(h.t.Context()).Nodes[0].Problems
 				if !problems.Has(cluster.Unreachable) || strings.Contains(problems.String(), "move") {
 					h.t.Errorf("got %s, want unreachable without advice to move", problems)

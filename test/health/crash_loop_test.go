@@ -16,6 +16,10 @@ func (h *harness) restartFrontEnd() {
 	h.handler = rest.NewHandler(h.core, rest.Config{})
 }
 
+// These are the values for the first argument of wantAlarm.
+const raised, notRaised = true, false
+
+// wantAlarm checks whether /healthz/all fails. when describes the moment, for the failure message.
 func (h *harness) wantAlarm(want bool, when string) {
 	h.t.Helper()
 	if status, _ := get(h.handler, "/healthz/all"); (status != http.StatusOK) != want {
@@ -24,6 +28,8 @@ func (h *harness) wantAlarm(want bool, when string) {
 	}
 }
 
+// A front end that keeps crashing can't count its own restarts, so the nodes do. They report crash_loop after more than
+// ten restarts over at least five minutes, until a minute has passed without one.
 func TestCrashLoopOfTheOnlyFrontEnd(t *testing.T) {
 	const period = 28 * time.Second // so that the eleventh restart is also the first after five minutes
 	for _, nodes := range []int{1, 3} {
@@ -34,19 +40,20 @@ func TestCrashLoopOfTheOnlyFrontEnd(t *testing.T) {
 				}
 				for restarts := 1; restarts <= 11; restarts++ {
 					time.Sleep(period)
-					h.wantAlarm(false, fmt.Sprint("before restart ", restarts))
+					h.wantAlarm(notRaised, fmt.Sprint("before restart ", restarts))
 					h.restartFrontEnd()
 				}
 				time.Sleep(time.Second)
-				h.wantAlarm(true, "after eleven restarts")
+				h.wantAlarm(raised, "after eleven restarts")
 				_, status := get(h.handler, "/v1/cluster")
-				h.wantLine(status, `"crash_loop"`, "minutes: fe1.")
+				h.wantLine(status, `"crash_loop"`, "minutes: fe1.") // the message ends with the affected front ends
 				_, sentence := get(h.handler, "/v1/trouble")
 				h.wantLine(sentence, "that a server keeps restarting.")
 
 				h.restartFrontEnd()
-				h.wantAlarm(true, "at the first poll of a new process")
+				h.wantAlarm(raised, "at the first poll of a new process")
 
+				// The report of n1 alone counts only if n1 is the whole cluster.
 				for _, id := range h.IDs()[1:] {
 					h.StopNode(id)
 				}
@@ -60,13 +67,13 @@ func TestCrashLoopOfTheOnlyFrontEnd(t *testing.T) {
 				}
 				h.restartFrontEnd()
 				time.Sleep(10 * time.Second)
-				h.wantAlarm(true, "after the nodes have restarted, too")
+				h.wantAlarm(raised, "after the nodes have restarted, too")
 
-				for range 24 {
+				for range 24 { // poll for two minutes, as a monitor would
 					time.Sleep(5 * time.Second)
 					get(h.handler, "/healthz/all")
 				}
-				h.wantAlarm(false, "two minutes after the last restart")
+				h.wantAlarm(notRaised, "two minutes after the last restart")
 			})
 		})
 	}

@@ -27,7 +27,7 @@ import (
 	"dems/test/testscale"
 )
 
-var damageSeeds = flag.Int("damage-seeds", testscale.Of(len(fileKinds)*len(harms), 1000),
+var damageSeeds = flag.Int("damage-seeds", testscale.Of(len(fileKinds)*len(damages), 1000),
 	"how many folders TestDamagedFile damages for each size of cluster")
 
 // fileKinds are the patterns of the files in a data folder.
@@ -45,12 +45,13 @@ const (
 	replacedKind = "replaced/raft.db"
 )
 
-// harms return the damaged content of a file, or nil for none.
-var harms = []struct {
+// damages are the kinds of damage. apply gets a file's current content and an earlier one, and returns the damaged
+// content, or nil to delete the file.
+var damages = []struct {
 	name  string
 	apply func(random *rand.Rand, data, older []byte) []byte
 }{
-	{"a turned bit", func(random *rand.Rand, data, _ []byte) []byte {
+	{"a flipped bit", func(random *rand.Rand, data, _ []byte) []byte {
 		at := random.IntN(len(data))
 		for data[at] == 0 { // much of raft.db is unused
 			at = random.IntN(len(data))
@@ -65,24 +66,26 @@ var harms = []struct {
 	{"an older version", func(_ *rand.Rand, _, older []byte) []byte { return older }},
 }
 
-// TestDamagedFile damages one file of n1. The node serves, or names the file and a cure, which the test follows. Then
-// every acknowledged booking is there, but for those of a single node that the cure has named.
+// Each seed selects a kind of file and a kind of damage for n1. The node must either start, or fail with an error that
+// has the file's name and advice, which the test follows. No acknowledged booking may be lost, except on a single node
+// whose recovery has listed it as lost.
 func TestDamagedFile(t *testing.T) {
 	for seed := range *damageSeeds {
 		for _, nodes := range []int{1, 3} {
-			// Three nodes take three times as long, so they get fewer seeds. But only they can replace a node.
-			isRare := seed%testscale.Of(len(fileKinds), 1) == 0 || seed < len(fileKinds)
+			// Three nodes take three times as long. At the short scale, they get every damage of raft.db, and only the
+			// first kind for other files. Files that come from a replacement always need three nodes.
+			runsOnThree := seed%testscale.Of(len(fileKinds), 1) == 0 || seed < len(fileKinds)
 			kind := fileKinds[seed%len(fileKinds)]
 			needsPeers := kind == "removal.json" || kind == replacedKind
-			if nodes == 1 && needsPeers || nodes == 3 && !needsPeers && !isRare {
+			if nodes == 1 && needsPeers || nodes == 3 && !needsPeers && !runsOnThree {
 				continue
 			}
 			t.Run(fmt.Sprintf("nodes=%d/seed=%d", nodes, seed), func(t *testing.T) {
 				var bug hang
-				var passing passingFiles
+				var transient transientFiles
 				configure := func(config *node.Config) {
 					bug.plant(config)
-					passing.watch(config)
+					transient.watch(config)
 					switch kind {
 					case levelOneKind, raisedKind:
 						config.Level = cluster.Level1
@@ -90,41 +93,45 @@ func TestDamagedFile(t *testing.T) {
 						config.CityLogBytes = node.MinCityLogBytes
 					}
 				}
-				simulateNodes(t, nodes, configure, func(h *harness) { h.damageAndCure(seed, &bug, &passing) })
+				simulateNodes(t, nodes, configure, func(h *harness) { h.damageAndRepair(seed, &bug, &transient) })
 			})
 		}
 	}
 }
 
-func (h *harness) damageAndCure(seed int, bug *hang, passing *passingFiles) {
+func (h *harness) damageAndRepair(seed int, bug *hang, transient *transientFiles) {
 	random := rand.New(rand.NewPCG(uint64(seed), 1))
-	kind, harm := fileKinds[seed%len(fileKinds)], harms[seed/len(fileKinds)%len(harms)]
-	h.startAlone(h.IDs()...)
+	kind, damage := fileKinds[seed%len(fileKinds)], damages[seed/len(fileKinds)%len(damages)]
+	h.startAndSettle(h.IDs()...)
 	if kind == raisedKind {
 		h.write(3)
 		h.change(cluster.Change{Kind: cluster.Raise})
 	}
+	// Create a sealed history segment.
 	if kind != levelOneKind {
 		h.shift = -cluster.SegmentSpan
 		h.write(1)
-		h.seal()
+		h.sealSegment()
 	}
 
+	// Produce two versions of the file. The first round exceeds the 20 entries after which the node takes a Raft
+	// snapshot. The random sizes vary where the log ends relative to the snapshots.
 	customers := h.sell(21 + random.IntN(10))
-	h.provoke(kind, bug, 1)
-	h.interrupt(kind, passing)
+	h.createFile(kind, bug, firstVersion)
+	h.stopWithFile(kind, transient)
 	_, older := h.newestFile(kind)
 	h.resume(kind)
 	customers = append(customers, h.sell(10+random.IntN(30))...)
+	// sell ends with a pause, in which the node takes any snapshot that is due. A second, small sale adds entries after it.
 	customers = append(customers, h.sell(1+random.IntN(8))...)
-	h.provoke(kind, bug, 2)
-	h.interrupt(kind, passing)
+	h.createFile(kind, bug, secondVersion)
+	h.stopWithFile(kind, transient)
 	h.killAll()
 
 	path, data := h.newestFile(kind)
-	h.t.Logf("%s: %s", path, harm.name)
+	h.t.Logf("%s: %s", path, damage.name)
 	h.must(os.Remove(path))
-	if data = harm.apply(random, data, older); data != nil {
+	if data = damage.apply(random, data, older); data != nil {
 		h.must(os.WriteFile(path, data, 0o600))
 	}
 
@@ -135,7 +142,7 @@ func (h *harness) damageAndCure(seed int, bug *hang, passing *passingFiles) {
 	if _, err := h.TryStartNode("n1"); err != nil {
 		h.t.Log(err)
 		h.wantLine(err.Error(), filepath.Base(path))
-		lost = h.cure(err, passing.backup)
+		lost = h.followAdvice(err, transient.backup)
 		h.StartNode("n1")
 	}
 	if lost != "" && kind != "raft.db" {
@@ -147,9 +154,9 @@ func (h *harness) damageAndCure(seed int, bug *hang, passing *passingFiles) {
 // hang is a bug of n1. While it is set, the command with its key hangs until the node has failed.
 type hang struct{ key atomic.Pointer[string] }
 
-// plant is shortLogs with the bug.
+// plant configures a node with snapshotEvery20Entries, and gives n1 the bug.
 func (b *hang) plant(config *node.Config) {
-	shortLogs(config)
+	snapshotEvery20Entries(config)
 	if config.ID != "n1" {
 		return
 	}
@@ -163,8 +170,11 @@ func (b *hang) plant(config *node.Config) {
 	}
 }
 
-// provoke gives n1 the first or second version of a kind of file that a healthy node lacks. That may end the node.
-func (h *harness) provoke(kind string, bug *hang, version int) {
+const firstVersion, secondVersion = 1, 2
+
+// createFile makes n1 write a kind of file that it doesn't have otherwise, in its first or second version. For
+// failures.json, a command with the idempotency key "hang-1" or "hang-2" hangs, and n1 exits.
+func (h *harness) createFile(kind string, bug *hang, version int) {
 	switch kind {
 	case "rollback.json":
 		note := fmt.Appendf(nil, `{"incarnation":1,"differs":%d,"committed":%d}`, version, h.Status("n1").Applied)
@@ -192,7 +202,7 @@ func (h *harness) provoke(kind string, bug *hang, version int) {
 
 		_, _ = story.Ask(h.core, time.Second, command) // a single node does not answer
 
-		if version == 2 && len(h.IDs()) == 1 { // after two hangs, the file alone makes it refuse the command
+		if version == secondVersion && len(h.IDs()) == 1 { // after two hangs, the file alone makes it refuse the command
 			h.awaitBug()
 			h.StartNode("n1")
 		}
@@ -200,14 +210,14 @@ func (h *harness) provoke(kind string, bug *hang, version int) {
 	}
 }
 
-// passingFiles catches the files of n1 that are gone again unless the node is interrupted.
-type passingFiles struct {
+// transientFiles captures files of n1 that exist only briefly, unless the node crashes at that moment.
+type transientFiles struct {
 	recordsCrashes bool
 	last           atomic.Pointer[[]byte] // the content of removal.json, or of crash.txt during an entry
 	backup         []byte                 // that was restored last
 }
 
-func (p *passingFiles) watch(config *node.Config) {
+func (p *transientFiles) watch(config *node.Config) {
 	if config.ID != "n1" {
 		return
 	}
@@ -223,45 +233,46 @@ func (p *passingFiles) watch(config *node.Config) {
 	}
 }
 
-// interrupt stops n1 with a kind of file that only a crash or a restoration leaves. It does nothing for other kinds.
-func (h *harness) interrupt(kind string, passing *passingFiles) {
+// stopWithFile leaves n1 stopped, with a kind of file that only a crash or a restoration leaves. For the files of a
+// restoration, it stops all nodes, and restores each from a backup of n1. It does nothing for other kinds.
+func (h *harness) stopWithFile(kind string, transient *transientFiles) {
 	const report = "fatal error: stack overflow\n"
 	path := filepath.Join(h.Dir("n1"), kind)
-	passing.last.Store(nil)
+	transient.last.Store(nil)
 
 	switch kind {
 	case "crash.txt": // after one crash, the node marks each entry that it replays
-		passing.recordsCrashes = true
-		for tries := 0; passing.last.Load() == nil && tries < 3; tries++ { // a snapshot may leave nothing to replay
+		transient.recordsCrashes = true
+		for tries := 0; transient.last.Load() == nil && tries < 3; tries++ { // a snapshot may leave nothing to replay
 			h.write(1)
 			h.kill("n1")
 			h.must(os.WriteFile(path, []byte("\n"+report), 0o600))
-			h.startAlone("n1")
+			h.startAndSettle("n1")
 		}
 		h.kill("n1")
-		h.must(os.WriteFile(path, append(*passing.last.Load(), report...), 0o600))
+		h.must(os.WriteFile(path, append(*transient.last.Load(), report...), 0o600))
 
 	case "removal.json":
 		h.must(h.core.Replace(h.t.Context(), "n1"))
 		time.Sleep(3 * time.Second)
 		h.awaitStates(allHealthy)
 		h.kill("n1")
-		h.must(os.WriteFile(path, *passing.last.Load(), 0o600))
+		h.must(os.WriteFile(path, *transient.last.Load(), 0o600))
 
 	case "restoring.json", "restored.json":
 		h.killAll()
 		var saved bytes.Buffer
 		_, err := node.Recover(h.t.Context(), h.Dir("n1"), &saved)
 		h.must(err)
-		passing.backup = saved.Bytes()
+		transient.backup = saved.Bytes()
 		for _, id := range h.IDs() {
-			h.restore(id, passing.backup)
+			h.restore(id, transient.backup)
 		}
 		h.must(os.Rename(filepath.Join(h.Dir("n1"), "restored.json"), path))
 	}
 }
 
-// resume starts the nodes that provoke or interrupt have stopped.
+// resume starts the nodes that createFile or stopWithFile have stopped.
 func (h *harness) resume(kind string) {
 	if kind == "restoring.json" {
 		h.must(os.Rename(filepath.Join(h.Dir("n1"), kind), filepath.Join(h.Dir("n1"), "restored.json")))
@@ -269,9 +280,9 @@ func (h *harness) resume(kind string) {
 
 	stopped := slices.DeleteFunc(slices.Clone(h.IDs()), func(id cluster.NodeID) bool { return h.Node(id) != nil })
 	if len(stopped) > 0 {
-		h.startAlone(stopped...)
+		h.startAndSettle(stopped...)
 	}
-	if strings.HasPrefix(kind, "restor") { // that is another cluster
+	if strings.HasPrefix(kind, "restor") { // restoring.json or restored.json: a restored cluster has a new ID
 		h.core = h.RestartCore("fe1")
 	}
 }
@@ -299,7 +310,7 @@ func (h *harness) awaitBug() {
 	}
 }
 
-// sell is book, and returns the customers.
+// sell is like book, but returns the customers.
 func (h *harness) sell(seats int) (customers []dems.UserID) {
 	h.book(seats)
 	for number := h.writes - uint32(seats); number < h.writes; number++ {
@@ -328,9 +339,11 @@ var (
 	formatAdvice  = regexp.MustCompile(`(\S+) has format (\d+) .* set the format back to (\d+)`)
 )
 
-// cure does what the refusal of n1 advises, and returns what it was told is lost.
-func (h *harness) cure(refusal error, backup []byte) (lost string) {
+// followAdvice does what n1's error at startup advises. It returns the notes on lost operations, if that was a
+// recovery.
+func (h *harness) followAdvice(refusal error, backup []byte) (lost string) {
 	said := refusal.Error()
+	// Only a node that has peers may be told to get itself replaced.
 	if errors.Is(refusal, storage.ErrReplace) && strings.Contains(said, "replace") != (len(h.IDs()) == 3) {
 		h.t.Fatalf("the advice does not fit %d nodes", len(h.IDs()))
 	}
@@ -373,7 +386,8 @@ func (h *harness) recoverInPlace() (lost string) {
 	return lost
 }
 
-// wantCustomers checks that exactly those customers have lost their seats whom lost names, and that n1 has that state.
+// wantCustomers checks that all customers still have their seats, except exactly those that the text lost mentions. It
+// finds out by cancelling each seat. It also checks that n1 has the leader's state.
 func (h *harness) wantCustomers(customers []dems.UserID, lost string) {
 	h.WaitReady("n1")
 	h.core = h.RestartCore("fe1")
@@ -411,38 +425,40 @@ func TestNodeWithAnOlderLogElectsNobodyWithoutItsEntries(t *testing.T) {
 		h.must(os.WriteFile(path, older, 0o600))
 
 		for range 2 { // the node still knows after a restart
-			h.startAlone(oldPair...)
+			h.startAndSettle(n1AndN2...)
 			if status := h.Status("n1"); status.Leader != "" || status.Ready {
 				h.t.Fatalf("%+v", status)
 			}
-			h.kill(oldPair...)
+			h.kill(n1AndN2...)
 		}
 		h.wantLine(h.Log.Of("n1"), "level=WARN", "raft.db has lost entries")
 
-		h.startAlone(h.IDs()...)
+		h.startAndSettle(h.IDs()...)
 		h.wantCustomers(customers, "")
 		h.awaitStates(allHealthy)
 	})
 }
 
+// Two files show how far the log once reached. Either one alone must reveal that raft.db has been rolled back.
 func TestEachProofOfALossSuffices(t *testing.T) {
 	for _, other := range []string{"committed", "history/city-logs.cursor"} {
 		t.Run("without "+other, func(t *testing.T) {
 			simulateNodes(t, 1, nil, func(h *harness) {
-				h.startAlone("n1")
+				h.startAndSettle("n1")
 				h.write(1)
 				path, older := h.newestFile("raft.db")
 				h.write(1)
-				if other == "committed" { // only that file is written before the answer
+				if other == "committed" { // the cursor is written in the background, so wait for it
 					time.Sleep(time.Second)
 				}
 
+				// Undo anything that the node writes to this file while it is being killed.
 				committed, atTheAnswer := h.newestFile("committed")
 				h.kill("n1")
 				h.must(os.WriteFile(committed, atTheAnswer, 0o600))
 				h.must(errors.Join(os.WriteFile(path, older, 0o600), os.RemoveAll(filepath.Join(h.Dir("n1"), other))))
 
-				for range 2 {
+				for range 2 { // the first attempt must not destroy the evidence
 					_, err := h.TryStartNode("n1")
 					h.wantLine(fmt.Sprint(err), "are missing", path, "demsd recover")
 				}
@@ -451,12 +467,13 @@ func TestEachProofOfALossSuffices(t *testing.T) {
 	}
 }
 
-// Earlier programs write no checksums, so only the other files show such damage.
+// Earlier versions wrote node.json without a checksum. A changed city or incarnation then shows only by comparison with
+// the other files.
 func TestDamagedMarkerWithoutAChecksum(t *testing.T) {
 	for from, to := range map[string]string{"TOR": "TOS", `"incarnation": 1`: `"incarnation": 3`} {
 		t.Run(to, func(t *testing.T) {
 			simulateNodes(t, 1, nil, func(h *harness) {
-				h.startAlone("n1")
+				h.startAndSettle("n1")
 				customers := h.sell(3)
 				h.kill("n1")
 
@@ -470,21 +487,22 @@ func TestDamagedMarkerWithoutAChecksum(t *testing.T) {
 				lost := h.recoverInPlace()
 				h.StartNode("n1")
 				h.wantCustomers(customers, "")
-				h.wantNone(lost, "entries")
+				h.wantNone(lost, "entries") // no log entries are reported as lost
 			})
 		})
 	}
 }
 
-// The backup lacks the orders since, so the cure must not be to restore it again.
+// A leftover file from a restore reappears after more seats were sold. The backup lacks those, so the advice must not
+// be to restore it again.
 func TestFileOfARestorationReturns(t *testing.T) {
 	for name, content := range map[string]string{"restoring.json": "{}", "restored.json": "{"} {
 		t.Run(name, func(t *testing.T) {
 			simulateNodes(t, 1, nil, func(h *harness) {
-				var passing passingFiles
-				h.startAlone("n1")
+				var transient transientFiles
+				h.startAndSettle("n1")
 				customers := h.sell(2)
-				h.interrupt(name, &passing)
+				h.stopWithFile(name, &transient)
 				h.resume(name)
 				customers = append(customers, h.sell(2)...)
 				h.kill("n1")
@@ -492,7 +510,7 @@ func TestFileOfARestorationReturns(t *testing.T) {
 
 				_, err := h.TryStartNode("n1")
 				h.wantLine(fmt.Sprint(err), name)
-				h.cure(err, passing.backup)
+				h.followAdvice(err, transient.backup)
 				h.StartNode("n1")
 				h.wantCustomers(customers, "")
 			})
@@ -500,14 +518,16 @@ func TestFileOfARestorationReturns(t *testing.T) {
 	}
 }
 
-// The operator books the lost operations again, so an intact entry must show its outcome, too.
+// A recovery lists the lost operations with their outcomes from the city log, so that the operator can repeat them.
 func TestLostOperationsShowTheirOutcomes(t *testing.T) {
 	simulateNodes(t, 1, nil, func(h *harness) {
-		h.startAlone("n1")
+		h.startAndSettle("n1")
 		customers := h.sell(3)
 		time.Sleep(time.Second)
 		h.kill("n1")
 
+		// Damage the entry of the first booking (key-1 created the event), which loses all three. Also cut into the
+		// last record of the city log, which has the outcome of the third.
 		path, data := h.newestFile("raft.db")
 		h.must(os.WriteFile(path, bytes.ReplaceAll(data, []byte("key-2"), []byte("key-x")), 0o600))
 		path, data = h.newestFile("logs/TOR.log")
@@ -525,10 +545,10 @@ func TestLostOperationsShowTheirOutcomes(t *testing.T) {
 
 func TestOnlySnapshotOfARestoredNodeIsDamaged(t *testing.T) {
 	simulateNodes(t, 1, nil, func(h *harness) {
-		var passing passingFiles
-		h.startAlone("n1")
+		var transient transientFiles
+		h.startAndSettle("n1")
 		customers := h.sell(2)
-		h.interrupt("restored.json", &passing)
+		h.stopWithFile("restored.json", &transient)
 		h.resume("restored.json")
 		customers = append(customers, h.sell(2)...)
 		h.kill("n1")
@@ -539,23 +559,25 @@ func TestOnlySnapshotOfARestoredNodeIsDamaged(t *testing.T) {
 		h.wantLine(fmt.Sprint(err), path, "restore that into a spare directory, copy its snapshots/ into this one")
 
 		spare := h.t.TempDir()
-		_, err = node.Restore(h.t.Context(), bytes.NewReader(passing.backup), nil, spare)
+		_, err = node.Restore(h.t.Context(), bytes.NewReader(transient.backup), nil, spare)
 		h.must(err)
 		h.must(os.CopyFS(filepath.Join(h.Dir("n1"), "snapshots"), os.DirFS(filepath.Join(spare, "snapshots"))))
 		lost := h.recoverInPlace()
 		h.StartNode("n1")
 		h.wantCustomers(customers, lost)
-		h.wantNone(lost, "entries")
+		h.wantNone(lost, "entries") // no log entries are reported as lost
 	})
 }
 
+// failures.json is altered so that it blames the entry of an acknowledged booking for a hang. That booking must
+// survive.
 func TestDamagedFailureRefusesNoOtherCommand(t *testing.T) {
 	var bug hang
 	simulateNodes(t, 1, bug.plant, func(h *harness) {
-		h.startAlone("n1")
+		h.startAndSettle("n1")
 		customers := h.sell(3)
 		booked := fmt.Sprint(`"index":`, h.Status("n1").Applied)
-		h.provoke("failures.json", &bug, 2)
+		h.createFile("failures.json", &bug, secondVersion)
 
 		path, data := h.newestFile("failures.json")
 		h.must(os.WriteFile(path, regexp.MustCompile(`"index":\d+`).ReplaceAll(data, []byte(booked)), 0o600))
@@ -564,16 +586,18 @@ func TestDamagedFailureRefusesNoOtherCommand(t *testing.T) {
 	})
 }
 
-// The record of a passing hang returns, and says that the node has not voted since. One other file shows that it has.
+// An outdated failures.json is put back, according to which the node hasn't got past an earlier hang. Then an
+// acknowledged booking hangs during the replay. The node must report stuck, and not refuse the booking. Each case
+// leaves one file that proves that the node had got further.
 func TestOlderFailureRefusesNoAcknowledgedCommand(t *testing.T) {
 	const cursor = "history/city-logs.cursor"
 	for proof, test := range map[string]struct {
-		seats   int
-		without []string
+		seats   int      // more than 20 cause a Raft snapshot
+		without []string // the files to delete
 	}{
-		"a snapshot": {25, []string{"committed", cursor}},
-		"committed":  {1, []string{cursor}},
-		"the cursor": {1, []string{"committed"}},
+		"a snapshot": {seats: 25, without: []string{"committed", cursor}},
+		"committed":  {seats: 1, without: []string{cursor}},
+		"the cursor": {seats: 1, without: []string{"committed"}},
 	} {
 		t.Run(proof, func(t *testing.T) {
 			var bug hang
@@ -583,12 +607,12 @@ func TestOlderFailureRefusesNoAcknowledgedCommand(t *testing.T) {
 					h.must(os.Remove(filepath.Join(h.Dir("n1"), name)))
 				}
 
-				bug.key.Store(new(fmt.Sprint("key-", h.writes)))
-				for range 2 {
+				bug.key.Store(new(fmt.Sprint("key-", h.writes))) // the last booking
+				for range 2 {                                    // after two hangs, a new command would be refused
 					h.StartNode("n1")
 					h.awaitBug()
 				}
-				h.startAlone("n1")
+				h.startAndSettle("n1")
 				time.Sleep(10 * time.Second)
 				h.wantLine(h.states(), "stuck")
 			})
@@ -607,29 +631,30 @@ func TestOlderFailureStopsNoRecovery(t *testing.T) {
 
 // sellAfterFailure has a single node get past a hang, and sell. It kills the node, and puts the record of the hang back.
 func (h *harness) sellAfterFailure(bug *hang, seats int) {
-	h.startAlone("n1")
+	h.startAndSettle("n1")
 	h.write(1)
-	h.provoke("failures.json", bug, 1)
+	h.createFile("failures.json", bug, firstVersion)
 	path, older := h.newestFile("failures.json")
-	h.startAlone("n1")
+	h.startAndSettle("n1")
 	h.sell(seats)
-	h.sell(1)
+	h.sell(1) // comes after any snapshot that the first sale has caused, so a restart has to replay this booking
 	h.kill("n1")
 	h.must(os.WriteFile(path, older, 0o600))
 }
 
-// demsd dev waits for such a node, however long it takes to notice the hang.
+// Until a node notices that its replay hangs, it must report catching_up, because demsd dev keeps waiting for such a
+// node.
 func TestNodeThatHangsInItsReplayIsCatchingUp(t *testing.T) {
 	var bug hang
 	simulateNodes(t, 1, bug.plant, func(h *harness) {
-		h.startAlone("n1")
+		h.startAndSettle("n1")
 		h.write(1)
-		h.provoke("failures.json", &bug, 1)
+		h.createFile("failures.json", &bug, firstVersion)
 
 		bug.key.Store(new("hang-1"))
-		h.startAlone("n1")
+		h.startAndSettle("n1")
 		h.handler = rest.NewHandler(h.RestartCore("fe1"), rest.Config{})
-		time.Sleep(8 * time.Second)
+		time.Sleep(8 * time.Second) // still within the 15 s after which it notices
 		if states := h.states(); states != "down catching_up" {
 			h.t.Error(states)
 		}
@@ -637,16 +662,17 @@ func TestNodeThatHangsInItsReplayIsCatchingUp(t *testing.T) {
 	})
 }
 
+// A command is refused after its second hang, even if the node was killed in between, before it could notice a hang.
 func TestKillsBetweenTwoHangsDoNotEndTheTrial(t *testing.T) {
 	var bug hang
 	simulateNodes(t, 1, bug.plant, func(h *harness) {
-		h.startAlone("n1")
+		h.startAndSettle("n1")
 		customers := h.sell(3)
-		h.provoke("failures.json", &bug, 1)
+		h.createFile("failures.json", &bug, firstVersion)
 
 		bug.key.Store(new("hang-1"))
 		for range 2 {
-			h.startAlone("n1")
+			h.startAndSettle("n1")
 			h.kill("n1")
 		}
 		h.StartNode("n1")

@@ -51,6 +51,7 @@ func (h *harness) wantNoWrite() {
 	}
 }
 
+// wantIncarnations checks the incarnations of n1, n2 and n3. Incarnation 1 means that a node was never replaced.
 func (h *harness) wantIncarnations(want ...uint64) {
 	h.t.Helper()
 	for i, id := range h.IDs() {
@@ -60,6 +61,8 @@ func (h *harness) wantIncarnations(want ...uint64) {
 	}
 }
 
+// A node whose files are deleted still has the state in memory, which may be the last copy. It must remain available
+// for a backup.
 func TestNothingIsAcknowledgedOrEmptiedWithoutAnIntactMajority(t *testing.T) {
 	for name, deleted := range map[string][]cluster.NodeID{
 		"both followers": {"n2", "n3"}, "the leader and a follower": {"n1", "n2"}, "all": {"n1", "n2", "n3"},
@@ -71,8 +74,8 @@ func TestNothingIsAcknowledgedOrEmptiedWithoutAnIntactMajority(t *testing.T) {
 					h.must(os.RemoveAll(h.Dir(id)))
 				}
 
-				h.wantNoWrite() // the first one, before any node has looked at its files
-				time.Sleep(20 * time.Second)
+				h.wantNoWrite()              // the first one, before any node has looked at its files
+				time.Sleep(20 * time.Second) // twice the 10 s after which a node with deleted files is normally replaced
 				h.wantNoWrite()
 				if err := h.core.Replace(h.t.Context(), "n2"); err == nil {
 					t.Error("an operator can replace a node")
@@ -81,7 +84,7 @@ func TestNothingIsAcknowledgedOrEmptiedWithoutAnIntactMajority(t *testing.T) {
 				h.wantIncarnations(1, 1, 1)
 				for _, id := range deleted {
 					if advice := h.adviceFor(id); !strings.HasPrefix(advice, "Do not restart") ||
-						!strings.HasSuffix(advice, "disaster-recovery.md.") { // a longer one is cut off
+						!strings.HasSuffix(advice, "disaster-recovery.md.") { // shows that the message wasn't truncated
 						t.Errorf("the advice for %s is %q", id, advice)
 					}
 				}
@@ -98,19 +101,19 @@ func TestNodeWithADeletedLogWaitsForAnIntactMajority(t *testing.T) {
 		h.must(os.Remove(filepath.Join(h.Dir("n2"), "raft.db")))
 		h.wantNoWrite()
 
-		time.Sleep(20 * time.Second)
+		time.Sleep(20 * time.Second) // twice the 10 s after which a node with deleted files is normally replaced
 		if advice := h.adviceFor("n2"); !strings.HasPrefix(advice, "Do not restart") || h.Status("n2").Incarnation != 1 {
 			t.Errorf("n2 runs as incarnation %d, with the advice %q", h.Status("n2").Incarnation, advice)
 		}
 
 		h.StartNode("n3")
-		time.Sleep(6 * time.Second)
+		time.Sleep(6 * time.Second) // n3 is back, but the 10 s aren't over yet
 		h.write(1)
 		if advice := h.adviceFor("n2"); advice == "" || strings.HasPrefix(advice, "Do not restart") {
 			t.Errorf("with an intact majority, the advice is %q", advice)
 		}
 
-		time.Sleep(10 * time.Second)
+		time.Sleep(10 * time.Second) // now they are
 		h.awaitStates(allHealthy)
 		h.wantIncarnations(1, 2, 1)
 	})
@@ -124,8 +127,8 @@ func TestNodeFindsOutThatItCouldNotStartAgain(t *testing.T) {
 		path := filepath.Join(h.Dir("n1"), "node.json")
 		h.write(1)
 		h.must(os.Rename(path, path+".moved"))
-		time.Sleep(time.Minute)
-		h.wantShown("n1", "cannot_restart", "node.json")
+		time.Sleep(time.Minute) // the node checks its files periodically
+		h.wantProblemShown("n1", "cannot_restart", "node.json")
 		h.write(1)
 
 		h.must(os.Rename(path+".moved", path))
@@ -136,12 +139,12 @@ func TestNodeFindsOutThatItCouldNotStartAgain(t *testing.T) {
 // startOnlyNodeWithHistory starts a single node, and gives it sealed segments and a snapshot.
 func (h *harness) startOnlyNodeWithHistory() {
 	h.t.Helper()
-	h.shift = -10 * cluster.SegmentSpan // nodes refuse commands from the future
+	h.shift = -10 * cluster.SegmentSpan // start ten days ago, because each seal advances a day, and nodes reject future times
 	h.StartNode("n1")
 	h.awaitStates("healthy")
 	for range 3 {
 		h.write(3)
-		h.seal()
+		h.sealSegment()
 	}
 	h.wantSnapshots()
 	if len(h.segments("n1")) == 0 {
@@ -157,14 +160,15 @@ func TestBackupSavesDeletedDataAfterAFailedHistoryWrite(t *testing.T) {
 		history := filepath.Join(h.Dir("n1"), "history")
 		h.must(os.RemoveAll(history))
 		h.must(os.Symlink("missing", history))
-		h.seal()
-		time.Sleep(3 * time.Second)
+		h.sealSegment()
+		time.Sleep(3 * time.Second) // writing the segment fails
 		h.must(os.RemoveAll(h.Dir("n1")))
-		time.Sleep(20 * time.Second)
+		time.Sleep(20 * time.Second) // the node must keep running
 
 		var saved bytes.Buffer
 		h.must(h.core.Backup(h.t.Context(), func(frontend.Backup) (io.Writer, error) { return &saved, nil }))
 		contents, err := node.RestoreContents(h.t.Context(), bytes.NewReader(saved.Bytes()), nil, h.t.TempDir())
+		// The backup has the one event and all writes, but lacks the deleted history.
 		if err != nil || contents.Events != 1 || contents.Head.ID.Index < uint64(h.writes) || contents.Coverage.IsWhole() {
 			t.Errorf("after %d writes, the backup has %+v, %v", h.writes, contents, err)
 		}
@@ -180,11 +184,12 @@ func TestMovedDataDirectoryIsNotCreatedAgain(t *testing.T) {
 
 		time.Sleep(5 * time.Second)
 		by, _ := dems.ParseUserID("TORM0001")
+		// A read makes the node write to its read log.
 		_, err := story.Ask(h.core, 3*time.Second, dems.Command{
 			Op: dems.ListEventAvailability, Time: time.Now(), By: by, Event: dems.EventKey{Type: dems.Seminar},
 		})
 		h.must(err)
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // all background work has had its turn
 		if entries, err := os.ReadDir(dir); err == nil {
 			t.Fatalf("the node has created %v", entries)
 		}
@@ -202,17 +207,18 @@ func TestNodeFindsOutThatItsMembersFileWouldStopIt(t *testing.T) {
 		h.awaitStates("healthy")
 		h.write(1)
 
+		// Make the file show a later membership than the data directory has, as if the directory had been rolled back.
 		record := memberfile.Read(path)
 		record.Index += 100
 		record.Members["n2"] = "n2:7000"
 		h.must(record.Write(path))
-		time.Sleep(time.Minute)
-		h.wantShown("n1", "cannot_restart", "--members-file")
+		time.Sleep(time.Minute) // the node checks its files periodically
+		h.wantProblemShown("n1", "cannot_restart", "--members-file")
 	})
 }
 
 func TestBackupSavesDeletedDataAtLevel1(t *testing.T) {
-	simulateNodes(t, 1, func(config *node.Config) { config.Level = 1 }, func(h *harness) {
+	simulateNodes(t, 1, func(config *node.Config) { config.Level = cluster.Level1 }, func(h *harness) {
 		h.StartNode("n1")
 		time.Sleep(5 * time.Second)
 		h.write(3)

@@ -21,6 +21,8 @@ func TestCAIsRenewedInTheTenthYear(t *testing.T) {
 		h.must(err)
 		time.Sleep(time.Until(expires) - time.Minute)
 
+		// Replace the test cluster's new CA with the one that expires in a minute. Certificates are issued on first
+		// use.
 		h.Cluster = story.New(t, 3)
 		pki := filepath.Join(filepath.Dir(h.Dir("n1")), "pki")
 		for _, name := range []string{"ca.crt", "ca.key"} {

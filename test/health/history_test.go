@@ -19,21 +19,22 @@ import (
 
 var toronto = dems.City{'T', 'O', 'R'}
 
-// seal adds a record that is a day later than those before, which seals their segment.
-func (h *harness) seal() {
+// sealSegment adds a record that is a day later than those before, which seals their segment.
+func (h *harness) sealSegment() {
 	h.t.Helper()
 	h.shift += cluster.SegmentSpan
 	h.write(1)
 }
 
-// startWithSegments starts nodes with three sealed segments, which Raft does not replay.
+// startWithSegments starts the nodes, and gives them three sealed segments of four records each, from three consecutive
+// days.
 func (h *harness) startWithSegments() {
 	h.t.Helper()
-	h.shift = -10 * cluster.SegmentSpan // nodes refuse commands from the future
+	h.shift = -10 * cluster.SegmentSpan // start ten days ago, because each seal advances a day, and nodes reject future times
 	h.start()
 	for range 3 {
 		h.write(3)
-		h.seal()
+		h.sealSegment()
 	}
 
 	h.write(3)
@@ -49,12 +50,13 @@ func (h *harness) segments(id cluster.NodeID) []string {
 	return paths
 }
 
-func (h *harness) level1(id cluster.NodeID) string {
+// level1File returns where a node keeps the records that Toronto's city log had when the cluster left level 1.
+func (h *harness) level1File(id cluster.NodeID) string {
 	return filepath.Join(h.Dir(id), "history", "level1", "TOR.log")
 }
 
-// packed returns the content of all segments of a node.
-func (h *harness) packed(id cluster.NodeID) (all []string) {
+// segmentContents returns the content of all segments of a node.
+func (h *harness) segmentContents(id cluster.NodeID) (all []string) {
 	for _, path := range h.segments(id) {
 		data, _ := os.ReadFile(path) // it may have been trimmed just now
 		all = append(all, string(data))
@@ -65,8 +67,8 @@ func (h *harness) packed(id cluster.NodeID) (all []string) {
 func (h *harness) awaitSegments(id cluster.NodeID, want []string) {
 	h.t.Helper()
 	h.Eventually("the segments of "+string(id), func(context.Context) error {
-		if got := h.packed(id); !slices.Equal(got, want) {
-			time.Sleep(100 * time.Millisecond)
+		if got := h.segmentContents(id); !slices.Equal(got, want) {
+			time.Sleep(100 * time.Millisecond) // poll less often than Eventually does
 			return fmt.Errorf("it has %v", h.segments(id))
 		}
 		return nil
@@ -81,12 +83,13 @@ func (h *harness) change(change cluster.Change) {
 	}
 }
 
-func (h *harness) trim() {
+// trimAll trims the whole history.
+func (h *harness) trimAll() {
 	h.t.Helper()
 	h.change(cluster.Change{Kind: cluster.TrimHistory, Before: time.Now().Add(h.shift + time.Millisecond)})
 }
 
-// replace has a node replaced, and waits until it votes.
+// replace has a node replaced, and waits until it is a voting member again.
 func (h *harness) replace(id cluster.NodeID) {
 	h.t.Helper()
 	before := h.Status(id).Incarnation
@@ -118,6 +121,7 @@ func (h *harness) wantSnapshots() {
 	}
 }
 
+// shortLog makes nodes take Raft snapshots constantly and discard their log, so that a replay can't rebuild lost files.
 func shortLog(config *node.Config) {
 	frequentSnapshots(config)
 	config.TrailingLogs = 1
@@ -131,7 +135,7 @@ func shortLogAtLevel1(config *node.Config) {
 func TestDamagedSegmentsAreRepaired(t *testing.T) {
 	simulate(t, shortLog, func(h *harness) {
 		h.startWithSegments()
-		want, files := h.packed("n1"), h.segments("n2")
+		want, files := h.segmentContents("n1"), h.segments("n2")
 
 		// The first peer that n2 asks has a damaged copy, too.
 		h.must(os.WriteFile(h.segments("n1")[0], []byte(want[1]), 0o600))
@@ -154,18 +158,19 @@ func TestDamagedSegmentsAreRepaired(t *testing.T) {
 		h.StartNode("n3")
 		h.awaitSegments("n3", want)
 		h.write(1)
-		h.wantWhole()
+		h.wantCompleteCityLogs()
 	})
 }
 
 func TestCrashLosesNoSegment(t *testing.T) {
 	simulate(t, nil, func(h *harness) {
 		h.startWithSegments()
-		want := h.packed("n1")
+		want := h.segmentContents("n1")
 
 		for _, id := range h.IDs() {
 			h.KillNode(id)
 			files := h.segments(id)
+			// Leave the files as a crash might: missing, not yet renamed, and empty. The Raft log rebuilds them.
 			h.must(errors.Join(os.Remove(files[2]), os.Rename(files[1], files[1]+".tmp"), os.Truncate(files[0], 0)))
 		}
 		for _, id := range h.IDs() {
@@ -176,21 +181,21 @@ func TestCrashLosesNoSegment(t *testing.T) {
 			h.awaitSegments(id, want)
 		}
 		h.write(1)
-		h.wantWhole()
+		h.wantCompleteCityLogs()
 	})
 }
 
 func TestReplacedNodeVotesBeforeItHasTheHistory(t *testing.T) {
 	simulate(t, shortLog, func(h *harness) {
 		h.startWithSegments()
-		want := h.packed("n1")
+		want := h.segmentContents("n1")
 
 		// Only n2 has the first segment, and it sends wrong ones. n3 would serve its copy until it learns of its removal.
 		h.must(h.Node("n2").Inject(h.t.Context(), cluster.Fault{Kind: cluster.WrongResults}))
 		h.must(errors.Join(os.Remove(h.segments("n1")[0]), os.Remove(h.segments("n3")[0])))
 		h.replace("n3")
 		h.awaitStates("healthy history_missing, healthy, healthy history_missing")
-		h.wantShown("n3", "history_missing", "history/0000000001-")
+		h.wantProblemShown("n3", "history_missing", "history/0000000001-")
 		h.wantMetric("n3", "dems_node_history_missing_segments 1")
 		if gaps := h.Status("n3").Gaps; !slices.Equal(gaps, cluster.SegmentGaps([]uint64{1})) {
 			h.t.Errorf("the gaps are %q", gaps)
@@ -199,7 +204,7 @@ func TestReplacedNodeVotesBeforeItHasTheHistory(t *testing.T) {
 		h.must(h.Node("n2").Inject(h.t.Context(), cluster.Fault{Kind: cluster.NoFault}))
 		h.awaitSegments("n3", want)
 		h.awaitSegments("n1", want)
-		h.wantWhole()
+		h.wantCompleteCityLogs()
 	})
 }
 
@@ -207,7 +212,7 @@ func TestSegmentLostEverywhere(t *testing.T) {
 	const lost = "healthy history_lost"
 	simulate(t, shortLog, func(h *harness) {
 		h.startWithSegments()
-		want, path := h.packed("n1"), h.segments("n1")[0]
+		want, path := h.segmentContents("n1"), h.segments("n1")[0]
 		lose := func() {
 			for _, id := range h.IDs() {
 				h.must(os.Remove(h.segments(id)[0]))
@@ -216,23 +221,23 @@ func TestSegmentLostEverywhere(t *testing.T) {
 		}
 
 		lose()
-		h.wantShown("n2", "history_lost", filepath.Base(path))
+		h.wantProblemShown("n2", "history_lost", filepath.Base(path))
 		h.wantSnapshots()
 
 		h.must(os.WriteFile(path, []byte(want[0]), 0o600))
 		h.awaitSegments("n3", want)
-		h.wantWhole()
+		h.wantCompleteCityLogs()
 
 		// A replaced node's log has what is left.
 		lose()
 		h.replace("n3")
 		h.awaitStates(lost + ", " + lost + ", " + lost)
 		if got, all := h.read(h.cityLog("n3")), h.read(h.cityLog("n1")); !strings.HasSuffix(all, got) ||
-			strings.Count(got, "\n") != int(h.writes)-4 {
+			strings.Count(got, "\n") != int(h.writes)-4 { // the lost segment had four records
 			h.t.Errorf("n3 has\n%s\nof\n%s", got, all)
 		}
 
-		h.trim()
+		h.trimAll()
 		h.awaitStates(allHealthy)
 	})
 }
@@ -240,16 +245,16 @@ func TestSegmentLostEverywhere(t *testing.T) {
 func TestTrimDeletesSegmentsAndLeavesTheCityLogs(t *testing.T) {
 	simulate(t, nil, func(h *harness) {
 		h.startWithSegments()
-		kept := h.packed("n1")[2:]
+		kept := h.segmentContents("n1")[2:]
 
 		h.StopNode("n3")
-		thirdDay := time.Now().Add(h.shift - cluster.SegmentSpan - time.Hour)
+		thirdDay := time.Now().Add(h.shift - cluster.SegmentSpan - time.Hour) // an hour before the third segment begins
 		h.change(cluster.Change{Kind: cluster.TrimHistory, Before: thirdDay})
 		h.awaitSegments("n1", kept)
 		h.awaitSegments("n2", kept)
 
 		h.write(2) // n3 learns of these records together with their trim
-		h.trim()
+		h.trimAll()
 		h.StartNode("n3")
 		for _, id := range h.IDs() {
 			h.awaitSegments(id, nil)
@@ -259,7 +264,7 @@ func TestTrimDeletesSegmentsAndLeavesTheCityLogs(t *testing.T) {
 		h.KillNode("n2")
 		h.StartNode("n2")
 		h.write(1)
-		h.wantWhole()
+		h.wantCompleteCityLogs()
 		h.awaitSegments("n2", nil)
 	})
 }
@@ -281,7 +286,7 @@ func TestCityLogsMayBeRotated(t *testing.T) {
 
 			h.awaitStates(allHealthy)
 			for _, id := range h.IDs() {
-				if log := h.read(h.cityLog(id)); strings.Count(log, "\n") != 3 || log != h.read(h.cityLog("n1")) {
+				if log := h.read(h.cityLog(id)); strings.Count(log, "\n") != 3 || log != h.read(h.cityLog("n1")) { // only the three writes of wantSnapshots
 					h.t.Fatalf("%s has\n%s", id, log)
 				}
 			}
@@ -305,24 +310,25 @@ func TestLevel1RecordsMoveAtTheRaise(t *testing.T) {
 		h.KillNode("n2")
 		h.write(5)
 		h.StartNode("n2")
-		h.wantWhole()
+		h.wantCompleteCityLogs()
 
 		h.replace("n3")
-		h.must(os.Truncate(h.level1("n2"), 100))
-		h.wantWhole()
+		h.must(os.Truncate(h.level1File("n2"), 100)) // n2 has to fetch the rest from a peer
+		h.wantCompleteCityLogs()
 
 		for _, id := range h.IDs() {
-			page, err := h.Node(id).CityLog(h.t.Context(), toronto, 0, 1<<20)
-			if err != nil || !bytes.Equal(page.Records, []byte(before)) || h.read(h.level1(id)) != before {
+			const firstRecord, maxBytes = 0, 1 << 20
+			page, err := h.Node(id).CityLog(h.t.Context(), toronto, firstRecord, maxBytes)
+			if err != nil || !bytes.Equal(page.Records, []byte(before)) || h.read(h.level1File(id)) != before {
 				h.t.Errorf("%s serves %q, %v", id, page.Records, err)
 			}
 		}
-		h.wantLine(h.read(h.cityLog("n3"))[:len(before)], `"capacity":11`)
+		h.wantLine(h.read(h.cityLog("n3"))[:len(before)], `"capacity":11`) // the last of the 11 writes at level 1
 
-		h.trim()
-		h.wantWhole()
+		h.trimAll()
+		h.wantCompleteCityLogs()
 		for _, id := range h.IDs() {
-			if _, err := os.Stat(h.level1(id)); !errors.Is(err, os.ErrNotExist) {
+			if _, err := os.Stat(h.level1File(id)); !errors.Is(err, os.ErrNotExist) {
 				h.t.Errorf("%s keeps trimmed records: %v", id, err)
 			}
 		}
@@ -349,9 +355,9 @@ func TestRaiseIsLearnedFromASnapshot(t *testing.T) {
 
 		h.must(h.core.Transfer(h.t.Context(), "n2")) // n1 remembers how far n3 was
 		h.StartNode("n3")
-		h.wantWhole()
+		h.wantCompleteCityLogs()
 		h.wantLine(h.Log.Of("n3"), "installed a snapshot")
-		if got := h.read(h.level1("n3")); got != h.read(h.level1("n1")) {
+		if got := h.read(h.level1File("n3")); got != h.read(h.level1File("n1")) {
 			h.t.Errorf("n3 has\n%s", got)
 		}
 	})
@@ -369,13 +375,13 @@ func TestRaiseWithoutLevel1Records(t *testing.T) {
 
 		h.change(cluster.Change{Kind: cluster.Raise})
 		h.awaitStates(lost + ", " + lost + ", " + lost)
-		h.wantShown("n1", "history_lost", "history/level1/TOR.log")
+		h.wantProblemShown("n1", "history_lost", "history/level1/TOR.log")
 		h.wantSnapshots()
-		if log := h.read(h.cityLog("n2")); strings.Count(log, "\n") != 3 {
+		if log := h.read(h.cityLog("n2")); strings.Count(log, "\n") != 3 { // only the three writes of wantSnapshots
 			h.t.Errorf("n2 has\n%s", log)
 		}
 
-		h.trim()
+		h.trimAll()
 		h.awaitStates(allHealthy)
 	})
 }

@@ -23,10 +23,10 @@ import (
 func TestIdleClusterRaisesNoAlarm(t *testing.T) {
 	simulate(t, nil, func(h *harness) {
 		h.start()
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // the entries and log lines of the start are complete
 		applied, logged := h.Status("n1").Applied, len(h.Log.Of("n2"))
 
-		for range 13 {
+		for range 13 { // longer than the 10 s after which a node can count as stalled (quorum.StallLimit)
 			time.Sleep(time.Second)
 			if status, checks := get(h.handler, "/readyz"); status != http.StatusOK || h.states() != allHealthy {
 				h.t.Fatalf("%s\n%s", h.states(), checks)
@@ -46,7 +46,7 @@ func TestIdleClusterRaisesNoAlarm(t *testing.T) {
 func TestEmptyNodeThatWaitsIsNotHealthy(t *testing.T) {
 	simulate(t, nil, func(h *harness) {
 		h.StartNode("n1")
-		time.Sleep(4 * time.Second)
+		time.Sleep(4 * time.Second) // longer than the 3 s of grace after a start
 
 		h.awaitStates("down waiting, down unreachable, down unreachable")
 		h.wantMetric("n1", `dems_node_problem{code="waiting"} 1`)
@@ -70,7 +70,7 @@ func TestNewClusterSurvivesAsSoonAsAllAreHealthy(t *testing.T) {
 	})
 }
 
-// The node answers every question, but no entry reaches it.
+// n3 still responds to the front end, but is cut off from the leader.
 func TestNodeWithoutProgressIsNotHealthy(t *testing.T) {
 	simulate(t, nil, func(h *harness) {
 		h.start()
@@ -82,7 +82,7 @@ func TestNodeWithoutProgressIsNotHealthy(t *testing.T) {
 		// A node of an older version has only the methods of cluster.Replica.
 		h.Node("n3").Serve(struct{ cluster.Replica }{h.Node("n3").Node})
 		h.awaitStates("healthy, healthy, down no_progress no_leader")
-		h.wantShown("n3", "no_progress", "no progress")
+		h.wantProblemShown("n3", "no_progress", "no progress")
 
 		h.Network.Heal()
 		h.awaitStates(allHealthy)
@@ -118,7 +118,7 @@ func TestExpiredCertificate(t *testing.T) {
 		h.must(h.core.Transfer(h.t.Context(), "n1"))
 
 		h.awaitStates("healthy, healthy, down certificate_expired")
-		h.wantShown("n3", "certificate_expired", "expired")
+		h.wantProblemShown("n3", "certificate_expired", "expired")
 
 		// A front end that starts now cannot connect, and says why.
 		h.handler = rest.NewHandler(h.Core("fe2"), rest.Config{})
@@ -145,6 +145,8 @@ func (h *harness) issue(id cluster.NodeID, lifetime time.Duration) {
 	h.must(os.WriteFile(filepath.Join(pki, string(id)+".crt"), encoded, 0o600))
 }
 
+// The followers respond later than the 500 ms for which a front end waits for their status. /readyz must pass anyway,
+// because writes succeed. Its probes must leave no records in the city log.
 func TestReadyWhileSlowNodesWrite(t *testing.T) {
 	simulate(t, nil, func(h *harness) {
 		h.start()
@@ -167,12 +169,13 @@ func TestReadyWhileSlowNodesWrite(t *testing.T) {
 	})
 }
 
+// The metric counts only new incidents, and not those that a node replays after a replacement or a restart.
 func TestIncidentsAreCountedOnce(t *testing.T) {
 	const convictions = `dems_node_incidents_total{kind="conviction"} `
 	simulate(t, nil, func(h *harness) {
 		replace := func() {
 			h.must(h.core.Replace(h.t.Context(), "n3"))
-			time.Sleep(2 * time.Second)
+			time.Sleep(2 * time.Second) // the replacement gets under way
 			h.awaitStates(allHealthy)
 		}
 		h.start()

@@ -17,16 +17,22 @@ import (
 	"dems/test/testcluster"
 )
 
+// In most of these tests, n1 and n2 ("the pair") are rolled back to disk snapshots, and continue as a majority. Only n3
+// ("the third") still has the later bookings. It has to be replaced, but keep its old data in replaced/ for the operator.
+
 const (
+	// noElections is an argument for loseBookings.
+	noElections = 0
 	// lostBookings is how many seats are booked after the disk snapshots.
 	lostBookings = 20
-	// thirdKeeps are the states once n3 has been replaced, and keeps what the others have lost.
-	thirdKeeps = "healthy, healthy, healthy rolled_back"
+	// n3KeepsLostData are the states once n3 has been replaced, and keeps what the others have lost.
+	n3KeepsLostData = "healthy, healthy, healthy rolled_back"
 )
 
-var oldPair = []cluster.NodeID{"n1", "n2"}
+var n1AndN2 = []cluster.NodeID{"n1", "n2"}
 
-// book books seats for new customers.
+// book creates or updates an event, and books that many seats for new customers. Write number N has the idempotency key
+// "key-N".
 func (h *harness) book(seats int) {
 	h.t.Helper()
 	event, _ := dems.ParseEventID("TORM110530")
@@ -57,7 +63,7 @@ func (h *harness) book(seats int) {
 
 // snapshotDisks copies the folders of idle nodes, and returns a function that puts them back.
 func (h *harness) snapshotDisks(ids ...cluster.NodeID) (putBack func()) {
-	time.Sleep(2 * time.Second)
+	time.Sleep(2 * time.Second) // the nodes finish writing
 	copies := h.t.TempDir()
 	for _, id := range ids {
 		h.must(os.CopyFS(filepath.Join(copies, string(id)), os.DirFS(h.Dir(id))))
@@ -71,6 +77,7 @@ func (h *harness) snapshotDisks(ids ...cluster.NodeID) (putBack func()) {
 	}
 }
 
+// kill crashes the nodes simultaneously, without letting them send anything more.
 func (h *harness) kill(ids ...cluster.NodeID) {
 	for _, id := range ids {
 		h.Node(id).Kill()
@@ -81,32 +88,34 @@ func (h *harness) kill(ids ...cluster.NodeID) {
 	}
 }
 
-// startAlone starts nodes, and lets them elect a leader.
-func (h *harness) startAlone(ids ...cluster.NodeID) {
+// startAndSettle starts nodes, and lets them elect a leader.
+func (h *harness) startAndSettle(ids ...cluster.NodeID) {
 	for _, id := range ids {
 		h.StartNode(id)
 	}
 	time.Sleep(3 * time.Second)
 }
 
-// elect has the leader change some times.
+// elect moves the leadership back and forth between n1 and n2. Each time starts a new Raft term, and writes an entry in
+// it.
 func (h *harness) elect(times int) {
 	for i := range times {
-		h.must(h.core.Transfer(h.t.Context(), oldPair[(i+1)%2]))
+		h.must(h.core.Transfer(h.t.Context(), n1AndN2[(i+1)%2]))
 		h.write(1)
 	}
 }
 
-// loseBookings has some nodes return from before lostBookings, and leaves all nodes stopped.
-func (h *harness) loseBookings(elections int, returning ...cluster.NodeID) {
-	putBack := h.snapshotDisks(returning...)
+// loseBookings takes disk snapshots of some nodes, holds that many elections, and books lostBookings seats. It then
+// kills all nodes, and rolls those disks back.
+func (h *harness) loseBookings(elections int, rolledBack ...cluster.NodeID) {
+	putBack := h.snapshotDisks(rolledBack...)
 	h.elect(elections)
 	h.book(lostBookings)
 	h.kill(h.IDs()...)
 	putBack()
 }
 
-// wantBookings checks how many bookings a backup of a folder of former data has.
+// wantBookings checks how many bookings can be recovered from folder, which is relative to a node's data directory.
 func (h *harness) wantBookings(id cluster.NodeID, folder string, want int) {
 	h.t.Helper()
 	recovered, err := node.Recover(h.t.Context(), filepath.Join(h.Dir(id), folder), io.Discard)
@@ -115,10 +124,10 @@ func (h *harness) wantBookings(id cluster.NodeID, folder string, want int) {
 	}
 }
 
-// wantServed checks that the front end answers writes, and reads that are not ordered through the log.
+// wantServed checks that the front end serves a read that bypasses the log, and books one more seat.
 func (h *harness) wantServed() {
 	h.t.Helper()
-	time.Sleep(5 * time.Second)
+	time.Sleep(5 * time.Second) // the front end notices what has changed
 	if status, body := get(h.handler, "/v1/events"); status != http.StatusOK {
 		h.t.Fatalf("a page of events: %d %s", status, body)
 	}
@@ -126,11 +135,12 @@ func (h *harness) wantServed() {
 	h.WaitEqual()
 }
 
+// The cases are the ways in which Raft alone would overwrite the data of n3 ("it"), or overlook the difference.
 func TestThirdNodeKeepsWhatTwoHaveLost(t *testing.T) {
 	tests := map[string]struct {
 		change    func(*node.Config)
 		elections int // after the disk snapshots; after one, the pair uses the third's term again
-		writes    int // of the pair alone
+		writes    int // by the pair before n3 returns; 40 and 60 take its log well beyond that of n3
 	}{
 		"its log would be cut":                {},
 		"level 1":                             {change: shortLogAtLevel1},
@@ -148,16 +158,16 @@ func TestThirdNodeKeepsWhatTwoHaveLost(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, test.change, func(h *harness) {
 				h.start()
-				h.loseBookings(test.elections, oldPair...)
-				h.startAlone(oldPair...)
+				h.loseBookings(test.elections, n1AndN2...)
+				h.startAndSettle(n1AndN2...)
 				h.write(test.writes)
 				time.Sleep(time.Second)
 
 				h.StartNode("n3")
-				h.awaitStates(thirdKeeps)
+				h.awaitStates(n3KeepsLostData)
 				h.wantBookings("n3", "replaced", lostBookings)
 				h.wantServed()
-				h.awaitStates(thirdKeeps)
+				h.awaitStates(n3KeepsLostData)
 			})
 		})
 	}
@@ -168,21 +178,21 @@ func TestLostEntriesStayUntilAnOperatorTakesThem(t *testing.T) {
 		h.start()
 		h.book(3)
 		h.replace("n3")
-		h.loseBookings(0, oldPair...)
-		h.startAlone(oldPair...)
+		h.loseBookings(noElections, n1AndN2...)
+		h.startAndSettle(n1AndN2...)
 		h.StartNode("n3")
-		h.awaitStates(thirdKeeps)
-		h.wantShown("n3", "rolled_back", "demsd recover --data-dir DATA-DIR/replaced")
-		h.wantBookings("n3", "replaced-1", 3)
+		h.awaitStates(n3KeepsLostData)
+		h.wantProblemShown("n3", "rolled_back", "demsd recover --data-dir DATA-DIR/replaced")
+		h.wantBookings("n3", "replaced-1", 3) // the data from the first replacement was renamed
 
 		// Neither age, nor a restart, nor another replacement takes them.
 		replaced := filepath.Join(h.Dir("n3"), "replaced")
 		h.kill("n3")
-		h.must(os.Chtimes(replaced, time.Time{}, time.Now().Add(-48*time.Hour)))
-		h.startAlone("n3")
+		h.must(os.Chtimes(replaced, time.Time{}, time.Now().Add(-48*time.Hour))) // such data is normally deleted after 24 hours
+		h.startAndSettle("n3")
 		h.replace("n3")
 		time.Sleep(3 * time.Second)
-		h.awaitStates(thirdKeeps)
+		h.awaitStates(n3KeepsLostData)
 		h.wantBookings("n3", "replaced", 3+lostBookings)
 
 		h.must(os.Rename(replaced, filepath.Join(h.t.TempDir(), "saved")))
@@ -195,18 +205,18 @@ func TestThirdNodeThatKeptRunningKeepsWhatTwoHaveLost(t *testing.T) {
 		t.Run(fmt.Sprint(elections, " elections"), func(t *testing.T) {
 			simulate(t, nil, func(h *harness) {
 				h.start()
-				putBack := h.snapshotDisks(oldPair...)
+				putBack := h.snapshotDisks(n1AndN2...)
 				h.elect(elections)
 				h.book(lostBookings)
 
 				h.Network.Partition([]string{h.Address("n3")}, []string{h.Address("n1"), h.Address("n2"), "fe1:7000"})
-				h.kill(oldPair...)
+				h.kill(n1AndN2...)
 				putBack()
-				h.startAlone(oldPair...)
-				h.write(30)
+				h.startAndSettle(n1AndN2...)
+				h.write(30) // more than lostBookings
 
 				h.Network.Heal()
-				h.awaitStates(thirdKeeps)
+				h.awaitStates(n3KeepsLostData)
 				h.wantBookings("n3", "replaced", lostBookings)
 				h.wantServed()
 			})
@@ -219,36 +229,36 @@ func TestThirdNodeThatKeptRunningKeepsWhatTwoHaveLost(t *testing.T) {
 func TestThirdNodeOverwritesNothingOfTheMajority(t *testing.T) {
 	simulate(t, nil, func(h *harness) {
 		h.start()
-		h.loseBookings(6, oldPair...)
-		h.startAlone(oldPair...)
+		h.loseBookings(6, n1AndN2...) // more elections than the pair will hold
+		h.startAndSettle(n1AndN2...)
 		h.book(5)
-		h.kill(oldPair...)
+		h.kill(n1AndN2...)
 
-		h.startAlone("n3", "n1")
+		h.startAndSettle("n3", "n1")
 		if leader := h.Status("n1").Leader; leader != "n3" {
 			h.t.Fatalf("%q leads", leader)
 		}
 		h.StartNode("n2")
-		h.awaitStates(thirdKeeps)
+		h.awaitStates(n3KeepsLostData)
 		h.wantBookings("n3", "replaced", lostBookings)
 		h.wantServed()
-		h.awaitStates(thirdKeeps)
+		h.awaitStates(n3KeepsLostData)
 
 		h.StopNode("n1")
-		h.wantBookings("n1", ".", 5+1)
+		h.wantBookings("n1", ".", 5+1) // the pair's own bookings, and that of wantServed
 	})
 }
 
 func TestNodeThatWasRemovedMeanwhileKeepsWhatTwoHaveLost(t *testing.T) {
 	simulate(t, nil, func(h *harness) {
 		h.start()
-		h.loseBookings(0, oldPair...)
-		h.startAlone(oldPair...)
+		h.loseBookings(noElections, n1AndN2...)
+		h.startAndSettle(n1AndN2...)
 		h.must(h.core.Replace(h.t.Context(), "n3"))
 		time.Sleep(time.Second)
 
 		h.StartNode("n3")
-		h.awaitStates(thirdKeeps)
+		h.awaitStates(n3KeepsLostData)
 		h.wantBookings("n3", "replaced", lostBookings)
 	})
 }
@@ -256,16 +266,16 @@ func TestNodeThatWasRemovedMeanwhileKeepsWhatTwoHaveLost(t *testing.T) {
 func TestThirdNodeThatWasReplacedInTheLostHistory(t *testing.T) {
 	simulate(t, nil, func(h *harness) {
 		h.start()
-		putBack := h.snapshotDisks(oldPair...)
+		putBack := h.snapshotDisks(n1AndN2...)
 		h.book(lostBookings)
 		h.replace("n3")
 		time.Sleep(time.Second)
 		h.kill(h.IDs()...)
 		putBack()
 
-		h.startAlone(oldPair...)
+		h.startAndSettle(n1AndN2...)
 		h.StartNode("n3")
-		h.awaitStates(thirdKeeps)
+		h.awaitStates(n3KeepsLostData)
 		h.wantBookings("n3", "replaced", lostBookings)
 		h.wantServed()
 	})
@@ -273,10 +283,10 @@ func TestThirdNodeThatWasReplacedInTheLostHistory(t *testing.T) {
 
 func TestTwoOfFiveKeepWhatThreeHaveLost(t *testing.T) {
 	simulateNodes(t, 5, nil, func(h *harness) {
-		h.startAlone(h.IDs()...)
-		h.loseBookings(0, "n1", "n2", "n3")
-		h.startAlone("n1", "n2", "n3")
-		h.startAlone("n4", "n5")
+		h.startAndSettle(h.IDs()...)
+		h.loseBookings(noElections, "n1", "n2", "n3")
+		h.startAndSettle("n1", "n2", "n3")
+		h.startAndSettle("n4", "n5")
 
 		h.awaitStates(allHealthy + strings.Repeat(", healthy rolled_back", 2))
 		h.wantBookings("n4", "replaced", lostBookings)
@@ -285,7 +295,8 @@ func TestTwoOfFiveKeepWhatThreeHaveLost(t *testing.T) {
 	})
 }
 
-// wantNoLoss checks that all nodes are healthy and equal, have some bookings, and never saw a contradiction.
+// wantNoLoss checks that all nodes are healthy and have the given bookings, and that none was replaced or has logged a
+// rollback.
 func (h *harness) wantNoLoss(bookings int) {
 	h.t.Helper()
 	h.wantServed()
@@ -295,7 +306,7 @@ func (h *harness) wantNoLoss(bookings int) {
 			h.t.Errorf("%s has incarnation %d", id, incarnation)
 		}
 		h.StopNode(id)
-		h.wantBookings(id, ".", bookings+1)
+		h.wantBookings(id, ".", bookings+1) // wantServed has added one
 		h.wantNone(h.Log.Of(string(id)), "earlier moment", "verdict")
 	}
 }
@@ -310,13 +321,13 @@ func TestReturnsThatLoseNothing(t *testing.T) {
 			h.StartNode("n2")
 		},
 		"the leader": func(h *harness) {
-			h.loseBookings(0, "n1")
-			h.startAlone("n1", "n2")
+			h.loseBookings(noElections, "n1")
+			h.startAndSettle("n1", "n2")
 			h.StartNode("n3")
 		},
 		"two nodes, and the third starts first": func(h *harness) {
-			h.loseBookings(0, oldPair...)
-			h.startAlone("n3", "n1")
+			h.loseBookings(noElections, n1AndN2...)
+			h.startAndSettle("n3", "n1")
 			h.StartNode("n2")
 		},
 	}
@@ -341,14 +352,15 @@ func TestUncommittedEntriesAreDroppedQuietly(t *testing.T) {
 		h.kill("n2", "n3")
 		ctx, cancel := context.WithTimeout(h.t.Context(), 100*time.Millisecond)
 		defer cancel()
+		// Any entry would do. n1 stores it, but can't commit it.
 		if _, err := h.Node("n1").Propose(ctx, testcluster.Registration("fe2", 7)); err == nil {
 			h.t.Fatal("one node has committed an entry")
 		}
 		h.kill("n1")
 
-		h.startAlone("n2", "n3")
-		h.startAlone("n1")
-		h.wantLine(h.Log.Of("n1"), "clearing log suffix")
+		h.startAndSettle("n2", "n3")
+		h.startAndSettle("n1")
+		h.wantLine(h.Log.Of("n1"), "clearing log suffix") // the Raft library's message
 		h.wantNoLoss(lostBookings)
 	})
 }
@@ -363,7 +375,7 @@ func TestFrontEndFollowsWhenAllNodesReturn(t *testing.T) {
 		h.kill(h.IDs()...)
 		putBack()
 
-		h.startAlone(h.IDs()...)
+		h.startAndSettle(h.IDs()...)
 		h.wantServed()
 		h.awaitStates(allHealthy)
 		h.wantLine(h.Log.Of("fe1"), "level=ERROR", "has lost entries that this front end has acknowledged")

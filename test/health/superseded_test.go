@@ -7,8 +7,8 @@ import (
 	"dems/node"
 )
 
-// TestFolderFromBeforeAReplacement puts back a folder whose incarnation the cluster has replaced since. Nothing
-// happens by itself, because the present folder may still exist.
+// n3 starts with its data directory from before it was replaced. The cluster must leave it to the operator to replace
+// it again, because the current directory may still exist somewhere.
 func TestFolderFromBeforeAReplacement(t *testing.T) {
 	tests := map[string]struct {
 		change       func(*node.Config)
@@ -28,13 +28,13 @@ func TestFolderFromBeforeAReplacement(t *testing.T) {
 					h.replace("n3")
 					h.awaitStates(allHealthy)
 				}
-				h.book(lostBookings)
+				h.book(lostBookings) // only n3 loses these
 				h.kill("n3")
 				putBack()
 				h.StartNode("n3")
 
-				h.wantShown("n3", "no_vote", "demsctl cluster replace n3")
-				time.Sleep(time.Minute)
+				h.wantProblemShown("n3", "no_vote", "demsctl cluster replace n3")
+				time.Sleep(time.Minute) // ample time for an automatic replacement
 				h.awaitStates("healthy, healthy, down no_vote")
 
 				h.replace("n3")
@@ -56,7 +56,7 @@ func TestPresentFolderReturnsAfterAnEarlierOne(t *testing.T) {
 		h.kill("n3")
 		putBackEarlier()
 		h.StartNode("n3")
-		h.wantShown("n3", "no_vote", "Start it with its current directory")
+		h.wantProblemShown("n3", "no_vote", "Start it with its current directory")
 
 		h.kill("n3")
 		putBackPresent()

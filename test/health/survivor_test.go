@@ -20,6 +20,8 @@ func TestSurvivorAmongEmptyNodes(t *testing.T) {
 	}
 }
 
+// testSurvivor deletes the data of two nodes. n1 must report survivor: it has the only copy, which the operator has to
+// recover.
 func testSurvivor(h *harness) {
 	h.start()
 	for _, id := range h.IDs() {
@@ -34,11 +36,12 @@ func testSurvivor(h *harness) {
 	}
 
 	for range 2 { // a front end that knew the cluster, then a new one
-		time.Sleep(6 * time.Second)
+		time.Sleep(6 * time.Second) // longer than the grace periods after a start
 		h.awaitStates("down survivor no_leader, down waiting, down waiting")
 
 		_, checks := get(h.handler, "/readyz?verbose")
 		h.wantLine(checks, "[!]node n1 survivor: It holds data", "n2, n3", "Keep its data directory", "demsd recover")
+		// /readyz must not show an empty cluster, blame the flag --nodes, or claim that writes work.
 		h.wantNone(checks, "0 of 0", "--nodes", "[+]writes")
 		h.handler = rest.NewHandler(h.RestartCore("fe1"), rest.Config{})
 	}
@@ -46,7 +49,7 @@ func testSurvivor(h *harness) {
 	log := h.Log.Of("n1")
 	h.wantLine(log, "level=WARN", "code=survivor", "demsd recover")
 	h.wantLine(log, "component=raft", `error="the peer rejects Raft messages`)
-	h.wantNone(log, "with error code 1")
+	h.wantNone(log, "with error code 1") // QUIC's raw form of that error
 	h.wantMetric("n1", `dems_node_problem{code="survivor"} 1`)
 }
 
@@ -58,7 +61,7 @@ func TestFounderThatNeverStartedIsCounted(t *testing.T) {
 
 		_, checks := get(h.handler, "/readyz?verbose")
 		h.wantLine(checks, "[!]nodes: 1 of 3 have never responded")
-		h.wantNone(checks, h.Address("n3"))
+		h.wantNone(checks, h.Address("n3")) // /readyz is public, so it shows no addresses
 	})
 }
 

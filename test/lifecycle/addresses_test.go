@@ -10,14 +10,14 @@ import (
 	"dems/transport"
 )
 
-// moveBehindName gives a stopped node another address, and has its first one resolve to that.
-func (s *site) moveBehindName(id cluster.NodeID, address string) {
+// moveBehindName gives a stopped node a new address, and points its DNS name, such as n2:7000, to that address.
+func (s *scenario) moveBehindName(id cluster.NodeID, address string) {
 	s.Place(id, address)
 	s.Network.SetName(string(id)+":7000", address)
 }
 
-// swap starts n1 and n2 each at the other's address. Their names stay as they are.
-func (s *site) swap() {
+// swapAddresses restarts n1 and n2 at each other's address. DNS isn't updated, so each one's name leads to the other node.
+func (s *scenario) swapAddresses() {
 	first, second := s.Address("n1"), s.Address("n2")
 	s.KillNode("n1")
 	s.KillNode("n2")
@@ -27,14 +27,16 @@ func (s *site) swap() {
 	s.StartNode("n2")
 }
 
-func (s *site) namesFollow() {
+// updateDNS points the DNS name of every node to its current address.
+func (s *scenario) updateDNS() {
 	for _, id := range s.IDs() {
 		s.Network.SetName(string(id)+":7000", s.Address(id))
 	}
 }
 
-// servesWithout checks that the cluster heals, and that the other nodes are a majority without one.
-func (s *site) servesWithout(id cluster.NodeID) {
+// expectServiceWithout waits until all nodes are healthy, and checks that bookings still succeed when id is killed. That shows
+// that the other two nodes reach each other, and that the front end reaches both.
+func (s *scenario) expectServiceWithout(id cluster.NodeID) {
 	s.t.Helper()
 	s.awaitHealth()
 	s.book(s.core)
@@ -43,31 +45,31 @@ func (s *site) servesWithout(id cluster.NodeID) {
 }
 
 func TestNodesSwapAddressesBeforeTheirNames(t *testing.T) {
-	atBothLevels(t, func(s *site) {
-		s.swap()
-		time.Sleep(5 * time.Second)
-		s.namesFollow()
-		s.servesWithout("n3")
+	atLowestAndHighestLevel(t, func(s *scenario) {
+		s.swapAddresses()
+		time.Sleep(5 * time.Second) // DNS is out of date for this long
+		s.updateDNS()
+		s.expectServiceWithout("n3")
 	})
 }
 
-// TestFrontEndStartsDuringASwap has a front end meet each node under the other's name first.
+// A front end starts while the DNS names of n1 and n2 each lead to the other node.
 func TestFrontEndStartsDuringASwap(t *testing.T) {
-	atBothLevels(t, func(s *site) {
-		s.swap()
+	atLowestAndHighestLevel(t, func(s *scenario) {
+		s.swapAddresses()
 		s.core = s.Core("fe2")
-		time.Sleep(2 * time.Second)
-		s.namesFollow()
+		time.Sleep(2 * time.Second) // DNS is out of date for this long
+		s.updateDNS()
 		s.awaitHealth()
 
 		s.restartAll()
-		s.servesWithout("n3")
+		s.expectServiceWithout("n3")
 	})
 }
 
 // TestNodesSwapAddressesForGood edits the flags of the nodes, and leaves the front end running.
 func TestNodesSwapAddressesForGood(t *testing.T) {
-	atBothLevels(t, func(s *site) {
+	atLowestAndHighestLevel(t, func(s *scenario) {
 		for _, id := range s.IDs() {
 			s.KillNode(id)
 		}
@@ -77,15 +79,15 @@ func TestNodesSwapAddressesForGood(t *testing.T) {
 			s.Reconfigure(id)
 			s.StartNode(id)
 		}
-		s.servesWithout("n3")
+		s.expectServiceWithout("n3")
 	})
 }
 
-// TestAddressGoesToAStranger gives the address of n2 to another server with a certificate of the same
-// authority. The name of n2 follows it to its new address 5 s later.
+// Another server, with a certificate from the same CA, takes over the address of n2. n2 starts at a new address, and
+// DNS is updated later. (Beside creates a second cluster on the same network, and Place sets a node's address.)
 func TestAddressGoesToAStranger(t *testing.T) {
-	for name, occupy := range map[string]func(*site){
-		"n2 of another cluster": func(s *site) {
+	for name, occupy := range map[string]func(*scenario){
+		"n2 of another cluster": func(s *scenario) {
 			other := s.Beside("other", nil)
 			other.Place("n2", "n2:7000")
 			for _, id := range other.IDs() {
@@ -99,17 +101,17 @@ func TestAddressGoesToAStranger(t *testing.T) {
 				return nil
 			})
 		},
-		"an empty n2": func(s *site) {
+		"an empty n2": func(s *scenario) {
 			other := s.Beside("other", nil)
 			other.Place("n2", "n2:7000")
 			other.StartNode("n2")
 		},
-		"a new node": func(s *site) {
+		"a new node": func(s *scenario) {
 			other := s.Beside("other", nil)
 			other.Place("n4", "n2:7000")
 			other.StartNode("n4")
 		},
-		"a front end": func(s *site) {
+		"a front end": func(s *scenario) {
 			other := s.Beside("other", nil)
 			other.Place("fe3", "n2:7000")
 			endpoint := other.Endpoint(transport.RoleFrontEnd, "fe3")
@@ -117,18 +119,19 @@ func TestAddressGoesToAStranger(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, 3, nil, func(s *site) {
+			runWithNodes(t, 3, nil, func(s *scenario) {
 				s.StopNode("n2")
-				s.Network.Partition([]string{"n2:7000"}, []string{"n1:7000", "n3:7000"}) // until it has founded its own
+				// Keep n1 and n3 away while the other server starts, so that it can bootstrap its own cluster.
+				s.Network.Partition([]string{"n2:7000"}, []string{"n1:7000", "n3:7000"})
 				occupy(s)
 				s.Network.Heal()
 
 				s.Place("n2", "new:7000")
 				s.StartNode("n2")
-				time.Sleep(5 * time.Second)
+				time.Sleep(5 * time.Second) // DNS is out of date for this long
 				s.book(s.core)
-				s.namesFollow()
-				s.servesWithout("n3")
+				s.updateDNS()
+				s.expectServiceWithout("n3")
 			})
 		})
 	}

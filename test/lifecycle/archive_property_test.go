@@ -18,24 +18,26 @@ import (
 	"dems/test/testscale"
 )
 
-// mixedSales draws every operation, for so few events and customers that each also succeeds.
+// mixedSales sends random operations of every kind. It uses so few events and customers that each kind eventually
+// succeeds.
 type mixedSales struct {
 	random  *rand.Rand
-	tickets []dems.Ticket
-	open    map[dems.Op]bool // has not succeeded yet
+	tickets []dems.Ticket    // of the last order
+	pending map[dems.Op]bool // the operations that haven't succeeded yet
 }
 
 func (m *mixedSales) pick(values ...string) string { return values[m.random.IntN(len(values))] }
 
+// request returns a request with values for the parameters of all operations. The parser reads only those that op has.
 func (m *mixedSales) request(op dems.Op) dems.Request {
-	const seated, small, other = "TORM100527", "TORA100527", "TORE100527"
+	const seated, small, other = "TORM100527", "TORA100527", "TORE100527" // the first has a seating plan, the others one seat each
 	r := dems.Request{
 		Op: op.String(), By: "TORM0001", CustomerID: m.pick("TORC0001", "TORC0002", "TORC0003"),
 		EventType: "seminar", EventID: m.pick(seated, small, other), Seconds: "10", Label: m.pick("Talks", "Lectures"),
 		OldEventType: "seminar", OldEventID: m.pick(small, other), NewEventType: "seminar", NewEventID: m.pick(small, other),
 		OrderID: "cart", Items: `[{"eventType":"seminar","eventID":"` + seated + `","seats":2,"category":"stalls"}]`,
 		PlanID: m.pick("TOR:main", "TOR:spare"), Rows: `[{"section":"Stalls","row":"A","category":"stalls","places":"1-9"}]`,
-		Ticket: "999999",
+		Ticket: "999999", // doesn't exist; replaced below once there are tickets
 	}
 
 	switch {
@@ -54,15 +56,16 @@ func (m *mixedSales) request(op dems.Op) dems.Request {
 	return r
 }
 
-func (m *mixedSales) step(s *site) {
+// step sends at most one random operation. A third of the time, it chooses among those that haven't succeeded yet.
+func (m *mixedSales) step(s *scenario) {
 	ops := dems.Ops()
-	if len(m.open) > 0 && m.random.IntN(3) == 0 {
-		ops = slices.Sorted(maps.Keys(m.open))
+	if len(m.pending) > 0 && m.random.IntN(3) == 0 {
+		ops = slices.Sorted(maps.Keys(m.pending))
 	}
 	op := ops[m.random.IntN(len(ops))]
 	// Reads add no entry, and frequent removals would leave little to operate on.
 	isRare := !op.Mutates() || op == dems.RemoveEvent || op == dems.RemovePlan || op == dems.CancelOrder
-	if isRare && !m.open[op] && m.random.IntN(8) > 0 {
+	if isRare && !m.pending[op] && m.random.IntN(8) > 0 {
 		return
 	}
 
@@ -78,7 +81,7 @@ func (m *mixedSales) step(s *site) {
 		return
 	}
 
-	delete(m.open, op)
+	delete(m.pending, op)
 	if op == dems.PutOrder {
 		m.tickets = nil
 		for _, ticket := range reply.Result.Order.Items[0].Tickets {
@@ -87,15 +90,16 @@ func (m *mixedSales) step(s *site) {
 	}
 }
 
+// For every log index, recovering from the backups and the log archive must produce the state that the nodes had there.
 func TestArchiveRecoversEveryIndex(t *testing.T) {
 	for seed := range testscale.Of[uint64](1, 10) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			var digests sync.Map // by index
 			configure := func(config *node.Config) {
-				config.TrailingLogs = 100
+				config.TrailingLogs = 100 // keeps the entries of a round until saveLog has read them
 				config.Applied = func(entry node.AppliedEntry) { digests.Store(entry.Index, entry.State) }
 			}
-			run(t, 3, configure, func(s *site) {
+			runWithNodes(t, 3, configure, func(s *scenario) {
 				v := newVault(s)
 				v.saveBackup()
 				v.saveLog()
@@ -106,10 +110,12 @@ func TestArchiveRecoversEveryIndex(t *testing.T) {
 
 				var want cluster.BackupID
 				for index := first; index <= v.after; index++ {
-					if digest, isApplied := digests.Load(index); isApplied { // a new leader's first entry is not
+					// A new leader's first entry never reaches the state machine, so the previous state is still
+					// expected.
+					if digest, isApplied := digests.Load(index); isApplied {
 						want = cluster.BackupID{Index: index, Digest: digest.(cluster.Digest)}
 					}
-					got, _, err := v.try(pointintime.Cut{Index: index + 1}, io.Discard)
+					got, _, err := v.recoverBefore(pointintime.Cut{Index: index + 1}, io.Discard)
 					if err != nil || got.Head.ID != want {
 						s.t.Fatalf("up to %d: %v, %v, want %v", index, got.Head.ID, err, want)
 					}
@@ -121,9 +127,9 @@ func TestArchiveRecoversEveryIndex(t *testing.T) {
 
 // playEverything continues until every operation has succeeded, and every disturbance has happened.
 func playEverything(v *vault, random *rand.Rand) {
-	sales := &mixedSales{random: random, open: make(map[dems.Op]bool)}
+	sales := &mixedSales{random: random, pending: make(map[dems.Op]bool)}
 	for _, op := range dems.Ops() {
-		sales.open[op] = true
+		sales.pending[op] = true
 	}
 	disturbances := []func(){
 		v.restartAll,
@@ -135,17 +141,18 @@ func playEverything(v *vault, random *rand.Rand) {
 			v.StartNode(leader)
 		},
 		func() { v.core = v.RestartCore("fe1") },
-		func() { time.Sleep(11 * time.Second) }, // holds expire
+		func() { time.Sleep(11 * time.Second) }, // the holds of 10 s expire
 		func() { v.saveBackup() },
 	}
 
+	const maxRounds = 60 // only to end a test that makes no progress
 	order := random.Perm(len(disturbances))
-	for round := 0; len(sales.open) > 0 || round < len(order); round++ {
-		if round == 60 {
-			v.t.Fatalf("these have never succeeded: %v", sales.open)
+	for round := 0; len(sales.pending) > 0 || round < len(order); round++ {
+		if round == maxRounds {
+			v.t.Fatalf("these have never succeeded: %v", sales.pending)
 		}
 		for range 40 + random.IntN(80) {
-			sales.step(v.site)
+			sales.step(v.scenario)
 		}
 		if round < len(order) {
 			disturbances[order[round]]()

@@ -16,35 +16,37 @@ import (
 	"dems"
 	"dems/backup"
 	"dems/cluster"
-	"dems/internal/stored/backupname"
+	"dems/internal/stored/backupjob"
 	"dems/internal/stored/logfile"
 	"dems/internal/stored/pointintime"
 	"dems/node"
 	"dems/test/internal/story"
 )
 
-// vault holds the backups and the log archive of a site.
+// vault stands in for the continuous backup of a cluster: a directory of backups, and one of archived Raft log entries.
 type vault struct {
-	*site
+	*scenario
 	request pointintime.Request
-	after   uint64 // the last entry that was saved
+	after   uint64 // the index of the last archived entry; 0 makes saveLog start from the beginning
+
+	lastShifted cluster.Digest // the hash of the last entry that shiftLog wrote
 }
 
-func newVault(s *site) *vault {
-	return &vault{site: s, request: pointintime.Request{Backups: s.t.TempDir(), Log: s.t.TempDir()}}
+func newVault(s *scenario) *vault {
+	return &vault{scenario: s, request: pointintime.Request{Backups: s.t.TempDir(), Log: s.t.TempDir()}}
 }
 
 func (v *vault) saveBackup() (path string) {
-	time.Sleep(time.Second) // so the name is new
-	path = filepath.Join(v.request.Backups, backupname.Of(time.Now(), v.core.Status(v.t.Context()).ID))
-	v.must(os.WriteFile(path, v.save(), 0o600))
+	time.Sleep(time.Second) // the file is named after the current second
+	path = filepath.Join(v.request.Backups, backupjob.FileName(time.Now(), v.core.Status(v.t.Context()).ID))
+	v.must(os.WriteFile(path, v.takeBackup(), 0o600))
 	return path
 }
 
 // saveLog saves all new entries in one file.
 func (v *vault) saveLog() (path string) {
 	v.t.Helper()
-	time.Sleep(time.Second)
+	time.Sleep(time.Second) // all nodes apply the last entry
 	var file logfile.Range
 	for {
 		next, err := v.core.ReadLog(v.t.Context(), v.after)
@@ -66,6 +68,7 @@ func (v *vault) write(file *logfile.Range) (path string) {
 	return path
 }
 
+// changeDigest replaces a log file with one that has a valid checksum, but a wrong state digest.
 func (v *vault) changeDigest(path string) error {
 	file, err := logfile.Read(path)
 	v.must(err)
@@ -74,13 +77,14 @@ func (v *vault) changeDigest(path string) error {
 	return os.Remove(path)
 }
 
-// sale books a seat, and saves the log.
-func (v *vault) sale() (path string) {
+// bookAndSaveLog books a seat, and saves the log.
+func (v *vault) bookAndSaveLog() (path string) {
 	v.book(v.core)
 	return v.saveLog()
 }
 
-func (v *vault) try(cut pointintime.Cut, to io.Writer) (node.Recovered, pointintime.Details, error) {
+// recoverBefore recovers from the archive as demsd recover does, without the entries from cut on, and writes a backup to to.
+func (v *vault) recoverBefore(cut pointintime.Cut, to io.Writer) (node.Recovered, pointintime.Details, error) {
 	request := v.request
 	request.Before = cut
 	return node.RecoverFrom(v.t.Context(), request, to)
@@ -88,20 +92,20 @@ func (v *vault) try(cut pointintime.Cut, to io.Writer) (node.Recovered, pointint
 
 func (v *vault) expectBookings(cut pointintime.Cut, want int) pointintime.Details {
 	v.t.Helper()
-	got, details, err := v.try(cut, io.Discard)
+	got, details, err := v.recoverBefore(cut, io.Discard)
 	if err != nil || got.Bookings != want {
 		v.t.Fatalf("%d bookings, %+v, %v, want %d", got.Bookings, details, err, want)
 	}
 	return details
 }
 
-// expectLive checks that the recovered backup has the state and the whole history of a new backup.
-func (v *vault) expectLive() backup.Contents {
+// expectRecoveryOfCurrentState checks that the recovered backup has the state and the whole history of a new backup.
+func (v *vault) expectRecoveryOfCurrentState() backup.Contents {
 	v.t.Helper()
-	want := v.inspect(v.save())
+	want := v.inspect(v.takeBackup())
 	v.saveLog()
 	var recovered bytes.Buffer
-	_, _, err := v.try(pointintime.Cut{Index: want.Head.ID.Index + 1}, &recovered)
+	_, _, err := v.recoverBefore(pointintime.Cut{Index: want.Head.ID.Index + 1}, &recovered)
 	v.must(err)
 
 	got := v.inspect(recovered.Bytes())
@@ -111,10 +115,10 @@ func (v *vault) expectLive() backup.Contents {
 	return got
 }
 
-// histories returns the names that the error of a recovery lists.
+// histories returns the choices for --history that a recovery offers when the archive has several diverging logs.
 func (v *vault) histories(want int) (names []string) {
 	v.t.Helper()
-	_, _, err := v.try(everything, io.Discard)
+	_, _, err := v.recoverBefore(everything, io.Discard)
 	for _, match := range regexp.MustCompile(`--history (\S+)`).FindAllStringSubmatch(fmt.Sprint(err), -1) {
 		names = append(names, match[1])
 	}
@@ -124,62 +128,65 @@ func (v *vault) histories(want int) (names []string) {
 	return names
 }
 
+// everything is the cut that leaves out no entry.
 var everything pointintime.Cut
 
 func cutAt(moment time.Time) pointintime.Cut {
 	return pointintime.Cut{Time: func(*time.Location) time.Time { return moment }}
 }
 
+// keepingTheLog stops nodes from discarding log entries after a Raft snapshot.
 func keepingTheLog(config *node.Config) { config.TrailingLogs = 1 << 20 }
 
 func TestArchiveFollowsTheLifeOfACluster(t *testing.T) {
 	configure := func(config *node.Config) {
-		aheadAtLevel1(config)
+		clockAheadAtLevel1(config)
 		keepingTheLog(config)
 	}
-	run(t, 1, configure, func(s *site) {
+	runWithNodes(t, 1, configure, func(s *scenario) {
 		if _, err := s.core.ReadLog(s.t.Context(), 0); dems.CodeOf(err) != dems.UpgradeRequired {
 			s.t.Errorf("at level 1: %v", err)
 		}
 		v := newVault(s)
 		v.saveBackup()
 		s.change(cluster.Change{Kind: cluster.Raise, Level: cluster.Level2})
-		s.age(1)
+		s.sealSegments(1)
 		v.saveBackup()
 
 		s.change(cluster.Change{Kind: cluster.Raise, Level: cluster.MaxLevel})
 		s.add("n2")
-		s.age(3)
-		got := v.expectLive()
+		s.sealSegments(3)
+		got := v.expectRecoveryOfCurrentState()
 		if got.Level != cluster.MaxLevel || got.Coverage.Segments < 3 || len(backup.Level1Logs(&got.History)) == 0 {
 			s.t.Errorf("level %d, with %+v", got.Level, got.History)
 		}
 
 		s.change(cluster.Change{Kind: cluster.TrimHistory, Before: day(1).Add(time.Hour)})
-		if trimmed := v.expectLive(); trimmed.Coverage.Segments >= got.Coverage.Segments {
+		if trimmed := v.expectRecoveryOfCurrentState(); trimmed.Coverage.Segments >= got.Coverage.Segments {
 			s.t.Errorf("nothing was trimmed: %+v", trimmed.Coverage)
 		}
 	})
 }
 
+// The nodes have agreed to skip a command that triggers a bug. A replay of the archive has to skip it too.
 func TestArchiveKeepsARefusal(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeat(t, 3)
-		v := newVault(&site{Cluster: c.Cluster, t: t, core: c.core})
+		c := startLastSeat(t, 3)
+		v := newVault(&scenario{Cluster: c.Cluster, t: t, core: c.core})
 		v.saveBackup()
-		c.plant(everyTime, c.IDs()...)
+		c.plantBug(everyTime, c.IDs()...)
 		c.expectSoldToY()
-		v.expectLive()
+		v.expectRecoveryOfCurrentState()
 	})
 }
 
 func TestArchiveOutvotesALiar(t *testing.T) {
-	run(t, 3, keepingTheLog, func(s *site) {
+	runWithNodes(t, 3, keepingTheLog, func(s *scenario) {
 		v := newVault(s)
 		v.saveBackup()
 		s.book(s.core)
 		s.Inject("n2", cluster.WrongResults)
-		for range s.IDs() {
+		for range s.IDs() { // any of the nodes may be the one that supplies the entries
 			got, err := s.core.ReadLog(s.t.Context(), 0)
 			if err != nil || got.Agreeing != 2 {
 				s.t.Fatalf("%+v, %v, want 2 votes", got, err)
@@ -190,11 +197,12 @@ func TestArchiveOutvotesALiar(t *testing.T) {
 	})
 }
 
+// If the archive falls behind, the nodes still discard their old entries. ReadLog then skips to the end of the log.
 func TestNodesKeepNoLogForTheArchive(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		v := newVault(s)
 		v.saveLog()
-		s.age(0)
+		s.bookUntilSnapshot()
 		applied := s.Status("n1").Applied
 		got, err := s.core.ReadLog(s.t.Context(), v.after)
 		if err != nil || !got.IsEmpty() || got.After != applied || s.Status("n1").Applied != applied {
@@ -203,33 +211,40 @@ func TestNodesKeepNoLogForTheArchive(t *testing.T) {
 	})
 }
 
+// partialFileBytes is an arbitrary length that is less than that of any of these log files.
+const partialFileBytes = 70
+
+// The second of three log files is bad, and each has one booking. A case's name is also the text that the error must have.
 func TestArchiveWithABadFile(t *testing.T) {
 	for name, damage := range map[string]func(v *vault, path string) error{
 		"missing":    func(_ *vault, path string) error { return os.Remove(path) },
-		"checksum":   func(_ *vault, path string) error { return flip(path) },
-		"incomplete": func(_ *vault, path string) error { return os.Truncate(path, 70) },
+		"checksum":   func(_ *vault, path string) error { return flipBit(path) },
+		"incomplete": func(_ *vault, path string) error { return os.Truncate(path, partialFileBytes) },
 		"too large":  func(_ *vault, path string) error { return os.Truncate(path, 1<<32) },
 		"digest":     (*vault).changeDigest,
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, 1, keepingTheLog, func(s *site) {
+			runWithNodes(t, 1, keepingTheLog, func(s *scenario) {
 				v := newVault(s)
 				v.saveBackup()
 				time.Sleep(time.Second)
-				v.sale()
-				s.must(damage(v, v.sale()))
-				v.sale()
+				v.bookAndSaveLog()
+				s.must(damage(v, v.bookAndSaveLog()))
+				v.bookAndSaveLog()
 
-				_, _, err := v.try(everything, io.Discard)
+				// The recovery fails, and offers a cut that keeps the first booking and leaves out the other two.
+				_, _, err := v.recoverBefore(everything, io.Discard)
 				obstacle, found := errors.AsType[*node.Obstacle](err)
-				cause := strings.ReplaceAll(fmt.Sprint(err), v.request.Log, "")
+				cause := strings.ReplaceAll(fmt.Sprint(err), v.request.Log, "") // the directory's path has the name of the case
 				if !found || !strings.Contains(cause, name) || !strings.Contains(cause, logfile.Extension) || len(obstacle.LeftOut) != 2 {
 					s.t.Fatalf("%v, %#v", err, obstacle)
 				}
 				v.expectBookings(pointintime.Cut{Index: obstacle.Before}, 1)
 
+				// A later backup bridges the bad file. That leaves two recoverable periods (spans): before the file,
+				// and from that backup on. The first begins before any booking.
 				later := v.saveBackup()
-				v.sale()
+				v.bookAndSaveLog()
 				v.request.FindSpans = true
 				got := v.expectBookings(everything, 4)
 				if got.Base != later || len(got.Findings) == 0 || len(got.Spans) != 2 || got.Spans[0].Last != obstacle.Before-1 {
@@ -241,15 +256,16 @@ func TestArchiveWithABadFile(t *testing.T) {
 	}
 }
 
+// The first booking's log file is missing, but a backup has that booking. Only the second booking has to be left out.
 func TestArchiveAdvisesTheLatestCutThatWorks(t *testing.T) {
-	run(t, 1, keepingTheLog, func(s *site) {
+	runWithNodes(t, 1, keepingTheLog, func(s *scenario) {
 		v := newVault(s)
 		v.saveBackup()
-		s.must(os.Remove(v.sale()))
+		s.must(os.Remove(v.bookAndSaveLog()))
 		v.saveBackup()
-		s.must(v.changeDigest(v.sale()))
+		s.must(v.changeDigest(v.bookAndSaveLog()))
 
-		_, _, err := v.try(everything, io.Discard)
+		_, _, err := v.recoverBefore(everything, io.Discard)
 		obstacle, found := errors.AsType[*node.Obstacle](err)
 		if !found {
 			s.t.Fatal(err)
@@ -259,10 +275,10 @@ func TestArchiveAdvisesTheLatestCutThatWorks(t *testing.T) {
 }
 
 func TestArchiveThatEndsTooEarly(t *testing.T) {
-	run(t, 1, keepingTheLog, func(s *site) {
+	runWithNodes(t, 1, keepingTheLog, func(s *scenario) {
 		v := newVault(s)
 		expectAdvice := func(cut pointintime.Cut, bookings int) {
-			_, _, err := v.try(cut, io.Discard)
+			_, _, err := v.recoverBefore(cut, io.Discard)
 			obstacle, found := errors.AsType[*node.Obstacle](err)
 			if !found {
 				s.t.Fatalf("%+v: %v, want an obstacle", cut, err)
@@ -271,9 +287,9 @@ func TestArchiveThatEndsTooEarly(t *testing.T) {
 		}
 
 		v.saveBackup()
-		expectAdvice(everything, 0)
-		v.sale()
-		expectAdvice(pointintime.Cut{Index: v.after + 2}, 1)
+		expectAdvice(everything, 0) // there is no log file yet
+		v.bookAndSaveLog()
+		expectAdvice(pointintime.Cut{Index: v.after + 2}, 1) // needs one entry more than the archive has
 		if got := v.expectBookings(cutAt(day(1)), 1); len(got.Findings) != 1 {
 			s.t.Errorf("%q, want a warning about the time", got.Findings)
 		}
@@ -281,78 +297,89 @@ func TestArchiveThatEndsTooEarly(t *testing.T) {
 }
 
 func TestArchiveWithABadEnd(t *testing.T) {
-	run(t, 1, keepingTheLog, func(s *site) {
+	runWithNodes(t, 1, keepingTheLog, func(s *scenario) {
 		v := newVault(s)
-		older := filepath.Join(v.request.Backups, "tonight")
+		older := filepath.Join(v.request.Backups, "tonight") // a backup is found under any name
 		s.must(os.Rename(v.saveBackup(), older))
-		v.sale()
-		s.must(flip(v.saveBackup()))
-		v.sale()
-		last := v.sale()
+		v.bookAndSaveLog()
+		s.must(flipBit(v.saveBackup()))
+		v.bookAndSaveLog()
+		last := v.bookAndSaveLog()
 
-		s.must(flip(last))
-		if _, _, err := v.try(everything, io.Discard); !strings.Contains(fmt.Sprint(err), last) {
+		// A damaged last file is an error.
+		s.must(flipBit(last))
+		if _, _, err := v.recoverBefore(everything, io.Discard); !strings.Contains(fmt.Sprint(err), last) {
 			s.t.Errorf("%v, want an error about %s", err, last)
 		}
-		s.must(os.Truncate(last, 70))
+		// An incomplete one may be an interrupted copy, so it is skipped, with the third booking. So is the damaged
+		// backup.
+		s.must(os.Truncate(last, partialFileBytes))
 		if got := v.expectBookings(everything, 2); got.Base != older || len(got.Findings) != 2 {
 			s.t.Errorf("%+v, want a replay from %s, and findings about two files", got, older)
 		}
 
 		s.book(s.core)
-		v.saveBackup()
+		v.saveBackup() // has all four bookings
 		v.expectBookings(everything, 4)
 	})
 }
 
 func TestArchiveOfARestoredCluster(t *testing.T) {
-	run(t, 3, keepingTheLog, func(s *site) {
+	runWithNodes(t, 3, keepingTheLog, func(s *scenario) {
 		v := newVault(s)
 		saved, err := os.ReadFile(v.saveBackup())
 		s.must(err)
-		v.sale()
-		v.sale()
+		v.bookAndSaveLog()
+		v.bookAndSaveLog()
 		v.after = 0 // a second server saves the same entries in other files
-		v.sale()
+		v.bookAndSaveLog()
 		v.expectBookings(everything, 3)
 
+		// The restored cluster starts without bookings, and restore adds one. A recovery prefers it to the old cluster.
+		superseded := s.core.Status(s.t.Context()).ID.String()
 		s.booked = 0
-		v.site, v.after = s.restore(saved, 3), 0
+		v.scenario, v.after = s.restore(saved, 3), 0
 		v.saveLog()
-		for i, name := range v.histories(2) {
-			v.request.History = strings.ToUpper(name[:8])
-			v.expectBookings(everything, []int{3, 1}[i])
+		v.expectBookings(everything, 1)
+
+		// A prefix of the old cluster's ID, in either case, still selects that one.
+		v.request.History = strings.ToUpper(superseded[:8])
+		successor := v.core.Status(s.t.Context()).ID.String()
+		if got := v.expectBookings(everything, 3); !strings.Contains(fmt.Sprint(got.Findings), successor) {
+			s.t.Errorf("%q, want a warning about %s", got.Findings, successor)
 		}
 	})
 }
 
 func TestArchiveOfARolledBackServer(t *testing.T) {
-	run(t, 1, keepingTheLog, func(s *site) {
+	runWithNodes(t, 1, keepingTheLog, func(s *scenario) {
 		v := newVault(s)
 		v.saveBackup()
-		v.sale()
+		v.bookAndSaveLog()
 		disk := s.Copy("earlier")
 		for range 8 {
 			v.saveBackup()
-			v.sale()
+			v.bookAndSaveLog()
 		}
 		s.book(s.core)
 		v.saveBackup()
 
+		// Roll the disk back to when it had one booking.
 		s.StopCore("fe1")
 		s.StopNode("n1")
 		s.must(errors.Join(os.RemoveAll(s.Dir("n1")), os.Rename(disk.Dir("n1"), s.Dir("n1"))))
 		s.StartNode("n1")
 		s.core, s.booked, v.after = s.RestartCore("fe1"), 1, 0
 		s.awaitHealth()
-		v.sale()
+		v.bookAndSaveLog()
 		// Neither this backup nor the last one before the rollback is in a log, so nothing shows where they belong.
 		s.book(s.core)
 		v.saveBackup()
 
+		// Before the rollback, the log ends with 1+8 bookings and the last backup has 10. After it, they have 2 and 3.
 		var bookings []int
 		for _, v.request.History = range v.histories(4) {
-			got, _, err := v.try(everything, io.Discard)
+			got, _, err := v.recoverBefore(everything, io.Discard)
 			s.must(err)
 			bookings = append(bookings, got.Bookings)
 		}
@@ -363,17 +390,18 @@ func TestArchiveOfARolledBackServer(t *testing.T) {
 }
 
 func TestRecoverBeforeATime(t *testing.T) {
-	run(t, 1, keepingTheLog, func(s *site) {
+	runWithNodes(t, 1, keepingTheLog, func(s *scenario) {
 		v := newVault(s)
 		v.saveBackup()
-		v.sale()
+		v.bookAndSaveLog()
 		time.Sleep(time.Minute)
-		v.sale()
+		v.bookAndSaveLog()
 		v.saveBackup()
-		v.sale()
+		v.bookAndSaveLog()
 
-		// Virtual time begins at 19:00 in Toronto.
+		// Virtual time begins at 19:00 in Toronto, so 19:01 lies between the first two bookings.
 		local := pointintime.Cut{Time: func(zone *time.Location) time.Time { return time.Date(1999, 12, 31, 19, 1, 0, 0, zone) }}
+		// bothSources runs check for a recovery from the data directory, and for one from the archive.
 		bothSources := func(check func()) {
 			s.StopNode("n1")
 			for _, v.request.DataDir = range []string{s.Dir("n1"), ""} {
@@ -390,14 +418,16 @@ func TestRecoverBeforeATime(t *testing.T) {
 		})
 
 		s.change(cluster.Change{Kind: cluster.PutZone, City: dems.NamedCity{City: event.ID.City}, Zone: "Europe/Paris"})
-		s.age(0)
-		s.age(0)
+		// A node keeps two Raft snapshots. Both are to be from after the change.
+		s.bookUntilSnapshot()
+		s.bookUntilSnapshot()
 		v.saveLog()
 		bothSources(func() {
-			if _, _, err := v.try(local, io.Discard); !errors.Is(err, pointintime.ErrNoZone) {
+			// The cities now have different time zones, so a local time is ambiguous.
+			if _, _, err := v.recoverBefore(local, io.Discard); !errors.Is(err, pointintime.ErrNoZone) {
 				s.t.Errorf("with two zones: %v", err)
 			}
-			if got, _, err := v.try(cutAt(day(-1)), io.Discard); err == nil {
+			if got, _, err := v.recoverBefore(cutAt(day(-1)), io.Discard); err == nil {
 				s.t.Errorf("before the cluster existed: %+v", got)
 			}
 		})

@@ -19,7 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func (s *site) save() []byte {
+func (s *scenario) takeBackup() []byte {
 	s.t.Helper()
 	var saved bytes.Buffer
 	if err := s.core.Backup(s.t.Context(), func(frontend.Backup) (io.Writer, error) { return &saved, nil }); err != nil {
@@ -28,15 +28,16 @@ func (s *site) save() []byte {
 	return saved.Bytes()
 }
 
-// restore stops the cluster and starts another one from a backup, with the default cities and level. It
-// takes no snapshots, so a node that comes later gets the state of the backup, with the former members.
-func (s *site) restore(saved []byte, nodes int) *site {
+// restore stops the cluster, starts another one with the given number of nodes from the backup saved, and books one
+// seat there. The new nodes are configured with the default cities and level. They take no Raft snapshots, so a node
+// that is added later receives the backup's state, which still lists the old members.
+func (s *scenario) restore(saved []byte, nodes int) *scenario {
 	s.t.Helper()
 	for _, id := range s.IDs() {
 		s.StopNode(id)
 	}
 
-	next := &site{t: s.t, booked: s.booked}
+	next := &scenario{t: s.t, booked: s.booked}
 	next.Cluster = story.New(s.t, nodes, withoutSnapshots)
 	for _, id := range next.IDs() {
 		if _, err := node.Restore(s.t.Context(), bytes.NewReader(saved), nil, next.Dir(id)); err != nil {
@@ -53,38 +54,40 @@ func (s *site) restore(saved []byte, nodes int) *site {
 }
 
 func TestRestoreAtTheHighestLevel(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
-		van := s.openBranch(vancouver)
-		s.remove("n1") // in the next cluster, these IDs are a founder's and an added node's
+	runWithNodes(t, 3, nil, func(s *scenario) {
+		van := s.addCity(vancouver)
+		// A cluster never reuses a removed ID, but a restored cluster can: n1 for an initial node, and n3 for an added
+		// one.
+		s.remove("n1")
 		s.remove("n3")
 		former := s.core.Status(s.t.Context()).ID
 
-		s = s.restore(s.save(), 2)
+		s = s.restore(s.takeBackup(), 2)
 		status := s.core.Status(s.t.Context())
 		if status.Level != cluster.MaxLevel || status.ID.IsZero() || status.ID == former {
 			s.t.Errorf("%+v, restored from %s", status, former)
 		}
 
-		stop := s.load()
+		stop := s.keepBooking()
 		defer stop()
-		cal := s.openBranch(calgary)
+		cal := s.addCity(calgary)
 		s.add("n3")
-		s.convict("n1")
-		s.awaitBranches(van, cal)
+		s.corruptAndAwaitReplacement("n1")
+		s.awaitCityLogs(van, cal)
 		stop()
 
 		s.restartAll()
-		s.awaitBranches(van, cal)
+		s.awaitCityLogs(van, cal)
 		if id := s.core.Status(s.t.Context()).ID; id != status.ID {
 			s.t.Errorf("the ID was %s before the restart, and is %s", status.ID, id)
 		}
-		s.restore(s.save(), 1).awaitBranches(van, cal)
+		s.restore(s.takeBackup(), 1).awaitCityLogs(van, cal)
 	})
 }
 
 func TestRestoreAtLevel1(t *testing.T) {
-	run(t, 1, func(config *node.Config) { config.Level = cluster.Level1 }, func(s *site) {
-		s = s.restore(s.save(), 3)
+	runWithNodes(t, 1, func(config *node.Config) { config.Level = cluster.Level1 }, func(s *scenario) {
+		s = s.restore(s.takeBackup(), 3)
 		s.restartAll()
 		s.book(s.core)
 
@@ -95,22 +98,22 @@ func TestRestoreAtLevel1(t *testing.T) {
 		}
 
 		s.change(cluster.Change{Kind: cluster.Raise})
-		van := s.openBranch(vancouver)
+		van := s.addCity(vancouver)
 		s.add("n4")
-		s.awaitBranches(van)
+		s.awaitCityLogs(van)
 	})
 }
 
 func TestRecoverAtTheHighestLevel(t *testing.T) {
 	for name, change := range map[string]func(*node.Config){"with snapshots": nil, "without": withoutSnapshots} {
 		t.Run(name, func(t *testing.T) {
-			run(t, 3, change, func(s *site) {
-				van := s.openBranch(vancouver)
-				s.bookAt(van, 50)
+			runWithNodes(t, 3, change, func(s *scenario) {
+				van := s.addCity(vancouver)
+				s.bookAt(van, 50)       // more than snapshotThreshold
 				time.Sleep(time.Second) // snapshots are due
 				s.add("n4")
-				cal := s.openBranch(calgary)
-				s.awaitBranches(van, cal)
+				cal := s.addCity(calgary)
+				s.awaitCityLogs(van, cal)
 
 				s.remove("n1")
 				if err := s.Node(s.WaitLeader()).Replace(s.t.Context(), "n2"); err != nil {
@@ -120,6 +123,8 @@ func TestRecoverAtTheHighestLevel(t *testing.T) {
 				s.KillNode("n4")
 
 				var saved bytes.Buffer
+				// Recover from a crashed node, from the data that a replaced node has moved aside, and from a removed
+				// node. Only the last one gets a note, which says that it was removed.
 				for _, dir := range []string{s.Dir("n4"), filepath.Join(s.Dir("n2"), storage.ReplacedFolder), s.Dir("n1")} {
 					saved.Reset()
 					got, err := node.Recover(s.t.Context(), dir, &saved)
@@ -127,26 +132,29 @@ func TestRecoverAtTheHighestLevel(t *testing.T) {
 						s.t.Fatalf("%s: %+v, %v", dir, got, err)
 					}
 				}
-				s.restore(saved.Bytes(), 1).awaitBranches(van, cal)
+				s.restore(saved.Bytes(), 1).awaitCityLogs(van, cal)
 			})
 		})
 	}
 }
 
+// A Raft snapshot from a future version must be reported as that, and not as damage.
 func TestNewerSnapshotIsCalledNewer(t *testing.T) {
-	run(t, 1, withoutSnapshots, func(s *site) {
+	runWithNodes(t, 1, withoutSnapshots, func(s *scenario) {
 		status := s.Status("n1")
 		s.StopNode("n1")
 
-		store, err := raft.NewFileSnapshotStore(s.Dir("n1"), 1, io.Discard)
+		const retain, raftVersion, configurationIndex = 1, 1, 1
+		store, err := raft.NewFileSnapshotStore(s.Dir("n1"), retain, io.Discard)
 		if err != nil {
 			s.t.Fatal(err)
 		}
-		sink, err := store.Create(1, status.Applied, status.Term, raft.Configuration{}, 1, nil)
+		sink, err := store.Create(raftVersion, status.Applied, status.Term, raft.Configuration{}, configurationIndex, nil)
 		if err != nil {
 			s.t.Fatal(err)
 		}
-		_, err = sink.Write(append([]byte("DEMSSNAP"), byte(cluster.MaxLevel+2))) // two above the newest format
+		// A snapshot begins with a magic string and its format, which is the level plus one. This is the next level's.
+		_, err = sink.Write(append([]byte("DEMSSNAP"), byte(cluster.MaxLevel+2)))
 		if err := errors.Join(err, sink.Close()); err != nil {
 			s.t.Fatal(err)
 		}
@@ -162,12 +170,13 @@ func TestNewerSnapshotIsCalledNewer(t *testing.T) {
 	})
 }
 
-// TestTopologyFileIsRebuilt follows the advice for a damaged topology.json.
+// The advice for a damaged topology.json is to delete it, and start the node with all members in --peers. The rebuilt
+// file must list all three nodes as joined.
 func TestTopologyFileIsRebuilt(t *testing.T) {
-	run(t, 1, withoutSnapshots, func(s *site) {
+	runWithNodes(t, 1, withoutSnapshots, func(s *scenario) {
 		s.add("n2")
 		s.add("n3")
-		for _, id := range []cluster.NodeID{"n1", "n3"} {
+		for _, id := range []cluster.NodeID{"n1", "n3"} { // the initial node, and an added one
 			s.StopNode(id)
 			path := filepath.Join(s.Dir(id), "topology.json")
 			if err := os.Remove(path); err != nil {

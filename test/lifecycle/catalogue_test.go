@@ -28,19 +28,21 @@ var (
 	director = dems.UserID{City: toronto, Role: dems.Manager, Name: "auth0|a:b"}
 	hamlet   = dems.KeyOf("play", dems.EventID{City: toronto, Name: "hamlet-0115"})
 
-	// The first two differ only in case, and the last has the longest name.
-	audience = []dems.UserID{visitor("ann"), visitor("Ann"), visitor(strings.Repeat("Z._-:|09", 8))}
+	// The first two differ only in case. The last has the maximum of 64 characters, with all the allowed punctuation.
+	audience = []dems.UserID{customerNamed("ann"), customerNamed("Ann"), customerNamed(strings.Repeat("Z._-:|09", 8))}
 
 	addingPlays = dems.Command{Op: dems.AddType, By: director, Event: hamlet.WithID(dems.EventID{}), Label: `"Théâtre"`}
 	zoneChange  = cluster.Change{Kind: cluster.PutZone, City: dems.NamedCity{City: toronto}, Zone: "Europe/Berlin"}
 	limitChange = cluster.Change{Kind: cluster.PutSettings, Settings: dems.Settings{MonthlyLimit: new(7)}}
 )
 
-func visitor(name string) dems.UserID {
+// customerNamed returns a customer of Montreal with a custom ID.
+func customerNamed(name string) dems.UserID {
 	return dems.UserID{City: event.ID.City, Role: dems.Customer, Name: name}
 }
 
-func dating(day uint8) dems.Command {
+// hamletInJanuary returns the command that creates hamlet on that day of January 2031, or moves it there.
+func hamletInJanuary(day uint8) dems.Command {
 	patch := dems.NewPatch(dems.Details{Title: "Hamlet", Date: dems.Date{Year: 31, Month: 1, Day: day}})
 	return dems.Command{Op: dems.AddEvent, By: director, Event: hamlet, Capacity: 10, Patch: patch}
 }
@@ -49,24 +51,25 @@ func revoking(user dems.UserID) cluster.Revocation {
 	return cluster.Revocation{Subject: user.String(), Before: time.Now().UTC().Truncate(time.Millisecond)}
 }
 
-func (s *site) export() string {
+func (s *scenario) export() string {
 	s.t.Helper()
 	var lines bytes.Buffer
 	s.must(s.core.Export(s.t.Context(), toronto, func(frontend.Export) (io.Writer, error) { return &lines, nil }))
 	return lines.String()
 }
 
-// openTheatre uses all that level 3 stores. It returns a check that a cluster has it.
-func (s *site) openTheatre() (expect func(*site)) {
+// openTheatre uses the catalogue features of level 3: a time zone, a setting, a custom event type, custom IDs and a
+// changed date. It returns a function that checks that a cluster still has all of them.
+func (s *scenario) openTheatre() (expect func(*scenario)) {
 	s.t.Helper()
 	s.change(zoneChange)
 	s.change(limitChange)
 	s.do(addingPlays)
-	s.do(dating(15))
+	s.do(hamletInJanuary(15))
 	for _, customer := range audience {
 		s.do(dems.Command{Op: dems.BookEvent, By: customer, Customer: customer, Event: hamlet})
 	}
-	s.do(dating(22))
+	s.do(hamletInJanuary(22))
 
 	_, err := s.core.Revoke(s.t.Context(), revoking(audience[1]))
 	s.must(err)
@@ -78,7 +81,7 @@ func (s *site) openTheatre() (expect func(*site)) {
 		}
 	}
 
-	return func(s *site) {
+	return func(s *scenario) {
 		s.t.Helper()
 		if got := s.export(); got != exported {
 			s.t.Errorf("the export is\n%s\nand was\n%s", got, exported)
@@ -92,24 +95,27 @@ func (s *site) openTheatre() (expect func(*site)) {
 	}
 }
 
-func (s *site) expectOperatorsChanges() {
+func (s *scenario) expectOperatorsChanges() {
 	s.t.Helper()
 	catalogue, err := s.core.Catalogue(s.t.Context())
 	s.must(err)
-	if limit := catalogue.Settings.MonthlyLimit; catalogue.Zone(toronto) != zoneChange.Zone || limit == nil || *limit != 7 {
+	limit := catalogue.Settings.MonthlyLimit
+	if catalogue.Zone(toronto) != zoneChange.Zone || limit == nil || *limit != *limitChange.Settings.MonthlyLimit {
 		s.t.Errorf("%+v", catalogue)
 	}
 
 	revocations, err := s.core.Revocations(s.t.Context())
 	s.must(err)
+	// Only the tokens of "Ann" were revoked, and not those of "ann".
 	void := cluster.VoidBefore(revocations)
 	if void[audience[1].String()].IsZero() || !void[audience[0].String()].IsZero() {
 		s.t.Errorf("%+v", revocations)
 	}
 }
 
-// checkTheatreLogs checks that the type is in the log of its manager's city alone, and each booking in two.
-func (s *site) checkTheatreLogs(ctx context.Context, id cluster.NodeID) error {
+// checkTheatreLogs checks that the new event type is only in the log of Toronto, its manager's city. Each booking has
+// to be in the logs of both the event's city and the customer's.
+func (s *scenario) checkTheatreLogs(ctx context.Context, id cluster.NodeID) error {
 	for city, types := range map[dems.City]int{toronto: 1, audience[0].City: 0} {
 		records, err := s.ReadCityLog(ctx, id, city)
 		if err != nil {
@@ -130,16 +136,16 @@ func (s *site) checkTheatreLogs(ctx context.Context, id cluster.NodeID) error {
 }
 
 // startReleased starts a cluster on the folders that the release of a level has written.
-func startReleased(t *testing.T, level cluster.Level) *site {
+func startReleased(t *testing.T, level cluster.Level) *scenario {
 	fixtures := filepath.Join("..", "frozen", "testdata", release.Introducing(int(level)).Commit)
-	s, folders := &site{t: t}, t.TempDir()
+	s, folders := &scenario{t: t}, t.TempDir()
 	s.must(release.Unpack(filepath.Join(fixtures, "folders.tar.gz"), folders))
 
 	text, err := os.ReadFile(filepath.Join(fixtures, "written"))
 	s.must(err)
 	written, err := time.Parse(time.RFC3339+"\n", string(text))
 	s.must(err)
-	time.Sleep(time.Until(written)) // in no time
+	time.Sleep(time.Until(written)) // advances the virtual clock to when the fixtures were written
 
 	var topology cluster.Topology
 	text, err = os.ReadFile(filepath.Join(folders, "n2", "topology.json"))
@@ -147,6 +153,7 @@ func startReleased(t *testing.T, level cluster.Level) *site {
 	s.must(json.Unmarshal(text, &topology))
 
 	s.Cluster = story.New(t, 3, func(config *node.Config) {
+		// Take Raft snapshots after only a few entries.
 		config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 500*time.Millisecond, 10, 5
 	})
 	for _, site := range topology.Sites {
@@ -175,22 +182,23 @@ func TestReleasedFoldersTakeAndKeepOwnIDs(t *testing.T) {
 		before := s.export()
 		s.change(raiseTo(cluster.Level3))
 		s.expectLevel(cluster.Level3)
+		// The raise only adds a ticket to each booking. TORM100530 is an event in the fixtures.
 		added := regexp.MustCompile(`,"seats":1,"tickets":\[\{"ticket":\d+\}\]`)
 		if after := s.export(); added.ReplaceAllString(after, "") != before || !strings.Contains(before, "TORM100530") {
 			t.Errorf("the export was\n%s\nand after the raise is\n%s", before, after)
 		}
 
 		expect := s.openTheatre()
-		s.do(dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 100}) // for restore
+		s.do(dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 100}) // restore books a seat of this event
 		s.restartAll()
 		expect(s)
 
 		time.Sleep(2 * time.Second) // the nodes take snapshots
-		s.convict("n2")
+		s.corruptAndAwaitReplacement("n2")
 		s.restartAll()
 		expect(s)
 
-		saved := s.save()
+		saved := s.takeBackup()
 		if level := s.inspect(saved).Level; level != cluster.Level3 {
 			t.Errorf("the backup has level %d", level)
 		}
@@ -206,9 +214,9 @@ func TestReleasedFoldersTakeAndKeepOwnIDs(t *testing.T) {
 	})
 }
 
-// TestLeaderRefusesWhatNeedsLevel3 goes past the checks of the front end.
+// The requests go directly to the leader, because a front end would reject them itself.
 func TestLeaderRefusesWhatNeedsLevel3(t *testing.T) {
-	run(t, 3, func(config *node.Config) { config.Level = cluster.Level2 }, func(s *site) {
+	runWithNodes(t, 3, func(config *node.Config) { config.Level = cluster.Level2 }, func(s *scenario) {
 		leader := s.Node(s.WaitLeader())
 		for _, change := range []cluster.Change{zoneChange, limitChange} {
 			if changed, err := leader.Change(s.t.Context(), change); changed.Code != dems.UpgradeRequired {
@@ -216,13 +224,14 @@ func TestLeaderRefusesWhatNeedsLevel3(t *testing.T) {
 			}
 		}
 
+		// Each entry needs level 3 for a custom ID or type. In the last batch, only the final command has one.
 		reading := dems.Command{Op: dems.GetBookingSchedule, By: audience[0], Customer: audience[0]}
-		short := dems.Command{Op: dems.GetEvent, By: manager, Event: event}
+		withShortIDs := dems.Command{Op: dems.GetEvent, By: manager, Event: event}
 		targeted := dems.Command{Op: dems.RemoveEvent, By: manager, Event: event, To: hamlet}
 		entries := []cluster.Entry{{Kind: cluster.RevocationEntry, Revocation: revoking(audience[0])}}
 		for _, commands := range [][]dems.Command{
-			{addingPlays}, {dating(15)}, {targeted},
-			append(slices.Repeat([]dems.Command{short}, cluster.MaxBatchCommands), reading),
+			{addingPlays}, {hamletInJanuary(15)}, {targeted},
+			append(slices.Repeat([]dems.Command{withShortIDs}, cluster.MaxBatchCommands), reading),
 		} {
 			batch := cluster.Batch{Session: 1, Number: 1, Commands: commands}
 			entries = append(entries, cluster.Entry{Kind: cluster.BatchEntry, Batch: batch})
@@ -239,7 +248,7 @@ func TestLeaderRefusesWhatNeedsLevel3(t *testing.T) {
 }
 
 func TestRepeatedChangesOfZonesAndSettingsLeaveOneIncident(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		other := s.Core("fe2")
 		for range 2 {
 			s.change(zoneChange)

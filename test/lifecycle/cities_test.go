@@ -19,7 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Calgary sorts before the first cities, and Vancouver after them.
+// Calgary sorts before the default cities, and Vancouver after them.
 var (
 	calgary   = dems.NamedCity{City: dems.City{'C', 'A', 'L'}, Name: "Calgary"}
 	vancouver = dems.NamedCity{City: dems.City{'V', 'A', 'N'}, Name: "Vancouver"}
@@ -27,17 +27,18 @@ var (
 
 func withoutSnapshots(config *node.Config) { config.SnapshotThreshold = 1 << 30 }
 
-// branch is a city that was added, with one event.
-type branch struct {
+// addedCity is a city that was added to a running cluster, with one event.
+type addedCity struct {
 	dems.NamedCity
 	event   dems.EventKey
 	manager dems.UserID
 	booked  int
 }
 
-func (s *site) openBranch(city dems.NamedCity) *branch {
+// addCity adds a city, creates an event there, and books three seats.
+func (s *scenario) addCity(city dems.NamedCity) *addedCity {
 	s.t.Helper()
-	b := &branch{NamedCity: city, event: event, manager: manager}
+	b := &addedCity{NamedCity: city, event: event, manager: manager}
 	b.event.ID.City, b.manager.City = city.City, city.City
 
 	s.change(cluster.Change{Kind: cluster.PutCity, City: city})
@@ -49,8 +50,8 @@ func (s *site) openBranch(city dems.NamedCity) *branch {
 	return b
 }
 
-// bookAt books seats in a branch, and reads that they are there.
-func (s *site) bookAt(b *branch, seats int) {
+// bookAt books seats of the city's event, and checks that a read shows them.
+func (s *scenario) bookAt(b *addedCity, seats int) {
 	s.t.Helper()
 	for range seats {
 		b.booked++
@@ -67,15 +68,15 @@ func (s *site) bookAt(b *branch, seats int) {
 	}
 }
 
-func (s *site) cityFile(id cluster.NodeID, name string) string {
+func (s *scenario) cityFile(id cluster.NodeID, name string) string {
 	return filepath.Join(s.Dir(id), storage.CityLogFolder, name)
 }
 
-// awaitBranches books once more, and waits until every node has each booking once in its file.
-func (s *site) awaitBranches(branches ...*branch) {
+// awaitCityLogs books one more seat in each city, and waits until every node's log of that city has each booking once.
+func (s *scenario) awaitCityLogs(added ...*addedCity) {
 	s.t.Helper()
 	cities, err := s.core.FreshCities(s.t.Context())
-	for _, b := range branches {
+	for _, b := range added {
 		if !slices.Contains(cities, b.NamedCity) {
 			s.t.Errorf("%v is not among %v: %v", b.NamedCity, cities, err)
 		}
@@ -83,13 +84,13 @@ func (s *site) awaitBranches(branches ...*branch) {
 		s.bookAt(b, 1)
 		for _, id := range s.IDs() {
 			s.Eventually(fmt.Sprintf("%s has the log of %s", id, b.City), func(ctx context.Context) error {
-				return s.checkBranchLog(ctx, id, b)
+				return s.checkCityLog(ctx, id, b)
 			})
 		}
 	}
 }
 
-func (s *site) checkBranchLog(ctx context.Context, id cluster.NodeID, b *branch) error {
+func (s *scenario) checkCityLog(ctx context.Context, id cluster.NodeID, b *addedCity) error {
 	records, err := s.ReadCityLog(ctx, id, b.City)
 	if bookings := bytes.Count(records, []byte(`"bookEvent"`)); err != nil || bookings != b.booked {
 		return fmt.Errorf("%d of %d bookings: %v", bookings, b.booked, err)
@@ -100,33 +101,33 @@ func (s *site) checkBranchLog(ctx context.Context, id cluster.NodeID, b *branch)
 func TestCitiesReachEveryNode(t *testing.T) {
 	for name, change := range map[string]func(*node.Config){"by snapshots": nil, "by the log": withoutSnapshots} {
 		t.Run(name, func(t *testing.T) {
-			run(t, 3, change, func(s *site) {
-				stop := s.load()
+			runWithNodes(t, 3, change, func(s *scenario) {
+				stop := s.keepBooking()
 				defer stop()
 
-				van := s.openBranch(vancouver)
-				s.awaitBranches(van)
+				van := s.addCity(vancouver)
+				s.awaitCityLogs(van)
 
 				s.KillNode("n3")
-				cal := s.openBranch(calgary)
+				cal := s.addCity(calgary)
 				van.Name = "Greater Vancouver"
 				s.change(cluster.Change{Kind: cluster.PutCity, City: van.NamedCity})
-				s.bookAt(cal, 50)
+				s.bookAt(cal, 50)       // more than snapshotThreshold
 				time.Sleep(time.Second) // snapshots are due
 				s.StartNode("n3")
 				s.awaitHealth()
-				s.awaitBranches(van, cal)
-				if installed := strings.Contains(s.logged(), "installed a snapshot"); installed != (change == nil) {
+				s.awaitCityLogs(van, cal)
+				if installed := strings.Contains(s.logged(), "installed a snapshot"); installed != (change == nil) { // only in the case "by snapshots"
 					s.t.Errorf("a snapshot was installed: %t", installed)
 				}
 
-				s.convict("n2")
+				s.corruptAndAwaitReplacement("n2")
 				s.add("n4")
-				s.awaitBranches(van, cal)
+				s.awaitCityLogs(van, cal)
 				stop()
 
 				s.restartAll()
-				s.awaitBranches(van, cal)
+				s.awaitCityLogs(van, cal)
 				if strings.Contains(s.logged(), "moved aside") {
 					s.t.Error("a right city log was set aside")
 				}
@@ -136,9 +137,9 @@ func TestCitiesReachEveryNode(t *testing.T) {
 }
 
 func TestNewCityGoesOnAfterItsLogIsRotated(t *testing.T) {
-	run(t, 1, withoutSnapshots, func(s *site) {
-		van := s.openBranch(vancouver)
-		s.awaitBranches(van)
+	runWithNodes(t, 1, withoutSnapshots, func(s *scenario) {
+		van := s.addCity(vancouver)
+		s.awaitCityLogs(van)
 		s.StopNode("n1")
 
 		path := s.cityFile("n1", "VAN.log")
@@ -159,8 +160,8 @@ func TestNewCityGoesOnAfterItsLogIsRotated(t *testing.T) {
 
 func TestNewCityHasReadsAndAMetric(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
-	run(t, 1, func(config *node.Config) { config.Metrics = registry }, func(s *site) {
-		van := s.openBranch(vancouver)
+	runWithNodes(t, 1, func(config *node.Config) { config.Metrics = registry }, func(s *scenario) {
+		van := s.addCity(vancouver)
 		read := cluster.Query{Kind: cluster.OperationQuery, Log: true, Command: dems.Command{
 			Op: dems.ListEventAvailability, By: van.manager, Event: dems.EventKey{Type: dems.Seminar}, Time: time.Now(),
 		}}
@@ -169,7 +170,7 @@ func TestNewCityHasReadsAndAMetric(t *testing.T) {
 		}
 
 		s.restartAll() // the node unregisters its metrics, which have more cities than at first
-		s.awaitBranches(van)
+		s.awaitCityLogs(van)
 
 		reads, err := os.ReadFile(s.cityFile("n1", "VAN.reads.log"))
 		if !bytes.Contains(reads, []byte("listEventAvailability")) {
@@ -189,7 +190,7 @@ func TestNewCityHasReadsAndAMetric(t *testing.T) {
 			}
 		}
 		stored, err := os.ReadFile(s.cityFile("n1", "VAN.log"))
-		if err != nil || len(sizes) != 4 || sizes["VAN"] != len(stored) {
+		if err != nil || len(sizes) != 4 || sizes["VAN"] != len(stored) { // the three default cities, and Vancouver
 			s.t.Errorf("sizes %v, and VAN.log has %d bytes: %v", sizes, len(stored), err)
 		}
 	})

@@ -21,7 +21,7 @@ import (
 )
 
 // trimByREST trims the history as a client does.
-func (s *site) trimByREST(before time.Time) (trimmed client.Trimmed) {
+func (s *scenario) trimByREST(before time.Time) (trimmed client.Trimmed) {
 	s.t.Helper()
 	body := strings.NewReader(`{"before":"` + before.Format(time.RFC3339Nano) + `"}`)
 	request := httptest.NewRequest(http.MethodPost, "http://localhost/v1/history/trim", body)
@@ -36,16 +36,19 @@ func (s *site) trimByREST(before time.Time) (trimmed client.Trimmed) {
 	return trimmed
 }
 
+// A trim deletes whole segments, oldest first, and stops at the first one with a later timestamp. A record from a year
+// ahead therefore blocks every trim except "--before now", which deletes everything. A time up to 10 s ago counts as
+// now. See node/internal/changes/trim.go.
 func TestTrimAfterClocksWereAYearAhead(t *testing.T) {
 	var years atomic.Int64
 	now := func() time.Time { return time.Now().AddDate(int(years.Load()), 0, 0) }
 
-	run(t, 3, func(config *node.Config) { config.Now = now }, func(s *site) {
+	runWithNodes(t, 3, func(config *node.Config) { config.Now = now }, func(s *scenario) {
 		years.Store(1)
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // the nodes compare their clocks again
 		s.do(dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 9_000, Time: now()})
 		years.Store(0)
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // the nodes compare their clocks again
 
 		s.book(s.core)
 		time.Sleep(20 * time.Second)
@@ -53,14 +56,16 @@ func TestTrimAfterClocksWereAYearAhead(t *testing.T) {
 		s.book(s.core)
 		time.Sleep(time.Second)
 
-		// Only the segment from before the wrong clocks can go without the last booking.
+		// Both trims have to keep the second booking, so both stop at the misdated record. The first one deletes the
+		// segment before it, whose only record created the event. That leaves nothing for the second.
 		for i, before := range []time.Time{between.Add(-15 * time.Second), between} {
-			trimmed := s.trimByREST(before)
-			if trimmed.Records != uint64(1-i) || !strings.Contains(trimmed.Stopped, "--before now") {
+			trimmed, wantRecords := s.trimByREST(before), []uint64{1, 0}[i]
+			if trimmed.Records != wantRecords || !strings.Contains(trimmed.Stopped, "--before now") {
 				s.t.Errorf("trim before %v: %+v", before, trimmed)
 			}
 		}
 
+		// This time counts as now, so the misdated record and both bookings are deleted.
 		asked := time.Now()
 		time.Sleep(time.Second)
 		if trimmed := s.trimByREST(asked); trimmed.Records != 3 || !trimmed.Oldest.IsZero() || trimmed.Stopped != "" {
@@ -80,16 +85,17 @@ func TestTrimAfterClocksWereAYearAhead(t *testing.T) {
 	})
 }
 
-// TestConvictionWhileAJudgesClockJumps has the leader and a follower judge the third node before one of them has
-// noticed that its clock is wrong. The follower is far from that node, so its verdict comes second.
+// The leader and a follower give verdicts on the third node, just after the clock of one of them has jumped. The
+// follower is far from the third node, so its verdict comes second. The leader rejects an entry that is over 5 minutes
+// ahead, and a verdict counts for only a minute, so the first two verdicts don't convict. The repeated ones must.
 func TestConvictionWhileAJudgesClockJumps(t *testing.T) {
 	for name, c := range map[string]struct {
-		ofLeader bool
+		ofLeader bool // otherwise the follower's clock jumps
 		jump     time.Duration
 	}{
-		"the follower's verdict is refused":       {false, 12 * time.Minute},
-		"the follower's outdates the leader's":    {false, 3 * time.Minute},
-		"the leader's is outdated from the start": {true, -3 * time.Minute},
+		"the follower's verdict is refused":       {jump: 12 * time.Minute},
+		"the follower's outdates the leader's":    {jump: 3 * time.Minute},
+		"the leader's is outdated from the start": {ofLeader: true, jump: -3 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			skews := map[cluster.NodeID]*atomic.Int64{"n1": {}, "n2": {}, "n3": {}}
@@ -98,8 +104,8 @@ func TestConvictionWhileAJudgesClockJumps(t *testing.T) {
 				config.Now = func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
 			}
 
-			run(t, 3, clock, func(s *site) {
-				time.Sleep(time.Minute) // log time stands still meanwhile
+			runWithNodes(t, 3, clock, func(s *scenario) {
+				time.Sleep(time.Minute) // the newest timestamp in the log is then a minute old
 				leader := s.WaitLeader()
 				followers := slices.DeleteFunc(s.IDs(), func(id cluster.NodeID) bool { return id == leader })
 				judge, wrong := followers[0], followers[1]
@@ -109,7 +115,8 @@ func TestConvictionWhileAJudgesClockJumps(t *testing.T) {
 					jumping = leader
 				}
 
-				// A first jump shows when the node compares clocks. The next comparison is a second later.
+				// The warning about a first jump reveals when the node compares clocks. The real jump follows
+				// immediately, and goes unnoticed until the next comparison, a second later.
 				skews[jumping].Store(int64(-time.Minute))
 				s.Eventually("the clocks are compared", func(context.Context) error {
 					if !strings.Contains(s.logged(), "clock differs from the majority's") {
@@ -118,10 +125,10 @@ func TestConvictionWhileAJudgesClockJumps(t *testing.T) {
 					return nil
 				})
 
-				defer s.load()()
+				defer s.keepBooking()()
 				began := time.Now()
 				skews[jumping].Add(int64(c.jump))
-				s.convict(wrong)
+				s.corruptAndAwaitReplacement(wrong)
 
 				// Verdicts are repeated after five seconds. If the first ones convict, the clock has had no effect.
 				if took := time.Since(began); took < 5*time.Second || took > 15*time.Second {

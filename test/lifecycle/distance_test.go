@@ -10,10 +10,10 @@ import (
 )
 
 // timeBookings returns the longest time that one of several bookings takes.
-func (s *site) timeBookings() (longest time.Duration) {
+func (s *scenario) timeBookings() (longest time.Duration) {
 	s.t.Helper()
 	for range 10 {
-		time.Sleep(100 * time.Millisecond)
+		time.Sleep(100 * time.Millisecond) // so that each booking finds the cluster idle
 		s.booked++
 		customer := dems.UserID{City: event.ID.City, Role: dems.Customer, Number: uint16(s.booked)}
 
@@ -27,17 +27,17 @@ func (s *site) timeBookings() (longest time.Duration) {
 	return longest
 }
 
-// TestBookingTakesOneRoundTrip puts the front end beside the leader, and the followers 10 ms away from
-// both, there and back. Time is virtual, so only packets take any.
+// The front end is next to the leader, and the followers are a round trip away from both. In virtual time, only the
+// network takes any time. The limit allows 25% of slack, which is less than one more one-way trip.
 func TestBookingTakesOneRoundTrip(t *testing.T) {
 	const roundTrip = 10 * time.Millisecond
 
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		leader := s.Address(s.WaitLeader())
 		s.Network.SetAll(faultnet.Link{Delay: roundTrip / 2})
 		s.Network.SetLink("fe1:7000", leader, faultnet.Link{})
 		s.Network.SetLink(leader, "fe1:7000", faultnet.Link{})
-		s.timeBookings() // QUIC learns the distance
+		s.timeBookings() // a warm-up, in which QUIC measures the round-trip time
 
 		if took := s.timeBookings(); took < roundTrip || took > roundTrip*5/4 {
 			s.t.Errorf("a booking takes %v, and a round trip %v", took, roundTrip)
@@ -45,14 +45,14 @@ func TestBookingTakesOneRoundTrip(t *testing.T) {
 	})
 }
 
-// TestFollowersAreAheadOfTheLeader cuts off all that the leader hears from its followers. They apply a
-// booking that the leader never commits. Another front end reads it at once, and again when the leader
-// is dead. The booking is answered, and no node is taken for wrong.
+// With three voters, a follower can commit an entry as soon as it has stored it. Here, all packets from the followers
+// to the leader are lost, so they apply a booking that the leader never commits. Another front end must see it
+// immediately, and also after the leader has died. The booking succeeds, and no node gets a strike.
 func TestFollowersAreAheadOfTheLeader(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		other := s.Core("fe2")
 		s.book(other)
-		expectTwo := func(when string) {
+		expectBothBookings := func(when string) {
 			reply, err := ask(other, dems.Command{Op: dems.GetEvent, By: manager, Event: event})
 			if err != nil || reply.Result.Event.Booked != 2 {
 				s.t.Errorf("%s: %+v, %v", when, reply.Result.Event, err)
@@ -70,14 +70,15 @@ func TestFollowersAreAheadOfTheLeader(t *testing.T) {
 		booking.Go(func() { s.book(s.core) })
 		time.Sleep(5 * time.Millisecond) // too short for an election
 		for _, id := range s.IDs() {
+			// Both followers must have advanced, and the leader must not.
 			if applied := s.Status(id).Applied; (applied > before) == (id == leader) {
 				s.t.Errorf("%s leads, and %s has gone from entry %d to %d", leader, id, before, applied)
 			}
 		}
-		expectTwo("beside the leader")
+		expectBothBookings("beside the leader")
 
 		s.KillNode(leader)
-		expectTwo("without the leader")
+		expectBothBookings("without the leader")
 		booking.Wait()
 
 		s.Network.Heal()

@@ -10,8 +10,8 @@ import (
 	"dems/test/testcluster"
 )
 
-// TestNewClusterAsksForNoUpgrade sends requests of level 3 from the first moment. The nodes are far apart, so
-// they answer reads for a while before the leader has ordered the level.
+// A new cluster sets its feature level with one of its first entries. These nodes are far apart, so they serve reads
+// for a while before that. A request that needs a higher level must then fail with unavailable, never upgrade_required.
 func TestNewClusterAsksForNoUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, testcluster.Config{})
@@ -24,10 +24,10 @@ func TestNewClusterAsksForNoUpgrade(t *testing.T) {
 		core := c.Core("fe1")
 
 		manager, _ := dems.ParseUserID("TORM0001")
-		id, _ := dems.ParseEventID("TOR:gala")
-		look := dems.Command{Op: dems.GetEvent, By: manager, Event: dems.EventKey{Type: dems.Seminar, ID: id}}
-		for range 1000 {
-			reply, err := core.Read(t.Context(), look)
+		id, _ := dems.ParseEventID("TOR:gala") // a custom ID needs level 3
+		getEvent := dems.Command{Op: dems.GetEvent, By: manager, Event: dems.EventKey{Type: dems.Seminar, ID: id}}
+		for range 1000 { // poll for at least 10 s
+			reply, err := core.Read(t.Context(), getEvent)
 			if err == nil && reply.Result.Code == dems.EventNotFound {
 				return
 			}

@@ -11,16 +11,16 @@ import (
 	"dems/test/internal/story"
 )
 
-// hanging is a failure that lasts until the node has reported it. The execution then ends, as a false hang does.
+// hanging is a bug that blocks a command until its node notices the hang, after about 15 s, and exits.
 func hanging(failed context.Context) { <-failed.Done() }
 
-// supervise starts nodes again that end, for some time.
+// supervise acts like systemd for the given time: it restarts each of these nodes when it exits.
 func (c *lastSeat) supervise(length time.Duration, ids ...cluster.NodeID) {
 	for end := time.Now().Add(length); time.Now().Before(end); time.Sleep(time.Second) {
 		for _, id := range ids {
 			select {
 			case <-c.Node(id).Done():
-				_ = c.DropNode(id) // it has met the bug
+				_ = c.DropNode(id) // the error only reports the planted bug
 				c.StartNode(id)
 			default:
 			}
@@ -28,29 +28,33 @@ func (c *lastSeat) supervise(length time.Duration, ids ...cluster.NodeID) {
 	}
 }
 
+// From level 6 on, the nodes refuse a command that keeps hanging on a majority. A node that hangs alone is replaced.
 func TestCommandThatHangs(t *testing.T) {
 	for name, test := range map[string]struct {
-		nodes, running, hanging, times int
-		want                           dems.Code
-		incarnation                    uint64 // of n1 in the end
+		nodes       int
+		running     int // the first nodes; the others are down during the booking
+		hanging     int // how many nodes have the bug, from n1 on
+		times       int // how often the booking hangs on each of them
+		want        dems.Code
+		incarnation uint64 // of n1 in the end; 2 if it was replaced
 	}{
-		"on the only node":        {1, 1, 1, everyTime, dems.CommandFailed, 1},
-		"once on the only node":   {1, 1, 1, 1, dems.OK, 1},
-		"on all nodes":            {3, 3, 3, everyTime, dems.CommandFailed, 1},
-		"beside a dead node":      {3, 2, 3, everyTime, dems.CommandFailed, 1},
-		"once beside a dead node": {3, 2, 1, 1, dems.OK, 1},
-		"on one node alone":       {3, 3, 1, everyTime, dems.OK, 2},
+		"on the only node":        {nodes: 1, running: 1, hanging: 1, times: everyTime, want: dems.CommandFailed, incarnation: 1},
+		"once on the only node":   {nodes: 1, running: 1, hanging: 1, times: 1, want: dems.OK, incarnation: 1},
+		"on all nodes":            {nodes: 3, running: 3, hanging: 3, times: everyTime, want: dems.CommandFailed, incarnation: 1},
+		"beside a dead node":      {nodes: 3, running: 2, hanging: 3, times: everyTime, want: dems.CommandFailed, incarnation: 1},
+		"once beside a dead node": {nodes: 3, running: 2, hanging: 1, times: 1, want: dems.OK, incarnation: 1},
+		"on one node alone":       {nodes: 3, running: 3, hanging: 1, times: everyTime, want: dems.OK, incarnation: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			story.Run(t, func(t *testing.T) {
-				c := sellLastSeatWith(t, test.nodes, cluster.Level6, hanging)
+				c := startLastSeatWith(t, test.nodes, cluster.Level6, hanging)
 				running, dead := c.IDs()[:test.running], c.IDs()[test.running:]
 				for _, id := range dead {
 					c.KillNode(id)
 				}
-				c.plant(test.times, c.IDs()[:test.hanging]...)
+				c.plantBug(test.times, c.IDs()[:test.hanging]...)
 
-				_, _ = story.Ask(c.core, 5*time.Second, c.booking(customerX)) // its key has the outcome
+				_, _ = story.Ask(c.core, 5*time.Second, c.booking(customerX)) // may time out; the retry below returns the outcome
 				c.supervise(time.Minute, running...)
 				c.expect(test.want, c.booking(customerX))
 				for _, id := range dead {
@@ -62,14 +66,14 @@ func TestCommandThatHangs(t *testing.T) {
 	}
 }
 
-// The second one is in every log when the nodes start again.
+// The second command is already in every node's log when the first one makes the nodes restart. Both must be refused.
 func TestTwoCommandsThatHang(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeatWith(t, 3, cluster.Level6, hanging)
+		c := startLastSeatWith(t, 3, cluster.Level6, hanging)
 		other, second := c.Core("fe2"), c.booking(customerX)
 		second.Key = "second"
-		time.Sleep(2 * time.Second)
-		c.plant(everyTime, c.IDs()...)
+		time.Sleep(2 * time.Second) // fe2 connects to the nodes
+		c.plantBug(everyTime, c.IDs()...)
 		// A leader that hangs takes no more requests, so both have to arrive before it begins the first.
 		c.slowDown(c.IDs()...)
 
@@ -80,6 +84,7 @@ func TestTwoCommandsThatHang(t *testing.T) {
 
 		c.supervise(time.Minute, c.IDs()...)
 		for _, id := range c.IDs() {
+			// Notes are the refusals that the node has stored.
 			if said, err := c.Node(id).Testify(t.Context()); err != nil || len(said.Notes) != 2 {
 				t.Fatalf("%s has not refused both commands: %v, %v", id, said.Notes, err)
 			}
@@ -91,12 +96,12 @@ func TestTwoCommandsThatHang(t *testing.T) {
 
 func TestAcknowledgedCommandThatHangsIsNotRefused(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeatWith(t, 3, cluster.Level6, hanging)
+		c := startLastSeatWith(t, 3, cluster.Level6, hanging)
 		c.expect(dems.OK, c.booking(customerX))
 
-		c.plant(1, c.IDs()...)
-		c.restartAll()
+		c.plantBug(1, c.IDs()...)
+		c.restartAll() // the booking hangs when the nodes replay it
 		c.supervise(time.Minute, c.IDs()...)
-		c.expect(dems.EventFull, c.booking(customerY))
+		c.expect(dems.EventFull, c.booking(customerY)) // X still has the only seat
 	})
 }

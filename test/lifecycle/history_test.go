@@ -25,18 +25,20 @@ import (
 // day returns the noon of a day, counted from the start of virtual time.
 func day(number int) time.Time { return time.Date(2000, 1, 1+number, 12, 0, 0, 0, time.UTC) }
 
-// ahead sets a node's clock so far ahead that it takes the commands of the next days.
-func ahead(config *node.Config) {
+// clockAhead sets a node's clock ten days ahead. Nodes reject commands from the future, and sealSegments sends some that are
+// dated on the next days.
+func clockAhead(config *node.Config) {
 	config.Now = func() time.Time { return time.Now().AddDate(0, 0, 10) }
 }
 
-func aheadAtLevel1(config *node.Config) {
-	ahead(config)
+func clockAheadAtLevel1(config *node.Config) {
+	clockAhead(config)
 	atLevel1(config)
 }
 
-// age seals segments, each with some changes of one day, and waits until snapshots have them.
-func (s *site) age(segments int) {
+// sealSegments seals that many history segments, and waits until Raft snapshots cover them. A segment spans at most a day, so a
+// command that is dated day(n) seals segment n, and becomes the first record of the next one.
+func (s *scenario) sealSegments(segments int) {
 	s.t.Helper()
 	for number := 1; number <= segments; number++ {
 		for range 2 {
@@ -44,14 +46,19 @@ func (s *site) age(segments int) {
 		}
 		s.do(dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 10_000, Time: day(number)})
 	}
+	s.bookUntilSnapshot()
+}
 
-	for range 45 { // a snapshot is due after 40 entries
+// bookUntilSnapshot books enough seats for a Raft snapshot, and gives the nodes time to take it.
+func (s *scenario) bookUntilSnapshot() {
+	s.t.Helper()
+	for range bookingsForASnapshot {
 		s.book(s.core)
 	}
 	time.Sleep(2 * time.Second)
 }
 
-func (s *site) do(command dems.Command) dems.Result {
+func (s *scenario) do(command dems.Command) dems.Result {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), requestTimeout)
 	defer cancel()
@@ -66,33 +73,34 @@ func (s *site) do(command dems.Command) dems.Result {
 	return reply.Result
 }
 
-// raiseAndAge gives a cluster of level 1 records of that level, and three sealed segments.
-func (s *site) raiseAndAge() {
+// raiseAndSealSegments books a seat at level 1, raises the cluster to the highest level, and seals three segments.
+func (s *scenario) raiseAndSealSegments() {
 	s.t.Helper()
 	s.book(s.core)
 	s.change(cluster.Change{Kind: cluster.Raise})
-	s.age(3)
+	s.sealSegments(3)
 }
 
 // segmentFiles returns the paths of a node's segments in order.
-func (s *site) segmentFiles(id cluster.NodeID) []string {
+func (s *scenario) segmentFiles(id cluster.NodeID) []string {
 	paths, _ := filepath.Glob(filepath.Join(s.Dir(id), storage.HistoryFolder, "*.zst"))
 	return paths
 }
 
-func (s *site) level1File(id cluster.NodeID) string {
+// level1File returns where a node keeps the records that Montreal's city log had when the cluster left level 1.
+func (s *scenario) level1File(id cluster.NodeID) string {
 	return filepath.Join(s.Dir(id), storage.Level1Folder, "MTL.log")
 }
 
-func (s *site) must(err error) {
+func (s *scenario) must(err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-// flip changes a byte in the middle of a file.
-func flip(path string) error {
+// flipBit flips a bit in the middle of a file.
+func flipBit(path string) error {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return err
@@ -102,7 +110,7 @@ func flip(path string) error {
 }
 
 // whileStopped stops all nodes, changes the folder of each, and starts them again.
-func (s *site) whileStopped(change func(id cluster.NodeID) error) {
+func (s *scenario) whileStopped(change func(id cluster.NodeID) error) {
 	s.t.Helper()
 	for _, id := range s.IDs() {
 		s.StopNode(id)
@@ -116,15 +124,15 @@ func (s *site) whileStopped(change func(id cluster.NodeID) error) {
 	s.awaitHealth()
 }
 
-func (s *site) inspect(saved []byte) backup.Contents {
+func (s *scenario) inspect(saved []byte) backup.Contents {
 	s.t.Helper()
 	contents, err := backup.Inspect(bytes.NewReader(saved))
 	s.must(err)
 	return contents
 }
 
-// saveAt returns the backup that one node gives.
-func (s *site) saveAt(id cluster.NodeID) []byte {
+// takeBackupAt returns the backup that one node gives.
+func (s *scenario) takeBackupAt(id cluster.NodeID) []byte {
 	s.t.Helper()
 	var saved []byte
 	s.must(s.Node(id).Backup(s.t.Context(), 0, func(part cluster.BackupPart) error {
@@ -134,7 +142,8 @@ func (s *site) saveAt(id cluster.NodeID) []byte {
 	return saved
 }
 
-func (s *site) awaitProblems(want ...cluster.ProblemCode) {
+// awaitProblems waits until every node is healthy, and reports exactly these problems.
+func (s *scenario) awaitProblems(want ...cluster.ProblemCode) {
 	s.t.Helper()
 	for _, id := range s.IDs() {
 		s.awaitNode(id, fmt.Sprint("is healthy with the problems ", want), func(n cluster.NodeView) bool {
@@ -147,13 +156,14 @@ func (s *site) awaitProblems(want ...cluster.ProblemCode) {
 	}
 }
 
-// expectBeginning checks that a restored cluster has exactly the history that its backup has promised.
-func (s *site) expectBeginning(promised *backup.Coverage, segments uint64) {
+// expectHistory checks that the cluster's history is complete, has that many sealed segments, and begins where
+// promised says. The change feed must be readable from there, and from no earlier position.
+func (s *scenario) expectHistory(promised *backup.Coverage, segments uint64) {
 	s.t.Helper()
 	time.Sleep(10 * time.Second) // a missing file would be noticed
 	s.awaitProblems()
 
-	got := s.inspect(s.save()).Coverage
+	got := s.inspect(s.takeBackup()).Coverage
 	if !got.IsWhole() || got.Segments != segments || got.After != promised.After || !got.Oldest.Equal(promised.Oldest) {
 		s.t.Errorf("%+v, restored from %+v", got, promised)
 	}
@@ -165,18 +175,18 @@ func (s *site) expectBeginning(promised *backup.Coverage, segments uint64) {
 	}
 
 	query.After = promised.After
-	if page, err := s.core.Changes(s.t.Context(), query); err != nil || page.Count < 45 {
+	if page, err := s.core.Changes(s.t.Context(), query); err != nil || page.Count < bookingsForASnapshot { // sealSegments ends with these
 		s.t.Errorf("%d changes after %s: %v", page.Count, query.After, err)
 	}
 }
 
-// openBoxOffice makes a full event with details, a hold and a waiting list. It returns a check of them.
-func (s *site) openBoxOffice() (expect func(*site)) {
+// addFullEvent makes a full event with details, a hold and a waiting list. It returns a check of them.
+func (s *scenario) addFullEvent() (expect func(*scenario)) {
 	s.t.Helper()
 	full := event
 	full.ID.Slot = dems.Evening
 	customer := func(number uint16) dems.UserID {
-		return dems.UserID{City: full.ID.City, Role: dems.Customer, Number: 9000 + number}
+		return dems.UserID{City: full.ID.City, Role: dems.Customer, Number: 9000 + number} // above the numbers that book uses
 	}
 
 	patch := dems.NewPatch(dems.Details{Title: "Nuit blanche à Montréal"})
@@ -186,7 +196,7 @@ func (s *site) openBoxOffice() (expect func(*site)) {
 		s.do(dems.Command{Op: dems.JoinWaitlist, By: waiting, Customer: waiting, Event: full})
 	}
 
-	return func(s *site) {
+	return func(s *scenario) {
 		s.t.Helper()
 		got, err := ask(s.core, dems.Command{Op: dems.GetEvent, By: manager, Event: full})
 		view := got.Result.Event
@@ -194,6 +204,7 @@ func (s *site) openBoxOffice() (expect func(*site)) {
 			s.t.Errorf("%+v, %v", view, err)
 		}
 
+		// Customer 3 joined the waiting list first, and so gets the seat.
 		s.do(dems.Command{Op: dems.ReleaseHold, By: customer(1), Customer: customer(1), Event: full})
 		got, err = ask(s.core, dems.Command{Op: dems.ListWaitlist, By: manager, Event: full, Limit: 10})
 		if waits := got.Result.Waits; err != nil || len(waits) != 1 || waits[0].Customer != customer(2) {
@@ -203,28 +214,28 @@ func (s *site) openBoxOffice() (expect func(*site)) {
 }
 
 func TestBackupCarriesTheHistory(t *testing.T) {
-	run(t, 3, aheadAtLevel1, func(s *site) {
-		s.raiseAndAge()
-		expectBoxOffice := s.openBoxOffice()
+	runWithNodes(t, 3, clockAheadAtLevel1, func(s *scenario) {
+		s.raiseAndSealSegments()
+		expectFullEvent := s.addFullEvent()
 		s.WaitEqual() // n1 may lag, and saves what it has
 		level1, err := os.ReadFile(s.level1File("n1"))
 		s.must(err)
 
-		// No node notices this damage before the backup reads the files.
-		s.must(errors.Join(flip(s.segmentFiles("n1")[1]), flip(s.level1File("n1")), os.Remove(s.segmentFiles("n2")[1])))
+		// No node notices this damage before the backup reads the files. n1 has to fetch intact copies from its peers.
+		s.must(errors.Join(flipBit(s.segmentFiles("n1")[1]), flipBit(s.level1File("n1")), os.Remove(s.segmentFiles("n2")[1])))
 		for _, id := range s.IDs() {
 			s.must(os.RemoveAll(filepath.Join(s.Dir(id), storage.CityLogFolder, "MTL.log")))
 		}
 
-		saved := s.saveAt("n1")
+		saved := s.takeBackupAt("n1")
 		promised := s.inspect(saved).Coverage
 		if !promised.IsWhole() || promised.Segments != 3 {
 			s.t.Fatalf("%+v", promised)
 		}
 
 		s = s.restore(saved, 1)
-		s.expectBeginning(&promised, 3)
-		expectBoxOffice(s)
+		s.expectHistory(&promised, 3)
+		expectFullEvent(s)
 		if got, err := os.ReadFile(s.level1File("n1")); err != nil || !bytes.Equal(got, level1) {
 			s.t.Errorf("the level-1 records are %q: %v", got, err)
 		}
@@ -234,7 +245,7 @@ func TestBackupCarriesTheHistory(t *testing.T) {
 var historyComplaint = regexp.MustCompile(`level=(WARN|ERROR).*(history|city log).*`)
 
 func TestBackupWithoutHistory(t *testing.T) {
-	run(t, 1, aheadAtLevel1, func(s *site) {
+	runWithNodes(t, 1, clockAheadAtLevel1, func(s *scenario) {
 		var saved bytes.Buffer
 		save := func() error {
 			return s.core.BackupState(s.t.Context(), func(frontend.Backup) (io.Writer, error) { return &saved, nil })
@@ -243,34 +254,34 @@ func TestBackupWithoutHistory(t *testing.T) {
 			s.t.Errorf("at level 1: %v", err)
 		}
 
-		s.raiseAndAge()
-		expectBoxOffice := s.openBoxOffice()
+		s.raiseAndSealSegments()
+		expectFullEvent := s.addFullEvent()
 		s.must(save())
 		contents := s.inspect(saved.Bytes())
+		// The backup lacks all three segments, and the level-1 records of Montreal.
 		promised, last := contents.Coverage, contents.History.Sealed[2]
 		if promised.Missing != 3 || len(promised.LostLogs) != 1 || promised.After != last.LastChange {
 			s.t.Fatalf("%+v", promised)
 		}
 
-		logger, before := s, len(s.logged()) // the restored cluster logs there, too
 		s = s.restore(saved.Bytes(), 3)
-		s.expectBeginning(&promised, 0)
-		expectBoxOffice(s)
+		s.expectHistory(&promised, 0)
+		expectFullEvent(s)
 		s.restartAll()
-		s.expectBeginning(&promised, 0)
-		if complaint := historyComplaint.FindString(logger.logged()[before:]); complaint != "" {
+		s.expectHistory(&promised, 0)
+		if complaint := historyComplaint.FindString(s.logged()); complaint != "" {
 			s.t.Errorf("history that was left out on purpose is missed: %s", complaint)
 		}
 
-		s.convict("n2")
+		s.corruptAndAwaitReplacement("n2")
 		s.restartAll()
-		s.expectBeginning(&promised, 0)
+		s.expectHistory(&promised, 0)
 	})
 }
 
 func TestReadersGetEverythingAroundALostSegment(t *testing.T) {
-	run(t, 3, ahead, func(s *site) {
-		s.age(3)
+	runWithNodes(t, 3, clockAhead, func(s *scenario) {
+		s.sealSegments(3)
 		sealed := s.Node("n1").History().Sealed
 		s.whileStopped(func(id cluster.NodeID) error { return os.Remove(s.segmentFiles(id)[1]) })
 		s.awaitProblems(cluster.HistoryLost)
@@ -309,35 +320,37 @@ func TestReadersGetEverythingAroundALostSegment(t *testing.T) {
 }
 
 func TestHistoryThatAllNodesHaveLost(t *testing.T) {
-	run(t, 3, aheadAtLevel1, func(s *site) {
-		s.raiseAndAge()
+	runWithNodes(t, 3, clockAheadAtLevel1, func(s *scenario) {
+		s.raiseAndSealSegments()
 		s.whileStopped(func(id cluster.NodeID) error {
 			return errors.Join(os.Remove(s.segmentFiles(id)[1]), os.Remove(s.level1File(id)))
 		})
 		s.awaitProblems(cluster.HistoryLost)
 
-		s.KillNode("n3") // nobody can tell any more that it lacks them, too
+		s.KillNode("n3") // the backup must not wait for n3, although it might have the files
 		time.Sleep(5 * time.Second)
-		saved := s.save()
+		saved := s.takeBackup()
 		promised := s.inspect(saved).Coverage
+		// Segment 2 is missing. A history can't have gaps, so a restore keeps only segment 3, and segment 1 is
+		// stranded.
 		if promised.Missing != 1 || promised.KeepFrom != 3 || promised.Stranded != 1 || len(promised.LostLogs) != 1 {
 			s.t.Fatalf("%+v", promised)
 		}
 
 		s.remove("n3")
-		s.restore(saved, 1).expectBeginning(&promised, 1)
+		s.restore(saved, 1).expectHistory(&promised, 1)
 	})
 }
 
 func TestCityLogThatAllNodesHaveLost(t *testing.T) {
-	run(t, 3, aheadAtLevel1, func(s *site) {
-		s.age(0)
+	runWithNodes(t, 3, clockAheadAtLevel1, func(s *scenario) {
+		s.bookUntilSnapshot()
 		s.whileStopped(func(id cluster.NodeID) error {
 			return os.Remove(filepath.Join(s.Dir(id), storage.CityLogFolder, "MTL.log"))
 		})
-		time.Sleep(30 * time.Second)
+		time.Sleep(30 * time.Second) // the nodes try in vain to fetch it from each other
 
-		saved := s.save()
+		saved := s.takeBackup()
 		if contents := s.inspect(saved); contents.Level != cluster.Level1 || len(contents.Coverage.LostLogs) != 1 {
 			s.t.Fatalf("%+v", contents.Coverage)
 		}
@@ -350,26 +363,28 @@ func TestCityLogThatAllNodesHaveLost(t *testing.T) {
 		s.book(s.core)
 		s.awaitProblems(cluster.HistoryLost)
 
+		// Trimming the lost records clears the problem.
 		s.change(cluster.Change{Kind: cluster.TrimHistory, Before: day(1)})
 		s.awaitProblems()
 	})
 }
 
 func TestTrim(t *testing.T) {
-	run(t, 3, aheadAtLevel1, func(s *site) {
+	runWithNodes(t, 3, clockAheadAtLevel1, func(s *scenario) {
 		trim := func(before time.Time) cluster.Trimmed {
 			changed, err := s.core.Change(s.t.Context(), cluster.Change{Kind: cluster.TrimHistory, Before: before})
 			s.must(err)
 			return changed.Trimmed
 		}
-		s.refused(cluster.Change{Kind: cluster.TrimHistory, Before: day(1)}, dems.UpgradeRequired, "cluster upgrade")
+		s.expectRejected(cluster.Change{Kind: cluster.TrimHistory, Before: day(1)}, dems.UpgradeRequired, "cluster upgrade")
 
-		s.raiseAndAge()
-		before := s.inspect(s.save()).History
+		s.raiseAndSealSegments()
+		before := s.inspect(s.takeBackup()).History
 		if got := trim(day(-5)); got.Segments+got.Records+got.Level1Records != 0 || got.After != before.Floor {
 			s.t.Errorf("before everything: %+v", got)
 		}
 
+		// The first two segments have nothing later than day 1. The third begins on day 2.
 		got := trim(day(1).Add(time.Hour))
 		want := cluster.Trimmed{
 			Index: got.Index, Segments: 2, Records: before.Sealed[0].Records + before.Sealed[1].Records,
@@ -379,7 +394,7 @@ func TestTrim(t *testing.T) {
 			s.t.Errorf("%+v, want %+v", got, want)
 		}
 
-		s.expectBeginning(&backup.Coverage{After: got.After, Oldest: got.Oldest}, 1)
+		s.expectHistory(&backup.Coverage{After: got.After, Oldest: got.Oldest}, 1)
 		for _, id := range s.IDs() {
 			if files := s.segmentFiles(id); len(files) != 1 {
 				s.t.Errorf("%s has %q", id, files)
@@ -389,14 +404,16 @@ func TestTrim(t *testing.T) {
 }
 
 func TestRecoverWithoutDamagedHistory(t *testing.T) {
-	run(t, 1, aheadAtLevel1, func(s *site) {
-		s.raiseAndAge()
-		expectBoxOffice := s.openBoxOffice()
+	runWithNodes(t, 1, clockAheadAtLevel1, func(s *scenario) {
+		s.raiseAndSealSegments()
+		expectFullEvent := s.addFullEvent()
+		// Seal a fourth segment, which no Raft snapshot covers, and give the node time to write it.
 		s.do(dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 10_000, Time: day(4)})
 		time.Sleep(100 * time.Millisecond)
 		s.KillNode("n1")
 
 		files := s.segmentFiles("n1")
+		// recoverAfter recovers n1 after a step that has damaged it, and expects a note about each of the named files.
 		recoverAfter := func(damage error, named ...string) ([]byte, backup.Coverage) {
 			s.must(damage)
 			var saved bytes.Buffer
@@ -416,31 +433,33 @@ func TestRecoverWithoutDamagedHistory(t *testing.T) {
 			s.t.Errorf("%+v", coverage)
 		}
 
+		// Without segment 1, the restored history consists of segments 2 to 4.
 		level1 := s.level1File("n1")
-		saved, coverage := recoverAfter(errors.Join(flip(level1), flip(files[0])), level1, files[0], files[3])
+		saved, coverage := recoverAfter(errors.Join(flipBit(level1), flipBit(files[0])), level1, files[0], files[3])
 		if coverage.KeepFrom != 2 || len(coverage.LostLogs) != 1 {
 			s.t.Errorf("%+v", coverage)
 		}
 
 		s.Forget("n1")
 		s = s.restore(saved, 1)
-		s.expectBeginning(&coverage, 3)
-		expectBoxOffice(s)
+		s.expectHistory(&coverage, 3)
+		expectFullEvent(s)
 	})
 }
 
 // TestRecoverAcrossTheRaise reads a folder whose snapshot is of level 1 and whose log has the raise.
 func TestRecoverAcrossTheRaise(t *testing.T) {
-	run(t, 1, aheadAtLevel1, func(s *site) {
-		s.age(0)
+	runWithNodes(t, 1, clockAheadAtLevel1, func(s *scenario) {
+		s.bookUntilSnapshot()
 		s.book(s.core)
 		s.change(cluster.Change{Kind: cluster.Raise})
 		s.book(s.core)
 		time.Sleep(time.Second)
-		want := s.saveAt("n1")
+		want := s.takeBackupAt("n1")
 		s.KillNode("n1")
 
 		logs := filepath.Join(s.Dir("n1"), storage.CityLogFolder)
+		// After the raise, a node moves its level-1 records from the city logs' directory into the history's.
 		for _, moved := range []bool{true, false} {
 			if !moved { // a crash has come before the move
 				s.must(errors.Join(os.RemoveAll(logs), os.Rename(filepath.Dir(s.level1File("n1")), logs)))
@@ -455,17 +474,19 @@ func TestRecoverAcrossTheRaise(t *testing.T) {
 	})
 }
 
-// hinder keeps a node from storing its first segment, until the returned function is called.
-func (s *site) hinder(id cluster.NodeID, name string) (allow func()) {
+// blockSegment deletes a node's segment file, and keeps the node from storing it again until allow is called. It does so by
+// putting a directory where the temporary file would go.
+func (s *scenario) blockSegment(id cluster.NodeID, name string) (allow func()) {
 	s.t.Helper()
 	path := filepath.Join(s.Dir(id), storage.HistoryFolder, name)
 	s.must(errors.Join(os.RemoveAll(path), os.MkdirAll(filepath.Join(path+".tmp", "in the way"), 0o700)))
 	return func() { s.must(os.RemoveAll(path + ".tmp")) }
 }
 
+// No node is removed or replaced while one of the remaining nodes lacks history that it could still fetch.
 func TestChangesWaitForHistory(t *testing.T) {
-	run(t, 3, ahead, func(s *site) {
-		s.age(3)
+	runWithNodes(t, 3, clockAhead, func(s *scenario) {
+		s.sealSegments(3)
 		first := filepath.Base(s.segmentFiles("n1")[0])
 
 		// All lack the second segment, which must not hide that n3 lacks the first.
@@ -473,14 +494,14 @@ func TestChangesWaitForHistory(t *testing.T) {
 		s.whileStopped(func(id cluster.NodeID) error {
 			err := os.Remove(s.segmentFiles(id)[1])
 			if id == "n3" {
-				allow = s.hinder(id, first)
+				allow = s.blockSegment(id, first)
 			}
 			return err
 		})
-		s.refused(removal("n1"), dems.UnsafeChange, "the complete history")
+		s.expectRejected(removal("n1"), dems.UnsafeChange, "the complete history")
 
 		s.must(s.core.Replace(s.t.Context(), "n2"))
-		time.Sleep(20 * time.Second)
+		time.Sleep(20 * time.Second) // ample time for it, if nothing held it back
 		if status := s.Status("n2"); status.Incarnation != 1 {
 			s.t.Fatalf("n2 was emptied: %+v", status)
 		}
@@ -490,45 +511,47 @@ func TestChangesWaitForHistory(t *testing.T) {
 			return n.Incarnation == 2 && n.State == cluster.Healthy && !n.Problems.Has(cluster.HistoryMissing)
 		})
 		s.remove("n1")
-		if got := s.inspect(s.save()).Coverage; got.Segments != 2 || got.Missing != 1 {
+		if got := s.inspect(s.takeBackup()).Coverage; got.Segments != 2 || got.Missing != 1 { // only the second segment is lost
 			s.t.Errorf("%+v", got)
 		}
 	})
 }
 
-// TestRemovalsWaitForUnnoticedDamage removes all nodes but one, whose file has changed without a sign.
+// All nodes but n3 are removed. One of its segments is damaged, although its size and modification time are unchanged.
 func TestRemovalsWaitForUnnoticedDamage(t *testing.T) {
-	run(t, 3, ahead, func(s *site) {
-		s.age(3)
+	runWithNodes(t, 3, clockAhead, func(s *scenario) {
+		s.sealSegments(3)
 		path := s.segmentFiles("n3")[1]
 		before, err := os.Stat(path)
 		s.must(err)
-		s.must(errors.Join(flip(path), os.Chtimes(path, before.ModTime(), before.ModTime())))
-		s.must(os.MkdirAll(filepath.Join(path+".tmp", "in the way"), 0o700)) // of the repair
+		s.must(errors.Join(flipBit(path), os.Chtimes(path, before.ModTime(), before.ModTime())))
+		s.must(os.MkdirAll(filepath.Join(path+".tmp", "in the way"), 0o700)) // blocks the repair's temporary file
 
 		s.change(removal("n1"))
-		time.Sleep(20 * time.Second)
+		time.Sleep(20 * time.Second) // ample time for it, if nothing held it back
 		topology := s.Status("n3").Topology
 		if phase := topology.Site("n1").Phase; phase != cluster.Leaving {
 			s.t.Fatalf("n1 is %s before the file is repaired", phase)
 		}
 
 		s.must(os.RemoveAll(path + ".tmp"))
-		s.awaitEnd("n1", node.ErrRemoved)
+		s.awaitExit("n1", node.ErrRemoved)
 		s.Forget("n1")
 		s.remove("n2")
-		if got := s.inspect(s.save()).Coverage; !got.IsWhole() || got.Segments != 3 {
+		if got := s.inspect(s.takeBackup()).Coverage; !got.IsWhole() || got.Segments != 3 {
 			s.t.Errorf("%+v", got)
 		}
 	})
 }
 
+// A replaced node normally deletes its old data after storage.ReplacedLifetime. It must not while that data has the
+// only intact copy of a segment.
 func TestFormerDataStaysWhileItHasTheLastCopy(t *testing.T) {
-	run(t, 3, ahead, func(s *site) {
-		s.age(2)
-		s.convict("n2")
+	runWithNodes(t, 3, clockAhead, func(s *scenario) {
+		s.sealSegments(2)
+		s.corruptAndAwaitReplacement("n2")
 		isKept := func() bool {
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // gives the node time to delete it
 			_, found := storage.ReplacedAt(s.Dir("n2"))
 			return found
 		}
@@ -536,7 +559,7 @@ func TestFormerDataStaysWhileItHasTheLastCopy(t *testing.T) {
 		first, replaced := s.segmentFiles("n2")[0], filepath.Join(s.Dir("n2"), storage.ReplacedFolder)
 		s.whileStopped(func(id cluster.NodeID) error {
 			past := time.Now().Add(-storage.ReplacedLifetime)
-			return errors.Join(flip(s.segmentFiles(id)[0]), os.Chtimes(replaced, past, past))
+			return errors.Join(flipBit(s.segmentFiles(id)[0]), os.Chtimes(replaced, past, past))
 		})
 		if !isKept() {
 			s.t.Fatal("the last copy was deleted")
@@ -552,9 +575,11 @@ func TestFormerDataStaysWhileItHasTheLastCopy(t *testing.T) {
 	})
 }
 
+// A trim deletes the first two of three segments while a backup is running. The backup must continue with the third,
+// without spending any (virtual) time waiting for the deleted ones.
 func TestTrimOvertakesABackup(t *testing.T) {
-	run(t, 1, ahead, func(s *site) {
-		s.age(3)
+	runWithNodes(t, 1, clockAhead, func(s *scenario) {
+		s.sealSegments(3)
 
 		var saved []byte
 		var trimmed time.Time

@@ -10,7 +10,7 @@ import (
 	"dems/node"
 )
 
-// liar is a node that reports a topology of the future, in which some nodes are removed.
+// liar is a node whose status has a forged topology, in which the nodes in removed (except itself) have been removed.
 type liar struct {
 	*node.Node
 	removed []cluster.NodeID
@@ -18,6 +18,7 @@ type liar struct {
 
 func (l liar) Status(ctx context.Context) (cluster.NodeStatus, error) {
 	status, err := l.Node.Status(ctx)
+	// These are log indexes. Raising them makes the forgery look newer than what any other node reports.
 	status.Configuration += 1000
 	status.Topology.Index += 1000
 
@@ -30,20 +31,21 @@ func (l liar) Status(ctx context.Context) (cluster.NodeStatus, error) {
 	return status, err
 }
 
+// The leader lies while n4 joins: about the topology's index only, about the other members, or about n4 as well.
 func TestNewNodeDoubtsLyingLeader(t *testing.T) {
 	for name, removed := range map[string][]cluster.NodeID{
 		"index": nil, "members": {"n1", "n2", "n3"}, "all": {"n1", "n2", "n3", "n4"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, 3, nil, func(s *site) {
+			runWithNodes(t, 3, nil, func(s *scenario) {
 				s.Place("n4", "n4:7000")
-				s.change(put("n4", "n4:7000"))
+				s.change(putNode("n4", "n4:7000"))
 				leader := s.WaitLeader()
 				s.Node(leader).Serve(liar{s.Node(leader).Node, removed})
 				s.StartNode("n4")
-				time.Sleep(2 * time.Second)
+				time.Sleep(2 * time.Second) // n4 asks the nodes for their topology
 
-				s.StopNode(leader)
+				s.StopNode(leader) // the restart ends the lie
 				s.StartNode(leader)
 				s.awaitHealth()
 				s.WaitEqual()
@@ -56,10 +58,10 @@ func TestNewNodeDoubtsLyingLeader(t *testing.T) {
 }
 
 func TestRemovedLiarIsNotListed(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		s.Node("n3").Serve(liar{Node: s.Node("n3").Node})
-		s.core.Status(s.t.Context())
+		s.core.Status(s.t.Context()) // the front end sees the forged topology, which lists n3
 		s.StopNode("n3")
-		s.remove("n3")
+		s.remove("n3") // fails unless n3 disappears from the cluster status
 	})
 }

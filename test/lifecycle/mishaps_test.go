@@ -21,7 +21,7 @@ import (
 
 func atLevel1(config *node.Config) { config.Level = cluster.Level1 }
 
-func (s *site) loseFolder(id cluster.NodeID) {
+func (s *scenario) loseFolder(id cluster.NodeID) {
 	s.t.Helper()
 	s.KillNode(id)
 	if err := os.RemoveAll(s.Dir(id)); err != nil {
@@ -29,18 +29,19 @@ func (s *site) loseFolder(id cluster.NodeID) {
 	}
 }
 
-// TestFolderWithoutAnIDNeverLeads starts n3 with the folder of a level-1 cluster, whose log has a
-// later term, while n1 is down.
+// While n1 is down, n3 starts with the data directory of another cluster, which is at level 1 and so has no cluster ID.
+// Its log has a later term, so Raft alone would let n2 elect it.
 func TestFolderWithoutAnIDNeverLeads(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		other := testcluster.Start(s.t, testcluster.Config{Change: atLevel1})
+		// Each round writes an entry, and starts a new term.
 		for session := range uint64(4) {
 			other.OpenSession(session + 1)
 			if err := other.Node(other.WaitLeader()).Transfer(s.t.Context(), ""); err != nil {
 				s.t.Fatal(err)
 			}
 		}
-		other.OpenSession(9)
+		other.OpenSession(9) // an entry in the last term; any unused number would do
 		other.WaitEqual()
 		for _, id := range other.IDs() {
 			other.KillNode(id)
@@ -50,12 +51,12 @@ func TestFolderWithoutAnIDNeverLeads(t *testing.T) {
 		s.WaitEqual()
 		s.loseFolder("n3")
 		s.StopNode("n1")
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // n2 notices that it has no leader
 		if err := os.Rename(other.Dir("n3"), s.Dir("n3")); err != nil {
 			s.t.Fatal(err)
 		}
 		s.StartNode("n3")
-		time.Sleep(5 * time.Second)
+		time.Sleep(5 * time.Second) // enough for several elections
 		if leader := s.Status("n2").Leader; leader != "" {
 			s.t.Errorf("%s leads", leader)
 		}
@@ -66,9 +67,10 @@ func TestFolderWithoutAnIDNeverLeads(t *testing.T) {
 	})
 }
 
-// TestStoredRaiseIsEnoughToLead has the only node that can be elected restart without an ID.
+// Only n2 can be elected, because n3 has missed a booking. Without topology.json, n2 has the cluster ID only in the
+// raise in its Raft log, and that has to be enough.
 func TestStoredRaiseIsEnoughToLead(t *testing.T) {
-	run(t, 3, atLevel1, func(s *site) {
+	runWithNodes(t, 3, atLevel1, func(s *scenario) {
 		s.change(cluster.Change{Kind: cluster.Raise})
 		s.WaitEqual()
 		s.StopNode("n3")
@@ -85,9 +87,9 @@ func TestStoredRaiseIsEnoughToLead(t *testing.T) {
 	})
 }
 
-// TestVoteForAnUnknownVoter leaves a majority of a new node and one that has never heard of it.
+// The only possible majority consists of n4, and of n3, which was down when n4 was added and doesn't know it.
 func TestVoteForAnUnknownVoter(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		s.StopNode("n3")
 		s.add("n4")
 		s.remove("n1")
@@ -110,7 +112,7 @@ func TestVoteForAnUnknownVoter(t *testing.T) {
 func TestLostFolderWithOriginalFlags(t *testing.T) {
 	for name, founders := range map[string]int{"founded alone": 1, "its peers have left": 3} {
 		t.Run(name, func(t *testing.T) {
-			run(t, founders, nil, func(s *site) {
+			runWithNodes(t, founders, nil, func(s *scenario) {
 				first := s.IDs()
 				s.add("n4")
 				s.add("n5")
@@ -130,8 +132,10 @@ func TestLostFolderWithOriginalFlags(t *testing.T) {
 	}
 }
 
+// A fourth node starts while three empty nodes are bootstrapping a cluster. It must not disturb that, and can be added
+// later.
 func TestNewNodeStartsWithTheFounders(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		for _, id := range s.IDs() {
 			s.loseFolder(id)
 		}
@@ -145,18 +149,18 @@ func TestNewNodeStartsWithTheFounders(t *testing.T) {
 		s.Network.Heal()
 
 		s.core = s.Core("fe2")
-		s.change(put("n4", "n4:7000"))
+		s.change(putNode("n4", "n4:7000"))
 		s.awaitHealth()
 	})
 }
 
-// TestQuarantinedNodeIsExchanged adds a node in place of one that is kept out. Until that one is
-// removed, too few nodes could prove the removal of another incarnation.
+// n3 is convicted until it is quarantined, and n4 is added in its place. A replaced node needs a majority to confirm
+// its removal, and n3 still counts towards the total of four. So n2 can't be replaced until n3 has been removed.
 func TestQuarantinedNodeIsExchanged(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
-		defer s.load()()
+	runWithNodes(t, 3, nil, func(s *scenario) {
+		defer s.keepBooking()()
 		for range cluster.MaxReplacementsPerHour {
-			s.convict("n3")
+			s.corruptAndAwaitReplacement("n3")
 		}
 		if err := s.Node("n3").Inject(s.t.Context(), cluster.Fault{Kind: cluster.WrongState}); err != nil {
 			s.t.Fatal(err)
@@ -168,7 +172,7 @@ func TestQuarantinedNodeIsExchanged(t *testing.T) {
 			s.t.Errorf("a replacement that could not end: %v", err)
 		}
 		s.remove("n3")
-		s.convict("n2")
+		s.corruptAndAwaitReplacement("n2")
 	})
 }
 
@@ -183,7 +187,7 @@ func TestRemovalUnderWayIsNotCalledOff(t *testing.T) {
 			}
 		}
 	}
-	run(t, 2, slowRemoval, func(s *site) {
+	runWithNodes(t, 2, slowRemoval, func(s *scenario) {
 		s.change(removal("n2"))
 		s.Eventually("the leader removes it", func(context.Context) error {
 			if !removing.Load() {
@@ -192,29 +196,30 @@ func TestRemovalUnderWayIsNotCalledOff(t *testing.T) {
 			return nil
 		})
 
-		s.refused(put("n2", "n2:7000"), dems.UnsafeChange, "is being removed")
-		s.awaitEnd("n2", node.ErrRemoved)
+		s.expectRejected(putNode("n2", "n2:7000"), dems.UnsafeChange, "is being removed")
+		s.awaitExit("n2", node.ErrRemoved)
 		s.book(s.core)
 	})
 }
 
-// TestLeaderAtAnUnknownAddress has a node win an election at its new address, before its move is ordered.
+// n1 wins an election at a new address that the cluster hasn't recorded yet. It must warn only if no follower can dial
+// it.
 func TestLeaderAtAnUnknownAddress(t *testing.T) {
 	for name, isKnownToOne := range map[string]bool{"nobody finds it": false, "one follower finds it": true} {
-		patience := 250 * time.Millisecond
-		patientOthers := func(config *node.Config) {
+		othersTimeout := 250 * time.Millisecond // the default of testcluster
+		configure := func(config *node.Config) {
 			if config.ID != "n1" {
-				config.HeartbeatTimeout = patience
+				config.HeartbeatTimeout = othersTimeout
 			}
 		}
 		t.Run(name, func(t *testing.T) {
-			run(t, 3, patientOthers, func(s *site) {
+			runWithNodes(t, 3, configure, func(s *scenario) {
 				s.WaitEqual()
 				for _, id := range s.IDs() {
 					s.KillNode(id)
 				}
 
-				patience = 2 * time.Second
+				othersTimeout = 2 * time.Second // so n1 is the first to start an election
 				s.Place("n1", "new:7000")
 				if isKnownToOne {
 					s.Reconfigure("n3")
@@ -226,7 +231,7 @@ func TestLeaderAtAnUnknownAddress(t *testing.T) {
 					s.t.Fatalf("%s leads", leader)
 				}
 
-				s.change(put("n1", "new:7000"))
+				s.change(putNode("n1", "new:7000"))
 				s.book(s.core)
 				if warned := strings.Contains(s.logged(), "they cannot reach it"); warned == isKnownToOne {
 					s.t.Errorf("warned: %t", warned)
@@ -236,12 +241,12 @@ func TestLeaderAtAnUnknownAddress(t *testing.T) {
 	}
 }
 
-// TestSurvivorOfARestoredCluster loses two folders of a cluster that comes from a backup. The empty
-// nodes come from none, which must not make the survivor look like the odd one.
+// Two nodes of a restored cluster lose their data. They now agree that they come from no backup, unlike n1. n1 must
+// still be reported as the survivor, the only node with data, and not as a node that was restored wrongly.
 func TestSurvivorOfARestoredCluster(t *testing.T) {
-	for name, change := range map[string]func(*node.Config){"level 1": atLevel1, "level 2": nil} {
+	for name, change := range map[string]func(*node.Config){"level 1": atLevel1, "the highest level": nil} {
 		t.Run(name, func(t *testing.T) {
-			run(t, 3, change, func(s *site) {
+			runWithNodes(t, 3, change, func(s *scenario) {
 				var saved bytes.Buffer
 				if err := s.core.Backup(s.t.Context(), func(frontend.Backup) (io.Writer, error) { return &saved, nil }); err != nil {
 					s.t.Fatal(err)
@@ -265,40 +270,40 @@ func TestSurvivorOfARestoredCluster(t *testing.T) {
 				for _, id := range s.IDs() {
 					s.StartNode(id)
 				}
-				time.Sleep(8 * time.Second)
+				time.Sleep(8 * time.Second) // time in which n1 might wrongly exit
 				s.awaitNode("n1", "is the survivor", func(n cluster.NodeView) bool { return n.Problems.Has(cluster.Survivor) })
 			})
 		})
 	}
 }
 
-// repeater is a node that always gives one status.
-type repeater struct {
+// fixedStatusNode is a node that always gives one status.
+type fixedStatusNode struct {
 	*node.Node
 	status cluster.NodeStatus
 }
 
-func (r repeater) Status(context.Context) (cluster.NodeStatus, error) { return r.status, nil }
+func (r fixedStatusNode) Status(context.Context) (cluster.NodeStatus, error) { return r.status, nil }
 
-// TestRumouredNodeIsNotListed has one node insist on an addition that is withdrawn.
+// The addition of n4 is withdrawn, but the follower n2 keeps reporting a topology that lists it.
 func TestRumouredNodeIsNotListed(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		if err := s.core.Transfer(s.t.Context(), "n1"); err != nil {
 			s.t.Fatal(err)
 		}
-		s.change(put("n4", "nowhere:7000"))
+		s.change(putNode("n4", "nowhere:7000"))
 		s.WaitEqual()
 
 		status := s.Status("n2")
-		status.Topology.Index += 1000
-		s.Node("n2").Serve(repeater{s.Node("n2").Node, status})
-		time.Sleep(2 * time.Second)
-		s.remove("n4")
+		status.Topology.Index += 1000 // looks newer than the other nodes' topology
+		s.Node("n2").Serve(fixedStatusNode{s.Node("n2").Node, status})
+		time.Sleep(2 * time.Second) // the front end polls n2
+		s.remove("n4")              // fails unless n4 disappears from the cluster status
 	})
 }
 
 func TestRecoverSaysThatTheNodeWasRemoved(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		s.remove("n3")
 		recovered, err := node.Recover(s.t.Context(), s.Dir("n3"), io.Discard)
 		if err != nil || !strings.Contains(strings.Join(recovered.Notes, " "), "n3 was removed") {

@@ -16,15 +16,18 @@ import (
 	"dems/node/storage"
 )
 
-// withoutCityLogs is the nodes that go without city logs from their next start on.
+// withoutCityLogs is the set of nodes that have Config.NoCityLogs at their next start.
 type withoutCityLogs map[cluster.NodeID]bool
 
 func (w withoutCityLogs) configure(config *node.Config) {
-	ahead(config)
+	clockAhead(config)
 	config.NoCityLogs = w[config.ID]
 }
 
-func (w withoutCityLogs) restart(s *site, id cluster.NodeID, without bool) {
+// These are the values for the last argument of restart.
+const cityLogsOff, cityLogsOn = true, false
+
+func (w withoutCityLogs) restart(s *scenario, id cluster.NodeID, without bool) {
 	s.t.Helper()
 	s.StopNode(id)
 	w[id] = without
@@ -33,13 +36,13 @@ func (w withoutCityLogs) restart(s *site, id cluster.NodeID, without bool) {
 }
 
 // logFiles returns the names in a node's folder of city logs.
-func (s *site) logFiles(id cluster.NodeID) []string {
+func (s *scenario) logFiles(id cluster.NodeID) []string {
 	names, _ := filepath.Glob(filepath.Join(s.Dir(id), storage.CityLogFolder, "*"))
 	return names
 }
 
 // servedLog returns the log of the event's city as the front end gives it.
-func (s *site) servedLog() (all []byte) {
+func (s *scenario) servedLog() (all []byte) {
 	s.t.Helper()
 	for next := uint64(0); ; {
 		page, err := s.core.CityLog(s.t.Context(), event.ID.City, next)
@@ -51,8 +54,8 @@ func (s *site) servedLog() (all []byte) {
 	}
 }
 
-// awaitLogFile waits until a node's log of the event's city has some bytes.
-func (s *site) awaitLogFile(id cluster.NodeID, want []byte) {
+// awaitLogFile waits until a node's log file for the event's city equals want.
+func (s *scenario) awaitLogFile(id cluster.NodeID, want []byte) {
 	s.t.Helper()
 	s.Eventually(string(id)+" has the city log", func(context.Context) error {
 		got, err := os.ReadFile(s.CityLogPath(id, event.ID.City))
@@ -65,12 +68,12 @@ func (s *site) awaitLogFile(id cluster.NodeID, want []byte) {
 
 func TestClusterWithoutCityLogs(t *testing.T) {
 	off := withoutCityLogs{"n1": true, "n2": true, "n3": true}
-	run(t, 3, off.configure, func(s *site) {
-		s.age(3)
-		s.convict("n2")
+	runWithNodes(t, 3, off.configure, func(s *scenario) {
+		s.sealSegments(3)
+		s.corruptAndAwaitReplacement("n2")
 		s.book(s.core)
 		s.awaitProblems()
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // city logs are written in the background
 
 		for _, id := range s.IDs() {
 			if files := s.logFiles(id); len(files) > 0 {
@@ -81,30 +84,31 @@ func TestClusterWithoutCityLogs(t *testing.T) {
 		if bookings := bytes.Count(served, []byte(`"op":"bookEvent"`)); bookings != s.booked {
 			t.Errorf("the log has %d of %d bookings", bookings, s.booked)
 		}
-		if coverage := s.inspect(s.save()).Coverage; !coverage.IsWhole() || coverage.Segments != 3 {
+		if coverage := s.inspect(s.takeBackup()).Coverage; !coverage.IsWhole() || coverage.Segments != 3 {
 			t.Errorf("a backup has %+v", coverage)
 		}
+		// See TestLevel1KeepsItsCityLogs for this warning. It must not appear while a new cluster is setting its level.
 		if strings.Contains(s.logged(), "at level 1") {
 			t.Error("a node warns of level 1")
 		}
 
-		off.restart(s, "n2", false)
+		off.restart(s, "n2", cityLogsOn)
 		s.awaitLogFile("n2", served)
 	})
 }
 
 func TestCityLogsOffAndOnAgain(t *testing.T) {
 	off := withoutCityLogs{}
-	run(t, 3, off.configure, func(s *site) {
+	runWithNodes(t, 3, off.configure, func(s *scenario) {
 		s.book(s.core)
 		s.WaitEqual()
 		before := s.servedLog()
 
-		off.restart(s, "n3", true)
-		s.age(3)
+		off.restart(s, "n3", cityLogsOff)
+		s.sealSegments(3)
 		s.awaitLogFile("n3", before)
 
-		off.restart(s, "n3", false)
+		off.restart(s, "n3", cityLogsOn)
 		s.WaitEqual()
 		s.awaitLogFile("n3", s.servedLog())
 		if strings.Contains(s.logged(), "a city log may have a gap") {
@@ -115,15 +119,15 @@ func TestCityLogsOffAndOnAgain(t *testing.T) {
 
 func TestTrimWhileCityLogsAreOff(t *testing.T) {
 	off := withoutCityLogs{"n3": true}
-	run(t, 3, off.configure, func(s *site) {
+	runWithNodes(t, 3, off.configure, func(s *scenario) {
 		before := s.servedLog()
 		s.awaitLogFile("n2", before)
-		off.restart(s, "n2", true)
+		off.restart(s, "n2", cityLogsOff)
 
-		s.age(3)
+		s.sealSegments(3)
 		s.change(cluster.Change{Kind: cluster.TrimHistory, Before: day(2)})
-		time.Sleep(3 * time.Second)
-		if kept := len(s.segmentFiles("n3")); kept != 1 {
+		time.Sleep(3 * time.Second)                       // the nodes delete the files
+		if kept := len(s.segmentFiles("n3")); kept != 1 { // the third segment begins at day(2)
 			t.Errorf("the trim has left %d segments", kept)
 		}
 
@@ -131,12 +135,13 @@ func TestTrimWhileCityLogsAreOff(t *testing.T) {
 			return regexp.MustCompile(text + `.* on=` + string(id)).MatchString(s.logged())
 		}
 		for _, id := range s.IDs() {
-			off.restart(s, id, false)
+			off.restart(s, id, cityLogsOn)
 		}
 		s.book(s.core)
 		s.awaitLogFile("n2", slices.Concat(before, s.servedLog()))
 		s.awaitLogFile("n3", s.servedLog())
 
+		// n1 has written its logs throughout, n2 has paused during the trimmed records, and n3 has started after them.
 		if says("n1", "a city log") || !says("n2", "a city log may have a gap") || !says("n3", "a city log may begin after") {
 			t.Error("the nodes do not say what their logs lack")
 		}
@@ -146,12 +151,12 @@ func TestTrimWhileCityLogsAreOff(t *testing.T) {
 func TestLevel1KeepsItsCityLogs(t *testing.T) {
 	off := withoutCityLogs{}
 	configure := func(config *node.Config) {
-		if off.configure(config); !config.NoCityLogs {
+		if off.configure(config); !config.NoCityLogs { // a node can't be configured with both
 			atLevel1(config)
 		}
 	}
-	run(t, 3, configure, func(s *site) {
-		off.restart(s, "n3", true)
+	runWithNodes(t, 3, configure, func(s *scenario) {
+		off.restart(s, "n3", cityLogsOff)
 		s.WaitReady("n3")
 		s.book(s.core)
 		s.WaitEqual()
@@ -159,12 +164,12 @@ func TestLevel1KeepsItsCityLogs(t *testing.T) {
 			t.Error("the node does not say why it writes city logs")
 		}
 
-		s.raiseAndAge()
+		s.raiseAndSealSegments()
 		if files := s.logFiles("n3"); len(files) > 0 {
 			t.Errorf("after the raise the node has %v", files)
 		}
 
-		off.restart(s, "n3", false)
+		off.restart(s, "n3", cityLogsOn)
 		s.WaitEqual()
 		s.awaitLogFile("n3", s.servedLog())
 	})

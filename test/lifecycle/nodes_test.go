@@ -16,19 +16,19 @@ import (
 )
 
 func TestGrowAndShrink(t *testing.T) {
-	run(t, 1, nil, func(s *site) {
-		stop := s.load()
+	runWithNodes(t, 1, nil, func(s *scenario) {
+		stop := s.keepBooking()
 		defer stop()
 
 		s.add("n2")
 		s.add("n3")
-		s.convict("n2")
+		s.corruptAndAwaitReplacement("n2")
 		s.add("n4")
 		s.add("n5")
-		s.convict("n4")
+		s.corruptAndAwaitReplacement("n4")
 		s.remove("n1")
 		s.remove("n2")
-		s.convict("n3")
+		s.corruptAndAwaitReplacement("n3")
 		s.remove("n3")
 		s.remove("n4")
 		stop()
@@ -40,18 +40,18 @@ func TestGrowAndShrink(t *testing.T) {
 
 func TestRaise(t *testing.T) {
 	level := cluster.Level1
-	run(t, 3, func(config *node.Config) { config.Level = level }, func(s *site) {
-		level = 0
+	runWithNodes(t, 3, func(config *node.Config) { config.Level = level }, func(s *scenario) {
+		level = 0 // the default, which means the highest level, but only for a new cluster
 		s.restartAll()
 		if status := s.core.Status(s.t.Context()); status.Level != cluster.Level1 || !status.ID.IsZero() {
 			s.t.Errorf("before the raise: %+v", status)
 		}
-		defer s.load()()
+		defer s.keepBooking()()
 
 		raise := cluster.Change{Kind: cluster.Raise}
-		s.refused(put("n4", "n4:7000"), dems.UpgradeRequired, "demsctl cluster upgrade")
+		s.expectRejected(putNode("n4", "n4:7000"), dems.UpgradeRequired, "demsctl cluster upgrade")
 		s.StopNode("n2")
-		s.refused(raise, dems.UpgradeBlocked, "node n2 does not respond")
+		s.expectRejected(raise, dems.UpgradeBlocked, "node n2 does not respond")
 		s.StartNode("n2")
 		s.awaitHealth()
 
@@ -72,26 +72,26 @@ func TestNewNodeWaits(t *testing.T) {
 			config.Cities = config.Cities[:1]
 		}
 	}
-	run(t, 3, otherCities, func(s *site) {
+	runWithNodes(t, 3, otherCities, func(s *scenario) {
 		s.Place("n4", "n4:7000")
 		s.StartNode("n4")
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // n4 asks its peers, and learns that it isn't a member
 		if !strings.Contains(s.logged(), "demsctl cluster add n4 n4:7000") {
 			s.t.Error("the node does not print the command that admits it")
 		}
 
-		s.change(put("n4", "n4:7000"))
+		s.change(putNode("n4", "n4:7000"))
 		s.awaitHealth()
 		s.restartAll()
 		s.book(s.core)
-		s.convict("n4")
+		s.corruptAndAwaitReplacement("n4")
 
 		s.KillNode("n4")
 		if err := os.RemoveAll(s.Dir("n4")); err != nil {
 			s.t.Fatal(err)
 		}
 		s.StartNode("n4")
-		s.awaitEnd("n4", node.ErrLostData)
+		s.awaitExit("n4", node.ErrLostData)
 		if err := s.core.Replace(s.t.Context(), "n4"); err != nil {
 			s.t.Fatal(err)
 		}
@@ -101,32 +101,32 @@ func TestNewNodeWaits(t *testing.T) {
 }
 
 func TestNodeThatNeverComes(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
-		defer s.load()()
+	runWithNodes(t, 3, nil, func(s *scenario) {
+		defer s.keepBooking()()
 
-		s.change(put("n4", "nowhere:7000"))
-		s.refused(put("n5", "n5:7000"), dems.UnsafeChange, "n4 is being added")
-		s.convict("n2")
+		s.change(putNode("n4", "nowhere:7000"))
+		s.expectRejected(putNode("n5", "n5:7000"), dems.UnsafeChange, "n4 is being added")
+		s.corruptAndAwaitReplacement("n2")
 		s.remove("n4")
 		s.add("n4")
 	})
 }
 
 func TestRefusedChanges(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
-		defer s.load()()
+	runWithNodes(t, 3, nil, func(s *scenario) {
+		defer s.keepBooking()()
 
-		s.refused(put("n4", "n4"), dems.MalformedRequest, "HOST:PORT")
-		s.refused(put("n4", "n2:7000"), dems.UnsafeChange, "node n2 is running there")
-		s.refused(put("n2", "nowhere:7000"), dems.UnsafeChange, "taken")
-		s.refused(removal("n7"), dems.NotFound, "no node n7")
+		s.expectRejected(putNode("n4", "n4"), dems.MalformedRequest, "HOST:PORT")
+		s.expectRejected(putNode("n4", "n2:7000"), dems.UnsafeChange, "node n2 is running there")
+		s.expectRejected(putNode("n2", "nowhere:7000"), dems.UnsafeChange, "taken") // n2 is still running at its old address
+		s.expectRejected(removal("n7"), dems.NotFound, "no node n7")
 
 		s.StopNode("n3")
-		s.refused(removal("n1"), dems.UnsafeChange, "would be healthy")
+		s.expectRejected(removal("n1"), dems.UnsafeChange, "would be healthy") // n2 alone is no majority of n2 and n3
 		s.remove("n3")
-		s.refused(put("n3", "n3:7000"), dems.UnsafeChange, "permanently removed")
+		s.expectRejected(putNode("n3", "n3:7000"), dems.UnsafeChange, "permanently removed")
 		s.remove("n2")
-		s.refused(removal("n1"), dems.UnsafeChange, "last node")
+		s.expectRejected(removal("n1"), dems.UnsafeChange, "last node")
 	})
 }
 
@@ -138,14 +138,16 @@ func TestNodeOfAnotherCluster(t *testing.T) {
 			}
 		}
 		t.Run(name, func(t *testing.T) {
-			run(t, 3, alone, func(s *site) {
+			runWithNodes(t, 3, alone, func(s *scenario) {
 				s.Place("n4", "n4:7000")
 				s.StartNode("n4")
-				time.Sleep(2 * time.Second)
-				s.refused(put("n4", "n4:7000"), dems.UnsafeChange, "another cluster")
+				time.Sleep(2 * time.Second) // n4 bootstraps its own cluster
+				s.expectRejected(putNode("n4", "n4:7000"), dems.UnsafeChange, "another cluster")
 
+				// While n4 is down, the leader can't check it, and accepts the change. The clusters must still not
+				// merge.
 				s.StopNode("n4")
-				s.change(put("n4", "n4:7000"))
+				s.change(putNode("n4", "n4:7000"))
 				s.StartNode("n4")
 				time.Sleep(3 * time.Second)
 				if ours, theirs := s.Status("n1").Members, s.Status("n4").Members; len(ours) != 3 || len(theirs) != 1 {
@@ -159,9 +161,9 @@ func TestNodeOfAnotherCluster(t *testing.T) {
 
 // TestFolderOfAnotherCluster starts n3 with the folder of another cluster's n3.
 func TestFolderOfAnotherCluster(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		other := testcluster.Start(s.t, testcluster.Config{})
-		other.OpenSession(1)
+		other.OpenSession(1) // writes an entry
 		other.WaitEqual()
 		for _, id := range other.IDs() {
 			other.KillNode(id)
@@ -177,7 +179,7 @@ func TestFolderOfAnotherCluster(t *testing.T) {
 			s.t.Fatal(err)
 		}
 
-		s.awaitEnd("n3", storage.ErrReplace)
+		s.awaitExit("n3", storage.ErrReplace)
 		if !strings.Contains(s.logged(), "[n1 n2] belong to another cluster") {
 			s.t.Error("it does not say why it ends")
 		}
@@ -188,18 +190,18 @@ func TestFolderOfAnotherCluster(t *testing.T) {
 }
 
 func TestMove(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
-		stop := s.load()
+	runWithNodes(t, 3, nil, func(s *scenario) {
+		stop := s.keepBooking()
 		defer stop()
 
 		for i, id := range s.IDs() {
 			s.StopNode(id)
 			s.Place(id, "new-"+s.Address(id))
-			if i%2 == 0 {
+			if i%2 == 0 { // the node may start before or after its move is recorded
 				s.StartNode(id)
-				s.change(put(id, s.Address(id)))
+				s.change(putNode(id, s.Address(id)))
 			} else {
-				s.change(put(id, s.Address(id)))
+				s.change(putNode(id, s.Address(id)))
 				s.StartNode(id)
 			}
 			s.awaitHealth()
@@ -212,7 +214,7 @@ func TestMove(t *testing.T) {
 }
 
 func TestAllAddressesChangeAtOnce(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		for _, id := range s.IDs() {
 			s.KillNode(id)
 			s.Place(id, "new-"+s.Address(id))
@@ -225,15 +227,16 @@ func TestAllAddressesChangeAtOnce(t *testing.T) {
 		s.core = s.Core("fe2")
 		s.book(s.core)
 		for _, id := range s.IDs() {
-			s.change(put(id, s.Address(id)))
+			s.change(putNode(id, s.Address(id)))
 		}
 		s.awaitHealth()
 	})
 }
 
-// TestNodesThatSleptThroughChanges starts two nodes when none of the peers that they know is left.
+// n3 and n1 are down while the members change. n3 has to catch up, although both peers that it knows are gone. n1 has
+// to find out that it was removed.
 func TestNodesThatSleptThroughChanges(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		s.StopNode("n3")
 		s.add("n4")
 		s.add("n5")
@@ -246,22 +249,22 @@ func TestNodesThatSleptThroughChanges(t *testing.T) {
 		s.KillNode("n4")
 		s.book(s.core)
 
-		s.StartNode("n4") // n1 knows five nodes, of which two could be wrong
+		s.StartNode("n4") // n1 believes its removal only if three of the five nodes that it knows confirm it
 		s.Place("n1", "n1:7000")
 		s.StartNode("n1")
-		s.awaitEnd("n1", node.ErrRemoved)
+		s.awaitExit("n1", node.ErrRemoved)
 		if _, err := s.TryStartNode("n1"); !errors.Is(err, node.ErrRemoved) {
 			s.t.Errorf("a removed node starts again: %v", err)
 		}
 	})
 }
 
-// TestFrontEndThatSleptThroughChanges wakes a front end that knows three of five voters, beside two
-// of them that are cut off from the rest. They are its majority, and have missed a booking.
+// fe2 is cut off while the cluster grows from three nodes to five. It then reaches only n1 and n2, which have missed a
+// booking. They are a majority of the nodes that it knew, but it must not return their stale result.
 func TestFrontEndThatSleptThroughChanges(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
-		sleeper := s.Core("fe2")
-		s.book(sleeper)
+	runWithNodes(t, 3, nil, func(s *scenario) {
+		fe2 := s.Core("fe2")
+		s.book(fe2)
 		s.Network.Partition([]string{"fe2:7000"}, []string{"n1:7000", "n2:7000", "n3:7000"})
 		s.add("n4")
 		s.add("n5")
@@ -270,11 +273,12 @@ func TestFrontEndThatSleptThroughChanges(t *testing.T) {
 		s.Network.Partition([]string{"fe2:7000"}, []string{"n1:7000", "n2:7000"}, []string{"n3:7000", "n4:7000", "n5:7000"})
 		s.book(s.core)
 		s.Network.Partition([]string{"fe2:7000", "n1:7000", "n2:7000"}, []string{"n3:7000", "n4:7000", "n5:7000"})
-		reply, err := ask(sleeper, dems.Command{Op: dems.GetEvent, By: manager, Event: event})
+		reply, err := ask(fe2, dems.Command{Op: dems.GetEvent, By: manager, Event: event})
 		if dems.CodeOf(err) != dems.Unavailable || !strings.Contains(err.Error(), "--nodes") {
 			s.t.Errorf("%d of %d bookings, %v", reply.Result.Event.Booked, s.booked, err)
 		}
 
+		// fe2 is cut off again, while all three initial nodes are removed. It must still find the cluster.
 		s.Network.Partition([]string{"fe2:7000"}, []string{"n1:7000", "n2:7000", "n3:7000", "n4:7000", "n5:7000"})
 		s.awaitHealth()
 		s.add("n6")
@@ -282,6 +286,6 @@ func TestFrontEndThatSleptThroughChanges(t *testing.T) {
 		s.remove("n2")
 		s.remove("n3")
 		s.Network.Heal()
-		s.book(sleeper)
+		s.book(fe2)
 	})
 }

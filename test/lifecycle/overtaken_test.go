@@ -10,7 +10,8 @@ import (
 	"dems/test/faultnet"
 )
 
-// slowStep has the leader take a second between planning a step and doing it.
+// slowStep makes the leader pause for a second at the named step of a membership change. isPlanned reports whether it
+// has reached that step.
 func slowStep(name string) (change func(*node.Config), isPlanned func() bool) {
 	var planned atomic.Bool
 	change = func(config *node.Config) {
@@ -24,17 +25,18 @@ func slowStep(name string) (change func(*node.Config), isPlanned func() bool) {
 	return change, planned.Load
 }
 
-// TestReplacementOvertakesRemoval would leave two nodes, of which one can never be replaced.
+// The replacement of n2 is requested just before the leader removes n3. Both have to complete, so the removal must
+// wait: a cluster of two can't replace a node.
 func TestReplacementOvertakesRemoval(t *testing.T) {
 	slow, isPlanned := slowStep("remove")
-	run(t, 3, slow, func(s *site) {
+	runWithNodes(t, 3, slow, func(s *scenario) {
 		s.change(removal("n3"))
 		s.awaitNode("n3", "is about to be removed", func(cluster.NodeView) bool { return isPlanned() })
 		if err := s.core.Replace(s.t.Context(), "n2"); err != nil {
 			s.t.Fatal(err)
 		}
 
-		s.awaitEnd("n3", node.ErrRemoved)
+		s.awaitExit("n3", node.ErrRemoved)
 		s.Forget("n3")
 		s.awaitHealth()
 	})
@@ -42,43 +44,46 @@ func TestReplacementOvertakesRemoval(t *testing.T) {
 
 func TestAdditionIsWithdrawnAtTheLastMoment(t *testing.T) {
 	slow, isPlanned := slowStep("add-nonvoter")
-	run(t, 3, slow, func(s *site) {
+	runWithNodes(t, 3, slow, func(s *scenario) {
 		s.Place("n4", "n4:7000")
 		s.StartNode("n4")
-		s.change(put("n4", "n4:7000"))
+		s.change(putNode("n4", "n4:7000"))
 		s.awaitNode("n4", "is about to be added", func(cluster.NodeView) bool { return isPlanned() })
 		s.change(removal("n4"))
 
-		time.Sleep(2 * time.Second)
-		s.change(put("n4", "n4:7000")) // its ID is free
+		time.Sleep(2 * time.Second)        // longer than the leader's pause
+		s.change(putNode("n4", "n4:7000")) // its ID is free
 		s.awaitHealth()
 	})
 }
 
-// TestRemovalOvertakesReplacement asks for the replacement while the removal is being committed.
+// The replacement of n2 is requested while the removal of n3 is being committed. It must be rejected, because a cluster
+// of two can't replace a node.
 func TestRemovalOvertakesReplacement(t *testing.T) {
 	slow, isPlanned := slowStep("remove")
-	run(t, 3, slow, func(s *site) {
+	runWithNodes(t, 3, slow, func(s *scenario) {
 		s.change(removal("n3"))
 		s.awaitNode("n3", "is about to be removed", func(cluster.NodeView) bool { return isPlanned() })
+		// The commit now takes 100 ms. Wait for the end of the leader's pause, and for 10 ms of that commit.
 		s.Network.SetLink("n1:7000", "n2:7000", faultnet.Link{Delay: 100 * time.Millisecond})
 		time.Sleep(time.Second + 10*time.Millisecond)
 		if err := s.core.Replace(s.t.Context(), "n2"); err == nil {
 			s.t.Error("one of two nodes is to be replaced")
 		}
 
-		s.awaitEnd("n3", node.ErrRemoved)
+		s.awaitExit("n3", node.ErrRemoved)
 		s.Forget("n3")
 		s.awaitHealth()
 	})
 }
 
-// TestSecondNodeIsNotReplaced would expel a node that never believes it: it has one witness.
+// A replaced node moves its data aside only if at least two nodes confirm its removal. n2 has just one peer, so its
+// replacement could never complete, and must be rejected.
 func TestSecondNodeIsNotReplaced(t *testing.T) {
 	slow, isPlanned := slowStep("add-voter")
-	run(t, 1, slow, func(s *site) {
+	runWithNodes(t, 1, slow, func(s *scenario) {
 		s.Place("n2", "n2:7000")
-		s.change(put("n2", "n2:7000"))
+		s.change(putNode("n2", "n2:7000"))
 		s.StartNode("n2")
 		s.awaitNode("n2", "is about to vote", func(cluster.NodeView) bool { return isPlanned() })
 		if err := s.core.Replace(s.t.Context(), "n2"); err == nil {

@@ -22,7 +22,9 @@ import (
 	"dems/test/internal/story"
 )
 
-// lastSeat is a cluster that sells one seat. The booking of customer X panics on the nodes that have the bug.
+// lastSeat is a cluster with an event of one seat. The commands of customer X trigger a bug on the nodes that plantBug
+// has selected. If a majority hits the bug, the nodes refuse the command: they agree to skip it, and each stores a note
+// of that. Whether customer Y can then book shows whether X got the seat. See docs/internals/decisions/bugs.md.
 type lastSeat struct {
 	*story.Cluster
 	t     *testing.T
@@ -30,23 +32,24 @@ type lastSeat struct {
 	event dems.EventKey
 
 	mu       sync.Mutex
-	failures map[cluster.NodeID]int // that are left
+	failures map[cluster.NodeID]int // how many more times each node hits the bug
 
-	onFailure atomic.Pointer[func(cluster.NodeID)]
-	slow      sync.Map // has the ids of the nodes that wait 100 ms before they begin an entry
+	onFailure atomic.Pointer[func(cluster.NodeID)] // if set, it is called just before a node hits the bug
+	slow      sync.Map                             // has the ids of the nodes that wait 100 ms before they begin an entry
 }
 
 const (
 	customerX, customerY = 1, 2
-	everyTime            = 1 << 30
+	everyTime            = 1 << 30 // for plantBug
 )
 
-func sellLastSeat(t *testing.T, nodes int) *lastSeat {
-	return sellLastSeatWith(t, nodes, cluster.Level5, func(context.Context) { panic("planted") })
+// startLastSeat starts that many nodes at level 5, the first that can refuse a command. The bug is a panic.
+func startLastSeat(t *testing.T, nodes int) *lastSeat {
+	return startLastSeatWith(t, nodes, cluster.Level5, func(context.Context) { panic("planted") })
 }
 
-// sellLastSeatWith takes the bug, whose context ends when its node has failed.
-func sellLastSeatWith(t *testing.T, nodes int, level cluster.Level, bug func(failed context.Context)) *lastSeat {
+// startLastSeatWith also takes the level and the bug. The bug's context is cancelled when its node has failed.
+func startLastSeatWith(t *testing.T, nodes int, level cluster.Level, bug func(failed context.Context)) *lastSeat {
 	c := &lastSeat{t: t, failures: map[cluster.NodeID]int{}}
 	c.Cluster = story.Start(t, nodes, func(config *node.Config) {
 		id := config.ID
@@ -83,7 +86,8 @@ func (c *lastSeat) takeFailure(id cluster.NodeID) bool {
 	return c.failures[id] >= 0
 }
 
-func (c *lastSeat) plant(times int, ids ...cluster.NodeID) {
+// plantBug makes the next executions of X's commands fail on these nodes, the given number of times.
+func (c *lastSeat) plantBug(times int, ids ...cluster.NodeID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, id := range ids {
@@ -91,12 +95,15 @@ func (c *lastSeat) plant(times int, ids ...cluster.NodeID) {
 	}
 }
 
+func (c *lastSeat) fixBug(ids ...cluster.NodeID) { c.plantBug(0, ids...) }
+
 func (c *lastSeat) slowDown(ids ...cluster.NodeID) {
 	for _, id := range ids {
 		c.slow.Store(id, true)
 	}
 }
 
+// booking always has the same idempotency key, so sending it again returns the outcome of the first attempt.
 func (c *lastSeat) booking(customer uint16) dems.Command {
 	by := dems.UserID{City: c.event.ID.City, Role: dems.Customer, Number: customer}
 	return dems.Command{Op: dems.BookEvent, By: by, Customer: by, Event: c.event, Key: "key"}
@@ -109,6 +116,7 @@ func (c *lastSeat) expect(want dems.Code, command dems.Command) {
 	}
 }
 
+// expectSoldToY checks that the booking of X is refused, and that Y gets the seat.
 func (c *lastSeat) expectSoldToY() {
 	c.t.Helper()
 	c.expect(dems.CommandFailed, c.booking(customerX))
@@ -124,10 +132,11 @@ func (c *lastSeat) restartAll() {
 	}
 }
 
-// awaitIncarnations waits until the nodes are equal, and are some incarnations.
+// awaitIncarnations waits until the nodes have equal states, and checks the incarnations of n1, n2 and n3, as far as
+// they exist. Incarnation 1 means that a node was never replaced.
 func (c *lastSeat) awaitIncarnations(want ...uint64) {
 	c.t.Helper()
-	time.Sleep(15 * time.Second)
+	time.Sleep(15 * time.Second) // enough for a replacement, if one is due
 	c.WaitEqual()
 	for _, member := range c.Status("n1").Members {
 		i := slices.Index(c.IDs(), member.ID)
@@ -137,12 +146,14 @@ func (c *lastSeat) awaitIncarnations(want ...uint64) {
 	}
 }
 
+// n3 misses the refusal, and the bug is then fixed. The command must stay refused when n3 catches up, and after a
+// replacement, a restart and a recovery.
 func TestRefusedCommandNeverReturns(t *testing.T) {
 	for _, absence := range []string{"dead", "cut off"} {
 		t.Run(absence, func(t *testing.T) {
 			story.Run(t, func(t *testing.T) {
-				c := sellLastSeat(t, 3)
-				c.plant(everyTime, "n1", "n2")
+				c := startLastSeat(t, 3)
+				c.plantBug(everyTime, "n1", "n2")
 				for _, other := range c.IDs() {
 					c.Network.SetLink(c.Address(other), c.Address("n3"), faultnet.Link{Cut: true})
 					c.Network.SetLink(c.Address("n3"), c.Address(other), faultnet.Link{Cut: true})
@@ -150,11 +161,11 @@ func TestRefusedCommandNeverReturns(t *testing.T) {
 				if absence == "dead" {
 					c.KillNode("n3")
 				}
-				time.Sleep(2 * time.Second)
+				time.Sleep(2 * time.Second) // n1 or n2 becomes the leader
 				c.expectSoldToY()
 				time.Sleep(2 * time.Second)
 
-				c.plant(0, "n1", "n2")
+				c.fixBug("n1", "n2")
 				c.Network.Heal()
 				if absence == "dead" {
 					c.StartNode("n3")
@@ -170,19 +181,20 @@ func TestRefusedCommandNeverReturns(t *testing.T) {
 				c.expectSoldToY()
 
 				c.WaitEqual()
-				had := c.Status("n2").Digest
+				wantDigest := c.Status("n2").Digest
 				c.KillNode("n2")
-				if got, err := node.Recover(t.Context(), c.Dir("n2"), io.Discard); err != nil || got.Head.ID.Digest != had {
-					t.Errorf("recovered %v, %v, and not %v", got.Head.ID, err, had)
+				if got, err := node.Recover(t.Context(), c.Dir("n2"), io.Discard); err != nil || got.Head.ID.Digest != wantDigest {
+					t.Errorf("recovered %v, %v, and not %v", got.Head.ID, err, wantDigest)
 				}
 			})
 		})
 	}
 }
 
+// n3 doesn't have the bug, and is behind when the others refuse the command. It has to skip the command too.
 func TestRefusalWhileARepairedNodeCatchesUp(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeat(t, 3)
+		c := startLastSeat(t, 3)
 		write := func(entries int) {
 			for range entries {
 				c.expect(dems.OK, dems.Command{
@@ -192,12 +204,12 @@ func TestRefusalWhileARepairedNodeCatchesUp(t *testing.T) {
 			}
 		}
 
-		c.plant(everyTime, "n1", "n2")
+		c.plantBug(everyTime, "n1", "n2")
 		c.KillNode("n3")
-		write(30)
+		write(30) // a backlog of 3 s for the slow n3
 		c.slowDown("n3")
 		c.StartNode("n3")
-		write(20)
+		write(20) // as fast as n3 applies them, so it stays behind
 		c.expectSoldToY()
 		c.awaitIncarnations(1, 1, 1)
 	})
@@ -205,18 +217,18 @@ func TestRefusalWhileARepairedNodeCatchesUp(t *testing.T) {
 
 func TestRecoverDoesNotGuessWhetherACommandWasRefused(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeat(t, 3)
-		c.plant(everyTime, "n3")
+		c := startLastSeat(t, 3)
+		c.plantBug(everyTime, "n3")
 		c.expect(dems.OK, c.booking(customerX))
-		time.Sleep(300 * time.Millisecond)
+		time.Sleep(300 * time.Millisecond) // n3 hits the bug; the booking did not wait for it
 
 		c.KillNode("n3")
 		_, err := node.Recover(t.Context(), c.Dir("n3"), io.Discard)
-		if _, isNamed := errors.AsType[*node.Obstacle](err); !isNamed {
+		if _, isObstacle := errors.AsType[*node.Obstacle](err); !isObstacle {
 			t.Errorf("before the node knows: %v", err)
 		}
 
-		c.plant(0, "n3")
+		c.fixBug("n3")
 		c.StartNode("n3")
 		c.awaitIncarnations(1, 1, 1)
 		c.KillNode("n3")
@@ -226,11 +238,13 @@ func TestRecoverDoesNotGuessWhetherACommandWasRefused(t *testing.T) {
 	})
 }
 
+// n3 receives the refused entry, but only n2 is there to report the refusal, and one report isn't enough. n3 waits at
+// that entry, so a recovery of its directory must stop there too.
 func TestRecoverStopsWhereItsNodeWaitsForPeers(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeat(t, 3)
+		c := startLastSeat(t, 3)
 		c.KillNode("n3")
-		c.plant(everyTime, "n1", "n2")
+		c.plantBug(everyTime, "n1", "n2")
 		c.expectSoldToY()
 
 		c.KillNode("n1")
@@ -238,7 +252,7 @@ func TestRecoverStopsWhereItsNodeWaitsForPeers(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		c.KillNode("n3")
 		_, err := node.Recover(t.Context(), c.Dir("n3"), io.Discard)
-		if _, isNamed := errors.AsType[*node.Obstacle](err); !isNamed {
+		if _, isObstacle := errors.AsType[*node.Obstacle](err); !isObstacle {
 			t.Errorf("recover does not stop at the refused command: %v", err)
 		}
 	})
@@ -264,14 +278,14 @@ func (c *lastSeat) keepLog(id cluster.NodeID) (putBack func()) {
 
 func TestRefusalOutlastsAnOlderLog(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeat(t, 3)
+		c := startLastSeat(t, 3)
 		putBack := c.keepLog("n1")
 		c.KillNode("n3")
-		c.plant(everyTime, "n1", "n2")
+		c.plantBug(everyTime, "n1", "n2")
 		c.expectSoldToY()
 		time.Sleep(time.Second)
 
-		c.plant(0, "n1", "n2")
+		c.fixBug("n1", "n2")
 		c.KillNode("n1")
 		c.KillNode("n2")
 		putBack()
@@ -285,65 +299,68 @@ func TestRefusalOutlastsAnOlderLog(t *testing.T) {
 
 func TestRecoverKnowsARefusalThatTheLogHasLost(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeat(t, 1)
-		c.plant(everyTime, "n1")
+		c := startLastSeat(t, 1)
+		c.plantBug(everyTime, "n1")
 		c.expectSoldToY()
-		had := c.Status("n1").Digest
+		wantDigest := c.Status("n1").Digest
 		c.KillNode("n1")
 
 		path := filepath.Join(c.Dir("n1"), "raft.db")
 		data, err := os.ReadFile(path)
+		// Change the key under which raft.db stores the refusals. failures.json has a second copy of them.
 		damaged := bytes.ReplaceAll(data, []byte("Refusals"), []byte("Refusalr"))
 		if err = errors.Join(err, os.WriteFile(path, damaged, 0o600)); err != nil || bytes.Equal(data, damaged) {
 			t.Fatalf("raft.db is not damaged: %v", err)
 		}
-		if got, err := node.Recover(t.Context(), c.Dir("n1"), io.Discard); err != nil || got.Head.ID.Digest != had {
-			t.Errorf("recovered %v, %v, and not %v", got.Head.ID, err, had)
+		if got, err := node.Recover(t.Context(), c.Dir("n1"), io.Discard); err != nil || got.Head.ID.Digest != wantDigest {
+			t.Errorf("recovered %v, %v, and not %v", got.Head.ID, err, wantDigest)
 		}
 	})
 }
 
 func TestRecoverKnowsARefusalThatAnOlderLogLacks(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeat(t, 1)
+		c := startLastSeat(t, 1)
 		path := filepath.Join(c.Dir("n1"), "raft.db")
 		var older atomic.Pointer[[]byte] // has the entry, but not its note
 		c.onFailure.Store(new(func(cluster.NodeID) {
 			data, _ := os.ReadFile(path)
 			older.CompareAndSwap(nil, &data)
 		}))
-		c.plant(everyTime, "n1")
+		c.plantBug(everyTime, "n1")
 		c.expectSoldToY()
 		c.KillNode("n1")
 
 		if err := os.WriteFile(path, *older.Load(), 0o600); err != nil {
 			t.Fatal(err)
 		}
+		// X's booking is refused, and Y's isn't in the older log.
 		if got, err := node.Recover(t.Context(), c.Dir("n1"), io.Discard); err != nil || got.Bookings != 0 {
 			t.Errorf("%d bookings, %v", got.Bookings, err)
 		}
 	})
 }
 
-// Indexes and terms repeat in another cluster, as they do after a restoration.
+// A node gets the failures.json of another cluster, which has refused a command at the same index and term. The node
+// must ignore it. Indexes and terms repeat like this after a restore.
 func TestRefusalsOfAnotherFolderCountForNothing(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		other, c := sellLastSeat(t, 1), sellLastSeat(t, 1)
-		other.plant(everyTime, "n1")
+		other, c := startLastSeat(t, 1), startLastSeat(t, 1)
+		other.plantBug(everyTime, "n1")
 		other.expect(dems.CommandFailed, c.booking(customerX))
 		c.expect(dems.OK, c.booking(customerX))
 		if a, b := other.Status("n1"), c.Status("n1"); a.Applied != b.Applied || a.Term != b.Term {
 			t.Fatalf("the bookings are in different entries: %+v, %+v", a, b)
 		}
 
-		had := c.Status("n1").Digest
+		wantDigest := c.Status("n1").Digest
 		c.KillNode("n1")
 		if err := os.Link(filepath.Join(other.Dir("n1"), "failures.json"), filepath.Join(c.Dir("n1"), "failures.json")); err != nil {
 			t.Fatal(err)
 		}
 
-		if got, err := node.Recover(t.Context(), c.Dir("n1"), io.Discard); err != nil || got.Head.ID.Digest != had {
-			t.Errorf("recovered %v, %v, and not %v", got.Head.ID, err, had)
+		if got, err := node.Recover(t.Context(), c.Dir("n1"), io.Discard); err != nil || got.Head.ID.Digest != wantDigest {
+			t.Errorf("recovered %v, %v, and not %v", got.Head.ID, err, wantDigest)
 		}
 		c.StartNode("n1")
 		time.Sleep(3 * time.Second)
@@ -351,25 +368,26 @@ func TestRefusalsOfAnotherFolderCountForNothing(t *testing.T) {
 	})
 }
 
-// n1 and n2 both get the entry after their start, but n1 has voted on it before.
+// X's booking is acknowledged by n1 and n3. Then n1's raft.db is rolled back, so that the entry looks new to both n1
+// and n2, and both hit the bug. They must not refuse it, because n1 has already voted on it.
 func TestOlderLogHelpsToRefuseNothing(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeat(t, 3)
+		c := startLastSeat(t, 3)
 		putBack := c.keepLog("n1")
 		c.KillNode("n2")
 		c.expect(dems.OK, c.booking(customerX))
 		time.Sleep(time.Second)
 
-		c.plant(everyTime, c.IDs()...)
+		c.plantBug(everyTime, c.IDs()...)
 		c.KillNode("n1")
 		c.KillNode("n3")
 		putBack()
 		for _, id := range c.IDs() {
 			c.StartNode(id)
 		}
-		time.Sleep(20 * time.Second)
+		time.Sleep(20 * time.Second) // ample time for a wrong refusal
 
-		c.plant(0, c.IDs()...)
+		c.fixBug(c.IDs()...)
 		c.restartAll()
 		c.awaitIncarnations(1, 1, 1)
 		c.expect(dems.EventFull, c.booking(customerY))
@@ -380,12 +398,12 @@ func TestAcknowledgedCommandIsNeverRefused(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
 			story.Run(t, func(t *testing.T) {
-				c := sellLastSeat(t, nodes)
+				c := startLastSeat(t, nodes)
 				c.expect(dems.OK, c.booking(customerX))
 
-				c.plant(everyTime, c.IDs()...)
+				c.plantBug(everyTime, c.IDs()...)
 				c.restartAll()
-				time.Sleep(20 * time.Second)
+				time.Sleep(20 * time.Second) // ample time for a wrong refusal
 				for _, id := range c.IDs() {
 					c.Eventually("stuck", func(ctx context.Context) error {
 						health, err := c.Node(id).Health(ctx)
@@ -396,7 +414,7 @@ func TestAcknowledgedCommandIsNeverRefused(t *testing.T) {
 					})
 				}
 
-				c.plant(0, c.IDs()...)
+				c.fixBug(c.IDs()...)
 				c.restartAll()
 				c.awaitIncarnations(1, 1, 1)
 				c.expect(dems.EventFull, c.booking(customerY))
@@ -405,15 +423,16 @@ func TestAcknowledgedCommandIsNeverRefused(t *testing.T) {
 	}
 }
 
+// A command that fails only once is executed again, and succeeds.
 func TestPassingFaultIsNotMadePermanent(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
 			story.Run(t, func(t *testing.T) {
-				c := sellLastSeat(t, nodes)
+				c := startLastSeat(t, nodes)
 				if nodes == 3 {
 					c.KillNode("n3")
 				}
-				c.plant(1, "n1")
+				c.plantBug(1, "n1")
 				c.expect(dems.OK, c.booking(customerX))
 			})
 		})
@@ -422,11 +441,11 @@ func TestPassingFaultIsNotMadePermanent(t *testing.T) {
 
 func TestNodeThatFailsAloneIsReplaced(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeat(t, 3)
+		c := startLastSeat(t, 3)
 		if err := c.core.Transfer(t.Context(), "n1"); err != nil {
 			t.Fatal(err)
 		}
-		c.plant(everyTime, "n1")
+		c.plantBug(everyTime, "n1")
 		c.expect(dems.OK, c.booking(customerX))
 		c.expect(dems.EventFull, c.booking(customerY))
 		c.awaitIncarnations(2, 1, 1)
@@ -435,14 +454,16 @@ func TestNodeThatFailsAloneIsReplaced(t *testing.T) {
 
 func TestRepeatingAFailedCommandDoesNoHarm(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeat(t, 3)
-		c.plant(everyTime, c.IDs()...)
+		c := startLastSeat(t, 3)
+		c.plantBug(everyTime, c.IDs()...)
 		c.expectSoldToY()
 
+		// X is held back after three failures, of which one was above. See fsm/hold_back.go.
 		for i, want := range []dems.Code{dems.CommandFailed, dems.CommandFailed, dems.RateLimited, dems.RateLimited} {
 			again := c.booking(customerX)
 			again.Key = fmt.Sprint(i)
 
+			// Twenty new customers book at the same time, and must get their normal result.
 			var others sync.WaitGroup
 			for other := range 20 {
 				others.Go(func() { c.expect(dems.EventFull, c.booking(uint16(100*(i+1)+other))) })
@@ -469,7 +490,7 @@ func (w falseWitness) Testify(ctx context.Context) (cluster.Testimony, error) {
 
 func TestFalseNoteRefusesNothing(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeat(t, 3)
+		c := startLastSeat(t, 3)
 		c.KillNode("n2")
 		reply, err := story.Ask(c.core, 5*time.Second, c.booking(customerX))
 		if err != nil {
@@ -491,10 +512,12 @@ func TestFalseNoteRefusesNothing(t *testing.T) {
 	})
 }
 
+// One peer's note of a refusal isn't enough (see above), unless the node hits the bug itself. Here, n3 has only n1's
+// note.
 func TestOwnFailureConfirmsOneNote(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeat(t, 3)
-		c.plant(everyTime, c.IDs()...)
+		c := startLastSeat(t, 3)
+		c.plantBug(everyTime, c.IDs()...)
 		c.KillNode("n3")
 		c.expectSoldToY()
 
@@ -505,18 +528,19 @@ func TestOwnFailureConfirmsOneNote(t *testing.T) {
 	})
 }
 
+// The nodes in killed crash at the moment when they hit the bug. Those in down are stopped throughout.
 func TestRefusalOutlastsKills(t *testing.T) {
 	for name, test := range map[string]struct {
 		nodes        int
 		down, killed []cluster.NodeID
 	}{
-		"the only node":         {1, nil, []cluster.NodeID{"n1"}},
-		"all nodes":             {3, nil, []cluster.NodeID{"n1", "n2", "n3"}},
-		"one beside a dead one": {3, []cluster.NodeID{"n3"}, []cluster.NodeID{"n2"}},
+		"the only node":         {nodes: 1, killed: []cluster.NodeID{"n1"}},
+		"all nodes":             {nodes: 3, killed: []cluster.NodeID{"n1", "n2", "n3"}},
+		"one beside a dead one": {nodes: 3, down: []cluster.NodeID{"n3"}, killed: []cluster.NodeID{"n2"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			story.Run(t, func(t *testing.T) {
-				c := sellLastSeat(t, test.nodes)
+				c := startLastSeat(t, test.nodes)
 				for _, id := range test.down {
 					c.KillNode(id)
 				}
@@ -530,7 +554,7 @@ func TestRefusalOutlastsKills(t *testing.T) {
 						victim.Kill()
 					}
 				}))
-				c.plant(everyTime, c.IDs()...)
+				c.plantBug(everyTime, c.IDs()...)
 				_, _ = story.Ask(c.core, 3*time.Second, c.booking(customerX)) // nobody can answer
 
 				for _, id := range test.killed {

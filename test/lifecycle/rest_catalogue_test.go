@@ -13,11 +13,12 @@ import (
 
 // The second front end gets no time to poll, so it learns of the raise and of each change only by reading.
 func TestOtherFrontEndServesTheCatalogueAtOnce(t *testing.T) {
-	run(t, 3, func(config *node.Config) { config.Level = cluster.Level2 }, func(s *site) {
+	runWithNodes(t, 3, func(config *node.Config) { config.Level = cluster.Level2 }, func(s *scenario) {
 		other := s.Core("fe2")
-		s.book(other)
+		s.book(other) // fe2 has now seen the cluster at level 2
 		first, second := rest.NewHandler(s.core, rest.Config{}), rest.NewHandler(other, rest.Config{})
 
+		// This User-Agent identifies a client from before level 3, for which the front end lists only short IDs.
 		agent := "dems-client"
 		expect := func(want int, h http.Handler, method, path, body string) string {
 			s.t.Helper()
@@ -40,10 +41,11 @@ func TestOtherFrontEndServesTheCatalogueAtOnce(t *testing.T) {
 			}
 		}
 
-		expect(http.StatusOK, second, "GET", "/v1/events", "") // a released client needs no higher level
+		expect(http.StatusOK, second, "GET", "/v1/events", "") // that filter must also work at level 2
 		agent = "curl"
-		shows("/v1/settings", `{"monthlyLimit":3}`)
-		expect(http.StatusBadRequest, second, "GET", "/v1/events/play", "")
+		shows("/v1/settings", `{"monthlyLimit":3}`)                         // the default
+		expect(http.StatusBadRequest, second, "GET", "/v1/events/play", "") // an unknown type
+		// Custom types, settings, time zones and custom IDs need level 3, so these fail with upgrade_required.
 		expect(http.StatusConflict, second, "PUT", "/v1/types/play", "")
 		expect(http.StatusConflict, second, "PUT", "/v1/settings", `{"monthlyLimit":1}`)
 		expect(http.StatusConflict, second, "PUT", "/v1/cities/TOR", `{"zone":"UTC"}`)

@@ -13,9 +13,9 @@ import (
 )
 
 func TestOtherFrontEndServesANewCityAtOnce(t *testing.T) {
-	run(t, 3, func(config *node.Config) { config.Level = cluster.Level1 }, func(s *site) {
+	runWithNodes(t, 3, func(config *node.Config) { config.Level = cluster.Level1 }, func(s *scenario) {
 		other := s.Core("fe2")
-		s.book(other)
+		s.book(other) // fe2 has now seen the cluster without the new city
 		first, second := rest.NewHandler(s.core, rest.Config{}), rest.NewHandler(other, rest.Config{})
 
 		expect := func(want int, h http.Handler, method, path, body string) {
@@ -31,14 +31,15 @@ func TestOtherFrontEndServesANewCityAtOnce(t *testing.T) {
 			}
 		}
 
-		expect(http.StatusBadRequest, second, "GET", "/v1/events/seminar", "")
+		expect(http.StatusBadRequest, second, "GET", "/v1/events/seminar", "") // the user's city, VAN, doesn't exist yet
 		expect(http.StatusOK, first, "POST", "/v1/cluster/upgrade", "")
 		expect(http.StatusCreated, first, "PUT", "/v1/cities/VAN", `{"name":"Vancouver"}`)
 		expect(http.StatusOK, second, "GET", "/v1/events?city=VAN", "")
 		expect(http.StatusOK, second, "GET", "/v1/logs/VAN", "")
 		expect(http.StatusCreated, second, "PUT", "/v1/events/seminar/VANM100519", `{"capacity":3}`)
 
-		// The verifier of tokens has only Cities, so that must not lag behind a read.
+		// FreshCities reads from the nodes. It must also update the cached list of Cities, which token verification
+		// uses.
 		expect(http.StatusCreated, first, "PUT", "/v1/cities/HAL", `{"name":"Halifax"}`)
 		_, err := other.FreshCities(s.t.Context())
 		cities, _ := other.Cities(s.t.Context())

@@ -12,7 +12,8 @@ import (
 	"dems/test/testcluster"
 )
 
-// TestIdleClusterFollowsItsClocks moves the clocks of all nodes, and sends no write meanwhile.
+// Reads must notice that an event is over even if no write has brought the new time into the log. An event that is over
+// isn't listed as on sale, and can be archived.
 func TestIdleClusterFollowsItsClocks(t *testing.T) {
 	t.Parallel()
 	var ahead atomic.Int64
@@ -29,6 +30,7 @@ func TestIdleClusterFollowsItsClocks(t *testing.T) {
 		return err
 	})
 
+	const listed, notListed = 1, 0 // the number of events on sale
 	expect := func(onSale int, preview dems.Code) {
 		t.Helper()
 		c.Eventually(fmt.Sprint(onSale, " events are on sale"), func(ctx context.Context) error {
@@ -44,9 +46,9 @@ func TestIdleClusterFollowsItsClocks(t *testing.T) {
 		})
 	}
 
-	expect(1, dems.NotOver)
-	ahead.Store(int64(72 * time.Hour))
-	expect(0, dems.OK)
+	expect(listed, dems.NotOver)
+	ahead.Store(int64(72 * time.Hour)) // tomorrow's event is then over in every time zone
+	expect(notListed, dems.OK)
 	ahead.Store(0)
-	expect(1, dems.NotOver)
+	expect(listed, dems.NotOver)
 }

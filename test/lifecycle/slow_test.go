@@ -14,7 +14,8 @@ import (
 	"dems/test/internal/story"
 )
 
-// slowly is lawful work on a machine that needs more than twice the limit for it.
+// slowly simulates a correct command on a slow machine. It takes more than twice the 15 s after which a node assumes a
+// hang and exits (bugs.StepLimit). After two such exits, the node reports stuck, and keeps trying with longer limits.
 func slowly(failed context.Context) { wait.For(failed, 40*time.Second) }
 
 // sellToX has X book, cancel and book again, so the log has several entries that can be slow.
@@ -30,7 +31,7 @@ func (c *lastSeat) sellToX() {
 // superviseUntilStuck supervises some nodes until each shows the problem stuck.
 func (c *lastSeat) superviseUntilStuck(ids ...cluster.NodeID) {
 	c.t.Helper()
-	for range 120 {
+	for range 120 { // seconds
 		c.supervise(time.Second, ids...)
 		stuck := 0
 		for _, id := range ids {
@@ -50,14 +51,16 @@ func isTrying(problems cluster.Problems) bool {
 	return strings.Contains(problems.String(), "keeps trying")
 }
 
+// withSlowReplay restarts a cluster whose acknowledged commands have become slow, and calls test once all nodes are
+// stuck. Afterwards, no node may have been replaced, and X must still have the seat.
 func withSlowReplay(t *testing.T, test func(c *lastSeat)) {
 	for _, nodes := range []int{1, 3} {
-		for _, level := range []cluster.Level{cluster.Level4, cluster.MaxLevel} {
+		for _, level := range []cluster.Level{cluster.Level4, cluster.MaxLevel} { // level 4 can't refuse commands yet
 			t.Run(fmt.Sprintf("%d nodes at level %d", nodes, level), func(t *testing.T) {
 				story.Run(t, func(t *testing.T) {
-					c := sellLastSeatWith(t, nodes, level, slowly)
+					c := startLastSeatWith(t, nodes, level, slowly)
 					c.sellToX()
-					c.plant(everyTime, c.IDs()...)
+					c.plantBug(everyTime, c.IDs()...)
 					c.restartAll()
 					c.superviseUntilStuck(c.IDs()...)
 
@@ -71,15 +74,17 @@ func withSlowReplay(t *testing.T, test func(c *lastSeat)) {
 }
 
 func TestSlowReplayGetsThrough(t *testing.T) {
+	// Three commands of 40 s each, and time for another restart.
 	withSlowReplay(t, func(c *lastSeat) { c.supervise(3*time.Minute, c.IDs()...) })
 }
 
+// Once the machine is fast again, a restart is enough. The node doesn't need a new binary.
 func TestSameProgramTriesASlowEntryAgain(t *testing.T) {
 	withSlowReplay(t, func(c *lastSeat) {
 		for _, id := range c.IDs() {
 			c.StopNode(id) // at once, and without an error
 		}
-		c.plant(0, c.IDs()...)
+		c.fixBug(c.IDs()...)
 		for _, id := range c.IDs() {
 			c.StartNode(id) // the last one finds that the others are past the entry
 			time.Sleep(3 * time.Second)
@@ -87,19 +92,20 @@ func TestSameProgramTriesASlowEntryAgain(t *testing.T) {
 	})
 }
 
-// n1 may have voted on the entry, so n2 needs n3 to refuse it. Both are in a long try when n3 returns.
+// n1 restarts during the hang, so it may have voted on the entry, and its failures don't count towards a refusal. n2
+// therefore needs n3. When n3 returns, n1 and n2 have to abandon their long attempts, and refuse the command.
 func TestLongTryEndsForARefusal(t *testing.T) {
 	story.Run(t, func(t *testing.T) {
-		c := sellLastSeatWith(t, 3, cluster.MaxLevel, hanging)
+		c := startLastSeatWith(t, 3, cluster.MaxLevel, hanging)
 		c.KillNode("n3")
-		c.plant(everyTime, c.IDs()...)
-		_, _ = story.Ask(c.core, 5*time.Second, c.booking(customerX))
+		c.plantBug(everyTime, c.IDs()...)
+		_, _ = story.Ask(c.core, 5*time.Second, c.booking(customerX)) // times out
 		c.KillNode("n1")
 		c.StartNode("n1")
 		c.superviseUntilStuck("n1", "n2")
-		c.supervise(7*time.Minute, "n1", "n2")
+		c.supervise(7*time.Minute, "n1", "n2") // their time limits grow to several minutes
 
-		for _, near := range []cluster.NodeID{"n1", "n2"} { // too far for a hasty question
+		for _, near := range []cluster.NodeID{"n1", "n2"} { // slower than the first timeout for asking a peer, 100 ms
 			c.Network.SetLink(c.Address("n3"), c.Address(near), faultnet.Link{Delay: 300 * time.Millisecond})
 		}
 		c.StartNode("n3")

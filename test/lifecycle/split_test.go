@@ -18,10 +18,14 @@ import (
 	"dems/transport"
 )
 
+// These tests cover the problem two_clusters. An operator gives up some servers and restores a backup elsewhere. If the
+// old servers return, two clusters (the "sides") sell the same seats. Both have to report which servers to stop.
+
 // alarm returns the detail of the problem two_clusters, or "".
-func (s *site) alarm() string {
+func (s *scenario) alarm() string {
 	s.t.Helper()
 	status := s.core.Status(s.t.Context())
+	// The problem has addresses, so it must not be among the nodes' problems, which /readyz shows to anybody.
 	for _, n := range status.Nodes {
 		if n.Problems.Has(cluster.TwoClusters) {
 			s.t.Errorf("anybody can read the addresses in the problems of %s", n.ID)
@@ -36,7 +40,7 @@ func (s *site) alarm() string {
 }
 
 // awaitAlarm expects all sides to name the servers toStop within a minute. With "", the alarm has to end.
-func awaitAlarm(toStop string, sides ...*site) {
+func awaitAlarm(toStop string, sides ...*scenario) {
 	deadline := time.Now().Add(time.Minute)
 	for _, s := range sides {
 		s.t.Helper()
@@ -49,8 +53,9 @@ func awaitAlarm(toStop string, sides ...*site) {
 	}
 }
 
-// expectNoAlarm watches all sides for two looks at the strangers, and one more.
-func expectNoAlarm(sides ...*site) {
+// expectNoAlarm watches all sides for 16 s. Nodes search for a second cluster every 5 s, and report it after two
+// rounds, so that leaves one round to spare.
+func expectNoAlarm(sides ...*scenario) {
 	for range 8 {
 		time.Sleep(2 * time.Second)
 		for _, s := range sides {
@@ -62,8 +67,11 @@ func expectNoAlarm(sides ...*site) {
 	}
 }
 
-// membersFile returns the path of a members file. With isRecorded, it is that of n1, and otherwise it does not exist.
-func (s *site) membersFile(isRecorded bool) string {
+const withMembers = true // for membersFile
+
+// membersFile returns a path for --members-file, in which a node records its peers outside the data directory. With
+// isRecorded, the file has what n1 would have recorded. Otherwise it doesn't exist.
+func (s *scenario) membersFile(isRecorded bool) string {
 	s.t.Helper()
 	path := filepath.Join(s.t.TempDir(), "members.json")
 	if isRecorded {
@@ -74,11 +82,11 @@ func (s *site) membersFile(isRecorded bool) string {
 	return path
 }
 
-// goAlone starts a sole n1 at address from a backup, with the members file at path.
-func (s *site) goAlone(saved []byte, address, path string) *site {
+// restoreAsSingleNode restores saved as a second cluster, whose only node is an n1 at address, with the members file at path.
+func (s *scenario) restoreAsSingleNode(saved []byte, address, path string) *scenario {
 	s.t.Helper()
 	machine, _, _ := strings.Cut(address, ":")
-	alone := &site{t: s.t, booked: s.booked}
+	alone := &scenario{t: s.t, booked: s.booked}
 	alone.Cluster = &story.Cluster{Cluster: s.Beside("alone-"+machine, func(c *node.Config) { c.MembersFile = path }), Log: s.Log}
 	alone.Forget("n2")
 	alone.Forget("n3")
@@ -94,9 +102,9 @@ func (s *site) goAlone(saved []byte, address, path string) *site {
 	return alone
 }
 
-func (s *site) revoke(subjects ...string) {
+func (s *scenario) revoke(subjects ...string) {
 	s.t.Helper()
-	time.Sleep(2 * time.Second) // their certificates are older
+	time.Sleep(2 * time.Second) // a revocation covers only certificates that were issued before it
 	for _, subject := range subjects {
 		if _, err := s.core.Revoke(s.t.Context(), cluster.Revocation{Subject: subject, Before: time.Now()}); err != nil {
 			s.t.Fatal(err)
@@ -104,29 +112,31 @@ func (s *site) revoke(subjects ...string) {
 	}
 }
 
+// n1 and n3 fail, and the operator restores n1 as a single node. Then n3 returns, and forms a majority with n2.
 func TestReturningPairRaisesTheAlarmOnBothSides(t *testing.T) {
 	for name, c := range map[string]struct {
-		address               string
-		isRecorded, isRevoked bool
+		address    string // of the restored n1
+		isRecorded bool   // its members file lists n2 and n3
+		isRevoked  bool   // it has revoked their certificates
 	}{
 		"they dial it":                  {address: "n1:7000"},
 		"they dial it, and are revoked": {address: "n1:7000", isRevoked: true},
 		"it has moved, but knows them":  {address: "elsewhere:7000", isRecorded: true, isRevoked: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, 3, nil, func(s *site) {
-				saved := s.save()
+			runWithNodes(t, 3, nil, func(s *scenario) {
+				saved := s.takeBackup()
 				s.KillNode("n1")
 				s.KillNode("n3")
-				alone := s.goAlone(saved, c.address, s.membersFile(c.isRecorded))
+				alone := s.restoreAsSingleNode(saved, c.address, s.membersFile(c.isRecorded))
 				if c.isRevoked {
 					alone.revoke("node/n2", "node/n3")
 				}
-				expectNoAlarm(alone) // one of three sells nothing
+				expectNoAlarm(alone) // n2 alone has no majority, so it sells nothing
 
 				s.StartNode("n3")
 				awaitAlarm("n2:7000 and n3:7000", s, alone)
-				s.book(s.core) // no claim stops a cluster
+				s.book(s.core) // the alarm stops neither cluster
 				alone.book(alone.core)
 
 				s.KillNode("n2")
@@ -136,9 +146,10 @@ func TestReturningPairRaisesTheAlarmOnBothSides(t *testing.T) {
 	}
 }
 
+// The original n1 still responds when its clone first starts, so the clone knows that the restore is only for practice.
 func TestRehearsalOnACloneRaisesNoAlarm(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
-		rehearsal := s.goAlone(s.save(), "rehearsal:7000", s.membersFile(true))
+	runWithNodes(t, 3, nil, func(s *scenario) {
+		rehearsal := s.restoreAsSingleNode(s.takeBackup(), "rehearsal:7000", s.membersFile(withMembers))
 		expectNoAlarm(s, rehearsal)
 
 		s.KillNode("n1") // now the clone's original looks as if it were given up
@@ -147,27 +158,28 @@ func TestRehearsalOnACloneRaisesNoAlarm(t *testing.T) {
 	})
 }
 
-// A snapshot of n1 goes alone in another zone, and is restored once more before all three return.
+// All three servers fail, as in the outage of a data centre. A clone of n1 is restored elsewhere, and is later restored
+// from its own backup. The alarm must still show the index of the first backup, where the two clusters diverged.
 func TestReturningZoneRaisesTheAlarm(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
-		saved, path := s.save(), s.membersFile(true)
+	runWithNodes(t, 3, nil, func(s *scenario) {
+		saved, path := s.takeBackup(), s.membersFile(withMembers)
 		for _, id := range s.IDs() {
 			s.KillNode(id)
 		}
-		alone := s.goAlone(saved, "elsewhere:7000", path)
+		alone := s.restoreAsSingleNode(saved, "elsewhere:7000", path)
 		parted := alone.Status("n1").Backup.Index
 		time.Sleep(5 * time.Second)
-		saved, s.booked = alone.save(), alone.booked
+		saved, s.booked = alone.takeBackup(), alone.booked
 		alone.KillNode("n1")
 
 		for _, id := range s.IDs() {
 			s.StartNode(id)
 		}
 		s.WaitLeader()
-		again := s.goAlone(saved, "again:7000", path)
-		awaitAlarm("n2:7000 and n3:7000", again)
+		again := s.restoreAsSingleNode(saved, "again:7000", path)
+		awaitAlarm("n2:7000 and n3:7000", again) // the previous peers in its members file
 		awaitAlarm("n1:7000 and n2:7000 and n3:7000", s)
-		for _, side := range []*site{s, again} {
+		for _, side := range []*scenario{s, again} {
 			if got := side.alarm(); !strings.Contains(got, fmt.Sprintf("seq above %d.", parted)) {
 				t.Errorf("the sides have parted at %d, and the alarm is %q", parted, got)
 			}
@@ -175,7 +187,7 @@ func TestReturningZoneRaisesTheAlarm(t *testing.T) {
 	})
 }
 
-// pretender answers only for its status.
+// pretender is a fake node that implements only Status.
 type pretender struct {
 	cluster.Replica
 	status cluster.NodeStatus
@@ -183,8 +195,10 @@ type pretender struct {
 
 func (p pretender) Status(context.Context) (cluster.NodeStatus, error) { return p.status, nil }
 
+// n9 claims to lead a larger version of this cluster, which makes n1 look like the server to stop. Once n9's
+// certificate is revoked, the alarm must point to n9 instead.
 func TestRevokedServerCannotBlameTheCluster(t *testing.T) {
-	run(t, 1, nil, func(s *site) {
+	runWithNodes(t, 1, nil, func(s *scenario) {
 		status := s.Status("n1")
 		status.ID, status.Leader = "n9", "n9"
 		status.Topology.Sites = append(slices.Clone(status.Topology.Sites),
@@ -193,6 +207,7 @@ func TestRevokedServerCannotBlameTheCluster(t *testing.T) {
 		defer liar.Close()
 		liar.Serve(pretender{status: status})
 
+		// n1 checks the unknown nodes that connect to it.
 		dialled := liar.Replica(s.Address("n1"))
 		defer dialled.Close()
 		dialled.Expect(status.Topology.Cluster)
@@ -206,9 +221,10 @@ func TestRevokedServerCannotBlameTheCluster(t *testing.T) {
 	})
 }
 
+// n1 is rolled back to when it was the only node, so it runs as a cluster of its own beside n2 and n3.
 func TestFounderFromBeforeTheJoinsRaisesTheAlarm(t *testing.T) {
-	run(t, 1, nil, func(s *site) {
-		earlier := &site{t: s.t, Cluster: s.Copy("earlier"), booked: s.booked}
+	runWithNodes(t, 1, nil, func(s *scenario) {
+		earlier := &scenario{t: s.t, Cluster: s.Copy("earlier"), booked: s.booked}
 		s.add("n2")
 		s.add("n3")
 		s.KillNode("n1")
@@ -224,11 +240,11 @@ func TestFounderFromBeforeTheJoinsRaisesTheAlarm(t *testing.T) {
 }
 
 func TestFalseAlarmStopsNothing(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		liar := s.Endpoint(transport.RoleNode, "n9")
 		defer liar.Close()
 
-		stop := s.load()
+		stop := s.keepBooking()
 		for _, id := range s.IDs() {
 			told := liar.Visit(s.Address(id))
 			defer told.Close()
@@ -243,15 +259,17 @@ func TestFalseAlarmStopsNothing(t *testing.T) {
 		s.awaitHealth()
 		stop()
 
-		awaitAlarm("", s)
-		if s.Replica("n1").Alarm(s.t.Context(), transport.Alarm{}) == nil {
+		awaitAlarm("", s)                                                   // an alarm expires unless it is repeated
+		if s.Replica("n1").Alarm(s.t.Context(), transport.Alarm{}) == nil { // this client has a front end's certificate
 			t.Error("a front end has raised an alarm")
 		}
 	})
 }
 
+// All nodes move at once, and can't find each other. Introduce tells them the new addresses, in memory only, so that
+// they can elect a leader and record the moves.
 func TestIntroducedNodesRecordTheirNewAddresses(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		var all []transport.NodeAddress
 		for _, id := range s.IDs() {
 			s.KillNode(id)
@@ -263,7 +281,7 @@ func TestIntroducedNodesRecordTheirNewAddresses(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 
-		operator := s.Endpoint(transport.RoleNode, "n9")
+		operator := s.Endpoint(transport.RoleNode, "n9") // Introduce needs a node's certificate
 		defer operator.Close()
 		for _, each := range all {
 			told := operator.Replica(each.Address)
@@ -275,22 +293,23 @@ func TestIntroducedNodesRecordTheirNewAddresses(t *testing.T) {
 
 		s.core = s.Core("fe2")
 		for _, each := range all {
-			s.Eventually("the move is recorded", func(context.Context) error { return s.try(put(each.Node, each.Address)) })
+			s.Eventually("the move is recorded", func(context.Context) error { return s.tryChange(putNode(each.Node, each.Address)) })
 		}
 		s.restartAll() // they forget the introduction
-		s.servesWithout("n3")
+		s.expectServiceWithout("n3")
 	})
 }
 
+// The node can't reach itself at its public address, so it accepts that address only once its own --peers has it.
 func TestSoleNodeMovesBehindARouter(t *testing.T) {
-	run(t, 1, nil, func(s *site) {
+	runWithNodes(t, 1, nil, func(s *scenario) {
 		const outside = "router:7000" // forwards nothing from inside
-		s.refused(put("n1", outside), dems.UnsafeChange, "To move that node")
+		s.expectRejected(putNode("n1", outside), dems.UnsafeChange, "To move that node")
 
 		s.StopNode("n1")
 		s.SetPeers("n1", map[cluster.NodeID]string{"n1": outside})
 		s.StartNode("n1")
 		s.awaitHealth()
-		s.change(put("n1", outside))
+		s.change(putNode("n1", outside))
 	})
 }

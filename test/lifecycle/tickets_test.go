@@ -23,25 +23,29 @@ var (
 	gate    = dems.UserID{City: event.ID.City, Role: dems.Door, Name: "gate-1"}
 )
 
-func ordering(id string, seconds uint32, events ...dems.EventKey) dems.Command {
+const noHold = 0
+
+// ordering returns an order with one seat of each event. id is both the order's ID and the customer's name. The seats
+// are held for holdSeconds, or booked if that is noHold.
+func ordering(id string, holdSeconds uint32, events ...dems.EventKey) dems.Command {
 	var items []dems.Item
 	for _, key := range events {
 		items = append(items, dems.Item{Event: key, Seats: 1})
 	}
 	return dems.Command{
-		Op: dems.PutOrder, By: webshop, Customer: visitor(id), Party: dems.Party{OrderID: id}, Seconds: seconds,
-		Items: &items, Key: fmt.Sprint(id, seconds),
+		Op: dems.PutOrder, By: webshop, Customer: customerNamed(id), Party: dems.Party{OrderID: id}, Seconds: holdSeconds,
+		Items: &items, Key: fmt.Sprint(id, holdSeconds),
 	}
 }
 
 // sell books an order with a seat of the event, and returns its ticket.
-func (s *site) sell(id string) dems.Ticket {
+func (s *scenario) sell(id string) dems.Ticket {
 	s.t.Helper()
 	s.booked++
-	return s.do(ordering(id, 0, event)).Order.Items[0].Tickets[0]
+	return s.do(ordering(id, noHold, event)).Order.Items[0].Tickets[0]
 }
 
-func (s *site) scan(ticket dems.Ticket, want dems.Code) {
+func (s *scenario) scan(ticket dems.Ticket, want dems.Code) {
 	s.t.Helper()
 	reply, err := ask(s.core, dems.Command{Op: dems.CheckIn, By: gate, Event: event, Code: ticket.Code})
 	if err != nil || reply.Result.Code != want {
@@ -59,10 +63,10 @@ func TestNumbersAreNotIssuedAgainAfterARestore(t *testing.T) {
 
 // testCodesAfterRestore restores a backup of the given level twice. Only below level 9 are ticket numbers reused.
 func testCodesAfterRestore(t *testing.T, level cluster.Level) {
-	run(t, 1, func(config *node.Config) { config.Level = level }, func(s *site) {
+	runWithNodes(t, 1, func(config *node.Config) { config.Level = level }, func(s *scenario) {
 		used, unused := s.sell("used"), s.sell("unused")
 		s.scan(used, dems.OK)
-		saved, booked := s.save(), s.booked
+		saved, booked := s.takeBackup(), s.booked
 
 		s.book(s.core) // as restore does, so that the next ticket has the same number everywhere
 		issued := []dems.Ticket{s.sell("later")}
@@ -88,8 +92,8 @@ func testCodesAfterRestore(t *testing.T, level cluster.Level) {
 }
 
 func TestCodesAreNotIssuedAgainAfterFoldersGoBack(t *testing.T) {
-	run(t, 1, nil, func(s *site) {
-		whileStopped := func(from, to string) {
+	runWithNodes(t, 1, nil, func(s *scenario) {
+		copyWhileStopped := func(from, to string) {
 			s.StopNode("n1")
 			s.must(os.RemoveAll(to))
 			s.must(os.CopyFS(to, os.DirFS(from)))
@@ -99,11 +103,11 @@ func TestCodesAreNotIssuedAgainAfterFoldersGoBack(t *testing.T) {
 		}
 
 		kept, disk := s.sell("kept"), filepath.Join(s.t.TempDir(), "disk")
-		whileStopped(s.Dir("n1"), disk)
+		copyWhileStopped(s.Dir("n1"), disk)
 		lost := s.sell("later")
 
-		whileStopped(disk, s.Dir("n1"))
-		s.booked--
+		copyWhileStopped(disk, s.Dir("n1"))
+		s.booked-- // the rollback has lost one booking
 		again := s.sell("later")
 		if again.Number != lost.Number || again.Code == lost.Code {
 			s.t.Errorf("ticket %d has the code of the lost %d, or another number", again.Number, lost.Number)
@@ -139,7 +143,7 @@ func TestReleasedBookingsBecomeTickets(t *testing.T) {
 		s := startReleased(t, cluster.Level2)
 		s.change(raiseTo(cluster.Level3))
 
-		customer, _ := dems.ParseUserID("MTLC0005")
+		customer, _ := dems.ParseUserID("MTLC0005") // has one booking in the fixtures
 		reply, err := ask(s.core, dems.Command{Op: dems.GetBookingSchedule, By: customer, Customer: customer})
 		if err != nil || len(reply.Result.Tickets) != 1 {
 			t.Fatalf("%+v, %v", reply.Result, err)
@@ -152,7 +156,7 @@ func TestReleasedBookingsBecomeTickets(t *testing.T) {
 }
 
 // cityLogsHave waits until the logs of some cities have a text once on every node, and the others not at all.
-func (s *site) cityLogsHave(text string, cities ...string) {
+func (s *scenario) cityLogsHave(text string, cities ...string) {
 	s.t.Helper()
 	s.Eventually(fmt.Sprint(cities, " have ", text), func(ctx context.Context) error {
 		for _, id := range s.IDs() {
@@ -169,32 +173,35 @@ func (s *site) cityLogsHave(text string, cities ...string) {
 }
 
 func TestOrdersAreInTheLogsOfTheirCities(t *testing.T) {
-	run(t, 1, nil, func(s *site) {
+	runWithNodes(t, 1, nil, func(s *scenario) {
 		away := event
 		away.ID.City = toronto
 		s.do(dems.Command{Op: dems.AddEvent, By: director, Event: away, Capacity: 5})
 
-		s.do(ordering("both", 0, event, away))
-		s.do(dems.Command{Op: dems.CancelTicket, By: webshop, Party: dems.Party{Ticket: 2}})
-		s.do(dems.Command{Op: dems.CancelOrder, By: webshop, Customer: visitor("both"), Party: dems.Party{OrderID: "both"}})
+		s.do(ordering("both", noHold, event, away))
+		s.do(dems.Command{Op: dems.CancelTicket, By: webshop, Party: dems.Party{Ticket: 2}}) // the one in Toronto
+		s.do(dems.Command{Op: dems.CancelOrder, By: webshop, Customer: customerNamed("both"), Party: dems.Party{OrderID: "both"}})
 		s.do(ordering("brief", 1, event, away))
 		s.do(ordering("long", 600, event, away))
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // the hold of 1 s expires, and that of 600 s remains
 		s.do(dems.Command{Op: dems.RemoveEvent, By: director, Event: away})
 
+		// A record goes to the cities of the events that it affects (MTL, TOR), and to that of its sender (the shop is
+		// in OTW).
 		s.cityLogsHave("Booked order both", "MTL", "OTW", "TOR")
 		s.cityLogsHave("Cancelled ticket 2", "OTW", "TOR")
 		s.cityLogsHave("Cancelled order both", "MTL", "OTW")
 		s.cityLogsHave(`"orderID":"brief","status":"completed","response":{"outcome":"released"`, "MTL", "TOR")
-		s.cityLogsHave(`"op":"removeEvent"`, "MTL", "TOR")
+		s.cityLogsHave(`"op":"removeEvent"`, "MTL", "TOR") // it also releases the rest of the order "long"
 	})
 }
 
-// TestNoLogHasACode books, reads and scans while a node lies, so that there is evidence, too.
+// A ticket code admits its holder, so it must not be logged. n2 returns wrong results, so that incidents quote results
+// too.
 func TestNoLogHasACode(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		s.must(s.Node("n2").Inject(s.t.Context(), cluster.Fault{Kind: cluster.WrongResults}))
-		ticket, customer := s.sell("a"), visitor("a")
+		ticket, customer := s.sell("a"), customerNamed("a")
 		for _, op := range []dems.Op{dems.GetOrder, dems.GetBookingSchedule, dems.GetBooking} {
 			read := dems.Command{Op: op, By: customer, Customer: customer, Event: event, Party: dems.Party{OrderID: "a"}}
 			reply, err := ask(s.core, read)

@@ -14,19 +14,20 @@ import (
 	"dems/test/race"
 )
 
-// unnoticed bounds a booking that no handover has held up. A follower may learn of a commit 100 ms late.
-const unnoticed = 150 * time.Millisecond
+// maxNormalBooking is the longest that a booking takes if no leadership transfer delays it. A follower may learn of a commit
+// 100 ms late.
+const maxNormalBooking = 150 * time.Millisecond
 
 func productionTimeouts(config *node.Config) { config.Settings = node.DefaultConfig().Settings }
 
-func (s *site) transfer(to cluster.NodeID) error {
+func (s *scenario) transfer(to cluster.NodeID) error {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	return s.core.Transfer(ctx, to)
 }
 
 // roles returns the leader and the two followers of a cluster of three.
-func (s *site) roles() (leader, first, second cluster.NodeID) {
+func (s *scenario) roles() (leader, first, second cluster.NodeID) {
 	leader = s.WaitLeader()
 	var followers []cluster.NodeID
 	for _, id := range s.IDs() {
@@ -38,7 +39,7 @@ func (s *site) roles() (leader, first, second cluster.NodeID) {
 }
 
 // slowestBooking books while something happens, and for a second afterwards.
-func (s *site) slowestBooking(happen func()) (slowest time.Duration) {
+func (s *scenario) slowestBooking(happen func()) (slowest time.Duration) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -49,7 +50,7 @@ func (s *site) slowestBooking(happen func()) (slowest time.Duration) {
 		}
 	})
 
-	time.Sleep(100 * time.Millisecond)
+	time.Sleep(100 * time.Millisecond) // the first bookings are under way
 	happen()
 	time.Sleep(time.Second)
 	cancel()
@@ -57,7 +58,8 @@ func (s *site) slowestBooking(happen func()) (slowest time.Duration) {
 	return slowest
 }
 
-func (s *site) hang(id cluster.NodeID) {
+// hang cuts a node off from all other servers, so that it looks hung to them.
+func (s *scenario) hang(id cluster.NodeID) {
 	others := []string{"fe1:7000"}
 	for _, other := range s.IDs() {
 		if other != id {
@@ -67,37 +69,37 @@ func (s *site) hang(id cluster.NodeID) {
 	s.Network.Partition([]string{s.Address(id)}, others)
 }
 
-// ailments are the ways in which a follower is unfit to lead.
-var ailments = map[string]func(s *site, leader, follower cluster.NodeID){
-	"dead": func(s *site, _, follower cluster.NodeID) { s.KillNode(follower) },
-	"hung": func(s *site, _, follower cluster.NodeID) { s.hang(follower) },
-	"mute": func(s *site, _, follower cluster.NodeID) {
+// followerFaults are the ways in which a follower is unfit to lead.
+var followerFaults = map[string]func(s *scenario, leader, follower cluster.NodeID){
+	"dead": func(s *scenario, _, follower cluster.NodeID) { s.KillNode(follower) },
+	"hung": func(s *scenario, _, follower cluster.NodeID) { s.hang(follower) },
+	"mute": func(s *scenario, _, follower cluster.NodeID) {
 		if err := s.Node(follower).Inject(s.t.Context(), cluster.Fault{Kind: cluster.Mute}); err != nil {
 			s.t.Fatal(err)
 		}
 	},
-	"cut off from the leader": func(s *site, leader, follower cluster.NodeID) {
+	"cut off from the leader": func(s *scenario, leader, follower cluster.NodeID) {
 		s.Network.SetLink(s.Address(leader), s.Address(follower), faultnet.Link{Cut: true})
 	},
 }
 
 func TestTransferToUnfitNodeIsRefused(t *testing.T) {
-	for name, afflict := range ailments {
+	for name, inject := range followerFaults {
 		t.Run(name, func(t *testing.T) {
-			run(t, 3, productionTimeouts, func(s *site) {
+			runWithNodes(t, 3, productionTimeouts, func(s *scenario) {
 				leader, unfit, fit := s.roles()
-				afflict(s, leader, unfit)
+				inject(s, leader, unfit)
 
 				pause := s.slowestBooking(func() {
-					time.Sleep(6 * time.Second) // the leader's messages to it have failed
-					for range 3 {
+					time.Sleep(6 * time.Second) // the leader's Raft messages to it time out after 5 s
+					for range 3 {               // repeated requests must not pause writes either
 						err := s.transfer(unfit)
 						if dems.CodeOf(err) != dems.UnsafeChange || !strings.Contains(err.Error(), "does not respond") {
 							s.t.Errorf("the transfer: %v", err)
 						}
 					}
 				})
-				if now := s.WaitLeader(); pause > unnoticed || now != leader {
+				if now := s.WaitLeader(); pause > maxNormalBooking || now != leader {
 					s.t.Errorf("writes pause for %v, and %s leads after %s", pause, now, leader)
 				}
 
@@ -106,7 +108,7 @@ func TestTransferToUnfitNodeIsRefused(t *testing.T) {
 						s.t.Errorf("the transfer to any node: %v", err)
 					}
 				})
-				if now := s.WaitLeader(); pause > unnoticed || now != fit {
+				if now := s.WaitLeader(); pause > maxNormalBooking || now != fit {
 					s.t.Errorf("writes pause for %v, and %s leads instead of %s", pause, now, fit)
 				}
 			})
@@ -117,21 +119,22 @@ func TestTransferToUnfitNodeIsRefused(t *testing.T) {
 // TestSuccessorFailsDuringHandover cuts the successor off at every moment of a handover.
 func TestSuccessorFailsDuringHandover(t *testing.T) {
 	const delay = 2 * time.Millisecond
-	run(t, 3, productionTimeouts, func(s *site) {
+	runWithNodes(t, 3, productionTimeouts, func(s *scenario) {
+		// Step through seven round trips, one message at a time, or in larger steps under the race detector.
 		for moment := time.Duration(0); moment < 14*delay; moment += race.Slowdown * delay {
 			s.Network.SetAll(faultnet.Link{Delay: delay})
 			_, successor, _ := s.roles()
 
 			pause := s.slowestBooking(func() {
 				var asking sync.WaitGroup
-				for range 2 {
+				for range 2 { // two concurrent requests
 					asking.Go(func() { _ = s.transfer(successor) }) // it may succeed or not
 				}
 				time.Sleep(moment)
 				s.hang(successor)
 				asking.Wait()
 			})
-			if pause > 2500*time.Millisecond {
+			if pause > 2500*time.Millisecond { // allows for the transfer to time out, and for an election
 				s.t.Errorf("cut off after %v: writes pause for %v", moment, pause)
 			}
 
@@ -142,11 +145,11 @@ func TestSuccessorFailsDuringHandover(t *testing.T) {
 }
 
 func TestStoppingLeaderPassesOverDeadFollower(t *testing.T) {
-	run(t, 5, nil, func(s *site) {
+	runWithNodes(t, 5, nil, func(s *scenario) {
 		for s.WaitLeader() != "n5" {
-			_ = s.transfer("n5") // it is asked again
+			_ = s.transfer("n5") // the loop retries after an error
 		}
-		s.KillNode("n1") // as far as the leader knows, it is as far as the others
+		s.KillNode("n1") // its log is up to date, so it still looks like a good successor
 
 		s.StopNode("n5")
 		if log := s.logged(); strings.Contains(log, "could not be handed over") {
@@ -158,17 +161,19 @@ func TestStoppingLeaderPassesOverDeadFollower(t *testing.T) {
 
 // TestCommandsOutliveHungLeader gives commands while the front end takes a hung node for the leader.
 func TestCommandsOutliveHungLeader(t *testing.T) {
-	for name, command := range map[string]func(s *site, ctx context.Context, hung, other cluster.NodeID) error{
-		"transfer": func(s *site, ctx context.Context, _, other cluster.NodeID) error { return s.core.Transfer(ctx, other) },
-		"replace":  func(s *site, ctx context.Context, hung, _ cluster.NodeID) error { return s.core.Replace(ctx, hung) },
-		"remove":   func(s *site, _ context.Context, hung, _ cluster.NodeID) error { return s.try(removal(hung)) },
-		"revoke": func(s *site, ctx context.Context, hung, _ cluster.NodeID) error {
+	for name, command := range map[string]func(s *scenario, ctx context.Context, hung, other cluster.NodeID) error{
+		"transfer": func(s *scenario, ctx context.Context, _, other cluster.NodeID) error {
+			return s.core.Transfer(ctx, other)
+		},
+		"replace": func(s *scenario, ctx context.Context, hung, _ cluster.NodeID) error { return s.core.Replace(ctx, hung) },
+		"remove":  func(s *scenario, _ context.Context, hung, _ cluster.NodeID) error { return s.tryChange(removal(hung)) },
+		"revoke": func(s *scenario, ctx context.Context, hung, _ cluster.NodeID) error {
 			_, err := s.core.Revoke(ctx, cluster.Revocation{Subject: "MTLC9999", Before: time.Now()})
 			return err
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, 3, nil, func(s *site) {
+			runWithNodes(t, 3, nil, func(s *scenario) {
 				leader, other, _ := s.roles()
 				s.hang(leader)
 
@@ -184,7 +189,7 @@ func TestCommandsOutliveHungLeader(t *testing.T) {
 }
 
 func TestNodeThatIsNeededIsNotRevoked(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		revoke := func(id cluster.NodeID) error {
 			ctx, cancel := context.WithTimeout(s.t.Context(), requestTimeout)
 			defer cancel()

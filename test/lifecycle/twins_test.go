@@ -14,20 +14,24 @@ import (
 	"dems/test/faultnet"
 )
 
+// A twin is a second process that runs as the same node, on a copy of its data directory. The copy has to exit with
+// node.ErrTwin, and must not disturb the original.
+
 var cut = faultnet.Link{Cut: true}
 
-// atBothLevels runs a test with a cluster of three nodes at level 1 and at the highest one.
-func atBothLevels(t *testing.T, test func(*site)) {
+// atLowestAndHighestLevel runs a test with a cluster of three nodes at level 1 and at the highest one.
+func atLowestAndHighestLevel(t *testing.T, test func(*scenario)) {
 	t.Parallel()
-	t.Run("level 1", func(t *testing.T) { run(t, 3, atLevel1, test) })
-	t.Run("the highest level", func(t *testing.T) { run(t, 3, nil, test) })
+	t.Run("level 1", func(t *testing.T) { runWithNodes(t, 3, atLevel1, test) })
+	t.Run("the highest level", func(t *testing.T) { runWithNodes(t, 3, nil, test) })
 }
 
-// rehearse copies the cluster, and starts the front end of the copy. A customer tries to book there
-// until the test ends, which must never succeed.
-func (s *site) rehearse() *site {
+// copyCluster copies all data directories, as an operator might for a rehearsal, and starts a front end for the copies,
+// but no node. Their addresses are rehearsal-n1:7000 and so on. A customer keeps trying to book there, and must never
+// succeed.
+func (s *scenario) copyCluster() *scenario {
 	s.WaitEqual()
-	copied := &site{t: s.t, Cluster: s.Copy("rehearsal")}
+	copied := &scenario{t: s.t, Cluster: s.Copy("rehearsal")}
 	copied.core = copied.Core("fe9")
 
 	ctx, cancel := context.WithCancel(context.Background())
@@ -51,9 +55,9 @@ func (s *site) rehearse() *site {
 	return copied
 }
 
-// undisturbed returns a function that checks that the cluster has had no election and no entry since,
-// and then serves.
-func (s *site) undisturbed() (check func()) {
+// undisturbed returns a function that checks that the cluster has had no election and no new entry since this call, and
+// that a booking succeeds.
+func (s *scenario) undisturbed() (check func()) {
 	time.Sleep(time.Second) // a snapshot may be due
 	s.WaitEqual()
 	leader := s.WaitLeader()
@@ -68,7 +72,7 @@ func (s *site) undisturbed() (check func()) {
 	}
 }
 
-func (s *site) runs(id cluster.NodeID) {
+func (s *scenario) expectRunning(id cluster.NodeID) {
 	s.t.Helper()
 	select {
 	case <-s.Node(id).Done():
@@ -80,16 +84,16 @@ func (s *site) runs(id cluster.NodeID) {
 func TestCopiesOfARunningClusterStop(t *testing.T) {
 	for name, apart := range map[string]time.Duration{"at once": 0, "2 s apart": 2 * time.Second} {
 		t.Run(name, func(t *testing.T) {
-			atBothLevels(t, func(s *site) {
+			atLowestAndHighestLevel(t, func(s *scenario) {
 				check := s.undisturbed()
-				copied := s.rehearse()
+				copied := s.copyCluster()
 				for _, id := range copied.IDs() {
 					copied.StartNode(id)
 					time.Sleep(apart)
 				}
 
 				for _, id := range copied.IDs() {
-					copied.awaitEnd(id, node.ErrTwin)
+					copied.awaitExit(id, node.ErrTwin)
 				}
 				check()
 				log := s.logged()
@@ -101,23 +105,23 @@ func TestCopiesOfARunningClusterStop(t *testing.T) {
 	}
 }
 
-// TestOneCopiedFolderStops starts a copy whose flags name the other originals. Its original has
-// registered before the newest snapshot.
+// A copy of n2 starts with the real n1 and n3 in its --peers. The original's registration, with its address, is only in
+// a Raft snapshot by then.
 func TestOneCopiedFolderStops(t *testing.T) {
 	for name, own := range map[string]string{"own address": "rehearsal-n2:7000", "same flags": "n2:7000"} {
 		t.Run(name, func(t *testing.T) {
-			atBothLevels(t, func(s *site) {
-				for range 45 {
+			atLowestAndHighestLevel(t, func(s *scenario) {
+				for range bookingsForASnapshot {
 					s.book(s.core)
 				}
 				check := s.undisturbed()
 
-				copied := s.rehearse()
+				copied := s.copyCluster()
 				peers := maps.Clone(s.NodeConfig("n2").Peers)
 				peers["n2"] = own
 				copied.SetPeers("n2", peers)
 				copied.StartNode("n2")
-				copied.awaitEnd("n2", node.ErrTwin)
+				copied.awaitExit("n2", node.ErrTwin)
 				check()
 			})
 		})
@@ -125,8 +129,8 @@ func TestOneCopiedFolderStops(t *testing.T) {
 }
 
 func TestCopyWaitsWhileItsOriginalIsDown(t *testing.T) {
-	atBothLevels(t, func(s *site) {
-		copied := s.rehearse()
+	atLowestAndHighestLevel(t, func(s *scenario) {
+		copied := s.copyCluster()
 		s.StopNode("n2")
 		s.book(s.core)
 		time.Sleep(5 * time.Second) // until the leader has recorded that n2 is down
@@ -135,7 +139,7 @@ func TestCopyWaitsWhileItsOriginalIsDown(t *testing.T) {
 		for _, id := range []cluster.NodeID{"n2", "n1", "n3"} {
 			copied.StartNode(id)
 		}
-		time.Sleep(4 * time.Second)
+		time.Sleep(4 * time.Second) // time in which a copy might wrongly start to serve
 		check()
 		if !strings.Contains(s.logged(), "may be a copy") {
 			s.t.Error("the copy does not say why it waits")
@@ -143,7 +147,7 @@ func TestCopyWaitsWhileItsOriginalIsDown(t *testing.T) {
 
 		s.StartNode("n2")
 		for _, id := range copied.IDs() {
-			copied.awaitEnd(id, node.ErrTwin)
+			copied.awaitExit(id, node.ErrTwin)
 		}
 		s.awaitHealth()
 		s.book(s.core)
@@ -152,25 +156,25 @@ func TestCopyWaitsWhileItsOriginalIsDown(t *testing.T) {
 
 // TestCopyWaitsWhileItsOriginalStarts has an original that listens and has not opened its folder yet.
 func TestCopyWaitsWhileItsOriginalStarts(t *testing.T) {
-	run(t, 1, nil, func(s *site) {
-		copied := s.rehearse()
+	runWithNodes(t, 1, nil, func(s *scenario) {
+		copied := s.copyCluster()
 		s.StopNode("n1")
 		starting := s.Endpoint("node", "n1")
 		copied.StartNode("n1")
-		time.Sleep(4 * time.Second)
+		time.Sleep(4 * time.Second) // time in which a copy might wrongly start to serve
 
 		_ = starting.Close() // always nil
 		s.StartNode("n1")
-		copied.awaitEnd("n1", node.ErrTwin)
+		copied.awaitExit("n1", node.ErrTwin)
 		s.book(s.core)
 	})
 }
 
 // TestCopiesStopWhenTheOriginalsReturn starts copies that cannot be told from a cluster that has moved.
 func TestCopiesStopWhenTheOriginalsReturn(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		s.WaitEqual()
-		copied := &site{t: s.t, Cluster: s.Copy("rehearsal")}
+		copied := &scenario{t: s.t, Cluster: s.Copy("rehearsal")}
 		for _, id := range s.IDs() {
 			s.KillNode(id)
 		}
@@ -183,7 +187,7 @@ func TestCopiesStopWhenTheOriginalsReturn(t *testing.T) {
 			s.StartNode(id)
 		}
 		for _, id := range copied.IDs() {
-			copied.awaitEnd(id, node.ErrTwin)
+			copied.awaitExit(id, node.ErrTwin)
 		}
 		s.book(s.core)
 
@@ -192,7 +196,7 @@ func TestCopiesStopWhenTheOriginalsReturn(t *testing.T) {
 			copied.StartNode(id)
 		}
 		for _, id := range copied.IDs() {
-			copied.awaitEnd(id, node.ErrTwin)
+			copied.awaitExit(id, node.ErrTwin)
 		}
 		check()
 	})
@@ -201,30 +205,31 @@ func TestCopiesStopWhenTheOriginalsReturn(t *testing.T) {
 // TestFolderLeftBehindByAMoveStops starts the old machine of a moved node again. The moved node stays,
 // also when it restarts meanwhile with its first flags.
 func TestFolderLeftBehindByAMoveStops(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
-		left := &site{t: s.t, Cluster: s.Copy("left")}
+	runWithNodes(t, 3, nil, func(s *scenario) {
+		left := &scenario{t: s.t, Cluster: s.Copy("left")}
 		left.Place("n2", "n2:7000")
 		left.SetPeers("n2", s.NodeConfig("n2").Peers)
 
 		s.StopNode("n2")
 		s.Place("n2", "new:7000")
-		s.change(put("n2", "new:7000"))
+		s.change(putNode("n2", "new:7000"))
 		s.StartNode("n2")
 		s.awaitHealth()
 
 		left.StartNode("n2")
 		s.StopNode("n2")
-		s.Network.SetLink("new:7000", "new:7000", cut) // as behind a translation
+		s.Network.SetLink("new:7000", "new:7000", cut) // it can't reach its own address, as behind NAT
 		s.StartNode("n2")
-		left.awaitEnd("n2", node.ErrTwin)
+		left.awaitExit("n2", node.ErrTwin)
 		s.awaitHealth()
-		s.runs("n2")
+		s.expectRunning("n2")
 	})
 }
 
-// TestCopyOfAClusterWithUnrecordedAddressesStops needs the registered address: the topology's is unused.
+// All nodes have moved, and nobody has recorded that in the topology. The copy has to find its original at the address
+// in the registry.
 func TestCopyOfAClusterWithUnrecordedAddressesStops(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		for _, id := range s.IDs() {
 			s.KillNode(id)
 			s.Place(id, "new-"+s.Address(id))
@@ -234,19 +239,19 @@ func TestCopyOfAClusterWithUnrecordedAddressesStops(t *testing.T) {
 			s.StartNode(id)
 		}
 		s.core = s.Core("fe2")
-		for range 45 {
+		for range bookingsForASnapshot {
 			s.book(s.core)
 		}
 		time.Sleep(time.Second)
 
-		copied := s.rehearse()
+		copied := s.copyCluster()
 		copied.StartNode("n1")
-		copied.awaitEnd("n1", node.ErrTwin)
-		s.runs("n1")
+		copied.awaitExit("n1", node.ErrTwin)
+		s.expectRunning("n1")
 	})
 }
 
-// misleader is a node that reports a topology of the future, with another address for n2.
+// misleader is a node that reports a forged, seemingly newer topology, with another address for n2.
 type misleader struct{ *node.Node }
 
 func (m misleader) Status(ctx context.Context) (cluster.NodeStatus, error) {
@@ -257,7 +262,7 @@ func (m misleader) Status(ctx context.Context) (cluster.NodeStatus, error) {
 
 // TestLiarStopsNoOriginal has n3 say that n2 has moved to where a copy of it answers.
 func TestLiarStopsNoOriginal(t *testing.T) {
-	run(t, 3, nil, func(s *site) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
 		copied := s.Copy("rehearsal")
 		endpoint := copied.Endpoint("node", "n2")
 		defer endpoint.Close()
@@ -265,30 +270,30 @@ func TestLiarStopsNoOriginal(t *testing.T) {
 		s.Node("n3").Serve(misleader{s.Node("n3").Node})
 
 		s.StopNode("n1")
-		s.Network.SetLink("n3:7000", "n2:7000", faultnet.Link{Delay: 400 * time.Millisecond}) // n2 has no leader
+		s.Network.SetLink("n3:7000", "n2:7000", faultnet.Link{Delay: 400 * time.Millisecond}) // too slow for a leader to stay elected
 		time.Sleep(10 * time.Second)
-		s.runs("n2")
+		s.expectRunning("n2")
 	})
 }
 
-// TestRestartWaitsForNoTwin restarts a node whose address is literal, a name, or one that only its peers
-// reach. It has to answer as soon as it is dialled.
+// The search for a twin must not delay a normal restart, whether the node's address is literal, a DNS name, or
+// translated by NAT so that only its peers reach it.
 func TestRestartWaitsForNoTwin(t *testing.T) {
-	for name, prepare := range map[string]func(*site){
-		"literal": func(*site) {},
-		"name":    func(s *site) { s.moveBehindName("n2", "inner:7000") },
-		"translated": func(s *site) {
+	for name, prepare := range map[string]func(*scenario){
+		"literal": func(*scenario) {},
+		"name":    func(s *scenario) { s.moveBehindName("n2", "inner:7000") },
+		"translated": func(s *scenario) {
 			s.moveBehindName("n2", "inner:7000")
 			s.Network.SetLink("inner:7000", "inner:7000", cut)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			atBothLevels(t, func(s *site) {
+			atLowestAndHighestLevel(t, func(s *scenario) {
 				s.StopNode("n2")
 				prepare(s)
 				s.StartNode("n2")
 				if name == "translated" {
-					time.Sleep(500 * time.Millisecond)
+					time.Sleep(500 * time.Millisecond) // its peers dial it, which ends the search before its limit of 1.4 s
 				}
 
 				synctest.Wait()
@@ -303,7 +308,7 @@ func TestRestartWaitsForNoTwin(t *testing.T) {
 
 // TestAddressesChangeOneAfterTheOther restarts each node with the future addresses of all.
 func TestAddressesChangeOneAfterTheOther(t *testing.T) {
-	atBothLevels(t, func(s *site) {
+	atLowestAndHighestLevel(t, func(s *scenario) {
 		for _, id := range s.IDs() {
 			s.Place(id, "new-"+s.Address(id))
 		}

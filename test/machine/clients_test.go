@@ -57,6 +57,8 @@ func TestGeneratedClients(t *testing.T) {
 		if err != nil {
 			t.Fatalf("go %s: %v\n%.4000s", command, err, output)
 		}
+		// The program in test/clients books with each client, and then sets and clears a venue. Finally, it creates another
+		// event, changes one field at a time, and prints a line with all the fields that differ after each step.
 		want := "booked TORM100519 MTLC0001\nbooked TORM100519 OTWC0002\n" +
 			`"Night Sky" in "Hall 2"` + "\n" + `"Night Sky" in ""` + "\n" +
 			"\ncapacity=10 \ntitle=Macbeth \ncapacity=11 \nvenue=<nil> \ncloses=<nil> \npaid=<nil> \n"

@@ -29,18 +29,23 @@ func TestComposeDrill(t *testing.T) {
 	for _, test := range []struct {
 		scenario string
 		rounds   int
-	}{{"partition", testscale.Of(1, 5)}, {"shared-bug", 1}, {"wrong-results", 2}} {
+	}{
+		{scenario: "partition", rounds: testscale.Of(1, 5)}, // there are five kinds of partition
+		{scenario: "shared-bug", rounds: 1},
+		{scenario: "wrong-results", rounds: 2}, // the leader and a follower
+	} {
 		t.Run(test.scenario, func(t *testing.T) {
-			within := *c
-			within.T = t
-			within.drill(test.scenario, test.rounds)
+			forSubtest := *c
+			forSubtest.T = t
+			forSubtest.drill(test.scenario, test.rounds)
 		})
 	}
 	c.makeDrill()
 	c.WaitEqual(harness.ReadyDeadline)
 }
 
-// makeDrill runs make drill beside the cluster and with its variables, and expects it to leave nothing behind.
+// makeDrill runs make drill, which starts its own cluster. Although it gets the environment of c, it must leave the
+// containers of c alone, and leave no volumes or keys behind.
 func (c *composeCluster) makeDrill() {
 	imageMutex.Lock()
 	defer imageMutex.Unlock()
@@ -50,9 +55,10 @@ func (c *composeCluster) makeDrill() {
 		return c.run("docker", "volume", "ls", "--quiet", "--filter", "name=dems-drill-") + c.compose("ps", "-q")
 	}
 	before, temporary := list(), c.T.TempDir()
+	rounds := testscale.Of(1, 20)
 	output := c.run("make", "drill", "TMPDIR="+temporary,
-		fmt.Sprintf("DRILL=leader-kill --rounds %d --keep %s -o json", testscale.Of(1, 20), c.T.TempDir()))
-	c.expectPassed("leader-kill", testscale.Of(1, 20), output[strings.Index(output, "\n{")+1:])
+		fmt.Sprintf("DRILL=leader-kill --rounds %d --keep %s -o json", rounds, c.T.TempDir()))
+	c.expectPassed("leader-kill", rounds, output[strings.Index(output, "\n{")+1:]) // the JSON report follows make's own output
 
 	if after := list(); after != before {
 		c.T.Errorf("the volumes of drills and the cluster's containers were\n%s\nand are\n%s", before, after)

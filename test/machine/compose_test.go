@@ -3,6 +3,7 @@
 package machine
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -19,6 +20,8 @@ import (
 	"testing"
 	"time"
 
+	"dems/cluster"
+	"dems/drill/target"
 	"dems/test/conformance"
 	"dems/test/internal/harness"
 	"dems/test/testport"
@@ -29,14 +32,15 @@ const (
 	// longest.
 	composeDeadline = 5 * time.Minute
 	// maxImageBytes bounds the size of the image: 58 MiB for demsd and demsctl, each with the library for xlsx files,
-	// 21 MiB for demsmirror with its two drivers, and 1 MiB for the time zones.
-	maxImageBytes = (58 + 21 + 1) << 20
+	// 4 MiB for contacts and email, 21 MiB for demsmirror with its two drivers, and 1 MiB for the time zones.
+	maxImageBytes = (58 + 4 + 21 + 1) << 20
 )
 
 // composeCluster is the cluster of docker-compose.yml under its own project name and image, so that
 // the test does not touch a cluster that runs on this machine.
 type composeCluster struct {
 	harness.Cluster
+	dir         string   // where commands run; "" for the root of the source tree
 	command     []string // docker compose, or docker-compose
 	project     string
 	image       string
@@ -64,13 +68,13 @@ func newComposeCluster(t *testing.T) *composeCluster {
 	return nil
 }
 
-// try runs a command in the root of the source tree. An error means that the command could not run.
+// try runs a command in c.dir. An error means that the command could not run.
 func (c *composeCluster) try(command ...string) (harness.Outcome, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), composeDeadline) // cleaning up outlives the test's context
 	defer cancel()
 	var stdout, stderr strings.Builder
 	run := exec.CommandContext(ctx, command[0], command[1:]...)
-	run.Dir, run.Env, run.Stdout, run.Stderr, run.WaitDelay = "../..", c.environment, &stdout, &stderr, time.Second
+	run.Dir, run.Env, run.Stdout, run.Stderr, run.WaitDelay = cmp.Or(c.dir, "../.."), c.environment, &stdout, &stderr, time.Second
 	err := run.Run()
 	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {
 		return harness.Outcome{}, err
@@ -103,11 +107,23 @@ func (c *composeCluster) makeImage() {
 	c.run("make", "image")
 }
 
+// createEmptyImage creates c.image without any files, for containers that mount all they need. It is removed with the test.
+func (c *composeCluster) createEmptyImage() {
+	c.T.Helper()
+	c.run("sh", "-c", `tar -c -T /dev/null | docker import - "$0"`, c.image)
+	c.T.Cleanup(func() { c.run("docker", "rmi", "--force", c.image) })
+}
+
 // up starts the containers, or resets them to docker-compose.yml, and waits until the cluster is
 // ready.
 func (c *composeCluster) up() {
 	c.T.Helper()
 	c.compose("up", "-d")
+	c.awaitReady()
+}
+
+func (c *composeCluster) awaitReady() {
+	c.T.Helper()
 	c.compose("exec", "-T", "fe1", "demsd", "health", "frontend", "--wait", "1m")
 	c.connect()
 }
@@ -158,13 +174,13 @@ func (c *composeCluster) inspect(service, format string) string {
 	return c.run("docker", "inspect", "--format", format, c.container(service))
 }
 
-// control runs demsctl outside the containers. It has to succeed.
-func (c *composeCluster) control(args ...string) string {
+// demsctl runs demsctl outside the containers. It has to succeed.
+func (c *composeCluster) demsctl(args ...string) string {
 	c.T.Helper()
 	return c.run(append([]string{harness.Demsctl(), "--endpoint", c.URL, "--log-dir", filepath.Join(c.DataDir, "log")}, args...)...)
 }
 
-// setCapacity changes the capacity of the event in one ordinary request.
+// setCapacity changes the capacity of the event, to show that the cluster accepts writes. Each check uses a new value.
 func (c *composeCluster) setCapacity(capacity int) {
 	c.T.Helper()
 	c.Must("TORM0001", conformance.Operation{"op": "addEvent", "eventID": "TORM100519", "eventType": "seminar", "capacity": capacity})
@@ -174,7 +190,7 @@ func (c *composeCluster) setCapacity(capacity int) {
 func (c *composeCluster) followMakeUp() {
 	imageMutex.Lock()
 	defer imageMutex.Unlock()
-	defer c.try("docker", "rmi", c.image+"-drill")
+	defer c.try("docker", "rmi", c.image+"-drill") // one of the printed commands builds this image
 
 	_, advice, _ := strings.Cut(c.run("make", "up"), "\nready: http://")
 	var script strings.Builder
@@ -202,41 +218,48 @@ func TestCompose(t *testing.T) {
 	c.followMakeUp()
 	c.connect()
 	c.WaitEqual(harness.ReadyDeadline)
+
+	// The parts share the cluster, and depend on their order. The printed steps have booked TORM100519 for MTLC0001.
 	for _, part := range []struct {
 		name string
 		run  func(t *testing.T, c *composeCluster)
 	}{
-		{"image and containers are closed", checkClosed}, {"a second up changes nothing", checkSecondUp},
+		{"image and containers are locked down", checkLockedDown}, {"a second up changes nothing", checkSecondUp},
 		{"health checks pass", checkHealth}, {"second front end", checkSecondFrontEnd},
 		{"leader killed", checkKilled}, {"leader paused", checkPaused}, {"leader disconnected", checkDisconnected},
+		{"a lost CA is reported and replaced", checkLostAuthority}, {"backups are taken and restored", checkBackups},
 		{"down and up", checkDownAndUp}, {"the image has CA roots", checkRoots},
 		{"a node is added and another removed", checkAddAndRemove}, {"the image has current time zones", checkZones},
 	} {
 		t.Run(part.name, func(t *testing.T) {
-			within := *c
-			within.T = t
-			part.run(t, &within)
-			c.URL = within.URL
+			forSubtest := *c
+			forSubtest.T = t
+			part.run(t, &forSubtest)
+			c.URL = forSubtest.URL
 		})
 	}
 }
 
-// checkClosed checks the privileges of the servers and the ports that are reachable.
-func checkClosed(t *testing.T, c *composeCluster) {
+// checkLockedDown checks the privileges of the servers and the ports that are reachable.
+func checkLockedDown(t *testing.T, c *composeCluster) {
 	if size, err := strconv.Atoi(c.run("docker", "image", "inspect", "--format", "{{.Size}}", c.image)); err != nil || size > maxImageBytes {
 		t.Errorf("the image has %d bytes, %v; at most %d", size, err, maxImageBytes)
 	}
 	for _, service := range []string{"n1", "n2", "n3", "fe1"} {
+		// The Dockerfile's unprivileged user, a read-only root, no capabilities, the restart policy, and the limits of
+		// docker-compose.yml: 1 GiB, one processor and 256 processes.
 		const want = "65532:65532 true [ALL] unless-stopped 1073741824 1000000000 256"
 		got := c.inspect(service, "{{.Config.User}} {{.HostConfig.ReadonlyRootfs}} {{.HostConfig.CapDrop}} {{.HostConfig.RestartPolicy.Name}} "+
 			"{{.HostConfig.Memory}} {{.HostConfig.NanoCpus}} {{.HostConfig.PidsLimit}}")
 		if got != want {
 			t.Errorf("%s is %s, want %s", service, got, want)
 		}
+		// No server may have the CA's volume, and its own certificates are read-only.
 		if volumes := c.inspect(service, "{{range .Mounts}}{{.Name}} {{.Destination}} {{.RW}};{{end}}"); strings.Contains(volumes, "authority") ||
 			!strings.Contains(volumes, "/pki false;") {
 			t.Errorf("%s has the volumes %s", service, volumes)
 		}
+		// Only the front end publishes a port, and only on loopback.
 		if ports := c.inspect(service, "{{range .NetworkSettings.Ports}}{{range .}}{{.HostIp}} {{end}}{{end}}"); ports != "" && (ports != "127.0.0.1" || service != "fe1") {
 			t.Errorf("%s is reached at %s", service, ports)
 		}
@@ -269,7 +292,8 @@ func checkSecondUp(t *testing.T, c *composeCluster) {
 			t.Errorf("%s was %s and is %s", service, before[i], after)
 		}
 	}
-	if said := c.compose("logs", "pki"); strings.Count(said, "every certificate is there in /servers/") != 7 {
+	const serversWithCertificates = 7 // n1 to n5, fe1 and fe2
+	if said := c.compose("logs", "pki"); strings.Count(said, "every certificate is there in /servers/") != serversWithCertificates {
 		t.Errorf("the second time, the certificates' service said:\n%s", said)
 	}
 }
@@ -289,15 +313,23 @@ func checkSecondFrontEnd(t *testing.T, c *composeCluster) {
 	c.compose("--profile", "second", "up", "-d")
 	c.compose("--profile", "second", "exec", "-T", "fe2", "demsd", "health", "frontend", "--wait", "1m")
 	c.URL = "http://" + c.compose("--profile", "second", "port", "fe2", "8080")
-	if schedule := c.control("--user", "MTLC0001", "schedule"); !strings.Contains(schedule, "TORM100519") {
+	if schedule := c.demsctl("--user", "MTLC0001", "schedule"); !strings.Contains(schedule, "TORM100519") {
 		t.Errorf("the second front end says\n%s", schedule)
 	}
 	c.URL = "http://" + c.compose("port", "fe1", "8080")
 }
 
-func checkKilled(_ *testing.T, c *composeCluster) {
-	leader := c.Leader()
+func checkKilled(t *testing.T, c *composeCluster) {
+	leader, before := c.Leader(), time.Now()
 	c.compose("kill", leader)
+
+	// A drill measures the election from this time.
+	engine, err := target.OpenCompose(t.Context(), c.project)
+	harness.MustSucceed(t, err)
+	if killed, err := engine.ActedAt(t.Context(), cluster.NodeID(leader), before); err != nil || !killed.After(before) {
+		t.Errorf("the leader was killed at %v, want a time after %v: %v", killed, before, err)
+	}
+
 	c.setCapacity(4)
 	c.up()
 	c.WaitEqual(harness.ReadyDeadline)
@@ -333,10 +365,11 @@ func checkDisconnected(t *testing.T, c *composeCluster) {
 func checkDownAndUp(t *testing.T, c *composeCluster) {
 	c.compose("--profile", "second", "down")
 	c.up()
-	if schedule := c.control("--user", "MTLC0001", "schedule"); !strings.Contains(schedule, "TORM100519") {
+	if schedule := c.demsctl("--user", "MTLC0001", "schedule"); !strings.Contains(schedule, "TORM100519") {
 		t.Errorf("the seat is gone:\n%s", schedule)
 	}
-	if seats := c.control("--user", "TORM0001", "event", "list", "seminar", "-o", "json"); !strings.Contains(strings.ReplaceAll(seats, " ", ""), `"capacity":6`) {
+	// checkDisconnected was the last to set the capacity.
+	if seats := c.demsctl("--user", "TORM0001", "event", "list", "seminar", "-o", "json"); !strings.Contains(strings.ReplaceAll(seats, " ", ""), `"capacity":6`) {
 		t.Errorf("the last change is gone:\n%s", seats)
 	}
 	c.WaitEqual(harness.ReadyDeadline)
@@ -346,11 +379,12 @@ func checkDownAndUp(t *testing.T, c *composeCluster) {
 func checkAddAndRemove(t *testing.T, c *composeCluster) {
 	c.environment = append(c.environment, "COMPOSE_PROFILES=n4")
 	c.compose("up", "-d", "n4")
-	c.control("cluster", "add", "n4", "n4:7000")
-	c.control("cluster", "remove", "n1", "--yes")
+	c.demsctl("cluster", "add", "n4", "n4:7000")
+	c.demsctl("cluster", "remove", "n1", "--yes")
 	c.Nodes = []string{"n2", "n3", "n4"}
 	c.setCapacity(7)
 
+	// A removed node stays up without doing anything, because Docker would restart it if it exited.
 	expectIdle := func() {
 		harness.Eventually(t, harness.ReadyDeadline, "n1 idles", func() error {
 			got, err := c.try("docker", "logs", c.container("n1"))
@@ -361,7 +395,7 @@ func checkAddAndRemove(t *testing.T, c *composeCluster) {
 		})
 		got, err := c.try("docker", "exec", c.container("n1"), "demsd", "health", "node")
 		harness.MustSucceed(t, err)
-		harness.ExpectRefusal(t, got, 1, "n1 was removed")
+		harness.ExpectRefusal(t, got, exitFailed, "n1 was removed")
 
 		if restarts := c.inspect("n1", "{{.RestartCount}}"); restarts != "0" {
 			t.Errorf("n1 was restarted %s times", restarts)

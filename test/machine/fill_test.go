@@ -20,9 +20,10 @@ import (
 
 const (
 	seatsOfEvent = 40_000
-	largeOrder   = 100
-	// mostEvents have more orders than any of these machines holds.
-	mostEvents = 300
+	smallOrder   = 4   // seats
+	largeOrder   = 100 // seats
+	// maxEvents ends a sale that is never stopped. So many events fit on none of the disks or containers here.
+	maxEvents = 300
 )
 
 // sale sells orders as fast as a stream can.
@@ -62,11 +63,15 @@ func (s *sale) stream(count int, line func(number int) string) (done int, last l
 	return done, last
 }
 
-func eventMembers(event int) string {
+// eventFields returns the JSON fields that identify an event. Each number gets its own date in 2031, with 28 days to a
+// month.
+func eventFields(event int) string {
 	return fmt.Sprintf(`"eventType":"seminar","eventID":"TORM%02d%02d31"`, 1+event%28, 1+event/28)
 }
 
-func orderMembers(op string, event, order int) string {
+// orderFields returns the JSON fields for op on an order. The idempotency key and the IDs are derived from the
+// arguments.
+func orderFields(op string, event, order int) string {
 	return fmt.Sprintf(`"op":%q,"key":"%[1]s-%d-%d","orderID":"order-%[2]d-%d","customerID":"TORC%04[3]d"`, op, event, order)
 }
 
@@ -75,15 +80,15 @@ func (s *sale) sellEvent() error {
 	event, orders := len(s.sold), seatsOfEvent/s.seats
 	done, last := s.stream(1+orders, func(number int) string {
 		if number == 0 {
-			return fmt.Sprintf(`{"op":"addEvent",%s,"capacity":%d,"seatsPerCustomer":%d}`, eventMembers(event),
+			return fmt.Sprintf(`{"op":"addEvent",%s,"capacity":%d,"seatsPerCustomer":%d}`, eventFields(event),
 				seatsOfEvent, s.seats)
 		}
-		return fmt.Sprintf(`{%s,"items":[{%s,"seats":%d}]}`, orderMembers("putOrder", event, number-1),
-			eventMembers(event), s.seats)
+		return fmt.Sprintf(`{%s,"items":[{%s,"seats":%d}]}`, orderFields("putOrder", event, number-1),
+			eventFields(event), s.seats)
 	})
 
 	if done > 0 {
-		s.sold = append(s.sold, done-1)
+		s.sold = append(s.sold, done-1) // the first line added the event
 	}
 	if done <= orders {
 		return fmt.Errorf("line %d of event %d: %d %s", done, event, last.Status, last.Body)
@@ -95,7 +100,7 @@ func (s *sale) sellEvent() error {
 func (s *sale) fill(resource string) {
 	s.T.Helper()
 	var err error
-	for err == nil && len(s.sold) < mostEvents {
+	for err == nil && len(s.sold) < maxEvents {
 		err = s.sellEvent()
 	}
 
@@ -105,31 +110,31 @@ func (s *sale) fill(resource string) {
 	}
 }
 
-// awaitSnapshot waits until n1 has written a snapshot. Large orders take much more room than a node expects, so it has
-// to give that one up.
+// awaitSnapshot waits until n1 has written a Raft snapshot. With large orders, the snapshot needs much more space than
+// the node has reserved, so it waits until n1 has abandoned the attempt instead.
 func (s *sale) awaitSnapshot() {
 	s.T.Helper()
 	if s.seats == largeOrder {
-		s.WaitSaid("n1", "no room for a snapshot")
-	} else if !harness.WatchClosely(harness.ReadyDeadline, func() bool { return len(harness.Snapshots(s.DataDir, "n1")) > 0 }) {
+		s.WaitForLog("n1", "no room for a snapshot")
+	} else if !harness.PollUntil(harness.ReadyDeadline, func() bool { return len(harness.Snapshots(s.DataDir, "n1")) > 0 }) {
 		s.T.Fatal("n1 takes no snapshot")
 	}
 }
 
-// expectService cancels some orders, and checks that all nodes run and have the other ones.
+// expectService checks that cancellations and reads still work, and that every node has all remaining orders.
 func (s *sale) expectService() {
 	s.T.Helper()
 	const cancelled = 100
 	s.sold[0] -= cancelled
 	done, last := s.stream(cancelled, func(number int) string {
-		return "{" + orderMembers("cancelOrder", 0, s.sold[0]+number) + "}"
+		return "{" + orderFields("cancelOrder", 0, s.sold[0]+number) + "}"
 	})
 	if done != cancelled {
 		s.T.Fatalf("after %d cancellations: %d %s", done, last.Status, last.Body)
 	}
 
 	for event, orders := range s.sold {
-		_, got := s.stream(1, func(int) string { return `{"op":"getEvent",` + eventMembers(event) + "}" })
+		_, got := s.stream(1, func(int) string { return `{"op":"getEvent",` + eventFields(event) + "}" })
 		if !bytes.Contains(got.Body, fmt.Appendf(nil, `"booked":%d,`, orders*s.seats)) {
 			s.T.Errorf("after %d orders: %s", orders, got.Body)
 		}
@@ -172,9 +177,9 @@ func TestSmallDisksFill(t *testing.T) {
 	}
 
 	for name, test := range map[string]struct{ nodes, seats int }{
-		"three nodes":  {3, 4},
-		"one node":     {1, 4},
-		"large orders": {1, largeOrder},
+		"three nodes":  {nodes: 3, seats: smallOrder},
+		"one node":     {nodes: 1, seats: smallOrder},
+		"large orders": {nodes: 1, seats: largeOrder},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), test.nodes)}
@@ -194,8 +199,9 @@ func TestSmallDisksFill(t *testing.T) {
 	}
 }
 
-// inContainer runs its own copy of demsd in an empty image. The copy is dropped from the page cache, so that the
-// container has to hold the program's code, as it does on a machine of its own.
+// inContainer is the format of a script that runs a copy of demsd in an empty image. Its arguments are the binary, the
+// image, the node's ID and the data directory. The second dd drops the copy from the page cache, so that the code
+// counts towards the container's memory, as on a real machine.
 const inContainer = `#!/bin/sh
 dd if=%[1]q of="$0.demsd" conv=fsync status=none && chmod +x "$0.demsd"
 dd if="$0.demsd" iflag=nocache count=0 status=none
@@ -204,8 +210,7 @@ exec docker run --rm --name %[2]s-%[3]s --network host --memory 192m --memory-sw
 
 func TestSmallContainersFill(t *testing.T) {
 	engine := newComposeCluster(t)
-	engine.run("sh", "-c", `tar -c -T /dev/null | docker import - "$0"`, engine.image)
-	t.Cleanup(func() { engine.run("docker", "rmi", "--force", engine.image) })
+	engine.createEmptyImage()
 
 	for _, nodes := range testscale.Of([]int{1}, []int{1, 3}) {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
@@ -215,11 +220,11 @@ func TestSmallContainersFill(t *testing.T) {
 				c.Programs[name] = filepath.Join(c.DataDir, "run-"+name)
 				script := fmt.Appendf(nil, inContainer, harness.Demsd(), engine.image, name, c.DataDir)
 				harness.MustSucceed(t, os.WriteFile(c.Programs[name], script, 0o700))
-				t.Cleanup(func() { _, _ = engine.try("docker", "rm", "--force", engine.image+"-"+name) }) // mostly gone
+				t.Cleanup(func() { _, _ = engine.try("docker", "rm", "--force", engine.image+"-"+name) }) // --rm has usually removed it
 			}
 
 			c.Prepare()
-			fillAndEnlarge(c, 4, "memory", func(node string) {
+			fillAndEnlarge(c, smallOrder, "memory", func(node string) {
 				engine.run("docker", "update", "--memory", "1g", "--memory-swap", "1g", engine.image+"-"+node)
 			})
 		})

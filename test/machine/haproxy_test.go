@@ -32,8 +32,8 @@ import (
 // balancerAddress is that from which HAProxy connects. Everybody else comes from 127.0.0.1.
 const balancerAddress = "127.0.0.9"
 
-// startHAProxy runs the manual's configuration before front ends with TLS, and returns its two addresses. The buyers have
-// no addresses of their own on this machine, so they name one to HAProxy, in a PROXY header.
+// startHAProxy runs the manual's configuration in front of front ends with TLS, and returns its two addresses. All
+// clients really come from 127.0.0.1, so each claims a different address in a PROXY header, which this HAProxy accepts.
 func startHAProxy(t *testing.T, secure, plain []string) (https, http string) {
 	page, err := os.ReadFile("../../docs/operating/proxies.md")
 	harness.MustSucceed(t, err)
@@ -67,6 +67,7 @@ func visitorAt(t *testing.T, address string) *http.Client {
 	return visitorFrom(t, "127.0.0.1", address)
 }
 
+// visitorFrom is like visitorAt, but connects from the loopback address source. The header claims the source port 4711.
 func visitorFrom(t *testing.T, source, address string) *http.Client {
 	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(source)}}
 	transport := &http.Transport{
@@ -83,8 +84,8 @@ func visitorFrom(t *testing.T, source, address string) *http.Client {
 	return &http.Client{Transport: transport, Timeout: 2 * time.Minute}
 }
 
-// askAs returns the status of the answer, or 0 if there is none.
-func askAs(client *http.Client, method, url, body string, headers ...string) int {
+// statusOf sends a request, and returns its status, or 0 if there is no response. headers alternates names and values.
+func statusOf(client *http.Client, method, url, body string, headers ...string) int {
 	request, _ := http.NewRequest(method, url, strings.NewReader(body)) // the URLs are valid
 	for i := 0; i < len(headers); i += 2 {
 		request.Header.Set(headers[i], headers[i+1])
@@ -100,21 +101,22 @@ func askAs(client *http.Client, method, url, body string, headers ...string) int
 	return response.StatusCode
 }
 
-// balanced is three servers behind HAProxy. The front end fe1 stands apart, for the preparation.
-type balanced struct {
+// balancedCluster is three servers behind HAProxy: the nodes n1 to n3, with the front ends web1 to web3. The test sets
+// up its data through fe1, which is not behind HAProxy.
+type balancedCluster struct {
 	*harness.ProcessCluster
 	url, plainURL string
 	direct        []string // the addresses of the front ends
 }
 
-func startBalanced(t *testing.T) *balanced {
-	c := &balanced{ProcessCluster: harness.StartProcesses(t, 3)}
+func startBalanced(t *testing.T) *balancedCluster {
+	c := &balancedCluster{ProcessCluster: harness.StartProcesses(t, 3)}
 	certificate := filepath.Join(c.PKI(), "fe1")
 	var plain []string
 	for i := range 3 {
 		name := fmt.Sprint("web", i+1)
 		c.direct, plain = append(c.direct, testport.Address(t)), append(plain, testport.Address(t))
-		c.AddFrontEnd(name)
+		c.AddFrontEnd(name) // issues its certificate; it is then restarted with other flags
 		c.Kill(name)
 		c.Start(name, "--listen", c.direct[i], "--redirect-listen", plain[i], "--tls-cert", certificate+".crt",
 			"--tls-key", certificate+".key", "--proxy-protocol", balancerAddress, "--public-events", "--access-log")
@@ -124,7 +126,7 @@ func startBalanced(t *testing.T) *balanced {
 	https, http := startHAProxy(t, c.direct, plain)
 	c.url, c.plainURL = "https://"+https, "http://"+http
 	harness.Eventually(t, harness.ReadyDeadline, "HAProxy answers", func() error {
-		if status := askAs(visitorAt(t, "192.0.2.2"), "GET", c.url+"/readyz", ""); status != 200 {
+		if status := statusOf(visitorAt(t, "192.0.2.2"), "GET", c.url+"/readyz", ""); status != 200 {
 			return fmt.Errorf("status %d", status)
 		}
 		return nil
@@ -133,7 +135,7 @@ func startBalanced(t *testing.T) *balanced {
 }
 
 // logs returns those of the three front ends.
-func (c *balanced) logs() (all []byte) {
+func (c *balancedCluster) logs() (all []byte) {
 	for i := range c.direct {
 		log, err := os.ReadFile(filepath.Join(c.DataDir, fmt.Sprint("web", i+1), "log"))
 		harness.MustSucceed(c.T, err)
@@ -144,33 +146,37 @@ func (c *balanced) logs() (all []byte) {
 
 func TestBehindHAProxy(t *testing.T) {
 	c := startBalanced(t)
-	stays := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	if status := askAs(stays, "GET", c.plainURL, ""); status != http.StatusPermanentRedirect {
+	noRedirects := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	if status := statusOf(noRedirects, "GET", c.plainURL, ""); status != http.StatusPermanentRedirect {
 		t.Errorf("port 80 answers %d", status)
 	}
 
+	// A front end accepts a PROXY header only from the balancer. It drops any other connection that sends one.
 	const forged = "203.0.113.66"
-	around := "https://" + c.direct[0] + "/livez"
-	honest := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
-	with, without := askAs(visitorAt(t, forged), "GET", around, ""), askAs(honest, "GET", around, "")
+	directURL := "https://" + c.direct[0] + "/livez"
+	withoutHeader := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+	with, without := statusOf(visitorAt(t, forged), "GET", directURL, ""), statusOf(withoutHeader, "GET", directURL, "")
 	if with != 0 || without != http.StatusOK || bytes.Contains(c.logs(), []byte(forged)) {
 		t.Errorf("past the balancer, a request gets %d with a header, and %d without", with, without)
 	}
 
-	c.WaitSaid("web1", "a PROXY header was rejected")
+	c.WaitForLog("web1", "a PROXY header was rejected")
 
-	c.watchHall(t)
-	c.sellThroughADeath(t)
+	c.pollSeatMap(t)
+	c.sellWhileAServerDies(t)
 }
 
-// watchHall has visitors behind one address ask as <dems-hall> does. All of them arrive within its first interval, and
-// reach one front end: they connect from the balancer's address themselves.
-func (c *balanced) watchHall(t *testing.T) {
+// pollSeatMap has many visitors with one shared address poll a seat map, with the requests of <dems-hall> at a faster
+// pace. None may be rejected. They all arrive within one interval. To reach the same front end, they bypass HAProxy,
+// and connect from its address.
+func (c *balancedCluster) pollSeatMap(t *testing.T) {
 	const visitors, interval = 500, 1250 * time.Millisecond
 	plan := filepath.Join(t.TempDir(), "hall.csv")
 	table := []byte("section,row,seat,x,y\n")
-	for place := range 5000 {
-		table = fmt.Appendf(table, "Stalls,%d,%d,%d,%d\n", 1+place/50, 1+place%50, place%50*30, place/50*40)
+	const seats, seatsPerRow, seatWidth, rowDepth = 5000, 50, 30, 40
+	for place := range seats {
+		row, seat := place/seatsPerRow, place%seatsPerRow
+		table = fmt.Appendf(table, "Stalls,%d,%d,%d,%d\n", 1+row, 1+seat, seat*seatWidth, row*rowDepth)
 	}
 	harness.MustSucceed(t, os.WriteFile(plan, table, 0o600))
 	c.Demsctl("--user", "TORM0001", "plan", "put", "TOR:main", plan)
@@ -183,12 +189,17 @@ func (c *balanced) watchHall(t *testing.T) {
 		visitor := visitorFrom(t, balancerAddress, "192.0.2.77")
 		watching.Go(func() {
 			for poll := range testscale.Of(3, 24) {
-				paths := map[bool][]string{true: {event}}[poll%4 == 0]
-				if paths = append(paths, places); poll == 0 {
+				// Each poll reads the free seats, every fourth also the event, and the first also the seating plan.
+				var paths []string
+				if poll%4 == 0 {
+					paths = append(paths, event)
+				}
+				paths = append(paths, places)
+				if poll == 0 {
 					paths = append(paths, "/v1/plans/TOR:main")
 				}
 				for _, path := range paths {
-					if askAs(visitor, "GET", "https://"+c.direct[0]+path, "") != http.StatusOK {
+					if statusOf(visitor, "GET", "https://"+c.direct[0]+path, "") != http.StatusOK {
 						refused.Add(1)
 					}
 				}
@@ -203,11 +214,14 @@ func (c *balanced) watchHall(t *testing.T) {
 	}
 }
 
-// sellThroughADeath has buyers ask again under their key, as real clients do. Each stays connected.
-func (c *balanced) sellThroughADeath(t *testing.T) {
+// sellWhileAServerDies kills the leader and its front end once a quarter of the customers have a seat. Customers retry
+// with the same idempotency key, as real clients do, and keep their connections open.
+func (c *balancedCluster) sellWhileAServerDies(t *testing.T) {
 	buyers := testscale.Of(600, 8000)
 	c.Demsctl("--user", "TORM0001", "event", "add", "seminar/TOR:sale", "--date", "2099-01-01", "--capacity", fmt.Sprint(buyers))
 	sign, leader := c.Tokens(), c.Leader()
+
+	addressOf := func(buyer int) string { return fmt.Sprintf("198.18.%d.%d", buyer/250, 1+buyer%250) } // distinct and valid
 
 	var buying sync.WaitGroup
 	var seated, repeated atomic.Int64
@@ -217,11 +231,11 @@ func (c *balanced) sellThroughADeath(t *testing.T) {
 		customer, _ := dems.ParseUserID(fmt.Sprint("TORC:buyer-", i))
 		token, err := sign(customer)
 		harness.MustSucceed(t, err)
-		buyer := visitorAt(t, fmt.Sprintf("198.18.%d.%d", i/250, 1+i%250))
+		buyer := visitorAt(t, addressOf(i))
 
 		buying.Go(func() {
 			for time.Since(began) < 2*time.Minute {
-				status := askAs(buyer, "PUT", fmt.Sprint(c.url, "/v1/customers/", customer, "/orders/1"),
+				status := statusOf(buyer, "PUT", fmt.Sprint(c.url, "/v1/customers/", customer, "/orders/1"),
 					`{"items":[{"eventType":"seminar","eventID":"TOR:sale"}]}`,
 					"Authorization", "Bearer "+token, "Content-Type", "application/json", "Idempotency-Key", "1")
 				if status == http.StatusCreated {
@@ -234,7 +248,7 @@ func (c *balanced) sellThroughADeath(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 		})
-		if i == buyers*3/4 { // the others come after the death, before the balancer's checks have noticed it
+		if i == buyers*3/4 { // the last quarter arrives before HAProxy has noticed the failure
 			select {
 			case <-isUnderWay:
 			case <-time.After(time.Minute):
@@ -252,7 +266,7 @@ func (c *balanced) sellThroughADeath(t *testing.T) {
 		t.Errorf("of %d buyers, %d were told of a seat, and %d have one", buyers, seated.Load(), sale.Event.Booked)
 	}
 
-	last := fmt.Sprintf("remote=198.18.%d.%d:4711 by=TORC:buyer-%d ", (buyers-1)/250, 1+(buyers-1)%250, buyers-1)
+	last := fmt.Sprintf("remote=%s:4711 by=TORC:buyer-%d ", addressOf(buyers-1), buyers-1)
 	harness.Eventually(t, harness.ReadyDeadline, "the log has the last buyer's address", func() error {
 		if !bytes.Contains(c.logs(), []byte(last)) {
 			return errors.New("no " + last)

@@ -54,8 +54,8 @@ func TestInstall(t *testing.T) {
 		return strings.TrimSpace(string(output))
 	}
 
-	// A repository of its own has the changes that are not committed yet, too. Git may not
-	// use the network.
+	// Commit the working tree to a temporary repository, so that uncommitted changes are installed too. Git may not use
+	// the network.
 	run("../..", `go telemetry off
 		git config --global protocol.allow never
 		git config --global protocol.file.allow always
@@ -67,6 +67,7 @@ func TestInstall(t *testing.T) {
 	c := harness.StartDevOf(t, 1, t.TempDir())
 	output := run(home, strings.ReplaceAll(script, "http://127.0.0.1:8080", c.URL))
 
+	// The page prints the version of each binary, which ends in the commit. Then its example books a seat for MTLC0001.
 	commit := harness.RunTool(t, repository, "git", "rev-parse", "--short=7", "HEAD")
 	want := regexp.MustCompile(fmt.Sprintf(`^demsd \S+%s\ndemsctl \S+%[1]s\ndemsmirror \S+%[1]s\nbooked TORM100530$`, commit))
 	if !want.MatchString(output) {

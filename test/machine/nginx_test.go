@@ -28,14 +28,14 @@ import (
 	"dems/test/testscale"
 )
 
-// stallingLink is the network between a proxy and a front end. Once, it stalls after some changes of an answer.
-// That keeps the front end within a page, however fast the machine is.
+// stallingLink forwards TCP connections from a proxy to a front end. It stalls once, in the middle of a page of the
+// change feed, so that the test can kill the front end at that point however fast the machine is.
 type stallingLink struct {
-	frontEnd string
-	changes  int
-	stalled  chan struct{} // closed when it has stalled
-	lose     chan struct{} // close it to lose what is under way
-	hasBegun atomic.Bool
+	frontEnd   string
+	changes    int           // how many it forwards before it stalls
+	stalled    chan struct{} // closed when it has stalled
+	disconnect chan struct{} // close it to drop the stalled connection
+	hasStalled atomic.Bool
 }
 
 // listen returns the address of the link.
@@ -49,38 +49,38 @@ func (l *stallingLink) listen(t *testing.T) string {
 		links.Wait()
 	})
 	links.Go(func() {
-		for near, err := listener.Accept(); err == nil; near, err = listener.Accept() {
-			links.Go(func() { l.pass(t, near) })
+		for proxyConn, err := listener.Accept(); err == nil; proxyConn, err = listener.Accept() {
+			links.Go(func() { l.forward(t, proxyConn) })
 		}
 	})
 	return listener.Addr().String()
 }
 
-func (l *stallingLink) pass(t *testing.T, near net.Conn) {
+func (l *stallingLink) forward(t *testing.T, proxyConn net.Conn) {
 	var requests sync.WaitGroup
 	defer requests.Wait()
-	defer near.Close()
+	defer proxyConn.Close()
 
-	far, err := net.Dial("tcp", l.frontEnd)
+	frontEndConn, err := net.Dial("tcp", l.frontEnd)
 	if err != nil {
 		return
 	}
-	defer far.Close()
-	requests.Go(func() { _, _ = io.Copy(far, near) })
+	defer frontEndConn.Close()
+	requests.Go(func() { _, _ = io.Copy(frontEndConn, proxyConn) })
 
-	answer := bufio.NewReader(far)
+	answer := bufio.NewReader(frontEndConn)
 	for changes := 0; err == nil; {
 		var line string
 		line, err = answer.ReadString('\n')
-		_, _ = io.WriteString(near, line)
+		_, _ = io.WriteString(proxyConn, line)
 
 		if strings.HasPrefix(line, `{"id":`) {
 			changes++
 		}
-		if changes == l.changes && !l.hasBegun.Swap(true) {
+		if changes == l.changes && !l.hasStalled.Swap(true) {
 			close(l.stalled)
 			select {
-			case <-l.lose:
+			case <-l.disconnect:
 			case <-t.Context().Done():
 			}
 			return
@@ -88,17 +88,17 @@ func (l *stallingLink) pass(t *testing.T, near net.Conn) {
 	}
 }
 
-// TestFrontEndKilledDuringAPageBehindNginx uses nginx with its default settings, which ends such a page as if it
-// were whole.
+// TestFrontEndKilledDuringAPageBehindNginx uses nginx with its default settings, which passes a truncated response on
+// as if it were complete. demsctl must notice that, and still print every change.
 func TestFrontEndKilledDuringAPageBehindNginx(t *testing.T) {
 	t.Parallel()
-	const changes = 600
+	const eventDay, changes = 1, 600
 	c := harness.StartProcesses(t, 1)
-	c.PostTurns(c.URL, 1, changes)
+	c.PostTurns(c.URL, eventDay, changes) // one event, then bookings and cancellations in turns
 
 	link := &stallingLink{
 		frontEnd: strings.TrimPrefix(c.URL, "http://"), changes: 50,
-		stalled: make(chan struct{}), lose: make(chan struct{}),
+		stalled: make(chan struct{}), disconnect: make(chan struct{}),
 	}
 	url := startNginx(&c.Cluster, "location / { proxy_pass http://"+link.listen(t)+"; }")
 
@@ -116,7 +116,7 @@ func TestFrontEndKilledDuringAPageBehindNginx(t *testing.T) {
 		t.Fatalf("no page passes: %s", harness.Tail(filepath.Join(folder, "log")))
 	}
 	c.Kill("fe1")
-	close(link.lose)
+	close(link.disconnect)
 	c.Start("fe1")
 
 	harness.Eventually(t, harness.ProgramDeadline, "demsctl ends", func() error {
@@ -165,36 +165,40 @@ func startNginx(c *harness.Cluster, server string, general ...string) string {
 	return "http://" + address
 }
 
+// TestStreamBehindNginx sends batch streams through nginx with its defaults, without a size limit, and with the
+// manual's configuration: first as one plain request, then with the Go client.
 func TestStreamBehindNginx(t *testing.T) {
 	harness.AloneIfMeasured(t)
 	page, err := os.ReadFile("../../docs/operating/proxies.md")
 	harness.MustSucceed(t, err)
-	manual := regexp.MustCompile("(?s)```text\n(location = /v1/batch .*?)```").FindSubmatch(page)[1]
+	locationBlock := regexp.MustCompile("(?s)```text\n(location = /v1/batch .*?)```").FindSubmatch(page)[1]
 
 	c := harness.StartProcesses(t, 1)
 	for i, proxy := range []struct {
 		server string
 		lines  int // of one request
 	}{
-		{"location / { proxy_pass http://127.0.0.1:8080; }", 10_000},
+		{"location / { proxy_pass http://127.0.0.1:8080; }", 10_000}, // fits nginx's default limit of 1 MB
 		{"client_max_body_size 0; location / { proxy_pass http://127.0.0.1:8080; }", testscale.Of(20_000, 80_000)},
-		{string(manual), testscale.Of(20_000, 500_000)},
+		{string(locationBlock), testscale.Of(20_000, 500_000)},
 	} {
 		url := startNginx(&c.Cluster, proxy.server)
-		c.PostTurns(url, uint8(1+i), proxy.lines)
+		postedDay, streamedDay := uint8(1+i), uint8(11+i) // each stream needs its own event
+		c.PostTurns(url, postedDay, proxy.lines)
 
 		config := client.Config{Endpoints: []string{url}, Token: c.Tokens()}
-		harness.StreamTurns(t, config, uint8(11+i), testscale.Of(12_000, 200_000), func(int) {})
+		harness.StreamTurns(t, config, streamedDay, testscale.Of(12_000, 200_000), func(int) {})
 	}
 }
 
-// The server behind nginx allows caching as a front end does. A request with credentials is not cached, so it
-// waits for no lock, and keeps its If-None-Match.
+// TestCacheOfTheManual runs the manual's nginx cache in front of a stub that sets Cache-Control as a front end does. A
+// request with credentials must bypass the cache. A 304 shows that it did, because the cache would remove its
+// If-None-Match.
 func TestCacheOfTheManual(t *testing.T) {
 	page, err := os.ReadFile("../../docs/operating/proxies.md")
 	harness.MustSucceed(t, err)
-	manual := regexp.MustCompile("(?s)(location ~ .*?)\\}\n```").FindSubmatch(page)[1]
-	selection := regexp.MustCompile(`(?s)map \$.*?\}`).Find(page)
+	locationBlock := regexp.MustCompile("(?s)(location ~ .*?)\\}\n```").FindSubmatch(page)[1]
+	mapBlock := regexp.MustCompile(`(?s)map \$.*?\}`).Find(page)
 
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
@@ -207,13 +211,20 @@ func TestCacheOfTheManual(t *testing.T) {
 	}))
 	defer server.Close()
 	url := startNginx(&harness.Cluster{T: t, URL: server.URL, Client: server.Client()},
-		string(manual)+"add_header Cached $upstream_cache_status; }", string(selection))
+		string(locationBlock)+"add_header Cached $upstream_cache_status; }", string(mapBlock))
 
 	for _, path := range []string{"events", "events/play/TOR:lear/places", "plans", "plans/TOR:main", "types"} {
 		for _, step := range []struct {
-			credentials, cached string
-			status              int
-		}{{"Authorization", "", 304}, {"", "MISS", 200}, {"", "HIT", 200}, {"Authorization", "", 304}, {"Dems-User", "", 304}} {
+			credentials string // the header that carries them, if any
+			cached      string // the cache status of nginx; "" if the cache is not involved
+			status      int
+		}{
+			{credentials: "Authorization", status: http.StatusNotModified},
+			{cached: "MISS", status: http.StatusOK},
+			{cached: "HIT", status: http.StatusOK},
+			{credentials: "Authorization", status: http.StatusNotModified}, // although the page is now cached
+			{credentials: "Dems-User", status: http.StatusNotModified},
+		} {
 			request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url+"/v1/"+path, nil)
 			harness.MustSucceed(t, err)
 			if step.credentials != "" {

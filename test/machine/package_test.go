@@ -33,7 +33,8 @@ func makePackage(t *testing.T) string {
 			t.Skipf("%s is missing; install the Debian package %s", program, debian)
 		}
 	}
-	harness.Demsmirror(t)
+	harness.Demsmirror(t) // builds it
+	// "-o build" skips the build, because the binaries exist.
 	makeOnce.Do(func() { harness.RunTool(t, "../..", "make", "-o", "build", "deb", "PROGRAMS="+harness.Programs) })
 	found, err := filepath.Glob(filepath.Join(harness.Programs, "dems_*.deb"))
 	if err != nil || len(found) != 1 {
@@ -42,8 +43,8 @@ func makePackage(t *testing.T) string {
 	return found[0]
 }
 
-// startUnit starts a service with the command line and environment of its unit, from a package that
-// was unpacked into root. The configuration gets these changes first.
+// startUnit starts a service with the command line and environment of its systemd unit, from a package that was
+// unpacked into root. changes are pairs of old and new text for its configuration file.
 func startUnit(t *testing.T, root, unit string, changes ...string) {
 	t.Helper()
 	edit := func(path string, changes ...string) string {
@@ -58,7 +59,7 @@ func startUnit(t *testing.T, root, unit string, changes ...string) {
 		return text
 	}
 	file := filepath.Join(root, "usr/lib/systemd/system", unit+".service")
-	text := edit(file, "=/", "="+root+"/")
+	text := edit(file, "=/", "="+root+"/") // moves all absolute paths below root
 	if got := harness.RunProgram(t, "systemd-analyze", "verify", "--man=no", file); got.Status != 0 || got.Stderr != "" {
 		t.Errorf("%s: %v", unit, got)
 	}
@@ -89,8 +90,8 @@ func startUnit(t *testing.T, root, unit string, changes ...string) {
 	})
 }
 
-// TestDebianPackage unpacks the package once for each server of a cluster. Its files only need the
-// addresses of this cluster. All counters exist from the start.
+// TestDebianPackage unpacks the package once for each server of a cluster, and changes only IDs, addresses and paths in
+// its configuration. It also checks that counters are exported as 0 before anything has happened.
 func TestDebianPackage(t *testing.T) {
 	t.Parallel()
 	file := makePackage(t)
@@ -198,6 +199,7 @@ func TestPackageHasTheHelp(t *testing.T) {
 	}
 }
 
+// expectMetrics checks that page has all of series, and the build information. err is that of fetching the page.
 func expectMetrics(t *testing.T, page []byte, err error, series ...string) {
 	t.Helper()
 	for _, text := range append(series, `dems_build_info{goversion="go1.`) {
@@ -258,14 +260,15 @@ func expectPackagedMirror(c *harness.Cluster, file string) {
 	})
 }
 
-// TestPackageVersionsAscend has commits of one second, as a rebase makes them.
+// TestPackageVersionsAscend checks that dpkg sorts the package of each commit after that of the previous one. Groups of
+// four commits have the same time, as after a rebase.
 func TestPackageVersionsAscend(t *testing.T) {
 	script, err := filepath.Abs("../../packaging/version.sh")
 	harness.MustSucceed(t, err)
 	clone := t.TempDir()
 	harness.RunTool(t, clone, "git", "init")
 
-	last := "0.4.0+fffffff" // as that release named its packages
+	last := "0.4.0+fffffff" // the highest possible version in the format that 0.4.0 used
 	for i := range 12 {
 		harness.RunTool(t, clone, "env", fmt.Sprintf("GIT_COMMITTER_DATE=2031-06-14T19:30:0%dZ", i/4),
 			"git", "-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "--allow-empty", "--message", "next")

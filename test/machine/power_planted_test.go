@@ -13,7 +13,7 @@ import (
 // TestPlantedMissingSyncs shows that the checks after a power loss fail for each sync that is left out.
 func TestPlantedMissingSyncs(t *testing.T) {
 	t.Parallel()
-	findings := map[planted.Bug]string{
+	wantErrors := map[planted.Bug]string{
 		planted.UnsyncedLog:      `acknowledged request is lost|has ended.*raft\.db`,
 		planted.UnsyncedSnapshot: `snapshot.* (is damaged|are missing)`,
 		planted.UnsyncedCityLog:  `city log records are lost`,
@@ -27,9 +27,9 @@ func TestPlantedMissingSyncs(t *testing.T) {
 				err = losePowerWith(t, bug)
 			}
 
-			finding, known := findings[bug]
-			if err == nil || !known || !regexp.MustCompile(finding).MatchString(err.Error()) {
-				t.Fatalf("found %v, want %s", err, finding)
+			wantError, known := wantErrors[bug]
+			if err == nil || !known || !regexp.MustCompile(wantError).MatchString(err.Error()) {
+				t.Fatalf("found %v, want %s", err, wantError)
 			}
 			t.Log(err)
 		})
@@ -38,32 +38,33 @@ func TestPlantedMissingSyncs(t *testing.T) {
 
 // losePowerWith returns what the checks find after a cluster with a bug has lost power.
 func losePowerWith(t *testing.T, bug planted.Bug) error {
-	b := newBlackout(t, "DEMS_BUG="+string(bug))
-	defer b.Close()
-	for _, name := range b.Nodes {
-		b.Programs[name] = harness.DemsdWith(t, planted.Edits...)
+	c := newPowerCluster(t, "DEMS_BUG="+string(bug))
+	defer c.Close()
+	for _, name := range c.Nodes {
+		c.Programs[name] = harness.DemsdWith(t, planted.Edits...)
 	}
-	if bug != planted.UnsyncedLog {
-		b.Environment = append(b.Environment, frequentSnapshots...)
+	if bug != planted.UnsyncedLog { // the other bugs are checked after a snapshot
+		c.Environment = append(c.Environment, frequentSnapshots...)
 	}
 	if bug == planted.UnsyncedCityLog { // from level 2 on, nothing depends on these files
-		b.Environment = append(b.Environment, "DEMSD_LEVEL=1")
+		c.Environment = append(c.Environment, "DEMSD_LEVEL=1")
 	}
-	b.found()
+	c.bootstrap()
 
 	if bug == planted.UnsyncedLog {
-		// Freezing syncs a disk. The nodes can then start again, and only the answers show the loss.
-		for _, name := range b.Nodes {
-			b.Freeze(name)()
+		// Freezing a disk flushes it. So the nodes have a valid log to restart from, which lacks only the later writes.
+		for _, name := range c.Nodes {
+			thaw := c.Freeze(name)
+			thaw()
 		}
-		b.work()
+		c.startLoad()
 	} else {
-		b.work()
-		for _, name := range b.Nodes {
-			b.waitSnapshot(name, completeSnapshot)
+		c.startLoad()
+		for _, name := range c.Nodes {
+			c.waitSnapshot(name, completeSnapshot)
 		}
 	}
 
-	b.cutAll()
-	return b.checkRecovery()
+	c.cutAllPower()
+	return c.checkRecovery()
 }

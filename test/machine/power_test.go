@@ -22,6 +22,9 @@ import (
 	"dems/test/testscale"
 )
 
+// lastWriteOnly makes CheckAcknowledged check one write of each client: the last, which a power cut loses first.
+const lastWriteOnly = 1
+
 // frequentSnapshots keeps nodes busy with taking, sending and deleting snapshots.
 var frequentSnapshots = []string{"DEMSD_SNAPSHOT_INTERVAL=20ms", "DEMSD_SNAPSHOT_THRESHOLD=8", "DEMSD_TRAILING_LOGS=4"}
 
@@ -29,59 +32,59 @@ var frequentSnapshots = []string{"DEMSD_SNAPSHOT_INTERVAL=20ms", "DEMSD_SNAPSHOT
 // followers' disks must have everything that was acknowledged.
 func TestPowerLossUnderLoad(t *testing.T) {
 	t.Parallel()
-	b := newBlackout(t)
-	b.found()
+	c := newPowerCluster(t)
+	c.bootstrap()
 
 	for range testscale.Of(1, 20) {
-		b.work()
-		leader := b.LeaderNow()
-		b.cutAll()
-		harness.MustSucceed(t, b.powerOn(b.nodesBut(leader)...))
-		harness.MustSucceed(t, b.load.CheckAcknowledged(1))
-		b.expectRecovery()
+		c.startLoad()
+		leader := c.LeaderNow()
+		c.cutAllPower()
+		harness.MustSucceed(t, c.powerOn(c.nodesBut(leader)...))
+		harness.MustSucceed(t, c.load.CheckAcknowledged(lastWriteOnly))
+		c.expectRecovery()
 	}
-	b.ExpectNoAccusations()
+	c.ExpectNoAccusations()
 }
 
 // TestPowerLossDuringSnapshots cuts the power of a follower, and then that of the whole cluster while
 // the follower catches up from a snapshot and the others take theirs.
 func TestPowerLossDuringSnapshots(t *testing.T) {
 	t.Parallel()
-	b := newBlackout(t, frequentSnapshots...)
-	b.found()
+	c := newPowerCluster(t, frequentSnapshots...)
+	c.bootstrap()
 
 	for range testscale.Of(1, 30) {
-		lagging := b.Follower()
-		b.work()
-		b.CutPower(lagging)
-		b.load.WaitFor(1500)
-		b.waitSnapshot(b.nodesBut(lagging)[0], completeSnapshot)
+		lagging := c.Follower()
+		c.startLoad()
+		c.CutPower(lagging)
+		c.load.WaitFor(1500) // so the others discard the entries that it would need
+		c.waitSnapshot(c.nodesBut(lagging)[0], completeSnapshot)
 
-		b.Start(lagging)
-		b.waitSnapshot(lagging, anySnapshot)
-		b.WaitFlushes(lagging, rand.IntN(16))
-		b.cutAll()
-		b.expectRecovery()
+		c.Start(lagging)
+		c.waitSnapshot(lagging, anySnapshot)
+		c.WaitFlushes(lagging, rand.IntN(16)) // a random moment while it installs the snapshot
+		c.cutAllPower()
+		c.expectRecovery()
 	}
-	b.ExpectNoAccusations()
+	c.ExpectNoAccusations()
 }
 
 // TestPowerLossDuringFounding cuts the power during the first writes of a new cluster.
 func TestPowerLossDuringFounding(t *testing.T) {
 	t.Parallel()
-	const flushesOfFounding = 80 // up to the first level and topology.json
+	const flushesOfFounding = 80 // enough to set the feature level and write topology.json
 	for _, flushes := range rand.Perm(flushesOfFounding)[:testscale.Of(1, flushesOfFounding)] {
 		t.Run(fmt.Sprint("after flush ", flushes), func(t *testing.T) {
-			b := newBlackout(t)
-			for _, name := range b.Processes() {
-				b.Start(name)
+			c := newPowerCluster(t)
+			for _, name := range c.Processes() {
+				c.Start(name)
 			}
-			b.WaitFlushes("n3", flushes)
-			b.CutPower(b.Processes()...)
+			c.WaitFlushes("n3", flushes)
+			c.CutPower(c.Processes()...)
 
-			b.found()
-			b.expectRecovery()
-			b.ExpectNoAccusations()
+			c.bootstrap()
+			c.expectRecovery()
+			c.ExpectNoAccusations()
 		})
 	}
 }
@@ -92,66 +95,67 @@ func TestPowerLossDuringReplacement(t *testing.T) {
 	for _, step := range testscale.Of([]string{"empty-log", "voter-added"}, slices.Concat(repair.Steps, storage.Steps)) {
 		t.Run(step, func(t *testing.T) {
 			points := harness.Failpoints{Dir: t.TempDir()}
-			b := newBlackout(t, append([]string{"DEMSD_FAILPOINTS=" + points.Dir}, frequentSnapshots...)...)
-			b.found()
-			b.work()
+			c := newPowerCluster(t, append([]string{"DEMSD_FAILPOINTS=" + points.Dir}, frequentSnapshots...)...)
+			c.bootstrap()
+			c.startLoad()
 
-			victim := b.LeaderNow() // only a leader takes every step
+			victim := c.LeaderNow() // only a leader takes every step
 			points.Arm(t, step)
-			b.Replace(victim)
+			c.Replace(victim)
 			points.WaitReached(t, step)
-			b.cutAll()
+			c.cutAllPower()
 			points.Disarm(t)
 
-			harness.MustSucceed(t, b.powerOn(b.Nodes...))
-			b.WaitIncident("readdition", victim, 0, harness.ReadyDeadline)
-			b.expectRecovery()
-			b.ExpectOnlyReplaced(victim, 0)
+			harness.MustSucceed(t, c.powerOn(c.Nodes...))
+			const sinceStart = 0 // a log index
+			c.WaitIncident("readdition", victim, sinceStart, harness.ReadyDeadline)
+			c.expectRecovery()
+			c.ExpectOnlyReplaced(victim, sinceStart)
 		})
 	}
 }
 
-// blackout is a cluster whose nodes have a disk each, and a load that remembers every answer.
-type blackout struct {
+// powerCluster is a cluster whose nodes have a disk each, and a load that remembers every answer.
+type powerCluster struct {
 	*harness.ProcessCluster
 	load *harness.Traffic
 }
 
-func newBlackout(t *testing.T, environment ...string) *blackout {
+func newPowerCluster(t *testing.T, environment ...string) *powerCluster {
 	t.Helper()
 	if !harness.CanMount() {
 		t.Skip("dropping unsynced writes takes a file system for each node, and this machine lets the test mount none")
 	}
 
-	c := &harness.ProcessCluster{
+	processes := &harness.ProcessCluster{
 		Cluster: harness.NewCluster(t, t.TempDir(), 3), Environment: environment, Disks: true, Programs: map[string]string{},
 	}
-	c.Prepare()
-	return &blackout{ProcessCluster: c}
+	processes.Prepare()
+	return &powerCluster{ProcessCluster: processes}
 }
 
-func (b *blackout) nodesBut(other string) []string {
-	return slices.DeleteFunc(slices.Clone(b.Nodes), func(name string) bool { return name == other })
+func (c *powerCluster) nodesBut(other string) []string {
+	return slices.DeleteFunc(slices.Clone(c.Nodes), func(name string) bool { return name == other })
 }
 
-// found starts the cluster and adds the events of the load.
-func (b *blackout) found() {
-	b.T.Helper()
-	harness.MustSucceed(b.T, b.powerOn(b.Nodes...))
-	b.load = harness.NewKeptTraffic(b.T, harness.TrafficWriters, b.REST())
+// bootstrap starts the cluster and adds the events of the load.
+func (c *powerCluster) bootstrap() {
+	c.T.Helper()
+	harness.MustSucceed(c.T, c.powerOn(c.Nodes...))
+	c.load = harness.NewKeptTraffic(c.T, harness.TrafficWriters, c.REST())
 }
 
-// work starts the load, which runs until cutAll.
-func (b *blackout) work() {
-	b.T.Helper()
-	b.load.Start()
-	b.load.WaitFor(1000)
+// startLoad starts the load, which runs until cutAllPower.
+func (c *powerCluster) startLoad() {
+	c.T.Helper()
+	c.load.Start()
+	c.load.WaitFor(1000)
 }
 
-func (b *blackout) cutAll() {
-	b.T.Helper()
-	b.CutPower(b.Processes()...)
-	b.load.FinishInOutage() // the requests in flight fail; expectRecovery repeats them
+func (c *powerCluster) cutAllPower() {
+	c.T.Helper()
+	c.CutPower(c.Processes()...)
+	c.load.FinishInOutage() // the requests in flight fail; expectRecovery repeats them
 }
 
 // Patterns for the names of snapshots. The name ends in .tmp while a snapshot is written.
@@ -161,42 +165,42 @@ const (
 )
 
 // waitSnapshot waits until a node has a snapshot that it does not have now.
-func (b *blackout) waitSnapshot(name, pattern string) {
-	b.T.Helper()
-	harness.MustSucceed(b.T, b.OpenDisk(name).Close())
+func (c *powerCluster) waitSnapshot(name, pattern string) {
+	c.T.Helper()
+	harness.MustSucceed(c.T, c.OpenDisk(name).Close())
 	list := func() []string {
-		found, err := filepath.Glob(filepath.Join(b.MountPoint(name), "snapshots", pattern))
-		harness.MustSucceed(b.T, err)
+		found, err := filepath.Glob(filepath.Join(c.MountPoint(name), "snapshots", pattern))
+		harness.MustSucceed(c.T, err)
 		return found
 	}
 
 	before := list()
 	isNew := func(snapshot string) bool { return !slices.Contains(before, snapshot) }
-	if !harness.WatchClosely(harness.ReadyDeadline, func() bool { return slices.ContainsFunc(list(), isNew) }) {
-		b.T.Fatalf("%s has no new snapshot", name)
+	if !harness.PollUntil(harness.ReadyDeadline, func() bool { return slices.ContainsFunc(list(), isNew) }) {
+		c.T.Fatalf("%s has no new snapshot", name)
 	}
 }
 
 // powerOn starts nodes and the front end, unless they run, and waits until those nodes are healthy.
 // It returns an error if one of them refuses to start.
-func (b *blackout) powerOn(nodes ...string) (refusal error) {
-	b.T.Helper()
+func (c *powerCluster) powerOn(nodes ...string) (refusal error) {
+	c.T.Helper()
 	for _, name := range append([]string{"fe1"}, nodes...) {
-		if p := b.Child(name); p == nil || p.HasEnded() {
-			b.Start(name)
+		if p := c.Child(name); p == nil || p.HasEnded() {
+			c.Start(name)
 		}
 	}
 
-	harness.Eventually(b.T, harness.ReadyDeadline, fmt.Sprint(nodes, " are healthy"), func() error {
+	harness.Eventually(c.T, harness.ReadyDeadline, fmt.Sprint(nodes, " are healthy"), func() error {
 		for _, name := range nodes {
-			if b.Child(name).HasEnded() {
-				log := harness.Tail(filepath.Join(b.DataDir, name, "log"))
+			if c.Child(name).HasEnded() {
+				log := harness.Tail(filepath.Join(c.DataDir, name, "log"))
 				refusal = fmt.Errorf("%s has ended: %s", name, log[strings.LastIndexByte(log, '\n')+1:])
 				return nil
 			}
 		}
 
-		status, err := b.ClusterStatus()
+		status, err := c.ClusterStatus()
 		healthy := 0
 		for _, n := range status.Nodes {
 			if n.State == "healthy" && n.Suffrage == "voter" {
@@ -212,25 +216,25 @@ func (b *blackout) powerOn(nodes ...string) (refusal error) {
 }
 
 // checkRecovery starts all nodes and returns an error if anything is lost.
-func (b *blackout) checkRecovery() error {
-	b.T.Helper()
-	if err := b.powerOn(b.Nodes...); err != nil {
+func (c *powerCluster) checkRecovery() error {
+	c.T.Helper()
+	if err := c.powerOn(c.Nodes...); err != nil {
 		return err
 	}
-	if err := b.load.CheckAcknowledged(1); err != nil {
+	if err := c.load.CheckAcknowledged(lastWriteOnly); err != nil {
 		return err
 	}
-	return b.checkCityLog()
+	return c.checkCityLog()
 }
 
-// checkCityLog checks that some node has all level-1 records that the snapshots count. Nodes write the records
-// after their snapshot again, and can get earlier ones only from each other.
-func (b *blackout) checkCityLog() error {
-	b.T.Helper()
+// checkCityLog checks that some node's TOR.log has as many records as the snapshots say were written at level 1. A
+// restarted node regenerates only the records after its snapshot, and has to fetch earlier ones from another node.
+func (c *powerCluster) checkCityLog() error {
+	c.T.Helper()
 	var counted, kept uint64
-	for _, name := range b.Nodes {
-		files, err := filepath.Glob(filepath.Join(b.MountPoint(name), "snapshots", completeSnapshot, "state.bin"))
-		harness.MustSucceed(b.T, err)
+	for _, name := range c.Nodes {
+		files, err := filepath.Glob(filepath.Join(c.MountPoint(name), "snapshots", completeSnapshot, "state.bin"))
+		harness.MustSucceed(c.T, err)
 		for _, file := range files {
 			data, err := os.ReadFile(file)
 			if errors.Is(err, os.ErrNotExist) {
@@ -245,8 +249,8 @@ func (b *blackout) checkCityLog() error {
 		}
 	}
 
-	for _, name := range b.Nodes {
-		log, _ := os.ReadFile(filepath.Join(b.MountPoint(name), "logs", "TOR.log")) // a missing file has no records
+	for _, name := range c.Nodes {
+		log, _ := os.ReadFile(filepath.Join(c.MountPoint(name), "logs", "TOR.log")) // a missing file has no records
 		kept = max(kept, uint64(bytes.Count(log, []byte("\n"))))
 	}
 	if kept < counted {
@@ -256,17 +260,18 @@ func (b *blackout) checkCityLog() error {
 }
 
 // expectRecovery is checkRecovery, followed by a comparison of all bookings, states and city logs.
-func (b *blackout) expectRecovery() {
-	b.T.Helper()
-	harness.MustSucceed(b.T, b.checkRecovery())
-	b.load.Verify()
-	b.load.Wrong.ExpectNone(b.T, "wrong answers")
-	b.WaitEqual(30 * time.Second)
+func (c *powerCluster) expectRecovery() {
+	c.T.Helper()
+	harness.MustSucceed(c.T, c.checkRecovery())
+	c.load.Verify()
+	c.load.Wrong.ExpectNone(c.T, "wrong answers")
+	c.WaitEqual(30 * time.Second)
 
-	mounted := harness.Cluster{T: b.T, DataDir: b.T.TempDir(), Nodes: b.Nodes}
-	for _, name := range b.Nodes {
-		harness.MustSucceed(b.T, os.Symlink(b.MountPoint(name), filepath.Join(mounted.DataDir, name)))
+	// Each disk is mounted only in its node's namespace. Symbolic links give the comparison the layout that it expects.
+	mounted := harness.Cluster{T: c.T, DataDir: c.T.TempDir(), Nodes: c.Nodes}
+	for _, name := range c.Nodes {
+		harness.MustSucceed(c.T, os.Symlink(c.MountPoint(name), filepath.Join(mounted.DataDir, name)))
 	}
 	mounted.ExpectEqualCityLogs()
-	b.SaveBackup(filepath.Join(b.T.TempDir(), "backup")) // checks that all history is there, with its digests
+	c.SaveBackup(filepath.Join(c.T.TempDir(), "backup")) // checks that all history is there, with its digests
 }

@@ -16,15 +16,17 @@ import (
 	"dems/test/testscale"
 )
 
-// TestRestoreInOneGigabyte follows the manual in a container, with the stand-in for systemd of test/manual. A file in
-// memory stands for the operating system and a busy front end, so that a second state fits at neither scale.
+// TestRestoreInOneGigabyte restores and recovers a year of sales by the manual, in a container with 1 GB of memory. The
+// steps are in testdata/restore.sh, which uses the fake systemd of test/manual. To simulate the operating system and a
+// busy front end, it fills all memory but $SPARE_MIB. That is too little for a second copy of the state, at either test
+// scale.
 func TestRestoreInOneGigabyte(t *testing.T) {
 	t.Setenv("TMPDIR", "/var/tmp") // files in /dev/shm would count as the container's memory
 	engine := newComposeCluster(t)
-	engine.run("sh", "-c", `tar -c -T /dev/null | docker import - "$0"`, engine.image)
-	t.Cleanup(func() { engine.run("docker", "rmi", "--force", engine.image) })
+	engine.createEmptyImage()
 
-	scratch, year := t.TempDir(), season.New(testscale.Of(300_000, 1_000_000))
+	tickets := testscale.Of(300_000, 1_000_000)
+	scratch, year := t.TempDir(), season.New(tickets)
 	file, err := os.Create(filepath.Join(scratch, "tonight.backup"))
 	harness.MustSucceed(t, err)
 	buffer := bufio.NewWriter(file)
@@ -32,18 +34,19 @@ func TestRestoreInOneGigabyte(t *testing.T) {
 
 	checkout, err := filepath.Abs("../..")
 	harness.MustSucceed(t, err)
-	const limit = "1000000000"
+	const memoryBytes = "1000000000"
 	command := []string{
-		"docker", "run", "--detach", "--name", engine.image, "--network", "none", "--memory", limit, "--memory-swap", limit,
-		"--shm-size", limit, "--volume", scratch + ":" + scratch, "--workdir", scratch,
+		"docker", "run", "--detach", "--name", engine.image, "--network", "none", "--memory", memoryBytes, "--memory-swap", memoryBytes,
+		"--shm-size", memoryBytes, "--volume", scratch + ":" + scratch, "--workdir", scratch,
 	}
+	// The image is empty, so the container uses this machine's tools.
 	for _, dir := range []string{"/usr", "/bin", "/lib", "/lib64", "/etc/ssl", "/etc/alternatives", checkout, harness.Programs} {
 		if _, err := os.Stat(dir); err == nil {
 			command = append(command, "--volume", dir+":"+dir+":ro")
 		}
 	}
 	for _, variable := range []string{
-		"PATH=" + harness.Programs + ":/usr/bin:/bin", "SCRATCH=" + scratch, "CHECKOUT=" + checkout, "LIMIT=" + limit,
+		"PATH=" + harness.Programs + ":/usr/bin:/bin", "SCRATCH=" + scratch, "CHECKOUT=" + checkout, "LIMIT=" + memoryBytes,
 		fmt.Sprint("TICKETS=", year.Sold()), fmt.Sprint("SPARE_MIB=", testscale.Of(120, 300)),
 		"RESTORE=" + blockOf(t, "restore.md"), "RECOVER=" + blockOf(t, "disaster-recovery.md"),
 	} {
@@ -62,7 +65,7 @@ func TestRestoreInOneGigabyte(t *testing.T) {
 	}
 }
 
-// blockOf returns the commands of an operators' page that are left to the calling test.
+// blockOf returns the code block of the page docs/operating/name that is marked as tested by the calling test.
 func blockOf(t *testing.T, name string) string {
 	page, err := os.ReadFile("../../docs/operating/" + name)
 	harness.MustSucceed(t, err)

@@ -32,5 +32,5 @@ func TestDataFolderNotWritable(t *testing.T) {
 		}
 		return command
 	})
-	harness.ExpectRefusal(t, got, 1, folder, "permission denied")
+	harness.ExpectRefusal(t, got, exitFailed, folder, "permission denied")
 }

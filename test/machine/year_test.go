@@ -49,6 +49,8 @@ func newSmallServer(t *testing.T, tickets int) *smallServer {
 	s := &smallServer{ProcessCluster: c, year: season.New(tickets), backups: filepath.Join(c.DataDir, "n1", "backups")}
 	s.inside = func(command ...string) []string { return command }
 	c.Programs["fe1"] = harness.DemsdWith(t, calendarClock)
+	// An empty GOGC undoes the setting of the Makefile. The backup reports its result to the front end in the file
+	// "stamp".
 	c.Environment = []string{
 		"GOGC=", "DEMS_TEST_CLOCK=" + s.file("clock"), "DEMSD_BACKUP_STAMP=" + s.file("stamp"),
 		"DEMSCTL_STAMP=" + s.file("stamp"), "DEMS_KEY=" + c.TokenKey(),
@@ -73,7 +75,8 @@ func (s *smallServer) connect() {
 	s.api = api
 }
 
-// sell plays a day. The client may repeat what is refused for want of room, so the caller looks for that in the node's log.
+// sell sends the sales of one day. The client may retry writes that are rejected for lack of disk or memory, so the
+// caller must look for shortages in the node's log.
 func (s *smallServer) sell(day int) {
 	s.setDay(day)
 	for answer, err := range s.api.Batch(s.T.Context(), s.year.Day(day)) {
@@ -83,7 +86,8 @@ func (s *smallServer) sell(day int) {
 	}
 }
 
-// backUp runs the hourly backup, after it has made the former ones older by some days.
+// backUp runs the hourly backup, and returns the paths of all that are kept. To simulate the passing of time, it first
+// moves the dates in the names of the existing backups back by days.
 func (s *smallServer) backUp(days int) (names []string) {
 	const layout = "dems-2006-01-02"
 	list := func() []string {
@@ -122,7 +126,7 @@ func (s *smallServer) problems() string {
 // expectNoShortage checks that the node has never refused growth, and that both servers still run.
 func (s *smallServer) expectNoShortage() {
 	if count := s.Logged(s.Nodes, "the node is nearly out of"); count > 0 {
-		s.T.Errorf("the node was short of room %d times", (count+1)/2)
+		s.T.Errorf("the node has logged a shortage %d times", count)
 	}
 	for _, name := range s.Processes() {
 		if s.Child(name).HasEnded() {
@@ -149,16 +153,20 @@ func TestBackupsOfAYearOnASmallDisk(t *testing.T) {
 	s.connect()
 
 	var names []string
-	every := testscale.Of(13, 1)
+	daysPerBackup := testscale.Of(13, 1)
 	for day := range season.Days {
-		if s.sell(day); day%every == 0 {
-			names = s.backUp(every)
+		s.sell(day)
+		if day%daysPerBackup == 0 {
+			names = s.backUp(daysPerBackup)
 		}
 	}
 
 	t.Logf("%d backups have %d MiB: %s", len(names), harness.BytesIn(t, s.backups)>>20, s.problems())
 	s.expectNoShortage()
-	if len(names) < 8 || !strings.Contains(s.problems(), "backups_short: The disk has no room for backups of 48 hours") {
+
+	// The disk is too small for all backups. The rotation must report that, and still keep a useful number.
+	const minBackups = 8
+	if len(names) < minBackups || !strings.Contains(s.problems(), "backups_short: The disk has no room for backups of 48 hours") {
 		t.Errorf("%q are kept, and the status says: %s", names, s.problems())
 	}
 
@@ -172,8 +180,7 @@ func TestBackupsOfAYearOnASmallDisk(t *testing.T) {
 func TestAYearInOneGigabyte(t *testing.T) {
 	t.Setenv("TMPDIR", "/var/tmp") // files in /dev/shm would count as the container's memory
 	engine := newComposeCluster(t)
-	engine.run("sh", "-c", `tar -c -T /dev/null | docker import - "$0"`, engine.image)
-	t.Cleanup(func() { engine.run("docker", "rmi", "--force", engine.image) })
+	engine.createEmptyImage()
 
 	s := newSmallServer(t, testscale.Of(10_000, 1_000_000))
 	var variables []string
@@ -184,20 +191,21 @@ func TestAYearInOneGigabyte(t *testing.T) {
 		return slices.Concat([]string{"docker", "exec"}, variables, []string{engine.image}, command)
 	}
 
-	const limit = "1000000000"
+	const memoryBytes = "1000000000"
 	engine.run(slices.Concat([]string{
-		"docker", "run", "--detach", "--name", engine.image, "--network", "host", "--memory", limit, "--memory-swap", limit,
+		"docker", "run", "--detach", "--name", engine.image, "--network", "host", "--memory", memoryBytes, "--memory-swap", memoryBytes,
 		"--volume", s.DataDir + ":" + s.DataDir, "--volume", harness.Programs + ":" + harness.Programs,
 	}, variables, []string{engine.image}, s.CommandOf("n1"))...)
 	t.Cleanup(func() { engine.run("docker", "rm", "--force", engine.image) })
-	engine.run(slices.Insert(s.inside(s.CommandOf("fe1")...), 2, "--detach")...)
+	engine.run(slices.Concat([]string{"docker", "exec", "--detach"}, variables, []string{engine.image}, s.CommandOf("fe1"))...)
 	s.connect()
 
 	var backups []string
-	every := testscale.Of(182, 28)
+	daysPerBackup := testscale.Of(182, 28)
 	for day := range season.Days {
-		if s.sell(day); day%every == 0 {
-			backups = s.backUp(every)
+		s.sell(day)
+		if day%daysPerBackup == 0 {
+			backups = s.backUp(daysPerBackup)
 			s.browse()
 		}
 	}
@@ -205,11 +213,13 @@ func TestAYearInOneGigabyte(t *testing.T) {
 	said, err := engine.try("docker", "logs", engine.image)
 	harness.MustSucceed(t, err)
 	killed := engine.run("docker", "inspect", "--format", "{{.State.OOMKilled}} {{.State.Running}}", engine.image)
-	if log := said.Stdout + said.Stderr; strings.Contains(log, "shortage") || strings.Contains(log, "low_memory") ||
+	if log := said.Stdout + said.Stderr; strings.Contains(log, "the node is nearly out of") || strings.Contains(log, "low_memory") ||
 		killed != "false true" || s.problems() != "" {
 		t.Errorf("killed and running: %s; %s\n%s", killed, s.problems(), log)
 	}
 
+	// Log the peak and current memory of each process, and the disk usage, for docs/performance.md. [1:] skips a
+	// heading.
 	for _, pid := range strings.Fields(engine.run("docker", "top", engine.image, "-o", "pid"))[1:] {
 		status, _ := os.ReadFile("/proc/" + pid + "/status")
 		lines := slices.DeleteFunc(strings.Split(string(status), "\n"), func(line string) bool {
@@ -223,7 +233,8 @@ func TestAYearInOneGigabyte(t *testing.T) {
 	t.Logf("the newest backup: %d MiB", harness.BytesIn(t, backups[len(backups)-1])>>20)
 }
 
-// browse asks for the news of some visitors, and catches up with the feed as a new consumer does.
+// browse reads the change feed: five large pages, as a new consumer does, and the first page for each of four
+// customers.
 func (s *smallServer) browse() {
 	queries := []client.ChangesQuery{{Limit: 10_000}}
 	for visitor := range 4 {

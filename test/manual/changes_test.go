@@ -1,3 +1,5 @@
+//go:build linux
+
 package manual
 
 import (
@@ -100,7 +102,7 @@ func (c ticketCopy) ofBooking(customer, event string) []uint64 {
 	return c.where(func(t ticket) bool { return t.customer == customer && t.event == event })
 }
 
-func (c ticketCopy) void(numbers ...uint64) {
+func (c ticketCopy) remove(numbers ...uint64) {
 	for _, number := range numbers {
 		delete(c, number)
 	}
@@ -182,6 +184,7 @@ func (s *step) owed() duties {
 		switch {
 		case now != then:
 			owed.add("Send", number)
+		// The event has another date or venue, or a new seating plan has separated or reunited the party.
 		case s.before.appointments[now.event] != s.after.appointments[now.event],
 			op == dems.AddEvent && s.before.split[number] != s.after.split[number]:
 			owed.tell(now.customer)
@@ -190,7 +193,7 @@ func (s *step) owed() duties {
 
 	for offer := range s.after.offers {
 		if !s.before.offers[offer] {
-			owed.tell(offer[0])
+			owed.tell(offer[0]) // the customer
 		}
 	}
 	return owed
@@ -325,6 +328,7 @@ func followRow(t *testing.T, row []string, s *step) duties {
 			react(new(parseRecord(t, match)), s.before.tickets, done)
 		}
 	}
+	// A duty counts only if the row's third cell, its instructions, has that verb in bold.
 	maps.DeleteFunc(done, func(d duty, _ bool) bool { return !strings.Contains(row[2], "**"+d.verb+"**") })
 	return done
 }
@@ -342,7 +346,7 @@ func testCopyOfTickets(t *testing.T, steps []step) {
 		for _, text := range s.changes {
 			change := parseRecord(t, text)
 			if slices.Contains(listed, change.Op) {
-				tickets.operate(&change)
+				tickets.apply(&change)
 			}
 			for _, effect := range change.Effects {
 				if effect.Outcome == "booked" {
@@ -364,29 +368,30 @@ func (c ticketCopy) String() (text string) {
 	return text
 }
 
-func (c ticketCopy) operate(r *record) {
+// apply updates c for the change r, by the rules in applying-changes.md.
+func (c ticketCopy) apply(r *record) {
 	switch r.Op {
 	case "bookEvent":
 		maps.Copy(c, r.newTickets())
 	case "swapEvent":
-		c.void(c.ofBooking(r.CustomerID, r.OldEventType+"/"+r.OldEventID)...)
+		c.remove(c.ofBooking(r.CustomerID, r.OldEventType+"/"+r.OldEventID)...)
 		maps.Copy(c, r.newTickets())
 	case "cancelEvent":
-		c.void(c.ofBooking(r.CustomerID, r.event())...)
+		c.remove(c.ofBooking(r.CustomerID, r.event())...)
 	case "putOrder", "cancelOrder":
 		tickets := r.orderTickets()
 		for number, t := range tickets {
 			t.checkedIn, t.outside = c[number].checkedIn, c[number].outside
 			tickets[number] = t
 		}
-		c.void(c.ofOrder(r)...)
+		c.remove(c.ofOrder(r)...)
 		maps.Copy(c, tickets)
 	case "cancelTicket":
-		c.void(r.Ticket)
+		c.remove(r.Ticket)
 	case "replaceTicket":
 		c[r.Ticket] = c[r.Replaced.Ticket]
 		c.update(r.Ticket, func(t *ticket) { t.customer, t.order = r.CustomerID, r.OrderID })
-		c.void(r.Replaced.Ticket)
+		c.remove(r.Replaced.Ticket)
 	case "reseatTicket":
 		c.update(r.Ticket, func(t *ticket) { t.place = r.Place })
 		if other := r.Exchanged; other != nil {
@@ -411,11 +416,11 @@ func (c ticketCopy) operate(r *record) {
 
 func (c ticketCopy) removeEvent(r *record) {
 	if r.Archived != nil {
-		c.void(c.where(func(t ticket) bool { return t.event == r.event() })...)
+		c.remove(c.where(func(t ticket) bool { return t.event == r.event() })...)
 	}
 	for _, booking := range r.Affected {
 		if booking.Outcome == "cancelled" {
-			c.void(booking.Tickets...)
+			c.remove(booking.Tickets...)
 			continue
 		}
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 )
 
+// hiddenStep matches a command in an HTML comment, which the test runs but readers don't see.
 var hiddenStep = regexp.MustCompile(`^\s*<!-- test: (.+) -->$`)
 
 // outputFile names the file in $SCRATCH with the output of the block or hidden step at a line.
@@ -44,9 +45,9 @@ func (p page) script() string {
 func (b block) frame() (before, after string) {
 	switch {
 	case b.language == "go":
-		return "run_go <<'END_OF_PROGRAM'", "END_OF_PROGRAM"
+		return "run_go <<'END_OF_PROGRAM'", "END_OF_PROGRAM" // see testdata/helpers.sh
 	case b.mark == "background":
-		return `(exec \`, ") &"
+		return `(exec \`, ") &" // the backslash joins the block's command to exec
 	case b.mark == "fails":
 		return "if {", "}; then echo 'the example should have failed'; false; fi"
 	}
@@ -118,9 +119,9 @@ func TestWrongExamplesFail(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"unknown flag":      {"# Title\n\n```sh\ndemsctl version --long\ntrue\n```\n", "line 4 failed"},
 		"pipeline":          {"```sh\nfalse | cat\n```\n", "line 2 failed"},
-		"list":              {"```sh\nfalse && true\n```\n```sh\ntrue\n```\n", "line 3 failed"},
+		"list":              {"```sh\nfalse && true\n```\n```sh\ntrue\n```\n", "line 3 failed"}, // at the closing fence; see frame
 		"hidden step":       {"<!-- test: false -->\n", "line 1 failed"},
-		"within a function": {"\n<!-- test: curl --no-such-option -->\n", "line 2 failed"},
+		"within a function": {"\n<!-- test: curl --no-such-option -->\n", "line 2 failed"}, // helpers.sh wraps curl
 		"no refusal":        {"```sh fails\ntrue\n```\n", "should have failed"},
 		"other output":      {"```sh\necho 30 seats\n```\n```text output\n3 seats\n```\n", `no line "3 seats"`},
 		"other order":       {"```sh\necho a; echo b\n```\n```text output\nb\na\n```\n", `no line "a"`},

@@ -20,7 +20,7 @@ var (
 	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
 )
 
-// anchor returns the anchor that forges give a heading.
+// anchor returns the anchor that sites such as GitHub generate for a heading.
 func anchor(heading string) string {
 	return strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(heading), ""), " ", "-")
 }

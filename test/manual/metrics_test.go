@@ -10,6 +10,7 @@ import (
 )
 
 var (
+	// The groups of metricHead are a metric's name, help text, type and first sample.
 	metricHead  = regexp.MustCompile(`(?m)^# HELP (dems_\w+) (.*)\n# TYPE \w+ (\w+)\n(.*)`)
 	metricLabel = regexp.MustCompile(`[{,](\w+)="`)
 	metricName  = regexp.MustCompile(`"(dems_(?:node|frontend)_\w*[a-z])"`)
@@ -27,6 +28,7 @@ var metricLabelValues = [][3]string{
 // writeMetrics writes the metrics that the servers of a running cluster serve.
 func writeMetrics(t *testing.T, d *document) {
 	s := newShell(t)
+	// start_cluster is in testdata/helpers.sh. It leaves a token's Authorization header in the file "header".
 	err := s.run(`start_cluster --metrics-listen 127.0.0.1:9001
 		curl -sS -H @header http://127.0.0.1:8080/metrics >"$SCRATCH/frontend"
 		curl -sS http://127.0.0.1:9001/metrics >"$SCRATCH/node"`)

@@ -33,6 +33,7 @@ type block struct {
 	lines    []string
 }
 
+// The groups of openingFence are the indentation, the language, the mark and its value.
 var openingFence = regexp.MustCompile("^( *)```" + `(\w+)(?: ([a-z-]+)(?:=(\w+|"[^"]+"))?)?$`)
 
 // parsePage separates prose and code. It refuses all code that the tests could overlook.

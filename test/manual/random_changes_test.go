@@ -1,3 +1,5 @@
+//go:build linux
+
 package manual
 
 import (
@@ -53,7 +55,7 @@ func (s *step) String() string { return string(bytes.Join(s.changes, []byte("\n"
 func randomSteps(t *testing.T) (steps []step) {
 	t.Helper()
 	succeeded := map[dems.Op]bool{}
-	for seed := range uint64(testscale.Of(20, 200)) {
+	for seed := range uint64(testscale.Of(20, 200)) { // in a short run, and in a full one
 		synctest.Test(t, func(t *testing.T) {
 			b := newBoxOffice(t, seed)
 			for range 250 {
@@ -122,7 +124,7 @@ func (b *boxOffice) step() step {
 	if b.random.IntN(25) > 0 {
 		s.command = b.do(b.request())
 	} else {
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // holds and offers last for one second, so they all expire
 		if err := b.cluster.EndDue(); err != nil {
 			b.t.Fatal(err)
 		}
@@ -182,17 +184,18 @@ func (b *boxOffice) request() (dems.Op, map[string]string) {
 		"customerID": b.pick(customers...), "eventType": "seminar", "eventID": b.event(), "orderID": b.pick("x", "y"),
 		"seats": b.pick("1", "2", "3"), "place": b.place(), "exchange": "true", "planID": b.pick("TOR:p", "TOR:q"),
 		"oldEventType": "seminar", "newEventType": "seminar", "newEventID": b.event(), "name": "Hall", "label": "Talks",
-		"ticket": "999999", "seconds": "1",
+		"ticket": "999999", "seconds": "1", // no such ticket exists
 	}
 	op := operations[b.random.IntN(len(operations))]
+	// Try to find a valid ticket among the 20 newest. Those in an order can't be swapped.
 	for range 30 {
 		number := b.newest - min(b.newest, b.random.Uint64N(20))
-		if own, isValid := b.state.tickets[number]; isValid && (op != dems.SwapEvent || own.order == "") {
+		if chosen, isValid := b.state.tickets[number]; isValid && (op != dems.SwapEvent || chosen.order == "") {
 			p["ticket"] = strconv.FormatUint(number, 10)
 			if b.random.IntN(3) > 0 {
-				p["customerID"], p["eventID"] = own.customer, strings.TrimPrefix(own.event, "seminar/")
-				if own.order != "" {
-					p["orderID"] = own.order
+				p["customerID"], p["eventID"] = chosen.customer, strings.TrimPrefix(chosen.event, "seminar/")
+				if chosen.order != "" {
+					p["orderID"] = chosen.order
 				}
 			}
 			break
@@ -200,8 +203,8 @@ func (b *boxOffice) request() (dems.Op, map[string]string) {
 	}
 	p["oldEventID"] = p["eventID"]
 
-	isVariant := b.random.IntN(3) == 0
-	aimAt := func(earlier dems.Op) {
+	isVariant := b.random.IntN(3) == 0 // selects the less common form of an operation
+	reuseTargetOf := func(earlier dems.Op) {
 		if command, found := b.last[earlier]; found {
 			p["customerID"], p["eventID"] = command.Customer.String(), command.Event.ID.String()
 		}
@@ -210,9 +213,9 @@ func (b *boxOffice) request() (dems.Op, map[string]string) {
 	case dems.BookEvent, dems.HoldSeat, dems.JoinWaitlist: // they fail for a customer who has seats
 		p["customerID"] = b.pick(customers...)
 	case dems.ReleaseHold:
-		aimAt(dems.HoldSeat)
+		reuseTargetOf(dems.HoldSeat)
 	case dems.LeaveWaitlist:
-		aimAt(dems.JoinWaitlist)
+		reuseTargetOf(dems.JoinWaitlist)
 	case dems.AddEvent:
 		p["title"], p["seatsPerCustomer"], p["ticketTypes"] = "Hamlet", "6", `["Adult","Child"]`
 		p["date"], p["venue"] = b.pick("2031-05-01", "2031-07-01", "2031-07-02"), b.pick("Studio", "Studio", "Barn")
@@ -236,10 +239,10 @@ func (b *boxOffice) request() (dems.Op, map[string]string) {
 			p["items"] += "," + b.item(other)
 		}
 		p["items"] = "[" + p["items"] + "]"
-		if cart := b.pick(customers...); isVariant {
+		if cartOwner := b.pick(customers...); isVariant {
 			p["holdSeconds"] = "1"
-		} else if cart != p["customerID"] && b.random.IntN(5) == 0 {
-			p["fromOrder"] = fmt.Sprintf(`{"customerID":%q,"orderID":"x"}`, cart)
+		} else if cartOwner != p["customerID"] && b.random.IntN(5) == 0 {
+			p["fromOrder"] = fmt.Sprintf(`{"customerID":%q,"orderID":"x"}`, cartOwner)
 		}
 	case dems.CheckIn, dems.UndoCheckIn, dems.CheckOut:
 		if scan, found := b.last[dems.CheckIn]; found && b.random.IntN(2) == 0 {
@@ -265,7 +268,7 @@ func (b *boxOffice) item(event string) string {
 	item := map[string]any{"eventType": "seminar", "eventID": event, "seats": seats}
 
 	var types, places []string
-	for _, place := range b.random.Perm(6)[:seats] {
+	for _, place := range b.random.Perm(6)[:seats] { // both seating plans have six seats
 		types = append(types, b.pick("Adult", "Child"))
 		places = append(places, "Stalls/A/"+strconv.Itoa(1+place))
 	}

@@ -75,7 +75,7 @@ func (d *document) row(cells ...string) {
 	d.WriteString("|\n")
 }
 
-// code lists names in code type.
+// code formats names as a list of Markdown code spans.
 func code(names ...string) string {
 	if len(names) == 0 {
 		return ""

@@ -34,6 +34,7 @@ func findShared(noun string, uses []use) shared {
 		}
 	}
 
+	// A nested field needs no entry if the last part of its name already has the same definition.
 	for name, nested := range s.byName {
 		if plain := nested.unnested(); plain != nested && s.byName[plain.name] == plain {
 			delete(s.byName, name)
@@ -152,6 +153,7 @@ func namesWithValues(uses []use) string {
 func TestNamesakeOfSharedFieldKeepsItsMeaning(t *testing.T) {
 	usual := use{definition: definition{"limit", "integer", "Rows of a page."}}
 	namesake := use{definition: definition{"limit", "integer", "Seats of a month."}}
+	// usual is the more frequent, so it becomes the shared definition, which writeUses only names.
 	fields := findShared("field", []use{namesake, usual, namesake, usual, usual})
 
 	var d document

@@ -83,7 +83,7 @@ func (s *shell) run(script string) error {
 	bash.Env = append(cleanEnvironment(), "SCRATCH="+s.scratch, "CHECKOUT="+checkout,
 		"PATH="+programs+":"+os.Getenv("PATH"))
 	bash.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
-	bash.Cancel = func() error { return syscall.Kill(-bash.Process.Pid, syscall.SIGKILL) }
+	bash.Cancel = func() error { return syscall.Kill(-bash.Process.Pid, syscall.SIGKILL) } // the whole process group
 
 	err = bash.Run()
 	if err != nil {
@@ -97,7 +97,7 @@ var systemFolder = regexp.MustCompile(`\B/(etc|var|usr/share/doc)/`)
 
 // write stores a script and returns its path. The script gets free ports, and system folders of its own.
 func (s *shell) write(name, script string) string {
-	script = systemFolder.ReplaceAllString(script, s.scratch+"$0")
+	script = systemFolder.ReplaceAllString(script, s.scratch+"$0") // $0 is the match
 	name = filepath.Join(s.scratch, name)
 	err := os.WriteFile(name, []byte(s.withFreePorts(script)), 0o600)
 	if err != nil {

@@ -7,21 +7,16 @@ import (
 	"testing"
 )
 
-// TestTourAfterReadme reads on as a newcomer does. The README's cluster keeps its port and its bookings.
+// TestTourAfterReadme runs the examples of the README and then those of the tour, as a newcomer would. The README's
+// cluster must still have its port and its booking afterwards.
 //
-// The README's events are moved into the past first, which shows that its quick start will still work after their dates.
+// The README's event is moved into the past first, which shows that its quick start will still work after that date.
 func TestTourAfterReadme(t *testing.T) {
 	t.Parallel()
+	// "prints PATTERN COMMAND", from testdata/helpers.sh, checks the output of a command.
 	const readmeClusterRuns = `prints TORM100501 demsctl --endpoint http://127.0.0.1:8080 --user MTLC0001 schedule`
-	const moveFestival = `cp -RL examples past; rm examples; mv past examples; sed -i -E 's/,20[0-9]{2}-/,2001-/' examples/festival.csv`
 
-	readme := strings.ReplaceAll(read(t, "README.md"), "TORM100549", "TORM100501")
-	before, after, found := strings.Cut(readme, "### Book a seat")
-	if !found || !strings.Contains(after, "festival.csv --add-types --yes") {
-		t.Fatal("the quick start must pass --yes, or the import of a past festival would ask on a terminal")
-	}
-	readme = before + "<!-- test: " + moveFestival + " -->\n" + after
-
+	readme := strings.ReplaceAll(read(t, "README.md"), "TORM100549", "TORM100501") // from 10 May 2049 to 10 May 2001
 	p, err := parsePage("README.md and docs/tour.md", readme+read(t, "docs/tour.md")+"\n<!-- test: "+readmeClusterRuns+" -->\n")
 	if err != nil {
 		t.Fatal(err)

@@ -20,8 +20,11 @@ import (
 	"dems/test/testscale"
 )
 
-// fleet is a cluster, and several followers that each have a database of their own on one server. A test disturbs them all
-// at once, so their waits overlap.
+// poolSize is the number of server connections that a pooler (PgBouncer) shares among its clients.
+const poolSize = 2
+
+// fleet is a cluster, and several followers (demsmirror --follow) that each have a database of their own on one
+// PostgreSQL server. A test disturbs them all at once, so that it waits for their timeouts only once.
 type fleet struct {
 	t       *testing.T
 	cluster *harness.Cluster
@@ -46,7 +49,7 @@ func startFleet(t *testing.T) *fleet {
 }
 
 func (f *fleet) sell(count int) {
-	sell(f.cluster, f.sold+1, f.sold+count)
+	sell(f.cluster, customerRange{first: f.sold + 1, last: f.sold + count})
 	f.sold += count
 }
 
@@ -100,7 +103,7 @@ func (f *fleet) expectExact(after string) {
 // expectEqualCopies compares every copy with a new one, which has been checked against an export.
 func (f *fleet) expectEqualCopies() {
 	undisturbed := f.newDatabase()
-	undisturbed.expect(0)
+	undisturbed.run(exitOK)
 	want := undisturbed.dump()
 	for _, m := range f.members {
 		if got := m.dump(); got != want {
@@ -109,7 +112,8 @@ func (f *fleet) expectEqualCopies() {
 	}
 }
 
-// connect connects as another application would. Behind a pooler, that must not name its statements.
+// connect opens the database as another application would. It avoids prepared statements, which don't work behind a
+// pooler.
 func (m *mirror) connect() *sql.DB {
 	db, err := sql.Open("pgx", m.target+"?default_query_exec_mode=simple_protocol")
 	harness.MustSucceed(m.t, err)
@@ -123,6 +127,7 @@ func (m *mirror) exec(statements string) {
 	harness.MustSucceed(m.t, err)
 }
 
+// expectNoFailure checks that the follower has never had to retry, which it logs with the words "keeps trying".
 func (m *member) expectNoFailure() {
 	if log := harness.Tail(m.log); strings.Contains(log, "keeps trying") {
 		m.t.Errorf("%s has failed:\n%s", m.name, log)
@@ -132,7 +137,7 @@ func (m *member) expectNoFailure() {
 // TestPooler follows through PgBouncer, while another client keeps changing which server connection is free.
 func TestPooler(t *testing.T) {
 	f := startFleet(t)
-	pooler := f.server.StartPooler(t, f.server.Address, 2)
+	pooler := f.server.StartPooler(t, f.server.Address, poolSize)
 	m := f.follow("the follower", f.newDatabase(), pooler.Address)
 	other := m.through(pooler.Address).connect()
 
@@ -141,6 +146,7 @@ func TestPooler(t *testing.T) {
 		and name not in ('application_name', 'client_encoding')) + (select count(*) from pg_class where relnamespace = pg_my_temp_schema())`
 	var held *sql.Tx
 	for round := range testscale.Of(6, 60) {
+		// Take the connection that the follower has just used, and leave it the other one.
 		next, err := other.Begin()
 		harness.MustSucceed(t, err)
 		if held != nil {
@@ -161,53 +167,56 @@ func TestPooler(t *testing.T) {
 	pooler.Restart(t)
 	f.sell(1)
 	f.expectExact("a restart of the pooler")
-	m.through(pooler.Address).expect(0, "--verify")
+	m.through(pooler.Address).run(exitOK, "--verify")
 	f.expectEqualCopies()
 
-	// The pooler reports a wrong password with the code of an outage.
+	// The pooler reports a wrong password with the error code of an outage. Even so, demsmirror must exit and not retry.
 	mistaken := m.through(pooler.Address)
 	mistaken.target = strings.Replace(mistaken.target, testpostgres.Password, "hunter2", 1)
-	if got := mistaken.expect(2, "--follow"); !strings.Contains(got.Stderr, "PGPASSWORD") {
-		t.Errorf("the error does not name the cure: %v", got)
+	if got := mistaken.run(exitDatabaseError, "--follow"); !strings.Contains(got.Stderr, "PGPASSWORD") {
+		t.Errorf("the error does not say how to pass the password: %v", got)
 	}
 }
 
 // TestFailover makes the database read-only in two ways, and then promotes a standby that lacks the last commits.
 func TestFailover(t *testing.T) {
 	f := startFleet(t)
-	primary, late := f.server, f.newDatabase()
+	primary, late := f.server, f.newDatabase() // late gets its tables only after the standby has stopped
 	databases := []*mirror{f.newDatabase(), f.newDatabase(), f.newDatabase()}
 	standby := primary.StartStandby(t)
 	t.Cleanup(standby.Close)
 
 	proxy := testpostgres.StartProxy(t, primary.Address)
 	direct := f.follow("the direct follower", databases[0], proxy.Address)
-	pooled := f.follow("the follower behind a pooler", databases[1], primary.StartPooler(t, proxy.Address, 2).Address)
+	pooled := f.follow("the follower behind a pooler", databases[1], primary.StartPooler(t, proxy.Address, poolSize).Address)
 	listed := f.follow("the follower with two hosts", databases[2], standby.Address+","+primary.Address)
 
-	// The connections to the standby stay open, and the pooler keeps those that it has not been made to close.
+	// First, the address leads to the read-only standby for a while. Connections to it stay open afterwards, also in
+	// the pooler, so the followers have to get rid of them.
 	proxy.Route(standby.Address)
 	proxy.CloseConnections()
 	f.sell(1)
 	for _, m := range []*member{direct, pooled} {
 		m.awaitLog(m.follower, "keeps trying")
 	}
-	if got := direct.through(proxy.Address).expect(3); !strings.Contains(got.Stderr, "read-only") {
+	if got := direct.through(proxy.Address).run(exitUnavailable); !strings.Contains(got.Stderr, "read-only") {
 		t.Errorf("the error does not name the cause: %v", got)
 	}
 	proxy.Route(primary.Address)
 	f.expectExact("the address led to a standby")
 	listed.expectNoFailure()
 
-	// A connection keeps this setting from its start, even after it has been reset.
+	// Second, the primary becomes read-only for the followers' role. A connection keeps this setting from its start, even
+	// after it has been reset. pg_terminate_backend forces new connections, and waits up to 60,000 ms for the old ones to end.
 	primary.Administer(t, "alter role shop set default_transaction_read_only = on")
 	primary.Administer(t, "select pg_terminate_backend(pid, 60000) from pg_stat_activity where usename = 'shop'")
 	f.sell(1)
 	listed.awaitLog(listed.follower, "read-only")
-	pooled.through(pooled.address).expect(3)
+	pooled.through(pooled.address).run(exitUnavailable)
 	primary.Administer(t, "alter role shop reset default_transaction_read_only")
 	f.expectExact("the database was read-only")
 
+	// The standby misses two sales, and then takes over.
 	standby.Kill()
 	f.follow("the follower whose tables are lost", late, proxy.Address)
 	f.sell(2)
@@ -228,7 +237,7 @@ func TestFailover(t *testing.T) {
 	f.expectExact("the failover")
 	f.expectEqualCopies()
 
-	if testscale.Full { // it takes as long as a connection is reused
+	if testscale.Full { // slow, because the follower notices only when it renews its connection
 		primary.Restart(t)
 		proxy.Route(primary.Address)
 		direct.mirror, f.members = databases[0], []*member{direct}
@@ -241,9 +250,11 @@ func TestFailover(t *testing.T) {
 // the transaction with its locks. Meanwhile, transactions that are only slow must be left alone.
 func TestSilentConnections(t *testing.T) {
 	const (
+		// The proxies watch for these texts: the customer of the next sale, and a commit in PostgreSQL's protocol.
 		sale, commit = "TORC:2", "commit\x00"
-		// Without the last message of a statement, the server does not count the transaction as idle.
-		syncMessage = 5
+		// These say how many bytes at the end of that data the server doesn't get. Without the 5-byte Sync message that
+		// ends a statement, it does not count the transaction as idle.
+		withholdNothing, withholdSync = 0, 5
 		// This is longer than a connection may be silent, and than a transaction may be idle.
 		slowness = 35 * time.Second
 	)
@@ -260,16 +271,16 @@ func TestSilentConnections(t *testing.T) {
 		silence(name, proxy, proxy.Address, withheld, texts...)
 	}
 
-	silenceDirect("the follower that is killed while it has the lock", syncMessage, sale)
-	silenceDirect("silence between statements", 0, sale)
-	silenceDirect("silence within a statement", syncMessage, sale)
+	silenceDirect("the follower that is killed while it has the lock", withholdSync, sale)
+	silenceDirect("silence between statements", withholdNothing, sale)
+	silenceDirect("silence within a statement", withholdSync, sale)
 	silenceDirect("a lost commit", len(commit), sale, commit)
-	silenceDirect("a lost response to a commit", 0, sale, commit)
-	silenceDirect("silence at the beginning", 0, "pg_advisory_xact_lock(")
-	before := testpostgres.StartProxy(t, f.server.StartPooler(t, f.server.Address, 2).Address)
-	silence("silence before a pooler", before, before.Address, syncMessage, sale)
+	silenceDirect("a lost response to a commit", withholdNothing, sale, commit)
+	silenceDirect("silence at the beginning", withholdNothing, "pg_advisory_xact_lock(")
+	before := testpostgres.StartProxy(t, f.server.StartPooler(t, f.server.Address, poolSize).Address)
+	silence("silence before a pooler", before, before.Address, withholdSync, sale)
 	behind := testpostgres.StartProxy(t, f.server.Address)
-	silence("silence behind a pooler", behind, f.server.StartPooler(t, behind.Address, 2).Address, syncMessage, sale)
+	silence("silence behind a pooler", behind, f.server.StartPooler(t, behind.Address, poolSize).Address, withholdSync, sale)
 
 	slow := f.follow("the follower with a slow statement", f.newDatabase(), f.server.Address)
 	slow.exec(fmt.Sprintf(`create function pause() returns trigger language plpgsql as 'begin perform pg_sleep(%v); return null; end';
@@ -277,7 +288,7 @@ func TestSilentConnections(t *testing.T) {
 	patient := f.follow("the follower that waits for a slow export", f.newDatabase(), f.server.Address)
 	verified := verifyWithSlowExport(patient.mirror, slowness)
 
-	// The query takes the pooler's only connection, so the server cannot be asked about it.
+	// The query takes the pooler's only connection, so demsmirror can't use another to check that it is still running.
 	crowded, queried := patient.through(f.server.StartPooler(t, f.server.Address, 1).Address), make(chan harness.Outcome, 1)
 	go func() { queried <- crowded.try("--query", fmt.Sprintf("select pg_sleep(%v)", slowness.Seconds())) }()
 

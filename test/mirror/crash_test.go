@@ -26,6 +26,7 @@ type sale struct{ sold, cancelled atomic.Int64 }
 
 // buy lets one customer after the other hold and book two seats, until done is closed. Every third one cancels again.
 func (s *sale) buy(ctx context.Context, api *client.Client, event dems.EventKey, prefix string, done <-chan struct{}) error {
+	const holdSeconds, bookNow = 3600, 0
 	for n := 0; ; n++ {
 		select {
 		case <-done:
@@ -34,10 +35,10 @@ func (s *sale) buy(ctx context.Context, api *client.Client, event dems.EventKey,
 		}
 
 		customer, items := dems.UserID{City: event.ID.City, Role: dems.Customer, Name: fmt.Sprint(prefix, n)}, []dems.Item{{Event: event, Seats: 2}}
-		if _, err := api.PutOrder(ctx, customer, "order", items, 3600); err != nil {
+		if _, err := api.PutOrder(ctx, customer, "order", items, holdSeconds); err != nil {
 			return err
 		}
-		if _, err := api.PutOrder(ctx, customer, "order", items, 0); err != nil {
+		if _, err := api.PutOrder(ctx, customer, "order", items, bookNow); err != nil {
 			return err
 		}
 		s.sold.Add(2)
@@ -52,12 +53,12 @@ func (s *sale) buy(ctx context.Context, api *client.Client, event dems.EventKey,
 }
 
 // TestKillsDuringASale kills the mirror, the database and the leader while customers are buying. Two mirrors follow, so that
-// they also compete for each page.
+// they also compete to write each page of the change feed.
 func TestKillsDuringASale(t *testing.T) {
 	eachDatabase(t, func(t *testing.T, m *mirror) {
 		c := harness.StartProcesses(t, 3)
 		m.use(&c.Cluster)
-		sell(&c.Cluster, 1, 0)
+		sell(&c.Cluster, customerRange{first: 1, last: 0}) // nobody: this only adds the event
 
 		shop, _ := dems.ParseUserID("TORS:shop")
 		api, err := client.New(client.Config{Endpoints: []string{c.URL}, User: shop, Token: c.Tokens(), Timeout: time.Minute})
@@ -70,7 +71,9 @@ func TestKillsDuringASale(t *testing.T) {
 		for _, prefix := range []string{"a", "b", "c"} {
 			customers.Go(func() error { return s.buy(t.Context(), api, event, prefix, done) })
 		}
-		copyNewSales := func() {
+		// awaitNewSales waits until the copy has a ticket that is yet to be sold. 20 is more than the three buyers can
+		// have in flight.
+		awaitNewSales := func() {
 			t.Helper()
 			m.await(fmt.Sprintf("select count(*) from tickets where number = %d", s.sold.Load()+20), "1")
 		}
@@ -80,35 +83,35 @@ func TestKillsDuringASale(t *testing.T) {
 		for round := range testscale.Of(6, 60) {
 			killed := m.follow()
 			if round >= 3 {
-				copyNewSales()
+				awaitNewSales()
 			}
-			time.Sleep(time.Duration(round%6) * 17 * time.Millisecond) // so that the kills hit different steps
+			time.Sleep(time.Duration(round%6) * 17 * time.Millisecond) // 0 to 85 ms, so that the kills hit different steps
 			killed.Kill()
 		}
 
 		followers := []follower{m.follow(), m.follow()}
-		copyNewSales()
+		awaitNewSales()
 		if m.postgres != nil {
 			m.postgres.Kill()
 			for _, f := range followers {
 				m.awaitLog(f, "keeps trying")
 			}
 			m.postgres.Restart(t)
-			copyNewSales()
+			awaitNewSales()
 		}
 
 		c.Kill(c.Leader())
-		copyNewSales()
+		awaitNewSales()
 		c.Restart("fe1")
-		copyNewSales()
-		m.expect(0, "--verify")
+		awaitNewSales()
+		m.run(exitOK, "--verify")
 
 		close(done)
 		harness.MustSucceed(t, customers.Wait())
 		m.await("select sum(sold), sum(cancelled) from daily_sales", fmt.Sprint(s.sold.Load(), s.cancelled.Load()))
 
 		undisturbed := m.withNewDatabase()
-		undisturbed.expect(0)
+		undisturbed.run(exitOK)
 		if got, want := m.dump(), undisturbed.dump(); got != want {
 			t.Errorf("the copy has\n%s\nand one without crashes has\n%s", got, want)
 		}
@@ -120,29 +123,30 @@ func TestKillsDuringASale(t *testing.T) {
 	})
 }
 
+// TestFullDisk checks that a full disk leaves the copy unchanged, and that demsmirror continues once there is space.
 func TestFullDisk(t *testing.T) {
 	eachDatabase(t, func(t *testing.T, m *mirror) {
 		disk := smallDisk(t)
 		m.target = filepath.Join(disk, "sales.db")
 		if m.postgres != nil {
 			space := filepath.Join(disk, "tablespace")
-			harness.RunTool(t, "", "install", "--directory", "--owner=nobody", space)
+			harness.RunTool(t, "", "install", "--directory", "--owner=nobody", space) // the user that runs PostgreSQL
 			m.postgres.Administer(t, "create tablespace small owner shop location '"+space+"'")
 			m.target = m.postgres.NewDatabase(t, "tablespace small")
 		}
 
 		c := harness.StartDevOf(t, 1, t.TempDir())
 		m.use(&c.Cluster)
-		sell(&c.Cluster, 1, 2)
-		m.expect(0)
+		sell(&c.Cluster, customerRange{first: 1, last: 2})
+		m.run(exitOK)
 		before := m.dump()
 
 		filler := filepath.Join(disk, "filler")
 		if err := os.WriteFile(filler, make([]byte, smallDiskBytes), 0o600); err == nil {
 			t.Fatal("the disk is not full")
 		}
-		sell(&c.Cluster, 3, 300)
-		if failed := m.expect(2); !strings.Contains(failed.Stderr, "full") && !strings.Contains(failed.Stderr, "space") {
+		sell(&c.Cluster, customerRange{first: 3, last: 300}) // enough that the database has to grow
+		if failed := m.run(exitDatabaseError); !strings.Contains(failed.Stderr, "full") && !strings.Contains(failed.Stderr, "space") {
 			t.Errorf("the error does not name the cause: %v", failed)
 		}
 		harness.MustSucceed(t, os.Truncate(filler, 0))
@@ -155,7 +159,7 @@ func TestFullDisk(t *testing.T) {
 		m.awaitLog(m.follow(), "keeps trying")
 		harness.MustSucceed(t, os.Remove(filler))
 		m.await("select sum(sold) from daily_sales", "300")
-		m.expect(0, "--verify")
+		m.run(exitOK, "--verify")
 	})
 }
 

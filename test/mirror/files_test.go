@@ -16,11 +16,11 @@ import (
 
 // TestQueryAsAnotherUser reads a SQLite copy with the rights of a colleague, who must neither fail nor get in the owner's way.
 func TestQueryAsAnotherUser(t *testing.T) {
-	const owner, colleague = 65532, 65533
+	const owner, colleague = 65532, 65533 // arbitrary Unix user IDs without privileges
 
 	t.Parallel()
 	c := harness.StartDevOf(t, 1, t.TempDir())
-	sell(&c.Cluster, 1, 2)
+	sell(&c.Cluster, customerRange{first: 1, last: 2})
 	m := &mirror{t: t}
 	m.use(&c.Cluster)
 
@@ -28,6 +28,7 @@ func TestQueryAsAnotherUser(t *testing.T) {
 	directory, err := os.MkdirTemp("", "dems-shared-")
 	harness.MustSucceed(t, err)
 	t.Cleanup(func() { harness.MustSucceed(t, os.RemoveAll(directory)) })
+	// Copy the binary to where both users can run it, and give the directory to the owner.
 	harness.RunTool(t, directory, "sh", "-ec", `cp "$0" .; chmod 755 .; chown 65532 .`, harness.Demsmirror(t))
 	m.target = filepath.Join(directory, "sales.db")
 
@@ -45,26 +46,29 @@ func TestQueryAsAnotherUser(t *testing.T) {
 	}
 	count := []string{"--query", "select count(*) || ' tickets' from tickets"}
 
-	expect(owner, 0, "Synced")
-	expect(colleague, 2, "cannot read "+m.target, count...)
+	expect(owner, exitOK, "Synced")
+	expect(colleague, exitDatabaseError, "cannot read "+m.target, count...) // a new copy is private
 	harness.MustSucceed(t, os.Chmod(m.target, 0o644))
+	// Whether or not the colleague can write to the directory, a query must not leave SQLite's -wal and -shm files
+	// there. The owner could not write to them.
 	for _, mode := range []os.FileMode{0o755, 0o777 | os.ModeSticky} {
 		harness.MustSucceed(t, os.Chmod(directory, mode))
-		expect(colleague, 0, "2 tickets", count...)
+		expect(colleague, exitOK, "2 tickets", count...)
 		if left, err := filepath.Glob(m.target + "-*"); len(left) > 0 || err != nil {
 			t.Errorf("in a directory with the mode %v, the query has left %q (%v)", mode, left, err)
 		}
-		expect(owner, 0, "Synced")
+		expect(owner, exitOK, "Synced")
 	}
 
-	// Another SQL tool leaves these files behind.
+	// Another SQL tool may leave such a file of the colleague's behind. The error must then name it.
 	harness.RunTool(t, directory, "install", "--owner=65533", "--mode=644", "/dev/null", "sales.db-shm")
-	expect(owner, 2, "cannot write to "+m.target+"-shm", "--follow")
+	expect(owner, exitDatabaseError, "cannot write to "+m.target+"-shm", "--follow")
 	harness.MustSucceed(t, os.Remove(m.target+"-shm"))
 
+	// The colleague also sees new sales while demsmirror --follow has the file open.
 	harness.MustSucceed(t, os.Chmod(directory, 0o755))
 	m.awaitLog(m.follow(), "up to date")
-	sell(&c.Cluster, 3, 3)
+	sell(&c.Cluster, customerRange{first: 3, last: 3})
 	m.await("select count(*) from tickets", "3")
-	expect(colleague, 0, "3 tickets", count...)
+	expect(colleague, exitOK, "3 tickets", count...)
 }

@@ -20,12 +20,20 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
+// The exit statuses of demsmirror.
+const (
+	exitOK             = 0
+	exitCannotContinue = 1 // the copy differs from the cluster, or can't be continued
+	exitDatabaseError  = 2 // such as a wrong password or a full disk
+	exitUnavailable    = 3 // the cluster or the database server
+)
+
 // mirror runs demsmirror for one cluster and one database.
 type mirror struct {
 	t        *testing.T
-	url      string // of the front end
-	token    string // may be empty
-	target   string
+	url      string               // of the front end
+	token    string               // may be empty
+	target   string               // the database: a SQLite file or a PostgreSQL URL
 	postgres *testpostgres.Server // nil for SQLite
 }
 
@@ -63,12 +71,12 @@ func (m *mirror) environment() []string {
 	return []string{"DEMS_ENDPOINTS=" + m.url, "DEMS_TOKEN=" + m.token, "DEMSMIRROR_TIMEOUT=1m"}
 }
 
-// expect runs demsmirror to its end, and checks its exit status.
-func (m *mirror) expect(status int, flags ...string) harness.Outcome {
+// run runs demsmirror to its end, and checks its exit status.
+func (m *mirror) run(wantStatus int, flags ...string) harness.Outcome {
 	m.t.Helper()
 	got := m.try(flags...)
-	if got.Status != status || strings.Contains(got.Stdout+got.Stderr, testpostgres.Password) {
-		m.t.Fatalf("demsmirror %q: want exit status %d and no password, got %v", flags, status, got)
+	if got.Status != wantStatus || strings.Contains(got.Stdout+got.Stderr, testpostgres.Password) {
+		m.t.Fatalf("demsmirror %q: want exit status %d and no password, got %v", flags, wantStatus, got)
 	}
 	return got
 }
@@ -83,7 +91,7 @@ func (m *mirror) try(flags ...string) harness.Outcome {
 	})
 }
 
-// follower is a running demsmirror --follow.
+// follower is a running demsmirror --follow. It has nothing to do with a Raft follower.
 type follower struct {
 	*harness.Child
 	log string
@@ -114,9 +122,10 @@ func (m *mirror) awaitLog(f follower, text string) {
 // query returns the rows of a query, with single spaces between all cells.
 func (m *mirror) query(query string) string {
 	m.t.Helper()
-	return cells(m.expect(0, "--query", query))
+	return cells(m.run(exitOK, "--query", query))
 }
 
+// cells returns the cells of a printed table without its heading, separated by single spaces.
 func cells(table harness.Outcome) string {
 	_, rows, _ := strings.Cut(table.Stdout, "\n")
 	return strings.Join(strings.Fields(rows), " ")
@@ -158,12 +167,15 @@ func startYear(t testing.TB, tickets, nodes int) string {
 	return url
 }
 
-// sell adds the seminar TOR:sky unless it exists, and sells one ticket to each customer with a number from first to last.
-func sell(c *harness.Cluster, first, last int) {
+// customerRange is the customers TORC:first to TORC:last, inclusive.
+type customerRange struct{ first, last int }
+
+// sell adds the seminar TOR:sky unless it exists, and sells one ticket to each of customers.
+func sell(c *harness.Cluster, customers customerRange) {
 	c.T.Helper()
 	var script strings.Builder
 	script.WriteString("event add seminar/TOR:sky --date 2031-05-12 --capacity 100000 --seats-per-customer 4\n")
-	for n := first; n <= last; n++ {
+	for n := customers.first; n <= customers.last; n++ {
 		fmt.Fprintf(&script, "order put %d seminar/TOR:sky=1 --customer TORC:%[1]d\n", n)
 	}
 

@@ -15,37 +15,41 @@ import (
 	"dems/test/testpostgres"
 )
 
-// TestReleasedCopies opens the SQLite file and the PostgreSQL dump that each release has made, and continues them on that
-// release's data directories. Those have changes that the copies lack.
+// TestReleasedCopies opens the SQLite file and the PostgreSQL dump that each release has made, and continues them on
+// that release's data directories. Those have changes that the copies lack. All of this data comes from
+// test/frozen/regenerate.sh.
 func TestReleasedCopies(t *testing.T) {
 	server := testpostgres.Start(t)
 	t.Cleanup(server.Close)
 
 	withMirror := slices.DeleteFunc(slices.Clone(release.All), func(r release.Release) bool { return !r.HasMirror() })
 	harness.EachOf(t, withMirror, func(t *testing.T, r release.Release) {
-		file, schema := (&mirror{t: t}).withNewDatabase(), (&mirror{t: t, postgres: server}).withNewDatabase()
-		harness.MustSucceed(t, os.WriteFile(file.target, unzipped(t, r, "sales.db.gz"), 0o600))
-		server.Load(t, schema.target, bytes.NewReader(unzipped(t, r, "sales.sql.gz")))
+		sqlite, postgres := (&mirror{t: t}).withNewDatabase(), (&mirror{t: t, postgres: server}).withNewDatabase()
+		harness.MustSucceed(t, os.WriteFile(sqlite.target, unzipped(t, r, "sales.db.gz"), 0o600))
+		server.Load(t, postgres.target, bytes.NewReader(unzipped(t, r, "sales.sql.gz")))
 
 		directory := t.TempDir()
 		harness.MustSucceed(t, release.Unpack(harness.ReleasedFile(r, "folders.tar.gz"), directory))
 		c := harness.StartDev(t, directory)
 		c.Demsctl("cluster", "upgrade", "--yes")
-		sell(&c.Cluster, 1, 1)
+		sell(&c.Cluster, customerRange{first: 1, last: 1})
 
-		// An export has neither ended tickets nor times, so a copy that had started over would lack these.
+		// A new copy starts from an export, which has neither cancelled tickets nor times. So these rows survive only
+		// if demsmirror continues the released copy.
 		const past = `select number, booked_at, ended_at, end_reason from tickets
 			where end_reason in ('cancelled', 'replaced', 'transferred') and customer_id in ('VANC:ann', 'VANC:di') order by number`
+		// This counts tickets, and those with a date of sale. The released copy has a school's 12 tickets from an
+		// export, without dates. The change feed adds 3 with dates: 2 more for the school, and the one sold above.
 		const trip = "select count(*), count(sold_on) from tickets where customer_id in ('VANC:school', 'TORC:1')"
-		for _, m := range []*mirror{file, schema} {
+		for _, m := range []*mirror{sqlite, postgres} {
 			m.use(&c.Cluster)
 			before := m.query(past)
 			if got := m.query(trip); got != "12 0" || before == "" {
 				t.Fatalf("the released copy has the counts %s, and the ended tickets %q", got, before)
 			}
 
-			m.expect(0)
-			m.expect(0, "--verify")
+			m.run(exitOK)
+			m.run(exitOK, "--verify")
 			if got, after := m.query(trip), m.query(past); got != "15 3" || after != before {
 				t.Errorf("the copy has the counts %s, want 15 3, and the ended tickets\n%s\nwant\n%s", got, after, before)
 			}

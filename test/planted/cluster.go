@@ -5,7 +5,7 @@ var (
 	// StaleRead makes front ends accept the first answer to a read, even from a node that lags
 	// behind.
 	StaleRead = Simulated.add("stale-read",
-		before("frontend/internal/reads/reader.go", "defer q.decide(nil)", "q.enough = 1"),
+		before("frontend/internal/reads/reader.go", "defer q.decide(nil, 0)", "q.enough = 1"),
 		before("frontend/internal/reads/reader.go", "reply, err := n.Replica.Query(request, batch)", "batch.MinIndex = 0"))
 	// DoubleVote makes front ends count the first vote twice, so one of three nodes is a majority.
 	DoubleVote = Simulated.add("double-vote",

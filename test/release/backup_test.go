@@ -11,8 +11,9 @@ import (
 	"dems/test/internal/release"
 )
 
-// TestReleaseRestoresNewBackup opens the folders of each release and saves a backup. The cluster has
-// kept its level, so the release can restore that backup.
+// TestReleaseRestoresNewBackup runs the current version on data directories that a release wrote, books one of their
+// events, and saves a backup. The cluster has kept its feature level, so the release must be able to restore that
+// backup.
 func TestReleaseRestoresNewBackup(t *testing.T) {
 	harness.EachBuiltRelease(t, func(t *testing.T, r release.Release) {
 		dataDir := t.TempDir()

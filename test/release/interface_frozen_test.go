@@ -21,7 +21,7 @@ import (
 	"dems/test/internal/release"
 )
 
-// promisesFile has the promises of a release, one on each line.
+// promisesFile lists what users of a release may rely on, such as its flags, routes and metrics, one on each line.
 const promisesFile = "promises.txt.gz"
 
 // builtPromises builds a release, and asks its binaries for what they offer.
@@ -29,6 +29,7 @@ func builtPromises(t *testing.T, r release.Release) promises {
 	return interfaceOf(t, harness.ReleasedSource(t, r), harness.ReleasedPrograms(t, r), r.Level)
 }
 
+// freezePromises writes the promisesFile of the release with that commit.
 func freezePromises(t *testing.T, commit string) {
 	at := slices.IndexFunc(release.All, func(r release.Release) bool { return r.Commit == commit })
 	if at < 0 {
@@ -44,6 +45,7 @@ func freezePromises(t *testing.T, commit string) {
 	harness.MustSucceed(t, os.WriteFile(harness.ReleasedFile(release.All[at], promisesFile), compressed.Bytes(), 0o644))
 }
 
+// frozenPromises reads the promisesFile of r.
 func frozenPromises(t *testing.T, r release.Release) promises {
 	compressed, err := os.ReadFile(harness.ReleasedFile(r, promisesFile))
 	if err != nil {

@@ -122,17 +122,17 @@ func withoutNewLevel(report string) string {
 	return strings.Join(lines, "\n")
 }
 
-// brokenBy returns a line for each promise that another version lacks, and for each new demand.
+// brokenBy returns a line for each promise that offered lacks, and for each request field that it newly requires.
 func (p promises) brokenBy(offered promises) (report string) {
 	for _, promise := range slices.Sorted(maps.Keys(p)) {
-		_, isDemand := demandOf(promise)
+		_, isRequirement := requirementOf(promise)
 		isOffered := offered[promise] || offered[movedFields[promise]]
-		if !isOffered && !isDemand && !offered.widens(promise) && !offered.raises(promise) {
+		if !isOffered && !isRequirement && !offered.widens(promise) && !offered.raisesMaximum(promise) {
 			report += "\n- " + promise
 		}
 	}
 	for _, line := range slices.Sorted(maps.Keys(offered)) {
-		if object, isDemand := demandOf(line); isDemand && p[object] && !p[line] {
+		if object, isRequirement := requirementOf(line); isRequirement && p[object] && !p[line] {
 			report += "\n+ " + line
 		}
 	}
@@ -153,14 +153,14 @@ var movedFields = map[string]string{
 	"JSON field level in cmd/demsctl":                     "JSON field level in cmd/internal/cli",
 }
 
-// typeValue matches the promise that a member of an answer can be one of the three types.
+// typeValue matches the promise that a field can be one of the three built-in event types.
 var typeValue = regexp.MustCompile(`^(.* properties (?:e|newE|oldE)ventType) enum \w+$`)
 
-// requestMaximum matches the largest value of a member of a request.
+// requestMaximum matches the largest value of a request field.
 var requestMaximum = regexp.MustCompile(`^(.* requestBody content .* maximum )(\d+)$`)
 
-// raises reports whether a promise is gone only because a request may now give a larger value.
-func (p promises) raises(promise string) bool {
+// raisesMaximum reports whether a promise is gone only because a request may now give a larger value.
+func (p promises) raisesMaximum(promise string) bool {
 	promised := requestMaximum.FindStringSubmatch(promise)
 	if promised == nil {
 		return false
@@ -176,9 +176,12 @@ func (p promises) raises(promise string) bool {
 	return false
 }
 
-// widens reports whether a promise is gone only because a cluster can have own types and plans. The names of types are
-// any text, the lines of both in an export have no event, and an item with places has as many seats by default. A
-// cluster without own types and plans answers as promised.
+// widens reports whether a promise is gone only because custom event types and seating plans were added. A cluster that
+// uses neither still behaves as promised. There are three cases:
+//
+//   - An item's seats no longer default to 1, but to the number of its places.
+//   - An event type is any string, instead of one from a list.
+//   - An export line need not have an event, because types and plans have lines too.
 func (p promises) widens(promise string) bool {
 	if item, isDefault := strings.CutSuffix(promise, " properties seats default 1"); isDefault {
 		return p[item+" properties seats"] && p[item+" properties places"]
@@ -194,9 +197,9 @@ func (p promises) widens(promise string) bool {
 	return (member == "eventID" || member == "eventType") && p[exportLine+" properties "+member]
 }
 
-// demandOf reports whether a line says that a field of a request is required, and of which object.
+// requirementOf reports whether a line says that a field of a request is required, and of which object.
 // Programs break when such a line is added, not when it is removed.
-func demandOf(line string) (object string, isDemand bool) {
+func requirementOf(line string) (object string, isRequirement bool) {
 	object, _, isRequired := strings.Cut(line, " required ")
 	return object, isRequired && strings.Contains(object, " requestBody content ")
 }
@@ -248,7 +251,7 @@ func interfaceOf(t *testing.T, source, programs string, level int) promises {
 }
 
 var (
-	commandsInHelp = regexp.MustCompile(`(?s)Available Commands:\n(.*?)\n\n`)
+	commandsInHelp = regexp.MustCompile(`(?sm)^(?:Available Commands|Additional Commands|Commands for [^\n]+):\n(.*?)\n\n`)
 	flagInHelp     = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[\w-]+)( \S+)?  `)
 )
 
@@ -260,8 +263,9 @@ func (p promises) addCommand(t *testing.T, programs, command string) {
 
 	_, flags, _ := strings.Cut(help, "\nFlags:\n")
 	for _, match := range flagInHelp.FindAllStringSubmatch(flags, -1) {
-		short, flag := match[1], "flag "+command+" "+match[2]
-		if match[3] != "" {
+		short, long, valueType := match[1], match[2], match[3]
+		flag := "flag " + command + " " + long
+		if valueType != "" {
 			flag += " VALUE"
 		}
 		p[flag] = true
@@ -270,7 +274,7 @@ func (p promises) addCommand(t *testing.T, programs, command string) {
 		}
 	}
 
-	if list := commandsInHelp.FindStringSubmatch(help); list != nil {
+	for _, list := range commandsInHelp.FindAllStringSubmatch(help, -1) {
 		for line := range strings.Lines(list[1]) {
 			p.addCommand(t, programs, command+" "+strings.Fields(line)[0])
 		}
@@ -293,13 +297,13 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 		if err != nil {
 			return err
 		}
-		name = roomOfInternal.ReplaceAllString(name, "internal/")
+		name = packageGroup.ReplaceAllString(name, "internal/")
 		for node := range ast.Preorder(file) {
 			if defined, ok := node.(*ast.TypeSpec); ok && defined.Name.IsExported() {
 				types[path.Dir(name)+"."+defined.Name.Name] = defined
 			}
 		}
-		// The JSON of these two is that of addRoutes and addUserLog, with or without structs.
+		// addUserLog and addRoutes cover the JSON of these two packages, whether or not it comes from structs.
 		if folder := path.Dir(name); folder != "client" && folder != "frontend/rest" {
 			p.addTags(file, folder)
 		}
@@ -310,23 +314,23 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 		return nil
 	}))
 
-	for place, defined := range types {
-		p.addTags(defined, place)
-		if strings.HasPrefix(place, "internal/") { // only demsctl prints these, and its own entry has their members
+	for owner, defined := range types {
+		p.addTags(defined, owner)
+		if strings.HasPrefix(owner, "internal/") { // only demsctl prints these, and their fields are listed under cmd/demsctl
 			continue
 		}
 		for _, name := range embeddedIn(defined) {
-			if inner := types[strings.TrimSuffix(place, defined.Name.Name)+name]; inner != nil {
-				p.addTags(inner, place)
+			if inner := types[strings.TrimSuffix(owner, defined.Name.Name)+name]; inner != nil {
+				p.addTags(inner, owner)
 			}
 		}
 	}
 }
 
-// roomOfInternal matches the folders that group the shared packages. A package keeps its JSON fields when it moves into one.
-var roomOfInternal = regexp.MustCompile(`^internal/(importing|network|oracle|peer|program|stored)/`)
+// packageGroup matches the folders that group the shared packages. A package keeps its JSON fields when it moves into one.
+var packageGroup = regexp.MustCompile(`^internal/(importing|network|oracle|peer|program|stored)/`)
 
-// embeddedIn returns the types of its package whose members a type has in JSON because it embeds them.
+// embeddedIn returns the types of the same package that outer embeds, and whose JSON fields it therefore has.
 func embeddedIn(outer *ast.TypeSpec) (names []string) {
 	defined, isStruct := outer.Type.(*ast.StructType)
 	if !isStruct {
@@ -341,7 +345,8 @@ func embeddedIn(outer *ast.TypeSpec) (names []string) {
 	return names
 }
 
-func (p promises) addTags(within ast.Node, place string) {
+// addTags adds the JSON names of all struct fields in within. owner is their package or type.
+func (p promises) addTags(within ast.Node, owner string) {
 	for node := range ast.Preorder(within) {
 		field, ok := node.(*ast.Field)
 		if !ok || field.Tag == nil {
@@ -349,7 +354,7 @@ func (p promises) addTags(within ast.Node, place string) {
 		}
 		name, _, _ := strings.Cut(reflect.StructTag(strings.Trim(field.Tag.Value, "`")).Get("json"), ",")
 		if name != "" && name != "-" {
-			p["JSON field "+name+" in "+place] = true
+			p["JSON field "+name+" in "+owner] = true
 		}
 	}
 }
@@ -458,7 +463,7 @@ func (p promises) addOpenAPI(document map[string]any, at string, part any) {
 			switch key {
 			case "description", "summary", "example", "examples", "tags":
 			case "pattern", "minLength", "maxLength": // accepting more breaks nobody
-			case "security": // frozen.TestLogInBulk and the tests of rest hold the permissions themselves
+			case "security": // frozen.TestLogInBulk and the tests of package rest check the permissions
 			case "$ref":
 				var target any = document
 				for _, name := range strings.Split(value.(string), "/")[1:] {

@@ -18,10 +18,10 @@ import (
 	"dems/test/internal/release"
 )
 
-// expectBlocked checks that a raise is refused because of a server, and that the level stays.
-func expectBlocked(c *harness.Cluster, level int, reason string) {
+// expectRaiseBlocked checks that raising the feature level fails with reason, and that the cluster stays at level.
+func expectRaiseBlocked(c *harness.Cluster, level int, reason string) {
 	c.T.Helper()
-	harness.ExpectRefusal(c.T, c.Try("cluster", "upgrade", "--yes"), 1, "upgrade_blocked", reason)
+	harness.ExpectRefusal(c.T, c.Try("cluster", "upgrade", "--yes"), exitFailed, "upgrade_blocked", reason)
 	c.ExpectLevel(level)
 }
 
@@ -29,36 +29,39 @@ func expectBlocked(c *harness.Cluster, level int, reason string) {
 func expectOldServersRefused(c *harness.ProcessCluster, old string) {
 	t := c.T
 	c.Programs["fe3"] = old
-	c.Environment = append(slices.Clone(c.Environment), "DEMSD_DEADLINE=1s")
+	c.Environment = append(slices.Clone(c.Environment), "DEMSD_DEADLINE=1s") // so that the read fails quickly
 	refused := c.AddFrontEnd("fe3")
-	c.WaitSaid("fe3", refused.URL)
-	answer, err := refused.REST().Do(t.Context(), "TORC0001", harness.ScheduleOf("TORC0001"))
-	if err != nil || answer.Status != http.StatusServiceUnavailable {
-		t.Errorf("a read through an old front end: %+v, %v", answer, err)
+	c.WaitForLog("fe3", refused.URL) // it is listening
+	response, err := refused.REST().Do(t.Context(), "TORC0001", harness.ScheduleOf("TORC0001"))
+	if err != nil || response.Status != http.StatusServiceUnavailable {
+		t.Errorf("a read through an old front end: %+v, %v", response, err)
 	}
 	refused.ExpectPage("/readyz", http.StatusServiceUnavailable)
 	c.Kill("fe3")
 
+	// An old node refuses to open the data directory, and asks for the version that wrote it.
 	c.Kill("n1")
 	c.Programs["n1"] = old
-	harness.ExpectRefusal(t, c.RunToEnd("n1"), 1, "that wrote it")
+	harness.ExpectRefusal(t, c.RunToEnd("n1"), exitFailed, "that wrote it")
 
 	// With an empty folder it starts, and the others refuse it.
 	folder := filepath.Join(c.DataDir, "n1")
 	harness.MustSucceed(t, os.Rename(folder, folder+".kept"))
 	c.Start("n1")
-	c.WaitSaid("n1", "waiting for peers")
+	c.WaitForLog("n1", "waiting for peers")
 	c.WaitDown("n1")
 	c.Kill("n1")
 
+	// Give n1 its data and the current binary back.
 	harness.MustSucceed(t, errors.Join(os.RemoveAll(folder), os.Rename(folder+".kept", folder)))
 	delete(c.Programs, "n1")
 	c.Start("n1")
 	c.WaitHealthy(harness.ReadyDeadline)
 }
 
-// expectCalledNewer gives a folder and a backup to programs that do not know their level.
-func expectCalledNewer(c *harness.ProcessCluster, old string, knownLevel int) {
+// expectDataReportedAsNewer passes a data directory and a backup to the binaries in the directory old, which support
+// only knownLevel. They must say that the data is newer, not that it is damaged.
+func expectDataReportedAsNewer(c *harness.ProcessCluster, old string, knownLevel int) {
 	saved := c.SaveBackup(filepath.Join(c.T.TempDir(), "backup")).File
 	oldDemsd, oldDemsctl := filepath.Join(old, "demsd"), filepath.Join(old, "demsctl")
 	c.Kill("n1")
@@ -70,7 +73,7 @@ func expectCalledNewer(c *harness.ProcessCluster, old string, knownLevel int) {
 		{oldDemsctl, "snapshot", "verify", saved},
 	} {
 		got := harness.RunProgram(c.T, command[0], command[1:]...)
-		if got.Status == 0 || !strings.Contains(got.Stderr, "newer") || callsDamaged.MatchString(got.Stderr) {
+		if got.Status == 0 || !strings.Contains(got.Stderr, "newer") || mentionsDamage.MatchString(got.Stderr) {
 			c.T.Error(got)
 		}
 	}
@@ -78,13 +81,13 @@ func expectCalledNewer(c *harness.ProcessCluster, old string, knownLevel int) {
 	got := harness.RunProgram(c.T, "env", "DEMS_KEY="+c.TokenKey(), oldDemsctl, "--endpoint", c.URL, "snapshot", "save", saved+".again")
 	switch {
 	case knownLevel == 2: // version 0.2.0 begins every failure to save with "damaged or incomplete", and then names the cause
-		harness.ExpectRefusal(c.T, got, 3, "nothing was saved", "a newer version")
+		harness.ExpectRefusal(c.T, got, exitUnavailable, "nothing was saved", "a newer version")
 	case got.Status != 0 || !strings.Contains(got.Stderr, "is newer than this demsctl"): // later ones save it, and warn
 		c.T.Error(got)
 	}
 }
 
-var callsDamaged = regexp.MustCompile(`(?i)damage|corrupt`)
+var mentionsDamage = regexp.MustCompile(`(?i)damage|corrupt`)
 
 // TestMixedFounding founds a cluster with one node of version 0.1.0. It stays at level 1 until an
 // operator raises it. All processes are killed in the middle of that.
@@ -93,9 +96,10 @@ func TestMixedFounding(t *testing.T) {
 	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3)}
 	c.Programs = map[string]string{"n2": filepath.Join(harness.ReleasedPrograms(t, release.Introducing(1)), "demsd")}
 	c.StartAll()
-	expectIn := c.SellSeats()
+	expectSameSeatsIn := c.SellSeats()
 	c.ExpectLevel(1)
 
+	// Neither upgrading the last old node nor a restart raises the level.
 	switchTo(c, harness.Demsd(), "n2")
 	c.Crash()
 	c.Must("TORC0001", harness.ScheduleOf("TORC0001"))
@@ -106,24 +110,24 @@ func TestMixedFounding(t *testing.T) {
 	harness.MustSucceed(t, err)
 
 	var raising sync.WaitGroup
-	var answer int
-	raising.Go(func() { answer, _, _ = c.Send(http.MethodPost, "/v1/cluster/upgrade", nil) })
+	var raiseStatus int
+	raising.Go(func() { raiseStatus, _, _ = c.Send(http.MethodPost, "/v1/cluster/upgrade", nil) })
 
-	// The leader marks its folder just before it stores the raise.
+	// The leader rewrites node.json just before it stores the raise, so that is the moment to crash.
 	isMarked := func() bool {
 		now, err := os.ReadFile(marker)
 		return err == nil && string(now) != string(unmarked)
 	}
-	if !harness.WatchClosely(harness.ReadyDeadline, isMarked) {
+	if !harness.PollUntil(harness.ReadyDeadline, isMarked) {
 		t.Fatal("the leader has not marked its folder")
 	}
 	c.Crash()
 	raising.Wait()
 
-	if answer != http.StatusOK {
+	if raiseStatus != http.StatusOK { // the crash may have lost the raise
 		c.Demsctl("cluster", "upgrade", "--yes")
 	}
-	expectIn(&c.Cluster)
+	expectSameSeatsIn(&c.Cluster)
 	c.ExpectLevel(harness.HighestLevel)
 	c.ExpectNoAccusations()
 }
@@ -134,7 +138,7 @@ func TestDevLevel(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()
 	c := harness.StartDev(t, folder, "DEMSD_LEVEL=1")
-	expectIn := c.SellSeats()
+	expectSameSeatsIn := c.SellSeats()
 	harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
 
 	c = harness.StartDevWith(t, filepath.Join(harness.ReleasedPrograms(t, release.Introducing(1)), "demsd"), 3, folder)
@@ -147,7 +151,8 @@ func TestDevLevel(t *testing.T) {
 	c.ExpectLevel(harness.HighestLevel)
 	harness.MustSucceed(t, c.Stop(syscall.SIGTERM))
 
+	// The setting applies only to a new cluster, and never lowers the level.
 	c = harness.StartDev(t, folder, "DEMSD_LEVEL=1")
 	c.ExpectNoUpgradeDue()
-	expectIn(&c.Cluster)
+	expectSameSeatsIn(&c.Cluster)
 }

@@ -12,22 +12,23 @@ import (
 	"dems/test/internal/harness"
 )
 
-// expectMixedBoxOffice lets a hold expire, whichever version leads, and reads the changes with each
-// version of demsctl at the front end of the other. Each goes on from the cursor that the other left.
+// expectMixedBoxOffice lets an offer from a waiting list expire, whichever version leads. Then the old demsctl reads
+// the changes from the new front end, and the new demsctl from the old one.
 func (c *rollingUpgrade) expectMixedBoxOffice() {
 	c.rounds++
-	event := fmt.Sprintf("seminar/VANM%02d0131", c.rounds)
-	c.Demsctl("city", "add", "VAN", fmt.Sprint("Vancouver ", c.rounds))
+	event := fmt.Sprintf("seminar/VANM%02d0131", c.rounds)              // a new day in January 2031 for each round
+	c.Demsctl("city", "add", "VAN", fmt.Sprint("Vancouver ", c.rounds)) // later rounds rename the city
 	c.Demsctl("--user", "VANM0001", "event", "add", event, "--capacity", "1", "--title", "Hamlet", "--offer-seconds", "1")
 	c.newer.Demsctl("--user", "VANC0001", "book", event)
 	c.Demsctl("--user", "VANC0002", "waitlist", "join", event)
-	c.newer.Demsctl("--user", "VANC0001", "cancel", event)
+	c.newer.Demsctl("--user", "VANC0001", "cancel", event) // VANC0002 is offered the seat for one second
 
 	want := []string{"addEvent", "bookEvent", "joinWaitlist", "cancelEvent", "expireHold"}
 	oldDemsctl := filepath.Join(harness.ReleasedPrograms(c.T, c.from), "demsctl")
 	for i, reader := range []struct{ name, program, url string }{
 		{"old", oldDemsctl, c.newer.URL}, {"new", harness.Demsctl(), c.URL},
 	} {
+		// The readers swap their cursor files in each round, so each resumes from one that the other version wrote.
 		cursor := filepath.Join(c.DataDir, fmt.Sprint("cursor", (c.rounds+i)%2))
 		var got []string
 		harness.Eventually(c.T, harness.ReadyDeadline, "the offer expires", func() error {
@@ -49,8 +50,8 @@ func (c *rollingUpgrade) expectMixedBoxOffice() {
 	}
 }
 
-// expectMixedSale sells seats with each version of demsctl, and so of the Go client, at the front end of the other.
-// One holds and scans, and the other confirms and scans again, whichever version leads.
+// expectMixedSale sells seats with the old demsctl at the new front end, and the new demsctl at the old one. One holds
+// an order, and the other confirms it. Then both scan the same ticket, which must be admitted only once.
 func (c *rollingUpgrade) expectMixedSale() {
 	type client struct{ program, url string }
 	run := func(by client, user, command string, arguments ...any) harness.Outcome {
@@ -80,7 +81,7 @@ func (c *rollingUpgrade) expectMixedSale() {
 		code := sold.Order.Items[0].Tickets[0].Code
 
 		must(run(first, "OTWD:gate", "check-in %s %s", event, code))
-		if again := run(second, "OTWD:side", "check-in %s %s", event, code); !harness.FindsUsed(again) {
+		if again := run(second, "OTWD:side", "check-in %s %s", event, code); !harness.IsAlreadyCheckedIn(again) {
 			c.T.Errorf("a second scan: %v", again)
 		}
 	}

@@ -13,12 +13,15 @@ import (
 	"dems/transport"
 )
 
-// expectMonitorUnknown shows that no server of the release takes a monitor for an auditor, while the newer front end
-// serves it. The auditor's token shows that each question would otherwise be answered.
-func (c *rollingUpgrade) expectMonitorUnknown() {
+// expectMonitorGetsNoBackup checks that no server gives a backup to a monitor's token, even if its release doesn't know
+// that role. The new front end does show a monitor the cluster status. An auditor's token is the control: it gets
+// everything.
+func (c *rollingUpgrade) expectMonitorGetsNoBackup() {
 	t := c.T
 	signer, err := access.LoadSigner(c.TokenKey())
 	harness.MustSucceed(t, err)
+
+	// Connect to an old node as a front end does, to check that the node enforces the role itself.
 	credentials, err := transport.LoadCredentials(c.PKI(), transport.RoleFrontEnd, "fe2")
 	harness.MustSucceed(t, err)
 	socket, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -33,14 +36,26 @@ func (c *rollingUpgrade) expectMonitorUnknown() {
 	if c.from.Level >= 7 { // these releases know the role
 		refusal, kindOfRefusal = http.StatusForbidden, cluster.BadRequest
 	}
-	for role, want := range map[access.Role][3]int{access.Auditor: {200, 200, 200}, access.Monitor: {refusal, 403, 200}} {
+	requests := []struct {
+		url            string
+		wantForMonitor int
+	}{
+		{c.URL + "/v1/snapshot", refusal},
+		{c.newer.URL + "/v1/snapshot", http.StatusForbidden},
+		{c.newer.URL + "/v1/cluster", http.StatusOK},
+	}
+	for _, role := range []access.Role{access.Auditor, access.Monitor} {
 		token, err := signer.Sign(access.Identity{Role: role, Name: "watch"}, time.Hour)
 		harness.MustSucceed(t, err)
 
 		who := &harness.UserClient{Client: harness.NewClient(t), Token: token}
-		for i, url := range []string{c.URL + "/v1/snapshot", c.newer.URL + "/v1/snapshot", c.newer.URL + "/v1/cluster"} {
-			if got := who.Ask(t.Context(), http.MethodGet, url, ""); got != want[i] {
-				t.Errorf("the %s gets %d for %s, want %d", role, got, url, want[i])
+		for _, request := range requests {
+			want := http.StatusOK
+			if role == access.Monitor {
+				want = request.wantForMonitor
+			}
+			if got := who.Ask(t.Context(), http.MethodGet, request.url, ""); got != want {
+				t.Errorf("the %s gets %d for %s, want %d", role, got, request.url, want)
 			}
 		}
 

@@ -23,26 +23,27 @@ func TestRaiseBesideOlderServers(t *testing.T) {
 	c.StartAll()
 	older := c.AddFrontEnd("fe2")
 	older.WaitHealthy(harness.ReadyDeadline)
-	expectIn := c.SellSeats()
+	expectSameSeatsIn := c.SellSeats()
 
 	c.Lead("n1")
-	expectBlocked(&c.Cluster, 1, `node n2 runs version "`+harness.OldVersion+`"; front end fe2`)
-	harness.ExpectRefusal(t, older.Try("cluster", "upgrade", "--yes", "--to", "3"), 2, "malformed_request")
+	expectRaiseBlocked(&c.Cluster, 1, `node n2 runs version "`+harness.OldVersion+`"; front end fe2`)
+	harness.ExpectRefusal(t, older.Try("cluster", "upgrade", "--yes", "--to", "3"), exitUsage, "malformed_request")
 
-	// The old leader would take any raise for one to level 2, also from a follower that passes it on.
+	// An old leader would treat any raise as one to level 2. So the raise must be blocked before it gets there, even if
+	// the front end cannot reach the leader, and sends it through a follower.
 	c.Lead("n2")
-	expectBlocked(&c.Cluster, 1, "node n2 runs version")
+	expectRaiseBlocked(&c.Cluster, 1, "node n2 runs version")
 	c.Fault("n2", "partition", map[string]any{"peers": []string{cluster.FrontEnds}, "lastsMilliseconds": 5000})
 	c.WaitDown("n2")
-	expectBlocked(&c.Cluster, 1, "node n2 runs version")
+	expectRaiseBlocked(&c.Cluster, 1, "node n2 runs version")
 	c.WaitHealthy(harness.ReadyDeadline)
 
 	c.Lead("n1")
 	c.Demsctl("cluster", "upgrade", "--yes", "--to", "2")
 	c.ExpectLevel(2)
-	expectIn(older)
-	older.Demsctl("cluster", "upgrade", "--yes") // it means the highest level that it knows
-	expectBlocked(&c.Cluster, 2, "front end fe2")
+	expectSameSeatsIn(older)
+	older.Demsctl("cluster", "upgrade", "--yes") // does nothing: level 2 is the highest that this front end knows
+	expectRaiseBlocked(&c.Cluster, 2, "front end fe2")
 	c.WaitEqual(harness.ReadyDeadline)
 	c.ExpectNoAccusations()
 }
@@ -58,6 +59,7 @@ func TestReleasedShopKeepsTicketTypes(t *testing.T) {
 		put+"=2 --ticket-types Adult,Child --hold-seconds 600")
 	c.Script(old, "order show a --customer TORC:ann", put+"=2", put+"=3")
 
+	// The first two tickets keep their types, and the third has none.
 	shown := c.Script(harness.Demsctl(), "order show a --customer TORC:ann -o json")
 	if !strings.Contains(shown, `"state":"booked"`) || !strings.Contains(shown, `"ticketTypes":["Adult","Child",null]`) {
 		t.Errorf("the order is %s", shown)
@@ -66,5 +68,6 @@ func TestReleasedShopKeepsTicketTypes(t *testing.T) {
 
 // TestOlderRelayPassesAnArchiveOn runs the demsctl of 0.6.0, the last release that cannot archive events.
 func TestOlderRelayPassesAnArchiveOn(t *testing.T) {
-	expectArchiveRelayed(t, false, filepath.Join(harness.ReleasedPrograms(t, release.Introducing(6)), "demsctl"))
+	const knowsArchives = false
+	expectArchiveRelayed(t, knowsArchives, filepath.Join(harness.ReleasedPrograms(t, release.Introducing(6)), "demsctl"))
 }

@@ -20,27 +20,30 @@ import (
 func TestRelaysPassAnArchiveOn(t *testing.T) {
 	t.Parallel()
 	newest := filepath.Join(harness.ReleasedPrograms(t, release.All[len(release.All)-1]), "demsctl")
-	expectArchiveRelayed(t, true, newest, harness.Demsctl())
+	const knowsArchives = true
+	expectArchiveRelayed(t, knowsArchives, newest, harness.Demsctl())
 }
 
-// expectArchiveRelayed has each demsctl, and so its Go client and its relay, read a feed with archived events. One of the
-// events shortens more orders than the receiver accepts in one message. Only a client that knowsArchives can read the
-// value of the field bookings.
+// expectArchiveRelayed has each demsctl print and relay a change feed in which two past events are archived. One is in
+// a single order. The other is in so many that its change exceeds largestBody, and must be relayed in parts. No ticket
+// may appear as cancelled, and a later booking must arrive. Only a client that knowsArchives gets the field "bookings",
+// whose value "archive" older ones cannot parse.
 func expectArchiveRelayed(t *testing.T, knowsArchives bool, demsctls ...string) {
 	const subscribers, largestBody = 400, 16 << 10
 
 	c := harness.StartDev(t, t.TempDir())
+	// The first two events are in 2019. Every order also has a seat in 2099, so it outlives the archiving.
 	c.Script(harness.Demsctl(),
 		"event add seminar/TORM100519 --capacity 9",
 		"event add seminar/TORM110519 --capacity 999",
 		"event add seminar/TORM100599 --capacity 999",
-		"order put abo seminar/TORM100519=1 seminar/TORM100599=1 --customer TORC:ann")
+		"order put small seminar/TORM100519=1 seminar/TORM100599=1 --customer TORC:ann")
 	var orders []string
 	for i := range subscribers {
 		orders = append(orders, fmt.Sprintf(`{"op":"putOrder","customerID":"TORC:%d","orderID":"subscription","items":[`+
 			`{"eventType":"seminar","eventID":"TORM110519","seats":1},{"eventType":"seminar","eventID":"TORM100599","seats":1}]}`, i))
 	}
-	expectLines(&c.Cluster, orders...)
+	mustCreateInBatch(&c.Cluster, orders...)
 	c.Script(harness.Demsctl(),
 		"event remove seminar/TORM100519 --bookings archive",
 		"event remove seminar/TORM110519 --bookings archive",
@@ -54,9 +57,9 @@ func expectArchiveRelayed(t *testing.T, knowsArchives bool, demsctls ...string) 
 		}
 
 		_, archived, _ := strings.Cut(relayed(t, demsctl, c.URL, largestBody), `"op":"removeEvent"`)
-		isWhole := strings.Count(archived, `"orderID":"subscription"`) == subscribers && strings.Contains(archived, `"parts":`)
-		hasSmall := strings.Contains(archived, `"archived":{"tickets":1,"used":0,"orders":[{"customerID":"TORC:ann","orderID":"abo"`)
-		if !isWhole || !hasSmall || !strings.Contains(archived, "TORC:later") || strings.Contains(archived, "cancelled") {
+		hasAllParts := strings.Count(archived, `"orderID":"subscription"`) == subscribers && strings.Contains(archived, `"parts":`)
+		hasSmallOrder := strings.Contains(archived, `"archived":{"tickets":1,"used":0,"orders":[{"customerID":"TORC:ann","orderID":"small"`)
+		if !hasAllParts || !hasSmallOrder || !strings.Contains(archived, "TORC:later") || strings.Contains(archived, "cancelled") {
 			t.Errorf("%s relays:\n%.2000s", demsctl, archived)
 		}
 		if hasPolicy := strings.Contains(archived, `"bookings":`); hasPolicy != knowsArchives {
@@ -65,7 +68,8 @@ func expectArchiveRelayed(t *testing.T, knowsArchives bool, demsctls ...string) 
 	}
 }
 
-// relayed returns all messages that the relay of a demsctl gets accepted by a receiver that takes only so many bytes.
+// relayed runs the relay of demsctl against a receiver that rejects bodies above largest bytes, and returns the
+// accepted ones.
 func relayed(t *testing.T, demsctl, endpoint string, largest int) string {
 	var mu sync.Mutex
 	var accepted strings.Builder

@@ -12,15 +12,15 @@ import (
 	"dems/test/internal/release"
 )
 
-// TestReleasedClientBesideOwnEvents runs programs with the Go client of each release that cannot parse own IDs
-// and types, against a cluster that has them. expectMixedSale has the later ones.
+// TestReleasedClientBesideOwnEvents runs programs with the Go client of each release that cannot parse custom IDs and
+// types, against a cluster that has them. expectMixedSale covers the later releases.
 func TestReleasedClientBesideOwnEvents(t *testing.T) {
 	harness.EachOf(t, harness.BuiltReleasesAt(1, 2), runBesideOwnEvents)
 }
 
 func runBesideOwnEvents(t *testing.T, r release.Release) {
 	c := harness.StartDev(t, t.TempDir())
-	expectLines(&c.Cluster,
+	mustCreateInBatch(&c.Cluster,
 		`{"op":"addEvent","eventType":"seminar","eventID":"TORM100531","capacity":5}`,
 		`{"op":"addEvent","eventType":"seminar","eventID":"TORA100531","capacity":5,"endDate":"2031-05-11"}`,
 		`{"op":"addType","eventType":"play"}`,
@@ -36,26 +36,34 @@ func runBesideOwnEvents(t *testing.T, r release.Release) {
 	if r.Level == 1 { // that client does not know the code, but shows the detail
 		refusal = "internal"
 	}
-	expectOutput(&c.Cluster, buildAgainst(t, r, "neighbour"), `booked
-listed TORM100531 2
-listed TORA100531 0
-browsed TORM100531
-browsed TORA100531
-scheduled 1
-guests `+refusal+` true
-cancelled
-removed 2
-TORC0001 rebooked TORA100531
-`)
+
+	// testdata/neighbour prints a line for each result. Lists hide the play and TOR:talk from it.
+	expectOutput(&c.Cluster, buildAgainst(t, r, "neighbour"), joinLines(
+		"booked",              // TORM100531, for TORC0001
+		"listed TORM100531 2", // booked by TORC:ann and TORC0001
+		"listed TORA100531 0",
+		"browsed TORM100531",
+		"browsed TORA100531",
+		"scheduled 1",                  // the other two bookings of TORC0001 are hidden
+		"guests "+refusal+" true",      // the list has a custom ID; true: the error says "too old"
+		"cancelled",                    // the play, by its ID alone
+		"removed 2",                    // TORM100531, with its two bookings
+		"TORC0001 rebooked TORA100531", // TORC:ann is hidden
+	))
 
 	if r.Level >= 2 {
-		expectOutput(&c.Cluster, buildAgainst(t, r, "follower"), `changed seminar/TORM100531
-changed seminar/TORA100531
-followed upgrade_required true
-export upgrade_required true
-`)
+		// testdata/follower reads the change feed up to the custom type, and then tries an export. Both fail with "too
+		// old".
+		expectOutput(&c.Cluster, buildAgainst(t, r, "follower"), joinLines(
+			"changed seminar/TORM100531",
+			"changed seminar/TORA100531",
+			"followed upgrade_required true",
+			"export upgrade_required true",
+		))
 	}
 }
+
+func joinLines(lines ...string) string { return strings.Join(lines, "\n") + "\n" }
 
 func expectOutput(c *harness.Cluster, program, want string) {
 	c.T.Helper()
@@ -64,8 +72,8 @@ func expectOutput(c *harness.Cluster, program, want string) {
 	}
 }
 
-// expectLines sends a batch as a manager in Toronto. Every line has to make something.
-func expectLines(c *harness.Cluster, lines ...string) {
+// mustCreateInBatch sends a batch stream as a manager in Toronto. Every line must return 201 Created.
+func mustCreateInBatch(c *harness.Cluster, lines ...string) {
 	c.T.Helper()
 	request, err := http.NewRequestWithContext(c.T.Context(), http.MethodPost, c.URL+"/v1/batch",
 		strings.NewReader(strings.Join(lines, "\n")))

@@ -51,17 +51,19 @@ func expectReleasedShop(c *harness.Cluster, shop string) {
 		`hold seminar/TORM100531 --customer MTLC0002 --seconds 3600`,
 		`waitlist join seminar/TORM100531 --customer MTLC0003`)
 
-	want := `listed TORM100531 2 0 0
-listed TORA100531 5 0 5
-browsed 2
-scheduled 0
-refused event_full
-booked the held seat
-booked a free seat
-updated the capacity
-would move 1
-removed MTLC0001 rebooked TORA100531
-`
+	// testdata/shop prints a line for each result.
+	want := joinLines(
+		"listed TORM100531 2 0 0", // capacity, booked, available: both seats are held
+		"listed TORA100531 5 0 5",
+		"browsed 2",   // events
+		"scheduled 0", // the hold of MTLC0001 is not a booking
+		"refused event_full",
+		"booked the held seat", // for MTLC0001
+		"booked a free seat",   // of TORA100531
+		"updated the capacity", // of TORA100531, to 9
+		"would move 1",         // the preview of removing TORM100531
+		"removed MTLC0001 rebooked TORA100531",
+	)
 	c.WaitBrowsed("TORA100531")
 	if got := harness.RunProgram(t, shop, c.URL); got.Status != 0 || got.Stdout != want {
 		t.Errorf("%v\nwant\n%s", got, want)
@@ -74,24 +76,26 @@ removed MTLC0001 rebooked TORA100531
 	}
 }
 
-// expectReleasedConsumer runs a program that uses what level 2 has brought to the client. Its last step
-// saves a backup, which 0.2.0 calls newer if it does not know the cluster's level. Later releases save any.
+// expectReleasedConsumer runs a program that uses the client's features of level 2. Its last step saves a backup. With
+// 0.2.0 (knownLevel 2), that fails if the cluster's level is higher. Later releases can save a backup of any level.
 func expectReleasedConsumer(c *harness.Cluster, consumer string, level, knownLevel int) {
-	want := `exported 3 of 3 lines
-created Hamlet
-refused precondition_failed
-batch 1 201
-batch 2 201
-batch 3 409
-released
-changed addEvent 0
-changed holdSeat 0
-changed joinWaitlist 0
-changed releaseHold 1
-followed cancelEvent
-refused history_gone
-logged 7
-`
+	// testdata/consumer prints a line for each result.
+	want := joinLines(
+		"exported 3 of 3 lines",       // the event and the two bookings that the shop has left
+		"created Hamlet",              // with one seat
+		"refused precondition_failed", // an update for the wrong revision
+		"batch 1 201",                 // line and status: a hold
+		"batch 2 201",                 // another customer joins the waiting list
+		"batch 3 409",                 // and tries to join again
+		"released",
+		"changed addEvent 0", // each change, with the number of its effects
+		"changed holdSeat 0",
+		"changed joinWaitlist 0",
+		"changed releaseHold 1", // the seat goes to the waiting customer
+		"followed cancelEvent",
+		"refused history_gone", // a position in another cluster's feed
+		"logged 7",             // in the city log: the five changes and the two rejections
+	)
 	got := harness.RunProgram(c.T, consumer, c.URL, filepath.Join(c.T.TempDir(), "backup"))
 	endsRight := got.Status != 0 && strings.Contains(got.Stderr, "newer")
 	if level <= knownLevel || knownLevel > 2 {

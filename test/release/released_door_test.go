@@ -15,30 +15,35 @@ import (
 )
 
 // TestReleasedDemsctlBesideOfflineDoors runs the demsctl of each release from 0.9.0 on, and so its Go client and its relay,
-// against a restored cluster that has done everything of level 9.
+// against a restored cluster that has done everything of level 9, and has contacts.
 func TestReleasedDemsctlBesideOfflineDoors(t *testing.T) {
-	harness.EachOf(t, harness.BuiltReleasesAt(8, harness.HighestLevel), func(t *testing.T, r release.Release) {
+	const lowestLevel = 8 // that of 0.9.0
+	harness.EachOf(t, harness.BuiltReleasesAt(lowestLevel, harness.HighestLevel), func(t *testing.T, r release.Release) {
 		old, directory := filepath.Join(harness.ReleasedPrograms(t, r), "demsctl"), t.TempDir()
 		saved := harness.StartDevOf(t, 1, t.TempDir()).SaveBackup(filepath.Join(t.TempDir(), "backup"))
 		saved.Restore(t, "--data-dir", filepath.Join(directory, "n1"))
 		c := harness.StartDevOf(t, 1, directory)
+		useContacts(&c.Cluster)
 		scannedAt := useLevel9(&c.Cluster)
 		run := func(line string) harness.Outcome {
 			arguments := append([]string{"DEMS_KEY=" + c.TokenKey(), old}, strings.Fields(line)...)
 			return harness.RunProgram(t, "env", append(arguments, "--endpoint", c.URL, "--log-dir", "none", "--timeout", "1m")...)
 		}
 
-		scannedSecond := scannedAt[:len(time.DateTime)]
+		scannedSecond := scannedAt[:len(time.DateTime)] // without the milliseconds
+		// The order "late" is that of useLevel9. Ann Côté can be found by her name, but no output may show it.
 		for _, step := range []struct{ line, want string }{
-			{"settings --monthly-limit 7", "7"},
+			{"settings --monthly-limit 7", "7"}, // must leave offlineDoors alone
 			{"cluster status", "n1"},
 			{"--user TORM0001 -o json order show late --customer TORC:ann", scannedSecond},
 			{"--user TORM0001 ticket find late", "TORC:ann"},
+			{"--user TORM0001 ticket find cote", "TORC:ann"},
+			{"snapshot save " + filepath.Join(t.TempDir(), "contacts.backup"), "contacts.backup"},
 			{"--user TORM0001 order put late seminar/TOR:doors=3 --customer TORC:ann", "order late"},
 			{"--user TORM0001 export bookings --format ndjson", `"seats":3`},
 			{"-o json changes", scannedSecond},
 		} {
-			if got := run(step.line); got.Status != 0 || !strings.Contains(got.Stdout, step.want) {
+			if got := run(step.line); got.Status != 0 || strings.Contains(got.Stdout, "Côté") || !strings.Contains(got.Stdout, step.want) {
 				t.Errorf("%s: %v\nwant %s", step.line, got, step.want)
 			}
 		}
@@ -64,10 +69,12 @@ func useLevel9(c *harness.Cluster) string {
 	defer api.Close()
 
 	event := dems.KeyOf("seminar", dems.EventID{City: manager.City, Name: "doors"})
-	sold, err := api.PutOrder(t.Context(), customer, "late", []dems.Item{{Event: event, Seats: 2}}, 0)
+	const holdSeconds = 0 // books immediately
+	sold, err := api.PutOrder(t.Context(), customer, "late", []dems.Item{{Event: event, Seats: 2}}, holdSeconds)
 	harness.MustSucceed(t, err)
 
 	scannedAt := time.Now().Add(-time.Hour).Truncate(time.Millisecond).UTC()
+	// The first guest enters and leaves. The check-in of the second is undone.
 	for i, ops := range [][]dems.Op{{dems.CheckIn, dems.CheckOut}, {dems.CheckIn, dems.UndoCheckIn}} {
 		ticket := dems.Party{Ticket: sold.Order.Items[0].Tickets[i].Number}
 		for _, op := range ops {
@@ -76,4 +83,21 @@ func useLevel9(c *harness.Cluster) string {
 		}
 	}
 	return scannedAt.Format("2006-01-02T15:04:05.000Z")
+}
+
+// useContacts stores two contacts and erases one. None of that appears in the change feed.
+func useContacts(c *harness.Cluster) {
+	manager, _ := dems.ParseUserID("TORM0001")
+	ann, _ := dems.ParseUserID("TORC:ann")
+	bob, _ := dems.ParseUserID("TORC:bob")
+	api, err := client.New(client.Config{Endpoints: []string{c.URL}, User: manager, Token: c.Tokens(), Timeout: time.Minute})
+	harness.MustSucceed(c.T, err)
+	defer api.Close()
+
+	_, err = api.WriteContacts(c.T.Context(), []dems.ContactWrite{
+		{Customer: ann, Name: "Ann Côté", Email: "ann@example.org", SignIn: new(true)}, {Customer: bob, Name: "Bob Côté"},
+	})
+	harness.MustSucceed(c.T, err)
+	_, err = api.EraseContact(c.T.Context(), bob)
+	harness.MustSucceed(c.T, err)
 }

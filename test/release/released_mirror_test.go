@@ -14,7 +14,8 @@ import (
 // TestReleasedMirrorAtTheHighestLevel has the demsmirror of each release copy a cluster that uses what the later levels
 // have added. It takes turns with the current one on the same file, as after an upgrade and a downgrade.
 func TestReleasedMirrorAtTheHighestLevel(t *testing.T) {
-	harness.EachOf(t, harness.BuiltReleasesAt(8, harness.HighestLevel), func(t *testing.T, r release.Release) {
+	const lowestLevel = 8 // that of 0.9.0, the first release with demsmirror
+	harness.EachOf(t, harness.BuiltReleasesAt(lowestLevel, harness.HighestLevel), func(t *testing.T, r release.Release) {
 		old, current := filepath.Join(harness.ReleasedPrograms(t, r), "demsmirror"), harness.Demsmirror(t)
 		c := harness.StartDev(t, t.TempDir())
 		c.ExpectLevel(harness.HighestLevel)
@@ -27,9 +28,11 @@ func TestReleasedMirrorAtTheHighestLevel(t *testing.T) {
 		run(current, shared)
 		useLevel5(&c.Cluster)
 		scannedAt := useLevel9(&c.Cluster)
+		useContacts(&c.Cluster)
 		run(old, "--verify", shared)
 		run(current, "--verify", shared)
 
+		// A copy that the release makes from scratch must have the same tickets.
 		run(old, fresh)
 		if got := run(old, "--query", "select checked_in_at from tickets", fresh); !strings.Contains(got, scannedAt) {
 			t.Errorf("the release has not copied the late scan at %s:\n%s", scannedAt, got)

@@ -40,17 +40,17 @@ func TestReleasedDemsctlBesideNumberedSeats(t *testing.T) {
 			status int
 			want   string
 		}{
-			{"order put b seminar/TORA100531=3 --customer TORC:dan", 1, "not_together"},
-			{"order put b seminar/TORA100531=2 --customer TORC:dan", 0, "Booked: order b"},
-			{"schedule --customer TORC:ann", 0, "checked in"},
-			{"event bookings seminar/TORM100531", 0, "order ticket-3"},
-			{"event list seminar", 0, "TORA100531 2"},
-			{"export bookings --format ndjson", 0, "TORC:bob"},
-			{"export events --format csv", 0, "TORM100531"},
-			{"event remove seminar/TORM100531", 0, "rebooked"},
-			{"changes", 0, "openSales"},
-			{"order show c --customer TORC:eve", 0, "Booked: order c"},
-			{"changes", 0, "reseatTicket"},
+			{"order put b seminar/TORA100531=3 --customer TORC:dan", exitFailed, "not_together"}, // the plan has only pairs
+			{"order put b seminar/TORA100531=2 --customer TORC:dan", exitOK, "Booked: order b"},
+			{"schedule --customer TORC:ann", exitOK, "checked in"},
+			{"event bookings seminar/TORM100531", exitOK, "order ticket-3"}, // the transfer created it, for the new ticket 3
+			{"event list seminar", exitOK, "TORA100531 2"},                  // order b has taken two of its four seats
+			{"export bookings --format ndjson", exitOK, "TORC:bob"},
+			{"export events --format csv", exitOK, "TORM100531"},
+			{"event remove seminar/TORM100531", exitOK, "rebooked"},
+			{"changes", exitOK, "openSales"},
+			{"order show c --customer TORC:eve", exitOK, "Booked: order c"},
+			{"changes", exitOK, "reseatTicket"},
 		} {
 			got := run(strings.Fields(step.line)...)
 			if got.Status != step.status || !strings.Contains(got.Stdout+got.Stderr, step.want) {
@@ -61,8 +61,10 @@ func TestReleasedDemsctlBesideNumberedSeats(t *testing.T) {
 	})
 }
 
+// useLevel4 uses seating plans, blocked seats, a transfer, check-outs, and a waiting list that is served when sales
+// open. The plan TOR:main has two pairs of seats, with an aisle (|) between them.
 func useLevel4(c *harness.Cluster) {
-	expectLines(c,
+	mustCreateInBatch(c,
 		`{"op":"putPlan","planID":"TOR:main","rows":[{"places":"1,2 | 3,4"}]}`,
 		`{"op":"putPlan","planID":"TOR:spare","rows":[{"places":"1"}]}`)
 	c.Demsctl("--user", "TORM0001", "--log-dir", "none", "plan", "remove", "TOR:spare")
@@ -77,7 +79,9 @@ func useLevel4(c *harness.Cluster) {
 		"check-in seminar/TORM100531 --out --all",
 		"waitlist join seminar/TORM100531 --customer TORC:cleo --apart")
 
-	// If a slow machine misses the moment, the list is served at once, and the customer waits again.
+	// To get an openSales change, unblock seat 3 and set the sales to open in a second, while TORC:cleo is waiting. On
+	// a slow machine, that second may pass before the command arrives, so she gets the seat immediately. Then undo
+	// that, and retry.
 	harness.Eventually(c.T, time.Minute, "a list that awaits the opening", func() error {
 		opens := time.Now().Add(time.Second).Format(time.RFC3339Nano)
 		if strings.Contains(c.Script(harness.Demsctl(), "event add seminar/TORM100531 --blocked 4 --opens "+opens), "waiting 1") {
@@ -97,6 +101,8 @@ func useLevel4(c *harness.Cluster) {
 	})
 }
 
+// useLevel5 has TORC:eve take over a held order as order c, exchanges its two seats, and moves one. It needs the plan
+// of useLevel4.
 func useLevel5(c *harness.Cluster) {
 	booked := c.Script(harness.Demsctl(),
 		"event add tradeshow/TORE100531 --plan TOR:main --seats-per-customer 4",

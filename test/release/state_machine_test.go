@@ -59,6 +59,7 @@ func recordLogs(t *testing.T, r release.Release) []string {
 	source, recorded := harness.ReleasedSource(t, r), t.TempDir()
 	fsm := filepath.Join(source, "fsm")
 	harness.MustSucceed(t, os.CopyFS(fsm, os.DirFS("testdata/recorder")))
+	// testdata/recorder adds the method record, which writes each entry to a file in $RECORDED_LOGS.
 	insertAfter(t, fsm, "func (m *Machine) Apply(index uint64, data []byte) (Applied, error) {",
 		"m.record(recordedEntry{Index: index, Data: data, Refusal: m.refusal})")
 	insertAfter(t, fsm,
@@ -115,6 +116,7 @@ func distinctLogs(t *testing.T, dir string) (paths []string) {
 func expectEverythingReplayed(t *testing.T, lines []string, highest cluster.Level) {
 	happened := map[string]bool{}
 	for _, line := range lines {
+		// A line has the form "LOG INDEX: level N: WHAT: DETAILS".
 		if fields := strings.SplitN(line, ": ", 4); len(fields) == 4 {
 			happened[fields[1]+": "+fields[2]] = true
 		}
@@ -129,6 +131,8 @@ func expectEverythingReplayed(t *testing.T, lines []string, highest cluster.Leve
 	}
 }
 
+// situationsOf returns all that can happen at level, in the words of the replayer. Later levels append their kinds of
+// entry and incident to the constants, so each level has a range of them.
 func situationsOf(level cluster.Level) []string {
 	situations := []string{"configuration", "snapshot", "export"}
 	lastEntry, lastIncident := cluster.RevocationEntry, cluster.NoMajorityIncident

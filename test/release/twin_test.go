@@ -13,11 +13,11 @@ import (
 	"dems/test/internal/release"
 )
 
-// statusTwin is the exit status of a node whose original answers.
-const statusTwin = 6
+// exitIsCopy is the exit status of a node that runs on a copied data directory, and finds that the original is running.
+const exitIsCopy = 6
 
-// TestRehearsalBesideProduction starts copies of all folders, and a front end for them. One original is
-// down at first. The originals run a release, which knows nothing of copies.
+// TestRehearsalBesideProduction starts copies of all data directories next to the running cluster, as an operator might
+// do to rehearse an upgrade. Each copy must exit instead of disturbing the originals, which run a release.
 func TestRehearsalBesideProduction(t *testing.T) { harness.EachBuiltRelease(t, rehearseBeside) }
 
 func rehearseBeside(t *testing.T, r release.Release) {
@@ -26,19 +26,21 @@ func rehearseBeside(t *testing.T, r release.Release) {
 		c.Programs[name] = filepath.Join(harness.ReleasedPrograms(t, r), "demsd")
 	}
 	c.StartAll()
-	for _, name := range c.Nodes { // at level 1, that is how a folder learns its address
-		c.WaitSaid(name, "registered")
+	for _, name := range c.Nodes { // at level 1, only the registry stores a node's address
+		c.WaitForLog(name, "registered")
 	}
 	c.WaitEqual(harness.ReadyDeadline)
 
 	copied := c.Copy()
 	copied.Start("fe1")
 
-	harness.ExpectRefusal(t, copied.RunToEnd("n1"), statusTwin, c.Addresses["n1"], "demsd recover", "demsd restore")
+	harness.ExpectRefusal(t, copied.RunToEnd("n1"), exitIsCopy, c.Addresses["n1"], "demsd recover", "demsd restore")
+
+	// While its original is down, a copy can only warn. It exits when the original returns.
 	harness.MustSucceed(t, c.Child("n2").End(syscall.SIGTERM))
 	copied.Start("n2")
-	copied.WaitSaid("n2", "may be a copy")
-	harness.ExpectRefusal(t, copied.RunToEnd("n3"), statusTwin, c.Addresses["n3"])
+	copied.WaitForLog("n2", "may be a copy")
+	harness.ExpectRefusal(t, copied.RunToEnd("n3"), exitIsCopy, c.Addresses["n3"])
 
 	c.Start("n2")
 	select {
@@ -46,7 +48,7 @@ func rehearseBeside(t *testing.T, r release.Release) {
 	case <-time.After(harness.ReadyDeadline):
 		t.Fatal("the copy of n2 still runs")
 	}
-	if state := copied.Child("n2").Command.ProcessState; state.ExitCode() != statusTwin {
+	if state := copied.Child("n2").Command.ProcessState; state.ExitCode() != exitIsCopy {
 		t.Errorf("the copy of n2 ended with %v", state)
 	}
 
@@ -59,7 +61,8 @@ func rehearseBeside(t *testing.T, r release.Release) {
 	}
 }
 
-// TestDevRefusesACopyAtLevel1 has no topology to show the addresses: dev starts the nodes, and they end.
+// TestDevRefusesACopyAtLevel1 starts a copy of a running development cluster. At level 1, there is no topology from
+// which dev could learn the original addresses. So it starts the node, which finds its original and exits.
 func TestDevRefusesACopyAtLevel1(t *testing.T) {
 	t.Parallel()
 	c := harness.StartDevOf(t, 1, t.TempDir(), "DEMSD_LEVEL=1")
@@ -69,5 +72,5 @@ func TestDevRefusesACopyAtLevel1(t *testing.T) {
 	resume()
 
 	got := harness.RunProgram(t, harness.Demsd(), "dev", "--nodes", "1", "--data-dir", copied, "--listen", "127.0.0.1:0")
-	harness.ExpectRefusal(t, got, 1, "n1 is not started again", "demsd recover", "demsd restore")
+	harness.ExpectRefusal(t, got, exitFailed, "n1 is not started again", "demsd recover", "demsd restore")
 }

@@ -41,21 +41,22 @@ func switchTo(c *harness.ProcessCluster, program, name string) {
 	c.WaitHealthy(harness.ReadyDeadline)
 	harness.Eventually(c.T, harness.ReadyDeadline, name+" is registered with its version", func() error {
 		versions, err := versions(&c.Cluster)
-		if err == nil && (versions[name] == harness.OldVersion) == (program == harness.Demsd()) {
+		isOld, wantOld := versions[name] == harness.OldVersion, program != harness.Demsd()
+		if err == nil && isOld != wantOld {
 			err = errors.New("still " + versions[name])
 		}
 		return err
 	})
 }
 
-// newOlderTraffic is NewTrafficFrom for front ends of which one is of a release.
+// newOlderTraffic is like NewTrafficFrom, but doesn't expect the fields that a front end of r lacks.
 func newOlderTraffic(t *testing.T, r release.Release, first, writers int, targets ...conformance.REST) *harness.Traffic {
-	tr := &harness.Traffic{Every: harness.Pace, T: t, Targets: targets, Run: rand.Text(), Unsent: unsentMembers[r.Level]}
+	tr := &harness.Traffic{Every: harness.Pace, T: t, Targets: targets, Run: rand.Text(), Unsent: unsentFields[r.Level]}
 	return tr.Prepare(first, writers)
 }
 
-// unsentMembers are the members of answers that a release does not send, by its level.
-var unsentMembers = map[int][]string{
+// unsentFields are the response fields that a release does not send, by its level.
+var unsentFields = map[int][]string{
 	1: {"held", "waiting", "holds", "waits", "released", "checkedIn", "ticket", "inside"},
 	2: {"checkedIn", "ticket", "inside"},
 	3: {"inside"},
@@ -64,12 +65,12 @@ var unsentMembers = map[int][]string{
 // rollingUpgrade is a cluster of a release, with a second front end of this version.
 type rollingUpgrade struct {
 	*harness.ProcessCluster
-	from   release.Release
-	rounds int                // of expectMixedBoxOffice
-	old    string             // the demsd of the release
-	newer  *harness.Cluster   // as clients of the second front end see them
-	steady []*harness.Traffic // through each front end; none of their requests may fail
-	struck *harness.Traffic   // runs while everything is killed
+	from        release.Release
+	rounds      int                // how often expectMixedBoxOffice has run
+	old         string             // the demsd of the release
+	newer       *harness.Cluster   // the same cluster, through the second front end
+	steady      []*harness.Traffic // through each front end; none of their requests may fail
+	duringCrash *harness.Traffic   // runs while everything is killed
 }
 
 // step does something under load. Then it kills all processes with requests in flight, and checks
@@ -91,14 +92,14 @@ func (c *rollingUpgrade) step(do func()) {
 		tr.Finish()
 	}
 
-	c.struck.Start()
-	c.struck.WaitFor(50)
+	c.duringCrash.Start()
+	c.duringCrash.WaitFor(50)
 	c.Crash()
 	c.newer.WaitHealthy(harness.ReadyDeadline)
-	c.struck.Finish()
+	c.duringCrash.Finish()
 
-	c.struck.Verify()
-	c.struck.Wrong.ExpectNone(c.T, "wrong answers around the crash")
+	c.duringCrash.Verify()
+	c.duringCrash.Wrong.ExpectNone(c.T, "wrong answers around the crash")
 	for _, tr := range c.steady {
 		tr.Verify()
 		tr.ExpectClean()
@@ -108,8 +109,9 @@ func (c *rollingUpgrade) step(do func()) {
 	}
 }
 
-// goBack returns to the release. A node of each version is replaced by two nodes of the other one.
-func (c *rollingUpgrade) goBack() {
+// downgrade returns the nodes to the release, one by one. On the way, an old node is replaced and gets its state from
+// two new ones, and then a new node from two old ones.
+func (c *rollingUpgrade) downgrade() {
 	replace := func(name string) {
 		since := c.Sequence()
 		c.Replace(name)
@@ -133,21 +135,21 @@ func (c *rollingUpgrade) upgradeAndRaise() {
 	c.step(func() {
 		switchTo(c.ProcessCluster, harness.Demsd(), "n1")
 		switchTo(c.ProcessCluster, harness.Demsd(), "n2")
-		for _, leader := range []string{"n3", "n1"} {
+		for _, leader := range []string{"n3", "n1"} { // an old leader, then a new one
 			c.Lead(leader)
-			expectBlocked(c.newer, c.from.Level, "node n3 runs version")
+			expectRaiseBlocked(c.newer, c.from.Level, "node n3 runs version")
 		}
 
 		switchTo(c.ProcessCluster, harness.Demsd(), "n3")
-		expectBlocked(c.newer, c.from.Level, "front end fe1")
+		expectRaiseBlocked(c.newer, c.from.Level, "front end fe1")
 	})
 
 	switchTo(c.ProcessCluster, harness.Demsd(), "fe1") // without load: its clients have no other front end
 	c.step(func() {
 		harness.MustSucceed(c.T, c.Child("n2").End(syscall.SIGTERM))
-		expectBlocked(&c.Cluster, c.from.Level, "node n2 does not respond")
+		expectRaiseBlocked(&c.Cluster, c.from.Level, "node n2 does not respond")
 		if c.from.Level == 1 {
-			harness.ExpectRefusal(c.T, c.Try("city", "add", "VAN", "Vancouver"), 1, "upgrade_required", "cluster upgrade")
+			harness.ExpectRefusal(c.T, c.Try("city", "add", "VAN", "Vancouver"), exitFailed, "upgrade_required", "cluster upgrade")
 		}
 		c.Start("n2")
 		c.WaitHealthy(harness.ReadyDeadline)
@@ -196,19 +198,23 @@ func upgradeFrom(t *testing.T, r release.Release) {
 	}}
 	c.StartAll()
 	expectSeatsAndKeysIn := c.SellSeats()
-	before := newOlderTraffic(t, r, 0, harness.TrafficWriters/2, c.REST())
-	before.Start()
-	before.WaitFor(2000)
+
+	// The three traffics need separate ranges of writers, each given by its first number and its size.
+	const steadyWriters, crashWriters = harness.TrafficWriters / 2, 4
+	const firstViaOld, firstViaNew, firstDuringCrash = 0, steadyWriters, 2 * steadyWriters
+	viaOld := newOlderTraffic(t, r, firstViaOld, steadyWriters, c.REST())
+	viaOld.Start()
+	viaOld.WaitFor(2000)
 
 	c.newer = c.AddFrontEnd("fe2")
 	c.newer.WaitHealthy(harness.ReadyDeadline)
 	stopPolling := c.expectNoAlarm()
 	defer stopPolling()
-	after := harness.NewTrafficFrom(t, harness.TrafficWriters/2, harness.TrafficWriters/2, c.newer.REST())
-	before.Finish()
-	c.expectMonitorUnknown()
-	c.steady = []*harness.Traffic{before, after}
-	c.struck = newOlderTraffic(t, r, harness.TrafficWriters, 4, c.REST(), c.newer.REST())
+	viaNew := harness.NewTrafficFrom(t, firstViaNew, steadyWriters, c.newer.REST())
+	viaOld.Finish()
+	c.expectMonitorGetsNoBackup()
+	c.steady = []*harness.Traffic{viaOld, viaNew}
+	c.duringCrash = newOlderTraffic(t, r, firstDuringCrash, crashWriters, c.REST(), c.newer.REST())
 	versions, err := versions(&c.Cluster)
 	if err != nil || versions["n1"] != harness.OldVersion || versions["fe1"] != harness.OldVersion || versions["fe2"] == harness.OldVersion {
 		t.Fatalf("%v, %v: no mixture of versions", versions, err)
@@ -216,18 +222,18 @@ func upgradeFrom(t *testing.T, r release.Release) {
 
 	for _, name := range c.Nodes {
 		c.step(func() {
-			after.WaitFor(200)
+			viaNew.WaitFor(200)
 			switchTo(c.ProcessCluster, harness.Demsd(), name)
 		})
 	}
-	c.goBack()
+	c.downgrade()
 	expectSnapshots(c.ProcessCluster)
 	if r.Level < harness.HighestLevel {
 		c.upgradeAndRaise()
 		stopPolling()
 		expectOldServersRefused(c.ProcessCluster, old)
 		if r.Level >= 2 {
-			expectCalledNewer(c.ProcessCluster, harness.ReleasedPrograms(t, r), r.Level)
+			expectDataReportedAsNewer(c.ProcessCluster, harness.ReleasedPrograms(t, r), r.Level)
 		}
 	} else {
 		c.upgrade()
@@ -249,9 +255,9 @@ func upgradeFrom(t *testing.T, r release.Release) {
 	}
 	want := []string{"conviction n1", "removal n1", "readdition n1", "conviction n3", "removal n3", "readdition n3"}
 	if !slices.Equal(got, want) {
-		t.Errorf("incidents %q, want only those of the two replacements", got)
+		t.Errorf("incidents %q, want only those of the two replacements in downgrade", got)
 	}
-	t.Logf("%d answers, from the start on to the last process", before.Done.Load()+after.Done.Load())
+	t.Logf("%d answers, from the start on to the last process", viaOld.Done.Load()+viaNew.Done.Load())
 }
 
 // expectSnapshots checks that every node has taken snapshots, so that the upgrade covered snapshots

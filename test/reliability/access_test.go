@@ -17,13 +17,14 @@ import (
 // TestOneCustomerOnManyConnections sends requests of one customer all the time on 600 connections:
 // no request of another client is refused, and their answers are hardly slower.
 func TestOneCustomerOnManyConnections(t *testing.T) {
-	const connections = 600
+	const connections, otherClients = 600, 8
 	c := harness.StartProcesses(t, 3)
-	defer c.ExpectNoAlarm()()
-	tr := harness.NewTraffic(t, 8, c.REST())
+	stopPolling := c.ExpectNoAlarm()
+	defer stopPolling()
+	tr := harness.NewTraffic(t, otherClients, c.REST())
 	tr.Every = 20 * time.Millisecond
 	tr.Start()
-	quiet := during(tr, testscale.Of[int64](1000, 10_000))
+	quiet := measureNext(tr, testscale.Of[int64](1000, 10_000))
 	greedy := c.NewUserClient("OTWC0001", connections)
 	ctx, cancel := context.WithCancel(t.Context())
 	var group sync.WaitGroup
@@ -42,7 +43,7 @@ func TestOneCustomerOnManyConnections(t *testing.T) {
 	}
 	defer group.Wait()
 	defer cancel()
-	busy := during(tr, testscale.Of[int64](1000, 10_000))
+	busy := measureNext(tr, testscale.Of[int64](1000, 10_000))
 	cancel()
 	group.Wait()
 	tr.Finish()
@@ -56,8 +57,8 @@ func TestOneCustomerOnManyConnections(t *testing.T) {
 	harness.ExpectHardlySlower(t, busy, quiet)
 }
 
-// during returns the figures of the next answers of a traffic.
-func during(tr *harness.Traffic, answers int64) harness.Figures {
+// measureNext waits for that many more responses of tr, and returns their latencies.
+func measureNext(tr *harness.Traffic, answers int64) harness.Figures {
 	begin := time.Now()
 	tr.WaitFor(answers)
 	return tr.Between(begin, time.Now())

@@ -22,20 +22,21 @@ import (
 const (
 	// buyerCount gives each of three front ends some buyers.
 	buyerCount = 6
-	// longestWait is how long an order may take while a server is silent.
+	// longestWait is how long an order may take while a server drops all packets.
 	longestWait = 5 * time.Second
 )
 
-// sale has buyers who know only the domain. They use the Go client with its defaults.
+// sale simulates customers who order seats at the domain, whichever servers it points to. They use the Go client with
+// its defaults.
 type sale struct {
 	t       *testing.T
 	network *network
 	token   string // a manager's
 
-	mu      sync.Mutex
-	sold    []dems.UserID
-	tickets []printedTicket // one for each of sold
-	next    int
+	mu           sync.Mutex
+	sold         []dems.UserID
+	tickets      []printedTicket // one for each of sold
+	lastCustomer int
 }
 
 // printedTicket is a ticket whose order was acknowledged.
@@ -44,7 +45,7 @@ type printedTicket struct {
 	at   time.Time
 }
 
-// signIn takes the token of a link that the machine d makes.
+// signIn gets a manager's token from a sign-in link that it creates on d.
 func (s *sale) signIn(d *debian) {
 	_, link, _ := strings.Cut(d.run("demsctl token --user BRSM:maria --link", "https://"+domain), "#token=")
 	s.token = strings.Fields(link)[0]
@@ -65,13 +66,14 @@ func (s *sale) order(api *client.Client) error { return s.orderUntil(s.t.Context
 // orderUntil orders a seat for a new customer, and gives up when ctx is done.
 func (s *sale) orderUntil(ctx context.Context, api *client.Client) error {
 	s.mu.Lock()
-	s.next++
-	customer, _ := dems.ParseUserID(fmt.Sprint("BRSC:guest-", s.next))
+	s.lastCustomer++
+	customer, _ := dems.ParseUserID(fmt.Sprint("BRSC:guest-", s.lastCustomer))
 	s.mu.Unlock()
 
 	fair, _ := dems.ParseEventID("BRS:fair")
 	items := []dems.Item{{Event: dems.EventKey{Type: dems.Seminar, ID: fair}, Seats: 1}}
-	result, err := api.PutOrder(ctx, customer, "fair", items, 0)
+	const holdSeconds = 0 // books immediately
+	result, err := api.PutOrder(ctx, customer, "fair", items, holdSeconds)
 	if err != nil {
 		return fmt.Errorf("the order of %s at %s: %w", customer, time.Now().Format(time.TimeOnly), err)
 	}
@@ -83,7 +85,8 @@ func (s *sale) orderUntil(ctx context.Context, api *client.Client) error {
 	return nil
 }
 
-// during sells from before some work until after it. No order may fail or be lost. It returns the longest wait.
+// during keeps ordering from before work starts until after it returns. No order may fail or be lost. It returns the
+// time that the slowest order took.
 func (s *sale) during(title string, work func()) time.Duration {
 	s.t.Helper()
 	var buyers errgroup.Group
@@ -97,8 +100,8 @@ func (s *sale) during(title string, work func()) time.Duration {
 		harness.MustSucceed(s.t, s.order(api))
 		buyers.Go(func() (err error) {
 			defer api.Close()
-			for goesOn := true; goesOn && err == nil; {
-				goesOn = wait.For(selling, 200*time.Millisecond)
+			for isSelling := true; isSelling && err == nil; {
+				isSelling = wait.For(selling, 200*time.Millisecond) // one more order follows the end of the work
 				began := time.Now()
 				err = s.order(api)
 				longest[i] = max(longest[i], time.Since(began))

@@ -25,19 +25,19 @@ type chaos struct {
 	*harness.ProcessCluster
 	traffic *harness.Traffic
 	random  *random.Rand
-	counts  map[string]int
+	counts  map[string]int // how often each kind was injected
 }
 
-// failure is one kind of failure of a node. It is over when happen returns.
+// failure is one kind of failure of a node. It is over when inject returns.
 type failure struct {
 	name   string
-	happen func(c *chaos, victim string)
+	inject func(c *chaos, victim string)
 }
 
 var failures = []failure{
 	{"killed", func(c *chaos, victim string) {
 		c.Kill(victim)
-		c.waitAnswers()
+		c.letFailureLast()
 		c.Start(victim)
 	}},
 	{"killed and started at once", func(c *chaos, victim string) {
@@ -47,18 +47,18 @@ var failures = []failure{
 	{"restarted", func(c *chaos, victim string) { c.Restart(victim) }},
 	{"stopped", func(c *chaos, victim string) {
 		resume := c.Suspend(victim)
-		c.waitAnswers()
+		c.letFailureLast()
 		resume()
 	}},
 	{"stuttering", (*chaos).stutter},
 	{"slow", func(c *chaos, victim string) {
 		c.Fault(victim, "slow", map[string]any{"milliseconds": 20 + c.random.IntN(400)})
-		c.waitAnswers()
+		c.letFailureLast()
 		c.MustSend(http.MethodDelete, "/v1/faults", nil)
 	}},
 	{"mute", func(c *chaos, victim string) {
 		c.Fault(victim, "mute")
-		c.waitAnswers()
+		c.letFailureLast()
 		c.MustSend(http.MethodDelete, "/v1/faults", nil)
 	}},
 	{"cut off", func(c *chaos, victim string) { c.cutOff(victim, map[string]any{}) }},
@@ -68,17 +68,17 @@ var failures = []failure{
 		c.cutOff(victim, map[string]any{"peers": []string{cluster.FrontEnds}})
 	}},
 	{"cut off from one node", func(c *chaos, victim string) {
-		other := (slices.Index(c.Nodes, victim) + 1 + c.random.IntN(len(c.Nodes)-1)) % len(c.Nodes)
+		other := (slices.Index(c.Nodes, victim) + 1 + c.random.IntN(len(c.Nodes)-1)) % len(c.Nodes) // any node but the victim
 		c.cutOff(victim, map[string]any{"peers": []string{c.Nodes[other]}})
 	}},
 }
 
 // diskFailures need nodes with disks of their own.
 var diskFailures = []failure{
-	{"slow disk", func(c *chaos, victim string) { c.SlowDisk(victim, c.waitAnswers) }},
+	{"slow disk", func(c *chaos, victim string) { c.SlowDisk(victim, c.letFailureLast) }},
 	{"hanging disk", func(c *chaos, victim string) {
 		thaw := c.Freeze(victim)
-		c.waitAnswers()
+		c.letFailureLast()
 		thaw()
 	}},
 }
@@ -97,6 +97,7 @@ var longFailures = []failure{
 	}},
 }
 
+// longFailure exceeds the 15 seconds after which a command counts as a hang.
 const longFailure = 20 * time.Second
 
 // throttle lets some processes run for a tenth of the time, until restore is called.
@@ -126,27 +127,27 @@ func pause(pids []int, length time.Duration) {
 	}
 }
 
-// longestFailure bounds each failure, so that no request waits longer than a front end waits for a
-// majority.
-const longestFailure = 3 * time.Second
+// maxShortFailure bounds letFailureLast, so that no request waits longer than a front end waits for a majority.
+const maxShortFailure = 3 * time.Second
 
-// waitAnswers lets a failure last for a random number of answers, but not longer than
-// longestFailure.
-func (c *chaos) waitAnswers() {
-	target := c.traffic.Done.Load() + int64((50+c.random.IntN(1000))*len(c.traffic.Writers)/harness.TrafficWriters)
+// letFailureLast lets a failure last for a random number of answers, but not longer than
+// maxShortFailure.
+func (c *chaos) letFailureLast() {
+	answers := (50 + c.random.IntN(1000)) * len(c.traffic.Writers) / harness.TrafficWriters // in proportion to the load
+	target := c.traffic.Done.Load() + int64(answers)
 	ticker := time.NewTicker(10 * time.Millisecond)
 	defer ticker.Stop()
-	for begin := time.Now(); c.traffic.Done.Load() < target && time.Since(begin) < longestFailure; {
+	for begin := time.Now(); c.traffic.Done.Load() < target && time.Since(begin) < maxShortFailure; {
 		<-ticker.C
 	}
 }
 
-// cutOff drops the messages that a node sends and receives. It returns when the network works
-// again.
-func (c *chaos) cutOff(victim string, lines map[string]any) {
+// cutOff drops the messages that a node sends and receives, for a random time. fault can limit that to a direction or
+// to some peers. It returns when the network works again.
+func (c *chaos) cutOff(victim string, fault map[string]any) {
 	duration := time.Duration(50+c.random.IntN(2000)) * time.Millisecond
-	lines["lastsMilliseconds"] = duration.Milliseconds()
-	c.Fault(victim, "partition", lines)
+	fault["lastsMilliseconds"] = duration.Milliseconds()
+	c.Fault(victim, "partition", fault)
 	<-time.NewTimer(faulty.StartDelay + duration).C
 }
 
@@ -170,7 +171,7 @@ func TestCorrectNodesAreNeverConvicted(t *testing.T) {
 	kinds := failures
 	start := harness.StartProcesses
 	if harness.CanMount() {
-		kinds, start = append(kinds[:len(kinds):len(kinds)], diskFailures...), harness.StartOnDisks
+		kinds, start = slices.Concat(kinds, diskFailures), harness.StartOnDisks
 	} else {
 		t.Log("without slow and hanging disks: this machine lets the tests mount nothing")
 	}
@@ -186,18 +187,18 @@ func TestCorrectNodesAreNeverConvicted(t *testing.T) {
 			t.Logf("happening last: %s", happening)
 		}
 	}()
-	wanted := testscale.Of[int64](10_000, 1_000_000)
+	minAnswers := testscale.Of[int64](10_000, 1_000_000)
 	order := c.random.Perm(len(kinds))
-	for number := 0; number < len(order) || c.traffic.Done.Load() < wanted; number++ {
-		happens := kinds[order[number%len(order)]]
+	for number := 0; number < len(order) || c.traffic.Done.Load() < minAnswers; number++ {
+		kind := kinds[order[number%len(order)]]
 		victim := c.Nodes[c.random.IntN(len(c.Nodes))]
 		c.WaitHealthy(60 * time.Second)
 		if t.Failed() {
 			break
 		}
-		happening = fmt.Sprintf("%s %s at %s", victim, happens.name, time.Now().Format("15:04:05.000"))
-		happens.happen(c, victim)
-		c.counts[happens.name]++
+		happening = fmt.Sprintf("%s %s at %s", victim, kind.name, time.Now().Format("15:04:05.000"))
+		kind.inject(c, victim)
+		c.counts[kind.name]++
 	}
 	for _, name := range c.Nodes {
 		c.WaitHealthy(60 * time.Second)

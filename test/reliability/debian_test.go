@@ -23,7 +23,7 @@ import (
 func debianRoot(t *testing.T) string {
 	cache, err := os.UserCacheDir()
 	harness.MustSucceed(t, err)
-	root := cmp.Or(os.Getenv("DEMS_DEBIAN_ROOT"), filepath.Join(cache, "dems", "bookworm-rclone"))
+	root := cmp.Or(os.Getenv("DEMS_DEBIAN_ROOT"), filepath.Join(cache, "dems", "bookworm-postfix"))
 	if _, err := os.Stat(root); err == nil {
 		return root
 	}
@@ -33,6 +33,10 @@ func debianRoot(t *testing.T) string {
 	harness.MustSucceed(t, err)
 	output, err := exec.Command("mmdebstrap", "--variant=minbase", "--dpkgopt=force-unsafe-io",
 		"--include=systemd,systemd-sysv,dbus,ca-certificates,curl,cron,rsync,rclone,openssh-server,sudo,tzdata",
+		// Postfix runs only where a test starts it.
+		"--include=postfix,sasl2-bin,libsasl2-modules",
+		`--essential-hook=echo postfix postfix/main_mailer_type select No configuration | chroot "$1" debconf-set-selections`,
+		`--customize-hook=chroot "$1" systemctl mask postfix saslauthd`,
 		"bookworm", unfinished).CombinedOutput()
 	if err != nil {
 		t.Fatalf("mmdebstrap into %s: %v\n%s", unfinished, err, output)
@@ -42,7 +46,8 @@ func debianRoot(t *testing.T) string {
 	return root
 }
 
-// repeatInPrivateNetwork runs this test again, in a process whose network has only loopback.
+// repeatInPrivateNetwork runs this test again, in a process whose network has only loopback. variable, as NAME=VALUE,
+// is added to its environment.
 func repeatInPrivateNetwork(t *testing.T, variable string) {
 	_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
 	child := exec.CommandContext(t.Context(), "sh", "-c", `ip link set lo up && exec "$@"`, "sh",
@@ -53,11 +58,26 @@ func repeatInPrivateNetwork(t *testing.T, variable string) {
 	harness.MustSucceed(t, child.Run())
 }
 
+// packageInPrivateNetwork returns the path of the current package if this process has a private network. Otherwise, it
+// builds the package and runs the test again in such a process, and the caller must return.
+func packageInPrivateNetwork(t *testing.T) (file string, isPrivate bool) {
+	const variable = "DEMS_TEST_PACKAGE"
+	if file := os.Getenv(variable); file != "" {
+		return file, true
+	}
+
+	debianRoot(t)         // these steps may need the network
+	harness.Demsmirror(t) // builds it, so that make can skip its build (-o build)
+	harness.RunTool(t, "../..", "make", "-o", "build", "deb", "PROGRAMS="+harness.Programs)
+	repeatInPrivateNetwork(t, variable+"="+packageIn(t, harness.Programs))
+	return "", false
+}
+
 // debian is a container with systemd.
 type debian struct {
 	terminal
 	name, root string
-	number     int      // the end of its own address; with 0 it shares the test's network, so only one such runs at a time
+	number     int      // the last byte of its IP address; 0 if it shares the test's network, which only one can do at a time
 	groups     []string // its control groups
 	nspawn     *exec.Cmd
 	systemd    int // its process ID outside; 0 while it is off
@@ -102,8 +122,8 @@ func copyDebian(t *testing.T, name, disk string) *debian {
 	return d
 }
 
-// newControlGroups makes a group below the test's in each hierarchy by which systemd follows its services. Machines
-// that shared one would stop each other's.
+// newControlGroups creates a cgroup below the test's own in each hierarchy that systemd uses to track services: v2 and
+// v1. Machines that shared a cgroup would stop each other's services.
 func newControlGroups(t *testing.T) (groups []string) {
 	own, err := os.ReadFile("/proc/self/cgroup")
 	harness.MustSucceed(t, err)
@@ -118,23 +138,23 @@ func newControlGroups(t *testing.T) (groups []string) {
 			}
 			group := filepath.Join(mount, fields[2], name)
 			harness.MustSucceed(t, os.Mkdir(group, 0o755))
-			t.Cleanup(func() { _ = exec.Command("find", group, "-type", "d", "-delete").Run() }) // an empty one does no harm
+			t.Cleanup(func() { _ = exec.Command("find", group, "-type", "d", "-delete").Run() }) // a leftover cgroup does no harm
 			groups = append(groups, group)
 		}
 	}
 	return groups
 }
 
-// fetch makes file the only package in /root, and in the home of each user.
-func (d *debian) fetch(file string) {
+// copyPackage makes file the only package in /root, and in the home of each user.
+func (d *debian) copyPackage(file string) {
 	d.run("rm -f dems_*.deb")
 	harness.RunTool(d.t, "", "cp", file, d.root+"/root")
 	d.run("shopt -s nullglob; for home in /home/*; do rm -f $home/dems_*.deb; cp dems_*.deb $home; done")
 }
 
-// install installs the package file, and expects some texts.
+// install installs the package file, and expects dpkg to print texts.
 func (d *debian) install(file string, texts ...string) {
-	d.fetch(file)
+	d.copyPackage(file)
 	d.run("dpkg --install dems_*.deb", texts...)
 }
 
@@ -144,6 +164,7 @@ func (d *debian) write(path, text string) {
 }
 
 func (d *debian) boot() {
+	// The shell moves itself into a new child of each cgroup in $0, and then becomes systemd-nspawn.
 	const inGroups = `for group in $0; do mkdir $group/$$; echo $$ > $group/$$/cgroup.procs; done; exec "$@"`
 	d.nspawn = exec.Command("sh", "-ec", inGroups, strings.Join(d.groups, " "),
 		"systemd-nspawn", "--quiet", "--boot", "--directory", d.root, "--register=no", "--keep-unit",
@@ -170,7 +191,7 @@ func (d *debian) boot() {
 
 func (d *debian) reboot() {
 	_, _ = d.try("systemctl reboot") // it may end the terminal first
-	_ = d.nspawn.Wait()              // its status asks for the next boot
+	_ = d.nspawn.Wait()              // nspawn exits with an error status to request a reboot
 	d.systemd = 0
 	d.boot()
 }

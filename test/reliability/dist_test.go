@@ -26,6 +26,7 @@ func TestDownloads(t *testing.T) {
 
 	t.Run("same bytes", func(t *testing.T) {
 		t.Parallel()
+		// The build must be reproducible, whatever the environment.
 		again := makeDist(t, "umask 077; export TZ=Asia/Tokyo GOFLAGS=-tags=other")
 		if other := harness.RunTool(t, again, "cat", "SHA256SUMS"); other != sums {
 			t.Errorf("first:\n%s\nthen:\n%s", sums, other)
@@ -35,16 +36,16 @@ func TestDownloads(t *testing.T) {
 	for _, arch := range []string{"amd64", "arm64"} {
 		t.Run("lintian "+arch, func(t *testing.T) {
 			t.Parallel()
-			if found := harness.RunTool(t, "", "lintian", "--fail-on", "none", download(t, dist, arch+".deb")); found != "" {
+			if found := harness.RunTool(t, "", "lintian", "--fail-on", "none", distFile(t, dist, arch+".deb")); found != "" {
 				t.Error(found)
 			}
 		})
 		for _, system := range []string{"linux", "darwin"} {
-			t.Run(system+" "+arch, func(t *testing.T) { expectArchive(t, download(t, dist, system+"_"+arch+".tar.gz"), system, arch) })
+			t.Run(system+" "+arch, func(t *testing.T) { expectArchive(t, distFile(t, dist, system+"_"+arch+".tar.gz"), system, arch) })
 		}
 	}
 
-	t.Run("emulated", func(t *testing.T) { bookOnARM(t, download(t, dist, "arm64.deb")) })
+	t.Run("emulated", func(t *testing.T) { bookOnARM(t, distFile(t, dist, "arm64.deb")) })
 }
 
 // makeDist returns the folder that make dist writes in a new clone, after the shell commands in settings.
@@ -54,8 +55,8 @@ func makeDist(t *testing.T, settings string) string {
 	return filepath.Join(clone, "dist")
 }
 
-// download returns the one file in dist whose name has that ending.
-func download(t *testing.T, dist, ending string) string {
+// distFile returns the one file in dist whose name has that ending.
+func distFile(t *testing.T, dist, ending string) string {
 	found, _ := filepath.Glob(filepath.Join(dist, "dems_*_"+ending))
 	if len(found) != 1 {
 		t.Fatalf("the files that end in %s are %q", ending, found)
@@ -79,7 +80,7 @@ func expectArchive(t *testing.T, archive, system, arch string) {
 	}
 }
 
-// bookOnARM has the demsctl of a package for arm64 book a seat at its demsd.
+// bookOnARM books a seat with the demsctl and demsd of the arm64 package file, under QEMU.
 func bookOnARM(t *testing.T, file string) {
 	root := t.TempDir()
 	harness.RunTool(t, "", "dpkg-deb", "--extract", file, root)

@@ -15,26 +15,27 @@ import (
 //
 //	go test ./test/reliability -run '^$' -bench DrawingStall -benchtime 5x
 func BenchmarkDrawingStall(b *testing.B) {
-	const side = 200
+	const side = 200 // rows, and seats in each
+	const seatWidth, rowDepth = 25, 30
 	plan := dems.Plan{Drawing: new(dems.Drawing)}
 	for y := range int32(side) {
 		plan.Rows = append(plan.Rows, dems.PlanRow{Section: "Stalls", Row: fmt.Sprint(y + 1), Places: fmt.Sprint("1-", side)})
 		for x := range int32(side) {
-			plan.Drawing.Positions = append(plan.Drawing.Positions, dems.Point{25 * x, 30 * y})
+			plan.Drawing.Positions = append(plan.Drawing.Positions, dems.Point{seatWidth * x, rowDepth * y})
 		}
 	}
 
-	h := newHall(b)
-	other := h.addEvent("other", 1)
+	c := newBenchCluster(b)
+	other := c.addEvent("other", 1)
 
 	var stall, put time.Duration
 	for round := 0; b.Loop(); round++ {
 		plan.ID = dems.PlanID(fmt.Sprint("TOR:stadium-", round))
-		stop := h.keepBooking(other)
-		for _, label := range []string{"Stage", "Pitch"} {
+		stop := c.keepBooking(other)
+		for _, label := range []string{"Stage", "Pitch"} { // the second upload changes only the drawing
 			plan.Drawing.Shapes = []dems.Shape{{Kind: "text", Height: 20, Text: label}}
 			began := time.Now()
-			if _, err := h.api.PutPlan(b.Context(), plan); err != nil {
+			if _, err := c.api.PutPlan(b.Context(), plan); err != nil {
 				b.Error(err)
 			}
 			put = max(put, time.Since(began))

@@ -23,54 +23,55 @@ import (
 	"dems/test/internal/launch"
 )
 
-// followedHall is a single server with a continuous backup, and one full backup from before any sale.
-type followedHall struct {
-	*hall
+// backedUpCluster is a single server with a continuous backup, and one full backup from before any sale.
+type backedUpCluster struct {
+	*benchCluster
 	backups, log string
-	follower     *launch.Process
+	follower     *launch.Process // demsctl snapshot follow
 }
 
-func newFollowedHall(b *testing.B) *followedHall {
+func newBackedUpCluster(b *testing.B) *backedUpCluster {
 	b.Setenv("DEMSD_NODES", "1")
-	h := &followedHall{hall: newHall(b), backups: b.TempDir(), log: b.TempDir()}
-	harness.MustSucceed(b, exec.Command(harness.Demsctl(), "--endpoint", h.url, "snapshot", "rotate", h.backups).Run())
+	c := &backedUpCluster{benchCluster: newBenchCluster(b), backups: b.TempDir(), log: b.TempDir()}
+	harness.MustSucceed(b, exec.Command(harness.Demsctl(), "--endpoint", c.url, "snapshot", "rotate", c.backups).Run())
 
-	command := exec.Command(harness.Demsctl(), "--endpoint", h.url, "snapshot", "follow", h.log)
+	command := exec.Command(harness.Demsctl(), "--endpoint", c.url, "snapshot", "follow", c.log)
 	var err error
-	h.follower, err = launch.Logged(command, filepath.Join(b.TempDir(), "log"))
+	c.follower, err = launch.Logged(command, filepath.Join(b.TempDir(), "log"))
 	harness.MustSucceed(b, err)
-	b.Cleanup(h.follower.Kill)
-	return h
+	b.Cleanup(c.follower.Kill)
+	return c
 }
 
-// awaitSaved waits until the archive has a new entry, and so all earlier ones. It returns the archive's size in bytes.
-func (h *followedHall) awaitSaved() (bytes int64) {
-	h.addEvent("last", 1)
-	view, err := h.api.BackupLog(h.b.Context(), 0)
-	harness.MustSucceed(h.b, err)
+// awaitSaved writes a new entry, and waits until the log archive has it, and so all earlier ones. It returns the size
+// of the archive in bytes.
+func (c *backedUpCluster) awaitSaved() (bytes int64) {
+	c.addEvent("last", 1)
+	view, err := c.api.BackupLog(c.b.Context(), 0)
+	harness.MustSucceed(c.b, err)
 
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-		paths, _ := filepath.Glob(filepath.Join(h.log, "*", "*"))
+		paths, _ := filepath.Glob(filepath.Join(c.log, "*", "*"))
 		bytes = 0
 		for _, path := range paths {
 			info, err := os.Stat(path)
-			harness.MustSucceed(h.b, err)
+			harness.MustSucceed(c.b, err)
 			bytes += info.Size()
 			if name, _ := logfile.ParseName(info.Name()); name.Last >= view.Newest {
 				return bytes
 			}
 		}
 	}
-	h.b.Fatalf("entry %d was not saved", view.Newest)
+	c.b.Fatalf("entry %d was not saved", view.Newest)
 	return 0
 }
 
 // recoverAll replays the whole log, which fails if that has a gap. It returns the processor time and the peak memory.
-func (h *followedHall) recoverAll(tickets int) (used time.Duration, mebibytes float64) {
-	dir := h.b.TempDir()
-	command := exec.Command(harness.Demsd(), "recover", "--backups", h.backups, "--log", h.log, "--to", filepath.Join(dir, "backup"))
+func (c *backedUpCluster) recoverAll(tickets int) (used time.Duration, mebibytes float64) {
+	dir := c.b.TempDir()
+	command := exec.Command(harness.Demsd(), "recover", "--backups", c.backups, "--log", c.log, "--to", filepath.Join(dir, "backup"))
 	recovery, err := launch.Logged(command, filepath.Join(dir, "log"))
-	harness.MustSucceed(h.b, err)
+	harness.MustSucceed(c.b, err)
 
 	// The peak that the kernel reports after the exit would include the memory of this process.
 	for ; !recovery.HasEnded(); time.Sleep(10 * time.Millisecond) {
@@ -78,7 +79,7 @@ func (h *followedHall) recoverAll(tickets int) (used time.Duration, mebibytes fl
 	}
 	said := harness.Tail(filepath.Join(dir, "log"))
 	if recovery.Status != nil || !strings.Contains(said, fmt.Sprintf("bookings: %d\n", tickets)) {
-		h.b.Fatalf("%v, want %d bookings: %s", recovery.Status, tickets, said)
+		c.b.Fatalf("%v, want %d bookings: %s", recovery.Status, tickets, said)
 	}
 	return command.ProcessState.UserTime() + command.ProcessState.SystemTime(), mebibytes
 }
@@ -95,18 +96,22 @@ func peakMiB(process *launch.Process) float64 {
 // BenchmarkFollowRate reports the rate of 16 clients with a continuous backup, as a share of their rate while that is
 // suspended. Each iteration is one turn of both.
 func BenchmarkFollowRate(b *testing.B) {
-	h := newFollowedHall(b)
-	event := h.addEvent("sold", 100)
-	count := func(signal syscall.Signal) float64 {
-		harness.MustSucceed(b, h.follower.Command.Process.Signal(syscall.SIGCONT))
-		h.awaitSaved()
-		harness.MustSucceed(b, h.follower.Command.Process.Signal(signal))
-		return float64(len(h.timeBookings(event, 2*time.Second, nil)))
+	c := newBackedUpCluster(b)
+	event := c.addEvent("sold", 100)
+
+	// requestsAfter lets the backup catch up, sends it signal, and counts the requests of the next two seconds.
+	requestsAfter := func(signal syscall.Signal) float64 {
+		harness.MustSucceed(b, c.follower.Command.Process.Signal(syscall.SIGCONT))
+		c.awaitSaved()
+		harness.MustSucceed(b, c.follower.Command.Process.Signal(signal))
+		return float64(len(c.timeBookings(event, 2*time.Second, nil)))
 	}
 
 	var shares []float64
 	for b.Loop() {
-		shares = append(shares, count(syscall.SIGCONT)/count(syscall.SIGSTOP))
+		running := requestsAfter(syscall.SIGCONT)
+		suspended := requestsAfter(syscall.SIGSTOP)
+		shares = append(shares, running/suspended)
 	}
 	slices.Sort(shares)
 	b.Logf("%.2f", shares)
@@ -117,8 +122,8 @@ func BenchmarkFollowRate(b *testing.B) {
 // compact its log. It fails unless every order can be recovered.
 func BenchmarkFollowRush(b *testing.B) {
 	for b.Loop() {
-		h := newFollowedHall(b)
-		body := fmt.Sprintf(`{"items":[{"eventType":"seminar","eventID":"%s","seats":1}]}`, h.addEvent("rush", dems.MaxCapacity).ID)
+		c := newBackedUpCluster(b)
+		body := fmt.Sprintf(`{"items":[{"eventType":"seminar","eventID":"%s","seats":1}]}`, c.addEvent("rush", dems.MaxCapacity).ID)
 		var (
 			orders  atomic.Int64
 			clients sync.WaitGroup
@@ -128,25 +133,27 @@ func BenchmarkFollowRush(b *testing.B) {
 				web := &http.Client{Transport: new(http.Transport), Timeout: time.Minute}
 				defer web.CloseIdleConnections()
 				for orders.Load() < 400_000 && !b.Failed() {
-					h.orderUntilBooked(web, fmt.Sprint("TORC:visitor-", orders.Add(1)), body)
+					c.orderUntilBooked(web, fmt.Sprint("TORC:visitor-", orders.Add(1)), body)
 				}
 			})
 		}
 		clients.Wait()
 
-		b.ReportMetric(float64(h.awaitSaved())/float64(orders.Load()), "bytes/order")
-		if oldest, err := h.api.BackupLog(b.Context(), 0); err != nil || oldest.After == 0 {
+		b.ReportMetric(float64(c.awaitSaved())/float64(orders.Load()), "bytes/order")
+		// Asked for the log from its start, the node responds with the oldest entries that it still has.
+		if oldest, err := c.api.BackupLog(b.Context(), 0); err != nil || oldest.After == 0 {
 			b.Errorf("the node has not compacted its log: %v", err)
 		}
-		h.recoverAll(int(orders.Load()))
+		c.recoverAll(int(orders.Load()))
 		b.ReportMetric(float64(orders.Load()), "orders")
-		b.ReportMetric(peakMiB(h.follower), "follow-MiB")
+		b.ReportMetric(peakMiB(c.follower), "follow-MiB")
 	}
 }
 
-func (h *hall) orderUntilBooked(web *http.Client, customer, body string) {
+// orderUntilBooked sends an order, and retries every second, up to 120 times. Its idempotency key is as long as a UUID.
+func (c *benchCluster) orderUntilBooked(web *http.Client, customer, body string) {
 	for range 120 {
-		request, _ := http.NewRequest(http.MethodPut, h.url+"/v1/customers/"+customer+"/orders/cart", strings.NewReader(body))
+		request, _ := http.NewRequest(http.MethodPut, c.url+"/v1/customers/"+customer+"/orders/cart", strings.NewReader(body))
 		request.Header = http.Header{
 			"Content-Type": {"application/json"}, "Dems-User": {customer}, "Idempotency-Key": {strings.Repeat("k", 36)},
 		}
@@ -159,7 +166,7 @@ func (h *hall) orderUntilBooked(web *http.Client, customer, body string) {
 		}
 		time.Sleep(time.Second)
 	}
-	h.b.Errorf("%s has no seat", customer)
+	c.b.Errorf("%s has no seat", customer)
 }
 
 // BenchmarkFollowReplay sells tickets in orders of four through a batch stream, and measures demsd recover for them.
@@ -167,18 +174,18 @@ func (h *hall) orderUntilBooked(web *http.Client, customer, body string) {
 func BenchmarkFollowReplay(b *testing.B) {
 	for _, tickets := range []int{100_000, 300_000, 1_000_000} {
 		b.Run(fmt.Sprint("tickets=", tickets), func(b *testing.B) {
-			h := newFollowedHall(b)
-			h.store(tickets)
-			h.awaitSaved()
+			c := newBackedUpCluster(b)
+			c.store(tickets)
+			c.awaitSaved()
 
 			var used time.Duration
 			var memory float64
 			for b.Loop() {
-				used, memory = h.recoverAll(tickets)
+				used, memory = c.recoverAll(tickets)
 			}
 			b.ReportMetric(used.Seconds(), "processor-s")
 			b.ReportMetric(memory, "recover-MiB")
-			b.ReportMetric(peakMiB(h.follower), "follow-MiB")
+			b.ReportMetric(peakMiB(c.follower), "follow-MiB")
 		})
 	}
 }

@@ -20,9 +20,8 @@ import (
 
 const (
 	growthInterval = 500 * time.Millisecond
-	// maxGrowth and growthSlack are by how much, and beyond that by how many bytes, the later half
-	// of a measurement may exceed the earlier one and still count as level: garbage collection and
-	// reused pages of files make both go up and down.
+	// A series counts as growing if its later median exceeds maxGrowth times the earlier one, plus growthSlack bytes.
+	// Garbage collection and reused file pages cause that much noise.
 	maxGrowth   = 1.10
 	growthSlack = 8 << 20
 )
@@ -79,7 +78,7 @@ func (g *growth) measure(steady []string) {
 				return err
 			case entry.IsDir() && filepath.Dir(path) == folder && (entry.Name() == "logs" || entry.Name() == "history"):
 				return fs.SkipDir
-			case path == filepath.Join(folder, "replaced"): // appears once, with city logs, and does not grow
+			case path == filepath.Join(folder, "replaced"): // the data that a replacement has moved aside
 				return fs.SkipDir
 			case entry.IsDir() && filepath.Base(filepath.Dir(path)) == "snapshots" && !strings.HasSuffix(path, ".tmp"):
 				g.mu.Lock()
@@ -130,8 +129,8 @@ func (g *growth) Snapshots() int {
 	return len(g.seen)
 }
 
-// expectLevel checks that nothing grew from the second third of the time to the last one.
-func (g *growth) expectLevel(t *testing.T) {
+// expectNoGrowth checks that nothing grew from the second third of the time to the last one.
+func (g *growth) expectNoGrowth(t *testing.T) {
 	t.Helper()
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -152,7 +151,7 @@ func (g *growth) expectLevel(t *testing.T) {
 func trend(series []int64) (earlier, later int64, grows bool) {
 	third := len(series) / 3
 	if third == 0 {
-		return 0, 0, true // nothing was measured, which shows nothing
+		return 0, 0, true // too few measurements must not pass
 	}
 	median := func(part []int64) int64 { return slices.Sorted(slices.Values(part))[len(part)/2] }
 	earlier, later = median(series[third:2*third]), median(series[2*third:])
@@ -161,7 +160,7 @@ func trend(series []int64) (earlier, later int64, grows bool) {
 
 func mebibytes(bytes int64) float64 { return float64(bytes) / (1 << 20) }
 
-// sketch reduces a series to twenty numbers.
+// sketch returns twenty evenly spaced values of a series, for an error message.
 func sketch(series []int64) string {
 	var text []string
 	for i := range 20 {
@@ -175,16 +174,22 @@ func sketch(series []int64) string {
 // TestTrend checks which series count as growing.
 func TestTrend(t *testing.T) {
 	t.Parallel()
-	level, leaking, sawtooth := []int64{}, []int64{}, []int64{}
+	const mib = 1 << 20
+	flat, leaking, sawtooth := []int64{}, []int64{}, []int64{}
 	for i := range int64(300) {
-		level = append(level, 100<<20+i%7<<20)
-		leaking = append(leaking, 100<<20+i<<20/4)
-		sawtooth = append(sawtooth, 60<<20+i%30<<20)
+		flat = append(flat, 100*mib+(i%7)*mib)         // noise of 6 MiB
+		leaking = append(leaking, 100*mib+i*mib/4)     // 25 MiB more in each third
+		sawtooth = append(sawtooth, 60*mib+(i%30)*mib) // as with garbage collection
 	}
 	for name, test := range map[string]struct {
 		series []int64
 		grows  bool
-	}{"level": {level, false}, "leaking": {leaking, true}, "sawtooth": {sawtooth, false}, "nothing": {nil, true}} {
+	}{
+		"flat":     {series: flat, grows: false},
+		"leaking":  {series: leaking, grows: true},
+		"sawtooth": {series: sawtooth, grows: false},
+		"nothing":  {series: nil, grows: true},
+	} {
 		if _, _, grows := trend(test.series); grows != test.grows {
 			t.Errorf("%s grows: %t", name, grows)
 		}

@@ -24,7 +24,8 @@ var importRows = flag.Int("import-rows", 1_000_000, "rows of the large tables of
 // nodes. It reports both times, their ratio, and the most memory that demsctl had, also when it
 // imported the large table again.
 //
-// One city has 328,725 possible events, so only a table of bookings reaches a million rows.
+// With short IDs, one city has 328,725 possible events (36,525 days, 3 slots, 3 types), so only a table of bookings
+// reaches a million rows.
 func BenchmarkImport(b *testing.B) {
 	for _, table := range []struct {
 		kind dems.ExportKind
@@ -42,7 +43,7 @@ func BenchmarkImport(b *testing.B) {
 					b.ReportMetric(again.seconds, "s-again")
 					b.ReportMetric(max(large.mebibytes, again.mebibytes), "peak-MiB")
 				}
-				b.ReportMetric(0, "ns/op")
+				b.ReportMetric(0, "ns/op") // hides this metric
 			})
 		}
 	}
@@ -51,7 +52,7 @@ func BenchmarkImport(b *testing.B) {
 // importCost is what one run of demsctl import took.
 type importCost struct{ seconds, mebibytes float64 }
 
-// seatsPerEvent is how many customers a city can have.
+// seatsPerEvent is how many customers with short IDs a city can have: 0000 to 9999.
 const seatsPerEvent = 10_000
 
 func measureImport(b *testing.B, kind dems.ExportKind, format sheet.Format, rows int) (first, again importCost) {
@@ -80,7 +81,8 @@ func startDevForBenchmark(b *testing.B) (url string, stop func()) {
 	return url, func() { _ = process.Stop() }
 }
 
-// numberedEvent returns one of Toronto's events.
+// numberedEvent returns a different event in Toronto for each number. A day has nine: three types in each of three
+// slots.
 func numberedEvent(number int) dems.EventKey {
 	date, _ := dems.ParseDate(time.Date(2000, 1, 1+number/9, 0, 0, 0, 0, time.UTC).Format(time.DateOnly))
 	id := dems.EventID{City: dems.City{'T', 'O', 'R'}, Slot: dems.Morning + dems.Slot(number/3%3), Date: date}
@@ -130,7 +132,7 @@ func runImport(b *testing.B, url, path, want string) (cost importCost) {
 	var output strings.Builder
 	command := exec.Command(harness.Demsctl(), "import", path, "--endpoint", url, "--user", "TORM0001", "--log-dir", "none")
 	command.Stdout, command.Stderr = &output, &output
-	command.Env = append(os.Environ(), "GOGC=100")
+	command.Env = append(os.Environ(), "GOGC=100") // Go's default, which the Makefile overrides
 
 	start := time.Now()
 	if err := command.Start(); err != nil {

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	vaultName = "vault.test" // the machine with the copies
-	logStamp  = "/var/lib/dems-backup/succeeded.log"
+	vaultName = "vault.test"                         // the machine with the copies
+	logStamp  = "/var/lib/dems-backup/succeeded.log" // touched when the log has been saved and copied
 	// awaitLog is a script that returns once everything that has happened so far is saved and copied.
 	awaitLog = "touch /run/now; until test " + logStamp + " -nt /run/now; do sleep 0.2; ((SECONDS < 120)); done"
 	// clusterID is a shell word with the ID of the cluster that took the newest backup.
@@ -34,13 +34,8 @@ const (
 // TestLostServer destroys a server during a sale, and restores it on a new machine from the copies alone. It follows
 // each of the manual's recipes, and needs what TestUnderSystemd needs.
 func TestLostServer(t *testing.T) {
-	const variable = "DEMS_TEST_PACKAGE"
-	file := os.Getenv(variable)
-	if file == "" { // these steps may need the network
-		debianRoot(t)
-		harness.Demsmirror(t)
-		harness.RunTool(t, "../..", "make", "-o", "build", "deb", "PROGRAMS="+harness.Programs)
-		repeatInPrivateNetwork(t, variable+"="+packageIn(t, harness.Programs))
+	file, isPrivate := packageInPrivateNetwork(t)
+	if !isPrivate {
 		return
 	}
 
@@ -48,68 +43,123 @@ func TestLostServer(t *testing.T) {
 	t.Run("rclone", func(t *testing.T) { testEncryptedCopies(t, file) })
 }
 
+// testCopiesOverSSH has a shop, a relay and a mirror, and loses the server twice.
 func testCopiesOverSSH(t *testing.T, file string) {
+	const advisesCopies = "demsctl cluster status --check > status && grep DEMSCTL_COPY status"
 	v, vault := newVenueWithVault(t, file)
-	v.first.run(v.recipe("DEMSCTL_COPY_LOG='rsync"))
+	v.first.await(advisesCopies)
+	for _, script := range goingLiveBlocks(t, "../..")[importStep : trialSaleStep+1] {
+		v.first.run(script)
+	}
+	v.first.run(v.backupScript("DEMSCTL_COPY_LOG='rsync"))
 
-	// After the practice restore of Going live, the copies have two histories.
-	v.first.run("demsctl snapshot save practice.backup; demsd restore --in-place --from practice.backup")
+	// After the practice restore, the copies have two histories.
+	v.first.run(scriptWith(t, "../box-office/going-live.md", "practice.backup"))
 	v.first.expectRecoverable()
-	history := strings.TrimSpace(v.first.run("echo " + clusterID))
-	loss := v.sellUntilDestroyed()
 
-	vault.run("grep -rq guest- dems-log") // so the same search proves something about encrypted copies
-	vault.run("mkdir dems-log/2020-01-{10..19}T{10..19}")
-	vault.run(v.recipe("snapshot thin") + `test "$(ls dems-log | wc -l)" = 100`)
+	// A truncated local file must not overwrite its good copy. The pattern matches the files that begin at index 1.
+	vault.expectUnchanged("cat dems-log/*/*-000000000001-* | cksum", func() {
+		v.first.run(`source /etc/dems/backup.conf; mkdir cut; cp -a /var/backups/dems-log/* cut; truncate --size 9 cut/*/*-000000000001-*
+			for file in cut/*/*-000000000001-*; do sh -ec "$DEMSCTL_COPY_LOG" sh ${file%/*}; done`)
+	})
 
-	second := v.addReplacement(file)
-	letIn(second, vault)
-	second.run(v.recipe("dems-log copies/"))
-	restore := scriptWith(t, "restore.md", "latest.backup")
-	second.fails(restore, "--history", history)
-	t.Log(second.run(strings.Replace(restore, "--to", "--history "+history+" --to", 1), "last entry"))
-	v.expectAdmitted(second, loss)
+	shop := startShop(t)
+	v.first.run(`echo "whsec_$(openssl rand -base64 32)" > secret; install -g dems-relay -m 0640 secret /etc/dems/relay/
+		echo DEMS_ENDPOINTS=https://` + domain + ` | tee -a /etc/dems/{relay,mirror}.conf
+		echo DEMSCTL_POST=` + shop.url + ` >> /etc/dems/relay.conf`)
+	v.connectShop(shop)
+	settings := v.saveSettings()
 
-	expectAlarmUntilDisabled(second)
+	for _, name := range []string{"second", "third"} {
+		loss := v.sellUntilDestroyed()
+		vault.run("grep -rq guest- dems-log")  // plain copies show customer IDs; testEncryptedCopies expects none
+		vault.run(v.backupScript("thin dems")) // pruning must keep what the restore needs
+
+		v.setUpReplacement(name, file, settings)
+		v.first.run("systemctl start dems-backup") // the timer may copy a backup of the empty cluster at any time
+		v.restoreFromCopies("dems-log copies/", loss)
+		v.connectShop(shop)
+		v.first.await("demsctl cluster status --check > status && ! grep DEMSCTL_COPY status")
+	}
+	expectAlarmUntilDisabled(v.first)
 }
 
 func testEncryptedCopies(t *testing.T, file string) {
-	const config = "/root/.config/rclone/rclone.conf"
 	v, vault := newVenueWithVault(t, file)
 
 	// SFTP stands for the storage provider. As with a real one, the credentials are in the configuration.
 	v.first.run("rclone config create cloud sftp host=" + vaultName + ` user=theatre key_pem="$(sed -z 's/\n/\\n/g' .ssh/id_ed25519)"`)
-	v.first.run(v.recipe("vault crypt"))
-	keptElsewhere := v.first.run("cat " + config)
-	v.first.run(v.recipe("DEMSCTL_COPY_LOG='rclone") + awaitLog)
+	createKey := v.backupScript("vault crypt")
+	v.first.run(createKey)
+	// Running the step again must keep the key.
+	v.first.expectUnchanged("rclone config show vault", func() { v.first.run(createKey) })
+	v.first.run(v.backupScript("DEMSCTL_COPY_LOG='rclone") + awaitLog)
 	v.first.run(scriptWith(t, "restore.md", "--log /var/backups/dems-log"), "last entry")
+	settings := v.saveSettings()
 
-	// The next copy repairs a file that was cut off.
-	const compare = "rclone check --download --exclude '.*' /var/backups/dems-log vault:dems-log"
+	// A server without the key doesn't create a second one for the same bucket.
+	v.first.run("cp .config/rclone/rclone.conf keyless; export RCLONE_CONFIG=/root/keyless; rclone config delete vault\n" +
+		createKey + "! grep -F '[vault]' keyless")
+
+	// The next copy repairs files that have lost their last bytes. "harbour" is the bucket in the manual.
+	const compare = "rclone check --download --exclude '.*' /var/backups/dems-log vault:dems-log/server-$(cat /etc/machine-id)"
 	v.first.run("systemctl stop dems-backup-log")
-	vault.run("find harbour -mindepth 3 -type f -exec truncate --size -9 {} +")
-	v.first.fails(compare, "differ")
+	vault.run("find harbour -mindepth 4 -type f -exec truncate --size -9 {} +")
+	v.first.expectFailure(compare, "differ")
 	v.first.run(`source /etc/dems/backup.conf
 		for hour in /var/backups/dems-log/*; do sh -ec "$DEMSCTL_COPY_LOG" sh $hour; done`)
 	v.first.run(compare + "; systemctl start dems-backup-log")
 
 	loss := v.sellUntilDestroyed()
-	vault.run("! grep -r -e guest- -e maria harbour")
+	vault.run("! grep -r -e guest- -e maria harbour") // the copies reveal no user IDs
+	v.setUpReplacement("second", file, settings)
 
-	second := v.addReplacement(file)
-	second.write(config, keptElsewhere)
-	second.run(`mkdir -p old/dems old/dems-log/2020-01-{10..19}T{10..19}; touch old/dems/dems-2020-{100..299}
-		rclone copy --create-empty-src-dirs --ignore-checksum old vault:`)
-	second.run(v.recipe("rclone purge") + `test "$(rclone lsf vault:dems | wc -l) $(rclone lsf vault:dems-log | wc -l)" = "200 100"
-		rclone delete vault:dems --include 'dems-2020-*'`)
-
-	second.run(v.recipe("vault: copies"))
-	t.Log(second.run(scriptWith(t, "restore.md", "latest.backup"), "last entry"))
-	v.expectAdmitted(second, loss)
+	// Give the new, empty cluster a week of old log files, in the layout that the manual of 0.10.0 produced. Pruning
+	// must delete the oldest of those, but nothing that is needed to restore the lost cluster.
+	v.first.run(`systemctl start dems-backup; ` + awaitLog + `
+		for day in old/2020-01-0{1..7}T00; do
+			mkdir -p $day; touch $day/` + clusterID + `-000000000001-000000000001-0000000000000000.demslog
+		done
+		cp -r /var/backups/dems-log/* old/; rclone copy old vault:dems-log`)
+	v.first.run(v.backupScript("thin --rclone"))
+	v.first.run("rclone lsf vault:dems-log > hours; grep 2020-01-07 hours; ! grep 2020-01-01 hours")
+	v.restoreFromCopies("vault: copies", loss)
 }
 
-// recipe returns the script of "Back up your data" that contains text.
-func (v *venue) recipe(text string) string { return scriptWith(v.t, "backup-and-recovery.md", text) }
+// saveSettings returns the content of dems-settings.tgz.
+func (v *venue) saveSettings() string {
+	v.first.run(v.backupScript("dems-settings.tgz"))
+	return v.first.run("cat dems-settings.tgz")
+}
+
+// lostServerScript returns the script of "If the server is lost" that contains text.
+func (v *venue) lostServerScript(text string) string { return scriptWith(v.t, "lost-server.md", text) }
+
+// restoreFromCopies fetches the copies with the step that contains fetch, restores them, and checks the printed tickets.
+func (v *venue) restoreFromCopies(fetch string, loss serverLoss) {
+	v.first.run(v.lostServerScript(fetch))
+	v.t.Log(v.first.run(v.lostServerScript("latest.backup"), "history: ", "last entry", "Tokens:", "Copies:", "Relay:", "Mirror:", "Settings:"))
+	v.expectAdmitted(v.first, loss)
+	v.sale.tickets = nil // they are checked in now, so a later call must not scan them
+}
+
+// connectShop issues the tokens, and starts the relay and the mirror. Both must get an order that the shop has placed
+// before they start.
+func (v *venue) connectShop(s *shop) {
+	customer := "BRSC:online-" + v.first.name
+	v.first.run(v.lostServerScript("> shop.token"))
+	v.first.run("DEMS_TOKEN_FILE=shop.token demsctl --user BRSS:shop order put web seminar/BRS:fair --customer " + customer)
+	v.first.run(v.lostServerScript("dems-relay") + v.lostServerScript("dems-mirror"))
+	s.awaitOrder(customer)
+	v.first.await("journalctl -u dems-relay | grep -e --after") // its advice on sending the changes from before the restore
+	v.first.await("grep -rq " + customer + " /var/lib/dems-mirror/")
+	v.sale.signIn(v.first)
+}
+
+// backupScript returns the script of "Back up your data" that contains text.
+func (v *venue) backupScript(text string) string {
+	return scriptWith(v.t, "backup-and-recovery.md", text)
+}
 
 // newVenueWithVault is like newVenue, but also boots the machine for the copies. It returns a terminal of the account
 // "theatre" there, to which the first server can log in.
@@ -122,24 +172,26 @@ func newVenueWithVault(t *testing.T, file string) (*venue, *terminal) {
 
 	account := d.terminal
 	account.shell = []string{"nsenter", "--all", "--target", fmt.Sprint(d.systemd), "runuser", "-u", "theatre", "--", "bash"}
-	letIn(v.first, &account)
+	authorizeSSH(v.first, &account)
 	v.first.run(awaitLog)
 	return v, &account
 }
 
-// letIn lets root on d log in to the account of vault, as ssh-copy-id does.
-func letIn(d *debian, vault *terminal) {
+// authorizeSSH lets root on d log in to the account of vault, as ssh-copy-id does.
+func authorizeSSH(d *debian, vault *terminal) {
 	d.run("ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519")
 	d.await("ssh-keyscan -t ed25519 " + vaultName + " > .ssh/known_hosts")
 	vault.run("mkdir -p .ssh; echo '" + d.run("cat .ssh/id_ed25519.pub") + "' >> .ssh/authorized_keys")
 }
 
-// addReplacement sets up a new server under the venue's domain.
-func (v *venue) addReplacement(file string) *debian {
-	d := v.add("second", file)
-	v.publish(d)
-	d.run(goingLiveBlocks(v.t, "../..")[1])
-	return d
+// setUpReplacement sets up a new server under the venue's domain, which takes the place of v.first.
+func (v *venue) setUpReplacement(name, file, settings string) {
+	v.first = v.addFrom(name, debianRoot(v.t))
+	v.pointDomainAt(v.first)
+	v.first.copyPackage(file)
+	v.first.write("/root/dems-settings.tgz", settings)
+	v.first.run(v.lostServerScript("demsd setup"))
+	v.first.run("systemctl stop dems-backup.timer") // only the log may have the next sale
 }
 
 // serverLoss has the times of a server's destruction.
@@ -184,6 +236,7 @@ func (v *venue) expectAdmitted(d *debian, loss serverLoss) {
 		fmt.Fprintln(&codes, ticket.code)
 	}
 	d.write("/root/codes", codes.String())
+	// demsctl exits with 1 if it rejects a ticket.
 	output := d.run("demsctl --timeout 1m --user BRSD:front check-in seminar/BRS:fair < codes || test $? = 1")
 	results := regexp.MustCompile("ADMIT |REFUSE ").FindAllString(output, -1)
 	if len(results) != len(tickets) {
@@ -217,10 +270,10 @@ func (d *debian) expectRecoverable() {
 		"--history " + clusterID + " && grep -q " + title + " probe.backup")
 }
 
-// expectAlarmUntilDisabled expects a stopped service to raise the alarm, and a disabled one not to.
+// expectAlarmUntilDisabled expects backup_overdue while the continuous backup is stopped, but not once it is disabled.
 func expectAlarmUntilDisabled(d *debian) {
 	const status = "demsctl cluster status -o json > status.json && "
-	d.run(awaitLog + "; systemctl stop dems-backup-log; touch --date '6 minutes ago' " + logStamp)
+	d.run(awaitLog + "; systemctl stop dems-backup-log; touch --date '6 minutes ago' " + logStamp) // the limit is five
 	d.await(status + "grep -q backup_overdue status.json")
 	d.run("systemctl disable --now dems-backup-log")
 	d.await(status + "! grep -q backup_overdue status.json")

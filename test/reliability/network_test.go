@@ -20,7 +20,7 @@ const (
 	bridge = "dems-bridge"
 	// subnet begins the addresses of a network. It exists only in the test's private namespace.
 	subnet = "10.65.0."
-	// testAddress is that of the test itself: buyers, the name server and the authority.
+	// testAddress is that of the test itself: the customers, the DNS server, and Pebble, which stands in for Let's Encrypt.
 	testAddress = subnet + "254"
 )
 
@@ -30,11 +30,12 @@ type network struct {
 	names     *pebble.Names
 	authority *pebble.Authority
 	machines  map[string]*debian
-	sshKey    string // the path of the operator's
+	sshKey    string // the path of the operator's private key
 }
 
 func newNetwork(t *testing.T) *network {
 	expectPrivateNetwork(t)
+	// MAC addresses are fixed, and end in the last byte of the IP address.
 	harness.RunTool(t, "", "ip", "link", "add", bridge, "address", "02:00:00:00:00:fe", "up", "type", "bridge")
 	t.Cleanup(func() { harness.MustSucceed(t, exec.Command("ip", "link", "delete", bridge).Run()) })
 	harness.RunTool(t, "", "ip", "address", "add", testAddress+"/24", "dev", bridge)
@@ -62,7 +63,7 @@ func (n *network) add(name, file string) *debian {
 	for _, home := range []string{"/root", "/home/you"} {
 		d.write(home+"/.ssh/authorized_keys", string(key))
 	}
-	// Its shell greets before every command.
+	// Some shells print a greeting. That text ends up in front of a piped invitation, which must still work.
 	d.run("sed -i '1i printf \"no line feed\"' /home/you/.bashrc")
 
 	d.install(file)
@@ -80,12 +81,12 @@ func (n *network) addFrom(name, disk string) *debian {
 	d.write("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n")
 	d.write("/etc/resolv.conf", "nameserver "+testAddress+"\n")
 	d.boot()
-	d.use(n.authority)
+	d.useAuthority(n.authority)
 	return d
 }
 
-// publish makes the domain point to machines.
-func (n *network) publish(machines ...*debian) {
+// pointDomainAt makes the domain point to machines.
+func (n *network) pointDomainAt(machines ...*debian) {
 	var addresses []string
 	for _, d := range machines {
 		addresses = append(addresses, d.address())
@@ -110,7 +111,7 @@ func (n *network) operator() *terminal {
 
 func (d *debian) address() string { return fmt.Sprint(subnet, d.number) }
 
-// inNetwork runs a script with the test's programs in the machine's network.
+// inNetwork runs a script in the network namespace of d, but with the programs of the host, such as ip and nft.
 func (d *debian) inNetwork(script string) {
 	harness.RunTool(d.t, "", "nsenter", "--net", "--target", fmt.Sprint(d.systemd), "sh", "-ec", script)
 }
@@ -123,14 +124,14 @@ func (d *debian) plugIn() {
 	d.inNetwork("ip address add " + d.address() + "/24 dev eth0; ip link set eth0 up")
 }
 
-// Rules for behindFirewall.
+// nftables chains for behindFirewall. closedUDP blocks new connections to the node's port, and dropEverything all traffic.
 const (
-	closedUDP = "chain in { type filter hook input priority 0; ct state established accept; iif eth0 udp dport 7000 drop; }"
-	silence   = "chain in { type filter hook input priority 0; iif eth0 drop; }; " +
+	closedUDP      = "chain in { type filter hook input priority 0; ct state established accept; iif eth0 udp dport 7000 drop; }"
+	dropEverything = "chain in { type filter hook input priority 0; iif eth0 drop; }; " +
 		"chain out { type filter hook postrouting priority 0; oif eth0 drop; }"
 )
 
-// behindFirewall gives the machine a firewall with chains during some work.
+// behindFirewall applies the nftables chains to d while work runs.
 func (d *debian) behindFirewall(chains string, work func()) {
 	d.inNetwork("nft 'table inet dems { " + chains + "; }'")
 	work()

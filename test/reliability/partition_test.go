@@ -15,12 +15,20 @@ import (
 // networkFault is one case of TestNetworkFaults.
 type networkFault struct {
 	name   string
-	leader bool // the fault hits the leader, else a follower
-	fields map[string]any
+	target faultTarget
+	fields map[string]any // of the request to /v1/faults
 	peers  peers
 }
 
-// peers are the other ends of the lines that are cut or slow.
+// faultTarget is the node that gets a fault.
+type faultTarget int
+
+const (
+	onLeader faultTarget = iota
+	onFollower
+)
+
+// peers are the servers whose connections to that node are cut or slow.
 type peers int
 
 const (
@@ -30,18 +38,18 @@ const (
 )
 
 var networkFaults = []networkFault{
-	{"leader cut off from everybody", true, map[string]any{"kind": "partition"}, everybody},
-	{"leader cut off from the nodes", true, map[string]any{"kind": "partition"}, theNodes},
-	{"leader does not hear the nodes", true, map[string]any{"kind": "partition", "direction": "incoming"}, theNodes},
-	{"leader is not heard by the nodes", true, map[string]any{"kind": "partition", "direction": "outgoing"}, theNodes},
-	{"leader hears nobody", true, map[string]any{"kind": "partition", "direction": "incoming"}, everybody},
-	{"leader is heard by nobody", true, map[string]any{"kind": "partition", "direction": "outgoing"}, everybody},
-	{"leader cut off from the front ends", true, map[string]any{"kind": "partition"}, frontEnds},
-	{"follower cut off from the front ends", false, map[string]any{"kind": "partition"}, frontEnds},
-	{"follower hears nobody", false, map[string]any{"kind": "partition", "direction": "incoming"}, everybody},
-	{"follower is heard by nobody", false, map[string]any{"kind": "partition", "direction": "outgoing"}, everybody},
-	{"leader is far away", true, map[string]any{"kind": "latency", "milliseconds": 20, "jitterMilliseconds": 20}, everybody},
-	{"follower is far away", false, map[string]any{"kind": "latency", "milliseconds": 100, "jitterMilliseconds": 50}, everybody},
+	{"leader cut off from everybody", onLeader, map[string]any{"kind": "partition"}, everybody},
+	{"leader cut off from the nodes", onLeader, map[string]any{"kind": "partition"}, theNodes},
+	{"leader does not hear the nodes", onLeader, map[string]any{"kind": "partition", "direction": "incoming"}, theNodes},
+	{"leader is not heard by the nodes", onLeader, map[string]any{"kind": "partition", "direction": "outgoing"}, theNodes},
+	{"leader hears nobody", onLeader, map[string]any{"kind": "partition", "direction": "incoming"}, everybody},
+	{"leader is heard by nobody", onLeader, map[string]any{"kind": "partition", "direction": "outgoing"}, everybody},
+	{"leader cut off from the front ends", onLeader, map[string]any{"kind": "partition"}, frontEnds},
+	{"follower cut off from the front ends", onFollower, map[string]any{"kind": "partition"}, frontEnds},
+	{"follower hears nobody", onFollower, map[string]any{"kind": "partition", "direction": "incoming"}, everybody},
+	{"follower is heard by nobody", onFollower, map[string]any{"kind": "partition", "direction": "outgoing"}, everybody},
+	{"leader is far away", onLeader, map[string]any{"kind": "latency", "milliseconds": 20, "jitterMilliseconds": 20}, everybody},
+	{"follower is far away", onFollower, map[string]any{"kind": "latency", "milliseconds": 100, "jitterMilliseconds": 50}, everybody},
 }
 
 // TestNetworkFaults cuts and slows the network of the leader and of a follower, in both directions
@@ -50,34 +58,38 @@ var networkFaults = []networkFault{
 func TestNetworkFaults(t *testing.T) {
 	duration := testscale.Of(time.Second, 3*time.Second)
 	c := harness.StartDev(t, t.TempDir())
-	o := c.Outages()
-	for _, happens := range networkFaults {
-		t.Run(happens.name, func(t *testing.T) {
-			leader := c.Leading()
+	outages := c.Outages()
+	for _, fault := range networkFaults {
+		t.Run(fault.name, func(t *testing.T) {
+			leader := c.WaitForStableLeader()
 			victim := leader
-			if !happens.leader {
+			if fault.target == onFollower {
 				victim = c.Nodes[(slices.Index(c.Nodes, leader)+1)%len(c.Nodes)]
 			}
-			fields := maps.Clone(happens.fields)
-			switch happens.peers {
+			fields := maps.Clone(fault.fields)
+			switch fault.peers {
 			case theNodes:
 				fields["peers"] = slices.DeleteFunc(slices.Clone(c.Nodes), func(name string) bool { return name == victim })
 			case frontEnds:
 				fields["peers"] = []string{"frontends"}
 			}
 			fields["lastsMilliseconds"] = duration.Milliseconds()
-			o.Measure(func() {
-				c.Fault(victim, "", fields)
+			outages.Measure(func() {
+				c.Fault(victim, "", fields) // fields has the kind
 				over := time.NewTimer(duration)
 				defer over.Stop()
-				if happens.leader && fields["kind"] == "partition" && happens.peers != frontEnds { // else the nodes keep this leader
-					c.WaitLed(leader)
+				if fault.target == onLeader && fields["kind"] == "partition" && fault.peers != frontEnds { // else the nodes keep this leader
+					c.WaitForNewLeader(leader)
 				}
-				o.Settle()
+				outages.Settle()
 				<-over.C
 				c.WaitHealthy(20 * time.Second)
 			})
 		})
 	}
-	o.Expect("network faults", harness.LongestPauseOfStop, harness.LongestPauseOfStop, harness.LongestPauseOfStop)
+	outages.FinishAndCheck("network faults", harness.OutageLimits{
+		MedianPause:  harness.LongestPauseOfStop,
+		LongestPause: harness.LongestPauseOfStop,
+		SlowestRead:  harness.LongestPauseOfStop,
+	})
 }

@@ -45,17 +45,17 @@ func TestDrillFindsPlantedBugs(t *testing.T) {
 	}{
 		// The second round cuts the leader off from the other nodes, but not from the front end: it
 		// goes on answering with the state that it has.
-		{planted.StaleRead, "partition", 2, "wrong answers"},
-		// A wrong answer gets through only if the wrong node votes first.
-		{planted.DoubleVote, "wrong-results", 6, "wrong answers"},
-		{planted.LostRecord, "leader-kill", 1, "double-applied"},
-		{planted.MonthlyLimit, "slow-network", 2, "wrong answers"},
-		{planted.EarlyExpiry, "slow-network", 1, "changes against the rules"},
+		{bug: planted.StaleRead, scenario: "partition", rounds: 2, broken: "wrong answers"},
+		// A wrong answer gets through only if the wrong node votes first, so this needs several rounds.
+		{bug: planted.DoubleVote, scenario: "wrong-results", rounds: 6, broken: "wrong answers"},
+		{bug: planted.LostRecord, scenario: "leader-kill", rounds: 1, broken: "double-applied"},
+		{bug: planted.MonthlyLimit, scenario: "slow-network", rounds: 2, broken: "wrong answers"},
+		{bug: planted.EarlyExpiry, scenario: "slow-network", rounds: 1, broken: "changes against the rules"},
 	} {
 		t.Run(string(test.bug), func(t *testing.T) {
 			c := harness.StartDevWith(t, program, 3, t.TempDir(), "DEMS_BUG="+string(test.bug))
 			got, r := drillUntilItFails(c, test.scenario, "--rounds", strconv.Itoa(test.rounds))
-			if got.Status != 1 || r == nil || r.Passed {
+			if got.Status != 1 || r == nil || r.Passed { // a drill that does not pass exits with 1
 				t.Fatalf("the drill did not find the bug: %v", got)
 			}
 			at := slices.IndexFunc(r.Invariants, func(i report.Invariant) bool { return i.Name == test.broken })
@@ -73,7 +73,7 @@ func TestDrillFindsPlantedBugs(t *testing.T) {
 func TestWrongVersionIsVotedOut(t *testing.T) {
 	t.Parallel()
 	wrong := harness.DemsdWith(t, planted.Edits...)
-	c := harness.StartProcesses(t, 3, "DEMS_BUG="+string(planted.MonthlyLimit)) // which ordinary programs ignore
+	c := harness.StartProcesses(t, 3, "DEMS_BUG="+string(planted.MonthlyLimit)) // only the edited binary reads this
 	tr := harness.NewTraffic(t, harness.TrafficWriters, c.REST())
 	tr.Start()
 	tr.WaitFor(1000)
@@ -94,8 +94,12 @@ func TestWrongVersionIsVotedOut(t *testing.T) {
 	tr.ExpectClean()
 	c.ExpectOnlyReplaced(victim, before)
 	for _, n := range c.WaitEqual(30 * time.Second).Nodes {
-		if incarnations := uint64(cluster.MaxReplacementsPerHour + 2); n.ID == victim && n.Incarnation != incarnations || n.ID != victim && n.Incarnation != 1 {
-			t.Errorf("%s has incarnation %d", n.ID, n.Incarnation)
+		want := uint64(1)
+		if n.ID == victim {
+			want += cluster.MaxReplacementsPerHour + 1 // the automatic replacements, and the manual one
+		}
+		if n.Incarnation != want {
+			t.Errorf("%s has incarnation %d, want %d", n.ID, n.Incarnation, want)
 		}
 	}
 	t.Logf("%d answers; the wrong version was replaced %d times and then kept out", tr.Done.Load(), cluster.MaxReplacementsPerHour)

@@ -18,19 +18,20 @@ import (
 // TestUnreadLists requests very long lists on many connections and reads none of them. Other
 // clients get their lists, and no server needs much memory.
 func TestUnreadLists(t *testing.T) {
-	const readers, maxMemory = 64, 1 << 30
+	const readers, readersPerManager, maxMemory = 64, 4, 1 << 30
+	const firstManager = 100 // the other clients use lower numbers
 	events := testscale.Of(5_000, 320_000)
 	c := harness.StartProcesses(t, 3)
 	c.AddEvents(events)
 	watched := watchGrowth(c, c.Processes()...)
 	for number := range readers {
-		token := c.NewUserClient(fmt.Sprintf("TORM%04d", 100+number/4), 1).Token
+		token := c.NewUserClient(fmt.Sprintf("TORM%04d", firstManager+number/readersPerManager), 1).Token
 		connection, err := net.Dial("tcp", strings.TrimPrefix(c.URL, "http://"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = connection.Close() })
-		_ = connection.(*net.TCPConn).SetReadBuffer(4 << 10)
+		_ = connection.(*net.TCPConn).SetReadBuffer(4 << 10) // small, so that the front end's writes soon block
 		if _, err := fmt.Fprintf(connection,
 			"GET /v1/events/seminar HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer %s\r\n\r\n", token); err != nil {
 			t.Fatal(err)

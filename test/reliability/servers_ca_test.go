@@ -19,19 +19,20 @@ func testExpiringCA(t *testing.T, files packages) {
 	v := newVenue(t, files.current)
 	machines := []*debian{v.first, v.add("second", files.current), v.add("third", files.current)}
 	v.follow(joinTwo, "Servers: 3")
-	v.publish(machines...)
+	v.pointDomainAt(machines...)
 
 	expires := time.Now().Add(time.Minute)
 	for _, d := range machines {
 		d.ageCA(expires)
 	}
-	v.first.await(`test "$(demsctl cluster status | grep -c ': certificate_ending: ')" = 6`)
+	v.first.await(`test "$(demsctl cluster status | grep -c ': certificate_ending: ')" = 6`) // three nodes and three front ends
 
 	page := scriptsOfPage(t, "../../docs/operating/certificates.md")
+	renewOnFirst, renewOnOthers, showStatus := page[0], page[1], page[2]
 	v.sale.during("the CA is renewed, and the old one expires", func() {
-		v.operator().run(page[0]+page[1], "renewed the certificate authority", "node n1", "node n2", "node n3")
+		v.operator().run(renewOnFirst+renewOnOthers, "renewed the certificate authority", "node n1", "node n2", "node n3")
 		v.first.await("demsctl cluster status --check")
-		v.operator().run(page[2], "healthy")
+		v.operator().run(showStatus, "healthy")
 
 		// Only new connections check the certificates.
 		time.Sleep(time.Until(expires))

@@ -14,36 +14,41 @@ import (
 )
 
 const (
+	// showsStatus, followed by a quoted text, is a script that looks for it in the cluster status, ignoring line
+	// breaks.
 	showsStatus = "demsctl cluster status 2>&1 | tr -s ' \\n' ' ' | grep -F "
-	sellApart   = "demsctl --user BRSM:maria order put apart seminar/BRS:fair --customer BRSC:apart"
+	// sellIndependently sells a seat to BRSC:apart. The tests run it on servers that have split from the cluster.
+	sellIndependently = "demsctl --user BRSM:maria order put apart seminar/BRS:fair --customer BRSC:apart"
 	// noHairpin keeps the first server from reaching itself at its address, as some routers do.
 	noHairpin = "chain in { type filter hook input priority 0; iif lo ip daddr " + subnet + "1 udp dport 7000 drop; }"
 )
 
-// testCloudMachines does to the servers what a cloud's console offers.
+// testCloudMachines does what a cloud provider makes easy: it clones a server, rolls one back to a disk snapshot,
+// changes addresses, and restarts servers that were given up.
 func testCloudMachines(t *testing.T, files packages) {
 	v := newVenue(t, files.current)
 	first := v.first
 	beforeJoins := first.snapshot()
 	second, third := v.addFrom("second", beforeJoins), v.add("third", files.current)
-	second.await(sellApart)
+	second.await(sellIndependently)
 
 	v.sale.during("a clone is refused, and joins as a new server", func() {
 		first.behindFirewall(noHairpin, func() {
-			v.operator().fails(invite+joinSecond, "copy of the server of n1", "is selling seats independently of")
+			v.operator().expectFailure(invite+joinSecond, "copy of the server of n1", "is selling seats independently of")
 			v.operator().run(invite+joinSecond+" --set-aside", "n2 is a voting member", "sold independently are")
 			v.joinWithPassword(first, third)
 		})
 		awaitHealthy(first, second, third)
 	})
-	second.run("grep BRSC:apart /var/lib/dems.before-*/logs/BRS.log")
-	third.fails("runuser -u you demsctl cluster status", "put sudo before")
+	second.run("grep BRSC:apart /var/lib/dems.before-*/logs/BRS.log") // the sale is in the data that was moved aside
+	// Only root can use the configuration of a joined server. The ordinary Unix user "you" must be told so.
+	third.expectFailure("runuser -u you demsctl cluster status", "put sudo before")
 
-	v.publish(second, third)
+	v.pointDomainAt(second, third)
 	v.sale.during("the first goes back to before the joins", func() {
-		first.putBack(beforeJoins)
-		first.await(sellApart)
-		v.operator().fails("ssh root@second demsd invite | ssh root@first demsd join", "rolled back", "is selling seats independently of")
+		first.rollBackTo(beforeJoins)
+		first.await(sellIndependently)
+		v.operator().expectFailure("ssh root@second demsd invite | ssh root@first demsd join", "rolled back", "is selling seats independently of")
 		v.follow(joinAgain, "remove n1", "n4 is a voting member", "Servers: 3")
 		awaitHealthy(first, second, third)
 	})
@@ -51,7 +56,7 @@ func testCloudMachines(t *testing.T, files packages) {
 
 	v.changeAddresses(first, second, third)
 	v.bringBackPair(first, second, third)
-	v.sale.expectSold(v.sale.sold)
+	v.sale.expectSold(v.sale.sold) // the cluster still has every order that v.sale has placed in any step
 }
 
 // snapshot returns a copy of the disk of d, which is off meanwhile.
@@ -64,8 +69,8 @@ func (d *debian) snapshot() string {
 	return disk
 }
 
-// putBack boots d from a copy of disk.
-func (d *debian) putBack(disk string) {
+// rollBackTo boots d from a copy of disk.
+func (d *debian) rollBackTo(disk string) {
 	d.cutPower()
 	harness.RunTool(d.t, "", "rm", "-r", d.root)
 	harness.RunTool(d.t, "", "cp", "--archive", disk, d.root)
@@ -77,20 +82,20 @@ func (v *venue) joinWithPassword(member, newcomer *debian) {
 	for _, d := range []*debian{member, newcomer} {
 		d.run(`echo 'you:se cret' | chpasswd; echo 'you ALL=(ALL) ALL' > /etc/sudoers.d/you`)
 	}
-	v.operator().fails("ssh you@"+member.name+" sudo demsd invite", "password")
-	script := strings.NewReplacer("first", member.name, "second", newcomer.name).Replace(v.page[sendPassword])
+	v.operator().expectFailure("ssh you@"+member.name+" sudo demsd invite", "password")
+	script := strings.NewReplacer("first", member.name, "second", newcomer.name).Replace(v.scripts[sendPassword])
 	v.operator().run("{\n"+script+"} <<< 'se cret'", "Servers: 3")
 }
 
 // changeAddresses gives the last of machines a new address, and then all, while they run.
 func (v *venue) changeAddresses(machines ...*debian) {
 	readdress := func(d *debian) {
-		d.number += 10
+		d.number += 10 // an unused address
 		d.inNetwork("ip address flush dev eth0; ip address add " + d.address() + "/24 dev eth0")
 	}
 
 	one, others := machines[len(machines)-1], machines[:len(machines)-1]
-	v.publish(others...)
+	v.pointDomainAt(others...)
 	v.sale.during("one address changes", func() {
 		readdress(one)
 		others[0].await(showsStatus + "'demsctl cluster move'")
@@ -98,22 +103,23 @@ func (v *venue) changeAddresses(machines ...*debian) {
 		awaitHealthy(machines...)
 	})
 
-	script := v.page[moveAll]
+	script := v.scripts[moveAll]
 	for i, d := range machines {
 		readdress(d)
-		script = strings.Replace(script, fmt.Sprint("10.0.1.", i+1), d.address(), 1)
+		script = strings.Replace(script, fmt.Sprint("10.0.1.", i+1), d.address(), 1) // the examples in the manual
 	}
-	v.publish(machines...)
+	v.pointDomainAt(machines...)
 	one.await(showsStatus + "'demsd move'")
 	v.operator().run(script, "moved: n3 is at "+one.address())
 	awaitHealthy(machines...)
-	v.sale.during("after all addresses have changed", func() {})
+	v.sale.during("after all addresses have changed", func() {}) // just checks that sales work
 	one.expectRecoverable()
 }
 
-// bringBackPair has sole go alone while the two others are off. Then they return, and the alarm's cure is applied.
+// bringBackPair runs demsd go-alone on sole while the other two servers are off. When they return, they form a second
+// cluster. All must report two_clusters, and the advice in that message must reunite them.
 func (v *venue) bringBackPair(sole *debian, pair ...*debian) {
-	v.publish(sole)
+	v.pointDomainAt(sole)
 	for _, d := range pair {
 		d.cutPower()
 	}
@@ -135,23 +141,25 @@ func (v *venue) bringBackPair(sole *debian, pair ...*debian) {
 		if took := time.Since(returned); took > time.Minute {
 			v.t.Errorf("the alarm has taken %v", took)
 		}
-		pair[1].run(sellApart)
+		pair[1].run(sellIndependently)
 
-		cure := regexp.MustCompile(`(?s)two_clusters.*?"([^"\n]+)".*seq\s+above\s+(\d+).*?"([^"\n]+)"`).FindStringSubmatch(alarm)
-		if cure == nil {
-			v.t.Fatal("the alarm names no cure")
+		advice := regexp.MustCompile(`(?s)two_clusters.*?"([^"\n]+)".*seq\s+above\s+(\d+).*?"([^"\n]+)"`).FindStringSubmatch(alarm)
+		if advice == nil {
+			v.t.Fatal("the alarm has no advice")
 		}
+		stopCommand, lastSharedSeq, joinCommand := advice[1], advice[2], advice[3]
 		for _, d := range pair {
-			d.run(cure[1])
+			d.run(stopCommand)
 		}
-		sold := v.operator().run(strings.ReplaceAll(v.page[stopPair], "812", cure[2]), "BRSC:apart")
+		const seqInManual = "812"
+		sold := v.operator().run(strings.ReplaceAll(v.scripts[stopPair], seqInManual, lastSharedSeq), "BRSC:apart")
 		if lines := strings.Count(sold, `"seq"`); lines != 1 {
 			v.t.Errorf("the pair has sold one order, and the list has %d", lines)
 		}
 		sole.await(lacksTwoClusters)
 
 		for _, d := range pair {
-			v.operator().run("ssh root@"+sole.name+" demsd invite | ssh root@"+d.name+" "+cure[3], "joined")
+			v.operator().run("ssh root@"+sole.name+" demsd invite | ssh root@"+d.name+" "+joinCommand, "joined")
 		}
 		awaitHealthy(append(pair, sole)...)
 	})
@@ -159,10 +167,10 @@ func (v *venue) bringBackPair(sole *debian, pair ...*debian) {
 
 // testUpgradeOfThree upgrades three servers that 0.6.0 has joined.
 func testUpgradeOfThree(t *testing.T, files packages) {
-	v := newVenue(t, files.joinedBy)
-	first, second, third := v.first, v.add("second", files.joinedBy), v.add("third", files.joinedBy)
+	v := newVenue(t, files.firstWithJoin)
+	first, second, third := v.first, v.add("second", files.firstWithJoin), v.add("third", files.firstWithJoin)
 	v.follow(joinTwo, "Servers: 3")
-	v.publish(first, second, third)
+	v.pointDomainAt(first, second, third)
 
 	v.upgradeInTurn(files.current, first, second, third)
 	v.sale.expectSold(v.sale.sold)

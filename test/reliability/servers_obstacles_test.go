@@ -14,61 +14,69 @@ const (
 	joinSecond = " | ssh root@second demsd join"
 	joinThird  = " | ssh root@third demsd join"
 
-	// fromTomorrow dates an invitation a day later. Containers share their clock, so none can have a wrong one.
+	// fromTomorrow is a filter that unpacks an invitation (gzipped JSON in base64, between a BEGIN and an END line),
+	// dates it a day later, and packs it again. That simulates a wrong clock, which a container cannot have.
 	fromTomorrow = ` | { read -r begin; echo "$begin"; sed '$d' | base64 -d | gunzip |
 		sed -E "s/(\"made\":\")[^\"]*/\1$(date -Iseconds -d tomorrow)/" | gzip | base64; echo "${begin/BEGIN/END}"; }`
 )
 
+// testObstaclesToJoining makes demsd join fail in many ways during a sale. Each failure must say what to do, and do no
+// harm. The second server starts with another version than the first.
 func testObstaclesToJoining(t *testing.T, files packages) {
 	v := newVenue(t, files.current)
 	first, second, third := v.first, v.add("second", files.next), v.add("third", files.current)
 	operator := v.operator()
 
+	// Give the first server a second address, which the others cannot reach. No machine has the address that ends in
+	// 99.
 	first.inNetwork("ip address add 192.168.65.1/32 dev lo")
 	v.sale.during("wrong addresses", func() {
-		operator.fails(invite+joinThird, "add --address")
-		operator.fails(invite+" --address "+domain+joinThird, "will point to all servers")
+		operator.expectFailure(invite+joinThird, "add --address")
+		operator.expectFailure(invite+" --address "+domain+joinThird, "will point to all servers")
 		v.withoutRetries(third, func() {
-			operator.fails(invite+" --address "+subnet+"99"+joinThird, "pass the correct one to demsd invite with")
-			operator.fails(invite+" --address 192.168.65.1"+joinThird, "pass the correct one to demsd invite with")
+			operator.expectFailure(invite+" --address "+subnet+"99"+joinThird, "pass the correct one to demsd invite with")
+			operator.expectFailure(invite+" --address 192.168.65.1"+joinThird, "pass the correct one to demsd invite with")
 		})
 		first.inNetwork("ip address delete 192.168.65.1/32 dev lo")
-		operator.fails(invite+" --address "+first.address()+joinThird+" --address "+subnet+"99", "pass the correct address to demsd join with")
+		operator.expectFailure(invite+" --address "+first.address()+joinThird+" --address "+subnet+"99", "pass the correct address to demsd join with")
 	})
 
 	v.sale.during("refused joins", func() {
-		operator.fails(invite+joinSecond, "install the same package")
+		operator.expectFailure(invite+joinSecond, "install the same package")
 		second.install(files.current)
-		first.keeps("demsctl incidents", func() {
-			second.keeps(listConfig, func() {
-				first.behindFirewall(closedUDP, func() { operator.fails(invite+joinSecond, "UDP port 7000 in its firewall") })
-				second.behindFirewall(closedUDP, func() { operator.fails(invite+joinSecond, "UDP port 7000 in this server's") })
-				operator.fails(invite+fromTomorrow+joinSecond, "clock is")
-				operator.fails(invite+" | head -c 1000"+joinSecond, "is incomplete")
+		first.expectUnchanged("demsctl incidents", func() {
+			second.expectUnchanged(listConfig, func() {
+				first.behindFirewall(closedUDP, func() { operator.expectFailure(invite+joinSecond, "UDP port 7000 in its firewall") })
+				second.behindFirewall(closedUDP, func() { operator.expectFailure(invite+joinSecond, "UDP port 7000 in this server's") })
+				operator.expectFailure(invite+fromTomorrow+joinSecond, "clock is")
+				operator.expectFailure(invite+" | head -c 1000"+joinSecond, "is incomplete")
 			})
 		})
 
 		v.names.Set("other.test", third.address())
 		third.run(setUp + "--domain other.test")
-		third.keeps(listServers+";"+listConfig, func() { operator.fails(invite+joinThird, "data of another cluster") })
+		third.expectUnchanged(listServers+";"+listConfig, func() { operator.expectFailure(invite+joinThird, "data of another cluster") })
 	})
 
-	// The second server's data has a disk of its own. Its node passes all checks, and then cannot be reached.
+	// The second server's data directory is a mount point. It passes all checks, but then its node listens only on
+	// loopback.
 	v.sale.during("a withdrawn join", func() {
-		const deaf = "/etc/systemd/system/dems-node.service.d/deaf.conf"
-		second.write(deaf, "[Service]\nExecStart=\nExecStart=/usr/bin/demsd node --listen 127.0.0.1:7000\n")
+		const loopbackOnly = "/etc/systemd/system/dems-node.service.d/deaf.conf"
+		second.write(loopbackOnly, "[Service]\nExecStart=\nExecStart=/usr/bin/demsd node --listen 127.0.0.1:7000\n")
 		second.run("systemctl daemon-reload; mkdir /var/lib/dems; mount --bind /var/lib/dems /var/lib/dems")
-		first.keeps("demsctl cluster status | grep -oE '^n[0-9]+'", func() {
-			operator.fails(invite+joinSecond+" --timeout 5s", "The request to join was withdrawn")
+		first.expectUnchanged("demsctl cluster status | grep -oE '^n[0-9]+'", func() {
+			operator.expectFailure(invite+joinSecond+" --timeout 5s", "The request to join was withdrawn")
 		})
-		second.fails(setUp, "has started to join")
-		second.run("rm " + deaf + "; systemctl daemon-reload")
+		second.expectFailure(setUp, "has started to join")
+		second.run("rm " + loopbackOnly + "; systemctl daemon-reload")
 		operator.run(invite+joinSecond, "n2 is a voting member")
 	})
 
 	v.sale.during("killed joins", func() { v.killJoins(second) })
 
 	v.sale.during("two joins at once", func() {
+		// Remove all nodes but n1. Of two simultaneous joins, at least one succeeds, and running both again completes
+		// the other.
 		first.run("demsctl cluster remove $(demsctl cluster status | grep -oE '^n[0-9]+' | grep -vx n1 | sort -u) --yes")
 		lines := []any{invite + joinSecond + " --set-aside", invite + joinThird + " --set-aside"}
 		t.Log(operator.run(fmt.Sprintf("%s & %s & wait", lines...), "joined"))
@@ -76,7 +84,7 @@ func testObstaclesToJoining(t *testing.T, files packages) {
 		awaitHealthy(first, second, third)
 	})
 
-	v.publish(first, second, third)
+	v.pointDomainAt(first, second, third)
 	v.sale.during("a purge", func() {
 		third.run("apt purge --yes dems")
 		third.install(files.current)
@@ -84,10 +92,11 @@ func testObstaclesToJoining(t *testing.T, files packages) {
 		awaitHealthy(first, second, third)
 	})
 	v.sale.expectSold(v.sale.sold)
-	expectSecrecy(second)
+	expectNoKeyLeaks(second)
 }
 
-// withoutRetries has a buyer on d order during some work, who gives up at the first failure.
+// withoutRetries keeps ordering with curl on d while work runs. Unlike the Go client, curl does not retry, so even a
+// brief outage fails the test. More than ten orders must have been sent.
 func (v *venue) withoutRetries(d *debian, work func()) {
 	ended := make(chan error, 1)
 	go func() {
@@ -108,6 +117,9 @@ func (v *venue) withoutRetries(d *debian, work func()) {
 func (v *venue) killJoins(d *debian) {
 	const steps = 6
 	operator := v.operator()
+
+	// demsd join prints a line that begins with "-" for each step. The script reads $1 of them, waits $2 seconds, and
+	// kills it.
 	d.write("/root/killed.sh", `exec 3< <(exec demsd join --set-aside)
 		for _ in $(seq $1); do while read -ru 3 line || exit; [[ $line != -* ]]; do :; done; done
 		sleep $2; kill -KILL $!; cat <&3`)
@@ -121,14 +133,15 @@ func (v *venue) killJoins(d *debian) {
 	}
 }
 
-// testMissingFolderAfterUpgrade starts the new program for the first time when the data folder is missing.
+// testMissingFolderAfterUpgrade starts an upgraded binary for the first time while the disk with the data is not
+// mounted. It must ask for the disk instead of creating an empty cluster.
 func testMissingFolderAfterUpgrade(t *testing.T, files packages) {
-	v := newVenue(t, files.setUpBy)
+	v := newVenue(t, files.firstWithSetup)
 	v.sale.during("the package's upgrade", func() { v.first.install(files.current) })
 	v.first.run("systemctl stop dems-node; mv /var/lib/dems /var/lib/disk")
 	v.first.reboot()
 	v.first.await("journalctl --unit dems-node | grep 'mount its disk'")
-	v.first.fails(setUp, "mount its disk")
+	v.first.expectFailure(setUp, "mount its disk")
 
 	v.first.run("mount --bind /var/lib/disk /var/lib/dems")
 	awaitHealthy(v.first)

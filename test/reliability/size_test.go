@@ -28,6 +28,12 @@ var (
 	sizeFolder  = flag.String("size-backups", "", "a folder that keeps the backups of TestCostsOfSize for the next run")
 )
 
+// Budgets for memory that must not grow with the number of tickets.
+const (
+	maxFrontEndGrowthMiB = 64  // for reading the change feed
+	maxBackupMiB         = 150 // of demsctl snapshot rotate
+)
+
 // TestCostsOfSize restores a year of real sales on one node, and a year with ten times the tickets on another. It
 // compares everyday work on the two in turns, and logs the figures.
 //
@@ -36,22 +42,24 @@ func TestCostsOfSize(t *testing.T) {
 	harness.AloneIfMeasured(t)
 	small, large := restoreYear(t, *sizeTickets/10), restoreYear(t, *sizeTickets)
 
-	// The visitors come first, while the front end is as it has started.
+	// Measure the memory first, before other work has raised the peak. Four customers read their changes
+	// simultaneously, and then 200 one by one. A year has about one customer for every four tickets, and the
+	// 200 are spread over those.
 	before := large.peakOf("fe1")
 	var visitors sync.WaitGroup
 	for visitor := range 4 {
-		visitors.Go(func() { large.news(visitor) })
+		visitors.Go(func() { large.readRecentChanges(visitor) })
 	}
 	visitors.Wait()
 	for visitor := range 200 {
-		large.news(visitor * *sizeTickets / 800)
+		large.readRecentChanges(visitor * *sizeTickets / (4 * 200))
 	}
-	t.Logf("the news of 204 visitors take the front end from %.0f to %.0f MiB", before, large.peakOf("fe1"))
-	if large.peakOf("fe1") > before+64 {
-		t.Error("that is more than 64 MiB")
+	t.Logf("the changes of 204 customers take the front end from %.0f to %.0f MiB", before, large.peakOf("fe1"))
+	if large.peakOf("fe1") > before+maxFrontEndGrowthMiB {
+		t.Errorf("that is more than %d MiB", maxFrontEndGrowthMiB)
 	}
 
-	day := season.New(0).Noon(100).Format(time.DateOnly)
+	day := season.New(0).Noon(100).Format(time.DateOnly) // any day of the year
 	for _, table := range []struct{ name, rows string }{
 		{"an event by its ID", "eventType,eventID,title\nseminar,TOR:performance-1,Hamlet\n"},
 		{"an event without an ID", "eventType,date,time,title,capacity\nseminar," + day + ",11:00,Hamlet,30\n"},
@@ -72,7 +80,11 @@ func TestCostsOfSize(t *testing.T) {
 		compareSizes(small, large, path, func(y *restoredYear) { y.ask(http.MethodGet, path, "") })
 	}
 	for _, path := range []string{"/v1/cluster", "/metrics"} {
-		compareSizes(small, large, path, func(y *restoredYear) { _, _, _ = y.Get(path) })
+		compareSizes(small, large, path, func(y *restoredYear) {
+			if status, body, err := y.Get(path); err != nil || status != http.StatusOK {
+				t.Errorf("%s: %d %.500s, %v", path, status, body, err)
+			}
+		})
 	}
 
 	small.backUp()
@@ -99,6 +111,7 @@ func restoreYear(t *testing.T, tickets int) *restoredYear {
 		harness.MustSucceed(t, os.Rename(file.Name(), path))
 	}
 
+	// An empty GOGC undoes the setting of the Makefile.
 	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 1), Environment: []string{"GOGC="}}
 	harness.RunTool(t, "", harness.Demsd(), "restore", "--from", path, "--data-dir", filepath.Join(c.DataDir, "n1"))
 	c.Prepare()
@@ -128,7 +141,7 @@ func (y *restoredYear) ask(method, path, body string) {
 	}
 }
 
-func (y *restoredYear) news(customer int) {
+func (y *restoredYear) readRecentChanges(customer int) {
 	y.ask(http.MethodGet, "/v1/changes?last=20&customerID="+season.Customer(customer).String(), "")
 }
 
@@ -181,7 +194,7 @@ func (y *restoredYear) backUp() {
 	data := filepath.Join(y.DataDir, "n1")
 	t.Logf("the node's peak is %.0f MiB; its snapshots have %.0f MiB, and its history %.0f", y.peakOf("n1"),
 		mebibytes(harness.BytesIn(t, filepath.Join(data, "snapshots"))), mebibytes(harness.BytesIn(t, filepath.Join(data, "history"))))
-	if peak > 150 {
-		t.Error("the backup takes more than 150 MiB")
+	if peak > maxBackupMiB {
+		t.Errorf("the backup takes more than %d MiB", maxBackupMiB)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	random "math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -75,8 +76,8 @@ func TestSoak(t *testing.T) {
 	c.traffic = harness.NewTraffic(t, harness.TrafficWriters, c.REST())
 	c.traffic.Every = harness.TrafficWriters * time.Second / soakRate
 	steady, others := c.Nodes[0], c.Nodes[1:]
-	away := func(c *chaos, victim string) { c.away(victim, trailing) }
-	kinds := append(failures[:len(failures):len(failures)], failure{"killed and away until it needs a snapshot", away})
+	killUntilFarBehind := func(c *chaos, victim string) { c.killUntilFarBehind(victim, trailing) }
+	kinds := append(slices.Clone(failures), failure{"killed and away until it needs a snapshot", killUntilFarBehind})
 	if duration >= longSoak {
 		kinds = append(kinds, longFailures...)
 	}
@@ -84,13 +85,14 @@ func TestSoak(t *testing.T) {
 	c.traffic.Start()
 	competing := harness.StartHistories(&c.Cluster, seed, duration >= longSoak)
 	c.WaitHealthy(60 * time.Second)
-	away(c, others[1]) // at least once, whatever the seed
+	killUntilFarBehind(c, others[1]) // at least once, whatever the seed
 	wrong, replaced := 0, map[string]uint64{}
 	var order []int
 	begin := time.Now()
 	for (time.Since(begin) < duration || wrong == 0) && !t.Failed() {
 		c.WaitHealthy(60 * time.Second)
 		if due := wrongDue(time.Since(begin), duration); wrong < due {
+			// The two nodes take turns, and the kind of fault changes when both have had it.
 			c.makeWrong(others[wrong%len(others)], []string{"wrong-state", "wrong-results"}[wrong/2%2])
 			replaced[others[wrong%len(others)]]++
 			wrong++
@@ -99,14 +101,14 @@ func TestSoak(t *testing.T) {
 		if len(order) == 0 { // every kind has its turn
 			order = c.random.Perm(len(kinds))
 		}
-		happens := kinds[order[0]]
+		kind := kinds[order[0]]
 		order = order[1:]
 		victim := others[c.random.IntN(len(others))]
-		if happens.keepsProcess() && c.random.IntN(3) == 0 {
+		if kind.keepsProcess() && c.random.IntN(3) == 0 { // each of the three nodes is equally likely
 			victim = steady
 		}
-		happens.happen(c, victim)
-		c.counts[happens.name]++
+		kind.inject(c, victim)
+		c.counts[kind.name]++
 	}
 	c.WaitHealthy(60 * time.Second)
 	harness.Eventually(t, time.Minute, "three snapshots for each node", func() error {
@@ -126,7 +128,7 @@ func TestSoak(t *testing.T) {
 		}
 	}
 	if hangs := c.Logged(c.Nodes, "work hangs"); hangs > 0 {
-		t.Errorf("lawful work was taken for a hang %d times", hangs)
+		t.Errorf("valid work was taken for a hang %d times", hangs)
 	}
 	c.ExpectEqualCityLogs()
 	installed := c.Logged(others, "installed a snapshot from the leader")
@@ -136,7 +138,7 @@ func TestSoak(t *testing.T) {
 		t.Error("too little happened for this to show anything")
 	}
 	if duration >= longSoak {
-		growth.expectLevel(t)
+		growth.expectNoGrowth(t)
 		for _, kind := range kinds {
 			if c.counts[kind.name] == 0 {
 				t.Errorf("no node was %s", kind.name)
@@ -145,11 +147,11 @@ func TestSoak(t *testing.T) {
 	}
 }
 
-// away kills a node and restarts it when the other nodes have truncated their logs beyond its last
+// killUntilFarBehind kills a node and restarts it when the other nodes have truncated their logs beyond its last
 // entry. They keep the trailing entries before a snapshot.
-func (c *chaos) away(victim string, trailing uint64) {
+func (c *chaos) killUntilFarBehind(victim string, trailing uint64) {
 	c.Kill(victim)
-	reached := applied(&c.Cluster)
+	reached := highestApplied(&c.Cluster)
 	harness.Eventually(c.T, 5*time.Minute, "the others are far ahead of "+victim, func() error {
 		for _, name := range c.Nodes {
 			taken := harness.Snapshots(c.DataDir, name)
@@ -162,8 +164,8 @@ func (c *chaos) away(victim string, trailing uint64) {
 	c.Start(victim)
 }
 
-// applied returns the largest index that a node has applied.
-func applied(c *harness.Cluster) (index uint64) {
+// highestApplied returns the largest index that a node has applied.
+func highestApplied(c *harness.Cluster) (index uint64) {
 	harness.Eventually(c.T, 20*time.Second, "the status", func() error {
 		status, err := c.ClusterStatus()
 		for _, n := range status.Nodes {
@@ -174,13 +176,15 @@ func applied(c *harness.Cluster) (index uint64) {
 	return index
 }
 
-// wrongDue returns how many nodes should have been made wrong by now.
+// wrongDue returns how many nodes should have been made wrong by now. The soak is divided into one period for each, and
+// the fault is due in the middle of that period.
 func wrongDue(since, duration time.Duration) int {
 	most := wrongNodes
 	if duration < longSoak {
 		most = 1
 	}
-	return min(most, int(2*int64(most)*int64(since)/int64(duration)+1)/2)
+	halfPeriods := int(2 * int64(most) * int64(since) / int64(duration))
+	return min(most, (halfPeriods+1)/2)
 }
 
 // fillKeys books with as many idempotency keys as are remembered.
@@ -191,7 +195,7 @@ func fillKeys(c *harness.Cluster) {
 	config := generator.Defaults
 	config.Endpoints, config.Token = []string{c.URL}, c.Tokens()
 	config.Duration, config.Operations = fillTime, soakKeys
-	config.Warmup, config.Customers = 0, harness.FirstWritersCustomer
+	config.Warmup, config.Customers = 0, harness.FirstWritersCustomer // stays below the traffic's customers
 	report, err := generator.Run(ctx, config)
 	if err != nil || report.Operations < soakKeys {
 		c.T.Fatalf("filling the table of keys: %+v, %v", report, err)
@@ -202,7 +206,7 @@ func fillKeys(c *harness.Cluster) {
 // accused. The node must have caught up first: a snapshot from the leader would correct its state.
 func (c *chaos) makeWrong(victim, kind string) {
 	c.T.Helper()
-	c.Leading()
+	c.WaitForStableLeader()
 	before := c.Sequence()
 	c.Fault(victim, kind)
 	c.WaitReplaced(victim, before, 60*time.Second)

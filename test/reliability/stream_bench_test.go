@@ -61,8 +61,10 @@ func BenchmarkStreamMemory(b *testing.B) {
 
 			var most int64
 			for b.Loop() {
-				harness.StreamTurns(b, client.Config{Endpoints: []string{url}}, 1, lines+1, func(line int) {
-					if line%2000 != 0 {
+				// One more line adds the event, which the others book and cancel in turns.
+				const eventDay, linesPerSample = 1, 2000
+				harness.StreamTurns(b, client.Config{Endpoints: []string{url}}, eventDay, lines+1, func(line int) {
+					if line%linesPerSample != 0 {
 						return
 					}
 					bytes, err := ownMemory(pid)
@@ -84,6 +86,7 @@ func BenchmarkStreamMemory(b *testing.B) {
 //	go test ./test/reliability -run '^$' -bench BookingsBesideStream -benchtime 1x
 func BenchmarkBookingsBesideStream(b *testing.B) {
 	url, _ := startForBenchmark(b)
+	const asStream, asSingles = true, false
 	run := func(connections int, batch bool, duration time.Duration) benchload.Report {
 		config := benchload.Defaults
 		config.Endpoints, config.Events, config.Duration = []string{url}, 200, duration
@@ -98,15 +101,16 @@ func BenchmarkBookingsBesideStream(b *testing.B) {
 	}
 	beside := func(connections int) (singles, stream benchload.Report) {
 		var streaming sync.WaitGroup
-		streaming.Go(func() { stream = run(1, true, 9*time.Second) })
-		time.Sleep(2 * time.Second) // the stream's events exist, so the others get other dates
-		singles = run(connections, false, 5*time.Second)
+		streaming.Go(func() { stream = run(1, asStream, 9*time.Second) }) // 2 s before and after the single bookings
+		// Wait until the stream has added its events, so that the second load picks other dates.
+		time.Sleep(2 * time.Second)
+		singles = run(connections, asSingles, 5*time.Second)
 		streaming.Wait()
 		return singles, stream
 	}
 
 	for b.Loop() {
-		singles, stream := run(64, false, 5*time.Second), run(1, true, 5*time.Second)
+		singles, stream := run(64, asSingles, 5*time.Second), run(1, asStream, 5*time.Second)
 		one, shared := beside(1)
 		many, _ := beside(64)
 

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -41,14 +42,14 @@ const nextVersion = "99.0.0"
 
 // packages are the paths of Debian packages.
 type packages struct {
-	setUpBy       string // the first release with demsd setup
-	joinedBy      string // the first one with demsd join
-	current, next string
+	firstWithSetup string // the first release with demsd setup
+	firstWithJoin  string // the first one with demsd join
+	current, next  string
 }
 
-// TestUnderSystemd follows Going live and From one server to three on machines with real systemd and OpenSSH, with
-// Pebble as the authority. It needs root, and the Debian packages mmdebstrap, systemd-container, iproute2, nftables and
-// openssh-client.
+// TestUnderSystemd follows going-live.md and servers.md of the manual on machines with real systemd and OpenSSH.
+// Pebble, an ACME server for tests, stands in for Let's Encrypt. It needs root, and the Debian packages mmdebstrap,
+// systemd-container, iproute2, nftables and openssh-client.
 func TestUnderSystemd(t *testing.T) {
 	const variable = "DEMS_TEST_PACKAGES"
 	if os.Getenv(variable) == "" { // these steps may need the network
@@ -58,13 +59,14 @@ func TestUnderSystemd(t *testing.T) {
 	}
 
 	dirs := filepath.SplitList(os.Getenv(variable))
+	source040, source050, source060, currentDir, nextDir := dirs[0], dirs[1], dirs[2], dirs[3], dirs[4]
 	files := packages{
-		setUpBy: packageIn(t, dirs[1]+"/bin"), joinedBy: packageIn(t, dirs[2]+"/bin"),
-		current: packageIn(t, dirs[3]), next: packageIn(t, dirs[4]),
+		firstWithSetup: packageIn(t, source050+"/bin"), firstWithJoin: packageIn(t, source060+"/bin"),
+		current: packageIn(t, currentDir), next: packageIn(t, nextDir),
 	}
 	t.Run("life", func(t *testing.T) { testLifeOfAServer(t, files.current) })
 	t.Run("obstacles", func(t *testing.T) { testObstacles(t, files.current) })
-	t.Run("upgrade", func(t *testing.T) { testUpgradeOfAServer(t, dirs[0], files.current) })
+	t.Run("upgrade", func(t *testing.T) { testUpgradeOfAServer(t, source040, files.current) })
 	t.Run("unmounted", func(t *testing.T) { testMissingFolderAfterUpgrade(t, files) })
 	t.Run("three", func(t *testing.T) { testThreeServers(t, files) })
 	t.Run("joining", func(t *testing.T) { testObstaclesToJoining(t, files) })
@@ -100,8 +102,20 @@ func packageIn(t *testing.T, dir string) string {
 	return found[0]
 }
 
+// The indexes of the first scripts that goingLiveBlocks returns.
+const (
+	installStep = iota
+	setUpStep
+	importStep // adds the event Hamlet
+	seatingPlanStep
+	staffTokensStep
+	trialSaleStep
+)
+
+// goingLiveBlocks returns the scripts of Going live, except the one that needs a mail server.
 func goingLiveBlocks(t *testing.T, checkout string) []string {
-	return scriptsOfPage(t, filepath.Join(checkout, goingLive))
+	needsMail := func(script string) bool { return strings.Contains(script, "--smtp") }
+	return slices.DeleteFunc(scriptsOfPage(t, filepath.Join(checkout, goingLive)), needsMail)
 }
 
 // scriptsOfPage returns the scripts of a page of the manual, without the indentation of the lists that they are in.
@@ -110,7 +124,8 @@ func scriptsOfPage(t *testing.T, path string) (blocks []string) {
 	harness.MustSucceed(t, err)
 	text := strings.NewReplacer("tickets.example.org", domain, "vault.example.org", vaultName).Replace(string(page))
 	for _, match := range regexp.MustCompile("(?s)( *)```sh[^\n]*(\n.*?)```").FindAllStringSubmatch(text, -1) {
-		blocks = append(blocks, strings.ReplaceAll(match[2], "\n"+match[1], "\n")[1:])
+		indentation, script := match[1], match[2] // script begins with a line break
+		blocks = append(blocks, strings.ReplaceAll(script, "\n"+indentation, "\n")[1:])
 	}
 	return blocks
 }
@@ -127,12 +142,13 @@ func scriptWith(t *testing.T, page, text string) string {
 	return ""
 }
 
+// startAuthority starts Pebble, which issues certificates with that lifetime.
 func startAuthority(t *testing.T, lifetime time.Duration) *pebble.Authority {
 	return pebble.Start(t, pebble.Config{HTTP: "127.0.0.1:80", HTTPS: "127.0.0.1:443", Lifetime: lifetime})
 }
 
-// use makes an authority take the place of Let's Encrypt, with its terms accepted.
-func (d *debian) use(authority *pebble.Authority) {
+// useAuthority makes an authority take the place of Let's Encrypt, with its terms accepted.
+func (d *debian) useAuthority(authority *pebble.Authority) {
 	harness.RunTool(d.t, "", "install", "--mode=644", authority.CAFile, d.root+"/etc/ssl/certs/ca-certificates.crt")
 	d.environment = append(d.environment, "DEMSD_ACME_DIRECTORY="+authority.Directory, "DEMSD_ACME_ACCEPT_TERMS=true")
 }
@@ -140,14 +156,14 @@ func (d *debian) use(authority *pebble.Authority) {
 func testLifeOfAServer(t *testing.T, file string) {
 	authority, blocks := startAuthority(t, time.Minute), goingLiveBlocks(t, "../..")
 	d := newDebian(t, file)
-	d.use(authority)
+	d.useAuthority(authority)
 
-	d.run(blocks[0])
-	_, link, _ := strings.Cut(d.run(blocks[1], "https://"+domain+"/#token="), "#token=")
-	d.run(blocks[2])
+	d.run(blocks[installStep])
+	_, link, _ := strings.Cut(d.run(blocks[setUpStep], "https://"+domain+"/#token="), "#token=")
+	d.run(blocks[importStep])
 	d.await(showsHamlet)
 	d.run("curl --silent --location http://"+domain+"/v1/events", "Hamlet")
-	for _, block := range blocks[3:] {
+	for _, block := range blocks[seatingPlanStep:] {
 		d.run(block)
 	}
 
@@ -155,8 +171,9 @@ func testLifeOfAServer(t *testing.T, file string) {
 	d.await(showsHamlet)
 	d.run("systemctl is-active dems-backup.timer; systemctl is-active dems-renew.timer; systemctl start dems-renew")
 	d.run("demsctl --user BRSM:maria event add play/BRS:fair --date 2031-07-01 --capacity 1000000")
-	d.keeps(listServers, func() { orderDuringRenewals(t, authority, strings.Fields(link)[0]) })
+	d.expectUnchanged(listServers, func() { orderDuringRenewals(t, authority, strings.Fields(link)[0]) })
 
+	// systemd's watchdog must restart both services when they hang.
 	d.run("systemctl kill --signal STOP dems-node dems-frontend")
 	d.await(`test "$(journalctl --unit 'dems-*' | grep --count 'Watchdog timeout')" = 2`)
 	d.await(showsHamlet)
@@ -171,13 +188,15 @@ func testLifeOfAServer(t *testing.T, file string) {
 	d.cutPower()
 
 	d = newDebian(t, file, d.root+newest, d.root+"/root/ticket.txt")
-	d.use(authority)
-	d.run(blocks[0] + blocks[1])
+	d.useAuthority(authority)
+	d.run(blocks[installStep] + blocks[setUpStep])
 	t.Log(d.run("demsd restore --in-place --from dems-*.backup", "valid again"))
 	d.run("demsctl --user BRSM:maria event list", events)
+	// A ticket code has 26 characters.
 	d.run("grep -oE '[A-Z0-9]{26}' ticket.txt | demsctl --user BRSD:front check-in play/BRS:hamlet", "ADMIT")
 	d.expectRecoverable()
 
+	// Backups also work after starting over with an empty cluster.
 	d.run("systemctl stop dems-frontend dems-node; mv /var/lib/dems /var/lib/dems.old;" + setUp + "--start-over")
 	d.expectRecoverable()
 }
@@ -230,8 +249,8 @@ func orderASeat(ctx context.Context, web *http.Client, token string, customer in
 func testObstacles(t *testing.T, file string) {
 	blocks := goingLiveBlocks(t, "../..")
 	d := newDebian(t, file)
-	d.use(startAuthority(t, time.Hour))
-	d.run(blocks[0])
+	d.useAuthority(startAuthority(t, time.Hour))
+	d.run(blocks[installStep])
 
 	// One small disk has the data and the backups.
 	d.run("mount -t tmpfs -o size=600m,mode=755 disk /var/lib; mkdir /var/lib/b; mount --bind /var/lib/b /var/backups")
@@ -241,72 +260,77 @@ func testObstacles(t *testing.T, file string) {
 		d.run("rm /var/lib/filler")
 	}
 
-	d.keeps(listConfig, func() {
+	d.expectUnchanged(listConfig, func() {
 		for _, port := range []string{":80", ":443"} {
 			other, err := net.Listen("tcp", "127.0.0.1"+port)
 			harness.MustSucceed(t, err)
-			d.fails(setUp, port+": bind: address already in use")
+			d.expectFailure(setUp, port+": bind: address already in use")
 			other.Close()
 		}
-		d.fails(setUp+"--listen 127.0.0.1:443 --domain elsewhere.test", "elsewhere.test points to 127.0.0.2")
-		d.fails(setUp+"--domain mistyped.test", "mistyped.test has no address")
-		onAFullDisk(func() { d.fails(setUp, "too full") })
+		d.expectFailure(setUp+"--listen 127.0.0.1:443 --domain elsewhere.test", "elsewhere.test points to 127.0.0.2")
+		d.expectFailure(setUp+"--domain mistyped.test", "mistyped.test has no address")
+		onAFullDisk(func() { d.expectFailure(setUp, "too full") })
 	})
 
-	// Only the authority fails to reach the server. Then the setup is killed at each step.
-	d.fails(setUp+"--listen :8443 --redirect-listen :8080 --timeout 20s", "the certificate authority cannot reach this server")
+	// On these ports, the setup's own checks pass, but the CA cannot reach the server. Later attempts are killed at
+	// each step, and must keep the keys of the first.
+	d.expectFailure(setUp+"--listen :8443 --redirect-listen :8080 --timeout 20s", "the certificate authority cannot reach this server")
 	d.run("systemctl stop dems-frontend")
-	d.keeps("cat /etc/dems/{authority,pki}/* | sha256sum", func() {
-		for step := 1; step <= 5; step++ {
+	d.expectUnchanged("cat /etc/dems/{authority,pki}/* | sha256sum", func() {
+		const steps = 5 // the script kills the setup once it has printed a line for each step so far
+		for step := 1; step <= steps; step++ {
 			d.run(fmt.Sprintf(`exec 3< <(exec %s --listen :443 --redirect-listen :80)
 				for _ in {1..%d}; do read -u 3; done; kill -KILL $!; cat <&3`, setUp, step))
 		}
-		d.run(setUp + `--site-name 'Zoë "$5" \ 100%'`)
+		d.run(setUp + `--site-name 'Zoë "$5" \ 100%'`) // characters that need quoting
 	})
 	d.run("cat /proc/$(systemctl show --value --property MainPID dems-frontend)/environ", `NAME=Zoë "$5" \ 100%`+"\x00")
 	d.run("demsctl city list; demsctl settings", "Europe/London", "limit: none")
 	d.run("systemctl disable --now dems-backup-log; systemctl start dems-backup") // no backup may begin unasked from here on
 	d.run("systemctl stop dems-backup.timer; demsctl snapshot save empty.backup; head -c -1 empty.backup > cut.backup")
-	d.run(blocks[2])
+	d.run(blocks[importStep])
 
 	const backUp = "systemctl start dems-backup || systemctl status dems-backup"
-	d.keeps("ls -Ai /var/lib /var/backups/dems;"+lastBackup, func() {
-		d.fails("demsd restore --in-place --from mistyped.backup", "no such file")
-		d.fails("demsd restore --in-place --from cut.backup", "truncated")
+	d.expectUnchanged("ls -Ai /var/lib /var/backups/dems;"+lastBackup, func() {
+		d.expectFailure("demsd restore --in-place --from mistyped.backup", "no such file")
+		d.expectFailure("demsd restore --in-place --from cut.backup", "truncated")
 		onAFullDisk(func() {
-			d.fails("demsd restore --in-place --from empty.backup", "no space left on device\nNothing was changed")
-			d.fails(backUp, "no space left")
+			d.expectFailure("demsd restore --in-place --from empty.backup", "no space left on device\nNothing was changed")
+			d.expectFailure(backUp, "no space left")
 		})
 
-		// A node that keeps crashing is given up long before the restore's timeout, which is longer than a script's.
+		// Without its key, the node keeps crashing. The restore must notice that early: its own timeout is longer than
+		// the test allows a script.
 		d.run("chmod g-r /etc/dems/pki/n1.key")
-		d.fails("demsd restore --in-place --from empty.backup", "permission denied")
+		d.expectFailure("demsd restore --in-place --from empty.backup", "permission denied")
 		d.run("chmod g+r /etc/dems/pki/n1.key")
 		d.await(showsHamlet)
 
 		d.run("mount --bind /var/lib/dems /var/lib/dems")
-		d.keeps(listServers, func() { d.fails("demsd restore --in-place --from empty.backup", "mount point") })
+		d.expectUnchanged(listServers, func() { d.expectFailure("demsd restore --in-place --from empty.backup", "mount point") })
 	})
-	d.run(scriptWith(t, "restore.md", "/var/lib/dems/data"))
+	d.run(scriptWith(t, "restore.md", "/var/lib/dems/data")) // moves the data into a subdirectory of the mount point
 	d.await(showsHamlet)
-	d.keeps(lastBackup, func() {
-		d.fails("echo DEMSCTL_COPY=false >> /etc/dems/backup.conf;"+backUp, "the command that copies it failed")
+	d.expectUnchanged(lastBackup, func() {
+		d.expectFailure("echo DEMSCTL_COPY=false >> /etc/dems/backup.conf;"+backUp, "the command that copies it failed")
 	})
 	d.await("demsctl cluster status -o json | grep backup_failing")
 	d.run("sed -i /=false/d /etc/dems/backup.conf")
 
+	// Add a second domain.
 	d.run("echo 127.0.0.1 www." + domain + " >> /etc/hosts; systemctl stop dems-frontend")
 	d.run(setUp + "--domain " + domain + ",www." + domain)
 	d.await("curl --silent --fail https://www." + domain + "/v1/events")
 
-	// The domain is gone.
+	// Backups and restores work even if the domain no longer resolves.
 	d.write("/etc/hosts", "")
 	d.run(backUp)
 	d.run("demsd restore --in-place --from $(ls /var/backups/dems/* | tail -1); demsctl --user BRSM:a event list", "Hamlet")
-	d.fails("runuser -u dems ls /var/lib/dems/data.before-*", "Permission denied")
+	d.expectFailure("runuser -u dems ls /var/lib/dems/data.before-*", "Permission denied")
 }
 
-// offline replaces the commands of the former page that need the internet.
+// offline defines shell functions that replace the commands in the going-live.md of 0.4.0 that need the internet. The
+// fake certbot creates a self-signed certificate, and runs its last argument, the deploy hook.
 const offline = `
 apt() { if [ "$1" = install ]; then command apt install --yes ./dems_*.deb; fi; }
 certbot() {
@@ -317,30 +341,35 @@ certbot() {
 }
 `
 
+// testUpgradeOfAServer sets a server up by the manual in formerSource, from before demsd setup, and upgrades it to the
+// package file.
 func testUpgradeOfAServer(t *testing.T, formerSource, file string) {
 	d := newDebian(t, packageIn(t, formerSource+"/bin"))
 	d.run(offline + strings.Join(goingLiveBlocks(t, formerSource), ""))
 	harness.RunTool(t, "", "cp", file, d.root+"/root/new.deb")
 
-	d.keeps(listConfig+" | grep -vE '(backup|demsctl|mirror).conf|members'", func() {
-		// The former programs run on under the new units, and send nothing to the watchdog.
-		d.keeps(listServers, func() { d.run("apt install --yes ./new.deb; sleep 65") })
+	d.expectUnchanged(listConfig+" | grep -vE '(backup|demsctl|mirror).conf|members'", func() {
+		// The old binaries keep running under the new units, and send nothing to the watchdog. Neither they nor the new
+		// ones may be killed by it, so each sleep outlasts WatchdogSec=60.
+		d.expectUnchanged(listServers, func() { d.run("apt install --yes ./new.deb; sleep 65") })
 		d.run("systemctl try-restart dems-node dems-frontend")
 		d.await(showsHamlet)
-		d.keeps(listServers, func() { d.run("sleep 65") })
+		d.expectUnchanged(listServers, func() { d.run("sleep 65") })
 
 		d.reboot()
 		d.await(showsHamlet)
 		d.run("/etc/cron.hourly/dems; demsd restore --in-place --from $(ls -t /var/backups/dems-* | head -1)")
 		d.run(setUp + "; ls /var/backups/dems/*.backup")
-		d.fails(setUp+"--tls-cert fullchain.pem --tls-key privkey.pem", "cannot read /root/fullchain.pem")
+		d.expectFailure(setUp+"--tls-cert fullchain.pem --tls-key privkey.pem", "cannot read /root/fullchain.pem")
 		d.run(setUp + "--tls-cert /etc/dems/fullchain.pem --tls-key /etc/dems/privkey.pem")
 		d.await(showsHamlet)
 	})
 
-	d.use(startAuthority(t, time.Hour))
+	d.useAuthority(startAuthority(t, time.Hour))
 	d.run("systemctl stop dems-frontend;" + setUp)
 	d.await(showsHamlet)
+
+	// Removing the package keeps the data, backups and keys, but leaves no service enabled or running.
 	d.run("apt remove --yes dems; ls /var/lib/dems/node.json /var/backups/dems/*.backup /etc/dems/authority/tokens.key")
-	d.fails("ls /etc/systemd/system/*.wants/dems-* || systemctl is-active dems-backup-log", "inactive")
+	d.expectFailure("ls /etc/systemd/system/*.wants/dems-* || systemctl is-active dems-backup-log", "inactive")
 }

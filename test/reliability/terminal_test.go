@@ -54,8 +54,8 @@ func (s *terminal) run(script string, texts ...string) string {
 	return output
 }
 
-// fails expects a script to fail, and to name the causes.
-func (s *terminal) fails(script string, causes ...string) {
+// expectFailure expects a script to fail, and to print all of causes.
+func (s *terminal) expectFailure(script string, causes ...string) {
 	s.t.Helper()
 	output, err := s.try(script)
 	for _, cause := range causes {
@@ -66,14 +66,14 @@ func (s *terminal) fails(script string, causes ...string) {
 	s.t.Log(output)
 }
 
-// await repeats a script until it succeeds.
+// await repeats a script until it succeeds, for up to two minutes. SECONDS is bash's time since its start.
 func (s *terminal) await(script string) {
 	s.t.Helper()
 	s.run("until " + script + "; do sleep 0.5; ((SECONDS < 120)); done")
 }
 
-// keeps expects a script to print the same before and after some work.
-func (s *terminal) keeps(script string, work func()) {
+// expectUnchanged expects a script to print the same before and after some work.
+func (s *terminal) expectUnchanged(script string, work func()) {
 	s.t.Helper()
 	before := s.run(script)
 	work()

@@ -19,17 +19,17 @@ import (
 const (
 	// recoveryTimeout bounds the time from the end of the faults until all nodes are healthy.
 	recoveryTimeout = 30 * time.Second
-	// maxLeaders is how often leadership may change. A wrong leader hands over.
-	maxLeaders = 5
-	// calmTime is how long all nodes have to stay healthy. A wrong node also looks healthy until it
+	// maxLeaderChanges allows for a convicted leader handing over, but not for leadership going round in circles.
+	maxLeaderChanges = 5
+	// stableTime is how long all nodes have to stay healthy. A wrong node also looks healthy until it
 	// is found.
-	calmTime = 2 * time.Second
-	// writeInterval is the time between writes until then.
+	stableTime = 2 * time.Second
+	// writeInterval is the time between the writes of writeUntilStable.
 	writeInterval = 100 * time.Millisecond
 	// readyInterval is the time between requests for /readyz.
 	readyInterval = 10 * time.Millisecond
-	// readyAge is how long a front end repeats an answer to /readyz.
-	readyAge = 100 * time.Millisecond
+	// readyCacheTime is how long a front end caches its response to /readyz.
+	readyCacheTime = 100 * time.Millisecond
 )
 
 // TestTwoWrongNodes makes a follower give wrong results and then alters the state of the leader,
@@ -50,23 +50,23 @@ func TestTwoWrongNodes(t *testing.T) {
 			watch.write("--user", "TORC0002", "book", "TORM100519", "seminar")
 			c.Demsctl("fault", "clear")
 			cleared := time.Now()
-			waitCalm(c, watch, cleared.Add(recoveryTimeout))
+			writeUntilStable(c, watch, cleared.Add(recoveryTimeout))
 			watch.finish()
 			expectFewLeaders(c, before)
 			if !t.Failed() {
-				c.WaitEqual(max(time.Until(cleared.Add(recoveryTimeout)), calmTime))
+				c.WaitEqual(max(time.Until(cleared.Add(recoveryTimeout)), stableTime))
 			}
 		})
 	}
 }
 
-// waitCalm writes until all nodes have been healthy voters for calmTime.
-func waitCalm(c *harness.DevCluster, watch *readiness, deadline time.Time) {
+// writeUntilStable writes until all nodes have been healthy voters for stableTime.
+func writeUntilStable(c *harness.DevCluster, watch *readiness, deadline time.Time) {
 	c.T.Helper()
-	began, calm := time.Now(), time.Now()
+	began, healthySince := time.Now(), time.Now()
 	ticker := time.NewTicker(writeInterval)
 	defer ticker.Stop()
-	for customer := 3; time.Since(calm) < calmTime; customer++ {
+	for customer := 3; time.Since(healthySince) < stableTime; customer++ { // the test has used customers 1 and 2
 		var status harness.ClusterStatus
 		if err := json.Unmarshal([]byte(c.Demsctl("cluster", "status", "-o", "json")), &status); err != nil {
 			c.T.Fatal(err)
@@ -78,16 +78,16 @@ func waitCalm(c *harness.DevCluster, watch *readiness, deadline time.Time) {
 			}
 		}
 		if healthy < len(c.Nodes) {
-			calm = time.Now()
+			healthySince = time.Now()
 		}
-		if calm.After(deadline) {
+		if healthySince.After(deadline) {
 			c.T.Errorf("%v after the faults were cleared: %+v", recoveryTimeout, status)
 			return
 		}
 		watch.write("--user", fmt.Sprintf("TORC%04d", customer), "book", "TORM100519", "seminar")
 		<-ticker.C
 	}
-	c.T.Logf("all nodes are healthy %v after the faults were cleared", harness.Rounded(calm.Sub(began)))
+	c.T.Logf("all nodes are healthy %v after the faults were cleared", harness.Rounded(healthySince.Sub(began)))
 }
 
 // expectFewLeaders checks how often leadership has changed after a sequence.
@@ -98,7 +98,7 @@ func expectFewLeaders(c *harness.DevCluster, after uint64) {
 		c.T.Error(err)
 	}
 	changes := slices.DeleteFunc(slices.Clone(all), func(i harness.Incident) bool { return i.Kind != "leader-change" })
-	if len(changes) > maxLeaders {
+	if len(changes) > maxLeaderChanges {
 		c.T.Errorf("leadership changed %d times: %v", len(changes), changes)
 	}
 	if c.T.Failed() {
@@ -125,12 +125,14 @@ func watchReadiness(c *harness.DevCluster) *readiness {
 		ticker := time.NewTicker(readyInterval)
 		defer ticker.Stop()
 		for ready := true; ctx.Err() == nil; <-ticker.C {
-			was, asked := ready, time.Now()
+			wasReady, asked := ready, time.Now()
 			code, _, err := c.Get("/readyz")
 			if ready = err == nil && code == http.StatusOK; ready {
 				continue
 			}
-			if was {
+			// A span has only the time that was certainly unready: from the first failed response to the last failed
+			// request.
+			if wasReady {
 				w.unready = append(w.unready, span{begin: time.Now()})
 			}
 			w.unready[len(w.unready)-1].end = asked
@@ -159,7 +161,7 @@ func (w *readiness) finish() {
 	for _, u := range w.unready {
 		writes := 0
 		for _, s := range w.written {
-			if s.begin.After(u.begin) && s.end.Before(u.end.Add(-readyAge)) {
+			if s.begin.After(u.begin) && s.end.Before(u.end.Add(-readyCacheTime)) {
 				writes++
 			}
 		}

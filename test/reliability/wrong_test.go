@@ -15,11 +15,11 @@ import (
 
 // The claims of docs/internals/testing.md about a wrong node.
 const (
-	longestSearch      = 100 * time.Millisecond // from the fault to the conviction, under load
+	longestDetection   = 100 * time.Millisecond // from the fault to the conviction, under load
 	longestReplacement = 2 * time.Second        // from the fault until it is a voter again
 )
 
-// preload books seats in its own events and for its own customers.
+// preload gives the cluster a state of a realistic size. It uses other events and customers than the test's traffic.
 func preload(c *harness.Cluster, bookings uint64) {
 	c.T.Helper()
 	ctx, cancel := context.WithTimeout(c.T.Context(), 2*time.Minute)
@@ -27,7 +27,10 @@ func preload(c *harness.Cluster, bookings uint64) {
 	config := generator.Defaults
 	config.Endpoints, config.Token = []string{c.URL}, c.Tokens()
 	config.Duration, config.Operations = time.Minute, bookings
-	config.Warmup, config.Events, config.Customers, config.Keep = 0, 50, harness.FirstWritersCustomer, true
+	config.Warmup = 0
+	config.Events = 50
+	config.Customers = harness.FirstWritersCustomer // the traffic's customers start at this number
+	config.Keep = true                              // the bookings stay after the run
 	report, err := generator.Run(ctx, config)
 	if err != nil || report.Operations != bookings {
 		c.T.Fatalf("preloading %d bookings: %+v, %v", bookings, report, err)
@@ -41,7 +44,7 @@ func TestWrongNodeIsReplaced(t *testing.T) {
 	preload(&c.Cluster, testscale.Of[uint64](10_000, 50_000))
 	tr := harness.NewTraffic(t, harness.TrafficWriters, c.REST())
 	tr.Start()
-	var searches []time.Duration
+	var detections []time.Duration
 	for i, test := range []struct{ kind, role string }{
 		{"wrong-results", "follower"}, {"wrong-results", "leader"}, {"wrong-state", "follower"}, {"wrong-state", "leader"},
 	} {
@@ -69,14 +72,14 @@ func TestWrongNodeIsReplaced(t *testing.T) {
 				harness.Rounded(seen["removal"].Sub(injected)), harness.Rounded(replaced))
 			t.Logf("quiet: %v", quiet)
 			t.Logf("during: %v", during)
-			searches = append(searches, found)
+			detections = append(detections, found)
 			harness.ExpectWithin(t, "voter again", replaced, longestReplacement)
 			harness.ExpectHardlySlower(t, during, quiet)
 			c.ExpectOnlyReplaced(victim, before)
 			tr.ExpectClean()
 		})
 	}
-	harness.ExpectEachWithin(t, "found", searches, longestSearch)
+	harness.ExpectEachWithin(t, "found", detections, longestDetection)
 	tr.Finish()
 	tr.Verify()
 	tr.ExpectClean()
@@ -94,7 +97,7 @@ func TestOneWrongAndOneDead(t *testing.T) {
 	tr.WaitFor(testscale.Of[int64](1000, 10_000))
 	for _, kind := range []string{"wrong-results", "wrong-state"} {
 		for _, role := range []string{"follower", "leader"} {
-			leader := c.Leading()
+			leader := c.WaitForStableLeader()
 			at := slices.Index(c.Nodes, leader)
 			wrong, dead := c.Nodes[(at+1)%5], c.Nodes[(at+2)%5]
 			if role == "leader" {

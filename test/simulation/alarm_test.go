@@ -28,7 +28,7 @@ func seedAtHighestLevel() uint64 {
 	return s.options.Seed
 }
 
-// expectation is what a lasting fault has to lead to, besides what every witness checks.
+// expectation is what a lasting fault has to lead to, besides what every witness checks (see witness_test.go).
 type expectation int
 
 const (
@@ -46,31 +46,35 @@ type alarmRun struct {
 	witnesses []*witness
 }
 
-// lastingFault is a fault that does not end for minutes. The seeds end theirs after seconds.
+// lastingFault is a fault that lasts for minutes, unlike the random faults of TestSeeds, which last for seconds.
 type lastingFault struct {
 	want   expectation
-	length time.Duration // default: lastingTime
-	nodes  int           // default: 3
-	begin  func(r *alarmRun)
-	repeat func(r *alarmRun) // may be nil
+	length time.Duration     // default: lastingTime
+	nodes  int               // default: 3
+	begin  func(r *alarmRun) // called once; may be nil
+	repeat func(r *alarmRun) // called again and again while the fault lasts; may be nil
 }
 
 var lastingFaults = map[string]lastingFault{
-	"most nodes are killed": {want: outage, begin: func(r *alarmRun) { r.stop("n1", true); r.stop("n2", true) }},
+	"most nodes are killed": {want: outage, begin: func(r *alarmRun) { r.kill("n1"); r.kill("n2") }},
 	"the only node is killed": {
-		want: outage, nodes: 1, length: lastingTime + rebootAllowance, begin: func(r *alarmRun) { r.stop("n1", true) },
+		want: outage, nodes: 1, length: lastingTime + rebootAllowance, begin: func(r *alarmRun) { r.kill("n1") },
 	},
 	"the nodes do not reach each other": {want: outage, begin: (*alarmRun).cutBetweenNodes},
 	"only a liar names a leader": {want: outage, begin: func(r *alarmRun) {
-		r.lie("n1", r.random)
+		r.lie("n1", r.random) // n1 also claims to be the leader
 		r.cutBetweenNodes()
 	}},
-	"a front end is cut off one way": {want: outage, begin: func(r *alarmRun) { r.cut([]string{"fe1:7000"}, true) }},
-	"most packets are lost":          {want: outage, begin: func(r *alarmRun) { r.slow(faultnet.Link{Loss: 0.9}) }},
-	"all disks are very slow":        {want: outage, begin: func(r *alarmRun) { r.disks.set(5 * time.Second) }},
+	"a front end is cut off one way": {want: outage, begin: func(r *alarmRun) {
+		const oneWay = true
+		r.cut([]string{"fe1:7000"}, oneWay)
+	}},
+	"most packets are lost":   {want: outage, begin: func(r *alarmRun) { r.slow(faultnet.Link{Loss: 0.9}) }},
+	"all disks are very slow": {want: outage, begin: func(r *alarmRun) { r.disks.set(5 * time.Second) }},
 	"all state machines hang": {want: outage, begin: func(r *alarmRun) {
 		for _, id := range r.IDs() {
-			r.hangs.set(id, lastingTime, 1000)
+			const times = 1000 // again after every restart
+			r.hangs.set(id, lastingTime, times)
 		}
 	}},
 	"most nodes are wrong": {repeat: func(r *alarmRun) {
@@ -86,19 +90,20 @@ var lastingFaults = map[string]lastingFault{
 	"a front end's clock is ahead": {want: everywhere, begin: func(r *alarmRun) { r.witnesses[0].skew.Store(int64(time.Hour)) }},
 	"the leader's clock is behind, and cannot be outvoted": {want: outage, begin: func(r *alarmRun) {
 		leader := r.WaitLeader()
-		r.stop(r.besides([]cluster.NodeID{leader})[0], true)
-		time.Sleep(clockMemory)
+		r.kill(r.besides([]cluster.NodeID{leader})[0])
+		time.Sleep(clockMemory) // the leader forgets the dead node's clock
 		r.wrongClock.Store(&wrongClock{leader, -time.Hour})
 	}},
 
+	// Restarts are tolerated for five minutes, so these two have to last longer.
 	"a node crashes in a loop": {want: degraded, length: 8 * time.Minute, repeat: func(r *alarmRun) {
-		r.stop("n1", true)
+		r.kill("n1")
 		time.Sleep(40 * time.Second)
 		r.start("n1")
 		time.Sleep(10 * time.Second)
 	}},
 	"a node is back at once after each crash": {want: degraded, length: 7 * time.Minute, repeat: func(r *alarmRun) {
-		r.stop("n1", true)
+		r.kill("n1")
 		r.start("n1")
 		time.Sleep(15 * time.Second)
 	}},
@@ -106,7 +111,7 @@ var lastingFaults = map[string]lastingFault{
 	"one clock is wrong": {want: noAlarm, begin: func(r *alarmRun) { r.wrongClock.Store(&wrongClock{r.WaitLeader(), -time.Hour}) }},
 	"the leader is killed ten times": {want: noAlarm, length: 100 * time.Second, repeat: func(r *alarmRun) {
 		leader := r.WaitLeader()
-		r.stop(leader, true)
+		r.kill(leader)
 		time.Sleep(3 * time.Second)
 		r.start(leader)
 		time.Sleep(6 * time.Second)
@@ -127,12 +132,12 @@ func (r *alarmRun) cutBetweenNodes() {
 
 // rush sends a wave of writes that the nodes cannot serve before those clients give up.
 func (r *alarmRun) rush() {
-	r.disks.set(300 * time.Millisecond)
+	r.disks.set(300 * time.Millisecond) // per sync; two syncs on the leader and two on a follower exceed the timeout below
 	var failed atomic.Int32
 	var writing sync.WaitGroup
 	for range 10 {
 		r.probes++
-		number := 1000 + r.probes
+		number := 1000 + r.probes // above the numbers of the witness's own writes
 		writing.Go(func() {
 			if r.witnesses[0].write(r.t.Context(), number, time.Second) != nil {
 				failed.Add(1)
@@ -168,7 +173,7 @@ func TestAlarm(t *testing.T) {
 		for name, fault := range lastingFaults {
 			run(t, name, Options{Seed: seedAtHighestLevel(), Nodes: cmp.Or(fault.nodes, 3)}, fault)
 		}
-		for seed := range max(1, *seeds/10) {
+		for seed := range max(1, *seeds/10) { // fewer than in TestSeeds, because these runs are long
 			run(t, fmt.Sprint("seed ", seed), Options{Seed: uint64(seed)}, lastingFault{})
 		}
 	})
@@ -182,13 +187,13 @@ func TestAlarm(t *testing.T) {
 // playLasting plays fault or, if that does nothing, the faults of the seed. It returns how many front ends had an outage,
 // and how many have cleared their alarm afterwards.
 func playLasting(t *testing.T, options Options, fault lastingFault) (outages, cleared int) {
-	awaitSeason(options.Seed)
+	awaitSeason(options.Seed) // sets the virtual clock as Run does
 	options.hasBulletins = true
 	trace, handler := newTrace(slog.LevelInfo)
 	r, ctx := &alarmRun{simulation: newSimulation(t, options, handler), t: t}, t.Context()
 	defer func() {
 		for _, id := range r.running() {
-			r.stop(id, true)
+			r.kill(id)
 		}
 		if t.Failed() {
 			fmt.Print(trace)
@@ -198,7 +203,7 @@ func playLasting(t *testing.T, options Options, fault lastingFault) (outages, cl
 	if len(r.frontEnds) == 1 {
 		r.frontEnds = append(r.frontEnds, r.Core("fe2"))
 	}
-	r.found()
+	r.found() // bootstraps the cluster
 	if err := cmp.Or(r.awaitHealth(ctx, startTimeout), r.probe(ctx)); err != nil {
 		t.Fatal(err)
 	}
@@ -228,9 +233,9 @@ func playLasting(t *testing.T, options Options, fault lastingFault) (outages, cl
 
 // leaveFaults injects the faults of the seed under load, and does not end the last of them.
 func (r *alarmRun) leaveFaults(ctx context.Context) {
-	r.spread()
+	r.spread() // some seeds add network latency
 	defer r.startClients(ctx)()
-	office := r.openOffice(ctx)
+	office := r.openOffice(ctx) // more clients, for the features above level 1
 	defer office.dismiss()
 	r.injectFaults(ctx, office)
 }

@@ -47,6 +47,9 @@ const (
 	otherCheckIn = "a late request meets another check-in"
 )
 
+// foundContact is the case of level 10.
+const foundContact = "a contact is found"
+
 var orderCases = []string{
 	fullCategory, laterItem, wholeExpiry, exchange, takeover, removedOrder, unfitParty, passedParty, secondScan,
 	checkInUndone,

@@ -174,7 +174,7 @@ func (r *replay) checkReads(before uint64) error {
 				read.command.Op, read.reply.Result, read.index, read.reply.Sequence, read.floor)
 		}
 	}
-	return r.checkDoorLists(before)
+	return r.checkListings(before)
 }
 
 // checkOrdered checks an answer to a command that went through the log: it is the result of the

@@ -21,7 +21,7 @@ import (
 // This file checks the time limits of docs/internals/testing.md in virtual time. Only timers and messages
 // take time there, so a busy machine changes nothing.
 
-// timed is a cluster with the timeouts of production, a client that writes and one that reads.
+// timed is a cluster with a front end, for measuring how long requests take.
 type timed struct {
 	*testcluster.Cluster
 	core             *frontend.Core
@@ -31,7 +31,8 @@ type timed struct {
 // slowest are the durations of the slowest requests.
 type slowest struct{ write, read time.Duration }
 
-// measure calls fail while the clients work. No request may fail.
+// measure starts a cluster with the production timeouts, and calls fail while one client writes and another reads. It
+// returns how long the slowest requests took. No request may fail.
 func measure(t *testing.T, fail func(*timed)) (took slowest) {
 	c := &timed{Cluster: testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
 		standard := node.DefaultConfig()
@@ -129,7 +130,7 @@ func TestDeadFollowerChangesNothing(t *testing.T) {
 		took := measure(t, func(c *timed) {
 			before := c.Status(c.leader)
 			c.kill(c.follower)
-			time.Sleep(8 * time.Second)
+			time.Sleep(8 * time.Second) // longer than the 5 s after which the leader's messages to it time out
 			if after := c.Status(c.leader); after.Leader != c.leader || after.Term != before.Term {
 				t.Errorf("%s leads in term %d, after %s in term %d", after.Leader, after.Term, c.leader, before.Term)
 			}

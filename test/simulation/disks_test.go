@@ -15,7 +15,8 @@ import (
 	"dems/test/faultnet"
 )
 
-// playStory plays a fixed story on nodes that are not started yet, with the checks of a run.
+// playStory runs story instead of random faults, on nodes that aren't started yet. It then applies the simulation's
+// usual checks, and returns the log of all servers.
 func playStory(t *testing.T, nodes int, story func(context.Context, *simulation) error) (trace string) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -27,7 +28,7 @@ func playStory(t *testing.T, nodes int, story func(context.Context, *simulation)
 			t.Errorf("%s\n%v", trace, err)
 		}
 		for _, id := range s.running() {
-			s.stop(id, true)
+			s.kill(id)
 		}
 	})
 	return trace
@@ -51,17 +52,17 @@ func TestElectionOnSlowDisks(t *testing.T) {
 	least, most := slices.Min(slowSyncs), slices.Max(slowSyncs)
 	for _, c := range []struct {
 		nodes    int
-		sync     time.Duration
-		why      upheaval
-		isSudden bool
+		sync     time.Duration // how long each disk takes to sync
+		why      upheaval      // the cause of the election
+		isSudden bool          // no node has written to its slow disk before the election
 	}{
-		{3, least, leaderRestarts, false},
-		{3, most, leaderKilled, false},
-		{3, most, leaderKilled, true},
-		{3, most, allRestart, true},
-		{3, most, handedOver, false},
-		{3, most, handedOver, true},
-		{5, most, leaderRestarts, true},
+		{nodes: 3, sync: least, why: leaderRestarts},
+		{nodes: 3, sync: most, why: leaderKilled},
+		{nodes: 3, sync: most, why: leaderKilled, isSudden: true},
+		{nodes: 3, sync: most, why: allRestart, isSudden: true},
+		{nodes: 3, sync: most, why: handedOver},
+		{nodes: 3, sync: most, why: handedOver, isSudden: true},
+		{nodes: 5, sync: most, why: leaderRestarts, isSudden: true},
 	} {
 		t.Run(fmt.Sprintf("%d nodes, %v, %s, sudden %t", c.nodes, c.sync, c.why, c.isSudden), func(t *testing.T) {
 			playOnHealthy(t, c.nodes, func(ctx context.Context, s *simulation) error {
@@ -75,6 +76,7 @@ func TestElectionOnSlowDisks(t *testing.T) {
 // and one election must be enough.
 func TestHandoverAsDisksTurnSlow(t *testing.T) {
 	const delay = time.Millisecond
+	// The write is just being sent, is on its way to the followers, or has reached all nodes.
 	for _, moment := range []time.Duration{0, 3 * delay / 2, 3 * delay} {
 		t.Run(moment.String(), func(t *testing.T) {
 			playOnHealthy(t, 3, func(ctx context.Context, s *simulation) error {
@@ -126,9 +128,9 @@ func TestElectionWithFastMinority(t *testing.T) {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
 			playOnHealthy(t, nodes, func(ctx context.Context, s *simulation) error {
 				for _, id := range s.IDs() {
-					s.stop(id, true)
+					s.kill(id)
 				}
-				s.disks.set(slices.Max(slowSyncs), s.IDs()[nodes/2:]...)
+				s.disks.set(slices.Max(slowSyncs), s.IDs()[nodes/2:]...) // the smallest majority
 				s.startAll()
 
 				// A leader with a slow disk hands over to one of the fast nodes.
@@ -185,8 +187,9 @@ func TestSlowLeaderWaitsForItsThirdNode(t *testing.T) {
 	}
 }
 
-// TestLeadershipComesBack has an operator hand leadership to the one node with a slow disk. That is n1,
-// which writes its own vote before it asks for others. The fast nodes would not wait for a later one's.
+// An operator transfers leadership to the only node with a slow disk, which then has to pass it on again. That node
+// must be n1. A Raft candidate goes through the nodes in order, so n1 stores its own vote before it asks for others.
+// Any other node would ask first, and the fast nodes would time out while it stores its vote.
 func TestLeadershipComesBack(t *testing.T) {
 	playOnHealthy(t, 3, func(ctx context.Context, s *simulation) error {
 		const slow, sync = "n1", 300 * time.Millisecond
@@ -206,18 +209,22 @@ func TestLeadershipComesBack(t *testing.T) {
 	})
 }
 
-// TestLeaderStays has disks on which a handover would gain nothing.
+// The leader stays if a transfer would gain nothing. A disk counts as slow only if more than half of its last eight
+// writes have taken at least 100 ms.
 func TestLeaderStays(t *testing.T) {
 	const slow = 300 * time.Millisecond
+	repeating := func(syncs ...time.Duration) func(int) time.Duration {
+		return func(write int) time.Duration { return syncs[write%len(syncs)] }
+	}
 	for name, c := range map[string]struct {
 		syncOf    func(write int) time.Duration
 		areAll    bool // else only the leader's disk is slow
-		wantNamed int
+		wantNamed int  // how many nodes report slow_disk
 	}{
-		"all are slow":      {func(int) time.Duration { return slow }, true, 3},
-		"it is a bit slow":  {func(int) time.Duration { return slow / 10 }, false, 0},
-		"it has hiccups":    {func(write int) time.Duration { return slow * time.Duration(write%4/3) }, false, 0},
-		"it is slow, twice": {func(write int) time.Duration { return slow * time.Duration(write%8/6) }, false, 0},
+		"all are slow":      {syncOf: repeating(slow), areAll: true, wantNamed: 3},
+		"it is a bit slow":  {syncOf: repeating(slow / 10)},
+		"it has hiccups":    {syncOf: repeating(0, 0, 0, slow)},
+		"it is slow, twice": {syncOf: repeating(0, 0, 0, 0, 0, 0, slow, slow)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			playOnHealthy(t, 3, func(ctx context.Context, s *simulation) error {
@@ -247,7 +254,7 @@ func TestLeaderStays(t *testing.T) {
 // TestPauseOfKilledLeader.
 func TestPauseAfterSlowDisks(t *testing.T) {
 	playOnHealthy(t, 3, func(ctx context.Context, s *simulation) error {
-		s.Network.SetAll(faultnet.Link{Delay: 500 * time.Microsecond}) // answers that take no time teach nothing
+		s.Network.SetAll(faultnet.Link{Delay: 500 * time.Microsecond}) // timeouts adapt to measured response times, so those must not be zero
 		s.disks.set(slices.Max(slowSyncs))
 		if err := s.awaitSteady(ctx); err != nil {
 			return err
@@ -259,7 +266,7 @@ func TestPauseAfterSlowDisks(t *testing.T) {
 		if err := s.awaitSteady(ctx); err != nil {
 			return err
 		}
-		pause := s.measurePause(ctx, func() { s.stop(s.WaitLeader(), true) })
+		pause := s.measurePause(ctx, func() { s.kill(s.WaitLeader()) })
 		expectWithin(t, "slowest write", pause, 150*time.Millisecond)
 		return nil
 	})

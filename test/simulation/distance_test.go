@@ -19,8 +19,8 @@ import (
 	"dems/transport"
 )
 
-// gauged is a cluster with a front end whose metrics can be read.
-type gauged struct {
+// meteredCluster is a cluster with a front end whose metrics can be read.
+type meteredCluster struct {
 	*testcluster.Cluster
 	t       *testing.T
 	core    *frontend.Core
@@ -30,8 +30,8 @@ type gauged struct {
 // inOneRoom is the link between near servers.
 var inOneRoom = faultnet.Link{Delay: 100 * time.Microsecond}
 
-func startGauged(t *testing.T) *gauged {
-	c := &gauged{t: t, metrics: prometheus.NewRegistry()}
+func startMeteredCluster(t *testing.T) *meteredCluster {
+	c := &meteredCluster{t: t, metrics: prometheus.NewRegistry()}
 	c.Cluster = testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) { config.EnableFaults = true }})
 	c.Network.SetAll(inOneRoom)
 
@@ -57,8 +57,8 @@ func startGauged(t *testing.T) *gauged {
 	return c
 }
 
-// load begins a write after every pause, for some time. It returns their durations, the shortest first.
-func (c *gauged) load(pause, lasts time.Duration) []time.Duration {
+// load starts a write every pause, for the duration lasts. It returns how long the writes took, shortest first.
+func (c *meteredCluster) load(pause, lasts time.Duration) []time.Duration {
 	write := dems.Command{Op: dems.AddEvent, By: managerOf(testEvent(0)), Event: testEvent(0), Capacity: 1}
 	took := make([]time.Duration, lasts/pause)
 
@@ -73,7 +73,9 @@ func (c *gauged) load(pause, lasts time.Duration) []time.Duration {
 	return took
 }
 
-func (c *gauged) wantDepth(want float64) {
+// wantDepth checks how many batches the front end allows in flight. That is 1 normally, and 4 (writes.FarDepth) once
+// the round trip to the nodes has been at least 5 ms for a second.
+func (c *meteredCluster) wantDepth(want float64) {
 	c.t.Helper()
 	families, err := c.metrics.Gather()
 	if err != nil {
@@ -91,10 +93,11 @@ func (c *gauged) wantDepth(want float64) {
 	}
 }
 
-// With one batch in flight, a write under load waits for half a batch on average, and for a whole one at worst.
+// With one batch in flight, a write under load would first wait for the previous batch, and take 1.5 times as long as a
+// lone write on average, and twice as long at worst. The limits of 1.3 and 1.5 can only be met with several in flight.
 func TestDistantNodesGetSeveralBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := startGauged(t)
+		c := startMeteredCluster(t)
 		c.load(50*time.Millisecond, time.Second)
 		c.wantDepth(1)
 
@@ -106,9 +109,9 @@ func TestDistantNodesGetSeveralBatches(t *testing.T) {
 		c.wantDepth(4)
 
 		loaded := c.load(500*time.Microsecond, 500*time.Millisecond)
-		batch := alone[len(alone)/2]
-		expectWithin(t, "median under load", loaded[len(loaded)/2], batch*13/10)
-		expectWithin(t, "p90 under load", loaded[len(loaded)*9/10], batch*15/10)
+		loneWrite := alone[len(alone)/2]
+		expectWithin(t, "median under load", loaded[len(loaded)/2], loneWrite*13/10)
+		expectWithin(t, "p90 under load", loaded[len(loaded)*9/10], loneWrite*15/10)
 
 		c.Network.SetAll(inOneRoom)
 		c.load(5*time.Millisecond, 100*time.Millisecond)
@@ -116,18 +119,18 @@ func TestDistantNodesGetSeveralBatches(t *testing.T) {
 	})
 }
 
-// Nodes that are slow to answer still acknowledge packets, or say for how long they have held that back.
+// The distance is QUIC's round-trip time, which doesn't include the time that a node takes to respond.
 func TestSlowNodesAreNotDistant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const delay = 15 * time.Millisecond
-		c := startGauged(t)
+		c := startMeteredCluster(t)
 		for _, id := range c.IDs() {
 			if err := c.Node(id).Inject(t.Context(), cluster.Fault{Kind: cluster.Slow, Delay: delay}); err != nil {
 				t.Fatal(err)
 			}
 		}
 
-		for range 6 {
+		for range 6 { // 3 s in all, well over the second after which the depth would change
 			if took := c.load(10*time.Millisecond, 500*time.Millisecond); took[0] < delay {
 				t.Fatalf("a write took only %v", took[0])
 			}
@@ -136,16 +139,18 @@ func TestSlowNodesAreNotDistant(t *testing.T) {
 	})
 }
 
-// The leader's answer takes two round trips. The followers' votes take one and a half, and a read takes one.
+// All servers are equally far apart. A read takes one round trip. The followers' votes on a write arrive after 1.5, and
+// the leader's response after 2. The limits of 1.6 and 1.8 reads thus show that the front end doesn't wait for the
+// leader.
 func TestDistantFrontEndTakesResultsFromFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := startGauged(t)
+		c := startMeteredCluster(t)
 		c.Network.SetAll(faultnet.Link{Delay: 10 * time.Millisecond})
-		c.load(100*time.Millisecond, 3*time.Second)
+		c.load(100*time.Millisecond, 3*time.Second) // the front end learns the distance
 
 		get := dems.Command{Op: dems.GetEvent, By: managerOf(testEvent(0)), Event: testEvent(0)}
 		var reads []time.Duration
-		for range 21 {
+		for range 21 { // an odd number, for the median
 			reads = append(reads, request(t, c.core.Read, get))
 		}
 		slices.Sort(reads)

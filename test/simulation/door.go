@@ -14,12 +14,13 @@ import (
 	"dems/internal/wait"
 )
 
-// listing is a door list that a front end has returned. It has to be the list of the state at index.
+// listing is a door list or a list of contacts that a front end has returned. It has to be that of the state at index.
 type listing struct {
-	index uint64
-	event dems.EventKey
-	list  cluster.DoorList
-	at    time.Time
+	index  uint64
+	query  cluster.Query
+	result []byte
+	shows  string // the case that it covers, if any
+	at     time.Time
 }
 
 // runDoors plays doors that were offline for a while, until ctx ends.
@@ -72,26 +73,32 @@ func (o *office) readDoorList(ctx context.Context, random *rand.Rand, event dems
 		return
 	}
 
-	h := o.history
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	// Like any read, the list must show every write that was acknowledged before it was requested.
-	for _, index := range []uint64{reply.Sequence, max(reply.Sequence, floor)} {
-		h.listings = append(h.listings, listing{index: index, event: event, list: list, at: time.Now()})
+	query := cluster.Query{Kind: cluster.DoorListQuery, Command: dems.Command{Event: event}}
+	got := listing{index: reply.Sequence, query: query, result: cluster.AppendDoorList(nil, &list)}
+	if slices.ContainsFunc(list.Tickets, func(t dems.DoorTicket) bool { return !t.CheckedIn.IsZero() && !t.Outside }) {
+		got.shows = listedGuest
 	}
+	o.history.listed(got, floor)
 }
 
-// checkDoorLists checks the lists that have to hold before the entry with the index before.
-func (r *replay) checkDoorLists(before uint64) error {
+// listed records got. Like any read, it must also show the writes up to floor, which were acknowledged before the request.
+func (h *history) listed(got listing, floor uint64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	got.at = time.Now()
+	h.listings = append(h.listings, got)
+	got.index = max(got.index, floor)
+	h.listings = append(h.listings, got)
+}
+
+// checkListings checks the lists that have to hold before the entry with the index before.
+func (r *replay) checkListings(before uint64) error {
 	for ; len(r.lists) > 0 && r.lists[0].index < before; r.lists = r.lists[1:] {
 		got := &r.lists[0]
-		expected := r.machine.Query(&cluster.Query{Kind: cluster.DoorListQuery, Command: dems.Command{Event: got.event}})
-		if !bytes.Equal(cluster.AppendDoorList(nil, &got.list), expected.Result) {
-			return r.errorf(got.at, "a door got the list %+v of %s, which does not hold at %d", got.list, got.event, got.index)
+		if !bytes.Equal(got.result, r.machine.Query(&got.query).Result) {
+			return r.errorf(got.at, "a query of kind %d got %q, which does not hold at %d", got.query.Kind, got.result, got.index)
 		}
-
-		isInside := func(t dems.DoorTicket) bool { return !t.CheckedIn.IsZero() && !t.Outside }
-		r.traceIf(slices.ContainsFunc(got.list.Tickets, isInside), listedGuest)
+		r.traceIf(got.shows != "", got.shows)
 	}
 	return nil
 }

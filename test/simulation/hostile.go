@@ -32,11 +32,12 @@ const (
 // every node, and knows everything that was applied.
 type hostile struct {
 	*simulation
-	random   *rand.Rand
-	frontEnd *transport.Endpoint
-	node     *transport.Endpoint
-	raft     *raft.NetworkTransport
-	batches  uint64 // in its own session
+	random     *rand.Rand
+	hintRandom *rand.Rand
+	frontEnd   *transport.Endpoint
+	node       *transport.Endpoint
+	raft       *raft.NetworkTransport
+	batches    uint64 // in its own session
 }
 
 // attacks are requests that nodes have to refuse.
@@ -55,7 +56,7 @@ var attacks = map[string]func(*hostile, context.Context, *cluster.NodeStatus) er
 
 func newHostile(s *simulation) *hostile {
 	h := &hostile{
-		simulation: s, random: rand.New(rand.NewPCG(s.options.Seed, hostileSession)),
+		simulation: s, random: rand.New(rand.NewPCG(s.options.Seed, hostileSession)), hintRandom: s.stream(hintStream),
 		frontEnd: s.Endpoint(transport.RoleFrontEnd, "evil"), node: s.Endpoint(transport.RoleNode, hostileNode),
 	}
 	h.raft = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
@@ -110,9 +111,13 @@ func (h *hostile) accuse(ctx context.Context, victim *cluster.NodeStatus) {
 		report.Node, report.Incarnation = hostileNode, h.random.Uint64()
 	}
 	h.logger.Info("a front end accuses a node", "node", report.Node, "index", victim.Applied)
+	hints := h.falseHints(victim)
 	for _, judge := range h.running() {
 		_ = h.ask(h.frontEnd, judge, func(judge *transport.Replica) error { // it may refuse
 			_, err := judge.Suspect(ctx, cluster.Suspicion{Leader: victim.Leader, Term: victim.Term})
+			for _, hint := range hints {
+				err = errors.Join(err, judge.Hint(ctx, hint))
+			}
 			return errors.Join(err, judge.Report(ctx, report))
 		})
 	}

@@ -51,6 +51,8 @@ const (
 	repairStream
 	testimonyStream
 	doorStream
+	hintStream
+	contactStream
 
 	changeStreams      = 3000 // and the following ones, one for each step
 	disturbanceStreams = 4000 // the same

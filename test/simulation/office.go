@@ -62,6 +62,7 @@ func (s *simulation) openOffice(ctx context.Context) *office {
 		running.Go(func() { o.runProgramme(working) })
 		running.Go(func() { o.runShop(working) })
 		running.Go(func() { o.runDoors(working) })
+		running.Go(func() { o.runContacts(working) })
 	}
 
 	o.quit = func() {

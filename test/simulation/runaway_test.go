@@ -21,7 +21,7 @@ var playing sync.Map
 // loop allocates, the kernel would kill the process without a trace.
 func stopRunaway() {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	limit := mostBytesPerRun * uint64(runtime.GOMAXPROCS(0))
+	limit := mostBytesPerRun * uint64(runtime.GOMAXPROCS(0)) // that many runs play in parallel
 	for metrics.Read(live); live[0].Value.Uint64() < limit; metrics.Read(live) {
 		time.Sleep(time.Second)
 	}
@@ -31,7 +31,7 @@ func stopRunaway() {
 		fmt.Printf("in progress: %+v\n", options)
 	}
 	for _, profile := range []string{"heap", "goroutine"} {
-		_ = pprof.Lookup(profile).WriteTo(os.Stdout, 1) // there is nowhere else to report an error
+		_ = pprof.Lookup(profile).WriteTo(os.Stdout, 1) // 1 selects text; there is nowhere else to report an error
 	}
 	os.Exit(1)
 }

@@ -14,19 +14,21 @@ import (
 	"dems/test/testcluster"
 )
 
-// TestLiesAboutOrdersConvict has a node lie about nothing but a code, the seats of an order, or a ticket at the
-// door. Clients get the right answers, and the evidence has no code.
+// The leader falsifies one detail of its results, which depends on the command: a booked order's ticket code, a held
+// order's number of seats, or a scanned ticket's number. It must be convicted, clients must get the correct results,
+// and the incidents must not reveal the code.
 func TestLiesAboutOrdersConvict(t *testing.T) {
 	event, customer := shopEvent(0), shopCustomer(0)
-	order := func(id string, seconds uint32) dems.Command {
+	const noHold = 0
+	order := func(id string, holdSeconds uint32) dems.Command {
 		return dems.Command{
-			Op: dems.PutOrder, By: webshop, Customer: customer, Party: dems.Party{OrderID: id}, Seconds: seconds,
+			Op: dems.PutOrder, By: webshop, Customer: customer, Party: dems.Party{OrderID: id}, Seconds: holdSeconds,
 			Items: &[]dems.Item{{Event: event, Seats: 1}},
 		}
 	}
 
 	for name, command := range map[string]func(dems.TicketCode) dems.Command{
-		"a code": func(dems.TicketCode) dems.Command { return order("booked", 0) },
+		"a code": func(dems.TicketCode) dems.Command { return order("booked", noHold) },
 		"seats":  func(dems.TicketCode) dems.Command { return order("held", 600) },
 		"a scan": func(code dems.TicketCode) dems.Command {
 			return dems.Command{Op: dems.CheckIn, By: managerOf(event), Event: event, Code: code}
@@ -38,6 +40,7 @@ func TestLiesAboutOrdersConvict(t *testing.T) {
 					config.Level, config.EnableFaults = cluster.MaxLevel, true
 				}})}
 				c.core, c.leader = c.Core("fe1"), c.WaitLeader()
+				// The customer has a custom ID, so this read fails until the new cluster has set its level.
 				c.Eventually("level 3", func(ctx context.Context) error {
 					_, err := c.core.Read(ctx, dems.Command{Op: dems.GetBookingSchedule, By: customer, Customer: customer})
 					return err
@@ -53,12 +56,12 @@ func TestLiesAboutOrdersConvict(t *testing.T) {
 
 				patch := dems.NewPatch(dems.Details{SeatsPerCustomer: 2})
 				do(dems.Command{Op: dems.AddEvent, By: managerOf(event), Event: event, Capacity: 2, Patch: patch})
-				ticket := do(order("booked", 0)).Order.Items[0].Tickets[0]
+				ticket := do(order("booked", noHold)).Order.Items[0].Tickets[0]
 				if err := c.core.Inject(t.Context(), c.leader, cluster.Fault{Kind: cluster.WrongResults}); err != nil {
 					t.Fatal(err)
 				}
 
-				for range 3 {
+				for range 3 { // three wrong results in a row lead to a conviction
 					if got := do(command(ticket.Code)); !isRight(&got, ticket) {
 						t.Errorf("the client gets %s", jsonOf(got))
 					}
@@ -67,6 +70,7 @@ func TestLiesAboutOrdersConvict(t *testing.T) {
 
 				c.waitIncident(cluster.ConvictionIncident, c.leader)
 				incidents, err := c.core.Incidents(t.Context(), 0)
+				// The falsified code differs only in its first byte, so the end of the code matches both versions.
 				if text := jsonOf(incidents); err != nil || strings.Contains(text, ticket.Code.String()[4:]) {
 					t.Errorf("%s, %v", text, err)
 				}
@@ -75,7 +79,7 @@ func TestLiesAboutOrdersConvict(t *testing.T) {
 	}
 }
 
-// isRight reports whether a result is about one held seat, or about a ticket.
+// isRight reports whether result has the true values: one seat for an order, and ticket wherever it shows one.
 func isRight(result *dems.Result, ticket dems.Ticket) bool {
 	if result.Order == nil {
 		return len(result.Tickets) == 1 && result.Tickets[0].Number == ticket.Number
@@ -85,18 +89,20 @@ func isRight(result *dems.Result, ticket dems.Ticket) bool {
 	return item.Seats == 1 && (result.Outcome == dems.Held || item.Tickets[0] == ticket)
 }
 
+// This tests the simulation's own check that every ticket has exactly one code, which is unique and never logged.
 func TestCheckCodes(t *testing.T) {
 	first, second := dems.Ticket{Number: 1, Code: dems.TicketCode{1}}, dems.Ticket{Number: 2, Code: dems.TicketCode{2}}
 	for name, test := range map[string]struct {
-		later dems.Ticket
-		trace string
-		want  string
+		later dems.Ticket // what a response shows after showing first twice
+		trace string      // the servers' logs
+		want  string      // part of the error; "" for none
 	}{
-		"right":         {second, "ticket=2", ""},
-		"in the trace":  {second, "code=X" + first.Code.String(), "the trace has the code of ticket 1"},
-		"another code":  {dems.Ticket{Number: 1, Code: second.Code}, "", "the one code of ticket 1"},
-		"a shared code": {dems.Ticket{Number: 2, Code: first.Code}, "", "the one code of ticket 2"},
-		"no code":       {dems.Ticket{Number: 2}, "", "the one code of ticket 2"},
+		"right": {later: second, trace: "ticket=2"},
+		// The X checks that a code is also found inside a longer word.
+		"in the trace":  {later: second, trace: "code=X" + first.Code.String(), want: "the trace has the code of ticket 1"},
+		"another code":  {later: dems.Ticket{Number: 1, Code: second.Code}, want: "the one code of ticket 1"},
+		"a shared code": {later: dems.Ticket{Number: 2, Code: first.Code}, want: "the one code of ticket 2"},
+		"no code":       {later: dems.Ticket{Number: 2}, want: "the one code of ticket 2"},
 	} {
 		h := newHistory(slog.New(slog.DiscardHandler))
 		got := answer{command: dems.Command{Op: dems.GetBookingSchedule}}

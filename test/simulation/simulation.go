@@ -232,6 +232,9 @@ func (s *simulation) play(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	office.close()
+	if err := s.checkReadProblems(ctx); err != nil {
+		return 0, err
+	}
 	if err := s.repairBug(ctx); err != nil {
 		return 0, err
 	}

@@ -11,10 +11,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"dems/cluster"
 )
 
-// gateSeeds is how many seeds make test-full plays.
-const gateSeeds = 20
+// defaultSeeds is how many seeds "make test-full" plays.
+const defaultSeeds = 20
 
 // The flags replay one seed with its whole trace, and play more seeds than usual: go test
 // ./test/simulation -args -seed 7.
@@ -22,7 +24,7 @@ var (
 	replayed = flag.Int64("seed", -1, "play this seed alone and print its trace")
 	nodes    = flag.Int("nodes", 0, "with -seed: how many nodes there are (default: the seed decides)")
 	wrong    = flag.Int("wrong", 0, "with -seed: how many nodes become wrong at once, while nothing else fails")
-	seeds    = flag.Int("seeds", gateSeeds, "how many seeds are played")
+	seeds    = flag.Int("seeds", defaultSeeds, "how many seeds are played")
 	many     = flag.Int("many", 1, "how many seeds of each kind TestManyWrong plays")
 	level    slog.Level
 )
@@ -38,6 +40,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+// kill ends a node like SIGKILL.
+func (s *simulation) kill(id cluster.NodeID) { s.stop(id, true) }
+
 // playOne plays the seed that -seed names, and prints its trace.
 func playOne(t *testing.T) {
 	outcome := Run(t, Options{Seed: uint64(*replayed), Nodes: *nodes, Wrong: *wrong, Level: level})
@@ -47,33 +52,34 @@ func playOne(t *testing.T) {
 	}
 }
 
-// commonEvents and rareEvents are texts in the traces. They show that the simulations have covered these situations.
-// A common one is in a tenth of the seeds or more, and the seeds of the gate have it however goroutines are scheduled.
+// commonEvents and rareEvents are fragments of log lines. TestSeeds counts the traces that contain each one, to check
+// that the random runs still reach these situations. To see what one means, search the code for it. A common one occurs
+// in at least a tenth of the seeds, and in the default seeds however goroutines are scheduled.
 var commonEvents = []string{
 	"verdict given", "handing leadership over", "step=add-voter", `to="replace`, "installed a snapshot from the leader",
 	"failed to persist snapshot", "a node lies", "a front end accuses", "some folders are lost", "The level is raised",
-	"It has joined", "It moves to", "It is removed", "foundingLevel=2", "level from 2 to 9", "level from 3 to 9",
+	"It has joined", "It moves to", "It is removed", "foundingLevel=2", "level from 2 to 10", "level from 3 to 10",
 	"Its addition is withdrawn", "a removed node has ended", "a node's clock is wrong", "a front end's clock is wrong",
 	"a line of a stream is replayed", "a segment is damaged", "city logs are rotated", "reason=expired",
 	"reason=sales_closed", "reason=event_removed", "reason=waitlist outcome=booked", "reason=waitlist outcome=held",
 	"an operator makes mistakes", "The leader has not changed", `" on=fe1 depth=4`,
 	"an event with seats is rescheduled", "moves to the same title", "an own customer is at the monthly limit",
 	"monthlyLimit=0", "monthlyLimit=null", shopIsOpen, takenPlace, seatedParty, passedOn,
-	guestReturns, openedList, exchangedPlaces, passedCart,
+	guestReturns, openedList, exchangedPlaces, passedCart, "a check has not confirmed",
 }
 
 var rareEvents = []string{
 	"a node is released", "the founding is interrupted", "most folders are lost", "an answer is lost", "the MTU falls",
 	"stays at level 1", "foundingLevel=3", "foundingLevel=4", "foundingLevel=5", "foundingLevel=6", "foundingLevel=7",
-	"foundingLevel=8", "level from 1 to 3", "level from 1 to 9", "level from 4 to 9", "level from 5 to 9",
-	"level from 6 to 9", "level from 7 to 9", "foundingLevel=9", "level from 8 to 9",
+	"foundingLevel=8", "level from 1 to 3", "level from 1 to 10", "level from 4 to 10", "level from 5 to 10",
+	"level from 6 to 10", "level from 7 to 10", "foundingLevel=9", "level from 8 to 10", "foundingLevel=10", "level from 9 to 10",
 	"this node is being removed", "is added as", "is renamed to", "one node is left", "a front end wakes",
 	"nodes are exchanged", "a stream is interrupted", "a consumer begins with an export", "is trimmed",
 	"copies of the folders are started", "an address changes hands", "most folders return", "some folders return",
 	"acknowledged entries are lost", "the servers are far apart", "a disk is slow among", "all disks are slow among",
 	"the leader's disk turns slow", "all disks turn slow", "moves to a named target", "reason=order outcome=left",
 	"reason=too_many_seats", "reason=unknown_category", movedPlaces, codesAfterReturn, archivedTickets, shortenedOrder,
-	notOver, endedSales, listedGuest, lateScan, otherCheckIn,
+	notOver, endedSales, listedGuest, lateScan, otherCheckIn, foundContact,
 	"a command meets a bug", "key=" + hangKey, "key=" + falseHangKey,
 }
 
@@ -103,15 +109,17 @@ func TestSeeds(t *testing.T) {
 	})
 	t.Logf("%d seeds, %d answers, longest recovery %v, seeds with %v", *seeds, answers, longest, happened)
 	for _, event := range slices.Concat(commonEvents, orderCases) {
-		if *seeds >= gateSeeds && happened[event] == 0 {
+		if *seeds >= defaultSeeds && happened[event] == 0 {
 			t.Errorf("none of %d seeds has %q", *seeds, event)
 		}
 	}
+	// With enough seeds for statistics, every situation must occur in 2% of them.
 	for _, event := range slices.Concat(commonEvents, rareEvents) {
 		if *seeds >= 100 && happened[event] < *seeds/50 {
 			t.Errorf("%d of %d seeds have %q", happened[event], *seeds, event)
 		}
 	}
+	// Each situation with orders must occur in more than half of the seeds that sell orders.
 	for _, name := range orderCases {
 		if *seeds >= 100 && 2*happened[name] <= happened[shopIsOpen] {
 			t.Errorf("%d of %d seeds with a shop have %q", happened[name], happened[shopIsOpen], name)
@@ -119,7 +127,9 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// TestSeed410 plays a seed on which version 0.1.0 can fail. It has to keep the cluster that it has there.
+// Seed 410 is a regression test: version 0.1.0 can fail on it. It is useful only while it produces the same cluster as
+// in that version, so the test also checks that: five nodes that keep 20 entries before a snapshot, bootstrap without
+// an interruption, and stay at level 1.
 func TestSeed410(t *testing.T) {
 	options := Options{Seed: 410}
 	synctest.Test(t, func(t *testing.T) {
@@ -130,8 +140,8 @@ func TestSeed410(t *testing.T) {
 	})
 
 	play(t, options, func(outcome *Outcome) {
-		isRough := strings.Contains(outcome.Trace, "the founding is interrupted")
-		if isRough || !strings.Contains(outcome.Trace, string(keptLow)) {
+		wasInterrupted := strings.Contains(outcome.Trace, "the founding is interrupted")
+		if wasInterrupted || !strings.Contains(outcome.Trace, string(keptLow)) {
 			t.Error("the cluster leaves level 1, or its founding is interrupted")
 		}
 	})
@@ -160,14 +170,14 @@ func TestAttacks(t *testing.T) {
 					t.Error(err)
 				}
 				for _, id := range s.running() {
-					s.stop(id, true)
+					s.kill(id)
 				}
 			})
 		})
 	}
 }
 
-// TestManyWrong makes more nodes wrong at once than can be outvoted.
+// Several nodes become wrong at once: a majority, or the largest minority of five.
 func TestManyWrong(t *testing.T) {
 	for _, options := range []Options{{Nodes: 3, Wrong: 2}, {Nodes: 5, Wrong: 2}, {Nodes: 5, Wrong: 3}} {
 		t.Run(fmt.Sprintf("%d of %d", options.Wrong, options.Nodes), func(t *testing.T) {

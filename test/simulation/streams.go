@@ -128,6 +128,10 @@ func (o *office) offer(ctx context.Context, core *frontend.Core, lines []dems.Co
 		got := answer{command: lines[i], floor: floor, at: time.Now()}
 		got.reply.Result, got.reply.Sequence = result, replies.Sequence
 		got.reply.Agreeing, got.reply.Asked = replies.Agreeing, replies.Asked
+		if !lines[i].Op.Mutates() && result.Sequence != 0 { // the read has bypassed the log, and holds at that index
+			got.reply.Sequence = result.Sequence
+			got.reply.Result.Sequence = 0
+		}
 		o.history.answered(got)
 
 		if result.Replayed {

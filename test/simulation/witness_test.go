@@ -34,7 +34,8 @@ const (
 	witnessPause = 2 * time.Second
 )
 
-// witness sends valid writes to one front end, and compares what it gets with /healthz/all of that front end.
+// witness is a client for TestAlarm. It sends valid writes to one front end, and checks that the front end raises the
+// alarm (/healthz/all returns 503) if they keep failing.
 type witness struct {
 	simulation *simulation
 	name       string
@@ -45,7 +46,7 @@ type witness struct {
 	skew     atomic.Int64 // of the front end's clock, in nanoseconds
 	hitsBugs atomic.Bool  // every write triggers a bug
 
-	// These belong to run.
+	// Only the method run writes these. Read them after it has returned.
 	sawOutage bool // all writes have failed for longer than the deadline
 	sawAlarm  bool
 }
@@ -102,17 +103,18 @@ func (w *witness) run(ctx context.Context) {
 	}
 }
 
-// write adds an event through REST. Each number has another one, so that the nodes hold no write back after a bug. Two
-// managers take turns, because the failures of one user raise no alarm.
+// write adds an event through REST, and returns an error if the cluster has failed. The event depends on number,
+// because the nodes hold back writes for an event that keeps triggering a bug. Two managers take turns, because the
+// failures of a single user raise no alarm.
 func (w *witness) write(ctx context.Context, number int, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
 	event := testEvent(0)
-	event.ID.Date = dems.Date{Year: 40, Month: uint8(1 + number/28%12), Day: uint8(1 + number%28)}
+	event.ID.Date = dems.Date{Year: 40, Month: uint8(1 + number/28%12), Day: uint8(1 + number%28)} // every month has 28 days
 	key := fmt.Sprint("witness-", w.name, "-", number)
 	if w.hitsBugs.Load() {
-		key = bugKey + key
+		key = bugKey + key // this prefix triggers the simulation's planted bug
 	}
 
 	target := "http://localhost" + (&dems.Command{Op: dems.AddEvent, Event: event}).Target()
@@ -143,21 +145,22 @@ func (s *simulation) witnessFor(ctx context.Context, length time.Duration, witne
 
 	s.await(length, faultInterval, func() bool {
 		disturb()
-		return false
+		return false // so await runs for the whole length
 	})
 	cancel()
 	running.Wait()
 }
 
-// awaitAlarmCleared ends all faults. The alarm has to clear, and only a route that kept failing needs a write for that. It
-// returns how many front ends had raised the alarm before.
+// awaitAlarmCleared ends all faults, and waits until the alarm clears. That must happen without any writes, except for
+// the problem requests_failing, which only a successful request clears. It returns how many front ends had raised the
+// alarm.
 func (s *simulation) awaitAlarmCleared(ctx context.Context, witnesses []*witness) (cleared int, err error) {
 	s.wrongClock.Store(nil)
 	s.endFaults(ctx)
 	if err := s.awaitHealth(ctx, RecoveryTime); err != nil {
 		return 0, fmt.Errorf("%v after all faults were over: %w", RecoveryTime, err)
 	}
-	if len(s.IDs()) == 2 { // this needs an operator, who adds a third
+	if len(s.IDs()) == 2 { // a cluster of two keeps its alarm until an operator adds a third node
 		return 0, nil
 	}
 
@@ -175,8 +178,12 @@ func (s *simulation) awaitAlarmCleared(ctx context.Context, witnesses []*witness
 		}
 		isClear := func() bool {
 			status := w.core.Status(ctx)
-			// Repeated outages are reported for ten more minutes, which are slow to simulate.
-			isOnlyRemembered := slices.Equal(trouble.Causes(status), []string{"cluster " + string(cluster.RepeatedOutages)})
+			// Repeated outages and wrong reads are reported for up to an hour longer, which is slow to simulate.
+			isCurrent := func(cause string) bool {
+				return cause != "cluster "+string(cluster.RepeatedOutages) && !strings.HasSuffix(cause, string(cluster.WrongReads))
+			}
+			causes := trouble.Causes(status)
+			isOnlyRemembered := len(causes) > 0 && !slices.ContainsFunc(causes, isCurrent)
 			return isOnlyRemembered || !w.isRaised() && trouble.Sentence(status) == ""
 		}
 		if !s.await(clearDeadline, witnessPause, isClear) {

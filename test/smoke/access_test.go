@@ -13,22 +13,24 @@ import (
 	"dems/test/internal/harness"
 )
 
-// TestRevokedTokensStayRevoked revokes a user's tokens through one front end: the other one refuses
-// them within a second. After all processes were killed, the tokens are refused from the first
-// answer on, also while no majority of the nodes answers.
+// TestRevokedTokensStayRevoked revokes a user's tokens through one front end, and expects another to reject them within
+// a second. After all processes were killed, the tokens must never be accepted, not even while the front end can't
+// reach a majority to learn of the revocation.
 func TestRevokedTokensStayRevoked(t *testing.T) {
 	t.Parallel()
 	c := harness.StartProcesses(t, 3)
 	other := c.StartFrontEnd("fe2")
-	revoked, customer := c.NewUserClient("MTLC0001", 1), c.NewUserClient("MTLC0002", 1)
+	const connections, noResponse = 1, 0
+	revoked, customer := c.NewUserClient("MTLC0001", connections), c.NewUserClient("MTLC0002", connections)
 	ask := func(p *harness.UserClient, at string) int {
 		return p.Ask(t.Context(), http.MethodGet, at+"/v1/identity", "")
 	}
-	waitStatus := func(p *harness.UserClient, at string, want int, until ...int) {
+	// waitStatus polls until the HTTP status is want. Any other status that isn't in allowedMeanwhile fails the test.
+	waitStatus := func(p *harness.UserClient, at string, want int, allowedMeanwhile ...int) {
 		t.Helper()
 		harness.Eventually(t, harness.ReadyDeadline, fmt.Sprint("the answer is ", want), func() error {
 			got := ask(p, at)
-			if got != want && got != 0 && !slices.Contains(until, got) {
+			if got != want && got != noResponse && !slices.Contains(allowedMeanwhile, got) {
 				t.Fatalf("%d, want %d", got, want)
 			}
 			if got != want {
@@ -47,7 +49,7 @@ func TestRevokedTokensStayRevoked(t *testing.T) {
 	for _, name := range c.Processes() {
 		c.Kill(name)
 	}
-	c.Start("n1")
+	c.Start("n1") // one node of three is no majority
 	c.Start("fe1")
 	waitStatus(revoked, c.URL, http.StatusServiceUnavailable)
 	if _, err := c.ClusterStatus(); err != nil {

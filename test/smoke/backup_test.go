@@ -17,22 +17,23 @@ import (
 )
 
 // TestBackupUnderLoad saves a backup while requests are in progress, and restores it to a cluster
-// of other and more nodes. The new cluster has everything that was acknowledged up to the backup's
+// of five nodes, most with new names. The new cluster has everything that was acknowledged up to the backup's
 // sequence and nothing after it, and its nodes can be replaced and killed.
 func TestBackupUnderLoad(t *testing.T) {
 	t.Parallel()
 	old := harness.StartDev(t, t.TempDir())
-	tr := (&harness.Traffic{T: t, Targets: []conformance.REST{old.REST()}, Run: rand.Text(), KeepWrites: true}).Prepare(0, 8)
+	const firstWriter, writers = 0, 8
+	tr := (&harness.Traffic{T: t, Targets: []conformance.REST{old.REST()}, Run: rand.Text(), KeepWrites: true}).Prepare(firstWriter, writers)
 	tr.Start()
-	tr.WaitFor(1500)
+	tr.WaitFor(1500) // responses; the counts in this test only ensure traffic before and after each step
 	saved := old.SaveBackup(filepath.Join(t.TempDir(), "tonight.backup"))
 	tr.WaitFor(500)
 	tr.Finish()
 	tr.Verify()
 	tr.ExpectClean()
 	t.Logf("%d bytes, sequence %d, votes %s, of %d answers", saved.Bytes, saved.Sequence, saved.Votes, tr.Done.Load())
-	old.ExpectEqualCityLogs() // n1 may lag
-	logs := map[dems.City][]byte{}
+	old.ExpectEqualCityLogs()      // waits for n1, whose logs are read next
+	logs := map[dems.City][]byte{} // each city's log up to the backup
 	for _, named := range dems.DefaultCities() {
 		logs[named.City] = harness.FirstRecords(old.OrderedRecords("n1", named.City), saved.Records[named.City.String()])
 	}
@@ -59,7 +60,7 @@ func TestBackupUnderLoad(t *testing.T) {
 		})
 	}
 	tr.Targets = []conformance.REST{c.REST()}
-	before, after := tr.Rewind(saved.Sequence)
+	before, after := tr.Rewind(saved.Sequence) // the writers now expect the state at the backup
 	t.Logf("%d writes up to the backup, %d after it", before, after)
 	if before == 0 || after == 0 {
 		t.Error("the backup was not saved in the middle of the load")
@@ -101,7 +102,7 @@ func expectOnlyNewServers(c *harness.Cluster) {
 			return fmt.Errorf("%+v", registry)
 		}
 		for _, n := range registry.Nodes {
-			if n.Incarnation != 1 {
+			if n.Incarnation != 1 { // a restored node starts anew, even if it has an old name
 				return fmt.Errorf("%+v", registry)
 			}
 		}

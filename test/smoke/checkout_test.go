@@ -12,7 +12,8 @@ import (
 	"dems/test/internal/harness"
 )
 
-// TestCheckoutExample sells the event with two seats of the example programme, and a paid one with categories.
+// TestCheckoutExample runs examples/checkout. It sells out an event of examples/programme.csv, and then sells seats of
+// a paid event with categories.
 func TestCheckoutExample(t *testing.T) {
 	t.Parallel()
 
@@ -22,7 +23,7 @@ func TestCheckoutExample(t *testing.T) {
 	}
 	c := harness.StartDev(t, t.TempDir())
 
-	const event = "seminar/TORE040331"
+	const event = "seminar/TORE040331" // it has two seats
 	manager := func(arguments ...string) []string {
 		return append([]string{harness.Demsctl(), "--endpoint", c.URL, "--user", "TORM0001", "--log-dir", "none"}, arguments...)
 	}
@@ -40,21 +41,22 @@ func TestCheckoutExample(t *testing.T) {
 	for _, step := range []struct {
 		command []string
 		status  int
-		output  string
+		output  string // a regular expression
 	}{
-		{manager("import", "../../examples/programme.csv"), 0, `^Imported: 6 created\.\n$`},
-		{buy("1", "TORC0001"), 0, sold},
-		{buy("1", "TORC0001"), 0, sold}, // as after a crash
-		{buy("2", "TORC0002", "-decline"), 1, `^held until \S+\nthe card was declined\n$`},
-		{buy("3", "MTLC0003"), 0, sold}, // the released seat
-		{buy("4", "TORC0004"), 1, `^no seat: event_full`},
-		{manager("export", "bookings", event), 0, `^customerID,eventID,eventType\S*\nTORC0001,\S+\nMTLC0003,\S+\n$`},
+		{manager("import", "../../examples/programme.csv"), exitOK, `^Imported: 6 created\.\n$`},
+		{buy("1", "TORC0001"), exitOK, sold},
+		{buy("1", "TORC0001"), exitOK, sold}, // running it again, as after a crash, takes no second seat
+		{buy("2", "TORC0002", "-decline"), exitFailed, `^held until \S+\nthe card was declined\n$`},
+		{buy("3", "MTLC0003"), exitOK, sold}, // gets the seat that the declined order has released
+		{buy("4", "TORC0004"), exitFailed, `^no seat: event_full`},
+		{manager("export", "bookings", event), exitOK, `^customerID,eventID,eventType\S*\nTORC0001,\S+\nMTLC0003,\S+\n$`},
 
-		{manager(strings.Fields(addGala)...), 0, `^Created`},
-		{buyGala("1042", "TORC:alice", "stalls", "2"), 0, `^held until \S+\npaid\nbooked\n(ticket sent for .+\n){2}$`},
-		{buyGala("1043", "TORC:bob", "stalls", "3"), 1, `^no seat: event_full`},
-		{buyGala("1044", "TORC:bob", "balcony", "0"), 1, `^-seats is from 1 to 100\n$`},
-		{buy("5", "TORC:bob", "-event", "conference/TOR:gala", "-category", "balcony", "-shop", "TORC:bob"), 1, `forbidden_role`},
+		{manager(strings.Fields(addGala)...), exitOK, `^Created`},
+		{buyGala("1042", "TORC:alice", "stalls", "2"), exitOK, `^held until \S+\npaid\nbooked\n(ticket sent for .+\n){2}$`},
+		{buyGala("1043", "TORC:bob", "stalls", "3"), exitFailed, `^no seat: event_full`}, // two of the four are left
+		{buyGala("1044", "TORC:bob", "balcony", "0"), exitFailed, `^-seats is from 1 to 100\n$`},
+		// A customer can't act as the shop for a paid event.
+		{buy("5", "TORC:bob", "-event", "conference/TOR:gala", "-category", "balcony", "-shop", "TORC:bob"), exitFailed, `forbidden_role`},
 	} {
 		got := harness.RunProgram(t, step.command[0], step.command[1:]...)
 		if got.Status != step.status || !regexp.MustCompile(step.output).MatchString(got.Stdout+got.Stderr) {

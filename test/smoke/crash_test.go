@@ -3,6 +3,7 @@
 package smoke
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -13,6 +14,7 @@ import (
 	"dems/test/internal/harness"
 )
 
+// TestConformance runs the scenarios of package conformance against real processes, whose nodes must then agree.
 func TestConformance(t *testing.T) {
 	t.Parallel()
 	c := harness.StartDev(t, t.TempDir())
@@ -25,7 +27,7 @@ func TestConformance(t *testing.T) {
 }
 
 // TestAllKilled kills every process at once under load, twice, and starts the cluster again on the
-// same folder: nothing acknowledged is lost, and no repeated request takes effect twice.
+// same directory: nothing acknowledged is lost, and no repeated request takes effect twice.
 func TestAllKilled(t *testing.T) {
 	t.Parallel()
 	dataDir := t.TempDir()
@@ -33,7 +35,7 @@ func TestAllKilled(t *testing.T) {
 	tr := harness.NewKeptTraffic(t, harness.TrafficWriters, c.REST())
 	for round := range 2 {
 		tr.Start()
-		tr.WaitFor(5000)
+		tr.WaitFor(5000) // responses
 		c.PowerLoss()
 		tr.FinishInOutage()
 		begin := time.Now()
@@ -42,7 +44,8 @@ func TestAllKilled(t *testing.T) {
 		tr.Use(c.REST())
 		tr.Verify()
 		tr.Wrong.ExpectNone(t, "wrong answers")
-		harness.MustSucceed(t, tr.CheckAcknowledged(20))
+		const retriesPerWriter = 20 // a sample of the acknowledged writes, each of which must get its original response
+		harness.MustSucceed(t, tr.CheckAcknowledged(retriesPerWriter))
 	}
 	c.WaitEqual(10 * time.Second)
 	c.ExpectEqualCityLogs()
@@ -54,14 +57,14 @@ func TestFrontEndIsKilled(t *testing.T) {
 	c := harness.StartDev(t, t.TempDir())
 	c.Must("TORM0001", conformance.Operation{"op": "addEvent", "eventID": "TORM100519", "eventType": "seminar", "capacity": 2})
 	c.Must("MTLC0001", conformance.Operation{"op": "bookEvent", "customerID": "MTLC0001", "eventID": "TORM100519", "eventType": "seminar", "key": "k"})
-	before := c.Signal("fe1", syscall.SIGKILL)
-	c.WaitRestarted("fe1", before, 10*time.Second)
+	oldPID := c.Signal("fe1", syscall.SIGKILL)
+	c.WaitRestarted("fe1", oldPID, 10*time.Second)
 	c.WaitEqual(20 * time.Second)
 	ctx := t.Context()
 	again, err := c.REST().Do(ctx, "MTLC0001", conformance.Operation{
 		"op": "bookEvent", "customerID": "MTLC0001", "eventID": "TORM100519", "eventType": "seminar", "key": "k",
 	})
-	if err != nil || again.Status != 201 || !again.Replayed {
+	if err != nil || again.Status != http.StatusCreated || !again.Replayed {
 		t.Errorf("the same key again: %+v, %v", again, err)
 	}
 	schedule := c.Must("MTLC0001", conformance.Operation{"op": "getBookingSchedule", "customerID": "MTLC0001"})
@@ -70,7 +73,7 @@ func TestFrontEndIsKilled(t *testing.T) {
 	}
 }
 
-// TestStop stops a cluster in each possible way: no process remains, and the folder can be used
+// TestStop stops a cluster in each possible way: no process remains, and the directory can be used
 // again.
 func TestStop(t *testing.T) {
 	t.Parallel()

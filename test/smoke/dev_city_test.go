@@ -19,9 +19,9 @@ import (
 	"dems/test/testport"
 )
 
-// TestDevWithProductionSettings shows that --city and --zone apply the settings of demsd setup before the ready line,
-// and that a restart keeps what an operator has changed since. It uses the code of a sample city, because those have
-// a zone before anything is applied.
+// TestDevWithProductionSettings checks that demsd dev with --city and --zone applies the settings of demsd setup before
+// it prints "ready:", and that a restart keeps what an operator has changed since. Torino reuses the code of the sample
+// city Toronto, whose built-in time zone must not be mistaken for one that was already applied.
 func TestDevWithProductionSettings(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -65,8 +65,8 @@ func TestDevAllowsOfflineDoors(t *testing.T) {
 	}
 }
 
-// TestDevIsReadyOnlyWithProductionSettings waits for /readyz as a shop's tests do, and not for the ready line. It
-// suspends dev while the servers start, so that the settings come late.
+// TestDevIsReadyOnlyWithProductionSettings checks that /readyz, for which a shop's tests wait, succeeds only once the
+// settings are applied. The parent process applies them, so the test suspends it while its servers start.
 func TestDevIsReadyOnlyWithProductionSettings(t *testing.T) {
 	t.Parallel()
 	dir, address := t.TempDir(), testport.Address(t)
@@ -84,6 +84,7 @@ func TestDevIsReadyOnlyWithProductionSettings(t *testing.T) {
 			}
 			defer response.Body.Close()
 			body, err := io.ReadAll(response.Body)
+			// The body lists each failed check as "[-]name".
 			for _, failed := range regexp.MustCompile(`\[-\](\w+)`).FindAllStringSubmatch(string(body), -1) {
 				if !slices.Contains(except, failed[1]) {
 					return errors.New(string(body))
@@ -94,7 +95,7 @@ func TestDevIsReadyOnlyWithProductionSettings(t *testing.T) {
 			}
 
 			settings, err := api.Settings(t.Context())
-			if err == nil && !settings.ClosesAtEnd() { // it is the last of the settings
+			if err == nil && !settings.ClosesAtEnd() { // dev applies this setting last
 				t.Fatal("/readyz has returned 200 before closeAtEnd is on")
 			}
 			return err

@@ -13,9 +13,10 @@ import (
 	"dems/test/internal/release"
 )
 
-// This file has the checks of releases that know level 2.
+// This file has the checks that frozen_test.go makes for releases with feature level 2 or higher. The data comes from
+// the level2 functions in test/frozen/regenerate.sh.
 
-// hasAllOf reports whether a JSON value is an older one, but for additional members of objects.
+// hasAllOf reports whether the JSON value got equals old, except that its objects may have additional fields.
 func hasAllOf(got, old any) bool {
 	switch old := old.(type) {
 	case map[string]any:
@@ -40,7 +41,8 @@ func readReleased(c *harness.Cluster, r release.Release, name string) []byte {
 	return data
 }
 
-// expectReleasedPages continues lists after the next that the release gave.
+// expectReleasedPages repeats the reads that pages.ndjson has recorded from the release, and expects the same
+// responses. Some of them request the second page of a list, with the field "next" of the release's first page.
 func expectReleasedPages(c *harness.Cluster, r release.Release) {
 	for _, page := range c.ObjectsOf(readReleased(c, r, "pages.ndjson")) {
 		want := page["body"].(map[string]any)
@@ -53,13 +55,14 @@ func expectReleasedPages(c *harness.Cluster, r release.Release) {
 		}
 	}
 
+	// test/frozen/regenerate.sh added the city as "Vancouver", and then renamed it.
 	if cities := c.Demsctl("city", "list"); !strings.Contains(cities, "Vancouver BC") {
 		c.T.Errorf("the new name of the added city is lost:\n%s", cities)
 	}
 }
 
-// expectReleasedHold ends the hold that the release made, unless its hour is over. Either way, its seat
-// goes to the customer who waits.
+// expectReleasedHold releases the one-hour hold of OTWC0001, which may have expired already. Either way, its seat must
+// go to OTWC0002, who is on the waiting list.
 func expectReleasedHold(c *harness.Cluster) {
 	answer, err := c.REST().Do(c.T.Context(), "OTWC0001", conformance.Operation{
 		"op": "releaseHold", "customerID": "OTWC0001", "eventID": "OTWM130530", "eventType": "seminar",
@@ -72,15 +75,16 @@ func expectReleasedHold(c *harness.Cluster) {
 	}
 }
 
-// changesAfterReleasedCursor reads the changes with a copy of the release's cursor.
+// changesAfterReleasedCursor reads the change feed from the bookmark that the release has saved in its cursor file. It
+// uses a copy, because demsctl updates the file.
 func changesAfterReleasedCursor(c *harness.Cluster, r release.Release) harness.Outcome {
 	cursor := filepath.Join(c.T.TempDir(), "cursor")
 	harness.MustSucceed(c.T, os.WriteFile(cursor, readReleased(c, r, "cursor"), 0o600))
 	return c.Try("-o", "json", "changes", "--cursor", cursor)
 }
 
-// expectCursorResumes expects the changes that the release gave after its cursor. They lie in sealed
-// segments, in the snapshots and in the log. Those of expectReleasedData follow, and nothing else.
+// expectCursorResumes expects the changes that the release itself listed after its bookmark. They are spread over
+// history files, Raft snapshots and the Raft log. Only the two changes that expectReleasedData has made may follow.
 func expectCursorResumes(c *harness.Cluster, r release.Release) {
 	resumed := changesAfterReleasedCursor(c, r)
 	got := c.ObjectsOf([]byte(resumed.Stdout))
@@ -97,7 +101,7 @@ func expectCursorResumes(c *harness.Cluster, r release.Release) {
 // expectCursorOfAnotherCluster checks that a restored cluster does not take the release's cursor for its own.
 func expectCursorOfAnotherCluster(c *harness.Cluster, r release.Release) {
 	got := changesAfterReleasedCursor(c, r)
-	if got.Status != 1 || got.Stdout != "" || !strings.Contains(got.Stderr, "history_gone") {
+	if got.Status != exitFailed || got.Stdout != "" || !strings.Contains(got.Stderr, "history_gone") {
 		c.T.Errorf("the cursor in a restored cluster: %v", got)
 	}
 }

@@ -11,9 +11,14 @@ import (
 	"dems/test/internal/release"
 )
 
-// expectReleasedTickets checks the codes of the gala, and then sells another seat of it.
+// This file has the checks that frozen_test.go makes for releases with feature level 3 or higher. For each level,
+// test/frozen/regenerate.sh has added an event: a gala (3), an opera (4), a ballet (5), a recital (6) and a matinee (7).
+// In demsctl's arguments, EVENT=N orders N seats.
+
+// expectReleasedTickets checks the codes of the gala, and then sells another seat of it. It also runs the checks of the
+// release's higher levels.
 func expectReleasedTickets(c *harness.Cluster, r release.Release) {
-	scanReleasedTickets(c, r, "VAN:gala", "play/VAN:gala", 2)
+	scanReleasedTickets(c, r, "VAN:gala", "play/VAN:gala", 2) // Ann and Bob have each used one ticket
 	c.Demsctl("--user", "VANS:web", "order", "put", "cart-3", "play/VAN:gala/student=1", "--customer", "VANC:cy")
 	if r.Level >= 4 {
 		expectReleasedPlaces(c, r)
@@ -37,39 +42,39 @@ func expectReleasedMatinee(c *harness.Cluster) {
 		c.T.Errorf("want a ticket of the type Élève:\n%s", kept)
 	}
 	for _, event := range []string{"play/VAN:spring", "play/VAN:summer"} {
-		harness.ExpectRefusal(c.T, c.Try("--user", "VANM:eve", "event", "show", event), 1, "event_not_found")
+		harness.ExpectRefusal(c.T, c.Try("--user", "VANM:eve", "event", "show", event), exitFailed, "event_not_found")
 	}
 }
 
-// expectReleasedRecital checks that the order which hung stays refused, and that the recital's capacity still follows its
-// categories.
+// expectReleasedRecital checks that the order "shared-hang" stays rejected. An injected fault made it hang on all nodes
+// of the release. It also checks that the recital's capacity is still automatic, and so the sum of its categories.
 func expectReleasedRecital(c *harness.Cluster) {
-	harness.ExpectRefusal(c.T, c.Try("--user", "VANC:lou", "order", "show", "shared-hang"), 1, "order_not_found")
+	harness.ExpectRefusal(c.T, c.Try("--user", "VANC:lou", "order", "show", "shared-hang"), exitFailed, "order_not_found")
 	changed := c.Demsctl("--user", "VANM:eve", "-o", "json", "event", "add", "play/VAN:recital", "--categories", "pit=4,standing=5")
 	if !strings.Contains(changed, `"capacity":9`) {
 		c.T.Errorf("want a capacity of 9:\n%s", changed)
 	}
 }
 
-// expectReleasedRefusals checks that the two orders which met a bug stay refused, although this program has no bug. So
-// two of the ballet's six seats are left.
+// expectReleasedRefusals checks that two orders with the ID "shared-bug" stay rejected. They hit an injected bug in the
+// release, but would succeed now. Other orders have four of the ballet's six seats, so exactly two must be left.
 func expectReleasedRefusals(c *harness.Cluster) {
 	for _, customer := range []string{"VANC:ivy", "VANC:jo"} {
-		harness.ExpectRefusal(c.T, c.Try("--user", customer, "order", "show", "shared-bug"), 1, "order_not_found")
+		harness.ExpectRefusal(c.T, c.Try("--user", customer, "order", "show", "shared-bug"), exitFailed, "order_not_found")
 	}
 	c.Demsctl("--user", "VANC:cy", "order", "put", "last-1", "play/VAN:ballet=2")
-	harness.ExpectRefusal(c.T, c.Try("--user", "VANC:flo", "book", "play/VAN:ballet"), 1, "event_full")
+	harness.ExpectRefusal(c.T, c.Try("--user", "VANC:flo", "book", "play/VAN:ballet"), exitFailed, "event_full")
 }
 
-// expectReleasedPlaces checks the codes of the opera, where one guest is inside and one has stepped out. Then it sells
-// the two places that are neither taken nor blocked.
+// expectReleasedPlaces checks the codes of the opera, where one guest is inside and one has checked out. It then sells
+// the last two seats: A/1 to A/5 are taken, and A/8 is blocked.
 func expectReleasedPlaces(c *harness.Cluster, r release.Release) {
 	scanReleasedTickets(c, r, "VAN:opera", "play/VAN:opera", 1)
 	sold := c.Demsctl("--user", "VANC:cy", "order", "put", "seats-3", "play/VAN:opera=2")
 	if !strings.Contains(sold, "A/6") || !strings.Contains(sold, "A/7") {
 		c.T.Errorf("want the places A/6 and A/7:\n%s", sold)
 	}
-	harness.ExpectRefusal(c.T, c.Try("--user", "VANC:flo", "book", "play/VAN:opera"), 1, "event_full")
+	harness.ExpectRefusal(c.T, c.Try("--user", "VANC:flo", "book", "play/VAN:opera"), exitFailed, "event_full")
 }
 
 // expectReleasedTicketsMove raises the level, checks the codes of the gala, and checks them again after it has moved.
@@ -80,11 +85,11 @@ func expectReleasedTicketsMove(c *harness.Cluster, r release.Release) {
 	c.Demsctl("--user", "VANM:eve", "event", "add", "play/VAN:encore", "--date", "2031-03-01", "--capacity", "60",
 		"--categories", "stalls=30,student=30")
 	c.Demsctl("--user", "VANM:eve", "event", "remove", "play/VAN:gala", "--to", "play/VAN:encore")
-	scanReleasedTickets(c, r, "VAN:gala", "play/VAN:encore", 0)
+	scanReleasedTickets(c, r, "VAN:gala", "play/VAN:encore", 0) // at the new event, every ticket is unused
 }
 
-// scanReleasedTickets scans the five codes that the release gave to customers of an event. So many of those that it has
-// checked in are still used, and the others get in.
+// scanReleasedTickets scans, at event, the five ticket codes that the release issued for the event soldFor. wantUsed of
+// them must be rejected as already checked in, and the others admitted.
 func scanReleasedTickets(c *harness.Cluster, r release.Release, soldFor, event string, wantUsed int) {
 	admitted, used := 0, 0
 	for line := range bytes.Lines(readReleased(c, r, "pages.ndjson")) {
@@ -100,7 +105,7 @@ func scanReleasedTickets(c *harness.Cluster, r release.Release, soldFor, event s
 				switch {
 				case got.Status == 0:
 					admitted++
-				case ticket.CheckedIn != "" && harness.FindsUsed(got):
+				case ticket.CheckedIn != "" && harness.IsAlreadyCheckedIn(got):
 					used++
 				default:
 					c.T.Errorf("the ticket %+v: %v", ticket, got)

@@ -17,10 +17,13 @@ import (
 	"dems/test/internal/release"
 )
 
+// These tests open the "frozen" data that each release has written, which is in test/frozen/testdata. The customers, events
+// and nodes that they expect come from test/frozen/regenerate.sh.
+
 // incarnations are those of the nodes of a cluster, by name.
 type incarnations map[string]uint64
 
-// TestReleasedData restores clusters from the backup and from one data folder that each release wrote.
+// TestReleasedData restores clusters from the backup, one data folder and the log archive that each release wrote.
 func TestReleasedData(t *testing.T) { harness.EachRelease(t, openReleasedData) }
 
 func openReleasedData(t *testing.T, r release.Release) {
@@ -47,6 +50,16 @@ func openReleasedData(t *testing.T, r release.Release) {
 		harness.RunTool(t, "", harness.Demsd(), "recover", "--data-dir", filepath.Join(frozenFolders(t, r), "n3"), "--to", backup)
 		restore(t, backup)
 	})
+	if !r.HasLogArchive() {
+		return
+	}
+	// The archive's full backup is older than the last bookings and refused commands, so those come from the log.
+	t.Run("log archive", func(t *testing.T) {
+		dir := t.TempDir()
+		harness.MustSucceed(t, release.Unpack(harness.ReleasedFile(r, "log-archive.tar.gz"), dir))
+		harness.RunTool(t, dir, harness.Demsd(), "recover", "--backups", "backups", "--log", "log", "--to", "recovered")
+		restore(t, filepath.Join(dir, "recovered"))
+	})
 }
 
 // TestFrozenFolders opens the data directories of the oldest and the newest release.
@@ -54,7 +67,8 @@ func TestFrozenFolders(t *testing.T) {
 	harness.EachOf(t, []release.Release{release.All[0], release.All[len(release.All)-1]}, openFrozenFolders)
 }
 
-// TestOtherFrozenFolders opens those of the releases in between. It is a test of its own so that it can be a long test.
+// TestOtherFrozenFolders opens those of the releases in between. It is a test of its own so that
+// test/long-tests.txt can list it.
 func TestOtherFrozenFolders(t *testing.T) {
 	harness.EachOf(t, release.All[1:len(release.All)-1], openFrozenFolders)
 }
@@ -66,7 +80,8 @@ func frozenFolders(t *testing.T, r release.Release) string {
 	return dataDir
 }
 
-// openFrozenFolders checks a cluster on the folders of a release.
+// openFrozenFolders checks a cluster on the data directories of a release. Every release has replaced n3 once. Those
+// with feature level 2 or higher have also added n4 and removed n1.
 func openFrozenFolders(t *testing.T, r release.Release) {
 	if r.Level < 2 {
 		expectReleasedData(t, r, frozenFolders(t, r), incarnations{"n1": 1, "n2": 1, "n3": 2})
@@ -92,7 +107,8 @@ func expectReleasedData(t *testing.T, r release.Release, dataDir string, nodes i
 		}
 	}
 
-	// This request has to be the first: keys of any age count until the end of the next batch.
+	// Retry a booking that the release has made. This has to be the first request, because the cluster forgets expired
+	// idempotency keys at the end of the next batch of writes.
 	again, err := c.REST().Do(t.Context(), "MTLC0005", booking("MTLC0005"))
 	if err != nil || again.Status != http.StatusCreated || !again.Replayed {
 		t.Errorf("a booking under its old key: %+v, %v", again, err)
@@ -104,11 +120,12 @@ func expectReleasedData(t *testing.T, r release.Release, dataDir string, nodes i
 	}
 	c.Must("TORC0100", booking("TORC0100"))
 
-	// The first three are in the snapshot, the next three in the log after it.
+	// The first three are in the snapshot, the next three in the log after it, and the last was just made.
 	want := []string{"MTLC0005", "OTWC0003", "TORC0004", "OTWC0009", "MTLC0007", "TORC0008", "TORC0100"}
 	if got := c.CustomersOf("seminar/TORM100530"); !slices.Equal(got, want) {
 		t.Errorf("booked by %v, want %v", got, want)
 	}
+	// The release has also swapped a booking of MTLC0002 to this event, and revoked the tokens of MTLC0666.
 	if got := fmt.Sprint(c.Must("MTLC0002", harness.ScheduleOf("MTLC0002"))); !strings.Contains(got, "OTWA110530") {
 		t.Errorf("the swap is lost: %s", got)
 	}

@@ -17,7 +17,7 @@ import (
 // unavailable or indeterminate and never with a result. The service recovers when the nodes resume.
 func TestMajorityGone(t *testing.T) {
 	t.Parallel()
-	c := harness.StartDev(t, t.TempDir(), "DEMSD_DEADLINE=2s")
+	c := harness.StartDev(t, t.TempDir(), "DEMSD_DEADLINE=2s") // after which the front end gives up on a request
 	c.Must("TORM0001", conformance.Operation{"op": "addEvent", "eventID": "TORM100519", "eventType": "seminar", "capacity": 5})
 	leader := c.Leader()
 	var resume []func()
@@ -31,7 +31,7 @@ func TestMajorityGone(t *testing.T) {
 	}
 	for _, operation := range []conformance.Operation{
 		book, {"op": "getBookingSchedule", "customerID": "TORC0001"},
-		{"op": "bookEvent", "customerID": "TORC0001", "eventID": "TORM100519", "eventType": "party"}, // refused by the front end itself
+		{"op": "bookEvent", "customerID": "TORC0001", "eventID": "TORM100519", "eventType": "party"}, // an invalid type needs no nodes
 	} {
 		begin := time.Now()
 		ctx, cancel := context.WithTimeout(t.Context(), harness.AttemptDeadline)
@@ -47,7 +47,7 @@ func TestMajorityGone(t *testing.T) {
 		case operation["eventType"] == "party":
 			want = []any{"invalid_event_type"}
 		case operation["op"] == "getBookingSchedule":
-			want = []any{"unavailable"}
+			want = []any{"unavailable"} // a read has no effect, so it is never indeterminate
 		}
 		if !slices.Contains(want, code) {
 			t.Errorf("%v: %+v, want one of %v", operation, answer, want)
@@ -60,7 +60,7 @@ func TestMajorityGone(t *testing.T) {
 	}
 	begin := time.Now()
 	c.ExpectPage("/readyz", http.StatusOK)
-	c.Must("TORC0001", book)
+	c.Must("TORC0001", book) // the same idempotency key, so it books once even if the first attempt was applied
 	t.Logf("in service again after %v", time.Since(begin).Round(time.Millisecond))
 	c.WaitEqual(20 * time.Second)
 	schedule := c.Must("TORC0001", conformance.Operation{"op": "getBookingSchedule", "customerID": "TORC0001"})

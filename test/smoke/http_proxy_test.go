@@ -13,8 +13,8 @@ import (
 	"dems/test/internal/harness"
 )
 
-// TestDemsctlNamesTheProxyOfTheEnvironment uses a proxy that forwards nothing. It needs a process, because net/http
-// reads the variables only once.
+// TestDemsctlNamesTheProxyOfTheEnvironment uses a proxy that forwards nothing. The error must name the proxy, but not
+// its password. The test needs a new process for each variable, because net/http reads them only once.
 func TestDemsctlNamesTheProxyOfTheEnvironment(t *testing.T) {
 	t.Parallel()
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -30,7 +30,7 @@ func TestDemsctlNamesTheProxyOfTheEnvironment(t *testing.T) {
 		})
 
 		isNamed := strings.Contains(got.Stderr, "through the proxy "+proxy.URL)
-		if got.Status != 3 || !isNamed || strings.Contains(got.Stderr, "sesame") {
+		if got.Status != exitUnavailable || !isNamed || strings.Contains(got.Stderr, "sesame") {
 			t.Errorf("%s: %v", variable, got)
 		}
 	}

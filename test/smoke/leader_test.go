@@ -11,16 +11,23 @@ import (
 	"dems/test/testscale"
 )
 
-// TestLeaderKilled kills the leader again and again.
+// TestLeaderKilled repeatedly kills the leader under load, and measures how long clients have to wait. demsd dev
+// restarts the node each time.
 func TestLeaderKilled(t *testing.T) {
 	harness.AloneIfMeasured(t)
 	c := harness.StartDev(t, t.TempDir())
-	defer c.ExpectNoAlarm()()
-	o := c.Outages()
-	o.OfLeader(testscale.Of(2, 50), func(leader string) {
-		before := c.Signal(leader, syscall.SIGKILL)
-		c.WaitRestarted(leader, before, 10*time.Second)
-		o.Settle()
+	stopHealthChecks := c.ExpectNoAlarm() // /healthz/all must succeed throughout
+	defer stopHealthChecks()
+	outages := c.Outages() // starts the load
+	kills := testscale.Of(2, 50)
+	outages.MeasureLeaderFailures(kills, func(leader string) {
+		oldPID := c.Signal(leader, syscall.SIGKILL)
+		c.WaitRestarted(leader, oldPID, 10*time.Second)
+		outages.Settle()
 	})
-	o.Expect("leader killed", harness.TypicalPauseOfKill, harness.LongestPauseOfKill, harness.SlowestReadOfKill)
+	outages.FinishAndCheck("leader killed", harness.OutageLimits{
+		MedianPause:  harness.TypicalPauseOfKill,
+		LongestPause: harness.LongestPauseOfKill,
+		SlowestRead:  harness.SlowestReadOfKill,
+	})
 }

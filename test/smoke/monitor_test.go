@@ -17,11 +17,13 @@ import (
 	"dems/test/internal/harness"
 )
 
-// A monitor sees that a server dies, until it is revoked. All servers log for a collector meanwhile.
+// TestMonitor runs demsctl cluster status --check with a monitor's token while nodes are killed, and then revokes the
+// token. Finally, it checks that every log line is JSON, and that none contains the token.
 func TestMonitor(t *testing.T) {
 	c := harness.StartProcesses(t, 3, "DEMSD_LOG_FORMAT=json", "DEMSD_ACCESS_LOG=true")
 	token := strings.TrimSpace(c.Demsctl("token", "--monitor", "uptime"))
 	check := func() harness.Outcome {
+		// env -i clears the environment, so the token is demsctl's only credential.
 		return harness.RunProgram(t, "env", "-i", "DEMS_TOKEN="+token, harness.Demsctl(), "--endpoint", c.URL, "--log-dir", "none",
 			"cluster", "status", "--check")
 	}
@@ -35,23 +37,24 @@ func TestMonitor(t *testing.T) {
 		})
 	}
 
-	await(0, "Leader: n")
+	await(exitOK, "Leader: n") // n1, n2 or n3
 	leader := c.Leader()
 	c.Kill(leader)
-	await(1, "the check has not passed: a server is down")
+	await(exitFailed, "the check has not passed: a server is down")
+	// A node that has only just gone may be restarting, so /healthz/all raises no alarm yet.
 	if status, _, err := c.Get("/healthz/all"); status != http.StatusOK {
-		t.Errorf("it may be a restart, but an uptime service gets %d, %v", status, err)
+		t.Errorf("/healthz/all returns %d, %v, want 200", status, err)
 	}
 
 	second := c.Nodes[(slices.Index(c.Nodes, leader)+1)%len(c.Nodes)]
-	c.Kill(second)
-	await(1, "fe1: cannot_write: ")
+	c.Kill(second) // the majority is gone
+	await(exitFailed, "fe1: cannot_write: ")
 	c.Start(leader)
 	c.Start(second)
-	await(0, "Leader: n")
+	await(exitOK, "Leader: n")
 
 	c.Demsctl("revoke", "monitor/uptime")
-	await(1, "has been revoked")
+	await(exitFailed, "has been revoked")
 
 	c.Close()
 	requests := 0
@@ -68,7 +71,7 @@ func TestMonitor(t *testing.T) {
 			}
 		}
 	}
-	if requests < 2 {
+	if requests < 2 { // at least the two checks that have passed
 		t.Errorf("the log has %d requests of the monitor", requests)
 	}
 }

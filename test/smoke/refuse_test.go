@@ -17,32 +17,35 @@ import (
 
 func TestWrongUsage(t *testing.T) {
 	t.Parallel()
+	// These arguments are valid. A case repeats one flag to override it. Nothing needs to listen at the peers'
+	// addresses.
 	node := []string{"node", "--id", "n1", "--data-dir", t.TempDir(), "--listen", "127.0.0.1:0", "--peers", "n1=127.0.0.1:1"}
 	for _, test := range []struct {
-		args []string
-		said string
+		args        []string
+		wantInError string
 	}{
 		{[]string{"fly"}, "fly"},
 		{[]string{"dev", "--no-such-flag"}, "no-such-flag"},
 		{[]string{"dev", "argument"}, "argument"},
 		{[]string{"dev", "--nodes", "0"}, "--nodes"},
-		{[]string{"dev", "--cities", "Toronto"}, "TOR=Toronto"},
+		{[]string{"dev", "--cities", "Toronto"}, "TOR=Toronto"}, // the error shows the right form
 		{[]string{"dev", "--listen", "0.0.0.0:0", "--data-dir", t.TempDir()}, "can be reached from other machines"},
-		{[]string{"dev", "--level", "99"}, "levels 1 to 9"},
+		{[]string{"dev", "--level", "99"}, "levels 1 to 10"},
 		{append(node, "--level", "0"), "--level 0"},
 		{[]string{"node"}, "required"},
-		{append(node, "--id", "N1"), "--id"},
+		{append(node, "--id", "N1"), "--id"}, // IDs are lowercase
 		{[]string{"frontend", "--id", "FE1", "--nodes", "127.0.0.1:1"}, "--id"},
 		{append(node, "--listen", "7000"), "--listen"},
-		{append(node, "--peers", "n2=127.0.0.1:1"), "n1"},
+		{append(node, "--peers", "n2=127.0.0.1:1"), "n1"}, // the peers must include the node itself
 		{append(node, "--peers", "n1=127.0.0.1"), "HOST:PORT"},
 		{[]string{"frontend"}, "--nodes"},
+		// Without TLS, a front end listens on all interfaces only with --plain-http.
 		{[]string{"frontend", "--nodes", "127.0.0.1:1", "--listen", "0.0.0.0:8080"}, "--plain-http"},
 		{[]string{"frontend", "--nodes", "127.0.0.1:1", "--listen", "[::]:8080"}, "--plain-http"},
 		{[]string{"frontend", "--nodes", "127.0.0.1:1", "--listen", ":8080"}, "--plain-http"},
 	} {
 		t.Run(strings.Join(test.args, " "), func(t *testing.T) {
-			harness.ExpectRefusal(t, harness.RunProgram(t, harness.Demsd(), test.args...), 2, test.said)
+			harness.ExpectRefusal(t, harness.RunProgram(t, harness.Demsd(), test.args...), exitUsage, test.wantInError)
 		})
 	}
 }
@@ -52,7 +55,7 @@ func TestWrongUsage(t *testing.T) {
 func TestPlainHTTP(t *testing.T) {
 	t.Parallel()
 	got := harness.RunProgram(t, harness.Demsd(), "frontend", "--nodes", "127.0.0.1:1", "--listen", "0.0.0.0:0", "--plain-http", "--pki-dir", t.TempDir())
-	harness.ExpectRefusal(t, got, 1, "demsd pki")
+	harness.ExpectRefusal(t, got, exitFailed, "demsd pki") // the command that creates certificates
 }
 
 func TestHelpAndVersion(t *testing.T) {
@@ -70,7 +73,7 @@ func TestMissingCertificates(t *testing.T) {
 	t.Parallel()
 	got := harness.RunProgram(t, harness.Demsd(), "node", "--id", "n1", "--data-dir", t.TempDir(), "--listen", "127.0.0.1:0",
 		"--peers", "n1=127.0.0.1:1", "--pki-dir", t.TempDir())
-	harness.ExpectRefusal(t, got, 1, "demsd pki")
+	harness.ExpectRefusal(t, got, exitFailed, "demsd pki")
 }
 
 func TestPortInUse(t *testing.T) {
@@ -81,7 +84,7 @@ func TestPortInUse(t *testing.T) {
 	}
 	defer listener.Close()
 	got := harness.RunProgram(t, harness.Demsd(), "dev", "--data-dir", t.TempDir(), "--listen", listener.Addr().String())
-	harness.ExpectRefusal(t, got, 1, listener.Addr().String(), "in use")
+	harness.ExpectRefusal(t, got, exitFailed, listener.Addr().String(), "in use")
 }
 
 func TestDataFolderIsAFile(t *testing.T) {
@@ -91,7 +94,7 @@ func TestDataFolderIsAFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, folder := range []string{file, filepath.Join(file, "below")} {
-		harness.ExpectRefusal(t, harness.RunProgram(t, harness.Demsd(), "dev", "--data-dir", folder, "--listen", "127.0.0.1:0"), 1, file)
+		harness.ExpectRefusal(t, harness.RunProgram(t, harness.Demsd(), "dev", "--data-dir", folder, "--listen", "127.0.0.1:0"), exitFailed, file)
 	}
 }
 
@@ -99,7 +102,7 @@ func TestDataFolderInUse(t *testing.T) {
 	t.Parallel()
 	c := harness.StartDev(t, t.TempDir())
 	got := harness.RunProgram(t, harness.Demsd(), "dev", "--data-dir", c.DataDir, "--listen", "127.0.0.1:0")
-	harness.ExpectRefusal(t, got, 1, c.DataDir, "in use")
+	harness.ExpectRefusal(t, got, exitFailed, c.DataDir, "in use")
 	c.WaitEqual(10 * time.Second) // the first cluster still works
 }
 
@@ -113,5 +116,5 @@ func TestFolderOfAnotherNode(t *testing.T) {
 	}
 	got := harness.RunProgram(t, harness.Demsd(), "node", "--id", "n2", "--data-dir", filepath.Join(c.DataDir, "n1"), "--listen", "127.0.0.1:0",
 		"--peers", "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3", "--pki-dir", filepath.Join(c.DataDir, "pki"))
-	harness.ExpectRefusal(t, got, 1, "n1", "n2")
+	harness.ExpectRefusal(t, got, exitFailed, "n1", "n2")
 }

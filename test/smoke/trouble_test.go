@@ -17,12 +17,15 @@ import (
 	"dems/test/internal/harness"
 )
 
-// The status of one front end shows what only another one can see.
+// TestTroubleOfAnotherServer gives fe2 problems that only it can see. fe1 must report them to an operator, an uptime
+// service and a manager.
 func TestTroubleOfAnotherServer(t *testing.T) {
-	c := harness.StartProcesses(t, 2)
+	c := harness.StartProcesses(t, 2) // two nodes are a problem too (two_servers), because neither may fail
 	c.AddFrontEnd("fe2")
 	c.Kill("fe2")
 
+	// Restart fe2 with a token-signing key that fe1 lacks (keys_differ), and with the file that a failed backup leaves
+	// next to its stamp file (backup_failing).
 	own := t.TempDir()
 	stamp := filepath.Join(own, "succeeded")
 	harness.RunTool(t, "", "cp", "-a", c.PKI()+"/.", own)
@@ -50,7 +53,7 @@ func TestTroubleOfAnotherServer(t *testing.T) {
 	harness.MustSucceed(t, err)
 	status := exec.CommandContext(t.Context(), harness.Demsctl(), "--endpoint", c.URL, "--log-dir", own, "cluster", "status")
 	status.Env = []string{"DEMS_TOKEN=" + token}
-	said, _ := status.CombinedOutput() // the status itself is refused
+	said, _ := status.CombinedOutput() // a manager may not read the status, but the error summarises the problems
 	const want = "that backups are not working, and that the servers have different keys, and that two servers"
 	if !strings.Contains(strings.Join(strings.Fields(string(said)), " "), want) {
 		t.Errorf("a manager is told %q", said)

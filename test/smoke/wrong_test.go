@@ -18,19 +18,20 @@ import (
 func TestThreeWrongAnswersConvict(t *testing.T) {
 	t.Parallel()
 	c := harness.StartDev(t, t.TempDir())
-	defer c.ExpectNoAlarm()()
+	stopHealthChecks := c.ExpectNoAlarm() // /healthz/all must succeed throughout
+	defer stopHealthChecks()
 	for i, test := range []struct {
 		role, op string
 	}{{"follower", "bookEvent"}, {"leader", "bookEvent"}, {"follower", "getBookingSchedule"}, {"leader", "getBookingSchedule"}} {
 		t.Run(test.op+" "+test.role, func(t *testing.T) {
-			victim, other := c.Nodes[i%3], c.Nodes[(i+1)%3]
+			victim, other := c.Nodes[i%3], c.Nodes[(i+1)%3] // in turns, because a fourth conviction would quarantine a node
 			c.WaitHealthy(30 * time.Second)
 			leader := other
 			if test.role == "leader" {
 				leader = victim
 			}
 			c.Lead(leader)
-			event := conformance.Operation{"eventID": fmt.Sprintf("TORM%02d0133", i+1), "eventType": "seminar"}
+			event := conformance.Operation{"eventID": fmt.Sprintf("TORM%02d0133", i+1), "eventType": "seminar"} // a new day for each case
 			c.Must("TORM0001", harness.With(event, conformance.Operation{"op": "addEvent", "capacity": 100}))
 			before := c.Sequence()
 			c.WaitEqual(20 * time.Second) // a node that has not applied the event yet would answer wrongly, too
@@ -62,23 +63,23 @@ func TestThreeWrongAnswersConvict(t *testing.T) {
 }
 
 // TestTwoWrongAnswersDoNotConvict makes a node answer two requests wrongly and then correctly: it
-// is watched, but not accused.
+// gets two strikes, but is not replaced.
 func TestTwoWrongAnswersDoNotConvict(t *testing.T) {
 	t.Parallel()
 	c := harness.StartDev(t, t.TempDir())
 	c.Must("TORM0001", conformance.Operation{"op": "addEvent", "eventID": "TORM010133", "eventType": "seminar", "capacity": 100})
-	victim, before := c.Follower(), c.Sequence()
+	victim, before := c.Follower(), c.Sequence() // Follower waits until every node has applied the event
 	c.Fault(victim, "wrong-results", map[string]any{"requests": 2})
 	for number := range 10 {
 		customer := fmt.Sprintf("TORC%04d", number)
 		c.Must(customer, conformance.Operation{"op": "bookEvent", "customerID": customer, "eventID": "TORM010133", "eventType": "seminar"})
-		if number == 1 {
+		if number == 1 { // after the second request, before a correct result resets the count
 			c.WaitStrikes(victim, 2)
 		}
 	}
 	status := c.WaitEqual(20 * time.Second)
 	for _, n := range status.Nodes {
-		if n.Incarnation != 1 {
+		if n.Incarnation != 1 { // it has been replaced
 			t.Errorf("%s has incarnation %d", n.ID, n.Incarnation)
 		}
 	}

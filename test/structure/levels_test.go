@@ -10,20 +10,21 @@ import (
 	"testing"
 )
 
-// levelDefinitions are the functions that may ask for a level by its number, by folder and name.
-var levelDefinitions = []string{
-	"cluster.HasBegun", "cluster.HasID",
+// mayCheckLevel lists the exceptions to TestFeaturesAreAskedByName, as DIRECTORY.FUNCTION.
+var mayCheckLevel = []string{
+	"cluster.HasBegun", "cluster.HasID", // the helpers that other code must use
 	"cmd/demsd.checkLevel",              // the range of a flag
-	"frontend/rest.next",                // it passes on the ID of a page, which a failed one lacks
-	"fsm.raise",                         // it checks the ID that a raise proposes
+	"frontend/rest.next",                // it passes on the cluster ID of a change feed page, which a failed read lacks
+	"fsm.raise",                         // it checks the cluster ID that an upgrade proposes
 	"node/internal/offline.findBackups", // it matches backups with log files by their cluster IDs
-	// The fields and habits of each protocol between servers.
+	// The versions of the protocol between servers are numbered by level.
 	"transport.protocols", "transport.keepsStreams", "transport.useProtocol", "transport.statusFields",
 	"transport.OutdatedFrontEnds",
 }
 
-// TestFeaturesAreAskedByName holds the rule that lets a higher level keep every feature: shipped code asks
-// internal/feature, and never concludes from a level's number, the history or the ID what a cluster can do.
+// Product code must ask internal/feature what a cluster can do, so that a new feature level keeps all earlier features.
+// It must not compare a level with a number. Nor may it test History.Raised or the cluster ID for zero, which is an
+// indirect test for level 1.
 func TestFeaturesAreAskedByName(t *testing.T) {
 	used := map[string]bool{}
 	for _, f := range load(t) {
@@ -36,24 +37,25 @@ func TestFeaturesAreAskedByName(t *testing.T) {
 			if function, ok := declaration.(*ast.FuncDecl); ok {
 				name += "." + function.Name.Name
 			}
-			for _, question := range levelQuestions(declaration) {
+			for _, check := range directLevelChecks(declaration) {
 				used[name] = true
-				if !slices.Contains(levelDefinitions, name) {
+				if !slices.Contains(mayCheckLevel, name) {
 					t.Errorf("%s: %s: use feature.Has, Topology.HasID or History.HasBegun",
-						f.positions.Position(question.Pos()), types.ExprString(question))
+						f.positions.Position(check.Pos()), types.ExprString(check))
 				}
 			}
 		}
 	}
 
-	for _, name := range levelDefinitions {
+	for _, name := range mayCheckLevel {
 		if !used[name] {
 			t.Errorf("%s needs no exception", name)
 		}
 	}
 }
 
-func TestLevelQuestions(t *testing.T) {
+func TestDirectLevelChecks(t *testing.T) {
+	// Each expression is listed with the number of forbidden checks in it.
 	for text, want := range map[string]int{
 		"m.Level() >= cluster.Level2":                     1,
 		"Level1 == x":                                     1,
@@ -64,15 +66,15 @@ func TestLevelQuestions(t *testing.T) {
 		"func() { switch view.Level { case 2: } }":        1,
 		"feature.Has(level, feature.History)":             0,
 		"level > cluster.MaxLevel || level < other.Level": 0,
-		"view.Level == 0 || h.Raised > h.Version":         0, // 0 is no level
+		"view.Level == 0 || h.Raised > h.Version":         0, // 0 means that the level is not set
 		"max(level, cluster.Level1) < wanted":             0,
-		"len(h.Level1) > 0 && h.Level1 != nil":            0,
+		"len(h.Level1) > 0 && h.Level1 != nil":            0, // a field, not the constant
 	} {
 		expression, err := parser.ParseExpr(text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := len(levelQuestions(expression)); got != want {
+		if got := len(directLevelChecks(expression)); got != want {
 			t.Errorf("%s has %d, want %d", text, got, want)
 		}
 	}
@@ -88,33 +90,34 @@ var (
 	comparisons = []token.Token{token.EQL, token.NEQ, token.LSS, token.LEQ, token.GTR, token.GEQ}
 )
 
-// levelQuestions returns the expressions that break the rule. It reads syntax only, so it knows a level by its name.
-func levelQuestions(root ast.Node) (questions []ast.Expr) {
+// directLevelChecks returns the expressions that TestFeaturesAreAskedByName forbids. It has no type information, so it
+// recognises a level by the name of its variable, field or method.
+func directLevelChecks(root ast.Node) (checks []ast.Expr) {
 	for node := range ast.Preorder(root) {
 		switch node := node.(type) {
 		case *ast.BinaryExpr:
-			if slices.Contains(comparisons, node.Op) && (asksForLevel(node.X, node.Y) || asksForLevel(node.Y, node.X)) {
-				questions = append(questions, node)
+			if slices.Contains(comparisons, node.Op) && (revealsLevel(node.X, node.Y) || revealsLevel(node.Y, node.X)) {
+				checks = append(checks, node)
 			}
 		case *ast.SelectorExpr:
 			if lacksID.MatchString(types.ExprString(node)) {
-				questions = append(questions, node)
+				checks = append(checks, node)
 			}
 		case *ast.SwitchStmt:
 			for _, clause := range node.Body.List {
 				for _, value := range clause.(*ast.CaseClause).List {
-					if node.Tag != nil && asksForLevel(node.Tag, value) {
-						questions = append(questions, value)
+					if node.Tag != nil && revealsLevel(node.Tag, value) {
+						checks = append(checks, value)
 					}
 				}
 			}
 		}
 	}
-	return questions
+	return checks
 }
 
-// asksForLevel reports whether comparing a value with a constant breaks the rule.
-func asksForLevel(value, constant ast.Expr) bool {
+// revealsLevel reports whether comparing a value with a constant breaks the rule.
+func revealsLevel(value, constant ast.Expr) bool {
 	name, number := types.ExprString(value), types.ExprString(constant)
 	isNumbered := levelValue.MatchString(name) && levelNumber.MatchString(number)
 	isRaise := raisedIndex.MatchString(name) && number == "0"

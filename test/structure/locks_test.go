@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// TestLocks holds the rule of all locks. A mutex is called mu, and guards the fields between it and
+// TestLocks enforces the convention for mutexes. A mutex is called mu, and guards the fields between it and
 // the next empty line. A method locks mu before it uses one of them or calls a method whose name
 // ends in Locked. Those methods leave the locking to their callers.
 func TestLocks(t *testing.T) {
@@ -32,6 +32,7 @@ func TestLocks(t *testing.T) {
 
 func TestUnlockedUses(t *testing.T) {
 	const declaration = "package p\ntype T struct {\nabove int\nmu sync.Mutex\nn int\n\nbelow int\n}\nfunc (t *T) "
+	// Each method is listed with its number of violations. mu guards only n.
 	for method, want := range map[string]int{
 		"f() { t.above++; t.below++ }":                                 0,
 		"f() { t.mu.Lock(); defer t.mu.Unlock(); t.n++; t.gLocked() }": 0,
@@ -114,7 +115,7 @@ type lockScope struct {
 func (s *lockScope) Visit(node ast.Node) ast.Visitor {
 	switch node := node.(type) {
 	case *ast.BlockStmt, *ast.CaseClause, *ast.CommClause, *ast.DeferStmt:
-		return new(*s)
+		return new(*s) // a copy, so that an Unlock in here does not affect the code that follows
 	case *ast.GoStmt:
 		inner := *s
 		inner.held = false
@@ -122,7 +123,7 @@ func (s *lockScope) Visit(node ast.Node) ast.Visitor {
 	case *ast.SelectorExpr:
 		switch name := node.Sel.Name; types.ExprString(node.X) {
 		case s.receiver + ".mu":
-			s.held = strings.HasSuffix(name, "Lock")
+			s.held = strings.HasSuffix(name, "Lock") // Lock or RLock, but not Unlock
 		case s.receiver:
 			if !s.held && (slices.Contains(s.guarded, name) || strings.HasSuffix(name, "Locked")) {
 				s.report(node)

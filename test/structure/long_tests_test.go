@@ -8,11 +8,11 @@ import (
 	"testing"
 )
 
-// TestLongTestsLeaveEveryPackageSome checks test/long-tests.txt: every name is that of a test, and no package has all its
-// tests on the list, because make test would then no longer cover it.
+// test/long-tests.txt lists the tests that make test skips. Every name in it must be that of a test, and every package
+// must keep a test that is not on the list.
 func TestLongTestsLeaveEveryPackageSome(t *testing.T) {
 	isDeclared := listedTests(t, "long-tests.txt")
-	hasQuickTest := map[string]bool{} // has the directories with tests
+	hasQuickTest := map[string]bool{} // by directory; one without tests has no entry
 	for _, f := range load(t) {
 		for _, name := range f.testNames() {
 			_, isLong := isDeclared[name]
@@ -35,7 +35,7 @@ func TestLongTestsLeaveEveryPackageSome(t *testing.T) {
 	}
 }
 
-// listedTests returns a map from each name in a file of the directory test to false.
+// listedTests reads the test names in test/FILE. It maps each to false, so that the caller can mark those that it finds.
 func listedTests(t *testing.T, file string) map[string]bool {
 	list, err := os.ReadFile(filepath.Join(root, "test", file))
 	if err != nil {

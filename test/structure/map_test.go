@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// TestEveryPackageIsOnTheMap compares the tree with the first column of the tables under "Packages". A heading such
-// as "in `internal`" names the folder of its rows, and "test/..." stands for a group.
+// TestEveryPackageIsOnTheMap checks that the tables under "Packages" in the architecture page list exactly the packages
+// that exist, in their first column. A column heading such as "in `internal`" is the parent directory of the rows below
+// it, and "test/..." stands for all packages under test.
 func TestEveryPackageIsOnTheMap(t *testing.T) {
 	const page = "docs/internals/architecture.md"
 	text, err := os.ReadFile(path.Join(root, page))

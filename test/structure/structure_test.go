@@ -57,7 +57,7 @@ var imports = map[string][]string{
 	"test/fakecluster": {".", "cluster", "frontend", "fsm", "backup"},
 }
 
-// libraries are modules on whose inside the code relies. The comments in node/election/doc.go and
+// libraries are modules on whose internal behaviour the code relies. The comments in node/election/doc.go and
 // node/storage/bolt.go say where.
 var libraries = []struct {
 	module, checked string   // the version that the code was checked with
@@ -81,7 +81,8 @@ type file struct {
 
 var generatedMark = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.$`)
 
-// files is filled by the first test, because the cache of go test knows only the files that tests open.
+// files caches the result of load. It is filled during a test, and not at startup, because go test reruns a cached test
+// only if a file that was opened during a test has changed.
 var files []file
 
 // parseModule parses every Go file of the module. Nested modules and testdata do not belong to it.
@@ -92,9 +93,9 @@ func parseModule() ([]file, error) {
 			return err
 		}
 		if entry.IsDir() {
-			_, nested := os.Stat(filepath.Join(name, "go.mod"))
+			_, goModErr := os.Stat(filepath.Join(name, "go.mod"))
 			hidden := name != root && strings.HasPrefix(entry.Name(), ".")
-			if entry.Name() == "testdata" || hidden || name != root && nested == nil {
+			if entry.Name() == "testdata" || hidden || name != root && goModErr == nil {
 				return fs.SkipDir
 			}
 			return nil
@@ -125,6 +126,7 @@ func parseModule() ([]file, error) {
 	return all, err
 }
 
+// load returns all Go files of the module.
 func load(t *testing.T) []file {
 	t.Helper()
 	if files == nil {
@@ -217,7 +219,7 @@ func TestImportDirections(t *testing.T) {
 				target, ours := directoryOf(name)
 				switch {
 				case inside(name, "github.com/go-json-experiment/json"): // encoding/json/v2, until Go has it
-				case !ours && f.directory == "." && strings.Contains(strings.SplitN(name, "/", 2)[0], "."):
+				case !ours && f.directory == "." && strings.Contains(strings.SplitN(name, "/", 2)[0], "."): // a domain name
 					t.Errorf("%s imports %s: the root package needs the standard library only", used.path, name)
 				case !ours, inside(target, "internal"), inside(target, owner):
 				case slices.Contains(allowed, everythingOfTheModule):
@@ -229,7 +231,8 @@ func TestImportDirections(t *testing.T) {
 	}
 }
 
-// TestModelSharesNoCode lets the model and the state machine have only the domain and the names of features in common.
+// The model is a second implementation of the booking rules, against which the state machine is checked. Shared code
+// could give both the same bug, so they may have only the root package and internal/feature in common.
 func TestModelSharesNoCode(t *testing.T) {
 	isModel := func(directory string) bool {
 		return directory == "internal/oracle/model" || directory == "internal/oracle/naive"
@@ -273,7 +276,7 @@ func TestOneJSONParser(t *testing.T) {
 }
 
 // TestLibraryVersions fails when a library is upgraded. Check every place that relies on its
-// inside, and then change the version above.
+// internal behaviour, and then change the version above.
 func TestLibraryVersions(t *testing.T) {
 	data, err := os.ReadFile(filepath.Join(root, "go.mod"))
 	if err != nil {
@@ -328,10 +331,10 @@ func receiverType(method *ast.FuncDecl) string {
 }
 
 func TestPackageNames(t *testing.T) {
-	empty := regexp.MustCompile(`^(util|utils|common|helper|helpers|misc|shared|base|lib)$`)
+	meaningless := regexp.MustCompile(`^(util|utils|common|helper|helpers|misc|shared|base|lib)$`)
 	for _, f := range load(t) {
 		name := strings.TrimSuffix(f.syntax.Name.Name, "_test")
-		if empty.MatchString(name) || empty.MatchString(path.Base(f.directory)) {
+		if meaningless.MatchString(name) || meaningless.MatchString(path.Base(f.directory)) {
 			t.Errorf("%s: a package is named after what it provides, not %s", f.path, name)
 		}
 	}
@@ -364,6 +367,7 @@ func TestPackageComments(t *testing.T) {
 
 // TestNoUnfinishedMarks finds the usual marks of unfinished work.
 func TestNoUnfinishedMarks(t *testing.T) {
+	// The words are split so that a search for them does not find this file.
 	mark := regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X|HA` + `CK)\b`)
 	for _, f := range load(t) {
 		for _, group := range f.syntax.Comments {
@@ -392,7 +396,7 @@ func TestSkippingIsExplained(t *testing.T) {
 				t.Errorf("%s: skips without a reason", f.positions.Position(call.Pos()))
 			}
 			if of, ok := selector.X.(*ast.Ident); ok && of.Name == "testing" && selector.Sel.Name == "Short" {
-				t.Errorf("%s: asks for -short; tests are short or are not tests", f.positions.Position(call.Pos()))
+				t.Errorf("%s: asks for -short; list a slow test in test/long-tests.txt instead", f.positions.Position(call.Pos()))
 			}
 			return true
 		})
@@ -424,6 +428,7 @@ func TestDocumentsNameExistingCode(t *testing.T) {
 	if err != nil || len(documents) == 0 {
 		t.Fatal("no documents found", err)
 	}
+	// This matches `package.Name`, `Type.Field` and `TestName`.
 	name := regexp.MustCompile("`([A-Za-z]+)\\.([A-Za-z]+)`|`(Test[A-Za-z]+)`")
 	for _, document := range documents {
 		text, err := os.ReadFile(document)
@@ -432,8 +437,8 @@ func TestDocumentsNameExistingCode(t *testing.T) {
 		}
 		for _, match := range name.FindAllStringSubmatch(string(text), -1) {
 			for _, part := range match[1:] {
-				file := match[0] == strings.ToLower(match[0]) || match[2] == "md" || match[2] == "log"
-				if part != "" && !words[part] && !file {
+				isFileName := match[0] == strings.ToLower(match[0]) || match[2] == "md" || match[2] == "log"
+				if part != "" && !words[part] && !isFileName {
 					t.Errorf("%s: nothing is called %s", filepath.Base(document), match[0])
 				}
 			}

@@ -148,7 +148,7 @@ func isForReliability(folder, constraint, name string) bool {
 	case "linux && oldreleases": // make test-old-releases
 		return folder == "test/release" || folder == "test/browser" && name == "TestUpgradeOfUnbundledPage"
 	case "", "linux":
-		return folder == "test/reliability" && name != "TestLostServer" // make test-e2e-systemd
+		return folder == "test/reliability" && name != "TestLostServer" && name != "TestFreeEvent" // make test-e2e-systemd
 	}
 	return false
 }

@@ -18,11 +18,11 @@ func TestBrowseWhileEventsChange(t *testing.T) { synctest.Test(t, testBrowseWhil
 func testBrowseWhileEventsChange(t *testing.T) {
 	c := Start(t, Config{})
 	c.WaitLeader()
-	const session = 7
-	events := testscale.Of(5_000, 100_000)
+	const session = 7                      // any number; a batch needs the session of a registered front end
+	events := testscale.Of(5_000, 100_000) // in a quick run, and at full scale
 	c.OpenSession(session)
 	managers := map[dems.City]dems.UserID{}
-	add := func(day int, slot dems.Slot, city dems.City, eventType dems.EventType) dems.Command {
+	addEvent := func(day int, slot dems.Slot, city dems.City, eventType dems.EventType) dems.Command {
 		date := time.Date(2000, 1, 1+day, 0, 0, 0, 0, time.UTC)
 		managers[city] = dems.UserID{City: city, Role: dems.Manager}
 		return dems.Command{Op: dems.AddEvent, Time: time.Now(), By: managers[city], Capacity: 1, Event: dems.EventKey{Type: eventType,
@@ -32,27 +32,30 @@ func testBrowseWhileEventsChange(t *testing.T) {
 	for day := 0; len(commands) < events; day++ {
 		for _, named := range dems.DefaultCities() {
 			for _, eventType := range dems.EventTypes {
-				commands = append(commands, add(day, dems.Morning, named.City, eventType), add(day, dems.Evening, named.City, eventType))
+				commands = append(commands, addEvent(day, dems.Morning, named.City, eventType), addEvent(day, dems.Evening, named.City, eventType))
 			}
 		}
 	}
 	commands = commands[:events]
-	number := uint64(0)
+	batchNumber := uint64(0)
 	for batch := range slices.Chunk(commands, cluster.MaxBatchCommands) {
-		number++
+		batchNumber++
 		c.Propose(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.BatchEntry,
-			Batch: cluster.Batch{Session: session, Number: number, Commands: batch}}))
+			Batch: cluster.Batch{Session: session, Number: batchNumber, Commands: batch}}))
 	}
 
 	core := c.Core("fe1")
-	// Changes go on for longer than nodes keep showing one state, so no two pages show the same.
+	// Nodes serve pages from a view of the state that they keep for a short time. The changes between two pages take
+	// longer than that, so each page comes from a newer state.
 	const changesPerPage, changeInterval = 3, 100 * time.Millisecond
-	due, changes, shown := time.Tick(changeInterval), 0, uint64(0)
+	ticks, changes, previousIndex := time.Tick(changeInterval), 0, uint64(0)
 	seen := map[dems.EventKey]int{}
 	for browse := (dems.Browse{Limit: dems.MaxPage}); ; {
-		for range changesPerPage { // of the first page, so that all later events move
-			<-due
-			command := add(0, dems.Afternoon, dems.DefaultCities()[0].City, dems.Seminar)
+		// Add and remove an event of the first day in turns. An odd number of changes shifts the position of all later
+		// events.
+		for range changesPerPage {
+			<-ticks
+			command := addEvent(0, dems.Afternoon, dems.DefaultCities()[0].City, dems.Seminar)
 			if changes++; changes%2 == 0 {
 				command.Op, command.Capacity = dems.RemoveEvent, 0
 			}
@@ -61,10 +64,10 @@ func testBrowseWhileEventsChange(t *testing.T) {
 			}
 		}
 		page, err := core.Browse(t.Context(), browse)
-		if err != nil || page.Sequence <= shown {
-			t.Fatalf("a page of index %d after one of %d: %v", page.Sequence, shown, err)
+		if err != nil || page.Sequence <= previousIndex {
+			t.Fatalf("a page of index %d after one of %d: %v", page.Sequence, previousIndex, err)
 		}
-		shown = page.Sequence
+		previousIndex = page.Sequence
 		body := page.Result.PageBody(browse.Limit)
 		for _, event := range body.Events {
 			seen[event.Key()]++

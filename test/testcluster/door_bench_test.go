@@ -46,6 +46,8 @@ type arena struct {
 // difference in processor time includes the doors' work, too.
 func BenchmarkDoorLists(b *testing.B) {
 	a := newArena(b)
+	// One door downloads the whole list. The others start from its version, so that only updates are measured
+	// afterwards.
 	a.fetchList(0)
 	first := a.downloaded.Load()
 	for door := 1; door < arenaDoors; door++ {
@@ -53,11 +55,12 @@ func BenchmarkDoorLists(b *testing.B) {
 	}
 	a.downloaded.Store(0)
 
-	var extra float64
-	var alone, beside []time.Duration
+	const withLists, withoutLists = true, false
+	var extra float64                 // seconds of processor time that the lists have cost
+	var alone, beside []time.Duration // the durations of sales without and with lists
 	for b.Loop() {
-		extra -= a.admit(&alone, false)
-		extra += a.admit(&beside, true)
+		extra -= a.admit(&alone, withoutLists)
+		extra += a.admit(&beside, withLists)
 	}
 
 	// The updates also contain the changes of the halves without lists, so the figure is up to twice the real one.
@@ -73,6 +76,7 @@ func newArena(b *testing.B) *arena {
 	c := Start(b, Config{})
 	a := &arena{b: b, address: c.FrontEnd().Listener.Addr().String(), codes: make(chan dems.TicketCode, arenaTickets)}
 
+	// 150 rows of 200 seats leave 10,000 seats for the sales during the benchmark.
 	var rows []string
 	for row := range 150 {
 		rows = append(rows, fmt.Sprintf(`{"section":"Block %d","row":"%d","category":"stalls","places":"1-200"}`, row/10, row%10))
@@ -81,6 +85,7 @@ func newArena(b *testing.B) *arena {
 	a.send("PUT", "/v1/plans/TOR:arena", "TORM0001", `{"rows":[`+strings.Join(rows, ",")+`]}`, nil)
 	a.send("PUT", arenaPath, "TORM0001", `{"date":"2098-01-01","plan":"TOR:arena","seatsPerCustomer":100,"ticketTypes":["Adult"]}`, nil)
 
+	// An order can have at most 100 seats.
 	var codes []dems.TicketCode
 	for range arenaTickets / 100 {
 		for _, ticket := range a.sell(100) {
@@ -107,13 +112,14 @@ func (a *arena) sell(seats int) []dems.TicketBody {
 	return sold.Order.Items[0].Tickets
 }
 
-// admit runs the doors and the sales for one round. It appends the duration of each sale to sales, and returns the
-// processor time.
+// admit runs the doors and the sales for half a round. It appends the duration of each sale to sales, and returns the
+// processor time in seconds.
 func (a *arena) admit(sales *[]time.Duration, withLists bool) float64 {
 	ctx, cancel := context.WithTimeout(a.b.Context(), *doorRound)
 	defer cancel()
 
 	var running sync.WaitGroup
+	// every repeats work, starting at a random moment so that the doors are not in step.
 	every := func(interval time.Duration, work func()) {
 		running.Go(func() {
 			for next := time.Now().Add(rand.N(interval)); wait.For(ctx, time.Until(next)); next = next.Add(interval) {

@@ -22,17 +22,22 @@ import (
 // the processor time of a booking and of a page, too, which other work on the machine hardly
 // changes. Both include the client.
 func BenchmarkBookingsBesidePages(b *testing.B) {
-	const connections, browsers, rate, turn = 64, 16, 2000, 2 * time.Second
+	const (
+		connections    = 64   // that book and cancel
+		browsers       = 16   // connections that read pages
+		pagesPerSecond = 2000 // of all browsers together
+		turn           = 2 * time.Second
+	)
 	c := Start(b, Config{})
 	server := c.FrontEnd()
 	address := server.Listener.Addr().String()
-	manager, open := newConnection(b, address), `{"capacity":1000000}`
+	manager, largeEvent := newConnection(b, address), `{"capacity":1000000}`
 	for day := range 1000 {
-		date := time.Date(2020, 1, 1+day, 0, 0, 0, 0, time.UTC).Format("020106")
-		manager.ask("PUT", "/v1/events/seminar/TORM"+date, "TORM0001", open)
+		date := time.Date(2020, 1, 1+day, 0, 0, 0, 0, time.UTC).Format("020106") // ddmmyy, as in a short event ID
+		manager.ask("PUT", "/v1/events/seminar/TORM"+date, "TORM0001", largeEvent)
 	}
 	var booked, browsed atomic.Int64
-	run := func(work func(ctx context.Context)) (stop func()) {
+	inBackground := func(work func(ctx context.Context)) (stop func()) {
 		ctx, cancel := context.WithCancel(b.Context())
 		var group sync.WaitGroup
 		group.Go(func() { work(ctx) })
@@ -41,11 +46,11 @@ func BenchmarkBookingsBesidePages(b *testing.B) {
 	for i := range connections {
 		connection := newConnection(b, address)
 		customer := dems.UserID{City: dems.City{'T', 'O', 'R'}, Role: dems.Customer, Number: uint16(i)}.String()
-		defer run(func(ctx context.Context) {
+		defer inBackground(func(ctx context.Context) {
 			for ctx.Err() == nil {
 				connection.ask("POST", "/v1/customers/"+customer+"/bookings", customer, `{"eventType":"seminar","eventID":"TORM010120"}`)
 				connection.ask("DELETE", "/v1/customers/"+customer+"/bookings/TORM010120", customer, "")
-				booked.Add(2)
+				booked.Add(2) // the cancellation counts as a booking too
 			}
 		})()
 	}
@@ -66,8 +71,8 @@ func BenchmarkBookingsBesidePages(b *testing.B) {
 		measure(&alone)
 		var stops []func()
 		for _, connection := range pages {
-			stops = append(stops, run(func(ctx context.Context) {
-				ticker := time.NewTicker(browsers * time.Second / rate)
+			stops = append(stops, inBackground(func(ctx context.Context) {
+				ticker := time.NewTicker(browsers * time.Second / pagesPerSecond)
 				defer ticker.Stop()
 				for ctx.Err() == nil {
 					connection.ask("GET", "/v1/events?limit=100", "TORC0001", "")
@@ -81,17 +86,19 @@ func BenchmarkBookingsBesidePages(b *testing.B) {
 			stop()
 		}
 	}
-	booking := alone.cpu / alone.bookings
+	cpuPerBooking := alone.cpu / alone.bookings
 	b.ReportMetric(alone.bookings/alone.seconds, "alone/s")
 	b.ReportMetric(beside.bookings/beside.seconds, "beside/s")
 	b.ReportMetric(beside.pages/beside.seconds, "pages/s")
-	b.ReportMetric(booking*1e6, "µs/booking")
-	b.ReportMetric((beside.cpu-booking*beside.bookings)/beside.pages*1e6, "µs/page")
+	b.ReportMetric(cpuPerBooking*1e6, "µs/booking")
+	// The pages account for the processor time that the bookings do not explain.
+	b.ReportMetric((beside.cpu-cpuPerBooking*beside.bookings)/beside.pages*1e6, "µs/page")
 }
 
 // usage is the work of a period, and the processor time in seconds that it took.
 type usage struct{ bookings, pages, cpu, seconds float64 }
 
+// processorTime returns the seconds of processor time that this process has used.
 func processorTime(b *testing.B) float64 {
 	var used syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
@@ -116,7 +123,7 @@ func newConnection(b *testing.B, address string) *connection {
 	return &connection{b, socket, bufio.NewReaderSize(socket, 64<<10)}
 }
 
-// ask sends a request and reads the answer.
+// ask sends a request, checks that it succeeds, and discards the response.
 func (c *connection) ask(method, path, user, body string) {
 	head := fmt.Sprintf("%s %s HTTP/1.1\r\nHost: localhost\r\nDems-User: %s\r\n", method, path, user)
 	if body != "" {

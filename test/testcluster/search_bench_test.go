@@ -14,7 +14,8 @@ import (
 
 var searchedTickets = flag.Int("tickets", 100_000, "tickets in BenchmarkBookingsBesideSearches, as in 1000000")
 
-// worstSearch has words that every name contains, none within another, and then one that no name contains.
+// worstSearch makes a search do the most work. Every customer is called Anna-Muller-N, so each word matches except the
+// last, and the search never stops early. No word is part of another, so none can be dropped.
 const worstSearch = `{"query":"an nn na mü ül ll le er z"}`
 
 // BenchmarkBookingsBesideSearches books and cancels a seat, in turns alone and while a manager searches all tickets by
@@ -56,7 +57,8 @@ func BenchmarkBookingsBesideSearches(b *testing.B) {
 			timed(&searches, func() { manager.ask("POST", "/v1/ticket-searches", "TORM0001", worstSearch) })
 		})
 
-		// The front end makes the manager rest twice as long as the search took. That must not count as the next search.
+		// The front end delays a caller's next long request by twice the time that the last one took. Wait that long, so
+		// that the delay isn't measured as part of the next search, and use the first half to measure bookings alone.
 		took := searches[len(searches)-1]
 		bookDuring(&alone, func() { time.Sleep(took) })
 		time.Sleep(took)
@@ -74,7 +76,7 @@ func sellTickets(b *testing.B, c *Cluster, tickets int) {
 	const seats = 500
 	core, city := c.Core("seller"), dems.City{'T', 'O', 'R'}
 	by := dems.UserID{City: city, Role: dems.Manager, Number: 1}
-	details := dems.NewPatch(dems.Details{Date: dems.Date{Year: 98, Month: 1, Day: 1}})
+	details := dems.NewPatch(dems.Details{Date: dems.Date{Year: 98, Month: 1, Day: 1}}) // 2098
 
 	commands := make([]dems.Command, 0, 2*cluster.MaxBatchCommands)
 	for i := range tickets {
@@ -85,6 +87,7 @@ func sellTickets(b *testing.B, c *Cluster, tickets int) {
 		customer := dems.UserID{City: city, Role: dems.Customer, Name: fmt.Sprint("Anna-Muller-", i)}
 		commands = append(commands, dems.Command{Op: dems.BookEvent, Time: time.Now(), By: by, Customer: customer, Event: event})
 
+		// Send each full batch, and the rest at the end. DoSome may execute only some of the commands.
 		for len(commands) >= cluster.MaxBatchCommands || i == tickets-1 && len(commands) > 0 {
 			replies, err := core.DoSome(b.Context(), commands)
 			if err != nil || slices.ContainsFunc(replies.Results, func(r dems.Result) bool { return r.Code != dems.OK }) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dems/internal/program/envfile"
+	"dems/internal/program/input"
 )
 
 // MachineConfig is the default for DEMS_CONFIG. demsd setup writes this file, and only root can read it.
@@ -33,7 +33,7 @@ func (p *Program) ReadConfig(command *cobra.Command, prefix string) error {
 		return nil
 	}
 
-	file, err := envfile.Read(path)
+	file, err := input.ReadEnvFile(path)
 	switch {
 	case path == MachineConfig && errors.Is(err, fs.ErrPermission):
 		p.LacksRoot = true

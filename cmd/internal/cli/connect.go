@@ -88,6 +88,7 @@ func (p *Program) ClientConfig() (client.Config, error) {
 		return config, err
 	}
 	config.RootCAs = p.Roots
+	config.Unattended = p.Unattended
 	if p.Socket != "" {
 		config.RoundTripper = socket.Transport(p.Socket, p.Roots)
 	}

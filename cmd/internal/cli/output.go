@@ -41,6 +41,15 @@ func (p *Program) EmitText(body []byte, people func(page io.Writer)) error {
 	return p.emitAs(body, people, Legible)
 }
 
+// EmitTextValue is like EmitText, but encodes value as the JSON body.
+func (p *Program) EmitTextValue(value any, people func(page io.Writer)) error {
+	body, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return p.EmitText(body, people)
+}
+
 func (p *Program) emitAs(body []byte, people func(page io.Writer), finish func(text string) string) error {
 	if p.Output == "json" {
 		return p.Print(string(bytes.TrimSpace(body)) + "\n")

@@ -135,6 +135,10 @@ func ParseCustomer(text string, user dems.UserID) (customer dems.UserID, err err
 		err = dems.Errorf(dems.InvalidUserID, "%s is a %s, but --customer must be a customer, such as TORC0001.", customer,
 			roleNames[customer.Role])
 	}
+	if err != nil && strings.Contains(text, "@") { // an error must not quote an address
+		err = dems.Errorf(dems.InvalidUserID, "Specify the customer's ID instead of an email address. "+
+			"A manager can look it up with demsctl contact find.")
+	}
 	return customer, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/term"
 
 	"dems/client"
+	"dems/internal/program/commandline"
 	"dems/internal/program/input"
 )
 
@@ -30,6 +31,8 @@ type Program struct {
 	CAFile    string
 
 	AllTickets bool // the current command's --tickets flag
+	NoNames    bool // customers are shown only by their IDs
+	Unattended bool // see client.Config.Unattended
 
 	Roots     *x509.CertPool    // the certificates in --ca-file, once ClientConfig has read it
 	Socket    string            // the front end's Unix socket, from DEMS_SOCKET in the configuration file
@@ -48,6 +51,18 @@ var Variables = map[string][]string{
 // Setting returns the value of the environment variable name, for variables that are not read through a flag.
 func (p *Program) Setting(name string) string {
 	return input.Setting(input.Variable(p.Getenv, name))
+}
+
+// ReportingOn returns the Program with which a command reports on the file that it writes to path. If that file takes up
+// standard output, the report goes to standard error.
+func (p *Program) ReportingOn(path string) *Program {
+	if path != commandline.Dash {
+		return p
+	}
+
+	reporter := *p
+	reporter.Stdout = p.Stderr
+	return &reporter
 }
 
 // IsTerminal reports whether a reader or a writer is a terminal.

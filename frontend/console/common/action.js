@@ -14,7 +14,7 @@ const slowestRetry = 8000;
 /** quickRetries is how often a visitor's request is retried before it slows down. An election is over by then. */
 const quickRetries = 5;
 
-/** outageTimeout is for how many milliseconds a request is retried while it has certainly had no effect. */
+/** outageTimeout is for how many milliseconds a request is retried while the server turns it away. */
 const outageTimeout = 60_000;
 
 /** doubtTimeout is for how many milliseconds a request is retried once its outcome is unknown. */
@@ -32,6 +32,7 @@ const crowdTimeout = doubtTimeout;
  * @property {string} method
  * @property {string} path
  * @property {object} [body]
+ * @property {boolean} [personal] the body may have a name or an address, so it is not stored, and is lost in a reload
  * @property {Blob} [file] is sent in place of a body. It is lost in a reload
  * @property {Record<string, string>} [headers] preconditions, to which check may add
  * @property {import('./api.js').Download} [as]
@@ -55,7 +56,7 @@ const crowdTimeout = doubtTimeout;
  *
  *     state        means                         until
  *     idle         there is nothing to say       an order (sending), or a request from before a reload (unknown)
- *     sending      no attempt has had an effect  a response (done, refused), or a lost one (unknown)
+ *     sending      no response has been lost     a result (done, refused), a loss (unknown), or no retry (unconfirmed)
  *     unknown      an attempt may have had one   a retry gets the result (done, refused), or retries end (unconfirmed)
  *     unconfirmed  nothing more is sent          the order that it creates is found (done), or unblock (idle)
  *     done         it had its effect, once       an order (sending), or dismiss (idle)
@@ -64,6 +65,9 @@ const crowdTimeout = doubtTimeout;
  * In the states sending, unknown and unconfirmed, it accepts no other order. A request is in the journal from before
  * its first attempt, and every retry sends that same request with the same idempotency key. So no edit or click can
  * turn a retry into a second request.
+ *
+ * If a connection breaks, browsers and proxies resend the request without telling the page. So even if the page has
+ * only ever seen it turned away, a first copy may have had its effect. An outage therefore never ends as refused.
  */
 export class Action {
   /** @type {'idle' | 'sending' | 'unknown' | 'unconfirmed' | 'done' | 'refused'} */
@@ -307,7 +311,7 @@ export class Action {
       if (!this.#mayRetry(order)) {
         break;
       }
-      if (this.state === 'sending') { // no attempt has had an effect, so doubt can begin with this one at the earliest
+      if (this.state === 'sending') { // no response has been lost, so doubtTimeout counts from this attempt at most
         this.#since = Date.now();
         this.#journal.setSince(this.#key, this.#since);
       }
@@ -316,7 +320,7 @@ export class Action {
       }
     }
 
-    if (this.state === 'sending') {
+    if (order.method === 'GET') {
       await this.#refuse(order, /** @type {Failure} */ (this.failure));
     } else if (!this.api.ended.aborted) {
       await this.#giveUp(order);
@@ -344,8 +348,9 @@ export class Action {
       return true;
     }
 
+    const isRetry = this.state === 'unknown' || this.failure !== undefined;
     this.#noteFailure(answer);
-    if (method !== 'GET' && this.#leavesDoubt(answer)) {
+    if (method !== 'GET' && this.#leavesDoubt(answer, isRetry)) {
       this.state = 'unknown';
       this.isLate = true;
       return false;
@@ -358,13 +363,14 @@ export class Action {
   }
 
   /**
-   * leavesDoubt reports whether any attempt may have had an effect. An attempt that is turned away before the nodes
+   * leavesDoubt reports whether failure makes the outcome unknown. An attempt that is turned away before the nodes
    * look up its key says nothing about the earlier ones. Only responses from the nodes have a sequence.
    * @param {Failure} failure
+   * @param {boolean} isRetry
    */
-  #leavesDoubt({changedNothing, isOutage, status, problem}) {
-    const turnedAway = isOutage || status === 401 || (status === 403 && !problem.sequence);
-    return !changedNothing || (this.state === 'unknown' && turnedAway);
+  #leavesDoubt({changedNothing, status, problem}, isRetry) {
+    const lacksAccess = status === 401 || (status === 403 && !problem.sequence);
+    return !changedNothing || (isRetry && lacksAccess);
   }
 
   /**
@@ -400,6 +406,7 @@ export class Action {
   async #giveUp(order) {
     const isOpen = () => this.order === order && this.state === 'unconfirmed' && !this.api.ended.aborted;
     this.state = 'unconfirmed';
+    this.isLate = true;
     changed();
     await this.catchUp(order.memo);
 

@@ -1,22 +1,39 @@
-// The words that tell a guest how to get tickets of a paid event.
+// The words that tell a guest how to get tickets that they can't book in the console.
 
+import {firstLinkIn, hostOf, withLinks} from './links.js';
 import {html} from './markup.js';
 
-const address = /(https:\/\/[^\s<>"]*[^\s<>".,;:!?)])/;
+/** @typedef {import('./session.js').Session} Session */
 
 /**
  * howToBuy links to the first https address in an event's description. Without one, it shows the site's howToBuy text.
- * @param {import('./session.js').Session} session
+ * @param {Session} session
  * @param {{description?: string}} event
  */
 export function howToBuy(session, {description = ''} = {}) {
-  const words = address.exec(description)?.[0] || session.identity.value?.howToBuy?.trim() || 'Sold at the box office';
-  if (address.exec(words)?.[0] === words) {
-    return html`<a class="button" href="${words}">Buy online</a>`;
-  }
+  return directions(firstLinkIn(description) || siteAdvice(session) || 'Sold at the box office', 'Buy online');
+}
 
-  const parts = words.split(address).map((part, index) => {
-    return index % 2 === 1 ? html`<a href="${part}">${part.slice('https://'.length)}</a>` : part;
-  });
-  return html`<bdi class="buying">${parts}</bdi>`;
+/**
+ * howToBook is for a free event, where the visitor has no way to sign in.
+ * @param {Session} session
+ */
+export function howToBook(session) {
+  return directions(siteAdvice(session) || 'Book at the box office', 'Book online');
+}
+
+/** @param {Session} session */
+function siteAdvice({identity}) {
+  return identity.value?.howToBuy?.trim();
+}
+
+/**
+ * directions shows words, as a button if they are nothing but an address.
+ * @param {string} words
+ * @param {string} label of the button
+ */
+function directions(words, label) {
+  return firstLinkIn(words) === words ?
+    html`<a class="button outward" href="${words}">${label} <small>at ${hostOf(words)}</small></a>` :
+    html`<bdi class="buying">${withLinks(words)}</bdi>`;
 }

@@ -3,6 +3,7 @@
 import {isolated} from './bidi.js';
 import {daysInFull, when} from './dates.js';
 import {cityOf, isOwn} from './ids.js';
+import {withLinks} from './links.js';
 import {html} from './markup.js';
 
 /** @typedef {import('./types.js').Captioned} Captioned */
@@ -206,7 +207,7 @@ export function salesWindow(details, now) {
 export function about(details, now) {
   const {description = ''} = details;
   const sales = salesWindow(details, now);
-  const text = html`<p class="description" dir="auto">${description}</p>`;
+  const text = html`<p class="description" dir="auto">${withLinks(description)}</p>`;
   const isLong = description.length > shortDescription || description.split('\n').length > 3;
   return (description || sales) && html`
     <div class="about" data-key="about">

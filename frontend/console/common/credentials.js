@@ -70,7 +70,7 @@ export class Credentials {
     return Object.keys(this.headers).length === 0;
   }
 
-  /** areFromProvider reports whether the token names an issuer. Those of the cluster itself name none. */
+  /** areFromProvider reports whether the token names an issuer. Those that staff hand out name none. */
   get areFromProvider() {
     try {
       const claims = this.headers.Authorization.split('.')[1].replaceAll('-', '+').replaceAll('_', '/');

@@ -1,4 +1,4 @@
-// Reading a field in which staff name a customer.
+// Reading a field in which staff name a customer. From level 10 on, names are spelled only to find older IDs.
 
 import {codeLength, completeUserID, isOwn, nameIn, patterns} from './ids.js';
 
@@ -6,6 +6,9 @@ import {codeLength, completeUserID, isOwn, nameIn, patterns} from './ids.js';
 const spellings = {
   ß: 'ss', æ: 'ae', œ: 'oe', ø: 'o', đ: 'd', ð: 'd', þ: 'th', ł: 'l', ı: 'i', ħ: 'h', ŋ: 'ng', ə: 'e',
 };
+
+/** longestQuery is the cluster's limit for a ticket search. */
+export const longestQuery = 200;
 
 /** longestName is the cluster's limit for the name in an ID. */
 const longestName = 64;
@@ -110,6 +113,20 @@ export function customerIn(field, city, ifEmpty = '') {
 }
 
 /**
+ * isTypedID reports whether text is meant as a customer's ID or number, even a mistyped one, and not as a name.
+ * @param {string} text
+ */
+export function isTypedID(text) {
+  return /^(([a-z]{3}c)?:[\w.:|-]+|([A-Z]{3}C[ -]?)?\d+)$/i.test(text.trim());
+}
+
+/** @param {string} text */
+export function isTicketCode(text) {
+  const isWholeOrGrouped = /^(\w{5}[ -]?){5}\w$/.test(text);
+  return isWholeOrGrouped && new RegExp(`^[A-Z0-7]{${codeLength}}$`, 'i').test(text.replace(/[ -]/g, ''));
+}
+
+/**
  * soughtIn is customerIn for a search. It accepts any name, because stored IDs can be shortened ones.
  * @param {HTMLInputElement} field
  * @param {string} city
@@ -120,11 +137,12 @@ export function soughtIn(field, city) {
 }
 
 /**
+ * accept returns id, unless there is a fault.
  * @param {HTMLInputElement} field
  * @param {string} id
  * @param {string} fault is shown at the field, unless it is empty
  */
-function accept(field, id, fault) {
+export function accept(field, id, fault) {
   field.setCustomValidity(fault);
   const isValid = field.reportValidity();
 
@@ -143,8 +161,7 @@ function accept(field, id, fault) {
  * @param {string} city
  */
 function faultOf(name, id, city) {
-  const isWholeOrGrouped = /^(\w{5}-?){5}\w$/.test(name);
-  if (isWholeOrGrouped && new RegExp(`^[A-Z0-7]{${codeLength}}$`, 'i').test(name.replaceAll('-', ''))) {
+  if (isTicketCode(name)) {
     return `That looks like a ticket code. If it is a customer ID, type ${city}C: in front of it.`;
   }
   if (/^([A-Z]{3}C|[a-z]{3}c)-?\d+$/.test(name) && isOwn(id)) {

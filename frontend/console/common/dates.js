@@ -191,3 +191,12 @@ function phrase(event, name, time) {
   const start = [date && name(date), time].filter(Boolean).join(', ');
   return hasSeveralDays(event) ? `${start} to ${name(lastDayOf(event))}` : start;
 }
+
+/**
+ * dayOffset returns the date that many days later.
+ * @param {string} date
+ * @param {number} days
+ */
+export function dayOffset(date, days) {
+  return new Date(Date.parse(date) + days * dayLength).toISOString().slice(0, 10);
+}

@@ -28,7 +28,10 @@ export class Failure extends Error {
     return this.status === 429 || this.status === 503;
   }
 
-  /** changedNothing reports whether the request certainly had no effect. A proxy cannot know that. */
+  /**
+   * changedNothing reports whether the copy of the request that got this response had no effect. A proxy cannot know
+   * that. The browser may have sent an earlier copy, which Action allows for.
+   */
   get changedNothing() {
     return this.code === 'unavailable' || (this.code !== '' && this.status < 500);
   }

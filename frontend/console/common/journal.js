@@ -48,11 +48,13 @@ export class Journal {
 
   /** @param {Entry} entry */
   write(entry) {
-    const {what, method, path, body, file, headers, creates, memo, once} = entry.request;
+    const {what, method, path, body, personal, file, headers, creates, memo, once} = entry.request;
     const bare = {what, method, path, creates, memo, once: true};
 
-    // A file can't be stored, and a body may not fit. Such a request is remembered, but can't be sent again.
-    const isWhole = !file && tab.set(this.#storageKey, {...entry, request: {...bare, body, headers, once}});
+    // A file can't be stored, a name must not be, and a body may not fit. Such a request is remembered, but can't be
+    // sent again.
+    const isWhole = !file && !personal &&
+      tab.set(this.#storageKey, {...entry, request: {...bare, body, headers, once}});
     if (!isWhole) {
       tab.set(this.#storageKey, {...entry, request: bare});
     }

@@ -1,9 +1,8 @@
-// Showing staff the name that a customer's ID stands for. customer.js turns a name into an ID.
+// Showing the name that a customer's ID stands for. Below level 10, customer.js turns a name into an ID.
 
-import {isolated} from './bidi.js';
 import {isOwn, nameIn} from './ids.js';
 
-const walkIn = /^walk-in-[0-9a-v]{10}$/;
+export const walkIn = /^walk-in-[0-9a-v]{10}$/;
 
 /** numbered matches a word whose letters are encoded as code points (see spelled in customer.js), in lowercase. */
 const numbered = /^\d*(_[0-9a-z]{2,4}\.*)+$/;
@@ -42,18 +41,10 @@ function lettersOf(word) {
 }
 
 /**
- * readable returns an ID, or the name in it if people can't read that from the ID.
- * @param {string} id
- */
-export function readable(id) {
-  const name = id.includes('_') && guestName(id);
-  return name ? isolated(name) : id;
-}
-
-/**
- * whoIs names a customer in a sentence. Only the ID tells one walk-in from another.
+ * whoIs returns a placeholder for a customer in a sentence for staff, which can be stored. AddressBook.draw replaces it
+ * with the name. Its marks are control characters, which names and titles can't contain.
  * @param {string} id
  */
 export function whoIs(id) {
-  return walkIn.test(nameIn(id)) ? `${guestName(id)} (${id})` : readable(id);
+  return `\x96${id}\x97`;
 }

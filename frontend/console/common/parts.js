@@ -80,7 +80,7 @@ export function outcome({state, order, failure, result, isLate, isMissing}) {
 
   switch (state) {
     case 'sending':
-      return note({key, title: `${order?.what}.`, text: failure && `Not done yet. ${failure.message} Retrying…`});
+      return note({key, title: `${order?.what}.`, text: failure && `Not confirmed yet. ${failure.message} Retrying…`});
     case 'done':
       return note({key, ...result, buttons: isLate && leave(false)});
     case 'refused': {
@@ -115,6 +115,11 @@ export function confirmation({title, text, yes, no = 'Go back', blocked}) {
     <button class="main" data-do="confirm" ${blockedIf(blocked)}>${yes}</button>
     <button class="quiet" data-do="keep" autofocus>${no}</button>`;
   return note({key: 'confirmation', title, text, buttons});
+}
+
+/** @param {string} risks what signing out would cost a door */
+export function signOutQuestion(risks) {
+  return confirmation({title: 'Sign out of this door?', text: risks, yes: 'Sign out anyway', blocked: false});
 }
 
 /**

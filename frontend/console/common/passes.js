@@ -4,7 +4,7 @@ import {moment} from './captions.js';
 import {placeWords} from './hall.js';
 import {Load} from './load.js';
 import {html} from './markup.js';
-import {guestName, readable} from './names.js';
+import {guestName} from './names.js';
 import {loaded} from './parts.js';
 import {summary} from './summary.js';
 
@@ -77,9 +77,11 @@ export class Passes {
     const {tickets = []} = booking;
     const {code, category, orderID, checkedIn} = ticket;
     const share = tickets.length > 1 ? `1 seat (${tickets.indexOf(ticket) + 1} of ${tickets.length})` : '1 seat';
-    const isReadable = readable(customer) === customer;
-    const numbers = [`Ticket ${ticket.ticket}`, orderID && `order ${orderID}`, isReadable && customer];
-    const name = guestName(customer);
+    const label = this.session.ownName || this.session.addressBook?.labelOf(customer);
+    const name = label || guestName(customer);
+    const showsID = !label && !(name && customer.includes('_')); // nobody can read a name that is encoded in an ID
+    const ids = this.session.hidesIDs ? [] : [orderID && `order ${orderID}`, showsID && customer];
+    const numbers = [`Ticket ${ticket.ticket}`, ...ids];
     const rows = this.pictures.value?.[code];
     const substitute = this.pictures.failure ? 'Door staff can type in the code below.' : 'Loading the QR code…';
 

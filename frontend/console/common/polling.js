@@ -25,6 +25,8 @@ export const paces = {
   programme: {interval: 18_000, idle: 60_000, slowest: 72_000},
   /** A customer can get an offer at any time. */
   offers: {interval: 18_000, slowest: 72_000},
+  /** Counting an event's recipients reads its whole guest list. */
+  mail: {interval: 6000, idle: 60_000, slowest: 60_000},
   /** This is for a search that reads a whole guest list. */
   search: {interval: 60_000, slowest: 60_000},
   /** This is for something that has not loaded yet. It backs off after any failure. */

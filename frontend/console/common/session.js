@@ -5,7 +5,7 @@ import {Api} from './api.js';
 import {hasEnded} from './ended.js';
 import {Failure, asFailure} from './failure.js';
 import {Halls} from './halls.js';
-import {cityOf, roleOf} from './ids.js';
+import {cityOf, customerPath, roleOf} from './ids.js';
 import {Load, always} from './load.js';
 import {paces, poll} from './polling.js';
 import {tab} from './storage.js';
@@ -36,6 +36,8 @@ export class Session {
   /** @type {string | undefined} the server's tag for the cities, types, settings and level that are loaded */
   #setup = undefined;
   halls = new Halls(this);
+  /** @type {import('./addressbook.js').AddressBook} is set by staff.js, so a visitor's page has none */
+  addressBook = /** @type {any} */ (undefined);
 
   /**
    * @param {import('./credentials.js').Credentials} credentials
@@ -49,6 +51,10 @@ export class Session {
 
     /** @type {Load<boolean, import('./types.js').Identity>} */
     this.identity = new Load(always, () => this.api.get('/v1/identity'));
+    /** @type {Load<true, {name?: string, email?: string}>} of a guest who has signed in by email */
+    this.contact = new Load(() => this.isAccount || undefined, () => {
+      return this.api.get(`${customerPath(this.user)}/contact`);
+    });
     /** @type {Load<true, {cities: {city: string, name: string, zone?: string}[], level?: number}>} */
     this.registry = new Load(() => this.isKnown || undefined, () => this.api.get('/v1/registry'));
     /** @type {Load<true, boolean>} whether the cluster has level 2, which it never loses */
@@ -68,6 +74,7 @@ export class Session {
   start() {
     this.credentials.store();
     this.identity.once(this.#ended.signal);
+    this.contact.once(this.#ended.signal);
     for (const load of this.#setupLoads) {
       load.follow(this.#ended.signal);
     }
@@ -239,6 +246,31 @@ export class Session {
   /** @returns {boolean} whether nobody is signed in, and the events are public */
   get isStranger() {
     return this.role === '' && this.identity.value?.publicEvents === true;
+  }
+
+  /** @returns {boolean} whether a visitor can sign in without a link from staff */
+  get hasOpenSignIn() {
+    return this.isBelieved || this.hasEmailSignIn || Boolean(this.identity.value?.signIns?.length);
+  }
+
+  /** @returns {boolean} whether a visitor can ask for a sign-in code */
+  get hasEmailSignIn() {
+    return this.identity.value?.emailSignIn === true;
+  }
+
+  /** @returns {boolean} whether the user is a guest who has signed in by email */
+  get isAccount() {
+    return this.identity.value?.account === true;
+  }
+
+  /** @returns {string} the name of such a guest, or empty */
+  get ownName() {
+    return this.contact.value?.name ?? '';
+  }
+
+  /** @returns {boolean} whether the user is a member of the public, to whom IDs mean nothing */
+  get hidesIDs() {
+    return this.isAccount || (this.isStranger && this.hasEmailSignIn);
   }
 
   /** @returns {boolean} whether the user may see events */

@@ -42,6 +42,15 @@ class Store {
     }
   }
 
+  /** @returns {string[]} */
+  keys() {
+    try {
+      return [...new Set([...this.#refused.keys(), ...Object.keys(this.open())])];
+    } catch {
+      return [...this.#refused.keys()];
+    }
+  }
+
   /**
    * take returns a value once.
    * @param {string} key

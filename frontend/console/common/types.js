@@ -51,6 +51,10 @@
  * @typedef {Partial<Captioned> & Party & {customerID: string, outcome: string, tickets?: number[], cause?: string}}
  * Affected A booking of a removed event. It has eventType only if it was moved to an event of another type.
  */
+/**
+ * @typedef {EventKey & {ticket: number, customerID: string, category?: string, orderID?: string, place?: string,
+ *   ticketType?: string, checkedIn?: unknown, outside?: unknown}} FoundTicket
+ */
 /** @typedef {Party & {ticket: number, code: string, checkedIn?: string}} Ticket */
 /**
  * @typedef {Party & {customerID: string, ticket?: number, checkedIn?: string, outside?: boolean}} Guest One seat of a
@@ -119,6 +123,9 @@
  * @property {string} [siteName]
  * @property {string} [howToBuy]
  * @property {boolean} [publicEvents]
+ * @property {boolean} [emailSignIn]
+ * @property {string} [privacyURL]
+ * @property {boolean} [account] the user has signed in by email
  * @property {{city: string, name: string}[]} [cities] for an anonymous visitor, who may not read the registry
  */
 

@@ -8,7 +8,7 @@ import {codeLength} from '../common/ids.js';
 import {html} from '../common/markup.js';
 import {whoIs} from '../common/names.js';
 import {clock, count, day, eventOf, keyOf} from '../common/words.js';
-import {canUndo, isInside, laterThan} from './rules.js';
+import {canUndo, isInside, lastAdmission, laterThan, nameOf} from './rules.js';
 import {eventAsked, hasPassed, isEffect, isTurnedAway, ticketOf} from './scan.js';
 
 /** @typedef {import('./scan.js').Scan} Scan */
@@ -17,6 +17,9 @@ import {eventAsked, hasPassed, isEffect, isTurnedAway, ticketOf} from './scan.js
 
 /** mostEarlier is how many earlier scans are listed. */
 const mostEarlier = 20;
+
+/** passedBackWithin is for how many milliseconds after entering a guest is unlikely to have left by another door. */
+const passedBackWithin = 10 * 60_000;
 
 /** signs are paths in a square of 24 units. */
 const signs = {
@@ -71,17 +74,48 @@ export function earlierScans(station) {
 }
 
 /**
+ * soundOf returns the sound for the outcome of scan. There is none while it is open, and none for a successful undo.
+ * @param {Station} station
+ * @param {Scan} scan
+ * @returns {import('./sounds.js').Sound | undefined}
+ */
+export function soundOf(station, scan) {
+  const {kind} = isPending(station, scan) ? pendingAnswer(station, scan) : answerOf(station, scan);
+  if (kind === 'open' || (scan.kind === 'undo' && hasPassed(scan) && !isOverturned(scan))) {
+    return undefined;
+  }
+  return kind === 'in' || kind === 'out' ? 'pass' : 'stop';
+}
+
+/**
+ * @param {Station} station
+ * @param {Scan} scan
+ */
+function isPending({scans}, scan) {
+  return scan.state === 'open' || Boolean(scans.progressOf(scan).isStoring);
+}
+
+/**
+ * isOverturned reports whether the server has rejected a scan that the door let pass. An admission stays so after staff
+ * have dismissed its conflict.
+ * @param {Scan} scan
+ */
+function isOverturned({state, kind, ruling, result}) {
+  return state === 'conflict' || (kind === 'in' && isEffect(ruling) && result !== undefined && !isEffect(result));
+}
+
+/**
  * answer shows the outcome of a scan, and what can be done about it.
  * @param {Station} station
  * @param {Scan} scan
  */
 function answer(station, scan) {
-  const isPending = scan.state === 'open' || station.scans.progressOf(scan).isStoring;
-  const {kind, title, text} = isPending ? pendingAnswer(station, scan) : answerOf(station, scan);
+  const {kind, title, text} = isPending(station, scan) ? pendingAnswer(station, scan) : answerOf(station, scan);
   const ticket = ticketOf(scan);
   const category = kind === 'in' && ticket.category && station.labelOf(ticket.event ?? '', ticket.category);
   const ticketType = kind === 'in' && ticket.ticketType;
-  const isOffline = !isPending && scan.ruling !== undefined && (hasPassed(scan) || !scan.result);
+  const isOffline = !isPending(station, scan) && !isOverturned(scan) && scan.ruling !== undefined &&
+    (hasPassed(scan) || !scan.result);
 
   return html`
     <li class="ruling is-${kind} ${scan.number % 2 === 0 && 'even'}" data-key="${scan.id}">
@@ -142,8 +176,11 @@ function buttonsFor({scans, journal}, scan) {
   const isValidAfterAll = isTurnedAway(scan) && isEffect(scan.result) && Boolean(request.code ?? request.ticket) &&
     laterThan(journal.all, scan).every(({isCorrection}) => isCorrection);
 
+  // The server can't undo a check-in that another user has yet to upload.
+  const offersUndo = canUndo(journal.all, scan) && !scans.isBehindOtherUser(scan);
+
   return html`
-    ${canUndo(journal.all, scan) && html`
+    ${offersUndo && html`
       <button data-do="undo" value="${id}" aria-label="Undo check-in of ticket ${ticket}">Undo</button>`}
     ${canRetry && html`<button class="main" data-do="retry" value="${id}">Try again</button>`}
     ${scans.canOverrule(scan) && html`<button data-do="overrule" value="${id}">${overrule}</button>`}
@@ -163,7 +200,7 @@ function pendingAnswer(station, scan) {
 
   // The door remembers the guests that it has admitted, even without a list.
   if (scan.kind === 'in' && isInside(scan.before)) {
-    return usedAnswer(station, scan, 'The server has not confirmed this. The guest may have left by another door.');
+    return usedAnswer(station, scan, 'The server has not confirmed this.');
   }
   if (scan !== station.scans.newest) {
     return {kind: 'open', title: scan.kind === 'undo' ? 'Undo not confirmed' : 'Not confirmed'};
@@ -176,7 +213,7 @@ function pendingAnswer(station, scan) {
 }
 
 /**
- * answerOf tells door staff what to do. Once a guest has passed, it keeps showing the decision that staff saw then.
+ * answerOf tells door staff what to do.
  * @param {Station} station
  * @param {Scan} scan
  * @returns {Answer}
@@ -187,14 +224,31 @@ function answerOf(station, scan) {
     const text = 'The server has confirmed this ticket after the door turned it away. It can still be used.';
     return {kind: 'plain', title: 'Valid after all', text};
   }
+  if (isOverturned(scan)) {
+    return overturnedAnswer(station, scan);
+  }
 
   const outcome = (hasPassed(scan) ? ruling ?? result : result ?? ruling)?.outcome;
   if (isEffect({outcome: outcome ?? ''})) {
-    const success = successAnswer(station, scan, outcome);
-    const text = 'The server has since rejected this scan. See “Needs attention”.';
-    return scan.state === 'conflict' ? {...success, text} : success;
+    return successAnswer(station, scan, outcome);
   }
   return scan.kind === 'undo' ? failedUndoAnswer(scan, outcome) : rejectionAnswer(station, scan, outcome);
+}
+
+/**
+ * @param {Station} station
+ * @param {Scan} scan
+ * @returns {Answer}
+ */
+function overturnedAnswer(station, scan) {
+  const rejection = rejectionAnswer(station, scan, scan.result?.outcome);
+  const isAboutTicket = rejection.kind !== 'plain';
+  const text = [
+    'The server has rejected this scan after the door let it pass.',
+    isAboutTicket && rejection.text,
+    scan.state === 'conflict' && 'See “Needs attention”.',
+  ].filter(Boolean).join(' ');
+  return isAboutTicket ? {...rejection, text} : {kind: 'used', title: 'Not recorded', text};
 }
 
 /**
@@ -229,7 +283,7 @@ function rejectionAnswer(station, scan, outcome) {
   const invalid = /** @type {const} */ ({kind: 'invalid', title: 'Not valid here'});
   switch (outcome) {
     case 'already_checked_in':
-      return usedAnswer(station, scan, result ? '' : 'The guest may have left by another door.');
+      return usedAnswer(station, scan);
     case 'not_inside': {
       const text = 'This ticket has not been checked in, or has already been checked out.';
       return {kind: 'used', title: 'Not inside', text};
@@ -243,7 +297,7 @@ function rejectionAnswer(station, scan, outcome) {
       return {...invalid, text: `This ticket is for another event. ${rightEvent}`};
     }
     case 'unknown_ticket':
-      return {...invalid, text: whyUnknown(scan)};
+      return {...invalid, text: whyUnknown(scan) + layoutHint(station, scan)};
     case 'event_not_found':
       return {kind: 'plain', title: 'Not checked', text: 'The event has been removed. Choose another one.'};
     case 'other_check_in':
@@ -256,14 +310,30 @@ function rejectionAnswer(station, scan, outcome) {
 /**
  * @param {Station} station
  * @param {Scan} scan
- * @param {string} doubt
+ * @param {string} [doubt]
  * @returns {Answer}
  */
-function usedAnswer({user, clock: doorClock}, scan, doubt) {
-  const {checkedIn = '', by} = ticketOf(scan);
-  const where = by === user ? 'at this door' : `by ${by}`;
-  const text = [by && `Checked in ${where}.`, doubt].filter(Boolean).join(' ');
+function usedAnswer({user, scans, clock: doorClock}, scan, doubt) {
+  const admission = lastAdmission(scans.knowledgeOf(nameOf(scan)).scans, scan);
+  const {checkedIn = '', by} = admission ? {checkedIn: admission.time, by: admission.user} : ticketOf(scan);
+  const isPassedBack = admission !== undefined && scan.time - admission.time < passedBackWithin;
+  const text = [
+    by && `Checked in ${by === user ? 'at this door' : `by ${by}`}.`,
+    doubt,
+    !scan.result && !isPassedBack && 'The guest may have left by another door.',
+  ].filter(Boolean).join(' ');
   return {kind: 'used', title: `Already checked in: ${sinceOf(checkedIn, doorClock.now())}`, text};
+}
+
+/**
+ * layoutHint is for a typed code that a wrong keyboard layout may have changed. The door corrects that by itself only
+ * for the tickets on its list.
+ * @param {Station} station
+ * @param {Scan} scan
+ */
+function layoutHint({wasTyped, scans}, scan) {
+  const isSuspect = wasTyped && scan === scans.newest && /[^A-X2-7]/.test(scan.request.code ?? '');
+  return isSuspect ? ' If you use a scanner, check its keyboard layout.' : '';
 }
 
 /** @param {Scan} scan */

@@ -12,6 +12,9 @@ const lookInterval = 250;
 /** forgetAfter is for how many milliseconds a code has to be out of sight before it counts as another scan. */
 const forgetAfter = 3000;
 
+/** After so many looks without a new picture, staff are told, and the camera is opened again. */
+const [warnAfter, reopenAfter] = [4, 16];
+
 /** @type {Record<string, string>} by the name of the error */
 const problems = {
   NotAllowedError: 'Your browser has blocked it. Allow camera access for this page.',
@@ -19,11 +22,21 @@ const problems = {
   NotReadableError: 'Another app may be using it.',
 };
 
+const noPicture = 'The camera sends no picture. A call or another app may be using it. Trying again…';
+
 export class Camera {
+  /** isWanted is like isOn, but the view keeps it for the next page. */
+  isWanted = false;
   /** @type {AbortController | undefined} while the camera is on, or is being switched on */
   #use = undefined;
   /** @type {Map<string, number>} when each code was last in sight */
   #seen = new Map();
+  /** @type {MediaStream | undefined} */
+  #stream = undefined;
+  /** #pictureTime is the video's currentTime at the last look. */
+  #pictureTime = 0;
+  /** #idleLooks counts the looks in a row that have found no new picture. */
+  #idleLooks = 0;
   #advice = '';
   #problem = '';
 
@@ -40,7 +53,15 @@ export class Camera {
     return this.#use !== undefined;
   }
 
-  async switchOn() {
+  /** resumeAfterDiscard switches the camera on again if the browser has unloaded the page to save memory. */
+  resumeAfterDiscard() {
+    this.isWanted &&= Reflect.get(document, 'wasDiscarded') === true; // only Chromium has it
+    if (this.isWanted) {
+      this.switchOn();
+    }
+  }
+
+  switchOn() {
     if (!navigator.mediaDevices) {
       this.switchOff('The camera works only on pages that are served over HTTPS.');
       return;
@@ -48,19 +69,23 @@ export class Camera {
 
     const use = new AbortController();
     this.#use = use;
+    this.isWanted = true;
     this.#problem = '';
     changed();
 
-    await this.#attempt(use.signal, async () => {
-      const reader = new Reader(this.api);
-      const video = await this.#open(use.signal);
-      repeat(lookInterval, use.signal, () => this.#attempt(use.signal, () => this.#look(reader, video, use.signal)));
-    });
+    const reader = new Reader(this.api);
+    repeat(lookInterval, use.signal, () => this.#attempt(use.signal, async () => {
+      const video = await this.#keepRunning(use.signal);
+      await (video && this.#look(reader, video, use.signal));
+    }));
   }
 
   switchOff(problem = '') {
     this.#use?.abort();
     this.#use = undefined;
+    this.isWanted = false;
+    this.#close();
+    this.#idleLooks = 0;
     this.#seen.clear();
     this.#advice = '';
     this.#problem = problem;
@@ -77,10 +102,11 @@ export class Camera {
       return note({key: 'camera', title: 'The camera is off.', text});
     }
 
+    const advice = this.#idleLooks >= warnAfter ? noPicture : this.#advice;
     return this.isOn && html`
       <div class="lens" data-key="lens">
         <video id="lens" playsinline aria-label="Camera view"></video>
-        <p class="soft" role="status">${this.#advice || 'Point the camera at one QR code.'}</p>
+        <p class="soft" role="status">${advice || 'Point the camera at one QR code.'}</p>
       </div>`;
   }
 
@@ -104,28 +130,54 @@ export class Camera {
   }
 
   /**
-   * open shows the camera's picture until the signal aborts. That may be before the user has allowed the camera.
+   * keepRunning repairs whatever has stopped the picture, and returns the video if that can be read now. Sleep, a call,
+   * another app or the back button can pause the video, mute or end its track, or just stop its frames. Not all of that
+   * comes with an event, so each look checks the state itself.
+   * @param {AbortSignal} signal
+   */
+  async #keepRunning(signal) {
+    const isStuck = this.#idleLooks > 0 && this.#idleLooks % reopenAfter === 0;
+    const stream = this.#stream?.active && !isStuck ? this.#stream : await this.#open(signal);
+    const video = /** @type {HTMLVideoElement | null} */ (document.getElementById('lens'));
+    if (!video) {
+      return undefined;
+    }
+
+    if (video.srcObject !== stream) {
+      video.muted = true;
+      video.srcObject = stream;
+    }
+    if (video.paused) {
+      video.play().catch(() => {}); // it doesn't settle without frames, and a failure shows as idle looks
+    }
+
+    const isLive = !video.paused && !stream.getVideoTracks()[0].muted && video.readyState >= video.HAVE_CURRENT_DATA;
+    this.#idleLooks = isLive && video.currentTime !== this.#pictureTime ? 0 : this.#idleLooks + 1;
+    this.#pictureTime = video.currentTime;
+    if (this.#idleLooks === warnAfter) {
+      changed();
+    }
+    return isLive ? video : undefined;
+  }
+
+  /**
+   * open replaces the stream. The signal may abort before the user has allowed the camera.
    * @param {AbortSignal} signal
    */
   async #open(signal) {
+    this.#close();
     const stream = await navigator.mediaDevices.getUserMedia({video: {facingMode: 'environment'}});
-    const [track] = stream.getVideoTracks();
     if (signal.aborted) {
-      track.stop();
+      stream.getTracks().forEach((track) => track.stop());
       throw signal.reason;
     }
+    this.#stream = stream;
+    return stream;
+  }
 
-    signal.addEventListener('abort', () => track.stop());
-    track.addEventListener('ended', () => {
-      this.switchOff('It was unplugged, or camera access was withdrawn.');
-      changed();
-    }, {signal});
-
-    const video = /** @type {HTMLVideoElement} */ (document.getElementById('lens'));
-    video.muted = true;
-    video.srcObject = stream;
-    await video.play();
-    return video;
+  #close() {
+    this.#stream?.getTracks().forEach((track) => track.stop());
+    this.#stream = undefined;
   }
 
   /**
@@ -135,7 +187,7 @@ export class Camera {
    * @param {AbortSignal} signal
    */
   async #look(reader, video, signal) {
-    const codes = video.readyState >= video.HAVE_CURRENT_DATA ? await reader.read(video, signal).catch(asFailure) : [];
+    const codes = await reader.read(video, signal).catch(asFailure);
     if (signal.aborted) {
       return;
     }

@@ -5,18 +5,21 @@ import {dateOf, lastDayOf} from '../common/dates.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
-import {choices, loaded, note} from '../common/parts.js';
+import {choices, loaded, note, signOutQuestion} from '../common/parts.js';
 import {paces, watchClock} from '../common/polling.js';
 import {deadline, either, repeat} from '../common/time.js';
 import {keyOf, today} from '../common/words.js';
-import {earlierScans, results} from './answers.js';
+import {earlierScans, results, soundOf} from './answers.js';
 import {attention} from './attention.js';
 import {Camera} from './camera.js';
 import {plainCode} from './codes.js';
+import {Keyboard} from './keyboard.js';
+import {NameSearch} from './namesearch.js';
 import {Picker, turnout} from './picker.js';
 import {keptUser, profileOf, replacedUser, signOut, sweep} from './profiles.js';
+import {Sounds} from './sounds.js';
 import {Station, watchLists} from './station.js';
-import {readiness, statusLine, warnings} from './status.js';
+import {readiness, signOutRisks, statusLine, warnings} from './status.js';
 import {Store} from './store.js';
 
 /** mostEvents bounds the events of one door. A scan may take a request for each. */
@@ -46,6 +49,12 @@ export class DoorView {
   #ended = new AbortController();
   /** #resultShown describes the newest result that has been scrolled onto the screen. */
   #resultShown = '';
+  /** #resultHeard describes the result whose sound was played last. */
+  #resultHeard = '';
+  /** #risks says what signing out would cost, while staff are asked to confirm it. */
+  #risks = '';
+  #keyboard = new Keyboard();
+  #sounds = new Sounds();
 
   /** @type {Load<Listed[], Listed[]>} the chosen events that still exist */
   current = new Load(
@@ -57,7 +66,18 @@ export class DoorView {
     this.session = session;
     this.picker = new Picker(session, () => session.hasCatalogue && this.choosing !== '');
     this.camera = new Camera(session.api, (code) => this.#scan(code));
+    this.names = new NameSearch(session, {
+      scan: (code) => {
+        this.#scan(code);
+        this.#returnFocus();
+      },
+      admit: (ticket) => {
+        this.#check({ticket});
+        this.#returnFocus();
+      },
+    });
     session.keep('door', this, ['chosen', 'choosing', 'direction']);
+    session.keep('camera', this.camera, ['isWanted']);
 
     const {signal} = this.#ended;
     addEventListener('draw', () => this.#findStation(), {signal});
@@ -70,6 +90,7 @@ export class DoorView {
     /** @type {import('../common/types.js').Handlers} */
     this.handlers = {
       ...this.picker.handlers,
+      ...this.names.handlers,
       list: (button) => {
         this.camera.switchOff();
         this.choosing = button.value;
@@ -84,7 +105,8 @@ export class DoorView {
         this.#returnFocus();
       },
       scan: (form) => {
-        this.#scan(form.elements.code.value);
+        const text = form.elements.code.value;
+        this.#scan(text, this.#keyboard.takeReadings(text));
         form.reset();
         this.#returnFocus();
       },
@@ -104,9 +126,20 @@ export class DoorView {
       },
       camera: () => (this.camera.isOn ? this.camera.switchOff() : this.camera.switchOn()),
       attend: () => focusOn('#attention'),
-      signOut: () => {
-        this.#signOut();
-        location.hash = 'who';
+      sounds: () => {
+        this.#sounds.toggle();
+        this.#returnFocus();
+      },
+      signOut: async () => {
+        this.#risks = await this.signOutRisks();
+        if (!this.#risks) {
+          this.#leave();
+        }
+      },
+      confirm: () => this.#leave(),
+      keep: () => {
+        this.#risks = '';
+        this.#returnFocus();
       },
       discardWaiting: () => this.station?.journal.remove(this.station.journal.inState('due')),
       dismissUnconfirmed: () => this.station?.journal.remove(this.station.scans.unconfirmed),
@@ -129,8 +162,13 @@ export class DoorView {
     repeat(500, signal, () => this.station?.scans.retire());
     watchClock(signal, () => this.station && [statusLine(this.station), this.station.scans.late.length], changed);
     addEventListener('draw', () => this.#revealResult(), {signal});
-    document.addEventListener('keydown', catchTyping, {signal});
+    addEventListener('draw', () => this.#playResult(), {signal});
+    document.addEventListener('keydown', (event) => this.#keyboard.catchKey(event), {signal});
+    this.#sounds.start(signal);
+    queueMicrotask(() => this.camera.resumeAfterDiscard()); // it draws the page, and this draw has to end first
     signal.addEventListener('abort', () => {
+      this.#risks = '';
+      this.names.close();
       this.camera.switchOff();
       this.station?.scans.clearScreen();
     });
@@ -140,6 +178,11 @@ export class DoorView {
   end() {
     this.#ended.abort();
     this.station?.close();
+  }
+
+  /** signOutRisks says what signing out would cost the door at the moment, if anything. */
+  async signOutRisks() {
+    return this.station ? signOutRisks(this.station) : '';
   }
 
   /** findStation gives the view the station of its user, and tells the station which events are valid. */
@@ -171,6 +214,11 @@ export class DoorView {
     }
     this.station?.close();
     this.station = user ? new Station(this.session, user, this.#store) : undefined;
+  }
+
+  #leave() {
+    this.#signOut();
+    location.hash = 'who';
   }
 
   #signOut() {
@@ -211,17 +259,34 @@ export class DoorView {
     }
   }
 
-  /** @param {string} text */
-  #scan(text) {
+  /**
+   * @param {string} text
+   * @param {string[]} [readings] of a text from the keyboard
+   */
+  #scan(text, readings) {
     const code = plainCode(text);
     if (code !== '') {
-      this.#check({code});
+      this.#check({code}, readings);
     }
   }
 
-  /** @param {import('./scan.js').Proof} proof */
-  #check(proof) {
-    this.station?.check(proof, this.direction, this.station.events.map(keyOf));
+  /**
+   * @param {import('./scan.js').Proof} proof
+   * @param {string[]} [readings]
+   */
+  #check(proof, readings) {
+    this.station?.check(proof, this.direction, this.station.events.map(keyOf), readings);
+  }
+
+  /** playResult plays the sound of the newest result once. That of an earlier guest would be taken for the newest. */
+  #playResult() {
+    const scan = this.station?.scans.newest;
+    const sound = this.station && scan && soundOf(this.station, scan);
+    const heard = `${scan?.id} ${scan?.number} ${sound}`;
+    if (sound && heard !== this.#resultHeard) {
+      this.#resultHeard = heard;
+      this.#sounds.play(sound);
+    }
   }
 
   /** revealResult scrolls to the newest result whenever that changes. */
@@ -330,7 +395,8 @@ export class DoorView {
           ${camera.render()}
           ${results(station, html`<p>${ready}</p>${readiness(station)}`)}
           ${warnings(station)}
-          ${current.failure?.isOutage === false && !station.network.isSignedOut &&
+          ${this.#risks && signOutQuestion(this.#risks)}
+          ${current.failure?.isOutage === false && !station.network.isDown &&
             loaded(current, 'the guest count', () => '')}
           ${attention(station)}
         </div>
@@ -344,8 +410,9 @@ export class DoorView {
    * if the field for codes accepted them, anybody could get in by showing a number to a scanner.
    * @param {Station} station
    */
-  #forManagers({setup}) {
+  #forManagers({setup, events}) {
     return setup.hasPlaces && setup.role === 'manager' && html`
+      ${this.session.hasDesk && this.names.render(events, this.direction)}
       <form class="by-number" data-submit="admit">
         <label class="lab" for="ticket">Ticket number (if the guest has no code)</label>
         <p class="finder">
@@ -394,6 +461,7 @@ export class DoorView {
               html`<button data-do="list" value="add">Add an event</button>` :
               html`<span class="soft">You can scan for up to ${mostEvents} events at one door.</span>`}
           </p>`}
+        <p class="buttons" data-key="sounds">${this.#sounds.button()}</p>
         ${this.#forManagers(station)}
       </section>`;
   }
@@ -406,17 +474,4 @@ export class DoorView {
 function timeLine(event) {
   const isToday = dateOf(event) <= today() && today() <= lastDayOf(event);
   return html`<p class="soft">${appointment(event)} ${!isToday && html`<small class="tag">not today</small>`}</p>`;
-}
-
-/**
- * catchTyping sends a letter to the field, wherever the focus is. Otherwise a hand scanner would lose its code, and
- * its Enter would press the button that has the focus.
- * @param {KeyboardEvent} event
- */
-function catchTyping({key, ctrlKey, metaKey, altKey}) {
-  const isShortcut = ctrlKey || metaKey || altKey;
-  const isNumber = document.activeElement?.id === 'ticket' && /\d/.test(key);
-  if (/^\S$/.test(key) && !isShortcut && !isNumber) {
-    document.getElementById('code')?.focus();
-  }
 }

@@ -1,5 +1,5 @@
-// The changes to scans that a closing page leaves to the next one. A browser aborts the IndexedDB transactions that are
-// still waiting when a page closes, but it completes a write to localStorage.
+// The changes to scans that the database hasn't taken, which a page leaves to the next one in localStorage. A browser
+// aborts the IndexedDB transactions that are still waiting when a page closes, and iOS can end the database's process.
 
 import {device} from '../common/storage.js';
 
@@ -7,6 +7,12 @@ import {device} from '../common/storage.js';
 
 /** @param {string} user */
 const keyOf = (user) => `dems-unstored-scans ${location.pathname} ${user}`;
+
+/** usersWithHandover returns the users for whom changes may have been left. */
+export function usersWithHandover() {
+  const prefix = keyOf('');
+  return device.keys().filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
+}
 
 /**
  * handedOver returns the changes that earlier pages have left.
@@ -19,14 +25,13 @@ export function handedOver(user) {
 }
 
 /**
- * handOver adds changes to those that other pages have left.
+ * handOver adds changes to those that other pages have left, and reports whether they survive this page.
  * @param {string} user
  * @param {Change[]} changes
  */
 export function handOver(user, changes) {
-  if (changes.length > 0) {
-    device.set(keyOf(user), [...new Map([...handedOver(user), ...changes])]);
-  }
+  const all = [...new Map([...handedOver(user), ...changes])];
+  return device.set(keyOf(user), all.length > 0 ? all : undefined);
 }
 
 /**

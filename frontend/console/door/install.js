@@ -93,11 +93,19 @@ async function storeFiles(extras) {
   return true;
 }
 
-/** @param {string} address */
+/**
+ * get throws if a proxy responds with a page of its own, which must neither be stored nor count as an upgrade.
+ * @param {string} address
+ */
 async function get(address) {
   const response = await fetch(address, {signal: deadline(downloadTimeout), redirect: 'error'});
   if (!response.ok) {
     throw new Error(`${address} has the status ${response.status}`);
+  }
+
+  const isPage = response.headers.get('Content-Type')?.startsWith('text/html');
+  if (isPage && !(address.endsWith('.html') && (await response.clone().text()).includes('./console/'))) {
+    throw new Error(`${address} is not from DEMS`);
   }
   return response;
 }

@@ -1,10 +1,13 @@
 // The scans of one user on this device. Each tab has all of them in memory, and tells the others about its changes.
 
 import {changed} from '../common/markup.js';
-import {dropHandedOver, handOver, handedOver} from './handover.js';
+import {dropHandedOver, handOver, handedOver, usersWithHandover} from './handover.js';
 import {needsCode} from './scan.js';
 
 /** @typedef {import('./scan.js').Scan} Scan */
+
+/** slowWrite is after how many milliseconds a write that hasn't ended is handed over, in case the database hangs. */
+const slowWrite = 500;
 
 /**
  * unstoredByUser has the changes that are not stored yet. It outlives a Journal, because signing in again creates a
@@ -21,12 +24,14 @@ document.addEventListener('visibilitychange', () => document.hidden && handOverA
 export class Journal {
   /** @type {Scan[]} the oldest first */
   all = [];
-  /** @type {Scan[]} the scans of other users that still need them to sign in, as they were when the page opened */
+  /** @type {Scan[]} the scans of other users that still need them to sign in */
   ofOthers = [];
   /** damaged counts the stored scans that could not be read. */
   damaged = 0;
   /** canStore is false if the last write has failed. */
   canStore = true;
+  /** isHandedOver is true if the changes of the last failed write survive this page all the same. */
+  isHandedOver = false;
   /** isUnread is true if the last attempt to load the stored scans has failed. */
   isUnread = false;
   /** @type {Map<string, Scan | undefined>} the changes that are not stored yet, by ID; undefined is a deletion */
@@ -47,7 +52,14 @@ export class Journal {
     unstoredByUser.set(user, this.#unstored);
     this.all = [...this.#unstored.values()].flatMap((scan) => scan ? structuredClone(scan) : []);
     this.#sort();
-    this.#tabs.onmessage = ({data}) => data.user === user && this.#merge(data.changes);
+    this.#tabs.onmessage = ({data}) => {
+      if (data.user === user) {
+        this.#merge(data.changes);
+      } else {
+        this.#mergeOthers(data.changes);
+      }
+      changed();
+    };
     signal.addEventListener('abort', () => {
       this.#isClosed = true;
       this.#tabs.close();
@@ -68,7 +80,8 @@ export class Journal {
     const isNews = stored !== null || !this.isUnread;
     this.isUnread = stored === null;
     this.damaged = (stored?.length ?? 0) - scans.length;
-    this.ofOthers = scans.filter(({user, state}) => user !== this.user && (state === 'due' || state === 'conflict'));
+    this.ofOthers = scans.filter(({user}) => user !== this.user);
+    this.#mergeOthers(usersWithHandover().flatMap((user) => user === this.user ? [] : [...changesLeftFor(user)]));
     this.all.push(...scans.filter(({id, user}) => user === this.user && !known.has(id)));
     this.#sort();
     if (isNews) {
@@ -123,21 +136,26 @@ export class Journal {
 
   /**
    * write stores changes, and those that have failed before. If there are none, it only finds out whether the storage
-   * works.
+   * works. What the database doesn't take is handed over immediately, because a crash gives no warning.
    * @param {[string, Scan | undefined][]} changes
    */
   async #write(changes) {
     changes.forEach(([id, scan]) => this.#unstored.set(id, scan));
     const written = [...this.#unstored];
+    const alarm = setTimeout(() => handOver(this.user, [...this.#unstored]), slowWrite);
     const isStored = await this.store.write(
       written.length > 0 ? written.map(([id, scan]) => ['scans', id, scan]) : [['leases', 'probe', true]]);
+    clearTimeout(alarm);
     if (isStored) {
       const upToDate = written.filter(([id, scan]) => this.#unstored.get(id) === scan).map(([id]) => id);
       upToDate.forEach((id) => this.#unstored.delete(id));
       dropHandedOver(this.user, upToDate);
     }
-    if (isStored !== this.canStore) {
+
+    const isHandedOver = !isStored && handOver(this.user, [...this.#unstored]);
+    if (isStored !== this.canStore || isHandedOver !== this.isHandedOver) {
       this.canStore = isStored;
+      this.isHandedOver = isHandedOver;
       changed();
     }
   }
@@ -160,7 +178,13 @@ export class Journal {
       }
     }
     this.#sort();
-    changed();
+  }
+
+  /** @param {[string, Scan | undefined][]} changes to the scans of other users */
+  #mergeOthers(changes) {
+    const byID = new Map(this.ofOthers.map((scan) => [scan.id, scan]));
+    changes.forEach(([id, scan]) => scan ? byID.set(id, scan) : byID.delete(id));
+    this.ofOthers = [...byID.values()].filter(({state}) => state === 'due' || state === 'conflict');
   }
 
   #sort() {

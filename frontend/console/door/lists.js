@@ -53,6 +53,8 @@ export class KeptList {
   isUnread = false;
   /** canStore is false if the last write has failed. */
   canStore = true;
+  /** isOnDevice is true if a reload would find the list, although perhaps an older one. */
+  isOnDevice = false;
   /** overAt is when the event is over, in milliseconds by the server's clock. */
   overAt = Infinity;
   /** #base is empty if the base has to be stored again. */
@@ -89,6 +91,7 @@ export class KeptList {
     const list = restore(base, head);
     if (list) {
       this.list = list;
+      this.isOnDevice = true;
       this.network.clock.notBefore(list.time);
       this.#base = head.base;
       this.#changes = new Set(numbersIn(head.update));
@@ -146,6 +149,7 @@ export class KeptList {
   /** drop deletes the list from memory and from the device. */
   drop() {
     this.list = undefined;
+    this.isOnDevice = false;
     return this.store.write(deletionOf(this.key));
   }
 
@@ -204,6 +208,7 @@ export class KeptList {
       update: list.updateFor([...this.#changes]),
     };
     this.canStore = await this.store.write([...changes, ['heads', key, head]]);
+    this.isOnDevice ||= this.canStore;
     if (!this.canStore) {
       this.#base = '';
     }

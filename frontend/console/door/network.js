@@ -1,12 +1,16 @@
 // A door's requests, and whether it knows that it is offline.
 
-import {Failure} from '../common/failure.js';
+import {Failure, asFailure} from '../common/failure.js';
+import {deadline} from '../common/time.js';
 
 /**
  * silentAfter is after how many milliseconds without any response the network counts as down. It is longer than the
  * round trip of a bad network.
  */
 const silentAfter = 8000;
+
+/** probeTimeout is in milliseconds. Somebody is waiting for the result. */
+const probeTimeout = 3000;
 
 export class Network {
   /** isServerFailing is true if the last response was an error of the cluster itself, such as a lost majority. */
@@ -54,6 +58,15 @@ export class Network {
     const now = performance.now();
     const isSilent = [...this.#underWay].some(({sent}) => now - Math.max(sent, this.#heardAt) > silentAfter);
     return this.#hasFailed || isSilent;
+  }
+
+  /** probe reports whether the cluster responds now. isDown is outdated while the door's view isn't shown. */
+  async probe() {
+    if (!this.canSend) {
+      return false;
+    }
+    const response = await this.session.api.get('/v1/registry', {}, deadline(probeTimeout)).catch(asFailure);
+    return !(response instanceof Failure);
   }
 
   /**

@@ -57,6 +57,39 @@ export function laterThan(scans, scan) {
 }
 
 /**
+ * withOthers returns scans, plus those of one ticket that other users of the device have yet to upload. Neither the
+ * server nor a list knows of these, so without them a change of ID would admit the ticket again.
+ * @param {Scan[]} scans
+ * @param {Scan[]} ofOthers
+ * @param {Name} name
+ */
+export function withOthers(scans, ofOthers, name) {
+  const merged = [...scans];
+  for (const other of historyOf(ofOthers, name).filter(needsCode)) {
+    // The guest has passed again since, and the server has that scan. From then on, the server knows best.
+    const isSuperseded = historyOf(scans, name).some((own) => own.time > other.time && hasPassed(own) && own.result);
+    if (!isSuperseded) {
+      const next = merged.findIndex(({time}) => time > other.time);
+      merged.splice(next < 0 ? merged.length : next, 0, other);
+    }
+  }
+  return merged;
+}
+
+/**
+ * lastAdmission returns the scan by which this door last let in the guest whom scan has found inside. A ticket has only
+ * the time of its first check-in, which at a festival may be days ago.
+ * @param {Scan[]} scans
+ * @param {Scan} scan
+ */
+export function lastAdmission(scans, scan) {
+  const last = historyOf(scans.slice(0, scans.lastIndexOf(scan)), nameOf(scan)).filter(hasPassed).at(-1);
+
+  // With another check-in, that admission has been undone, and another door has admitted the guest since.
+  return last?.kind === 'in' && isSameTime(ticketOf(last).checkedIn, ticketOf(scan).checkedIn) ? last : undefined;
+}
+
+/**
  * listed returns a ticket as the lists of some events have it.
  * @param {Knowledge['lists']} lists
  * @param {string[]} events

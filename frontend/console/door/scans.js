@@ -4,7 +4,9 @@ import {Failure, asFailure} from '../common/failure.js';
 import {changed} from '../common/markup.js';
 import {pause} from '../common/time.js';
 import {hashOf} from './codes.js';
-import {canUndo, decide, historyOf, laterThan, lookUp, nameOf, overrule, strayCheckIn, toContinue} from './rules.js';
+import {
+  canUndo, decide, historyOf, laterThan, lookUp, nameOf, overrule, strayCheckIn, toContinue, withOthers,
+} from './rules.js';
 import {eventAsked, hasPassed, isEffect, isTurnedAway, ticketOf} from './scan.js';
 import {Uploads} from './uploads.js';
 
@@ -73,6 +75,25 @@ export class Scans {
     return {scans: this.journal.all, lists: this.door.lists()};
   }
 
+  /**
+   * knowledgeOf also has the scans of one ticket that other users have left on this device.
+   * @param {import('./rules.js').Name} name
+   */
+  knowledgeOf(name) {
+    return {...this.#knowledge, scans: withOthers(this.journal.all, this.journal.ofOthers, name)};
+  }
+
+  /**
+   * likeliest returns the reading of a typed code that belongs to a known ticket, or else the first that can be a code.
+   * Codes have 128 bits, so a wrong reading never matches another ticket.
+   * @param {string[]} readings
+   * @param {string[]} events
+   */
+  likeliest(readings, events) {
+    const codes = [...new Set(readings)].filter(hashOf);
+    return codes.find((code) => lookUp(this.#knowledge, events, {hash: hashOf(code)})) ?? codes[0] ?? readings[0];
+  }
+
   /** late are the results that have just arrived for guests before the newest, the latest first. */
   get late() {
     return this.journal.all.filter((scan) => {
@@ -102,7 +123,8 @@ export class Scans {
    */
   check(proof, kind, events, waited = 0) {
     const hash = proof.code === undefined ? undefined : hashOf(proof.code);
-    const before = lookUp(this.#knowledge, events, {hash, ticket: proof.ticket});
+    const name = {hash, ticket: proof.ticket};
+    const before = lookUp(this.knowledgeOf(name), events, name);
     const likeliestFirst = [...new Set([before?.event ?? events[0], ...events])].filter((key) => events.includes(key));
     const fresh = this.#create(kind, likeliestFirst, proof, hash ?? before?.hash, before);
 
@@ -146,7 +168,7 @@ export class Scans {
   /** @param {Scan} scan */
   async overrule(scan) {
     if (this.canOverrule(scan)) {
-      await this.#rule(scan, overrule(this.#knowledge, scan));
+      await this.#rule(scan, overrule(this.knowledgeOf(nameOf(scan)), scan));
     }
   }
 
@@ -184,7 +206,8 @@ export class Scans {
     progress.isOverdue = false;
 
     // The server doesn't know the state of a ticket whose earlier scans are still waiting here.
-    const ruling = (this.network.isDown || this.#isBehindUpload(scan)) && decide(this.#knowledge, scan);
+    const isBehind = this.#isBehindUpload(scan) || this.isBehindOtherUser(scan);
+    const ruling = (this.network.isDown || isBehind) && decide(this.knowledgeOf(nameOf(scan)), scan);
     if (ruling) {
       await this.#rule(scan, ruling);
       return;
@@ -339,6 +362,11 @@ export class Scans {
   }
 
   /** @param {Scan} scan */
+  isBehindOtherUser(scan) {
+    return this.knowledgeOf(nameOf(scan)).scans.some(({user}) => user !== scan.user);
+  }
+
+  /** @param {Scan} scan */
   #isBehindLiveScan(scan) {
     return historyOf(this.journal.inState('open'), nameOf(scan)).some((other) => {
       return other.number < scan.number && this.progressOf(other).isAsking;
@@ -347,7 +375,8 @@ export class Scans {
 
   /** @param {Scan} scan */
   async #giveUpWaiting(scan) {
-    const ruling = scan.state === 'open' && this.journal.all.includes(scan) && decide(this.#knowledge, scan);
+    const isOpen = scan.state === 'open' && this.journal.all.includes(scan);
+    const ruling = isOpen && decide(this.knowledgeOf(nameOf(scan)), scan);
     this.progressOf(scan).isOverdue = true;
     if (ruling) {
       await this.#rule(scan, ruling);
@@ -394,7 +423,10 @@ export class Scans {
     }
 
     this.correct();
-    if (!ruling || (!isEffect(ruling) && isEffect(result))) {
+
+    // Staff can still stop a guest who has only just passed. Older conflicts appear under "Needs attention" alone.
+    const isRecent = scan === this.newest || Date.now() < this.progressOf(scan).until;
+    if (!ruling || (!isEffect(ruling) && isEffect(result)) || (scan.state === 'conflict' && isRecent)) {
       this.#announce(scan);
     }
     changed();

@@ -42,6 +42,8 @@ export class Station {
   installation = undefined;
   /** canStoreProfile is false if the last write has failed. */
   canStoreProfile = true;
+  /** wasTyped is true if the newest code came from a keyboard or a handheld scanner. */
+  wasTyped = false;
   /** @type {import('./profiles.js').Profile | undefined} as this tab has last read or saved it */
   #profile = undefined;
   /** @type {import('../common/session.js').Session | undefined} */
@@ -133,11 +135,14 @@ export class Station {
    * @param {import('./scan.js').Proof} proof
    * @param {'in' | 'out'} kind
    * @param {string[]} events
+   * @param {string[]} [readings] what the code of proof may stand for, if it came from a keyboard
    */
-  async check(proof, kind, events) {
+  async check(proof, kind, events, readings) {
     const scanned = performance.now();
     await Promise.all([this.loaded, ...[...this.lists.values()].map(({loaded}) => loaded)]);
-    await this.scans.check(proof, kind, events, performance.now() - scanned);
+    const meant = readings ? {code: this.scans.likeliest(readings, events)} : proof;
+    this.wasTyped = readings !== undefined;
+    await this.scans.check(meant, kind, events, performance.now() - scanned);
   }
 
   /**

@@ -57,7 +57,8 @@ export function statusLine(station) {
   const facts = [
     listAge(station),
     waiting > 0 && `${count(waiting, 'scan')} waiting`,
-    waiting > 0 && !journal.canStore && 'not stored: keep this page open',
+    waiting > 0 && !journal.canStore && !journal.isHandedOver && 'not stored: keep this page open',
+    journal.isHandedOver && 'storage has failed: see below',
     !outage && !isTurnedOff(station) && lacksOf(station).length > 0 && 'not ready for an outage',
   ];
 
@@ -134,10 +135,12 @@ function isTurnedOff({hasOfflineLevel, lists}) {
  */
 function lacksOf(station) {
   const lists = [...station.lists.values()];
+  const storageProblem = station.journal.isHandedOver ?
+    'This device’s storage has failed.' :
+    'This device’s storage is full or blocked, so a reload would lose the ticket list and waiting scans.';
   return [...new Set([
     ...station.events.map((event) => listProblem(station, event)),
-    (!station.journal.canStore || !station.canStoreProfile || lists.some(({canStore}) => !canStore)) &&
-      'This device’s storage is full or blocked, so a reload would lose the ticket list and waiting scans.',
+    (!station.journal.canStore || !station.canStoreProfile || lists.some(({canStore}) => !canStore)) && storageProblem,
     station.installation && installationProblems[station.installation],
     decoderProblems[decoder.state],
   ])].filter(Boolean);
@@ -164,7 +167,8 @@ function listProblem({lists, events, network, setup}, event) {
  * warnings are what staff have to know even while a result is on the screen.
  * @param {Station} station
  */
-export function warnings({network, journal, clock, user, hasList}) {
+export function warnings(station) {
+  const {network, journal, clock, user, hasList} = station;
   const signedOut = network.isSignedOut && note({
     key: 'signed-out',
     title: 'You are no longer signed in.',
@@ -176,7 +180,7 @@ export function warnings({network, journal, clock, user, hasList}) {
   const storage = !journal.canStore && note({
     key: 'storage',
     title: 'This device can’t store scans.',
-    text: 'Its storage is full or blocked. Don’t close or reload this page while scans are waiting.',
+    text: storageAdvice(station),
     refused: true,
   });
   const unread = journal.isUnread && journal.canStore && note({
@@ -197,4 +201,31 @@ export function warnings({network, journal, clock, user, hasList}) {
       server’s time.
     </p>`;
   return [signedOut, storage, unread, damage, time];
+}
+
+/**
+ * storageAdvice recommends a reload where that is safe. Nothing else brings back a database that iOS has ended.
+ * @param {Station} station
+ */
+function storageAdvice({journal, network, installation, lists}) {
+  if (!journal.isHandedOver) {
+    return 'Its storage is full or blocked. Don’t close or reload this page while scans are waiting.';
+  }
+  const opensOffline = installation === 'done' && [...lists.values()].every(({isOnDevice}) => isOnDevice);
+  const when = network.isDown && !opensOffline ? 'once the network is back' : 'now';
+  return `It keeps an emergency copy of them. Reload this page ${when}. If that doesn’t help, free some space.`;
+}
+
+/**
+ * signOutRisks says what signing out would cost at the moment, which is usually nothing.
+ * @param {Station} station
+ */
+export async function signOutRisks(station) {
+  await station.loaded;
+  const isCutOff = station.events.length > 0 && !await station.network.probe();
+  const waiting = station.journal.inState('due').length;
+  return [
+    isCutOff && 'This door is offline. If you sign out, it can’t scan until it has a network and you sign in again.',
+    waiting > 0 && `${count(waiting, 'scan')} will not be uploaded until ${station.user} signs in here again.`,
+  ].filter(Boolean).join(' ');
 }

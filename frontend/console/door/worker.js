@@ -16,11 +16,14 @@ const patience = 2000;
 /** shortPatience replaces it for the files of a page that has come from the cache, which would each wait again. */
 const shortPatience = 200;
 
+/** consoleScript matches the page of each version. A header would not do, because proxies add and replace those. */
+const consoleScript = /<script[^>]+console\/(bundle\/|console\.js)/;
+
 let isPageFromCache = false;
 
 /**
- * networkFirst returns the server's response, even a 404, which makes recovery.js load the server's version of the
- * console. It returns the cached one only if the network fails or is silent, or the server is unavailable or busy.
+ * networkFirst returns the response of DEMS. It returns the cached one if the network fails or is silent, if the server
+ * is unavailable or busy, or if something else responds, such as a proxy or the login page of a Wi-Fi.
  * @param {Request} request
  * @param {string} address under which the cache has the response
  */
@@ -34,21 +37,29 @@ async function networkFirst(request, address) {
 
   const isPage = address === root;
   const silence = new Promise((resolve) => setTimeout(resolve, isPageFromCache && !isPage ? shortPatience : patience));
-  const response = await Promise.race([fresh.then(whole).catch(() => undefined), silence]);
-  const works = response instanceof Response && response.status < 500 && response.status !== 429;
+  const isUsable = fresh.then((response) => isFromDems(response, isPage)).catch(() => false);
+  const works = await Promise.race([isUsable, silence]);
   if (isPage) {
     isPageFromCache = !works;
   }
-  return works ? response : cached;
+  return works ? fresh : cached;
 }
 
 /**
- * whole returns a response once its body has arrived, because a network can also fall silent halfway.
+ * isFromDems reports whether response is that of a working front end, of any version. It waits for the whole body,
+ * because a network can also fall silent halfway.
  * @param {Response} response
+ * @param {boolean} isPage
  */
-async function whole(response) {
-  await response.clone().arrayBuffer();
-  return response;
+async function isFromDems(response, isPage) {
+  const body = await response.clone().blob();
+  if (isPage) {
+    return response.ok && consoleScript.test(await body.text());
+  }
+
+  // The 404 of DEMS makes recovery.js load the server's version of the console.
+  const type = response.headers.get('Content-Type') ?? '';
+  return response.ok ? /javascript|wasm/.test(type) : response.status === 404 && type.includes('problem+json');
 }
 
 worker.addEventListener('install', () => worker.skipWaiting());

@@ -3,10 +3,11 @@
 import {lanes} from './calendar.js';
 import {nounOf, salesWindow} from '../common/captions.js';
 import {CategoryRows} from './categories.js';
-import {isPast, whenInFull} from '../common/dates.js';
+import {dateOf, dayLength, dayOffset, isPast, whenInFull} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {
-  differences, editsIn, leadingFields, membersOf, otherDetailFields, termFields, ticketTypeFields, timeFields, validate,
+  differences, editsIn, leadingFields, membersOf, otherDetailFields, termFields, textsOf, ticketTypeFields, timeFields,
+  validate,
 } from './fields.js';
 import {isLimit, unsold} from './hallnotes.js';
 import {planOptions, plansOf} from './hallspanel.js';
@@ -29,7 +30,12 @@ const longestStem = 40;
 /** usualSeats is the capacity of an event whose field stays empty, and that has no seating plan. */
 const usualSeats = 30;
 
+/** uncopied are the fields that would be wrong on another date. */
+const uncopied = ['date', 'endDate', 'opens', 'closes'];
+
 export class AddPanel {
+  /** @type {import('../common/types.js').Event | undefined} the event of which this is a copy */
+  original = undefined;
   /** @type {Clash | undefined} */
   clash = undefined;
   /** @type {import('./fields.js').Texts} */
@@ -65,6 +71,31 @@ export class AddPanel {
     this.plans = plansOf(view.session);
   }
 
+  /**
+   * copying returns a panel that is filled in from original. Its date is empty, so that one click can't put the same
+   * show on sale twice.
+   * @param {import('./city.js').CityView} view
+   * @param {import('../common/types.js').Event} original
+   */
+  static copying(view, original) {
+    const texts = textsOf({...original, capacity: original.capacityFollows && original.plan ? '' : original.capacity});
+    const typed = Object.fromEntries(Object.entries(texts).filter(([name, text]) => text && !uncopied.includes(name)));
+    const panel = new AddPanel(view, '', '0');
+    panel.input = {...panel.input, original, typed, eventType: original.eventType};
+    return panel;
+  }
+
+  /** input is what the form holds. */
+  get input() {
+    const {original, typed, typedSlot, eventType, name, wantsShortID} = this;
+    return {original, typed, typedSlot, eventType, name, wantsShortID};
+  }
+
+  set input(input) {
+    Object.assign(this, input);
+    this.categories.show(membersOf(input.typed).categories ?? {});
+  }
+
   /** @param {AbortSignal} signal */
   watch(signal) {
     this.plans.once(signal);
@@ -81,11 +112,13 @@ export class AddPanel {
   }
 
   get unsaved() {
-    return Boolean(this.typed.title || this.typed.description) && 'The new event has not been saved.';
+    const {title, description, venue} = this.typed;
+    return Boolean(title || description || venue) && 'The new event has not been saved.';
   }
 
   /** @param {HTMLFormElement} form */
   #read(form) {
+    this.#moveLastDay(form);
     const given = new FormData(form);
     this.typedSlot = String(given.get('slot') ?? this.typedSlot);
     this.typed = editsIn(form, {});
@@ -95,6 +128,27 @@ export class AddPanel {
     this.clash = undefined; // the question was about what the form held before
     this.categories.read(form);
     validate(form, this.typed);
+  }
+
+  /**
+   * moveLastDay gives a copy as many days as its original, whenever its date changes.
+   * @param {HTMLFormElement} form
+   */
+  #moveLastDay({date, endDate}) {
+    const {original} = this;
+    if (original?.endDate && endDate && date.validity.valid && date.value !== this.typed.date) {
+      endDate.value = dayOffset(date.value, (Date.parse(original.endDate) - Date.parse(dateOf(original))) / dayLength);
+    }
+  }
+
+  /** blocked are the original's blocked seats, which no field shows. They fit only its seating plan. */
+  get #blocked() {
+    return this.typed.plan === this.original?.plan ? this.original?.blocked : undefined;
+  }
+
+  /** isReady reports whether the form has all its fields, and knows the seats of its seating plan. */
+  get #isReady() {
+    return this.view.session.boxOffice.value !== undefined && (!this.typed.plan || this.plans.value !== undefined);
   }
 
   /** mayBeShort reports whether the form offers a short ID. As in an import, only the default types can have one. */
@@ -119,7 +173,7 @@ export class AddPanel {
   /** @param {HTMLFormElement} form */
   async #create(form) {
     this.#read(form);
-    if (!form.reportValidity() || this.view.session.boxOffice.value === undefined) {
+    if (!form.reportValidity() || !this.#isReady) {
       return;
     }
 
@@ -127,6 +181,7 @@ export class AddPanel {
     const {date, ...undated} = this.typed;
     const name = this.#ownName;
     const members = membersOf({capacity: this.#places ? '' : `${usualSeats}`, ...(name ? this.typed : undated)});
+    members.blocked = this.#blocked ?? null;
     const draft = {
       eventType: this.eventType,
       eventID: name ? ownEventID(city, name) : shortEventID(city, date, Number(this.typedSlot)),
@@ -184,9 +239,7 @@ export class AddPanel {
           const title = hasDetails(draft) ? 'Event saved.' : 'Number of seats updated.';
           return {title, text: `The event already existed. It now has ${count(event.capacity, 'seat')}.`};
         }
-        const sales = salesWindow(this.view.session.withClosing(event), this.view.session.api.clock.now()) ||
-          'People can book it now.';
-        const text = isPast(event) ? 'Its date is in the past.' : sales;
+        const text = isPast(event) ? 'Its date is in the past.' : whoCanBook(this.view.session, event);
         return {title: 'Event added.', text};
       },
     });
@@ -197,7 +250,7 @@ export class AddPanel {
     const hall = halls.planned(this.typed.plan);
     const [places = 0, seats] = [this.#places, Number(this.typed.capacity)];
     const isKnown = boxOffice.value !== undefined;
-    const endsFrom = hasCatalogue ? this.typed.date || this.date : undefined;
+    const endsFrom = hasCatalogue ? this.typed.date || this.date || firstDate : undefined;
     const terms = hasCatalogue && termFields(this.typed, this.categories.render({}, hall));
     const fields = [otherDetailFields(this.typed), terms, hasTicketTypes && ticketTypeFields(this.typed)];
     const details = isKnown ? boxOffice.value && fields : loaded(boxOffice, 'the form', () => false);
@@ -209,6 +262,7 @@ export class AddPanel {
           <button type="button" class="quiet" data-do="close">Close</button>
         </div>
         <div class="opts">
+          ${this.original && this.#aboutCopy(this.original)}
           ${boxOffice.value ? leadingFields(this.typed, when, true) : when}
           ${this.#typeField()}
           ${this.#hallField()}
@@ -221,9 +275,21 @@ export class AddPanel {
           ${details}
           ${hasCatalogue && [nameField(this.name, this.#ownName), this.#mayBeShort && this.#shortField()]}
         </div>
-        <p class="submit"><button class="main" ${blockedIf(this.view.action.busy || !isKnown)}>Add event</button></p>
+        <p class="submit">
+          <button class="main" ${blockedIf(this.view.action.busy || !this.#isReady)}>Add event</button>
+        </p>
       </form>
       ${this.clash && this.#question(this.clash)}`;
+  }
+
+  /** @param {import('../common/types.js').Event} original */
+  #aboutCopy(original) {
+    return html`
+      <p class="small soft" data-key="copy">
+        This is a copy of ${nameOf(this.view.session, original)}, without its bookings. Choose its date.
+        ${this.#blocked && 'The same seats will be blocked.'}
+        ${(original.opens || original.closes) && html`<b>The sales times were not copied.</b>`}
+      </p>`;
   }
 
   /** @param {boolean} takesFocus */
@@ -256,12 +322,16 @@ export class AddPanel {
   }
 
   #hallField() {
-    const plans = this.plans.value ?? [];
+    // A form that is already filled in must keep its seating plan while the list is loading.
+    const {plan} = this.typed;
+    const options = plan && !this.plans.value ?
+      html`<option value="${plan}">${plan}</option>` :
+      planOptions(this.plans.value ?? [], plan);
     return this.view.session.hasPlaces && html`
       <div class="fields" data-key="hall">
         <div>
           <label class="lab" for="plan">Seating plan</label>
-          <select id="plan" name="plan">${planOptions(plans, this.typed.plan)}</select>
+          <select id="plan" name="plan">${options}</select>
         </div>
       </div>`;
   }
@@ -338,6 +408,23 @@ function nameField(typed, name) {
         If you leave this empty, the ID is made from the title, date and time.
       </p>
     </div>`;
+}
+
+/**
+ * whoCanBook says how and when people get seats for a new event.
+ * @param {import('../common/session.js').Session} session
+ * @param {import('../common/types.js').Event} event
+ */
+function whoCanBook(session, event) {
+  const sales = salesWindow(session.withClosing(event), session.api.clock.now());
+  if (!event.paid && session.hasOpenSignIn) {
+    return sales || 'People can book it now.';
+  }
+
+  const limit = event.paid ?
+    'Visitors can’t book a paid event themselves.' :
+    'Visitors can’t book it themselves unless you give them a sign-in link.';
+  return `${limit} They get seats at the counter or from your online shop. ${sales || ''}`;
 }
 
 /** @param {Draft} draft */

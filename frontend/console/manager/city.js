@@ -1,14 +1,16 @@
 // The manager's view: the events of the manager's city in a month or on a day, and a panel for one task.
 
 import {AddPanel} from './addpanel.js';
+import {isOn} from './audience.js';
 import {calendar} from './calendar.js';
-import {dateOf, dayInFull, dayLength} from '../common/dates.js';
+import {dateOf, dayInFull, dayOffset} from '../common/dates.js';
 import {EventPanel} from './eventpanel.js';
 import {found} from './found.js';
 import {GuestPanel} from './guestpanel.js';
 import {HallsPanel} from './hallspanel.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
+import {UnsentPanel} from './mailpanels.js';
 import {changed, html} from '../common/markup.js';
 import {nearestMonths} from './nearest.js';
 import {loaded, note, outcome} from '../common/parts.js';
@@ -19,6 +21,7 @@ import {hasPaused, searchIn} from '../common/search.js';
 import {either} from '../common/time.js';
 import {narrow, timetable} from './timetable.js';
 import {TypesPanel} from './typespanel.js';
+import {UnsavedWork} from './unsaved.js';
 import {canHaveEvents, keyOf, monthName, monthOffset, today} from '../common/words.js';
 import {paces} from '../common/polling.js';
 
@@ -68,6 +71,10 @@ export class CityView {
   nearest = new Load(
     () => this.#isEmptyMonth() ? this.month : undefined,
     (month, signal) => nearestMonths(this.session, month, signal));
+  /** @type {Load<true, {state: string}>} */
+  mail = new Load(
+    () => this.session.addressBook.isAvailable || undefined,
+    (_, signal) => this.session.api.get('/v1/mail', {}, signal));
 
   /** @param {import('../common/session.js').Session} session */
   constructor(session) {
@@ -75,6 +82,17 @@ export class CityView {
     this.action = session.action;
     this.reader = new ProgrammeReader(session.api);
     session.keep('city', this, ['month', 'day', 'venue', 'showsSales']);
+    new UnsavedWork(this).protect();
+  }
+
+  /** @returns {boolean} whether DEMS is known to email guests */
+  get hasMail() {
+    return isOn(this.mail.value?.state);
+  }
+
+  /** @returns {boolean} like hasMail, but also true until a cluster that could email guests has said whether it does */
+  get mayHaveMail() {
+    return this.mail.value ? this.hasMail : this.session.addressBook.isAvailable;
   }
 
   get title() {
@@ -116,6 +134,7 @@ export class CityView {
         this.open(new AddPanel(this, date, slot));
       },
       guests: () => this.open(new GuestPanel(this)),
+      unsent: () => this.goTo(new UnsentPanel(this)),
       types: () => this.open(new TypesPanel(this)),
       halls: () => this.open(new HallsPanel(this)),
       sales: () => {
@@ -149,6 +168,7 @@ export class CityView {
     this.#viewLeft = signal;
     this.programme.watch(paces.staff, signal);
     this.nearest.watch(paces.staff, signal);
+    this.mail.watch(paces.mail, signal);
     narrow.addEventListener('change', changed, {signal});
     this.#watchPanel();
     addEventListener('draw', () => this.#resume(), {signal});
@@ -296,6 +316,7 @@ export class CityView {
             <button data-key="types" class="quiet" data-do="types">Event types</button>`}
           ${this.session.hasPlaces && html`
             <button data-key="halls" class="quiet" data-do="halls">Seating plans</button>`}
+          ${this.hasMail && html`<button data-key="unsent" class="quiet" data-do="unsent">Unsent email</button>`}
           <button data-key="guests" data-do="guests">Find a guest</button>
           <button data-key="add" class="main" data-do="add" value="${date} 0">Add an event</button>
         </p>
@@ -306,6 +327,7 @@ export class CityView {
         buttons: html`
           <button data-do="reopen">Reopen</button><button class="quiet" data-do="forget">Discard</button>`,
       })}
+      ${this.session.addressBook.warning()}
       <div class="${hasSide && 'two'}" data-key="columns">
         ${hasSide && html`<div class="side" data-key="side">${outcome(this.action)}${this.panel?.render()}</div>`}
         <div class="programme" data-key="programme">
@@ -375,13 +397,4 @@ export class CityView {
       <button data-do="turn" value="${steps}" aria-label="${this.day ? dayInFull(span) : monthName(span)}"
         ${!canHaveEvents(span.slice(0, 7)) && html`disabled`}>${arrow}</button>`;
   }
-}
-
-/**
- * dayOffset returns the date that many days later.
- * @param {string} date
- * @param {number} days
- */
-function dayOffset(date, days) {
-  return new Date(Date.parse(date) + days * dayLength).toISOString().slice(0, 10);
 }

@@ -1,7 +1,7 @@
 // The panel in which a manager sells seats of an event, and hands their tickets over. It needs level 3.
 
 import {appointment, headingOf} from '../common/captions.js';
-import {customerIn, misfitOf} from '../common/customer.js';
+import {CustomerField, newWalkIn} from './customerfield.js';
 import {isSplit, placeWords} from '../common/hall.js';
 import {handout} from './handout.js';
 import {customerPath, orderPath, randomName} from '../common/ids.js';
@@ -34,12 +34,14 @@ import {paces} from '../common/polling.js';
 export class CounterPanel {
   /** @type {Sale | undefined} the one whose tickets are shown */
   sold = undefined;
-  /** walkIn is the random name for the next customer without one. */
-  #walkIn = randomName();
+  /** walkIn is the ID for the next customer without a name. */
+  #walkIn;
   /** @type {Excess | undefined} the one that the clerk is asked about */
   #asked = undefined;
   /** @type {Excess | undefined} the one that the clerk has allowed. It survives a rejection for another reason. */
   #allowed = undefined;
+  /** rejection is the error code of the last sale, until its customer has joined the waiting list. */
+  #rejection = '';
 
   /** @type {Load<boolean, {event: Event}>} */
   current = new Load(always, (_, signal) => this.view.session.api.get(this.former.path, {}, signal));
@@ -61,7 +63,6 @@ export class CounterPanel {
       focusOn('[data-key=sell] .main');
     },
     wait: ({form}) => this.#wait(form),
-    nameTyped: () => {}, // the page is drawn with the advice for the name
     print: () => print(),
     nextSale: () => {
       this.sold = undefined;
@@ -75,6 +76,8 @@ export class CounterPanel {
     this.former = former;
     this.view = former.view;
     this.key = former.key;
+    this.#walkIn = newWalkIn(this.view.session.homeCity);
+    this.buyer = new CustomerField(this.view.session, 'buyer');
     this.passes = new Passes(this.view.session, () => this.#bookings());
     this.picks = new Picks(this.view.session, {
       action: this.view.action,
@@ -83,7 +86,7 @@ export class CounterPanel {
     });
     this.reseating = new Reseating(former, this.picks.occupancy);
     this.picks.usher = this.reseating;
-    Object.assign(this.handlers, this.picks.handlers, this.reseating.handlers);
+    Object.assign(this.handlers, this.buyer.handlers, this.picks.handlers, this.reseating.handlers);
     this.#resetNumbers();
   }
 
@@ -157,24 +160,25 @@ export class CounterPanel {
 
   /** @param {HTMLFormElement} form */
   async #sell(form) {
-    const named = customerIn(form.customer, this.view.session.homeCity);
-    if (this.view.action.busy || this.#obstacle() || named === undefined) {
+    const named = !this.view.action.busy && this.buyer.read();
+    if (!named || this.#obstacle()) {
       return;
     }
 
     const {view} = this;
     const {eventType, eventID} = this.#event;
     const apart = new FormData(form).has('apart') || undefined;
-    const customer = named || `${view.session.homeCity}C:walk-in-${this.#walkIn}`;
+    const customer = named.customer || this.#walkIn;
     const sale = {customer, orderID: `counter-${randomName()}`};
-    const typed = form.customer.value;
+    const {typed} = this.buyer;
     const items = this.#parties().map((party) => ({eventType, eventID, ...party, apart}));
 
     const seats = seatsIn(items);
     const overLimit = (this.#allowed?.customer === customer && seats <= this.#allowed.seats) || undefined;
     this.#asked = undefined;
+    this.#rejection = '';
     const walkIn = this.#walkIn;
-    this.#walkIn = randomName();
+    this.#walkIn = newWalkIn(view.session.homeCity);
 
     const what = `${aSeat(seats)} to ${whoIs(customer)}`;
     await view.send({
@@ -184,10 +188,12 @@ export class CounterPanel {
       body: {items, overLimit},
       creates: true,
       memo: {customer, sale},
+      check: named.check,
       refused: (failure) => {
         // A panel that was left cannot ask, so the view shows the rejection.
         const asks = failure.code === 'too_many_seats' && view.session.hasDesk && !overLimit && view.panel === this;
         this.#asked = asks ? {customer, typed, seats} : undefined;
+        this.#rejection = failure.code;
         this.#walkIn = walkIn; // the sale had no effect, and what the clerk allows is for this customer
         return asks || this.picks.refused(failure);
       },
@@ -212,6 +218,7 @@ export class CounterPanel {
   async showSale(sale) {
     this.reseating.close();
     this.picks.reset();
+    this.buyer.reset();
     this.sold = sale;
     this.#allowed = undefined;
     this.#resetNumbers();
@@ -223,25 +230,25 @@ export class CounterPanel {
 
   /** waitingParty returns the seats of a sale that has found no room, if a waiting list takes them. */
   #waitingParty() {
-    const {action: {state, failure}, session} = this.view;
-    const lacksRoom = state === 'refused' && ['not_together', 'event_full'].includes(failure?.code ?? '');
+    const {action, session} = this.view;
+    const lacksRoom = !action.busy && ['not_together', 'event_full'].includes(this.#rejection);
     const isOnSale = session.salesOf(this.#event) === 'open';
     const parties = this.#counted();
     const mayWait = lacksRoom && isOnSale && !this.picks.areMade && parties.length === 1;
     const isInLimit = seatsIn(parties) <= (this.#event.seatsPerCustomer ?? 1); // only an order can exceed it
     return mayWait && isInLimit &&
-      (failure?.code === 'event_full' || this.picks.couldSitTogether(parties[0])) && parties[0];
+      (this.#rejection === 'event_full' || this.picks.couldSitTogether(parties[0])) && parties[0];
   }
 
   /** @param {HTMLFormElement} form */
   async #wait(form) {
     const party = this.#waitingParty();
-    const customer = customerIn(form.customer, this.view.session.homeCity,
-      'Enter a name to add the customer to the waiting list.');
-    if (!party || !customer) {
+    const named = this.buyer.read('Enter a name to add the customer to the waiting list.');
+    if (!party || !named) {
       return;
     }
 
+    const {customer, check} = named;
     const {eventType, eventID} = this.#event;
     const apart = new FormData(form).has('apart') || !this.picks.couldSitTogether(party) || undefined;
     rememberTypes(customer, this.#event, party.ticketTypes);
@@ -251,8 +258,11 @@ export class CounterPanel {
       path: `${customerPath(customer)}/waits`,
       body: {eventType, eventID, seats: party.seats, category: party.category || undefined, apart},
       memo: {customer},
+      check,
       done: ({wait}) => {
+        this.#rejection = '';
         form.reset();
+        this.buyer.reset();
         this.#resetNumbers();
         focusOn('[name=seats]');
         const entry = `${aSeat(party.seats)}, at position ${wait.position}`;
@@ -313,8 +323,7 @@ export class CounterPanel {
     // With several categories, the fields appear only once the seating plan has given their order. They must not then
     // take the focus from a name that is being typed.
     const hasOrder = this.#categories().length === 1 || !this.picks.occupancy.isLoading;
-    const buyer = /** @type {HTMLInputElement | null} */ (document.getElementById('buyer'));
-    const takesFocus = document.activeElement !== buyer;
+    const takesFocus = !document.activeElement?.closest('.customer');
     const asked = this.#asked;
     const rows = this.#categories().map((category, index) => {
       const available = freeByCategory(event).get(category) ?? event.available;
@@ -336,14 +345,9 @@ export class CounterPanel {
         </fieldset>
         ${event.plan && html`<div data-key="map">${this.picks.render()}${this.reseating.render()}</div>`}
         ${this.picks.types.render(parties, this.picks.map)}
-        <div data-key="buyer">
-          <label class="lab" for="buyer">Customer name or ID (leave empty for a walk-in)</label>
-          <input id="buyer" name="customer" data-input="nameTyped" autocapitalize="off" spellcheck="false"
-            autocomplete="off">
-          <p class="small misfit" role="status">${misfitOf(buyer?.value ?? '')}</p>
-        </div>
+        ${this.buyer.render('Customer name or ID (leave empty for a walk-in)')}
         ${event.paid && html`<p class="small soft" data-key="paid">This is a paid event. Take payment first.</p>`}
-        ${!obstacle && asked?.seats === seatsIn(parties) && asked.typed === buyer?.value && this.#question(asked)}
+        ${!obstacle && asked?.seats === seatsIn(parties) && asked.typed === this.buyer.typed && this.#question(asked)}
         <p class="row ${event.plan && 'submit'}" data-key="sell">
           ${total(obstacle ? [] : parties, (name) => this.picks.map.nameOf(name))}
           <button class="main" ${blockedIf(this.view.action.busy || obstacle !== '')}

@@ -4,13 +4,15 @@ import {CategoryRows} from './categories.js';
 import {dateOf} from '../common/dates.js';
 import {Failure, asFailure} from '../common/failure.js';
 import {
-  detailFields, differences, editsIn, membersOf, namedIn, termFields, textsOf, ticketTypeFields, validate,
+  detailFields, differences, editsIn, linkRule, membersOf, namedIn, termFields, textsOf, ticketTypeFields, validate,
 } from './fields.js';
 import {isOwn} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {changed, html} from '../common/markup.js';
 import {blockedIf, note} from '../common/parts.js';
-import {closingWarning, keepLength, postponed, postponement} from './postpone.js';
+import {
+  changesTime, closingWarning, effectOfMove, keepLength, postponed, postponement, whomToTell,
+} from './postpone.js';
 import {count} from '../common/words.js';
 import {nameOf} from './eventnames.js';
 
@@ -68,6 +70,19 @@ export class Editor {
     return this.panel.view;
   }
 
+  /** input is what the manager has entered. It includes the base, so that a colleague's edit is still noticed. */
+  get input() {
+    const {base, edits, step} = this;
+    return {base, edits, step};
+  }
+
+  set input({base, edits, step}) {
+    this.base = base;
+    this.edits = edits;
+    this.step = step;
+    this.categories.show({...base, ...membersOf(edits)}.categories ?? {});
+  }
+
   /** @param {keyof steps} step */
   #begin(step) {
     this.base ??= this.panel.event;
@@ -101,6 +116,17 @@ export class Editor {
     }
   }
 
+  /** @returns {boolean} whether the manager is changing the time or venue, of which guests have to hear */
+  get movesEvent() {
+    return this.step === 'postpone' || changesTime(this.edits) || 'venue' in this.edits;
+  }
+
+  /** @returns {string} who will get an email about the new time or venue */
+  get #reach() {
+    const {audience, shown} = this.panel;
+    return audience.wordsFor({...shown, ...this.edits});
+  }
+
   /** hasNoMove reports whether a postponement would leave the event where it is. */
   #hasNoMove() {
     return this.step === 'postpone' && namedIn(this.edits).length === 0;
@@ -123,6 +149,8 @@ export class Editor {
     const keepsFollowing = (base ?? shown).capacityFollows && edits.capacity === undefined;
     const postpones = this.step === 'postpone';
     const name = nameOf(view.session, shown);
+    const {movesEvent} = this;
+    const reach = this.#reach;
     await view.send({
       what: postpones ? `Postponing ${name}` : `Saving ${name}, with ${count(capacity, 'seat')}`,
       method: 'PUT',
@@ -136,10 +164,11 @@ export class Editor {
           return {title: 'Event created again.', text: 'Someone had removed it, along with its bookings.'};
         }
         if (postpones) {
-          return postponed(event);
+          return postponed(event, reach);
         }
         const title = hasDetails ? 'Event saved.' : 'Number of seats updated.';
-        return {title, text: 'The change is visible to everyone immediately.'};
+        const advice = movesEvent ? whomToTell(event, reach) : '';
+        return {title, text: `The change is visible to everyone immediately. ${advice}`};
       },
       refused: (failure) => failure.code === 'precondition_failed' && this.#catchUp(),
     });
@@ -227,6 +256,7 @@ export class Editor {
         ${step !== 'postpone' && step !== 'ticketTypes' && this.#seatsField(event, texts, !step && save)}
         ${step && html`
           ${this.#stepFields(event, texts)}
+          ${this.movesEvent && effectOfMove(event, this.#reach)}
           ${closingWarning(this.base ?? event, this.edits)}
           <p class="row submit" data-key="submit">
             ${save}<button type="button" class="quiet" data-do="discard">Discard</button>
@@ -248,9 +278,11 @@ export class Editor {
           <button data-key="postpone" data-do="postpone">Postpone</button>
           <button data-key="terms" data-do="terms">Categories</button>`}
         <button data-key="edit" data-do="edit">Edit details</button>
+        ${hasCatalogue && html`<button data-key="copy" data-do="copy">Copy</button>`}
         ${hasPlaces && html`<button data-key="places" data-do="places">Seat map</button>`}
         ${hasTicketTypes && html`<button data-key="ticket types" data-do="ticketTypes">Ticket types</button>`}
         ${hasTicketTypes && html`<button data-key="totals" data-do="totals">Ticket totals</button>`}
+        ${this.view.hasMail && html`<button data-key="message" data-do="message">Email the guests</button>`}
         ${hasReseating && plan && html`<button data-key="reprints" data-do="reprints">Seat changes</button>`}
       </p>`;
   }
@@ -284,7 +316,10 @@ export class Editor {
       case 'postpone':
         return postponement(event, texts, firstDay);
       case 'terms':
-        return termFields(texts, this.categories.render(event.byCategory, this.view.session.halls.of(event)));
+        return [
+          termFields(texts, this.categories.render(event.byCategory, this.view.session.halls.of(event))),
+          texts.paid && linkRule(texts),
+        ];
       case 'ticketTypes':
         return ticketTypeFields(texts);
       default:

@@ -1,5 +1,7 @@
 // The panel in which a manager sees who has booked an event, changes it, and removes it.
 
+import {AddPanel} from './addpanel.js';
+import {Audience} from './audience.js';
 import {isolated} from '../common/bidi.js';
 import {about, demand, headingOf, timeAndPlace, titleOf} from '../common/captions.js';
 import {CounterPanel} from './counter.js';
@@ -7,13 +9,14 @@ import {daysInFull} from '../common/dates.js';
 import {DoorList} from './doorlist.js';
 import {Editor} from './editor.js';
 import {Finder} from './finder.js';
-import {guestLine} from './guestline.js';
+import {guestLine, listedOrder} from '../common/guestline.js';
 import {GuestListPanel} from './guestlist.js';
 import {GuestPanel} from './guestpanel.js';
 import {placeWords} from '../common/hall.js';
 import {unplacedNote, unsoldNote} from './hallnotes.js';
 import {Holds} from './holds.js';
 import {catchFocus, focusOn} from '../common/input.js';
+import {MessagePanel} from './mailpanels.js';
 import {html} from '../common/markup.js';
 import {Pager, pageButtons, pageSize} from './pager.js';
 import {loaded, note, pastTag} from '../common/parts.js';
@@ -41,6 +44,10 @@ export class EventPanel {
   doorList = new DoorList(this);
   recent = new Recent(this);
   removal = new Removal(this);
+  /** @type {Audience} */
+  audience = new Audience(this, () => this.editor.movesEvent);
+  /** @type {Audience} */
+  removalAudience = new Audience(this, () => this.removal.isOpen, {for: 'removal'});
 
   /** @type {Pager<Guests>} */
   pager = new Pager(
@@ -60,9 +67,11 @@ export class EventPanel {
     page: (button) => this.pager.turn(button),
     guest: (button) => this.showGuest(button.value),
     counter: () => this.#leaveFor(new CounterPanel(this)),
+    copy: () => this.view.open(AddPanel.copying(this.view, this.shown)),
     places: () => this.#leaveFor(new PlacesPanel(this)),
     reprints: () => this.#leaveFor(new ReprintPanel(this.view, this)),
     guestList: () => this.#leaveFor(new GuestListPanel(this)),
+    message: () => this.#leaveFor(new MessagePanel(this)),
     totals: () => this.#leaveFor(new TotalsPanel(this)),
     keep: () => {
       const opener = this.editor.overtaken ? '[data-submit=save] input' : '[data-do=remove]';
@@ -106,13 +115,15 @@ export class EventPanel {
     this.holds.pager.page.watch(paces.staff, signal);
     this.waitlist.pager.page.watch(paces.staff, signal);
     this.recent.changes.watch(paces.staff, signal);
+    this.audience.reach.watch(paces.mail, signal);
+    this.removalAudience.reach.watch(paces.mail, signal);
     this.finder.watch(signal);
     this.removal.watch(signal);
   }
 
   /** @param {import('../common/types.js').Party} party some seats of the event */
   partyOf(party) {
-    return this.view.session.halls.partyOf(this.shown, party);
+    return this.view.session.halls.partyOf(this.shown, {...party, orderID: listedOrder(party.orderID)});
   }
 
   /** @param {string} customer */
@@ -207,7 +218,8 @@ export class EventPanel {
       const facts = [hasTickets && `ticket ${ticket}`, ...seat, checkedIn && 'checked in'];
       return html`
         <li data-key="${ticket ?? customerID}">
-          <span class="soft">${first + index}</span>${guestLine(customerID, facts)}${fateOf?.(customerID)}
+          <span class="soft">${first + index}</span>
+          ${guestLine(this.view.session, customerID, facts)}${fateOf?.(customerID)}
         </li>`;
     });
 

@@ -2,6 +2,7 @@
 
 import {duration, moment} from '../common/captions.js';
 import {categoriesIn} from './categories.js';
+import {firstLinkIn, hostOf} from '../common/links.js';
 import {html} from '../common/markup.js';
 import {firstDate, lastDate} from '../common/words.js';
 
@@ -28,7 +29,7 @@ const fields = {
   ticketTypes: {label: 'Ticket types', type: 'lines'},
 };
 
-const bookers = {'': 'Anyone', 'true': 'Only your online shop and managers (paid event)'};
+const bookers = {'': 'Anyone who is signed in', 'true': 'Only your online shop and managers (paid event)'};
 
 /** paidOffer is for how many seconds a paid event offers a seat, unless it says otherwise. */
 const paidOffer = 86_400;
@@ -269,8 +270,10 @@ export function otherDetailFields(texts) {
       ${field(texts, 'venue', html`dir="auto"`)}
       <div>
         <label class="lab" for="description">${fields.description.label}</label>
-        <textarea id="description" name="description" rows="3" dir="auto">${'\n'}${texts.description}</textarea>
+        <textarea id="description" name="description" rows="3" dir="auto" aria-describedby="linking"
+          >${'\n'}${texts.description}</textarea>
       </div>
+      ${linkRule(texts)}
       ${salesFields(texts, ['opens', 'closes'])}
       ${field(texts, 'offerSeconds', html`min="0" max="604800" aria-describedby="offer"`)}
       <p class="small soft" id="offer">
@@ -278,6 +281,19 @@ export function otherDetailFields(texts) {
         for the first customer on the waiting list.
       </p>
     </div>`;
+}
+
+/**
+ * linkRule explains what howToBuy does with the description.
+ * @param {Texts} texts
+ */
+export function linkRule({description = '', paid}) {
+  const link = paid && firstLinkIn(description);
+  return html`
+    <p class="small soft" id="linking" data-key="linking">
+      In a paid event, the description’s first https:// link becomes the “Buy online” button, so put your shop before
+      any other link. ${link && html`<b>The button will lead to ${hostOf(link)}.</b>`}
+    </p>`;
 }
 
 /**

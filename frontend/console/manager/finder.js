@@ -7,7 +7,7 @@ import {isOwn} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
-import {guestLine} from './guestline.js';
+import {guestLine} from '../common/guestline.js';
 import {loaded, note} from '../common/parts.js';
 import {merged} from '../common/seats.js';
 
@@ -99,9 +99,23 @@ export class Finder {
    * @param {string} text
    * @param {AbortSignal} signal
    */
-  findName(text, signal) {
-    const matches = resembles(text);
-    return this.findAll(({customerID}) => matches(customerID), signal);
+  async findName(text, signal) {
+    const {addressBook} = this.panel.view.session;
+    const isInID = resembles(text);
+    const {ids, more} = await addressBook.search(text, signal);
+    const matches = (/** @type {Seat} */ {customerID}) => ids.includes(customerID) || isInID(customerID);
+    if (!more) {
+      return this.findAll(matches, signal);
+    }
+
+    // The cluster returns the best matches among all customers, which may leave out this event's.
+    const seats = await this.findAll(() => true, signal, Infinity);
+    const contacts = await addressBook.read(seats.map(({customerID}) => customerID), signal);
+    const words = folded(text).split(/[\s,]+/);
+    return seats.filter((seat) => {
+      const {name = '', email = ''} = contacts.get(seat.customerID) ?? {};
+      return matches(seat) || words.every((word) => folded(`${name} ${email}`).includes(word));
+    });
   }
 
   /**
@@ -182,6 +196,14 @@ export class Finder {
 }
 
 /**
+ * folded returns text in lower case, without accents.
+ * @param {string} text
+ */
+function folded(text) {
+  return text.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase();
+}
+
+/**
  * seatList has a line for each customer and category.
  * @param {import('./eventpanel.js').EventPanel} panel
  * @param {Seat[]} seats
@@ -192,7 +214,7 @@ export function seatList(panel, seats, kind) {
   const rows = parties.map((party) => {
     const state = [party.expires && 'held', party.position && 'waiting'];
     const facts = [kind === 'ticket' && `ticket ${party.ticket}`, seatingOf(party), panel.partyOf(party), ...state];
-    return html`<li>${guestLine(party.customerID, facts)}</li>`;
+    return html`<li>${guestLine(panel.view.session, party.customerID, facts)}</li>`;
   });
   return html`
     <ul>${rows}</ul>

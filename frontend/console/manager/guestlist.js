@@ -3,31 +3,59 @@
 import {appointment, headingOf, moment} from '../common/captions.js';
 import {readGuests} from './doorlist.js';
 import {byName} from './entry.js';
+import {listedOrder} from '../common/guestline.js';
 import {seatingOf} from '../common/hall.js';
-import {Load, always} from '../common/load.js';
+import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
-import {Sheet, guestCell} from './sheet.js';
+import {Sheet} from './sheet.js';
 import {count} from '../common/words.js';
 import {guestName} from '../common/names.js';
 
-/** @typedef {{seats: import('../common/types.js').Guest[], time: string}} Guests */
+/** @typedef {import('../common/types.js').Guest} Guest */
+/** @typedef {{seats: Guest[], time: string}} Guests */
 
-/** GuestListPanel reads the list once, and shows when it did. It has no codes, so a lost sheet lets nobody in. */
+/** @type {Record<string, {label: string, keyOf: (seat: Guest, name: string) => string}>} */
+const orders = {
+  name: {label: 'Name', keyOf: (_, name) => name},
+  surname: {label: 'Last name', keyOf: (_, name) => `${name.split(',')[0].trim().split(' ').at(-1)} ${name}`},
+  ticket: {label: 'Ticket number', keyOf: ({ticket}) => String(ticket)},
+  seat: {label: 'Seat', keyOf: ({place, category}, name) => `${place ?? category ?? ''} ${name}`},
+  checkIn: {label: 'Not checked in first', keyOf: ({checkedIn}, name) => `${checkedIn ? 1 : 0} ${name}`},
+};
+
+/**
+ * GuestListPanel reads the list once for each order, and shows when it did. It has no codes, so a lost sheet lets
+ * nobody in.
+ */
 export class GuestListPanel {
-  sheet = new Sheet();
+  /** @type {Sheet} */
+  sheet = new Sheet(() => this.former.view.session.addressBook);
+  order = 'name';
 
-  /** @type {Load<boolean, Guests>} */
-  guests = new Load(always, async (_, signal) => {
-    const {api} = this.former.view.session;
+  /** @type {Load<string, Guests>} */
+  guests = new Load(() => this.order, async (order, signal) => {
+    const {api, addressBook} = this.former.view.session;
     const {seats} = await readGuests(api, this.former.path, signal);
-    const order = new Map(seats.map(({customerID}) => [customerID, `${guestName(customerID)} ${customerID}`.trim()]));
-    seats.sort((one, other) => byName(order.get(one.customerID) ?? '', order.get(other.customerID) ?? ''));
-    return {seats, time: new Date(api.clock.now()).toISOString()};
+    const contacts = await addressBook.read(seats.map(({customerID}) => customerID), signal);
+
+    const keyed = seats.map((seat) => {
+      const {name, email} = contacts.get(seat.customerID) ?? {};
+      return {seat, key: orders[order].keyOf(seat, name || email || guestName(seat.customerID) || seat.customerID)};
+    });
+    keyed.sort((one, other) => byName(one.key, other.key) || byName(one.seat.customerID, other.seat.customerID));
+    return {seats: keyed.map(({seat}) => seat), time: new Date(api.clock.now()).toISOString()};
   });
 
   /** @type {import('../common/types.js').Handlers} */
-  handlers = {...this.sheet.handlers, back: () => this.former.comeBack()};
+  handlers = {
+    ...this.sheet.handlers,
+    sortGuests: (select) => {
+      this.order = select.value;
+      this.sheet.rewind();
+    },
+    back: () => this.former.comeBack(),
+  };
 
   /** @param {import('./eventpanel.js').EventPanel} former */
   constructor(former) {
@@ -49,6 +77,12 @@ export class GuestListPanel {
           <button class="quiet" data-do="back">Back</button>
         </div>
         <p class="fact"><span>${appointment(shown)}</span></p>
+        <p class="row sorting" data-key="sorting">
+          <label class="lab" for="guestOrder">Sort by</label>
+          <select id="guestOrder" data-change="sortGuests">${Object.entries(orders).map(([order, {label}]) => html`
+            <option value="${order}" ${order === this.order && html`selected`}>${label}</option>`)}
+          </select>
+        </p>
         ${loaded(this.guests, 'the guest list', (guests) => this.#table(guests))}
       </div>`;
   }
@@ -58,17 +92,26 @@ export class GuestListPanel {
     const used = seats.filter(({checkedIn}) => checkedIn).length;
     const {shown, view} = this.former;
     const table = this.sheet.render(`guests-${shown.eventID}`, seats, {
-      'Customer': ({customerID}) => guestCell(customerID),
+      'Customer': ({customerID}) => this.sheet.guestCell(customerID),
       'Ticket': ({ticket}) => ticket,
       'Seat': ({place, split, category}) => {
         return seatingOf({places: [place], split}) || view.session.halls.nameOf(shown, category);
       },
       'Ticket type': ({ticketType}) => ticketType,
-      'Order': ({orderID}) => orderID,
+      'Order': ({orderID}) => orderID && orderCell(orderID),
       'Checked in': ({checkedIn, outside}) => checkedIn ? checkInCell(moment(checkedIn), Boolean(outside)) : '☐',
     }, {Seat: 'Place'});
     return html`<p>${count(seats.length, 'seat')}, ${used} checked in, as of ${moment(time)}.</p>${table}`;
   }
+}
+
+/**
+ * orderCell shows only where an order was made if the console has made up its ID.
+ * @param {string} id
+ */
+function orderCell(id) {
+  const channel = id.startsWith('counter-') ? 'counter' : 'online';
+  return {text: id, markup: listedOrder(id) ?? html`<span class="channel">${channel}</span>`};
 }
 
 /**

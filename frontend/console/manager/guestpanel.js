@@ -3,7 +3,8 @@
 
 import {Cancellations, ordersIn} from './cancellations.js';
 import {appointment, kindOf, labelOf, moment, titleOf} from '../common/captions.js';
-import {soughtIn} from '../common/customer.js';
+import {ContactCard} from './contactcard.js';
+import {longestQuery, soughtIn} from '../common/customer.js';
 import {seatList} from './finder.js';
 import {placeWords} from '../common/hall.js';
 import {handout} from './handout.js';
@@ -16,11 +17,11 @@ import {Passes} from '../common/passes.js';
 import {Retype} from './retype.js';
 import {aSeat} from '../common/seats.js';
 import {KnownTerms} from '../common/terms.js';
-import {TicketSearch, longestQuery} from './ticketsearch.js';
+import {TicketSearch} from './ticketsearch.js';
 import {Transfer} from './transfer.js';
 import {keyOf} from '../common/words.js';
 import {paces} from '../common/polling.js';
-import {readable, whoIs} from '../common/names.js';
+import {whoIs} from '../common/names.js';
 
 /** @typedef {import('./cancellations.js').Cancellation} Cancellation */
 /** @typedef {import('../common/terms.js').Terms} Terms */
@@ -32,7 +33,7 @@ export class GuestPanel {
   asked = '';
   /** handedOut is the key of the booking whose tickets are shown, or empty. */
   handedOut = '';
-  transfer = new Transfer(this);
+  contact = new ContactCard(this);
   retype = new Retype(this);
 
   /** @type {Load<string, Schedule>} */
@@ -56,7 +57,7 @@ export class GuestPanel {
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
-    ...this.transfer.handlers,
+    ...this.contact.handlers,
     ...this.retype.handlers,
     findGuest: (form) => this.#find(form.elements.customer),
     guest: (button) => {
@@ -75,6 +76,7 @@ export class GuestPanel {
     handOut: (button) => {
       this.handedOut = this.handedOut === button.value ? '' : button.value;
     },
+    resend: (button) => this.#resend(button.value),
     print: () => print(),
     ask: (button) => {
       this.asked = button.value;
@@ -97,6 +99,8 @@ export class GuestPanel {
     this.customer = customer;
     this.former = former;
     this.key = former?.key;
+    this.transfer = new Transfer(this);
+    Object.assign(this.handlers, this.transfer.handlers);
     this.search = new TicketSearch(view.session);
     this.terms = new KnownTerms(view.session.api);
     this.passes = new Passes(view.session, () => {
@@ -141,6 +145,7 @@ export class GuestPanel {
     this.customer = customer;
     this.asked = '';
     this.handedOut = '';
+    this.contact.close();
     this.view.action.moveOn();
   }
 
@@ -152,8 +157,29 @@ export class GuestPanel {
   showTickets(customer, event) {
     this.customer = customer;
     this.handedOut = keyOf(event);
-    Object.assign(document.getElementById('guest') ?? {}, {value: customer});
+    Object.assign(document.getElementById('guest') ?? {}, {value: ''});
     return this.schedule.refresh();
+  }
+
+  /** @param {string} key of the event */
+  #resend(key) {
+    const {customer} = this;
+    return this.view.send({
+      what: `Emailing the tickets to ${whoIs(customer)}`,
+      method: 'POST',
+      path: `/v1/events/${key}/resends`,
+      body: {customerID: customer},
+      done: () => ({title: `The tickets will be emailed to ${whoIs(customer)}.`}),
+    });
+  }
+
+  /** @param {import('../common/types.js').Booking} booking */
+  #resendButton(booking) {
+    const {hasMail, session, action} = this.view;
+    const {email, undeliverable} = session.addressBook.of(this.customer) ?? {};
+    return hasMail && email && !undeliverable && !session.hasEnded(booking) && html`
+      <button class="quiet" data-do="resend" value="${keyOf(booking)}" ${blockedIf(action.busy)}
+        >Resend by email</button>`;
   }
 
   async #cancel() {
@@ -183,7 +209,7 @@ export class GuestPanel {
     return html`
       <div class="panel" data-key="guest">
         <div class="head">
-          <h2 tabindex="-1">${former ? readable(customer) : 'Find a guest'}</h2>
+          <h2 tabindex="-1">${former ? whoIs(customer) : 'Find a guest'}</h2>
           <button class="quiet" data-do="${former ? 'back' : 'close'}">${former ? 'Back' : 'Close'}</button>
         </div>
         ${!former && html`
@@ -193,10 +219,12 @@ export class GuestPanel {
               autocapitalize="off" spellcheck="false" autocomplete="off" autofocus>
             <button>Find</button>
           </form>`}
-        ${customer && this.search.isAsked && html`
+        ${customer && !former && html`
           <p class="row" data-key="results">
-            <b>${whoIs(customer)}</b> <button class="quiet" data-do="results">Back to the results</button>
+            <b>${whoIs(customer)}</b>
+            ${this.search.isAsked && html`<button class="quiet" data-do="results">Back to the results</button>`}
           </p>`}
+        ${customer && this.contact.render()}
         ${customer ? loaded(this.schedule, 'the bookings', (schedule) => this.#lists(schedule)) : this.#start()}
       </div>`;
   }
@@ -287,6 +315,7 @@ export class GuestPanel {
           ${tickets.length > 0 && html`
             <button class="quiet" data-do="handOut" value="${key}" aria-expanded="${String(isShown)}"
               >${isShown ? 'Hide' : 'Show'} the ${tickets.length === 1 ? 'ticket' : 'tickets'}</button>`}
+          ${this.#resendButton(booking)}
         </p>
         ${this.#question(all)}
         ${isShown && handout(this.passes, this.customer)}

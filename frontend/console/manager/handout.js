@@ -11,11 +11,13 @@ import {blockedIf} from '../common/parts.js';
  */
 export function handout(passes, customer, buttons) {
   const words = passes.codes()?.length === 1 ? 'Print the ticket' : 'Print the tickets';
+  const tickets = passes.render(customer);
+  const isReady = passes.arePrintable && !passes.session.addressBook.isLoading;
   return html`
     <div class="passes handout" data-key="handout">
       <p class="row">
-        <button class="main" data-do="print" ${blockedIf(!passes.arePrintable)}>${words}</button>${buttons}
+        <button class="main" data-do="print" ${blockedIf(!isReady)}>${words}</button>${buttons}
       </p>
-      ${passes.render(customer)}
+      ${tickets}
     </div>`;
 }

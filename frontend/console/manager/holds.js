@@ -1,7 +1,7 @@
 // The held seats of an event as its manager sees them. The list needs level 3.
 
 import {moment} from '../common/captions.js';
-import {guestLine} from './guestline.js';
+import {guestLine} from '../common/guestline.js';
 import {html} from '../common/markup.js';
 import {Pager, pageButtons} from './pager.js';
 import {loaded} from '../common/parts.js';
@@ -43,9 +43,10 @@ export class Holds {
   /** @param {{bookings: HeldSeat[]} & import('./pager.js').PagePosition} page */
   #rows(page) {
     const {bookings, cursors} = page;
+    const {session} = this.panel.view;
     const rows = merged(bookings, holdOf).map((hold) => html`
       <li data-key="${holdOf(hold)}">
-        ${guestLine(hold.customerID, [this.panel.partyOf(hold), `until ${moment(hold.expires)}`])}
+        ${guestLine(session, hold.customerID, [this.panel.partyOf(hold), `until ${moment(hold.expires)}`])}
       </li>`);
     return html`
       <ul class="line" data-key="page ${cursors.length}" aria-label="Holds">${rows}</ul>

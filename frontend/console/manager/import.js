@@ -1,7 +1,9 @@
 // The manager's view for spreadsheets: choose a file, say what it means, see what would change, and confirm.
 
 import {Action} from '../common/action.js';
+import {reachWords} from './audience.js';
 import {columns} from './importcolumns.js';
+import {contactChanges, writtenContacts} from './importcontacts.js';
 import {ImportFile, contentOf} from './importfile.js';
 import {questions} from './importquestions.js';
 import {changedRows, changes, deeds, notes, obstacle, problems, refusals, rest} from './importreport.js';
@@ -158,8 +160,12 @@ export class ImportView {
     if (file.name === this.file?.name && this.answer.value?.preview) {
       const {options, meanings, asked, choices, events} = this.file;
       Object.assign(file, {options, meanings, asked, choices, events});
+      delete options['contact-changes']; // the manager has not seen which contacts this version would change
     } else if (this.session.hasCatalogue && /\.(csv|tsv|xlsx)$/i.test(file.name)) {
       file.options.ids = 'own';
+    }
+    if (this.session.addressBook.isAvailable) {
+      file.options.contacts ??= 'true';
     }
 
     this.file = file;
@@ -299,10 +305,13 @@ export class ImportView {
   /** @param {Preview} preview */
   #preview(preview) {
     if (!preview.plan) {
-      return html`${note({key: 'obstacle', ...obstacle(preview)})}${problems(preview)}`;
+      return html`${note({key: 'obstacle', ...obstacle(preview)})}${problems(preview)}${contactChanges(preview)}`;
     }
 
     const rows = changedRows(preview);
+    const contacts = writtenContacts(preview);
+    const hasEffect = rows + contacts > 0;
+    const {mail} = preview;
     const idle = preview.unfinished ? 'No rows will change' : 'Nothing will change';
     const isBlocked = this.action.busy;
     const question = this.isAsked && confirmation({
@@ -315,15 +324,16 @@ export class ImportView {
     });
     return html`
       <div class="summary" data-key="summary">
-        <p role="status"><b>${rows > 0 ? deeds(preview) : idle}.</b> ${rest(preview)}</p>
-        ${rows > 0 && html`
+        <p role="status"><b>${hasEffect ? deeds(preview) : idle}.</b> ${rest(preview)}</p>
+        ${hasEffect && html`
           <button class="main" data-do="${preview.over ? 'askOver' : 'confirm'}" ${blockedIf(isBlocked)}
-            >Import ${count(rows, 'row')}</button>`}
-        ${rows === 0 && preview.unfinished && html`
+            >Import ${rows > 0 ? count(rows, 'row') : count(contacts, 'contact')}</button>`}
+        ${!hasEffect && preview.unfinished && html`
           <button class="main" data-do="confirm" ${blockedIf(isBlocked)}>Finish the interrupted import</button>`}
       </div>
+      ${mail && mail.recipients + mail.unreachable > 0 && html`<p data-key="reach">${reachWords(mail)}</p>`}
       ${question}
-      ${refusals(preview)}${problems(preview)}${changes(preview, this.session.halls)}`;
+      ${refusals(preview)}${problems(preview)}${contactChanges(preview)}${changes(preview, this.session.halls)}`;
   }
 
   #result() {
@@ -375,7 +385,7 @@ const invitation = html`
  */
 function report(name, summary, wasInDoubt, wasUnfinished) {
   const lost = wasInDoubt ? 'An earlier attempt got no response. ' : '';
-  if (changedRows(summary) > 0) {
+  if (changedRows(summary) + writtenContacts(summary) > 0) {
     return {title: `Imported ${name}: ${deeds(summary)}.`, text: `${lost}${rest(summary)}`};
   }
 

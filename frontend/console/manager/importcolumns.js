@@ -1,6 +1,6 @@
 // The columns of a spreadsheet: their first values, and what each is read as.
 
-import {meanings, planMeanings} from './importwords.js';
+import {contactMeanings, meanings, planMeanings} from './importwords.js';
 import {html} from '../common/markup.js';
 import {count} from '../common/words.js';
 
@@ -20,8 +20,8 @@ const longSamples = 120;
  * @param {import('./importfile.js').Preview} preview
  */
 export function columns(file, {tables, guessed}) {
-  const isUntouched = (/** @type {Column} */ {key, meaning}) => {
-    return meaning === 'ignore' && !file.meanings.has(key) && !guessed.includes(key);
+  const isUntouched = (/** @type {Column} */ {key, meaning, contact}) => {
+    return meaning === 'ignore' && !contact && !file.meanings.has(key) && !guessed.includes(key);
   };
   const unread = tables.flatMap((table) => table.columns).filter(isUntouched).length;
   const showsAll = file.showsAllColumns || unread <= fewUnread;
@@ -47,8 +47,9 @@ export function columns(file, {tables, guessed}) {
  * @param {Column} column
  * @param {boolean} isGuessed
  */
-function columnRow(file, {letters, heading, key, meaning, samples}, isGuessed) {
-  const chosen = file.meanings.get(key) ?? meaning;
+function columnRow(file, {letters, heading, key, meaning, contact, samples}, isGuessed) {
+  const chosen = file.meanings.get(key) ?? (meaning === 'ignore' ? contact ?? meaning : meaning);
+  const groups = file.options.contacts ? {...meanings, Contact: contactMeanings} : meanings;
   const option = (/** @type {[string, string]} */ [name, label]) => {
     return html`<option value="${name}" ${name === chosen && html`selected`}>${label}</option>`;
   };
@@ -64,7 +65,7 @@ function columnRow(file, {letters, heading, key, meaning, samples}, isGuessed) {
         ${isGuessed && !file.meanings.has(key) && html`<small class="tag" data-key="guess">guessed</small>`}
         <select data-key="select" data-change="meaning" name="${key}" aria-label="Import ${name} as">
           ${option(['ignore', 'Ignore'])}
-          ${Object.entries(file.isPlan ? planMeanings : meanings).map(([group, names]) => html`
+          ${Object.entries(file.isPlan ? planMeanings : groups).map(([group, names]) => html`
             <optgroup label="${group}">${Object.entries(names).map(option)}</optgroup>`)}
         </select>
       </p>

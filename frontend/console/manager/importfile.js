@@ -1,6 +1,7 @@
 // A spreadsheet on its way into the cluster: the file, what the manager has said about it, and its preview.
 
 import {asFailure, Failure} from '../common/failure.js';
+import {contactMeanings} from './importwords.js';
 import {pause} from '../common/time.js';
 import {today} from '../common/words.js';
 
@@ -16,7 +17,10 @@ const settleTime = 200;
 /** @typedef {Place & {column?: string, value?: string, cause: string}} Problem */
 /** @typedef {{count: number, option?: string, examples: Problem[]}} Problems */
 /** @typedef {{name: string, value?: string, why?: string}} Advice */
-/** @typedef {{letters: string, heading: string, key: string, meaning: string, samples: string[]}} Column */
+/**
+ * @typedef {{letters: string, heading: string, key: string, meaning: string, contact?: string,
+ *   samples: string[]}} Column
+ */
 /** @typedef {{sheet?: string, rows: number, bookings: boolean, columns: Column[]}} Table */
 /** @typedef {{field: string, before?: string, after?: string}} Field */
 /**
@@ -29,6 +33,7 @@ const settleTime = 200;
 /**
  * @typedef {object} Summary
  * @property {Record<string, number>} counts
+ * @property {import('./importcontacts.js').Contacts} [contacts]
  * @property {{eventType: string, label?: string}[]} addedTypes
  * @property {{code: string, count: number, examples: (Row & {detail: string})[]}[]} refusals
  */
@@ -46,6 +51,7 @@ const settleTime = 200;
  * @property {Advice[]} advice
  * @property {{arriving: number, first?: string}} [trial] of the advice
  * @property {Change[]} changes
+ * @property {import('./audience.js').Reach} [mail] while mail is on
  * @property {string} [firstDate]
  * @property {string} [lastDate]
  * @property {number} [over] how many events would be created in the past, or moved there
@@ -117,6 +123,11 @@ export class ImportFile {
     this.options[name] = value;
     if (name === 'sheet') { // another sheet has other columns
       this.meanings.clear();
+      delete this.options['contact-changes'];
+    }
+    if (name === 'contacts') {
+      this.meanings = new Map([...this.meanings].filter(([, meaning]) => !(meaning in contactMeanings)));
+      delete this.options['contact-changes'];
     }
   }
 
@@ -173,7 +184,10 @@ export class ImportFile {
     /** @type {Preview} */
     const plain = await send(this.query());
     const advised = plain.advice.filter(({name}) => name === 'column').map(({value = ''}) => value);
-    const guesses = advised.filter((mapping) => !this.meanings.has(keyOf(mapping)));
+    const guesses = advised.filter((mapping) => {
+      const chosen = this.meanings.get(keyOf(mapping));
+      return !chosen || (chosen in contactMeanings && mapping.endsWith('=person'));
+    });
     return guesses.length === 0 ? plain : {...await send(this.query(guesses)), guessed: guesses.map(keyOf)};
   }
 

@@ -1,16 +1,17 @@
 // The questions that a spreadsheet leaves open, as a form. The view handles answer and tick.
 
+import {nameOf} from './eventnames.js';
 import {placeOf, plain} from './importwords.js';
 import {html} from '../common/markup.js';
 import {choices} from '../common/parts.js';
-import {count} from '../common/words.js';
+import {count, keyOf} from '../common/words.js';
 
 /** @typedef {import('./importfile.js').ImportFile} ImportFile */
 /** @typedef {import('./importfile.js').Preview} Preview */
 
 /** settledByAnswer are the questions whose rows need no list: one answer settles all of them. */
 export const settledByAnswer = [
-  'type', 'add-types', 'capacity', 'year', 'date-order', 'two-years', 'earliest', 'zones',
+  'type', 'add-types', 'capacity', 'year', 'date-order', 'two-years', 'earliest', 'zones', 'contact-changes',
 ];
 
 /**
@@ -22,15 +23,11 @@ export const settledByAnswer = [
 export function questions(file, preview, session) {
   const form = new Form(file, preview);
   const hasEvents = !file.isPlan && preview.tables.some((table) => !table.bookings);
+  const hasGuests = !file.isPlan && preview.tables.some((table) => table.bookings);
   const likelyYear = file.asked.get('year');
 
   const controls = {
-    'set-event': () => form.field('set-event', 'Which event are these guests for?', html`list="importEvents"`, html`
-      <datalist id="importEvents">
-        ${file.events.map(({eventType, eventID, date, title}) => html`
-          <option value="${eventType}/${eventID}">${date} ${title}</option>`)}
-      </datalist>
-      <p class="soft small">Choose one, or enter its type and ID, such as seminar/TORE040331.</p>`),
+    'set-event': () => form.event(file.events, session),
     'set-date': () => form.field('set-date', 'Date of these events', html`type="date"`),
     'type': () => form.field('type', 'Default event type', html`list="importTypes"`, html`
       <datalist id="importTypes">
@@ -53,8 +50,12 @@ export function questions(file, preview, session) {
     'zones': () => form.pick('zones', 'Some of the times are in another time zone. What should happen to them?',
       {keep: 'Keep them as written', convert: 'Convert them'}),
     'date-order': () => form.pick('date-order', 'Which comes first in a date?', {dmy: 'The day', mdy: 'The month'}),
-    'similar': () => form.pick('similar', 'Some rows look like existing events. Are they the same events or new ones?',
-      {update: 'The same events', add: 'New events'}, 'If they are the same, their guests keep their seats.'),
+    'similar': () => similarQuestion(form, hasEvents, hasGuests),
+    'contact-changes': () => file.options.contacts && form.pick('contact-changes',
+      'Some rows would change a customer’s name or address. Should they?',
+      {apply: 'Change the contacts', keep: 'Keep the contacts'},
+      'Check the changes below first. Two files can use the same customer number for different people. ' +
+      'If you keep the contacts, these rows are still booked, and any emailed tickets go to the stored address.'),
     'shorten': () => form.tick('shorten', 'Shorten text that is too long', 'Line breaks in titles become spaces.'),
     'skip-invalid': () => form.tick('skip-invalid', 'Skip the rows with problems', 'The other rows will be imported.'),
   };
@@ -64,6 +65,8 @@ export function questions(file, preview, session) {
   const asksLimit = (session.hasCatalogue && hasEvents && !hasLimits) || file.options['set-seatsPerCustomer'];
   return [
     preview.sheets.length > 1 && form.sheets(),
+    hasGuests && session.addressBook.isAvailable && form.tick('contacts', 'Store names and email addresses',
+      'Without them, you can’t find these guests by name or send them email.'),
     Object.entries(controls).filter(([name]) => file.asked.has(name)).map(([, control]) => control()),
     [...file.choices].map(([choice, why], i) => {
       return form.tick(`only-${i}`,
@@ -74,6 +77,17 @@ export function questions(file, preview, session) {
     ownIDs && form.tick('ids', 'Give new events custom IDs',
       'Only events with a custom ID can be moved to another day.', 'own'),
   ].flat().filter(Boolean);
+}
+
+/**
+ * @param {Form} form
+ * @param {boolean} hasEvents
+ * @param {boolean} hasGuests
+ */
+function similarQuestion(form, hasEvents, hasGuests) {
+  const things = [hasEvents && 'events', hasGuests && 'guests'].filter(Boolean).join(' or ');
+  return form.pick('similar', `Some rows look like existing ${things}. Are they the same ${things} or new ones?`,
+    {update: `The same ${things}`, add: `New ${things}`}, 'If they are the same, the guests keep their seats.');
 }
 
 /**
@@ -142,6 +156,28 @@ class Form {
       </div>`;
   }
 
+  /**
+   * @param {ImportFile['events']} events the upcoming ones
+   * @param {import('../common/session.js').Session} session
+   */
+  event(events, session) {
+    const chosen = this.options['set-event'];
+    const isListed = events.some((event) => keyOf(event) === chosen);
+    const options = events.map((event) => html`
+      <option value="${keyOf(event)}" ${keyOf(event) === chosen && html`selected`}>${nameOf(session, event)}</option>`);
+    return html`
+      <div class="question" data-key="set-event">
+        <label for="import-event">Which event are these guests for?</label>
+        <select id="import-event" name="set-event" data-change="answer">
+          <option value="">Select an event</option>${options}
+        </select>
+        ${!isListed && html`
+          <label class="soft small" for="import-set-event">Or enter its type and ID, such as seminar/TORE040331</label>
+          <input id="import-set-event" name="set-event" data-change="answer" value="${chosen}" autocomplete="off">`}
+        ${this.#waiting('set-event')}
+      </div>`;
+  }
+
   sheets() {
     const option = (/** @type {string} */ name) => {
       return html`<option value="${name}" ${name === this.options.sheet && html`selected`}>${name}</option>`;
@@ -167,7 +203,8 @@ class Form {
 
     const rows = Math.max(...groups.map((group) => group.count));
     const [first] = groups[0].examples;
-    const example = first.value && settledByAnswer.includes(name) &&
+    const isListedByName = name === 'contact-changes'; // its value is only an ID
+    const example = first.value && settledByAnswer.includes(name) && !isListedByName &&
       ` ${placeOf(first)} has “${first.value}”. ${plain(first.cause)}`;
     const verb = rows === 1 ? 'needs' : 'need';
     return html`<p class="small open"><b>${count(rows, 'row')} ${verb} an answer.</b>${example}</p>`;

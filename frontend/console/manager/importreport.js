@@ -1,9 +1,11 @@
 // The report of an import or of its preview: in a sentence, and row by row.
 
+import {isolated} from '../common/bidi.js';
 import {dayInFull, whenInFull} from '../common/dates.js';
 import {settledByAnswer} from './importquestions.js';
 import {isAboutColumns, labelOf, placeOf, plain} from './importwords.js';
 import {html} from '../common/markup.js';
+import {whoIs} from '../common/names.js';
 import {count, list} from '../common/words.js';
 
 /** @typedef {import('./importfile.js').Preview} Preview */
@@ -24,9 +26,16 @@ export function changedRows({counts}) {
  * deeds names the changes: 3 new events and 1 changed event.
  * @param {Summary} summary
  */
-export function deeds({counts}) {
-  const nouns = {created: 'new event', updated: 'changed event', booked: 'new booking', other: 'other change'};
-  return list(Object.entries(nouns).filter(([name]) => counts[name]).map(([name, noun]) => count(counts[name], noun)));
+export function deeds({counts, contacts}) {
+  const numbers = {
+    'new event': counts.created,
+    'changed event': counts.updated,
+    'new booking': counts.booked,
+    'other change': counts.other,
+    'new contact': contacts?.created,
+    'changed contact': contacts?.updated,
+  };
+  return list(Object.entries(numbers).filter(([, number]) => number).map(([noun, number]) => count(number, noun)));
 }
 
 /**
@@ -97,7 +106,7 @@ export function refusals(summary) {
   return summary.refusals.map(({count: rows, examples}) => {
     const [first] = examples;
     const lines = examples.map((row) => {
-      const subject = [row.customerID, nameOf(row)].filter(Boolean).join(', ');
+      const subject = [row.customerID && guestIn(summary, row.customerID), nameOf(row)].filter(Boolean).join(', ');
       return {place: row, text: row.detail === first.detail ? subject : `${subject}. ${plain(row.detail)}`};
     });
     return causeNote(`${count(rows, 'row')} rejected`, plain(first.detail), lines, rows);
@@ -143,7 +152,7 @@ export function changes(preview, halls) {
   const unlisted = changedRows(preview) - listed.length;
 
   return listed.length > 0 && html`
-    <ul class="changes">${listed.map((change) => changeRow(change, halls))}</ul>
+    <ul class="changes">${listed.map((change) => changeRow(change, preview, halls))}</ul>
     ${unlisted > 0 && html`<p class="more soft">And ${count(unlisted, 'more row')}.</p>`}`;
 }
 
@@ -152,9 +161,10 @@ const verbs = {created: 'New', updated: 'Changed', booked: 'Booking', held: 'Hol
 
 /**
  * @param {Change} change
+ * @param {Preview} preview
  * @param {Halls} halls
  */
-function changeRow(change, halls) {
+function changeRow(change, preview, halls) {
   const {outcome = '', eventID = '', date, startTime} = change;
   const time = date && whenInFull({eventType: '', eventID, date, startTime});
   return html`
@@ -162,8 +172,18 @@ function changeRow(change, halls) {
       <p class="origin soft small">${placeOf(change)}</p>
       <p class="verb"><small class="tag">${verbs[outcome] ?? change.op}</small></p>
       <p class="subject"><b>${nameOf(change)}</b> <span>${time}</span></p>
-      <div class="how">${particulars(change, halls)}</div>
+      <div class="how">${particulars(change, preview, halls)}</div>
     </li>`;
+}
+
+/**
+ * guestIn names a customer, whose contact may not be stored yet.
+ * @param {Summary} summary
+ * @param {string} id
+ */
+function guestIn({contacts}, id) {
+  const {name, email} = contacts?.changes?.find(({customerID}) => customerID === id) ?? {};
+  return isolated(name ?? email) || whoIs(id);
 }
 
 /** @param {Row} row */
@@ -173,13 +193,14 @@ function nameOf({title, eventID, eventType}) {
 
 /**
  * @param {Change} change
+ * @param {Preview} preview
  * @param {Halls} halls
  */
-function particulars(change, halls) {
+function particulars(change, preview, halls) {
   const {outcome, fields, eventType = '', eventID = '', customerID, seats = 1, category, orderID, ticketTypes} = change;
   if (customerID) {
     const party = halls.partyOf({eventType, eventID}, {seats, category, orderID, ticketTypes});
-    return [customerID, seats === 1 && '1 seat', party].filter(Boolean).join(', ');
+    return [guestIn(preview, customerID), seats === 1 && '1 seat', party].filter(Boolean).join(', ');
   }
   if (outcome === 'updated') {
     return fields.map(({field, before, after}) => html`

@@ -48,6 +48,9 @@ export const meanings = {
   'Rows to skip': {status: 'Status', cancelled: 'Cancelled', active: 'Active'},
 };
 
+/** contactMeanings are offered while contacts are stored. Such a column can also be the one that gives the IDs. */
+export const contactMeanings = {guestName: 'Guest’s name', email: 'Email address'};
+
 /** @type {Record<string, Record<string, string>>} the same for the plan of a hall */
 export const planMeanings = {
   Plan: {
@@ -74,7 +77,7 @@ export function placeOf({sheet, row, line}) {
 }
 
 const flag = '--(?:type|capacity|date-order|year|column|add-types|shorten|similar|ids|sheet|' +
-  'category|set|only|two-years|earliest|zones|skip-invalid)\\b';
+  'category|set|only|two-years|earliest|zones|skip-invalid|contacts|contact-changes)\\b';
 
 /**
  * rewordings remove advice about command-line flags from the importer's messages, because the form offers those
@@ -94,6 +97,7 @@ const rewordings = [
   [new RegExp(`[:;,] (?:(?![:;] ).)*${flag}.*`), ''],
   [/(?:: raise the cluster's feature level with|, to which) demsctl cluster upgrade(?: raises the cluster)?/,
     ': ask an operator to raise the cluster’s feature level'],
+  [/run demsctl mail resend EVENT --customer ID/, 'use “Find a guest” and “Resend by email”'],
   [/; set one with demsctl city add --zone|, which demsctl city add --zone gives it/, '; ask an operator to set one'],
   [/ with demsctl order put/, ''],
 ];

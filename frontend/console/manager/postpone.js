@@ -6,7 +6,7 @@ import {appointmentFields} from './fields.js';
 import {isOwn} from '../common/ids.js';
 import {html} from '../common/markup.js';
 import {note} from '../common/parts.js';
-import {count} from '../common/words.js';
+import {count, list} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Event} Event */
 
@@ -51,11 +51,24 @@ export function postponement(event, texts, endsFrom) {
 
   return html`
     ${!hasDate && fixed}
-    ${appointmentFields(texts, {hasDate, endsFrom, hasCloses: Boolean(event.closes)})}
+    ${appointmentFields(texts, {hasDate, endsFrom, hasCloses: Boolean(event.closes)})}`;
+}
+
+/**
+ * effectOfMove says what a new time or venue means for the guests.
+ * @param {Event} event
+ * @param {string} reach see whomToTell
+ */
+export function effectOfMove(event, reach) {
+  return html`
     <p class="small soft" data-key="effect">
-      ${event.booked > 0 &&
-        `The tickets stay valid (${count(event.booked, 'seat')}), and the ticket holders will see a notice.`}
+      ${event.booked > 0 && `The tickets stay valid (${count(event.booked, 'seat')}).`} ${whomToTell(event, reach)}
     </p>`;
+}
+
+/** @param {import('./fields.js').Texts} edits */
+export function changesTime(edits) {
+  return ['date', 'endDate', 'startTime', 'endTime'].some((name) => name in edits);
 }
 
 /**
@@ -64,8 +77,7 @@ export function postponement(event, texts, endsFrom) {
  * @param {import('./fields.js').Texts} edits
  */
 export function closingWarning({closes}, edits) {
-  const isMoved = ['date', 'endDate', 'startTime', 'endTime'].some((name) => name in edits);
-  return closes && isMoved && !('closes' in edits) && note({
+  return closes && changesTime(edits) && !('closes' in edits) && note({
     key: 'closes',
     title: 'The closing time does not move with the event.',
     text: `From ${moment(closes)}, sales are closed. To sell until another time, change “Sales close” too.`,
@@ -76,7 +88,26 @@ export function closingWarning({closes}, edits) {
 /**
  * postponed says what the step has done.
  * @param {Event} event
+ * @param {string} reach see whomToTell
  */
-export function postponed(event) {
-  return {title: 'Event rescheduled.', text: `It is now on ${appointment(event)}. Everyone keeps their seat.`};
+export function postponed(event, reach) {
+  const text = `It is now on ${appointment(event)}. Everyone keeps their seat. ${whomToTell(event, reach)}`;
+  return {title: 'Event rescheduled.', text};
+}
+
+/**
+ * whomToTell says who has to hear of a new time or venue. Only guests who sign in to the console see its notice.
+ * @param {Event} event
+ * @param {string} reach who will get an email, or empty if DEMS sends none
+ */
+export function whomToTell({booked, held, waiting}, reach) {
+  const groups = [
+    booked && !reach ? 'the guests under “Who has booked”' : '',
+    held ? 'those with seats on hold' : '',
+    waiting ? 'those on the waiting list' : '',
+  ].filter(Boolean);
+  if (reach) {
+    return [booked && reach, groups.length > 0 && `No email goes to ${list(groups)}.`].filter(Boolean).join(' ');
+  }
+  return groups.length > 0 ? `DEMS sends no emails about this, so you need to tell ${list(groups)}.` : '';
 }

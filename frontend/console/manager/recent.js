@@ -4,7 +4,9 @@ import {appointment, moment} from '../common/captions.js';
 import {eventsOf, isOfOrder} from '../common/changes.js';
 import {readChanges} from '../common/feed.js';
 import {namedIn} from './fields.js';
+import {listedOrder} from '../common/guestline.js';
 import {placeWords} from '../common/hall.js';
+import {roleOf} from '../common/ids.js';
 import {Load} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
@@ -122,7 +124,8 @@ export class Recent {
  */
 function deedOf(session, change, key) {
   const {op, by, customerID, outcome, before, title, date, capacity = 0, affected = []} = change;
-  const who = by === customerID || !customerID ? by : `${by}, for ${whoIs(customerID)},`;
+  const actor = by && roleOf(by) === 'customer' ? whoIs(by) : by;
+  const who = by === customerID || !customerID ? actor : `${by}, for ${whoIs(customerID)},`;
   if (isOfOrder(change)) {
     return orderDeed(who, change, key);
   }
@@ -169,12 +172,13 @@ function deedOf(session, change, key) {
  */
 function orderDeed(who, {op, outcome, orderID, order, dropped = []}, key) {
   const [has, lost] = [order?.items ?? [], dropped].map((items) => seatsIn(items.filter((one) => keyOf(one) === key)));
+  const which = listedOrder(orderID) ? `order ${orderID}` : 'an order';
   if (op === 'cancelOrder') {
-    return `${who} ${outcome} order ${orderID} with ${aSeat(lost)} for this event.`;
+    return `${who} ${outcome} ${which} with ${aSeat(lost)} for this event.`;
   }
 
   const givenUp = lost > 0 ? `, and gave up ${aSeat(lost)}` : '';
-  return `${who} ${outcome} order ${orderID} with ${has > 0 ? aSeat(has) : 'no seats'} for this event${givenUp}.`;
+  return `${who} ${outcome} ${which} with ${has > 0 ? aSeat(has) : 'no seats'} for this event${givenUp}.`;
 }
 
 /**
@@ -195,7 +199,7 @@ function effectsOf({effects = []}, key) {
   const here = effects.filter((effect) => keyOf(effect) === key);
   return Object.entries(fates).flatMap(([kind, words]) => {
     const parties = byCustomer(here.filter(({outcome, reason}) => `${outcome} ${reason}` === kind));
-    const names = parties.map(({customerID, seats}) => customerID + aside({seats}));
+    const names = parties.map(({customerID, seats}) => whoIs(customerID) + aside({seats}));
     const who = names.length > namesShown ? tally(parties, 'customer') : list(names);
     return names.length > 0 ? [`${words}: ${who}.`] : [];
   });

@@ -1,13 +1,19 @@
-// The guests who lose their seats in a removal: why, and the list of them for refunds.
+// The guests whom a removal affects: why some lose their seats, and the list for telling and refunding them.
 
+import {isolated} from '../common/bidi.js';
+import {dateOf, dayInFull} from '../common/dates.js';
+import {groupBy} from '../common/groups.js';
+import {addressOf} from '../common/guestline.js';
 import {html} from '../common/markup.js';
+import {whoIs} from '../common/names.js';
 import {ReprintPanel} from './reprints.js';
 import {typeWords} from '../common/seats.js';
-import {Sheet, guestCell} from './sheet.js';
+import {Sheet} from './sheet.js';
 import {nameOf} from './eventnames.js';
 
 /** @typedef {import('../common/types.js').Affected} Affected */
 /** @typedef {import('../common/types.js').Event} Event */
+/** @typedef {Affected | import('../common/types.js').Effect} Other Somebody to tell who has not lost a booking. */
 
 /** @type {Record<string, string>} */
 const causes = {
@@ -19,6 +25,9 @@ const causes = {
   too_many_seats: 'the other event allows fewer seats per customer',
   monthly_limit: 'they have reached the monthly limit',
 };
+
+const emailAdvice = 'DEMS emails the guests who had tickets and are listed with a working address. You need to tell ' +
+  'the others. “Unsent email” shows whose message has not gone out.';
 
 /**
  * causeOf says why some seats are not moved. Below level 4 the cluster does not say, but the target may show it.
@@ -41,48 +50,100 @@ export function causeOf({cause, category, seats = 1}, to) {
   return seats > (to.seatsPerCustomer ?? 1) ? causes.too_many_seats : unknown;
 }
 
-/** RefundPanel lists the cancelled seats. The event is gone, so the console cannot ask for them again. */
+/** RefundPanel lists the guests of a removed event. It is gone, so the console cannot ask for them again. */
 export class RefundPanel {
-  sheet = new Sheet();
+  /** @type {Sheet} */
+  sheet = new Sheet(() => this.view.session.addressBook);
   /** @type {import('../common/types.js').Handlers} */
   handlers = {...this.sheet.handlers, reprint: () => this.view.goTo(new ReprintPanel(this.view, this, this.moves))};
-  unsaved = 'The refund list has been closed.';
+  unsaved = 'The list of the removed event’s guests has been closed.';
 
   /**
    * @param {import('./city.js').CityView} view
    * @param {Event} event
-   * @param {Affected[]} parties
+   * @param {object} guests
+   * @param {Affected[]} guests.lost the cancelled bookings
+   * @param {Other[]} guests.others the moved bookings, and the released holds and waiting-list entries
+   * @param {import('../common/changes.js').Move[]} guests.moves of the guests who get other numbered seats
    * @param {(party: Affected) => string} explain
-   * @param {import('../common/changes.js').Move[]} moves of the guests who keep their seats
    */
-  constructor(view, event, parties, explain, moves) {
+  constructor(view, event, {lost, others, moves}, explain) {
     this.view = view;
-    this.moves = moves;
     this.event = event;
-    this.parties = parties;
+    this.lost = lost;
+    this.others = others;
+    this.moves = moves;
     this.explain = explain;
   }
 
   render() {
+    const hasLost = this.lost.length > 0;
+    const isEmailed = this.view.mayHaveMail && !this.view.session.hasEnded(this.event);
+    const advice = this.view.hasMail ? emailAdvice : `If email is on, ${emailAdvice}`;
     return html`
-      <div class="panel broad printed" data-key="refunds">
+      <div class="panel printed ${hasLost && 'broad'}" data-key="refunds">
         <div class="head">
-          <h2 tabindex="-1">Customers to refund</h2>
+          <h2 tabindex="-1">${this.event.paid && hasLost ? 'Customers to refund' : 'Guests to tell'}</h2>
           <button class="quiet" data-do="close">Close</button>
         </div>
         <p class="fact">
           <b>${nameOf(this.view.session, this.event)}</b>
+          <span>${isEmailed ? advice : 'DEMS sends no emails about this, so you need to tell these guests.'}</span>
           <span>Print or save this list before you leave the page.</span>
         </p>
         ${this.moves.length > 0 && html`<p><button data-do="reprint">Show who needs a new ticket</button></p>`}
-        ${this.sheet.render(`refunds-${this.event.eventID}`, this.parties, {
-          Customer: ({customerID}) => guestCell(customerID),
-          Order: ({orderID}) => orderID,
-          Seats: ({seats = 1, category}) => `${seats} ${this.view.session.halls.nameOf(this.event, category)}`.trim(),
-          Types: typeWords,
-          Tickets: ({tickets}) => tickets?.join(' '),
-          Cause: this.explain,
-        })}
+        ${hasLost ? [this.#lostSheet(), this.#alsoTell()] : this.#othersSheet()}
       </div>`;
   }
+
+  /** lostSheet has only the cancelled seats, because scripts may refund every row of its file. */
+  #lostSheet() {
+    return this.sheet.render(`refunds-${this.event.eventID}`, this.lost, {
+      Customer: ({customerID}) => this.sheet.guestCell(customerID),
+      Order: ({orderID}) => orderID,
+      Seats: ({seats = 1, category}) => `${seats} ${this.view.session.halls.nameOf(this.event, category)}`.trim(),
+      Types: typeWords,
+      Tickets: ({tickets}) => tickets?.join(' '),
+      Cause: this.explain,
+    });
+  }
+
+  #othersSheet() {
+    return this.sheet.render(`guests-to-tell-${this.event.eventID}`, this.others, {
+      Customer: ({customerID}) => this.sheet.guestCell(customerID),
+      Order: ({orderID}) => orderID,
+      Change: (party) => ({text: changeOf(party), markup: changeInWords(party)}),
+    });
+  }
+
+  #alsoTell() {
+    const lines = groupBy(this.others, changeOf).map((parties) => {
+      const guests = [...new Set(parties.map(({customerID}) => customerID))].map((id) => html`
+        <span>${whoIs(id)}${addressOf(this.view.session.addressBook.of(id))}</span>`);
+      return html`<p class="fact"><b>${changeInWords(parties[0])}</b>${guests}</p>`;
+    });
+    return lines.length > 0 && html`
+      <section data-key="also">
+        <div class="head"><h2>Also tell</h2><span class="soft small">not in the CSV file</span></div>
+        ${lines}
+      </section>`;
+  }
+}
+
+/** @param {Other} party */
+function changeOf({outcome, eventID}) {
+  if (outcome === 'rebooked') {
+    return `Moved to ${eventID}`;
+  }
+  return outcome === 'left' ? 'Removed from the waiting list' : 'Hold released';
+}
+
+/**
+ * changeInWords is changeOf for the screen, where the other event has its title and date instead of its ID.
+ * @param {Other} party
+ */
+function changeInWords(party) {
+  const target = /** @type {import('../common/types.js').Captioned} */ (party);
+  const date = party.outcome === 'rebooked' && target.title && dateOf(target);
+  return date ? `Moved to ${isolated(target.title)}, ${dayInFull(date)}` : changeOf(party);
 }

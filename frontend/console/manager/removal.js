@@ -199,7 +199,7 @@ export class Removal {
         const explain = (/** @type {Affected} */ party) => fate === 'rebook' ? causeOf(party, target) : '';
 
         panel.editor.edits = {};
-        showAffected(view, shown, affected, explain);
+        showAffected(view, shown, {affected, released}, explain);
 
         const text = `${report(byCustomer(affected), released)} ${this.#aboutTickets(affected)}`;
         return {title: 'Event removed.', text};
@@ -332,9 +332,12 @@ export class Removal {
     const again = this.asked?.isRepeated && 'Availability has changed, ' +
       'so guests would be moved to an event with a different title. Please check again. ';
     const used = event?.checkedIn ? `This includes ${count(event.checkedIn, 'used ticket')}. ` : '';
+    const reach = affected.length + released.length > 0 && !isRefused ? this.panel.removalAudience.words : '';
+    const telling = affected.length + released.length > 0 ?
+      `${reach || 'DEMS sends no emails about this.'} You will get a list of the affected guests. ` : '';
     const question = this.asked && isPossible && confirmation({
       title: `Remove this ${nounOf(view.session, shown)} with ${tally(affected, 'booking')}?`,
-      text: [again, `${name}. ${effect}${used}`, targets, `${ends}This cannot be undone.`],
+      text: [again, `${name}. ${effect}${used}`, targets, `${ends}${telling}This cannot be undone.`],
       yes: `Remove event with ${tally(affected, 'booking')}`,
       blocked: view.action.busy,
     });
@@ -344,6 +347,7 @@ export class Removal {
       ${ends && html`
         <p class="row" data-key="ends"
           >${isRefused ? 'The event cannot be removed while it has bookings or holds.' : ends}</p>`}
+      ${reach && !question && html`<p class="moves" data-key="reach">${reach}</p>`}
       <p class="row" data-key="remove">
         <button data-do="remove" ${!isPossible && html`disabled`} ${blockedIf(view.action.busy)}>${words}</button>
       </p>
@@ -391,19 +395,19 @@ function report(affected, released) {
 }
 
 /**
- * showAffected opens the list of those who need a refund or a new ticket after a removal, if there are any.
+ * showAffected opens the list of those whom staff must tell, refund or give a new ticket after a removal, if any.
  * @param {import('./city.js').CityView} view
  * @param {import('../common/types.js').Event} removed
- * @param {Affected[]} affected
+ * @param {{affected?: Affected[], released?: import('../common/types.js').Effect[]}} effects
  * @param {(party: Affected) => string} explain says why some seats were not moved
  */
-export function showAffected(view, removed, affected, explain) {
+export function showAffected(view, removed, {affected = [], released = []}, explain) {
   const lost = affected.filter((party) => !isMoved(party));
+  const others = [...affected.filter(isMoved), ...released];
   const moves = movesIn({eventType: removed.eventType, affected});
-  if (lost.length > 0) {
-    view.open(new RefundPanel(view, removed, lost, explain, moves));
-  } else if (moves.length > 0) {
-    view.open(new ReprintPanel(view, undefined, moves));
+  if (lost.length + others.length > 0) {
+    const guests = new RefundPanel(view, removed, {lost, others, moves}, explain);
+    view.open(lost.length === 0 && moves.length > 0 ? new ReprintPanel(view, guests, moves) : guests);
   } else if (view.panel?.key === keyOf(removed)) {
     view.open(undefined);
   }

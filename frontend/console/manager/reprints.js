@@ -10,7 +10,7 @@ import {Load, always} from '../common/load.js';
 import {html} from '../common/markup.js';
 import {loaded} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
-import {Sheet, guestCell} from './sheet.js';
+import {Sheet} from './sheet.js';
 import {count, eventOf} from '../common/words.js';
 
 /** changesRead is the largest number of recent changes that the change feed returns. */
@@ -23,7 +23,8 @@ const ticketsAtOnce = 50;
 /** @typedef {import('../common/passes.js').Booking} Booking */
 
 export class ReprintPanel {
-  sheet = new Sheet();
+  /** @type {Sheet} */
+  sheet = new Sheet(() => this.view.session.addressBook);
   /** @type {number | undefined} the index of the first move whose ticket is shown. If unset, the list is shown. */
   #first = undefined;
 
@@ -124,7 +125,7 @@ export class ReprintPanel {
       <p class="fact">These tickets are still valid, but printed copies show the old seat. ${reach}</p>
       <p class="row">${batches}</p>
       ${this.sheet.render('new-tickets', moves, {
-        Customer: ({customerID = ''}) => guestCell(customerID),
+        Customer: ({customerID = ''}) => this.sheet.guestCell(customerID),
         Ticket: ({ticket}) => ticket,
         Before: ({former}) => placeWords([former]),
         Now: ({place}) => placeWords([place]) || 'no numbered seat',

@@ -2,7 +2,7 @@
 
 import {moment} from '../common/captions.js';
 import {movesIn} from '../common/changes.js';
-import {guestLine} from './guestline.js';
+import {guestLine} from '../common/guestline.js';
 import {categoryWords, isSplit, placeWords, seatingOf} from '../common/hall.js';
 import {customerPath} from '../common/ids.js';
 import {focusOn} from '../common/input.js';
@@ -166,9 +166,10 @@ export class Reseating {
       }
 
       const claim = seat.expires ? `held until ${moment(seat.expires)}` : `ticket ${seat.ticket}`;
+      const facts = [claim, this.panel.partyOf(seat), seat.checkedIn && 'checked in'];
       const split = isSplit(this.occupancy.hall, party);
       return html`
-        <p>${guestLine(seat.customerID, [claim, this.panel.partyOf(seat), seat.checkedIn && 'checked in'])}</p>
+        <p>${guestLine(this.panel.view.session, seat.customerID, facts)}</p>
         ${party.length > 1 && html`<p>Seats in this group: ${seatingOf({places: party, split})}.</p>`}`;
     })];
   }

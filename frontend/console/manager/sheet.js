@@ -1,15 +1,21 @@
 // A table that a manager prints, or saves as CSV.
 
 import {download} from '../common/download.js';
-import {html} from '../common/markup.js';
+import {Failure, asFailure} from '../common/failure.js';
+import {addressOf} from '../common/guestline.js';
+import {changed, html} from '../common/markup.js';
 import {guestName} from '../common/names.js';
+import {blockedIf, note} from '../common/parts.js';
 
 /** mostRows is how many rows are shown and printed at once. The file has all. */
 const mostRows = 2000;
 
 export class Sheet {
   #first = 0;
-  #save = () => {};
+  #save = async () => {};
+  #isSaving = false;
+  /** @type {Failure | undefined} why the last file has no names */
+  #failure = undefined;
 
   /** @type {import('../common/types.js').Handlers} */
   handlers = {
@@ -19,6 +25,55 @@ export class Sheet {
       this.#first = Number(select.value);
     },
   };
+
+  /** @param {() => import('../common/addressbook.js').AddressBook} addressBook */
+  constructor(addressBook) {
+    this.addressBook = addressBook;
+  }
+
+  /** rewind shows the first rows again. */
+  rewind() {
+    this.#first = 0;
+  }
+
+  /**
+   * guestCell returns a cell for the column Customer. The page shows the name, and the file has the ID.
+   * @param {string} id
+   */
+  guestCell(id) {
+    const label = this.addressBook().labelOf(id);
+    if (label) {
+      return {text: id, markup: html`<bdi>${label}</bdi>${addressOf(this.addressBook().of(id))}`};
+    }
+    const name = guestName(id);
+    return {text: id, markup: name ? html`<bdi>${name}</bdi> <span class="id">${id}</span>` : id};
+  }
+
+  /**
+   * download adds the customers' current names and addresses as the last columns, where they don't disturb scripts. If
+   * they can't be read, it still saves the rest, because the list of a removed event can't be loaded again.
+   * @param {string} name
+   * @param {string[]} header
+   * @param {string[][]} rows
+   */
+  async #download(name, header, rows) {
+    const column = header.indexOf('Customer');
+    this.#isSaving = true;
+    changed();
+    const contacts = await this.addressBook().read(column < 0 ? [] : rows.map((row) => row[column])).catch(asFailure);
+    this.#isSaving = false;
+    this.#failure = contacts instanceof Failure ? contacts : undefined;
+
+    if (contacts instanceof Failure || contacts.size === 0) {
+      download(name, csvFile([header, ...rows]));
+      return;
+    }
+    const named = rows.map((row) => {
+      const contact = contacts.get(row[column]);
+      return [...row, contact ? contact.name ?? '' : guestName(row[column]), contact?.email ?? ''];
+    });
+    download(name, csvFile([[...header, 'Name', 'Email'], ...named]));
+  }
 
   /**
    * render leaves out the columns that are empty.
@@ -34,16 +89,22 @@ export class Sheet {
     const cellsOf = (row) => headings.map((heading) => columns[heading](row) ?? '');
     const textsOf = (/** @type {T} */ row) => cellsOf(row).map((cell) => String(cell.text ?? cell));
     const header = headings.map((heading) => fileHeadings[heading] ?? heading);
-    this.#save = () => download(`${name}.csv`, csvFile([header, ...rows.map(textsOf)]));
+    this.#save = () => this.#download(`${name}.csv`, header, rows.map(textsOf));
 
     const lines = rows.slice(this.#first, this.#first + mostRows).map((row) => html`
       <tr>${cellsOf(row).map((cell) => html`<td>${cell.markup ?? String(cell)}</td>`)}</tr>`);
     return html`
       <p class="row" data-key="sheet buttons">
-        <button class="main" data-do="print">Print</button>
-        <button data-do="saveSheet">Download (CSV)</button>
+        <button class="main" data-do="print" ${blockedIf(this.addressBook().isLoading)}>Print</button>
+        <button data-do="saveSheet" ${blockedIf(this.#isSaving)}>Download (CSV)</button>
         ${rows.length > mostRows && this.#parts(rows.length)}
       </p>
+      ${this.#failure && note({
+        key: 'file',
+        title: 'The file was saved without names and addresses. Try downloading it again.',
+        text: this.#failure.message,
+        refused: true,
+      })}
       <table class="roll" data-key="sheet">
         <thead><tr>${headings.map((heading) => html`<th scope="col">${heading}</th>`)}</tr></thead>
         <tbody>${lines}</tbody>
@@ -77,13 +138,4 @@ export function csvFile(rows) {
 function csvCell(text) {
   const guarded = /^\s*[=+\-@']/.test(text) ? `'${text}` : text;
   return /[",;\t\r\n]|^\s|\s$/.test(guarded) ? `"${guarded.replaceAll('"', '""')}"` : guarded;
-}
-
-/**
- * guestCell returns a cell for a Sheet. The page shows the name and the ID, and the CSV file has only the ID.
- * @param {string} id
- */
-export function guestCell(id) {
-  const name = guestName(id);
-  return {text: id, markup: name ? html`<bdi>${name}</bdi> <span class="id">${id}</span>` : id};
 }

@@ -1,9 +1,9 @@
 // The search for tickets at all events of a manager's city. It needs level 8.
 
 import {appointment, headingOf} from '../common/captions.js';
-import {customerOf} from '../common/customer.js';
+import {customerOf, isTypedID} from '../common/customer.js';
 import {groupBy} from '../common/groups.js';
-import {guestLine} from './guestline.js';
+import {guestLine, listedOrder} from '../common/guestline.js';
 import {placeWords} from '../common/hall.js';
 import {patterns} from '../common/ids.js';
 import {Load} from '../common/load.js';
@@ -13,14 +13,11 @@ import {merged} from '../common/seats.js';
 import {count, keyOf} from '../common/words.js';
 
 /** @typedef {import('../common/types.js').Captioned} Captioned */
+/** @typedef {import('../common/types.js').FoundTicket} Found */
 /**
- * @typedef {import('../common/types.js').EventKey & {ticket: number, customerID: string, category?: string,
- *   orderID?: string, place?: string, ticketType?: string, checkedIn?: unknown, outside?: unknown}} Found
+ * @typedef {{tickets: Found[], more: boolean, events: Captioned[], others: string[]}} Result others are the
+ * matching contacts without any of these tickets.
  */
-/** @typedef {{tickets: Found[], more: boolean, events: Captioned[]}} Result */
-
-/** longestQuery is the cluster's limit. */
-export const longestQuery = 200;
 
 /** likeCode matches text without its separators that may be a ticket code, even a mistyped one. */
 const likeCode = /[a-z0-9]{20}/i;
@@ -36,7 +33,7 @@ export class TicketSearch {
 
   /** @type {Load<{query: string, press: number}, Result>} */
   result = new Load(() => this.#asked, async ({query}, signal) => {
-    const {api} = this.session;
+    const {api, addressBook} = this.session;
     /** @type {{tickets: Found[], more: boolean}} */
     const {tickets, more} = await api.ask('POST', '/v1/ticket-searches', {body: {query}, signal});
 
@@ -45,7 +42,11 @@ export class TicketSearch {
       const page = await api.get('/v1/events', {eventType, eventID}, signal).catch(() => undefined);
       return page?.events[0] ?? {eventType, eventID};
     }));
-    return {tickets, more, events};
+
+    // A ticket number would match the digits in many addresses.
+    const contacts = await addressBook.search(isTypedID(query) ? '' : query, signal);
+    const others = contacts.ids.filter((id) => !tickets.some(({customerID}) => customerID === id));
+    return {tickets, more: more || contacts.more, events, others};
   });
 
   /** @param {import('../common/session.js').Session} session */
@@ -82,7 +83,8 @@ export class TicketSearch {
 
     const {value} = this.result;
     const named = asked && asked === this.#asked && customerOf(asked.query, this.session.homeCity);
-    const isOnly = value && !value.more && value.tickets.every(({customerID}) => customerID === named);
+    const isOnly = value && !value.more && value.others.length === 0 &&
+      value.tickets.every(({customerID}) => customerID === named);
     return isOnly ? value.tickets[0]?.customerID : undefined;
   }
 
@@ -93,12 +95,17 @@ export class TicketSearch {
       return note({key: 'search', title, text: failure.message, refused: true});
     }
 
-    return loaded(this.result, 'the tickets', ({tickets, more, events}) => html`
+    return loaded(this.result, 'the tickets', ({tickets, more, events, others}) => html`
       <section data-key="found">
         <p role="status">
-          <b>${more && 'The first '}${tickets.length > 0 ? count(tickets.length, 'ticket') : 'No tickets'} found</b>
+          <b>${tickets.length > 0 ? [more && 'The first ', count(tickets.length, 'ticket')] : 'No tickets'} found</b>
         </p>
         <ul class="owned">${events.map((event) => this.#event(event, tickets))}</ul>
+        ${others.length > 0 && html`
+          <h3 class="others">Other matching guests</h3>
+          <ul class="owned" data-key="others">
+            ${others.map((id) => html`<li data-key="${id}">${guestLine(this.session, id, [])}</li>`)}
+          </ul>`}
         ${more && html`<p data-key="more">There are more results. Enter more of the name to narrow the search.</p>`}
         ${this.#lookUp(tickets)}
       </section>`);
@@ -116,9 +123,9 @@ export class TicketSearch {
       const [seats] = merged(party, () => '');
       const inside = party.filter(({checkedIn}) => checkedIn).length;
       const outside = party.filter((one) => one.outside).length;
-      return html`<p>${guestLine(customerID, [
+      return html`<p>${guestLine(this.session, customerID, [
         party.length === 1 && `ticket ${ticket}`,
-        this.session.halls.partyOf(event, seats),
+        this.session.halls.partyOf(event, {...seats, orderID: listedOrder(seats.orderID)}),
         placeWords(party.map(({place}) => place)),
         inside && `${inside} checked in`,
         outside && `${outside} checked out`,
@@ -140,7 +147,8 @@ export class TicketSearch {
     const query = this.#asked?.query ?? '';
     const id = customerOf(query, this.session.homeCity);
     const mayBeCode = likeCode.test(id.replace(/[^a-z0-9]/gi, '').slice(4));
-    const isID = !mayBeCode && new RegExp(`^${patterns.customer}$`).test(id);
+    const mayBeContact = this.session.addressBook.isAvailable && !isTypedID(query); // the ID becomes part of a URL
+    const isID = !mayBeCode && !mayBeContact && new RegExp(`^${patterns.customer}$`).test(id);
     return isID && !tickets.some(({customerID}) => customerID === id) && html`
       <p class="small soft" data-key="lookUp">
         The search covers only this city's tickets. For holds and waiting lists, look up

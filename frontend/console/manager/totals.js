@@ -14,7 +14,8 @@ import {Sheet} from './sheet.js';
 
 /** TotalsPanel reads the whole guest list once, and shows when it did. */
 export class TotalsPanel {
-  sheet = new Sheet();
+  /** @type {Sheet} */
+  sheet = new Sheet(() => this.former.view.session.addressBook);
 
   /** @type {Load<boolean, Totals>} */
   totals = new Load(always, async (_, signal) => {

@@ -1,6 +1,6 @@
 // The step in which a manager gives a ticket to another customer, or gives it a new code. It needs level 4.
 
-import {customerIn} from '../common/customer.js';
+import {CustomerField} from './customerfield.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
 import {blockedIf} from '../common/parts.js';
@@ -22,9 +22,9 @@ export class Transfer {
       this.ticket = 0;
       focusOn(opener);
     },
-    passOn: (form) => {
-      const receiver = customerIn(form.elements.receiver, this.panel.view.session.homeCity);
-      return receiver && this.#replace(receiver);
+    passOn: () => {
+      const named = this.receiver.read('Enter a name or a customer ID.');
+      return named && this.#replace(named.customer, named.check);
     },
     newCode: () => this.#replace(undefined),
   };
@@ -32,18 +32,25 @@ export class Transfer {
   /** @param {import('./guestpanel.js').GuestPanel} panel */
   constructor(panel) {
     this.panel = panel;
+    this.receiver = new CustomerField(panel.view.session, 'receiver');
+    Object.assign(this.handlers, this.receiver.handlers);
   }
 
-  /** @param {string | undefined} customerID of the receiver */
-  async #replace(customerID) {
+  /**
+   * @param {string | undefined} customerID of the receiver
+   * @param {() => Promise<boolean>} [check]
+   */
+  async #replace(customerID, check) {
     const {panel, ticket: old} = this;
     await panel.view.send({
       what: customerID ? `Transferring ticket ${old} to ${whoIs(customerID)}` : `Replacing ticket ${old}`,
       method: 'POST',
       path: `/v1/tickets/${old}/replacements`,
       body: {customerID},
+      check,
       done: async ({ticket}) => {
         this.ticket = 0;
+        this.receiver.reset();
         await panel.showTickets(ticket.customerID, ticket);
         return {
           title: `${whoIs(ticket.customerID)} now has ticket ${ticket.ticket}.`,
@@ -66,11 +73,7 @@ export class Transfer {
     const blocked = blockedIf(this.panel.view.action.busy);
     return ticket === this.ticket && html`
       <form class="note fields" data-key="transfer" data-submit="passOn">
-        <div>
-          <label class="lab" for="receiver">Who gets ticket ${ticket}?</label>
-          <input id="receiver" name="receiver" required autocapitalize="off" spellcheck="false" autocomplete="off"
-            autofocus>
-        </div>
+        ${this.receiver.render(`Who gets ticket ${ticket}?`, html`required autofocus`)}
         <p>A new ticket is issued for the seat. The old one stops working, including any printed copy.</p>
         <p class="do">
           <button class="main" ${blocked}>Transfer the ticket</button>

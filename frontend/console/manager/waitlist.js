@@ -1,6 +1,6 @@
 // The waiting list of an event as its manager sees it.
 
-import {guestLine} from './guestline.js';
+import {guestLine} from '../common/guestline.js';
 import {html} from '../common/markup.js';
 import {Pager, pageButtons} from './pager.js';
 import {loaded} from '../common/parts.js';
@@ -43,7 +43,8 @@ export class Waitlist {
       <ol class="line" data-key="page ${cursors.length}" aria-label="Waiting list">
         ${waits.map((wait) => html`
           <li data-key="${wait.customerID}">
-            <span class="soft">${wait.position}</span>${guestLine(wait.customerID, [this.panel.partyOf(wait)])}
+            <span class="soft">${wait.position}</span>
+            ${guestLine(this.panel.view.session, wait.customerID, [this.panel.partyOf(wait)])}
           </li>`)}
       </ol>
       ${pageButtons(page, {handler: 'waits', list: 'the waiting list', between})}`;

@@ -97,8 +97,9 @@ export class ClusterView {
    * @param {Status} [previous]
    */
   async #loadStatus(signal, previous) {
-    /** @type {{nodes?: NodeStatus[], leader: string, level?: number, frontEnds?: Troubled[]} & Troubled} */
-    const {nodes, leader, level, frontEnds = [], problems: own} = await this.session.api.get('/v1/cluster', {}, signal);
+    /** @type {Partial<Status> & {leader: string, frontEnds?: Troubled[]} & Troubled} */
+    const status = await this.session.api.get('/v1/cluster', {}, signal);
+    const {nodes, leader, level, notes, frontEnds = [], problems: own} = status;
     if (!nodes?.length) {
       throw new Failure('This front end has not reached any node yet.', 503, 'unavailable');
     }
@@ -106,7 +107,7 @@ export class ClusterView {
     this.controls.follow(nodes, leader);
     document.documentElement.style.setProperty('--nodes', String(nodes.length));
     const others = own ? [...frontEnds, {id: 'Cluster', problems: own}] : frontEnds;
-    return {nodes, leader, level, others, abreast: abreast(nodes, previous?.abreast)};
+    return {nodes, leader, level, notes, others, abreast: abreast(nodes, previous?.abreast)};
   }
 
   /**
@@ -147,7 +148,7 @@ export class ClusterView {
       ${this.#headline(status, columns)}
       <div class="two">
         <div>
-          <div>${this.#stage()}${problems(status)}${this.topology.reminder(status)}</div>
+          <div>${this.#stage()}${problems(status)}${remarks(status)}${this.topology.reminder(status)}</div>
           <div>${loom(columns, status.leader, this.tape)}</div>
           ${this.topology.render(status)}
         </div>
@@ -359,4 +360,10 @@ function problems({nodes, others}) {
   const items = [...nodes, ...others].flatMap((node) => (node.problems ?? []).map(({code, detail}) => html`
     <li><b>${node.id || node.address}</b> <span>${detail} <span class="id">${code}</span></span></li>`));
   return items.length > 0 && html`<ul class="note problems" data-key="problems" aria-label="Problems">${items}</ul>`;
+}
+
+/** @param {Status} status */
+function remarks({notes = []}) {
+  const items = notes.map((text) => html`<li><p>${text}</p></li>`);
+  return items.length > 0 && html`<ul class="note advice" data-key="notes" aria-label="Notes">${items}</ul>`;
 }

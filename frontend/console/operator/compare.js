@@ -19,6 +19,7 @@ const verdicts = {ok: '= matches', odd: '≠ differs', guilty: 'Convicted', out:
  * @property {string} leader
  * @property {number} [level]
  * @property {NodeStatus[]} nodes
+ * @property {string[]} [notes] advice that raises no alarm
  * @property {Troubled[]} others the front ends that have problems, and the cluster if it has some as a whole
  * @property {NodeStatus[]} abreast the nodes whose digests can be compared; see the function abreast
  */

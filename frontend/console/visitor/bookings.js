@@ -5,7 +5,7 @@ import {groupBy} from '../common/groups.js';
 import {seatingOf} from '../common/hall.js';
 import {allowance} from './limit.js';
 import {html} from '../common/markup.js';
-import {readable} from '../common/names.js';
+import {whoIs} from '../common/names.js';
 import {isOfConsole} from './order.js';
 import {blockedIf, loaded, note} from '../common/parts.js';
 import {merged} from '../common/seats.js';
@@ -21,7 +21,7 @@ export function bookingsOf(view) {
   return html`
     <section class="bookings" data-key="bookings">
       <div class="head">
-        <h2 tabindex="-1">${bookingFor ? `Bookings for ${readable(bookingFor)}` : 'Your bookings'}</h2>
+        <h2 tabindex="-1">${bookingFor ? `Bookings for ${whoIs(bookingFor)}` : 'Your bookings'}</h2>
         <span class="soft">${schedule.value?.bookings.length}</span>
       </div>
       ${loaded(schedule, 'the bookings', ({bookings}) => {
@@ -62,7 +62,7 @@ function entry(view, booking) {
  */
 function seatLines({session}, booking) {
   const {tickets = [], split} = booking;
-  const named = tickets.map((ticket) => isOfConsole(ticket) ? {...ticket, orderID: undefined} : ticket);
+  const named = tickets.map((one) => isOfConsole(one) || session.hidesIDs ? {...one, orderID: undefined} : one);
   const groups = groupBy(named, ({orderID = '', category = ''}) => `${orderID} ${category}`);
   const parties = groups.map((group) => {
     const words = session.halls.partyOf(booking, merged(group, () => '')[0]);

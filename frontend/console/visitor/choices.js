@@ -1,6 +1,6 @@
 // The buttons in an event's row. If the user can't do anything, the row shows the reason instead.
 
-import {howToBuy} from '../common/buying.js';
+import {howToBook, howToBuy} from '../common/buying.js';
 import {html} from '../common/markup.js';
 import {blockedIf} from '../common/parts.js';
 import {fits, roomsOf} from '../common/seats.js';
@@ -87,10 +87,22 @@ function waysToBook(view, event) {
  * @param {boolean} hasSeat
  */
 function forStranger(view, event, hasSeat) {
-  if (!hasSeat) {
-    return view.mayWaitFor(event) && options(button(view, event, 'signIn', 'Sign in to join the waiting list'));
+  const {session} = view;
+  if (session.hasEmailSignIn && !hasSeat) {
+    return view.mayWaitFor(event) && options(view.claims.joinButton(event));
   }
-  return options(event.paid ? howToBuy(view.session, event) : button(view, event, 'signIn', 'Sign in to book'));
+  if (session.hasEmailSignIn && !event.paid) {
+    return options(button(view, event, 'book', 'Book'));
+  }
+  if (!hasSeat) {
+    return view.mayWaitFor(event) && options(session.hasOpenSignIn ?
+      button(view, event, 'signIn', 'Sign in to join the waiting list') :
+      html`<span class="buying">Ask the box office about the waiting list</span>`);
+  }
+  if (event.paid) {
+    return options(howToBuy(session, event));
+  }
+  return options(session.hasOpenSignIn ? button(view, event, 'signIn', 'Sign in to book') : howToBook(session));
 }
 
 /**

@@ -229,7 +229,7 @@ export class Chooser {
     const anew = choosesAnew && 'The seats already in your order will be reassigned along with these. To keep them, ' +
       'select seats on the map.';
     const take = view.order.isOpen ? `Add ${seats} to the order` : `Book ${seats}`;
-    const mayBeginOrder = next === 'book' && !view.swapping && !view.order.isOpen;
+    const mayBeginOrder = next === 'book' && !view.swapping && !view.order.isOpen && !view.session.isStranger;
     const obstacle = this.#obstacle(event);
     const isBlocked = this.#isBlocked || Boolean(obstacle);
     const {words, advice} = {

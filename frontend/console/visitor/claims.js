@@ -6,6 +6,7 @@ import {groupBy} from '../common/groups.js';
 import {seatingOf} from '../common/hall.js';
 import {HoldTypes} from './holdtypes.js';
 import {catchFocus} from '../common/input.js';
+import {signInFirst} from './intent.js';
 import {html} from '../common/markup.js';
 import {plainItem} from './order.js';
 import {blockedIf} from '../common/parts.js';
@@ -100,6 +101,10 @@ export class Claims {
     if (this.view.action.busy) {
       return;
     }
+    if (this.view.session.isStranger) {
+      signInFirst(this.view, {event, parties: party ? [party] : [], waits: true});
+      return;
+    }
 
     const {ticketTypes, ...seats} = party ?? {};
     rememberTypes(this.view.customer, event, ticketTypes);
@@ -109,12 +114,14 @@ export class Claims {
   }
 
   /** @param {EventKey} event of a hold that is not in an order */
-  #take(event) {
+  async #take(event) {
     const hold = this.holdOn(event);
     if (hold && this.types.areNeeded(hold)) {
-      return this.types.book(hold);
+      await this.types.book(hold);
+    } else {
+      await this.#sendFromSide('Booking', 'POST', 'bookings', event);
     }
-    return this.#sendFromSide('Booking', 'POST', 'bookings', event);
+    this.view.tickets.openIfJustBooked(event);
   }
 
   /**

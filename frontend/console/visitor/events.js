@@ -11,10 +11,11 @@ import {isPast} from '../common/dates.js';
 import {download} from '../common/download.js';
 import {cityOf, customerPath} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
+import {resumeIntent, signInFirst} from './intent.js';
 import {Listing} from './listing.js';
 import {Load} from '../common/load.js';
 import {changed, html} from '../common/markup.js';
-import {readable} from '../common/names.js';
+import {whoIs} from '../common/names.js';
 import {News} from './news.js';
 import {NextFree} from './nextfree.js';
 import {Order} from './order.js';
@@ -49,10 +50,10 @@ export class EventsView {
   /** bookingFor is the customer that a manager or a shop has named. */
   bookingFor = '';
   /**
-   * customerIn reads the field for that customer. It arrives with the code for staff, because visitors don't need it.
-   * @type {typeof import('../common/customer.js').customerIn | undefined}
+   * customerField selects that customer. It arrives with the code for staff, because visitors don't need it.
+   * @type {typeof import('../common/bookingfor.js').bookingForField | undefined}
    */
-  customerIn = undefined;
+  customerField = undefined;
   /** @type {EventKey | undefined} the booking that is to be swapped for another one */
   swapping = undefined;
   /** @type {EventKey | undefined} the booking that is to be cancelled, once that is confirmed */
@@ -164,6 +165,7 @@ export class EventsView {
     this.chooser.picks.watch(signal);
     addEventListener('hashchange', () => scrollTo(0, 0), {signal});
     this.updates.watch(signal);
+    resumeIntent(this, signal);
 
     this.#isShown = true;
     signal.addEventListener('abort', () => {
@@ -244,7 +246,7 @@ export class EventsView {
   /** @param {HTMLInputElement} input */
   #bookFor(input) {
     // An empty or invalid field must clear the customer, or the next booking would be for the previous one.
-    this.bookingFor = this.customerIn?.(input, this.session.homeCity) ?? '';
+    this.bookingFor = this.customerField?.read(input, this.session) ?? '';
     this.dropIntentions();
     this.action.moveOn();
   }
@@ -318,6 +320,10 @@ export class EventsView {
     if (this.action.busy) {
       return;
     }
+    if (this.session.isStranger) {
+      signInFirst(this, {event, parties, waits: false});
+      return;
+    }
 
     const party = parties.at(0);
     const isForOrder = (collects || this.order.isOpen) && !this.#isHeldApart(event);
@@ -349,8 +355,11 @@ export class EventsView {
       this.#offerAnother(wanted, code);
     } else if (isForOrder && !old) {
       catchFocus(`.ev button[value="${this.askedAt}"]`);
-    } else if (party) {
-      catchFocus('.bookings h2');
+    } else {
+      this.tickets.openIfJustBooked(event);
+      if (party) {
+        catchFocus('.bookings h2');
+      }
     }
   }
 
@@ -373,7 +382,7 @@ export class EventsView {
    * @param {() => import('../common/action.js').Words} [steps.report] runs once the view shows the effect, and names it
    */
   send(doing, method, path, body, steps = {}) {
-    const what = this.bookingFor ? `${doing} for ${readable(this.bookingFor)}` : doing;
+    const what = this.bookingFor ? `${doing} for ${whoIs(this.bookingFor)}` : doing;
     const takesSeats = steps.creates || path === 'bookings';
     const listedBefore = this.listing.events.value?.events ?? [];
     this.nextFree.miss = undefined;
@@ -532,7 +541,7 @@ export class EventsView {
     return html`
       <h1 class="gone">Events</h1>
       ${this.news.render()}
-      ${actsForOthers && this.#customerField()}
+      ${actsForOthers && this.customerField?.render(this.bookingFor)}
       ${this.swapping && this.#swapBar(this.swapping)}
       <div class="two">
         <div class="side">
@@ -551,28 +560,26 @@ export class EventsView {
   }
 
   #cannotBook() {
+    if (this.session.isStranger && this.session.hasEmailSignIn) {
+      return html`
+        <section class="invitation">
+          ${this.session.identity.value?.howToBuy && html`<p data-key="buying">${howToBuy(this.session)}</p>`}
+          <p>Already booked? <a href="#who">Sign in to see your tickets</a>.</p>
+        </section>`;
+    }
     if (this.session.isStranger) {
       return html`
         <section class="invitation">
           ${this.session.identity.value?.howToBuy && html`<p data-key="buying">${howToBuy(this.session)}</p>`}
-          <p>Sign in to book seats and to see your tickets. You will return to this page afterwards.</p>
-          <p><button class="main" data-do="signIn">Sign in</button></p>
+          ${this.session.hasOpenSignIn ? html`
+            <p>Sign in to book seats and to see your tickets. You will return to this page afterwards.</p>
+            <p><button class="main" data-do="signIn">Sign in</button></p>` : html`
+            <p>You can book on this page only with a sign-in link from the box office. If you have one, open it.</p>`}
         </section>`;
     }
     return this.session.role === 'door' ?
       html`<p>Door staff can browse events here. To scan tickets, go to <a href="#door">Door</a>.</p>` :
-      html`<p><a href="#who">Choose a role</a> to book.</p>`;
-  }
-
-  #customerField() {
-    return this.customerIn && html`
-      <p class="for">
-        <label for="customer">Booking for</label>
-        <input id="customer" data-change="customer" value="${this.bookingFor}" placeholder="MTLC0001"
-          data-default title="A customer ID, such as MTLC0001 or MTLC:48213" spellcheck="false"
-          autocapitalize="off" autocomplete="off">
-        <span class="soft">Both your ID and the customer's are recorded.</span>
-      </p>`;
+      html`<p><a href="#who">${this.session.isBelieved ? 'Choose a role' : 'Sign in as a customer'}</a> to book.</p>`;
   }
 
   /** @param {EventKey} booking */

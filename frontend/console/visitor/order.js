@@ -5,7 +5,7 @@ import {seatingOf} from '../common/hall.js';
 import {randomName} from '../common/ids.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {html} from '../common/markup.js';
-import {readable} from '../common/names.js';
+import {whoIs} from '../common/names.js';
 import {blockedIf} from '../common/parts.js';
 import {aSeat, merged, seatsIn, typeWords} from '../common/seats.js';
 import {ifUnchanged} from './unchanged.js';
@@ -259,7 +259,7 @@ export class Order {
     return html`
       <section class="order" data-key="order">
         <div class="head">
-          <h2 tabindex="-1">${view.bookingFor ? `Order for ${readable(view.bookingFor)}` : 'Your order'}</h2>
+          <h2 tabindex="-1">${view.bookingFor ? `Order for ${whoIs(view.bookingFor)}` : 'Your order'}</h2>
           <span class="soft">${count(seats, 'seat')}</span>
         </div>
         <ul class="claims">${holds.map((hold) => this.#item(hold))}</ul>

@@ -73,7 +73,7 @@ function byType(session, event, days) {
     <span class="slot">${time && [slotIcon(slotOf(event)), time]}</span>
     <span class="what">
       <span>${type}${!session.hasOneCity && `, ${session.cityName(event.city)}`} ${pastTag(event)}${days}</span>
-      <span class="id"><a href="${linkTo(event)}">${event.eventID}</a></span>
+      <span class="id"><a href="${linkTo(event)}">${session.hidesIDs ? 'Details' : event.eventID}</a></span>
     </span>`;
 }
 

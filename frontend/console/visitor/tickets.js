@@ -3,7 +3,7 @@
 import {isPast} from '../common/dates.js';
 import {catchFocus, focusOn} from '../common/input.js';
 import {changed, html} from '../common/markup.js';
-import {readable} from '../common/names.js';
+import {whoIs} from '../common/names.js';
 import {blockedIf, loaded} from '../common/parts.js';
 import {Passes} from '../common/passes.js';
 import {count, keyOf} from '../common/words.js';
@@ -110,6 +110,19 @@ export class Tickets {
     }
   }
 
+  /**
+   * openIfJustBooked shows a guest the tickets that the last request has booked. Other users often book several events
+   * in a row, and stay in the programme.
+   * @param {import('../common/types.js').EventKey} event
+   */
+  openIfJustBooked(event) {
+    const {session, action} = this.view;
+    if (session.isAccount && action.state === 'done' && this.view.bookingOf(event)) {
+      this.open([keyOf(event)]);
+      document.querySelector('.pass')?.scrollIntoView({block: 'nearest'}); // on a phone, the QR code is further down
+    }
+  }
+
   #arrive() {
     changed();
     scrollTo(0, 0);
@@ -134,7 +147,7 @@ export class Tickets {
     return html`
       <div class="passes" data-key="passes">
         <div class="head">
-          <h1 tabindex="-1">${bookingFor ? `Tickets for ${readable(bookingFor)}` : 'Your tickets'}</h1>
+          <h1 tabindex="-1">${bookingFor ? `Tickets for ${whoIs(bookingFor)}` : 'Your tickets'}</h1>
           <p class="row">
             <button class="quiet" data-do="programme">Back to the events</button>
             <button class="main" data-do="print" ${blockedIf(!this.passes.arePrintable)}>Print</button>

@@ -12,7 +12,9 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
+	"dems/internal/peer/replica"
 	"dems/internal/stored/logfile"
+	"dems/quorum"
 )
 
 var errOtherEntries = errors.New("its entries differ from those of the other nodes")
@@ -22,6 +24,8 @@ var errOtherEntries = errors.New("its entries differ from those of the other nod
 type LogReader struct {
 	Members interface{ View() *members.View }
 	Workers *work.Group
+	// WrongRead is called for a node that has provided other entries than the majority; see judge.Judge.WrongRead.
+	WrongRead func(voter cluster.Incarnation, read replica.Read, evidence quorum.Evidence)
 
 	// turn selects the node that is asked first. The nodes take turns, so that one that provides correct entries very
 	// slowly cannot hold the reader back.
@@ -147,6 +151,13 @@ func (l *LogReader) fetch(ctx context.Context, view *members.View, provider *mem
 	l.ask(ctx, hashes, others, logfile.Request{After: request.After, Last: provided.Last, OnlyHash: true}, agrees)
 
 	agreeing := hashes.count(agrees)
+	right := hashes.agreed(func(reply *logfile.Reply) cluster.Digest { return reply.Hash })
+	isRight := func(reply *logfile.Reply) bool { return reply.Last == provided.Last && reply.Hash == right }
+	if provided.Hash != right && hashes.count(isRight) >= hashes.majority {
+		l.WrongRead(provider.Incarnation(), replica.Read{Kind: replica.EntriesRead, Entries: request},
+			quorum.Evidence{Expected: "the majority's log entries", Answered: "other log entries"})
+	}
+
 	switch {
 	case agreeing >= hashes.majority:
 	case hashes.count(func(reply *logfile.Reply) bool { return !reply.IsEmpty() }) > agreeing:

@@ -14,6 +14,7 @@ import (
 	"dems/frontend/internal/work"
 	"dems/internal/peer/replica"
 	"dems/internal/stored/logfile"
+	"dems/quorum"
 )
 
 // logNode has the entries after compacted, up to applied. A liar responds before the others.
@@ -26,6 +27,7 @@ type logNode struct {
 
 var errSilent = errors.New("silent")
 
+// trueEntries returns the entries from after+1 to last, as a correct node has them. The digests are arbitrary.
 func trueEntries(after, last uint64) logfile.Range {
 	r := logfile.Range{Head: logfile.Head{After: after, Last: after, Previous: cluster.Digest{1}, State: cluster.Digest{2}}}
 	for r.Last < last {
@@ -43,13 +45,13 @@ func (n logNode) Entries(ctx context.Context, request logfile.Request) (logfile.
 		return logfile.Reply{}, ctx.Err()
 	}
 	if request.After < n.compacted {
-		request.Last = 0
+		request.Last = 0 // it no longer has the entries, so it returns none
 	}
 
 	reply := logfile.Reply{Range: trueEntries(request.After, request.Last), Compacted: n.compacted, Applied: n.applied}
 	reply.Hash = cluster.DigestOf(reply.Encoded)
 	if n.lie == nil {
-		time.Sleep(time.Millisecond)
+		time.Sleep(time.Millisecond) // so that a liar is first
 	} else {
 		n.lie(&reply)
 	}
@@ -60,9 +62,11 @@ type fixedView struct{ view members.View }
 
 func (f *fixedView) View() *members.View { return &f.view }
 
+// A correct node has the entries 6 to 20. If the log does not continue where the caller asks, Read returns an empty
+// range at the newest entry.
 func TestLogReader(t *testing.T) {
-	sound, compacted := logNode{compacted: 5, applied: 20}, logNode{compacted: 15, applied: 20}
-	silent, older := logNode{err: errSilent}, logNode{err: replica.ErrNoEntries}
+	correct, compacted := logNode{compacted: 5, applied: 20}, logNode{compacted: 15, applied: 20}
+	silent, oldVersion := logNode{err: errSilent}, logNode{err: replica.ErrNoEntries}
 	liar := func(lie func(*logfile.Reply)) logNode { return logNode{compacted: 5, applied: 20, lie: lie} }
 	alter := func(r *logfile.Reply) {
 		if !r.IsEmpty() {
@@ -77,31 +81,53 @@ func TestLogReader(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		nodes       []logNode
-		asked       uint64
-		after, last uint64
+		asked       uint64 // the caller wants the entries after this index; 0: from the oldest
+		after, last uint64 // the expected range; it is empty if they are equal
 		code        dems.Code
 	}{
-		"one node":                {[]logNode{sound}, 10, 10, 20, dems.OK},
-		"from the oldest":         {[]logNode{sound, compacted, sound}, 0, 5, 20, dems.OK},
-		"nothing new":             {[]logNode{sound, sound, silent}, 20, 20, 20, dems.OK},
-		"one is silent":           {[]logNode{sound, sound, silent}, 10, 10, 20, dems.OK},
-		"most are silent":         {[]logNode{sound, silent, silent}, 10, 0, 0, dems.Unavailable},
-		"one is older":            {[]logNode{sound, sound, older}, 10, 10, 20, dems.OK},
-		"most are older":          {[]logNode{sound, older, older}, 10, 0, 0, dems.UpgradeRequired},
-		"one has compacted":       {[]logNode{sound, compacted, sound}, 10, 10, 20, dems.OK},
-		"most have compacted":     {[]logNode{sound, compacted, compacted}, 10, 20, 20, dems.OK},
-		"rolled back":             {[]logNode{sound, sound, sound}, 30, 20, 20, dems.OK},
-		"forged entries":          {[]logNode{forger, sound, sound}, 10, 10, 20, dems.OK},
-		"forged, with true hash":  {[]logNode{liar(alter), sound, sound}, 10, 10, 20, dems.OK},
-		"forged, one silent":      {[]logNode{forger, sound, silent}, 10, 0, 0, dems.NoMajority},
-		"forged, one compacted":   {[]logNode{forger, sound, compacted}, 10, 20, 20, dems.OK},
-		"hidden entries":          {[]logNode{hider, sound, sound}, 10, 10, 20, dems.OK},
-		"hidden, one silent":      {[]logNode{hider, sound, silent}, 10, 10, 11, dems.OK},
-		"invented entries":        {[]logNode{liar(func(r *logfile.Reply) { r.Applied = 99 }), sound, sound}, 20, 20, 20, dems.OK},
-		"invented compaction":     {[]logNode{liar(func(r *logfile.Reply) { r.Compacted = 19 }), sound, sound}, 10, 10, 20, dems.OK},
-		"invented rollback":       {[]logNode{hider, sound, sound}, 20, 20, 20, dems.OK},
-		"wrong state digest":      {[]logNode{liar(func(r *logfile.Reply) { r.State[0]++ }), sound, sound}, 10, 10, 20, dems.OK},
-		"wrong hash of the start": {[]logNode{liar(func(r *logfile.Reply) { r.Previous[0]++ }), sound, sound}, 10, 10, 20, dems.OK},
+		"one node":               {nodes: []logNode{correct}, asked: 10, after: 10, last: 20},
+		"from the oldest":        {nodes: []logNode{correct, compacted, correct}, asked: 0, after: 5, last: 20},
+		"nothing new":            {nodes: []logNode{correct, correct, silent}, asked: 20, after: 20, last: 20},
+		"one is silent":          {nodes: []logNode{correct, correct, silent}, asked: 10, after: 10, last: 20},
+		"most are silent":        {nodes: []logNode{correct, silent, silent}, asked: 10, code: dems.Unavailable},
+		"one is older":           {nodes: []logNode{correct, correct, oldVersion}, asked: 10, after: 10, last: 20},
+		"most are older":         {nodes: []logNode{correct, oldVersion, oldVersion}, asked: 10, code: dems.UpgradeRequired},
+		"one has compacted":      {nodes: []logNode{correct, compacted, correct}, asked: 10, after: 10, last: 20},
+		"most have compacted":    {nodes: []logNode{correct, compacted, compacted}, asked: 10, after: 20, last: 20},
+		"rolled back":            {nodes: []logNode{correct, correct, correct}, asked: 30, after: 20, last: 20},
+		"forged entries":         {nodes: []logNode{forger, correct, correct}, asked: 10, after: 10, last: 20},
+		"forged, with true hash": {nodes: []logNode{liar(alter), correct, correct}, asked: 10, after: 10, last: 20},
+		"forged, one silent":     {nodes: []logNode{forger, correct, silent}, asked: 10, code: dems.NoMajority},
+		// The only node that could decide between the two has compacted the entries, so they count as gone.
+		"forged, one compacted": {nodes: []logNode{forger, correct, compacted}, asked: 10, after: 20, last: 20},
+		"hidden entries":        {nodes: []logNode{hider, correct, correct}, asked: 10, after: 10, last: 20},
+		// No majority admits to more than 10 entries, or denies it. So Read asks for just the next entry.
+		"hidden, one silent": {nodes: []logNode{hider, correct, silent}, asked: 10, after: 10, last: 11},
+		"invented entries": {
+			nodes: []logNode{liar(func(r *logfile.Reply) { r.Applied = 99 }), correct, correct},
+			asked: 20,
+			after: 20,
+			last:  20,
+		},
+		"invented compaction": {
+			nodes: []logNode{liar(func(r *logfile.Reply) { r.Compacted = 19 }), correct, correct},
+			asked: 10,
+			after: 10,
+			last:  20,
+		},
+		"invented rollback": {nodes: []logNode{hider, correct, correct}, asked: 20, after: 20, last: 20},
+		"wrong state digest": {
+			nodes: []logNode{liar(func(r *logfile.Reply) { r.State[0]++ }), correct, correct},
+			asked: 10,
+			after: 10,
+			last:  20,
+		},
+		"wrong hash of the start": {
+			nodes: []logNode{liar(func(r *logfile.Reply) { r.Previous[0]++ }), correct, correct},
+			asked: 10,
+			after: 10,
+			last:  20,
+		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			voters := new(fixedView)
@@ -110,6 +136,7 @@ func TestLogReader(t *testing.T) {
 				voters.view.Voters = append(voters.view.Voters, members.NewNode(fmt.Sprint(i), n))
 			}
 			reader := &LogReader{Members: voters, Workers: work.NewGroup()}
+			reader.WrongRead = func(cluster.Incarnation, replica.Read, quorum.Evidence) {}
 
 			want := trueEntries(test.after, test.last)
 			want.Cluster = cluster.ID{7}

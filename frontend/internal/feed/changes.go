@@ -33,6 +33,9 @@ func (f *Follower) Changes(ctx context.Context, query Query) (Page, error) {
 	}
 
 	clusterID := id.String()
+	if query.Frugal && query.Check == "" { // verify would load the previous segment to compute one
+		query.Check = bookmark.OfCluster(clusterID)
+	}
 	if err := checkCluster(clusterID, query.After, query.Check); err != nil {
 		return Page{Cluster: id}, err
 	}
@@ -46,7 +49,17 @@ func (f *Follower) Changes(ctx context.Context, query Query) (Page, error) {
 		return Page{Cluster: id}, err
 	}
 
-	found := &scan{filter: query.Filter, limit: max(query.Limit, 1), bounded: !query.Filter.IsZero(), at: after}
+	var restored dems.Position
+	if query.Start == StartOldest {
+		if restored, err = f.restoredAfter(ctx, after); err != nil {
+			return Page{Cluster: id}, err
+		}
+	}
+
+	found := &scan{filter: query.Filter, limit: max(query.Limit, 1), bounded: !query.Filter.IsZero(), at: after, pool: streamed}
+	if query.Frugal {
+		found.endsWithSegment, found.pool = true, frugal
+	}
 	for {
 		err = f.scan(ctx, history, found)
 		if dems.CodeOf(err) == dems.Unavailable && found.count > 0 {
@@ -70,15 +83,37 @@ func (f *Follower) Changes(ctx context.Context, query Query) (Page, error) {
 	}
 
 	// A consumer that reads long pages is catching up, and will soon need the segment after its current one.
-	if ahead := history.sealedAfter(found.at); found.count > ChangesAtOnce && len(ahead) > 1 {
+	if ahead := history.sealedAfter(found.at); found.count > ChangesAtOnce && len(ahead) > 1 && !query.Frugal {
 		f.segments.prefetch(&ahead[0], &ahead[1])
 	}
 
 	return Page{
 		Cluster: id, After: after, End: found.at, Count: found.count, More: found.stopsShort(history),
 		AfterCheck: afterCheck, EndCheck: found.check(clusterID, afterCheck),
-		Changes: f.changesOf(ctx, found),
+		Changes: f.changesOf(ctx, found), Restored: restored,
 	}, nil
+}
+
+// restoredAfter returns the position at which the cluster was restored, or zero unless that is later than floor.
+func (f *Follower) restoredAfter(ctx context.Context, floor dems.Position) (dems.Position, error) {
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+
+	var origin cluster.BackupID
+	_, isConfirmed := f.members.Await(ctx, func(v *members.View) bool {
+		return slices.ContainsFunc(v.Voters, func(n *members.Node) bool {
+			origin = n.Peer().Status.Backup
+			return v.MostReport(func(status *cluster.NodeStatus) bool { return status.Backup == origin })
+		})
+	})
+	switch {
+	case !isConfirmed:
+		return dems.Position{}, f.members.Unavailable()
+	case origin.Index == 0 || origin.Index < floor.Index:
+		return dems.Position{}, nil
+	}
+	// The entry after the backup's last is the restore itself, which is no change.
+	return dems.Position{Index: origin.Index + 1}, nil
 }
 
 // clusterID returns the ID of the cluster, or UpgradeRequired at level 1.
@@ -177,7 +212,7 @@ func (f *Follower) beforeRecent(
 			return segment.LastChange, nil
 		}
 
-		_, err := f.visit(ctx, segment, filter, func(changes []dems.Change) { at, found = after(changes) })
+		_, err := f.visit(ctx, segment, filter, streamed, func(changes []dems.Change) { at, found = after(changes) })
 		if err != nil {
 			return dems.Position{}, err
 		}
@@ -192,7 +227,7 @@ func (f *Follower) beforeRecent(
 // of the customers and events in it. If they show that no change can match filter, visit does not call consume, and
 // returns them as skipped. They include the segment's last position, so the caller can move past it.
 func (f *Follower) visit(
-	ctx context.Context, segment *cluster.Segment, filter *dems.ChangeFilter, consume func([]dems.Change),
+	ctx context.Context, segment *cluster.Segment, filter *dems.ChangeFilter, in pool, consume func([]dems.Change),
 ) (skipped *mentions, err error) {
 	if !filter.IsZero() {
 		known, err := f.segments.mentionsOf(ctx, segment)
@@ -201,7 +236,6 @@ func (f *Follower) visit(
 		}
 	}
 
-	in := streamed
 	// There are many customers, and each needs only a few changes from a segment. Their segments go into the cache's
 	// small pool (visited) instead of its large one (streamed), so that they do not evict those of consumers that read
 	// the whole feed.
@@ -224,6 +258,9 @@ type scan struct {
 	limit   int  // the most changes that the page may have
 	bounded bool // it stops after maxScanned facts
 
+	endsWithSegment bool // it stops after one sealed segment
+	pool            pool // for the segments that it reads
+
 	at      dems.Position // the search has examined everything up to this position
 	atTime  time.Time     // the time of the change at that position, if moved is set
 	moved   bool          // at has advanced from where the search began
@@ -244,7 +281,7 @@ func (f *Follower) scan(ctx context.Context, history *knownHistory, s *scan) err
 			return nil
 		}
 
-		skipped, err := f.visit(ctx, &sealed[0], &s.filter, s.consume)
+		skipped, err := f.visit(ctx, &sealed[0], &s.filter, s.pool, s.consume)
 		if err != nil {
 			return f.whyMissing(ctx, s.at, err)
 		}
@@ -269,7 +306,9 @@ func (s *scan) check(clusterID, initial string) string {
 }
 
 // isOver reports whether the page is full, or the search has done enough work for one request.
-func (s *scan) isOver() bool { return s.count == s.limit || s.bounded && s.scanned >= maxScanned }
+func (s *scan) isOver() bool {
+	return s.count == s.limit || s.bounded && s.scanned >= maxScanned || s.endsWithSegment && s.scanned > 0
+}
 
 // stopsShort reports whether history has changes that the search has not examined.
 func (s *scan) stopsShort(history *knownHistory) bool { return s.at.Compare(history.end) < 0 }
@@ -336,7 +375,7 @@ func (f *Follower) changesOf(ctx context.Context, found *scan) iter.Seq2[*dems.C
 				return
 			}
 
-			next := &scan{filter: found.filter, at: some[len(some)-1].ID, first: buffer[:0]}
+			next := &scan{filter: found.filter, pool: found.pool, at: some[len(some)-1].ID, first: buffer[:0]}
 			next.limit = min(left, next.maxHeld())
 			err := f.scan(ctx, f.known.Load(), next)
 			if err == nil && next.count < next.limit { // changes that were counted no longer exist

@@ -6,12 +6,15 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/judge"
 	"dems/frontend/internal/members"
+	"dems/internal/program/crash"
 	"dems/internal/stored/bookmark"
 	"dems/quorum"
 )
@@ -80,50 +83,87 @@ type exportRun struct {
 	cluster  cluster.ID
 	view     *members.View
 	request  cluster.ExportRequest
+
+	wrongParts sync.Map // for a node's ID, the number of the first part for which it has not delivered the majority's lines
+}
+
+// voterSummary is one voter's description of an export.
+type voterSummary struct {
+	cluster.ExportSummary
+	voter       cluster.Incarnation
+	hasPanicked bool // the export has hit a bug on the voter, so there is no summary
 }
 
 // run requests the export from all voters, and transfers it as soon as a majority agrees. If no majority agrees, it
 // returns errNoExport without having called begin.
 func (r *exportRun) run(ctx context.Context, begin func(Export) (io.Writer, error)) error {
-	var requests sync.WaitGroup
-	defer requests.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	requests, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer cancel(nil)
+	detach := context.AfterFunc(ctx, func() { cancel(nil) })
+	defer detach()
 
-	answers := make(chan *cluster.ExportSummary, len(r.view.Voters))
+	answers := make(chan *voterSummary, len(r.view.Voters))
 	for _, n := range r.view.Voters {
-		requests.Go(func() { r.askSummary(ctx, n, answers) })
+		if !r.follower.workers.Start(func(context.Context) { r.askSummary(requests, n, answers) }) {
+			return errStopping()
+		}
 	}
 
+	arrived, right, agreeing := r.awaitMajority(answers)
+	if right == nil {
+		return errNoExport
+	}
+
+	detach() // a client may hang up as soon as it has the last byte, which must not cut off the slowest node
+	err := r.transfer(ctx, right, agreeing, begin)
+	cancel(judge.ErrDecided)
+
+	r.follower.workers.Start(func(context.Context) {
+		for _, summary := range arrived {
+			r.judge(summary, right)
+		}
+		for range len(r.view.Voters) - len(arrived) {
+			r.judge(<-answers, right)
+		}
+	})
+	return err
+}
+
+// awaitMajority receives from answers until a majority agrees on right, and returns all that it has received. right is
+// nil if no majority agrees.
+func (r *exportRun) awaitMajority(
+	answers <-chan *voterSummary,
+) (arrived []*voterSummary, right *cluster.ExportSummary, agreeing int) {
 	var summaries []*cluster.ExportSummary
 	for range r.view.Voters {
-		summary := <-answers
-		if summary == nil {
+		got := <-answers
+		arrived = append(arrived, got)
+		if got == nil || got.hasPanicked {
 			continue
 		}
 
-		summaries = append(summaries, summary)
-		if agreeing := quorum.AgreeingExports(summaries, summary); agreeing >= r.view.Majority() {
-			return r.transfer(ctx, summary, agreeing, begin)
+		summaries = append(summaries, &got.ExportSummary)
+		if agreeing := quorum.AgreeingExports(summaries, &got.ExportSummary); agreeing >= r.view.Majority() {
+			return arrived, &got.ExportSummary, agreeing
 		}
 	}
-	return errNoExport
+	return arrived, nil, 0
 }
 
 // askSummary requests the export from n, and sends exactly one value to answers: the node's summary, or nil if it
 // provides none that counts. The call stays open until ctx is done, because the node keeps the export, from which its
 // parts are fetched, only that long.
-func (r *exportRun) askSummary(ctx context.Context, n *members.Node, answers chan<- *cluster.ExportSummary) {
+func (r *exportRun) askSummary(ctx context.Context, n *members.Node, answers chan<- *voterSummary) {
 	var once sync.Once
 	defer once.Do(func() { answers <- nil })
 
-	ctx, cancel := context.WithCancel(ctx)
+	request, cancel := r.follower.judge.Linger(ctx, n)
 	defer cancel()
 	slow := time.AfterFunc(exportStepTimeout, cancel)
 	defer slow.Stop()
 
 	var parts []cluster.ExportPart
-	err := n.Replica.Export(ctx, r.request, func(progress cluster.ExportProgress) error {
+	err := n.Replica.Export(request, r.request, func(progress cluster.ExportProgress) error {
 		switch {
 		case !progress.Done && len(parts) == maxExportParts:
 			return errors.New("its export has too many parts")
@@ -136,9 +176,16 @@ func (r *exportRun) askSummary(ctx context.Context, n *members.Node, answers cha
 		}
 
 		slow.Stop()
-		once.Do(func() { answers <- &cluster.ExportSummary{Position: progress.Position, Parts: slices.Clip(parts)} })
+		once.Do(func() {
+			context.AfterFunc(ctx, cancel) // the summary has arrived, so there is no reason to linger
+			summary := cluster.ExportSummary{Position: progress.Position, Parts: slices.Clip(parts)}
+			answers <- &voterSummary{ExportSummary: summary, voter: voterOf(progress.Witness)}
+		})
 		return nil
 	})
+	if err != nil && strings.HasSuffix(err.Error(), crash.ErrPanic.Error()) { // only its text crosses the network
+		once.Do(func() { answers <- &voterSummary{voter: n.Incarnation(), hasPanicked: true} })
+	}
 	r.follower.logger.Debug("a node's export has ended", "node", n.Name(), "error", err)
 }
 
@@ -196,6 +243,7 @@ func (r *exportRun) askPart(
 ) ([]byte, error) {
 	lines, err := n.Replica.ExportPart(ctx, r.request.Ticket, number)
 	if err == nil && cluster.DigestOf(lines) != part.Digest {
+		r.wrongParts.LoadOrStore(n.Name(), number)
 		return nil, errWrongPart
 	}
 	return lines, err

@@ -4,12 +4,14 @@ import (
 	"context"
 	"log/slog"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/judge"
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
 	"dems/internal/feature"
@@ -40,6 +42,7 @@ const (
 // consumer.
 type Follower struct {
 	members      *members.Tracker
+	judge        Judge
 	workers      *work.Group
 	logger       *slog.Logger
 	acknowledged *members.Acknowledged
@@ -68,12 +71,12 @@ type Require func(ctx context.Context, needed feature.Feature) error
 
 // NewFollower returns a follower that knows no history yet. Consumers wait until Run is called.
 func NewFollower(
-	tracker *members.Tracker, acknowledged *members.Acknowledged, require Require,
+	tracker *members.Tracker, answers Judge, acknowledged *members.Acknowledged, require Require,
 	group *work.Group, logger *slog.Logger,
 ) *Follower {
 	f := &Follower{
-		members: tracker, workers: group, logger: logger, acknowledged: acknowledged, require: require,
-		segments: newSegmentCache(tracker, group, logger), wanted: wait.NewSignal(), urgent: wait.NewSignal(),
+		members: tracker, judge: answers, workers: group, logger: logger, acknowledged: acknowledged, require: require,
+		segments: newSegmentCache(tracker, answers, group, logger), wanted: wait.NewSignal(), urgent: wait.NewSignal(),
 	}
 	f.lastRound = new(knownHistory)
 	f.known.Store(f.lastRound)
@@ -206,29 +209,35 @@ func (f *Follower) refresh(ctx context.Context) error {
 func (f *Follower) round(
 	ctx context.Context, before *knownHistory, goal *cluster.HistoryMark, patience time.Duration,
 ) (known *knownHistory, answered bool) {
-	ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
-	defer cancel()
+	ctx, stop := context.WithTimeout(ctx, members.NodeTimeout)
+	defer stop()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(judge.ErrDecided)
 
 	view := f.members.View()
 	request := cluster.HistoryRequest{MinIndex: f.minIndex(view), Known: before.overlap()}
-	ask := func(ctx context.Context, n *members.Node) (cluster.HistoryReply, error) {
-		return n.Replica.HistorySince(ctx, request)
-	}
+	arriving := f.askVoters(ctx, view, request)
 
 	var replies quorum.HistoryReplies
 	var news cluster.HistoryNews
 	var confirmed bool
-	for n, got := range members.All(ctx, f.workers, view.Voters, ask) {
-		if got.Err != nil || !f.counts(view, n, got.Value.Witness) {
-			continue
+	var impatient <-chan time.Time // nil until a majority has responded
+	for {
+		var reply *cluster.HistoryReply
+		select {
+		case reply = <-arriving:
+		case <-impatient:
+		}
+		if reply == nil {
+			break
 		}
 
-		replies = append(replies, &got.Value)
+		replies = append(replies, reply)
 		if len(replies) < view.Majority() {
 			continue
 		}
 		if len(replies) == view.Majority() {
-			defer time.AfterFunc(patience, cancel).Stop()
+			impatient = time.After(patience)
 		}
 
 		if acknowledged := replies.Acknowledged(view.Majority()); acknowledged.Compare(*goal) < 0 {
@@ -239,6 +248,7 @@ func (f *Follower) round(
 			break
 		}
 	}
+	f.workers.Start(func(context.Context) { f.judgeHistories(request, view.Majority(), slices.Clip(replies), arriving) })
 
 	if !confirmed {
 		// Too few nodes have responded, or they disagree on where the history begins, because only some have applied a
@@ -262,6 +272,32 @@ func (f *Follower) round(
 	known.applied, known.appliedAtMost = max(f.applied.Load(), atLeast), atMost
 	f.applied.Store(known.applied)
 	return known, true
+}
+
+// askVoters sends request to the voters of view. The channel delivers the replies that count, and is closed when all
+// requests are over.
+func (f *Follower) askVoters(
+	ctx context.Context, view *members.View, request cluster.HistoryRequest,
+) <-chan *cluster.HistoryReply {
+	ask := func(_ context.Context, n *members.Node) (cluster.HistoryReply, error) {
+		ctx, cancel := f.judge.Linger(ctx, n)
+		defer cancel()
+		return n.Replica.HistorySince(ctx, request)
+	}
+
+	replies := make(chan *cluster.HistoryReply, len(view.Voters))
+	isStarted := f.workers.Start(func(running context.Context) {
+		defer close(replies)
+		for n, got := range members.All(running, f.workers, view.Voters, ask) {
+			if got.Err == nil && f.counts(view, n, got.Value.Witness) {
+				replies <- &got.Value
+			}
+		}
+	})
+	if !isStarted {
+		close(replies)
+	}
+	return replies
 }
 
 // minIndex returns the log index that a node has to apply before it responds. It includes the index of the last

@@ -17,6 +17,7 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/work"
 	"dems/internal/peer/ask"
+	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
 	"dems/internal/program/crash"
 	"dems/internal/stored/segment"
@@ -48,6 +49,7 @@ const (
 // share one fetch.
 type segmentCache struct {
 	members   *members.Tracker
+	judge     Judge
 	workers   *work.Group
 	logger    *slog.Logger
 	sources   sources
@@ -71,6 +73,7 @@ type pool uint8
 
 const (
 	visited  pool = iota // needed only for a lookup, such as one customer's changes
+	frugal               // read with Query.Frugal; it has no room, so it keeps only the latest segment
 	streamed             // read in sequence, by a consumer of the feed or of a city log
 	poolCount
 )
@@ -141,14 +144,17 @@ func attachedBytes(change *dems.Change) int {
 	if change.Before != nil {
 		size += int(unsafe.Sizeof(*change.Before))
 	}
+	if change.RemovedDetails != nil {
+		size += int(unsafe.Sizeof(*change.RemovedDetails))
+	}
 	return size
 }
 
 func bytesOf[T any](list []T) int { return cap(list) * int(unsafe.Sizeof(list[0])) }
 
-func newSegmentCache(tracker *members.Tracker, group *work.Group, logger *slog.Logger) *segmentCache {
+func newSegmentCache(tracker *members.Tracker, answers Judge, group *work.Group, logger *slog.Logger) *segmentCache {
 	return &segmentCache{
-		members: tracker, workers: group, logger: logger, loads: make(chan struct{}, maxSegmentLoads),
+		members: tracker, judge: answers, workers: group, logger: logger, loads: make(chan struct{}, maxSegmentLoads),
 		held: map[uint64]*cachedSegment{}, mentions: map[cluster.Digest]*mentions{},
 		pools: [...]segmentPool{visited: {maxBytes: visitedBytes}, streamed: {maxBytes: streamedBytes}},
 	}
@@ -351,6 +357,7 @@ func (c *segmentCache) ask(ctx context.Context, n *members.Node, described *clus
 	if err != nil {
 		c.incorrect.Of(n.Name()).Occur(c.logger, slog.LevelWarn, "a node returned an incorrect history segment",
 			"node", n.Name(), "segment", described.Number, "error", err)
+		c.judge.WrongRead(n.Incarnation(), replica.Read{Kind: replica.SegmentRead, Segment: *described}, otherThan("segment"))
 	}
 	return facts, err
 }

@@ -12,21 +12,24 @@ import (
 	"dems/cluster"
 )
 
-func customerNumbered(number int, own bool) dems.UserID {
+// These are the values of the parameter hasCustomID.
+const customID, shortID = true, false
+
+func customerNumbered(number int, hasCustomID bool) dems.UserID {
 	customer := dems.UserID{City: dems.City{'T', 'O', 'R'}, Role: dems.Customer}
-	if own {
-		customer.Name = fmt.Sprintf("%036d", number)
+	if hasCustomID {
+		customer.Name = fmt.Sprintf("%036d", number) // as long as a UUID
 	} else {
-		customer.Number = uint16(number % 10_000)
+		customer.Number = uint16(number % 10_000) // a short ID has four digits
 	}
 	return customer
 }
 
 // factOf returns the fact of a successful operation op that affects the given number of customers, such as a removal or
-// a change of venue. If own is set, the customers have custom IDs.
-func factOf(op dems.Op, customers int, own bool) *cluster.Fact {
+// a change of venue. The time is arbitrary.
+func factOf(op dems.Op, customers int, hasCustomID bool) *cluster.Fact {
 	event, _ := dems.ParseEventID("TORM100531")
-	customer := customerNumbered(0, own)
+	customer := customerNumbered(0, hasCustomID)
 	fact := &cluster.Fact{Command: dems.Command{
 		Op: op, Time: time.Unix(1<<31, 0), By: customer, Customer: customer, Event: dems.KeyOf("seminar", event),
 	}}
@@ -36,16 +39,17 @@ func factOf(op dems.Op, customers int, own bool) *cluster.Fact {
 	}
 	for number := range customers {
 		if op == dems.AddEvent {
-			fact.Holders = append(fact.Holders, customerNumbered(number, own))
+			fact.Holders = append(fact.Holders, customerNumbered(number, hasCustomID))
 		} else {
-			cancelled := dems.Affected{Customer: customerNumbered(number, own), Outcome: dems.Cancelled}
+			cancelled := dems.Affected{Customer: customerNumbered(number, hasCustomID), Outcome: dems.Cancelled}
 			fact.Result.Affected = append(fact.Result.Affected, cancelled)
 		}
 	}
 	return fact
 }
 
-// segmentOf returns a decoded segment that consists of copies of fact, and how many bytes decoding it has allocated.
+// segmentOf returns a decoded segment that consists of copies of fact, and its memory in bytes: the encoded facts, plus
+// what decoding them has allocated.
 func segmentOf(t *testing.T, fact *cluster.Fact) (cached *cachedSegment, allocated int) {
 	cached = new(cachedSegment)
 	records := uint64(0)
@@ -62,31 +66,36 @@ func segmentOf(t *testing.T, fact *cluster.Fact) (cached *cachedSegment, allocat
 	return cached, len(cached.facts) + int(after.TotalAlloc-before.TotalAlloc)
 }
 
+// The cache estimates the memory of a segment. Even if its facts list thousands of customers, the estimate has to be
+// within a factor of 1.5 of what was allocated.
 func TestCacheCountsTheMemoryOfLists(t *testing.T) {
-	for _, own := range []bool{false, true} {
+	for _, hasCustomID := range []bool{false, true} {
 		for _, op := range []dems.Op{dems.AddEvent, dems.RemoveEvent} {
-			cached, allocated := segmentOf(t, factOf(op, 5000, own))
+			cached, allocated := segmentOf(t, factOf(op, 5000, hasCustomID))
 			if cached.size < allocated*2/3 || cached.size > allocated*3/2 {
-				t.Errorf("%s, own IDs %t: counted %d of %d bytes", op, own, cached.size, allocated)
+				t.Errorf("%s, custom IDs %t: counted %d of %d bytes", op, hasCustomID, cached.size, allocated)
 			}
 		}
 	}
 }
 
+// The same holds for Fact.Regrouped, another list with an element for each customer.
 func TestCacheCountsRegroupedParties(t *testing.T) {
-	fact := factOf(dems.AddEvent, 0, false)
+	fact := factOf(dems.AddEvent, 0, shortID)
 	for number := range 5000 {
-		fact.Regrouped = append(fact.Regrouped, dems.Regrouped{Customer: customerNumbered(number, false), Party: dems.Party{Seats: 2}})
+		fact.Regrouped = append(fact.Regrouped, dems.Regrouped{Customer: customerNumbered(number, shortID), Party: dems.Party{Seats: 2}})
 	}
 	if cached, allocated := segmentOf(t, fact); cached.size < allocated*2/3 || cached.size > allocated*3/2 {
 		t.Errorf("counted %d of %d bytes", cached.size, allocated)
 	}
 }
 
+// The mentions of a segment are an index of the customers and events in it, by which a filtered request skips segments.
+// A request scans up to maxScanned facts. Their mentions take at least a byte each, and must fit the cache four times.
 func TestCacheHoldsTheMentionsThatAFilteredRequestLooksAt(t *testing.T) {
 	changes := make([]dems.Change, maxScanned)
 	for i := range changes {
-		changes[i].Customer, changes[i].Event = customerNumbered(i, true), dems.KeyOf("seminar", dems.EventID{Name: fmt.Sprint(i)})
+		changes[i].Customer, changes[i].Event = customerNumbered(i, customID), dems.KeyOf("seminar", dems.EventID{Name: fmt.Sprint(i)})
 	}
 	if size := bytesOf(mentionsOf(changes).terms); size < maxScanned || size > mentionsBytes/4 {
 		t.Errorf("the mentions of %d customers and events take %d bytes", maxScanned, size)
@@ -95,7 +104,7 @@ func TestCacheHoldsTheMentionsThatAFilteredRequestLooksAt(t *testing.T) {
 
 func TestMentionsRuleOutOnlyWhatCannotMatch(t *testing.T) {
 	tor, mtl := dems.City{'T', 'O', 'R'}, dems.City{'M', 'T', 'L'}
-	anna, play := customerNumbered(1, true), dems.KeyOf("play", dems.EventID{City: tor, Name: "hamlet"})
+	anna, play := customerNumbered(1, customID), dems.KeyOf("play", dems.EventID{City: tor, Name: "hamlet"})
 	ofAnna, ofPlay := dems.ChangeFilter{Customer: anna}, dems.ChangeFilter{City: tor, ID: play.ID, Type: play.Type, TypeName: "play"}
 
 	for name, test := range map[string]struct {
@@ -103,7 +112,7 @@ func TestMentionsRuleOutOnlyWhatCannotMatch(t *testing.T) {
 		filter dems.ChangeFilter
 	}{
 		"customer": {dems.Change{Command: dems.Command{Customer: anna}}, ofAnna},
-		"holder":   {dems.Change{Holders: []dems.UserID{customerNumbered(2, false), anna}}, ofAnna},
+		"holder":   {dems.Change{Holders: []dems.UserID{customerNumbered(2, shortID), anna}}, ofAnna},
 		"affected": {dems.Change{Affected: []dems.Affected{{Customer: anna}}}, ofAnna},
 		"replaced": {dems.Change{Replaced: &dems.Ticket{Customer: anna}}, ofAnna},
 		"effect":   {dems.Change{Effects: []dems.SeatEffect{{Event: play}}}, ofPlay},
@@ -118,7 +127,7 @@ func TestMentionsRuleOutOnlyWhatCannotMatch(t *testing.T) {
 		if !test.filter.Matches(&test.change) || !m.mayMatch(&test.filter) {
 			t.Errorf("%s: the change is not found", name)
 		}
-		for _, other := range []dems.ChangeFilter{{Customer: customerNumbered(3, true)}, {Type: dems.Seminar}} {
+		for _, other := range []dems.ChangeFilter{{Customer: customerNumbered(3, customID)}, {Type: dems.Seminar}} {
 			if m.mayMatch(&other) {
 				t.Errorf("%s: %+v is not ruled out", name, other)
 			}
@@ -126,8 +135,10 @@ func TestMentionsRuleOutOnlyWhatCannotMatch(t *testing.T) {
 	}
 }
 
+// The cache has separate pools for segments that are read in sequence (streamed), and for those that are needed only
+// for a lookup (visited). Two of this test's segments fill the visited pool.
 func TestVisitsDisplaceNoSegmentOfAStream(t *testing.T) {
-	c := newSegmentCache(nil, nil, nil)
+	c := newSegmentCache(nil, nil, nil, nil)
 	load := func(number uint64, in pool) {
 		c.held[number] = &cachedSegment{size: visitedBytes / 2, pool: in}
 		c.keep(number, c.held[number])
@@ -135,11 +146,12 @@ func TestVisitsDisplaceNoSegmentOfAStream(t *testing.T) {
 
 	load(1, streamed)
 	load(2, visited)
-	c.find(&cluster.Segment{Number: 2}, streamed)
-	c.find(&cluster.Segment{Number: 1}, visited)
+	c.find(&cluster.Segment{Number: 2}, streamed) // moves it to the streamed pool
+	c.find(&cluster.Segment{Number: 1}, visited)  // leaves it in the streamed pool
 	for number := range uint64(100) {
 		load(3+number, visited)
 	}
+	// Both streamed segments remain, and the last two of the visited segments 3 to 102.
 	if kept := slices.Sorted(maps.Keys(c.held)); !slices.Equal(kept, []uint64{1, 2, 101, 102}) {
 		t.Errorf("the cache has the segments %v", kept)
 	}

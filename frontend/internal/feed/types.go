@@ -30,6 +30,7 @@ type Query struct {
 	Limit     int
 	Wait      time.Duration
 	Continues bool
+	Frugal    bool
 }
 
 // Page is a sequence of consecutive changes that match a filter. It converts to frontend.ChangePage.
@@ -41,6 +42,7 @@ type Page struct {
 	Count                int
 	More                 bool
 	Changes              iter.Seq2[*dems.Change, error]
+	Restored             dems.Position
 }
 
 // Export describes an export. It converts to frontend.Export.

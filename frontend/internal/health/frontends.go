@@ -9,8 +9,8 @@ import (
 	"dems/cluster"
 	"dems/frontend/internal/members"
 	"dems/internal/feature"
-	"dems/internal/oneline"
 	"dems/internal/peer/replica"
+	"dems/internal/program/safetext"
 	"dems/internal/trouble"
 	"dems/internal/wait"
 )
@@ -58,6 +58,9 @@ type board = map[string]cluster.Bulletin
 // post sends this front end's bulletin to all nodes. It returns the boards of the voters that have responded.
 func (c *Checker) post(ctx context.Context, view *members.View) (boards []board) {
 	own, _ := c.ownBulletin()
+	for _, voter := range view.Incarnations { // the other front ends may not have sent the reads that it gets wrong
+		own.Problems = append(own.Problems, c.ReadProblems(voter)...)
+	}
 	own.Problems = problemsToPost(own.Problems, view.Configuration.Topology.Level)
 	post := func(ctx context.Context, n *members.Node) ([]cluster.Bulletin, error) {
 		ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
@@ -193,7 +196,7 @@ func (c *Checker) frontEnds(own cluster.Bulletin) []cluster.FrontEndView {
 	// A detail may quote another server, such as a certificate authority, so it is reduced to one line of limited
 	// length.
 	for i, problem := range own.Problems {
-		own.Problems[i].Detail = oneline.Of(problem.Detail, oneline.MaxDetailBytes)
+		own.Problems[i].Detail = safetext.OneLine(problem.Detail, safetext.MaxDetailBytes)
 	}
 
 	all := []cluster.Bulletin{own}

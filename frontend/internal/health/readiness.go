@@ -131,8 +131,7 @@ type probe struct {
 // become ready again.
 //
 // A probe is really a read that goes through the log. It takes the whole path of a write, on nodes of every version,
-// but changes no event and no city log. It is sent like a recheck (see writes.Proposer.Recheck), so the votes on it do
-// not affect any node's strikes.
+// but changes no event and no city log. The votes on it do not affect any node's strikes.
 func (c *Checker) startProbe() *probe {
 	cities := c.Cities()
 	if cities == nil || c.Writes.Session() == 0 {

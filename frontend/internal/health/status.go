@@ -22,13 +22,15 @@ import (
 	"dems/quorum"
 )
 
-// Checker assesses the health of the nodes and the front ends. Bulletin and Observer are optional, and all other
+// Checker assesses the health of the nodes and the front ends. Bulletin, Notes and Observer are optional, and all other
 // exported fields are required.
 type Checker struct {
 	Members *members.Tracker
 	Writes  Prober
 	// StrikesOf returns how many wrong answers in a row an incarnation of a node has given.
 	StrikesOf func(id cluster.NodeID, incarnation uint64) int
+	// ReadProblems returns the problems that follow from the wrong reads of a voter.
+	ReadProblems func(voter cluster.Incarnation) []cluster.Problem
 	// Cities returns the cities of the registry, or nil until it has been read.
 	Cities func() *dems.Cities
 	// KnowsRevocations reports whether the front end has read the revocations, or does not need them.
@@ -38,6 +40,7 @@ type Checker struct {
 
 	FrontEnd      string                      // the ID of this front end
 	Bulletin      func() cluster.Bulletin     // see frontend.Config.Bulletin
+	Notes         func() []string             // see frontend.Config.Notes
 	RevokedBefore func() map[string]time.Time // returns the known revocations, by subject
 
 	// CannotWrite logs the outages of this front end. Its Grace should outlast an election.
@@ -201,6 +204,7 @@ func (c *Checker) nodeView(
 		maxLevel = max(maxLevel, cluster.Level1)
 	}
 
+	health.Problems = append(health.Problems, c.ReadProblems(n.Incarnation())...)
 	return cluster.NodeView{
 		MaxLevel: maxLevel, Address: cmp.Or(site.Address, n.Address), Phase: site.Phase,
 		ID: peer.ID, Incarnation: last.Incarnation, Suffrage: v.Suffrage(n), Applied: last.Applied,

@@ -4,8 +4,9 @@
 // convicts a node, and never makes a request wait.
 //
 // The nodes believe a report only if their own records of the votes prove it, and they have no such records of reads.
-// So after a wrong result of a read, the judge sends the same read through the log, where all nodes vote on it. That is
-// called a recheck.
+// So after a wrong read, the judge also sends them a hint, from which they try to reproduce the fault
+// (wrong_reads.go). If that doesn't get the node replaced, it becomes a problem in the status (read_problems.go).
 //
-// Its goroutines fetch results that differ, run rechecks and send reports. They belong to a work.Group.
+// Its goroutines fetch results that differ, and send reports and hints. They belong to a work.Group. The caller runs
+// Judge.WatchPrograms.
 package judge

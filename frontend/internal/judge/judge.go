@@ -14,20 +14,17 @@ import (
 	"dems/frontend/internal/members"
 	"dems/frontend/internal/metrics"
 	"dems/frontend/internal/work"
+	"dems/internal/peer/replica"
 	"dems/internal/program/condition"
 	"dems/quorum"
 )
 
-const (
-	// compareLimit is how many goroutines may fetch differing results or run rechecks at the same time. Beyond it, a
-	// differing vote is ignored. Little is lost, because a node that is wrong so often will be wrong again.
-	compareLimit = 32
-	// recheckTimeout limits one recheck.
-	recheckTimeout = 2 * time.Second
-)
+// compareLimit is how many goroutines may fetch differing results at the same time. Beyond it, a differing vote is
+// ignored. Little is lost, because a node that is wrong so often will be wrong again.
+const compareLimit = 32
 
 // Judge counts the wrong answers of each voter to requests of this front end, and reports them to
-// all nodes. It convicts no node. The nodes do that, and only if their own records prove it.
+// all nodes. It convicts no node. The nodes do that, and only on evidence of their own.
 type Judge struct {
 	members  *members.Tracker
 	workers  *work.Group
@@ -38,11 +35,14 @@ type Judge struct {
 	turns    turns
 	warnings condition.Set[cluster.Incarnation] // limits the log lines about each wrong node
 
+	hints        members.Queues[replica.Hint]
+	late         lateRequests
+	readProblems readProblems
+
 	anyStrikes atomic.Bool // some node has strikes; while none has, counting a right result takes no lock
 
-	mu         sync.Mutex
-	strikes    quorum.Strikes
-	rechecking map[cluster.NodeID]bool // nodes whose wrong read is being rechecked
+	mu      sync.Mutex
+	strikes quorum.Strikes
 }
 
 // Batch is a batch of commands on which the nodes have voted.
@@ -52,26 +52,28 @@ type Batch interface {
 	Judge(ballot quorum.Ballot) quorum.Judgment
 	// Decided returns the decision, and the number of commands that it covers.
 	Decided() (decision *quorum.Decision, commands int)
-	// IsRecheck reports whether the batch is a recheck. Votes on a recheck neither add nor clear strikes, because no
-	// client has asked for it. They only serve as evidence.
-	IsRecheck() bool
+	// IsProbe reports whether the batch is one that the front end has sent for its own purposes. Votes on it neither add
+	// nor clear strikes, because no client has asked for it. They only serve as evidence.
+	IsProbe() bool
 	// Number returns the number of the batch in its session.
 	Number() uint64
 	// AskResults asks n for its results of the batch.
 	AskResults(ctx context.Context, n *members.Node) (cluster.BatchReply, error)
 }
 
-// Recheck sends command, a read, through the log, in a batch for which Batch.IsRecheck is true. The nodes keep records
-// of votes, but not of reads. So only such a recheck can prove to them that a node answers a read wrongly.
-type Recheck func(ctx context.Context, command dems.Command) (members.Reply, error)
-
 // New returns a judge. No node has strikes at first.
 func New(tracker *members.Tracker, group *work.Group, counts *metrics.Set, logger *slog.Logger) *Judge {
-	return &Judge{
+	j := &Judge{
 		members: tracker, workers: group, metrics: counts, logger: logger,
 		reporter: newReporter(tracker, group, counts, logger), slots: make(chan struct{}, compareLimit),
-		rechecking: map[cluster.NodeID]bool{},
+		late:         lateRequests{open: map[*members.Node]int{}},
+		readProblems: readProblems{voters: map[cluster.Incarnation]wrongReads{}},
 	}
+	j.hints = members.Queues[replica.Hint]{
+		Workers: group, Limit: hintLimit, Send: j.sendHints,
+		Next: func(waiting []replica.Hint) (request, rest []replica.Hint) { return waiting, nil },
+	}
+	return j
 }
 
 // Report queues report for every node. It does not wait.
@@ -147,7 +149,7 @@ func (j *Judge) Ballot(b Batch, ballot quorum.Ballot) {
 	}
 	switch b.Judge(ballot) {
 	case quorum.Right:
-		if !b.IsRecheck() {
+		if !b.IsProbe() {
 			j.RightInTurn(ballot.Node, ballot.Incarnation)
 		}
 	case quorum.Wrong:
@@ -200,55 +202,21 @@ func (j *Judge) compare(b Batch, ballot *quorum.Ballot, results []byte) {
 		switch {
 		case c.Judgment == quorum.Wrong:
 			j.wrongVote(b, ballot, describeResult(&c.Expected), describeResult(&c.Answered))
-		case c.Judgment == quorum.Right && !b.IsRecheck():
+		case c.Judgment == quorum.Right && !b.IsProbe():
 			j.right(ballot.Node, ballot.Incarnation)
 		}
 	}
 }
 
-// wrongVote counts a wrong result for one command of b. If b is a recheck, it only adds evidence, because the read that
-// it repeats has already counted as a strike.
+// wrongVote counts a wrong result for one command of b. If b is a probe, it only adds evidence.
 func (j *Judge) wrongVote(b Batch, ballot *quorum.Ballot, expected, answered string) {
 	decision, _ := b.Decided()
-	if b.IsRecheck() {
+	if b.IsProbe() {
 		j.prove(ballot.Node, ballot.Incarnation, decision.Index)
 		return
 	}
 	evidence := quorum.Evidence{Index: decision.Index, Expected: expected, Answered: answered}
 	j.wrong(ballot.Node, ballot.Incarnation, evidence)
-}
-
-// WrongRead counts a strike because voter returned answered for query, while the majority returned expected.
-//
-// If query is an operation, WrongRead also passes it to recheck in the background, so that the nodes get evidence.
-// Other kinds of query cannot go through the log. At most one recheck runs for each node.
-func (j *Judge) WrongRead(
-	recheck Recheck, voter cluster.Incarnation, query *cluster.Query, expected, answered []byte,
-) {
-	id := voter.Node
-	evidence := quorum.Evidence{Expected: describeAnswer(query, expected), Answered: describeAnswer(query, answered)}
-	j.WrongInTurn(voter, evidence)
-	if query.Kind != cluster.OperationQuery {
-		return
-	}
-	command := query.Command
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.rechecking[id] {
-		return
-	}
-	j.rechecking[id] = j.workers.StartLimited(j.slots, func(ctx context.Context) {
-		defer func() {
-			j.mu.Lock()
-			defer j.mu.Unlock()
-			delete(j.rechecking, id)
-		}()
-		ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
-		defer cancel()
-		if _, err := recheck(ctx, command); err != nil {
-			j.logger.Debug("a recheck could not be ordered", "node", id, "error", err)
-		}
-	})
 }
 
 // describeResult returns a summary of result for people to read. It ends with a digest, because two results may differ
@@ -271,14 +239,4 @@ func describeResult(result *dems.Result) string {
 	}
 	fmt.Fprintf(text, " (digest %.8s)", cluster.DigestOf(encoded))
 	return text.String()
-}
-
-// describeAnswer returns a summary of encoded, a node's answer to query, for people to read.
-func describeAnswer(query *cluster.Query, encoded []byte) string {
-	if query.Kind == cluster.OperationQuery {
-		if results, err := cluster.DecodeResults(encoded); err == nil && len(results) == 1 {
-			return describeResult(&results[0])
-		}
-	}
-	return fmt.Sprintf("an answer with the digest %.8s", cluster.DigestOf(encoded))
 }

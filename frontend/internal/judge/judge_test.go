@@ -8,9 +8,9 @@ import (
 	"dems/frontend/internal/work"
 )
 
-// A full queue drops a report of a wrong answer before an accusation.
+// A full queue drops a report of a single wrong answer before an accusation, which reports three in a row.
 func TestAccusationsAreNotDropped(t *testing.T) {
-	n, r := &members.Node{}, newReporter(nil, work.NewGroup(), nil, nil) // nothing is sent
+	n, r := &members.Node{}, newReporter(nil, work.NewGroup(), nil, nil) // the group is not open, so the reports stay queued
 	r.queues.Add(n, cluster.Report{Kind: cluster.AccusationReport, Node: "n2", Incarnation: 1})
 	for strikes := range 2 * ReportLimit {
 		r.queues.Add(n, cluster.Report{Kind: cluster.WrongAnswerReport, Node: "n2", Incarnation: 1, Strikes: strikes})
@@ -21,11 +21,13 @@ func TestAccusationsAreNotDropped(t *testing.T) {
 	}
 }
 
+// Nearly every answer is right, so counting one has to be cheap.
 func TestRightAnswersDoNotAllocate(t *testing.T) {
+	const incarnation = 1
 	j := New(nil, nil, nil, nil)
-	j.mu.Lock()
+	j.mu.Lock() // callers of right hold it
 	defer j.mu.Unlock()
-	if cost := testing.AllocsPerRun(100, func() { j.right("n1", 1) }); cost != 0 {
+	if cost := testing.AllocsPerRun(100, func() { j.right("n1", incarnation) }); cost != 0 {
 		t.Errorf("%v allocations", cost)
 	}
 }

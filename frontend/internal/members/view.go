@@ -65,6 +65,12 @@ func (n *Node) Peer() quorum.Peer {
 	return peer
 }
 
+// Incarnation returns the incarnation in the node's last status.
+func (n *Node) Incarnation() cluster.Incarnation {
+	peer := n.Peer()
+	return cluster.Incarnation{Node: peer.ID, Number: peer.Status.Incarnation}
+}
+
 // Learn calls change, with the lock held, to update what Peer returns.
 func (n *Node) Learn(change func(peer *quorum.Peer)) {
 	n.mu.Lock()

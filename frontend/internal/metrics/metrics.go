@@ -51,8 +51,8 @@ func New(registerer prometheus.Registerer) *Set {
 			"because the leader did not respond directly."),
 		Suspicions: counter("suspicions_total", "Number of times that the leader did not respond in time."),
 		Rounds:     counter("reads_retried_total", "Number of times that a read was sent again to nodes that were lagging behind."),
-		Ordered: counter("reads_ordered_total", "Number of reads that were retried through the Raft log, like writes, "+
-			"because no majority of the nodes agreed on the result."),
+		Ordered: counter("reads_ordered_total", "Number of short reads that were retried at a common index of the Raft log, "+
+			"because the data changed too fast for a majority of the nodes to agree."),
 		QueueFull: counter("reads_queue_full_total", "Number of times that a read was not sent to a node because too many "+
 			"reads were already queued for that node."),
 		Depth: with.NewGauge(prometheus.GaugeOpts{

@@ -24,6 +24,7 @@ func TestFormerMetricNames(t *testing.T) {
 	}
 
 	for name, want := range map[string]float64{
+		// Each line has the current name, and then the old one.
 		"batches_relayed_total": 1, "batches_forwarded_total": 1,
 		"reads_retried_total": 2, "reads_asked_again_total": 2,
 		"reads_queue_full_total": 3, "reads_lane_full_total": 3,

@@ -46,18 +46,23 @@ func (r *Reader) LatestIndex(ctx context.Context) (uint64, error) {
 	if !known {
 		return 0, &dems.Error{Code: dems.Unavailable}
 	}
-	reply, err := r.readInOrder(ctx, AnyRead(cities))
+	reply, err := r.log.Order(ctx, AnyRead(cities))
+	if dems.CodeOf(err) == dems.Indeterminate { // a read changes nothing, so its outcome does not matter
+		err = r.members.Unavailable()
+	}
 	return reply.Sequence, err
 }
 
-// AnyRead returns an arbitrary read, for callers that only need to send some command through the log. Its result is
-// small in any state. cities must not be empty.
+// AnyRead returns a read for callers that only need to send some command through the log. It asks for another
+// customer's booking. So at every feature level, the nodes reject it before they read anything, and a node whose reads
+// are wrong stores the same result as the others. cities must not be empty.
 func AnyRead(cities dems.Cities) dems.Command {
 	city := cities[0].City
 	anybody := dems.UserID{City: city, Role: dems.Customer}
+	other := dems.UserID{City: city, Role: dems.Customer, Number: 1}
 	id := dems.EventID{City: city, Slot: dems.Morning, Date: dems.Date{Month: 1, Day: 1}}
 	return dems.Command{
-		Op: dems.GetBooking, By: anybody, Customer: anybody, Event: dems.EventKey{Type: dems.Seminar, ID: id},
+		Op: dems.GetBooking, By: anybody, Customer: other, Event: dems.EventKey{Type: dems.Seminar, ID: id},
 		Time: time.Now(),
 	}
 }

@@ -7,10 +7,9 @@
 // A read is first sent as brief (cluster.Query.Brief), which lets the nodes decline it if it would be expensive. A read
 // that they decline is called long, and is sent again without that flag.
 //
-// If the data changes so fast that the nodes never return the same version, there are two fallbacks. A read with a
-// small result is ordered: it goes through the log like a write. For any other read, the nodes meet at an index
-// (cluster.QueryKind.Meets): the timestamps in the log divide it into periods, and each node waits for the first entry
-// of the next period, and reads its state after that entry.
+// For a long read, and if the data changes so fast that the nodes never return the same version, the nodes meet at an
+// index (cluster.QueryKind.Meets): the timestamps in the log divide it into periods, and each node waits for the first
+// entry of the next period, and reads its state after that entry. No client's read goes through the log.
 //
 //   - Reader.Read (queries.go) lets identical concurrent reads share one query (shared.go).
 //   - Reader.read (reader.go) asks every voter, through the queue for that node.

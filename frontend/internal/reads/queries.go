@@ -42,40 +42,44 @@ func (r *Reader) ReadPage(
 	return r.share(ctx, &key, command.Time)
 }
 
-// readOperation answers query, which holds an operation. It first sends it as a brief read, which the nodes may decline
-// if it would be expensive. If the data changes so fast that no majority has the same version, a read with a small
-// result goes through the log like a write. For a read with a large result, and for one that the nodes have declined,
-// the nodes meet at an index: each waits for the same future log entry, and answers from its state after that entry.
-func (r *Reader) readOperation(ctx context.Context, query cluster.Query) (members.Reply, error) {
+// readOperation answers query, which holds an operation, and also returns the version of the result. It first sends it
+// as a brief read. If the nodes decline that as expensive, or if the data changes so fast that no majority has the same
+// version, the nodes meet at an index: each waits for the same future log entry, and answers from its state after it.
+func (r *Reader) readOperation(ctx context.Context, query cluster.Query) (reply members.Reply, version uint64, err error) {
 	query.Brief = true
-	encoded, reply, err := r.read(ctx, query)
+	answer, reply, err := r.read(ctx, query)
 
-	if errors.Is(err, errUndecided) {
+	query.Kind = cluster.ListQuery
+	switch {
+	case errors.Is(err, errUndecided):
+		r.metrics.Ordered.Inc()
 		query.Log = false // the nodes have already recorded the read in the city logs
-
-		// The nodes keep the results of recent batches in their state, so a read whose result can be large must not go
-		// through the log.
-		fitsInLog := !query.Command.Op.Describe().Large && !query.IsSchedulePage()
-		if errors.Is(err, errUndecidedShort) && fitsInLog {
-			r.metrics.Ordered.Inc()
-			return r.readInOrder(ctx, query.Command)
-		}
-	}
-	if errors.Is(err, errUndecided) || errors.Is(err, cost.ErrLong) {
-		query.Kind = cluster.ListQuery
-		query.Brief = errors.Is(err, errUndecided) // stays brief, unless the nodes have declined it as long
+		query.Period = firstBriefPeriod
+		answer, reply, err = r.readUntilAgreed(ctx, query)
+	case errors.Is(err, cost.ErrLong):
+		query.Brief = false
 		query.Period = firstPeriod
-		encoded, reply, err = r.readUntilAgreed(ctx, query)
+		answer, reply, err = r.readUntilAgreed(ctx, query)
 	}
 	if err != nil {
-		return members.Reply{}, err
+		return members.Reply{}, 0, err
 	}
 
-	reply.Result, err = decodeAnswer(r, &query, encoded, decodeResult)
-	return reply, err
+	reply.Result, err = decodeAnswer(r, &query, answer.Result, decodeResult)
+	return reply, answer.Version, err
 }
 
-// Peek executes a brief read that is neither recorded in the city logs nor sent through the Raft log. If command is a
+// ReadUnlogged is like Read, but is not recorded in the city logs.
+func (r *Reader) ReadUnlogged(ctx context.Context, command dems.Command) (dems.Result, error) {
+	if err := r.RequireLevel(ctx, cluster.LevelOfCommand(&command)); err != nil {
+		return dems.Result{}, err
+	}
+
+	reply, _, err := r.readOperation(ctx, cluster.Query{Kind: cluster.OperationQuery, Command: command})
+	return reply.Result, err
+}
+
+// Peek executes a brief read that is not recorded in the city logs, and never waits for the nodes to meet. If command is a
 // getEvent, and the event changes too fast for the nodes to agree, Peek falls back to browseEvent.
 func (r *Reader) Peek(ctx context.Context, command dems.Command) (dems.Result, error) {
 	if err := r.RequireLevel(ctx, cluster.LevelOfCommand(&command)); err != nil {
@@ -83,9 +87,9 @@ func (r *Reader) Peek(ctx context.Context, command dems.Command) (dems.Result, e
 	}
 
 	query := cluster.Query{Kind: cluster.OperationQuery, Command: command, Brief: true}
-	encoded, _, err := r.read(ctx, query)
+	answer, _, err := r.read(ctx, query)
 	if err == nil {
-		return decodeAnswer(r, &query, encoded, decodeResult)
+		return decodeAnswer(r, &query, answer.Result, decodeResult)
 	}
 	if !errors.Is(err, errUndecided) || command.Op != dems.GetEvent {
 		return dems.Result{}, err
@@ -121,15 +125,6 @@ func decodeResult(data []byte) (dems.Result, error) {
 	return results[0], nil
 }
 
-// readInOrder sends command, a read, through the log like a write.
-func (r *Reader) readInOrder(ctx context.Context, command dems.Command) (members.Reply, error) {
-	reply, err := r.log.Order(ctx, command)
-	if dems.CodeOf(err) == dems.Indeterminate { // a read changes nothing, so its outcome does not matter
-		err = r.members.Unavailable()
-	}
-	return reply, err
-}
-
 // Browse returns a page of events.
 //
 // The nodes answer from a picture of the events that they all took after the same entry, a moment ago. So they agree
@@ -161,33 +156,36 @@ func (r *Reader) browse(ctx context.Context, browse dems.Browse) (members.Reply,
 	return reply, err
 }
 
-// SearchTickets returns the tickets that match search. It is sent as a long read from the start. It never goes through
-// the log, not even as a recheck of a node whose result was wrong.
+// SearchTickets returns the tickets that match search. It is sent as a long read from the start.
 func (r *Reader) SearchTickets(ctx context.Context, search cluster.TicketSearch) (members.Reply, error) {
 	if err := r.Require(ctx, feature.TicketSearch); err != nil {
 		return members.Reply{}, err
 	}
 
+	if !feature.Has(r.members.View().Level(), feature.Contacts) {
+		search.Text = "" // an older node could not decode it
+	}
+
 	query := cluster.Query{Kind: cluster.TicketQuery, Search: &search, Period: firstPeriod}
-	encoded, reply, err := r.readUntilAgreed(ctx, query)
+	answer, reply, err := r.readUntilAgreed(ctx, query)
 	if err == nil {
-		reply.Result, err = decodeAnswer(r, &query, encoded, decodeResult)
+		reply.Result, err = decodeAnswer(r, &query, answer.Result, decodeResult)
 	}
 	return reply, err
 }
 
-// DoorList returns the door list of event. Like a search for tickets, it is a long read that never goes through the log.
+// DoorList returns the door list of event. Like a search for tickets, it is a long read.
 func (r *Reader) DoorList(ctx context.Context, event dems.EventKey) (cluster.DoorList, members.Reply, error) {
 	if err := r.Require(ctx, feature.OfflineDoors); err != nil {
 		return cluster.DoorList{}, members.Reply{}, err
 	}
 
 	query := cluster.Query{Kind: cluster.DoorListQuery, Command: dems.Command{Event: event}, Period: firstPeriod}
-	encoded, reply, err := r.readUntilAgreed(ctx, query)
+	answer, reply, err := r.readUntilAgreed(ctx, query)
 	if err != nil {
 		return cluster.DoorList{}, members.Reply{}, err
 	}
-	list, err := decodeAnswer(r, &query, encoded, cluster.DecodeDoorList)
+	list, err := decodeAnswer(r, &query, answer.Result, cluster.DecodeDoorList)
 	return list, reply, err
 }
 
@@ -226,15 +224,15 @@ func (r *Reader) Revocations(ctx context.Context) ([]cluster.Revocation, error) 
 	return revocations, err
 }
 
-// readAndDecode answers a query that is not an operation, and decodes the result with decode. It needs no fallback to
-// the log: the data either changes rarely or comes from a picture, so a majority soon agrees.
+// readAndDecode answers a query that is not an operation, and decodes the result with decode. The nodes needn't meet
+// at an index: the data either changes rarely or comes from a picture, so a majority soon agrees.
 func readAndDecode[T any](
 	ctx context.Context, r *Reader, query cluster.Query, decode func([]byte) (T, error),
 ) (value T, reply members.Reply, err error) {
 	query.Brief = true
-	encoded, reply, err := r.readUntilAgreed(ctx, query)
+	answer, reply, err := r.readUntilAgreed(ctx, query)
 	if err == nil {
-		value, err = decodeAnswer(r, &query, encoded, decode)
+		value, err = decodeAnswer(r, &query, answer.Result, decode)
 	}
 	return value, reply, err
 }

@@ -1,10 +1,8 @@
 package reads
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync/atomic"
@@ -65,17 +63,17 @@ type Reader struct {
 	undecodable condition.Condition         // limits the log lines about results that cannot be decoded
 }
 
-// Judge counts the strikes of the nodes. Its methods never wait for a node.
+// Judge counts the strikes of the nodes. judge.Judge implements it, and documents the methods. None waits for a node.
 type Judge interface {
 	RightInTurn(id cluster.NodeID, incarnation uint64)
-	WrongRead(recheck judge.Recheck, voter cluster.Incarnation, query *cluster.Query, expected, answered []byte)
+	WrongAnswer(voter cluster.Incarnation, query *cluster.Query, expected, answered cluster.Answer)
+	Report(report cluster.Report)
+	Linger(read context.Context, n *members.Node) (request context.Context, cancel func())
 }
 
-// Orderer sends reads through the log. Order is for a read that got no majority, and Recheck is for one that a node
-// answered wrongly.
+// Orderer sends a probe through the log; see AnyRead.
 type Orderer interface {
 	Order(ctx context.Context, command dems.Command) (members.Reply, error)
-	Recheck(ctx context.Context, command dems.Command) (members.Reply, error)
 }
 
 // NewReader returns a reader. It can ask the nodes only while group is running.
@@ -95,22 +93,26 @@ func NewReader(
 
 var (
 	errUndecided = errors.New("no majority gave the same answer for the same version")
-	// errUndecidedShort is an errUndecided after which the read may go through the log, because a majority has executed
-	// it without a failure, and its result is small.
-	errUndecidedShort = fmt.Errorf("%w, which is short", errUndecided)
+	errDisputed  = dems.Errorf(dems.NoMajority,
+		"The nodes that are responding returned different results for this read. Try again later.")
 )
 
-// read returns the encoded result that a majority gives for query. It sets all fields of reply except Result. It starts
+// read returns the answer that a majority gives for query. It sets all fields of reply except Result. It starts
 // over if the voters change meanwhile.
-func (r *Reader) read(ctx context.Context, query cluster.Query) (result []byte, reply members.Reply, err error) {
+func (r *Reader) read(ctx context.Context, query cluster.Query) (answer cluster.Answer, reply members.Reply, err error) {
 	for {
 		view, err := r.members.AwaitVoters(ctx, r.workers)
 		if err != nil {
-			return nil, members.Reply{}, err
+			return cluster.Answer{}, members.Reply{}, err
 		}
-		result, reply, err = r.readWithView(ctx, view, query)
+		answer, reply, err = r.readWithView(ctx, view, query)
+		if err == errDisputed {
+			r.judge.Report(cluster.Report{
+				Kind: cluster.NoMajorityReport, Expected: "a majority with equal results", Answered: "different results of a read",
+			})
+		}
 		if !errors.Is(err, errOtherVoters) {
-			return result, reply, err
+			return answer, reply, err
 		}
 		query.Log = false // the nodes have already recorded the read in the city logs
 	}
@@ -122,18 +124,16 @@ var errOtherVoters = errors.New("the voters have changed")
 // configurations make no majority.
 func (r *Reader) readWithView(
 	ctx context.Context, view *members.View, query cluster.Query,
-) ([]byte, members.Reply, error) {
+) (cluster.Answer, members.Reply, error) {
 	q := &reading{
 		query: query, view: view, enough: view.Majority(), answered: wait.NewSignal(),
 		answers: make(quorum.ReadTally, 0, len(view.Voters)),
 	}
-	defer q.decide(nil)
-	// A separate read bypasses the queues, and has its own request to each node. Those requests are cancelled when the
-	// read is over, so that a slow node does not begin work that is no longer needed.
+	defer q.decide(nil, 0)
+	// A separate read bypasses the queues, and has its own request to each node.
 	if isSeparate(&query) {
-		var cancel context.CancelFunc
-		q.separate, cancel = r.workers.Bind(ctx)
-		defer cancel()
+		q.separate, q.endSeparate = context.WithCancelCause(ctx)
+		defer q.endSeparate(nil)
 	}
 	for _, n := range view.Voters {
 		r.enqueue(n, q)
@@ -147,26 +147,29 @@ func (r *Reader) readWithView(
 		case <-latest.Replaced:
 			latest = r.members.View()
 			if latest.Configuration.Index != view.Configuration.Index || !slices.Equal(latest.Voters, view.Voters) {
-				return nil, members.Reply{}, errOtherVoters
+				return cluster.Answer{}, members.Reply{}, errOtherVoters
 			}
 		case <-q.answered:
 			if right, reply, ok := q.tally(view); ok {
 				r.accept(q, &right, reply.Sequence)
-				return right.Result, reply, nil
+				return right, reply, nil
 			}
 			if q.cannotGetMajority() {
-				return nil, members.Reply{}, q.failure()
+				return cluster.Answer{}, members.Reply{}, q.failure()
 			}
-			undecided.startTimeout()
+			undecided.startTimeout(patienceFor(&query))
 			if !r.askLaggingNodes(ctx, q, &undecided) {
-				return nil, members.Reply{}, q.failure()
+				return cluster.Answer{}, members.Reply{}, q.failure()
 			}
 		case <-undecided.timeout.C:
-			return nil, members.Reply{}, q.failure()
+			if !q.awaitsTiebreaker() || time.Since(undecided.began) > members.NodeTimeout {
+				return cluster.Answer{}, members.Reply{}, q.failure()
+			}
+			undecided.timeout.Reset(ReadTimeout)
 		case <-ctx.Done():
-			return nil, members.Reply{}, r.members.Unavailable()
+			return cluster.Answer{}, members.Reply{}, r.members.Unavailable()
 		case <-r.workers.Done():
-			return nil, members.Reply{}, &dems.Error{Code: dems.Unavailable}
+			return cluster.Answer{}, members.Reply{}, &dems.Error{Code: dems.Unavailable}
 		}
 	}
 }
@@ -175,10 +178,22 @@ func (r *Reader) readWithView(
 // so far.
 func (r *Reader) accept(q *reading, right *cluster.Answer, sequence uint64) {
 	r.acknowledged.Raise(sequence) // no later read through this front end may see an older state
-	answers, kept := q.decide(right)
-	for _, got := range answers {
-		r.compare(&q.query, kept, &got)
+	for _, got := range q.decide(right, sequence) {
+		r.compare(q, got)
 	}
+	if q.separate != nil {
+		q.endSeparate(judge.ErrDecided)
+	}
+}
+
+// patienceFor returns how long query keeps trying after a majority has responded with different answers.
+func patienceFor(query *cluster.Query) time.Duration {
+	// A node that keeps up answers such a query within two periods. Another attempt is cheaper than waiting for one that
+	// may be down.
+	if query.Brief && query.Kind.Meets() {
+		return min(2*query.Period, ReadTimeout)
+	}
+	return ReadTimeout
 }
 
 // undecidedRead limits how long, and how often, a read tries to get a majority from nodes whose answers differ.
@@ -199,12 +214,12 @@ func newUndecidedRead() undecidedRead {
 }
 
 // startTimeout starts the timeout, unless it is already running. It is called only once a majority has responded. If
-// that took longer than ReadTimeout, the timeout is extended to the same duration, because starting over would only add
+// that took longer than patience, the timeout is extended to the same duration, because starting over would only add
 // to the load of nodes that are busy.
-func (u *undecidedRead) startTimeout() {
+func (u *undecidedRead) startTimeout(patience time.Duration) {
 	if !u.isTimed {
 		u.isTimed = true
-		u.timeout.Reset(max(ReadTimeout, time.Since(u.began)))
+		u.timeout.Reset(max(patience, time.Since(u.began)))
 	}
 }
 
@@ -235,17 +250,19 @@ func (r *Reader) askLaggingNodes(ctx context.Context, q *reading, undecided *und
 	return true
 }
 
-// compare compares got, a node's answer to a decided read, with right, the majority's.
-func (r *Reader) compare(query *cluster.Query, right *cluster.Answer, got *quorum.ReadAnswer) {
+// compare judges got, a node's answer to q. q must have the majority's answer.
+func (r *Reader) compare(q *reading, got quorum.ReadAnswer) {
 	voter := got.Voter
-	answered := shortened(got.Result)
+	got.Result = shortened(got.Result)
 	switch {
-	case got.Version != right.Version: // the node has answered for another moment, which proves nothing
 	case !r.members.View().Incarnations.Counts(voter.Node, voter.Number): // it has been replaced meanwhile
-	case bytes.Equal(answered, right.Result):
+	case got.Contradicts(q.query.Kind, q.right, q.sequence):
+		if q.markWrong(voter.Node) {
+			r.judge.WrongAnswer(voter, &q.query, *q.right, got.Answer)
+		}
+	case got.Version == q.right.Version:
 		r.judge.RightInTurn(voter.Node, voter.Number)
-	default:
-		r.judge.WrongRead(r.log.Recheck, voter, query, right.Result, answered)
+	default: // the node has answered for another moment, which proves nothing
 	}
 }
 
@@ -253,7 +270,11 @@ func (r *Reader) compare(query *cluster.Query, right *cluster.Answer, got *quoru
 // a request of its own instead.
 func (r *Reader) enqueue(n *members.Node, q *reading) {
 	if q.separate != nil {
-		r.workers.Start(func(context.Context) { r.ask(q.separate, n, []*reading{q}) })
+		r.workers.Start(func(context.Context) {
+			ctx, cancel := r.judge.Linger(q.separate, n)
+			defer cancel()
+			r.ask(ctx, n, []*reading{q})
+		})
 	} else if !r.queues.Add(n, q) {
 		r.metrics.QueueFull.Inc()
 	}
@@ -310,8 +331,8 @@ func (r *Reader) receive(n *members.Node, reply *cluster.QueryReply, readings []
 			continue
 		}
 		got := quorum.ReadAnswer{Answer: reply.Answers[i], Voter: voter, Applied: reply.Applied}
-		if right := q.add(got); right != nil {
-			r.compare(&q.query, right, &got)
+		if isLate := q.add(got); isLate {
+			r.compare(q, got)
 		}
 	}
 	return true

@@ -24,7 +24,8 @@ func (r *stoppingReplica) Query(ctx context.Context, batch cluster.QueryBatch) (
 // A node must not answer from before the last acknowledged write. Nor may it answer from before the current topology,
 // because a majority of the former voters may have returned newer data.
 func TestNodesAnswerAfterTheLastWriteAndTheTopology(t *testing.T) {
-	const acknowledged = 20
+	const acknowledged = 20 // the log index of the last write
+	// The topology's index is once before that write, and once after it. The later of the two counts.
 	for topology, want := range map[uint64]uint64{10: acknowledged, 30: 30} {
 		r := &Reader{acknowledged: new(members.Acknowledged)}
 		r.acknowledged.Raise(acknowledged)
@@ -42,6 +43,7 @@ func TestNodesAnswerAfterTheLastWriteAndTheTopology(t *testing.T) {
 
 // A read whose data changes too fast ends after its last round, and does not wait for ReadTimeout.
 func TestLaggingNodesAreAskedForLimitedRounds(t *testing.T) {
+	// Two of three voters have answered, for different versions. With rounds left, the first would be asked again.
 	q := readingWith(cluster.Query{Kind: cluster.OperationQuery}, cluster.Answer{Version: 1}, cluster.Answer{Version: 2})
 	if new(Reader).askLaggingNodes(t.Context(), q, &undecidedRead{rounds: maxRounds}) {
 		t.Errorf("the read continues after %d rounds", maxRounds)

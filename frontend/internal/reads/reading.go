@@ -20,9 +20,6 @@ import (
 // digest. This limits the memory of the reads that are still queued for a node that hangs.
 const keptBytes = 1 << 10
 
-// shortBytes is the longest result with which a read may go through the log.
-const shortBytes = 16 << 10
-
 // declinedFailed is the reason that is recorded when a node returns the zero cluster.Answer. That means that the read
 // has triggered a bug on that node: it panicked or hung.
 const declinedFailed cluster.Decline = math.MaxUint8
@@ -36,16 +33,24 @@ var errOlderNodes = dems.Errorf(dems.UpgradeRequired,
 // reading is one read and the nodes' answers to it.
 type reading struct {
 	query    cluster.Query
-	view     *members.View   // the view whose voters are asked
-	enough   int             // how many equal answers decide the read: a majority
-	answered wait.Signal     // set after each response, once a majority has responded
-	separate context.Context // for the requests, if the read bypasses the queues (see isSeparate); else nil
+	view     *members.View // the view whose voters are asked
+	enough   int           // how many equal answers decide the read: a majority
+	answered wait.Signal   // set after each response, once a majority has responded
+
+	// separate is the context of the requests if the read bypasses the queues (see isSeparate), and otherwise nil.
+	separate    context.Context
+	endSeparate context.CancelCauseFunc
 
 	mu       sync.Mutex
 	decided  bool // the read is over, with or without a majority
 	answers  quorum.ReadTally
 	declined map[cluster.NodeID]cluster.Decline // the voters that have declined, and why; may be nil
-	right    *cluster.Answer                    // the majority's answer, shortened, or nil; never modified
+	failed   quorum.ReadTally                   // the answers behind declinedFailed
+	wrong    []cluster.NodeID                   // the voters whose answers were judged wrong
+
+	// These are set once, by decide.
+	right    *cluster.Answer // the majority's answer, shortened, or nil
+	sequence uint64          // the log index at which right holds
 }
 
 // nextReadings splits waiting, the queue for a node, into the reads for the next request and the rest. It drops reads
@@ -72,21 +77,18 @@ func (q *reading) isWorthAsking(late bool) bool {
 	return late && q.right != nil
 }
 
-// add adds got, a node's answer, and returns nil. If the read is already decided, it instead returns the majority's
-// answer, if any, so that the caller can judge got.
-func (q *reading) add(got quorum.ReadAnswer) (right *cluster.Answer) {
+// add adds got, a node's answer. If the read already has the majority's answer, it instead reports true, so that the
+// caller judges got.
+func (q *reading) add(got quorum.ReadAnswer) (isLate bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	if got.Declined == 0 && got.Version == 0 && len(got.Result) == 0 {
-		got.Declined = declinedFailed
-	}
-
 	switch {
-	case q.decided && got.Declined != 0: // there is no answer to judge
-		return nil
 	case q.decided:
-		return q.right
+		return q.right != nil && got.Declined == 0
+	case got.Declined == 0 && got.Version == 0 && len(got.Result) == 0:
+		q.declineLocked(got.Voter.Node, declinedFailed)
+		q.failed.Add(got)
 	case got.Declined != 0:
 		q.declineLocked(got.Voter.Node, got.Declined)
 	default:
@@ -97,7 +99,18 @@ func (q *reading) add(got quorum.ReadAnswer) (right *cluster.Answer) {
 	if len(q.answers)+len(q.declined) >= q.enough {
 		q.answered.Set()
 	}
-	return nil
+	return false
+}
+
+// markWrong reports whether this is the first wrong answer of node to q. A node can be asked several times, but one
+// read counts only once.
+func (q *reading) markWrong(node cluster.NodeID) (isFirst bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	isFirst = !slices.Contains(q.wrong, node)
+	q.wrong = append(q.wrong, node)
+	return isFirst
 }
 
 // declineLocked notes that a node has declined. That replaces its earlier answer.
@@ -116,17 +129,30 @@ func (q *reading) cannotGetMajority() bool {
 	defer q.mu.Unlock()
 
 	// If the nodes all answer at one future log index (cluster.QueryKind.Meets), lagging nodes are not asked again. So
-	// nothing more can arrive once all have replied.
+	// nothing more can arrive once all have replied. In a dispute, no node is lagging.
 	voters := len(q.view.Voters)
 	haveAllReplied := len(q.answers)+len(q.declined) == voters
-	if q.query.Kind.Meets() && haveAllReplied {
+	if haveAllReplied && (q.query.Kind.Meets() || q.answers.IsDisputed(q.query.Kind, q.enough)) {
 		return true
 	}
 	return voters-len(q.declined) < q.enough
 }
 
-// failure returns why the read has no majority. The error tells the caller what to try next: errUndecidedShort allows
-// sending the read through the log, and cost.ErrLong asks for it to be sent again without cluster.Query.Brief.
+// awaitsTiebreaker reports whether q is disputed, and a voter that seems to be running has not replied yet.
+func (q *reading) awaitsTiebreaker() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	mayStillReply := func(n *members.Node) bool {
+		peer := n.Peer()
+		hasAnswered := slices.ContainsFunc(q.answers, func(a quorum.ReadAnswer) bool { return a.Voter.Node == peer.ID })
+		return peer.Answers && !hasAnswered && q.declined[peer.ID] == 0
+	}
+	return q.answers.IsDisputed(q.query.Kind, q.enough) && slices.ContainsFunc(q.view.Voters, mayStillReply)
+}
+
+// failure returns why the read has no majority. The error tells the caller what to try next: errUndecided allows
+// another attempt, and cost.ErrLong asks for one without cluster.Query.Brief.
 func (q *reading) failure() error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -137,24 +163,19 @@ func (q *reading) failure() error {
 	isDeclinedAsNew := slices.Contains(reasons, cluster.DeclinedNew)
 	hasMajorityAnswered := len(q.answers) >= q.enough
 
-	// A read that triggers a bug while it is applied from the log would stall every node. So it may go through the log
-	// only if it has worked on a majority, and failed on no node.
-	mayBeOrdered := hasMajorityAnswered && !hasFailed
-	isLong := func(a quorum.ReadAnswer) bool { return len(a.Result) > shortBytes }
+	// Only a wrong node calls a read long that is always short.
+	mayBeLong := !hasMajorityAnswered || !isAlwaysShort(&q.query)
 
 	switch {
 	case hasFailed && !hasMajorityAnswered && !isDeclinedAsLong:
 		// The read triggers a bug. If some node had only declined it as long, the full read might still get a majority.
 		return errFailed
-	case mayBeOrdered && isAlwaysShort(&q.query):
-		// This comes before the next case, because only a wrong node would call such a read long.
-		return errUndecidedShort
-	case q.query.Brief && isDeclinedAsLong:
+	case q.query.Brief && isDeclinedAsLong && mayBeLong:
 		return cost.ErrLong
 	case !hasMajorityAnswered && isDeclinedAsNew:
 		return errOlderNodes
-	case mayBeOrdered && !slices.ContainsFunc(q.answers, isLong):
-		return errUndecidedShort
+	case q.answers.IsDisputed(q.query.Kind, q.enough):
+		return errDisputed
 	}
 	return errUndecided
 }
@@ -162,24 +183,25 @@ func (q *reading) failure() error {
 // isAlwaysShort reports whether the result of query is small in any state.
 func isAlwaysShort(query *cluster.Query) bool {
 	op := query.Command.Op
-	return query.Kind == cluster.OperationQuery && (op == dems.GetEvent || op == dems.GetBooking || op == dems.GetOrder)
+	return op == dems.GetEvent || op == dems.GetBooking || op == dems.GetOrder
 }
 
-// decide closes the read with right, the majority's answer, or with nil if there is none. It returns the answers that
-// have arrived, and a shortened copy of right by which to judge them. Later calls do nothing, and return nil.
-func (q *reading) decide(right *cluster.Answer) (quorum.ReadTally, *cluster.Answer) {
+// decide closes the read with right, the majority's answer at the log index sequence, or with nil if there is none. It
+// returns the answers that have arrived. Later calls do nothing, and return nil.
+func (q *reading) decide(right *cluster.Answer, sequence uint64) quorum.ReadTally {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.decided {
-		return nil, nil
+		return nil
 	}
-	answers := q.answers
+	answers := append(q.answers, q.failed...)
 	q.decided = true
 	q.answers = nil
 	if right != nil { // a copy, because the result may be part of a large message
 		q.right = &cluster.Answer{Version: right.Version, Result: bytes.Clone(shortened(right.Result))}
+		q.sequence = sequence
 	}
-	return answers, q.right
+	return answers
 }
 
 // shortened returns a result, or its digest if the result is longer than keptBytes.
@@ -209,5 +231,8 @@ func (q *reading) lagging(v *members.View) []quorum.ReadRetry {
 
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	if q.answers.IsDisputed(q.query.Kind, q.enough) { // only another voter can decide it
+		return nil
+	}
 	return q.answers.Lagging(v.Majority())
 }

@@ -12,11 +12,13 @@ import (
 	"dems/quorum"
 )
 
+// A reading is one read in progress. Once it is decided, it keeps only the majority's result, to judge late answers. Of
+// a result that is longer than keptBytes, it keeps only the digest.
 func TestFinishedReadsKeepNoAnswers(t *testing.T) {
 	for size, kept := range map[int]int{keptBytes: keptBytes, keptBytes + 1: len(cluster.Digest{})} {
 		q := &reading{answered: wait.NewSignal()}
 		q.add(quorum.ReadAnswer{Voter: cluster.Incarnation{Node: "n1", Number: 1}})
-		q.decide(&cluster.Answer{Result: make([]byte, size)})
+		q.decide(&cluster.Answer{Result: make([]byte, size)}, 0)
 		q.add(quorum.ReadAnswer{Voter: cluster.Incarnation{Node: "n2", Number: 1}})
 		if len(q.answers) != 0 || len(q.right.Result) != kept {
 			t.Errorf("a reading that is over keeps %d answers; of %d bytes: %d", len(q.answers), size, len(q.right.Result))
@@ -29,7 +31,8 @@ func readingWith(query cluster.Query, answers ...cluster.Answer) *reading {
 	view := &members.View{Voters: make([]*members.Node, 3), Incarnations: make(quorum.Voters, 3)}
 	q := &reading{query: query, view: view, enough: view.Majority(), answered: wait.NewSignal()}
 	for i, answer := range answers {
-		q.add(quorum.ReadAnswer{Answer: answer, Voter: cluster.Incarnation{Node: cluster.NodeID(fmt.Sprint("n", i+1)), Number: 1}})
+		voter := cluster.Incarnation{Node: cluster.NodeID(fmt.Sprint("n", i+1)), Number: 1}
+		q.add(quorum.ReadAnswer{Answer: answer, Voter: voter, Applied: answer.Version})
 	}
 	return q
 }
@@ -37,27 +40,28 @@ func readingWith(query cluster.Query, answers ...cluster.Answer) *reading {
 func TestWhyAReadHasNoMajority(t *testing.T) {
 	var (
 		older, newer = cluster.Answer{Version: 1, Result: []byte("a")}, cluster.Answer{Version: 2, Result: []byte("b")}
-		large        = cluster.Answer{Version: 3, Result: make([]byte, shortBytes+1)}
-		tooLong      = cluster.Answer{Declined: cluster.DeclinedLong}
-		tooNew       = cluster.Answer{Declined: cluster.DeclinedNew}
-		failed       cluster.Answer
+		wrong        = cluster.Answer{Version: 1, Result: []byte("c")}
+		tooLong      = cluster.Answer{Declined: cluster.DeclinedLong} // too much work for a brief query
+		tooNew       = cluster.Answer{Declined: cluster.DeclinedNew}  // the node is too old to know the query
+		failed       cluster.Answer                                   // the zero Answer: the read has triggered a bug on the node
 	)
 	for name, test := range map[string]struct {
 		op      dems.Op
 		answers []cluster.Answer
 		want    error
 	}{
-		"short answers differ":     {dems.GetBookingSchedule, []cluster.Answer{older, newer}, errUndecidedShort},
-		"one answer is large":      {dems.GetBookingSchedule, []cluster.Answer{older, large}, errUndecided},
+		"the versions differ":      {dems.GetBookingSchedule, []cluster.Answer{older, newer}, errUndecided},
+		"the results differ":       {dems.GetBookingSchedule, []cluster.Answer{older, wrong}, errDisputed},
 		"it fails on one node":     {dems.GetEvent, []cluster.Answer{older, newer, failed}, errUndecided},
 		"it fails on most nodes":   {dems.GetEvent, []cluster.Answer{older, failed, failed}, errFailed},
 		"it fails, or is too long": {dems.GetBookingSchedule, []cluster.Answer{older, failed, tooLong}, cost.ErrLong},
-		"one node is too old":      {dems.GetBookingSchedule, []cluster.Answer{older, newer, tooNew}, errUndecidedShort},
+		"one node is too old":      {dems.GetBookingSchedule, []cluster.Answer{older, newer, tooNew}, errUndecided},
 		"most nodes are too old":   {dems.GetBookingSchedule, []cluster.Answer{older, tooNew, tooNew}, errOlderNodes},
 		"a schedule may be long":   {dems.GetBookingSchedule, []cluster.Answer{older, newer, tooLong}, cost.ErrLong},
-		"an event is never long":   {dems.GetEvent, []cluster.Answer{older, newer, tooLong}, errUndecidedShort},
-		"a booking is never long":  {dems.GetBooking, []cluster.Answer{older, newer, tooLong}, errUndecidedShort},
-		"an order is never long":   {dems.GetOrder, []cluster.Answer{older, newer, tooLong}, errUndecidedShort},
+		// These reads return a single record, so a node that calls them too long is not believed.
+		"an event is never long":  {dems.GetEvent, []cluster.Answer{older, newer, tooLong}, errUndecided},
+		"a booking is never long": {dems.GetBooking, []cluster.Answer{older, newer, tooLong}, errUndecided},
+		"an order is never long":  {dems.GetOrder, []cluster.Answer{older, newer, tooLong}, errUndecided},
 	} {
 		query := cluster.Query{Kind: cluster.OperationQuery, Brief: true, Command: dems.Command{Op: test.op}}
 		if got := readingWith(query, test.answers...).failure(); got != test.want {
@@ -66,7 +70,8 @@ func TestWhyAReadHasNoMajority(t *testing.T) {
 	}
 }
 
-// For a list, the nodes meet at a common index. Asking one of them again would only cause it needless work.
+// Normally, the one node with the older version is asked again. For a list, all nodes wait for a common index instead,
+// so asking one of them again would only cause it needless work.
 func TestNoSingleNodeIsAskedAgainForAList(t *testing.T) {
 	for kind, want := range map[cluster.QueryKind]int{cluster.OperationQuery: 1, cluster.ListQuery: 0} {
 		q := readingWith(cluster.Query{Kind: kind}, cluster.Answer{Version: 1}, cluster.Answer{Version: 2})

@@ -27,6 +27,8 @@ const (
 	// up to lastPeriod.
 	firstPeriod = 25 * time.Millisecond
 	lastPeriod  = 400 * time.Millisecond
+	// firstBriefPeriod replaces firstPeriod for a brief read, which is cheap to repeat, and should not wait long.
+	firstBriefPeriod = 10 * time.Millisecond
 )
 
 // isSeparate reports whether query bypasses the queues, and gets its own request to each node. That applies to long
@@ -36,19 +38,19 @@ func isSeparate(query *cluster.Query) bool { return !query.Brief || query.Kind.M
 
 // readUntilAgreed repeats query until a majority agrees. If the nodes decline it as long, it is sent again without
 // Brief. But if ctx comes from cost.Briefly, a long read fails with cost.ErrLong.
-func (r *Reader) readUntilAgreed(ctx context.Context, query cluster.Query) ([]byte, members.Reply, error) {
+func (r *Reader) readUntilAgreed(ctx context.Context, query cluster.Query) (cluster.Answer, members.Reply, error) {
 	for {
 		if !query.Brief && cost.IsBrief(ctx) {
-			return nil, members.Reply{}, cost.ErrLong
+			return cluster.Answer{}, members.Reply{}, cost.ErrLong
 		}
 
-		encoded, reply, err := r.readWithSlot(ctx, query)
+		answer, reply, err := r.readWithSlot(ctx, query)
 		switch {
 		case errors.Is(err, cost.ErrLong) && query.Brief:
 			query.Brief = false
 			continue
 		case !errors.Is(err, errUndecided):
-			return encoded, reply, err
+			return answer, reply, err
 		}
 
 		pause := 10 * members.RetryPause
@@ -58,14 +60,14 @@ func (r *Reader) readUntilAgreed(ctx context.Context, query cluster.Query) ([]by
 		}
 		query.Log = false // the nodes have already recorded the read in the city logs
 		if !wait.For(ctx, pause) {
-			return nil, members.Reply{}, r.members.Unavailable()
+			return cluster.Answer{}, members.Reply{}, r.members.Unavailable()
 		}
 	}
 }
 
 // readWithSlot is like read, but a separate read first waits for a slot in its semaphore. Callers get slots in the
 // order of their calls.
-func (r *Reader) readWithSlot(ctx context.Context, query cluster.Query) ([]byte, members.Reply, error) {
+func (r *Reader) readWithSlot(ctx context.Context, query cluster.Query) (cluster.Answer, members.Reply, error) {
 	if !isSeparate(&query) {
 		return r.read(ctx, query)
 	}
@@ -78,7 +80,7 @@ func (r *Reader) readWithSlot(ctx context.Context, query cluster.Query) ([]byte,
 	case slots <- struct{}{}:
 		defer func() { <-slots }()
 	case <-ctx.Done():
-		return nil, members.Reply{}, r.members.Unavailable()
+		return cluster.Answer{}, members.Reply{}, r.members.Unavailable()
 	}
 	if query.Brief {
 		return r.read(ctx, query)

@@ -79,7 +79,7 @@ func (r *Reader) share(ctx context.Context, key *readKey, received time.Time) (*
 }
 
 // runSharedAfter waits until before has finished, while more callers join own, and then runs own. It waits for at most
-// ReadTimeout, because before may have gone through the log, and be stuck without a leader.
+// ReadTimeout, because before may be waiting for a node that is down.
 func (r *Reader) runSharedAfter(ctx context.Context, before, own *sharedRead) {
 	defer r.shared.finish(own)
 	before.done.Wait(ctx, ReadTimeout)
@@ -103,7 +103,7 @@ func (r *Reader) runShared(ctx context.Context, own *sharedRead, sharers int) {
 	}
 	query.Command.Time = own.received
 	own.err = crash.Catch(r.logger, "a read", func() (err error) {
-		own.reply, err = r.readOperation(ctx, query)
+		own.reply, _, err = r.readOperation(ctx, query)
 		return err
 	})
 }

@@ -15,17 +15,17 @@ func TestWorkers(t *testing.T) {
 			t.Error("started before open")
 		}
 		w.Open()
-		for i, want := range []bool{true, true, false} {
+		for i, want := range []bool{true, true, false} { // there are two slots
 			got := w.StartLimited(slots, func(ctx context.Context) {
 				<-ctx.Done()
-				time.Sleep(time.Second)
+				time.Sleep(time.Second) // Stop has to wait for this
 				ended.Add(1)
 			})
 			if got != want {
 				t.Errorf("worker %d started: %v", i, got)
 			}
 		}
-		bound, cancel := w.Bind(context.Background())
+		bound, cancel := w.Bind(context.Background()) // Stop also cancels this context
 		defer cancel()
 		w.Stop()
 		synctest.Wait()

@@ -18,7 +18,7 @@ import (
 type Batch struct {
 	session, number uint64
 	requests        []*request               // nil once all are answered
-	recheck         bool                     // it holds one read that only collects evidence; see Proposer.Recheck
+	isProbe         bool                     // it holds only a probe; see Proposer.Order
 	isIndependent   bool                     // sent as cluster.Batch.Independent; the same in every proposal
 	voted           wait.Signal              // set when a ballot is added
 	watch           *Watch                   // nil unless somebody was watching when the batch began
@@ -45,7 +45,7 @@ type Asked struct {
 func newBatch(session, number uint64, requests []*request) *Batch {
 	return &Batch{
 		session: session, number: number, requests: requests, voted: wait.NewSignal(),
-		recheck: len(requests) > 0 && requests[0].recheck,
+		isProbe: len(requests) > 0 && requests[0].isProbe,
 	}
 }
 
@@ -163,8 +163,8 @@ func (b *Batch) Asked() []Asked {
 	return nil
 }
 
-// IsRecheck reports whether the batch holds a single recheck; see Proposer.Recheck.
-func (b *Batch) IsRecheck() bool { return b.recheck }
+// IsProbe reports whether the batch holds a single probe; see Proposer.Order.
+func (b *Batch) IsProbe() bool { return b.isProbe }
 
 // Number returns the number of the batch in its session.
 func (b *Batch) Number() uint64 { return b.number }

@@ -29,11 +29,11 @@ func TestBatchStates(t *testing.T) {
 		view := *newTestView(3)
 		view.Leader, view.Term = view.Voters[0], 1
 		direct, relayed := Target{Leader: view.Leader, Node: view.Leader}, Target{Leader: view.Leader, Node: view.Voters[2]}
-		none, other := view, view
-		none.Leader, other.Leader = nil, view.Voters[1]
-		later := other
-		later.Term++
-		ends := func(err error) func(r *batchRun) {
+		noLeader, otherLeads := view, view
+		noLeader.Leader, otherLeads.Leader = nil, view.Voters[1]
+		otherLeadsLater := otherLeads
+		otherLeadsLater.Term++
+		attemptReturns := func(err error) func(r *batchRun) {
 			return func(r *batchRun) {
 				a := r.attempt
 				if r.state != proposed { // the end of an attempt that was given up
@@ -44,34 +44,72 @@ func TestBatchStates(t *testing.T) {
 			}
 		}
 		for name, test := range map[string]struct {
-			happens func(r *batchRun)
-			next    [4]runState // of idle, proposed, applied and backingOff
-			maybe   int         // attempts that may be applied, if the state was proposed
+			happens      func(r *batchRun)
+			next         [4]runState // the next state, by the state before
+			mayBeApplied int         // how many finished or abandoned attempts may be in the log, if the state was proposed
 		}{
-			"there is a leader": {func(r *batchRun) { r.proposeIfDue(&view) },
-				[...]runState{proposed, proposed, applied, backingOff}, 0},
-			"there is no leader": {func(r *batchRun) { r.proposeIfDue(&none) },
-				[...]runState{idle, proposed, applied, backingOff}, 0},
-			"the front end has stopped": {func(r *batchRun) { r.cancel(); r.proposeIfDue(&view) },
-				[...]runState{idle, proposed, applied, backingOff}, 0},
-			"the node answers":      {ends(nil), [...]runState{idle, applied, applied, backingOff}, 1},
-			"the connection breaks": {ends(errors.New("the node is gone")), [...]runState{idle, backingOff, applied, backingOff}, 1},
-			"the node refuses": {ends(&cluster.ReplicaError{Kind: cluster.NotLeader}),
-				[...]runState{idle, backingOff, applied, backingOff}, 0},
-			"the timer fires": {(*batchRun).handleTimer, [...]runState{idle, proposed, applied, idle}, 0},
-			"time is up":      {(*batchRun).checkTimeout, [...]runState{idle, idle, idle, backingOff}, 1},
-			"only a relay reaches the leader": {func(r *batchRun) { r.followLeader(&view, relayed) },
-				[...]runState{idle, idle, applied, backingOff}, 1},
-			"another leader": {func(r *batchRun) { r.followLeader(&other, Target{}) },
-				[...]runState{idle, idle, idle, backingOff}, 1},
-			"another leader in a later term": {func(r *batchRun) { r.followLeader(&later, Target{}) },
-				[...]runState{idle, idle, idle, idle}, 1},
+			"there is a leader": {
+				happens:      func(r *batchRun) { r.proposeIfDue(&view) },
+				next:         [...]runState{idle: proposed, proposed: proposed, applied: applied, backingOff: backingOff},
+				mayBeApplied: 0,
+			},
+			"there is no leader": {
+				happens:      func(r *batchRun) { r.proposeIfDue(&noLeader) },
+				next:         [...]runState{idle: idle, proposed: proposed, applied: applied, backingOff: backingOff},
+				mayBeApplied: 0,
+			},
+			"the front end has stopped": {
+				happens:      func(r *batchRun) { r.cancel(); r.proposeIfDue(&view) },
+				next:         [...]runState{idle: idle, proposed: proposed, applied: applied, backingOff: backingOff},
+				mayBeApplied: 0,
+			},
+			"the node answers": {
+				happens:      attemptReturns(nil),
+				next:         [...]runState{idle: idle, proposed: applied, applied: applied, backingOff: backingOff},
+				mayBeApplied: 1,
+			},
+			"the connection breaks": {
+				happens:      attemptReturns(errors.New("the node is gone")),
+				next:         [...]runState{idle: idle, proposed: backingOff, applied: applied, backingOff: backingOff},
+				mayBeApplied: 1,
+			},
+			"the node refuses": {
+				happens:      attemptReturns(&cluster.ReplicaError{Kind: cluster.NotLeader}),
+				next:         [...]runState{idle: idle, proposed: backingOff, applied: applied, backingOff: backingOff},
+				mayBeApplied: 0,
+			},
+			"the timer fires": {
+				happens:      (*batchRun).handleTimer,
+				next:         [...]runState{idle: idle, proposed: proposed, applied: applied, backingOff: idle},
+				mayBeApplied: 0,
+			},
+			"time is up": {
+				happens:      (*batchRun).checkTimeout,
+				next:         [...]runState{idle: idle, proposed: idle, applied: idle, backingOff: backingOff},
+				mayBeApplied: 1,
+			},
+			"only a relay reaches the leader": {
+				happens:      func(r *batchRun) { r.followLeader(&view, relayed) },
+				next:         [...]runState{idle: idle, proposed: idle, applied: applied, backingOff: backingOff},
+				mayBeApplied: 1,
+			},
+			"another leader": {
+				happens:      func(r *batchRun) { r.followLeader(&otherLeads, Target{}) },
+				next:         [...]runState{idle: idle, proposed: idle, applied: idle, backingOff: backingOff},
+				mayBeApplied: 1,
+			},
+			"another leader in a later term": {
+				happens:      func(r *batchRun) { r.followLeader(&otherLeadsLater, Target{}) },
+				next:         [...]runState{idle: idle, proposed: idle, applied: idle, backingOff: idle},
+				mayBeApplied: 1,
+			},
 		} {
 			for from, want := range test.next {
 				ctx, cancel := context.WithCancel(context.Background())
+				// The batch is overdue, so that checkTimeout acts. Its timer never fires by itself.
 				r := &batchRun{
-					session: newSession(p, 1, direct), proposer: p, ctx: ctx, cancel: cancel,
-					batch: newBatch(1, 1, []*request{requestOf(getEvent(1))}),
+					session: newSession(p, anySession, direct), proposer: p, ctx: ctx, cancel: cancel,
+					batch: newBatch(anySession, anyNumber, []*request{requestOf(getEvent(1))}),
 					state: runState(from), since: time.Now().Add(-2 * LeaderTimeout), timeout: LeaderTimeout,
 					timer: time.NewTimer(time.Hour),
 				}
@@ -82,8 +120,8 @@ func TestBatchStates(t *testing.T) {
 				if r.state != want || (r.attempt == nil) != (want == idle) {
 					t.Errorf("%s in state %d: got %d, want %d; attempt %+v", name, from, r.state, want, r.attempt)
 				}
-				if runState(from) == proposed && r.mayBeApplied != test.maybe {
-					t.Errorf("%s: %d attempts may be applied, want %d", name, r.mayBeApplied, test.maybe)
+				if runState(from) == proposed && r.mayBeApplied != test.mayBeApplied {
+					t.Errorf("%s: %d attempts may be applied, want %d", name, r.mayBeApplied, test.mayBeApplied)
 				}
 				cancel()
 				r.group.Wait()
@@ -95,19 +133,20 @@ func TestBatchStates(t *testing.T) {
 // A lost session may have applied a request. Its caller must never be told that nothing has happened, even if the next
 // session does not execute it.
 func TestRequestOfALostSessionStaysIndeterminate(t *testing.T) {
-	skipped := Replies{Results: []dems.Result{{Code: dems.Unavailable}}}
+	skipped := Replies{Results: []dems.Result{{Code: dems.Unavailable}}} // the result of a command that the nodes did not execute
 	for name, test := range map[string]struct {
 		happens      func(r *batchRun)
-		withoutDoubt dems.Code // the error if no earlier session can have applied the request
+		ifNotApplied dems.Code // the error if no earlier session can have applied the request
 	}{
 		"the front end stops": {(*batchRun).answerStopped, dems.Unavailable},
-		"the nodes skip it":   {func(r *batchRun) { r.answer(r.batch.requests[0], skipped, newTestView(3)) }, dems.OK},
+		// A skipped command is a result, and so normally no error.
+		"the nodes skip it": {func(r *batchRun) { r.answer(r.batch.requests[0], skipped, newTestView(3)) }, dems.OK},
 	} {
-		for maybeApplied, want := range map[bool]dems.Code{false: test.withoutDoubt, true: dems.Indeterminate} {
+		for maybeApplied, want := range map[bool]dems.Code{false: test.ifNotApplied, true: dems.Indeterminate} {
 			command := book(1, 1)
 			command.Key = "k"
 			waiting := requestOf(command)
-			r := &batchRun{proposer: newTestProposer(), batch: newBatch(1, 1, []*request{waiting})}
+			r := &batchRun{proposer: newTestProposer(), batch: newBatch(anySession, anyNumber, []*request{waiting})}
 			r.requeue(maybeApplied)
 
 			test.happens(r)

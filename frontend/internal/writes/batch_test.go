@@ -10,6 +10,9 @@ import (
 	"dems/frontend/internal/members"
 )
 
+// These identify a batch in tests for which its session and number do not matter.
+const anySession, anyNumber = 1, 1
+
 // hangingReplica answers no proposal.
 type hangingReplica struct{ cluster.Replica }
 
@@ -33,9 +36,10 @@ func newTestView(voters int) *members.View {
 	return v
 }
 
+// All three voters send a vote in the name of n1. Only that of n1 counts, so the other two have not voted.
 func TestVoteInTheNameOfAnotherNode(t *testing.T) {
 	v := newTestView(3)
-	b, s := newBatch(1, 1, nil), &session{}
+	b, s := newBatch(anySession, anyNumber, nil), &session{}
 	for _, n := range v.Voters {
 		s.cast(b, n, &cluster.Vote{Node: "n1", Results: cluster.DigestOf([]byte("a"))}, nil)
 	}
@@ -48,11 +52,12 @@ func TestVoteInTheNameOfAnotherNode(t *testing.T) {
 // Missing results count as wrong results. The node is not asked for them again and again.
 func TestReplyWithoutResults(t *testing.T) {
 	v := newTestView(3)
-	b, s := newBatch(1, 1, nil), &session{}
+	b, s := newBatch(anySession, anyNumber, nil), &session{}
 	digest := cluster.DigestOf([]byte("a"))
 	for _, n := range v.Voters {
 		s.castReply(b, n, &cluster.BatchReply{Vote: cluster.Vote{Node: n.Name(), Results: digest}})
 	}
+	// The three empty replies agree with each other, so they even win.
 	if got := b.tally(v); !got.Won || len(got.Winner.Bytes) != 0 || len(got.Missing) != 0 {
 		t.Errorf("got %+v", got)
 	}
@@ -64,7 +69,7 @@ func TestReplyWithoutResults(t *testing.T) {
 // Votes under a topology that the front end does not know yet count only once it does.
 func TestVotesOfALaterTopology(t *testing.T) {
 	v := newTestView(3)
-	b, s := newBatch(1, 1, nil), &session{}
+	b, s := newBatch(anySession, anyNumber, nil), &session{}
 	for _, n := range v.Voters {
 		s.castReply(b, n, &cluster.BatchReply{Vote: cluster.Vote{Node: n.Name(), Topology: 7}})
 	}
@@ -78,10 +83,10 @@ func TestVotesOfALaterTopology(t *testing.T) {
 // A batch was proposed again without an abandoned request, so either variant may be the one that the nodes executed.
 func TestSplitVoteIsDecidedForTheExecutedVariant(t *testing.T) {
 	requests := []*request{requestOf(book(1, 1)), requestOf(book(2, 1))}
-	variants := []variant{{cluster.Digest{1}, requests}, {cluster.Digest{2}, requests[1:]}}
+	variants := []variant{{cluster.Digest{1}, requests}, {cluster.Digest{2}, requests[1:]}} // each with its entry's digest
 	for _, executed := range variants {
 		v := newTestView(3)
-		b, s := newBatch(1, 1, nil), &session{}
+		b, s := newBatch(anySession, anyNumber, nil), &session{}
 		results := cluster.AppendExecuted(nil, make([]dems.Result, len(executed.requests)), executed.entry)
 		for _, n := range v.Voters {
 			s.castReply(b, n, &cluster.BatchReply{Vote: cluster.Vote{Node: n.Name()}, Results: results})
@@ -107,7 +112,7 @@ func BenchmarkTally(b *testing.B) {
 			}
 			b.ReportAllocs()
 			for b.Loop() {
-				batch := newBatch(1, 1, nil)
+				batch := newBatch(anySession, anyNumber, nil)
 				s.castReply(batch, v.Voters[0], &reply)
 				for i := 1; !batch.tally(v).Won; i++ {
 					s.cast(batch, v.Voters[i], &votes[i], nil)

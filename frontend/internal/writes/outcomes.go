@@ -68,16 +68,16 @@ func (p *Proposer) Do(ctx context.Context, command dems.Command) (members.Reply,
 	return p.write(ctx, command, false)
 }
 
-// Probe is a test write. It sends command, a read, through the log like Recheck, but the outcome counts for the front
+// Probe is a test write. It sends command, a read, through the log like Order, but the outcome counts for the front
 // end's readiness, like that of a write.
 func (p *Proposer) Probe(ctx context.Context, command dems.Command) error {
 	_, err := p.write(ctx, command, true)
 	return err
 }
 
-func (p *Proposer) write(ctx context.Context, command dems.Command, recheck bool) (members.Reply, error) {
+func (p *Proposer) write(ctx context.Context, command dems.Command, isProbe bool) (members.Reply, error) {
 	began := p.beginWrite()
-	reply, err := p.submit(ctx, command, recheck)
+	reply, err := p.submit(ctx, command, isProbe)
 	p.noteWrite(ctx, err, began)
 	return reply, err
 }

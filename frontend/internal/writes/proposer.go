@@ -83,32 +83,25 @@ func (p *Proposer) Session() uint64 {
 // Waiting returns how many requests wait for a batch.
 func (p *Proposer) Waiting() int { return p.queue.length() }
 
-// Order sends command, a client's read, through the log. Unlike with Do, the outcome does not count for the front end's
-// readiness.
+// Order sends command, a read whose result doesn't matter, through the log, so that the caller learns the index of a
+// new entry. Such a probe gets a batch of its own. Votes on it can serve as evidence, but neither add nor clear strikes.
+// The outcome does not count for the front end's readiness.
 func (p *Proposer) Order(ctx context.Context, command dems.Command) (members.Reply, error) {
-	return p.submit(ctx, command, false)
-}
-
-// Recheck is like Order, but for a read that the front end makes for its own purposes, such as collecting evidence
-// against a node. The read gets a batch of its own. Votes on it can serve as evidence, but neither add nor clear
-// strikes.
-func (p *Proposer) Recheck(ctx context.Context, command dems.Command) (members.Reply, error) {
 	return p.submit(ctx, command, true)
 }
 
 // submit sends command through the log, and returns the majority's result. If ctx is done first, the error is
 // Indeterminate if the command may still be applied, and Unavailable otherwise.
-func (p *Proposer) submit(ctx context.Context, command dems.Command, recheck bool) (members.Reply, error) {
+func (p *Proposer) submit(ctx context.Context, command dems.Command, isProbe bool) (members.Reply, error) {
 	if !command.Op.Mutates() {
-		// The nodes record a read in the city logs only if it has a time. This read must not be recorded: either that
-		// happened when it was first sent as a query, or it does not come from a user.
+		// The nodes record a read in the city logs only if it has a time. This one does not come from a user.
 		command.Time = time.Time{}
 	}
 
 	commands := []dems.Command{command}
-	replies, err := p.await(ctx, &request{commands: commands, recheck: recheck})
+	replies, err := p.await(ctx, &request{commands: commands, isProbe: isProbe})
 	for err == nil && IsSkipped(&replies.Results[0]) { // it was not executed, so it can go into the next batch
-		replies, err = p.await(ctx, &request{commands: commands, recheck: recheck})
+		replies, err = p.await(ctx, &request{commands: commands, isProbe: isProbe})
 	}
 	if err != nil {
 		return members.Reply{}, err

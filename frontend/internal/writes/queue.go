@@ -28,7 +28,7 @@ const (
 type request struct {
 	commands     []dems.Command // from one caller; fitStreams shortens those of a stream to fit the batch
 	isStream     bool           // it is part of a batch stream: many commands that one client wants executed in order
-	recheck      bool           // a read that only collects evidence; see Proposer.Recheck
+	isProbe      bool           // no client has asked for it; see Proposer.Order
 	isPutBack    bool           // it was requeued by putBack; queue.mu guards this field
 	state        atomic.Int32   // isWaiting, isProposed or isAbandoned
 	maybeApplied atomic.Bool    // it may have been applied before it was requeued
@@ -138,7 +138,7 @@ func (q *queue) remove(r *request) {
 }
 
 // take removes and returns the requests that fit into a batch, at most limit, or nil if the queue is empty. If not all
-// of them fit, users take turns. A recheck is always taken alone. A batch stream counts only with its first command
+// of them fit, users take turns. A probe is always taken alone. A batch stream counts only with its first command
 // here, and fitStreams later gives it a share of the remaining room.
 func (q *queue) take(limit int) []*request {
 	q.mu.Lock()
@@ -151,8 +151,8 @@ func (q *queue) take(limit int) []*request {
 		q.takeTurnsLocked()
 	}
 	limit = countFitting(q.requests, limit)
-	if at := slices.IndexFunc(q.requests[:limit], func(r *request) bool { return r.recheck }); at >= 0 {
-		limit = max(at, 1) // the requests before the recheck or, if it is the first, the recheck alone
+	if at := slices.IndexFunc(q.requests[:limit], func(r *request) bool { return r.isProbe }); at >= 0 {
+		limit = max(at, 1) // the requests before the probe or, if it is the first, the probe alone
 	}
 	taken := slices.Clone(q.requests[:limit])
 	q.requests = slices.Delete(q.requests, 0, limit)

@@ -18,31 +18,31 @@ func TestQueue(t *testing.T) {
 	if q.take(5) != nil {
 		t.Error("took something from an empty queue")
 	}
-	var waiters []*request
+	var requests []*request
 	for range QueueLimit {
-		waiter := requestOf(getEvent(1))
-		waiters = append(waiters, waiter)
-		if !q.add(waiter) {
-			t.Fatalf("full after %d", len(waiters))
+		r := requestOf(getEvent(1))
+		requests = append(requests, r)
+		if !q.add(r) {
+			t.Fatalf("full after %d", len(requests))
 		}
 	}
 	if q.add(requestOf(getEvent(1))) {
 		t.Error("took more than the limit")
 	}
 	taken := q.take(cluster.MaxBatchCommands)
-	if len(taken) != cluster.MaxBatchCommands || taken[0] != waiters[0] ||
-		taken[len(taken)-1] != waiters[len(taken)-1] {
+	if len(taken) != cluster.MaxBatchCommands || taken[0] != requests[0] ||
+		taken[len(taken)-1] != requests[len(taken)-1] {
 		t.Error("did not take the first requests")
 	}
 	q.putBack(taken[100:200])
-	again := q.take(101)
-	if again[0] != waiters[100] || again[99] != waiters[199] || again[100] != waiters[cluster.MaxBatchCommands] {
+	again := q.take(101) // the 100 that were put back, and the oldest that was never taken
+	if again[0] != requests[100] || again[99] != requests[199] || again[100] != requests[cluster.MaxBatchCommands] {
 		t.Error("requests that were put back do not come first")
 	}
-	gone := waiters[cluster.MaxBatchCommands+1]
+	gone := requests[cluster.MaxBatchCommands+1] // now the first in the queue
 	q.remove(gone)
-	q.remove(gone)
-	if next := q.take(1); next[0] != waiters[cluster.MaxBatchCommands+2] {
+	q.remove(gone) // a second call does nothing
+	if next := q.take(1); next[0] != requests[cluster.MaxBatchCommands+2] {
 		t.Error("a removed request is still there")
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -60,21 +60,24 @@ func TestQueue(t *testing.T) {
 // each user's requests stay in order.
 func TestUsersTakeTurns(t *testing.T) {
 	q := &queue{filled: wait.NewSignal()}
-	ask := func(user, count int) {
+	addRequests := func(user, count int) {
 		for number := range count {
 			by := dems.UserID{City: dems.City{'T', 'O', 'R'}, Role: dems.Customer, Number: uint16(user)}
-			q.add(requestOf(dems.Command{By: by, Capacity: uint32(number)}))
+			q.add(requestOf(dems.Command{By: by, Capacity: uint32(number)})) // Capacity numbers the user's requests
 		}
 	}
-	ask(1, 3000)
-	ask(2, 2)
-	ask(3, 300)
+	addRequests(1, 3000)
+	addRequests(2, 2)
+	addRequests(3, 300)
 	last := map[uint16]int{}
 	for batch, want := range []map[uint16]int{
-		{1: 255, 2: 2, 3: 255}, {1: 466, 3: 45, 4: 1}, {1: 512},
+		// How many of a batch's 512 commands each user gets.
+		{1: 255, 2: 2, 3: 255}, // users 1 and 3 share what user 2 leaves
+		{1: 466, 3: 45, 4: 1},  // user 3 has 300 - 255 left, user 4 is new, and user 1 gets the rest
+		{1: 512},
 	} {
 		if batch == 1 {
-			ask(4, 1)
+			addRequests(4, 1)
 		}
 		got := map[uint16]int{}
 		for _, r := range q.take(cluster.MaxBatchCommands) {
@@ -99,11 +102,11 @@ func TestRequestsThatAllFitKeepTheirOrder(t *testing.T) {
 	equal(t, commands, commandsOf(q.take(len(commands))))
 }
 
-// A recheck is alone in its batch.
-func TestRechecksAreTakenAlone(t *testing.T) {
+// A probe is alone in its batch.
+func TestProbesAreTakenAlone(t *testing.T) {
 	q := &queue{filled: wait.NewSignal()}
-	for _, recheck := range []bool{false, false, true, false, true, true, false} {
-		q.add(&request{commands: []dems.Command{getEvent(1)}, recheck: recheck})
+	for _, isProbe := range []bool{false, false, true, false, true, true, false} {
+		q.add(&request{commands: []dems.Command{getEvent(1)}, isProbe: isProbe})
 	}
 	var sizes []int
 	for {
@@ -112,13 +115,13 @@ func TestRechecksAreTakenAlone(t *testing.T) {
 			break
 		}
 		sizes = append(sizes, len(taken))
-		for _, waiter := range taken {
-			if waiter.recheck && len(taken) > 1 {
-				t.Error("a recheck is not alone in its batch")
+		for _, r := range taken {
+			if r.isProbe && len(taken) > 1 {
+				t.Error("a probe is not alone in its batch")
 			}
 		}
 	}
-	equal(t, []int{2, 1, 1, 1, 1, 1}, sizes)
+	equal(t, []int{2, 1, 1, 1, 1, 1}, sizes) // only the first two requests have no probe between them
 }
 
 func TestCustomersOfAShopTakeTheirOwnTurns(t *testing.T) {
@@ -132,6 +135,7 @@ func TestCustomersOfAShopTakeTheirOwnTurns(t *testing.T) {
 		q.add(requestOf(dems.Command{Op: dems.BookEvent, By: shop, Customer: customer}))
 	}
 
+	// The first round of turns has 11 requests: one of the manager, and then one for each of the shop's 10 customers.
 	for i, r := range q.take(11)[1:] {
 		if by := r.commands[0].By; by != shop {
 			t.Errorf("request %d is of %s", i+1, by)

@@ -6,22 +6,26 @@ import (
 	"dems/cluster"
 )
 
+// A session keeps decided batches, to judge late votes. It limits both their number and the size of their results.
 func TestDecidedBatchesAreBounded(t *testing.T) {
-	s := newSession(nil, 1, Target{})
+	s := newSession(nil, anySession, Target{})
 	finish := func(b *Batch) {
 		s.batches[b.number] = b
 		s.finish(b)
 	}
 	for number := uint64(1); number <= 3*decidedLimit; number++ {
-		finish(newBatch(1, number, nil))
+		finish(newBatch(anySession, number, nil))
 	}
 	if s.batches[2*decidedLimit] != nil || s.batches[2*decidedLimit+1] == nil {
 		t.Error("the newest batches are not the ones that are kept")
 	}
-	v := newTestView(1)
+
+	// With large results, the limit on bytes is reached first.
+	const resultBytes = 1 << 20
+	v := newTestView(1) // a single voter, whose reply decides
 	for number := uint64(3*decidedLimit + 1); number <= 4*decidedLimit; number++ {
-		b := newBatch(1, number, nil)
-		s.castReply(b, v.Nodes[0], &cluster.BatchReply{Vote: cluster.Vote{Node: "n1"}, Results: make([]byte, 1<<20)})
+		b := newBatch(anySession, number, nil)
+		s.castReply(b, v.Nodes[0], &cluster.BatchReply{Vote: cluster.Vote{Node: "n1"}, Results: make([]byte, resultBytes)})
 		count := b.tally(v)
 		b.decide(v, &count, nil)
 		finish(b)
@@ -33,13 +37,13 @@ func TestDecidedBatchesAreBounded(t *testing.T) {
 			t.Fatalf("%d bytes are kept, counted as %d", bytes, s.decidedBytes)
 		}
 	}
-	if kept := len(s.batches); kept != decidedByteLimit>>20 {
+	if kept := len(s.batches); kept != decidedByteLimit/resultBytes {
 		t.Errorf("%d batches are kept", kept)
 	}
 }
 
-// Nodes may let a command of an independent batch overtake one that is held back. That would reorder a stream, and nodes
-// below level 6 do not know the flag.
+// The nodes hold a command back if similar ones have triggered a bug. In a batch that is marked as independent, later
+// commands may overtake it. That would reorder a batch stream, and nodes below level 6 do not know the mark.
 func TestOnlyBatchesOfSingleRequestsAreIndependent(t *testing.T) {
 	singles := []*request{requestOf(book(1, 1)), requestOf(book(2, 1))}
 	for name, test := range map[string]struct {
@@ -47,14 +51,16 @@ func TestOnlyBatchesOfSingleRequestsAreIndependent(t *testing.T) {
 		requests []*request
 		want     bool
 	}{
-		"single requests": {cluster.Level6, singles, true},
-		"at level 5":      {cluster.Level5, singles, false},
-		"one request":     {cluster.Level6, singles[:1], false},
-		"with a stream":   {cluster.Level6, []*request{singles[0], requestOf(book(2, 1), book(2, 2))}, false},
+		"single requests": {level: cluster.Level6, requests: singles, want: true},
+		"at level 5":      {level: cluster.Level5, requests: singles, want: false},
+		"one request":     {level: cluster.Level6, requests: singles[:1], want: false}, // nothing could overtake it
+		"with a stream": {
+			level: cluster.Level6, requests: []*request{singles[0], requestOf(book(2, 1), book(2, 2))}, want: false,
+		},
 	} {
 		p := newTestProposer()
 		p.members.View().Configuration.Topology.Level = test.level
-		if got := newSession(p, 1, Target{}).begin(1, test.requests).isIndependent; got != test.want {
+		if got := newSession(p, anySession, Target{}).begin(anyNumber, test.requests).isIndependent; got != test.want {
 			t.Errorf("%s: got %t, want %t", name, got, test.want)
 		}
 	}

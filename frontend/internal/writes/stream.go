@@ -12,9 +12,6 @@ import (
 )
 
 const (
-	// MaxStreamReads is how many reads of one batch stream a batch may hold. It limits the size of the batch's results,
-	// because the result of each read can have up to dems.MaxSeats tickets.
-	MaxStreamReads = 128
 	// singlesTimeout is how long batches stay small after a batch that contained a "single": an ordinary request that is
 	// not part of a batch stream. A single has to wait for the batches in flight and for its own batch, so large batches
 	// would slow it down.
@@ -69,38 +66,20 @@ func wasExecuted(result dems.Result) bool {
 }
 
 // Batchable returns how many of the first commands can go into one batch, in a cluster whose feature level is level. It
-// stops at a command that needs a higher level.
-//
-// Reads go through the log with the writes, so that they see the commands before them. But Batchable stops at a read
-// that can return a long list, because the nodes keep the results of recent batches in their state.
+// stops at a read, and at a command that needs a higher level.
 func Batchable(commands []dems.Command, level cluster.Level) int {
-	reads := 0
 	for i := range commands {
-		command := &commands[i]
-		if cluster.LevelOfCommand(command) > level {
-			return i
-		}
-		if command.Op.Mutates() {
-			continue
-		}
-
-		reads++
-		if reads > MaxStreamReads || canBeLong(command.Op) {
+		if command := &commands[i]; !command.Op.Mutates() || cluster.LevelOfCommand(command) > level {
 			return i
 		}
 	}
 	return len(commands)
 }
 
-// canBeLong reports whether the result of the read op is a list, which can be long.
-func canBeLong(op dems.Op) bool {
-	return op == dems.GetBookingSchedule || op.Describe().Large || op.Parameters().Has(dems.ParamLimit)
-}
-
 // batchLimit returns the most commands that the batch of requests may have. The limit is higher while only batch
 // streams are writing; see singlesTimeout.
 func (s *session) batchLimit(v *members.View, requests []*request) int {
-	if slices.ContainsFunc(requests, func(r *request) bool { return !r.isStream && !r.recheck }) {
+	if slices.ContainsFunc(requests, func(r *request) bool { return !r.isStream && !r.isProbe }) {
 		s.lastSingle = time.Now()
 	}
 	if !feature.Has(v.Level(), feature.LargeBatches) || time.Since(s.lastSingle) < singlesTimeout {

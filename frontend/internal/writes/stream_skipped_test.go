@@ -9,23 +9,30 @@ import (
 	"dems/internal/wait"
 )
 
-// The caller of DoSome sends the commands without a result again, unless there is an error.
+// The stream has two bookings of one customer, and then one of another. DoSome returns the results up to the first
+// skipped command, and its caller sends the rest again, unless there is an error. So if the nodes have executed a
+// command after a skipped one, DoSome has to fail.
 func TestNoCommandOfAStreamRunsTwice(t *testing.T) {
-	const ok, failed, heldBack, skipped = dems.OK, dems.CommandFailed, dems.RateLimited, dems.Unavailable
+	const (
+		ok       = dems.OK
+		failed   = dems.CommandFailed // the command has triggered a bug, and the nodes have refused it
+		heldBack = dems.RateLimited   // not executed, because similar commands have triggered a bug
+		skipped  = dems.Unavailable   // not executed, because of an earlier command in the batch
+	)
 	type codes = []dems.Code
 
 	for name, test := range map[string]struct {
 		batches []codes // the results of each proposal; one that is missing has no majority
-		results codes
+		results codes   // what DoSome returns
 		err     dems.Code
 	}{
-		"a refusal":                 {[]codes{{ok, failed, skipped}}, codes{ok, failed}, ok},
-		"another request's refusal": {[]codes{{skipped, skipped, skipped}, {ok, ok, ok}}, codes{ok, ok, ok}, ok},
-		"all are held back":         {[]codes{{heldBack, skipped, heldBack}}, codes{heldBack}, ok},
-		"another user overtakes":    {[]codes{{heldBack, skipped, ok}}, codes{heldBack}, dems.Indeterminate},
-		"another user fails":        {[]codes{{heldBack, skipped, failed}}, codes{heldBack}, dems.Indeterminate},
-		"the first is overtaken":    {[]codes{{skipped, skipped, ok}}, nil, dems.Indeterminate},
-		"the last has no majority":  {[]codes{{heldBack, skipped}}, codes{heldBack}, dems.NoMajority},
+		"a refusal":                 {batches: []codes{{ok, failed, skipped}}, results: codes{ok, failed}},
+		"another request's refusal": {batches: []codes{{skipped, skipped, skipped}, {ok, ok, ok}}, results: codes{ok, ok, ok}},
+		"all are held back":         {batches: []codes{{heldBack, skipped, heldBack}}, results: codes{heldBack}},
+		"another user overtakes":    {batches: []codes{{heldBack, skipped, ok}}, results: codes{heldBack}, err: dems.Indeterminate},
+		"another user fails":        {batches: []codes{{heldBack, skipped, failed}}, results: codes{heldBack}, err: dems.Indeterminate},
+		"the first is overtaken":    {batches: []codes{{skipped, skipped, ok}}, results: nil, err: dems.Indeterminate},
+		"the last has no majority":  {batches: []codes{{heldBack, skipped}}, results: codes{heldBack}, err: dems.NoMajority},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 
 // A batch always fits into an entry, and streams share its room evenly after the single requests.
 func TestBatchesFit(t *testing.T) {
-	long := dems.NewPatch(dems.Details{Description: strings.Repeat("🎫", dems.MaxDescriptionCharacters)})
+	long := dems.NewPatch(dems.Details{Description: strings.Repeat("🎫", dems.MaxDescriptionCharacters)}) // 4 bytes per character
 	for seed := range uint64(60) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		command := addEvent(1, 1)
@@ -29,7 +29,7 @@ func TestBatchesFit(t *testing.T) {
 		for range streams {
 			q.add(requestOf(slices.Repeat([]dems.Command{command}, cluster.MaxStreamCommands)...))
 		}
-		for range random.IntN(1 << random.IntN(11)) {
+		for range random.IntN(1 << random.IntN(11)) { // up to about 1000 single requests, but usually few
 			q.add(requestOf(command))
 		}
 
@@ -60,24 +60,23 @@ func TestBatchesFit(t *testing.T) {
 // Large batches need level 2, and would keep single requests waiting.
 func TestBatchesAreSmallBesideSingleRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, first, second := &session{}, &members.View{}, &members.View{}
-		second.Configuration.Topology.Level = cluster.Level2
+		s, atLevel1, atLevel2 := &session{}, &members.View{}, &members.View{}
+		atLevel2.Configuration.Topology.Level = cluster.Level2
 		stream, single := requestOf(book(1, 1), book(2, 1)), requestOf(book(3, 1))
 
-		equal(t, cluster.MaxBatchCommands, s.batchLimit(first, []*request{stream}))
-		equal(t, cluster.MaxStreamCommands, s.batchLimit(second, []*request{stream}))
-		equal(t, cluster.MaxBatchCommands, s.batchLimit(second, []*request{stream, single}))
-		equal(t, cluster.MaxBatchCommands, s.batchLimit(second, []*request{stream}))
+		equal(t, cluster.MaxBatchCommands, s.batchLimit(atLevel1, []*request{stream}))
+		equal(t, cluster.MaxStreamCommands, s.batchLimit(atLevel2, []*request{stream}))
+		equal(t, cluster.MaxBatchCommands, s.batchLimit(atLevel2, []*request{stream, single}))
+		equal(t, cluster.MaxBatchCommands, s.batchLimit(atLevel2, []*request{stream})) // the single request is still recent
 		time.Sleep(singlesTimeout)
-		equal(t, cluster.MaxStreamCommands, s.batchLimit(second, []*request{stream}))
+		equal(t, cluster.MaxStreamCommands, s.batchLimit(atLevel2, []*request{stream}))
 	})
 }
 
-// Every node keeps the results of the last batches, so a read that can return a list stays out of them.
-func TestListsAreNotBatchable(t *testing.T) {
-	for op, want := range map[dems.Op]int{
-		dems.GetEvent: 2, dems.GetBookingSchedule: 1, dems.ListEventAvailability: 1, dems.ListBookings: 1,
-	} {
+// Every node keeps the results of the last batches in its state, so reads stay out of them.
+func TestOnlyWritesAreBatchable(t *testing.T) {
+	// Batchable counts the commands before the first read: both, or only the booking.
+	for op, want := range map[dems.Op]int{dems.CancelEvent: 2, dems.GetEvent: 1, dems.ListBookings: 1} {
 		if got := Batchable([]dems.Command{book(1, 1), {Op: op}}, cluster.MaxLevel); got != want {
 			t.Errorf("%s after a booking: got %d commands, want %d", op, got, want)
 		}
@@ -93,6 +92,8 @@ func TestPlanHasABatchToItself(t *testing.T) {
 		q.add(requestOf(commands...))
 	}
 
+	// A stream is cut off where its next command does not fit, and its caller would send the rest again. So the second
+	// request loses its plan, and the third loses what follows its plan.
 	for i, want := range [][]dems.Command{{other, other, other}, {plan}, {plan}, {other}} {
 		taken := q.take(cluster.MaxBatchCommands)
 		fitStreams(taken, cluster.MaxBatchCommands)
@@ -102,17 +103,20 @@ func TestPlanHasABatchToItself(t *testing.T) {
 	}
 }
 
+// Some short commands cause much work. A batch therefore has limits on lists of blocked seats, on seats, and on order
+// items.
 func TestWorkOfABatchIsBounded(t *testing.T) {
+	const offered = 365 // more commands than any of these limits allows, but fewer than MaxBatchCommands
 	blocking, party := addEvent(1, 1), book(1, 1)
 	blocking.Patch = dems.NewPatch(dems.Details{Blocked: dems.NewPlaceList("Stalls/A/1-500")})
 	party.Seats = dems.MaxSeats
-	cart := dems.Command{Op: dems.PutOrder, Items: new(slices.Repeat([]dems.Item{{Seats: 1}}, 20))}
+	cart := dems.Command{Op: dems.PutOrder, Items: new(slices.Repeat([]dems.Item{{Seats: 1}}, dems.MaxOrderItems))}
 
 	for want, command := range map[int]dems.Command{
-		maxBatchBlockings: blocking, maxBatchSeats / dems.MaxSeats: party, maxBatchItems / 20: cart,
+		maxBatchBlockings: blocking, maxBatchSeats / dems.MaxSeats: party, maxBatchItems / dems.MaxOrderItems: cart,
 	} {
-		singles, stream := &queue{filled: wait.NewSignal()}, requestOf(slices.Repeat([]dems.Command{command}, 365)...)
-		for range 365 {
+		singles, stream := &queue{filled: wait.NewSignal()}, requestOf(slices.Repeat([]dems.Command{command}, offered)...)
+		for range offered {
 			singles.add(requestOf(command))
 		}
 		equal(t, want, len(singles.take(cluster.MaxBatchCommands)))

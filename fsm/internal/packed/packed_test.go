@@ -9,22 +9,23 @@ import (
 	"unsafe"
 )
 
-// wave calls add or remove until a container has grown to a size and is empty again, and then once more
-// for a tenth of it. It calls look now and then, and at each turn.
-func wave(random *rand.Rand, peak int, size func() int, add, remove, look func()) {
+// growAndShrink calls add and remove at random, so that a container grows to peak, empties, grows to a tenth of peak,
+// and empties again. It calls checkpoint at each of those sizes, and now and then in between. The tests use that to
+// take a copy, which they check at the end, to show that later changes have left it alone.
+func growAndShrink(random *rand.Rand, peak int, size func() int, add, remove, checkpoint func()) {
 	for _, goal := range []int{peak, 0, peak / 10, 0} {
 		for size() != goal {
-			towards := random.IntN(4) > 0
+			towards := random.IntN(4) > 0 // three of four steps go towards the goal
 			if size() == 0 || towards == (size() < goal) {
 				add()
 			} else {
 				remove()
 			}
 			if random.IntN(peak/2) == 0 {
-				look()
+				checkpoint()
 			}
 		}
-		look()
+		checkpoint()
 	}
 }
 
@@ -41,7 +42,8 @@ func TestMapAgainstModel(t *testing.T) {
 	for name, keyAt := range map[string]func(random *rand.Rand, step uint64) uint64{
 		"ascending":  func(_ *rand.Rand, step uint64) uint64 { return step },
 		"descending": func(_ *rand.Rand, step uint64) uint64 { return Max48 - step },
-		"scattered":  func(random *rand.Rand, _ uint64) uint64 { return random.Uint64N(30_000) << 33 },
+		// Few enough keys to repeat, spread over the whole range of 48 bits.
+		"scattered": func(random *rand.Rand, _ uint64) uint64 { return random.Uint64N(30_000) << 33 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(1, 2))
@@ -73,13 +75,13 @@ func TestMapAgainstModel(t *testing.T) {
 				}
 				delete(model, key)
 			}
-			look := func() {
+			checkpoint := func() {
 				copied, then := m, maps.Clone(model)
 				m.Share()
 				rechecks = append(rechecks, func() { compareMap(t, &copied, then) })
 			}
 
-			wave(random, 7000, m.Len, add, remove, look)
+			growAndShrink(random, 7000, m.Len, add, remove, checkpoint) // more than maxWidth leaves, so the tree has three levels
 			for _, recheck := range rechecks {
 				recheck()
 			}
@@ -116,11 +118,13 @@ func compareMap(t *testing.T, m *Map[Uint48], model map[uint64]uint64) {
 	if rank != len(keys) || m.Len() != len(keys) || len(keys) > 0 && m.Last() != keys[rank-1] {
 		t.Fatalf("%d entries, counted as %d, want %d", rank, m.Len(), len(keys))
 	}
+	// Memory must shrink with the map: leaves are about half full at least, and not much smaller than minWidth.
 	if room, leaves := measure(&m.root); room > 2*rank+2*leaves || leaves > rank/(minWidth/2)+1 {
 		t.Fatalf("%d entries have room for %d in %d leaves", rank, room, leaves)
 	}
 }
 
+// measure returns how many entries the leaves below n have room for, and how many leaves there are.
 func measure[V any](n *node[V]) (room, leaves int) {
 	if n.branch == nil {
 		return cap(n.entries), 1
@@ -133,6 +137,7 @@ func measure[V any](n *node[V]) (room, leaves int) {
 	return room, leaves
 }
 
+// An entry has six bytes each for its key and its value. Ascending keys must fill every leaf completely.
 func TestKeysInOrderTakeTwelveBytes(t *testing.T) {
 	const count = 100 * maxWidth
 	var m Map[Uint48]
@@ -172,13 +177,13 @@ func TestTableAgainstModel(t *testing.T) {
 		table.Remove(number)
 		model[number] = nil
 	}
-	look := func() {
+	checkpoint := func() {
 		copied, then := table, slices.Clone(model)
 		table.Share()
 		rechecks = append(rechecks, func() { compareTable(t, &copied, then) })
 	}
 
-	wave(random, 2*bookWidth+100, table.Len, add, remove, look)
+	growAndShrink(random, 2*bookWidth+100, table.Len, add, remove, checkpoint) // into the table's third book, or block of values
 	for _, recheck := range rechecks {
 		recheck()
 	}
@@ -215,9 +220,9 @@ func TestIndexAgainstModel(t *testing.T) {
 	add := func() {
 		hash := random.Uint64()
 		switch roll := random.IntN(200); {
-		case roll == 0:
+		case roll == 0: // must not be mistaken for an empty slot
 			hash = 0
-		case roll < 20 && len(hashes) > 0:
+		case roll < 20 && len(hashes) > 0: // a collision
 			hash = hashes[random.IntN(len(hashes))]
 		}
 		x.Add(hash, uint32(len(hashes)))
@@ -226,15 +231,15 @@ func TestIndexAgainstModel(t *testing.T) {
 	remove := func() {
 		number := take(random, &numbers)
 		x.Remove(hashes[number], number)
-		x.Remove(hashes[number], number)
+		x.Remove(hashes[number], number) // must have no effect
 	}
-	look := func() {
+	checkpoint := func() {
 		copied, then := x, slices.Sorted(slices.Values(numbers))
 		x.Share()
 		rechecks = append(rechecks, func() { compareIndex(t, &copied, hashes, then) })
 	}
 
-	wave(random, divideAbove+1000, x.Len, add, remove, look)
+	growAndShrink(random, divideAbove+1000, x.Len, add, remove, checkpoint) // so large that the index is divided into parts
 	for _, recheck := range rechecks {
 		recheck()
 	}
@@ -261,7 +266,7 @@ func compareIndex(t *testing.T, x *Index, hashes []uint64, numbers []uint32) {
 	for i := range x.parts {
 		room += len(x.parts[i].slots)
 	}
-	if room > 8*(len(numbers)+len(x.parts)) {
+	if room > 8*(len(numbers)+len(x.parts)) { // a part shrinks when it is less than an eighth full
 		t.Fatalf("%d numbers have room for %d", len(numbers), room)
 	}
 }
@@ -322,6 +327,8 @@ func TestMapBetween(t *testing.T) {
 		m.Set(2*key, 0)
 	}
 
+	// The keys are the even numbers below 1000, and the last ranges lie beyond them. from+from%2 is the first even
+	// number.
 	for from := range uint64(1003) {
 		var keys []uint64
 		for key := range m.Between(from, from+5) {

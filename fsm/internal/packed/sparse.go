@@ -6,10 +6,11 @@ import (
 )
 
 // Sparse maps numbers of at most Max48 to 16 bits. An entry takes three bytes if most numbers are in
-// use. A Sparse cannot be shared.
+// use.
 type Sparse struct {
-	runs  Map[*run] // by number / runLength; none is empty
-	count int
+	runs       Map[*run] // by number / runLength; none is empty
+	count      int
+	generation uint64 // number of calls of Share; a run with a lower one is shared with a copy
 
 	// Numbers mostly come in order, so the run of the last Set needs no search.
 
@@ -22,14 +23,22 @@ const runLength = 64
 // run holds the entries for runLength consecutive numbers. present has a bit for each number, and values has an element
 // only for each bit that is set. For example, if present is 0b1010, the number 1 has values[0], and 3 has values[1].
 type run struct {
-	present uint64
-	values  []uint16
+	present    uint64
+	values     []uint16
+	generation uint64
 }
 
 // locate returns the bit of number in r.present, and the index that its value has in r.values, or would have.
 func (r *run) locate(number uint64) (bit uint64, at int) {
 	bit = 1 << (number % runLength)
 	return bit, bits.OnesCount64(r.present & (bit - 1))
+}
+
+// Share makes s copy what it changes from now on. The copy that it shares memory with must only be read.
+func (s *Sparse) Share() {
+	s.runs.Share()
+	s.generation++
+	s.recent = nil
 }
 
 // Len returns the number of entries.
@@ -63,15 +72,19 @@ func (s *Sparse) Set(number uint64, value uint16) (replaced bool) {
 	return false
 }
 
-// open returns the run with key, and adds it if there is none.
+// open returns the run with key for writing. It adds the run if there is none, and copies it if it is shared.
 func (s *Sparse) open(key uint64) *run {
 	if s.recent != nil && s.recentKey == key {
 		return s.recent
 	}
 
 	r, found := s.runs.Get(key)
-	if !found {
-		r = new(run)
+	switch {
+	case !found:
+		r = &run{generation: s.generation}
+		s.runs.Set(key, r)
+	case r.generation != s.generation:
+		r = &run{present: r.present, values: slices.Clone(r.values), generation: s.generation}
 		s.runs.Set(key, r)
 	}
 	s.recent, s.recentKey = r, key
@@ -89,6 +102,7 @@ func (s *Sparse) Delete(number uint64) {
 	if r.present&bit == 0 {
 		return
 	}
+	r = s.open(number / runLength)
 	r.present, r.values = r.present&^bit, slices.Delete(r.values, at, at+1)
 	s.count--
 

@@ -1,7 +1,12 @@
 package packed
 
-import "testing"
+import (
+	"math"
+	"testing"
+)
 
+// Guesses only serves to prefetch memory, so it may miss some values. Three quarters are enough. The largest count
+// makes the index divide itself into parts.
 func TestGuessesFindMostValues(t *testing.T) {
 	for _, count := range []int{0, 1, 100, 3 * divideAbove} {
 		var table Table[int]
@@ -21,13 +26,18 @@ func TestGuessesFindMostValues(t *testing.T) {
 		if right < count*3/4 {
 			t.Errorf("%d of %d guesses are right", right, count)
 		}
-		if guesses := table.Guesses(&index, []uint64{0, 1 << 63}, nil); len(guesses) > min(2, 2*count) {
-			t.Errorf("%d guesses for unknown hashes among %d", len(guesses), count)
+
+		// A hash that was never added leads to an arbitrary number. If the table has no value with that number, Guesses
+		// must skip it instead of returning a nil pointer. A table without values makes sure of that case.
+		var empty Table[int]
+		if guesses := empty.Guesses(&index, []uint64{0, math.MaxUint64}, nil); len(guesses) != 0 {
+			t.Errorf("with an index of %d, got the guesses %v from an empty table, want none", count, guesses)
 		}
 	}
 }
 
-// TestTouchKnowsEveryShape touches containers while they grow and shrink, and checks that they stay whole.
+// TestTouchKnowsEveryShape calls Touch, which prefetches memory, at every size while containers grow and then shrink.
+// It must not panic or change them. For an empty container, it reads nothing and returns 0.
 func TestTouchKnowsEveryShape(t *testing.T) {
 	const count = 2 * divideAbove
 	var m Map[Uint48]

@@ -17,6 +17,8 @@ type Advice struct {
 	// Trial is the dry run with these flags. It is nil if there are no flags, if the header still has problems, or if
 	// the file can be imported without the flags.
 	Trial *Trial
+	// OmitsContacts reports that, with these flags, the file has names or addresses that --contacts would store.
+	OmitsContacts bool
 }
 
 // Advise finds every flag that a blocked plan needs. One flag often uncovers the need for the next: with --year, for
@@ -57,6 +59,16 @@ func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) 
 		}
 	}
 
+	// Only now are the events known, and with them the IDs that their guests already have. Columns that are in first
+	// don't count as advised here, so this starts again only once.
+	people, err := plan.betterPeople(without(advised, first), slices.ContainsFunc(advised, hasBlank))
+	if err != nil {
+		return nil, err
+	}
+	if len(without(people, first)) > 0 {
+		return p.advise(ctx, cluster, slices.Concat(first, people))
+	}
+
 	corrected, err := plan.keepTypeColumn(ctx, advised, cluster)
 	if corrected {
 		plan, err = p.with(ctx, advised, false, cluster)
@@ -65,7 +77,7 @@ func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) 
 		return nil, err
 	}
 
-	advice := &Advice{Flags: advised, Left: &plan.Problems}
+	advice := &Advice{Flags: advised, Left: &plan.Problems, OmitsContacts: plan.omitsContacts()}
 	if left := advice.Left; len(left.Headers) > 0 {
 		return advice, nil
 	} else if left.Rows > 0 && left.Rows+plan.cancelled+plan.unchosen < p.file.Rows && !p.options.SkipInvalid {
@@ -81,7 +93,7 @@ func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) 
 	}
 
 	// Some bookings have not found their event, so start again with the flag that specifies it. This happens only once.
-	if event := plan.reading.EventFlag; advice.Trial.lacksEvent && event != nil && first == nil {
+	if event := plan.reading.EventFlag; advice.Trial.lacksEvent && event != nil && !slices.ContainsFunc(first, hasBlank) {
 		return p.advise(ctx, cluster, []sheet.Flag{*event})
 	}
 	return advice, nil
@@ -157,6 +169,7 @@ func (p *Plan) isIDFlag(flag sheet.Flag) bool {
 func (p *Plan) with(ctx context.Context, flags []sheet.Flag, dryRun bool, cluster Cluster) (*Plan, error) {
 	options := p.options
 	options.KeepCauses, options.DryRun = false, dryRun
+	options.SameGuests = nil // flags can change the IDs
 
 	for _, flag := range flags {
 		flag.Value = cmp.Or(flag.StandIn, flag.Value)
@@ -177,7 +190,7 @@ func (p *Plan) nextFlags(tried []sheet.Flag) []sheet.Flag {
 		}
 	}
 	for _, group := range p.Problems.Groups {
-		if group.fix != nil {
+		if group.fix != nil && group.fix != &undecidedFlag {
 			ofRows = append(ofRows, *group.fix)
 		}
 	}

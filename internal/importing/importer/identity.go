@@ -40,8 +40,9 @@ type target struct {
 	index int
 	place sheet.Place
 
-	key   dems.EventKey // without an ID until the event is known
-	named bool          // the row itself determines the ID
+	key         dems.EventKey // without an ID until the event is known
+	named       bool          // the row itself determines the ID
+	isDescribed bool          // the row has a title or a start time
 
 	city                 dems.City
 	date                 dems.Date
@@ -65,6 +66,7 @@ func (p *Plan) targetOf(row *sheet.Row) target {
 		closes: closes, index: row.Index, place: row.Place, key: key, named: key.ID.Valid(),
 		city: row.City, date: row.Details.Date, hasCapacity: row.Command.Capacity != 0 || row.Command.CapacityFollows,
 		capacity: stated, end: p.endingOf(row), hasPlan: row.Details.Plan != "",
+		isDescribed:  row.Details.Title != "" || row.Details.StartTime != 0,
 		changesSeats: row.Details.Categories != "" || row.Details.Plan != "" || row.Details.Blocked != "",
 	}
 }

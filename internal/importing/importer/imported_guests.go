@@ -1,31 +1,179 @@
 package importer
 
 import (
+	"context"
+	"hash/maphash"
+	"slices"
+
 	"dems"
 	"dems/internal/importing/sheet"
 )
 
-// importedGuests has the events with guests whose IDs an earlier import has generated. The value says whether the file
-// has at least one of those guests.
-type importedGuests map[dems.EventKey]bool
+const (
+	// maxKnownGuests limits the memory of importedGuests. A part of the guests is enough to recognise a list.
+	maxKnownGuests = 100_000
+	// maxListedGuests is the number of guests that a note lists.
+	maxListedGuests = 10
+	// The guests of another city's events cannot be listed, so a plan asks for probedGuests at each of probedEvents.
+	probedGuests = 10
+	probedEvents = 3
+)
+
+// importedGuests are the guests of the booked events whose IDs an earlier import has generated.
+type importedGuests struct {
+	names   map[uint64]bool // hashed, to save memory
+	events  map[dems.EventKey]*importedList
+	differs bool // the file lacks some of their IDs
+
+	absent   map[guest]bool                // those in the lists of events
+	contacts map[dems.UserID]*dems.Contact // of the absent guests; nil unless contacts are stored
+}
+
+// importedList compares the imported guests of one event with the file.
+type importedList struct {
+	isInFile bool          // the file books at least one of them
+	absent   []dems.UserID // those whom it does not book
+	added    rowList       // the rows that book other guests
+}
+
+func newImportedGuests() *importedGuests {
+	return &importedGuests{names: make(map[uint64]bool), events: make(map[dems.EventKey]*importedList), absent: make(map[guest]bool)}
+}
+
+func (i *importedGuests) has(name string) bool { return i.names[maphash.String(keySeed, name)] }
 
 // add enters a guest whom the cluster has. inFile are the guests that the file has for the same event.
-func (i importedGuests) add(g guest, inFile *guests) {
-	if !i[g.event] && sheet.IsGenerated(g.customer) {
-		_, i[g.event] = inFile.get(g.customer)
+func (i *importedGuests) add(g guest, inFile *guests) {
+	if !sheet.IsGenerated(g.customer) {
+		return
+	}
+	if len(i.names) < maxKnownGuests {
+		i.names[maphash.String(keySeed, g.customer.Name)] = true
+	}
+	if i.events[g.event] == nil {
+		i.events[g.event] = new(importedList)
+	}
+
+	list := i.events[g.event]
+	switch _, found := inFile.get(g.customer); {
+	case found:
+		list.isInFile = true
+	case i.absent[g]: // the guest has several tickets
+	case len(i.absent) < maxKnownGuests || len(list.absent) <= maxListedGuests:
+		list.absent = append(list.absent, g.customer)
+		i.absent[g] = true
+		i.differs = true
 	}
 }
 
-// noteImportedGuests warns of a guest list that may have been imported before, with IDs from other columns. Generated
-// IDs are hashes, so only the user can know whether these are the same people.
-func (p *Plan) noteImportedGuests(imported importedGuests) {
+// compareImportedGuests compares a guest list with what earlier imports have booked, and sets p.knownPeople.
+func (p *Plan) compareImportedGuests(ctx context.Context, cluster Cluster, imported *importedGuests) (err error) {
 	if p.file.Format == sheet.NDJSON {
+		return nil
+	}
+
+	people := p.reading.People()
+	if people != nil {
+		err = p.probeOtherCities(ctx, cluster, people, imported)
+	}
+
+	switch {
+	case err != nil || people == nil || len(imported.names) == 0:
+	case !imported.differs:
+		p.knownPeople = people.Current
+	default:
+		p.knownPeople, err = people.Matching(imported.has)
+		p.requireKnownColumns(people.Current)
+	}
+
+	p.noteImportedGuests(imported)
+	return err
+}
+
+// probeOtherCities asks whether the first guests have bookings in other cities, under any of their likely IDs.
+func (p *Plan) probeOtherCities(ctx context.Context, cluster Cluster, people *sheet.People, imported *importedGuests) error {
+	events := slices.DeleteFunc(sortedEvents(p.booked), func(key dems.EventKey) bool { return p.manages(key.ID.City) })
+	if len(events) == 0 {
+		return nil
+	}
+	names, err := people.LikelyNames(probedGuests)
+	if err != nil {
+		return err
+	}
+
+	var questions []dems.Command
+	for _, event := range events[:min(len(events), probedEvents)] {
+		for _, name := range names {
+			customer := dems.UserID{City: p.options.User.City, Role: dems.Customer, Name: name}
+			questions = append(questions, dems.Command{Op: dems.GetBooking, Event: event, Customer: customer})
+		}
+	}
+	return cluster.Ask(ctx, questions, func(question *dems.Command, _ *Answer) {
+		imported.add(guest{question.Event, question.Customer}, p.booked[question.Event])
+	})
+}
+
+// requireKnownColumns blocks the import if current has only some of the columns that gave these guests their IDs, or all
+// of them and more. The advice itself can lead to either, before the user has said which event the list is for.
+func (p *Plan) requireKnownColumns(current []sheet.Flag) {
+	missing, extra := without(p.knownPeople, current), without(current, p.knownPeople)
+	// Other columns stay allowed, with a note: they are the way to book someone who shares a known guest's address.
+	if len(p.knownPeople) == 0 || len(missing) > 0 && len(extra) > 0 {
 		return
 	}
 
+	table := p.Tables()[0]
+	header := sheet.Place{Sheet: table.Sheet, Row: table.Row}
+	for _, flag := range missing {
+		p.Problems.Headers = append(p.Problems.Headers, &sheet.Problem{Place: header, Fix: &flag,
+			Cause: "an earlier import has identified these guests by more columns, so they would be booked twice: pass " +
+				flag.String()})
+	}
+	for _, flag := range extra {
+		p.Problems.Headers = append(p.Problems.Headers, &sheet.Problem{Place: header,
+			Cause: "an earlier import has identified these guests by fewer columns, so they would be booked twice: leave out " +
+				flag.String() + "; if new guests need that column, move them to a separate file, and import it without " +
+				p.knownPeople[0].String()})
+	}
+}
+
+// without returns the flags that are not in others.
+func without(flags, others []sheet.Flag) []sheet.Flag {
+	return slices.DeleteFunc(slices.Clone(flags), func(flag sheet.Flag) bool { return slices.Contains(others, flag) })
+}
+
+// betterPeople returns the flags that should identify the guests, if that choice is part of advised and could be better.
+// lacksEvent means that the user has yet to say which event the list is for.
+func (p *Plan) betterPeople(advised []sheet.Flag, lacksEvent bool) (better []sheet.Flag, err error) {
+	people := p.reading.People()
+	if people == nil || len(without(people.Current, advised)) > 0 {
+		return nil, nil
+	}
+
+	if better = p.knownPeople; better == nil {
+		better, err = people.Preferred()
+	}
+
+	switch keepsSome := len(without(better, people.Current)) < len(better); {
+	case slices.Equal(better, people.Current):
+		return nil, err
+	case keepsSome:
+		return better, err
+	case lacksEvent: // it may have IDs from the current columns, and requireKnownColumns would not stop that import
+		return nil, err
+	}
+	// A column of names that is headed Customer would otherwise be read as IDs.
+	return slices.Concat(better, people.IgnoringCurrent()), err
+}
+
+// noteImportedGuests warns of events of whose imported guests the file has none. Generated IDs are hashes, so only the user can
+// know whether the file has the same people under other IDs.
+func (p *Plan) noteImportedGuests(imported *importedGuests) {
+	events := sortedEvents(imported.events)
+
 	var unmatched examples
-	for _, event := range sortedEvents(imported) {
-		if !imported[event] {
+	for _, event := range events {
+		if !imported.events[event].isInFile {
 			unmatched.add("%s", event)
 		}
 	}

@@ -26,10 +26,15 @@ type model struct {
 	types  []dems.NamedType
 	events map[dems.EventKey]dems.EventView
 	guests map[dems.EventKey][]dems.UserID
+
+	contacts map[dems.UserID]dems.Contact
 }
 
 func newModel(t rapid.TB, level uint8) *model {
-	return &model{t: t, level: level, events: map[dems.EventKey]dems.EventView{}, guests: map[dems.EventKey][]dems.UserID{}}
+	return &model{
+		t: t, level: level, events: map[dems.EventKey]dems.EventView{}, guests: map[dems.EventKey][]dems.UserID{},
+		contacts: map[dems.UserID]dems.Contact{},
+	}
 }
 
 func (m *model) keys() []dems.EventKey {

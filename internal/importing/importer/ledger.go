@@ -7,6 +7,7 @@ import (
 
 	"dems"
 	"dems/internal/feature"
+	"dems/internal/program/zone"
 	"dems/internal/seating"
 )
 
@@ -85,11 +86,11 @@ func (p *Plan) isClosedAtEnd(id dems.EventID, r rules) bool {
 		return false
 	}
 
-	zone, err := time.LoadLocation(name)
+	location, err := zone.Load(name)
 	if err != nil {
 		return false
 	}
-	_, offset := now.In(zone).Zone()
+	_, offset := now.In(location).Zone()
 	return localEnd.Sub(now) <= time.Duration(offset)*time.Second
 }
 

@@ -35,13 +35,22 @@ func (p *Plan) matchEvents() error {
 		m := &dayMatcher{Plan: p, rows: slices.Clone(open[d]), events: unpackAll(p.days[d])}
 		doubled = append(doubled, m.rejectDoubles()...)
 
-		rows := slices.Clone(m.rows)
+		open[d] = slices.Clone(m.rows)
 		m.matchPresent()
-		known = known || slices.ContainsFunc(rows, func(w *wish) bool { return w.key.ID.Valid() })
+		known = known || slices.ContainsFunc(open[d], func(w *wish) bool { return w.key.ID.Valid() })
+		if err := p.file.Proceed(); err != nil {
+			return err
+		}
+	}
 
+	p.indexUnclaimed()
+	for _, d := range days {
+		m := &dayMatcher{Plan: p, rows: slices.Clone(open[d])}
+		m.sweep()
+		m.rejectChangedTypes()
 		m.nameNew()
 		if p.options.SkipInvalid {
-			p.rejectIfUnsettled(d, rows)
+			p.rejectIfUnsettled(d, open[d])
 		}
 		if err := p.file.Proceed(); err != nil {
 			return err
@@ -53,7 +62,7 @@ func (p *Plan) matchEvents() error {
 	if len(doubled) > 0 && !known {
 		p.Problems.advise(doubled[0], p.reading.IDFlag)
 	}
-	return nil
+	return p.rejectChangedTypesWithIDs()
 }
 
 // validTargets returns the event rows that have no problem so far.
@@ -304,9 +313,13 @@ func (m *dayMatcher) decideSimilar(w *wish, events []*event, contested bool) {
 		}
 		cause := fmt.Sprintf("this row (%s) is similar to %s, with %d of its seats taken: %s", w, e, e.Booked+e.Held, choices)
 
-		problem := m.refuseTitle(w, "similar", cause)
-		surelyMoved := len(events) == 1 && !contested && !inOtherSlot && w.title == e.title
-		m.Problems.adviseSimilar(problem, surelyMoved)
+		kind := moved
+		if len(events) > 1 || contested || inOtherSlot {
+			kind = unmatchable
+		} else if w.title != e.title {
+			kind = retitled
+		}
+		m.Problems.adviseSimilar(m.refuseTitle(w, "similar", cause), kind)
 	case len(events) > 1:
 		m.askForID(w, "is similar to", events)
 	case contested:

@@ -12,12 +12,14 @@ import (
 type Options struct {
 	sheet.Options
 
-	Similar     Similar
-	OwnIDs      bool // new events get custom IDs even where a short one is free
-	SkipInvalid bool // rows with problems are left out, and the rest is imported
-	OverLimit   bool // orders are exempt from seatsPerCustomer
-	DryRun      bool // the steps will only be shown, so the plan predicts what the cluster would reject
-	KeepCauses  bool // fill in Plan.Causes
+	Similar        Similar
+	ContactChanges ContactChoice
+	SendsMail      bool // the cluster emails its guests; see Plan.Audience and checkRecipients
+	OwnIDs         bool // new events get custom IDs even where a short one is free
+	SkipInvalid    bool // rows with problems are left out, and the rest is imported
+	OverLimit      bool // orders are exempt from seatsPerCustomer
+	DryRun         bool // the steps will only be shown, so the plan predicts what the cluster would reject
+	KeepCauses     bool // fill in Plan.Causes
 
 	// These limit the memory and the time of a plan; 0 means no limit. Exceeding one causes an error for which
 	// sheet.IsLimit is true.
@@ -38,7 +40,7 @@ func (o *Options) CheckFormat(format sheet.Format) error {
 	return nil
 }
 
-// Similar is the action for a row that is similar to an event. Without it, such a row is a problem.
+// Similar is the action for a row that is similar to an event or a guest. Without it, such a row is a problem.
 type Similar string
 
 // The choices.
@@ -47,19 +49,30 @@ const (
 	Add    Similar = "add"
 )
 
+// ContactChoice is the action for a contact that has a Conflict. Without it, the contact's rows are problems.
+type ContactChoice string
+
+// The choices.
+const (
+	Apply ContactChoice = "apply"
+	Keep  ContactChoice = "keep"
+)
+
 // The names of the flags, beside those of package sheet.
 const (
 	FlagSimilar     = "similar"
 	FlagIDs         = "ids"
 	FlagSkipInvalid = "skip-invalid"
 	FlagOverLimit   = "over-limit"
+
+	FlagContactChanges = "contact-changes"
 )
 
 // Flags has the names of all flags that Set takes.
 var Flags = []string{
 	sheet.FlagType, sheet.FlagCapacity, sheet.FlagDateOrder, sheet.FlagYear, sheet.FlagColumn, sheet.FlagAddTypes,
 	sheet.FlagShorten, FlagSimilar, FlagIDs, FlagSkipInvalid, sheet.FlagSet, sheet.FlagOnly, sheet.FlagEarliest,
-	sheet.FlagZones, sheet.FlagTwoYears, FlagOverLimit,
+	sheet.FlagZones, sheet.FlagTwoYears, FlagOverLimit, sheet.FlagContacts, FlagContactChanges,
 }
 
 // Set applies flag to o. Earlier copies of o are not affected.
@@ -71,6 +84,11 @@ func (o *Options) Set(flag sheet.Flag) error {
 		o.Similar = Similar(value)
 		if o.Similar != Update && o.Similar != Add {
 			return fmt.Errorf("--similar %q: use update or add", flag.Value)
+		}
+	case FlagContactChanges:
+		o.ContactChanges = ContactChoice(value)
+		if o.ContactChanges != Apply && o.ContactChanges != Keep {
+			return fmt.Errorf("--contact-changes %q: use apply or keep", flag.Value)
 		}
 	case FlagIDs:
 		o.OwnIDs = value == "own"

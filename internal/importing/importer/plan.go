@@ -1,8 +1,10 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,6 +22,8 @@ type Cluster interface {
 	// Plan returns a seating plan, and Places an event's seat map, or nil. The seat map may be a second old.
 	Plan(ctx context.Context, id dems.PlanID) (*dems.Plan, error)
 	Places(ctx context.Context, event dems.EventKey) (*dems.PlaceMap, error)
+	// Contacts returns the contacts of up to dems.MaxPage customers, omitting those who have none.
+	Contacts(ctx context.Context, customers []dems.UserID) ([]dems.Contact, error)
 }
 
 // Plan is a file that was read and compared with a cluster.
@@ -45,6 +49,14 @@ type Plan struct {
 	days   map[day][]*packedEvent // has the days on which rows without an ID are, and no others
 	claims keyIndex[*target]      // the row that was matched to each event
 
+	otherTypes keyIndex[*packedEvent]      // the events that have the date or the ID of a row, but not its type
+	unclaimed  map[likeness][]*packedEvent // those of events and otherTypes that no row has claimed
+
+	// knownPeople are the flags under which the most rows have generated IDs that the cluster knows, or nil.
+	knownPeople []sheet.Flag
+	imported    *importedGuests
+	listed      []*listedGuest // in the order of the file; nil unless contacts are stored
+
 	keptBytes int // of the cluster's events and seats
 
 	booked  map[dems.EventKey]*guests
@@ -62,6 +74,21 @@ type Plan struct {
 	kept []*Step // nil without KeepSteps
 }
 
+func newPlan(file *sheet.File, reading *sheet.Reading, options Options) *Plan {
+	return &Plan{
+		file: file, reading: reading, options: options, invalid: make([]bool, file.Rows), wishes: make([]*wish, file.Rows),
+		Causes: make(map[int]string), usedTypes: make(map[string]bool), events: make(keyIndex[*packedEvent]),
+		days: make(map[day][]*packedEvent), claims: make(keyIndex[*target]), booked: make(map[dems.EventKey]*guests),
+		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party), early: newEarlyRows(),
+		otherTypes: make(keyIndex[*packedEvent]), imported: newImportedGuests(),
+		types: ticketTypes{named: make(map[int]dems.TicketTypes), ofLines: make(map[dems.EventKey]dems.TicketTypes)},
+		halls: halls{
+			named: make(map[int]dems.PlanID), quotas: make(map[int]dems.Categories),
+			layouts: make(map[dems.PlanID]*layout), current: make(map[dems.EventKey]dems.PlanID),
+		},
+	}
+}
+
 // Prepare reads every row of file and compares it with cluster. Problems with rows are not returned as an error, but
 // collected in Plan.Problems.
 func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Cluster) (*Plan, error) {
@@ -70,23 +97,16 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return nil, err
 	}
 
-	p := &Plan{
-		file: file, reading: reading, options: options, invalid: make([]bool, file.Rows), wishes: make([]*wish, file.Rows),
-		Causes: make(map[int]string), usedTypes: make(map[string]bool), events: make(keyIndex[*packedEvent]),
-		days: make(map[day][]*packedEvent), claims: make(keyIndex[*target]), booked: make(map[dems.EventKey]*guests),
-		seats: make(map[guest][]dems.Party), parties: make(map[partyKey]*party), early: newEarlyRows(),
-		types: ticketTypes{named: make(map[int]dems.TicketTypes), ofLines: make(map[dems.EventKey]dems.TicketTypes)},
-		halls: halls{
-			named: make(map[int]dems.PlanID), quotas: make(map[int]dems.Categories),
-			layouts: make(map[dems.PlanID]*layout), current: make(map[dems.EventKey]dems.PlanID),
-		},
-	}
+	p := newPlan(file, reading, options)
 	p.Problems.Headers = reading.Problems
 	if len(reading.Problems) > 0 {
 		return p, nil
 	}
 	if reading.HasEvents() && !options.User.IsManager() {
 		return nil, dems.Errorf(dems.ForbiddenRole, "Only managers can import events.")
+	}
+	if err := p.checkContacts(); err != nil {
+		return nil, err
 	}
 
 	if err := p.collect(); err != nil {
@@ -110,7 +130,7 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return nil, err
 	}
 	p.rejectBrokenParties()
-	if err := p.readBookings(ctx, cluster); err != nil {
+	if err := p.readBookings(ctx, cluster); err != nil || len(p.Problems.Headers) > 0 {
 		return p, err
 	}
 	if err := p.readFormerTypes(ctx, cluster); err != nil {
@@ -127,6 +147,13 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 		return Prepare(ctx, file, options, cluster)
 	}
 
+	if options.SameGuests, err = p.compareGuests(ctx, cluster); err != nil {
+		return nil, err
+	}
+	if options.SameGuests != nil {
+		return Prepare(ctx, file, options, cluster)
+	}
+
 	if options.DryRun {
 		if err := p.ask(ctx, cluster, p.openLedger()); err != nil {
 			return nil, err
@@ -139,9 +166,45 @@ func Prepare(ctx context.Context, file *sheet.File, options Options, cluster Clu
 	return p, nil
 }
 
+// compareGuests compares the file's guests with those whom the cluster knows. If it finds that some have other IDs, it
+// stops, and returns a longer Options.SameGuests with which to plan again.
+func (p *Plan) compareGuests(ctx context.Context, cluster Cluster) (map[dems.UserID]dems.UserID, error) {
+	if !p.storesContacts() {
+		if err := p.checkRecipients(ctx, cluster); err != nil {
+			return nil, err
+		}
+		return nil, p.noteAbsentGuests()
+	}
+
+	if err := cmp.Or(p.listGuests(), p.readAbsentGuests(ctx, cluster)); err != nil {
+		return nil, err
+	}
+	if same := p.findCorrectedGuests(); len(same) > 0 {
+		maps.Copy(same, p.options.SameGuests)
+		return same, nil
+	}
+	if err := p.compareContacts(ctx, cluster); err != nil {
+		return nil, err
+	}
+	p.rejectBrokenParties()
+	p.noteMissedTickets()
+	return nil, p.noteAbsentGuests()
+}
+
+// eventOf returns the event of a booking row. It has no ID if none was found.
+func (p *Plan) eventOf(row *sheet.Row) dems.EventKey {
+	if w := p.wishes[row.Index]; w != nil {
+		return w.key
+	}
+	return row.Command.Event
+}
+
 // Notes name what is left out or assumed, beside the notes of the file.
 func (p *Plan) Notes() []string {
 	notes := slices.Concat(p.past.notes(), p.reading.Notes, p.notes)
+	if p.Problems.similar.isMixed() {
+		notes = append(notes, mixedSimilarNote)
+	}
 	if doubt := p.Doubt(); doubt != "" {
 		return slices.Insert(notes, 0, doubt)
 	}
@@ -159,6 +222,11 @@ func (p *Plan) note(format string, arguments ...any) {
 	}
 }
 
+// warn adds a note that other notes must not crowd out.
+func (p *Plan) warn(format string, arguments ...any) {
+	p.notes = slices.Insert(p.notes, 0, fmt.Sprintf(format, arguments...))
+}
+
 // Blocked reports whether nothing may be sent.
 func (p *Plan) Blocked() bool {
 	return len(p.Problems.Headers) > 0 || p.Problems.Rows > 0 && !p.options.SkipInvalid
@@ -166,7 +234,7 @@ func (p *Plan) Blocked() bool {
 
 // collect keeps what is needed of each row to find its event.
 func (p *Plan) collect() error {
-	hasBookings, isForeignList := p.reading.HasBookings(), p.options.Values.HasEvent()
+	hasBookings, isForeignList := p.reading.HasBookings(), p.options.Values.HasEvent() || p.storesContacts()
 	retracted := make(map[guest]sheet.Row) // the last row in which a guest declines after having accepted
 
 	for row, err := range p.reading.Rows() {

@@ -113,6 +113,10 @@ type eventSearch struct {
 	// hashes, to save memory. A collision only causes an extra event to be kept.
 	named, stems map[uint64]bool
 
+	// These say which events of other types matter: ids has the hashOfID of event rows, and dates those of the rest.
+	ids   map[uint64]bool
+	dates map[dems.Date]bool
+
 	listed  map[dems.EventKey]bool // those to ask for, until they are too many
 	unnamed []*wish                // the rows without an ID in the manager's city
 	foreign map[dems.City]Days     // of the other rows without an ID
@@ -124,9 +128,17 @@ func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
 	s := &eventSearch{
 		Plan: p, cluster: cluster, named: make(map[uint64]bool), stems: make(map[uint64]bool),
 		listed: make(map[dems.EventKey]bool), foreign: make(map[dems.City]Days),
+		ids: make(map[uint64]bool), dates: make(map[dems.Date]bool),
 	}
 	for _, t := range p.targets {
 		s.addNamed(t)
+		switch {
+		case p.options.Similar == Add:
+		case !t.named:
+			s.dates[t.date] = true
+		case t.key.ID.IsOwn() || t.isDescribed: // a short ID alone is only a slot, which all types share
+			s.ids[hashOfID(t.key)] = true
+		}
 	}
 	for _, w := range p.wishes {
 		switch {
@@ -146,7 +158,10 @@ func (p *Plan) readEvents(ctx context.Context, cluster Cluster) error {
 	if p.exportsFor(len(s.listed) + len(s.unnamed)) {
 		return p.read(ctx, cluster, Query{AllEvents: true}, s.keep)
 	}
-	return s.readOwn(ctx)
+	if err := s.readOwn(ctx); err != nil {
+		return err
+	}
+	return s.readOtherTypes(ctx)
 }
 
 func (s *eventSearch) addNamed(t *target) {
@@ -220,9 +235,10 @@ func (s *eventSearch) listDays(ctx context.Context) (ranks map[dems.EventKey]int
 		if line.Kind != dems.ExportEvent || !s.manages(line.Event.Key.ID.City) || len(ranks) > maxListed {
 			return nil
 		}
-		if _, isOnDay := s.days[dayOf(line.Event)]; isOnDay {
-			ranks[line.Event.Key], s.listed[line.Event.Key] = len(ranks)+1, false
+		if _, isOnDay := s.days[dayOf(line.Event)]; !isOnDay {
+			return s.keepOtherType(line.Event)
 		}
+		ranks[line.Event.Key], s.listed[line.Event.Key] = len(ranks)+1, false
 		return nil
 	})
 }
@@ -236,7 +252,10 @@ func (s *eventSearch) keep(line dems.ExportLine) error {
 	key, d := line.Event.Key, dayOf(line.Event)
 	others, isOnDay := s.days[d]
 	mayMatter := isOnDay || s.named[hashOf(key)] || s.stems[hashOf(stemOf(key))]
-	if !mayMatter || s.events.get(key) != nil {
+	if !mayMatter {
+		return s.keepOtherType(line.Event)
+	}
+	if s.events.get(key) != nil {
 		return nil
 	}
 

@@ -54,9 +54,10 @@ type Answer struct {
 
 	Bookings []scheduled `json:"bookings"`
 	Holds    []scheduled `json:"holds"`
+	Waits    []scheduled `json:"waits"`
 }
 
-// scheduled is a booking or a hold in a schedule.
+// scheduled is a booking, a hold or a waiting-list entry in a schedule.
 type scheduled struct {
 	Type string       `json:"eventType"`
 	ID   dems.EventID `json:"eventID"`
@@ -106,7 +107,6 @@ func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
 		return err
 	}
 
-	imported := make(importedGuests)
 	err := p.readListed(ctx, cluster, query, func(line dems.ExportLine) error {
 		switch key := line.Event.Key; {
 		case p.booked[key] == nil:
@@ -114,12 +114,14 @@ func (p *Plan) readBookings(ctx context.Context, cluster Cluster) error {
 			return p.keepEvent(pack(line.Event))
 		case line.Kind == dems.ExportBooking && query.Events[key]:
 			p.noteSeats(guest{key, line.Customer}, line.Party)
-			imported.add(guest{key, line.Customer}, p.booked[key])
+			p.imported.add(guest{key, line.Customer}, p.booked[key])
 		}
 		return p.checkKept()
 	})
-	p.noteImportedGuests(imported)
-	return err
+	if err != nil {
+		return err
+	}
+	return p.compareImportedGuests(ctx, cluster, p.imported)
 }
 
 func (p *Plan) ask(ctx context.Context, cluster Cluster, questions []dems.Command) error {

@@ -15,6 +15,8 @@ import (
 // Sender sends the commands of a plan to a cluster.
 type Sender interface {
 	AddType(ctx context.Context, added dems.NamedType) error
+	// WriteContacts returns the name of each write's error code, or "" for success. After an error, it may return fewer.
+	WriteContacts(ctx context.Context, writes []dems.ContactWrite) (codes []string, err error)
 	// Send returns a reply for each command, in their order. An error is the last item: the outcome of its command
 	// is not known, or a later attempt may succeed. Another goroutine may range over the commands.
 	Send(ctx context.Context, commands iter.Seq[dems.Command]) iter.Seq2[Reply, error]
@@ -44,10 +46,12 @@ type Listener interface {
 // Tally has the results of an import so far.
 type Tally struct {
 	Counts
-	Types   []dems.NamedType // that were added
-	Stopped sheet.Place      // the row at which sending failed, if it failed at one
+	Types    []dems.NamedType // that were added
+	Stopped  sheet.Place      // the row at which sending failed, if it failed at one
+	Contacts *ContactCounts   // nil unless contacts are stored
 
 	listener Listener
+	affected affected
 	extended map[dems.EventKey]bool // the events that temporarily offer discontinued ticket types; see former_types.go
 }
 
@@ -98,6 +102,8 @@ func (t *Tally) count(step Step, reply Reply) error {
 // Preview counts the expected results in tally, without sending any commands.
 func (p *Plan) Preview(tally *Tally) error {
 	tally.Types = p.NewTypes()
+	tally.Contacts = p.ContactCounts()
+	tally.affected = affected{customers: make(map[dems.UserID]bool), events: make(map[dems.EventKey]bool)}
 
 	for step, err := range p.Steps() {
 		switch {
@@ -108,6 +114,9 @@ func (p *Plan) Preview(tally *Tally) error {
 			err = tally.refuse(step, step.Refusal.Code.String(), step.Refusal.Detail)
 		default:
 			err = tally.foretell(step)
+			if p.options.SendsMail {
+				p.noteAffected(&step, &tally.affected)
+			}
 		}
 
 		if err != nil {
@@ -117,7 +126,7 @@ func (p *Plan) Preview(tally *Tally) error {
 	return nil
 }
 
-// Send adds the new types, sends the steps' commands, and counts their results in tally.
+// Send adds the new types, stores the contacts, sends the steps' commands, and counts their results in tally.
 //
 // A step without an idempotency key gets one that begins with keyPrefix, unless that is empty. The prefix must be
 // new for each import that is meant to have an effect: an old key would replay a booking that was cancelled since.
@@ -127,6 +136,9 @@ func (p *Plan) Send(ctx context.Context, sender Sender, keyPrefix string, tally 
 			return err
 		}
 		tally.Types = append(tally.Types, added)
+	}
+	if err := p.sendContacts(ctx, sender, tally); err != nil {
+		return err
 	}
 
 	var queue stepQueue

@@ -40,7 +40,7 @@ func (p *Plan) rejectIfUnsettled(d day, rows []*wish) {
 // staysSettled matches the rows of a day with the events as they will be, and reports whether the result is the same.
 func (p *Plan) staysSettled(d day, rows []*wish) bool {
 	next := &Plan{
-		file: p.file, reading: p.reading, options: p.options, invalid: make([]bool, len(rows)),
+		file: p.file, reading: p.reading, options: p.options, invalid: make([]bool, len(rows)), unclaimed: p.unclaimed,
 		Causes: make(map[int]string), events: make(keyIndex[*packedEvent]), claims: make(keyIndex[*target]),
 	}
 	isUnclaimed := func(e *event) bool { return p.claims.get(e.Key) == nil }
@@ -62,6 +62,7 @@ func (p *Plan) staysSettled(d day, rows []*wish) bool {
 
 	m.rows = slices.Clone(again)
 	m.matchPresent()
+	m.rejectChangedTypes()
 	return slices.EqualFunc(rows, again, func(w, fresh *wish) bool {
 		return p.invalid[w.index] == next.invalid[fresh.index] && w.key == fresh.key
 	})

@@ -126,6 +126,7 @@ func (p *Plan) KeepSteps() error {
 
 	p.kept = kept
 	p.booked, p.seats, p.parties, p.wishes = nil, nil, nil, nil // they only serve to make steps
+	p.imported = nil
 	return nil
 }
 
@@ -178,12 +179,7 @@ func (p *Plan) schedule(row *sheet.Row, turns *turns) bool {
 		return turns.single(p.step(row))
 	}
 
-	event := row.Command.Event
-	if w := p.wishes[row.Index]; w != nil {
-		event = w.key
-	}
-
-	party.turn = turns.reserve(party.turn, event)
+	party.turn = turns.reserve(party.turn, p.eventOf(row))
 	if party.scheduled++; party.scheduled < len(party.parts) {
 		return true
 	}

@@ -15,9 +15,10 @@ type Table struct {
 type Column struct {
 	Letters string   `json:"letters"`
 	Heading string   `json:"heading"`
-	Key     string   `json:"key"`     // names it in a Mapping
-	Meaning string   `json:"meaning"` // as a Mapping has it
-	Samples []string `json:"samples"` // its first different values
+	Key     string   `json:"key"`              // names it in a Mapping
+	Meaning string   `json:"meaning"`          // as a Mapping has it
+	Samples []string `json:"samples"`          // its first different values
+	Contact string   `json:"contact,omitzero"` // guestName or email, if its values are stored as that
 }
 
 // shownSamples is how many values of a column are shown, and shownCharacters how much of each.
@@ -43,7 +44,9 @@ func (l *layout) describe(index int) Column {
 		meaning = l.meanings[index].column
 	}
 
-	return l.describeAs(index, meaning.String())
+	described := l.describeAs(index, meaning.String())
+	described.Contact = l.contacts.meaningOf(index)
+	return described
 }
 
 func (t *table) describeAs(index int, meaning string) Column {

@@ -1,7 +1,6 @@
 package sheet
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"regexp"
 	"slices"
@@ -183,8 +182,6 @@ func (l *layout) mayBeQuantity(index int) bool {
 // findCustomers chooses the column that identifies the guests, or adds a problem with the flag that would. It prefers a
 // guest ID, then the order ID, and then an ID that is generated from the email address and the name.
 func (l *layout) findCustomers() {
-	const stored = "DEMS stores no names or email addresses"
-
 	at := l.findGuestID()
 	if at < 0 {
 		at = l.columnMeaning(colOrder)
@@ -196,11 +193,12 @@ func (l *layout) findCustomers() {
 	// A column such as Guest may count people. If it became part of the generated ID, they would get no seats.
 	people := slices.Concat(l.columnsLike(likeMail), l.columnsLike(likeName), l.columnsLike(likeHalfName))
 	people = slices.DeleteFunc(people, func(i int) bool { return l.namesKindOfGuest(i) && l.mayCountPeople(i) })
+	people = append(people, filter(l.contacts.all(), func(i int) bool { return !slices.Contains(people, i) })...)
 
 	switch {
 	case at >= 0 && l.given[colEventID] != "":
 		l.meanings[at] = heading{column: colCustomer, standing: fixed}
-		l.notes = append(l.notes, fmt.Sprintf("the customers are the IDs in the column %s; %s", Excerpt(l.heading(at)), stored))
+		l.notes = append(l.notes, fmt.Sprintf("the customers are the IDs in the column %s", Excerpt(l.heading(at))))
 	case at >= 0:
 		fix := l.suggest(at, colCustomer)
 		l.refuse(fix, "the column customerID is missing, but the column %s (%s) shows that these are bookings: "+
@@ -211,16 +209,15 @@ func (l *layout) findCustomers() {
 			"eventID, capacity and ticketTypes")
 	default:
 		for _, i := range people {
-			fix := l.personFlag(i)
-			l.refuse(fix, "the column customerID is missing, and these guests have no IDs; %s, but it can "+
-				"generate IDs from %s: pass %s",
-				stored, Excerpt(l.heading(i)), fix)
+			// The text has no flag, because the advice may keep only some of these columns; see People.
+			l.refuse(l.personFlag(i), "the column customerID is missing, and these guests have no IDs; DEMS can "+
+				"generate IDs from a column such as %s", Excerpt(l.heading(i)))
 		}
 	}
 }
 
 func (l *layout) personFlag(index int) *Flag {
-	return l.flag(index, colPerson, "identifies guests by this column, and stores only a hash of it as the customer ID")
+	return l.flag(index, colPerson, "identifies guests by this column, and uses a hash of it as the customer ID")
 }
 
 // adviseAgainstNames sets l.insteadOfNames if the customer column has names or email addresses instead of IDs.
@@ -342,27 +339,3 @@ func isFewPeople(text string) bool {
 	_, err := parseCount(text, 0, dems.MaxSeats, false)
 	return err == nil || slices.Contains([]string{"one", "two", "three", "four", "five", "six"}, strings.ToLower(text))
 }
-
-// person returns the name for a generated customer ID: a hash of the columns that describe the guest. It returns "" if
-// they are all empty.
-func (p *rowParser) person() string {
-	var parts []string
-	for i, meaning := range p.meanings {
-		if meaning.column == colPerson {
-			parts = append(parts, plainValue(p.cellAt(i)))
-		}
-	}
-
-	described := oneLine(strings.Join(append(parts, plainValue(p.given[colPerson])), " "))
-	if described == "" {
-		return ""
-	}
-	digest := sha256.Sum256([]byte(described))
-	return fmt.Sprintf("guest-%x", digest[:8])
-}
-
-// generatedName matches what person returns.
-var generatedName = regexp.MustCompile(`^guest-[0-9a-f]{16}$`)
-
-// IsGenerated reports whether an import has generated the ID of customer from the columns that describe a guest.
-func IsGenerated(customer dems.UserID) bool { return generatedName.MatchString(customer.Name) }

@@ -157,7 +157,12 @@ func namesEvent(rows []line) bool {
 	})
 }
 
+// listCells quotes a row that should be a header, unless it is evidently a guest's.
 func listCells(cells []cell) string {
+	if slices.ContainsFunc(cells, func(c cell) bool { return likeAddress.MatchString(c.text) }) {
+		return "an email address"
+	}
+
 	var texts []string
 	for _, c := range cells {
 		if filled(c) && len(texts) < 40 {

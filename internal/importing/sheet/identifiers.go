@@ -156,8 +156,10 @@ func (p *rowParser) customer() dems.UserID {
 	}
 
 	switch {
-	case !valid && p.insteadOfNames != nil:
-		p.fail(colCustomer, "enter a customer ID; DEMS stores no names or email addresses").advise(p.insteadOfNames)
+	case !valid && (p.insteadOfNames != nil || likeAddress.MatchString(text)):
+		problem := p.fail(colCustomer, "enter a customer ID, not a name or an email address")
+		problem.Value = "" // errors end up in logs
+		problem.advise(p.insteadOfNames)
 	case !valid || !customer.IsCustomer():
 		p.fail(colCustomer, "enter a customer ID: a city, C and four digits, such as MTLC0001, or up to 64 "+
 			"characters from A-Z a-z 0-9 . _ - : |")
@@ -171,5 +173,5 @@ func (p *rowParser) customer() dems.UserID {
 	if p.failed[colCustomer] {
 		return dems.UserID{}
 	}
-	return customer
+	return cmp.Or(p.options.SameGuests[customer], customer)
 }

@@ -33,6 +33,9 @@ type layout struct {
 	problems []*Problem // of the header
 	notes    []string
 
+	contacts contactColumns // empty without Options.Contacts
+	personal []int          // the columns with names or addresses, even if they are not read
+
 	hinted [columnCount]when.Order // the date order in the heading, as in "Date (dd/mm/yyyy)"
 	inUTC  [columnCount]bool       // the heading says so
 	unit   time.Duration           // that the heading of the duration names
@@ -47,10 +50,11 @@ func newLayout(t *table, options *Options) *layout {
 		l.folded = append(l.folded, foldName(c.text))
 	}
 	l.opIndex = l.headed("op")
+	l.mapContactColumns(options)
 
 	isMappedPerson := func(h heading) bool { return h.column == colPerson && h.standing == mapped }
 	l.bookings = l.gives(colCustomer) || l.given[colPerson] != "" || slices.ContainsFunc(l.meanings, isMappedPerson)
-	if !l.bookings && l.isGuestList() {
+	if !l.bookings && (len(l.contacts.all()) > 0 || l.isGuestList()) {
 		l.bookings = true
 		l.findCustomers()
 	}
@@ -87,6 +91,13 @@ func newLayout(t *table, options *Options) *layout {
 			l.statuses = append(l.statuses, l.newStatusColumn(i))
 		}
 	}
+
+	if l.bookings {
+		l.findContactColumns(options)
+	}
+	if l.personal = l.contacts.all(); !options.Contacts {
+		l.contacts = contactColumns{}
+	}
 	return l
 }
 
@@ -112,7 +123,7 @@ func (l *layout) isRead(index int) bool {
 	c := l.meanings[index].column
 	isOneOfSeveral := (c == colStatus || c == colCompanions) && l.index[c] >= 0
 	isExplained := l.meanings[index].standing == mapped || l.chosen[index] != nil || l.folded[index] == foldName(causeHeading)
-	return isOneOfSeveral || isExplained || slices.Contains(l.index[:], index)
+	return isOneOfSeveral || isExplained || slices.Contains(l.index[:], index) || l.contacts.meaningOf(index) != ""
 }
 
 // headed returns the index of the column with a folded heading, or -1.

@@ -12,12 +12,15 @@ import (
 
 // Mapping gives a column of a file a meaning, whatever its heading says.
 type Mapping struct {
-	heading string // or the letters of the column
-	folded  string // see foldName
-	column  column
+	heading  string // or the letters of the column
+	folded   string // see foldName
+	column   column
+	saysName bool // the meaning was written as "name", which is an event's title, or a guest's name
 }
 
-func newMapping(heading string, c column) Mapping { return Mapping{heading, foldName(heading), c} }
+func newMapping(heading string, c column) Mapping {
+	return Mapping{heading: heading, folded: foldName(heading), column: c}
+}
 
 // ParseMapping parses a value of --column, such as Artists=title or seats=ignore.
 func ParseMapping(text string) (Mapping, error) {
@@ -35,6 +38,7 @@ func ParseMapping(text string) (Mapping, error) {
 		m.column = colEventID
 	case known:
 		m.column = found.column
+		m.saysName = meaning == "name"
 	default:
 		return Mapping{}, fmt.Errorf("the part after the = must be one of %s", meanings())
 	}
@@ -129,6 +133,12 @@ func (f *File) CheckColumns(options *Options) error {
 		if len(f.tables) > 0 && !slices.ContainsFunc(f.tables, has) {
 			return fmt.Errorf("--only: there is no column %q; row %d has %s",
 				choice.column.heading, f.tables[0].number, listCells(f.tables[0].cells))
+		}
+	}
+
+	for _, m := range options.contactColumns {
+		if len(f.tables) > 0 && !slices.ContainsFunc(f.tables, func(t *table) bool { return len(m.find(t.cells)) > 0 }) {
+			return fmt.Errorf("--column: there is no column %q; row %d has %s", m.heading, f.tables[0].number, listCells(f.tables[0].cells))
 		}
 	}
 

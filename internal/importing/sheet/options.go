@@ -12,7 +12,7 @@ import (
 	"dems/internal/ending"
 	"dems/internal/feature"
 	"dems/internal/importing/sheet/when"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 )
 
 // Options describe the user and the cluster, and supply what a file leaves out.
@@ -26,6 +26,8 @@ type Options struct {
 	CityNamed func(name string) (dems.City, error)
 	// Today is the present moment.
 	Today time.Time
+	// SameGuests replaces the IDs of guests who were booked before their names or addresses were corrected.
+	SameGuests map[dems.UserID]dems.UserID
 
 	// The remaining fields come from flags; see Set.
 
@@ -42,6 +44,9 @@ type Options struct {
 	Choices  []Choice // from --only
 	AddTypes bool     // add the event types that the cluster lacks
 	Shorten  bool     // texts are made to fit
+	Contacts bool     // read the guests' names and addresses
+
+	contactColumns []contactMapping
 }
 
 // HasCatalogue reports whether the cluster knows custom IDs, custom types and end dates.
@@ -80,6 +85,7 @@ const (
 	FlagOnly      = "only"
 	FlagEarliest  = "earliest"
 	FlagZones     = "zones"
+	FlagContacts  = "contacts"
 )
 
 // The values of --zones.
@@ -125,9 +131,9 @@ func (o *Options) Set(flag Flag) (err error) {
 			err = errors.New("use keep or convert")
 		}
 	case FlagColumn:
-		var mapping Mapping
-		mapping, err = ParseMapping(flag.Value)
-		o.Columns = append(slices.Clip(o.Columns), mapping)
+		err = o.addMapping(flag.Value)
+	case FlagContacts:
+		o.Contacts = true
 	case FlagAddTypes:
 		o.AddTypes = true
 	case FlagShorten:
@@ -140,6 +146,29 @@ func (o *Options) Set(flag Flag) (err error) {
 		return fmt.Errorf("--%s %q: %w", flag.Name, flag.Value, err)
 	}
 	return nil
+}
+
+func (o *Options) addMapping(text string) error {
+	if mapping, found := parseContactMapping(text); found {
+		o.contactColumns = append(slices.Clip(o.contactColumns), mapping)
+		return nil
+	}
+
+	mapping, err := ParseMapping(text)
+	if err != nil {
+		return fmt.Errorf("%w; a guest list can also have %s and %s", err, meaningName, meaningEmail)
+	}
+	o.Columns = append(slices.Clip(o.Columns), mapping)
+	return nil
+}
+
+// HeaderHints returns the mappings by which Open recognises a header.
+func (o *Options) HeaderHints() Mappings {
+	hints := slices.Clone(o.Columns)
+	for _, m := range o.contactColumns {
+		hints = slices.Insert(hints, 0, newMapping(m.heading, colPerson))
+	}
+	return hints
 }
 
 func (o *Options) setYear(text string) error {
@@ -165,5 +194,5 @@ func (f *Flag) String() string {
 	case slices.Contains(Repeatable, f.Name) && !strings.Contains(f.Value, "'"):
 		return "--" + f.Name + " '" + f.Value + "'"
 	}
-	return "--" + f.Name + " " + quote.Shell(f.Value)
+	return "--" + f.Name + " " + safetext.ShellWord(f.Value)
 }

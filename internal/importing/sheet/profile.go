@@ -90,6 +90,10 @@ func (p *profile) fits(c column) bool {
 
 // examples lists the first values.
 func (p *profile) examples() string {
+	if p.hasAddresses() {
+		return personalValues
+	}
+
 	var quoted []string
 	for _, sample := range p.samples[:min(len(p.samples), 2)] {
 		quoted = append(quoted, Excerpt(sample))
@@ -101,11 +105,19 @@ func (p *profile) examples() string {
 	return strings.Join(quoted, ", ")
 }
 
+// personalValues replaces the values of a column in messages, because those end up in logs.
+const personalValues = "names or email addresses"
+
+func (p *profile) hasAddresses() bool { return slices.ContainsFunc(p.samples, likeAddress.MatchString) }
+
 // countValues lists the values of a column with their counts. Of one with many values it lists the first.
 func (l *layout) countValues(index int) string {
 	const listed = 12
 
 	p := &l.profiles[index]
+	if p.hasAddresses() || slices.Contains(l.personal, index) && !l.mayCountPeople(index) {
+		return personalValues
+	}
 	if len(p.samples) > listed {
 		return p.examples() + " and more"
 	}

@@ -37,6 +37,7 @@ type Row struct {
 	Details dems.Details
 	LastDay dems.Date
 	Zeros   []dems.Parameter // the details whose cells have the number 0, or say no
+	Contact Contact          // only with Options.Contacts
 	// LacksOrder means that the row specifies no order, and Command.OrderID was generated. That happens if the row, or
 	// another row of the same guest, has ticket types, which need an order.
 	LacksOrder bool
@@ -258,6 +259,9 @@ func (p *rowParser) readBooking() {
 	}
 	p.row.Command.Event, p.row.Command.Customer = p.withType(event), p.customer()
 	p.readParty()
+	if p.options.Contacts {
+		p.readContact()
+	}
 }
 
 func (p *rowParser) readEvent() {

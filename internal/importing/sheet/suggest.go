@@ -241,8 +241,8 @@ func (r *Reading) noteIgnored(l *layout) {
 	}
 	r.Suggestions = append(r.Suggestions, suggestions...)
 
-	// Do not advise ignoring the weekday column, because that would turn off checkWeekday.
-	unread := slices.DeleteFunc(l.unread(), func(index int) bool { return index == l.weekdayIndex })
+	// Do not advise ignoring the weekday column, because that would turn off checkWeekday. Do not quote names.
+	unread := slices.DeleteFunc(l.unread(), func(index int) bool { return index == l.weekdayIndex || slices.Contains(l.personal, index) })
 	lacksCategory := l.hasBookings() && !l.has(colCategory)
 	r.LacksCategory = r.LacksCategory || lacksCategory
 	if kinds := l.columnsLike(likeCategory); lacksCategory && len(kinds) > 0 {

@@ -52,6 +52,14 @@ type encoder interface {
 	release()
 }
 
+// newEncoder writes the header of a table. Release the result even after an error.
+func newEncoder(target io.Writer, format Format, title string, columns []outputColumn, rowsPerSheet int) (encoder, error) {
+	if format == XLSX {
+		return newWorkbookWriter(target, title, columns, rowsPerSheet)
+	}
+	return newCSVWriter(target, columns), nil
+}
+
 // outputColumn is a column of an exported table.
 type outputColumn struct {
 	name      string
@@ -134,11 +142,7 @@ func NewWriter(target io.Writer, format Format, kind dems.ExportKind) (*Writer, 
 // begin writes the header, and the rows that have waited for it.
 func (w *Writer) begin() (err error) {
 	w.columns = w.columns[:w.widths[0]]
-	if w.format == XLSX {
-		w.target, err = newWorkbookWriter(w.output, w.title, w.columns, w.rowsPerSheet)
-	} else {
-		w.target = newCSVWriter(w.output, w.columns)
-	}
+	w.target, err = newEncoder(w.output, w.format, w.title, w.columns, w.rowsPerSheet)
 	if err != nil {
 		return err
 	}

@@ -33,9 +33,8 @@ type ArchivedList struct {
 
 // NewArchivedList returns the list of an event, without guests.
 func NewArchivedList(event *dems.EventBody) *ArchivedList {
-	date := dems.PlaceOf(event.ID, &event.Details).Date
 	l := &ArchivedList{
-		event:    []string{event.Key().TypeString(), event.ID.String(), date.String(), event.Title},
+		event:    eventCells(event),
 		details:  []string{strconv.FormatUint(uint64(event.Capacity), 10)},
 		hasTypes: event.TicketTypes != "",
 	}
@@ -55,12 +54,24 @@ func NewArchivedList(event *dems.EventBody) *ArchivedList {
 
 // Add adds a line of the guest list.
 func (l *ArchivedList) Add(seat *dems.BookingBody) {
-	checkedIn := ""
+	l.hasTypes = l.hasTypes || seat.TicketType != ""
+	l.addRow(seat.TicketType, seatCells(seat)...)
+}
+
+// eventCells returns the first values of guestColumns, and seatCells the others.
+func eventCells(event *dems.EventBody) []string {
+	return []string{event.Key().TypeString(), event.ID.String(), dems.PlaceOf(event.ID, &event.Details).Date.String(), event.Title}
+}
+
+func seatCells(seat *dems.BookingBody) []string {
+	ticket, checkedIn := "", ""
+	if seat.Ticket != 0 { // the first feature levels have no tickets
+		ticket = strconv.FormatUint(seat.Ticket, 10)
+	}
 	if !seat.CheckedIn.IsZero() {
 		checkedIn = seat.CheckedIn.UTC().Format(time.RFC3339Nano)
 	}
-	l.hasTypes = l.hasTypes || seat.TicketType != ""
-	l.addRow(seat.TicketType, seat.Customer.String(), seat.OrderID, seat.Category, seat.Place, strconv.FormatUint(seat.Ticket, 10), checkedIn)
+	return []string{seat.Customer.String(), seat.OrderID, seat.Category, seat.Place, ticket, checkedIn}
 }
 
 func (l *ArchivedList) addRow(ticketType string, guest ...string) {

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 	"time"
-	_ "time/tzdata" // import runs on machines that have no tz database
 
 	"dems/internal/importing/sheet/when"
+	"dems/internal/program/zone"
 )
 
 // isUTC reports whether a time is in UTC, by its offset, its heading or the row's zone.
@@ -58,15 +58,15 @@ func (p *rowParser) zone() (*time.Location, error) {
 func (r *Reading) zoneNamed(name string) *time.Location {
 	const mostZones = 1000
 
-	zone, seen := r.zones[name]
+	location, seen := r.zones[name]
 	if !seen && len(r.zones) < mostZones {
-		zone, _ = time.LoadLocation(name)
+		location, _ = zone.Load(name)
 		if offset, valid := when.ParseZone(name); valid {
-			zone = time.FixedZone(name, int(offset/time.Second))
+			location = time.FixedZone(name, int(offset/time.Second))
 		}
-		r.zones[name] = zone
+		r.zones[name] = location
 	}
-	return zone
+	return location
 }
 
 // readZones handles times with a time zone other than the city's. Applications write the venue's zone in every row, so

@@ -47,6 +47,8 @@ type Hooks struct {
 	Capacity func() int
 	// OverCapacity is called for each connection that is closed because of Capacity.
 	OverCapacity func()
+	// AllBusy is called for each new connection that is closed because the server is full, and none is idle.
+	AllBusy func()
 }
 
 // Relayed is a connection whose client has an address only after its first bytes, as behind a load balancer.
@@ -177,6 +179,9 @@ func (l *Limiter) enterLocked(known *connection, as *member, p *pool) bool {
 	if p.size >= l.limitForLocked(known, p) {
 		spare := l.spareForLocked(known, p)
 		if spare == nil {
+			if p == l.all && p.idle.size == 0 && l.hooks.AllBusy != nil {
+				l.hooks.AllBusy()
+			}
 			l.turnAwayLocked(known, p, newAreClosed)
 			return false
 		}

@@ -1,4 +1,5 @@
 // Package machines lets an HTTP client use a name that has an address for each of several front ends.
+// It also finds the proxy that a request goes through, so that an error can name it.
 //
 // A slow answer is no reason to leave a machine, because the request may just be large. So a request that waits or fails
 // causes a check: the client leaves a machine that is silent or not ready, but only for one that does better. The package

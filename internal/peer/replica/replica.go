@@ -26,7 +26,9 @@ type Server interface {
 	cluster.SegmentServer
 	cluster.StateSaver
 	lineage.Peer
+	ReadChecker
 	ResultsAwaiter
+	Auditor
 	Witness
 	Board
 	Atlas
@@ -110,7 +112,9 @@ func Complete(r cluster.Replica) Full {
 		SegmentServer:  ability[cluster.SegmentServer](r),
 		StateSaver:     ability[cluster.StateSaver](r),
 		Peer:           ability[lineage.Peer](r),
+		ReadChecker:    ability[ReadChecker](r),
 		ResultsAwaiter: ability[ResultsAwaiter](r),
+		Auditor:        ability[Auditor](r),
 		Witness:        ability[Witness](r),
 		Board:          ability[Board](r),
 		Atlas:          ability[Atlas](r),
@@ -136,7 +140,9 @@ type completed struct {
 	cluster.SegmentServer
 	cluster.StateSaver
 	lineage.Peer
+	ReadChecker
 	ResultsAwaiter
+	Auditor
 	Witness
 	Board
 	Atlas

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -36,6 +37,10 @@ func Finish(root *cobra.Command, version string) {
 func finish(command *cobra.Command) {
 	command.Flags().VisitAll(tolerate)
 	command.PersistentFlags().VisitAll(tolerate)
+	Before(command, func() error {
+		warnOfReplacedValues(command)
+		return nil
+	})
 
 	if command.Args == nil {
 		command.Args = checkArguments
@@ -45,6 +50,16 @@ func finish(command *cobra.Command) {
 	}
 	for _, sub := range command.Commands() {
 		finish(sub)
+	}
+}
+
+// Group makes the help of root list the commands in names under "Commands for" and users.
+func Group(root *cobra.Command, users string, names ...string) {
+	root.AddGroup(&cobra.Group{ID: users, Title: "Commands for " + users + ":"})
+	for _, command := range root.Commands() {
+		if slices.Contains(names, command.Name()) {
+			command.GroupID = users
+		}
 	}
 }
 

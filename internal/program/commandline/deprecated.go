@@ -15,15 +15,20 @@ func Deprecate(command *cobra.Command, name, advice string) {
 	flag.Hidden = true
 
 	Before(command, func() error {
-		switch format := command.Flag("log-format"); {
+		switch {
 		case !flag.Changed:
-		case format != nil && strings.EqualFold(format.Value.String(), "json"):
+		case logsJSON(command):
 			slog.Warn("a flag is deprecated", "flag", "--"+name, "advice", advice)
 		default:
 			fmt.Fprintf(command.ErrOrStderr(), "%s: --%s is deprecated: %s\n", command.Root().Name(), name, advice)
 		}
 		return nil
 	})
+}
+
+func logsJSON(command *cobra.Command) bool {
+	format := command.Flag("log-format")
+	return format != nil && strings.EqualFold(format.Value.String(), "json")
 }
 
 // Before adds a step to the end of a command's PreRunE.

@@ -41,6 +41,9 @@ func KeepQuotes(flag *pflag.Flag) {
 type value struct {
 	pflag.Value
 	clean func(string) string
+
+	given      string // the text of the last call of Set
+	isReplaced bool   // a different text has been dropped
 }
 
 // leadingZeros matches a padded number that cannot be octal, as 09. In others a leading zero means octal.
@@ -51,6 +54,11 @@ func (v *value) Set(text string) error {
 	if input.HasStrayCR(text) {
 		return errors.New("it contains a carriage return; save the script or env file with LF line endings")
 	}
+
+	if v.given != "" && v.given != text && takesOneValue(v.Value) {
+		v.isReplaced = true
+	}
+	v.given = text
 
 	switch v.Type() {
 	case "bool":

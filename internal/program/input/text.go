@@ -1,4 +1,5 @@
-// Package input reads text as people type and save it: files, streams, single values and lists.
+// Package input reads text as people type and save it: files, streams, single values and lists. It also reads and
+// edits files of environment variables.
 //
 // It belongs at the edge. Stored data and messages between servers never pass through it. It starts
 // no goroutine.

@@ -1,9 +1,8 @@
-// Package zone reads the names of time zones as people type them. It starts no goroutine.
+// Package zone reads the names of time zones as people type them, and loads their rules. It starts no goroutine.
 package zone
 
 import (
 	"strings"
-	"time"
 	_ "time/tzdata" // a container may have no tz database
 	"unicode"
 
@@ -34,7 +33,7 @@ func isZone(name string) bool {
 		return false
 	}
 
-	_, err := time.LoadLocation(name)
+	_, err := Load(name)
 	return err == nil
 }
 

@@ -1,4 +1,5 @@
 // Package pointintime has the types with which demsd recover asks package node for the state at some moment.
+// They are part of the signature of node.RecoverFrom, so moving or renaming them would change a released interface.
 package pointintime
 
 import (
@@ -9,6 +10,9 @@ import (
 // ErrNoZone means that a Cut needs a time zone, and that the state doesn't provide one.
 var ErrNoZone = errors.New("the cities have no common time zone")
 
+// ErrAmbiguous means that the time of a Cut matches several points in the log.
+var ErrAmbiguous = errors.New("the time of --before is ambiguous")
+
 // Request says what to recover. It has either DataDir, or Backups and Log.
 type Request struct {
 	DataDir      string
@@ -16,6 +20,7 @@ type Request struct {
 	History      string // chooses one of several histories in them
 	Before       Cut
 	FindSpans    bool // replay the whole log archive, for Details.Spans
+	KeepsSending bool // with DataDir: the backup replaces its cluster immediately, so restoring it does not pause email
 }
 
 // Cut says which entries to leave out. The zero Cut leaves out none.
@@ -38,6 +43,8 @@ type Details struct {
 
 	// The other fields are set only for a log archive. They may be set even if the recovery fails.
 
+	History   string    // the name of the history that was chosen, if there are several
+	Others    []string  // describes the other ones, unless Findings does
 	Base      string    // the path of the backup with which the replay began
 	LastEntry time.Time // when the last entry of the recovered state was appended
 	Spans     []Span

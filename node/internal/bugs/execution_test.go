@@ -19,6 +19,7 @@ type limits struct {
 	index     uint64
 }
 
+// apply applies entry, as if hung earlier attempts at it had exceeded their time limit.
 func (l *limits) apply(entry cluster.Entry, hung int) {
 	l.t.Helper()
 	l.index++
@@ -35,14 +36,15 @@ func (l *limits) apply(entry cluster.Entry, hung int) {
 // of applies command, and returns the time limit that it had just after making its changes.
 func (l *limits) of(command dems.Command, hung int) (limit time.Duration) {
 	l.t.Helper()
-	l.machine.Sabotage(func(*dems.Command) { limit = l.execution.Limit() })
+	l.machine.Sabotage(func(*dems.Command) { limit = l.execution.Limit() }) // a hook that runs within the command
 	l.apply(cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{Session: 1, Number: l.index, Commands: []dems.Command{command}}}, hung)
 	return limit
 }
 
 func TestOnlyLargeCommandsGetMoreTime(t *testing.T) {
+	const noHangs = 0
 	l := &limits{t: t, machine: fsm.New(dems.DefaultCities()), execution: NewWatch(slog.New(slog.DiscardHandler)).Execute(nil)}
-	l.apply(cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{ID: "fe1", Session: 1, Time: time.Unix(1, 0).UTC()}}, 0)
+	l.apply(cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{ID: "fe1", Session: 1, Time: time.Unix(1, 0).UTC()}}, noHangs)
 
 	const tickets = 1000
 	manager, _ := dems.ParseUserID("TORM0001")
@@ -51,21 +53,23 @@ func TestOnlyLargeCommandsGetMoreTime(t *testing.T) {
 		return dems.Command{Op: dems.AddEvent, By: manager, Event: dems.EventKey{Type: dems.Seminar, ID: event}, Capacity: tickets}
 	}
 	large := put("TORM100531")
-	l.of(large, 0)
+	l.of(large, noHangs) // creates it
 	for i := range tickets {
 		customer, _ := dems.ParseUserID(fmt.Sprintf("TORC%04d", i))
-		if got := l.of(dems.Command{Op: dems.BookEvent, By: customer, Customer: customer, Event: large.Event}, 0); got != StepLimit {
+		if got := l.of(dems.Command{Op: dems.BookEvent, By: customer, Customer: customer, Event: large.Event}, noHangs); got != StepLimit {
 			t.Fatalf("booking %d has %v", i, got)
 		}
 	}
 
+	// From the second hang on, each one multiplies the limit by four.
 	for hung, want := range []time.Duration{StepLimit, StepLimit, 4 * StepLimit, 16 * StepLimit} {
 		if got := l.of(put("TORM110531"), hung); got != want {
 			t.Errorf("an empty event has %v after %d hangs, and not %v", got, hung, want)
 		}
 	}
+	// Updating or removing the event may visit all of its tickets.
 	for _, command := range []dems.Command{large, {Op: dems.RemoveEvent, By: manager, Event: large.Event}} {
-		if got := l.of(command, 0); got < limitFor(tickets) {
+		if got := l.of(command, noHangs); got < limitFor(tickets) {
 			t.Errorf("%s of the large event has %v", command.Op, got)
 		}
 	}

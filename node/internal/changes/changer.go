@@ -152,10 +152,18 @@ func (c *Changer) trim(ctx context.Context, change cluster.Change) (cluster.Chan
 	}
 
 	var index uint64
-	c.State.View(func(machine *fsm.Machine) { index, after = machine.Index(), machine.History() })
+	var isKeptForMail bool
+	c.State.View(func(machine *fsm.Machine) {
+		index, after = machine.Index(), machine.History()
+		oldest := oldestSegment(&after)
+		isKeptForMail = oldest.Records > 0 && oldest.Latest.Before(change.Before) && machine.OutboxNeeds(oldest.LastChange)
+	})
 	changed := cluster.Changed{Index: c.Peers.Topology().Index, Trimmed: cluster.TrimBetween(&before, &after)}
 	changed.Trimmed.Index = index
 	changed.Detail = trimObstacle(&after, c.Clock.Now())
+	if isKeptForMail {
+		changed.Detail = keptForMail
+	}
 
 	c.Logger.Info("the history was trimmed", "before", asked, "by", change.By,
 		"segments", changed.Trimmed.Segments, "after", changed.Trimmed.After)

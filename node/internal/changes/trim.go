@@ -71,14 +71,21 @@ func hasStampBetween(h *cluster.History, from, to time.Time) bool {
 	return slices.ContainsFunc(h.Sealed, func(s cluster.Segment) bool { return isBetween(s.Began) || isBetween(s.Latest) })
 }
 
+// keptForMail is the message for the operator if the outbox has stopped a trim.
+const keptForMail = "Newer changes were kept, because guests may still need email about them; see demsctl mail status. " +
+	"If you no longer send email, run demsctl mail stop, and trim again."
+
+func oldestSegment(h *cluster.History) *cluster.Segment {
+	if len(h.Sealed) > 0 {
+		return &h.Sealed[0]
+	}
+	return &h.Open
+}
+
 // trimObstacle returns a message for the operator if a timestamp in the future has stopped a trim, and "" otherwise. h
 // is the history after the trim.
 func trimObstacle(h *cluster.History, now time.Time) string {
-	oldest := &h.Open
-	if len(h.Sealed) > 0 {
-		oldest = &h.Sealed[0]
-	}
-
+	oldest := oldestSegment(h)
 	what, stamp := fmt.Sprintf("Segment %d and all later ones were kept", oldest.Number), oldest.Latest
 	if !stamp.After(now.Add(clock.MaxAhead)) {
 		what, stamp = "The records from feature level 1 were kept", level1Stamp(h)

@@ -3,18 +3,18 @@ package changes
 import (
 	"context"
 	"time"
-	_ "time/tzdata" // a container may have no tz database
 
 	"dems/cluster"
+	"dems/internal/program/zone"
 )
 
-// Database loads a time zone by name from one node's tz database. A nil Database uses time.LoadLocation.
+// Database loads a time zone by name from one node's tz database. A nil Database uses zone.Load.
 type Database func(name string) (*time.Location, error)
 
 // Offsets implements replica.Atlas. It returns one element for each of zones. An unknown zone has no periods.
 func (load Database) Offsets(_ context.Context, zones []string) ([]cluster.ZoneOffsets, error) {
 	if load == nil {
-		load = time.LoadLocation
+		load = zone.Load
 	}
 
 	offsets := make([]cluster.ZoneOffsets, len(zones))

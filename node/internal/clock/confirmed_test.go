@@ -16,7 +16,7 @@ import (
 func TestClocksAreReadAgainForANewVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		read := func(ctx context.Context, id cluster.NodeID) (time.Time, error) {
-			if id == "n4" {
+			if id == "n4" { // it responds last, so Confirm has to wait for it
 				time.Sleep(time.Millisecond)
 			}
 			return time.Now(), ctx.Err()
@@ -38,8 +38,8 @@ func TestDoubtEndsWithItsCause(t *testing.T) {
 	const outage = 1200 * time.Millisecond
 
 	for name, test := range map[string]struct {
-		early func(id cluster.NodeID) (time.Time, error)
-		pause time.Duration // between the first Confirm and the second, which has to be precise
+		early func(id cluster.NodeID) (time.Time, error) // how the peers respond during the outage
+		pause time.Duration                              // between the first Confirm and the second, which has to be precise
 	}{
 		"the peers answer late": {early: func(cluster.NodeID) (time.Time, error) {
 			time.Sleep(outage)
@@ -82,30 +82,32 @@ func TestDoubtEndsWithItsCause(t *testing.T) {
 func TestAbsentVoterIsAwaitedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const far = 200 * time.Millisecond
-		distance := time.Hour
+		delayOfN3 := time.Hour // n3's response time; at first, it is as good as silent
 		read := func(ctx context.Context, id cluster.NodeID) (time.Time, error) {
 			if id == "n2" {
 				return time.Now().Add(-time.Hour), nil
 			}
-			wait.For(ctx, distance)
+			wait.For(ctx, delayOfN3)
 			return time.Now(), ctx.Err()
 		}
 
 		clocks := New(Config{Self: "n1", Own: time.Now, Read: read})
-		want := func(takes, doubt time.Duration) {
+		// expectConfirm checks how long Confirm takes, and how far apart the bounds of its time are.
+		expectConfirm := func(takes, doubt time.Duration) {
 			t.Helper()
-			time.Sleep(2 * readingLife)
+			time.Sleep(2 * readingLife) // the earlier readings expire
 			began := time.Now()
 			got, err := clocks.Confirm(t.Context(), []cluster.NodeID{"n1", "n2", "n3"})
 			if took := time.Since(began); err != nil || took != takes || width(got) != doubt {
 				t.Errorf("a doubt of %v after %v: %v", width(got), took, err)
 			}
 		}
-		want(farTimeout+stragglerTimeout, time.Hour)
-		want(stragglerTimeout, time.Hour)
+		expectConfirm(farTimeout+stragglerTimeout, time.Hour) // without n3, either n1 or n2 may be right
+		expectConfirm(stragglerTimeout, time.Hour)
 
-		distance = far
+		// The periodic survey finds that n3 is back. It is then awaited again, and outvotes n2.
+		delayOfN3 = far
 		clocks.survey(t.Context(), quorum.Voters{{Node: "n1"}, {Node: "n2"}, {Node: "n3"}})
-		want(far, 0)
+		expectConfirm(far, 0)
 	})
 }

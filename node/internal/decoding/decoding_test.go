@@ -26,13 +26,14 @@ func batchOf(count int, command dems.Command) []byte {
 // ones.
 func TestEarlierEntriesLeaveNothing(t *testing.T) {
 	long, short := batchOf(9, dems.Command{Op: dems.AddEvent, Capacity: 5}), batchOf(3, dems.Command{Op: dems.GetEvent})
+	// cut ends within its last command. It gets a valid checksum, so decoding fails only after it has used the memory.
 	cut := slices.Clone(long[:len(long)-10])
 	cut = binary.LittleEndian.AppendUint32(cut, crc32.Checksum(cut, crc32.MakeTable(crc32.Castagnoli)))
 
 	for i, data := range [][]byte{long, short, long, cut, short, long} {
 		want, wantErr := cluster.DecodeEntry(data)
 		got, release, err := Entry(data)
-		if !reflect.DeepEqual(got, want) || (err != nil) != (i == 3) || (wantErr != nil) != (i == 3) {
+		if !reflect.DeepEqual(got, want) || (err != nil) != (i == 3) || (wantErr != nil) != (i == 3) { // only cut is malformed
 			t.Errorf("entry %d: %+v, %v", i, got, err)
 		}
 		release()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -170,50 +171,58 @@ func (f *Faults) Halfway(command *dems.Command) {
 }
 
 // SpoilReply falsifies the results in reply while the fault WrongResults is active. Their versions stay correct.
-func (f *Faults) SpoilReply(queries []cluster.Query, reply *cluster.QueryReply) {
-	for i := range min(len(queries), len(reply.Answers)) {
-		kind := queries[i].Kind
-		if kind == cluster.DoorListQuery {
-			f.spoilDoorList(&reply.Answers[i], reply.Node)
-		}
-		if kind != cluster.OperationQuery && kind != cluster.TicketQuery {
-			continue
-		}
-		if results, count := f.takeWrongResults(reply.Answers[i].Result, 1); count > 0 {
-			results[0] = wrongResult(&results[0], reply.Node)
-			reply.Answers[i].Result = cluster.AppendResults(nil, results)
-		}
-	}
-}
-
-// spoilDoorList replaces answer, which holds a door list, with an error while the fault WrongResults is active.
-func (f *Faults) spoilDoorList(answer *cluster.Answer, node cluster.NodeID) {
-	if f == nil { // faults are not enabled, so the list needn't be decoded
-		return
-	}
-	list, err := cluster.DecodeDoorList(answer.Result)
-	if err != nil {
-		return
-	}
-
-	asResult := cluster.AppendResults(nil, []dems.Result{{Code: list.Code}})
-	if results, count := f.takeWrongResults(asResult, 1); count > 0 {
-		answer.Result = cluster.AppendDoorList(nil, &cluster.DoorList{Code: wrongResult(&results[0], node).Code})
-	}
-}
-
-// SpoilSegment damages packed, a compressed segment, while the fault WrongResults is active. That does not count
-// against the fault's limit.
-func (f *Faults) SpoilSegment(packed []byte) {
+// isSample says that the queries are repeated for a check, which doesn't count against the fault's limit.
+func (f *Faults) SpoilReply(queries []cluster.Query, reply *cluster.QueryReply, isSample bool) {
 	if f == nil {
 		return
+	}
+	for i := range min(len(queries), len(reply.Answers)) {
+		answer := &reply.Answers[i]
+		if len(answer.Result) > 0 && f.spoils(queries[i].Kind, isSample) {
+			answer.Result = wrongAnswer(queries[i].Kind, answer.Result, reply.Node)
+		}
+	}
+}
+
+// spoils reports whether the answer to a query of the given kind should be wrong.
+func (f *Faults) spoils(kind cluster.QueryKind, isSample bool) bool {
+	if isAboutCluster(kind) {
+		return f.Lies()
 	}
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if fault := f.active[cluster.WrongResults]; fault != nil && fault.left != 0 {
-		packed[len(packed)/2] ^= 0xff
+	return f.active[cluster.WrongResults].applies(!isSample)
+}
+
+// isAboutCluster reports whether kind is one of the queries that front ends and monitors send in the background.
+func isAboutCluster(kind cluster.QueryKind) bool {
+	switch kind {
+	case cluster.RegistryQuery, cluster.CatalogueQuery, cluster.IncidentsQuery, cluster.RevocationsQuery:
+		return true
 	}
+	return false
+}
+
+// wrongAnswer returns a wrong version of right, the result of a query of the given kind. It differs from node to node.
+func wrongAnswer(kind cluster.QueryKind, right []byte, node cluster.NodeID) []byte {
+	if kind.ReadsContacts() {
+		invented := cluster.Contact{Contact: dems.Contact{Name: string(node)}}
+		return cluster.AppendFoundContacts(nil, &cluster.FoundContacts{Contacts: []cluster.Contact{invented}})
+	}
+	if kind.ReadsOutbox() {
+		return cluster.Append(nil, &cluster.OutboxView{Head: cluster.OutboxHead{Data: string(node)}}, cluster.OutboxViewFields)
+	}
+	if kind == cluster.DoorListQuery {
+		list, _ := cluster.DecodeDoorList(right)
+		return cluster.AppendDoorList(nil, &cluster.DoorList{Code: wrongResult(&dems.Result{Code: list.Code}, node).Code})
+	}
+
+	results, err := cluster.DecodeResults(right)
+	if isAboutCluster(kind) || err != nil || len(results) != 1 {
+		return append(slices.Clip(right), node...)
+	}
+	return cluster.AppendResults(nil, []dems.Result{wrongResult(&results[0], node)})
 }
 
 // takeWrongResults decodes encoded if the fault WrongResults is active. count is how many of the results the caller
@@ -308,8 +317,9 @@ func (f *Faults) Hold(ctx context.Context, isCall bool) error {
 	}
 }
 
-// Lies reports whether the fault WrongResults is active. It does not count against the fault's limit: a drill means
-// that limit for clients' requests, and a consumer of the change feed would otherwise use it up.
+// Lies reports whether the fault WrongResults is active without a limit. Only then does it affect the reads that also
+// run in the background, such as the change feed. A drill means a limit for clients' requests, and those reads would
+// either use it up, or add wrong results beyond it.
 func (f *Faults) Lies() bool {
 	if f == nil {
 		return false
@@ -317,5 +327,6 @@ func (f *Faults) Lies() bool {
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.active[cluster.WrongResults].applies(false)
+	fault := f.active[cluster.WrongResults]
+	return fault != nil && fault.left < 0
 }

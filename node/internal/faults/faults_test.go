@@ -17,6 +17,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
+// These name the boolean arguments of New, Hold and SpoilReply.
+const (
+	enabled             = true
+	asCall, asMessage   = true, false // a message is sent on a stream that is already open
+	asSample, asRequest = true, false // a sample is a read that the nodes repeat to check each other
+)
+
 // fakeNetwork is a network that only records calls.
 type fakeNetwork struct {
 	impaired []cluster.Fault
@@ -31,18 +38,19 @@ func (w *fakeNetwork) Impair(_ context.Context, fault cluster.Fault) error {
 
 func (w *fakeNetwork) Heal() { w.healed++ }
 
-// started returns new Faults in which fault has been injected.
-func started(t *testing.T, fault cluster.Fault) *Faults {
+// withFault returns new Faults in which fault has been injected.
+func withFault(t *testing.T, fault cluster.Fault) *Faults {
 	t.Helper()
-	f := New(true, func(uint64) string { return "altered" }, new(fakeNetwork))
+	f := New(enabled, func(uint64) string { return "altered" }, new(fakeNetwork))
 	if _, err := f.Inject(t.Context(), fault); err != nil {
 		t.Fatal(err)
 	}
 	return f
 }
 
-// cast returns the ballot of node for results.
-func cast(node cluster.NodeID, results ...dems.Result) votes.Ballot {
+// ballotOf returns the ballot of node for results: its vote, with the encoded results. The other values are arbitrary.
+// Spoil falsifies a ballot, given the number of commands in its batch.
+func ballotOf(node cluster.NodeID, results ...dems.Result) votes.Ballot {
 	encoded := cluster.AppendExecuted(nil, results, cluster.Digest{9})
 	return votes.Ballot{Results: encoded, Vote: cluster.Vote{
 		Node: node, Incarnation: 1, Index: 9, Session: 7, Batch: 3, Results: cluster.DigestOf(encoded), State: cluster.Digest{1},
@@ -51,11 +59,11 @@ func cast(node cluster.NodeID, results ...dems.Result) votes.Ballot {
 
 // call returns a function that passes a call through Hold. message does the same for a message on a stream.
 func call(f *Faults) func(context.Context) error {
-	return func(ctx context.Context) error { return f.Hold(ctx, true) }
+	return func(ctx context.Context) error { return f.Hold(ctx, asCall) }
 }
 
 func message(f *Faults) func(context.Context) error {
-	return func(ctx context.Context) error { return f.Hold(ctx, false) }
+	return func(ctx context.Context) error { return f.Hold(ctx, asMessage) }
 }
 
 // booked returns the result of a booking that succeeded.
@@ -77,7 +85,7 @@ func decode(t *testing.T, b votes.Ballot) []dems.Result {
 }
 
 func TestFaultsMustBeEnabled(t *testing.T) {
-	f := New(false, nil, nil)
+	f := New(!enabled, nil, nil)
 	for kind := cluster.NoFault; kind <= cluster.Latency; kind++ {
 		fault := cluster.Fault{Kind: kind}
 		if kind == cluster.Slow || kind == cluster.Latency {
@@ -90,10 +98,10 @@ func TestFaultsMustBeEnabled(t *testing.T) {
 			t.Errorf("%s: %v", kind, err)
 		}
 	}
-	b, reply := cast("n1", booked(1)), cluster.QueryReply{}
+	b, reply := ballotOf("n1", booked(1)), cluster.QueryReply{}
 	f.Spoil(1, &b)
-	f.SpoilReply(nil, &reply)
-	if decode(t, b)[0].Outcome != dems.Booked || f.Hold(t.Context(), true) != nil || f.Hold(t.Context(), false) != nil {
+	f.SpoilReply(nil, &reply, asRequest)
+	if decode(t, b)[0].Outcome != dems.Booked || f.Hold(t.Context(), asCall) != nil || f.Hold(t.Context(), asMessage) != nil {
 		t.Error("it has a fault")
 	}
 }
@@ -104,11 +112,13 @@ func isBadRequest(err error) bool {
 }
 
 func TestMalformedFaultsAreRefused(t *testing.T) {
-	f := New(true, func(uint64) string { t.Error("the state was altered"); return "" }, new(fakeNetwork))
+	f := New(enabled, func(uint64) string { t.Error("the state was altered"); return "" }, new(fakeNetwork))
 	for _, fault := range []cluster.Fault{
+		// Unknown kinds, and numbers of requests that are out of range.
 		{Kind: cluster.Bug + 1}, {Kind: 255}, {Kind: cluster.Mute, Requests: -1}, {Kind: cluster.WrongResults, Requests: cluster.MaxFaultRequests + 1},
+		// A delay that is missing, too long, or of no use.
 		{Kind: cluster.Slow}, {Kind: cluster.Slow, Delay: cluster.MaxFaultDelay + 1}, {Kind: cluster.Mute, Delay: 1},
-		{Kind: cluster.WrongState, Requests: 3},
+		{Kind: cluster.WrongState, Requests: 3}, // it happens once, so it takes no number of requests
 	} {
 		if _, err := f.Inject(t.Context(), fault); !isBadRequest(err) || len(f.active) != 0 {
 			t.Errorf("%+v: %v, %d active", fault, err, len(f.active))
@@ -117,12 +127,12 @@ func TestMalformedFaultsAreRefused(t *testing.T) {
 }
 
 func TestWrongResultsChangeNothingElse(t *testing.T) {
-	f := started(t, cluster.Fault{Kind: cluster.WrongResults})
+	f := withFault(t, cluster.Fault{Kind: cluster.WrongResults})
 	codes := append(dems.Codes(), dems.OK)
 	for _, node := range []cluster.NodeID{"", "n1", "n2", "n3", "n4", "n5"} {
 		for _, code := range codes {
 			right := dems.Result{Code: code, Sequence: 9}
-			b := cast(node, booked(9), right)
+			b := ballotOf(node, booked(9), right)
 			before := b
 			f.Spoil(2, &b)
 			results := decode(t, b)
@@ -146,11 +156,11 @@ func TestWrongResultsChangeNothingElse(t *testing.T) {
 
 // TestTwoWrongNodesAreNoMajority shows that different nodes are wrong in different ways.
 func TestTwoWrongNodesAreNoMajority(t *testing.T) {
-	f := started(t, cluster.Fault{Kind: cluster.WrongResults})
+	f := withFault(t, cluster.Fault{Kind: cluster.WrongResults})
 	for _, code := range append(dems.Codes(), dems.OK) {
 		seen := make(map[cluster.Digest]cluster.NodeID)
 		for _, node := range []cluster.NodeID{"n1", "n2", "n3", "n4", "n5"} {
-			b := cast(node, dems.Result{Code: code, Sequence: 1})
+			b := ballotOf(node, dems.Result{Code: code, Sequence: 1})
 			f.Spoil(1, &b)
 			if other, found := seen[b.Vote.Results]; found {
 				t.Errorf("%s: %s and %s agree", code, other, node)
@@ -161,10 +171,10 @@ func TestTwoWrongNodesAreNoMajority(t *testing.T) {
 }
 
 func TestResultsThatCannotBeMadeWrong(t *testing.T) {
-	f := started(t, cluster.Fault{Kind: cluster.WrongResults, Requests: 1})
+	f := withFault(t, cluster.Fault{Kind: cluster.WrongResults, Requests: 1})
 	for name, odd := range map[string]votes.Ballot{
-		"no results": cast("n1"), "nil": {}, "nonsense": {Results: []byte("nonsense"), Vote: cluster.Vote{Results: cluster.Digest{1}}},
-		"truncated": {Results: cast("n1", booked(1)).Results[:7]}, "a long count": {Results: bytes.Repeat([]byte{255}, 20)},
+		"no results": ballotOf("n1"), "nil": {}, "nonsense": {Results: []byte("nonsense"), Vote: cluster.Vote{Results: cluster.Digest{1}}},
+		"truncated": {Results: ballotOf("n1", booked(1)).Results[:7]}, "a long count": {Results: bytes.Repeat([]byte{255}, 20)},
 	} {
 		b := odd
 		f.Spoil(5, &b)
@@ -173,21 +183,23 @@ func TestResultsThatCannotBeMadeWrong(t *testing.T) {
 		}
 	}
 	for _, commands := range []int{0, -1} {
-		b := cast("n1", booked(1))
+		b := ballotOf("n1", booked(1))
 		f.Spoil(commands, &b)
 		if decode(t, b)[0].Outcome != dems.Booked {
 			t.Errorf("a batch of %d commands was made wrong", commands)
 		}
 	}
-	b := cast("n1", booked(1))
+	b := ballotOf("n1", booked(1))
 	f.Spoil(1, &b) // nothing was used up so far
 	if decode(t, b)[0].Code == dems.OK {
 		t.Error("the result is right")
 	}
 }
 
+// The fault's four requests go to one command, two reads, and the first command of the next batch. Queries about the
+// cluster itself, and queries without a result, are neither falsified nor counted.
 func TestBatchesAndReadsShareTheNumberOfRequests(t *testing.T) {
-	f := started(t, cluster.Fault{Kind: cluster.WrongResults, Requests: 4})
+	f := withFault(t, cluster.Fault{Kind: cluster.WrongResults, Requests: 4})
 	wrongOf := func(results []dems.Result) (count int) {
 		for i := range results {
 			if results[i].Code != dems.OK {
@@ -200,17 +212,18 @@ func TestBatchesAndReadsShareTheNumberOfRequests(t *testing.T) {
 		{Kind: cluster.OperationQuery}, {Kind: cluster.RegistryQuery}, {Kind: cluster.IncidentsQuery}, {Kind: cluster.OperationQuery},
 		{Kind: cluster.OperationQuery},
 	}
+	const declined = 3 // the position of a query that gets no result
 	right := cluster.AppendResults(nil, []dems.Result{booked(0)})
 	ask := func() (got []dems.Result) {
 		reply := cluster.QueryReply{Node: "n1", Incarnation: 2, Applied: 5}
 		for i := range queries {
 			reply.Answers = append(reply.Answers, cluster.Answer{Version: uint64(i), Result: right})
 		}
-		reply.Answers[3].Result = []byte("nonsense")
-		f.SpoilReply(queries, &reply)
+		reply.Answers[declined].Result = nil
+		f.SpoilReply(queries, &reply, asRequest)
 		for i, answer := range reply.Answers {
-			spoilt := queries[i].Kind == cluster.OperationQuery && i != 3
-			if answer.Version != uint64(i) || !spoilt && i != 3 && !bytes.Equal(answer.Result, right) {
+			spoilt := queries[i].Kind == cluster.OperationQuery && i != declined
+			if answer.Version != uint64(i) || !spoilt && i != declined && !bytes.Equal(answer.Result, right) {
 				t.Errorf("answer %d became %+v", i, answer)
 			}
 			if spoilt {
@@ -226,7 +239,7 @@ func TestBatchesAndReadsShareTheNumberOfRequests(t *testing.T) {
 		}
 		return got
 	}
-	b := cast("n1", booked(1))
+	b := ballotOf("n1", booked(1))
 	f.Spoil(1, &b)
 	if got := wrongOf(decode(t, b)); got != 1 {
 		t.Fatalf("%d of the first command's results are wrong", got)
@@ -234,31 +247,58 @@ func TestBatchesAndReadsShareTheNumberOfRequests(t *testing.T) {
 	if got := wrongOf(ask()); got != 2 {
 		t.Fatalf("%d of two reads are wrong", got)
 	}
-	b = cast("n1", booked(1), booked(2), booked(3))
+	b = ballotOf("n1", booked(1), booked(2), booked(3))
 	f.Spoil(3, &b)
 	if results := decode(t, b); wrongOf(results) != 1 || results[0].Code == dems.OK {
 		t.Fatalf("one is left, but the results are %+v", results)
 	}
-	b = cast("n1", booked(1))
+	b = ballotOf("n1", booked(1))
 	f.Spoil(1, &b)
 	if wrongOf(decode(t, b)) != 0 || wrongOf(ask()) != 0 {
 		t.Fatal("still wrong after four requests")
 	}
-	f.SpoilReply(queries, &cluster.QueryReply{Answers: make([]cluster.Answer, 1)}) // fewer answers than queries
+	f.SpoilReply(queries, &cluster.QueryReply{Answers: make([]cluster.Answer, 1)}, asRequest) // too few answers must not panic
+}
+
+// isSpoilt reports whether f falsifies the answer to a query of the given kind.
+func isSpoilt(f *Faults, kind cluster.QueryKind, isSample bool) bool {
+	right := cluster.AppendResults(nil, []dems.Result{booked(0)})
+	reply := cluster.QueryReply{Node: "n1", Answers: []cluster.Answer{{Result: right}}}
+	f.SpoilReply([]cluster.Query{{Kind: kind}}, &reply, isSample)
+	return !bytes.Equal(reply.Answers[0].Result, right)
+}
+
+func TestWrongResultsAffectEveryKindOfQuery(t *testing.T) {
+	f := withFault(t, cluster.Fault{Kind: cluster.WrongResults})
+	for kind := range cluster.QueryKind(255) {
+		if !isSpoilt(f, kind, asRequest) {
+			t.Errorf("a query of kind %d gets the right answer", kind)
+		}
+	}
+}
+
+func TestSamplesDoNotUseUpTheNumberOfRequests(t *testing.T) {
+	f := withFault(t, cluster.Fault{Kind: cluster.WrongResults, Requests: 1})
+	if !isSpoilt(f, cluster.ListQuery, asSample) || !isSpoilt(f, cluster.ListQuery, asRequest) {
+		t.Error("a sample and the first request should both be wrong")
+	}
+	if isSpoilt(f, cluster.ListQuery, asSample) {
+		t.Error("a sample is wrong after the fault was used up")
+	}
 }
 
 func TestNumberOfRequestsHoldsUnderConcurrency(t *testing.T) {
-	f := started(t, cluster.Fault{Kind: cluster.WrongResults, Requests: 50})
+	f := withFault(t, cluster.Fault{Kind: cluster.WrongResults, Requests: 50})
 	var mu sync.Mutex
 	spoilt := 0
 	var group sync.WaitGroup
 	for range 20 {
 		group.Go(func() {
 			for range 5 {
-				b := cast("n1", booked(1))
+				b := ballotOf("n1", booked(1))
 				f.Spoil(1, &b)
 				mu.Lock()
-				if b.Vote.Results != cast("n1", booked(1)).Vote.Results {
+				if b.Vote.Results != ballotOf("n1", booked(1)).Vote.Results {
 					spoilt++
 				}
 				mu.Unlock()
@@ -272,7 +312,7 @@ func TestNumberOfRequestsHoldsUnderConcurrency(t *testing.T) {
 }
 
 func TestFaultsEndAndReplaceTheirKind(t *testing.T) {
-	f := started(t, cluster.Fault{Kind: cluster.WrongResults, Requests: 1})
+	f := withFault(t, cluster.Fault{Kind: cluster.WrongResults, Requests: 1})
 	for _, fault := range []cluster.Fault{
 		{Kind: cluster.Mute}, {Kind: cluster.Slow, Delay: time.Second}, {Kind: cluster.WrongResults}, {Kind: cluster.WrongResults, Requests: 2},
 	} {
@@ -280,11 +320,11 @@ func TestFaultsEndAndReplaceTheirKind(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if len(f.active) != 3 || f.active[cluster.WrongResults].left != 2 || f.active[cluster.Slow].delay != time.Second {
+	if len(f.active) != 3 || f.active[cluster.WrongResults].left != 2 || f.active[cluster.Slow].delay != time.Second { // one of each kind
 		t.Fatalf("%+v", f.active)
 	}
-	for range 2 { // ending nothing is no error
-		if _, err := f.Inject(t.Context(), cluster.Fault{}); err != nil || len(f.active) != 0 || f.Hold(t.Context(), true) != nil {
+	for range 2 { // the empty fault clears all faults, even if there are none
+		if _, err := f.Inject(t.Context(), cluster.Fault{}); err != nil || len(f.active) != 0 || f.Hold(t.Context(), asCall) != nil {
 			t.Fatalf("%v, %d active", err, len(f.active))
 		}
 	}
@@ -294,13 +334,13 @@ func TestFaultsEndAndReplaceTheirKind(t *testing.T) {
 // with all others.
 func TestNetworkFaultsAreLeftToTheNetwork(t *testing.T) {
 	w := new(fakeNetwork)
-	f := New(true, nil, w)
+	f := New(enabled, nil, w)
 	faults := []cluster.Fault{
 		{Kind: cluster.Partition, Lasts: time.Second, Peers: []string{"n2"}, Direction: cluster.Incoming},
 		{Kind: cluster.Latency, Delay: time.Second, Jitter: time.Second},
 	}
 	for _, fault := range faults {
-		if done, err := f.Inject(t.Context(), fault); err != nil || done != "" || len(f.active) != 0 || f.Hold(t.Context(), true) != nil {
+		if done, err := f.Inject(t.Context(), fault); err != nil || done != "" || len(f.active) != 0 || f.Hold(t.Context(), asCall) != nil {
 			t.Errorf("%+v: %q, %v, %d active", fault, done, err, len(f.active))
 		}
 	}
@@ -314,6 +354,7 @@ func TestNetworkFaultsAreLeftToTheNetwork(t *testing.T) {
 	if _, err := f.Inject(t.Context(), faults[0]); !isBadRequest(err) || !errors.Is(err, w.refuse) {
 		t.Errorf("refused with %v", err)
 	}
+	// A partition without a duration is malformed, so the network sees only the three faults above.
 	if _, err := f.Inject(t.Context(), cluster.Fault{Kind: cluster.Partition}); !isBadRequest(err) || len(w.impaired) != 3 {
 		t.Errorf("a malformed one: %v", err)
 	}
@@ -321,7 +362,7 @@ func TestNetworkFaultsAreLeftToTheNetwork(t *testing.T) {
 
 func TestStateIsAlteredDifferentlyEachTime(t *testing.T) {
 	seeds := make(map[uint64]bool)
-	f := New(true, func(seed uint64) string { seeds[seed] = true; return fmt.Sprint("seed ", seed) }, new(fakeNetwork))
+	f := New(enabled, func(seed uint64) string { seeds[seed] = true; return fmt.Sprint("seed ", seed) }, new(fakeNetwork))
 	for range 10 {
 		done, err := f.Inject(t.Context(), cluster.Fault{Kind: cluster.WrongState})
 		if err != nil || done == "" {
@@ -335,7 +376,7 @@ func TestStateIsAlteredDifferentlyEachTime(t *testing.T) {
 
 func TestSlowCallsAreLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := started(t, cluster.Fault{Kind: cluster.Slow, Delay: 3 * time.Second, Requests: 2})
+		f := withFault(t, cluster.Fault{Kind: cluster.Slow, Delay: 3 * time.Second, Requests: 2})
 		took := func(hold func(context.Context) error, ctx context.Context) (time.Duration, error) {
 			start := time.Now()
 			err := hold(ctx)
@@ -362,13 +403,13 @@ func TestSlowCallsAreLate(t *testing.T) {
 
 func TestMuteNodesAnswerNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := started(t, cluster.Fault{Kind: cluster.Mute})
+		f := withFault(t, cluster.Fault{Kind: cluster.Mute})
 		answers := make(chan error, 3)
-		go func() { answers <- f.Hold(t.Context(), true) }()
-		go func() { answers <- f.Hold(t.Context(), false) }()
+		go func() { answers <- f.Hold(t.Context(), asCall) }()
+		go func() { answers <- f.Hold(t.Context(), asMessage) }()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		if err := f.Hold(ctx, true); !errors.Is(err, context.DeadlineExceeded) {
+		if err := f.Hold(ctx, asCall); !errors.Is(err, context.DeadlineExceeded) {
 			t.Error(err)
 		}
 		synctest.Wait()
@@ -381,7 +422,7 @@ func TestMuteNodesAnswerNothing(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		if f.Hold(t.Context(), true) != nil || f.Hold(t.Context(), false) != nil {
+		if f.Hold(t.Context(), asCall) != nil || f.Hold(t.Context(), asMessage) != nil {
 			t.Error("still mute")
 		}
 	})
@@ -390,20 +431,20 @@ func TestMuteNodesAnswerNothing(t *testing.T) {
 // TestMuteCallsStayUnanswered shows that calls stay blocked after their fault is used up, while streams continue.
 func TestMuteCallsStayUnanswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := started(t, cluster.Fault{Kind: cluster.Mute, Requests: 2})
+		f := withFault(t, cluster.Fault{Kind: cluster.Mute, Requests: 2})
 		calls, messages := make(chan error, 2), make(chan error, 1)
-		go func() { messages <- f.Hold(t.Context(), false) }()
-		go func() { calls <- f.Hold(t.Context(), true) }()
+		go func() { messages <- f.Hold(t.Context(), asMessage) }()
+		go func() { calls <- f.Hold(t.Context(), asCall) }()
 		synctest.Wait()
 		if len(messages) != 0 {
 			t.Error("a message of a mute node")
 		}
-		go func() { calls <- f.Hold(t.Context(), true) }()
+		go func() { calls <- f.Hold(t.Context(), asCall) }()
 		synctest.Wait()
 		if err := <-messages; !errors.Is(err, ErrReleased) {
 			t.Error(err)
 		}
-		if f.Hold(t.Context(), true) != nil || f.Hold(t.Context(), false) != nil {
+		if f.Hold(t.Context(), asCall) != nil || f.Hold(t.Context(), asMessage) != nil {
 			t.Error("still mute after two calls")
 		}
 		if len(calls) != 0 {

@@ -9,18 +9,22 @@ import (
 	"dems/cluster"
 )
 
+// Running front ends regularly post a bulletin on each node's board. Two processes share an ID if their bulletins
+// alternate. That is a problem only if one is permanent, which means that its absence would be reported.
 func TestDuplicateFrontEndID(t *testing.T) {
 	for name, test := range map[string]struct {
-		senders, permanent string // one letter for each process
-		want               bool
+		senders   string // the process that posts in each second, as a letter
+		permanent string // the processes that are permanent
+		want      bool
 	}{
-		"one process":            {"aaaa", "a", false},
-		"restarts":               {"aabbcd", "abcd", false},
-		"two":                    {"abab", "ab", true},
-		"three":                  {"abcabc", "abc", true},
-		"only one is permanent":  {"abab", "a", true},
-		"replicas of a pod":      {"abab", "", false},
-		"the second has stopped": {"ababaaaaaaaaaaaaaaaaaaaa", "ab", false},
+		"one process":           {senders: "aaaa", permanent: "a", want: false},
+		"restarts":              {senders: "aabbcd", permanent: "abcd", want: false},
+		"two":                   {senders: "abab", permanent: "ab", want: true},
+		"three":                 {senders: "abcabc", permanent: "abc", want: true},
+		"only one is permanent": {senders: "abab", permanent: "a", want: true},
+		"replicas of a pod":     {senders: "abab", permanent: "", want: false},
+		// The problem clears after silenceThreshold, which is 15 s.
+		"the second has stopped": {senders: "ababaaaaaaaaaaaaaaaaaaaa", permanent: "ab", want: false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var b board
@@ -45,12 +49,12 @@ func TestNodeComparesItsTokenKeys(t *testing.T) {
 			}
 		}
 
-		b.post(cluster.Bulletin{FrontEnd: "open"}, "")
+		b.post(cluster.Bulletin{FrontEnd: "open"}, "") // it has no keys to compare
 		want("old", false)
 		b.post(cluster.Bulletin{FrontEnd: "fe1", TokenKeys: "new"}, "")
 		want("old", true)
 		want("new", false)
-		want("", false)
+		want("", false) // the node has none
 
 		time.Sleep(2 * silenceThreshold) // a front end that has stopped does not count
 		want("old", false)

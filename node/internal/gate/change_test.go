@@ -47,6 +47,7 @@ func TestRaiseIsRelayedOnlyToALeaderThatKnowsTheLevel(t *testing.T) {
 	}
 }
 
+// Time zones and settings need feature level 3. Adding a city needs only level 2.
 func TestSettingsAreNotRelayedToALeaderThatCannotDecodeThem(t *testing.T) {
 	leader := &olderLeader{}
 	for _, kind := range []cluster.ChangeKind{cluster.PutZone, cluster.PutSettings} {

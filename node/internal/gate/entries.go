@@ -13,7 +13,10 @@ func (g *Gate) Entries(ctx context.Context, request logfile.Request) (logfile.Re
 	if _, err := g.Authority.check(ctx, "read the Raft log", access.Auditor, access.Operator); err != nil {
 		return logfile.Reply{}, err
 	}
+	return g.entries(ctx, request)
+}
 
+func (g *Gate) entries(ctx context.Context, request logfile.Request) (logfile.Reply, error) {
 	reply, err := g.Node.Entries(ctx, request)
 	if err == nil && g.Faults.Lies() {
 		g.falsify(reply.Encoded)

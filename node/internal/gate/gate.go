@@ -11,6 +11,8 @@ import (
 	"dems/internal/stored/logfile"
 	"dems/node/internal/faults"
 	"dems/node/internal/lifecycle"
+	"dems/node/internal/readcheck"
+	"dems/node/internal/state"
 	"dems/transport"
 )
 
@@ -29,6 +31,8 @@ type Gate struct {
 	Proposals *Proposals
 	Authority *Authority
 	Faults    *faults.Faults
+	Checker   *readcheck.Checker
+	Sampler   *readcheck.Sampler
 	Deletion  Deletion
 	Raft      *lifecycle.Raft
 	Peers     interface {
@@ -60,6 +64,7 @@ type Guarded interface {
 
 // Public has the calls that any server with a valid certificate may make. The gate passes them on unchanged.
 type Public interface {
+	replica.Auditor
 	replica.Witness
 	replica.Atlas
 	Status(ctx context.Context) (cluster.NodeStatus, error)
@@ -130,7 +135,7 @@ func (g *Gate) Inject(ctx context.Context, fault cluster.Fault) error {
 func (g *Gate) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.QueryReply, error) {
 	reply, err := g.Node.Query(ctx, batch)
 	if err == nil {
-		g.Faults.SpoilReply(batch.Queries, &reply)
+		g.Faults.SpoilReply(batch.Queries, &reply, state.SamplingOf(ctx) != nil)
 	}
 	return reply, err
 }
@@ -185,8 +190,8 @@ func (g *Gate) BackupState(ctx context.Context, minIndex uint64, send func(clust
 // Segment implements cluster.SegmentServer. In a drill, the bytes may be wrong.
 func (g *Gate) Segment(ctx context.Context, number uint64) ([]byte, error) {
 	packed, err := g.Node.Segment(ctx, number)
-	if err == nil {
-		g.Faults.SpoilSegment(packed)
+	if err == nil && g.Faults.Lies() {
+		g.falsify(packed)
 	}
 	return packed, err
 }

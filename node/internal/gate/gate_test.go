@@ -23,7 +23,8 @@ func (w *healingNetwork) Heal() { w.healed++ }
 func TestHeldCallsEndWithTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := new(healingNetwork)
-		mute := faults.New(true, nil, w)
+		const enabled = true
+		mute := faults.New(enabled, nil, w)
 		if _, err := mute.Inject(t.Context(), cluster.Fault{Kind: cluster.Mute}); err != nil {
 			t.Fatal(err)
 		}
@@ -45,6 +46,7 @@ func TestHeldCallsEndWithTheNode(t *testing.T) {
 				t.Error(err)
 			}
 		}
+		// A stopping node clears all of its faults, including those of the network.
 		if synctest.Wait(); w.healed != 1 {
 			t.Errorf("the network was healed %d times", w.healed)
 		}

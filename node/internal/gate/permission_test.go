@@ -25,20 +25,21 @@ func TestMayPropose(t *testing.T) {
 		"of no kind at all": {},
 	}
 	for _, test := range []struct {
-		role  transport.Role
-		name  string
-		votes bool
-		what  []string
+		role    transport.Role
+		name    string
+		isVoter bool
+		allowed []string // the entries that it may propose
 	}{
-		{transport.RoleFrontEnd, "x1", false, []string{"batch", "revocation", "own front end"}},
-		{transport.RoleNode, "x1", false, []string{"own node", "own verdict"}},
-		{transport.RoleNode, "x1", true, []string{
+		{role: transport.RoleFrontEnd, name: "x1", isVoter: false, allowed: []string{"batch", "revocation", "own front end"}},
+		{role: transport.RoleNode, name: "x1", isVoter: false, allowed: []string{"own node", "own verdict"}},
+		// A voter also relays the entries of any front end, whose permission it has checked itself.
+		{role: transport.RoleNode, name: "x1", isVoter: true, allowed: []string{
 			"own node", "own verdict", "batch", "revocation", "own front end", "other front end", "nameless",
 		}},
-		{"", "", true, nil}, // a stranger
+		{role: "", name: "", isVoter: true, allowed: nil}, // a stranger
 	} {
 		for name, entry := range entries {
-			if got := mayPropose(test.role, test.name, test.votes, &entry); got != slices.Contains(test.what, name) {
+			if got := mayPropose(test.role, test.name, test.isVoter, &entry); got != slices.Contains(test.allowed, name) {
 				t.Errorf("%s %s, %s: %v", test.role, test.name, name, got)
 			}
 		}

@@ -27,7 +27,7 @@ const (
 	nonvoter
 )
 
-// fakeCluster is the state and the directory of the leader n0.
+// fakeCluster is the replicated state and the peers of the leader n0.
 type fakeCluster struct {
 	cluster.Directory
 	roster quorum.Roster
@@ -72,6 +72,8 @@ type fakePeer struct {
 
 func (p fakePeer) Status(context.Context) (cluster.NodeStatus, error) { return p.status, p.err }
 
+// TestOthersAreAMajority checks whether the healthy followers are a majority of the voters without the leader. The
+// sizes in the names of the cases include the leader.
 func TestOthersAreAMajority(t *testing.T) {
 	for name, c := range map[string]struct {
 		others []situation

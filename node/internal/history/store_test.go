@@ -56,6 +56,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
+// A node whose state is wrong must neither delete nor overwrite intact segment files. It deletes a file only once a
+// majority has confirmed a state that doesn't list it.
 func TestWrongStateDestroysNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		first, second, wrong := sealedOf(1, []byte("first")), sealedOf(2, []byte("second")), sealedOf(2, []byte("wrong"))
@@ -77,8 +79,9 @@ func TestWrongStateDestroysNothing(t *testing.T) {
 		s, err := Open(config, historyOf(wrong))
 		must(t, err)
 		go s.Run(t.Context())
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // time for many attempts to fetch and to delete
 
+		// No file matches the wrong digest. The segment isn't lost, because the peer doesn't say that it lacks it.
 		if gaps := s.Gaps(); len(gaps.Missing) != 1 || len(gaps.Lost) > 0 {
 			t.Errorf("gaps %+v", gaps)
 		}
@@ -89,6 +92,7 @@ func TestWrongStateDestroysNothing(t *testing.T) {
 			must(t, err)
 		}
 
+		// In the confirmed state, the first segment really is trimmed, so its file goes.
 		right := historyOf(second)
 		confirmed.Store(&right)
 		must(t, s.Restored(right))
@@ -101,6 +105,8 @@ func TestWrongStateDestroysNothing(t *testing.T) {
 	})
 }
 
+// Nothing is written until Run starts. A snapshot waits in Sync for all segments below a given number. The state
+// machine waits in AwaitRoom, but only if more than unwrittenBytes are pending.
 func TestUnwrittenSegmentsHoldUpSnapshotsAndThenTheState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := configOf(t)
@@ -110,9 +116,9 @@ func TestUnwrittenSegmentsHoldUpSnapshotsAndThenTheState(t *testing.T) {
 
 		small, large := sealedOf(1, []byte("small")), sealedOf(2, make([]byte, unwrittenBytes))
 		s.Follow(historyOf(small), []cluster.SealedSegment{small})
-		s.AwaitRoom()
+		s.AwaitRoom() // doesn't block yet
 
-		packed, err := s.Segment(t.Context(), 1)
+		packed, err := s.Segment(t.Context(), 1) // served from memory
 		must(t, err)
 		_, err = segment.Unpack(packed, small.Segment)
 		must(t, errors.Join(err, s.Sync(t.Context(), 1)))
@@ -140,6 +146,8 @@ func TestUnwrittenSegmentsHoldUpSnapshotsAndThenTheState(t *testing.T) {
 	})
 }
 
+// A node that is being removed may have the only other copy of a segment. So Recheck verifies all files whenever the
+// list of leaving nodes changes, and reports whether that is still in progress.
 func TestFilesAreReadOnceForEachRemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config, first, second := configOf(t), sealedOf(1, []byte("first")), sealedOf(2, []byte("second"))
@@ -165,9 +173,9 @@ func TestFilesAreReadOnceForEachRemoval(t *testing.T) {
 
 		recheck("n2")
 		must(t, WriteFile(config.DataDir, second.Segment, segment.Pack([]byte("rotten"))))
-		recheck("n3", 2)
-		s.Recheck(nil)
-		recheck("n3", 2)
+		recheck("n3", second.Number)
+		s.Recheck(nil) // the removal is called off, and then begins again
+		recheck("n3", second.Number)
 	})
 }
 
@@ -175,10 +183,11 @@ func TestFailedWriteEndsTheStore(t *testing.T) {
 	config, sealed := configOf(t), sealedOf(1, []byte("facts"))
 	config.Ready = func() bool { return false }
 	s, err := Open(config, cluster.History{})
+	// A file in the place of the directory makes every write fail.
 	must(t, errors.Join(err, os.WriteFile(config.DataDir+"/history", nil, 0o600)))
 
 	s.Follow(historyOf(sealed), []cluster.SealedSegment{sealed})
-	if s.Run(t.Context()) == nil || s.Sync(t.Context(), 2) == nil {
+	if s.Run(t.Context()) == nil || s.Sync(t.Context(), sealed.Number+1) == nil {
 		t.Error("a segment that was not written counts as durable")
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"dems/node/repair"
 )
 
+// Fail ends a node's run for any reason, and Gone is the error that callers then get. A node that has been admitted to
+// a cluster or replaced is about to start again, and a removed one is merely stopping.
 func TestOnlyAFailedNodeSaysThatItHasFailed(t *testing.T) {
 	for reason, want := range map[error]error{
 		ErrAdmitted:                      cluster.ErrStarting,

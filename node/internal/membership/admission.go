@@ -10,7 +10,7 @@ import (
 
 	"dems/cluster"
 	"dems/internal/program/condition"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/internal/wait"
 	"dems/node/internal/directory"
 	"dems/node/internal/lifecycle"
@@ -138,7 +138,7 @@ func (j *Joiner) enter(ctx context.Context, statuses map[cluster.NodeID]cluster.
 }
 
 func (j *Joiner) addCommand() string {
-	return fmt.Sprintf("demsctl cluster add %s %s", j.Flags.Self, quote.Shell(j.Flags.Peers[j.Flags.Self]))
+	return fmt.Sprintf("demsctl cluster add %s %s", j.Flags.Self, safetext.ShellWord(j.Flags.Peers[j.Flags.Self]))
 }
 
 // leaderStatus finds the leader among statuses, and returns a status of it that reflects every committed entry. An

@@ -7,16 +7,18 @@ import (
 	"time"
 )
 
-func TestOnlyLooksInARowShowAnUndialledNode(t *testing.T) {
+// A node is undialled if its peers don't connect to it, as when they know it under another address. A paused process
+// loses its connections too, so the number of checks counts, and not the time that has passed.
+func TestOnlyConsecutiveChecksShowAnUndialledNode(t *testing.T) {
 	for name, test := range map[string]struct {
 		checks    string // one letter per check. d: dialled; u: undialled; p: undialled, after a pause of the process
-		reactions int
+		reactions int    // one for each undialled check from the fourth in a row on; see undialledChecks
 	}{
-		"paused":            {"dpudd", 0},
-		"paused twice":      {"dpudpud", 0},
-		"interrupted":       {"uuuduuud", 0},
-		"at a wrong place":  {"uuuuu", 2},
-		"found, lost again": {"uuuuduuuu", 2},
+		"paused":             {checks: "dpudd", reactions: 0},
+		"paused twice":       {checks: "dpudpud", reactions: 0},
+		"interrupted":        {checks: "uuuduuud", reactions: 0},
+		"at a wrong address": {checks: "uuuuu", reactions: 2},
+		"found, lost again":  {checks: "uuuuduuuu", reactions: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

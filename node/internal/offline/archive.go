@@ -14,7 +14,7 @@ import (
 
 	"dems/backup"
 	"dems/cluster"
-	"dems/internal/stored/backupname"
+	"dems/internal/stored/backupjob"
 	"dems/internal/stored/logfile"
 	"dems/internal/stored/pointintime"
 	"dems/node/internal/timeline"
@@ -26,6 +26,9 @@ type archive struct {
 	unusable []timeline.Unusable
 	hasLog   bool // there is a log file of any history, even a damaged one
 	details  pointintime.Details
+
+	chosenAmong candidates // set if history was chosen automatically
+	lastEarlier uint64     // the index of the last entry before details.Moment, or 0
 }
 
 // RecoverFrom writes a backup of the state that request describes. node.RecoverFrom documents the details.
@@ -35,7 +38,7 @@ func RecoverFrom(ctx context.Context, request pointintime.Request, to io.Writer)
 		if err != nil {
 			return Recovered{}, pointintime.Details{}, err
 		}
-		recovered, err := Recover(ctx, request.DataDir, before, to)
+		recovered, err := recoverDirectory(ctx, request.DataDir, before, request.KeepsSending, to)
 		return recovered, pointintime.Details{Moment: moment}, err
 	}
 
@@ -54,6 +57,9 @@ func (a *archive) recover(ctx context.Context, request pointintime.Request, to i
 		}
 	}
 	before, err := a.cut(ctx, request.Before)
+	if err == nil {
+		err = a.checkChoice(before)
+	}
 	if err != nil {
 		return Recovered{}, err
 	}
@@ -99,7 +105,7 @@ func (a *archive) open(ctx context.Context, request pointintime.Request) error {
 	}
 
 	// Both flags may specify the same directory.
-	paths = slices.DeleteFunc(paths, func(path string) bool { return strings.HasSuffix(path, backupname.Extension) })
+	paths = slices.DeleteFunc(paths, func(path string) bool { return strings.HasSuffix(path, backupjob.Extension) })
 	scanned, err := timeline.Scan(ctx, paths, backups)
 	if err != nil {
 		return err
@@ -111,7 +117,7 @@ func (a *archive) open(ctx context.Context, request pointintime.Request) error {
 		a.note("%v", file.Err)
 	}
 
-	if a.history, err = scanned.Choose(request.History); err != nil {
+	if err := a.choose(ctx, scanned.Histories, request.History); err != nil {
 		return err
 	}
 	if len(a.history.Parts) == 0 && a.hasLog {
@@ -300,23 +306,26 @@ func (a *archive) cut(ctx context.Context, cut pointintime.Cut) (before uint64, 
 			return 0, err
 		}
 	}
-	moment := cut.Time(zone)
+	moment, err := momentIn(zone, cut)
+	if err != nil {
+		return 0, err
+	}
 	a.details.Moment = moment
 
-	at := slices.IndexFunc(a.history.Parts, func(part timeline.Part) bool { return !part.Until.Before(moment) })
-	if at < 0 {
-		a.note("the log ends before %s, so --before leaves nothing out: check the time and its zone", moment.Format(time.RFC3339))
-		return math.MaxUint64, nil
-	}
-	before = math.MaxUint64
-	err = a.history.Read(ctx, a.history.Parts[at].After+1, func(entry *logfile.Entry, _ cluster.Digest) error {
-		if entry.AppendedAt.Before(moment) {
-			return nil
-		}
-		before = entry.Index
-		return errEnough
+	search := crossings{moment: moment}
+	err = a.history.Read(ctx, 0, func(entry *logfile.Entry, _ cluster.Digest) error {
+		search.add(entry.Index, entry.AppendedAt)
+		return nil
 	})
-	return before, ignoreEnough(err)
+	if err != nil {
+		return 0, err
+	}
+	a.lastEarlier = search.lastEarlier
+	if before, err = search.only(); err != nil || before != 0 {
+		return before, err
+	}
+	a.note("the log ends before %s, so --before leaves nothing out: check the time and its zone", moment.Format(time.RFC3339))
+	return math.MaxUint64, nil
 }
 
 // latestZone returns the cities' common zone in the latest state that can be recreated.

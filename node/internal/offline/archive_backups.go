@@ -16,7 +16,7 @@ import (
 	"dems/backup"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/stored/backupname"
+	"dems/internal/stored/backupjob"
 	"dems/internal/stored/logfile"
 	"dems/node/internal/timeline"
 )
@@ -55,7 +55,7 @@ func identify(ctx context.Context, path string) (timeline.Backup, error) {
 	found := timeline.Backup{Path: path}
 	err := readBackup(ctx, path, func(r *backup.Reader) error {
 		found.ID = r.Head().ID
-		if at, id, ok := backupname.Parse(filepath.Base(path)); ok && found.Cluster.UnmarshalText([]byte(id)) == nil {
+		if at, id, ok := backupjob.ParseFileName(filepath.Base(path)); ok && found.Cluster.UnmarshalText([]byte(id)) == nil {
 			found.At = at
 			return nil
 		}

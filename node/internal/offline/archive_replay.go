@@ -41,11 +41,11 @@ type progress struct {
 // replayFrom loads base, and applies the entries up to goal. If it can't get that far, the error is an *Obstacle. The
 // result is nil only if the backup itself is unusable.
 func (a *archive) replayFrom(ctx context.Context, base timeline.Backup, goal uint64) (*archiveReplay, error) {
-	// The name has the time at which the backup began, which spares loading most of those that are too late.
+	// A backup's own times may come from a wrong clock, so they count only where the log doesn't show its age.
 	moment := a.details.Moment
-	isTooLate := func(at time.Time) bool {
-		return !moment.IsZero() && !a.history.Has(base.ID.Index) && !at.Before(moment)
-	}
+	isDatedByLog := a.history.Has(base.ID.Index) || base.ID.Index < a.lastEarlier
+	isTooLate := func(at time.Time) bool { return !moment.IsZero() && !isDatedByLog && !at.Before(moment) }
+	// The name has the time at which the backup began, which spares loading most of those that are too late.
 	if isTooLate(base.At) {
 		return nil, errTooLate
 	}

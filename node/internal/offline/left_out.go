@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -85,7 +86,7 @@ func describeEntry(entry *raft.Log, list func(entry *raft.Log, kind, details str
 		}
 
 		var details strings.Builder
-		fmt.Fprintf(&details, " by %s at %s", command.By, command.Time.UTC().Format(time.RFC3339))
+		fmt.Fprintf(&details, " by %s at %s", cmp.Or(command.By.String(), "a front end"), command.Time.UTC().Format(time.RFC3339))
 		if command.Customer.IsCustomer() {
 			fmt.Fprintf(&details, ", customer %s", command.Customer)
 		}

@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"dems"
 	"dems/fsm"
+	"dems/internal/program/zone"
 	"dems/internal/stored/pointintime"
 	"dems/node/storage"
 
@@ -27,11 +29,85 @@ func commonZone(machine *fsm.Machine) (*time.Location, error) {
 		return nil, fmt.Errorf("%w: %s", pointintime.ErrNoZone, advice)
 	}
 
-	zone, err := time.LoadLocation(zones[0].Zone)
+	location, err := zone.Load(zones[0].Zone)
 	if err != nil {
 		return nil, fmt.Errorf("%w that this machine knows (%v): %s", pointintime.ErrNoZone, err, advice)
 	}
-	return zone, nil
+	return location, nil
+}
+
+// momentIn returns the moment of cut in zone. It fails for a time that occurs twice there, at the end of summer time.
+func momentIn(zone *time.Location, cut pointintime.Cut) (time.Time, error) {
+	moment := cut.Time(zone)
+	for _, days := range []int{-1, 1} {
+		other := cut.Time(time.FixedZone(moment.AddDate(0, 0, days).Zone())).In(zone)
+		if !other.Equal(moment) && other.Format(time.DateTime) == moment.Format(time.DateTime) {
+			return moment, fmt.Errorf("%w, because it occurs twice in %s: pass --before %s or --before %s",
+				pointintime.ErrAmbiguous, zone, moment.Format(time.RFC3339), other.Format(time.RFC3339))
+		}
+	}
+	return moment, nil
+}
+
+// clockTolerance is how far an entry's time may be in the future before its clock counts as wrong.
+const clockTolerance = 5 * time.Minute
+
+// crossings finds where the times of a log's entries reach moment. After a wrong clock, that happens more than once.
+type crossings struct {
+	moment      time.Time
+	found       []crossing
+	previous    time.Time // of the last entry; zero before the first
+	last        uint64    // the index of the last entry
+	lastEarlier uint64    // the index of the last entry before moment, or 0
+}
+
+// crossing is an entry that is not before the moment, although the previous one is.
+type crossing struct {
+	index        uint64
+	previous, at time.Time
+}
+
+// add takes the next entry.
+func (c *crossings) add(index uint64, at time.Time) {
+	switch {
+	case at.UnixMilli() <= 0: // a cluster's first entries have no time
+		return
+	case at.Before(c.moment):
+		c.lastEarlier = index
+	case c.previous.Before(c.moment):
+		c.found = append(c.found, crossing{index: index, previous: c.previous, at: at})
+	}
+	c.previous = at
+	c.last = index
+}
+
+// only returns the index of the one crossing, or 0 if there is none. If there are several, the error lists them.
+func (c *crossings) only() (index uint64, err error) {
+	if len(c.found) == 0 {
+		return 0, nil
+	}
+	all := c.found
+	hasFallenBack := c.previous.Before(c.moment)
+	wasAhead := time.Until(all[len(all)-1].at) > clockTolerance
+	if hasFallenBack || wasAhead { // either way, the moment may also lie after the whole log
+		all = append(all, crossing{index: c.last + 1, previous: c.previous})
+	}
+	if len(all) == 1 {
+		return all[0].index, nil
+	}
+
+	format := func(at time.Time) string {
+		if at.IsZero() {
+			return "none"
+		}
+		return at.In(c.moment.Location()).Format(time.RFC3339)
+	}
+	var list strings.Builder
+	for _, each := range all {
+		fmt.Fprintf(&list, "\n  --before %d  last entry kept: %s; first left out: %s", each.index, format(each.previous), format(each.at))
+	}
+	return 0, fmt.Errorf("%w, because a clock was wrong, and %s matches several points in the log:%s\n"+
+		"Next: run the command again with one of these flags", pointintime.ErrAmbiguous, format(c.moment), &list)
 }
 
 // cutInDirectory returns the index of the first entry in the data directory dir that cut leaves out, or 0. It also
@@ -60,7 +136,9 @@ func cutInDirectory(ctx context.Context, dir string, cut pointintime.Cut) (befor
 			return 0, moment, err
 		}
 	}
-	moment = cut.Time(zone)
+	if moment, err = momentIn(zone, cut); err != nil {
+		return 0, moment, err
+	}
 
 	before, hasEarlier, err := firstEntryAt(ctx, folder, moment)
 	if err != nil || hasEarlier {
@@ -108,13 +186,14 @@ func firstEntryAt(ctx context.Context, folder *storage.Stopped, moment time.Time
 	}
 	folder.BeginBefore(limit)
 
+	search := crossings{moment: moment}
 	err = folder.ReadEntries(ctx, func(entry *raft.Log) error {
-		if entry.AppendedAt.Before(moment) {
-			hasEarlier = hasEarlier || entry.AppendedAt.UnixMilli() > 0 // a cluster's first entries have no time
-			return nil
-		}
-		index = entry.Index
-		return errEnough
+		search.add(entry.Index, entry.AppendedAt)
+		return nil
 	})
-	return index, hasEarlier, ignoreEnough(err)
+	if err != nil && len(search.found) == 0 { // damage after the moment doesn't matter
+		return 0, false, err
+	}
+	index, err = search.only()
+	return index, search.lastEarlier != 0, err
 }

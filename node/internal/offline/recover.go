@@ -37,6 +37,11 @@ type Recovered struct {
 // Recover writes a backup of dir, the data directory of a stopped node. If before is not 0, it leaves out the entries
 // from that index on. node.Recover and node.RecoverBefore document the details.
 func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Recovered, error) {
+	return recoverDirectory(ctx, dir, before, false, to)
+}
+
+// recoverDirectory is Recover with pointintime.Request.KeepsSending.
+func recoverDirectory(ctx context.Context, dir string, before uint64, keepsSending bool, to io.Writer) (Recovered, error) {
 	if storage.IsLegacy(dir) && before != 0 {
 		return Recovered{}, legacyCutError(dir)
 	}
@@ -100,6 +105,9 @@ func Recover(ctx context.Context, dir string, before uint64, to io.Writer) (Reco
 		}
 		notes = append(notes, "if you have a backup with a higher sequence number, or another node's data directory, "+
 			"use that instead")
+	}
+	if keepsSending {
+		r.machine.HandOverOutbox()
 	}
 	return r.finish(ctx, r.machine.Snapshot(), notes, to)
 }

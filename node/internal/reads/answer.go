@@ -3,6 +3,7 @@ package reads
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -28,9 +29,10 @@ type answering struct {
 	queries []cluster.Query
 	reply   *cluster.QueryReply
 
-	cities   dems.Cities // the cities in the state that the answers come from
-	deferred []int       // the indexes in queries of those that did not fit into lockedSteps
-	frozen   fsm.Frozen  // a copy-on-write view of that state, for the deferred queries
+	cities   dems.Cities  // the cities in the state that the answers come from
+	deferred []int        // the indexes in queries of those that did not fit into lockedSteps
+	frozen   fsm.Frozen   // a copy-on-write view of that state, for the deferred queries
+	picture  *fsm.Picture // of that state, if the request is for a sample; otherwise nil
 }
 
 // answer fills in a.reply. Only short answers are computed under the state's lock. Long ones come from a frozen view of
@@ -58,7 +60,10 @@ func (s *Server) answer(ctx context.Context, a *answering) error {
 			continue
 		}
 
-		picture := s.State.Picture(q.From)
+		picture := a.picture
+		if picture == nil {
+			picture = s.State.Picture(q.From)
+		}
 		attempt := func(brief bool) cluster.Answer {
 			if brief {
 				return picture.BrowseBriefly(&q.Browse)
@@ -92,6 +97,12 @@ func newPause() func() {
 // readState computes the short answers, and freezes the state if any queries are deferred. If a query is of a kind for
 // which the nodes must choose a common index, it waits for that index with State.Meet.
 func (s *Server) readState(ctx context.Context, a *answering) error {
+	if sampling := state.SamplingOf(ctx); sampling != nil {
+		return s.State.MeetFor(ctx, sampling, func(machine *fsm.Machine) {
+			a.answerOrFreeze(machine)
+			a.picture = machine.Picture()
+		})
+	}
 	if at := slices.IndexFunc(a.queries, func(q cluster.Query) bool { return q.Kind.Meets() }); at >= 0 {
 		return s.State.Meet(ctx, cmp.Or(a.queries[at].Period, state.PicturePeriod), a.answerOrFreeze)
 	}
@@ -155,6 +166,7 @@ func (s *Server) answerUnlocked(ctx context.Context, a *answering, i int, attemp
 	case err == nil:
 		a.reply.Answers[i] = long
 	case bugs.IsFailure(err):
+		a.hasHung = a.hasHung || errors.Is(err, bugs.ErrHang)
 		a.reply.Answers[i] = cluster.Answer{}
 	default:
 		return err

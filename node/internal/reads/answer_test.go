@@ -24,6 +24,7 @@ func machineWith(t *testing.T, manager dems.UserID, events int) *fsm.Machine {
 	apply(cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{ID: "fe1", Session: 7, Time: time.UnixMilli(1)}})
 
 	for i := range events {
+		// Each event gets its own date, from 300 a year: the first 25 days of each month.
 		date := dems.Date{Year: uint8(i / 300), Month: uint8(1 + i%12), Day: uint8(1 + i%300/12)}
 		event := dems.EventKey{Type: dems.Seminar, ID: dems.EventID{City: manager.City, Slot: dems.Morning, Date: date}}
 		add := dems.Command{Op: dems.AddEvent, By: manager, Event: event, Capacity: 1}
@@ -40,8 +41,13 @@ func TestWorkUnderTheLockIsBounded(t *testing.T) {
 		Op: dems.ListEventAvailability, By: manager, Event: dems.EventKey{Type: dems.Seminar},
 	}}
 
-	for _, test := range []struct{ events, lists, deferred int }{{200, 1, 0}, {200, 100, 95}, {lockedSteps, 1, 1}} {
+	for _, test := range []struct{ events, lists, deferred int }{
+		{events: 200, lists: 1, deferred: 0},
+		{events: 200, lists: 100, deferred: 95}, // five lists of 200 events fit into lockedSteps
+		{events: lockedSteps, lists: 1, deferred: 1},
+	} {
 		machine := machineWith(t, manager, test.events)
+		// The cheap query at the end is never deferred.
 		queries := append(slices.Repeat([]cluster.Query{list}, test.lists), cluster.Query{Kind: cluster.RegistryQuery})
 		a := &answering{queries: queries, reply: &cluster.QueryReply{Answers: make([]cluster.Answer, len(queries))}}
 		a.server, a.task = new(Server), new(bugs.Task)
@@ -51,6 +57,7 @@ func TestWorkUnderTheLockIsBounded(t *testing.T) {
 			t.Errorf("%+v: %d are deferred", test, len(a.deferred))
 		}
 
+		// Deferred queries are answered later from frozen, a read-only copy of the state.
 		for _, i := range a.deferred {
 			a.reply.Answers[i] = a.frozen.Query(&queries[i])
 		}
@@ -62,10 +69,12 @@ func TestWorkUnderTheLockIsBounded(t *testing.T) {
 	}
 }
 
+// A long query calls pause regularly, which sleeps to leave the processor to other work. It does so from the first call
+// on, until it has slept for maxRest in total.
 func TestLongAnswerRestsFromItsBeginningUpToALimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pause, rested := newPause(), time.Duration(0)
-		for step := range 1000 {
+		for step := range 1000 { // more than enough to reach maxRest
 			time.Sleep(time.Millisecond) // the work
 			began := time.Now()
 			pause()

@@ -24,19 +24,27 @@ func (s *Server) HistorySince(ctx context.Context, request cluster.HistoryReques
 		return cluster.HistoryReply{}, err
 	}
 
-	var reply cluster.HistoryReply
-	err = s.State.ViewForAnswer(func(machine *fsm.Machine) {
-		history := machine.History()
-		reply = history.Since(request.Known)
-		reply.Witness, reply.Applied = s.State.Witness(machine.Topology().Index), machine.Index()
-	})
-	switch {
-	case err != nil:
+	var history cluster.History
+	var topology, applied uint64
+	inspect := func(machine *fsm.Machine) {
+		history = machine.History()
+		topology = machine.Topology().Index
+		applied = machine.Index()
+	}
+	if sampling := state.SamplingOf(ctx); sampling == nil {
+		s.State.View(inspect)
+	} else if err := s.State.MeetFor(ctx, sampling, inspect); err != nil {
+		return cluster.HistoryReply{}, cluster.NewReplicaError(cluster.NotReady, err)
+	}
+	if err := s.Phase.Gone(); err != nil { // the node may have failed meanwhile, leaving the state half changed
 		return cluster.HistoryReply{}, err
-	case reply.End.Segment == 0:
-		return cluster.HistoryReply{}, cluster.NewReplicaError(cluster.NotReady, state.ErrNoHistory)
 	}
 
+	reply := history.Since(request.Known)
+	reply.Witness, reply.Applied = s.State.Witness(topology), applied
+	if reply.End.Segment == 0 {
+		return cluster.HistoryReply{}, cluster.NewReplicaError(cluster.NotReady, state.ErrNoHistory)
+	}
 	return reply, nil
 }
 

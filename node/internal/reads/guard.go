@@ -34,6 +34,7 @@ type guard struct {
 	server  *Server
 	task    *bugs.Task
 	blocked []string // the names (see nameOf) of reads that hang now, or recently made the node exit
+	hasHung bool     // a read of the request was blocked, or has exceeded its time limit
 
 	query   atomic.Pointer[cluster.Query] // the query that try is running
 	hasLock atomic.Bool
@@ -50,6 +51,7 @@ func (g *guard) end() { g.server.State.Watch.End(g.task) }
 // is blocked. hasLock says whether the caller holds the state's lock.
 func (g *guard) try(q *cluster.Query, hasLock bool, work func()) bool {
 	if g.isBlocked(q) {
+		g.hasHung = true
 		return false
 	}
 
@@ -120,6 +122,12 @@ func nameOf(q *cluster.Query) string {
 	parameters := fmt.Appendf(cluster.Append(nil, &asked, cluster.CommandFields), "%v", q.Browse)
 	if q.Search != nil {
 		parameters = append(parameters, q.Search.Words...)
+	}
+	if q.Outbox != nil {
+		parameters = cluster.Append(parameters, &q.Outbox, cluster.OutboxSearchFields)
+	}
+	if q.Contacts != nil {
+		parameters = cluster.Append(parameters, &q.Contacts, cluster.ContactSearchFields)
 	}
 	if q.Kind == cluster.DoorListQuery { // it has no operation, so CommandFields has omitted its event
 		parameters = q.Command.Event.AppendText(parameters)

@@ -72,6 +72,9 @@ func (s *Server) Query(ctx context.Context, batch cluster.QueryBatch) (cluster.Q
 	if err := s.Phase.Gone(); err != nil { // the node may have failed meanwhile, leaving the state half changed
 		return cluster.QueryReply{}, err
 	}
+	if a.hasHung && state.SamplingOf(ctx) != nil { // a slow machine looks like a hang, and must not be convicted for it
+		return cluster.QueryReply{}, cluster.NewReplicaError(cluster.NotReady, bugs.ErrHang)
+	}
 	return reply, s.record(ctx, a)
 }
 
@@ -96,7 +99,8 @@ func checkQueries(queries []cluster.Query) error {
 	}
 	for i := range queries {
 		switch q := &queries[i]; {
-		case !isKnown(q.Kind), q.Kind == cluster.TicketQuery && q.Search == nil:
+		case !isKnown(q.Kind), q.Kind == cluster.TicketQuery && q.Search == nil, q.Kind.ReadsContacts() && q.Contacts == nil,
+			q.Kind.ReadsOutbox() && q.Outbox == nil:
 			return fmt.Errorf("query %d is of an unknown kind", i)
 		case q.Command.Op.Mutates():
 			return fmt.Errorf("query %d is no read but %s", i, q.Command.Op)
@@ -107,7 +111,7 @@ func checkQueries(queries []cluster.Query) error {
 
 func isKnown(kind cluster.QueryKind) bool {
 	return kind >= cluster.OperationQuery && kind <= cluster.ListQuery || kind == cluster.CatalogueQuery ||
-		kind == cluster.TicketQuery || kind == cluster.DoorListQuery
+		kind == cluster.TicketQuery || kind == cluster.DoorListQuery || kind.ReadsContacts() || kind.ReadsOutbox()
 }
 
 // record writes the reads of a to the cities' logs of reads, if their queries ask for that. Each record has the index

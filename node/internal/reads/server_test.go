@@ -10,8 +10,9 @@ import (
 )
 
 func TestStateAtOfANodeThatHasFailedOrStopped(t *testing.T) {
-	n := &Server{Phase: lifecycle.NewPhase(), Past: votes.NewPastStates(2)}
-	n.Past.Add(7, cluster.Digest{7})
+	const keptStates, applied = 2, 7
+	n := &Server{Phase: lifecycle.NewPhase(), Past: votes.NewPastStates(keptStates)}
+	n.Past.Add(applied, cluster.Digest{7})
 	expect := func(index uint64, want cluster.Digest, because error) {
 		t.Helper()
 		got, err := n.StateAt(t.Context(), index)
@@ -20,10 +21,10 @@ func TestStateAtOfANodeThatHasFailedOrStopped(t *testing.T) {
 			t.Errorf("index %d: %v %v", index, got, err)
 		}
 	}
-	expect(7, cluster.Digest{7}, nil)
-	expect(8, cluster.Digest{}, errNotApplied)
-	close(n.Phase.Ended)
-	expect(7, cluster.Digest{}, cluster.ErrStopping)
+	expect(applied, cluster.Digest{7}, nil)
+	expect(applied+1, cluster.Digest{}, errNotApplied)
+	close(n.Phase.Ended) // the node stops
+	expect(applied, cluster.Digest{}, cluster.ErrStopping)
 	n.Phase.Fail(errors.New("a reason"))
-	expect(7, cluster.Digest{}, cluster.ErrFailed)
+	expect(applied, cluster.Digest{}, cluster.ErrFailed)
 }

@@ -11,13 +11,17 @@ import (
 	"dems/internal/program/memory"
 )
 
+// TestMemoryIsScarce fakes the files of /proc and of control groups, in versions 1 and 2. Memory is scarce if the
+// machine or any of the process's groups has less than its reserve left. That is a twentieth of its size, raised to 128
+// MiB, or to a third of the size if that is less. Caches that can be dropped count as free, but swap and tmpfs don't.
 func TestMemoryIsScarce(t *testing.T) {
 	type files = map[string]string
 	const (
+		// A group's limit of 1 GB, a usage just below it, and how version 1 shows that there is no limit.
 		limit, nearly, none = "1000000000\n", "990000000\n", "9223372036854771712\n"
 
 		full = "MemTotal:  8000000 kB\nMemAvailable:  9000 kB\n"
-		arc  = "proc/spl/kstat/zfs/arcstats"
+		arc  = "proc/spl/kstat/zfs/arcstats" // ZFS's cache, which can shrink to c_min; lines are "name type value"
 
 		top   = "sys/fs/cgroup/"
 		slice = top + "system.slice/"
@@ -39,7 +43,7 @@ func TestMemoryIsScarce(t *testing.T) {
 
 	for _, test := range []struct {
 		name         string
-		system, more files
+		system, more files // added to a machine with half of its 8 GB available
 		want         bool
 	}{
 		{"no Linux", nil, files{"proc/meminfo": ""}, false},
@@ -52,6 +56,7 @@ func TestMemoryIsScarce(t *testing.T) {
 		{"swap", nil, files{"proc/meminfo": full + "SwapFree:  4000000 kB\n"}, true},
 		{"ZFS cache", nil, files{"proc/meminfo": full, arc: "c_min  4  250000000\nsize  4  4000000000\n"}, false},
 		{"ZFS cache of this machine", nil, files{"proc/meminfo": full, arc: "size 4 4000000000\nmemory_all_bytes 4 8190000000\n"}, false},
+		// ZFS sees 64 GB, so this is a container, in which the host's cache frees nothing.
 		{"ZFS cache of the host", nil, files{"proc/meminfo": full, arc: "size 4 4000000000\nmemory_all_bytes 4 64000000000\n"}, true},
 		{"ZFS cache at its minimum", nil, files{"proc/meminfo": full, arc: "c_min  4  4000000000\nsize  4  3900000000\n"}, true},
 		{"ZFS cache outside a full group", v2, files{unit + "memory.max": limit, arc: "c_min  4  0\nsize  4  4000000000\n"}, true},
@@ -59,7 +64,8 @@ func TestMemoryIsScarce(t *testing.T) {
 		{"container", v2, files{
 			"proc/self/cgroup": "0::/\n", top + "memory.max": limit, top + "memory.current": nearly,
 		}, true},
-		{"no room for the code", v2, files{unit + "memory.max": "200000000", unit + "memory.current": "140000000"}, true},
+		// The reserve of a group of 200 MB is 67 MB.
+		{"small, below its reserve", v2, files{unit + "memory.max": "200000000", unit + "memory.current": "140000000"}, true},
 		{"small", v2, files{unit + "memory.max": "200000000", unit + "memory.current": "100000000"}, false},
 		{"page cache", v2, files{
 			unit + "memory.max": limit, unit + "memory.stat": "inactive_file 0\nactive_file 500000000\n",
@@ -93,9 +99,11 @@ func TestMemoryIsScarce(t *testing.T) {
 	}
 }
 
+// The reserve of this machine of 1 GB is 128 MiB. Below twice the reserve, a warning suggests archiving events. Below
+// the reserve, the shortage replaces that warning.
 func TestMemoryIsAnnouncedBeforeItIsScarce(t *testing.T) {
-	for mebibytes, want := range map[int]struct{ warns, isShort bool }{300: {}, 200: {warns: true}, 100: {isShort: true}} {
-		meminfo := fmt.Appendf(nil, "MemTotal: 1000000 kB\nMemAvailable: %d kB\n", mebibytes<<10)
+	for availableMiB, want := range map[int]struct{ warns, isShort bool }{300: {}, 200: {warns: true}, 100: {isShort: true}} {
+		meminfo := fmt.Appendf(nil, "MemTotal: 1000000 kB\nMemAvailable: %d kB\n", availableMiB<<10)
 		m := memory.Find(fstest.MapFS{"proc/meminfo": {Data: meminfo}})
 		s := &Shortage{
 			Look:          func() string { return map[bool]string{true: "memory"}[isScarce(m)] },
@@ -105,7 +113,7 @@ func TestMemoryIsAnnouncedBeforeItIsScarce(t *testing.T) {
 		s.Note()
 		warns := strings.Contains(fmt.Sprint(s.Warnings()), "demsctl event archive")
 		if warns != want.warns || (s.Last() != "") != want.isShort {
-			t.Errorf("with %d MiB left: %v, short of %q", mebibytes, s.Warnings(), s.Last())
+			t.Errorf("with %d MiB left: %v, short of %q", availableMiB, s.Warnings(), s.Last())
 		}
 	}
 }

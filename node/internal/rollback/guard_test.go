@@ -17,7 +17,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// known is the lineage of a node that has applied testLog up to index 6.
+// known is the lineage of a node that has applied testLog up to index 6. A lineage lists the terms of the committed
+// entries. Began is the time of a term's first entry in milliseconds, which tells apart two terms that have the same
+// number because nodes were rolled back.
 var known = lineage.Lineage{{Term: 2, First: 1, Last: 3, Began: 2000}, {Term: 4, First: 4, Last: 6, Began: 4000}}
 
 func must(t *testing.T, err error) {
@@ -32,7 +34,7 @@ func testLog(t *testing.T) *raft.InmemStore {
 	log := raft.NewInmemStore()
 	for i, term := range []uint64{2, 2, 2, 4, 4, 4, 4, 4} {
 		entry := &raft.Log{Index: uint64(i + 1), Term: term, AppendedAt: time.Unix(int64(term), 0)}
-		if i == 0 || i == 3 {
+		if i == 0 || i == 3 { // each term begins with a no-op
 			entry.Type = raft.LogNoop
 		}
 		must(t, log.StoreLog(entry))
@@ -40,12 +42,13 @@ func testLog(t *testing.T) *raft.InmemStore {
 	return log
 }
 
-func applied(t *testing.T, dir string) *Committed {
+// committedUpTo6 returns the Committed of incarnation 1, after it has applied testLog up to index 6.
+func committedUpTo6(t *testing.T, dir string) *Committed {
 	c := OpenCommitted(dir, 1, testLog(t), nil)
-	c.Add(3, 2)
+	c.Add(3, 2) // index and term
 	c.Add(5, 4)
 	c.Add(6, 4)
-	c.Add(2, 2)
+	c.Add(2, 2) // an older entry changes nothing
 	return c
 }
 
@@ -61,20 +64,20 @@ func TestWhatARestartedNodeKnows(t *testing.T) {
 		isTorn      bool
 		want        lineage.Lineage
 	}{
-		"all":                      {1, testLog(t), nil, false, known},
-		"a torn file":              {1, testLog(t), nil, true, nil},
-		"another incarnation":      {2, testLog(t), nil, false, nil},
-		"a log from before":        {1, shortened, nil, false, nil},
-		"a snapshot from later on": {1, shortened, snapshot, false, append(known[:2:2], lineage.Span{Term: 5, First: 9, Last: 9})},
+		"all":                      {incarnation: 1, log: testLog(t), want: known},
+		"a torn file":              {incarnation: 1, log: testLog(t), isTorn: true, want: nil},
+		"another incarnation":      {incarnation: 2, log: testLog(t), want: nil},
+		"a log from before":        {incarnation: 1, log: shortened, want: nil},
+		"a snapshot from later on": {incarnation: 1, log: shortened, newest: snapshot, want: append(known[:2:2], lineage.Span{Term: 5, First: 9, Last: 9})},
 	} {
 		dir := t.TempDir()
 		path := filepath.Join(dir, CommittedFile)
-		c := applied(t, dir)
+		c := committedUpTo6(t, dir)
 		must(t, os.WriteFile(path, make([]byte, 100), 0o600)) // a longer, earlier version of the file
 		must(t, c.write())
 		c.close()
 		if data, _ := os.ReadFile(path); test.isTorn {
-			data[9]++
+			data[9]++ // any byte
 			must(t, os.WriteFile(path, data, 0o600))
 		}
 
@@ -103,31 +106,34 @@ func (n trio) IsConfirmed(context.Context) bool    { return true }
 func newTestGuard(t *testing.T, others trio) *Guard {
 	dir := t.TempDir()
 	return NewGuard(Config{
-		Dir: dir, Self: cluster.Incarnation{Node: "n1", Number: 1}, Committed: applied(t, dir), Node: others,
+		Dir: dir, Self: cluster.Incarnation{Node: "n1", Number: 1}, Committed: committedUpTo6(t, dir), Node: others,
 		Logger: slog.New(slog.DiscardHandler), Work: t.Context(), Fail: func(err error) { t.Error(err) },
 	})
 }
 
+// The node has committed entries up to 6, and stored 7 and 8. A leader of term 5 sends one entry. If that contradicts a
+// committed one, the guard rejects it and writes a Note. One leader is not enough to set the node apart, which means
+// that it stays out of Raft.
 func TestWhichEntriesAreRefused(t *testing.T) {
 	for name, test := range map[string]struct {
-		entry     raft.Log
-		after     uint64 // the term of the previous entry
-		applied   uint64
-		isRefused bool
+		entry        raft.Log
+		previousTerm uint64
+		applied      uint64 // by Raft, which also counts entries that the state machine never sees
+		isRefused    bool
 	}{
-		"the next one":                 {raft.Log{Index: 7, Term: 4}, 4, 6, false},
-		"a committed one again":        {raft.Log{Index: 5, Term: 4}, 4, 6, false},
-		"over an uncommitted one":      {raft.Log{Index: 7, Term: 5}, 4, 6, false},
-		"over a committed one":         {raft.Log{Index: 6, Term: 5}, 4, 6, true},
-		"over one that only Raft sees": {raft.Log{Index: 7, Term: 5}, 4, 7, true},
-		"after another committed one":  {raft.Log{Index: 7, Term: 5}, 5, 6, true},
-		"after a term that is over":    {raft.Log{Index: 20, Term: 5}, 3, 6, true},
-		"other data in the same term":  {raft.Log{Index: 5, Term: 4, Data: []byte{1}}, 4, 6, true},
-		"the same term again":          {raft.Log{Index: 4, Term: 4, Type: raft.LogNoop, AppendedAt: time.Unix(9, 0)}, 2, 6, true},
+		"the next one":                 {entry: raft.Log{Index: 7, Term: 4}, previousTerm: 4, applied: 6, isRefused: false},
+		"a committed one again":        {entry: raft.Log{Index: 5, Term: 4}, previousTerm: 4, applied: 6, isRefused: false},
+		"over an uncommitted one":      {entry: raft.Log{Index: 7, Term: 5}, previousTerm: 4, applied: 6, isRefused: false},
+		"over a committed one":         {entry: raft.Log{Index: 6, Term: 5}, previousTerm: 4, applied: 6, isRefused: true},
+		"over one that only Raft sees": {entry: raft.Log{Index: 7, Term: 5}, previousTerm: 4, applied: 7, isRefused: true},
+		"after another committed one":  {entry: raft.Log{Index: 7, Term: 5}, previousTerm: 5, applied: 6, isRefused: true},
+		"after a term that is over":    {entry: raft.Log{Index: 20, Term: 5}, previousTerm: 3, applied: 6, isRefused: true},
+		"other data in the same term":  {entry: raft.Log{Index: 5, Term: 4, Data: []byte{1}}, previousTerm: 4, applied: 6, isRefused: true},
+		"the same term again":          {entry: raft.Log{Index: 4, Term: 4, Type: raft.LogNoop, AppendedAt: time.Unix(9, 0)}, previousTerm: 2, applied: 6, isRefused: true},
 	} {
 		g := newTestGuard(t, nil)
 		err := g.CheckEntries(&raft.AppendEntriesRequest{
-			Term: 5, PrevLogEntry: test.entry.Index - 1, PrevLogTerm: test.after, Entries: []*raft.Log{&test.entry},
+			Term: 5, PrevLogEntry: test.entry.Index - 1, PrevLogTerm: test.previousTerm, Entries: []*raft.Log{&test.entry},
 		}, test.applied)
 
 		_, isNoted := ReadNote(g.config.Dir)
@@ -139,34 +145,35 @@ func TestWhichEntriesAreRefused(t *testing.T) {
 
 func TestOnlyAMajoritySetsANodeApart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		other := lineage.Lineage{{Term: 3, First: 4, Last: 50}}
+		other := lineage.Lineage{{Term: 3, First: 4, Last: 50}} // this node has entries 4 to 6 in term 4
 		nodes := trio{"n2": other, "n3": known}
 		g := newTestGuard(t, nodes)
-		expect := func(when string, wantsApart, wantsNote bool) {
+		type state struct{ isApart, hasNote bool }
+		expect := func(when string, want state) {
 			t.Helper()
 			c := g.ask(t.Context(), leadership{})
 			g.act(t.Context(), &c)
-			if _, isNoted := ReadNote(g.config.Dir); (g.Apart() != nil) != wantsApart || isNoted != wantsNote {
+			if _, isNoted := ReadNote(g.config.Dir); (g.Apart() != nil) != want.isApart || isNoted != want.hasNote {
 				t.Errorf("%s: %v, noted: %t", when, g.Apart(), isNoted)
 			}
 		}
 
-		expect("one contradicts", false, false)
+		expect("one contradicts", state{isApart: false, hasNote: false})
 		nodes["n3"] = other
-		expect("two contradict", true, true)
+		expect("two contradict", state{isApart: true, hasNote: true})
 		nodes["n2"], nodes["n3"] = known, known
-		expect("their present folders are back", false, true)
-		g.config.Committed.Add(7, 4)
-		expect("they go on together", false, false)
+		expect("their current directories are back", state{isApart: false, hasNote: true})
+		g.config.Committed.Add(7, 4) // the note stays until another entry is committed
+		expect("they go on together", state{isApart: false, hasNote: false})
 	})
 }
 
 func TestSnapshotOfAnotherHistoryIsRefused(t *testing.T) {
-	for began, isRefused := range map[uint64]bool{4000: false, 4001: true} {
+	for began, isRefused := range map[uint64]bool{4000: false, 4001: true} { // this node's term 4 began at 4000
 		g := newTestGuard(t, trio{"n2": {{Term: 4, First: 4, Last: 90, Began: began}}})
 		err := g.CheckSnapshot(&raft.InstallSnapshotRequest{
 			RPCHeader: raft.RPCHeader{Addr: []byte("n2")}, Term: 4, LastLogIndex: 80, LastLogTerm: 4,
-		}, 6)
+		}, known.End().Last)
 		if (err != nil) != isRefused {
 			t.Errorf("a term that began at %d: %v", began, err)
 		}
@@ -174,7 +181,7 @@ func TestSnapshotOfAnotherHistoryIsRefused(t *testing.T) {
 }
 
 func TestNodeComparesBeforeItIsEmptied(t *testing.T) {
-	for term, wantsNote := range map[uint64]bool{4: false, 5: true} {
+	for term, wantsNote := range map[uint64]bool{4: false, 5: true} { // this node has entries 5 and 6 in term 4
 		theirs := lineage.Lineage{{Term: term, First: 5, Last: 90}}
 		g := newTestGuard(t, trio{"n2": theirs, "n3": theirs})
 		g.BeforeEmptying()
@@ -199,6 +206,7 @@ func BenchmarkBooking(b *testing.B) {
 }
 
 // In TestVoterThatKnowsOnlyASnapshot, n2 contradicts the node, and n3's lineage starts after the entries that differ.
+// n3 counts as a second contradiction only if it evidently shares n2's history.
 func TestVoterThatKnowsOnlyASnapshot(t *testing.T) {
 	other := lineage.Lineage{{Term: 3, First: 4, Last: 19}, {Term: 7, First: 20, Last: 30, Began: 7000}}
 
@@ -212,7 +220,7 @@ func TestVoterThatKnowsOnlyASnapshot(t *testing.T) {
 		"behind the node":              {known[0], false},
 	} {
 		g := newTestGuard(t, trio{"n2": other, "n3": {test.third}})
-		if c := g.ask(t.Context(), leadership{"n2", 7}); c.contradicted != test.isContradicted || c.agreed == c.contradicted {
+		if c := g.ask(t.Context(), leadership{leader: "n2", term: 7}); c.contradicted != test.isContradicted || c.agreed == c.contradicted {
 			t.Errorf("%s: %+v", name, c)
 		}
 	}

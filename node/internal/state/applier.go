@@ -71,6 +71,7 @@ type Applier struct {
 	// snapshotFailure is the error of the last attempt to write a snapshot, or nil if that succeeded.
 	snapshotFailure atomic.Pointer[error]
 	broken          atomic.Pointer[brokenState]  // the last violated invariant; nil once a later snapshot is kept
+	audited         atomic.Pointer[auditResult]  // the last audit; nil before the first
 	execution       *bugs.Execution              // tracks the running entry and command, to report where one fails
 	applying        atomic.Uint64                // the index of the entry being applied, or 0
 	currentTrial    atomic.Pointer[trial]        // the trial of that entry, or nil

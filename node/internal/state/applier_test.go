@@ -60,7 +60,7 @@ func newFixture(t *testing.T) *fixture {
 			Apply: prometheus.ObserverFunc(func(float64) {}), Incidents: prometheus.NewCounterVec(prometheus.CounterOpts{}, []string{"kind"}),
 		},
 	}}
-	f.answering(nil)
+	f.confirmWith(nil)
 	if f.Agreement, err = refusals.Open(refusals.Config{Logger: quiet, Folder: folder, Record: f.Record, Peers: noPeers{}, State: f.State}); err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,8 @@ func newFixture(t *testing.T) *fixture {
 	return f
 }
 
-// damage changes the state in memory as a broken memory module does.
+// damage changes the state in memory as a broken memory module does. It increments a version number in the first city,
+// so that the state no longer matches its digest.
 func (f *fixture) damage() {
 	f.State.mu.Lock()
 	defer f.State.mu.Unlock()
@@ -98,18 +99,29 @@ func (f *fixture) damage() {
 	*(*uint64)(unsafe.Pointer(version.UnsafeAddr()))++
 }
 
-// entry returns the log entry at index. It registers a front end if number is 0, and is otherwise the batch with that
-// number in the front end's session.
-func entry(index, number uint64) *raft.Log {
-	e := cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{ID: "fe1", Session: 7, Time: time.UnixMilli(1)}}
-	if number > 0 {
-		by, _ := dems.ParseUserID("TORM0001")
-		id, _ := dems.ParseEventID("TORA100519")
-		e = cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{Session: 7, Number: number, Commands: []dems.Command{{
-			Op: dems.AddEvent, Time: time.UnixMilli(2), By: by, Event: dems.EventKey{Type: dems.Seminar, ID: id}, Capacity: uint32(number),
-		}}}}
-	}
-	return &raft.Log{Index: index, Term: 3, Type: raft.LogCommand, Data: cluster.AppendEntry(nil, &e)}
+// These are the front end's session, and the term of its entries and of all snapshots.
+const testSession, testTerm = 7, 3
+
+// registrationAt returns a log entry that opens testSession. Tests leave gaps between indexes, as Raft does when it
+// keeps its own entries from the state machine.
+func registrationAt(index uint64) *raft.Log {
+	return logEntry(index, &cluster.Entry{
+		Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{ID: "fe1", Session: testSession, Time: time.UnixMilli(1)},
+	})
+}
+
+// batchAt returns a log entry at index, with the batch that has that number in testSession.
+func batchAt(index, number uint64) *raft.Log {
+	by, _ := dems.ParseUserID("TORM0001")
+	id, _ := dems.ParseEventID("TORA100519")
+	batch := cluster.Batch{Session: testSession, Number: number, Commands: []dems.Command{{
+		Op: dems.AddEvent, Time: time.UnixMilli(2), By: by, Event: dems.EventKey{Type: dems.Seminar, ID: id}, Capacity: uint32(number),
+	}}}
+	return logEntry(index, &cluster.Entry{Kind: cluster.BatchEntry, Batch: batch})
+}
+
+func logEntry(index uint64, entry *cluster.Entry) *raft.Log {
+	return &raft.Log{Index: index, Term: testTerm, Type: raft.LogCommand, Data: cluster.AppendEntry(nil, entry)}
 }
 
 func configurationOf(index uint64, ids ...string) *raft.Log {
@@ -120,17 +132,20 @@ func configurationOf(index uint64, ids ...string) *raft.Log {
 	return &raft.Log{Index: index, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(servers)}
 }
 
-// take writes a snapshot of the state into the folder, and returns the reader that Raft would pass
-// to Restore.
-func (f *fixture) take(t *testing.T, index uint64, change func([]byte) []byte) io.ReadCloser {
+// snapshotConfigurationIndex is the index of the configuration in the snapshots of storeSnapshot.
+const snapshotConfigurationIndex = 4
+
+// storeSnapshot stores a snapshot of the state with two voters, and returns the reader that Raft would pass to Restore.
+// index is Raft's, which may be beyond the state's last entry. The content passes through change.
+func (f *fixture) storeSnapshot(t *testing.T, index uint64, change func([]byte) []byte) io.ReadCloser {
 	t.Helper()
 	var content bytes.Buffer
-	if _, err := f.State.snapshot().WriteTo(&content); err != nil {
+	if _, err := f.State.snapshotWithIndexes().WriteTo(&content); err != nil {
 		t.Fatal(err)
 	}
 	_, transport := raft.NewInmemTransport("n1")
 	servers := raft.DecodeConfiguration(configurationOf(1, "n1.1", "n2.1").Data)
-	sink, err := f.Folder.Snapshots.Create(1, index, 3, servers, 4, transport)
+	sink, err := f.Folder.Snapshots.Create(raft.SnapshotVersionMax, index, testTerm, servers, snapshotConfigurationIndex, transport)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,19 +168,19 @@ type wrapped struct{ io.ReadCloser }
 
 func (w wrapped) WrappedReadCloser() io.ReadCloser { return w.ReadCloser }
 
-func same(data []byte) []byte { return data }
+func unchanged(data []byte) []byte { return data }
 
 func TestEntriesAreAppliedAndVotedOn(t *testing.T) {
 	f := newFixture(t)
-	responses := f.ApplyBatch([]*raft.Log{configurationOf(1, "n1.1", "n2.1"), entry(2, 0), entry(5, 1), entry(6, 1)})
+	responses := f.ApplyBatch([]*raft.Log{configurationOf(1, "n1.1", "n2.1"), registrationAt(2), batchAt(5, 1), batchAt(6, 1)})
 	if vote := responses[0].(*Response).Ballot.Vote; vote.Index != 1 || vote.Session != 0 || vote.State == (cluster.Digest{}) {
 		t.Errorf("a configuration gave %+v", vote)
 	}
 	registered, first, again := responses[1].(*Response), responses[2].(*Response), responses[3].(*Response)
-	if vote := registered.Ballot.Vote; vote.Session != 7 || vote.Batch != 0 || vote.Index != 2 || registered.Refused != "" {
+	if vote := registered.Ballot.Vote; vote.Session != testSession || vote.Batch != 0 || vote.Index != 2 || registered.Refused != "" {
 		t.Errorf("%+v", registered)
 	}
-	if vote := first.Ballot.Vote; vote.Index != 5 || vote.Batch != 1 || vote.Results != cluster.DigestOf(first.Ballot.Results) || first.term != 3 {
+	if vote := first.Ballot.Vote; vote.Index != 5 || vote.Batch != 1 || vote.Results != cluster.DigestOf(first.Ballot.Results) || first.term != testTerm {
 		t.Errorf("%+v", first)
 	}
 	if again.Ballot.Vote.Results != first.Ballot.Vote.Results || again.Ballot.Vote.Index != 6 {
@@ -174,18 +189,18 @@ func TestEntriesAreAppliedAndVotedOn(t *testing.T) {
 	if f.State.applied.get() != 6 || len(f.State.Configuration().Members) != 2 {
 		t.Errorf("applied %d, %+v", f.State.applied.get(), f.State.Configuration())
 	}
-	if got := f.Apply(entry(9, 2)).(*Response); got.Ballot.Vote.Index != 9 {
+	if got := f.Apply(batchAt(9, 2)).(*Response); got.Ballot.Vote.Index != 9 {
 		t.Errorf("%+v", got)
 	}
 }
 
 func TestNothingIsAppliedAfterAFailure(t *testing.T) {
 	f := newFixture(t)
-	responses := f.ApplyBatch([]*raft.Log{entry(2, 0), {Index: 3, Data: []byte("nonsense")}, entry(4, 1)})
+	responses := f.ApplyBatch([]*raft.Log{registrationAt(2), {Index: 3, Data: []byte("nonsense")}, batchAt(4, 1)})
 	if responses[1] != error(cluster.ErrFailed) || responses[2] != error(cluster.ErrFailed) || !f.Phase.HasFailed() {
 		t.Fatalf("%v, failure %v", responses, context.Cause(f.Phase.Failed))
 	}
-	if _, found := f.Recent.Find(7, 0); found || f.State.applied.get() != 0 {
+	if _, found := f.Recent.Find(testSession, 0); found || f.State.applied.get() != 0 { // the vote on the registration
 		t.Error("a failed node votes")
 	}
 	if _, err := f.Snapshot(); !errors.Is(err, cluster.ErrFailed) {
@@ -197,10 +212,10 @@ func TestNothingIsAppliedAfterAFailure(t *testing.T) {
 // node had got past the failure, and discard its record as outdated.
 func TestCommittedEndsAtTheLastAppliedEntry(t *testing.T) {
 	f := newFixture(t)
-	for range 2 {
+	for range 2 { // two failures make the node give up on the entry
 		f.recordFailure(bugs.Failure{Index: 3})
 	}
-	f.ApplyBatch([]*raft.Log{entry(2, 0), entry(3, 1)})
+	f.ApplyBatch([]*raft.Log{registrationAt(2), batchAt(3, 1)})
 	if got := f.Committed.End().Last; got != 2 {
 		t.Errorf("it ends at %d", got)
 	}
@@ -231,17 +246,17 @@ func TestUndefinedStateIsNeverReadable(t *testing.T) {
 // would count records that the city logs get only after the last entry.
 func TestSnapshotWaitsForRecords(t *testing.T) {
 	f := newFixture(t)
-	f.ApplyBatch([]*raft.Log{entry(2, 0)})
+	f.ApplyBatch([]*raft.Log{registrationAt(2)})
 	tried := 0
-	f.MembersChanged = func() {
+	f.MembersChanged = func() { // is called for the configuration in the middle
 		tried++
 		ctx, cancel := context.WithCancel(t.Context())
-		cancel()
+		cancel() // so Take fails instead of waiting
 		if _, err := f.State.Take(ctx); !errors.Is(err, context.Canceled) {
 			t.Errorf("a snapshot was taken, %v", err)
 		}
 	}
-	f.ApplyBatch([]*raft.Log{entry(5, 1), configurationOf(6, "n1.1"), entry(7, 2)})
+	f.ApplyBatch([]*raft.Log{batchAt(5, 1), configurationOf(6, "n1.1"), batchAt(7, 2)})
 	taken, err := f.State.Take(t.Context())
 	if err != nil || tried != 1 {
 		t.Fatalf("%v, tried %d times", err, tried)
@@ -253,13 +268,13 @@ func TestSnapshotWaitsForRecords(t *testing.T) {
 
 func TestSnapshotFromTheLeaderIsInstalled(t *testing.T) {
 	leader, f := newFixture(t), newFixture(t)
-	leader.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1), entry(6, 2)})
-	reader := leader.take(t, 8, same)
-	f.ApplyBatch([]*raft.Log{entry(2, 0)})
+	leader.ApplyBatch([]*raft.Log{registrationAt(2), batchAt(5, 1), batchAt(6, 2)})
+	reader := leader.storeSnapshot(t, 8, unchanged)
+	f.ApplyBatch([]*raft.Log{registrationAt(2)})
 	if err := f.Restore(reader); err != nil {
 		t.Fatal(err)
 	}
-	if f.State.applied.get() != 6 || f.State.machine.Digest() != leader.State.machine.Digest() || f.State.Configuration().Index != 4 {
+	if f.State.applied.get() != 6 || f.State.machine.Digest() != leader.State.machine.Digest() || f.State.Configuration().Index != snapshotConfigurationIndex {
 		t.Fatalf("applied %d, %+v", f.State.applied.get(), f.State.Configuration())
 	}
 	if err := f.Archive.Check(t.Context(), f.State.machine.Snapshot(), noPause); !errors.Is(err, citylog.ErrGap) {
@@ -269,14 +284,16 @@ func TestSnapshotFromTheLeaderIsInstalled(t *testing.T) {
 
 func TestUnusableSnapshotsAreRefusedAndRemoved(t *testing.T) {
 	f := newFixture(t)
-	f.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1)})
-	older := f.take(t, 5, same)
-	f.ApplyBatch([]*raft.Log{entry(6, 2)})
+	f.ApplyBatch([]*raft.Log{registrationAt(2), batchAt(5, 1)})
+	older := f.storeSnapshot(t, 5, unchanged)
+	f.ApplyBatch([]*raft.Log{batchAt(6, 2)})
 	before := f.State.machine.Digest()
+	// Each key is a part of the expected error. The last two readers are not from the store, so they don't say which
+	// snapshot they belong to.
 	for want, reader := range map[string]io.ReadCloser{
 		"but 6 is applied here": older,
-		"snapshot":              f.take(t, 7, func(data []byte) []byte { data[len(data)/2] ^= 1; return data }),
-		"snapshot from":         f.take(t, 8, func(data []byte) []byte { return data[:len(data)/2] }),
+		"snapshot":              f.storeSnapshot(t, 7, func(data []byte) []byte { data[len(data)/2] ^= 1; return data }),
+		"snapshot from":         f.storeSnapshot(t, 8, func(data []byte) []byte { return data[:len(data)/2] }),
 		"does not say which":    io.NopCloser(strings.NewReader("")),
 		"not say which":         wrapped{io.NopCloser(strings.NewReader(""))},
 	} {
@@ -296,21 +313,23 @@ func TestUnusableSnapshotsAreRefusedAndRemoved(t *testing.T) {
 // old leader. They must not survive, and Raft cannot delete them while it runs, so the node has to
 // stop.
 func TestSnapshotThatTheLogContradicts(t *testing.T) {
-	for term, stale := range map[uint64]bool{2: true, 3: false} {
+	for term, stale := range map[uint64]bool{testTerm - 1: true, testTerm: false} {
 		leader, f := newFixture(t), newFixture(t)
-		leader.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1)})
+		leader.ApplyBatch([]*raft.Log{registrationAt(2), batchAt(5, 1)})
 		for index := uint64(1); index <= 9; index++ {
 			if err := f.Folder.Log.StoreLog(&raft.Log{Index: index, Term: term, Type: raft.LogNoop}); err != nil {
 				t.Fatal(err)
 			}
 		}
-		err := f.Restore(leader.take(t, 6, same))
+		err := f.Restore(leader.storeSnapshot(t, 6, unchanged))
 		if errors.Is(err, errStaleLog) != stale || f.Phase.HasFailed() != stale || (f.State.applied.get() == 5) == stale {
 			t.Errorf("term %d: %v, failed %v, applied %d", term, err, f.Phase.HasFailed(), f.State.applied.get())
 		}
 	}
 }
 
+// While a node replays its log, it reports the last configuration in that log. Once it is ready, it reports the last
+// one that it has applied.
 func TestConfigurationDuringReplay(t *testing.T) {
 	f := newFixture(t)
 	if got := f.State.Configuration(); got.Index != 0 {
@@ -339,8 +358,8 @@ type question struct {
 	own    bool
 }
 
-// answering makes Applier.Confirm return answer, and returns the list in which its calls are recorded.
-func (f *fixture) answering(answer error) *[]question {
+// confirmWith makes Applier.Confirm return answer, and returns the list in which its calls are recorded.
+func (f *fixture) confirmWith(answer error) *[]question {
 	var asked []question
 	f.Confirm = func(_ context.Context, _ time.Duration, voters []cluster.Member, index uint64, digest cluster.Digest, own bool) error {
 		asked = append(asked, question{len(voters), index, digest, own})
@@ -353,13 +372,13 @@ var errContradicted = errors.New("a majority had another state")
 
 func TestContradictedStateIsNotSnapshot(t *testing.T) {
 	f := newFixture(t)
-	f.ApplyBatch([]*raft.Log{configurationOf(1, "n1.1", "n2.1", "n3.1"), entry(2, 0), entry(5, 1)})
+	f.ApplyBatch([]*raft.Log{configurationOf(1, "n1.1", "n2.1", "n3.1"), registrationAt(2), batchAt(5, 1)})
 	for _, answer := range []error{nil, errContradicted} {
-		asked := f.answering(answer)
-		if isKept, err := f.persist(t, same); !errors.Is(err, answer) || isKept != (answer == nil) {
+		asked := f.confirmWith(answer)
+		if isKept, err := f.persist(t, unchanged); !errors.Is(err, answer) || isKept != (answer == nil) {
 			t.Errorf("%v: %v, kept %v", answer, err, isKept)
 		}
-		if want := (question{3, 5, f.State.machine.Digest(), true}); len(*asked) != 1 || (*asked)[0] != want {
+		if want := (question{voters: 3, index: 5, digest: f.State.machine.Digest(), own: true}); len(*asked) != 1 || (*asked)[0] != want {
 			t.Errorf("asked %+v, want %+v", *asked, want)
 		}
 	}
@@ -370,26 +389,26 @@ func TestContradictedStateIsNotSnapshot(t *testing.T) {
 
 func TestDamagedStateIsNotSnapshot(t *testing.T) {
 	f := newFixture(t)
-	f.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1)})
+	f.ApplyBatch([]*raft.Log{registrationAt(2), batchAt(5, 1)})
 	f.damage()
-	asked := f.answering(nil)
-	if isKept, err := f.persist(t, same); err == nil || isKept || len(*asked) != 0 || f.Phase.HasFailed() {
+	asked := f.confirmWith(nil)
+	if isKept, err := f.persist(t, unchanged); err == nil || isKept || len(*asked) != 0 || f.Phase.HasFailed() {
 		t.Errorf("%v, kept %v, asked %+v", err, isKept, *asked)
 	}
 }
 
 func TestContradictedSnapshotIsNotInstalled(t *testing.T) {
 	leader, f := newFixture(t), newFixture(t)
-	leader.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1), entry(6, 2)})
-	f.ApplyBatch([]*raft.Log{entry(2, 0)})
+	leader.ApplyBatch([]*raft.Log{registrationAt(2), batchAt(5, 1), batchAt(6, 2)})
+	f.ApplyBatch([]*raft.Log{registrationAt(2)})
 	before := f.State.machine.Digest()
 	for i, answer := range []error{errContradicted, nil} {
-		reader := leader.take(t, 8+uint64(i), same)
-		asked := f.answering(answer)
+		reader := leader.storeSnapshot(t, 8+uint64(i), unchanged)
+		asked := f.confirmWith(answer)
 		if err := f.Restore(reader); !errors.Is(err, answer) {
 			t.Fatalf("%v: %v", answer, err)
 		}
-		if want := (question{2, 6, leader.State.machine.Digest(), false}); len(*asked) != 1 || (*asked)[0] != want {
+		if want := (question{voters: 2, index: 6, digest: leader.State.machine.Digest(), own: false}); len(*asked) != 1 || (*asked)[0] != want {
 			t.Errorf("asked %+v, want %+v", *asked, want)
 		}
 		if answer != nil && (f.State.machine.Digest() != before || f.State.applied.get() != 2 || f.Phase.HasFailed()) {
@@ -399,10 +418,11 @@ func TestContradictedSnapshotIsNotInstalled(t *testing.T) {
 	if f.State.machine.Digest() != leader.State.machine.Digest() {
 		t.Error("an uncontradicted snapshot was not installed")
 	}
+	// A contradicted snapshot is also removed from the store. Here the leader restores its own, since it has the files.
 	for _, answer := range []error{nil, errContradicted} {
-		leader.answering(nil)
-		reader := leader.take(t, 10, same)
-		leader.answering(answer)
+		leader.confirmWith(nil)
+		reader := leader.storeSnapshot(t, 10, unchanged)
+		leader.confirmWith(answer)
 		if err := leader.Restore(reader); !errors.Is(err, answer) {
 			t.Fatalf("%v: %v", answer, err)
 		}

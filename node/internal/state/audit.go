@@ -2,10 +2,15 @@ package state
 
 import (
 	"context"
+	"errors"
+	"log/slog"
+	"strings"
 	"time"
 
 	"dems/cluster"
 	"dems/fsm"
+	"dems/internal/peer/replica"
+	"dems/internal/program/crash"
 	"dems/internal/program/pace"
 	"dems/internal/wait"
 	"dems/node/internal/bugs"
@@ -15,6 +20,11 @@ import (
 )
 
 const (
+	// auditRevision identifies the checks that an audit makes. Only nodes with the same revision can vouch that a fault
+	// isn't shared, so a version that adds a check must increase it.
+	auditRevision = 2
+	// auditName identifies the audit in logs and problems.
+	auditName = "the audit"
 	// The pause after an audit is normally at least auditShare times its duration, so audits take half a percent of one
 	// processor.
 	auditShare = 200
@@ -22,57 +32,37 @@ const (
 	voteAgainInterval = time.Second
 )
 
-// AuditAgain periodically audits the state until ctx is done. An audit detects data that has changed in memory without
-// a command, for example because of faulty hardware.
-func (a *Applier) AuditAgain(ctx context.Context) {
-	a.repeat(ctx, "the audit", func(task *bugs.Task, pause func()) {
-		if changed, err := a.audit(ctx, task, pause); changed && err == nil {
-			a.Logger.Error("this node's data changed in memory without a command, so its hardware may be faulty; " +
-				"it is reporting that to the other nodes")
-		}
-	})
+var errRecordsChanged = errors.New("its records have changed without a command")
+
+// auditResult is what one audit has found.
+type auditResult struct {
+	began    time.Time
+	index    uint64
+	damage   error // nil if the audit has passed
+	isBreach bool  // the state breaks an invariant even with new indexes; see breach.go
 }
 
-// CheckAgain periodically checks the invariants until ctx is done. Snapshots check them too, but a quiet cluster may
-// take no snapshot for weeks.
+// isMemoryDamaged reports whether the audit has failed for a reason that Applier.broken doesn't cover.
+func (r *auditResult) isMemoryDamaged() bool { return r.damage != nil && !r.isBreach }
+
+// AuditAgain periodically audits the state until ctx is done, even if no entry has arrived: faulty hardware, or a bug in a
+// read, can damage an idle node.
 //
-// If an earlier check found a breach (a violated invariant) and the state is valid again, CheckAgain calls compact to
+// If an earlier check found a breach (a violated invariant) and the state is valid again, AuditAgain calls compact to
 // take a Raft snapshot. A binary that fixes the bug can then start from that snapshot. Otherwise it would replay the
 // entries that caused the breach, and might reject an order that was already acknowledged, such as one that oversold an
 // event.
-func (a *Applier) CheckAgain(ctx context.Context, compact func() error) {
-	checked := a.State.Begin()
-	a.repeat(ctx, "the check of the invariants", func(task *bugs.Task, pause func()) {
-		if a.State.Applied() == checked && a.Record.Broken() == 0 {
-			return
-		}
-		taken, err := a.State.Take(ctx)
-		if err != nil {
-			return // the node has failed or is stopping
-		}
-
-		defer resources.TakeSpareThread()()
-		task.Step()
-		isSound := a.checkInvariants(ctx, taken, task.After(pause)) == nil // it records a breach itself
-		task.Rest()
-
-		if isSound && a.isBroken() && compact() != nil {
-			return // Raft has logged the error, and the next round tries again
-		}
-		checked = taken.Index()
-	})
-}
-
-// repeat calls work periodically, until ctx is done or work panics. work visits the whole state, and calls pause
-// between its steps, which throttles it while entries are arriving. name identifies it in logs and problems.
-func (a *Applier) repeat(ctx context.Context, name string, work func(task *bugs.Task, pause func())) {
-	a.State.Watch.Keep(name, func(task *bugs.Task) {
+func (a *Applier) AuditAgain(ctx context.Context, compact func() error) {
+	a.State.Watch.Keep(auditName, func(task *bugs.Task) {
 		for pause := a.AuditInterval; wait.For(ctx, pause); {
 			start := time.Now()
 			pacer := pace.New(a.State.Applied)
-			work(task, pacer.Pause)
-			task.Rest()
+			hasFailed, err := a.audit(ctx, task, pacer.Pause)
 			pause = auditPause(a.AuditInterval, pause, time.Since(start)-pacer.Rested())
+
+			if err == nil && !hasFailed && a.isBroken() {
+				_ = compact() // Raft logs the error, and the next round tries again
+			}
 		}
 	})
 }
@@ -84,60 +74,103 @@ func auditPause(interval, last, took time.Duration) time.Duration {
 	return min(max(interval, auditShare*took), 2*last)
 }
 
-// audit recomputes the state digest from the records, and publishes a vote with the result. The peers thus compare
-// their states even if no entry has arrived for a long time.
+// audit checks the state, and stores the result for LastAudit and Problems. It calls pause between its steps. It returns
+// an error, without a result, if ctx is done or the node has failed.
 //
-// changed reports that the recomputed digest differs from the running one, which means that memory is corrupted. The
-// recomputed digest then replaces the running one, so that every later vote shows the damage. audit returns an error,
-// without voting, if ctx is done or the node has failed.
-func (a *Applier) audit(ctx context.Context, task *bugs.Task, pause func()) (changed bool, err error) {
+// It also votes, so that the peers compare their states even if no entry has arrived for a long time. The vote has the
+// running digest, even if the records no longer match that. If a bug has changed them on every node, the first to audit
+// would otherwise be outvoted by those that haven't noticed yet.
+func (a *Applier) audit(ctx context.Context, task *bugs.Task, pause func()) (hasFailed bool, err error) {
 	if a.Phase.HasFailed() {
 		return false, cluster.ErrFailed
 	}
-	defer resources.TakeSpareThread()()
+	began := time.Now()
+	taken := a.State.snapshotWithIndexes()
 
-	taken := a.State.snapshot()
-	index := taken.Index()
-	digest := taken.Digest()
-	task.Step()
-	changed = taken.RecomputePaced(task.After(pause)) != digest
-	task.Rest()
-	if changed {
-		index, digest = a.State.recomputeDigest(a.Past)
-	}
-	// ApplyBatch must publish its vote on the entry at index first, because a node's later vote at an index overrides
-	// its earlier one. Newer entries may be applied meanwhile, which does not invalidate a vote on this index.
-	if err := a.State.applied.wait(ctx, index); err != nil {
-		return changed, err
+	// ApplyBatch must publish its vote on that entry first, because a node's later vote at an index overrides its earlier
+	// one. Newer entries may be applied meanwhile, which does not invalidate a vote on this index.
+	if err := a.State.applied.wait(ctx, taken.Index()); err != nil {
+		return false, err
 	}
 	if a.Phase.HasFailed() {
-		return changed, cluster.ErrFailed
+		return false, cluster.ErrFailed
 	}
-	if index > 0 {
-		vote := cluster.Vote{Node: a.State.node.Node, Incarnation: a.State.node.Number, Index: index, State: digest}
+	if taken.Index() > 0 {
+		vote := cluster.Vote{Node: a.State.node.Node, Incarnation: a.State.node.Number, Index: taken.Index(), State: taken.Digest()}
 		a.Recent.Publish([]votes.Ballot{{Vote: vote}})
 	}
-	return changed, nil
+
+	logger := a.Logger
+	if last := a.audited.Load(); last != nil && last.isMemoryDamaged() { // lasting damage is logged only once
+		logger = slog.New(slog.DiscardHandler)
+	}
+
+	// A panic counts as a failure, because a damaged index can lead to a record that doesn't exist.
+	result := &auditResult{began: began, index: taken.Index()}
+	result.damage = crash.Catch(logger, auditName, func() error { return a.findDamage(ctx, taken, result, task, pause) })
+	if result.isMemoryDamaged() {
+		logger.Error("this node's data in memory has failed an audit, because of faulty hardware or a bug; see "+bugsPage,
+			"index", result.index, "error", result.damage)
+	}
+	a.audited.Store(result)
+	return result.damage != nil, nil
 }
 
-// snapshot returns a snapshot of the state. Unlike Take, it doesn't wait for the city logs.
-func (s *State) snapshot() *fsm.Snapshot {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.machine.Snapshot()
+// findDamage returns the first damage that it finds in taken or in the live state, and adds the details to result.
+func (a *Applier) findDamage(ctx context.Context, taken *fsm.Snapshot, result *auditResult, task *bugs.Task, pause func()) error {
+	defer resources.TakeSpareThread()()
+	task.Step()
+	defer task.Rest()
+
+	if err := taken.CheckInvariants(task.After(pause)); err != nil {
+		// Only a breach in what a Raft snapshot shares stops snapshots, and has to be recorded on disk.
+		result.isBreach = a.checkInvariants(ctx, taken.WithoutIndexes(), task.After(pause)) != nil
+		return err
+	}
+	if taken.RecomputePaced(task.After(pause)) != taken.Digest() {
+		return errRecordsChanged
+	}
+
+	task.Rest() // waiting for the lock is no hang
+	for next := 0; ; pause() {
+		var err error
+		a.State.View(func(machine *fsm.Machine) {
+			if next, err = machine.CheckKeyRanks(next); err != nil {
+				result.index = machine.Index() // the damage may be newer than taken
+			}
+		})
+		if next == 0 {
+			return err
+		}
+	}
 }
 
-// recomputeDigest replaces the running state digest with one that is computed from the records, and adds it to past. It
-// returns the current index and the new digest.
-func (s *State) recomputeDigest(past *votes.PastStates) (index uint64, digest cluster.Digest) {
+// snapshotWithIndexes returns the state for an audit. Unlike Take, it doesn't wait for the city logs.
+func (s *State) snapshotWithIndexes() *fsm.Snapshot {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.machine.Resum()
-	s.summarizeLocked()
-	index = s.machine.Index()
-	digest = s.machine.Digest()
-	past.Add(index, digest)
-	return index, digest
+	return s.machine.SnapshotWithIndexes()
+}
+
+// LastAudit implements replica.Auditor.
+func (a *Applier) LastAudit(context.Context) (replica.Audit, error) {
+	last := a.audited.Load()
+	if last == nil {
+		return replica.Audit{Incarnation: a.State.node.Number}, nil
+	}
+	return replica.Audit{
+		Incarnation: a.State.node.Number, Revision: auditRevision, Index: last.index, Age: time.Since(last.began),
+		HasFailed: last.damage != nil,
+	}, nil
+}
+
+// failedWork is like bugs.Watch.Failed, but also lists the audit while it panics.
+func (a *Applier) failedWork() string {
+	failed := a.State.Watch.Failed()
+	if last := a.audited.Load(); last != nil && errors.Is(last.damage, crash.ErrPanic) {
+		return strings.TrimSuffix(auditName+", "+failed, ", ")
+	}
+	return failed
 }
 
 // VoteAgain repeats this node's votes on the last batches while it is convicted, until ctx is done. If the node has

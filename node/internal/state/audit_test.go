@@ -8,84 +8,83 @@ import (
 
 	"dems/cluster"
 	"dems/node/internal/bugs"
+	"dems/node/internal/votes"
 
 	"github.com/hashicorp/raft"
 )
 
+// auditVote returns the latest vote that belongs to no session and no batch, which is how an audit votes.
+func (f *fixture) auditVote() (votes.Ballot, bool) { return f.Recent.Find(0, 0) }
+
 func TestAuditFindsDamage(t *testing.T) {
 	f := newFixture(t)
-	if changed, err := f.audit(t.Context(), new(bugs.Task), noPause); changed || err != nil {
-		t.Fatal(changed, err)
+	if hasFailed, err := f.audit(t.Context(), new(bugs.Task), noPause); hasFailed || err != nil {
+		t.Fatal(hasFailed, err)
 	}
-	if _, found := f.Recent.Find(0, 0); found {
+	if _, found := f.auditVote(); found {
 		t.Fatal("a node votes before it has applied an entry")
 	}
-	f.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1)})
+	f.ApplyBatch([]*raft.Log{registrationAt(2), batchAt(5, 1)})
 	before := f.State.machine.Digest()
-	expect := func(index uint64, state cluster.Digest) {
+	expectVote := func(index uint64, state cluster.Digest) {
 		t.Helper()
-		b, found := f.Recent.Find(0, 0)
+		b, found := f.auditVote()
 		want := cluster.Vote{Node: "n1", Incarnation: 1, Index: index, State: state}
 		if known, ok := f.Past.At(index); !found || b.Vote != want || b.Results != nil || !ok || known != state {
 			t.Errorf("%+v, want %+v; StateAt %v %v", b, want, known, ok)
 		}
 	}
-	if changed, err := f.audit(t.Context(), new(bugs.Task), noPause); changed || err != nil {
-		t.Fatal(changed, err)
+	if hasFailed, err := f.audit(t.Context(), new(bugs.Task), noPause); hasFailed || err != nil {
+		t.Fatal(hasFailed, err)
 	}
-	expect(5, before)
+	expectVote(5, before)
 	f.damage()
-	if changed, err := f.audit(t.Context(), new(bugs.Task), noPause); !changed || err != nil {
-		t.Fatal(changed, err)
+	if hasFailed, err := f.audit(t.Context(), new(bugs.Task), noPause); !hasFailed || err != nil {
+		t.Fatal(hasFailed, err)
 	}
-	after := f.State.machine.Digest()
-	if after == before || after != f.State.machine.Recompute() {
-		t.Errorf("digest %s, before %s, of the records %s", after, before, f.State.machine.Recompute())
-	}
-	expect(5, after)
-	if changed, err := f.audit(t.Context(), new(bugs.Task), noPause); changed || err != nil { // already corrected
-		t.Fatal(changed, err)
-	}
-	right := newFixture(t)
-	right.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1)})
-	if wrong := f.Apply(entry(6, 2)).(*Response).Ballot.Vote; wrong.State == right.Apply(entry(6, 2)).(*Response).Ballot.Vote.State {
-		t.Error("the next vote is the same as that of a node whose memory did not change")
+	expectVote(5, before) // the others may have the same damage, and must not outvote this node for noticing it first
+
+	if last, _ := f.LastAudit(t.Context()); !last.HasFailed || last.Index != 5 {
+		t.Errorf("it reports %+v, want a failure at index 5", last)
 	}
 }
 
 // TestAuditComesAfterTheEntrysOwnVote audits between the application of an entry and its vote.
 func TestAuditComesAfterTheEntrysOwnVote(t *testing.T) {
 	f := newFixture(t)
-	f.ApplyBatch([]*raft.Log{entry(2, 0)})
-	if _, err := f.applyOne(entry(5, 1)); err != nil {
+	f.ApplyBatch([]*raft.Log{registrationAt(2)})
+	if _, err := f.applyOne(batchAt(5, 1)); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
+	cancel() // so the audit fails instead of waiting for that vote
 	if _, err := f.audit(ctx, new(bugs.Task), noPause); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
-	if b, found := f.Recent.Find(0, 0); found {
+	if b, found := f.auditVote(); found {
 		t.Errorf("voted %+v", b.Vote)
 	}
+	// A node that has failed doesn't vote, even once there is nothing to wait for.
 	f.Phase.Fail(errors.New("broken"))
 	f.State.applied.advance(5)
 	if _, err := f.audit(t.Context(), new(bugs.Task), noPause); !errors.Is(err, cluster.ErrFailed) {
 		t.Error(err)
 	}
-	if b, found := f.Recent.Find(0, 0); found {
+	if b, found := f.auditVote(); found {
 		t.Errorf("a failed node voted %+v", b.Vote)
 	}
 }
 
+// The pause is auditShare (200) times the audit's duration, but at least the interval of 5 s, and at most twice the
+// last pause.
 func TestAuditPause(t *testing.T) {
 	for _, test := range []struct{ last, took, want time.Duration }{
-		{5 * time.Second, 0, 5 * time.Second},
-		{5 * time.Second, 25 * time.Millisecond, 5 * time.Second},
-		{5 * time.Second, 30 * time.Millisecond, 6 * time.Second},
-		{5 * time.Second, time.Second, 10 * time.Second},
-		{150 * time.Second, time.Second, 200 * time.Second},
-		{200 * time.Second, time.Millisecond, 5 * time.Second},
+		{last: 5 * time.Second, took: 0, want: 5 * time.Second},
+		{last: 5 * time.Second, took: 25 * time.Millisecond, want: 5 * time.Second},
+		{last: 5 * time.Second, took: 30 * time.Millisecond, want: 6 * time.Second},
+		{last: 5 * time.Second, took: time.Second, want: 10 * time.Second},
+		{last: 150 * time.Second, took: time.Second, want: 200 * time.Second},
+		{last: 200 * time.Second, took: time.Millisecond, want: 5 * time.Second},
 	} {
 		if got := auditPause(5*time.Second, test.last, test.took); got != test.want {
 			t.Errorf("%+v: %v", test, got)

@@ -126,8 +126,9 @@ func (a *Applier) brokenProblem() cluster.Problem {
 			"The cluster's data is not affected. Repair this node, then run demsctl cluster replace %s.",
 			what, a.State.node.Node)
 	case confirmed:
-		advice = "Sales continue until the disk is full. If only this node reports the problem, replace it. If most " +
-			"nodes do, keep the current binary, stop all nodes, and run " + recoverCommand + "."
+		advice = "Sales continue until the disk is full. If only this node reports the problem, it is replaced once the " +
+			"others have passed their audits. If most nodes do, keep the current binary, stop all nodes, and run " +
+			recoverCommand + "."
 	case undecided:
 		advice = "No majority has confirmed this state, so the other nodes may not be affected. Start any node that " +
 			"is down, and keep the current binary."

@@ -5,6 +5,6 @@
 // The package owns the state machine and its lock, the applied index, and the pictures and exports of the events. It
 // never decides what a command does (package fsm does), never proposes an entry, and writes no history itself.
 //
-// The caller runs three background loops: Applier.AuditAgain, CheckAgain and VoteAgain. Any goroutine that the package
+// The caller runs two background loops: Applier.AuditAgain and VoteAgain. Any goroutine that the package
 // starts itself has exited when the call that started it returns, unless its work hangs.
 package state

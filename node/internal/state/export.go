@@ -185,7 +185,11 @@ func (s *State) Export(
 	}
 	defer s.exports.remove(kept)
 
-	s.awaitExport(ctx, kept)
+	if sampling := SamplingOf(ctx); sampling == nil {
+		s.awaitExport(ctx, kept)
+	} else if err := s.MeetFor(ctx, sampling, kept.take); err != nil {
+		return cluster.NewReplicaError(cluster.NotReady, err)
+	}
 	if err := s.describeExport(ctx, kept, send); err != nil {
 		return err
 	}

@@ -175,9 +175,13 @@ func (a *Applier) Problems() (problems []cluster.Problem) {
 
 	if a.isBroken() {
 		problems = append(problems, a.brokenProblem())
+	} else if last := a.audited.Load(); last != nil && last.isMemoryDamaged() {
+		problems = append(problems, cluster.Problemf(cluster.BrokenState, "Its data in memory has failed an audit; its log has "+
+			"the details. It is replaced once a majority of the nodes has passed theirs, so start any node that is down. "+
+			"If it is the only node, or most nodes report this, see %s.", bugsPage))
 	}
 
-	if failed := a.State.Watch.Failed(); failed != "" {
+	if failed := a.failedWork(); failed != "" {
 		problems = append(problems, cluster.Problemf(cluster.WorkFailed, "A bug has stopped some of its work: %s. "+
 			"Sales continue, and its log has the stack trace. Restart the node to try again, and see %s.", failed, bugsPage))
 	}

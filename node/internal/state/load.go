@@ -6,7 +6,7 @@ import (
 
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/node/internal/bugs"
 	"dems/node/internal/refusals"
 	"dems/node/storage"
@@ -25,7 +25,7 @@ func (a *Applier) Load() error {
 		}
 		if breach, isBroken := errors.AsType[*fsm.Breach](err); isBroken {
 			return fmt.Errorf("%w: snapshot %s in %s is intact, but: %w; keep the data directory, see %s, and run "+
-				"demsd recover --data-dir %s --to FILE", ErrBug, meta.ID, a.Dir, breach, bugsPage, quote.Shell(a.Dir))
+				"demsd recover --data-dir %s --to FILE", ErrBug, meta.ID, a.Dir, breach, bugsPage, safetext.ShellWord(a.Dir))
 		}
 		if err != nil {
 			return a.Folder.Damaged(fmt.Errorf("snapshot %s in %s cannot be restored: %w", meta.ID, a.Dir, err))

@@ -12,8 +12,13 @@ import (
 	"dems/fsm"
 )
 
-// TestPictures applies entries to two nodes, of which one is late, and to one that has installed a
-// snapshot. It checks which state each of them shows.
+// noOthers is passed to Picture in place of the index at which other nodes have answered.
+const noOthers = 0
+
+// TestPictures applies entries to two nodes, of which one is late, and to one that has installed a snapshot. It checks
+// which state each of them shows. A node takes a picture at the first entry of each PicturePeriod, by the leader's
+// clock. It shows its current state instead if it has been idle for a period, or if other nodes have answered at its
+// current index.
 func TestPictures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
@@ -27,9 +32,9 @@ func TestPictures(t *testing.T) {
 			}
 			s.pictures.follow(entry, s.machine)
 		}
-		shows := func(what string, s *State, others, want uint64) {
+		expectIndex := func(what string, picture *fsm.Picture, want uint64) {
 			t.Helper()
-			if got := s.Picture(others).Index(); got != want {
+			if got := picture.Index(); got != want {
 				t.Errorf("%s shows the events at %d, want %d", what, got, want)
 			}
 		}
@@ -37,26 +42,26 @@ func TestPictures(t *testing.T) {
 			apply(prompt, index+1, time.Duration(index))
 			apply(late, index+1, time.Duration(index))
 		}
-		shows("a busy node", prompt, 0, 1)
+		expectIndex("a busy node", prompt.Picture(noOthers), 1)
 		apply(prompt, 11, PicturePeriod)
-		shows("a node with the next period's first entry", prompt, 0, 11)
-		shows("a node without it", late, 0, 1)
+		expectIndex("a node with the next period's first entry", prompt.Picture(noOthers), 11)
+		expectIndex("a node without it", late.Picture(noOthers), 1)
 		apply(late, 11, PicturePeriod)
-		shows("a node that has caught up", late, 11, 11)
+		expectIndex("a node that has caught up", late.Picture(11), 11)
 		apply(prompt, 12, PicturePeriod+1)
 		apply(late, 12, PicturePeriod+1)
-		shows("a busy node", late, 0, 11)
+		expectIndex("a busy node", late.Picture(noOthers), 11)
 
 		time.Sleep(PicturePeriod)
-		shows("an idle node", prompt, 0, 12)
+		expectIndex("an idle node", prompt.Picture(noOthers), 12)
 		apply(late, 13, PicturePeriod+2)
-		shows("a node that has just become idle", late, 0, 11)
-		shows("a node that learns that others are idle", late, 13, 13)
+		expectIndex("a node that has just become idle", late.Picture(noOthers), 11)
+		expectIndex("a node that learns that others are idle", late.Picture(13), 13)
 
 		restored := newNode()
 		apply(restored, 40, 3*PicturePeriod)
-		restored.pictures = pictures{}
-		shows("a restored node", restored, 0, 40)
+		restored.pictures = pictures{} // as installing a snapshot does
+		expectIndex("a restored node", restored.Picture(noOthers), 40)
 	})
 }
 
@@ -65,14 +70,14 @@ func TestPictures(t *testing.T) {
 func TestPicturesOfALeaderWithoutTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &State{machine: fsm.New(dems.DefaultCities())}
-		apply := func(index, want uint64, data []byte) {
+		apply := func(index, wantShown uint64, data []byte) {
 			t.Helper()
 			if _, err := s.machine.Apply(index, data); err != nil {
 				t.Fatal(err)
 			}
 			s.pictures.follow(&raft.Log{Index: index}, s.machine)
-			if got := s.Picture(0).Index(); got != want {
-				t.Errorf("after %d the events at %d are shown, want %d", index, got, want)
+			if got := s.Picture(noOthers).Index(); got != wantShown {
+				t.Errorf("after %d the events at %d are shown, want %d", index, got, wantShown)
 			}
 		}
 		registration := cluster.Registration{ID: "fe1", Session: 7, Time: time.UnixMilli(1)}
@@ -85,7 +90,7 @@ func TestPicturesOfALeaderWithoutTime(t *testing.T) {
 			})
 		}
 		apply(2, 1, batch(1, 0))
-		apply(3, 3, batch(2, PicturePeriod))
+		apply(3, 3, batch(2, PicturePeriod)) // the first of a new period
 		apply(4, 3, batch(3, PicturePeriod))
 	})
 }

@@ -29,8 +29,9 @@ func (f *fixture) persist(t *testing.T, change func([]byte) []byte) (isKept bool
 	}
 	defer taken.Release()
 
+	const configurationIndex = 1
 	_, transport := raft.NewInmemTransport("n1")
-	sink, err := f.Folder.Snapshots.Create(1, f.State.Applied(), 3, raft.Configuration{}, 1, transport)
+	sink, err := f.Folder.Snapshots.Create(raft.SnapshotVersionMax, f.State.Applied(), testTerm, raft.Configuration{}, configurationIndex, transport)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,9 +45,11 @@ func (f *fixture) persist(t *testing.T, change func([]byte) []byte) (isKept bool
 	return slices.ContainsFunc(kept, func(meta *raft.SnapshotMeta) bool { return meta.ID == sink.ID() }), err
 }
 
+// A node reads each new snapshot back. If it was written wrongly, the node reports the cause, keeps its earlier
+// snapshot of index 5, and continues to run.
 func TestSnapshotIsReadBack(t *testing.T) {
 	f := newFixture(t)
-	f.ApplyBatch([]*raft.Log{entry(2, 0), entry(5, 1)})
+	f.ApplyBatch([]*raft.Log{registrationAt(2), batchAt(5, 1)})
 	var older bytes.Buffer
 	if isKept, err := f.persist(t, func(data []byte) []byte { older.Write(data); return data }); !isKept {
 		t.Fatal(err)
@@ -54,11 +57,17 @@ func TestSnapshotIsReadBack(t *testing.T) {
 
 	// This snapshot is larger than Raft's buffer, so most of it is read from the file.
 	for number := uint64(2); number < 200; number++ {
-		f.Apply(entry(number+4, number))
+		f.Apply(batchAt(number+4, number)) // batch 1 was at index 5
+	}
+	flipBit := func(data []byte) []byte {
+		if len(data) >= 100 { // only within a large write, so that a header stays readable
+			data[len(data)/2] ^= 1
+		}
+		return data
 	}
 	for cause, change := range map[string]func([]byte) []byte{
 		"it is truncated": func([]byte) []byte { return nil },
-		"wrong checksum":  func(data []byte) []byte { data[len(data)/2] ^= byte(min(1, len(data)/100)); return data },
+		"wrong checksum":  flipBit,
 		"it holds":        func([]byte) []byte { return older.Next(older.Len()) }, // intact, but of another state
 	} {
 		isKept, err := f.persist(t, change)
@@ -70,7 +79,7 @@ func TestSnapshotIsReadBack(t *testing.T) {
 		}
 	}
 
-	if isKept, err := f.persist(t, same); !isKept || f.SnapshotFailure() != nil {
+	if isKept, err := f.persist(t, unchanged); !isKept || f.SnapshotFailure() != nil {
 		t.Errorf("an intact snapshot: %v", err)
 	}
 }

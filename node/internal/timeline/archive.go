@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,7 +16,7 @@ import (
 
 // Archive is what a log directory and a directory of backups hold.
 type Archive struct {
-	Histories []*History
+	Histories []*History // those of one cluster are adjacent
 	Unusable  []Unusable
 
 	families []*family
@@ -133,29 +132,4 @@ func (a *Archive) familyOf(id cluster.ID) *family {
 	f := &family{cluster: id}
 	a.families = append(a.families, f)
 	return f
-}
-
-// Choose returns the one history whose name begins with prefix. Otherwise the error lists the histories. It never
-// prefers the newest, because that may be the empty cluster of a new server.
-func (a *Archive) Choose(prefix string) (*History, error) {
-	var (
-		matching []*History
-		list     strings.Builder
-	)
-	for _, h := range a.Histories {
-		if strings.HasPrefix(h.Name, strings.ToLower(prefix)) {
-			matching = append(matching, h)
-		}
-		fmt.Fprintf(&list, "\n  --history %s  %s", h.Name, h)
-	}
-
-	switch len(matching) {
-	case 1:
-		return matching[0], nil
-	case 0:
-		return nil, fmt.Errorf("there is no history %q. The directories contain:%s", prefix, &list)
-	}
-	return nil, fmt.Errorf("the directories contain %d histories, because of a restore, a rollback or another cluster:%s\n"+
-		"Next: run the command again with the flag of the history that has your sales. If you have lost a server,\n"+
-		"  a history that began afterwards is probably the new server's empty cluster", len(a.Histories), &list)
 }

@@ -101,16 +101,21 @@ func (h *History) Read(ctx context.Context, first uint64,
 
 // String describes h for an operator who has to choose a history.
 func (h *History) String() string {
-	var times []time.Time
-	for _, part := range h.Parts {
-		times = append(times, part.From, part.Until)
-	}
-	for _, backup := range h.Backups {
-		times = append(times, backup.At)
-	}
-
-	format := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+	from, until := h.Period()
 	return fmt.Sprintf("from %s to %s, up to entry %d (backups: %d, log files: %d)",
-		format(slices.MinFunc(times, time.Time.Compare)), format(slices.MaxFunc(times, time.Time.Compare)), h.End(),
-		len(h.Backups), len(h.Parts))
+		from.Format(time.RFC3339), until.Format(time.RFC3339), h.End(), len(h.Backups), len(h.Parts))
+}
+
+// Absorb makes h the only history of its cluster. others are all the other ones, and must have only backups.
+func (h *History) Absorb(others []*History) {
+	for _, other := range others {
+		for _, backup := range other.Backups {
+			if !slices.Contains(h.Backups, backup) {
+				h.Backups = append(h.Backups, backup)
+			}
+		}
+	}
+	slices.SortStableFunc(h.Backups, func(a, b Backup) int { return cmp.Compare(a.ID.Index, b.ID.Index) })
+	h.Name = h.Cluster.String()
+	h.Fork = 0
 }

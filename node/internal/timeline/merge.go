@@ -182,8 +182,15 @@ func (p Part) isAbout(at time.Time) bool {
 // a plain gap. Even then, no state mixes two histories, because no replay crosses a gap.
 func closestBefore(histories []*History, index uint64, at time.Time) (closest []*History) {
 	var latest time.Time
+	// at may already include one such margin.
+	future := time.Now().Add(2 * replica.MaxAhead)
 	for _, h := range histories {
-		switch ended := h.timeUpTo(index); {
+		ended := h.timeUpTo(index)
+		if ended.After(future) && !at.After(future) { // the clock was ahead, which is no sign of a rollback
+			ended = time.Time{}
+		}
+
+		switch {
 		case ended.After(at):
 		case ended.After(latest):
 			latest = ended

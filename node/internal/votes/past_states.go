@@ -29,8 +29,7 @@ func (h *PastStates) slotLocked(index uint64) *stateDigest {
 	return &h.states[index%uint64(len(h.states))]
 }
 
-// Add records digest as that of the state after the entry at index. It replaces an earlier digest for the same index,
-// which happens when an audit finds corrupted memory and recomputes the digest.
+// Add records digest as that of the state after the entry at index. It replaces an earlier digest for the same index.
 func (h *PastStates) Add(index uint64, digest cluster.Digest) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	"dems/cluster"
 )
 
+// digestOf returns a digest that is different for each number, and never zero.
 func digestOf(number uint64) cluster.Digest {
 	return cluster.Digest{byte(number), byte(number >> 8), 1}
 }
@@ -22,7 +23,7 @@ func TestPastStatesForgetsTheOldest(t *testing.T) {
 	}
 	for index := range uint64(20) {
 		got, known := h.At(index)
-		want := index == 9 || index == 10 || index == 12
+		want := index == 9 || index == 10 || index == 12 // those added among the last four indexes, 9 to 12
 		if known != want || known && got != digestOf(index) || !known && got != (cluster.Digest{}) {
 			t.Errorf("index %d: %v %v", index, got, known)
 		}
@@ -34,14 +35,14 @@ func TestPastStatesAfterChanges(t *testing.T) {
 	for _, index := range []uint64{2, 5, 6, 9, 10, 12} {
 		h.Add(index, digestOf(index))
 	}
-	h.Add(12, digestOf(700)) // as after an audit that found corrupted memory
+	h.Add(12, digestOf(700)) // replaces the digest at that index
 	if got, known := h.At(12); !known || got != digestOf(700) {
 		t.Errorf("%v %v", got, known)
 	}
 	if got, known := h.At(9); !known || got != digestOf(9) {
 		t.Errorf("%v %v", got, known)
 	}
-	h.Restored(12, digestOf(800))
+	h.Restored(12, digestOf(800)) // a snapshot discards all earlier digests
 	h.Add(15, digestOf(15))
 	for index, want := range map[uint64]cluster.Digest{9: {}, 10: {}, 12: digestOf(800), 15: digestOf(15)} {
 		if got, known := h.At(index); got != want || known == (want == cluster.Digest{}) {
@@ -55,10 +56,11 @@ func TestPastStatesLikeAMap(t *testing.T) {
 	for seed := range uint64(50) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		size := 1 + random.IntN(9)
+		// order has the indexes that were added since the last restore.
 		h, all, order, index := NewPastStates(size), make(map[uint64]cluster.Digest), []uint64(nil), uint64(0)
 		for step := range uint64(60) {
 			restored := random.IntN(10) == 0
-			if gap := random.Uint64N(3); gap > 0 || restored {
+			if gap := random.Uint64N(3); gap > 0 || restored { // a gap of 0 repeats the index
 				index += gap
 				if restored {
 					order = nil
@@ -75,8 +77,9 @@ func TestPastStatesLikeAMap(t *testing.T) {
 			}
 			for asked := range index + 2 {
 				got, known := h.At(asked)
-				there := slices.Contains(order, asked) && asked > 0
-				if known && (!there || got != all[asked]) || !known && there && asked+uint64(size) > index {
+				wasAdded := slices.Contains(order, asked) && asked > 0
+				// At must return only values that were added. It may forget one only when its index is size or more behind.
+				if known && (!wasAdded || got != all[asked]) || !known && wasAdded && asked+uint64(size) > index {
 					t.Fatalf("seed %d, step %d, index %d of %d: %v %v, want %v", seed, step, asked, index, got, known, all[asked])
 				}
 			}

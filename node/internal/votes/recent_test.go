@@ -12,20 +12,30 @@ import (
 	"dems/cluster"
 )
 
-func ballots(session uint64, first, last, size int) []Ballot {
+// batches describes the batches of a session with the numbers from first to last.
+type batches struct {
+	session     uint64
+	first, last int
+	resultBytes int // of each
+}
+
+// ballots returns a vote with its results for each of b. Its log index is the number of the batch.
+func ballots(b batches) []Ballot {
 	var all []Ballot
-	for number := first; number <= last; number++ {
-		vote := cluster.Vote{Index: uint64(number), Session: session, Batch: uint64(number)}
-		all = append(all, Ballot{Vote: vote, Results: make([]byte, size)})
+	for number := b.first; number <= b.last; number++ {
+		vote := cluster.Vote{Index: uint64(number), Session: b.session, Batch: uint64(number)}
+		all = append(all, Ballot{Vote: vote, Results: make([]byte, b.resultBytes)})
 	}
 	return all
 }
 
+// Beyond softLimitBytes, only the newest keptResults ballots keep their results. Here, those alone are twice that
+// limit.
 func TestOldVotesOutlastTheirResults(t *testing.T) {
 	const count, size = maxRecentBallots + 10, 2 * softLimitBytes / keptResults
 	r, results := NewRecent(), make([]byte, size)
-	for _, b := range ballots(1, 1, count, 0) {
-		b.Results = results
+	for _, b := range ballots(batches{session: 1, first: 1, last: count, resultBytes: 0}) {
+		b.Results = results // shared, to save memory
 		r.Publish([]Ballot{b})
 	}
 
@@ -35,6 +45,7 @@ func TestOldVotesOutlastTheirResults(t *testing.T) {
 	if _, found := r.Find(1, count-keptResults); found {
 		t.Error("a ballot without its results is found")
 	}
+	// This is what a new stream would get: all votes, from the oldest on.
 	if votes, _, _, _ := r.after(0, true, func(*cluster.Vote) bool { return true }); len(votes) != maxRecentBallots {
 		t.Errorf("%d votes", len(votes))
 	}
@@ -42,41 +53,45 @@ func TestOldVotesOutlastTheirResults(t *testing.T) {
 
 func TestRecentVotesForgetTheOldest(t *testing.T) {
 	r := NewRecent()
-	r.Publish(ballots(1, 1, maxRecentBallots+10, 1))
+	r.Publish(ballots(batches{session: 1, first: 1, last: maxRecentBallots + 10, resultBytes: 1}))
 	if _, found := r.Find(1, 10); found || r.Size() != maxRecentBallots {
 		t.Fatalf("batch 10 is still there, %d bytes", r.Size())
 	}
 	if b, found := r.Find(1, 11); !found || b.Vote.Index != 11 {
 		t.Fatalf("batch 11: %+v %v", b, found)
 	}
-	again := ballots(1, 11, 11, 1)
+	again := ballots(batches{session: 1, first: 11, last: 11, resultBytes: 1})
 	again[0].Vote.Index = 9999 // the same batch, proposed twice
 	r.Publish(again)
 	if b, found := r.Find(1, 11); !found || b.Vote.Index != 9999 {
 		t.Fatalf("batch 11: %+v %v", b, found)
 	}
-	r.Publish(ballots(2, 1, 3, maxRecentBytes/2))
+	// Only two of these fit.
+	r.Publish(ballots(batches{session: 2, first: 1, last: 3, resultBytes: maxRecentBytes / 2}))
 	if b, found := r.Find(2, 3); !found || len(b.Results) != maxRecentBytes/2 || r.Size() > maxRecentBytes {
 		t.Fatalf("%v, %d bytes", found, r.Size())
 	}
 	if _, found := r.Find(2, 1); found || len(r.ballots) != 2 {
 		t.Fatalf("%d ballots", len(r.ballots))
 	}
-	r.Publish(ballots(3, 1, 1, maxRecentBytes+1)) // more than fits, so it is kept alone
+	r.Publish(ballots(batches{session: 3, first: 1, last: 1, resultBytes: maxRecentBytes + 1})) // more than fits, so it is kept alone
 	if _, found := r.Find(3, 1); !found || len(r.ballots) != 1 {
 		t.Fatal("the largest results are not kept")
 	}
-	r.Publish(ballots(4, 1, 100, 1000))
+	// Huge results count as only about half of the limit, so they leave room for small ones.
+	r.Publish(ballots(batches{session: 4, first: 1, last: 100, resultBytes: 1000}))
 	if _, found := r.Find(3, 1); !found {
 		t.Fatal("the next batches have pushed the largest results out")
 	}
 }
 
+// A stream for session 1 gets that session's earlier votes (1 to 3), and then the new ones for that session (7) or for
+// none (8). It gets none of session 2.
 func TestStreamReplaysThenFollows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := NewRecent()
-		r.Publish(ballots(1, 1, 3, 1))
-		r.Publish(ballots(2, 4, 5, 1))
+		r.Publish(ballots(batches{session: 1, first: 1, last: 3, resultBytes: 1}))
+		r.Publish(ballots(batches{session: 2, first: 4, last: 5, resultBytes: 1}))
 		ctx, cancel := context.WithCancel(t.Context())
 		var got []uint64
 		done := make(chan error, 1)
@@ -89,9 +104,9 @@ func TestStreamReplaysThenFollows(t *testing.T) {
 			})
 		}()
 		synctest.Wait()
-		r.Publish(ballots(2, 6, 6, 1))
-		r.Publish(ballots(1, 7, 7, 1))
-		r.Publish(ballots(0, 8, 8, 1)) // no batch
+		r.Publish(ballots(batches{session: 2, first: 6, last: 6, resultBytes: 1}))
+		r.Publish(ballots(batches{session: 1, first: 7, last: 7, resultBytes: 1}))
+		r.Publish(ballots(batches{session: 0, first: 8, last: 8, resultBytes: 1})) // an entry that belongs to no session
 		synctest.Wait()
 		cancel()
 		if err := <-done; !errors.Is(err, context.Canceled) || fmt.Sprint(got) != "[1 2 3 7 8]" || len(r.readers) != 0 {
@@ -112,12 +127,13 @@ func TestSlowReadersAreCutOff(t *testing.T) {
 			})
 		}()
 		synctest.Wait()
-		r.Publish(ballots(1, 1, 1, 1))
+		r.Publish(ballots(batches{session: 1, first: 1, last: 1, resultBytes: 1}))
 		synctest.Wait()
+		// While the reader is blocked, one vote more is published than is kept.
 		for first := 2; first < 2+maxRecentBallots; first += 1024 {
-			r.Publish(ballots(1, first, first+1023, 1))
+			r.Publish(ballots(batches{session: 1, first: first, last: first + 1023, resultBytes: 1}))
 		}
-		r.Publish(ballots(1, 1, 1, 1))
+		r.Publish(ballots(batches{session: 1, first: 1, last: 1, resultBytes: 1}))
 		close(blocked)
 		if err := <-done; !errors.Is(err, errTooSlow) {
 			t.Fatal(err)
@@ -128,7 +144,7 @@ func TestSlowReadersAreCutOff(t *testing.T) {
 // TestNewReadersAreNotSlow starts streams while votes are published that drop the oldest ones.
 func TestNewReadersAreNotSlow(t *testing.T) {
 	r := NewRecent()
-	largest := ballots(1, 1, 1, maxRecentBytes)
+	largest := ballots(batches{session: 1, first: 1, last: 1, resultBytes: maxRecentBytes})
 	r.Publish(largest)
 	stop := make(chan struct{})
 	var group sync.WaitGroup
@@ -163,7 +179,7 @@ func TestStreamsEnd(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	r.Publish(ballots(1, 1, 1, 1))
+	r.Publish(ballots(batches{session: 1, first: 1, last: 1, resultBytes: 1}))
 	failing := errors.New("the reader is gone")
 	if err := r.Stream(t.Context(), nil, 1, func([]cluster.Vote) error { return failing }); !errors.Is(err, failing) {
 		t.Fatal(err)
@@ -176,11 +192,14 @@ func TestStreamsEnd(t *testing.T) {
 	}
 }
 
+// The repair managers of other nodes stream the votes of all sessions. Those are collected for gatherTime and sent
+// together, except during hurryTime after a call of Hurry.
 func TestVotesForManagersAreGathered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		const allSessions = 0
 		r := NewRecent()
 		messages := make(chan int, 10)
-		go r.Stream(t.Context(), nil, 0, func(votes []cluster.Vote) error {
+		go r.Stream(t.Context(), nil, allSessions, func(votes []cluster.Vote) error {
 			messages <- len(votes)
 			return nil
 		})
@@ -194,29 +213,31 @@ func TestVotesForManagersAreGathered(t *testing.T) {
 			}
 		}
 
-		r.Publish(ballots(1, 1, 1, 1))
+		r.Publish(ballots(batches{session: 1, first: 1, last: 1, resultBytes: 1}))
 		synctest.Wait()
-		r.Publish(ballots(1, 2, 2, 1))
+		r.Publish(ballots(batches{session: 1, first: 2, last: 2, resultBytes: 1}))
 		expect(2, gatherTime)
 
-		r.Publish(ballots(1, 3, 3, 1))
+		r.Publish(ballots(batches{session: 1, first: 3, last: 3, resultBytes: 1}))
 		synctest.Wait()
 		r.Hurry()
 		expect(1, 0)
-		r.Publish(ballots(1, 4, 4, 1))
+		r.Publish(ballots(batches{session: 1, first: 4, last: 4, resultBytes: 1}))
 		expect(1, 0)
 
 		time.Sleep(hurryTime)
-		r.Publish(ballots(1, 5, 5, 1))
+		r.Publish(ballots(batches{session: 1, first: 5, last: 5, resultBytes: 1}))
 		expect(1, gatherTime)
 	})
 }
 
+// TestAwaitedResults waits for batch 7 of session 1. Another session's batch 7, with results of another size, comes
+// first.
 func TestAwaitedResults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, stopped := NewRecent(), make(chan struct{})
-		time.AfterFunc(time.Second, func() { r.Publish(ballots(2, 7, 7, 1)) })
-		time.AfterFunc(2*time.Second, func() { r.Publish(ballots(1, 6, 8, 3)) })
+		time.AfterFunc(time.Second, func() { r.Publish(ballots(batches{session: 2, first: 7, last: 7, resultBytes: 1})) })
+		time.AfterFunc(2*time.Second, func() { r.Publish(ballots(batches{session: 1, first: 6, last: 8, resultBytes: 3})) })
 		for range 2 { // before it is published, and afterwards
 			if b, err := r.Await(t.Context(), stopped, 1, 7); err != nil || b.Vote.Batch != 7 || len(b.Results) != 3 {
 				t.Errorf("got %+v, %v", b, err)

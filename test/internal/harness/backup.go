@@ -52,7 +52,7 @@ func FirstRecords(log []byte, count int) []byte {
 
 // Rewind resets every writer's model to a sequence, and compares answers with what the cluster
 // remembers: it repeats the answers to the last writes before the sequence, and does not know the
-// first write after it. rewind returns how many writes there were before and after.
+// first write after it. Rewind returns how many writes there were before and after.
 func (tr *Traffic) Rewind(sequence uint64) (before, after int) {
 	tr.T.Helper()
 	const asked = 20 // writes that each writer repeats

@@ -192,7 +192,7 @@ func (c *Cluster) Follower() string {
 }
 
 // PID returns the process ID of a child, 0 if it is not running. A pid file may outlive its
-// process, and another program may have the number by now, so pid also checks the program and its
+// process, and another program may have the number by now, so PID also checks the program and its
 // arguments.
 func (c *Cluster) PID(name string) int {
 	data, err := os.ReadFile(filepath.Join(c.DataDir, name, "pid"))
@@ -290,8 +290,8 @@ func (c *Cluster) WaitHealthy(within time.Duration) {
 	})
 }
 
-// WaitSaid waits until a server has logged a text.
-func (c *Cluster) WaitSaid(name, text string) {
+// WaitForLog waits until a server has logged a text.
+func (c *Cluster) WaitForLog(name, text string) {
 	c.T.Helper()
 	Eventually(c.T, ReadyDeadline, name+" logs "+text, func() error {
 		if c.Logged([]string{name}, text) == 0 {

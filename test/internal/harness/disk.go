@@ -53,8 +53,8 @@ func makeDisk(image string) error {
 	return exec.Command("mkfs.ext4", "-q", image).Run()
 }
 
-// WatchClosely reports whether a condition became true in time. It looks every millisecond.
-func WatchClosely(within time.Duration, condition func() bool) bool {
+// PollUntil reports whether a condition became true in time. It looks every millisecond.
+func PollUntil(within time.Duration, condition func() bool) bool {
 	deadline, tick := time.Now().Add(within), time.Tick(time.Millisecond)
 	for {
 		late := time.Now().After(deadline)
@@ -125,7 +125,7 @@ func (c *ProcessCluster) mountedDisk(name string) (*os.File, error) {
 func (c *ProcessCluster) OpenDisk(name string) (disk *os.File) {
 	c.T.Helper()
 	var err error
-	WatchClosely(ReadyDeadline, func() bool {
+	PollUntil(ReadyDeadline, func() bool {
 		disk, err = c.mountedDisk(name)
 		return err == nil || c.Child(name).HasEnded()
 	})
@@ -151,7 +151,7 @@ func (c *ProcessCluster) WaitFlushes(name string, more int) {
 	}
 
 	before := flushes()
-	WatchClosely(2*time.Second, func() bool { return flushes() >= before+more })
+	PollUntil(2*time.Second, func() bool { return flushes() >= before+more })
 	c.T.Logf("%s has flushed %d times, %d wanted", name, flushes()-before, more)
 }
 
@@ -185,7 +185,7 @@ func (c *ProcessCluster) CutPower(names ...string) {
 			path, err := os.ReadFile(attachments[name])
 			return err != nil || !strings.HasSuffix(c.Image(name)+"\n", string(path))
 		}
-		if !WatchClosely(StopDeadline, detached) {
+		if !PollUntil(StopDeadline, detached) {
 			c.T.Fatalf("the disk of %s is still in use", name)
 		}
 	}

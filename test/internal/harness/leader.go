@@ -17,9 +17,9 @@ const (
 	settledAfterFailure = 500 // answers after which a failure has no effect any more
 )
 
-// Leading returns the name of the leader. It first waits until every node is a healthy voter and
+// WaitForStableLeader returns the name of the leader. It first waits until every node is a healthy voter and
 // has applied all entries, because a node may learn of a new leader late.
-func (c *Cluster) Leading() string {
+func (c *Cluster) WaitForStableLeader() string {
 	c.T.Helper()
 	c.WaitHealthy(30 * time.Second)
 	reached := uint64(0)
@@ -35,11 +35,11 @@ func (c *Cluster) Leading() string {
 	return status.Leader
 }
 
-// WaitLed waits until another node leads.
-func (c *Cluster) WaitLed(before string) {
+// WaitForNewLeader waits until a node other than oldLeader is the leader.
+func (c *Cluster) WaitForNewLeader(oldLeader string) {
 	c.T.Helper()
-	c.waitStatus(20*time.Second, "another leader than "+before, func(status ClusterStatus) bool {
-		return status.Leader != "" && status.Leader != before
+	c.waitStatus(20*time.Second, "another leader than "+oldLeader, func(status ClusterStatus) bool {
+		return status.Leader != "" && status.Leader != oldLeader
 	})
 }
 
@@ -71,17 +71,25 @@ func (o *outages) Measure(fail func()) {
 	o.All = append(o.All, o.Traffic.Between(begin, time.Now()))
 }
 
-// OfLeader measures repeated failures of the leader.
-func (o *outages) OfLeader(times int, fail func(leader string)) {
+// MeasureLeaderFailures measures repeated failures of the leader.
+func (o *outages) MeasureLeaderFailures(times int, fail func(leader string)) {
 	for range times {
-		leader := o.members.Leading()
+		leader := o.members.WaitForStableLeader()
 		o.Measure(func() { fail(leader) })
 	}
 }
 
-// Expect ends the traffic, checks that no request failed and no answer was wrong, and compares the
-// pauses with the claims.
-func (o *outages) Expect(what string, typical, longest, read time.Duration) {
+// OutageLimits are the longest delays that a kind of failure may cause. Only the full scale enforces them; see
+// ExpectWithin.
+type OutageLimits struct {
+	MedianPause  time.Duration // between acknowledged writes, over all measured failures
+	LongestPause time.Duration
+	SlowestRead  time.Duration
+}
+
+// FinishAndCheck ends the traffic, checks that no request failed and no answer was wrong, and compares the
+// pauses and reads with limits.
+func (o *outages) FinishAndCheck(what string, limits OutageLimits) {
 	t := o.members.T
 	t.Helper()
 	o.Traffic.Finish()
@@ -95,9 +103,9 @@ func (o *outages) Expect(what string, typical, longest, read time.Duration) {
 	slices.Sort(pauses)
 	t.Logf("%s, %d times: longest pause between acknowledged writes p50 %v, max %v; slowest read p50 %v, max %v; each: %v", what,
 		len(o.All), Rounded(quantile(pauses, 0.5)), Rounded(quantile(pauses, 1)), Rounded(quantile(reads, 0.5)), Rounded(quantile(reads, 1)), pauses)
-	ExpectWithin(t, what+": typical pause", quantile(pauses, 0.5), typical)
-	ExpectEachWithin(t, what+": pause", pauses, longest)
-	ExpectEachWithin(t, what+": slowest read", reads, read)
+	ExpectWithin(t, what+": typical pause", quantile(pauses, 0.5), limits.MedianPause)
+	ExpectEachWithin(t, what+": pause", pauses, limits.LongestPause)
+	ExpectEachWithin(t, what+": slowest read", reads, limits.SlowestRead)
 }
 
 // LeaderNow returns the leader that the front end reports.

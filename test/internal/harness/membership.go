@@ -33,7 +33,7 @@ func (c *ProcessCluster) Add(name string) {
 	c.T.Helper()
 	c.Enroll(name)
 	c.Start(name)
-	c.WaitSaid(name, "demsctl cluster add "+name+" "+c.Addresses[name])
+	c.WaitForLog(name, "demsctl cluster add "+name+" "+c.Addresses[name])
 	ExpectRefusal(c.T, c.health(name), 1, "demsctl cluster add")
 
 	c.Demsctl("cluster", "add", name, c.Addresses[name])

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"dems/access"
+	"dems/internal/signin"
 	"dems/test/internal/launch"
 	"dems/test/testport"
 	"dems/transport"
@@ -96,6 +97,7 @@ func (c *ProcessCluster) Prepare() {
 	t.Helper()
 	c.Addresses, c.urls = map[string]string{}, map[string]string{}
 	MustSucceed(t, errors.Join(transport.CreateAuthority(c.PKI()), access.CreateKey(c.PKI(), c.PKI(), "tokens")))
+	MustSucceed(t, signin.WriteKey(c.PKI(), c.PKI()))
 	for _, name := range c.Nodes {
 		c.Addresses[name] = testport.Address(t)
 	}
@@ -158,11 +160,11 @@ func (c *ProcessCluster) Start(name string, flags ...string) {
 }
 
 // AddFrontEnd starts another front end that the test can restart. It does not wait for it.
-func (c *ProcessCluster) AddFrontEnd(name string) *Cluster {
+func (c *ProcessCluster) AddFrontEnd(name string, flags ...string) *Cluster {
 	c.T.Helper()
 	c.Issue(transport.RoleFrontEnd, name)
 	c.urls[name] = "http://" + testport.Address(c.T)
-	c.Start(name)
+	c.Start(name, flags...)
 	return &Cluster{T: c.T, DataDir: c.DataDir, Nodes: c.Nodes, URL: c.urls[name], Client: c.Client}
 }
 
@@ -188,7 +190,7 @@ func (c *ProcessCluster) Suspend(name string) (resume func()) {
 	return func() { _ = p.Signal(syscall.SIGCONT) } // it may have ended
 }
 
-// Kill ends a process at once; it stays dead until start.
+// Kill ends a process at once; it stays dead until Start is called.
 func (c *ProcessCluster) Kill(name string) {
 	c.T.Helper()
 	if err := c.Child(name).End(syscall.SIGKILL); err != nil {

@@ -104,8 +104,8 @@ type SoldOrder struct {
 	}
 }
 
-// FindsUsed reports whether a scan was refused because the ticket is checked in.
-func FindsUsed(scan Outcome) bool {
+// IsAlreadyCheckedIn reports whether a scan was refused because the ticket is checked in.
+func IsAlreadyCheckedIn(scan Outcome) bool {
 	return scan.Status == 1 && strings.Contains(scan.Stdout+scan.Stderr, "already_checked_in")
 }
 

@@ -20,7 +20,7 @@ const StepDeadline = 30 * time.Second
 // Failpoints is the folder with the files that stop nodes at steps of a replacement.
 type Failpoints struct{ Dir string }
 
-// Arm stops every node that reaches a step, until disarm.
+// Arm stops every node that reaches a step, until Disarm is called.
 func (f Failpoints) Arm(t *testing.T, step string) {
 	t.Helper()
 	MustSucceed(t, os.WriteFile(filepath.Join(f.Dir, step), nil, 0o644))

@@ -96,7 +96,14 @@ func (r *report) finish(p *packageRun, outcome string) {
 		r.failedPackages = append(r.failedPackages, p)
 	}
 
+	var lastTest string
 	for _, e := range p.output {
+		// go test -json omits the lines that say which of several parallel tests prints next, and test/tally needs them.
+		if r.isVerbose && e.Test != "" && e.Test != lastTest && !strings.HasPrefix(e.Output, "=== ") {
+			r.print("=== NAME  " + e.Test + "\n")
+		}
+		lastTest = e.Test
+
 		isOfFailure := outcome == "fail" && p.outcomes[e.Test] != "pass" && !strings.HasPrefix(e.Output, "=== ")
 		isResult := e.Test == "" && strings.HasPrefix(e.Output, "ok  \t")
 		if r.isVerbose || isOfFailure || isResult {

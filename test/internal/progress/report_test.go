@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// twoPackages has one package that passes and one that fails, with their events mixed.
+// twoPackages is the interleaved output of go test -json for a package that passes and one that fails. TestD panics, so
+// it has no result. A third package has no tests, and must not be shown.
 var twoPackages = []event{
 	{Action: "start", Package: "good"},
 	{Action: "run", Package: "good", Test: "TestA"},
@@ -44,10 +45,11 @@ func addAll(t *testing.T, r *report, events []event) {
 func TestReportShowsProgressAndFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
-		r := newReport(&out, false)
+		const isVerbose = false
+		r := newReport(&out, isVerbose)
 		r.add([]byte("go: downloading a module\n"))
-		addAll(t, r, twoPackages[:3])
-		r.printIfQuiet()
+		addAll(t, r, twoPackages[:3]) // both packages have started
+		r.printIfQuiet()              // prints nothing before quietTime has passed
 		time.Sleep(quietTime)
 		r.printIfQuiet()
 		addAll(t, r, twoPackages[3:])
@@ -65,13 +67,16 @@ func TestReportShowsProgressAndFailures(t *testing.T) {
 	})
 }
 
-// test/tally attributes each test to the next package that ends.
+// The command test/tally reads this output, and attributes each test to the next package result. The lines of two
+// packages therefore must not be interleaved. Each line belongs to the test that was named last.
 func TestVerboseReportKeepsPackagesApart(t *testing.T) {
 	var out strings.Builder
-	addAll(t, newReport(&out, true), twoPackages)
+	const isVerbose = true
+	addAll(t, newReport(&out, isVerbose), twoPackages)
 
-	want := "--- PASS: TestA (0s)\nok  \tgood\t1s\n" +
-		"=== RUN   TestB\ngot 1, want 2\na log line of a passing test\npanic: cut off\nFAIL\tbad\t1s\n"
+	want := "=== NAME  TestA\n--- PASS: TestA (0s)\nok  \tgood\t1s\n" +
+		"=== RUN   TestB\ngot 1, want 2\n=== NAME  TestC\na log line of a passing test\n" +
+		"=== NAME  TestD\npanic: cut off\nFAIL\tbad\t1s\n"
 	if out.String() != want {
 		t.Errorf("got:\n%s\nwant:\n%s", &out, want)
 	}
@@ -79,6 +84,7 @@ func TestVerboseReportKeepsPackagesApart(t *testing.T) {
 
 func TestFailureOfGoTestIsTheExitStatus(t *testing.T) {
 	var out strings.Builder
+	// "then" separates two runs of go test. The first fails, so the second must not start.
 	status := run([]string{"./missing", "then", "./unreached"}, &out)
 	if status != 1 || !strings.Contains(out.String(), "Failed after") || strings.Contains(out.String(), "unreached") {
 		t.Errorf("status %d:\n%s", status, &out)

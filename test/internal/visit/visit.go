@@ -6,6 +6,7 @@ package visit
 import (
 	_ "embed"
 	"fmt"
+	"slices"
 
 	"github.com/go-json-experiment/json"
 )
@@ -77,4 +78,23 @@ func Parse(text []byte) (r Recording, err error) {
 		return r, fmt.Errorf("read the recorded visit: %w", err)
 	}
 	return r, nil
+}
+
+// OfAccount returns r for a guest who has signed in by email, whose page also reads the guest's name.
+func (r Recording) OfAccount() Recording {
+	r.Arrival = slices.Clone(r.Arrival)
+	afterIdentity := &r.Arrival[1]
+	contact := Request{Method: "GET", Path: "/v1/customers/" + Customer + "/contact?"}
+	afterIdentity.Requests = append(slices.Clip(afterIdentity.Requests), contact)
+	return r
+}
+
+// WithQRCode returns r for a guest who sees the ticket's QR code right after the order. All codes cost the same to draw.
+func (r Recording) WithQRCode() Recording {
+	draw := Request{
+		Method: "POST", Path: "/v1/qr-codes", Headers: []string{"Content-Type: application/json"},
+		Body: `{"codes":["ABCDEFGHIJKLMNOPQRSTUVWXYA"]}`,
+	}
+	r.Confirmation = append(Step{{Requests: []Request{draw}}}, r.Confirmation...)
+	return r
 }

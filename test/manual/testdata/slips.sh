@@ -87,7 +87,8 @@ refused 'add --start-over' again
 again --start-over
 systemctl stop dems-frontend dems-node
 mv /var/lib/dems second-trial
-again --city PAR=Paris --zone Europe/Paris
+prints 'add-types --ids own' demsd setup --city PAR=Paris --zone Europe/Paris --city BER=Berlin --zone Europe/Berlin
+prints Europe/Berlin demsctl city list
 prints Europe/Paris demsctl city list
 prints 'limit: none' demsctl settings
 prints 'Close when over: yes' demsctl settings

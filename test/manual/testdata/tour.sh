@@ -4,6 +4,7 @@ declare -A shows=(
 	["sequencer"]='Z +[0-9]+ +MTLC0001 bookEvent'
 	["replica managers"]='readdition +n2'
 	["city servers"]='OTWA130519.*TORM100519|TORM100519.*OTWA130519'
+	["map of maps"]='TORM100519'
 	["central repository"]='Toronto.*n1 .*fe1 '
 	["UDP"]='"demsd"'
 	["three strikes"]='STRIKES'

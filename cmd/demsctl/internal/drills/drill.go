@@ -20,7 +20,7 @@ import (
 	"dems/drill/target"
 	"dems/drill/traffic"
 	"dems/internal/program/commandline"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 )
 
 // openTimeout is the time limit for finding the containers of a Docker Compose project.
@@ -242,9 +242,9 @@ func repetition(command *cobra.Command, scenario string) string {
 		switch {
 		case flag.Name == "keep": // that directory will already contain this drill's results
 		case flag.NoOptDefVal != "": // a Boolean flag needs "=", or its value would be read as an argument
-			line += " --" + flag.Name + "=" + quote.Shell(value)
+			line += " --" + flag.Name + "=" + safetext.ShellWord(value)
 		default:
-			line += " --" + flag.Name + " " + quote.Shell(value)
+			line += " --" + flag.Name + " " + safetext.ShellWord(value)
 		}
 	})
 	return line

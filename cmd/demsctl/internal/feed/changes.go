@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"dems"
 	"dems/client"
 	"dems/cmd/internal/cli"
 	"dems/internal/stored/bookmark"
@@ -38,7 +39,8 @@ With --post, the command acts as a webhook relay. It signs each change according
 Webhooks specification, sends it to the URL, and retries until it gets a 2xx response. --timeout
 applies to each attempt. If the relay is killed and restarted, it may resend one message, with the
 same webhook-id. A change is split into numbered parts if it is larger than --part-bytes, or if the
-receiver rejects it with status 413.
+receiver rejects it with status 413. On a cluster that was restored from a backup, a relay with
+neither a saved position nor --after starts at the restore.
 
 If this version of demsctl does not recognise a kind of change, it prints the change as JSON or
 relays it unmodified.
@@ -170,6 +172,10 @@ func runChanges(p *cli.Program, ctx context.Context, f *changesFlags) (err error
 
 	begun := false
 	take := func(page *client.ChangePage) error {
+		if f.post != "" && query.After == nil && page.Restored != (dems.Position{}) {
+			query.After, query.Cluster = &page.Restored, page.Cluster
+			return startAtRestore(ctx, p, page, place)
+		}
 		if err := deliver(ctx, page, place); err != nil {
 			return err
 		}
@@ -183,6 +189,9 @@ func runChanges(p *cli.Program, ctx context.Context, f *changesFlags) (err error
 
 	for {
 		err := eachPage(ctx, api, query, take)
+		if errors.Is(err, errStartMoved) {
+			continue
+		}
 		if !begun || !query.Follow || !lacksToken(err) {
 			return err
 		}

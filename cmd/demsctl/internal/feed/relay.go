@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,6 +86,19 @@ func (r *relay) deliver(ctx context.Context, page *client.ChangePage, place *cur
 		}
 	}
 	return nil
+}
+
+// errStartMoved means that the feed has to be read again, from the position that the cursor now has.
+var errStartMoved = errors.New("the relay starts at the restore")
+
+// startAtRestore moves a new relay's cursor past the changes that came from a backup, and returns errStartMoved. They
+// would have new IDs (see webhookID), so the receiver could not recognise those that it has already processed.
+func startAtRestore(ctx context.Context, p *cli.Program, first *client.ChangePage, place *cursor) error {
+	fmt.Fprintf(p.Stderr, "demsctl: the cluster was restored from a backup, so the relay starts at the restore, after %s. "+
+		"Earlier changes may be undelivered. To send them, stop the relay, delete %s, and start it with --after "+
+		"(DEMSCTL_AFTER) and the id of the last change that your receiver has, or with --after 0 for all.\n",
+		first.Restored, cli.Printable(place.path))
+	return cmp.Or(place.save(ctx, first.Cluster, first.Restored, ""), errStartMoved)
 }
 
 // justBefore returns the position immediately before change. There need not be a change at that position.

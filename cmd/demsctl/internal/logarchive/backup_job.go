@@ -85,7 +85,7 @@ func (j *backupJob) unsafeSince() []time.Time {
 func (j *backupJob) run(ctx context.Context) {
 	var tried time.Time
 	if info, err := os.Stat(j.path(triedMark)); err == nil && !info.ModTime().After(time.Now()) {
-		tried = info.ModTime()
+		tried = time.Now().Add(-time.Since(info.ModTime())) // monotonic, so that setting the clock back delays nothing
 	}
 
 	for ctx.Err() == nil {
@@ -158,8 +158,9 @@ func (j *backupJob) take(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// hasBackupSince reports whether the stamp shows a successful backup after moment.
+// hasBackupSince reports whether the stamp shows a successful backup after moment. A stamp in the future is left from a
+// wrong clock, and shows nothing.
 func (j *backupJob) hasBackupSince(moment time.Time) bool {
 	info, err := os.Stat(j.config.Stamp)
-	return err == nil && info.ModTime().After(moment)
+	return err == nil && info.ModTime().After(moment) && !info.ModTime().After(time.Now())
 }

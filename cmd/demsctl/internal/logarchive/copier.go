@@ -36,7 +36,8 @@ var errCopyTimeout = errors.New("it was stopped after a minute")
 type copier struct {
 	config   Config
 	wake     wait.Signal
-	progress string // the content of progressFile
+	progress string               // the content of progressFile
+	intact   map[fileVersion]bool // the checked files of the hour that was copied last
 
 	mu sync.Mutex
 	// waiting has an element for each hour with files that have not been copied. The value is a time before which none
@@ -50,6 +51,9 @@ func openCopier(config Config) (*copier, error) {
 	stored, _ := os.ReadFile(filepath.Join(config.Dir, progressFile)) // without it, everything is copied again
 	c.progress = string(stored)
 	first, isSameDestination := strings.CutPrefix(c.progress, c.progressPrefix())
+	if first > logfile.HourOf(time.Now()) { // the clock was set back, so any earlier hour may have newer files
+		first = ""
+	}
 
 	isDone := os.Remove(filepath.Join(config.Dir, doneMark)) == nil
 
@@ -139,6 +143,10 @@ func (c *copier) copy(ctx context.Context, hour string) error {
 	dir := filepath.Join(c.config.Dir, hour)
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) { // it was pruned, and must not block the later hours
 		return nil
+	}
+
+	if err := c.moveDamagedAside(dir); err != nil {
+		return err
 	}
 
 	// If the progress cannot be stored, the next process just copies more hours than necessary.

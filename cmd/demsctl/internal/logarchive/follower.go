@@ -17,8 +17,8 @@ import (
 	"dems/cluster"
 	"dems/cmd/internal/cli"
 	"dems/internal/program/condition"
+	"dems/internal/stored/backupjob"
 	"dems/internal/stored/logfile"
-	"dems/internal/stored/logstamp"
 	"dems/internal/wait"
 )
 
@@ -50,7 +50,7 @@ type Config struct {
 	Destination string
 	// TakeBackup saves and copies a full backup. It may be nil.
 	TakeBackup func(ctx context.Context) error
-	Stamp      string // see package logstamp; may be ""
+	Stamp      string // see package backupjob; may be ""
 	Logger     *slog.Logger
 }
 
@@ -276,7 +276,7 @@ func (f *follower) save() {
 	}
 	f.cannotSave.Clear(logger, "the log can be saved again")
 	f.copier.add(hour, f.savedAt)
-	f.noteStampError(logstamp.Begin(f.config.Stamp))
+	f.noteStampError(backupjob.BeginProgress(f.config.Stamp))
 
 	if hour != f.pruned {
 		f.pruned = hour
@@ -293,7 +293,7 @@ func (f *follower) updateStamp() {
 	limits := slices.Concat([]time.Time{f.savedAt}, f.copier.unsafeSince(), f.backups.unsafeSince())
 	// A zero time stands for work that an earlier process has left. The stamp then stays where that process put it.
 	if safeAt := slices.MinFunc(limits, time.Time.Compare); !safeAt.IsZero() {
-		f.noteStampError(logstamp.Set(f.config.Stamp, safeAt))
+		f.noteStampError(backupjob.SetProgress(f.config.Stamp, safeAt))
 	}
 }
 

@@ -17,8 +17,8 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
+	"dems/internal/stored/backupjob"
 	"dems/internal/stored/logfile"
-	"dems/internal/stored/logstamp"
 )
 
 // world is a cluster, a disk and a destination for copies.
@@ -175,7 +175,7 @@ func (w *world) expectFiles(want string) {
 
 func (w *world) expectAlarm(want bool) {
 	w.t.Helper()
-	safeAt, isActive := logstamp.Read(w.config.Stamp)
+	safeAt, isActive := backupjob.Progress(w.config.Stamp)
 	if age := time.Since(safeAt); !isActive || want && age < 5*time.Minute || !want && age.Abs() > 5*time.Second {
 		w.t.Errorf("the stamp is %v old (active: %t), want an alarm: %t", age, isActive, want)
 	}
@@ -407,5 +407,35 @@ func TestProblemsThatNeedAPerson(t *testing.T) {
 		if err := Follow(w.t.Context(), w.config); !errors.Is(err, w.readErr) {
 			w.t.Errorf("%v, want %v", err, w.readErr)
 		}
+	})
+}
+
+func TestDamagedFileIsNotCopiedAgain(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.with(func() { clear(w.copied) })
+		if err := os.Truncate(w.paths()[0], 60); err != nil {
+			w.t.Fatal(err)
+		}
+		w.sell(2)
+		w.expectFiles("4-5")
+		if w.stop(); len(w.copied) != 1 || len(w.paths()) != 2 {
+			w.t.Errorf("copied %v of %q, want only the new one of two files", w.copied, w.paths())
+		}
+	})
+}
+
+func TestStampInTheFutureCoversNoGap(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.stop()
+		future := time.Now().AddDate(0, 1, 0)
+		if err := errors.Join(os.WriteFile(w.config.Stamp, nil, 0o600), os.Chtimes(w.config.Stamp, future, future)); err != nil {
+			w.t.Fatal(err)
+		}
+		w.sell(10)
+		w.compacted = 9
+		w.backupErr = errFault
+		w.start()
+		time.Sleep(5 * time.Minute)
+		w.expectAlarm(true)
 	})
 }

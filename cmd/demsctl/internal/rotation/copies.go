@@ -1,11 +1,16 @@
 package rotation
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"dems/client"
 )
+
+var errNoCopies = errors.New("contains no backups to prune: this command recognises only the file names that " +
+	"snapshot rotate uses from feature level 2")
 
 // ThinCopies prunes the copies of backups in dir by the retention rule (see rule.go), without contacting a cluster. It
 // considers only the backups of the same cluster as the newest one, and returns how many it has kept and removed.
@@ -21,8 +26,7 @@ func ThinCopies(dir string, warn func(error)) (kept, removed int, err error) {
 		files = ofCluster(files, files[len(files)-1].cluster)
 	}
 	if len(files) == 0 {
-		return 0, 0, fmt.Errorf("%s contains no backups to prune: this command recognises only the file names "+
-			"that snapshot rotate uses from feature level 2", dir)
+		return 0, 0, fmt.Errorf("%s %w", dir, errNoCopies)
 	}
 
 	isAnyIntact := false
@@ -46,14 +50,26 @@ func ThinCopies(dir string, warn func(error)) (kept, removed int, err error) {
 // checkCopy returns why the backup at path cannot be fully relied on, or nil if it is sound. A doubtful backup is still
 // intact if it only lacks history, or is too new for this version to verify.
 func checkCopy(path string) (isIntact bool, doubt error) {
-	view, err := client.CheckBackup(path)
+	err := readFile(path, func(content io.Reader) (err error) {
+		isIntact, err = checkContent(content)
+		return err
+	})
+	if err != nil {
+		return isIntact, fmt.Errorf("%s: %w", path, err)
+	}
+	return true, nil
+}
+
+// checkContent is like checkCopy, for a backup that is already open.
+func checkContent(content io.Reader) (isIntact bool, doubt error) {
+	view, err := client.CheckBackupFrom(content)
 	switch {
 	case err != nil:
 		return false, err
 	case view.Newer:
-		return true, fmt.Errorf("%s: it is newer than this demsctl", path)
+		return true, errors.New("it is newer than this demsctl")
 	case !view.History.IsWhole():
-		return true, fmt.Errorf("%s: %s", path, view.History.Lack())
+		return true, errors.New(view.History.Lack())
 	}
 	return true, nil
 }

@@ -14,17 +14,10 @@ import (
 	"dems/internal/stored/logfile"
 )
 
-const (
-	// recoverable is how far back any moment can be recovered.
-	recoverable = 48 * time.Hour
-	// keptLog is how long log files are kept. Recovery replays them from an earlier backup, and only one older backup
-	// per day is kept, so the log must reach back at least a day further than recoverable.
-	keptLog = recoverable + 26*time.Hour
-	// maxAssumedBackup limits the guess for the size of a backup if none is known.
-	maxAssumedBackup = 256 << 20
-)
+// maxAssumedBackup limits the guess for the size of a backup if none is known.
+const maxAssumedBackup = 256 << 20
 
-// Log prunes the log archive that continues a directory of backups. It deletes whole hours, and never the newest.
+// Log prunes the log archive that continues a directory of backups. It never touches the newest hour.
 type Log struct {
 	Dir     string
 	Backups string // the directory of the backups; "" if it is unknown
@@ -35,28 +28,25 @@ type Log struct {
 }
 
 // Prune deletes the files of the cluster id that no recoverable moment needs. Like backups, the files from before a
-// restore stay.
+// restore stay. So does everything that no known backup covers.
 func (l *Log) Prune(id cluster.ID) error {
-	keepFrom := time.Now().Add(-keptLog)
-	// If backups have been failing, or the clock has jumped, recovery has to start from an even older one.
-	if base := newestBefore(l.soundBackups(id), time.Now().Add(-recoverable)); base != nil && base.at.Before(keepFrom) {
-		keepFrom = base.at
+	backups := l.checkedBackups(id)
+	hours, err := logfile.Hours(l.Dir)
+	if len(backups) == 0 || len(hours) == 0 {
+		return err
 	}
 
-	hours, err := l.hoursBefore(keepFrom)
-	for _, hour := range hours {
-		err = errors.Join(err, l.remove(hour, func(name logfile.Name) bool { return name.Cluster == id }))
+	rule := newLogRule(backups, hours, time.Now())
+	isCovered := func(name logfile.Name) bool { return name.Cluster == id && name.Last <= rule.covered }
+	// The last hour shows where the archive continues, unless it is in the future.
+	if last := len(hours) - 1; hours[last] <= rule.lastHour {
+		hours = hours[:last]
+	}
+	for _, hour := range slices.DeleteFunc(hours, rule.keepsWhole) {
+		_, failure := l.remove(hour, isCovered)
+		err = errors.Join(err, failure)
 	}
 	return err
-}
-
-func newestBefore(files []*file, moment time.Time) *file {
-	for _, f := range slices.Backward(files) {
-		if f.at.Before(moment) {
-			return f
-		}
-	}
-	return nil
 }
 
 // MakeRoom returns an error if writing that many bytes could stop the sales of a node on the same disk, even after the
@@ -85,8 +75,8 @@ func (l *Log) MakeRoom(id cluster.ID, bytes uint64) error {
 	return nil
 }
 
-// shrink deletes the oldest hours until wanted bytes are free. It keeps those since the newest of backups, because all
-// later files would be useless without them.
+// shrink deletes the oldest hours until wanted bytes are free. It keeps those since the newest of backups, and the
+// files that continue any cluster's last backup, because all later files would be useless without them.
 func (l *Log) shrink(backups []*file, wanted uint64) error {
 	// Without a known backup, it assumes hourly ones.
 	keepFrom := time.Now().Add(-time.Hour)
@@ -94,13 +84,25 @@ func (l *Log) shrink(backups []*file, wanted uint64) error {
 		keepFrom = backups[len(backups)-1].at
 	}
 
+	latest := make(map[cluster.ID]*file)
+	isDispensable := func(name logfile.Name) bool {
+		base, isKnown := latest[name.Cluster]
+		if !isKnown {
+			base = furthest(l.checkedBackups(name.Cluster))
+			latest[name.Cluster] = base
+		}
+		return base == nil || name.Last <= base.index()
+	}
+
 	hours, err := l.hoursBefore(keepFrom)
 	for _, hour := range hours {
 		if err != nil || l.measure().free >= wanted {
 			break
 		}
-		l.Shortened(hour)
-		err = l.remove(hour, func(logfile.Name) bool { return true })
+		var removed int
+		if removed, err = l.remove(hour, isDispensable); removed > 0 {
+			l.Shortened(hour)
+		}
 	}
 	return err
 }
@@ -115,7 +117,16 @@ func (l *Log) measure() space {
 // soundBackups returns the backups of the cluster id that are not marked as doubtful, oldest first.
 func (l *Log) soundBackups(id cluster.ID) []*file {
 	files, _ := list(l.Backups, time.Now()) // the directory does not exist before the first backup
-	return slices.DeleteFunc(ofCluster(files, id.String()), func(f *file) bool { return f.isDoubtful })
+	return withoutDoubtful(ofCluster(files, id.String()))
+}
+
+// checkedBackups is like soundBackups, but verifies those without a mark. Use it before deleting any log.
+func (l *Log) checkedBackups(id cluster.ID) []*file {
+	files := l.soundBackups(id)
+	for _, f := range files {
+		f.checkOnce()
+	}
+	return withoutDoubtful(files)
 }
 
 // hoursBefore returns the hours that ended before moment, except the newest, which shows where the archive continues.
@@ -130,11 +141,11 @@ func (l *Log) hoursBefore(moment time.Time) ([]string, error) {
 
 // remove deletes the files of hour for which matches is true, and then the directory if it is empty. A rotation and
 // the continuous backup may both be doing that, so missing files are no error.
-func (l *Log) remove(hour string, matches func(logfile.Name) bool) error {
+func (l *Log) remove(hour string, matches func(logfile.Name) bool) (removed int, err error) {
 	dir := filepath.Join(l.Dir, hour)
 	names, err := logfile.Names(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+		return 0, err
 	}
 
 	for _, name := range names {
@@ -142,11 +153,12 @@ func (l *Log) remove(hour string, matches func(logfile.Name) bool) error {
 			continue
 		}
 		if err := os.Remove(filepath.Join(dir, name.String())); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
+			return removed, err
 		}
+		removed++
 	}
 	_ = os.Remove(dir) // fails if other files are left
-	return nil
+	return removed, nil
 }
 
 // shrinkLog deletes the oldest log until wanted bytes are free, if it shares the disk with the backups.

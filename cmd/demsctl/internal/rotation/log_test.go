@@ -58,14 +58,11 @@ func (s *loggingServer) pass(hours int, withBackups bool) {
 func (s *loggingServer) leave(free uint64) { s.others += s.log.measure().free - free }
 
 func TestLogCoversTheLast48Hours(t *testing.T) {
-	for name, knowsBackups := range map[string]bool{"backups fail": true, "their directory is unknown": false} {
+	for name, haveBackups := range map[string]bool{"backups fail": false, "backups work": true} {
 		withLog(t, func(s *loggingServer) {
-			if !knowsBackups {
-				s.log.Backups = ""
-			}
 			s.pass(76, true)
 			for range 80 {
-				s.pass(1, !knowsBackups)
+				s.pass(1, haveBackups)
 				backups, _ := list(s.dir, time.Now())
 				base := newestBefore(backups, time.Now().Add(-48*time.Hour))
 				if hours := s.hours(); hours[0] > logfile.HourOf(base.at) || len(hours) > 81 {
@@ -76,12 +73,23 @@ func TestLogCoversTheLast48Hours(t *testing.T) {
 	}
 }
 
+func TestLogThatNoKnownBackupCoversStays(t *testing.T) {
+	for name, backups := range map[string]string{"no directory": "", "an empty directory": t.TempDir()} {
+		withLog(t, func(s *loggingServer) {
+			s.log.Backups = backups
+			if s.pass(5*24, false); len(s.hours()) != 5*24 {
+				s.t.Errorf("with %s, %d hours of five days are kept", name, len(s.hours()))
+			}
+		})
+	}
+}
+
 func TestLogFromBeforeARestoreStays(t *testing.T) {
 	withLog(t, func(s *loggingServer) {
 		s.pass(2, false)
 		before := s.hours()
 		s.status.ID = cluster.ID{2}
-		s.pass(80, false)
+		s.pass(80, true)
 		if hours := s.hours(); !slices.Equal(hours[:2], before) || len(hours) != 2+75 {
 			s.t.Errorf("%d hours are kept: %q", len(hours), hours)
 		}

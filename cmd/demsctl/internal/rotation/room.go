@@ -55,8 +55,8 @@ func victims(files []*file, missing uint64) (chosen []*file, areEnough bool) {
 }
 
 // dispensable returns the backups that may be deleted when the disk is full. It protects the newest one, the newest
-// sound one, and a sound one from today and from each of the previous seven days. It also skips those that have another
-// hard link, because deleting them frees nothing.
+// sound one by time and by index, and a sound one from today and from each of the previous seven days. It also skips
+// those that have another hard link, because deleting them frees nothing.
 //
 // The days are counted back from now, and not among the days that have a backup. Otherwise, old backups would stay
 // protected forever once no new one fits. If the clock is ahead, they lose their protection too early, but are still
@@ -69,10 +69,11 @@ func dispensable(files []*file, now time.Time) []*file {
 		}
 	}
 
+	latest := furthest(withoutDoubtful(files))
 	firstDay := now.UTC().Truncate(24*time.Hour).AddDate(0, 0, 1-essentialDays)
 	return slices.DeleteFunc(slices.Clone(files), func(f *file) bool {
 		isOfThisWeek := f.worth == essential && !f.isDoubtful && !f.at.Before(firstDay)
-		return f == files[len(files)-1] || f == newestSound || isOfThisWeek || f.isLinked
+		return f == files[len(files)-1] || f == newestSound || f == latest || isOfThisWeek || f.isLinked
 	})
 }
 

@@ -1,7 +1,7 @@
 // Package rotation manages a directory of backups. It names them by time and cluster, and prunes them by age
 // (rule.go) and to leave room for a node on the same disk (room.go, futile.go). It never overwrites a backup, and
-// never deletes one of another cluster. It also prunes the log archive that continues them (log.go). It starts no
-// goroutine.
+// never deletes one of another cluster. It also prunes the log archive that continues them (log.go), and the
+// copies of both (copies.go, vault.go). No goroutine outlives a call.
 //
 // A backup is doubtful if it may be damaged or incomplete, and sound otherwise. The help calls these unreliable and
 // reliable.
@@ -20,7 +20,7 @@ import (
 
 	"dems/client"
 	"dems/cluster"
-	"dems/internal/stored/backupname"
+	"dems/internal/stored/backupjob"
 	"dems/internal/stored/durable"
 	"dems/internal/trouble"
 )
@@ -282,7 +282,7 @@ func (r *Rotation) receive(ctx context.Context, path string) (*client.BackupView
 // records the time in r.latest, so that own includes the backup even if that time is in the future.
 func (r *Rotation) freeName(at time.Time) string {
 	for r.latest = at; ; r.latest = r.latest.Add(time.Second) {
-		path := filepath.Join(r.Dir, backupname.Of(r.latest, r.cluster))
+		path := filepath.Join(r.Dir, backupjob.FileName(r.latest, r.cluster))
 		if _, err := os.Lstat(path); err != nil {
 			return path
 		}

@@ -19,7 +19,7 @@ import (
 	"dems/client"
 	"dems/cluster"
 	"dems/fsm"
-	"dems/internal/stored/backupname"
+	"dems/internal/stored/backupjob"
 )
 
 const (
@@ -485,7 +485,7 @@ func TestUnmarkedBackupsAreCheckedOnce(t *testing.T) {
 			}
 		}
 		for _, data := range slices.Concat(slices.Repeat([][]byte{whole}, 3), slices.Repeat([][]byte{damaged}, keptNewest)) {
-			put(backupname.Of(time.Now(), s.status.ID), data)
+			put(backupjob.FileName(time.Now(), s.status.ID), data)
 			time.Sleep(time.Minute)
 		}
 
@@ -521,9 +521,11 @@ func TestDisturbedBackupsLeaveNothing(t *testing.T) {
 	}
 }
 
-func smallBackup(t *testing.T) []byte {
+func smallBackup(t *testing.T) []byte { return backupUpTo(t, 1) }
+
+func backupUpTo(t *testing.T, index uint64) []byte {
 	m := fsm.New(dems.DefaultCities())
-	_, err := m.ApplyConfiguration(1, time.Now(), []cluster.Member{{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}})
+	_, err := m.ApplyConfiguration(index, time.Now(), []cluster.Member{{ID: "n1", Incarnation: 1, Suffrage: cluster.Voter}})
 	var data bytes.Buffer
 	w, beginning := backup.NewWriter(&data, backup.HeadOf(m.Snapshot()))
 	_, writing := m.Snapshot().WriteTo(w.State())
@@ -536,7 +538,7 @@ func smallBackup(t *testing.T) []byte {
 func TestCopiesAreThinnedByTheRule(t *testing.T) {
 	s, whole := newServer(t, 1), smallBackup(t)
 	put := func(hour int, id byte, data []byte) string {
-		name := backupname.Of(time.Date(2020, 1, 1, hour, 0, 0, 0, time.UTC), cluster.ID{id})
+		name := backupjob.FileName(time.Date(2020, 1, 1, hour, 0, 0, 0, time.UTC), cluster.ID{id})
 		if err := os.WriteFile(filepath.Join(s.dir, name), data, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -565,7 +567,7 @@ func TestCopiesAreThinnedByTheRule(t *testing.T) {
 func TestThinningFailsIfAllCopiesAreDamaged(t *testing.T) {
 	s, whole := newServer(t, 1), smallBackup(t)
 	for hour := range 4 * 24 {
-		name := backupname.Of(time.Date(2020, 1, 1, hour, 0, 0, 0, time.UTC), s.status.ID)
+		name := backupjob.FileName(time.Date(2020, 1, 1, hour, 0, 0, 0, time.UTC), s.status.ID)
 		if err := os.WriteFile(filepath.Join(s.dir, name), whole[:len(whole)-1], 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -1,14 +1,18 @@
 package rotation
 
 import (
+	"bufio"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
+	"dems/client"
 	"dems/cluster"
-	"dems/internal/stored/backupname"
+	"dems/internal/stored/backupjob"
 )
 
 const (
@@ -28,7 +32,7 @@ const (
 	hourly                 // one of the keptNewest newest; backups are normally taken every hour
 	daily                  // the last of its day
 	monthly                // the last of its month
-	essential              // one of the essentialDays newest daily backups
+	essential              // one of the essentialDays newest daily backups, or the one with the latest sales
 )
 
 // periods defines how many periods keep a backup, for each worth. Two backups are in the same period if layout formats
@@ -53,6 +57,44 @@ type file struct {
 	isDoubtful bool
 	isChecked  bool // if not, isDoubtful is not known yet
 	worth      worth
+
+	knownIndex *uint64 // see index
+}
+
+// index returns the index of the backup's last entry, or 0 if that cannot be read. Unlike the time in the name, it
+// doesn't depend on a clock.
+func (f *file) index() uint64 {
+	if f.knownIndex == nil && readFile(f.path, f.readIndex) != nil {
+		return 0
+	}
+	return *f.knownIndex
+}
+
+// headReaders have buffers of the size that ReadBackupID would otherwise allocate for each of hundreds of files.
+var headReaders = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 64<<10) }}
+
+func (f *file) readIndex(content io.Reader) error {
+	buffered := headReaders.Get().(*bufio.Reader)
+	defer headReaders.Put(buffered)
+	buffered.Reset(content)
+
+	id, err := client.ReadBackupID(buffered)
+	f.knownIndex = &id.Index
+	return err
+}
+
+// furthest returns the last of the files with the highest index, or nil if there are none.
+func furthest(files []*file) (found *file) {
+	for _, f := range files {
+		if found == nil || f.index() >= found.index() {
+			found = f
+		}
+	}
+	return found
+}
+
+func withoutDoubtful(files []*file) []*file {
+	return slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return f.isDoubtful })
 }
 
 // list returns the backups in dir, oldest first. It omits those dated after until. They are the result of a wrong
@@ -65,7 +107,7 @@ func list(dir string, until time.Time) ([]*file, error) {
 
 	var files []*file
 	for _, entry := range entries {
-		at, id, isBackup := backupname.Parse(entry.Name())
+		at, id, isBackup := backupjob.ParseFileName(entry.Name())
 		if !isBackup || at.After(until) || !entry.Type().IsRegular() {
 			continue
 		}
@@ -98,7 +140,7 @@ func ofCluster(files []*file, id string) []*file {
 // backup never makes a sound one surplus.
 func weigh(files []*file) {
 	applyRule(files)
-	applyRule(slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return f.isDoubtful }))
+	applyRule(withoutDoubtful(files))
 }
 
 // applyRule sets the worth of files, which are sorted oldest first. The newest backup of a period represents it. For
@@ -113,6 +155,11 @@ func applyRule(files []*file) {
 				covered[w], f.worth = append(covered[w], period), w
 			}
 		}
+	}
+
+	// If the clock was behind, the backup with the latest sales has an old name.
+	if latest := furthest(files); latest != nil {
+		latest.worth = essential
 	}
 }
 

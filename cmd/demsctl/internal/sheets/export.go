@@ -30,7 +30,8 @@ func exportCommand(p *cli.Program) *cobra.Command {
 		Short: "Export events, bookings or seating plans as CSV, xlsx or NDJSON",
 		Long: `Export events, bookings or seating plans to standard output, in a form that "demsctl import" can
 read back. Managers get the data for their own city, and auditors and operators get all cities.
-Holds, waiting lists, check-ins, ticket numbers and ticket codes are not exported.
+Holds, waiting lists and ticket codes are not exported. Only "export guests" has names, ticket
+numbers and check-ins.
 
 Some columns appear only if at least one row needs them. For events, these are date, endDate,
 seatsPerCustomer, categories, paid, plan and blocked. For bookings, they are seats, category,
@@ -70,7 +71,7 @@ unknown IDs, in which case the exit status is 2.`,
 	}
 	plans := table(dems.ExportPlan, "plans", "Export seating plans", "  demsctl --user TORM2345 export plans > plans.csv")
 	plans.Args = nil
-	command.AddCommand(plans,
+	command.AddCommand(plans, exportGuestsCommand(p, &given),
 		table(dems.ExportEvent, "events [EVENT]", "Export events with their details",
 			"  demsctl --user TORM2345 export events > events.csv"),
 		table(dems.ExportBooking, "bookings [EVENT]", "Export bookings, grouped by event, in the order they were made",

@@ -16,6 +16,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cmd/internal/cli"
+	"dems/internal/feature"
 	"dems/internal/field"
 	"dems/internal/importing/importer"
 	"dems/internal/importing/sheet"
@@ -47,8 +48,8 @@ func importCommand(p *cli.Program) *cobra.Command {
 		Use:   "import FILE",
 		Short: "Import events or bookings from CSV, TSV, xlsx or NDJSON",
 		Long: fmt.Sprintf(`Import a table of events or bookings, or a list of operations in NDJSON. To read from standard
-input, pass - as FILE. A table with a customerID column is read as bookings. Any other table is read
-as events in the manager's own city.
+input, pass - as FILE. A table with a customerID column is read as bookings, and so is a guest list
+with names or email addresses. Any other table is read as events in the manager's own city.
 
 In a table of events, the eventID column identifies each event. A row without an ID updates the
 event that has the same date, startTime (or slot), title and venue, or creates an event if there is
@@ -65,6 +66,10 @@ and gets the seats from all of them.
 A guest list from another application may not say which event it is for. Specify the event with
 --set, such as --set event=seminar/TORE040331. An import never changes seats that a customer already
 has, and rejects any row that would do so.
+
+With --contacts, the guests' names and email addresses are stored too, so that you can find guests
+by name. If mail is on, they get their tickets by email. A row that would change a stored contact, or
+add an address to an ID with other bookings, needs --contact-changes.
 
 The whole file is checked first. If any row cannot be read, nothing is imported: the command
 suggests the flags that the file needs, and exits with status 2. If the booking rules reject some
@@ -106,15 +111,18 @@ when uncompressed.`,
 	flags.Bool(sheet.FlagAddTypes, false, "add any event types that do not exist yet")
 	flags.Bool(sheet.FlagShorten, false, "truncate text that is too long, and replace forbidden characters with spaces")
 	flags.String(importer.FlagSimilar, "",
-		"what to do with a row that resembles an existing event: update (change that event) or add (create a new one)")
+		"what to do with a row that resembles an existing event or guest: update (change that one) or add (create a new one)")
 	flags.String(importer.FlagIDs, "",
 		"kind of ID for new events: own (a custom ID, such as TOR:hamlet-0115) or auto (the default: a short ID, "+
 			"such as TORM100519, for a conference, seminar or trade show if one is available)")
 	flags.Bool(importer.FlagSkipInvalid, false,
 		"skip rows that have problems and import the rest; the exit status is then 1")
 	flags.Bool(importer.FlagOverLimit, false, "exempt orders from seatsPerCustomer (managers only)")
+	flags.Bool(sheet.FlagContacts, false, "also store the guests' names and email addresses (managers only)")
+	flags.String(importer.FlagContactChanges, "",
+		"what to do with a contact that needs confirmation: apply (store it) or keep (only book the row)")
 	flags.StringVar(&job.rejects, "rejects", "",
-		"write the rows that were not imported to this `file`, with the reasons")
+		"write the rows that were not imported to this `file`, with the reasons; - means standard output")
 	flags.StringVar(&job.sheet, "sheet", "",
 		"workbook sheet to read (default: every visible sheet that has a header row)")
 	flags.BoolVar(&job.dryRun, "dry-run", false, "show what would be created or changed, without importing anything")
@@ -155,7 +163,7 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 	j.meter = newMeter(p)
 	defer j.meter.clear()
 
-	j.file, err = openTable(p, ctx, j.path, j.sheet, options.Columns, j.meter)
+	j.file, err = openTable(p, ctx, j.path, j.sheet, options.HeaderHints(), j.meter)
 	if err != nil {
 		return err
 	}
@@ -177,7 +185,7 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 		p.Note(note)
 	}
 	if j.plan.Blocked() {
-		return errors.Join(j.explain(ctx), j.writeRejects())
+		return errors.Join(j.showUnconfirmed(p.ReportingOn(j.rejects)), j.explain(ctx), j.writeRejects(p.Stdout))
 	}
 
 	if over := j.plan.Over(); over > 0 && !j.dryRun && !j.yes && cli.IsTerminal(p.Stdin) {
@@ -187,16 +195,24 @@ func importFile(p *cli.Program, ctx context.Context, j *importJob, options impor
 		}
 	}
 
-	j.report = newImportReport(p, j)
+	j.report = newImportReport(p.ReportingOn(j.rejects), j)
 	if j.dryRun {
-		err = j.plan.Preview(j.report.tally)
+		err = j.preview(ctx)
 	} else {
 		err = j.send(ctx)
 	}
 	if err == nil {
-		err = j.writeRejects()
+		err = j.writeRejects(p.Stdout)
 	}
 	return j.report.finish(err)
+}
+
+func (j *importJob) preview(ctx context.Context) error {
+	err := j.plan.Preview(j.report.tally)
+	if err == nil {
+		j.report.audience, err = j.plan.Audience(ctx, j.cluster, j.report.tally)
+	}
+	return err
 }
 
 // saveMemory makes the garbage collector run more often for a large import, whose plan keeps data for every row.
@@ -263,12 +279,24 @@ func (j *importJob) prepare(ctx context.Context, options importer.Options) (err 
 	if err := j.cluster.describe(ctx, &options.Options, j.dryRun); err != nil {
 		return err
 	}
+	if options.User.IsManager() && feature.Has(options.Level, feature.Contacts) {
+		status, err := j.cluster.api.MailStatus(ctx)
+		if err != nil && !errors.Is(err, dems.UpgradeRequired) { // guessing could email a ticket to the wrong person
+			return err
+		}
+		options.SendsMail = err == nil && status.IsOn()
+	}
 
 	j.meter.show("comparing %d rows with the cluster", j.file.Rows)
 	defer j.meter.clear()
 
 	j.plan, err = importer.Prepare(ctx, j.file, options, j.cluster)
-	// The importer itself rejected the import. Convert the error, so that its code determines the exit status.
+	return asRejection(err)
+}
+
+// asRejection converts an error with which the importer itself has rejected the import, so that its code determines the
+// exit status.
+func asRejection(err error) error {
 	if refusal, ok := err.(*dems.Error); ok {
 		return &client.Error{Code: refusal.Code, Detail: refusal.Detail}
 	}

@@ -56,6 +56,10 @@ func (j *importJob) explain(ctx context.Context) error {
 		outcome = fmt.Sprintf("To import all but %d of the rows "+
 			"with these flags, run:", trial.Counts.Invalid+trial.Counts.Refused)
 	}
+	if advice.OmitsContacts { // it is only offered, because an email cannot be taken back
+		lines = append(lines, "", "Add --contacts to the command below to store the guests' names and addresses. Without it, new guests",
+			"cannot be found by name and get no tickets by email. Adding it in a later import does not send the tickets.", "")
+	}
 	return errors.New(strings.Join(append(lines, outcome, withFlags(j.commandLine, advice.Flags)), "\n"))
 }
 

@@ -9,15 +9,16 @@ import (
 
 	"dems/cmd/internal/cli"
 	"dems/internal/importing/sheet"
-	"dems/internal/program/quote"
+	"dems/internal/program/commandline"
+	"dems/internal/program/safetext"
 )
 
 // repeatedFlags holds a command's repeatable flags by name.
-type repeatedFlags map[string]*cli.RepeatedFlag
+type repeatedFlags map[string]*commandline.RepeatedFlag
 
 // add creates and returns the value for the repeatable flag name.
-func (r repeatedFlags) add(name string) *cli.RepeatedFlag {
-	r[name] = &cli.RepeatedFlag{Kind: "mapping"}
+func (r repeatedFlags) add(name string) *commandline.RepeatedFlag {
+	r[name] = &commandline.RepeatedFlag{Kind: "mapping"}
 	return r[name]
 }
 
@@ -64,7 +65,7 @@ func commandLine(p *cli.Program, command *cobra.Command, path string, given []sh
 		path = "./" + path
 	}
 
-	words := []string{command.CommandPath(), quote.Shell(path)}
+	words := []string{command.CommandPath(), safetext.ShellWord(path)}
 	for _, flag := range given {
 		if !isFromEnvironment(p, flag.Name, flag.Value) {
 			words = append(words, flag.String())

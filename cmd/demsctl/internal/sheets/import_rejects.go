@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"dems/internal/importing/sheet"
+	"dems/internal/program/commandline"
 )
 
 func rejectsFormat(path string) sheet.Format {
@@ -29,8 +31,7 @@ func (j *importJob) checkRejects() error {
 	err := j.file.CheckRejects(rejectsFormat(j.rejects))
 
 	switch {
-	case j.rejects == "-":
-		err = errors.New("standard output is used for the report; specify a file")
+	case j.rejects == commandline.Dash:
 	case source != nil && target != nil && os.SameFile(source, target):
 		err = errors.New("that is the file being imported; specify a different one")
 	case err == nil:
@@ -51,9 +52,12 @@ func (j *importJob) checkRejects() error {
 
 // writeRejects writes the invalid and rejected rows to the --rejects file. If there are none, it still writes the
 // header, so that the file doesn't keep the rows of an earlier run.
-func (j *importJob) writeRejects() error {
+func (j *importJob) writeRejects(stdout io.Writer) error {
 	if j.rejects == "" || len(j.plan.Problems.Headers) > 0 {
 		return nil
+	}
+	if j.rejects == commandline.Dash {
+		return j.file.WriteRejects(stdout, sheet.CSV, j.plan.Causes)
 	}
 
 	file, err := os.Create(j.rejects)

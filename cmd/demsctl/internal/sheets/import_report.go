@@ -22,6 +22,7 @@ import (
 type importReport struct {
 	plan      *importer.Plan
 	tally     *importer.Tally
+	audience  *importer.Audience // nil unless a dry run would send email
 	dryRun    bool
 	asJSON    bool
 	notes     []string
@@ -175,6 +176,7 @@ func (r *importReport) finish(failure error) error {
 		for _, line := range slices.Concat(r.problems.Lines(nil), r.typeLines()) {
 			fmt.Fprintln(r.output, cli.Printable(line))
 		}
+		r.writeContacts()
 		fmt.Fprintln(r.output, r.summary(failure == nil))
 	}
 
@@ -194,13 +196,15 @@ func (r *importReport) writeJSON(complete bool) {
 
 	rest, _ := json.Marshal(struct { // numbers and strings always have a JSON form
 		importer.Counts
-		DryRun   bool              `json:"dryRun"`
-		Unknown  bool              `json:"unknown,omitzero"`
-		Complete bool              `json:"complete"`
-		Notes    []string          `json:"notes"`
-		Types    []dems.NamedType  `json:"addedTypes,omitzero"`
-		Problems []*importer.Group `json:"problems,omitzero"`
-	}{r.tally.Counts, r.dryRun, r.isInDoubt, complete, r.notes, r.tally.Types, r.problems.Groups})
+		DryRun   bool                    `json:"dryRun"`
+		Unknown  bool                    `json:"unknown,omitzero"`
+		Complete bool                    `json:"complete"`
+		Notes    []string                `json:"notes"`
+		Types    []dems.NamedType        `json:"addedTypes,omitzero"`
+		Problems []*importer.Group       `json:"problems,omitzero"`
+		Contacts *importer.ContactReport `json:"contacts,omitzero"`
+		Mail     *importer.Audience      `json:"mail,omitzero"`
+	}{r.tally.Counts, r.dryRun, r.isInDoubt, complete, r.notes, r.tally.Types, r.problems.Groups, r.contacts(), r.audience})
 	// Drop the opening brace of rest, so that its fields continue the object that contains the rows.
 	fmt.Fprintf(r.output, "],%s\n", rest[1:])
 }

@@ -62,7 +62,7 @@ func (j *importJob) send(ctx context.Context) error {
 	tally := j.report.tally
 	sender := importSender{api: j.cluster.api, answered: func() { j.meter.update(tally.Total(), j.file.Rows) }}
 
-	err := j.plan.Send(ctx, sender, "", tally)
+	err := asRejection(j.plan.Send(ctx, sender, "", tally))
 	if _, answered := errors.AsType[*client.Error](err); err != nil && !answered && ctx.Err() != nil {
 		err = &client.Error{Code: dems.Unavailable, Detail: "Interrupted.", Err: err}
 	}

@@ -20,7 +20,7 @@ import (
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
-	"dems/internal/network/proxy"
+	"dems/internal/network/machines"
 	"dems/internal/wait"
 )
 
@@ -138,12 +138,12 @@ func (s *Sender) attempt(ctx context.Context, id string, body []byte) (time.Dura
 		err = fmt.Errorf("no response within %v", s.config.Timeout)
 	}
 	if err != nil {
-		return 0, proxy.Explain(s.config.Transport, request, err)
+		return 0, machines.ExplainProxy(s.config.Transport, request, err)
 	}
 	defer answer.Body.Close()
 	_, _ = io.CopyN(io.Discard, answer.Body, maxAnswerBytes) // the status alone decides
 
-	return retryAfter(answer.Header), proxy.Explain(s.config.Transport, request, judge(answer))
+	return retryAfter(answer.Header), machines.ExplainProxy(s.config.Transport, request, judge(answer))
 }
 
 // request returns a signed request. Receivers reject old timestamps, so each attempt is signed again.

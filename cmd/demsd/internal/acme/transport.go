@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dems/internal/oneline"
+	"dems/internal/program/safetext"
 )
 
 const (
@@ -56,5 +56,5 @@ func retryAfter(header http.Header) (time.Duration, bool) {
 // error page from the CA or a proxy.
 type shortError struct{ error }
 
-func (e shortError) Error() string { return oneline.Of(e.error.Error(), maxErrorBytes) }
+func (e shortError) Error() string { return safetext.OneLine(e.error.Error(), maxErrorBytes) }
 func (e shortError) Unwrap() error { return e.error }

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"dems/cmd/demsd/internal/acme"
-	"dems/internal/program/envfile"
+	"dems/internal/program/input"
 	"dems/transport"
 )
 
@@ -46,7 +46,7 @@ func TestAccountThatStaysActiveIsNamedAndTriedAgain(t *testing.T) {
 	defer authority.Close()
 
 	h := hostWithAccount(t)
-	found := &config{frontEnd: envfile.File("DEMSD_ACME_DIRECTORY=" + authority.URL + "\n")}
+	found := &config{frontEnd: input.EnvFile("DEMSD_ACME_DIRECTORY=" + authority.URL + "\n")}
 	if err := errors.Join((&setup{Host: h, found: found}).retireAccount(), h.setKeysAside(found)); err != nil {
 		t.Fatal(err)
 	}

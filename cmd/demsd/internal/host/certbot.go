@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/internal/stored/durable"
 )
 
@@ -31,10 +31,10 @@ func (s *setup) certbotHook() string {
 // installHook writes the deploy hook, which copies the certificate and its key after every renewal, and runs it once.
 func (s *setup) installHook(ctx context.Context) error {
 	script := "#!/bin/sh\n# demsd setup has written this deploy hook. The front end notices new files by itself.\nset -e\n" +
-		fmt.Sprintf("group=$(stat --format %%g %s)\n", quote.Shell(s.Root+pkiDir))
+		fmt.Sprintf("group=$(stat --format %%g %s)\n", safetext.ShellWord(s.Root+pkiDir))
 	for _, name := range []string{"DEMSD_TLS_KEY", "DEMSD_TLS_CERT"} {
 		script += fmt.Sprintf("install --group \"$group\" --mode 640 %s %s\n",
-			quote.Shell(s.FrontEnd[name]), quote.Shell(s.Root+certbotCopies[name]))
+			safetext.ShellWord(s.FrontEnd[name]), safetext.ShellWord(s.Root+certbotCopies[name]))
 	}
 
 	hook := s.certbotHook()

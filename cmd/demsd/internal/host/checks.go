@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"dems/internal/peer/ask"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/internal/stored/keyfile"
 )
 
@@ -82,7 +82,7 @@ func (s *setup) checkFiles(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("the front end runs as the user dems, and cannot read %s. Pass a copy instead. "+
 				"Create it with this command, and add the command to the deploy hook of the tool that renews the "+
-				"file:\n  install --group dems --mode 640 %s %s/", path, quote.Shell(path), configDir)
+				"file:\n  install --group dems --mode 640 %s %s/", path, safetext.ShellWord(path), configDir)
 		}
 	}
 	return nil

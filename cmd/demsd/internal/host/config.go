@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"dems/cluster"
-	"dems/internal/program/envfile"
 	"dems/internal/program/input"
 	"dems/internal/stored/durable"
 	"dems/internal/stored/keyfile"
@@ -40,12 +39,12 @@ var (
 
 // config is the content of node.conf, frontend.conf and demsctl.conf. A file that is missing, or still has the
 // variables that the package installed, is represented as "".
-type config struct{ node, frontEnd, client envfile.File }
+type config struct{ node, frontEnd, client input.EnvFile }
 
 func (h *Host) readConfig() (*config, error) {
 	var failures error
-	read := func(path string, packaged map[string]string) envfile.File {
-		file, err := envfile.Read(h.Root + path)
+	read := func(path string, packaged map[string]string) input.EnvFile {
+		file, err := input.ReadEnvFile(h.Root + path)
 		failures = errors.Join(failures, err)
 		if maps.Equal(file.Values(), packaged) {
 			return ""
@@ -136,8 +135,8 @@ func (h *Host) acmeFolder(c *config) string {
 func (h *Host) members() memberfile.Record { return memberfile.Read(h.Root + membersFile) }
 
 // newFile returns a configuration file for command that contains only an introductory comment.
-func newFile(command string) envfile.File {
-	return envfile.File(fmt.Sprintf("# The flags of %[1]s as variables; %[1]s --help has them all.\n", command))
+func newFile(command string) input.EnvFile {
+	return input.EnvFile(fmt.Sprintf("# The flags of %[1]s as variables; %[1]s --help has them all.\n", command))
 }
 
 // nodeVariables returns the variables for node.conf. Node id listens on listen, is reached by the other nodes at
@@ -162,7 +161,7 @@ func (c *config) frontEndVariables() map[string]string {
 func frontEndOf(id cluster.NodeID) string { return "fe" + strings.TrimPrefix(string(id), "n") }
 
 // write replaces the configuration file at path with wanted, unless that equals found, its current content.
-func (h *Host) write(path string, mode fs.FileMode, found, wanted envfile.File) error {
+func (h *Host) write(path string, mode fs.FileMode, found, wanted input.EnvFile) error {
 	if found == wanted {
 		return nil
 	}
@@ -170,7 +169,7 @@ func (h *Host) write(path string, mode fs.FileMode, found, wanted envfile.File) 
 }
 
 // edit sets the variable name to value, both in *file and in the configuration file at path.
-func (h *Host) edit(path string, file *envfile.File, name, value string) error {
+func (h *Host) edit(path string, file *input.EnvFile, name, value string) error {
 	found := *file
 	*file = found.With(map[string]string{name: value})
 	return h.write(path, 0o644, found, *file)

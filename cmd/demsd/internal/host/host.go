@@ -42,6 +42,7 @@ const (
 	pendingFile  = configDir + "/new-cluster" // exists until a new cluster has the production settings
 	membersFile  = configDir + "/members/members.json"
 	copiesDir    = configDir + "/copies"       // for files that the inviting server keeps outside configDir
+	mailDir      = configDir + "/mail"         // the node's unit hides it
 	accountFiles = configDir + "/acme-account" // prefix of the files that each hold a retiredAccount
 	dataDir      = "/var/lib/dems"
 	acmeDir      = "/var/lib/dems-frontend"

@@ -60,11 +60,13 @@ func TestSettingsTravelWithTheirFiles(t *testing.T) {
 	h := &Host{Root: t.TempDir()}
 	for name, content := range map[string]string{
 		authorityKey: "", authorityDir + "/ca.crt": "", tokenKey: "", pkiDir + "/ca.crt": "", pkiDir + "/tokens.pub": "",
-		pkiDir + "/n1.key": "stays", "/srv/shop.json": "keys",
-		"/opt/issuers.json": `[{"issuer": "shop", "keys": "ROOT/srv/shop.json"}]`,
-		nodeConf:            "DEMSD_ID=n1\nDEMSD_METRICS_LISTEN=10.0.0.1:9000\nDEMSD_LOG_LEVEL=warn\n",
-		frontEndConf:        "DEMSD_LISTEN=10.0.0.1:443\nDEMSD_ISSUERS=ROOT/opt/issuers.json\n",
-		backupConf:          "DEMSCTL_COPY='scp $1 vault:'\n",
+		pkiDir + "/n1.key": "stays", "/srv/shop.json": "keys", mailDir + "/password": "secret",
+		pkiDir + "/accounts.key": "from an old key",
+		"/opt/issuers.json":      `[{"issuer": "shop", "keys": "ROOT/srv/shop.json"}]`,
+		nodeConf:                 "DEMSD_ID=n1\nDEMSD_METRICS_LISTEN=10.0.0.1:9000\nDEMSD_LOG_LEVEL=warn\n",
+		frontEndConf: "DEMSD_LISTEN=10.0.0.1:443\nDEMSD_ISSUERS=ROOT/opt/issuers.json\n" +
+			"DEMSD_SMTP=smtp://box@mail.test\nDEMSD_SMTP_PASSWORD_FILE=ROOT/etc/dems/mail/password\n",
+		backupConf: "DEMSCTL_COPY='scp $1 vault:'\n",
 	} {
 		data := []byte(strings.ReplaceAll(content, "ROOT", h.Root))
 		if err := errors.Join(os.MkdirAll(filepath.Dir(h.Root+name), 0o700), os.WriteFile(h.Root+name, data, 0o600)); err != nil {
@@ -80,13 +82,23 @@ func TestSettingsTravelWithTheirFiles(t *testing.T) {
 
 	const issuers = copiesDir + "/opt/issuers.json"
 	want := map[string]map[string]string{
-		nodeConf: {"DEMSD_LOG_LEVEL": "warn"}, frontEndConf: {"DEMSD_LISTEN": ":443", "DEMSD_ISSUERS": issuers},
+		nodeConf: {"DEMSD_LOG_LEVEL": "warn"},
+		frontEndConf: {
+			"DEMSD_LISTEN": ":443", "DEMSD_ISSUERS": issuers,
+			"DEMSD_SMTP": "smtp://box@mail.test", "DEMSD_SMTP_PASSWORD_FILE": mailDir + "/password",
+		},
 		backupConf: {"DEMSCTL_COPY": "scp $1 vault:"}, clientConf: {},
 	}
 	if !reflect.DeepEqual(made.Settings, want) {
 		t.Errorf("settings %v", made.Settings)
 	}
+	if got := string(made.Files[mailDir+"/password"]); got != "secret" {
+		t.Errorf("the mail password is %q", got)
+	}
 	namesCopy := bytes.Contains(made.Files[issuers], []byte(`"../srv/shop.json"`))
+	if got := string(made.Files[pkiDir+"/accounts.key"]); got != "from an old key" {
+		t.Errorf("the invitation's accounts.key is %q, want this server's", got)
+	}
 	if !namesCopy || string(made.Files[copiesDir+"/srv/shop.json"]) != "keys" || made.Files[pkiDir+"/n1.key"] != nil {
 		t.Errorf("files %q", made.Files)
 	}

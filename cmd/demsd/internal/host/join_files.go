@@ -8,11 +8,9 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"dems/cluster"
-	"dems/internal/program/envfile"
-	"dems/internal/stored/durable"
+	"dems/internal/program/input"
 	"dems/internal/stored/memberfile"
 )
 
@@ -86,7 +84,7 @@ func (j *join) install(ctx context.Context) error {
 		return err
 	}
 	for name, content := range j.invitation.Files {
-		if err := j.unpack(name, content); err != nil {
+		if err := j.installFile(name, content); err != nil {
 			return err
 		}
 	}
@@ -109,35 +107,10 @@ func (j *join) removeFormerIdentity() error {
 	return err
 }
 
-// unpack writes one of the invitation's files, with the narrowest access that works. The CA's directory is only for
-// root, the ACME files belong to the services' user, and the services' group can read everything else.
-func (j *join) unpack(name string, content []byte) error {
-	path := j.Root + name
-	if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
-		return err
-	}
-	if err := durable.Write(path, 0o600, content); err != nil {
-		return err
-	}
-
-	switch filepath.Dir(name) {
-	case authorityDir:
-		return nil
-	case acmeDir:
-		return j.chownToServiceUser(filepath.Dir(path), path)
-	}
-	for ; strings.HasPrefix(name, configDir+"/"); name = filepath.Dir(name) {
-		if err := j.allowServiceGroup(j.Root + name); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // writeConfig writes the .conf files. In backup.conf, the machine's existing variables take precedence over the
 // invitation's.
 func (j *join) writeConfig() error {
-	backups, err := envfile.Read(j.Root + backupConf)
+	backups, err := input.ReadEnvFile(j.Root + backupConf)
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
+
+	"dems/internal/stored/durable"
 )
 
 // makeKeys creates any missing keys for this machine's node and front end, and makes the files readable for both
@@ -23,6 +26,31 @@ func (h *Host) makeKeys(c *config) error {
 		}
 	}
 	return err
+}
+
+// installFile writes the file with the path name, with the narrowest access that works. The CA's directory is only for
+// root, the ACME files belong to the services' user, and the services' group can read everything else.
+func (h *Host) installFile(name string, content []byte) error {
+	path := h.Root + name
+	if err := durable.MakeFolder(filepath.Dir(path)); err != nil {
+		return err
+	}
+	if err := durable.Write(path, 0o600, content); err != nil {
+		return err
+	}
+
+	switch filepath.Dir(name) {
+	case authorityDir:
+		return nil
+	case acmeDir:
+		return h.chownToServiceUser(filepath.Dir(path), path)
+	}
+	for ; strings.HasPrefix(name, configDir+"/"); name = filepath.Dir(name) {
+		if err := h.allowServiceGroup(h.Root + name); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // allowServiceGroup makes the file or directory at path readable for the group that the services run as. It takes the

@@ -14,8 +14,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"dems/cmd/demsd/internal/acme"
-	"dems/internal/program/envfile"
 	"dems/internal/program/input"
+	"dems/internal/signin"
 )
 
 var (
@@ -27,6 +27,7 @@ var (
 	// fileVariables are the variables whose values are paths. An invitation includes those files.
 	fileVariables = []string{
 		"DEMSD_TLS_CERT", "DEMSD_TLS_KEY", "DEMSD_ACME_CA", "DEMSD_ISSUERS", "DEMSD_ISSUERS_CA_FILE", "DEMS_CA_FILE",
+		"DEMSD_SMTP_PASSWORD_FILE", "DEMSD_SMTP_CA_FILE",
 	}
 )
 
@@ -37,6 +38,11 @@ func (h *Host) pack(ctx context.Context, c *config, into *invitation) error {
 	err := errors.Join(
 		into.packFolder(h.Root+authorityDir, authorityDir, "ca.crt", "ca.key", "tokens*.key"),
 		into.packFolder(h.Root+pkiDir, pkiDir, "ca.crt", "tokens*.pub"))
+	// While the token-signing key is being replaced, guests' tokens depend on the old one. Its private half may be gone,
+	// so the new server could not derive the accounts.key that the others use.
+	if h.has(path.Join(pkiDir, signin.KeyFile)) {
+		err = errors.Join(err, into.packFolder(h.Root+pkiDir, pkiDir, signin.KeyFile))
+	}
 	if c.usesACME() {
 		err = errors.Join(err, into.packFolder(h.acmeFolder(c), acmeDir, acme.AccountFile, "*.pem"))
 	}
@@ -106,7 +112,7 @@ func (h *Host) packFile(name string, into *invitation) (target string, err error
 
 // packSettings adds the variables of the configuration file conf to an invitation, with the files that they refer to.
 func (h *Host) packSettings(conf string, into *invitation) error {
-	file, err := envfile.Read(h.Root + conf)
+	file, err := input.ReadEnvFile(h.Root + conf)
 	if err != nil {
 		return err
 	}

@@ -11,21 +11,21 @@ import (
 	"dems"
 	"dems/access"
 	"dems/cmd/demsd/internal/production"
-	"dems/internal/program/envfile"
-	"dems/internal/program/quote"
+	"dems/internal/program/input"
+	"dems/internal/program/safetext"
 	"dems/internal/stored/durable"
 	"dems/internal/stored/memberfile"
 )
 
 // Options are the operator's choices for Setup.
 type Options struct {
-	Domains      []string // the first is used in the front end's URL and in the sign-in link
-	City         dems.NamedCity
-	Zone         string
+	Domains      []string          // the first is used in the front end's URL and in the sign-in link
+	Cities       production.Cities // empty if only the mail settings change; Domains is then optional
 	Manager      dems.UserID       // the manager for whom a sign-in link is printed
 	NodeListen   string            // the node's UDP address; ignored if the node is already configured
 	FrontEnd     map[string]string // variables to set in frontend.conf; the value "" removes one
 	CAFile       string            // root certificates for verifying the HTTPS certificate; "" keeps the current setting
+	Mail         MailOptions
 	AcceptsTerms bool
 	StartOver    bool // start with an empty cluster, although the server has had data before
 	NewKeys      bool // replace the cluster CA, the token-signing key, the ACME account and all certificates
@@ -42,9 +42,10 @@ type setup struct {
 	Options
 	found, wanted *config
 	record        memberfile.Record
-	isEmpty       bool   // the data directory holds no cluster
-	startsOver    bool   // the cluster in record is abandoned for a new one
-	warnings      string // printed at the end of the summary
+	isEmpty       bool     // the data directory holds no cluster
+	startsOver    bool     // the cluster in record is abandoned for a new one
+	warnings      string   // printed at the end of the summary
+	newMailFiles  []string // the variables whose files in mailDir this run has changed
 }
 
 // Setup configures and starts a node and a front end on this machine, turns on backups, and prints a sign-in link for a
@@ -67,6 +68,9 @@ func (h *Host) Setup(ctx context.Context, options Options) error {
 		return unchanged(err)
 	}
 	s.wanted = s.wantedConfig()
+	if err := s.Mail.Check(s.wanted.frontEnd); err != nil {
+		return unchanged(err)
+	}
 	if s.DryRun {
 		return s.describe()
 	}
@@ -76,6 +80,9 @@ func (h *Host) Setup(ctx context.Context, options Options) error {
 
 	if err := s.perform(ctx, s.steps()); err != nil {
 		return fmt.Errorf("%w\nNothing is lost. Fix the cause, and run demsd setup again", err)
+	}
+	if s.isMailStep() {
+		return s.printMailSummary()
 	}
 	return s.printSummary()
 }
@@ -93,13 +100,24 @@ func (s *setup) steps() (steps []step) {
 		steps = append(steps, step{"copy certbot's certificate, now and at every " +
 			"renewal, using the deploy hook " + hook, s.installHook})
 	}
+	if s.Mail.Password != nil || s.Mail.CA != nil {
+		steps = append(steps, step{"copy the files for the mail server to " + mailDir, s.copyMailFiles})
+	}
 
 	makeKeys := func(context.Context) error { return s.makeKeys(s.wanted) }
-	return append(steps, []step{
+	steps = append(steps, []step{
 		{"generate any missing keys in " + authorityDir + " and " + pkiDir, makeKeys},
 		{"configure the node and the front end in " + configDir, s.configure},
 		{"start both, now and at every boot", s.start},
-		{"wait for " + s.wanted.url() + "; on a new server, set the zone " + s.Zone + " and no monthly limit, and " +
+	}...)
+	if s.wanted.sendsMail() {
+		steps = append(steps, step{"test the connection to the mail server", s.probeMail})
+	}
+	if s.isMailStep() {
+		return append(steps, step{"wait for " + s.wanted.url(), s.prepareCluster})
+	}
+	return append(steps, []step{
+		{"wait for " + s.wanted.url() + "; on a new server, set the zone " + s.Cities.Zones() + " and no monthly limit, and " +
 			"stop sales when an event ends", s.prepareCluster},
 		{backupsTitle, s.startJobs},
 	}...)
@@ -114,9 +132,11 @@ func (s *setup) describe() error {
 	for _, step := range s.steps() {
 		fmt.Fprintln(&text, "-", step.title)
 	}
-	fmt.Fprintf(&text, "- print a link that signs in %s\n", s.Manager)
+	if !s.isMailStep() {
+		fmt.Fprintf(&text, "- print a link that signs in %s\n", s.Manager)
+	}
 
-	show := func(path string, found, wanted envfile.File) {
+	show := func(path string, found, wanted input.EnvFile) {
 		if found == wanted {
 			fmt.Fprintf(&text, "\n%s would stay as it is.\n", path)
 		} else {
@@ -149,10 +169,13 @@ func (s *setup) configure(ctx context.Context) error {
 	if err := s.write(frontEndConf, 0o644, s.found.frontEnd, s.wanted.frontEnd); err != nil {
 		return err
 	}
+	if err := s.removeUnusedMailFiles(); err != nil {
+		return err
+	}
 
 	// Restart the front end if its configuration has changed, and also after an unfinished setup. In that case, it may
 	// be in a long pause after the ACME CA rejected its order, and a restart makes it try again immediately.
-	if s.found.frontEnd == s.wanted.frontEnd && s.wasFinished() {
+	if s.found.frontEnd == s.wanted.frontEnd && len(s.newMailFiles) == 0 && s.wasFinished() {
 		return nil
 	}
 	return s.systemctl(context.WithoutCancel(ctx), "try-restart", frontEndUnit)
@@ -223,7 +246,7 @@ func (s *setup) prepareCluster(ctx context.Context) error {
 
 	var notes []string
 	err = s.await(ctx, frontEndUnit, func(ctx context.Context) (err error) {
-		notes, err = production.Prepare(ctx, api, s.City, s.Zone, s.has(pendingFile))
+		notes, err = production.Prepare(ctx, api, s.Cities, s.has(pendingFile))
 		return err
 	})
 	if err != nil {
@@ -255,7 +278,7 @@ This link signs in the manager %[2]s for 90 days. Anyone who has it can use it, 
   %[1]s/#token=%[3]s
 Next: copy the backups and the log to another machine (see %[4]s),
 and import your events:
-  demsctl --user %[2]s import programme.csv --add-types
+  demsctl --user %[2]s import programme.csv --add-types --ids own
 %[5]s`, s.wanted.url(), s.Manager, token, backupPage, s.notes()+s.warnings)
 	return err
 }
@@ -279,12 +302,12 @@ func (s *setup) notes() string {
 		flags = append(flags, "--acme-accept-terms")
 	}
 	if s.CAFile != "" && s.CAFile != s.found.client.Get("DEMS_CA_FILE") {
-		flags = append(flags, "--ca-file "+quote.Shell(s.CAFile))
+		flags = append(flags, "--ca-file "+safetext.ShellWord(s.CAFile))
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.FrontEnd)) {
-		if s.found.frontEnd.Get(name) != s.wanted.frontEnd.Get(name) {
+		if s.found.frontEnd.Get(name) != s.wanted.frontEnd.Get(name) || slices.Contains(s.newMailFiles, name) {
 			flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, "DEMSD_"), "_", "-"))
-			flags = append(flags, "--"+flag+" "+quote.Shell(s.FrontEnd[name]))
+			flags = append(flags, "--"+flag+" "+safetext.ShellWord(s.FrontEnd[name]))
 		}
 	}
 

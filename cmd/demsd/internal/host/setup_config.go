@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 
 	"dems"
@@ -46,6 +47,8 @@ func (s *setup) checkExisting() error {
 			"server; see docs/operating/server-recovery.md")
 	case s.isOneOfSeveral() && s.isEmpty:
 		return lostFolderError(s.record, s.dataFolder(s.found))
+	case s.isMailStep():
+		return s.prepareMailStep()
 	case s.isEmpty:
 		return s.checkMayBootstrap()
 	case s.StartOver:
@@ -54,11 +57,21 @@ func (s *setup) checkExisting() error {
 	}
 
 	cities, err := dems.ParseCities(stored)
-	if err == nil && !cities.Has(s.City.City) {
+	if err != nil {
+		return err
+	}
+
+	// Only the last city has to exist. Version 0.10.0 ignored the others, and the same command must still work on a server
+	// that it has set up. production.Prepare says how to add them.
+	last := s.Cities[len(s.Cities)-1].City
+	if !cities.Has(last) {
 		return fmt.Errorf("this server was set up for %s: pass that city with --city; to add another, use demsctl "+
 			"city add", stored)
 	}
-	return err
+	if !cities.Has(s.Manager.City) {
+		s.Manager.City = last
+	}
+	return nil
 }
 
 // usesOwnNode reports whether the front end's DEMSD_NODES is a single address that can be the local node's. If the node
@@ -70,11 +83,11 @@ func (c *config) usesOwnNode() bool {
 
 // checkMayBootstrap is called if the data directory holds no cluster. It returns an error if the server has had a
 // cluster before, because the cause may be a disk that is not mounted, and an empty cluster must not silently take the
-// place of the real one. The operator can ask for a new cluster with --start-over, or by passing a city with a
-// different three-letter prefix.
+// place of the real one. The operator can ask for a new cluster with --start-over, or by passing only cities with
+// different three-letter prefixes.
 func (s *setup) checkMayBootstrap() error {
 	former, err := dems.ParseCities(s.found.node.Get("DEMSD_CITIES"))
-	hasOtherPrefix := err == nil && !former.Has(s.City.City)
+	hasOtherPrefix := err == nil && !s.Cities.Overlap(former)
 	s.startsOver = s.record.Exists && (s.StartOver || hasOtherPrefix)
 
 	// A record with a node but no members is not a lost cluster. An earlier setup was killed, and its node may still be
@@ -105,7 +118,7 @@ func (s *setup) wantedConfig() *config {
 		c.node = newFile("demsd node").With(s.nodeVariables(id, address, listen, s.dataFolder(s.found)))
 	}
 	if s.isEmpty {
-		c.node = c.node.With(map[string]string{"DEMSD_CITIES": dems.Cities{s.City}.String()})
+		c.node = c.node.With(map[string]string{"DEMSD_CITIES": s.Cities.String()})
 	}
 
 	if c.frontEnd == "" {
@@ -113,12 +126,7 @@ func (s *setup) wantedConfig() *config {
 			"DEMSD_LISTEN": ":443", "DEMSD_REDIRECT_LISTEN": ":80", "DEMSD_PUBLIC_EVENTS": "true",
 		})
 	}
-	c.frontEnd = c.frontEnd.With(s.certificateVariables()).With(s.FrontEnd)
-	if s.certbotHook() != "" {
-		for name, path := range certbotCopies {
-			c.frontEnd = c.frontEnd.With(map[string]string{name: s.Root + path})
-		}
-	}
+	c.frontEnd = c.frontEnd.With(s.frontEndChanges())
 
 	if c.client == "" {
 		c.client = newFile("demsctl").With(map[string]string{"DEMS_KEY": s.Root + tokenKey})
@@ -129,6 +137,24 @@ func (s *setup) wantedConfig() *config {
 	})
 	c.setURL(s.Domains[0])
 	return &c
+}
+
+// frontEndChanges returns the final value of each variable that this run sets in frontend.conf. Setting a variable
+// twice would move its line, and the changed file would restart the front end for nothing.
+func (s *setup) frontEndChanges() map[string]string {
+	changes := s.certificateVariables()
+	maps.Copy(changes, s.FrontEnd)
+	if s.certbotHook() != "" {
+		for name, path := range certbotCopies {
+			changes[name] = s.Root + path
+		}
+	}
+	for _, file := range s.mailCopies() {
+		if file.content != nil {
+			changes[file.variable] = s.Root + file.path
+		}
+	}
+	return changes
 }
 
 // certificateVariables returns the changes to frontend.conf that select where the HTTPS certificate comes from: the

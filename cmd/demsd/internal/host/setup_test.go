@@ -7,13 +7,16 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"dems"
 	"dems/access"
 	"dems/client"
 	"dems/cluster"
-	"dems/internal/program/envfile"
+	"dems/cmd/demsd/internal/production"
+	"dems/internal/program/input"
 	"dems/test/fakecluster"
 )
 
@@ -64,8 +67,9 @@ func (s *fakeServer) setUp(isInterrupted bool) {
 	found, err := s.readConfig()
 	s.must(err)
 	city, _ := dems.ParseCities("TOR=Toronto")
-	run := &setup{Host: s.Host, Options: Options{City: city[0], Zone: "UTC"}, found: found, isEmpty: !holdsCluster(s.Root + dataDir)}
-	run.wanted = &config{frontEnd: envfile.File("DEMSD_URL=" + s.url + "\n"), client: cmp.Or(found.client, "DEMS_KEY=key\n")}
+	options := Options{Cities: production.Cities{{NamedCity: city[0], Zone: "UTC"}}}
+	run := &setup{Host: s.Host, Options: options, found: found, isEmpty: !holdsCluster(s.Root + dataDir)}
+	run.wanted = &config{frontEnd: input.EnvFile("DEMSD_URL=" + s.url + "\n"), client: cmp.Or(found.client, "DEMS_KEY=key\n")}
 
 	s.AskNode = func(context.Context, string, string, string) error {
 		if run.isEmpty {
@@ -94,6 +98,20 @@ func (s *fakeServer) turnOffCloseWhenOver() {
 	defer api.Close()
 	_, err = api.PutCloseWhenOver(s.t.Context(), false)
 	s.must(err)
+}
+
+// An event with a short ID can't be postponed.
+func TestAdvisedImportGivesCustomIDs(t *testing.T) {
+	var summary strings.Builder
+	s := newFakeServer(t)
+	s.Out = &summary
+	manager, _ := dems.ParseUserID("TORM0001")
+	run := &setup{Host: s.Host, Options: Options{Manager: manager}, found: &config{}, wanted: &config{}, isEmpty: true}
+	s.must(run.printSummary())
+
+	if !regexp.MustCompile(`demsctl .* import .*--ids own`).MatchString(summary.String()) {
+		t.Errorf("got %q, want an import command with --ids own", &summary)
+	}
 }
 
 func TestOnlyNewClusterGetsProductionSettings(t *testing.T) {

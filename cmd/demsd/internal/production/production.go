@@ -1,4 +1,4 @@
-// Package production applies the production settings to a new cluster: the city's time zone, no monthly limit,
+// Package production applies the production settings to a new cluster: the cities' time zones, no monthly limit,
 // sales that stop when an event ends, and doors that work offline. demsd setup and demsd dev --city share it, so that an
 // online shop is developed under the same rules as in production.
 //
@@ -12,7 +12,7 @@ import (
 	"dems"
 	"dems/client"
 	"dems/cluster"
-	"dems/internal/program/quote"
+	"dems/internal/program/safetext"
 	"dems/node/storage"
 )
 
@@ -39,19 +39,35 @@ func IsPending(wasPending bool, dirs ...string) bool {
 
 // Prepare applies the production settings if isPending, which is the result of IsPending.
 //
-// It returns a note for each way in which the cluster still differs from city and zone. api needs the operator role.
-func Prepare(ctx context.Context, api *client.Client, city dems.NamedCity, zone string, isPending bool) (notes []string, err error) {
+// It returns a note for each way in which the cluster still differs from cities. api needs the operator role.
+func Prepare(ctx context.Context, api *client.Client, cities Cities, isPending bool) (notes []string, err error) {
 	registry, err := api.Registry(ctx)
 	if err != nil {
 		return nil, err
 	}
 
-	catalogue := dems.Catalogue{Zones: registry.Zones}
-	switch current := catalogue.Zone(city.City); {
-	case isPending:
-		if err := apply(ctx, api, city.City, zone); err != nil {
-			return nil, err
+	catalogue := &dems.Catalogue{Cities: registry.Cities, Zones: registry.Zones}
+	var existing Cities
+	for _, city := range cities {
+		if !registry.Cities.Has(city.City) {
+			notes = append(notes, fmt.Sprintf("This cluster was created without %[1]s. To add it: demsctl city add %[1]s %[2]s "+
+				"--zone %[3]s", city.City, safetext.ShellWord(city.Name), city.Zone))
+			continue
 		}
+		existing = append(existing, city)
+		notes = append(notes, differences(catalogue, city.NamedCity, city.Zone, isPending)...)
+	}
+
+	if isPending {
+		err = apply(ctx, api, existing)
+	}
+	return notes, err
+}
+
+// differences returns the notes of Prepare for a city that is in catalogue.
+func differences(catalogue *dems.Catalogue, city dems.NamedCity, zone string, isPending bool) (notes []string) {
+	switch current := catalogue.Zone(city.City); {
+	case isPending: // the zone is about to be set
 	case current == "":
 		notes = append(notes, fmt.Sprintf("This cluster is not new, so it keeps its settings, and %[1]s has no zone. "+
 			"To set it: demsctl city add %[1]s --zone %[2]s", city.City, zone))
@@ -59,17 +75,17 @@ func Prepare(ctx context.Context, api *client.Client, city dems.NamedCity, zone 
 		notes = append(notes, fmt.Sprintf("The zone stays %q. To change it: demsctl city add %s --zone %s", current, city.City, zone))
 	}
 
-	if i := registry.Cities.Index(city.City); i >= 0 && registry.Cities[i].Name != city.Name {
+	if name := catalogue.Cities[catalogue.Cities.Index(city.City)].Name; name != city.Name {
 		notes = append(notes, fmt.Sprintf("The city's name stays %q. To change it: demsctl city add %s %s",
-			registry.Cities[i].Name, city.City, quote.Shell(city.Name)))
+			name, city.City, safetext.ShellWord(city.Name)))
 	}
-	return notes, nil
+	return notes
 }
 
 // apply turns off the monthly limit on a customer's events outside their home city, unless an operator has changed it
-// from the default. It then sets the zone, and turns on every on/off setting that the cluster's feature level has; see
+// from the default. It then sets the zones, and turns on every on/off setting that the cluster's feature level has; see
 // dems.Settings.
-func apply(ctx context.Context, api *client.Client, city dems.City, zone string) error {
+func apply(ctx context.Context, api *client.Client, cities Cities) error {
 	settings, err := api.Settings(ctx)
 	if err != nil {
 		return err
@@ -91,7 +107,12 @@ func apply(ctx context.Context, api *client.Client, city dems.City, zone string)
 
 	// Set the zone before turning on closeAtEnd. A sample city starts with its own default zone, and sales must not
 	// close according to that zone's time.
-	if _, err = api.PutCityZone(ctx, city, "", zone); err == nil && settings.CloseAtEnd != nil {
+	for _, city := range cities {
+		if _, err := api.PutCityZone(ctx, city.City, "", city.Zone); err != nil {
+			return err
+		}
+	}
+	if settings.CloseAtEnd != nil {
 		_, err = api.PutCloseAtEnd(ctx, true)
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -44,6 +45,7 @@ type postgresServer struct {
 
 	marker       int32 // identifies the transactions of this engine on the server; see postgres_locks.go
 	hasConnected bool
+	working      atomic.Pointer[postgresHost] // of the newest connection in pool, or nil
 }
 
 func openPostgres(target string, readOnly bool, waiting func(string)) (engine, error) {
@@ -58,6 +60,8 @@ func openPostgres(target string, readOnly bool, waiting func(string)) (engine, e
 	useCurrentFiles := func(_ context.Context, config *pgx.ConnConfig) error {
 		_ = p.readConfig() // while a password file or a certificate is being replaced, the previous one serves
 		*config = *p.config
+		p.preferWorkingHost(&config.Config)
+		p.noteWorkingHost(&config.Config)
 		return nil
 	}
 	// The driver's ping has no time limit. Instead, begin replaces a connection that turns out to be closed.
@@ -110,7 +114,8 @@ func hasAmbiguousPassword(target string) bool {
 }
 
 func (p *postgresServer) name() string {
-	return fmt.Sprintf("the database %s on %s:%d", p.database(), p.config.Host, p.config.Port)
+	host := cmp.Or(p.working.Load(), &postgresHost{name: p.config.Host, port: p.config.Port})
+	return fmt.Sprintf("the database %s on %s:%d", p.database(), host.name, host.port)
 }
 
 func (p *postgresServer) database() string { return cmp.Or(p.config.Database, p.config.User) }

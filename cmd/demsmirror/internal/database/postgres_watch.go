@@ -106,6 +106,7 @@ func (p *postgresServer) askActivity(ctx context.Context) activity {
 		return validate(ctx, conn)
 	}
 
+	p.preferWorkingHost(config)
 	conn, err := pgconn.ConnectConfig(ctx, config)
 	switch {
 	case err != nil && (hasLoggedIn || sqlState(err) != ""):

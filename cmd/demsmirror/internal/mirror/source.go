@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"time"
-	_ "time/tzdata" // a container has no time zone database
 
 	"dems"
 	"dems/access"
 	"dems/client"
+	"dems/internal/program/zone"
 )
 
 // source is the cluster.
@@ -99,7 +99,7 @@ func (s *source) zones(ctx context.Context) (zones, error) {
 
 	found := zones{}
 	for _, z := range registry.Zones {
-		if found[text(z.City.String())], err = time.LoadLocation(z.Zone); err != nil {
+		if found[text(z.City.String())], err = zone.Load(z.Zone); err != nil {
 			return nil, fmt.Errorf("the time zone of %s: %w; upgrade demsmirror or this machine's time zone database", z.City, err)
 		}
 	}

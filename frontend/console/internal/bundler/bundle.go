@@ -29,6 +29,9 @@ var browsers = []api.Engine{
 // staffFolders have the code and styles that visitors must not load.
 var staffFolders = []string{"manager", "door", "operator"}
 
+// lazyScripts are the entry points that the console loads only when it needs them.
+var lazyScripts = []string{"staff.js", "account.js"}
+
 // page has the values for the template index.html. Paths are relative to /console/.
 type page struct {
 	Icon     string
@@ -87,14 +90,14 @@ var indentation = regexp.MustCompile(`(?m)^ +`)
 //
 // It removes indentation. esbuild would keep that inside the templates for markup, where browsers ignore it.
 //
-// It puts all code for visitors into one file. esbuild moves the modules that both console.js and staff.js need into a
-// chunk of their own. If staff.js also imports console.js, that chunk has everything, and the entry point only imports
+// It puts all code for visitors into one file. esbuild moves the modules that both console.js and lazyScripts need into
+// chunks of their own. If lazyScripts also import console.js, one chunk has everything, and the entry point only imports
 // it. The page then skips the entry point, which saves every visitor a request.
 func prepareScripts() api.Plugin {
 	load := func(file api.OnLoadArgs) (api.OnLoadResult, error) {
 		source, err := os.ReadFile(file.Path)
 		text := indentation.ReplaceAllString(string(source), "")
-		if filepath.Base(file.Path) == "staff.js" {
+		if slices.Contains(lazyScripts, filepath.Base(file.Path)) {
 			text += "import './console.js';"
 		}
 		return api.OnLoadResult{Contents: &text}, err

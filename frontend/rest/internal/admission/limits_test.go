@@ -15,6 +15,7 @@ import (
 	"dems"
 )
 
+// newIdleGate returns a gate whose cluster's log never grows, and which has memory for any number of visitors.
 func newIdleGate() *Gate { return New(func() uint64 { return 0 }, func() int { return math.MaxInt }) }
 
 // fill enters limit until a request is rejected. It checks that want requests were admitted, that the error quotes that
@@ -30,7 +31,7 @@ func fill(t *testing.T, limit Limit, want int, caller func(number int) Caller) {
 		for err == nil && len(passes) <= want {
 			pass := g.Pass(caller(len(passes)))
 			if err = pass.Enter(ctx, limit); err == nil {
-				pass.Pause()
+				pass.Pause() // as when the response begins; otherwise, the caller's next long request would wait for this one
 				passes = append(passes, &pass)
 			}
 		}
@@ -52,20 +53,22 @@ func fill(t *testing.T, limit Limit, want int, caller func(number int) Caller) {
 }
 
 func TestRefusalsNameTheirTrueLimit(t *testing.T) {
-	for limit := Requests; limit < FrameRate; limit++ {
+	for limit := Requests; limit < FrameRate; limit++ { // the limits on concurrent requests
 		row := Limits[limit]
 		if row.One > 0 {
 			fill(t, limit, row.One, func(int) Caller { return Caller{} })
 			fill(t, limit, max(row.One, row.Shop), func(int) Caller { return Caller{IsShop: true} })
 		}
 		if row.All > 0 {
-			for rank, reserves := range map[Rank]int{Visitor: 3, Staff: 2, Door: 1, Operator: 0} {
-				fill(t, limit, row.All-reserves*row.Reserved, func(n int) Caller { return Caller{Name: strconv.Itoa(n), Rank: rank} })
+			// A caller can't use what is reserved for each of the ranks above it.
+			for rank, ranksAbove := range map[Rank]int{Visitor: 3, Staff: 2, Door: 1, Operator: 0} {
+				fill(t, limit, row.All-ranksAbove*row.Reserved, func(n int) Caller { return Caller{Name: strconv.Itoa(n), Rank: rank} })
 			}
 		}
 	}
 }
 
+// A caller's first Row.One rejections in a second are immediate. Each further one is delayed by RefusalPause.
 func TestRefusalsComeAtOnceUnlessTheyAreIgnored(t *testing.T) {
 	for limit, ask := range map[Limit]func(context.Context, *Gate, string) error{
 		Streams: func(ctx context.Context, g *Gate, who string) error {
@@ -94,7 +97,7 @@ func TestRefusalsComeAtOnceUnlessTheyAreIgnored(t *testing.T) {
 	}
 }
 
-func TestCountsOfStrangersAreBounded(t *testing.T) {
+func TestCountersForAnonymousCallersAreBounded(t *testing.T) {
 	rate, now, served := &newIdleGate().quotas[PublicRate], time.Now(), 0
 	for i := range maxCounted + 10 {
 		if rate.count(strconv.Itoa(i), now) == nil {
@@ -106,6 +109,8 @@ func TestCountsOfStrangersAreBounded(t *testing.T) {
 	}
 }
 
+// The table in limits.md must match Limits. Its columns are the limit, its value for the front end, for one caller and
+// for a shop, and what happens to one more request.
 func TestManualHasTheTable(t *testing.T) {
 	cell := func(number int) string {
 		switch {
@@ -129,7 +134,7 @@ func TestManualHasTheTable(t *testing.T) {
 		case limit == Handshakes, limit == Polls:
 			all = cell(row.All/runtime.GOMAXPROCS(0)) + " for each processor"
 		case row.Reserved > 0:
-			all += " (" + cell(row.All-int(Operator)*row.Reserved) + " for visitors)"
+			all += " (" + cell(row.All-int(Operator)*row.Reserved) + " for visitors)" // a reserve for each higher rank
 		}
 		switch {
 		case row.Patience == UntilDeadline:

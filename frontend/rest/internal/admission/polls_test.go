@@ -11,6 +11,11 @@ import (
 	"dems"
 )
 
+// A poll is a visitor's read. While writes are in progress, polls are admitted in rounds of Limits[Polls].All, and the
+// excess queues. A round ends when a write that began in it completes, or after longestRound. A backlog is a large
+// number of requests being served, and makes rounds smaller. A script is a caller with more polls waiting than one
+// round admits from it. See the type rounds.
+
 // crowd sends polls to a gate, and counts their outcomes.
 type crowd struct {
 	t                *testing.T
@@ -63,50 +68,53 @@ func (c *crowd) write(count int) (complete func()) {
 	return complete
 }
 
+// outcomes counts the polls that have stopped waiting.
+type outcomes struct{ served, rejected int }
+
 // expect compares the outcomes since its last call.
-func (c *crowd) expect(when string, served, rejected int) {
+func (c *crowd) expect(when string, want outcomes) {
 	c.t.Helper()
 	synctest.Wait()
-	if s, r := int(c.served.Swap(0)), int(c.rejected.Swap(0)); s != served || r != rejected {
-		c.t.Errorf("%s: %d polls were served and %d rejected, want %d and %d", when, s, r, served, rejected)
+	if s, r := int(c.served.Swap(0)), int(c.rejected.Swap(0)); s != want.served || r != want.rejected {
+		c.t.Errorf("%s: %d polls were served and %d rejected, want %d and %d", when, s, r, want.served, want.rejected)
 	}
 }
 
 func TestPollsGoInRoundsWhileWritesWait(t *testing.T) {
 	withCrowd(t, func(c *crowd) {
 		round := Limits[Polls].All
-		share := round / waitingShare
+		share := round / waitingShare // how many queued polls each new round admits
 		c.poll(2 * round)
-		c.expect("without a write", 2*round, 0)
+		c.expect("without a write", outcomes{served: 2 * round})
 
-		first, second, stuck := c.write(1), c.write(1), c.write(1)
+		completeFirst, completeSecond, completeLast := c.write(1), c.write(1), c.write(1)
 		c.poll(round + 4*share)
-		c.expect("beside writes", round, 0)
-		first()
-		c.expect("after a response", share, 0)
-		second()
-		c.expect("after another response of that round", 0, 0)
+		c.expect("beside writes", outcomes{served: round}) // 4 shares are queued
+		completeFirst()
+		c.expect("after a response", outcomes{served: share}) // 3 are left
+		completeSecond()
+		c.expect("after another response of that round", outcomes{served: 0})
 		c.poll(round)
-		c.expect("in the rest of the round", round-share, 0)
+		c.expect("in the rest of the round", outcomes{served: round - share}) // 4 again
 
 		time.Sleep(longestRound)
-		c.expect("while no write completes", share, 0)
-		stuck()
-		time.Sleep(3 * idleRound)
-		c.expect("after the last write", 3*share, 0)
+		c.expect("while no write completes", outcomes{served: share}) // 3 are left
+		completeLast()
+		time.Sleep(3 * idleRound) // without writes, a round lasts for idleRound
+		c.expect("after the last write", outcomes{served: 3 * share})
 	})
 }
 
 func TestBacklogSlowsPollsButStarvesNone(t *testing.T) {
 	withCrowd(t, func(c *crowd) {
-		small, rounds := Limits[Polls].All/backlogShare, int(Limits[Polls].Patience/longestRound)
+		perRound, rounds := Limits[Polls].All/backlogShare, int(Limits[Polls].Patience/longestRound)
 		c.write(backlog)
-		c.poll(2 * rounds * small)
-		c.expect("at first", 0, 0)
+		c.poll(2 * rounds * perRound) // twice as many as the rounds admit within the patience
+		c.expect("at first", outcomes{served: 0})
 		time.Sleep(Limits[Polls].Patience - longestRound)
-		c.expect("before the longest wait", (rounds-1)*small, 0)
+		c.expect("before the longest wait", outcomes{served: (rounds - 1) * perRound})
 		time.Sleep(longestRound)
-		c.expect("after the longest wait", (rounds+1)*small, 0)
+		c.expect("after the longest wait", outcomes{served: (rounds + 1) * perRound}) // all the rest are overdue
 	})
 }
 
@@ -116,13 +124,13 @@ func TestNoPollOvertakesTheQueueOfABacklog(t *testing.T) {
 		c.poll(Limits[Polls].All)
 		complete()
 		synctest.Wait()
-		early := int(c.served.Swap(0))
+		early := int(c.served.Swap(0)) // admitted by the round that began when the writes completed
 		c.poll(1)
-		c.expect("after the backlog", 0, 0)
+		c.expect("after the backlog", outcomes{served: 0})
 		time.Sleep(longestRound)
-		c.expect("some rounds later", Limits[Polls].All+1-early, 0)
+		c.expect("some rounds later", outcomes{served: Limits[Polls].All + 1 - early})
 		c.poll(1)
-		c.expect("after the queue", 1, 0)
+		c.expect("after the queue", outcomes{served: 1})
 	})
 }
 
@@ -133,9 +141,11 @@ func TestQueueThatOutlastsItsBacklogIsOvertaken(t *testing.T) {
 		c.poll(2 * Limits[Polls].All)
 		complete()
 		time.Sleep(orderlyTime)
-		c.expect("in three rounds", 2*Limits[Polls].All/waitingShare+Limits[Polls].All/backlogShare, 0)
+		// The completed write starts a small round, because it still counts towards the backlog. Two ordinary rounds
+		// follow within orderlyTime.
+		c.expect("in three rounds", outcomes{served: 2*Limits[Polls].All/waitingShare + Limits[Polls].All/backlogShare})
 		c.poll(1)
-		c.expect("while the others still wait", 1, 0)
+		c.expect("while the others still wait", outcomes{served: 1})
 	})
 }
 
@@ -144,18 +154,20 @@ func TestLoopingCallerDelaysOnlyItself(t *testing.T) {
 		withCrowd(t, func(c *crowd) {
 			perRound, waiting := Limits[Polls].limitFor(who), Limits[WaitingPolls].limitFor(who)
 			c.write(1)
-			c.pollAs(c.t.Context(), who, perRound+waiting+3)
+			const excess = 3
+			c.pollAs(c.t.Context(), who, perRound+waiting+excess)
+			// A script's rejections are delayed by scriptPause. Those of an address aren't, because it may be a proxy.
 			rejectedAtOnce := 0
 			if who.IsAddress {
-				rejectedAtOnce = 3
+				rejectedAtOnce = excess
 			}
-			c.expect(who.Name, perRound, rejectedAtOnce)
+			c.expect(who.Name, outcomes{served: perRound, rejected: rejectedAtOnce})
 			c.poll(10)
-			c.expect("other visitors", 10, 0)
+			c.expect("other visitors", outcomes{served: 10})
 			time.Sleep(longestRound)
-			c.expect("in the next round", perRound, 0)
+			c.expect("in the next round", outcomes{served: perRound})
 			time.Sleep(scriptPause - longestRound)
-			c.expect("after the pause", perRound*int(scriptPause/longestRound-1), 3-rejectedAtOnce)
+			c.expect("after the pause", outcomes{served: perRound * int(scriptPause/longestRound-1), rejected: excess - rejectedAtOnce})
 		})
 	}
 }
@@ -166,20 +178,23 @@ func TestQuickWritesDoNotSpeedUpAScript(t *testing.T) {
 		complete := c.write(1)
 		c.pollAs(c.t.Context(), script, Limits[WaitingPolls].One)
 		complete()
-		c.expect("in the first round", perRound, 0)
+		c.expect("in the first round", outcomes{served: perRound})
 		c.pollAs(c.t.Context(), script, 1)
-		c.expect("between two writes", 0, 0)
+		c.expect("between two writes", outcomes{served: 0})
 
+		// A write completes every millisecond, and ends a round. The script is still served only once per
+		// scriptInterval.
 		for range 2 * scriptInterval / time.Millisecond {
 			time.Sleep(time.Millisecond)
 			c.write(1)()
 		}
-		c.expect("in two intervals", 2*perRound, 0)
+		c.expect("in two intervals", outcomes{served: 2 * perRound})
 
+		// After longestRound without a write, new polls are no longer limited.
 		time.Sleep(longestRound + time.Millisecond)
 		c.served.Store(0)
 		c.pollAs(c.t.Context(), script, 100)
-		c.expect("after the writes", 100, 0)
+		c.expect("after the writes", outcomes{served: 100})
 	})
 }
 
@@ -191,12 +206,14 @@ func TestOneCustomersRequestsAreNoBacklog(t *testing.T) {
 				_ = pass.Enter(c.t.Context(), Requests, Served)
 			}()
 		}
+		// Only Limits[Served].One of those requests are being served. With these writes, the total is one short of a
+		// backlog.
 		c.write(backlog - Limits[Served].One - 1)
 		c.poll(1)
-		c.expect("below a backlog", 1, 0)
+		c.expect("below a backlog", outcomes{served: 1})
 		c.write(1)
 		c.poll(1)
-		c.expect("in a backlog", 0, 0)
+		c.expect("in a backlog", outcomes{served: 0})
 	})
 }
 
@@ -206,9 +223,9 @@ func TestVisitorsPassAScriptInTheQueue(t *testing.T) {
 		c.poll(Limits[Polls].All)
 		c.pollAs(c.t.Context(), Caller{Name: "script"}, Limits[WaitingPolls].One)
 		c.poll(10)
-		c.expect("in the full round", Limits[Polls].All, 0)
+		c.expect("in the full round", outcomes{served: Limits[Polls].All})
 		time.Sleep(longestRound)
-		c.expect("in the next round", Limits[Polls].One+10, 0)
+		c.expect("in the next round", outcomes{served: Limits[Polls].One + 10})
 	})
 }
 
@@ -221,19 +238,20 @@ func TestAbandonedPollsFreeTheirMemory(t *testing.T) {
 		ctx, abandon := context.WithCancel(c.t.Context())
 		c.pollAs(ctx, Caller{Name: "impatient"}, capacity)
 		c.poll(1)
-		c.expect("at the capacity", Limits[Polls].All, 1)
+		c.expect("at the capacity", outcomes{served: Limits[Polls].All, rejected: 1})
 
 		abandon()
 		synctest.Wait()
 		c.poll(capacity)
 		time.Sleep(longestRound)
-		c.expect("in their places", capacity, 0)
+		c.expect("in their places", outcomes{served: capacity})
 		if left := c.gate.rounds.waiting; len(left) > 0 {
 			c.t.Errorf("callers are still counted: %v", left)
 		}
 	})
 }
 
+// A proxy needs a connection for each waiting poll, so it may fill only half of them, however much memory there is.
 func TestProxiedPollsLeaveConnectionsFreeOnALargeServer(t *testing.T) {
 	withCrowd(t, func(c *crowd) {
 		c.gate.rounds.capacity = func() int { return 10 * MaxConnections }

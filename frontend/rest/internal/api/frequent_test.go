@@ -11,8 +11,11 @@ import (
 	"dems/test/draw"
 )
 
+// AppendFrequent is a hand-written encoder for the most frequent responses: orders, bookings and cancellations. It has to
+// produce the same JSON as the JSON library. The values are arbitrary; what matters is which fields are set.
 func TestFrequentAnswersAreThoseOfTheLibrary(t *testing.T) {
 	toronto, at := dems.City{'T', 'O', 'R'}, time.UnixMilli(1_900_000_000_120).UTC()
+	// Two seat numbers of the form SECTION/ROW/SEAT, with characters that need escaping or are not ASCII.
 	const places = `"Süd"/\/7,//東`
 	short, _ := dems.ParseEventID("TORM100531")
 	items := []dems.OrderItem{
@@ -58,7 +61,7 @@ func TestFrequentAnswersAreThoseOfTheLibrary(t *testing.T) {
 			t.Fatalf("%s is not frequent (%v)", text, err)
 		}
 
-		var got, want any // compare decoded values, because the library orders a custom type's field differently
+		var got, want any // compare decoded values, because the library may write the fields in another order
 		if json.Unmarshal(text, &got) != nil || json.Unmarshal(library, &want) != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("got  %s\nwant %s", text, library)
 		}

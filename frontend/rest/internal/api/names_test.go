@@ -7,6 +7,8 @@ import (
 	"dems"
 )
 
+// dependsOnTypes reports whether a rejection might change if the front end read the cluster's current types. That is so
+// if the first mistake is a type that is well-formed but unknown.
 func TestDependsOnTypes(t *testing.T) {
 	known := &dems.Catalogue{Cities: dems.Cities{{City: dems.City{'T', 'O', 'R'}, Name: "Toronto"}}}
 	for name, test := range map[string]struct {

@@ -11,13 +11,15 @@ import (
 	"dems"
 )
 
+// Clients before 0.7.0 don't know "bookings":"archive", so they get a change without that field. They also get a list
+// of more than fewOrders orders at the top level, where their webhook relay can split it.
 func TestArchiveAsEachClientGetsIt(t *testing.T) {
 	id, _ := dems.ParseEventID("TORM100519")
 	customer, _ := dems.ParseUserID("TORC:ann")
 
 	for _, test := range []struct {
-		agent, bookings string
-		inside, atTop   int // the number of orders in "archived" and in "archivedOrders"
+		agent, bookings string // the User-Agent, and the wanted value of "bookings"
+		inside, atTop   int    // the number of orders in "archived" and in "archivedOrders"
 	}{
 		{agent: "curl/8.0", bookings: "archive", inside: fewOrders + 1},
 		{agent: "dems-client/0.7.0", bookings: "archive", inside: fewOrders + 1},
@@ -28,13 +30,14 @@ func TestArchiveAsEachClientGetsIt(t *testing.T) {
 	} {
 		change := dems.Change{Outcome: dems.Removed, Archived: &dems.Archived{Tickets: 500, Used: 7}}
 		change.Op, change.Bookings, change.Event = dems.RemoveEvent, dems.Archive, dems.EventKey{Type: dems.Seminar, ID: id}
-		change.Key = `,"bookings":"archive"`
+		change.Key = `,"bookings":"archive"` // resembles the field that is removed, but must stay intact
 		for i := range test.inside + test.atTop {
 			order := dems.ShortenedOrder{OrderKey: dems.OrderKey{Customer: customer, ID: strconv.Itoa(i)}, Revision: 9}
 			change.Archived.Orders = append(change.Archived.Orders, order)
 		}
 
 		var sent []byte
+		// AppendChange passes its output to spill piece by piece, and returns the last piece.
 		spill := func(output []byte) []byte {
 			sent = append(sent, output...)
 			return output[:0]

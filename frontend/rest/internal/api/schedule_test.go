@@ -14,11 +14,12 @@ import (
 )
 
 // drawSchedule generates a random result like those from the nodes, with every field that a schedule shows. full is a
-// ticket with all of its fields set.
+// ticket with all of its fields set. The values are arbitrary; what matters is which fields are set.
 func drawSchedule(t *rapid.T, full dems.Ticket) dems.Result {
 	toronto, at := dems.City{'T', 'O', 'R'}, time.UnixMilli(1_900_000_000_120).UTC()
 	result := dems.Result{Customer: dems.UserID{City: toronto, Role: dems.Customer, Name: "a|B"}}
-	word, sometimes := rapid.SampledFrom([]string{"", "a", "b"}), func() bool { return rapid.Bool().Draw(t, "has") }
+	word := rapid.SampledFrom([]string{"", "a", "b"}) // so few that tickets often share a category or an order
+	sometimes := func() bool { return rapid.Bool().Draw(t, "has") }
 
 	for day := range uint8(rapid.IntRange(0, 6).Draw(t, "events")) {
 		date := dems.Date{Year: 31, Month: 5, Day: 1 + day}
@@ -42,7 +43,7 @@ func drawSchedule(t *rapid.T, full dems.Ticket) dems.Result {
 			result.Waits = append(result.Waits, dems.Wait{Customer: result.Customer, Event: event, Position: 2})
 		}
 
-		if sometimes() { // otherwise, omit the booking but keep its tickets, as Shorten does
+		if sometimes() { // otherwise, omit the booking but keep its tickets, as Shorten does for old clients
 			result.Bookings = append(result.Bookings, event)
 		}
 		for number := range uint64(rapid.IntRange(1, 3).Draw(t, "tickets")) {
@@ -54,17 +55,19 @@ func drawSchedule(t *rapid.T, full dems.Ticket) dems.Result {
 			}
 			ticket.Number, ticket.Event = number+1, event
 			ticket.Category, ticket.OrderID = word.Draw(t, "category"), word.Draw(t, "order")
+			// A seat number is SECTION/ROW/SEAT. The last one has characters that need escaping or are not ASCII.
 			ticket.Place = rapid.SampledFrom([]string{"", "//1", `"Süd"/\/東`}).Draw(t, "place")
 			result.Tickets = append(result.Tickets, ticket)
 		}
 	}
 
-	if sometimes() { // below level 3
+	if sometimes() { // below feature level 3, there are no tickets
 		result.Tickets = nil
 	}
 	return result
 }
 
+// WriteSchedule is a hand-written encoder, which has to produce the same JSON as the JSON library.
 func TestSchedulesAreThoseOfTheLibrary(t *testing.T) {
 	full := draw.FullTicket(t)
 	rapid.Check(t, func(t *rapid.T) {
@@ -78,7 +81,7 @@ func TestSchedulesAreThoseOfTheLibrary(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		var got, want any // compare decoded values, because the library orders a custom type's field differently
+		var got, want any // compare decoded values, because the library may write the fields in another order
 		if json.Unmarshal(text.Bytes(), &got) != nil || json.Unmarshal(library, &want) != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("got  %s\nwant %s", &text, library)
 		}

@@ -30,15 +30,15 @@ func BodyLimit(op dems.Op, content []byte) int {
 	return LargestBody(op)
 }
 
-// TooLarge returns the error for a body of op that exceeds its BodyLimit. The body may not have been read, so for
+// TooLarge returns the error for a body of op that exceeds its limit. The body may not have been read, so for
 // addEvent, the message gives both limits.
-func TooLarge(op dems.Op) error {
+func TooLarge(op dems.Op, limit int64) error {
 	if op == dems.AddEvent {
 		return dems.Errorf(dems.PayloadTooLarge, "The body can have at most %d bytes, or %d if it lists blocked seats. "+
 			"Send a smaller body.",
 			MaxBodyBytes, maxBlockingBytes)
 	}
-	return dems.Errorf(dems.PayloadTooLarge, "The body can have at most %d bytes. Send a smaller body.", LargestBody(op))
+	return dems.Errorf(dems.PayloadTooLarge, "The body can have at most %d bytes. Send a smaller body.", limit)
 }
 
 // CheckPlanUploader rejects the upload of a seating plan if the user ID in by isn't a manager's. The nodes would reject

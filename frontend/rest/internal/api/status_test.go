@@ -18,7 +18,8 @@ func TestEveryCodeHasAStatus(t *testing.T) {
 	if len(statuses) != len(dems.Codes()) {
 		t.Errorf("%d statuses for %d codes", len(statuses), len(dems.Codes()))
 	}
-	if StatusOf(dems.OK) != 500 || StatusOf(200) != 500 {
+	const undefinedCode = 200
+	if StatusOf(dems.OK) != 500 || StatusOf(undefinedCode) != 500 {
 		t.Error("the status of a code that is no error must be 500")
 	}
 }

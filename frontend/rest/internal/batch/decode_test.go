@@ -25,7 +25,7 @@ var badLines = []string{
 	`{}`,
 	`{"op":"BookEvent"}`,
 	`{"op":"bookEvent"}`,
-	`{"op":"bookEvent","\u006fp":"x"}`,
+	`{"op":"bookEvent","\u006fp":"x"}`, // op twice, once escaped
 	`{"op":"bookEvent","capacity":1}`,
 	`{"op":"bookEvent","by":"TORM0002"}`,
 	`{"op":"bookEvent","eventID":null}`,
@@ -70,7 +70,7 @@ func FuzzLineDecoder(f *testing.F) {
 			t.Fatalf("the library reads %v, the decoder %v", members, d.members)
 		}
 
-		request.By = "TORM0001"
+		request.By = "TORM0001" // the user comes from the HTTP request, not from the line
 		command, err := draw.Cities.Parse(*request)
 		if err != nil {
 			return

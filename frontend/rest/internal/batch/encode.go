@@ -38,7 +38,7 @@ func (a *answerEncoder) reset() {
 // result adds the answer to line number, whose command has the result replies.Results[0].
 func (a *answerEncoder) result(number int, command *dems.Command, replies *frontend.Replies) {
 	result := &replies.Results[0]
-	sequence := cmp.Or(result.Sequence, replies.Sequence) // a read that bypassed the log has no Sequence
+	sequence := cmp.Or(result.Sequence, replies.Sequence) // a read that was executed alone has no Sequence
 
 	status := http.StatusOK
 	if result.Code != dems.OK {

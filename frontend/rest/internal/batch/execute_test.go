@@ -23,9 +23,10 @@ import (
 	"dems/test/draw"
 )
 
-// streamFake is a cluster that executes streams. Its pages lag behind.
+// streamFake is a cluster that executes all commands at log index 3. Its pages of events lag behind: the first shows
+// index 1, the second index 2, and so on.
 type streamFake struct {
-	sizes []int
+	sizes []int // the number of commands in each call of DoSome
 	pages uint64
 }
 
@@ -52,6 +53,8 @@ func (plainAdviser) DetailOf(failure *dems.Error) string { return failure.Detail
 
 func anyRoute() *failurecount.Route { return failurecount.NewCounter(time.Minute).Route("") }
 
+func roomForOneVisitor() int { return 1 }
+
 type answer struct {
 	Line     int    `json:"line"`
 	Status   int    `json:"status"`
@@ -66,7 +69,8 @@ func TestLineBrowsesInItsTurn(t *testing.T) {
 		server := NewServer(Config{
 			Cluster: fake, Adviser: plainAdviser{}, Deadline: time.Minute, Now: time.Now,
 		}, prometheus.NewRegistry())
-		pass := admission.New(func() uint64 { return 0 }, func() int { return 1 }).Pass(admission.Caller{})
+		idleLogIndex := func() uint64 { return 0 }
+		pass := admission.New(idleLogIndex, roomForOneVisitor).Pass(admission.Caller{})
 		e := newLineExecutor(newStream(t.Context(), &server.config, server.lines, Request{Pass: &pass, Failures: anyRoute()}))
 		defer e.stream.abort(nil)
 
@@ -75,7 +79,7 @@ func TestLineBrowsesInItsTurn(t *testing.T) {
 				{number: 1}, {number: 2, err: api.Malformed("No.")}, {number: 3},
 				{number: 4, browse: &dems.Browse{Limit: 1}}, {number: 5},
 			},
-			commands: slices.Repeat([]dems.Command{draw.Example(t, dems.BookEvent)}, 3),
+			commands: slices.Repeat([]dems.Command{draw.Example(t, dems.BookEvent)}, 3), // for lines 1, 3 and 5
 		})
 		e.send()
 
@@ -93,6 +97,7 @@ func TestLineBrowsesInItsTurn(t *testing.T) {
 		if want := "1:201 2:400 3:201 4:200 5:201"; strings.Join(statuses, " ") != want {
 			t.Fatalf("answers %v, want [%s]", statuses, want)
 		}
+		// Line 4 has retried until its page showed index 3. Lines 1 and 3 have shared a call, and line 5 had its own.
 		if answers[3].Sequence != 3 || !slices.Equal(fake.sizes, []int{2, 1}) {
 			t.Errorf("the page is of index %d, and the batches have %v", answers[3].Sequence, fake.sizes)
 		}
@@ -108,13 +113,13 @@ type slowAnswers struct {
 }
 
 func (f *slowAnswers) DoSome(ctx context.Context, _ []dems.Command) (frontend.Replies, error) {
-	if cost.IsBrief(ctx) {
+	if cost.IsBrief(ctx) { // decline the first, cheap attempt, so that the read counts as expensive
 		return frontend.Replies{}, cost.ErrLong
 	}
 
 	f.began <- time.Now()
 	time.Sleep(time.Second)
-	return frontend.Replies{Results: []dems.Result{{Code: dems.NotFound}}}, nil
+	return frontend.Replies{Results: []dems.Result{{Code: dems.NotFound}}}, nil // a rejection, so that AdviceFor is called
 }
 
 func (f *slowAnswers) AdviceFor(context.Context, *dems.Command, *dems.Result) string {
@@ -130,7 +135,8 @@ func TestStreamsOfOneCallerRestBetweenLongLines(t *testing.T) {
 			Cluster: fake, Adviser: fake, Deadline: time.Minute, Now: time.Now,
 		}, prometheus.NewRegistry())
 		began := time.Now()
-		gate := admission.New(func() uint64 { return uint64(time.Since(began).Milliseconds()) }, func() int { return 1 })
+		busyLogIndex := func() uint64 { return uint64(time.Since(began).Milliseconds()) } // others write 1,000 entries a second
+		gate := admission.New(busyLogIndex, roomForOneVisitor)
 		request := Request{By: "MTLC0001", Pass: new(gate.Pass(admission.Caller{Name: "MTLC0001"})), Failures: anyRoute()}
 		schedule := draw.Example(t, dems.GetBookingSchedule)
 
@@ -145,6 +151,7 @@ func TestStreamsOfOneCallerRestBetweenLongLines(t *testing.T) {
 		}
 		streams.Wait()
 
+		// 1 s for the read, 1 s for the encoding, and a pause of 4 s.
 		if first, second := <-fake.began, <-fake.began; second.Sub(first) != 6*time.Second {
 			t.Errorf("the second read begins %v after the first, want 6s", second.Sub(first))
 		}

@@ -35,8 +35,8 @@ func (h *hall) sorted() []dems.DoorTicket {
 	return slices.SortedFunc(maps.Values(h.tickets), func(a, b dems.DoorTicket) int { return cmp.Compare(a.Number, b.Number) })
 }
 
-// play lets three doors ask random front ends for updates. It returns how many updates were exact, and how many had a
-// wrong checksum. It fails if a door accepts a list that differs from the true one.
+// play lets three door scanners make 500 requests for updates to random front ends. It returns how many updates were
+// exact, and how many had a wrong checksum. It fails if a scanner accepts a list that differs from the true one.
 func play(t *testing.T, seed uint64, frontEnds int) (exact, rejected int) {
 	random, h := rand.New(rand.NewPCG(seed, 0)), &hall{version: 1, tickets: map[uint64]dems.DoorTicket{}}
 	lists, doors := make([]*List, frontEnds), make([]dems.DoorList, 3)
@@ -67,6 +67,7 @@ func play(t *testing.T, seed uint64, frontEnds int) (exact, rejected int) {
 	return exact, rejected
 }
 
+// Nearly all of the 500 requests get an update. A scanner's first request needs the complete list.
 func TestUpdatesOfOneFrontEndAreExact(t *testing.T) {
 	for seed := range uint64(10) {
 		if exact, rejected := play(t, seed, 1); exact < 490 || rejected > 0 {
@@ -75,6 +76,8 @@ func TestUpdatesOfOneFrontEndAreExact(t *testing.T) {
 	}
 }
 
+// With two front ends, a ticket can change and change back without one of them noticing. Some updates are then wrong,
+// but at least four in five must still be exact.
 func TestChecksumFindsWhatAnotherFrontEndMissed(t *testing.T) {
 	for seed := range uint64(10) {
 		if exact, rejected := play(t, seed, 2); exact < 400 || rejected == 0 {
@@ -83,6 +86,7 @@ func TestChecksumFindsWhatAnotherFrontEndMissed(t *testing.T) {
 	}
 }
 
+// numbered returns the tickets with the numbers in the range [from, until).
 func numbered(from, until uint64) (tickets []dems.DoorTicket) {
 	for number := from; number < until; number++ {
 		tickets = append(tickets, dems.DoorTicket{Number: number})
@@ -91,6 +95,7 @@ func numbered(from, until uint64) (tickets []dems.DoorTicket) {
 }
 
 func TestUpdateHasOnlyWhatChanged(t *testing.T) {
+	// Version 5 has the tickets 1 to 99. Version 6 removes ticket 1, and version 7 removes 2 and adds 100.
 	list := (*List)(nil).Next(5, numbered(1, 100)).Next(6, numbered(2, 100)).Next(7, numbered(3, 101))
 	update, _ := list.Since(6)
 	if !slices.Equal(update.Tickets, numbered(100, 101)) || !slices.Equal(update.Removed, []uint64{2}) {
@@ -99,15 +104,16 @@ func TestUpdateHasOnlyWhatChanged(t *testing.T) {
 }
 
 func TestSomeVersionsGetNoUpdate(t *testing.T) {
-	first := (*List)(nil).Next(5, numbered(1, 2000))
+	tickets := numbered(1, 2000)           // more than minRemovals
+	first := (*List)(nil).Next(5, tickets) // version 5
 	for name, c := range map[string]struct {
 		list  *List
 		since uint64
 	}{
-		"before the first list": {first, 4},
-		"in the future":         {first, 6},
-		"before a rollback":     {first.Next(9, nil).Next(7, nil), 5},
-		"before many removals":  {first.Next(6, nil), 5},
+		"before the first list": {list: first, since: 4},
+		"in the future":         {list: first, since: 6},
+		"before a rollback":     {list: first.Next(9, tickets).Next(7, tickets), since: 5}, // from version 9 back to 7
+		"before many removals":  {list: first.Next(6, nil), since: 5},
 	} {
 		if update, exists := c.list.Since(c.since); exists {
 			t.Errorf("a version %s gets the update %+v", name, update)

@@ -18,6 +18,7 @@ import (
 
 const example = "K7QF2M4XWJ5TZB3HNC6RDYVPGA"
 
+// draw returns the QR code for text, with scale pixels per module (one of its small squares).
 func draw(tb testing.TB, text string, scale int) image.Image {
 	tb.Helper()
 	symbol, err := qr.Encode(text, qr.Q, qr.AlphaNumeric)
@@ -46,9 +47,9 @@ func photograph(picture image.Image, degrees int) image.Image {
 
 	for i := range frame.Pix {
 		x, y := float64(i%side-side/2), float64(i/side-side/2)
-		light := 120 + i%side/5 + noise.IntN(16)
+		light := 120 + i%side/5 + noise.IntN(16) // grey paper that gets brighter towards the right, with noise
 		if picture.At(int(x*cos-y*sin+middle), int(x*sin+y*cos+middle)) == color.Black {
-			light /= 3
+			light /= 3 // ink
 		}
 		frame.Pix[i] = uint8(light)
 	}
@@ -56,13 +57,15 @@ func photograph(picture image.Image, degrees int) image.Image {
 }
 
 func TestCodeIsReadAtAnyAngle(t *testing.T) {
-	for degrees := 0; degrees < 360; degrees += 35 {
+	for degrees := 0; degrees < 360; degrees += 35 { // a step that yields oblique angles in every quadrant
 		if got, err := Read(fileOf(t, photograph(draw(t, example, 7), degrees))); got != example {
 			t.Errorf("at %d degrees: %q, %v", degrees, got, err)
 		}
 	}
 }
 
+// By chance, the data in a QR code can resemble the finder patterns in its corners. Many random codes include such
+// cases.
 func TestCodesThatResembleTheirCornersAreRead(t *testing.T) {
 	random := rand.NewChaCha8([32]byte{})
 	for range 600 {
@@ -91,6 +94,7 @@ func TestOfTwoCodesNoneIsRead(t *testing.T) {
 // wallOfCorners returns a frame of the maximum size that is tiled with QR finder patterns.
 func wallOfCorners(tb testing.TB) image.Image {
 	tb.Helper()
+	// At 2 pixels per module, a tile is the 7 modules of a finder pattern, and the white one beside it.
 	const tile, margin = 16, 2 * qrpicture.QuietZone
 
 	code, wall := draw(tb, example, 2), image.NewGray(image.Rect(0, 0, maxSide, maxSide))

@@ -17,7 +17,14 @@ import (
 	"time"
 )
 
-const testTimeout = 100 * time.Millisecond
+const (
+	// testTimeout is Config.Timeout, after which a slow client is disconnected.
+	testTimeout = 100 * time.Millisecond
+	// These say whether requests are piling up. If so, a turn is freed only after backlogPause (200 ms).
+	withBacklog, withoutBacklog = true, false
+	// failed replaces the waiting time of a client whose handshake has failed.
+	failed = -1
+)
 
 // pipes is a listener without a network.
 type pipes struct {
@@ -49,6 +56,7 @@ func init() {
 	}
 }
 
+// Write takes one byte, which is all that the listener ever writes at once.
 func (p *memoryPipe) Write(data []byte) (int, error) {
 	p.bytes <- data[0]
 	return 1, nil
@@ -71,8 +79,9 @@ func (p *memoryPipe) Close() error {
 	return nil
 }
 
-// lab is a listener with two turns.
-type lab struct {
+// testListener is a listener that computes two handshakes at a time. The permission to compute one is called a turn. The fields
+// supply or count the callbacks of the same names in Config.
+type testListener struct {
 	pipes
 	waiting          atomic.Int64
 	noRoom           atomic.Int32
@@ -81,20 +90,24 @@ type lab struct {
 	state            atomic.Int32 // the last http.ConnState passed to Config.Note
 }
 
-func startLab(t *testing.T, isBacklogged bool) *lab {
+func startListener(t *testing.T, isBacklogged bool) *testListener {
+	return startListenerWithTimeout(t, isBacklogged, testTimeout)
+}
+
+func startListenerWithTimeout(t *testing.T, isBacklogged bool, timeout time.Duration) *testListener {
 	public, key, _ := ed25519.GenerateKey(nil)
 	certificate, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{}, &x509.Certificate{}, public, key)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	l := &lab{pipes: pipes{arriving: make(chan net.Conn)}}
+	l := &testListener{pipes: pipes{arriving: make(chan net.Conn)}}
 	listener, err := Listen(l.pipes, Config{
 		TLS:   &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}}},
 		Turns: 2, Patience: 900 * time.Millisecond, Waiting: &l.waiting, IsBacklogged: func() bool { return isBacklogged },
 		IsFull: l.isFull.Load, NoRoom: func() { l.noRoom.Add(1) },
 		UrgentWaiting: new(atomic.Int64), IsUrgent: func(net.Conn) bool { return l.isUrgent.Load() },
-		Timeout: testTimeout, Note: func(_ net.Conn, state http.ConnState) { l.state.Store(int32(state)) },
+		Timeout: timeout, Note: func(_ net.Conn, state http.ConnState) { l.state.Store(int32(state)) },
 		NoTurn: func() { l.noTurn.Add(1) }, TooSlow: func() { l.tooSlow.Add(1) }, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
@@ -109,29 +122,29 @@ func startLab(t *testing.T, isBacklogged bool) *lab {
 	return l
 }
 
-func (l *lab) connect() net.Conn {
+func (l *testListener) connect() net.Conn {
 	near, far := net.Pipe()
 	l.arriving <- far
 	return near
 }
 
-// deaf is a client that stalls after its ClientHello.
-type deaf struct{ net.Conn }
+// stalledClient is a client that stalls after its ClientHello.
+type stalledClient struct{ net.Conn }
 
-func (deaf) Read([]byte) (int, error) { return 0, net.ErrClosed }
+func (stalledClient) Read([]byte) (int, error) { return 0, net.ErrClosed }
 
-func shake(conn net.Conn) error {
+func clientHandshake(conn net.Conn) error {
 	return tls.Client(conn, &tls.Config{InsecureSkipVerify: true}).Handshake()
 }
 
-// waits connects clients one after another, and returns how many milliseconds each had to wait, or -1 if it failed.
-func (l *lab) waits(clients int) []int64 {
-	all, began := slices.Repeat([]int64{-1}, clients), time.Now()
-	var shaking sync.WaitGroup
-	defer shaking.Wait()
+// measureWaits connects clients one after another, and returns how many milliseconds each had to wait.
+func (l *testListener) measureWaits(clients int) []int64 {
+	all, began := slices.Repeat([]int64{failed}, clients), time.Now()
+	var clientsDone sync.WaitGroup
+	defer clientsDone.Wait()
 	for i := range all {
-		shaking.Go(func() {
-			if shake(l.connect()) == nil {
+		clientsDone.Go(func() {
+			if clientHandshake(l.connect()) == nil {
 				all[i] = time.Since(began).Milliseconds()
 			}
 		})
@@ -143,10 +156,11 @@ func (l *lab) waits(clients int) []int64 {
 // The later clients wait in the queue for longer than the timeout for slow clients.
 func TestArrivalsAreServedInTurnBehindRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLab(t, true)
-		got := l.waits(11)
+		l := startListener(t, withBacklog)
+		got := l.measureWaits(11)
 		synctest.Wait()
-		if want := []int64{0, 0, 200, 200, 400, 400, 600, 600, 800, 800, -1}; !slices.Equal(got, want) {
+		// Two clients are served every 200 ms. The eleventh would have to wait for longer than the Patience of 900 ms.
+		if want := []int64{0, 0, 200, 200, 400, 400, 600, 600, 800, 800, failed}; !slices.Equal(got, want) {
 			t.Errorf("waited %v, want %v", got, want)
 		}
 		if l.noTurn.Load() != 1 || l.tooSlow.Load() != 0 {
@@ -155,44 +169,45 @@ func TestArrivalsAreServedInTurnBehindRequests(t *testing.T) {
 	})
 }
 
+// While its memory is full, a server with too many unfinished handshakes rejects new ones, unless they are urgent.
 func TestFullServerKeepsItsQueueShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLab(t, false)
+		l := startListenerWithTimeout(t, withoutBacklog, 2*stalledAfter) // stalled clients stay connected throughout
 		expect := func(when string, want int64) {
-			if got := l.waits(1)[0]; got != want {
+			if got := l.measureWaits(1)[0]; got != want {
 				t.Errorf("%s: waited %d, want %d", when, got, want)
 			}
 		}
-		for range 3 { // so that the others get the longer timeout of a crowd
-			l.connect()
-		}
-		for range 2 * unfinishedPerTurn {
-			_ = shake(deaf{l.connect()})
+		for range 2 * unfinishedPerTurn { // the limit for two turns
+			_ = clientHandshake(stalledClient{l.connect()})
 		}
 		synctest.Wait()
 		expect("with enough memory", 0)
 		l.isFull.Store(true)
-		expect("on a full server", -1)
+		expect("on a full server", failed)
 		l.isUrgent.Store(true)
-		expect("a door", 0)
+		expect("an urgent client", 0)
 		l.isUrgent.Store(false)
-		time.Sleep(stalledAfter + 1)
-		expect("after the others have stalled", 0)
-		if l.noRoom.Load() != 1 {
-			t.Errorf("%d were counted, want 1", l.noRoom.Load())
+		time.Sleep(stalledAfter - time.Nanosecond)
+		expect("just before the stalled handshakes stop counting", failed)
+		time.Sleep(2 * time.Nanosecond)
+		expect("just after they have stopped counting", 0)
+		if l.noRoom.Load() != 2 || l.tooSlow.Load() != 0 {
+			t.Errorf("%d were rejected and %d timed out, want 2 and 0", l.noRoom.Load(), l.tooSlow.Load())
 		}
 	})
 }
 
 func TestUrgentArrivalsHaveTheirOwnQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLab(t, true)
+		l := startListener(t, withBacklog)
 		for range 10 {
-			_ = shake(deaf{l.connect()})
+			_ = clientHandshake(stalledClient{l.connect()})
 		}
 		synctest.Wait()
 		l.isUrgent.Store(true)
-		if got, want := l.waits(3), []int64{0, 0, 200}; !slices.Equal(got, want) || l.waiting.Load() == 0 {
+		// The urgent queue has two turns of its own, so only the third client waits for backlogPause.
+		if got, want := l.measureWaits(3), []int64{0, 0, 200}; !slices.Equal(got, want) || l.waiting.Load() == 0 {
 			t.Errorf("waited %v, want %v; %d others are still waiting", got, want, l.waiting.Load())
 		}
 	})
@@ -200,16 +215,16 @@ func TestUrgentArrivalsHaveTheirOwnQueue(t *testing.T) {
 
 func TestSilentClientsHaveNoTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLab(t, false)
+		l := startListener(t, withoutBacklog)
 		for range 10 {
 			l.connect()
 			_, _ = l.connect().Write([]byte{22, 3, 1, 1, 0, 1}) // the beginning of a ClientHello
 		}
-		if got := l.waits(5); slices.Max(got) != 0 || slices.Min(got) != 0 {
+		if got := l.measureWaits(5); slices.Max(got) != 0 || slices.Min(got) != 0 {
 			t.Errorf("waited %v", got)
 		}
 
-		time.Sleep(crowdFactor*testTimeout + 1)
+		time.Sleep(crowdFactor*testTimeout + time.Nanosecond)
 		if l.tooSlow.Load() != 20 {
 			t.Errorf("%d of 20 were closed", l.tooSlow.Load())
 		}
@@ -219,9 +234,10 @@ func TestSilentClientsHaveNoTurn(t *testing.T) {
 // A connection that is reported as active isn't evicted at the connection limit.
 func TestOnlyWaitingClientsAreActive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLab(t, true)
+		l := startListener(t, withBacklog)
+		// The first two clients get the turns, and the third has to wait.
 		for i, want := range []http.ConnState{http.StateNew, http.StateNew, http.StateActive} {
-			_ = shake(deaf{l.connect()})
+			_ = clientHandshake(stalledClient{l.connect()})
 			synctest.Wait()
 			if got := http.ConnState(l.state.Load()); got != want {
 				t.Errorf("client %d is %v, want %v", i+1, got, want)
@@ -233,11 +249,11 @@ func TestOnlyWaitingClientsAreActive(t *testing.T) {
 // None of these clients reads the server's reply, and they must not delay any other client.
 func TestStalledClientsCostNoTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLab(t, false)
+		l := startListener(t, withoutBacklog)
 		for range 50 {
-			_ = shake(deaf{l.connect()})
+			_ = clientHandshake(stalledClient{l.connect()})
 		}
-		if got := l.waits(5); slices.Min(got) != 0 || slices.Max(got) != 0 {
+		if got := l.measureWaits(5); slices.Min(got) != 0 || slices.Max(got) != 0 {
 			t.Errorf("waited %v", got)
 		}
 	})
@@ -245,35 +261,36 @@ func TestStalledClientsCostNoTurn(t *testing.T) {
 
 func TestFailedHandshakesReturnTheirTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLab(t, false)
+		l := startListener(t, withoutBacklog)
 		for range 5 {
 			outdated := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS10}
 			if tls.Client(l.connect(), outdated).Handshake() == nil {
 				t.Fatal("TLS 1.0 is served")
 			}
 		}
-		if got := l.waits(5); slices.Min(got) != 0 || slices.Max(got) != 0 {
+		if got := l.measureWaits(5); slices.Min(got) != 0 || slices.Max(got) != 0 {
 			t.Errorf("waited %v", got)
 		}
 	})
 }
 
-// check is a balancer's health check.
-type check struct{ net.Conn }
+// healthCheck is a balancer's health check.
+type healthCheck struct{ net.Conn }
 
-func (check) IsCheck() bool { return true }
+func (healthCheck) IsCheck() bool { return true }
 
 // A balancer whose checks waited behind a crowd would drop all servers.
 func TestChecksOfBalancersDoNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, began := startLab(t, true), time.Now()
+		l, began := startListener(t, withBacklog), time.Now()
 		for range 5 {
-			_ = shake(deaf{l.connect()})
+			_ = clientHandshake(stalledClient{l.connect()})
 		}
 		synctest.Wait()
 		near, far := net.Pipe()
-		l.arriving <- check{far}
-		if err := shake(near); err != nil || time.Since(began) > 0 || l.waiting.Load() != 3 {
+		l.arriving <- healthCheck{far}
+		// Two of the five clients have had a turn, and three are still waiting.
+		if err := clientHandshake(near); err != nil || time.Since(began) > 0 || l.waiting.Load() != 3 {
 			t.Errorf("%v after %v, while %d wait", err, time.Since(began), l.waiting.Load())
 		}
 	})

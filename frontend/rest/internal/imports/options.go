@@ -27,7 +27,9 @@ var (
 	// Repeatable lists the parameters that may be sent several times.
 	Repeatable = sheet.Repeatable
 
-	switches = []string{sheet.FlagAddTypes, sheet.FlagShorten, sheet.FlagTwoYears, importer.FlagSkipInvalid, importer.FlagOverLimit}
+	switches = []string{
+		sheet.FlagAddTypes, sheet.FlagShorten, sheet.FlagTwoYears, sheet.FlagContacts, importer.FlagSkipInvalid, importer.FlagOverLimit,
+	}
 )
 
 // parseOptions validates the values that query has for parameters, and calls set for each that corresponds to a flag.

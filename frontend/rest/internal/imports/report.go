@@ -26,7 +26,8 @@ type Preview struct {
 	LastDate  dems.Date `json:"lastDate,omitzero"`
 	Over      int       `json:"over,omitzero"` // how many events with custom IDs would get a date in the past
 
-	Unfinished bool `json:"unfinished,omitzero"` // see importer.Plan.IsUnfinished
+	Unfinished bool               `json:"unfinished,omitzero"` // see importer.Plan.IsUnfinished
+	Mail       *importer.Audience `json:"mail,omitzero"`
 }
 
 // FileReport describes how a file is interpreted. Advice lists options that would resolve its problems.
@@ -47,6 +48,8 @@ type Summary struct {
 	Counts     importer.Counts  `json:"counts"`
 	AddedTypes []dems.NamedType `json:"addedTypes"`
 	Refusals   []*Refusals      `json:"refusals"`
+
+	Contacts *importer.ContactReport `json:"contacts,omitzero"`
 }
 
 // Problems is a group of problems that have the same cause.
@@ -195,7 +198,11 @@ func (r *recorder) stepsDigest(types []dems.NamedType) string {
 }
 
 func (r *recorder) summary(tally *importer.Tally) Summary {
-	return Summary{Counts: tally.Counts, AddedTypes: tally.Types, Refusals: r.refusals}
+	summary := Summary{Counts: tally.Counts, AddedTypes: tally.Types, Refusals: r.refusals}
+	if tally.Contacts != nil {
+		summary.Contacts = &importer.ContactReport{ContactCounts: *tally.Contacts}
+	}
+	return summary
 }
 
 // describeFile returns a preview with only the fields that don't depend on a dry run of the plan's steps.

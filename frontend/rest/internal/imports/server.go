@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"dems"
+	"dems/cluster"
 	"dems/frontend"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
@@ -23,6 +24,7 @@ import (
 type Cluster interface {
 	batch.Cluster
 	Read(ctx context.Context, command dems.Command) (frontend.Reply, error)
+	Contacts(ctx context.Context, search cluster.ContactSearch) (cluster.FoundContacts, frontend.Reply, error)
 	frontend.Feed
 }
 
@@ -41,6 +43,10 @@ type Config struct {
 	Requests func() uint64
 	// InProgress returns the number of requests in progress.
 	InProgress func() float64
+	// SendsMail reports whether guests get email.
+	SendsMail func(ctx context.Context) (bool, error)
+	// ContactChanged is called for each contact that may have been written.
+	ContactChanged func(customer dems.UserID)
 }
 
 // Request is a file with its options.
@@ -51,6 +57,8 @@ type Request struct {
 	Query url.Values
 	// Verify returns an error once the manager's token is no longer valid.
 	Verify func(context.Context) error
+	// Audit is called for each contact that is read or changed, perhaps repeatedly, but never concurrently.
+	Audit func(verb string, customer dems.UserID)
 }
 
 // Server previews and imports files. It is safe for concurrent use.
@@ -114,9 +122,9 @@ func (s *Server) withPlan(ctx context.Context, request *Request, use func(contex
 	}
 
 	return s.inTurn(ctx, request, func(ctx context.Context, limits sheet.Limits) (err error) {
-		j := &job{request: request, session: &session{config: &s.config, user: request.User, verify: request.Verify}}
+		j := &job{request: request, session: &session{config: &s.config, user: request.User, verify: request.Verify, audit: request.Audit}}
 		j.file, err = limits.OpenBytes(ctx, request.File, request.Query.Get(nameParameter),
-			request.Query.Get(sheetParameter), options.Columns...)
+			request.Query.Get(sheetParameter), options.HeaderHints()...)
 		if err != nil {
 			return fileError{err}
 		}
@@ -168,6 +176,9 @@ func (j *job) prepare(ctx context.Context, options importer.Options) (err error)
 
 	options.User, options.CityNamed, options.Today = j.session.user, sheet.CityFinder(options.Catalogue.Cities), config.Now()
 	options.MaxEvents, options.MaxEventsOfDay, options.MaxKeptBytes = maxEvents, maxEventsOfDay, maxKeptBytes
+	if options.SendsMail, err = config.SendsMail(timely); err != nil {
+		return err
+	}
 	options.DryRun = true // also for an import, so that it skips the rows that its preview showed as rejected
 	j.session.checker = &batch.Checker{By: options.User, Known: options.Catalogue, Names: config.Names}
 
@@ -184,10 +195,12 @@ func (j *job) preview(ctx context.Context) (*Preview, error) {
 	preview := describeFile(j.file, j.plan)
 	preview.Advice, preview.Trial = advice.Flags, advice.Trial
 	if j.plan.Blocked() {
+		preview.Contacts = previewContacts(j.plan)
 		return preview, nil
 	}
 
 	rows := newRecorder()
+	rows.addContacts(j.plan)
 	tally := j.plan.NewTally(rows)
 	if err := j.plan.Preview(tally); err != nil {
 		return nil, err
@@ -197,7 +210,9 @@ func (j *job) preview(ctx context.Context) (*Preview, error) {
 	preview.Plan = token{newNonce(), input, rows.stepsDigest(tally.Types)}.String()
 	preview.Summary, preview.Changes = rows.summary(tally), rows.changes
 	preview.FirstDate, preview.LastDate = rows.first, rows.last
-	return preview, nil
+	preview.Contacts = previewContacts(j.plan)
+	preview.Mail, err = j.plan.Audience(ctx, j.session, tally)
+	return preview, err
 }
 
 // check returns an error unless j.plan would send exactly the changes that the preview has listed. shown is that
@@ -213,6 +228,7 @@ func (j *job) check(shown token) error {
 	}
 
 	rows := newRecorder()
+	rows.addContacts(j.plan)
 	tally := j.plan.NewTally(rows)
 	if err := j.plan.Preview(tally); err != nil {
 		return err
@@ -234,7 +250,8 @@ func (j *job) send(ctx context.Context, shown token) (*Summary, error) {
 
 	rows := newRecorder()
 	tally := j.plan.NewTally(rows)
-	err := j.plan.Send(ctx, j.session, shown.keyPrefix(), tally)
+	j.session.keyPrefix = shown.keyPrefix()
+	err := j.plan.Send(ctx, j.session, j.session.keyPrefix, tally)
 	if err == nil {
 		return new(rows.summary(tally)), nil
 	}

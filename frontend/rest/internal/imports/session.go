@@ -22,8 +22,10 @@ type session struct {
 	user    dems.UserID
 	verify  func(context.Context) error
 	checker *batch.Checker
+	audit   func(verb string, customer dems.UserID)
 
-	hasChanged bool // a command may have had an effect
+	keyPrefix  string // of the idempotency keys
+	hasChanged bool   // a command may have had an effect
 }
 
 // answer is the result of a command, with the detail that a single request would get for a refusal.

@@ -12,6 +12,8 @@ import (
 	"dems/internal/field"
 )
 
+// testSource is a small openapi_source.json, with texts for an operation and for another route. "$derive" stands for
+// generated properties, here the parameters of all writes. "$some" takes the listed fields from a Go type.
 const testSource = `{
   "head": {"openapi": "3.1.0"},
   "routes": {
@@ -69,6 +71,7 @@ func TestGenerate(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	// Each key is a path into the document, with its steps separated by spaces.
 	post := "paths " + holds + " post "
 	for at, want := range map[string]string{
 		"paths " + holds + " parameters": `[{"$ref": "#/components/parameters/Customer"}]`,
@@ -84,7 +87,7 @@ func TestGenerate(t *testing.T) {
 		"components schemas HoldRequest properties seconds": `{"type": "integer", "maximum": 3600}`,
 		"components schemas Things properties seconds":      `{"type": "integer"}`,
 		"components schemas Things properties title type":   `["string", "null"]`,
-		"components schemas Things properties limit":        `null`,
+		"components schemas Things properties limit":        `null`, // absent, because only reads have it
 
 		post + "responses 409 content application/problem+json schema allOf": `[{"$ref": "#/components/schemas/Problem"}, ` +
 			`{"properties": {"code": {"type": "string", "enum": ["event_full", "too_many_holds"]}, ` +
@@ -102,6 +105,7 @@ func TestGenerate(t *testing.T) {
 	}
 }
 
+// A new field of an event needs no text in the source. Its schema follows from its row in the table of package field.
 func TestALaterFieldIsDescribedByItsRow(t *testing.T) {
 	f := &field.Field{Name: "host", Kind: field.Text, Max: 80, Feature: feature.MoreDetails, Help: "its host's `name`"}
 
@@ -111,6 +115,7 @@ func TestALaterFieldIsDescribedByItsRow(t *testing.T) {
 	}
 }
 
+// Each case damages testSource by replacing from with to, and wants an error that explains the mistake.
 func TestGenerateNamesWhatIsWrong(t *testing.T) {
 	for _, test := range []struct{ from, to, want string }{
 		{`"holdSeat"`, `"holdChair"`, `holdSeat: the route has no texts`},

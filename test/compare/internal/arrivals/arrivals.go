@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dems/internal/wait"
+	"dems/test/compare/internal/accounts"
 	"dems/test/compare/internal/caller"
 	"dems/test/internal/visit"
 )
@@ -62,6 +63,7 @@ type Crowd struct {
 	Addresses []string      // HOST:PORT with TLS; the visitors use them in turn
 	Office    string        // an http:// URL of the same cluster, for the preparation and the audit
 	Signer    caller.Signer
+	Accounts  []accounts.Account // one for each visitor; nil if their tokens are from Signer
 	// Crashed is closed if a front end exits. The visitors then stop trying.
 	Crashed <-chan struct{}
 	// Observe calls run, which plays one phase. All visitors stay connected until Observe returns.

@@ -14,7 +14,8 @@ import (
 
 var oneOrder = visit.Step{{Requests: []visit.Request{{Method: http.MethodPut, Path: "/order", Headers: []string{"Idempotency-Key"}}}}}
 
-// openTab returns an API client of a new server.
+// openTab starts a server with handler, and returns a simulated visitor's browser tab whose links to it have no delay.
+// The tab acts as a plain API client, and uses its customer ID as the idempotency key.
 func openTab(t *testing.T, handler http.HandlerFunc) (*tab, *httptest.Server) {
 	t.Parallel()
 	server := httptest.NewUnstartedServer(handler)
@@ -31,6 +32,8 @@ func openTab(t *testing.T, handler http.HandlerFunc) (*tab, *httptest.Server) {
 	}, server
 }
 
+// The first attempt is rejected, the second loses its connection, and the third succeeds. Each retry needs a new
+// connection.
 func TestOrderOutlastsRejectionAndClosedConnection(t *testing.T) {
 	var attempts atomic.Int32
 	var server atomic.Pointer[httptest.Server]
@@ -53,6 +56,7 @@ func TestOrderOutlastsRejectionAndClosedConnection(t *testing.T) {
 	if err := visitor.play(t.Context(), oneOrder); err != nil {
 		t.Fatal(err)
 	}
+	// The tab waits 2 seconds for Retry-After, and at least 1 second after losing the connection.
 	if took := time.Since(began); took < 3*time.Second {
 		t.Errorf("the order took %v, want Retry-After and one more pause", took)
 	}
@@ -62,6 +66,8 @@ func TestOrderOutlastsRejectionAndClosedConnection(t *testing.T) {
 	}
 }
 
+// The server never responds on the first connection. Like the console, the tab must probe that connection with a request
+// for /livez, give it up, and send the order over its spare link.
 func TestPageLeavesSilentConnection(t *testing.T) {
 	var first atomic.Value
 	visitor, _ := openTab(t, func(_ http.ResponseWriter, r *http.Request) {

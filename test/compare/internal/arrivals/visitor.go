@@ -66,7 +66,12 @@ func (c *Crowd) attend(ctx context.Context, s *script, a *audience, number int) 
 		script: s, tally: &a.tally, background: &a.running, etags: map[string]string{},
 		customer: fmt.Sprint("TORC:visitor-", number), seat: visit.SeatOf(number),
 	}
-	t.token = c.Signer.Token(t.customer)
+	if c.Accounts == nil {
+		t.token = c.Signer.Token(t.customer)
+	} else {
+		t.customer = c.Accounts[number].Customer
+		t.token = c.Accounts[number].Token
+	}
 	v.tab = t
 
 	<-t.link.connect(func() {

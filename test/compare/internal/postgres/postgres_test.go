@@ -17,9 +17,11 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// TestPostgres needs PostgreSQL's server, so only make reliability runs it.
+// TestPostgres needs PostgreSQL's server, so only make reliability runs it. The subtests share one database, so they
+// tell their events apart by the first letter of the name.
 func TestPostgres(t *testing.T) {
-	c, err := Start(t.Context(), os.TempDir(), 16) // nobody cannot enter t.TempDir
+	const connections = 16
+	c, err := Start(t.Context(), os.TempDir(), connections) // may run as the user "nobody", who can't enter t.TempDir
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,6 +53,7 @@ func testPlaces(t *testing.T, conn *pgx.Conn) {
 		t.Fatal(err)
 	}
 
+	// Each case has two seat numbers and the result. Seat 5 does not exist, which is reported like a taken seat.
 	for i, test := range [][2]string{{"1 2", "booked"}, {"2 3", "place_taken"}, {"4 5", "place_taken"}, {"3 4", "booked"}} {
 		o := newOrder(fmt.Sprint("seated-", i), fmt.Sprint("TORC:seated-", i), "seated stalls 2")
 		o.picks = strings.Fields(test[0])
@@ -112,6 +115,8 @@ func send(t *testing.T, conn *pgx.Conn, o *order) (a answer) {
 	return a
 }
 
+// wantSeats checks the orders of the events whose names begin with prefix. Their tickets, and the seats that the events
+// and the categories count as taken, must all equal seats.
 func wantSeats(t *testing.T, conn *pgx.Conn, prefix string, orders, seats int) {
 	t.Helper()
 	if got, err := count(t.Context(), conn, prefix); err != nil || got != (totals{orders, seats, seats, seats}) {
@@ -138,10 +143,11 @@ func testRules(t *testing.T, conn *pgx.Conn) {
 		{"TORC:a", []string{"r1 stalls 2", "r1 balcony 2"}, "too_many_seats"},
 		{"TORC:a", []string{"r5 stalls 3"}, "booked"},
 		{"TORC:a", []string{"r5 balcony 1"}, "too_many_seats"},
-		{"TORC:b", []string{"r1 stalls 1", "r5 stalls 2"}, "event_full"}, // the category
+		{"TORC:b", []string{"r1 stalls 1", "r5 stalls 2"}, "event_full"}, // the category has 1 seat left
 		{"TORC:b", []string{"r5 stalls 1", "r5 balcony 2"}, "booked"},
-		{"TORC:c", []string{"r1 stalls 1", "r5 balcony 1"}, "event_full"}, // the event
+		{"TORC:c", []string{"r1 stalls 1", "r5 balcony 1"}, "event_full"}, // all 6 seats of r5 are taken
 
+		// A customer from another city can book only three events a month.
 		{"MTLC:d", []string{"r1 stalls 1", "r2 stalls 1", "r3 stalls 1", "r4 stalls 1"}, "monthly_limit"},
 		{"TORC:d", []string{"r1 stalls 1", "r2 stalls 1", "r3 stalls 1", "r4 stalls 1"}, "booked"},
 		{"MTLC:d", []string{"r1 stalls 2", "r2 stalls 1", "r3 stalls 1"}, "booked"},
@@ -171,6 +177,7 @@ func testKeysAndCodes(t *testing.T, conn *pgx.Conn) {
 	if first.Outcome != "booked" || fmt.Sprint(first) != fmt.Sprint(again) {
 		t.Fatalf("%+v, and then %+v", first, again)
 	}
+	// A ticket code must be at least as long as in DEMS, where it has 26 characters.
 	if tickets := first.Items[0].Tickets; len(tickets) != 2 || tickets[0] == tickets[1] || len(tickets[0].Code) < 26 {
 		t.Errorf("tickets %+v", tickets)
 	}
@@ -184,6 +191,7 @@ func testKeysAndCodes(t *testing.T, conn *pgx.Conn) {
 		t.Errorf("the order with another key: %+v", got)
 	}
 
+	// A retry must get the stored rejection, although the event exists by then.
 	early := newOrder("early", "TORC:k", "klater stalls 1")
 	send(t, conn, early)
 	addSmall(t, conn, "2050-01-01", "klater")
@@ -218,15 +226,19 @@ func testRaces(t *testing.T, c *Cluster) {
 		}
 	}
 
-	race(map[string]int{"booked": 4, "event_full": 4}, func(i int) *order { // two events, in either order
+	// Eight customers want the 4 stalls seats of two events. They list the events in different orders, which must not
+	// deadlock.
+	race(map[string]int{"booked": 4, "event_full": 4}, func(i int) *order {
 		return newOrder(fmt.Sprint("x", i), fmt.Sprint("TORC:x", i),
 			fmt.Sprintf("x%d stalls 1", i%2), fmt.Sprintf("x%d stalls 1", 1-i%2))
 	})
 	wantSeats(t, conns[0], "x", 4, 8)
 
+	// All eight requests have the same idempotency key, so they book one seat.
 	race(map[string]int{"booked": 8}, func(int) *order { return newOrder("y", "TORC:y", "y stalls 1") })
 	wantSeats(t, conns[0], "y", 1, 1)
 
+	// A customer from another city wants eight events in one month, and may have three.
 	race(map[string]int{"booked": 3, "monthly_limit": 5}, func(i int) *order {
 		return newOrder(fmt.Sprint("z", i), "MTLC:z", fmt.Sprintf("z%d stalls 1", i))
 	})
@@ -258,7 +270,8 @@ func testSharedKey(t *testing.T, c *Cluster) {
 	wantSeats(t, first, "t", 2, 2)
 }
 
-// testStandbys shows that an order needs one standby, and no more. It ends both.
+// testStandbys shows that an order needs one standby, and no more. It stops both standbys, servers 1 and 2, so it must
+// run last.
 func testStandbys(t *testing.T, c *Cluster) {
 	conn := open(t, c)
 	addSmall(t, conn, "2050-01-01", "s")
@@ -273,7 +286,7 @@ func testStandbys(t *testing.T, c *Cluster) {
 	}
 
 	_ = c.servers[2].process.End(syscall.SIGQUIT)
-	c.servers = c.servers[:1]
+	c.servers = c.servers[:1] // leaves only the primary for Stop
 	waiting, cancel := context.WithTimeout(t.Context(), startTimeout)
 	defer cancel()
 	answered := make(chan error)

@@ -28,9 +28,11 @@ func TestOrderWaitsForOneReplica(t *testing.T) {
 		return err
 	}
 	must(store.AddEvent(t.Context(), "e", peer.Event{Capacity: 9, SeatsPerCustomer: 9, Categories: map[string]int{"c": 9}}))
+	// Server 0 is the primary. With one of its two replicas frozen, an order still succeeds.
 	must(c.servers[1].Command.Process.Signal(syscall.SIGSTOP))
 	must(put("a"))
 
+	// With both frozen, the order fails, although the primary has stored it next to order "a".
 	must(c.servers[2].Command.Process.Signal(syscall.SIGSTOP))
 	for _, attempt := range []string{"first", "repeated"} {
 		if err := put("b"); !errors.Is(err, errNoReplica) {

@@ -12,7 +12,8 @@ type sale struct {
 	books
 }
 
-// soundSale has a booked order, a held one, a full box, and a refusal of each kind.
+// soundSale returns a sale without faults. It has a booked order, a held one, and a rejection of each kind: the category
+// "box" is full, and the customer TORC:0 has the maximum of 10 seats.
 func soundSale() *sale {
 	s := &sale{told: []order{
 		{customer: "TORC:a", id: "0", category: "stalls", seats: 2, tickets: []int{1, 2}},
@@ -20,11 +21,15 @@ func soundSale() *sale {
 		{customer: "TORC:c", id: "0", category: "box", seats: 1, refusal: eventFull},
 		{customer: "TORC:0", id: "1", category: "floor", seats: 1, refusal: tooManySeats},
 	}}
+	// A seat is a customer, an order ID, a category and a ticket number, which is 0 if the seat is only held.
 	s.seats = []seat{{"TORC:a", "0", "stalls", 1}, {"TORC:a", "0", "stalls", 2}, {"TORC:b", "0", "floor", 0}}
+	// 50 customers with 10 seats each fill the box.
 	for i := range 50 {
 		s.hold(fmt.Sprint("TORC:", i), "0", "box", 10)
 	}
 
+	// The counts are the booked, held and available seats. They add up to Seats, or to the category's entry in
+	// capacities.
 	s.event = event{counts{2, 501, 19_497}, map[string]counts{
 		"box": {0, 500, 0}, "floor": {0, 1, 3499}, "balcony": {0, 0, 6000}, "stalls": {2, 0, 9998},
 	}}
@@ -46,6 +51,7 @@ func TestAuditPassesASoundSale(t *testing.T) {
 }
 
 func TestAuditFindsEachFault(t *testing.T) {
+	// Each key is a part of the error that the audit must return after that change.
 	for want, spoil := range map[string]func(*sale){
 		"lacks {CustomerID:TORC:a":           func(s *sale) { s.seats = s.seats[1:] },
 		"lacks {CustomerID:TORC:b":           func(s *sale) { s.seats[2].Category = "stalls" },

@@ -1,0 +1,176 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+	"unicode/utf8"
+
+	"dems"
+)
+
+// MailStatus describes the cluster's email to guests.
+type MailStatus struct {
+	Reply
+	State         string `json:"state"`      // off, on, paused (after a restore) or stopped
+	Configured    bool   `json:"configured"` // the front end that has responded has a mail server
+	Sender        string `json:"sender"`     // the ID of the front end that sends the messages, if any
+	Waiting       int    `json:"waiting"`
+	Refused       int    `json:"refused"`       // these messages are being retried
+	Undeliverable int    `json:"undeliverable"` // these are sent when their addresses are corrected
+	Full          bool   `json:"full"`          // more messages may follow from changes that have not been read yet
+	Problem       string `json:"problem"`
+}
+
+// IsOn reports whether changes cause messages. While email is paused, they are queued.
+func (s *MailStatus) IsOn() bool { return s.State == "on" || s.State == "paused" }
+
+// MailStatus returns the state of email. Like all methods for email except TestMail, it requires feature level 10.
+func (c *Client) MailStatus(ctx context.Context) (*MailStatus, error) {
+	return askMail[MailStatus](ctx, c, &request{method: http.MethodGet, path: "/v1/mail", user: c.user})
+}
+
+// StartMail resumes email after a restore or StopMail. unsent is "send" or "drop", or "" if there are no unsent messages.
+func (c *Client) StartMail(ctx context.Context, unsent string) (*MailStatus, error) {
+	return askMail[MailStatus](ctx, c, &request{method: http.MethodPost, path: "/v1/mail/start", body: unsentBody{unsent}})
+}
+
+// StopMail stops all email except sign-in codes. It keeps the unsent messages, unless unsent is "drop".
+func (c *Client) StopMail(ctx context.Context, unsent string) (*MailStatus, error) {
+	return askMail[MailStatus](ctx, c, &request{method: http.MethodPost, path: "/v1/mail/stop", body: unsentBody{unsent}})
+}
+
+type unsentBody struct {
+	Unsent string `json:"unsent,omitzero"`
+}
+
+// MailTest is the result of TestMail.
+type MailTest struct {
+	Reply
+	Delivered bool   `json:"delivered"` // the mail server has accepted the message
+	Cause     string `json:"cause"`     // why it has not
+}
+
+// TestMail has one front end send a test message to address.
+func (c *Client) TestMail(ctx context.Context, address string) (*MailTest, error) {
+	r := &request{method: http.MethodPost, path: "/v1/mail/test", body: map[string]string{"email": address}, once: true}
+	return askMail[MailTest](ctx, c, r)
+}
+
+// Audience counts the customers who have tickets for an event, by whether they have a working address.
+type Audience struct {
+	Reply
+	State          string        `json:"state"` // as in MailStatus
+	Recipients     int           `json:"recipients"`
+	Unreachable    int           `json:"unreachable"`
+	UnreachableIDs []dems.UserID `json:"unreachableIDs"` // the first dems.MaxPage
+	Finished       bool          `json:"finished"`       // the event has finished, so nobody gets a message
+}
+
+// Audience returns who would get a message about event. It is for managers in the event's city.
+func (c *Client) Audience(ctx context.Context, event dems.EventKey) (*Audience, error) {
+	return c.audience(ctx, event, "")
+}
+
+// RemovalAudience is like Audience, but includes the waiting list, which hears only of the event's removal.
+func (c *Client) RemovalAudience(ctx context.Context, event dems.EventKey) (*Audience, error) {
+	return c.audience(ctx, event, "?for=removal")
+}
+
+func (c *Client) audience(ctx context.Context, event dems.EventKey, query string) (*Audience, error) {
+	path, err := pathOfEvent(event)
+	if err != nil {
+		return nil, err
+	}
+	return askMail[Audience](ctx, c, &request{method: http.MethodGet, path: path + "/audience" + query, user: c.user})
+}
+
+// QueuedMail is the result of WriteToGuests and ResendTickets.
+type QueuedMail struct {
+	Reply
+	Recipients int `json:"recipients"`
+}
+
+// Letter is a plain-text message to an event's guests.
+type Letter struct {
+	Subject string `json:"subject,omitzero"`
+	Text    string `json:"text"`
+	Key     string `json:"-"` // the idempotency key; default: a new one
+}
+
+// WriteToGuests sends letter once to each customer who has a ticket for event. It is for managers in the event's city.
+func (c *Client) WriteToGuests(ctx context.Context, event dems.EventKey, letter Letter) (*QueuedMail, error) {
+	if !utf8.ValidString(letter.Subject) || !utf8.ValidString(letter.Text) {
+		return nil, &Error{Code: dems.MalformedRequest, Detail: "The subject or the text is not valid UTF-8."}
+	}
+	return c.queueMail(ctx, "writeToGuests", event, &request{path: "/messages", body: letter, key: cmp.Or(letter.Key, NewKey())})
+}
+
+// ResendTickets sends customer their tickets for event again. It is for managers.
+func (c *Client) ResendTickets(ctx context.Context, event dems.EventKey, customer dems.UserID) (*QueuedMail, error) {
+	body := map[string]string{"customerID": customer.String()}
+	return c.queueMail(ctx, "resendTickets", event, &request{path: "/resends", body: body, key: NewKey()})
+}
+
+// queueMail posts r, whose path is relative to that of event.
+func (c *Client) queueMail(ctx context.Context, op string, event dems.EventKey, r *request) (*QueuedMail, error) {
+	path, err := pathOfEvent(event)
+	if err != nil {
+		return nil, err
+	}
+	if !dems.ValidKey(r.key) {
+		return nil, refusal(dems.InvalidIdempotencyKey)
+	}
+
+	r.method, r.path, r.user = http.MethodPost, path+r.path, c.user
+	logged := members(`,"eventType":"` + event.TypeString() + `","eventID":"` + event.ID.String() + `"`)
+	queued, err := record[QueuedMail](ctx, c, r, op, r.key, logged)
+	return queued, explainOlder(err, dems.UpgradeRequired)
+}
+
+// UnsentMail is a page of unsent messages.
+type UnsentMail struct {
+	Reply
+	Messages []UnsentMessage `json:"messages"`
+	Next     string          `json:"next"` // "" on the last page
+}
+
+// UnsentMessage is a message that a guest has not received.
+type UnsentMessage struct {
+	Customer  dems.UserID  `json:"customerID"`
+	Kind      string       `json:"kind"` // such as booked, offer or removed
+	EventType string       `json:"eventType"`
+	EventID   dems.EventID `json:"eventID"`
+	Title     string       `json:"title"` // only for cancelled tickets and removed events
+	State     string       `json:"state"` // waiting, refused or undeliverable
+	Since     time.Time    `json:"since"`
+	Cause     string       `json:"cause"` // of the last refusal
+}
+
+// UnsentMail returns a page of the unsent messages about event, which may have been removed, or about all events if it is
+// zero. after is the previous page's Next, or "". It is for managers and operators.
+func (c *Client) UnsentMail(ctx context.Context, event dems.EventKey, after string) (*UnsentMail, error) {
+	query := url.Values{}
+	if event != (dems.EventKey{}) {
+		query = url.Values{"eventType": {event.TypeString()}, "eventID": {event.ID.String()}}
+	}
+	if after != "" {
+		query.Set("after", after)
+	}
+	return askMail[UnsentMail](ctx, c, &request{method: http.MethodGet, path: "/v1/mail/unsent?" + query.Encode(), user: c.user, long: true})
+}
+
+func askMail[T any, A answer[T]](ctx context.Context, c *Client, r *request) (*T, error) {
+	result, err := fetch[T, A](ctx, c, r)
+	return result, explainOlder(err, dems.UpgradeRequired)
+}
+
+func pathOfEvent(event dems.EventKey) (string, error) {
+	read := dems.Command{Op: dems.GetEvent, Event: event}
+	if code := dems.Cities(nil).CheckParameters(&read); code != dems.OK {
+		return "", explainRefusal(&read, code)
+	}
+	return read.Target(), nil
+}

@@ -1,0 +1,63 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"dems"
+)
+
+// SignIn is what a guest enters to sign in by email. It needs either Email and Code, or Link.
+type SignIn struct {
+	Email string `json:"email,omitzero"`
+	Code  string `json:"code,omitzero"`
+	Link  string `json:"link,omitzero"`
+	// Name and City are for a new account. The default City is that of the link's event, or else the cluster's first.
+	Name string    `json:"name,omitzero"`
+	City dems.City `json:"city,omitzero"`
+	// Customer chooses an account if the address has several.
+	Customer dems.UserID `json:"customerID,omitzero"`
+}
+
+// Account is a customer who can sign in by email.
+type Account struct {
+	Customer dems.UserID `json:"customerID"`
+	Name     string      `json:"name,omitzero"`
+}
+
+// accountsIn returns the accounts that a problem document lists.
+func accountsIn(body []byte) []Account {
+	var problem struct {
+		Accounts []Account `json:"accounts"`
+	}
+	_ = json.Unmarshal(body, &problem) // the code and the detail are still of use without them
+	return problem.Accounts
+}
+
+// AccountToken is the result of CreateAccountToken.
+type AccountToken struct {
+	Reply
+	Account
+	Token   string    `json:"token"`
+	Expires time.Time `json:"expires"`
+	Email   string    `json:"email"`
+}
+
+// RequestSignIn has a sign-in code and link sent to email. It needs no token, and requires feature level 10. The user log
+// does not record it.
+func (c *Client) RequestSignIn(ctx context.Context, email string) error {
+	r := &request{method: http.MethodPost, path: "/v1/sign-ins", body: SignIn{Email: email}, user: c.user, harmless: true}
+	_, err := c.do(ctx, r)
+	return explainOlder(err, dems.UpgradeRequired)
+}
+
+// CreateAccountToken exchanges a code or a link for a token, and creates an account if the address has none. It fails
+// with dems.NameRequired if that needs a name, and with dems.SeveralAccounts if the guest has to choose from
+// Error.Accounts. It needs no token, and is safe to retry. The user log does not record it.
+func (c *Client) CreateAccountToken(ctx context.Context, signIn SignIn) (*AccountToken, error) {
+	token, err := fetch[AccountToken](ctx, c, &request{method: http.MethodPost, path: "/v1/account-tokens", body: signIn, user: c.user})
+	return token, explainOlder(err, dems.UpgradeRequired)
+}

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"dems"
+	"dems/client"
+	"dems/cmd/internal/cli"
+)
+
+func isMailOn(audience *client.Audience) bool {
+	return (&client.MailStatus{State: audience.State}).IsOn()
+}
+
+func describeAudience(audience *client.Audience) string {
+	when := ""
+	switch {
+	case !isMailOn(audience):
+		return "Email is " + audience.State + ", so nobody will get a message."
+	case audience.Finished:
+		return "The event has finished, so nobody will get a message."
+	case audience.State == "paused":
+		when = " Email is paused until an operator runs demsctl mail start."
+	}
+	return fmt.Sprintf("%s will get a message, and %d can't be reached.%s", cli.Count(audience.Recipients, "guest"), audience.Unreachable, when)
+}
+
+// noteRemovalMail says who would get email about the removal asked. It is silent if the cluster has never sent email.
+func noteRemovalMail(ctx context.Context, p *cli.Program, api *client.Client, asked *dems.Command) {
+	if asked.Bookings == dems.Archive {
+		return
+	}
+	audience, err := api.RemovalAudience(ctx, asked.Event)
+	if err == nil && audience.State != "off" && audience.Recipients+audience.Unreachable > 0 {
+		p.Note(describeChange(asked, *audience))
+	}
+}
+
+func describeChange(asked *dems.Command, audience client.Audience) string {
+	if audience.Finished && isMailOn(&audience) && asked.Bookings != dems.CancelBookings {
+		audience.Finished = false
+		return "The event has finished. If its tickets move to a future date, " + describeAudience(&audience)
+	}
+	return describeAudience(&audience)
+}
+
+// reschedules reports whether asked sets a date, a time or a venue that differs from the one in current.
+func reschedules(asked *dems.Command, current *dems.Details) bool {
+	for _, detail := range []dems.Parameter{dems.ParamDate, dems.ParamEndDate, dems.ParamStartTime, dems.ParamEndTime, dems.ParamVenue} {
+		isInID := detail == dems.ParamDate && !asked.Event.ID.IsOwn()
+		if asked.Patch.Changes(detail) && !isInID && asked.Patch.Details.Text(detail) != current.Text(detail) {
+			return true
+		}
+	}
+	return false
+}
+
+// previewUpdate implements event add --dry-run.
+func previewUpdate(ctx context.Context, p *cli.Program, api *client.Client, asked *dems.Command) error {
+	found, err := api.GetEvent(ctx, asked.Event)
+	if err != nil {
+		return err
+	}
+	audience, err := api.Audience(ctx, asked.Event)
+	if err != nil {
+		return err
+	}
+
+	sentence := describeChange(asked, *audience)
+	if !reschedules(asked, &found.Event.Details) {
+		audience = &client.Audience{State: audience.State}
+		sentence = "The time and the venue stay the same, so nobody will get a message about them."
+	}
+	counts := map[string]any{"state": audience.State, "recipients": audience.Recipients, "unreachable": audience.Unreachable}
+	return p.EmitValue(counts, func(page io.Writer) { fmt.Fprintln(page, "Nothing was changed.", sentence) })
+}

@@ -1,0 +1,49 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"dems"
+	"dems/client"
+)
+
+// Contacts has the names and addresses of some customers.
+type Contacts map[dems.UserID]dems.Contact
+
+// ReadContacts returns the contacts of customers, who may be repeated or zero. A cluster below feature level 10 has none.
+func ReadContacts(ctx context.Context, api *client.Client, customers []dems.UserID) (Contacts, error) {
+	seen := make(map[dems.UserID]bool)
+	var wanted []dems.UserID
+	for _, customer := range customers {
+		if customer.Valid() && !seen[customer] {
+			seen[customer] = true
+			wanted = append(wanted, customer)
+		}
+	}
+
+	contacts := make(Contacts)
+	for some := range slices.Chunk(wanted, dems.MaxPage) {
+		found, err := api.GetContacts(ctx, some)
+		if dems.CodeOf(err) == dems.UpgradeRequired {
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, contact := range found.Contacts {
+			contacts[contact.Customer] = contact
+		}
+	}
+	return contacts, nil
+}
+
+// Mailbox returns a name and an address, either of which may be empty, as in Ann Lee <ann@example.org>.
+func Mailbox(name, email string) string {
+	name = strings.Join(strings.Fields(name), " ") // a tab or a line break would forge a column or a line
+	if email == "" {
+		return name
+	}
+	return strings.TrimPrefix(name+" <"+email+">", " ")
+}

@@ -1,0 +1,71 @@
+// Who gets an email about an event, for the previews of removing it, postponing it and writing to its guests.
+
+import {Load} from '../common/load.js';
+import {count} from '../common/words.js';
+
+/**
+ * @typedef {object} Reach It counts customers with tickets. For a removal, it also counts the waiting list.
+ * @property {number} recipients
+ * @property {number} unreachable
+ * @property {string[]} [unreachableIDs] the first 1,000
+ * @property {string} [state] of the cluster's mail
+ * @property {boolean} [finished]
+ */
+
+/**
+ * isOn reports whether messages are queued in a state of the cluster's mail.
+ * @param {string} [state]
+ */
+export function isOn(state) {
+  return state === 'on' || state === 'paused';
+}
+
+/** @param {Reach} reach */
+export function reachWords({recipients, unreachable, state}) {
+  const delay = state === 'paused' ? ' once your administrator starts email again' : '';
+  const others = unreachable > 0 ?
+    `${count(unreachable, 'guest')} can’t be reached by email, so you need to tell them.` :
+    'Every guest can be reached.';
+  return `${count(recipients, 'guest')} will get an email${delay}. ${others}`;
+}
+
+export class Audience {
+  /** @type {Load<true, Reach>} */
+  reach = new Load(() => (this.panel.view.mayHaveMail && this.isNeeded()) || undefined, (_, signal) => {
+    return this.panel.view.session.api.get(`${this.panel.path}/audience`, this.query, signal);
+  });
+
+  /**
+   * @param {import('./eventpanel.js').EventPanel} panel
+   * @param {() => boolean} isNeeded the cluster reads the whole guest list to answer
+   * @param {Record<string, string>} [query]
+   */
+  constructor(panel, isNeeded, query = {}) {
+    this.panel = panel;
+    this.isNeeded = isNeeded;
+    this.query = query;
+  }
+
+  /** @returns {string} who will get an email, or empty if DEMS sends none about this event */
+  get words() {
+    return this.reach.value?.finished ? '' : this.#wordsUnlessFinished;
+  }
+
+  /**
+   * wordsFor is words for a postponement, which can move a finished event into the future.
+   * @param {import('../common/types.js').Captioned} moved the event with its new times
+   * @returns {string}
+   */
+  wordsFor(moved) {
+    return this.panel.view.session.hasEnded(moved) ? '' : this.#wordsUnlessFinished;
+  }
+
+  /** @returns {string} */
+  get #wordsUnlessFinished() {
+    const {value} = this.reach;
+    if (!value) {
+      return this.panel.view.mayHaveMail ? 'If email is on, guests with a working address will get a message.' : '';
+    }
+    return isOn(value.state) ? reachWords(value) : '';
+  }
+}

@@ -1,0 +1,69 @@
+// What the forms for guests share.
+
+import {Failure, asFailure} from '../common/failure.js';
+import {changed, html} from '../common/markup.js';
+import {note} from '../common/parts.js';
+
+/**
+ * Sender sends one request at a time. It replaces an Action here, whose journal would store names and codes. All these
+ * requests can safely be sent again, so the guest simply retries.
+ */
+export class Sender {
+  busy = false;
+  /** @type {Failure | undefined} of the last request */
+  failure = undefined;
+
+  /** @param {import('../common/api.js').Api} api */
+  constructor(api) {
+    this.api = api;
+  }
+
+  /**
+   * send returns the response, or nothing if the request has failed or another is under way.
+   * @param {string} method
+   * @param {string} path
+   * @param {object} [body]
+   */
+  async send(method, path, body) {
+    if (this.busy) {
+      return undefined;
+    }
+
+    this.busy = true;
+    this.failure = undefined;
+    changed();
+    const answer = await this.api.ask(method, path, {body}).catch(asFailure);
+    this.busy = false;
+    this.failure = answer instanceof Failure ? answer : undefined;
+    return this.failure || this.api.ended.aborted ? undefined : answer;
+  }
+
+  render() {
+    const {failure} = this;
+    if (!failure) {
+      return false;
+    }
+    const isDown = failure.isOutage && failure.status !== 429;
+    const text = isDown ? 'The site is having trouble. Please try again in a few minutes.' : failure.message;
+    return note({key: 'failure', title: 'That didn’t work.', text, refused: true});
+  }
+}
+
+/** @param {import('../common/session.js').Session} session */
+export function privacyLink({identity}) {
+  const address = identity.value?.privacyURL;
+  return address && html`<a href="${address}" target="_blank" rel="noopener">Privacy notice</a>`;
+}
+
+/**
+ * @param {string} name
+ * @param {boolean} takesFocus
+ */
+export function nameField(name, takesFocus) {
+  return html`
+    <div data-key="name">
+      <label class="lab" for="name">Your name</label>
+      <input id="name" name="name" value="${name}" autocomplete="name" dir="auto" maxlength="200" pattern=".*\\S.*"
+        required ${takesFocus && html`autofocus`}>
+    </div>`;
+}

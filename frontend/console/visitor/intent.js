@@ -1,0 +1,69 @@
+// What a visitor has asked for before signing in by email. The page carries it out afterwards.
+
+import {changed} from '../common/markup.js';
+import {tab} from '../common/storage.js';
+import {either} from '../common/time.js';
+import {keyOf} from '../common/words.js';
+
+export const intentKey = 'dems-intent';
+
+/** wishKey is the storage key for an event link that a visitor opened before signing in. */
+export const wishKey = 'dems-wish';
+
+/** emailLinkKey is the storage key for the secret of a link from a sign-in message, until it is used or declined. */
+export const emailLinkKey = 'dems-email-link';
+
+/**
+ * @typedef {object} Intent
+ * @property {import('../common/types.js').EventKey} event
+ * @property {import('../common/types.js').Party[]} parties none if there was no choice
+ * @property {boolean} waits the visitor wants to join the waiting list
+ * @property {string} label names the event and the seats
+ */
+
+/**
+ * signInFirst keeps a visitor's choice, and asks for an address.
+ * @param {import('./events.js').EventsView} view
+ * @param {Omit<Intent, 'label'>} choice
+ */
+export function signInFirst(view, {event: {eventType, eventID}, parties, waits}) {
+  const event = {eventType, eventID};
+  const seats = parties.reduce((sum, party) => sum + (party.seats ?? 1), 0);
+  tab.set(intentKey, {event, parties, waits, label: view.label(event, parties[1] ? {seats} : parties[0])});
+  location.hash = 'who';
+}
+
+/**
+ * resumeIntent carries out the choice once the view knows the guest's bookings. A visitor who returns to the events
+ * without having signed in has given it up.
+ * @param {import('./events.js').EventsView} view
+ * @param {AbortSignal} signal
+ */
+export function resumeIntent(view, signal) {
+  if (!view.session.isAccount || !tab.get(intentKey)) {
+    tab.set(intentKey, undefined);
+    return;
+  }
+
+  const resumed = new AbortController();
+  addEventListener('draw', async () => {
+    if (view.listing.events.value && view.schedule.value && view.knowsChoices && !view.action.busy) {
+      resumed.abort();
+      await carryOut(view, tab.take(intentKey));
+      changed();
+    }
+  }, {signal: either(signal, resumed.signal)});
+}
+
+/**
+ * @param {import('./events.js').EventsView} view
+ * @param {Intent} intent
+ */
+async function carryOut(view, {event, parties, waits}) {
+  view.askedAt = keyOf(event);
+  if (view.bookingOf(event)) {
+    view.tickets.open([keyOf(event)]); // the guest could not see these seats when choosing, so none are added
+  } else if (!view.claims.waitOn(event) && !view.claims.holdOn(event)) {
+    await (waits ? view.claims.join(event, parties[0]) : view.book(event, parties));
+  }
+}

@@ -1,0 +1,304 @@
+// Signing in with a code or a link that comes by email.
+
+import {Api} from '../common/api.js';
+import {Credentials, bearer} from '../common/credentials.js';
+import {linkTo} from './eventlink.js';
+import {Sender, nameField, privacyLink} from './guestform.js';
+import {cityOf} from '../common/ids.js';
+import {emailLinkKey, intentKey, wishKey} from './intent.js';
+import {changed, html} from '../common/markup.js';
+import {blockedIf} from '../common/parts.js';
+import {device, tab} from '../common/storage.js';
+import {keyOf} from '../common/words.js';
+
+/** sharedIntentKey has a copy of the visitor's choice for the link, which opens in another tab. */
+const sharedIntentKey = `${intentKey} ${location.pathname}`;
+
+/** intentLifetime is for how many milliseconds that copy counts. The link expires by then. */
+const intentLifetime = 35 * 60_000;
+
+/** @typedef {import('./intent.js').Intent} Intent */
+
+/**
+ * @typedef {object} Granted The response with a token.
+ * @property {string} token
+ * @property {string} customerID
+ * @property {string} email
+ * @property {string} [name]
+ * @property {string} [eventType]
+ * @property {string} [eventID]
+ */
+
+/**
+ * SignIn leads a visitor through these steps, and then begins the guest's session.
+ *
+ *     step      asks for                 next
+ *     address   the address              code
+ *     code      the code                 name, accounts or the session
+ *     link      nothing                  name, accounts, confirm, or address if the link is not valid
+ *     name      a new guest's name       the session
+ *     accounts  one of several accounts  the session
+ *     confirm   consent                  the session; anybody can send a link for their own account
+ */
+export class SignIn {
+  /** sentTo is the address that is waiting for its code. It survives a reload while the guest is in the mail app. */
+  sentTo = '';
+  /** @type {'address' | 'code' | 'link' | 'name' | 'accounts' | 'confirm'} */
+  #step = 'address';
+  #email = '';
+  /** @type {{email?: string, code?: string, link?: string}} */
+  #proof = {};
+  /** @type {{customerID: string, name?: string}[]} */
+  #accounts = [];
+  /** @type {Granted | undefined} */
+  #granted = undefined;
+  #stays = true;
+  #isResent = false;
+
+  /** @type {import('../common/types.js').Handlers} */
+  handlers = {
+    sendCode: (form) => this.#request(form.elements.email.value.trim()),
+    resendCode: () => this.#request(this.sentTo),
+    useCode: (form) => {
+      this.#proof = {email: this.sentTo, code: form.elements.code.value};
+      return this.#exchange({});
+    },
+    useLink: () => this.#exchange({}),
+    register: (form) => {
+      const event = this.#proof.link ? undefined : this.#intent?.event; // a link has its own event
+      return this.#exchange({name: form.elements.name.value, city: event && cityOf(event.eventID)});
+    },
+    useAccount: (button) => this.#exchange({customerID: button.value}),
+    acceptLink: () => this.#granted && this.#finish(this.#granted),
+    stay: (input) => {
+      this.#stays = input.checked;
+    },
+    startAgain: () => {
+      tab.set(emailLinkKey, undefined);
+      this.sender.failure = undefined;
+      this.sentTo = '';
+      this.#step = 'address';
+    },
+  };
+
+  /**
+   * @param {import('../common/session.js').Session} session
+   * @param {(credentials: Credentials, problem?: string, user?: string) => void} enter begins the next session
+   */
+  constructor(session, enter) {
+    this.session = session;
+    this.enter = enter;
+    this.sender = new Sender(new Api(new Credentials(), session.api.ended, () => {})); // a wrong code signs nobody out
+    session.keep('sign-in', this, ['sentTo']);
+    if (this.sentTo) {
+      this.#email = this.sentTo;
+      this.#step = 'code';
+    }
+  }
+
+  /** @returns {Intent | undefined} */
+  get #intent() {
+    return tab.get(intentKey);
+  }
+
+  /**
+   * openLink finds out whom a link signs in. Without a name, that request changes nothing.
+   * @param {string} link
+   */
+  openLink(link) {
+    this.#proof = {link};
+    this.#step = 'link';
+    queueMicrotask(() => this.#exchange({}).then(changed)); // the caller is drawing the page
+  }
+
+  /** @param {string} email */
+  async #request(email) {
+    const intent = this.#intent;
+    this.#email = email;
+    this.#isResent = false;
+    if (await this.sender.send('POST', '/v1/sign-ins', {email, ...intent?.event})) {
+      device.set(sharedIntentKey, intent && {intent, at: Date.now()});
+      if (!this.session.role) { // for somebody who is signed in, only the link keeps this form open
+        tab.set(emailLinkKey, undefined); // or a reload would reopen the expired link, instead of asking for the code
+      }
+      this.#isResent = this.#step === 'code';
+      this.sentTo = email;
+      this.#step = 'code';
+    }
+  }
+
+  /** @param {{name?: string, city?: string, customerID?: string}} choice */
+  async #exchange(choice) {
+    const granted = await this.sender.send('POST', '/v1/account-tokens', {...this.#proof, ...choice});
+    const {code, problem = {}} = this.sender.failure ?? {};
+    if (granted && this.#step === 'link') {
+      this.#granted = granted;
+      this.#email = granted.email;
+      this.#step = 'confirm';
+    } else if (granted) {
+      this.#finish(granted);
+    } else if (code === 'name_required' || code === 'several_accounts') {
+      this.sender.failure = undefined;
+      this.#email = problem.email;
+      this.#accounts = problem.accounts ?? [];
+      this.#step = code === 'name_required' ? 'name' : 'accounts';
+    } else if (code === 'invalid_sign_in_code' && this.#step !== 'code') {
+      this.#step = 'address';
+    }
+  }
+
+  /** @param {Granted} granted */
+  #finish(granted) {
+    const intent = this.#intentFor(granted);
+    const {eventType, eventID} = intent?.event ?? granted;
+    tab.set(intentKey, intent);
+    tab.set(emailLinkKey, undefined);
+    device.set(sharedIntentKey, undefined);
+    if (eventType && eventID) {
+      tab.set(wishKey, linkTo({eventType, eventID}));
+    }
+    this.enter(new Credentials(bearer(granted.token), undefined, this.#stays), '', granted.customerID);
+  }
+
+  /**
+   * intentFor returns what to book. A link continues only a choice that was just made on this device, for its event.
+   * @param {Granted} granted
+   * @returns {Intent | undefined}
+   */
+  #intentFor({eventType = '', eventID = ''}) {
+    if (!this.#proof.link) {
+      return this.#intent;
+    }
+    const {intent, at} = device.get(sharedIntentKey) ?? {};
+    const isRecent = intent && Math.abs(Date.now() - at) < intentLifetime;
+    return isRecent && keyOf(intent.event) === keyOf({eventType, eventID}) ? intent : undefined;
+  }
+
+  render() {
+    const intent = this.#step === 'confirm' && this.#granted ? this.#intentFor(this.#granted) : this.#intent;
+    const mayGoBack = this.#step !== 'address' || this.session.role !== '';
+    return html`
+      <section class="account" data-key="email">
+        ${intent && html`
+          <p class="note" data-key="intent">
+            <b>${intent.label}</b>
+            ${intent.waits ? 'No seat is held yet. Sign in to join the waiting list.' :
+              'No seat is held yet. Sign in to finish booking.'}
+          </p>`}
+        ${this.sender.render()}
+        ${this.#form()}
+        ${mayGoBack && html`
+          <p data-key="again"><button class="quiet" data-do="startAgain" ${blockedIf(this.sender.busy)}
+            >${this.session.role ? 'Keep my current sign-in' : 'Use another address'}</button></p>`}
+      </section>`;
+  }
+
+  #form() {
+    switch (this.#step) {
+      case 'address':
+        return this.#addressForm();
+      case 'code':
+        return this.#codeForm();
+      case 'name':
+        return this.#nameForm();
+      case 'accounts':
+        return this.#accountsForm();
+      case 'confirm':
+        return this.#confirmForm();
+      default:
+        return this.sender.failure ? html`<p><button class="main" data-do="useLink">Try again</button></p>` :
+          html`<p class="soft" role="status">Checking your link…</p>`;
+    }
+  }
+
+  /** addressForm leaves the checks to the server, because browsers reject some valid addresses. */
+  #addressForm() {
+    return html`
+      <form data-submit="sendCode" data-key="address" novalidate>
+        <h2>What is your email address?</h2>
+        <p class="soft">We will send you a code. You don’t need a password. ${privacyLink(this.session)}</p>
+        <div>
+          <label class="lab" for="email">Email address</label>
+          <input id="email" name="email" type="email" value="${this.#email}" autocomplete="email" required autofocus>
+        </div>
+        ${this.#submit('Send me a code')}
+      </form>`;
+  }
+
+  #codeForm() {
+    return html`
+      <form data-submit="useCode" data-key="code">
+        <h2>Check your email</h2>
+        <p>Enter the code from our message to ${this.#address()}, or open its link. Both work for 30 minutes.</p>
+        <div>
+          <label class="lab" for="code">Code</label>
+          <input id="code" name="code" autocomplete="one-time-code" autocapitalize="characters" autocorrect="off"
+            spellcheck="false" required autofocus>
+        </div>
+        ${this.#stayField()}
+        ${this.#submit('Continue')}
+        <p class="soft" role="status">
+          ${this.#isResent ? 'You have asked for another code. Earlier ones still work. If none arrives, try again ' +
+            'later, or ask the organiser.' : 'No message? Check the address, and look in your spam folder.'}
+        </p>
+        <p><button type="button" data-do="resendCode" ${blockedIf(this.sender.busy)}>Send another code</button></p>
+      </form>`;
+  }
+
+  #nameForm() {
+    return html`
+      <form data-submit="register" data-key="register">
+        <h2>What is your name?</h2>
+        ${nameField('', true)}
+        <p class="soft">
+          The organiser keeps your name and ${this.#address()} for the guest list, and to send you tickets and news
+          about them. ${privacyLink(this.session)}
+        </p>
+        ${this.#proof.link && this.#stayField()}
+        ${this.#submit('Continue')}
+      </form>`;
+  }
+
+  #accountsForm() {
+    const names = this.#accounts.map(({name}) => name || 'Guest without a name');
+    const buttons = this.#accounts.map(({customerID}, index) => {
+      const hasNamesake = names.filter((name) => name === names[index]).length > 1;
+      return html`
+        <p><button type="button" data-do="useAccount" value="${customerID}" ${blockedIf(this.sender.busy)}
+          ${index === 0 && html`autofocus`}><bdi>${names[index]}</bdi>${hasNamesake && ` (${index + 1})`}</button></p>`;
+    });
+    return html`
+      <form data-key="accounts">
+        <h2>Who is signing in?</h2>
+        <p class="soft">Several guests use ${this.#address()}. Each has their own tickets.</p>
+        ${this.#proof.link && this.#stayField()}
+        ${buttons}
+      </form>`;
+  }
+
+  #confirmForm() {
+    return html`
+      <form data-submit="acceptLink" data-key="confirm">
+        <h2>Continue as <bdi>${this.#granted?.name || this.#email}</bdi>?</h2>
+        <p class="soft">This link was sent to ${this.#address()}. Continue only if that is your address.</p>
+        ${this.#stayField()}
+        ${this.#submit('Continue')}
+      </form>`;
+  }
+
+  #address() {
+    return html`<b><bdi>${this.#email}</bdi></b>`;
+  }
+
+  #stayField() {
+    return html`
+      <label class="row tick">
+        <input type="checkbox" data-change="stay" ${this.#stays && html`checked`}>Stay signed in on this device
+      </label>`;
+  }
+
+  /** @param {string} words */
+  #submit(words) {
+    return html`<p><button class="main" ${blockedIf(this.sender.busy)}>${words}</button></p>`;
+  }
+}

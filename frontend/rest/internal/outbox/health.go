@@ -1,0 +1,136 @@
+package outbox
+
+import (
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"dems/cluster"
+	"dems/internal/mail"
+	"dems/internal/program/safetext"
+)
+
+// alarmDelay is how long mail has to fail before that is a problem in the cluster status.
+const alarmDelay = 15 * time.Minute
+
+// observation is what Run has last seen.
+type observation struct {
+	table        table
+	failure      error // of the last round
+	failingSince time.Time
+}
+
+func (o *Outbox) observe(t *table) {
+	next := *o.observed.Load()
+	next.table = *t
+	o.observed.Store(&next)
+	for state, count := range countsByState(t) {
+		o.metrics.unsent.WithLabelValues(state).Set(float64(count))
+	}
+}
+
+func (o *Outbox) observeFailure(err error) {
+	next := *o.observed.Load()
+	if next.failure == nil {
+		next.failingSince = time.Now()
+	}
+	next.failure = err
+	o.observed.Store(&next)
+}
+
+// noteResult tracks whether the mail server refuses everything, as it does when a quota is spent.
+func (p *progress) noteResult(result mail.Result) {
+	switch {
+	case result.Outcome == mail.Delivered:
+		p.refusal = ""
+	case result.Outcome != mail.NotSent && !result.BlamesRecipient(): // one guest's typo is no reason to wake an operator
+		if p.refusal == "" {
+			p.refusedSince = now()
+		}
+		p.refusal = safetext.OneLine(result.String(), maxCauseBytes)
+	}
+}
+
+// Problems returns the problems for the cluster status. It contacts no node.
+func (o *Outbox) Problems() []cluster.Problem {
+	return o.problems(&o.observed.Load().table, alarmDelay)
+}
+
+// problems is like Problems for t, and reports failures that have lasted for delay.
+func (o *Outbox) problems(t *table, delay time.Duration) (problems []cluster.Problem) {
+	if t.Head.Mode == cluster.OutboxPaused {
+		problems = append(problems, cluster.Problemf(cluster.MailPaused,
+			"The cluster was restored, so guests get no email except sign-in codes. Unless this is a rehearsal, run demsctl mail start."))
+	}
+
+	var health mail.Health
+	var refusals mail.Refusals
+	if o.Mailer != nil {
+		health = o.Mailer.Health()
+		refusals = o.Mailer.Refusals()
+	}
+	failing := func(since time.Time, cause string) []cluster.Problem {
+		return append(problems, cluster.Problemf(cluster.MailFailing,
+			"Email has been failing since %s: %s. Unsent messages are kept and retried; check with demsctl mail test.",
+			since.UTC().Format(time.RFC3339), strings.TrimSuffix(cause, ".")))
+	}
+
+	switch seen := o.observed.Load(); {
+	case !health.Since.IsZero() && time.Since(health.Since) >= delay:
+		return failing(health.Since, health.Cause.String())
+	case t.refusal != "" && t.Head.Mode == cluster.OutboxRunning && t.Counts[cluster.RefusedLane] > 0 && time.Since(t.refusedSince) >= delay:
+		return failing(t.refusedSince, t.refusal)
+	case refusals.Last.Sub(refusals.First) >= alarmDelay && time.Since(refusals.Last) < alarmDelay:
+		// The outbox may be empty, because nobody can sign in to book.
+		return failing(refusals.First, refusals.Cause.String())
+	case seen.failure != nil && time.Since(seen.failingSince) >= max(delay, takeoverDelay):
+		return failing(seen.failingSince, "the outbox cannot be updated: "+seen.failure.Error())
+	}
+	return problems
+}
+
+// laneStates has the state of the messages in each lane, as users see it.
+var laneStates = [cluster.SharedLane]string{"waiting", "waiting", "refused", "undeliverable"}
+
+func countsByState(t *table) map[string]int {
+	counts := map[string]int{}
+	for lane, state := range laneStates {
+		counts[state] += t.Counts[lane]
+	}
+	return counts
+}
+
+type metrics struct {
+	unsent   *prometheus.GaugeVec
+	attempts *prometheus.CounterVec
+}
+
+var resultLabels = map[mail.Outcome]string{
+	mail.Delivered: "delivered", mail.BadAddress: "undeliverable", mail.Refused: "refused", mail.ServerFailing: "failed",
+}
+
+func newMetrics(registry prometheus.Registerer) metrics {
+	m := metrics{
+		unsent: promauto.With(registry).NewGaugeVec(prometheus.GaugeOpts{
+			Name: "dems_frontend_mail_unsent", Help: "Messages to guests in the cluster's outbox; 0 on a front end without --smtp.",
+		}, []string{"state"}),
+		attempts: promauto.With(registry).NewCounterVec(prometheus.CounterOpts{
+			Name: "dems_frontend_mail_attempts_total", Help: "This front end's attempts to deliver messages from the outbox.",
+		}, []string{"result"}),
+	}
+	for _, state := range laneStates {
+		m.unsent.WithLabelValues(state)
+	}
+	for _, label := range resultLabels {
+		m.attempts.WithLabelValues(label)
+	}
+	return m
+}
+
+func (m metrics) count(result mail.Result) {
+	if label, isAttempt := resultLabels[result.Outcome]; isAttempt {
+		m.attempts.WithLabelValues(label).Inc()
+	}
+}

@@ -1,0 +1,232 @@
+package outbox
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"dems"
+	"dems/cluster"
+)
+
+// kind is the reason for a message. The numbers are stored.
+type kind uint8
+
+const (
+	noNotice kind = iota
+	booked
+	replaced
+	moved
+	fromWaitlist
+	resent
+	offer
+	cancelled
+	removed
+	changed
+	announcement
+	rebooked // by the removal of an event; the API lists it as moved
+)
+
+var kindNames = []string{
+	"", "booked", "replaced", "moved", "fromWaitlist", "resent", "offer", "cancelled", "removed", "changed", "announcement", "moved",
+}
+
+// notice says what a guest has to be told. Without the customer, it is the Data of a record.
+type notice struct {
+	customer dems.UserID
+	kind     kind
+	parts    []part // at least one
+	aspects  uint8  // with the kind changed; see aspectsOf
+}
+
+// part is one of the events of a notice.
+type part struct {
+	event dems.EventKey
+	lost  uint32 // how many tickets the guest has lost there
+	// caption is set if lost is, and with the kind removed, because the event may be gone when the message is sent. With
+	// the kind changed, it has the previous time and venue.
+	caption dems.Caption
+}
+
+func noticeFields(c *cluster.Codec, n *notice) {
+	cluster.Integer(c, &n.kind, int(rebooked))
+	cluster.List(c, &n.parts, dems.MaxOrderItems, 1, func(c *cluster.Codec, p *part) {
+		c.Event(&p.event)
+		cluster.Integer(c, &p.lost, dems.MaxCapacity)
+		details := p.caption.Details()
+		cluster.DetailsFields(c, &details)
+		p.caption = details.Caption()
+	})
+	if n.kind == changed {
+		cluster.Integer(c, &n.aspects, math.MaxUint8)
+	}
+	c.Check(n.kind != noNotice && len(n.parts) > 0, "an empty notice")
+}
+
+func newNotice(customer dems.UserID, k kind, parts ...part) notice {
+	return notice{customer: customer, kind: k, parts: parts}
+}
+
+func (n notice) encode() string { return string(cluster.Append(nil, &n, noticeFields)) }
+
+func noticeOf(r *cluster.OutboxRecord) (notice, error) {
+	n, err := cluster.Decode([]byte(r.Data), "notice", noticeFields)
+	n.customer = r.Customer
+	return n, err
+}
+
+// topic returns the Topic for a record. Messages show the current tickets, so a guest needs only one of each kind for the
+// same events. A suffix keeps records apart nevertheless.
+func (n notice) topic(suffix string) uint64 {
+	text := []byte{byte(n.kind), n.aspects}
+	for _, p := range n.parts {
+		text = append(p.event.AppendText(text), 0)
+	}
+	sum := sha256.Sum256(append(text, suffix...))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// noticesOf returns how many notices a change has, and a function that returns each by its number, or one of the kind
+// noNotice. A cursor stores such a number, so their order must stay the same.
+type noticesOf func(c *dems.Change) (count int, at func(int) notice)
+
+func offersOf(c *dems.Change) (int, func(int) notice) {
+	return len(c.Effects), func(i int) notice { return effectNotice(&c.Effects[i], dems.Held, offer) }
+}
+
+func newsOf(c *dems.Change) (int, func(int) notice) {
+	own := operationNotices(c)
+	return len(own) + len(c.Affected) + len(c.Holders) + len(c.Effects), func(i int) notice {
+		if i < len(own) {
+			return own[i]
+		}
+		if i -= len(own); i < len(c.Affected) {
+			return removalNotice(c, &c.Affected[i])
+		}
+		if i -= len(c.Affected); i < len(c.Holders) {
+			n := newNotice(c.Holders[i], changed, part{event: c.Event, caption: c.Before.Caption()})
+			n.aspects = aspectsOf(c)
+			return n
+		}
+
+		effect := &c.Effects[i-len(c.Holders)]
+		if c.Archived == nil && wasWaiting(effect, c.Event, c.RemovedDetails) {
+			return newNotice(effect.Customer, removed, part{event: c.Event, caption: captionOf(c.RemovedDetails)})
+		}
+		return effectNotice(effect, dems.Booked, fromWaitlist)
+	}
+}
+
+// aspectsOf returns a bit for each of the dates, the times and the venue that c has changed. They are part of the topic,
+// so that the message about a new room doesn't replace an unsent one about a new date.
+func aspectsOf(c *dems.Change) (aspects uint8) {
+	for bit, detail := range []dems.Parameter{dems.ParamDate, dems.ParamEndDate, dems.ParamStartTime, dems.ParamEndTime, dems.ParamVenue} {
+		if c.Patch.Changes(detail) && c.Patch.Details.Text(detail) != c.Before.Text(detail) {
+			aspects |= 1 << bit
+		}
+	}
+	return aspects
+}
+
+// wasWaiting reports whether effect ends a waiting-list entry or an offer because event, which had details, is removed.
+// An effect doesn't say whether a hold was an offer. So if the event makes offers, every hold outside an order counts.
+func wasWaiting(effect *dems.SeatEffect, event dems.EventKey, details *dems.Details) bool {
+	mayBeOffer := effect.OrderID == "" && details != nil && details.OfferSeconds > 0
+	return effect.Reason == dems.ReasonEventRemoved && effect.Event == event && (effect.Outcome == dems.Left || mayBeOffer)
+}
+
+func effectNotice(effect *dems.SeatEffect, wanted dems.Outcome, k kind) notice {
+	if effect.Outcome != wanted {
+		return notice{}
+	}
+	return newNotice(effect.Customer, k, part{event: effect.Event})
+}
+
+func removalNotice(c *dems.Change, affected *dems.Affected) notice {
+	gone := part{event: c.Event, lost: affected.Count(), caption: captionOf(c.RemovedDetails)}
+	if affected.Outcome == dems.Rebooked {
+		return newNotice(affected.Customer, rebooked, part{event: affected.Event}, gone)
+	}
+	return newNotice(affected.Customer, removed, gone)
+}
+
+func captionOf(details *dems.Details) dems.Caption {
+	if details == nil {
+		return dems.Caption{}
+	}
+	return details.Caption()
+}
+
+// operationNotices returns the notices for the customers whose tickets the operation itself has changed.
+func operationNotices(c *dems.Change) []notice {
+	here, lost := part{event: c.Event}, part{event: c.Event, lost: c.Count()}
+	switch {
+	case c.Op == dems.BookEvent:
+		return []notice{newNotice(c.Customer, booked, here)}
+	case c.Op == dems.SwapEvent:
+		return []notice{newNotice(c.Customer, moved, here, part{event: c.OldEvent, lost: c.Count()})}
+	case c.Op == dems.CancelEvent, c.Op == dems.CancelTicket:
+		return []notice{newNotice(c.Customer, cancelled, lost)}
+
+	case c.Replaced != nil && c.Replaced.Customer != c.Customer: // a transfer
+		return []notice{newNotice(c.Replaced.Customer, cancelled, lost), newNotice(c.Customer, booked, here)}
+	case c.Replaced != nil:
+		return []notice{newNotice(c.Customer, replaced, here)}
+	case c.Exchanged != nil:
+		return []notice{newNotice(c.Customer, moved, here), newNotice(c.Exchanged.Customer, moved, here)}
+	case c.Op == dems.ReseatTicket && c.FormerPlaces != "":
+		return []notice{newNotice(c.Customer, moved, here)}
+
+	case c.Op == dems.CancelOrder && c.Outcome == dems.Cancelled:
+		return []notice{droppedNotice(c)}
+	case c.Op == dems.PutOrder && c.Outcome == dems.Booked:
+		return orderNotices(c)
+	}
+	return nil
+}
+
+// orderNotices returns no notice for a request that repeats the order as it is, as shops and imports do.
+func orderNotices(c *dems.Change) (notices []notice) {
+	gained := -int(c.FormerTickets)
+	if c.FormerTickets > 0 && len(c.Dropped) > 0 { // otherwise the dropped seats were only held
+		notices = append(notices, droppedNotice(c))
+		for _, item := range c.Dropped {
+			gained += int(item.Seats)
+		}
+	}
+
+	tickets := notice{customer: c.Customer}
+	for _, item := range c.Orders[0].Items {
+		tickets.add(item.Event, 0)
+		gained += int(item.Seats)
+		if item.FormerPlaces != "" {
+			tickets.kind = moved
+		}
+	}
+	if gained > 0 {
+		tickets.kind = booked
+	}
+	return append(notices, tickets)
+}
+
+func droppedNotice(c *dems.Change) notice {
+	n := newNotice(c.Customer, cancelled)
+	for _, item := range c.Dropped {
+		n.add(item.Event, item.Seats)
+	}
+	return n
+}
+
+// add gives event one part, even if an order has an item for each of its categories.
+func (n *notice) add(event dems.EventKey, lost uint32) {
+	if at := n.indexOf(event); at >= 0 {
+		n.parts[at].lost += lost
+	} else {
+		n.parts = append(n.parts, part{event: event, lost: lost})
+	}
+}
+
+func (n *notice) indexOf(event dems.EventKey) int {
+	return slices.IndexFunc(n.parts, func(p part) bool { return p.event == event })
+}

@@ -1,0 +1,188 @@
+package outbox_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"dems"
+	"dems/frontend/rest/internal/outbox"
+	"dems/internal/contact"
+)
+
+type commands = []dems.Command
+
+func reseat(number uint64, place string) dems.Command {
+	command := onTicket(dems.ReseatTicket, number)
+	command.Place, command.Exchange = place, true
+	return command
+}
+
+func orderAt(name, place string) dems.Command {
+	command := order(name, 1, "Talk")
+	(*command.Items)[0].Places, (*command.Items)[0].Category = dems.NewPlaceList(place), "pit"
+	return command
+}
+
+var (
+	annAtGala    = commands{book("ann", "Gala", 2)} // tickets 1 and 2
+	bobWaits     = commands{book("cat", "Talk", 2), commandFor(dems.JoinWaitlist, "bob", "Talk")}
+	enableOffers = update("Talk", dems.Details{OfferSeconds: 3600}) // a freed seat is then offered, instead of being booked
+	catLeaves    = commandFor(dems.CancelEvent, "cat", "Talk")
+	seated       = commands{
+		{Op: dems.PutPlan, Plan: &dems.Plan{ID: "TOR:hall", Rows: []dems.PlanRow{{Row: "A", Category: "pit", Places: "1-6"}}}},
+		update("Talk", dems.Details{Plan: "TOR:hall"}), orderAt("ann", "/A/1"), orderAt("bob", "/A/2"),
+	}
+)
+
+// The commands in given run before mail is turned on, and those in when all run before the sender next reads the change
+// feed. Ann and Bob have email addresses, but Cat has none. Both events are on 1 May 2000 in the Attic, and Talk has
+// two seats.
+var situations = map[string]struct {
+	given, when commands
+	want        string // "recipient: subject" of each message, separated by "; "
+	pictures    int    // the QR codes in each message, one per valid ticket
+	text        string // a part of each message
+}{
+	"booked":         {when: annAtGala, want: "ann: Your tickets: Gala", pictures: 2},
+	"ordered":        {when: commands{order("ann", 2, "Gala", "Talk")}, want: "ann: Your tickets: Gala and 1 more event", pictures: 4},
+	"order enlarged": {given: commands{order("ann", 1, "Gala")}, when: commands{order("ann", 3, "Gala")}, want: "ann: Your tickets: Gala", pictures: 3},
+	"smaller than its cart": {given: commands{held(order("ann", 2, "Gala", "Talk"))}, when: commands{order("ann", 1, "Gala")},
+		want: "ann: Your ticket: Gala", pictures: 1},
+	"replaced":    {given: annAtGala, when: commands{onTicket(dems.ReplaceTicket, 1)}, want: "ann: Your new tickets: Gala", pictures: 2},
+	"transferred": {given: annAtGala, when: commands{transfer(1, "bob")}, want: "ann: Ticket cancelled: Gala; bob: Your ticket: Gala", pictures: 1},
+	"swapped":     {given: annAtGala, when: commands{swap("ann", "Gala", "Talk")}, want: "ann: Your updated tickets: Talk", pictures: 2, text: "Gala"},
+	"rebooked": {given: annAtGala, when: commands{rebook("Gala", "Talk")},
+		want: "ann: Your event was cancelled. Your replacement tickets: Talk", pictures: 2, text: "Gala"},
+	"reseated":       {given: seated, when: commands{reseat(1, "/A/5")}, want: "ann: Your updated ticket: Talk", pictures: 1, text: "seat 5"},
+	"order reseated": {given: seated, when: commands{orderAt("ann", "/A/5")}, want: "ann: Your updated ticket: Talk", pictures: 1, text: "seat 5"},
+	"seats exchanged": {given: seated, when: commands{reseat(1, "/A/2")},
+		want: "ann: Your updated ticket: Talk; bob: Your updated ticket: Talk", pictures: 1},
+	"from the waiting list": {given: bobWaits, when: commands{catLeaves}, want: "bob: Your ticket from the waiting list: Talk", pictures: 1},
+	"resent": {given: annAtGala, when: commands{outbox.ResendCommand(guest("ann"), event("Gala"))},
+		want: "ann: A copy of your tickets: Gala", pictures: 2},
+
+	// Virtual time begins at midnight UTC on 1 January 2000, so the offer expires while it is still 1999 in Toronto.
+	"offer": {given: bobWaits, when: commands{enableOffers, catLeaves}, want: "bob: A seat is on offer: Talk", text: "1999 (Toronto time)"},
+
+	"booking cancelled": {given: annAtGala, when: commands{commandFor(dems.CancelEvent, "ann", "Gala")}, want: "ann: Tickets cancelled: Gala"},
+	"ticket cancelled":  {given: annAtGala, when: commands{onTicket(dems.CancelTicket, 1)}, want: "ann: Ticket cancelled: Gala", pictures: 1},
+	"order cancelled":   {given: commands{order("ann", 2, "Gala")}, when: commands{cancelOrder("ann")}, want: "ann: Tickets cancelled: Gala"},
+	"order reduced": {given: commands{order("ann", 2, "Gala")}, when: commands{order("ann", 1, "Gala")},
+		want: "ann: Ticket cancelled: Gala", pictures: 1},
+	"removed": {given: commands{book("ann", "Gala", 1), order("ann", 1, "Gala")}, when: commands{remove("Gala")},
+		want: "ann: Event cancelled: Gala", text: "Attic"},
+	"postponed": {given: annAtGala, when: commands{update("Gala", dems.Details{Date: dems.Date{Month: 6, Day: 2}})},
+		want: "ann: New date: Gala", pictures: 2, text: "1 May"},
+	"another venue": {given: annAtGala, when: commands{update("Gala", dems.Details{Venue: "Cellar"})},
+		want: "ann: New venue: Gala", pictures: 2, text: "Cellar"},
+	"another venue after a postponement": {given: annAtGala,
+		when: commands{update("Gala", dems.Details{Date: dems.Date{Month: 6, Day: 2}}), update("Gala", dems.Details{Venue: "Cellar"})},
+		want: "ann: New time and venue: Gala; ann: New venue: Gala", pictures: 2, text: "2 June"},
+
+	"removed while waiting":   {given: bobWaits, when: commands{rebook("Talk", "Gala")}, want: "bob: Event cancelled: Talk"},
+	"removed during an offer": {given: bobWaits, when: commands{enableOffers, catLeaves, remove("Talk")}, want: "bob: Event cancelled: Talk"},
+	"removed and added again": {given: annAtGala, when: commands{remove("Gala"), addEvent("Gala", 9)}, want: "ann: Tickets cancelled: Gala"},
+	"removed and its ID reused": {given: annAtGala, when: commands{remove("Gala"), addEvent("Gala", 9), update("Gala", dems.Details{Title: "Ball"})},
+		want: "ann: Event cancelled: Gala"},
+
+	"letter and its retry": {given: annAtGala, when: commands{letterTo("Gala"), letterTo("Gala")}, want: "ann: Parking: Gala", text: "<north>"},
+	"letter before a removal": {given: annAtGala, when: commands{letterTo("Gala"), remove("Gala"), letterTo("Gala")},
+		want: "ann: Parking: Gala; ann: Event cancelled: Gala"},
+
+	"cancelled before it was sent": {when: commands{book("ann", "Gala", 1), commandFor(dems.CancelEvent, "ann", "Gala")}, want: "ann: Ticket cancelled: Gala"},
+	"cancelled before a removal": {given: annAtGala, when: commands{commandFor(dems.CancelEvent, "ann", "Gala"), remove("Gala")},
+		want: "ann: Event cancelled: Gala"},
+	"offer declined before it was sent": {given: bobWaits, when: commands{enableOffers, catLeaves, commandFor(dems.ReleaseHold, "bob", "Talk")}},
+
+	"hold":               {when: commands{held(commandFor(dems.HoldSeat, "ann", "Gala")), update("Gala", dems.Details{Venue: "Cellar"}), remove("Gala")}},
+	"cart":               {when: commands{held(order("ann", 2, "Gala")), held(order("ann", 1, "Gala")), cancelOrder("ann")}},
+	"order repeated":     {given: commands{order("ann", 2, "Gala")}, when: commands{order("ann", 2, "Gala")}},
+	"check-in":           {given: annAtGala, when: commands{{Op: dems.CheckIn, Event: event("Gala"), Party: dems.Party{Ticket: 1}}}},
+	"another title":      {given: annAtGala, when: commands{update("Gala", dems.Details{Title: "Ball"})}},
+	"before the address": {when: commands{book("cat", "Gala", 1), putContact("cat", "cat")}},
+}
+
+func TestWhoGetsWhichMessage(t *testing.T) {
+	for name, s := range situations {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				w.do(s.given...)
+				w.start("fe1")
+				// Nothing is sent about the past. The extra millisecond puts the commands between two of the sender's
+				// polls.
+				w.expectNoMail(promptly + time.Millisecond)
+
+				w.do(s.when...)
+				var want []string
+				if s.want != "" {
+					want = strings.Split(s.want, "; ")
+				}
+				for _, m := range w.expect(promptly, want...) {
+					if len(m.Pictures) != s.pictures || !strings.Contains(m.Text, s.text) {
+						w.Errorf("got %d QR codes, want %d and %q in:\n%s", len(m.Pictures), s.pictures, s.text, m.Text)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestOnlyGuestsWhoCanCancelAreAskedTo(t *testing.T) {
+	for name, test := range map[string]struct {
+		given        commands
+		signIn, want bool
+	}{
+		"an account": {signIn: true, want: true},
+		"no account": {},
+		"paid":       {signIn: true, given: commands{update("Gala", dems.Details{Paid: true})}},
+		"checked in": {signIn: true, given: commands{{Op: dems.CheckIn, Event: event("Gala"), Party: dems.Party{Ticket: 1}}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				put, err := contact.Command(manager, dems.ContactWrite{Customer: guest("ann"), Email: "ann@example.org", SignIn: &test.signIn}, time.Now())
+				w.must(err)
+				w.do(put, book("ann", "Gala", 1))
+				w.do(test.given...)
+				w.start("fe1")
+				w.expectNoMail(promptly)
+
+				w.do(outbox.ResendCommand(guest("ann"), event("Gala")))
+				text := w.expect(promptly, "ann: A copy of your ticket: Gala")[0].Text
+				if got := strings.Contains(text, "cancel"); got != test.want {
+					w.Errorf("mentions cancelling: got %t, want %t in:\n%s", got, test.want, text)
+				}
+			})
+		})
+	}
+}
+
+func TestPreviewOfARemovalCountsTheWaitingList(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.do(enableOffers, book("cat", "Talk", 1), book("dan", "Talk", 1))
+		w.do(commandFor(dems.JoinWaitlist, "ann", "Talk"), commandFor(dems.JoinWaitlist, "bob", "Talk"), commandFor(dems.JoinWaitlist, "eve", "Talk"))
+		w.do(catLeaves) // Ann gets an offer
+
+		audience, err := w.start("fe1").RemovalAudience(w.Context(), event("Talk"))
+		if err != nil || audience.Recipients != 2 || fmt.Sprint(audience.UnreachableIDs) != "[TORC:dan TORC:eve]" {
+			w.Errorf("got %+v, %v, want two recipients, and Dan and Eve unreachable", audience, err)
+		}
+		w.do(remove("Talk"))
+		w.expect(promptly, "ann: Event cancelled: Talk", "bob: Event cancelled: Talk")
+	})
+}
+
+func TestFinishedEventsCauseNoMessage(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.do(addEvent("Fair", 9), update("Fair", dems.Details{EndDate: dems.Date{Month: 7, Day: 1}}))
+		w.do(order("ann", 1, "Gala", "Talk", "Fair"))
+		time.Sleep(150 * 24 * time.Hour) // until the end of May
+		w.start("fe1")
+
+		w.do(book("bob", "Gala", 1), update("Gala", dems.Details{Venue: "Cellar"}))
+		w.expectNoMail(promptly)
+		w.do(remove("Gala"), dems.Command{Op: dems.RemoveEvent, Event: event("Talk"), Bookings: dems.Archive}, remove("Fair"))
+		w.expect(promptly, "ann: Event cancelled: Fair") // it has begun, but not ended
+	})
+}

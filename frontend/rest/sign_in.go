@@ -1,0 +1,262 @@
+package rest
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strings"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend/rest/internal/api"
+	"dems/internal/contact"
+	"dems/internal/feature"
+	"dems/internal/signin"
+	"dems/internal/wait"
+)
+
+const (
+	signInsPath       = "/v1/sign-ins"
+	accountTokensPath = "/v1/account-tokens"
+
+	// signInDuration is the least time that an accepted sign-in takes. It hides the small difference in work between an
+	// address with an account and one without.
+	signInDuration = 50 * time.Millisecond
+)
+
+// accountService is the part of signin.Service that the routes use.
+type accountService interface {
+	SendsMail() bool
+	PrivacyURL() string
+	Request(ctx context.Context, visit signin.Visit, network netip.Prefix, yield func()) error
+	CheckCode(address contact.Address, code string, network netip.Prefix) error
+	OpenLink(link string) (signin.Visit, error)
+	Accounts(ctx context.Context, address contact.Address, choice signin.Choice) ([]cluster.Contact, error)
+	Issue(account cluster.Contact) (token string, expires time.Time, err error)
+	Forget(customer dems.UserID)
+}
+
+// signInRoutes serves signing in by email.
+type signInRoutes struct {
+	service accountService // Config.Accounts; may be nil
+	cluster standingSource
+	cities  *knownCities
+}
+
+func (s *signInRoutes) routes() []route {
+	return []route{
+		{method: http.MethodPost, path: signInsPath, may: everybody, personal: true, body: bodyOf[signInBody], serve: s.request},
+		{method: http.MethodPost, path: accountTokensPath, may: everybody, personal: true, audited: true,
+			body: bodyOf[accountTokenBody], serve: s.issue},
+	}
+}
+
+// signInBody is the body of POST /v1/sign-ins. Responses use it to say what a link was sent for.
+type signInBody struct {
+	Email     string `json:"email"`
+	EventType string `json:"eventType,omitzero"`
+	EventID   string `json:"eventID,omitzero"`
+}
+
+func (b *signInBody) parse() (visit signin.Visit, err error) {
+	visit.Address, err = contact.ParseAddress(b.Email)
+	if err != nil || b.EventType+b.EventID == "" {
+		return visit, err
+	}
+	_, isID := dems.ParseEventID(b.EventID) // UnmarshalText also accepts cursors
+	if !isID || visit.Event.UnmarshalText([]byte(b.EventType+"/"+b.EventID)) != nil {
+		return visit, api.Malformed("The fields eventType and eventID must together identify an event. Correct them, or omit both.")
+	}
+	return visit, nil
+}
+
+func signInBodyOf(visit signin.Visit) signInBody {
+	body := signInBody{Email: visit.Address.Typed}
+	if visit.HasEvent() {
+		body.EventType, body.EventID, _ = strings.Cut(visit.Event.String(), "/")
+	}
+	return body
+}
+
+// accountTokenBody is the body of POST /v1/account-tokens.
+type accountTokenBody struct {
+	Email      string `json:"email"`
+	Code       string `json:"code"`
+	Link       string `json:"link"`
+	Name       string `json:"name"`
+	City       string `json:"city"`
+	CustomerID string `json:"customerID"`
+}
+
+type accountBody struct {
+	CustomerID dems.UserID `json:"customerID"`
+	Name       string      `json:"name,omitzero"`
+}
+
+// emailSignIn is the part of GET /v1/identity that tells the console whether to ask visitors for an address.
+type emailSignIn struct {
+	EmailSignIn bool   `json:"emailSignIn,omitzero"`
+	PrivacyURL  string `json:"privacyURL,omitzero"`
+}
+
+func (s *signInRoutes) describe() emailSignIn {
+	if s.checkAvailable() != nil {
+		return emailSignIn{}
+	}
+	return emailSignIn{EmailSignIn: s.service.SendsMail(), PrivacyURL: s.service.PrivacyURL()}
+}
+
+func (s *signInRoutes) checkAvailable() error {
+	switch standing := s.cluster.Standing(); {
+	case standing.InTouch && !feature.Has(standing.Level, feature.Contacts):
+		return &dems.Error{Code: dems.UpgradeRequired}
+	case s.service == nil:
+		return signin.ErrOff
+	}
+	return nil
+}
+
+// contactChanged makes a change to the contact of customer apply to the next request with the customer's token.
+func (s *signInRoutes) contactChanged(customer dems.UserID) {
+	if s.service != nil {
+		s.service.Forget(customer)
+	}
+}
+
+// request has a code and a link sent to an address.
+func (s *signInRoutes) request(ctx context.Context, x *exchange) error {
+	due := time.Now().Add(signInDuration)
+	if err := s.checkAvailable(); err != nil {
+		return err
+	}
+	visit, err := x.body.(*signInBody).parse()
+	if err != nil {
+		return err
+	}
+	if err := s.service.Request(ctx, visit, x.anonymousFrom, x.pass.Close); err != nil {
+		return err
+	}
+
+	x.pass.Close() // others behind the same address need not wait, too
+	wait.For(ctx, time.Until(due))
+	x.status = http.StatusAccepted
+	return x.encode(outcome{Outcome: "accepted"})
+}
+
+// issue exchanges a code or a link for a token.
+func (s *signInRoutes) issue(ctx context.Context, x *exchange) error {
+	if err := s.checkAvailable(); err != nil {
+		return err
+	}
+	body := x.body.(*accountTokenBody)
+	visit, err := s.prove(x, body)
+	if err != nil {
+		x.skipsAudit = errors.Is(err, dems.RateLimited) // no code was checked
+		return err
+	}
+	choice, err := s.parseChoice(ctx, body, visit)
+	if err != nil {
+		return err
+	}
+
+	accounts, err := s.service.Accounts(ctx, visit.Address, choice)
+	switch {
+	case errors.Is(err, dems.NameRequired):
+		return askGuest(x, dems.NameRequired, visit, nil)
+	case err != nil:
+		return err
+	case len(accounts) > 1:
+		return askGuest(x, dems.SeveralAccounts, visit, accounts)
+	}
+
+	account := accounts[0]
+	token, expires, err := s.service.Issue(account)
+	x.auditFields = []any{"customer", account.Customer.String()}
+	return x.answer(struct {
+		Token   string    `json:"token"`
+		Expires time.Time `json:"expires"`
+		accountBody
+		signInBody
+	}{token, expires, accountBody{account.Customer, account.Name}, signInBodyOf(visit)}, err)
+}
+
+// prove checks the code or the link in body, and returns what it was sent for.
+func (s *signInRoutes) prove(x *exchange, body *accountTokenBody) (signin.Visit, error) {
+	switch {
+	case body.Link != "" && body.Email == "" && body.Code == "":
+		return s.service.OpenLink(body.Link)
+	case body.Link != "" || body.Email == "" || body.Code == "":
+		return signin.Visit{}, api.Malformed("Send either email and code, or link.")
+	}
+
+	address, err := contact.ParseAddress(body.Email)
+	if err != nil {
+		return signin.Visit{}, err
+	}
+	return signin.Visit{Address: address}, s.service.CheckCode(address, body.Code, x.anonymousFrom)
+}
+
+func (s *signInRoutes) parseChoice(ctx context.Context, body *accountTokenBody, visit signin.Visit) (choice signin.Choice, err error) {
+	if body.CustomerID != "" {
+		var isValid bool
+		if choice.Customer, isValid = dems.ParseUserID(body.CustomerID); !isValid {
+			return choice, &dems.Error{Code: dems.InvalidUserID}
+		}
+	}
+	if choice.Name, err = contact.ParseName(body.Name); err != nil {
+		return choice, err
+	}
+	choice.City, err = s.homeCity(ctx, body.City, visit)
+	return choice, err
+}
+
+// homeCity returns the city for a new account: the one in text, or else that of the event, or else the cluster's first.
+func (s *signInRoutes) homeCity(ctx context.Context, text string, visit signin.Visit) (dems.City, error) {
+	city := visit.Event.ID.City
+	if text != "" {
+		city, _ = dems.ParseCity(text)
+	}
+
+	cities, err := s.cities.get(ctx, city)
+	switch {
+	case err != nil:
+		return city, err
+	case cities.Has(city):
+		return city, nil
+	case text != "":
+		return city, api.Malformed("The city must be the code of one of the cluster's cities: %s.", cities)
+	}
+	return cities[0].City, nil
+}
+
+// askGuest responds with the error code, and with what a page needs to ask the guest for a name or for one of accounts.
+func askGuest(x *exchange, code dems.Code, visit signin.Visit, accounts []cluster.Contact) error {
+	x.code = code
+	x.status = api.StatusOf(code)
+	body := struct {
+		dems.Problem
+		Email    string        `json:"email"`
+		Accounts []accountBody `json:"accounts,omitzero"`
+	}{Problem: code.Problem(x.status, ""), Email: visit.Address.Typed}
+	for _, account := range accounts {
+		body.Accounts = append(body.Accounts, accountBody{account.Customer, account.Name})
+	}
+
+	err := x.encode(body)
+	x.header.Set("Content-Type", "application/problem+json")
+	return err
+}
+
+// redirectEscapedLink repairs a sign-in link whose # a mail program has replaced with %23.
+func redirectEscapedLink(_ context.Context, x *exchange) error {
+	secret, isSignIn := strings.CutPrefix(x.variables["fragment"], signin.LinkPrefix)
+	if !isSignIn {
+		return &dems.Error{Code: dems.NotFound}
+	}
+	x.header.Set("Location", "./#"+signin.LinkPrefix+url.PathEscape(secret)) // relative, because a proxy may add a prefix
+	x.status = http.StatusSeeOther
+	return nil
+}

@@ -1,0 +1,99 @@
+package rest
+
+import (
+	"context"
+	"net/netip"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/frontend"
+	"dems/internal/contact"
+	"dems/internal/signin"
+)
+
+// fakeAccounts accepts every code and link, and creates an account each time. A link is the key of its event.
+type fakeAccounts struct{}
+
+func (fakeAccounts) Standing() frontend.Standing {
+	return frontend.Standing{Level: cluster.MaxLevel, InTouch: true}
+}
+
+func (fakeAccounts) SendsMail() bool                                                   { return false }
+func (fakeAccounts) PrivacyURL() string                                                { return "" }
+func (fakeAccounts) Forget(dems.UserID)                                                {}
+func (fakeAccounts) Request(context.Context, signin.Visit, netip.Prefix, func()) error { return nil }
+func (fakeAccounts) CheckCode(contact.Address, string, netip.Prefix) error             { return nil }
+
+func (fakeAccounts) OpenLink(link string) (visit signin.Visit, err error) {
+	err = visit.Event.UnmarshalText([]byte(link))
+	return visit, err
+}
+
+func (fakeAccounts) Accounts(_ context.Context, _ contact.Address, choice signin.Choice) ([]cluster.Contact, error) {
+	return []cluster.Contact{{Contact: dems.Contact{Customer: dems.UserID{City: choice.City, Role: dems.Customer, Name: "new"}}}}, nil
+}
+
+func (fakeAccounts) Issue(cluster.Contact) (string, time.Time, error) { return "token", restTime, nil }
+
+// No error may quote the address. A new account's city is the requested one, or that of the link's event, or else the
+// cluster's first (MTL).
+func TestSignInBodies(t *testing.T) {
+	h := newRESTTest(new(restFake))
+	for _, test := range []struct{ path, body, want string }{
+		{signInsPath, `{"email":"zoe@example.org","eventType":"play","eventID":"TOR:hamlet"}`, "accepted"},
+		{signInsPath, `{"email":"zoe@example.org","eventType":"play"}`, "malformed_request"},
+		{signInsPath, `{"email":"zoe@example.org","eventType":"https:","eventID":"/example.org"}`, "malformed_request"},
+		{signInsPath, `{"email":"zoe@example.org\r\nBcc: bob@example.org"}`, "malformed_request"},
+		{signInsPath, `{"zoe@example.org":""}`, "malformed_request"},
+		{accountTokensPath, `{"email":"zoe@example.org"}`, "malformed_request"},
+		{accountTokensPath, `{"email":"zoe@example.org","code":"1","link":"play/TOR:hamlet"}`, "malformed_request"},
+		{accountTokensPath, `{"email":"zoe@example.org","code":"1","city":"zoe"}`, "malformed_request"},
+		{accountTokensPath, `{"email":"zoe@example.org","code":"1","customerID":"zoe"}`, "invalid_user_id"},
+		{accountTokensPath, `{"email":"zoe@example.org","code":"1","city":"otw"}`, "OTWC:new"},
+		{accountTokensPath, `{"email":"zoe@example.org","code":"1"}`, "MTLC:new"},
+		{accountTokensPath, `{"link":"play/TOR:hamlet"}`, "TORC:new"},
+		{accountTokensPath, `{"link":"play/TOR:hamlet"}`, `"eventType":"play","eventID":"TOR:hamlet"`},
+	} {
+		response, body := send(t, h, call{method: "POST", target: test.path, body: test.body})
+		quotesRequest := response.StatusCode >= 400 && strings.Contains(body, "zoe")
+		if !strings.Contains(body, test.want) || quotesRequest || response.Header.Get("Cache-Control") != "no-store" {
+			t.Errorf("%s: got %s with %v, want %s", test.body, body, response.Header, test.want)
+		}
+	}
+}
+
+// Otherwise, the response time could reveal whether an address has an account.
+func TestSignInTakesAFixedTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		expectStatus(t, newRESTTest(new(restFake)), validCalls["requestSignIn"], 202)
+		if took := time.Since(began); took != signInDuration {
+			t.Errorf("it took %v, want %v", took, signInDuration)
+		}
+	})
+}
+
+func TestSignInNeedsLevel10AndMail(t *testing.T) {
+	atLevel1, withoutMail := NewHandler(new(restFake), Config{Accounts: fakeAccounts{}}), newRESTTest(new(restFake))
+	withoutMail.signIns.service = nil
+	for _, name := range []string{"requestSignIn", "createAccountToken"} {
+		expectStatus(t, atLevel1, validCalls[name], 409)
+		expectStatus(t, withoutMail, validCalls[name], 404)
+	}
+}
+
+// A link's secret follows a #, so browsers don't send it. If a mail program escapes the # as %23, or twice as %2523,
+// the secret ends up in the path.
+func TestEscapedSignInLinkIsNotLogged(t *testing.T) {
+	const secret = "bm90IGEgcmVhbCBzZWNyZXQsIGJ1dCBhcyBsb25nIGFzIG9uZQ"
+	for _, prefix := range []string{"/%23sign-in=", "/%23sign-in%3D", "/%2523sign-in%253D", "/tickets/%23sign-in="} {
+		x := exchange{request: call{method: "GET", target: prefix + secret}.request()}
+		if logged := x.loggedPath(); strings.Contains(logged, secret[:8]) { // not even its beginning
+			t.Errorf("%s is logged as %s", prefix, logged)
+		}
+	}
+}

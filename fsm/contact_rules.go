@@ -1,0 +1,173 @@
+package fsm
+
+import (
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/fsm/internal/packed"
+)
+
+// operateOnContact executes any of the operations on contacts.
+func (m *Machine) operateOnContact(command *dems.Command, result *dems.Result) dems.Code {
+	change, err := cluster.Decode(*command.Payload, "contact", cluster.ContactChangeFields)
+	if err != nil {
+		return dems.MalformedRequest
+	}
+	if !command.Customer.IsCustomer() || !isUser(command.Customer, m.cities) {
+		return dems.InvalidUserID
+	}
+	if code := permitContactChange(command, &change); code != dems.OK {
+		return code
+	}
+
+	former, _ := m.contacts.find(command.Customer)
+	if !change.If.Holds(former.view().Revision) {
+		return dems.PreconditionFailed
+	}
+
+	var code dems.Code
+	switch {
+	case command.Op == dems.AddAccount && (former != nil || m.contacts.countAccounts(change.Address, 1) > 0):
+		code = dems.PreconditionFailed
+	case command.Op == dems.AddAccount, command.Op == dems.PutContact:
+		result.Outcome, code = m.putContact(command, former, &change)
+	case former == nil:
+		code = dems.ContactNotFound
+	case command.Op == dems.EraseContact:
+		result.Outcome, code = m.eraseContact(former, change.Before)
+	default:
+		result.Outcome, code = m.markUndeliverable(former, change.Address)
+	}
+
+	if code == dems.OK {
+		result.Customer = command.Customer
+	}
+	return code
+}
+
+func permitContactChange(command *dems.Command, change *cluster.ContactChange) dems.Code {
+	isForFrontEnds := command.Op == dems.AddAccount || command.Op == dems.MarkUndeliverable
+	switch by := command.By; {
+	case isForFrontEnds && by == dems.UserID{}, !isForFrontEnds && by.IsManager():
+		return dems.OK
+	case isForFrontEnds, !by.IsCustomer():
+		return dems.ForbiddenRole
+	case by != command.Customer:
+		return dems.ForbiddenCustomer
+	case change.Email != "" || change.SignIn: // nothing proves that the address is the customer's
+		return dems.ForbiddenRole
+	}
+	return dems.OK
+}
+
+// putContact stores change. former is the current contact, or nil.
+func (m *Machine) putContact(command *dems.Command, former *contact, change *cluster.ContactChange) (dems.Outcome, dems.Code) {
+	before := former.view()
+	next := before
+	next.Customer = command.Customer
+	next.Name = change.Name
+	next.UpdatedAt = command.Time
+	next.Revision = m.contactRevision()
+	if !command.By.IsCustomer() {
+		next.Email = change.Email
+		next.Address = change.Address
+		next.Undeliverable = false // even for the same address, because its mailbox may have been repaired
+		next.SignIn = change.SignIn
+		if change.KeepsSignIn {
+			next.SignIn = before.SignIn && next.Address != ""
+		}
+	}
+
+	// Turning signIn off and on again must not revive the tokens from before.
+	if next.Address != before.Address || next.SignIn != before.SignIn {
+		next.AddressIndex = next.Revision
+	}
+	if before.Address == "" && next.Address != "" {
+		next.AddressSince = m.history.LastChange()
+	}
+	if !isPossibleContact(&next) {
+		return dems.NoOutcome, dems.MalformedRequest
+	}
+
+	m.setContact(command.Customer, newContact(&next))
+	if next.Address != before.Address || next.Undeliverable != before.Undeliverable {
+		m.readdressMail(command.Customer, next.Address)
+	}
+	if former == nil {
+		return dems.Created, dems.OK
+	}
+	return dems.Updated, dems.OK
+}
+
+// isPossibleContact makes the checks that need no Unicode tables. Front ends are stricter.
+func isPossibleContact(c *cluster.Contact) bool {
+	if !c.Customer.IsCustomer() || !isPlainLine(c.Name) || c.AddressIndex > c.Revision {
+		return false
+	}
+	if c.Email == "" {
+		return c.Name != "" && c.Address == "" && !c.SignIn && !c.Undeliverable
+	}
+	return c.Address != "" && isPlainLine(c.Email) && isPlainLine(c.Address)
+}
+
+// isPlainLine reports whether text has no ASCII control characters.
+func isPlainLine(text string) bool {
+	for i := range len(text) {
+		if text[i] < ' ' || text[i] == 0x7f {
+			return false
+		}
+	}
+	return true
+}
+
+func (m *Machine) markUndeliverable(c *contact, address string) (dems.Outcome, dems.Code) {
+	if address == "" || c.address() != address {
+		return dems.NoOutcome, dems.PreconditionFailed
+	}
+
+	// It keeps its time, because a failed message is no reason to keep a contact for longer.
+	marked := *c
+	marked.undeliverable = true
+	marked.revision = m.contactRevision()
+	m.setContact(c.id(), &marked)
+	return dems.Updated, dems.OK
+}
+
+// eraseContact erases c. If before is set, it does so only if c is prunable.
+func (m *Machine) eraseContact(c *contact, before dems.Date) (dems.Outcome, dems.Code) {
+	if before != (dems.Date{}) {
+		m.reportWork(m.customer(c.id()).entries())
+		if !before.Valid() || !m.isPrunable(c, before) {
+			return dems.NoOutcome, dems.PreconditionFailed
+		}
+	}
+
+	m.setContact(c.id(), nil)
+	m.readdressMail(c.id(), "")
+	return dems.Erased, dems.OK
+}
+
+// isPrunable reports whether nothing has needed c since the day before began. Both the preview and the erasure use it, so
+// whatever it reads must also be in freezeContacts, and in the version that findContacts returns.
+func (m *Machine) isPrunable(c *contact, before dems.Date) bool {
+	midnight := time.Date(2000+int(before.Year), time.Month(before.Month), int(before.Day), 0, 0, 0, 0, time.UTC)
+	if c.updated >= milliseconds(midnight) || m.mayHaveUnsentMail(c) {
+		return false
+	}
+
+	guest, day := m.customer(c.id()), dayOf(before)
+	return guest == nil || allEndBefore(m, &guest.bookings, day) && allEndBefore(m, guest.holds(), day) &&
+		allEndBefore(m, guest.waits(), day)
+}
+
+// allEndBefore reports whether every event in seats, a list of a customer, ends before day.
+func allEndBefore[V any](m *Machine, seats *packed.Map[V], day dayNumber) bool {
+	for seatKey := range seats.All() {
+		m.pace.count()
+		if m.eventOf(seatKey).lastDay(m.endRule()) >= day {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,219 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+
+	"dems"
+	"dems/cluster"
+	"dems/fsm/internal/packed"
+)
+
+func (m *Machine) writeOutbox(command *dems.Command, result *dems.Result) dems.Code {
+	write, err := cluster.Decode(*command.Payload, "outbox", cluster.OutboxWriteFields)
+	isWaiting := func(r cluster.OutboxRecord) bool { return r.Lane == cluster.WaitingLane }
+	switch {
+	case command.By != dems.UserID{}:
+		return dems.ForbiddenRole
+	case err != nil:
+		return dems.MalformedRequest
+	case !write.IsForced && write.Head.Revision != m.outbox.head.Revision:
+		return dems.PreconditionFailed
+	case m.isOutboxFull() && slices.ContainsFunc(write.Added, isWaiting):
+		return dems.OutboxFull
+	}
+
+	if write.DropsAll {
+		m.reportWork(m.outbox.byKey.Len())
+		m.common.removeSum(m.outbox.recompute(nil))
+		m.outbox = outboxTable{outboxSummary: m.outbox.outboxSummary}
+		m.common.addSum(m.outbox.recompute(nil))
+	}
+	m.changeOutbox(func(t *outboxTable) {
+		write.Head.Revision = t.head.Revision + 1
+		t.head = write.Head
+		for _, move := range write.Moves {
+			m.moveMail(move)
+		}
+		for _, r := range write.Added {
+			if c, _ := m.contacts.find(r.Customer); c != nil { // it may have been erased since the front end looked
+				r.Added = instant(milliseconds(command.Time))
+				m.addMail(r)
+			}
+		}
+	})
+	result.Outcome = dems.Updated
+	return dems.OK
+}
+
+// isOutboxFull counts only the messages that wait for their first attempt, so refused ones never keep others out.
+func (m *Machine) isOutboxFull() bool {
+	return m.outbox.counts[cluster.WaitingLane] >= m.limits.waitingMail
+}
+
+func (m *Machine) moveMail(move cluster.OutboxMove) {
+	switch r := m.outbox.find(move.From); {
+	case r == nil || r.Lane == cluster.SharedLane:
+	case move.Deletes:
+		m.deleteMail(r)
+	default:
+		moved := m.takeMail(r)
+		moved.Lane = move.Lane
+		moved.Due = move.Due
+		moved.Topic = move.Topic
+		moved.Note = move.Note
+		if c, _ := m.contacts.find(r.Customer); move.Lane == cluster.UndeliverableLane && c.isReachable() {
+			// A manager has corrected the address since the attempt, so nothing else would bring the record back.
+			moved.OutboxKey = cluster.OutboxKey{Lane: cluster.WaitingLane, Number: r.Number}
+		}
+		m.storeMail(moved)
+	}
+}
+
+// queueMail adds the records for a manager's request. It adds all of them in one step, so that a manager who writes to
+// an event's guests and then removes the event still reaches them.
+func (m *Machine) queueMail(command *dems.Command, result *dems.Result) dems.Code {
+	request, err := cluster.Decode(*command.Payload, "mail", cluster.MailRequestFields)
+	isForAll := command.Customer == dems.UserID{}
+	e := m.eventIfValid(request.Event)
+	switch {
+	case err != nil:
+		return dems.MalformedRequest
+	case !command.By.IsManager():
+		return dems.ForbiddenRole
+	case isForAll && command.By.City != request.Event.ID.City:
+		return dems.ForbiddenCity
+	case e == nil:
+		return dems.EventNotFound
+	case !m.outbox.head.Mode.Collects():
+		return dems.MailOff
+	case m.isOutboxFull():
+		return dems.OutboxFull
+	}
+
+	record := cluster.OutboxRecord{
+		OutboxKey: cluster.OutboxKey{Lane: cluster.WaitingLane}, Customer: command.Customer,
+		Topic: request.Topic, Added: instant(milliseconds(command.Time)), Data: request.Data,
+	}
+	if isForAll {
+		result.Outcome, result.Count = dems.Created, m.addMailForGuests(e, record, request.Shared)
+		return dems.OK
+	}
+
+	if c, _ := m.contacts.find(command.Customer); !c.isReachable() {
+		return dems.ContactNotFound
+	}
+	if _, code := m.findBooked(m.customer(command.Customer), e.key); code != dems.OK {
+		return code
+	}
+	m.changeOutbox(func(*outboxTable) { m.addMail(record) })
+	result.Outcome, result.Count = dems.Created, 1
+	return dems.OK
+}
+
+// addMailForGuests adds a copy of record for each guest of e who has an address. That includes undeliverable addresses,
+// which a manager may correct.
+func (m *Machine) addMailForGuests(e *event, record cluster.OutboxRecord, shared string) (reachable uint32) {
+	m.reportWork(e.bookings.Len())
+	var guests []dems.UserID
+	for guest, c := range m.guestContacts(e) {
+		if c != nil && c.email() != "" {
+			guests = append(guests, guest)
+		}
+		if c.isReachable() {
+			reachable++
+		}
+	}
+	if len(guests) == 0 {
+		return 0
+	}
+
+	share := cluster.OutboxShare{Event: dems.EventCaption{Event: e.key, Caption: e.caption()}, Data: shared}
+	m.changeOutbox(func(*outboxTable) {
+		record.Share = m.addMail(cluster.OutboxRecord{
+			OutboxKey: cluster.OutboxKey{Lane: cluster.SharedLane}, Users: uint64(len(guests)), Added: record.Added,
+			Data: string(cluster.Append(nil, &share, cluster.OutboxShareFields)),
+		})
+		for _, record.Customer = range guests {
+			m.addMail(record)
+		}
+	})
+	return reachable
+}
+
+// eventIfValid returns the event for a key that nothing has checked, or nil.
+func (s *state) eventIfValid(key dems.EventKey) *event {
+	if !key.Valid() || !s.cities.Has(key.ID.City) {
+		return nil
+	}
+	_, e := s.find(key)
+	return e
+}
+
+// guestContacts yields each customer who has a ticket for e once, with the contact or nil.
+func (m *Machine) guestContacts(e *event) iter.Seq2[dems.UserID, *contact] {
+	return func(yield func(dems.UserID, *contact) bool) {
+		var seen packed.Map[struct{}]
+		for _, booking := range e.bookings.All() {
+			m.pace.count()
+			if wasSeen := seen.Set(uint64(m.customerOf(booking)), struct{}{}); wasSeen {
+				continue
+			}
+
+			guest := m.userOf(booking)
+			if c, _ := m.contacts.find(guest); !yield(guest, c) {
+				return
+			}
+		}
+	}
+}
+
+func (c *contact) isReachable() bool { return c != nil && c.email() != "" && !c.undeliverable }
+
+// readdressMail updates the records of customer, whose address was corrected, confirmed or erased. An address gets the
+// failed messages without delay, and an erased one leaves no records.
+func (m *Machine) readdressMail(customer dems.UserID, address string) {
+	for _, r := range m.outbox.recordsOf(customer) {
+		if address == "" || r.Lane > cluster.WaitingLane {
+			move := cluster.OutboxMove{From: r.OutboxKey, Deletes: address == "", Lane: cluster.WaitingLane, Topic: r.Topic}
+			m.changeOutbox(func(*outboxTable) { m.moveMail(move) })
+		}
+	}
+}
+
+// mayHaveUnsentMail reports whether the outbox has a record for c, or has yet to read a change to the customer's seats.
+func (m *Machine) mayHaveUnsentMail(c *contact) bool {
+	isUnread := m.OutboxNeeds(m.history.LastChange()) &&
+		m.customerVersion(c.id(), m.customer(c.id())) >= m.outbox.head.Position.Index
+	return isUnread && c.email() != "" || len(m.outbox.recordsOf(c.id())) > 0
+}
+
+// OutboxNeeds reports whether the outbox has yet to read the change at position, which therefore cannot be trimmed.
+func (m *Machine) OutboxNeeds(position dems.Position) bool {
+	return m.outbox.head.Mode.Collects() && position.Compare(m.outbox.head.Position) > 0
+}
+
+// HandOverOutbox makes a cluster that is restored from this state continue to send mail. It changes the digest outside
+// the log, so it is only for a recovered state that replaces its cluster.
+func (m *Machine) HandOverOutbox() {
+	if m.outbox.head.Mode == cluster.OutboxRunning {
+		m.changeOutbox(func(t *outboxTable) { t.head.Mode = cluster.OutboxHandedOver })
+	}
+}
+
+// restoreOutbox pauses the outbox of a restored cluster. That may be a rehearsal, and its records may be long outdated.
+func (m *Machine) restoreOutbox() {
+	if !m.outbox.head.Mode.Collects() {
+		return
+	}
+
+	mode := cluster.OutboxPaused
+	if m.outbox.head.Mode == cluster.OutboxHandedOver {
+		mode = cluster.OutboxRunning
+	}
+	m.changeOutbox(func(t *outboxTable) {
+		t.head.Revision++
+		t.head.Mode = mode
+		t.head.Sender = ""
+	})
+}

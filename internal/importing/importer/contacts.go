@@ -1,0 +1,248 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"dems"
+	"dems/internal/contact"
+	"dems/internal/feature"
+	"dems/internal/importing/sheet"
+)
+
+// listedGuest is a customer whose name or address the file has.
+type listedGuest struct {
+	sheet.Contact
+	customer dems.UserID
+	rows     []guestRow
+
+	stored        *dems.Contact // nil if the cluster has none
+	conflict      Conflict
+	missesTickets bool // the file has the first address of a guest who has already booked
+}
+
+type guestRow struct {
+	place sheet.Place
+	index int
+	event dems.EventKey
+}
+
+// Conflict is the reason why a contact is stored only after a confirmation.
+type Conflict string
+
+// The conflicts. Guest 243 of two files has one ID, so the first two may give one person's tickets to another.
+const (
+	Differs       Conflict = "differs"
+	OtherBookings Conflict = "other_bookings"
+	SimilarGuest  Conflict = "similar_guest" // see findCorrectedGuests
+)
+
+var conflictCauses = map[Conflict]string{
+	Differs:       "this ID already has a contact with another name or address",
+	OtherBookings: "this ID has bookings that are not in the file, and news about them would go to this row's address",
+}
+
+var applyFlag = sheet.Flag{Name: FlagContactChanges, Value: string(Apply),
+	Why: "confirms that these rows describe the same people, and stores their names and addresses; use keep instead to " +
+		"book the rows for the stored contacts, who then get the tickets"}
+
+// storesContacts reports whether the file has names or addresses that the user wants stored.
+func (p *Plan) storesContacts() bool { return p.options.Contacts && p.reading.HasContacts() }
+
+// omitsContacts reports whether the file has names or addresses that the user could store, but has not asked to.
+func (p *Plan) omitsContacts() bool {
+	return !p.options.Contacts && p.reading.HasContacts() && p.options.User.IsManager() && feature.Has(p.options.Level, feature.Contacts)
+}
+
+// checkContacts returns an error if the user may not store the file's contacts, and notes it if none will be stored.
+func (p *Plan) checkContacts() error {
+	hasLevel, isManager := feature.Has(p.options.Level, feature.Contacts), p.options.User.IsManager()
+
+	switch {
+	case p.storesContacts() && !isManager:
+		return dems.Errorf(dems.ForbiddenRole, "Only managers can import names and addresses.")
+	case p.storesContacts() || !hasLevel || !isManager:
+	case p.reading.HasContacts():
+		p.note("names and email addresses are not stored, so these guests cannot be found by name; --contacts stores them")
+	case p.options.Contacts && p.reading.HasBookings():
+		p.note("no column of names or email addresses was found, so new guests cannot be found by name; " +
+			"to select one, pass --column HEADING=guestName or --column HEADING=email")
+	}
+	return nil
+}
+
+// listGuests fills p.listed from the rows that are imported.
+func (p *Plan) listGuests() error {
+	byID := make(map[dems.UserID]*listedGuest)
+	var unnamed rowList
+
+	for row, err := range p.reading.Rows() {
+		if err != nil {
+			return err
+		}
+		event, customer := p.eventOf(row), row.Command.Customer
+		if row.Contact == (sheet.Contact{}) || p.invalid[row.Index] || !p.mayExist(event) {
+			continue
+		}
+
+		g := byID[customer]
+		if g == nil {
+			g = &listedGuest{Contact: row.Contact, customer: customer}
+			byID[customer] = g
+			p.listed = append(p.listed, g)
+		}
+
+		switch {
+		case g.merge(row.Contact):
+		case p.partyOf(row) != nil: // the row has its own seat, as a companion in an order has
+			unnamed.add(row.Place)
+		default:
+			p.reject(row.Index, &sheet.Problem{
+				Place: row.Place, Value: customer.String(), Kind: "shared ID", Fix: p.reading.MorePeople(),
+				Cause: fmt.Sprintf("%s has the same customer ID, but another name or address, so the two would become one "+
+					"guest: give them different IDs, or remove the row that is out of date", g.rows[0].place),
+			})
+			continue
+		}
+		g.rows = append(g.rows, guestRow{row.Place, row.Index, event})
+	}
+
+	if unnamed.count > 0 {
+		p.warn("a customer has only one contact, so these rows get their seats under the name and address of an earlier row "+
+			"with the same ID: %s", &unnamed)
+	}
+	return nil
+}
+
+// mayExist reports whether event exists after the import, or is in a city whose events the plan has not read.
+func (p *Plan) mayExist(event dems.EventKey) bool {
+	return event.ID.Valid() && (!p.manages(event.ID.City) || p.events.get(event) != nil || p.isImported(event))
+}
+
+// merge fills in the values that g lacks. It returns false, and changes nothing, if row describes another person.
+func (g *listedGuest) merge(row sheet.Contact) bool {
+	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
+	if differ(fold(g.Name), fold(row.Name)) || differ(g.Address.Canonical, row.Address.Canonical) {
+		return false
+	}
+
+	g.Name = cmp.Or(g.Name, row.Name)
+	g.Address = cmp.Or(g.Address, row.Address)
+	g.AddressIsInID = g.AddressIsInID || row.AddressIsInID
+	return true
+}
+
+func (g *listedGuest) setsName() bool {
+	return g.Name != "" && (g.stored == nil || g.Name != sheet.PlainName(g.stored.Name))
+}
+
+func (g *listedGuest) setsAddress() bool {
+	return g.Address.Typed != "" && (g.stored == nil || g.Address.Canonical != canonicalAddress(g.stored))
+}
+
+func canonicalAddress(stored *dems.Contact) string {
+	address, _ := contact.ParseAddress(stored.Email) // it fails only if there is none
+	return address.Canonical
+}
+
+// readContacts returns the contacts that customers have.
+func readContacts(ctx context.Context, cluster Cluster, customers []dems.UserID) (map[dems.UserID]*dems.Contact, error) {
+	stored := make(map[dems.UserID]*dems.Contact)
+	for some := range slices.Chunk(customers, dems.MaxPage) {
+		found, err := cluster.Contacts(ctx, some)
+		if dems.CodeOf(err) == dems.UpgradeRequired { // Options.Level can lag behind an upgrade, so the cluster decides
+			return nil, dems.Errorf(dems.UpgradeRequired, "Storing names and addresses needs level %d: raise the cluster's "+
+				"feature level with demsctl cluster upgrade, or import the file without them.", feature.Contacts.Level())
+		}
+		if err != nil {
+			return nil, err
+		}
+		for i := range found {
+			stored[found[i].Customer] = &found[i]
+		}
+	}
+	return stored, nil
+}
+
+// compareContacts compares p.listed with the cluster, and rejects the rows that need a confirmation.
+func (p *Plan) compareContacts(ctx context.Context, cluster Cluster) error {
+	var customers []dems.UserID
+	for _, g := range p.listed {
+		customers = append(customers, g.customer)
+	}
+	stored, err := readContacts(ctx, cluster, customers)
+	if err != nil {
+		return err
+	}
+
+	gainsAddress := make(map[dems.UserID]*listedGuest)
+	var questions []dems.Command
+	for _, g := range p.listed {
+		if g.conflict == SimilarGuest {
+			continue
+		}
+
+		g.stored = stored[g.customer]
+		if g.stored != nil && (g.setsName() || g.setsAddress()) {
+			g.conflict = Differs
+		}
+		if g.setsAddress() && (g.stored == nil || g.stored.Email == "") {
+			gainsAddress[g.customer] = g
+			questions = append(questions, dems.Command{Op: dems.GetBookingSchedule, Customer: g.customer})
+		}
+	}
+
+	if len(questions) > 0 {
+		err = cluster.Ask(ctx, questions, func(question *dems.Command, schedule *Answer) {
+			g := gainsAddress[question.Customer]
+			g.missesTickets = len(schedule.Bookings) > 0
+			if g.conflict == "" && p.hasOtherBookings(g.customer, schedule) {
+				g.conflict = OtherBookings
+			}
+		})
+	}
+	p.rejectUnconfirmed()
+	return err
+}
+
+// noteMissedTickets warns of the guests whose first address comes too late, because no email is sent about the past.
+func (p *Plan) noteMissedTickets() {
+	var late rowList
+	for _, g := range p.listed {
+		if g.missesTickets && p.fateOf(g) == contactWritten {
+			late.add(g.rows[0].place)
+		}
+	}
+	if late.count > 0 && p.options.SendsMail {
+		p.warn("some guests were booked before they had an address, so those tickets are not emailed; to send them, "+
+			"run demsctl mail resend EVENT --customer ID for each of these guests: %s", &late)
+	}
+}
+
+// hasOtherBookings reports whether schedule has an event or an order that the file does not book for customer.
+func (p *Plan) hasOtherBookings(customer dems.UserID, schedule *Answer) bool {
+	return slices.ContainsFunc(slices.Concat(schedule.Bookings, schedule.Holds, schedule.Waits), func(s scheduled) bool {
+		_, isInFile := p.booked[dems.KeyOf(s.Type, s.ID)].get(customer)
+		isOtherOrder := p.orders && s.OrderID != "" && p.parties[partyKey{customer: customer, orderID: s.OrderID}] == nil
+		return !isInFile || isOtherOrder
+	})
+}
+
+func (p *Plan) rejectUnconfirmed() {
+	for _, g := range p.listed {
+		if cause := conflictCauses[g.conflict]; cause != "" && p.options.ContactChanges == "" {
+			p.rejectGuest(g, &applyFlag, cause+"; if the row is another person, give it another ID")
+		}
+	}
+}
+
+// rejectGuest rejects all rows of g for its conflict.
+func (p *Plan) rejectGuest(g *listedGuest, fix *sheet.Flag, cause string) {
+	for _, row := range g.rows {
+		p.reject(row.index, &sheet.Problem{
+			Place: row.place, Value: g.customer.String(), Kind: string(g.conflict), Cause: cause, Fix: fix,
+		})
+	}
+}

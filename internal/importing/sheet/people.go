@@ -1,0 +1,221 @@
+package sheet
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"dems"
+)
+
+// person returns the name for a generated customer ID: a hash of the columns that describe the guest. It returns "" if
+// they are all empty.
+func (p *rowParser) person() string {
+	return p.personFrom(func(index int) bool { return p.meanings[index].column == colPerson })
+}
+
+// personFrom is like person, for the columns for which isUsed is true.
+func (p *rowParser) personFrom(isUsed func(index int) bool) string {
+	var parts []string
+	for i := range p.meanings {
+		if isUsed(i) {
+			parts = append(parts, plainValue(p.cellAt(i)))
+		}
+	}
+
+	described := oneLine(strings.Join(append(parts, plainValue(p.given[colPerson])), " "))
+	if described == "" {
+		return ""
+	}
+	digest := sha256.Sum256([]byte(described))
+	return fmt.Sprintf("guest-%x", digest[:8])
+}
+
+// generatedName matches what person returns.
+var generatedName = regexp.MustCompile(`^guest-[0-9a-f]{16}$`)
+
+// IsGenerated reports whether an import has generated the ID of customer from the columns that describe a guest.
+func IsGenerated(customer dems.UserID) bool { return generatedName.MatchString(customer.Name) }
+
+const (
+	// maxPeopleColumns is the number of columns whose combinations People tries.
+	maxPeopleColumns = 8
+	// Only the first thoroughRows rows are tried with all combinations, and the others with those of likelyColumns.
+	thoroughRows  = 500
+	likelyColumns = 4
+)
+
+// People compares the combinations of columns from which a guest list's IDs could be generated.
+type People struct {
+	// Current are the flags for the columns that the reading uses.
+	Current []Flag
+
+	reading   *Reading
+	columns   []Flag                  // the likeliest first, beginning with Current
+	addresses []columnSet             // each has one column of email addresses
+	sets      map[*layout][]columnSet // for each cell of a header, the set with only that column, or 0
+}
+
+// columnSet has one bit for each of People.columns.
+type columnSet int
+
+// People returns nil unless r generates IDs from columns.
+func (r *Reading) People() *People {
+	p := &People{reading: r, sets: make(map[*layout][]columnSet)}
+	for _, l := range r.layouts {
+		if l.index[colPerson] >= 0 && !l.has(colCustomer) {
+			p.sets[l] = make([]columnSet, len(l.meanings))
+		}
+	}
+	if len(p.sets) == 0 {
+		return nil
+	}
+
+	p.addColumns(func(l *layout, i int) bool { return l.meanings[i].column == colPerson })
+	p.Current = slices.Clone(p.columns)
+
+	isSpare := func(l *layout, i int) bool { return l.meanings[i].column == colIgnored && l.profiles[i].filled > 0 }
+	for _, like := range []*regexp.Regexp{likeMail, likeName, likeHalfName} {
+		p.addColumns(func(l *layout, i int) bool { return isSpare(l, i) && like.MatchString(l.folded[i]) })
+	}
+	p.addColumns(isSpare)
+	return p
+}
+
+func (p *People) addColumns(isWanted func(l *layout, index int) bool) {
+	for _, l := range p.reading.layouts {
+		for i := range p.sets[l] {
+			if !isWanted(l, i) || len(p.columns) == maxPeopleColumns {
+				continue
+			}
+
+			flag := *l.personFlag(i)
+			if !slices.Contains(p.columns, flag) {
+				p.columns = append(p.columns, flag)
+			}
+			p.sets[l][i] = 1 << slices.Index(p.columns, flag)
+			isLeftOut := l.meanings[i] == heading{column: colIgnored, standing: mapped}
+			if likeMail.MatchString(l.folded[i]) && !isLeftOut && !slices.Contains(p.addresses, p.sets[l][i]) {
+				p.addresses = append(p.addresses, p.sets[l][i])
+			}
+		}
+	}
+}
+
+func (p *People) flagsOf(set columnSet) (flags []Flag) {
+	for bit, flag := range p.columns {
+		if set&(1<<bit) != 0 {
+			flags = append(flags, flag)
+		}
+	}
+	return flags
+}
+
+func (p *People) nameOf(row *rowParser, set columnSet) string {
+	sets := p.sets[row.layout]
+	return row.personFrom(func(index int) bool { return sets[index]&set != 0 })
+}
+
+// eachGuest calls visit with the rows that get a generated ID, until it returns false.
+func (p *People) eachGuest(visit func(*rowParser) bool) error {
+	row := new(Row)
+	for record, err := range p.reading.file.all() {
+		if err != nil {
+			return err
+		}
+
+		parser := p.reading.newParser(record, row)
+		if p.sets[parser.layout] != nil && record.Problem == nil && parser.person() != "" && !visit(parser) {
+			break
+		}
+	}
+	return nil
+}
+
+// LikelyNames returns the names of the IDs that the first guests would get from the likely combinations of columns.
+func (p *People) LikelyNames(guests int) (names []string, err error) {
+	err = p.eachGuest(func(row *rowParser) bool {
+		for set := range columnSet(1 << min(len(p.columns), likelyColumns)) {
+			if name := p.nameOf(row, set); name != "" {
+				names = append(names, name)
+			}
+		}
+		guests--
+		return guests > 0
+	})
+	return names, err
+}
+
+// Matching returns the flags under which isKnown is true of the most guests, or nil if it never is. Current wins a tie.
+func (p *People) Matching(isKnown func(name string) bool) ([]Flag, error) {
+	matches := make([]int, 1<<len(p.columns)) // by columnSet
+	rows, tried := 0, len(matches)
+	err := p.eachGuest(func(row *rowParser) bool {
+		if rows++; rows > thoroughRows {
+			tried = min(tried, 1<<max(likelyColumns, len(p.Current)))
+		}
+		for set := range columnSet(tried) {
+			if isKnown(p.nameOf(row, set)) {
+				matches[set]++
+			}
+		}
+		return true
+	})
+
+	switch most := slices.Max(matches); most {
+	case 0:
+		return nil, err
+	case matches[1<<len(p.Current)-1]:
+		return p.Current, err
+	default:
+		return p.flagsOf(columnSet(slices.Index(matches, most))), err
+	}
+}
+
+// Preferred returns the flags for a new list. That is an email address alone if every guest has a different one, because
+// names are often corrected. Otherwise it is Current.
+func (p *People) Preferred() ([]Flag, error) {
+	for _, set := range p.addresses {
+		owners, isUnique := make(map[string]string), true
+		err := p.eachGuest(func(row *rowParser) bool {
+			address, guest := p.nameOf(row, set), row.person()
+			owner, isTaken := owners[address]
+			owners[address] = guest
+			isUnique = address != "" && (!isTaken || owner == guest)
+			return isUnique
+		})
+		if err != nil || isUnique {
+			return p.flagsOf(set), err
+		}
+	}
+	return p.Current, nil
+}
+
+// IgnoringCurrent returns the flags that keep the columns of Current out of the IDs.
+func (p *People) IgnoringCurrent() (flags []Flag) {
+	for _, flag := range p.Current {
+		meaning := p.contactMeaning(flag)
+		flag.Why = "stores a column that is not needed to identify the guests"
+		if meaning == "" {
+			meaning = colIgnored.String()
+			flag.Why = "leaves out a column that is not needed to identify the guests"
+		}
+		flag.Value = strings.TrimSuffix(flag.Value, colPerson.String()) + meaning
+		flags = append(flags, flag)
+	}
+	return flags
+}
+
+// contactMeaning returns what the column of flag, one of Current, is stored as, or "".
+func (p *People) contactMeaning(flag Flag) string {
+	for _, l := range p.reading.layouts {
+		for _, i := range l.contacts.all() {
+			if *l.personFlag(i) == flag {
+				return l.contacts.meaningOf(i)
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,63 @@
+package signin
+
+import (
+	"encoding/base64"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/contact"
+)
+
+// LinkPrefix begins the fragment of a sign-in link. The secret follows it.
+const LinkPrefix = "sign-in="
+
+// Visit says who wants to sign in, and where they continue afterwards.
+type Visit struct {
+	Address contact.Address
+	Event   dems.EventKey // zero if the guest has not chosen one
+}
+
+// HasEvent reports whether the guest has chosen an event.
+func (v Visit) HasEvent() bool { return v.Event != dems.EventKey{} }
+
+// seal returns the secret of a link for visit. It is encrypted, because links end up in browser histories and in the
+// logs of mail scanners, and because the requester could otherwise put words into the message as an event's ID.
+func (k *key) seal(id cluster.ID, visit Visit, now time.Time) string {
+	event := ""
+	if visit.HasEvent() {
+		event = visit.Event.String()
+	}
+	plain := fmt.Appendf(nil, "%d %s %s", now.Unix(), event, visit.Address.Typed)
+	return base64.RawURLEncoding.EncodeToString(k.links.Seal(nil, nil, plain, id[:]))
+}
+
+// open returns the visit in link, and reports whether link is valid at now. link may be just the secret.
+func (k *key) open(id cluster.ID, link string, now time.Time) (visit Visit, isValid bool) {
+	if _, secret, isWhole := strings.Cut(link, LinkPrefix); isWhole {
+		link = secret
+	}
+	sealed, err := base64.RawURLEncoding.Strict().DecodeString(strings.TrimSpace(link))
+	if err != nil {
+		return Visit{}, false
+	}
+	plain, err := k.links.Open(nil, nil, sealed, id[:])
+	fields := strings.SplitN(string(plain), " ", 3)
+	if err != nil || len(fields) != 3 {
+		return Visit{}, false
+	}
+	made, event, address := fields[0], fields[1], fields[2]
+
+	seconds, err := strconv.ParseInt(made, 10, 64)
+	if age := now.Sub(time.Unix(seconds, 0)); err != nil || age < -clockSkew || age > proofLifetime {
+		return Visit{}, false
+	}
+	if event != "" && visit.Event.UnmarshalText([]byte(event)) != nil {
+		return Visit{}, false
+	}
+	visit.Address, err = contact.ParseAddress(address)
+	return visit, err == nil
+}

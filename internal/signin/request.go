@@ -1,0 +1,86 @@
+package signin
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"dems"
+	"dems/cluster"
+	"dems/internal/mail"
+	"dems/internal/mail/message"
+)
+
+// trialTimeout is how long a trial waits for the mail server.
+const trialTimeout = 4 * time.Second
+
+var errTooManyRequests = dems.Errorf(dems.RateLimited, "Too many sign-ins were requested from your network. Try again in a minute.")
+
+// request is a request for a message that the limits have allowed.
+type request struct {
+	Visit
+	network    netip.Prefix
+	hasAccount bool
+	result     chan mail.Result // set only for a trial
+}
+
+// Request has a message with a code and a link sent for visit, unless a limit prevents that. network is the requester's.
+// The result doesn't depend on whether the address has an account. Request calls yield, unless it is nil, before it
+// waits for the mail server.
+//
+// It waits only after a failure that may concern either all messages or one address. The request is then a trial, and
+// fails if its own message does. So nobody can lock others out with an address that the server refuses.
+func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix, yield func()) error {
+	if !s.SendsMail() {
+		return ErrOff
+	}
+
+	health := s.config.Mailer.Health()
+	isOutage := !health.Since.IsZero()
+	isInDoubt := isOutage || s.config.Mailer.Refusals() != mail.Refusals{}
+	// A trial shows whether a message is sent, so that must not depend on the account.
+	isTrial := isInDoubt && s.limits.isImpartial(network)
+	mayBeOneAddress := isTrial && health.Cause.Stage == mail.StageRecipient
+	switch {
+	case s.config.Keys.current() == nil, health.Failing && !mayBeOneAddress:
+		return errPaused
+	case !s.limits.requests.take(network.String()):
+		return errTooManyRequests
+	}
+
+	accounts, err := s.config.Cluster.FindContacts(ctx, cluster.ContactSearch{Address: visit.Address.Canonical})
+	if err != nil {
+		return err
+	}
+	r := &request{Visit: visit, network: network, hasAccount: len(accounts) > 0}
+	if !s.limits.takeMessage(network, visit.Address.Canonical, r.hasAccount) {
+		return nil
+	}
+	if !isTrial {
+		s.sender.enqueue(r)
+		return nil
+	}
+
+	if yield != nil {
+		yield()
+	}
+	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
+	defer cancel()
+	if !s.sender.try(ctx, r, isOutage) {
+		return errPaused
+	}
+	return nil
+}
+
+// render makes the code and the link only when the message leaves, so that a backlog doesn't shorten their lifetime.
+func (s *Service) render(visit Visit) *message.Message {
+	active, id, err := s.keyAndCluster()
+	if err != nil {
+		return nil
+	}
+
+	// The message goes to the canonical address, because that is the one which the code proves.
+	site, address, now := s.config.Mailer.Site(), visit.Address.Canonical, time.Now()
+	link := site.URL + "/#" + LinkPrefix + active.seal(id, visit, now)
+	return site.SignIn(message.Header{To: address, Date: now}, active.code(id, address, now), link)
+}

@@ -1,0 +1,233 @@
+package readcheck
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"dems/cluster"
+	"dems/internal/peer/ask"
+	"dems/internal/peer/replica"
+	"dems/internal/program/condition"
+	"dems/internal/program/crash"
+	"dems/internal/wait"
+	"dems/quorum"
+)
+
+const (
+	// checkPause is the time between two checks.
+	checkPause = 250 * time.Millisecond
+	// After each round of samples, a check rests for restFactor times as long as this node's sample took. So hints,
+	// true or false, can't keep the nodes busy.
+	restFactor = 4
+	// The nodes meet at an index by periods of the log's time; see state.State.Meet. If they miss each other, the
+	// period doubles.
+	firstPeriod = 25 * time.Millisecond
+	lastPeriod  = 800 * time.Millisecond
+	// sampleTimeout limits a round. It allows for the export of a very large state.
+	sampleTimeout = 2 * time.Minute
+	// Once this node has its sample, the others get as long again, plus peerPatience.
+	peerPatience = time.Second
+)
+
+// Voter is a node that a check asks for samples.
+type Voter interface {
+	Sample(ctx context.Context, request replica.SampleRequest) (cluster.Sample, error)
+}
+
+// Checker checks the nodes about which front ends have sent hints, one at a time. Its methods are safe for concurrent use.
+type Checker struct {
+	Self   cluster.NodeID
+	Logger *slog.Logger
+	State  interface {
+		Applied() uint64
+		Voters() quorum.Voters
+	}
+	Voter     func(id cluster.NodeID) Voter // returns this node or a peer, or nil if id is unknown
+	MayAnswer func() error                  // returns nil if this node is a voter, and has caught up
+	Manager   interface {
+		AddWrongRead(finding quorum.Finding)
+		ClearWrongRead(who cluster.Incarnation)
+	}
+
+	passed condition.Set[cluster.Incarnation] // limits the log lines about passed checks
+
+	mu       sync.Mutex
+	suspects map[cluster.Incarnation]*hints
+}
+
+// Hint implements replica.ReadChecker.
+func (c *Checker) Hint(_ context.Context, hint replica.Hint) error {
+	// A node can't convict itself, and a hint about a replaced incarnation says nothing about its successor.
+	who := hint.Suspect
+	if who.Node == c.Self || !c.State.Voters().Counts(who.Node, who.Number) {
+		return nil
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.suspects == nil {
+		c.suspects = map[cluster.Incarnation]*hints{}
+	}
+	if c.suspects[who] == nil {
+		c.suspects[who] = &hints{}
+	}
+	c.suspects[who].add(hint.Read, time.Now())
+	return nil
+}
+
+// Run performs the checks that are due, until ctx ends.
+func (c *Checker) Run(ctx context.Context) {
+	for wait.For(ctx, checkPause) {
+		if c.MayAnswer() != nil {
+			continue
+		}
+		who, reads := c.takeDue()
+		if len(reads) == 0 {
+			continue
+		}
+
+		open := c.check(ctx, who, reads)
+		c.mu.Lock()
+		c.suspects[who].checkAgain(open, time.Now())
+		c.mu.Unlock()
+	}
+}
+
+// takeDue returns the suspect whose check has been due the longest, with its reads. It returns no reads if none is due.
+func (c *Checker) takeDue() (who cluster.Incarnation, reads []replica.Read) {
+	voters := c.State.Voters()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	var first *hints
+	for suspect, h := range c.suspects {
+		switch {
+		case !voters.Counts(suspect.Node, suspect.Number):
+			delete(c.suspects, suspect)
+		case h.due.IsZero() || h.due.After(time.Now()):
+		case first == nil || h.due.Before(first.due):
+			who = suspect
+			first = h
+		}
+	}
+	if first == nil {
+		return who, nil
+	}
+	return who, first.take()
+}
+
+// check tries to reproduce a fault of who with reads, and tells the manager. It returns the reads to check again later.
+// That includes one that shows the fault, so that a node that can't be replaced is cleared once it is right again.
+func (c *Checker) check(ctx context.Context, who cluster.Incarnation, reads []replica.Read) (open []replica.Read) {
+	for _, read := range reads {
+		began := c.State.Applied()
+		switch outcome, last := c.checkRead(ctx, who, read); outcome {
+		case quorum.CheckReproduced:
+			c.Manager.AddWrongRead(quorum.Finding{
+				Node: who.Node, Incarnation: who.Number, Index: max(began, last.own.Index), WrongRead: true,
+				Expected: last.own.Digest, Answered: last.suspect.Digest,
+			})
+			return []replica.Read{read}
+		case quorum.CheckInconclusive:
+			open = append(open, read)
+		}
+	}
+
+	if len(open) == 0 {
+		c.passed.Of(who).Occur(c.Logger, slog.LevelInfo, "a check has not confirmed that a node's reads are wrong", "of", who)
+		c.Manager.ClearWrongRead(who)
+	}
+	return open
+}
+
+// checkRead repeats read until who has got it wrong quorum.WrongReads times, or right that many times in a row. It also
+// returns the last round.
+func (c *Checker) checkRead(ctx context.Context, who cluster.Incarnation, read replica.Read) (quorum.CheckOutcome, round) {
+	wrong, rightInARow := 0, 0
+	for period := firstPeriod; period <= lastPeriod; {
+		r := c.sampleAll(ctx, who, replica.SampleRequest{Read: read, MinIndex: c.State.Applied(), Period: period})
+		wait.For(ctx, restFactor*r.took)
+
+		switch {
+		case r.own == nil && r.suspect == nil: // the read is no longer possible, for example because the history was trimmed
+			return quorum.CheckCleared, r
+		case r.own == nil || r.suspect == nil: // silence proves nothing
+			return quorum.CheckInconclusive, r
+		case r.outcome == quorum.CheckReproduced:
+			wrong++
+			rightInARow = 0
+		case r.outcome == quorum.CheckCleared:
+			rightInARow++
+		default:
+			period *= 2
+		}
+		if wrong == quorum.WrongReads || rightInARow == quorum.WrongReads {
+			return r.outcome, r
+		}
+	}
+	return quorum.CheckInconclusive, round{}
+}
+
+// round is the result of asking all voters for one sample.
+type round struct {
+	own, suspect *cluster.Sample // nil if missing
+	outcome      quorum.CheckOutcome
+	took         time.Duration // for this node's sample
+}
+
+// sampleAll sends request to all voters, and returns as soon as their samples show whether who is wrong.
+func (c *Checker) sampleAll(ctx context.Context, who cluster.Incarnation, request replica.SampleRequest) (r round) {
+	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
+	defer cancel()
+
+	voters, began := c.State.Voters(), time.Now()
+	sampleOf := func(ctx context.Context, voter cluster.Incarnation) *cluster.Sample {
+		return c.sample(ctx, voter, request)
+	}
+
+	var all []cluster.Sample
+	for voter, sample := range ask.All(ctx, voters, sampleOf) {
+		switch {
+		case voter.Node == c.Self:
+			r.own = sample
+			r.took = time.Since(began)
+			defer time.AfterFunc(r.took+peerPatience, cancel).Stop()
+		case voter == who:
+			r.suspect = sample
+		}
+		if sample != nil {
+			all = append(all, *sample)
+		}
+
+		if r.own != nil && r.suspect != nil {
+			r.outcome = quorum.CheckRead(voters, *r.own, *r.suspect, all)
+		}
+		if r.outcome != quorum.CheckInconclusive {
+			break
+		}
+	}
+	return r
+}
+
+// sample returns the sample of voter, or nil if it provides none.
+func (c *Checker) sample(ctx context.Context, voter cluster.Incarnation, request replica.SampleRequest) *cluster.Sample {
+	node := c.Voter(voter.Node)
+	if node == nil {
+		return nil
+	}
+
+	var sample cluster.Sample
+	err := crash.Catch(c.Logger, "the check of a read", func() (err error) { // this node's own sample runs right here
+		sample, err = node.Sample(ctx, request)
+		return err
+	})
+	switch {
+	case replica.Lacks(err): // it runs an older version, which matches no program
+		return &cluster.Sample{Voter: voter}
+	case err != nil || sample.Voter != voter:
+		return nil
+	}
+	return &sample
+}

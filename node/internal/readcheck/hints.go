@@ -1,0 +1,69 @@
+package readcheck
+
+import (
+	"reflect"
+	"slices"
+	"time"
+
+	"dems/internal/peer/replica"
+	"dems/quorum"
+)
+
+const (
+	// maxReads is how many different reads are kept for the next check of a suspect.
+	maxReads = 2 * quorum.WrongReads
+	// A check that has not cleared its suspect is repeated after firstRepeat. The pause doubles up to lastRepeat,
+	// because a suspect may stay for days while another node is down.
+	firstRepeat = 2 * time.Second
+	lastRepeat  = 5 * time.Minute
+)
+
+// hints holds what front ends have claimed about one suspect since its last check began. Correct results don't clear
+// it, because a bug usually affects only some reads.
+type hints struct {
+	count  int
+	reads  []replica.Read // the newest first
+	due    time.Time      // when the next check is due; zero if none is
+	repeat time.Duration  // the pause before the last repetition of a check
+}
+
+// add counts a hint about read.
+func (h *hints) add(read replica.Read, now time.Time) {
+	h.keep([]replica.Read{read}, h.reads)
+	h.count++
+	if h.count == quorum.WrongReads {
+		h.due = now
+	}
+}
+
+// take returns the reads for a check that begins now.
+func (h *hints) take() []replica.Read {
+	reads := h.reads
+	*h = hints{repeat: h.repeat}
+	return reads
+}
+
+// checkAgain schedules another check of reads. If there are none, the next check needs new hints.
+func (h *hints) checkAgain(reads []replica.Read, now time.Time) {
+	if len(reads) == 0 {
+		h.repeat = 0
+		return
+	}
+
+	h.keep(reads, h.reads)
+	h.repeat = min(max(2*h.repeat, firstRepeat), lastRepeat)
+	if h.due.IsZero() {
+		h.due = now.Add(h.repeat)
+	}
+}
+
+// keep sets h.reads to the first maxReads different ones of preferred and others.
+func (h *hints) keep(preferred, others []replica.Read) {
+	h.reads = nil
+	for _, read := range slices.Concat(preferred, others) {
+		isKept := slices.ContainsFunc(h.reads, func(kept replica.Read) bool { return reflect.DeepEqual(kept, read) })
+		if !isKept && len(h.reads) < maxReads {
+			h.reads = append(h.reads, read)
+		}
+	}
+}

@@ -1,0 +1,196 @@
+//go:build linux
+
+package faults
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dems/client"
+	"dems/internal/mail"
+	"dems/internal/stored/pointintime"
+	"dems/node"
+	"dems/test/internal/harness"
+	"dems/test/testmail"
+)
+
+const mailDeadline = 4 * time.Minute
+
+// mailSite is a cluster whose front end fe1 sends the email for the guests of seminar/TOR:gala.
+type mailSite struct {
+	*harness.ProcessCluster
+	server *testmail.Server
+	flags  []string // of a front end
+}
+
+func startMailSite(t *testing.T, nodes, guests int) *mailSite {
+	server := testmail.Start(t, testmail.Config{TLS: testmail.StartTLS, User: "dems", Password: "correct-horse"})
+	s := &mailSite{ProcessCluster: harness.StartForGuests(t, nodes, server), server: server}
+	s.flags = append(server.Flags(), "--url", s.URL)
+
+	api, err := client.New(client.Config{Endpoints: []string{s.URL}, User: harness.StreamManager, Token: s.Tokens(), Timeout: mailDeadline})
+	harness.MustSucceed(t, err)
+	defer api.Close()
+	harness.AddEventWithGuests(t, api, "gala", guests)
+	awaitMailStatus(&s.Cluster, `"sender":"fe1"`)
+	return s
+}
+
+func awaitMailStatus(c *harness.Cluster, part string) {
+	c.T.Helper()
+	harness.Eventually(c.T, mailDeadline, "a mail status with "+part, func() error {
+		if _, body, err := c.Get("/v1/mail"); !bytes.Contains(body, []byte(part)) {
+			return fmt.Errorf("got %s, %v", body, err)
+		}
+		return nil
+	})
+}
+
+// expect runs demsctl, whose output must contain want.
+func (s *mailSite) expect(status int, line, want string) {
+	s.T.Helper()
+	if got := s.Try(strings.Fields(line)...); got.Status != status || !strings.Contains(got.Stdout+got.Stderr, want) {
+		s.T.Fatalf("demsctl %s: %v, want status %d and %q", line, got, status, want)
+	}
+}
+
+// exhaustQuota makes the mail server reject every recipient with 550 5.4.5, as a provider does when the sending quota
+// is used up.
+func (s *mailSite) exhaustQuota() {
+	s.server.SetRule(func(stage mail.Stage, _ string) error {
+		if stage == mail.StageRecipient {
+			return testmail.Reply(550, "5.4.5")
+		}
+		return nil
+	})
+}
+
+const byManager = "--user TORM0001 "
+
+func TestEverybodyIsToldDespiteCrashesAndAFailingMailServer(t *testing.T) {
+	t.Parallel()
+	const guests, acceptedBeforeStall, refusals = 2000, 300, 200
+	const maxRepeats = 20 // after a crash; see docs/concepts/guarantees.md
+	s := startMailSite(t, 3, guests)
+	survivor := s.AddFrontEnd("fe2", s.flags...)
+	s.AddFrontEnd("fe3", s.flags...)
+
+	// The server accepts some messages, and then stalls before its replies. Later it refuses some.
+	var received, offered atomic.Int64
+	s.server.SetRule(func(stage mail.Stage, _ string) error {
+		if stage == mail.StageData && received.Add(1) > acceptedBeforeStall {
+			return testmail.ErrStall
+		}
+		return nil
+	})
+	s.expect(exitOK, byManager+"event remove seminar/TOR:gala --bookings cancel --yes", "gala-1999") // the last guest
+	harness.Eventually(t, mailDeadline, "a stalled delivery", func() error {
+		if received.Load() <= acceptedBeforeStall {
+			return fmt.Errorf("%d messages", received.Load())
+		}
+		return nil
+	})
+
+	s.Kill(s.WaitForStableLeader())
+	s.Kill("fe1")
+	s.server.SetRule(func(stage mail.Stage, _ string) error {
+		if stage == mail.StageRecipient && offered.Add(1) <= refusals {
+			return testmail.Reply(550, "5.4.5")
+		}
+		return nil
+	})
+	awaitMailStatus(survivor, `"waiting":0,"refused":0,"undeliverable":0`)
+
+	messages, idOf := s.server.Messages(), map[string]string{}
+	for _, m := range messages {
+		if id, isRepeat := idOf[m.To]; isRepeat && id != m.ID || !strings.HasPrefix(m.Subject, "Event cancelled") {
+			t.Errorf("%s got %q as %s, after %q", m.To, m.Subject, m.ID, id)
+		}
+		idOf[m.To] = m.ID
+	}
+	repeats := len(messages) - len(idOf)
+	t.Logf("%d guests were told, with %d repeats", len(idOf), repeats)
+	if len(idOf) != guests || repeats == 0 || repeats > maxRepeats || offered.Load() <= refusals {
+		t.Errorf("want %d guests, and 1 to %d repeats, among them the stalled messages", guests, maxRepeats)
+	}
+
+	// The logs and metrics show the mail server's error, but no guest's address or name, and not the password.
+	_, written, err := survivor.Get("/metrics")
+	harness.MustSucceed(t, err)
+	for _, name := range s.Started() {
+		log, err := os.ReadFile(filepath.Join(s.DataDir, name, "log"))
+		harness.MustSucceed(t, err)
+		written = append(written, log...)
+	}
+	for text, isWanted := range map[string]bool{"5.4.5": true, harness.GuestDomain: false, "Côté": false, "correct-horse": false} {
+		if bytes.Contains(written, []byte(text)) != isWanted {
+			t.Errorf("the logs and metrics should contain %q: %t", text, isWanted)
+		}
+	}
+}
+
+// restore replaces the cluster with a backup of its data directory, and lets the mail server accept everything again. A
+// restore pauses email unless keepsSending is set, as it is by demsd go-alone.
+func (s *mailSite) restore(keepsSending bool) {
+	t, dir, path := s.T, filepath.Join(s.DataDir, "n1"), filepath.Join(s.T.TempDir(), "backup")
+	s.Kill("fe1")
+	s.Kill("n1")
+	var saved bytes.Buffer
+	_, _, err := node.RecoverFrom(t.Context(), pointintime.Request{DataDir: dir, KeepsSending: keepsSending}, &saved)
+	harness.MustSucceed(t, err)
+	harness.MustSucceed(t, os.WriteFile(path, saved.Bytes(), 0o600))
+	harness.MustSucceed(t, os.RemoveAll(dir))
+
+	if got := harness.RunProgram(t, harness.Demsd(), "restore", "--from", path, "--data-dir", dir); !strings.Contains(got.Stdout, "demsctl mail start") {
+		t.Fatal(got)
+	}
+	s.server.SetRule(nil)
+	s.Start("n1")
+	s.Start("fe1", s.flags...)
+	s.WaitHealthy(harness.ReadyDeadline)
+}
+
+func TestMailCommandsBeforeAndAfterARestore(t *testing.T) {
+	t.Parallel()
+	const nodes, guests = 1, 3
+	const keepSending, pauseSending = true, false
+	s := startMailSite(t, nodes, guests)
+	s.expect(exitOK, "mail test you@example.org", "Sent:")
+	for _, preview := range []string{"event remove", "event add --date 2099-12-02", "mail write --text Hello"} {
+		s.expect(exitOK, byManager+preview+" seminar/TOR:gala --dry-run", "3 guests will get a message, and 0")
+	}
+	s.expect(exitOK, byManager+"event add seminar/TOR:gala --date 2099-12-01 --dry-run", "nobody") // the event already has this date
+
+	s.exhaustQuota()
+	s.expect(exitFailed, "mail test you@example.org", "5.4.5")
+	s.expect(exitOK, byManager+"mail resend seminar/TOR:gala --customer TORC:gala-1", "Queued: 1")
+	s.expect(exitOK, byManager+"mail untold seminar/TOR:gala", "Zoë Côté") // the name of every guest
+	s.restore(keepSending)
+	awaitMailStatus(&s.Cluster, `"waiting":0,"refused":0`)
+
+	s.exhaustQuota()
+	s.expect(exitOK, byManager+"mail write seminar/TOR:gala --text Hello --yes", "Queued: 3")
+	s.restore(pauseSending)
+	s.expect(exitOK, "mail status", "paused")
+	harness.Eventually(t, mailDeadline, "the alarm", func() error {
+		if _, body, err := s.Get("/v1/trouble"); !bytes.Contains(body, []byte("demsctl mail start")) {
+			return fmt.Errorf("got %s, %v", body, err)
+		}
+		return nil
+	})
+	s.expect(exitUsage, "mail start", "TORC:gala-2") // it lists the waiting messages, and demands a decision
+	const sentEarlier = 2
+	if got := len(s.server.Messages()); got != sentEarlier {
+		t.Errorf("got %d messages, want the test and the resent ticket", got)
+	}
+
+	s.expect(exitOK, "mail start --send", "STATE") // the heading of the status table
+	s.server.Await(sentEarlier + guests)
+	s.expect(exitOK, "mail stop", "stopped")
+}
