@@ -117,6 +117,9 @@ func (d *damager) walk(v reflect.Value, at string, isDerived bool) {
 	if b, isBatch := v.Addr().Interface().(*batch); isBatch && b.number == 0 {
 		return // an unused slot, which nothing reads
 	}
+	if strings.HasPrefix(v.Type().Name(), "sortedSet[") {
+		v = v.Elem() // the pointer to its B-tree
+	}
 
 	switch {
 	case v.Kind() == reflect.Pointer:

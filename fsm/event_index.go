@@ -8,8 +8,6 @@ import (
 	"dems"
 	"dems/fsm/internal/packed"
 	"dems/internal/ending"
-
-	"github.com/tidwall/btree"
 )
 
 // eventIndex finds the events of one type in one city by ID, title and day. It has only their numbers, so bookings do
@@ -20,7 +18,7 @@ type eventIndex struct {
 	generation uint64 // as for an event
 
 	byID     packed.Index
-	listings *btree.BTreeG[listing]
+	listings sortedSet[listing]
 	counts   [listKinds]uint32 // of the listings, so that empty lists need no search
 }
 
@@ -112,8 +110,7 @@ func (t *eventTable) listingsOf(e *event, rule ending.Rule) (listings []listing)
 }
 
 func (m *Machine) newEventIndex(eventType typeID) *eventIndex {
-	listings := btree.NewBTreeGOptions(listing.less, btree.Options{NoLocks: true})
-	return &eventIndex{eventType: eventType, generation: m.pictures, listings: listings}
+	return &eventIndex{eventType: eventType, generation: m.pictures, listings: newSortedSet(listing.less)}
 }
 
 func (c *cityState) searchEventIndex(eventType typeID) (int, bool) {
@@ -151,7 +148,7 @@ func (m *Machine) openEventIndex(state *cityState, eventType typeID) *eventIndex
 
 	if shared := state.eventIndexes[at]; shared.generation != m.pictures {
 		opened := new(*shared)
-		opened.generation, opened.listings = m.pictures, shared.listings.Copy()
+		opened.generation, opened.listings = m.pictures, treeOf(shared.listings).Copy()
 		opened.byID.Share()
 		state.eventIndexes[at] = opened
 	}
@@ -200,7 +197,7 @@ func (s *state) findIn(index *eventIndex, id dems.EventID) *event {
 // listed returns the events of from.list, beginning at from.
 func (s *state) listed(index *eventIndex, from listing) iter.Seq[*event] {
 	return func(yield func(*event) bool) {
-		index.listings.Ascend(from, func(l listing) bool { return l.list == from.list && yield(s.events.at(l.event)) })
+		treeOf(index.listings).Ascend(from, func(l listing) bool { return l.list == from.list && yield(s.events.at(l.event)) })
 	}
 }
 

@@ -97,7 +97,7 @@ func (m *Machine) checkEventIndexes(listings int) error {
 			}
 
 			var counts [listKinds]uint32
-			index.listings.Scan(func(l listing) bool {
+			treeOf(index.listings).Scan(func(l listing) bool {
 				counts[min(l.list.kind(), listKinds-1)]++
 				return true
 			})

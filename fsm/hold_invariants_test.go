@@ -55,7 +55,7 @@ func TestDamageAtLevel2IsFound(t *testing.T) {
 		"an unindexed hold":  {func(m *Machine, _ *event) { m.customer(holder).holdsAndWaits = nil }, byBoth},
 		"an unindexed wait":  {func(m *Machine, _ *event) { m.customer(waiter).holdsAndWaits = nil }, byBoth},
 		"a lost wait":        {func(_ *Machine, e *event) { e.waits.Delete(e.waits.Last()) }, byBoth},
-		"a lost timer":       {func(m *Machine, _ *event) { m.timers.ends.PopMin() }, byInvariants},
+		"a lost timer":       {func(m *Machine, _ *event) { treeOf(m.timers.ends).PopMin() }, byInvariants},
 		"a future number":    {func(m *Machine, _ *event) { m.lastHoldOrWait = 1 }, byBoth},
 		"another time":       {func(m *Machine, _ *event) { m.now.atLeast-- }, byDigest},
 		"an early fact":      {func(m *Machine, _ *event) { m.history.Tail[12] ^= 1 }, byDigest},

@@ -33,7 +33,7 @@ func (s *state) selected(q selection) iter.Seq[*event] {
 	}
 
 	return func(yield func(*event) bool) {
-		iterators := s.seek(&q)
+		iterators := seekLists(s, &q)
 		heap.Init(&iterators)
 
 		for len(iterators) > 0 && iterators[0].at.start.day() <= q.until {
@@ -86,8 +86,9 @@ func (s *state) selectedByID(q *selection) (events []*event) {
 	return events
 }
 
-// seek returns an iterator for each list that may have selected events, positioned at the first of them.
-func (s *state) seek(q *selection) (iterators iteratorHeap) {
+// seekLists returns an iterator for each list that may have selected events, positioned at the first of them. As a method
+// of state, it would expose the type that sortedSet hides.
+func seekLists(s *state, q *selection) (iterators iteratorHeap) {
 	rank := 0
 	for city, index := range s.eventIndexes(q) {
 		rank++
@@ -157,7 +158,7 @@ func (h *iteratorHeap) add(index *eventIndex, rank int, l list, from listing) {
 	}
 
 	from.list = l
-	added := &listIterator{rank: rank, rest: index.listings.Iter()}
+	added := &listIterator{rank: rank, rest: treeOf(index.listings).Iter()}
 	if added.rest.Seek(from) && added.rest.Item().list == l {
 		added.at = added.rest.Item()
 		*h = append(*h, added)

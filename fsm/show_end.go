@@ -104,7 +104,7 @@ func (m *Machine) anyClosesBetween(before, after confirmedTime) bool {
 		return false
 	}
 
-	ends := m.timers.showEnds.Iter()
+	ends := treeOf(m.timers.showEnds).Iter()
 	defer ends.Release()
 	for _, zone := range m.catalogue.zones {
 		offsets := m.catalogue.offsetsOf(zone.Zone)

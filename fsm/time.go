@@ -9,8 +9,6 @@ import (
 	"dems/cluster"
 	"dems/internal/ending"
 	"dems/internal/feature"
-
-	"github.com/tidwall/btree"
 )
 
 // confirmedTime is the last cluster.Time that the leader has stamped on an entry: a lower and an upper bound on the
@@ -64,24 +62,20 @@ func (a timer) less(b timer) bool {
 
 // timers find what is due. They are not part of the state: they follow from the events.
 type timers struct {
-	ends  *btree.BTreeG[timer] // when each hold expires, and when each waiting list closes
-	edges *btree.BTreeG[timer] // when the sales of each event open and close, including past times
-	lists int                  // events with a waiting list
+	ends  sortedSet[timer] // when each hold expires, and when each waiting list closes
+	edges sortedSet[timer] // when the sales of each event open and close, including past times
+	lists int              // events with a waiting list
 
-	showEnds *btree.BTreeG[showEnd] // for closeAtEnd, including past times
+	showEnds sortedSet[showEnd] // for closeAtEnd, including past times
 }
 
 func newTimers() timers {
-	options := btree.Options{NoLocks: true}
-	return timers{
-		ends: btree.NewBTreeGOptions(timer.less, options), edges: btree.NewBTreeGOptions(timer.less, options),
-		showEnds: btree.NewBTreeGOptions(showEnd.less, options),
-	}
+	return timers{ends: newSortedSet(timer.less), edges: newSortedSet(timer.less), showEnds: newSortedSet(showEnd.less)}
 }
 
 // copy returns timers that later changes of t do not affect.
 func (t *timers) copy() timers {
-	return timers{ends: t.ends.Copy(), edges: t.edges.Copy(), lists: t.lists, showEnds: t.showEnds.Copy()}
+	return timers{ends: treeOf(t.ends).Copy(), edges: treeOf(t.edges).Copy(), lists: t.lists, showEnds: treeOf(t.showEnds).Copy()}
 }
 
 // timersOf returns the timers that follow from a state.
@@ -150,7 +144,7 @@ func (m *Machine) NeedsTime() bool {
 // while one entry could not do all that is due.
 func (m *Machine) NextDue() (time.Time, bool) {
 	next, found := m.timers.ends.Min()
-	m.timers.edges.Ascend(timer{time: m.now.atLeast + 1}, func(edge timer) bool {
+	treeOf(m.timers.edges).Ascend(timer{time: m.now.atLeast + 1}, func(edge timer) bool {
 		if !found || edge.time < next.time {
 			next, found = edge, true
 		}
@@ -202,7 +196,7 @@ func (m *Machine) openSales(since confirmedTime, applied *Applied) {
 	}
 
 	opened := m.resumedWaitlists(since)
-	m.timers.edges.Ascend(timer{time: since.atLeast + 1}, func(edge timer) bool {
+	treeOf(m.timers.edges).Ascend(timer{time: since.atLeast + 1}, func(edge timer) bool {
 		if edge.time > m.now.atLeast {
 			return false
 		}
