@@ -51,7 +51,7 @@ func TestNamesStayWhereTheyCanBeErased(t *testing.T) {
 	c.fillSegment()
 	c.expectUnmarkedResponses()
 
-	if _, backup, err := c.Get("/v1/snapshot"); err != nil || !hasMark(backup, mark) {
+	if _, backup, err := c.Send(http.MethodGet, "/v1/snapshot", nil); err != nil || !hasMark(backup, mark) {
 		t.Errorf("the backup lacks the contacts: %v", err)
 	}
 
@@ -192,7 +192,9 @@ func (c *readBugCluster) disputeMarkedContacts() {
 	c.WaitStrikes("n3", 1)
 
 	c.activate(queryBug(cluster.ContactListQuery))
-	c.readAndSell(wrongRead{path: "/v1/contact-searches", body: `{"text":"` + mark + `"}`, want: mark}, readsForConviction)
+	search := wrongRead{path: "/v1/contact-searches", body: `{"text":"` + mark + `"}`, want: mark}
+	c.readAndSell(search, readsForConviction)
+	c.repeatUntilVerdict(search)
 	c.expectReplacement()
 }
 

@@ -106,7 +106,7 @@ const (
 func (c *readBugCluster) send(read wrongRead) (status int, response string) {
 	switch {
 	case read.byOperator:
-		status, body, err := c.Get(read.path)
+		status, body, err := c.Send(http.MethodGet, read.path, nil)
 		harness.MustSucceed(c.T, err)
 		return status, string(body)
 	case read.body != "":
