@@ -244,7 +244,7 @@ test-slow:
 		STAGE_RESULTS="$${STAGE_RESULTS:-$$logs/stages}" \
 		$(MAKE) --no-print-directory -j 3 test-e2e job-units job-background LOGS="$$logs"
 job-units:
-	+@exec >"$(LOGS)/units.log" 2>&1; $(call STAGES,test-long test-machine test-race)
+	+@exec >"$(LOGS)/units.log" 2>&1; $(call STAGES,test-long test-machine test-race test-e2e-systemd)
 job-background:
 	+@exec >"$(LOGS)/background.log" 2>&1; $(call STAGES,test-simulation test-race-large,$(WHEN_IDLE))
 
@@ -261,11 +261,12 @@ test-machine:
 
 .PHONY: test-e2e
 test-e2e: ## run the end-to-end tests: failures, containers, upgrades, browsers and the manual's examples; needs root
-	+@$(call STAGES,$(addprefix test-e2e-,$(notdir $(END_TO_END:/=))) test-e2e-systemd)
+	+@$(call STAGES,$(addprefix test-e2e-,$(notdir $(END_TO_END:/=))))
 
-# The tests of test/reliability that are short enough for every change.
+# The tests of test/reliability that are short enough for every change. Their containers have a private network, so they
+# can run beside the other suites.
 .PHONY: test-e2e-systemd
-test-e2e-systemd:
+test-e2e-systemd: ## follow the manual on servers with systemd: a lost server, and a free event with email; needs root
 	$(GO_TEST_SERVERS) -timeout 30m -run '^(TestLostServer|TestFreeEvent)$$' ./test/reliability
 
 # One suite, for example make test-e2e-browser. Chromium must not run beside containers, so suites never run in parallel.
@@ -360,7 +361,7 @@ SCENARIOS := $(or $(STORIES),$(SCENARIOS))
 LARGE_CONCURRENT := $(or $(PATIENT),$(LARGE_CONCURRENT))
 
 .PHONY: in-real-time meanwhile at-any-speed
-in-real-time: test-long test-machine test-e2e test-race
+in-real-time: test-long test-machine test-e2e test-race test-e2e-systemd
 at-any-speed: lint lint-rest test-simulation test-race-large
 meanwhile:
 	@$(WHEN_IDLE) $(MAKE) --no-print-directory at-any-speed >"$(MEANWHILE_LOG)" 2>&1

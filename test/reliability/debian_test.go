@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"dems/test/internal/harness"
+	"dems/test/testscale"
 )
 
 // debianRoot returns a folder with a minimal Debian. It is made once, in DEMS_DEBIAN_ROOT or the user's cache.
@@ -109,6 +110,9 @@ func newDebian(t *testing.T, files ...string) *debian {
 func copyDebian(t *testing.T, name, disk string) *debian {
 	d := &debian{name: name, root: filepath.Join(t.TempDir(), name)}
 	d.terminal = terminal{t: t, environment: rootEnvironment(), prelude: "cd\n"}
+	if !testscale.Full {
+		d.environment = append(d.environment, "DEMSCTL_TIMEOUT=1m") // other stages of CI keep the machine busy
+	}
 	harness.RunTool(t, "", "cp", "--archive", disk, d.root)
 	d.groups = newControlGroups(t)
 
