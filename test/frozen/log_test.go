@@ -37,6 +37,7 @@ var stories = map[int]story{}
 func eachLog(t *testing.T, test func(t *testing.T, r release.Release, s story)) {
 	for level := 1; level <= release.All[len(release.All)-1].Level; level++ {
 		t.Run(fmt.Sprint("level", level), func(t *testing.T) {
+			t.Parallel()
 			s, found := stories[level]
 			if !found {
 				t.Fatalf("level %d is released and has no story", level)
