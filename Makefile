@@ -156,7 +156,7 @@ check-generated: ## check that openapi.json, docs/reference, the console's bundl
 # A test's directory decides which target runs it. .ci/run fails if a test is not run by any.
 
 # End-to-end tests start real servers, browsers and containers. make test runs those of test/smoke.
-# The suites with the tightest deadlines come last, when the unit tests no longer run beside them.
+# The suites with the tightest deadlines come last, when the least runs beside them.
 END_TO_END := $(addprefix dems/test/,machine browser manual mirror release faults)
 # Scenario tests and the simulation run whole clusters inside the test's process, in virtual time.
 SCENARIOS := $(addprefix dems/test/,lifecycle health feed boxoffice)
@@ -269,7 +269,7 @@ test-e2e: ## run the end-to-end tests: failures, containers, upgrades, browsers 
 test-e2e-systemd: ## follow the manual on servers with systemd: a lost server, and a free event with email; needs root
 	$(GO_TEST_SERVERS) -timeout 30m -run '^(TestLostServer|TestFreeEvent)$$' ./test/reliability
 
-# One suite, for example make test-e2e-browser. Chromium must not run beside containers, so suites never run in parallel.
+# One suite, for example make test-e2e-browser. Chromium must not run beside Docker, so these suites never run in parallel.
 test-e2e-%:
 	$(GO_TEST_SERVERS) -timeout 30m -skip '^($(subst $() ,|,$(strip $(WITHOUT))))$$' ./test/$*
 

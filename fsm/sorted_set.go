@@ -2,8 +2,8 @@ package fsm
 
 import "github.com/tidwall/btree"
 
-// sortedSet is a B-tree. It is an interface only to shorten builds: Go compiles the methods of every generic type that
-// Machine's fields lead to again in each package that mentions Machine.
+// sortedSet is a B-tree. It is an interface only to shorten builds: each package that uses Machine recompiles the
+// methods of every generic type that is reachable from its fields.
 type sortedSet[T any] interface {
 	Set(item T) (replaced T, found bool)
 	Delete(item T) (deleted T, found bool)

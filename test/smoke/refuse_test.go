@@ -106,8 +106,8 @@ func TestDataFolderInUse(t *testing.T) {
 	c.WaitEqual(10 * time.Second) // the first cluster still works
 }
 
-// TestFolderOfAnotherNode starts a node with the folder of another node, which it refuses.
-func TestFolderOfAnotherNode(t *testing.T) {
+// TestDataFolderOfAnotherNode starts a node with the folder of another node, which it refuses.
+func TestDataFolderOfAnotherNode(t *testing.T) {
 	t.Parallel()
 	c := harness.StartDev(t, t.TempDir())
 	c.Must("TORM0001", conformance.Operation{"op": "addEvent", "eventID": "TORM100519", "eventType": "seminar", "capacity": 2})
