@@ -20,12 +20,13 @@ func TestDeadServerRaisesTheAlarm(t *testing.T) {
 		go h.Watch(t.Context())
 
 		time.Sleep(5*time.Minute - time.Second) // a server may be down for five minutes, so that it can reboot
+		synctest.Wait()                         // Watch also checks the outbox at this instant
 		asked := len(fake.calledMethods())
 		for range 100 {
 			expectStatus(t, h, validCalls["allHealthy"], 200)
 		}
 		if more := len(fake.calledMethods()) - asked; more != 1 {
-			t.Errorf("100 polls have asked the nodes %d times", more)
+			t.Errorf("100 polls have asked the nodes %d times: %v", more, fake.calledMethods()[asked:])
 		}
 
 		// The five minutes began at Watch's first check, after watchInterval. They are now just over. The route needs
