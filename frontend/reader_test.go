@@ -320,6 +320,30 @@ func TestDisputedReadWaitsForASlowThirdNode(t *testing.T) {
 	})
 }
 
+// A node that pauses, for example on a busy machine, also misses a poll. That must not count as being down.
+func TestDisputedReadWaitsForANodeThatHasJustMissedAPoll(t *testing.T) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.setLies(h.node(2), lies{answer: answerWith(wrongCapacityOf9)})
+		h.fake.setReach(h.node(3), dead)
+		time.Sleep(members.PollInterval)
+
+		time.AfterFunc(2*reads.ReadTimeout, func() { h.fake.setReach(h.node(3), up) })
+		h.wantEvent(h.mustSucceed(getEvent(1), time.Second), seatCount{capacity: 5})
+	})
+}
+
+func TestDisputedReadDoesNotWaitForANodeThatIsDown(t *testing.T) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(1, 5), immediately)
+		h.fake.setLies(h.node(2), lies{answer: answerWith(wrongCapacityOf9)})
+		h.fake.setReach(h.node(3), dead)
+		time.Sleep(members.PollInterval + members.NodeTimeout)
+
+		h.mustFail(getEvent(1), dems.NoMajority, reads.ReadTimeout)
+	})
+}
+
 // The reads of a stream are sent concurrently, while the event sells.
 func TestReadsOfAStreamNeverGoBackInTime(t *testing.T) {
 	withReadyFrontEnd(t, 3, func(h *harness) {

@@ -181,6 +181,9 @@ func (m *Tracker) Update(n *Node, status cluster.NodeStatus, err error) {
 	}
 	m.logPollLocked(n, err)
 	n.Learn(func(peer *quorum.Peer) {
+		if peer.Answers && err != nil {
+			n.lostAt = time.Now()
+		}
 		if peer.Polled, peer.Answers = true, err == nil; err == nil {
 			peer.Status = status
 		}

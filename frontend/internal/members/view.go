@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"dems"
 	"dems/cluster"
@@ -26,8 +27,9 @@ type Node struct {
 	health     atomic.Pointer[cluster.Health] // see LastHealth
 	silence    condition.Condition            // logs that the node does not respond to polls
 
-	mu   sync.Mutex
-	last quorum.Peer // what polls and proposals have shown; Peer fills in the ID
+	mu     sync.Mutex
+	last   quorum.Peer // what polls and proposals have shown; Peer fills in the ID
+	lostAt time.Time   // when a poll last failed after one that had succeeded
 }
 
 // NewNode returns a node whose ID is not known yet.
@@ -63,6 +65,13 @@ func (n *Node) Peer() quorum.Peer {
 	peer := n.last
 	peer.ID = n.Name()
 	return peer
+}
+
+// MayBeRunning reports whether the node responds to polls, or has stopped so recently that it may only have paused.
+func (n *Node) MayBeRunning() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.last.Answers || time.Since(n.lostAt) < NodeTimeout
 }
 
 // Incarnation returns the incarnation in the node's last status.

@@ -138,15 +138,15 @@ func (q *reading) cannotGetMajority() bool {
 	return voters-len(q.declined) < q.enough
 }
 
-// awaitsTiebreaker reports whether q is disputed, and a voter that seems to be running has not replied yet.
+// awaitsTiebreaker reports whether q is disputed, and a voter that may be running has not replied yet.
 func (q *reading) awaitsTiebreaker() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
 	mayStillReply := func(n *members.Node) bool {
-		peer := n.Peer()
-		hasAnswered := slices.ContainsFunc(q.answers, func(a quorum.ReadAnswer) bool { return a.Voter.Node == peer.ID })
-		return peer.Answers && !hasAnswered && q.declined[peer.ID] == 0
+		id := n.Name()
+		hasAnswered := slices.ContainsFunc(q.answers, func(a quorum.ReadAnswer) bool { return a.Voter.Node == id })
+		return n.MayBeRunning() && !hasAnswered && q.declined[id] == 0
 	}
 	return q.answers.IsDisputed(q.query.Kind, q.enough) && slices.ContainsFunc(q.view.Voters, mayStillReply)
 }
