@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -158,6 +159,21 @@ func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
 	w.dropText("retyped.csv", "Type,Date,Time,Title,Seats\nconference,2033-06-01,19:00,Gala,30\n")
 	w.shows("keep the type seminar")
 	w.mentionsNoFlags()
+}
+
+// testPageImportEarly drops a guest list before the page knows the feature level, on which the defaults depend.
+func testPageImportEarly(t *testing.T, p *consoleProxy) {
+	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade", "")
+	deliverLevel := p.delay("GET /v1/registry")
+
+	w := p.open("TORM0001", desktopWidth)
+	w.click("Import")
+	w.has(1, ".dropzone")
+	w.dropText("guests.csv", guestFile(notableGuests))
+	time.Sleep(200 * time.Millisecond) // lets the page read the file, which has no visible effect
+	deliverLevel()
+
+	w.has(1, "[name=contacts]:checked")
 }
 
 // testPageImportOutdated drops unusable files, and then confirms a preview after a colleague has changed an event.

@@ -355,6 +355,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"dead ends", testPageDeadEnds},
 		{"import", testPageImport},
 		{"import of guests", testPageImportOfGuests},
+		{"early import", testPageImportEarly},
 		{"outdated import", testPageImportOutdated},
 		{"import in doubt", testPageImportInDoubt},
 		{"plans", testPageReadsPlans},

@@ -149,6 +149,9 @@ export class ImportView {
     }
 
     const content = await contentOf(files[0]);
+    if (!this.session.registry.value) { // the default options depend on the feature level
+      await this.session.registry.refresh();
+    }
     return content instanceof Blob ? this.#open(new ImportFile(name, content)) : reject(content);
   }
 
