@@ -2,33 +2,46 @@ package main
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
-// maxFailureLines is how much of a failed test's output is repeated.
-const maxFailureLines = 25
+// excerptLines is how many lines are repeated from each end of a failed test's output. A test that logs its steps has
+// the cause at the end, and one that dumps its servers' logs has it at the beginning.
+const excerptLines = 15
 
 // speaker matches the lines with which go test -v says whose output follows.
 var speaker = regexp.MustCompile(`^=== \w+ +(\S*)`)
 
-// firstFailure returns the beginning of what the first failed test and its subtests have printed. It is repeated at the
-// end of a run, because a CI service may keep only the end of the log.
+// firstFailure returns excerpts of what the first failed test and its first failed subtest have printed. They are
+// repeated at the end of a run, because a CI service may keep only the end of the log.
 func firstFailure(output string) string {
-	var current string
-	printed := map[string][]string{} // by top-level test, in the current package
+	var current, failed, report string
+	printed := map[string][]string{} // by test or subtest, in the current package
 
 	for line := range strings.Lines(output) {
 		result := testResult.FindStringSubmatch(line)
 		switch named := speaker.FindStringSubmatch(line); {
 		case named != nil:
-			current, _, _ = strings.Cut(named[1], "/")
-		case result != nil && result[1] == "FAIL":
-			return line + strings.Join(printed[result[2]], "")
+			current = named[1]
 		case packageResult.MatchString(line):
+			if failed != "" {
+				return report
+			}
 			clear(printed)
-		case result == nil && len(printed[current]) < maxFailureLines:
+		case result == nil:
 			printed[current] = append(printed[current], line)
+		case result[1] == "FAIL" && (failed == "" || strings.HasPrefix(result[2], failed+"/")):
+			failed = result[2] // go test lists a test's result before those of its subtests
+			report += line + excerpt(printed[failed])
 		}
 	}
-	return ""
+	return report
+}
+
+func excerpt(lines []string) string {
+	if len(lines) > 2*excerptLines {
+		lines = slices.Concat(lines[:excerptLines], []string{"    [...]\n"}, lines[len(lines)-excerptLines:])
+	}
+	return strings.Join(lines, "")
 }

@@ -1,14 +1,38 @@
 package main
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestFirstFailure(t *testing.T) {
 	const passed = "=== RUN   TestA\n  other package\n--- PASS: TestA (0s)\nok  \tdems/x\n"
-	const failed = "=== RUN   TestA\n  one\n=== CONT  TestB\n  noise\n=== NAME  TestA/3\n  two\n--- FAIL: TestA (1s)\n"
+	const failed = `=== RUN   TestA
+  set-up
+=== CONT  TestB
+  other test
+=== NAME  TestA/good
+  other subtest
+=== NAME  TestA/bad
+  cause
+--- FAIL: TestA (1s)
+    --- PASS: TestA/good (1s)
+    --- FAIL: TestA/bad (1s)
+--- FAIL: TestB (1s)
+`
+	const report = "--- FAIL: TestA (1s)\n  set-up\n    --- FAIL: TestA/bad (1s)\n  cause\n"
 
-	for output, want := range map[string]string{passed: "", passed + failed: "--- FAIL: TestA (1s)\n  one\n  two\n"} {
+	for output, want := range map[string]string{passed: "", passed + failed: report} {
 		if got := firstFailure(output); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
+	}
+}
+
+func TestLongFailureKeepsBothEnds(t *testing.T) {
+	got := firstFailure("=== RUN   TestA\nfirst\n" + strings.Repeat("step\n", 1000) + "last\n--- FAIL: TestA (1s)\n")
+
+	if !strings.Contains(got, "first") || !strings.Contains(got, "last") || strings.Count(got, "step") > 2*excerptLines {
+		t.Errorf("want only the first and the last lines, got\n%s", got)
 	}
 }
