@@ -90,7 +90,9 @@ func startSite(t *testing.T) *site {
 	}
 	names.Set(siteDomain, siteAddresses...)
 
-	s.Demsctl("--user", "TORM0001", "event", "add", doorTonight, "--date", time.Now().Format(time.DateOnly), "--capacity", "1000")
+	today := time.Now() // the event lasts two days, because the door may open after midnight
+	s.Demsctl("--user", "TORM0001", "event", "add", doorTonight, "--capacity", "1000",
+		"--date", today.Format(time.DateOnly), "--end-date", today.AddDate(0, 0, 1).Format(time.DateOnly))
 	shop, _ := dems.ParseUserID("TORS:web")
 	var err error
 	s.shop, err = client.New(client.Config{

@@ -3,6 +3,7 @@
 package reliability
 
 import (
+	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -34,7 +35,8 @@ func TestLeadershipHandedOver(t *testing.T) {
 	c := harness.StartDev(t, t.TempDir())
 	outages := c.Outages()
 	outages.MeasureLeaderFailures(testscale.Of(5, 20), func(leader string) {
-		c.Lead(c.Nodes[(slices.Index(c.Nodes, leader)+1)%len(c.Nodes)])
+		next := c.Nodes[(slices.Index(c.Nodes, leader)+1)%len(c.Nodes)]
+		c.MustSend(http.MethodPost, "/v1/cluster/leader", map[string]any{"to": next})
 		outages.Settle()
 	})
 	outages.FinishAndCheck("leadership handed over", harness.OutageLimits{

@@ -192,6 +192,10 @@ func (v *venue) setUpReplacement(name, file, settings string) {
 	v.first.write("/root/dems-settings.tgz", settings)
 	v.first.run(v.lostServerScript("demsd setup"))
 	v.first.run("systemctl stop dems-backup.timer") // only the log may have the next sale
+
+	// The log archive starts a backup of its own, perhaps before the settings are unpacked. While that runs, systemctl
+	// start would only wait for it, and nothing would be copied.
+	v.first.run(awaitLog)
 }
 
 // serverLoss has the times of a server's destruction.

@@ -142,11 +142,18 @@ func (c *Cluster) Replace(node string) {
 	})
 }
 
-// Lead transfers leadership to a node, unless it leads already.
+// Lead transfers leadership to a node, unless it leads already. It retries, because the cluster rejects a transfer to a
+// node that lags, as any node may on a busy machine.
 func (c *Cluster) Lead(node string) {
 	c.T.Helper()
-	if status, err := c.ClusterStatus(); err == nil && status.Leader == node {
-		return
-	}
-	c.MustSend(http.MethodPost, "/v1/cluster/leader", map[string]any{"to": node})
+	Eventually(c.T, 30*time.Second, "transferring leadership to "+node, func() error {
+		if status, err := c.ClusterStatus(); err == nil && status.Leader == node {
+			return nil
+		}
+		status, body, err := c.Send(http.MethodPost, "/v1/cluster/leader", map[string]any{"to": node})
+		if err == nil && status >= 300 {
+			err = fmt.Errorf("status %d, %s", status, body)
+		}
+		return err
+	})
 }
