@@ -164,11 +164,15 @@ func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
 // testPageImportEarly drops a guest list before the page knows the feature level, on which the defaults depend.
 func testPageImportEarly(t *testing.T, p *consoleProxy) {
 	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade", "")
-	deliverLevel := p.delay("GET /v1/registry")
+	p.on("GET /v1/registry", answerHTML(http.StatusBadGateway))
 
 	w := p.open("TORM0001", desktopWidth)
 	w.click("Import")
 	w.has(1, ".dropzone")
+	w.dropText("guests.csv", guestFile(notableGuests))
+	w.shows("Could not read guests.csv.")
+
+	deliverLevel := p.delay("GET /v1/registry")
 	w.dropText("guests.csv", guestFile(notableGuests))
 	time.Sleep(200 * time.Millisecond) // lets the page read the file, which has no visible effect
 	deliverLevel()

@@ -149,10 +149,18 @@ export class ImportView {
     }
 
     const content = await contentOf(files[0]);
-    if (!this.session.registry.value) { // the default options depend on the feature level
-      await this.session.registry.refresh();
+    if (!(content instanceof Blob)) {
+      return reject(content);
     }
-    return content instanceof Blob ? this.#open(new ImportFile(name, content)) : reject(content);
+
+    const {registry} = this.session;
+    if (!registry.value) { // the default options depend on the feature level
+      await registry.refresh();
+    }
+    if (!registry.value) {
+      return reject('The server is unavailable. Choose the file again in a moment.');
+    }
+    return this.#open(new ImportFile(name, content));
   }
 
   /**
