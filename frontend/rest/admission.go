@@ -105,11 +105,11 @@ func (h *Handler) prioritize(x *exchange, who admission.Caller) error {
 }
 
 // serveOpenAPI serves the OpenAPI document. The route has no load limits, but sending the document costs as much as a
-// dozen polls for events, so each client address is throttled. Gate.Pay bounds that wait itself, so the request's
+// dozen polls for events, so each client address is throttled. Gate.Throttle bounds that wait itself, so the request's
 // deadline does not apply.
 func (h *Handler) serveOpenAPI(_ context.Context, x *exchange) error {
 	network, _ := h.public.networkOf(x.request)
-	if err := h.gate.Pay(x.request.Context(), network.String()+" documents", documentCost); err != nil {
+	if err := h.gate.Throttle(x.request.Context(), network.String()+" documents", documentCost); err != nil {
 		return err
 	}
 

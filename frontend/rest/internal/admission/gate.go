@@ -86,10 +86,10 @@ func (g *Gate) noteRefusal(ctx context.Context, limit Limit, name string) {
 	}
 }
 
-// Pay charges the caller called name a fixed cost, as if it had done that much long work. It waits for the pause with
+// Throttle charges the caller called name a fixed cost, as if it had done that much long work. It waits for the pause with
 // which the caller is throttled for that work, or returns the error of ctx.
-func (g *Gate) Pay(ctx context.Context, name string, cost time.Duration) error {
-	return g.long.pay(ctx, name, cost)
+func (g *Gate) Throttle(ctx context.Context, name string, cost time.Duration) error {
+	return g.long.throttle(ctx, name, cost)
 }
 
 // Arrivals returns how many passes the gate has issued.

@@ -69,9 +69,9 @@ func (p *pacer) charge(name string, began time.Time) {
 	a.charged, a.rested = now, a.rested.Add((1+restRatio)*worked)
 }
 
-// pay implements Gate.Pay. Unlike with charge, concurrent requests are each charged in full. They therefore proceed one
+// throttle implements Gate.Throttle. Unlike with charge, concurrent requests are each charged in full. They therefore proceed one
 // after another, except that no wait exceeds restRatio*maxCharge.
-func (p *pacer) pay(ctx context.Context, name string, cost time.Duration) error {
+func (p *pacer) throttle(ctx context.Context, name string, cost time.Duration) error {
 	if !p.isBusy() {
 		return nil
 	}

@@ -26,7 +26,7 @@ func TestConcurrentRequestsAreEachThrottled(t *testing.T) {
 				var requests sync.WaitGroup
 				for range c.requests {
 					requests.Go(func() {
-						if err := pacer.pay(t.Context(), "caller", cost); err != nil { // waits until the request may proceed
+						if err := pacer.throttle(t.Context(), "caller", cost); err != nil { // waits until the request may proceed
 							t.Error(err)
 						}
 					})
