@@ -36,7 +36,7 @@ func TestLeadershipHandedOver(t *testing.T) {
 	outages := c.Outages()
 	outages.MeasureLeaderFailures(testscale.Of(5, 20), func(leader string) {
 		next := c.Nodes[(slices.Index(c.Nodes, leader)+1)%len(c.Nodes)]
-		c.MustSend(http.MethodPost, "/v1/cluster/leader", map[string]any{"to": next})
+		c.MustSend(http.MethodPost, "/v1/cluster/leader", map[string]any{"to": next}) // Lead would retry a failure
 		outages.Settle()
 	})
 	outages.FinishAndCheck("leadership handed over", harness.OutageLimits{

@@ -15,7 +15,8 @@ import (
 const (
 	// RetryPause is the pause before a request that failed is sent again.
 	RetryPause = 10 * time.Millisecond
-	// NodeTimeout bounds one request to one node.
+	// NodeTimeout bounds one request to one node. It is also how long a silent node may have merely paused; see
+	// Node.MayBeRunning.
 	NodeTimeout = 2 * time.Second
 )
 

@@ -67,7 +67,7 @@ func (n *Node) Peer() quorum.Peer {
 	return peer
 }
 
-// MayBeRunning reports whether the node responds to polls, or has stopped so recently that it may only have paused.
+// MayBeRunning reports whether the node responds to polls, or fell silent so recently that it may only have paused.
 func (n *Node) MayBeRunning() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -28,7 +28,7 @@ const (
 	// that is far behind is spared the work.
 	lateReads = 16
 	// ReadTimeout is how long a read keeps trying, after a majority has responded with different answers, before it
-	// fails with errUndecided.
+	// fails with errUndecided. A disputed read may wait longer; see reading.awaitsTiebreaker.
 	ReadTimeout = 400 * time.Millisecond
 	// retryTimeout is how long a lagging node may take to reach the version that the others have.
 	retryTimeout = 250 * time.Millisecond
