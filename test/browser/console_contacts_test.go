@@ -188,6 +188,16 @@ func testPageEditsContact(t *testing.T, p *consoleProxy) {
 	p.expectContacts("Marchand", 0)
 }
 
+// testPageShortName checks that a guest's name is large enough to tap, however short it is.
+func testPageShortName(_ *testing.T, p *consoleProxy) {
+	p.stageConcerts(nil, withBooking)
+	p.putContact(visitor, "Li", "")
+	w := p.open(clerk, desktopWidth)
+	w.clickOn(concertEntry)
+	w.showsIn(".panel .guest", "Li")
+	w.auditLayouts("contacts-short-name", ".panel", phoneWidth)
+}
+
 // testPageNamesLongList has more guests than the page looks up in one request (1,000), prints in one part (2,000), or
 // gets from one search.
 func testPageNamesLongList(t *testing.T, p *consoleProxy) {

@@ -382,6 +382,7 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"contacts: lost responses", testPageKeepsWalkInID},
 		{"contacts: matches", testPageOffersContacts},
 		{"contacts: editing", testPageEditsContact},
+		{"contacts: short name", testPageShortName},
 		{"contacts: long list", testPageNamesLongList},
 		{"long name", testPageSellsToLongName},
 		{"names read back", testPageReadsNamesBack},
