@@ -113,9 +113,27 @@ const (
 	longestCut  = time.Minute     // other partitions expire after this, in case the drill is killed
 	slowTime    = 2 * time.Second // the minimum length of a network delay
 	longestSlow = time.Minute
+
+	maxCutAttempts = 5 // per round
 )
 
+// partition runs a round of that scenario. On a busy node, the partition can begin before the node has confirmed it, and
+// then drops the confirmation. The drill cannot tell this from a request that never arrived, so it starts the round again.
 func partition(ctx context.Context, r *round) error {
+	for attempt := 1; ; attempt++ {
+		err := r.partitionOnce(ctx)
+		if dems.CodeOf(err) != dems.Indeterminate || attempt == maxCutAttempts {
+			return err
+		}
+
+		r.note("Round %d of %s was repeated, because a node did not confirm a request in time: %v", r.Number, r.Scenario, err)
+		if err := inOrder(ctx, pause(cutTime), r.endFaults, r.awaitWhole); err != nil {
+			return err
+		}
+	}
+}
+
+func (r *round) partitionOnce(ctx context.Context) error {
 	leader, others := r.leader(), []string{}
 	for _, id := range r.Target.Nodes() {
 		if id != leader {
@@ -142,11 +160,10 @@ func (r *round) cut(ctx context.Context, what string, direction cluster.Directio
 	leader := r.leader()
 	r.breaks(leader, what)
 	fault := cluster.Fault{Kind: cluster.Partition, Lasts: cutTime, Direction: direction, Peers: peers}
-	err := inOrder(ctx, r.inject(fault, leader), pause(cutTime))
-	r.healed()
-	if err != nil {
+	if err := inOrder(ctx, r.inject(fault, leader), pause(cutTime)); err != nil {
 		return err
 	}
+	r.healed()
 	return inOrder(ctx, r.awaitAnswers, r.awaitRepaired)
 }
 

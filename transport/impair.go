@@ -17,7 +17,7 @@ import (
 const lookupTimeout = time.Second
 
 // Impair drops or delays the datagrams between this server and its peers, as fault describes. It replaces any earlier
-// fault of the same kind. The fault takes effect after faulty.StartDelay, so that the caller's response still gets
+// fault of the same kind. The fault takes effect after faulty.StartDelay, so that the caller's response usually gets
 // through. It lasts until fault.Lasts has passed, or until Heal or Close is called. The error's message is meant for
 // the operator.
 func (e *Endpoint) Impair(ctx context.Context, fault cluster.Fault) error {

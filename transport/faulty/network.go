@@ -21,7 +21,7 @@ import (
 
 const (
 	// StartDelay is how long after its injection a fault takes effect, so that the response to the request that
-	// injected it still gets through.
+	// injected it still gets through. A server that stalls for longer can lose that response.
 	StartDelay = 50 * time.Millisecond
 	// maxLateBytes is the maximum total size of the datagrams that are currently being delayed. Additional ones are
 	// dropped, as by a router whose queue is full.
