@@ -163,7 +163,7 @@ func testPageImportOfGuests(t *testing.T, p *consoleProxy) {
 
 // testPageImportEarly drops a guest list before the page knows the feature level, on which the defaults depend.
 func testPageImportEarly(t *testing.T, p *consoleProxy) {
-	p.mustSend(noUser, http.MethodPost, "/v1/cluster/upgrade", "")
+	p.upgradeCluster()
 	p.on("GET /v1/registry", answerHTML(http.StatusBadGateway))
 
 	w := p.open("TORM0001", desktopWidth)

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -113,9 +114,18 @@ func (c *Cluster) Send(method, path string, body any) (int, []byte, error) {
 // MustSend sends a request that has to succeed.
 func (c *Cluster) MustSend(method, path string, body any) {
 	c.T.Helper()
-	if status, answer, err := c.Send(method, path, body); err != nil || status >= 300 {
-		c.T.Fatalf("%s %s %v: status %d, %s, %v", method, path, body, status, answer, err)
+	if err := c.trySend(method, path, body); err != nil {
+		c.T.Fatalf("%s %s %v: %v", method, path, body, err)
 	}
+}
+
+// trySend sends a request. If it is rejected, the error contains the status and the body of the response.
+func (c *Cluster) trySend(method, path string, body any) error {
+	status, answer, err := c.Send(method, path, body)
+	if err == nil && status >= 300 {
+		return fmt.Errorf("status %d, %s", status, answer)
+	}
+	return err
 }
 
 // Fault injects a fault into a node and returns the time of the injection.
@@ -126,7 +136,13 @@ func (c *Cluster) Fault(node, kind string, more ...map[string]any) time.Time {
 		maps.Copy(body, fields)
 	}
 	begin := time.Now()
-	c.MustSend(http.MethodPost, "/v1/faults", body)
+	err := c.trySend(http.MethodPost, "/v1/faults", body)
+	if err != nil && body["kind"] == "partition" && strings.Contains(err.Error(), `"code":"indeterminate"`) {
+		// A partition can drop its own confirmation. If it has, the front end sees the node as down.
+		c.WaitDown(node)
+	} else if err != nil {
+		c.T.Fatalf("inject %v: %v", body, err)
+	}
 	return begin
 }
 
@@ -134,11 +150,7 @@ func (c *Cluster) Fault(node, kind string, more ...map[string]any) time.Time {
 func (c *Cluster) Replace(node string) {
 	c.T.Helper()
 	Eventually(c.T, 30*time.Second, "replacing "+node, func() error {
-		status, body, err := c.Send(http.MethodPost, "/v1/cluster/nodes/"+node+"/replace", nil)
-		if err == nil && status >= 300 {
-			err = fmt.Errorf("status %d, %s", status, body)
-		}
-		return err
+		return c.trySend(http.MethodPost, "/v1/cluster/nodes/"+node+"/replace", nil)
 	})
 }
 
@@ -150,10 +162,6 @@ func (c *Cluster) Lead(node string) {
 		if status, err := c.ClusterStatus(); err == nil && status.Leader == node {
 			return nil
 		}
-		status, body, err := c.Send(http.MethodPost, "/v1/cluster/leader", map[string]any{"to": node})
-		if err == nil && status >= 300 {
-			err = fmt.Errorf("status %d, %s", status, body)
-		}
-		return err
+		return c.trySend(http.MethodPost, "/v1/cluster/leader", map[string]any{"to": node})
 	})
 }
