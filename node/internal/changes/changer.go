@@ -102,7 +102,7 @@ func (c *Changer) Change(ctx context.Context, change cluster.Change) (cluster.Ch
 	if change.Kind == cluster.PutNode {
 		probing.Go(func() { found = c.probe(ctx, change.Address) })
 	}
-	view := c.settledView(ctx)
+	view := c.settledView(ctx, &change)
 	probing.Wait()
 	if c.isBehindRouter(&change, &found) {
 		// Treat the address as if this node had responded there.
@@ -172,14 +172,30 @@ func (c *Changer) trim(ctx context.Context, change cluster.Change) (cluster.Chan
 
 // settledView returns a view of the cluster. It waits briefly while a responding voter has not applied the previous
 // change yet, or does not know this node as the leader. quorum.CheckChange counts such a voter as unhealthy, and could
-// otherwise reject a change just because it directly follows another one, or an election.
-func (c *Changer) settledView(ctx context.Context) *quorum.View {
+// otherwise reject a change just because it directly follows another one, or an election. It also polls again if change
+// needs a member that has not responded, because a busy node can miss a single poll.
+func (c *Changer) settledView(ctx context.Context, change *cluster.Change) *quorum.View {
 	began := time.Now()
 	view := c.Manager.View(ctx)
-	for view.IsSpreading() && time.Since(began) < directory.ContactTimeout && wait.For(ctx, spreadPause) {
+	for view.IsSpreading() || mayNeedSilentMember(view, change) {
+		if time.Since(began) >= directory.ContactTimeout || !wait.For(ctx, spreadPause) {
+			break
+		}
 		view = c.Manager.View(ctx)
 	}
 	return view
+}
+
+// mayNeedSilentMember reports whether change would be rejected, possibly because a member's status is missing from view.
+func mayNeedSilentMember(view *quorum.View, change *cluster.Change) bool {
+	if change.Kind != cluster.Raise && change.Kind != cluster.RemoveNode {
+		return false // other changes don't depend on the members' health
+	}
+	isSilent := func(member cluster.Member) bool {
+		_, hasResponded := view.Statuses[member.ID]
+		return !hasResponded && member.ID != view.Self
+	}
+	return slices.ContainsFunc(view.Members, isSilent) && quorum.CheckChange(view, change, &quorum.Sighting{}).Code != dems.OK
 }
 
 // probe returns what kind of server, if any, responds at address.

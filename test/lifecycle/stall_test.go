@@ -1,0 +1,39 @@
+package lifecycle
+
+import (
+	"testing"
+	"time"
+
+	"dems/cluster"
+	"dems/transport/faulty"
+)
+
+// missOnePoll makes a node silent for a little longer than the 300 ms that the leader waits for its status.
+func (s *scenario) missOnePoll(id cluster.NodeID) {
+	s.t.Helper()
+	fault := cluster.Fault{Kind: cluster.Partition, Direction: cluster.Outgoing, Lasts: 400 * time.Millisecond}
+	if err := s.Node(id).Inject(s.t.Context(), fault); err != nil {
+		s.t.Fatal(err)
+	}
+	time.Sleep(faulty.StartDelay)
+}
+
+func TestRaiseWaitsForAStalledNode(t *testing.T) {
+	runWithNodes(t, 3, atLevel1, func(s *scenario) {
+		_, stalled, _ := s.roles()
+		s.missOnePoll(stalled)
+
+		s.change(raiseTo(cluster.Level2))
+
+		s.expectLevel(cluster.Level2)
+	})
+}
+
+func TestRemovalWaitsForAStalledNode(t *testing.T) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
+		_, stalled, leaving := s.roles()
+		s.missOnePoll(stalled)
+
+		s.remove(leaving)
+	})
+}
