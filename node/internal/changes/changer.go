@@ -22,8 +22,13 @@ import (
 	"dems/transport"
 )
 
-// spreadPause is how long settledView waits between two polls of the followers.
-const spreadPause = 50 * time.Millisecond
+const (
+	// spreadPause is how long settledView waits between two polls of the followers.
+	spreadPause = 50 * time.Millisecond
+	// stallTimeout is how long a stalled node gets to respond and find the leader again, before it blocks a change.
+	// It is short, because replacements wait for the Turn meanwhile.
+	stallTimeout = 1500 * time.Millisecond
+)
 
 // Changer checks changes and appends them to the log while its node is the leader. Its methods are safe for concurrent
 // use.
@@ -170,32 +175,37 @@ func (c *Changer) trim(ctx context.Context, change cluster.Change) (cluster.Chan
 	return changed, nil
 }
 
-// settledView returns a view of the cluster. It waits briefly while a responding voter has not applied the previous
-// change yet, or does not know this node as the leader. quorum.CheckChange counts such a voter as unhealthy, and could
-// otherwise reject a change just because it directly follows another one, or an election. It also polls again if change
-// needs a member that has not responded, because a busy node can miss a single poll.
+// settledView returns a view of the cluster in which to check change. It polls the followers again while one of them may
+// be unhealthy for only a moment.
 func (c *Changer) settledView(ctx context.Context, change *cluster.Change) *quorum.View {
 	began := time.Now()
 	view := c.Manager.View(ctx)
-	for view.IsSpreading() || mayNeedSilentMember(view, change) {
-		if time.Since(began) >= directory.ContactTimeout || !wait.For(ctx, spreadPause) {
-			break
-		}
+	for time.Since(began) < settleTime(view, change) && wait.For(ctx, spreadPause) {
 		view = c.Manager.View(ctx)
 	}
 	return view
 }
 
-// mayNeedSilentMember reports whether change would be rejected, possibly because a member's status is missing from view.
-func mayNeedSilentMember(view *quorum.View, change *cluster.Change) bool {
-	if change.Kind != cluster.Raise && change.Kind != cluster.RemoveNode {
-		return false // other changes don't depend on the members' health
-	}
+// settleTime returns how long change may wait for a better view.
+//
+// quorum.CheckChange counts a voter as unhealthy if it has missed a poll, has not applied the previous change yet, or does
+// not know this node as the leader. Without a wait, it could reject a change just because a node is busy, or because the
+// change directly follows another one, or an election.
+func settleTime(view *quorum.View, change *cluster.Change) time.Duration {
 	isSilent := func(member cluster.Member) bool {
 		_, hasResponded := view.Statuses[member.ID]
-		return !hasResponded && member.ID != view.Self
+		return member.ID != view.Self && (!hasResponded || view.Unverified[member.ID])
 	}
-	return slices.ContainsFunc(view.Members, isSilent) && quorum.CheckChange(view, change, &quorum.Sighting{}).Code != dems.OK
+	isUnsettled := view.IsSpreading() || slices.ContainsFunc(view.Members, isSilent)
+	needsHealth := change.Kind == cluster.Raise || change.Kind == cluster.RemoveNode
+
+	switch {
+	case isUnsettled && needsHealth && quorum.CheckChange(view, change, &quorum.Sighting{}).Code != dems.OK:
+		return stallTimeout
+	case view.IsSpreading():
+		return directory.ContactTimeout
+	}
+	return 0
 }
 
 // probe returns what kind of server, if any, responds at address.
