@@ -181,6 +181,41 @@ func TestTransferOfLeadershipIsRetried(t *testing.T) {
 	}
 }
 
+func TestLeadershipThatIsLostAtOnceIsTransferredAgain(t *testing.T) {
+	r, w := play(t, 3, Config{Scenario: "wrong-results", Rounds: 1}, func(w *fakeCluster, _ *drill) {
+		w.hook = func(done string) {
+			if done != "lead n3" {
+				return
+			}
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			w.hook = nil
+			w.after(5*time.Millisecond, func() { w.elect(w.node("n2")) }) // the transfer to n3 takes a millisecond
+		}
+	})
+
+	expectPassed(t, r, 1)
+	leads := slices.DeleteFunc(w.scenarioActions(), func(what string) bool { return what != "lead n3" })
+	if what := r.Rounds[0].What; len(leads) != 2 || !strings.Contains(what, "the leader n3") {
+		t.Errorf("the drill %s after %d transfers, want the leader n3 after 2", what, len(leads))
+	}
+}
+
+func TestUnconfirmedTransferCountsOnceTheNodeLeads(t *testing.T) {
+	r, _ := play(t, 3, Config{Scenario: "wrong-results", Rounds: 1}, func(w *fakeCluster, _ *drill) {
+		w.failures["lead"] = &client.Error{Code: dems.Indeterminate, Detail: "the response was lost"}
+		w.hook = func(done string) {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			if done == "lead n3" && w.leader != "n3" {
+				w.elect(w.node("n3"))
+			}
+		}
+	})
+
+	expectPassed(t, r, 1)
+}
+
 func TestUnconfirmedPartitionIsRepeated(t *testing.T) {
 	r, w := play(t, 3, Config{Scenario: "partition", Rounds: 1}, func(w *fakeCluster, _ *drill) { w.unconfirmed = 1 })
 

@@ -231,17 +231,28 @@ func (r *round) transfer(ctx context.Context, id cluster.NodeID) error {
 	limited, cancel := context.WithTimeout(ctx, effectTimeout)
 	defer cancel()
 	for {
-		r.watch.read(func(o *observation) { r.since = o.last })
-		_, err := r.api.TransferLeadership(limited, id)
+		err := r.transferOnce(limited, id)
 		if err == nil {
-			_, err = r.awaitIncident(limited, transferTimeout, notDone, cluster.LeaderChangeIncident,
-				cluster.Incarnation{Node: id})
-		}
-		if err == nil {
-			return r.awaitWhole(ctx)
+			if err = r.awaitWhole(ctx); err != nil || r.leader() == id {
+				return err
+			}
+			err = fmt.Errorf("%s was elected right after it", r.leader())
 		}
 		if dems.CodeOf(err) == dems.NotFound || !wait.For(limited, retryInterval) {
 			return fmt.Errorf("hand leadership over to %s: %w", id, err)
 		}
 	}
+}
+
+// transferOnce requests a transfer of leadership to a node, and waits until the node is elected.
+func (r *round) transferOnce(ctx context.Context, id cluster.NodeID) error {
+	r.watch.read(func(o *observation) { r.since = o.last })
+	if r.leader() == id { // an earlier attempt has succeeded late, and another one would record no incident
+		return nil
+	}
+	if _, err := r.api.TransferLeadership(ctx, id); err != nil {
+		return err
+	}
+	_, err := r.awaitIncident(ctx, transferTimeout, notDone, cluster.LeaderChangeIncident, cluster.Incarnation{Node: id})
+	return err
 }
