@@ -4,7 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"dems"
 	"dems/cluster"
+	"dems/test/internal/story"
 	"dems/transport/faulty"
 )
 
@@ -35,5 +37,20 @@ func TestRemovalWaitsForAStalledNode(t *testing.T) {
 		s.missOnePoll(stalled)
 
 		s.remove(leaving)
+	})
+}
+
+func TestWaitForAHungNodeEndsWithARejection(t *testing.T) {
+	runWithNodes(t, 3, nil, func(s *scenario) {
+		_, hung, leaving := s.roles()
+		s.hang(hung)
+
+		for _, timeout := range []time.Duration{time.Second, time.Minute} {
+			began := time.Now()
+			err := story.Change(s.core, timeout, removal(leaving))
+			if took := time.Since(began); dems.CodeOf(err) != dems.UnsafeChange || took > 2*time.Second {
+				s.t.Errorf("with a timeout of %v: %v after %v, want unsafe_change within 2s", timeout, err, took)
+			}
+		}
 	})
 }

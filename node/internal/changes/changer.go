@@ -178,9 +178,13 @@ func (c *Changer) trim(ctx context.Context, change cluster.Change) (cluster.Chan
 // settledView returns a view of the cluster in which to check change. It polls the followers again while one of them may
 // be unhealthy for only a moment.
 func (c *Changer) settledView(ctx context.Context, change *cluster.Change) *quorum.View {
-	began := time.Now()
+	began, longest := time.Now(), stallTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		longest = time.Until(deadline) / 2 // the rest is for the last poll, so that the caller still learns of a rejection
+	}
+
 	view := c.Manager.View(ctx)
-	for time.Since(began) < settleTime(view, change) && wait.For(ctx, spreadPause) {
+	for time.Since(began) < min(settleTime(view, change), longest) && wait.For(ctx, spreadPause) {
 		view = c.Manager.View(ctx)
 	}
 	return view
@@ -199,10 +203,13 @@ func settleTime(view *quorum.View, change *cluster.Change) time.Duration {
 	isUnsettled := view.IsSpreading() || slices.ContainsFunc(view.Members, isSilent)
 	needsHealth := change.Kind == cluster.Raise || change.Kind == cluster.RemoveNode
 
-	switch {
-	case isUnsettled && needsHealth && quorum.CheckChange(view, change, &quorum.Sighting{}).Code != dems.OK:
-		return stallTimeout
-	case view.IsSpreading():
+	if isUnsettled && needsHealth {
+		code := quorum.CheckChange(view, change, &quorum.Sighting{}).Code
+		if code == dems.UpgradeBlocked || code == dems.UnsafeChange {
+			return stallTimeout
+		}
+	}
+	if view.IsSpreading() {
 		return directory.ContactTimeout
 	}
 	return 0
