@@ -229,7 +229,12 @@ func (d *drill) round(ctx context.Context, s scenario, number int) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	d.changeLimit(ctx)
+	if d.ChangeLimit {
+		d.changeLimit(ctx)
+		if err := d.awaitWhole(ctx); err != nil { // the round must know the leader, which may have changed meanwhile
+			return err
+		}
+	}
 
 	r := &round{drill: d, Round: report.Round{Scenario: s.name, Number: number}}
 	err := s.run(ctx, r)

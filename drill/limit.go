@@ -40,13 +40,9 @@ func (d *drill) readSettings(ctx context.Context) error {
 	return nil
 }
 
-// changeLimit sets the next monthly limit, if Config.ChangeLimit is set. Every node must be healthy: a change has no
-// idempotency key, so an attempt that hangs could take effect after a later change.
+// changeLimit sets the next monthly limit. Every node must be healthy: a change has no idempotency key, so an attempt
+// that hangs could take effect after a later change.
 func (d *drill) changeLimit(ctx context.Context) {
-	if !d.ChangeLimit {
-		return
-	}
-
 	settings := *d.settings
 	settings.MonthlyLimit = monthlyLimits[(d.Seed+d.limitChanges)%uint64(len(monthlyLimits))]
 	d.limitChanges++

@@ -18,6 +18,7 @@ import (
 type fakeSettings struct {
 	set     []string // every limit that was asked for
 	failure error    // of every change
+	during  func()   // called during every change, if it is set
 }
 
 func (f *fakeSettings) Settings(context.Context) (*client.SettingsView, error) {
@@ -26,6 +27,9 @@ func (f *fakeSettings) Settings(context.Context) (*client.SettingsView, error) {
 
 func (f *fakeSettings) PutSettings(_ context.Context, settings dems.Settings) (*client.SettingsView, error) {
 	f.set = append(f.set, history.JSON(settings.MonthlyLimit))
+	if f.during != nil {
+		f.during()
+	}
 	return &client.SettingsView{Settings: settings}, f.failure
 }
 
@@ -63,6 +67,23 @@ func TestLimitChangesOnlyOnRequest(t *testing.T) {
 				t.Errorf("the limits %v were set, and %v recorded", settings.set, recorded)
 			}
 		})
+	}
+}
+
+func TestElectionWhileTheLimitChanges(t *testing.T) {
+	config := Config{Scenario: "leader-kill", Rounds: 1, ChangeLimit: true}
+	r, _ := play(t, 3, config, func(w *fakeCluster, d *drill) {
+		w.level = cluster.MaxLevel
+		d.settingsAPI = &fakeSettings{during: func() {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			w.elect(w.node("n2"))
+		}}
+	})
+
+	expectPassed(t, r, 1)
+	if killed := r.Rounds[0].Node; killed != "n2" {
+		t.Errorf("the drill killed %s, want the new leader n2", killed)
 	}
 }
 

@@ -2,6 +2,7 @@ package drill
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -236,7 +237,7 @@ func (r *round) transfer(ctx context.Context, id cluster.NodeID) error {
 			if err = r.awaitWhole(ctx); err != nil || r.leader() == id {
 				return err
 			}
-			err = fmt.Errorf("%s was elected right after it", r.leader())
+			err = errors.New("it lost the leadership again")
 		}
 		if dems.CodeOf(err) == dems.NotFound || !wait.For(limited, retryInterval) {
 			return fmt.Errorf("hand leadership over to %s: %w", id, err)

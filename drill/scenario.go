@@ -2,6 +2,7 @@ package drill
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -117,16 +118,19 @@ const (
 	maxCutAttempts = 5 // per round
 )
 
+var errUnconfirmed = errors.New("the node did not confirm the partition")
+
 // partition runs a round of that scenario. On a busy node, the partition can begin before the node has confirmed it, and
 // then drops the confirmation. The drill cannot tell this from a request that never arrived, so it starts the round again.
 func partition(ctx context.Context, r *round) error {
 	for attempt := 1; ; attempt++ {
 		err := r.partitionOnce(ctx)
-		if dems.CodeOf(err) != dems.Indeterminate || attempt == maxCutAttempts {
+		if !errors.Is(err, errUnconfirmed) || attempt == maxCutAttempts {
 			return err
 		}
 
-		r.note("Round %d of %s was repeated, because a node did not confirm a request in time: %v", r.Number, r.Scenario, err)
+		r.note("Round %d of %s was repeated, because %s did not confirm the fault in time. The round's figures omit that "+
+			"attempt, which began at %.1f s.", r.Number, r.Scenario, r.Node, r.At)
 		if err := inOrder(ctx, pause(cutTime), r.endFaults, r.awaitWhole); err != nil {
 			return err
 		}
@@ -160,7 +164,11 @@ func (r *round) cut(ctx context.Context, what string, direction cluster.Directio
 	leader := r.leader()
 	r.breaks(leader, what)
 	fault := cluster.Fault{Kind: cluster.Partition, Lasts: cutTime, Direction: direction, Peers: peers}
-	if err := inOrder(ctx, r.inject(fault, leader), pause(cutTime)); err != nil {
+	err := inOrder(ctx, r.inject(fault, leader), pause(cutTime))
+	if dems.CodeOf(err) == dems.Indeterminate {
+		return fmt.Errorf("%w: %w", errUnconfirmed, err)
+	}
+	if err != nil {
 		return err
 	}
 	r.healed()
