@@ -154,7 +154,8 @@ func TestSalesContinueWhenOneOfThreeLogsIsDeleted(t *testing.T) {
 		node, before := step.node(), c.Sequence()
 		deleteWhileRunning(c, node, step.file)
 		traffic.WaitFor(20)
-		c.WaitIncident("readdition", node, before, harness.StepDeadline)
+		// The leader waits 10 seconds before it replaces the node, and every election restarts that wait.
+		c.WaitIncident("readdition", node, before, 4*harness.StepDeadline)
 		c.WaitHealthy(harness.ReadyDeadline)
 	}
 

@@ -138,7 +138,7 @@ func (c *Cluster) Fault(node, kind string, more ...map[string]any) time.Time {
 	begin := time.Now()
 	err := c.trySend(http.MethodPost, "/v1/faults", body)
 	if err != nil && body["kind"] == "partition" && strings.Contains(err.Error(), `"code":"indeterminate"`) {
-		// A partition can drop its own confirmation. If it has, the front end sees the node as down.
+		// A partition can drop its own confirmation. One that outlasts the request then shows the node as down.
 		c.WaitDown(node)
 	} else if err != nil {
 		c.T.Fatalf("inject %v: %v", body, err)
