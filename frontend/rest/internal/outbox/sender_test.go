@@ -71,6 +71,19 @@ func TestRestartAndShutdownCauseNoDelay(t *testing.T) {
 	})
 }
 
+// The feed rounds times down to milliseconds, which makes Ann's booking look older than the front end.
+func TestFirstSenderBeginsWithTheMillisecondOfItsStart(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.do(book("bob", "Gala", 1))
+		time.Sleep(time.Second + time.Millisecond/2)
+
+		w.do(book("ann", "Gala", 1))
+		w.startNow("fe1")
+
+		w.expect(promptly, annsTicket)
+	})
+}
+
 func TestIdleClusterWritesNothing(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.start("fe1")

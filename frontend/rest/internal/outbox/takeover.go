@@ -95,12 +95,13 @@ func (s *sender) turnOn(ctx context.Context, t *table) error {
 		return err
 	}
 
+	started := s.outbox.started.Truncate(time.Millisecond) // like the times of changes
 	t.progress = progressAt(page.After)
 	for change, err := range page.Changes {
 		if err != nil {
 			return err
 		}
-		if change.Time.Before(s.outbox.started) {
+		if change.Time.Before(started) {
 			t.progress = progressAt(change.ID)
 		}
 	}

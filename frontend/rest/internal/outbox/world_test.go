@@ -228,6 +228,11 @@ func (*link) CloseIdle() {}
 // start starts a front end. The first one becomes the sender.
 func (w *world) start(id string) frontEnd {
 	time.Sleep(time.Second) // so that earlier commands are in its past, and an earlier front end has become the sender
+	return w.startNow(id)
+}
+
+// startNow is start without letting any time pass first.
+func (w *world) startNow(id string) frontEnd {
 	l, logger := &link{Cluster: w.cluster, w: w, id: id}, slog.New(slog.NewTextHandler(w.Output(), nil))
 	mailer := mail.New(mail.Config{Transport: l, Site: message.Site{URL: "https://example.org"}, PerMinute: w.perMinute, Logger: logger})
 	o := outbox.New(outbox.Config{Cluster: l, Mailer: mailer, FrontEnd: id, Logger: logger, Capacity: w.capacity, HasSignIn: true})
