@@ -240,6 +240,9 @@ func (h *hostile) forge(ctx context.Context, victim *cluster.NodeStatus) error {
 func (h *hostile) flood(ctx context.Context, victim *cluster.NodeStatus) error {
 	const reports = 50
 	known, err := h.incidents(ctx, victim.Leader)
+	if err != nil { // without this count, all earlier incidents would look new
+		return err
+	}
 	for number := range reports {
 		err = errors.Join(err, h.ask(h.frontEnd, victim.Leader, func(leader *transport.Replica) error {
 			name := cluster.NodeID(fmt.Sprint("n", number))
