@@ -2,4 +2,4 @@
 package version
 
 // Release is the version of this source. CHANGELOG.md says what it brings.
-const Release = "0.11.0"
+const Release = "0.12.0"
