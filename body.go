@@ -145,7 +145,9 @@ func (b BookingBody) withTickets(tickets []Ticket) BookingBody {
 		}
 	}
 
-	b.Tickets, b.Places, b.TicketTypes = &list, NewPlaceList(places...), NewTicketTypes(types...).OrNone()
+	b.Tickets = &list
+	b.Places = NewPlaceList(places...)
+	b.TicketTypes = NewTicketTypes(types...).OrNone()
 	return b
 }
 
@@ -222,13 +224,17 @@ func (r *Result) Body(op Op) ResultBody {
 	case AddEvent, GetEvent:
 		body.Event = r.Event.body()
 	case ListBookings:
-		body.Event, body.Bookings, body.Next = r.Event.body(), bodies(r.Seats, (*Seat).body), r.Next
+		body.Event = r.Event.body()
+		body.Bookings = bodies(r.Seats, (*Seat).body)
+		body.Next = r.Next
 		body.Version = r.Version
 	case RemoveEvent, PreviewRemoval:
 		body.Event, body.Affected = r.Event.body(), r.affectedBodies()
 		body.Released, body.Archived = bodies(r.Released, (*SeatEffect).Body), r.Archived
 	case ListEventAvailability:
-		body.Type, body.TypeName, body.Events = r.Type, r.TypeName, make([]EventBody, len(r.Events))
+		body.Type = r.Type
+		body.TypeName = r.TypeName
+		body.Events = make([]EventBody, len(r.Events))
 		for i := range r.Events {
 			body.Events[i] = r.Events[i].body()
 			body.Events[i].Details = shortening.Apply(body.Events[i].Details)
@@ -378,7 +384,9 @@ func (p Problem) With(r *Result) Problem {
 		p.Detail = "The ticket is valid, but for another event: " + r.Booking.String() + "."
 	}
 	if (r.Code == AlreadyCheckedIn || r.Code == OtherCheckIn) && len(r.Tickets) > 0 {
-		p.Ticket, p.CheckedIn, p.By = r.Tickets[0].Number, r.Tickets[0].CheckedIn, r.Tickets[0].By
+		p.Ticket = r.Tickets[0].Number
+		p.CheckedIn = r.Tickets[0].CheckedIn
+		p.By = r.Tickets[0].By
 	}
 	return p
 }

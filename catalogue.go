@@ -186,28 +186,42 @@ func (c *Catalogue) ParseBrowse(r Request) (b Browse, _ error) {
 	}
 	b.Type, b.TypeName = ofType.Type, ofType.TypeName
 
-	if b.ID, known = ParseEventID(r.EventID); r.EventID != "" && (!known || !c.Cities.Has(b.ID.City)) {
+	b.ID, known = ParseEventID(r.EventID)
+	if r.EventID != "" && (!known || !c.Cities.Has(b.ID.City)) {
 		return Browse{}, c.Cities.explain(ParamEventID, r.EventID)
 	}
-	if b.City, known = ParseCity(r.City); r.City != "" && (!known || !c.Cities.Has(b.City)) {
+
+	b.City, known = ParseCity(r.City)
+	if r.City != "" && (!known || !c.Cities.Has(b.City)) {
 		return Browse{}, newError(MalformedRequest, "city must be one of the cluster's cities: "+c.Cities.codes()+".")
 	}
-	if b.From, known = ParseDate(r.From); r.From != "" && !known {
+
+	b.From, known = ParseDate(r.From)
+	if r.From != "" && !known {
 		return Browse{}, newError(MalformedRequest, "from must be a date between 2000 and 2099, such as 2019-05-01.")
 	}
-	if b.Until, known = ParseDate(r.Until); r.Until != "" && !known {
+
+	b.Until, known = ParseDate(r.Until)
+	if r.Until != "" && !known {
 		return Browse{}, newError(MalformedRequest, "until must be a date between 2000 and 2099, such as 2019-05-31.")
 	}
-	if b.Available, known = parseFlag(r.Available); r.Available != "" && !known {
+
+	b.Available, known = parseFlag(r.Available)
+	if r.Available != "" && !known {
 		return Browse{}, newError(MalformedRequest, "available must be true or false.")
 	}
-	if b.OnSale, known = parseFlag(r.OnSale); r.OnSale != "" && !known {
+
+	b.OnSale, known = parseFlag(r.OnSale)
+	if r.OnSale != "" && !known {
 		return Browse{}, newError(MalformedRequest, "onSale must be true or false.")
 	}
+
 	if err := b.After.UnmarshalText([]byte(r.After)); r.After != "" && (err != nil || !isCursor(b.After)) {
 		return Browse{}, newError(MalformedRequest, wrongAfter)
 	}
-	if b.Limit = parseLimit(r.Limit); b.Limit == 0 {
+
+	b.Limit = parseLimit(r.Limit)
+	if b.Limit == 0 {
 		return Browse{}, newError(MalformedRequest, wrongLimit)
 	}
 

@@ -197,7 +197,9 @@ func (c *Change) SeenBy(customer UserID) Change {
 func (c *Change) showTransfer(seen *Change, customer UserID) {
 	seen.Replaced, seen.Dropped = nil, nil
 	if c.Replaced.Customer == customer {
-		seen.Event, seen.Replaced, seen.Dropped = c.Event, c.Replaced, c.Dropped
+		seen.Event = c.Event
+		seen.Replaced = c.Replaced
+		seen.Dropped = c.Dropped
 	}
 }
 
@@ -206,9 +208,15 @@ func (c *Change) showTransfer(seen *Change, customer UserID) {
 func (c *Change) showExchange(seen *Change, customer UserID) {
 	seen.Exchanged = nil
 	if t := c.Exchanged; t.Customer == customer {
-		seen.By, seen.Customer, seen.Event, seen.CheckedIn = c.By, customer, c.Event, t.CheckedIn
+		seen.By = c.By
+		seen.Customer = customer
+		seen.Event = c.Event
+		seen.CheckedIn = t.CheckedIn
 		seen.Party = Party{Seats: 1, Category: c.Category, OrderID: t.OrderID, Ticket: t.Number, Places: c.FormerPlaces}
-		seen.Place, seen.Exchange, seen.FormerPlaces, seen.Split = t.Place, true, c.Places, t.Split
+		seen.Place = t.Place
+		seen.Exchange = true
+		seen.FormerPlaces = c.Places
+		seen.Split = t.Split
 		seen.TicketType = t.TicketType
 	}
 }

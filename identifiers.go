@@ -431,7 +431,9 @@ func ParseCities(text string) (Cities, error) {
 		if cities.Has(city) {
 			return nil, fmt.Errorf("city %s is listed twice", city)
 		}
-		if cities = append(cities, NamedCity{city, name}); len(cities) > MaxCities {
+
+		cities = append(cities, NamedCity{city, name})
+		if len(cities) > MaxCities {
 			return nil, fmt.Errorf("a cluster can have at most %d cities", MaxCities)
 		}
 	}

@@ -328,7 +328,8 @@ func (c *Catalogue) parseItem(r *itemRequest) (Item, *Error) {
 		item.Seats, _ = parseCount(string(r.Seats)) // checkItems rejects the value that invalid text leaves
 	}
 	if r.TicketTypes != nil {
-		if item.TicketTypes = *r.TicketTypes; item.TicketTypes == "" { // [] lacks the required entry for each seat
+		item.TicketTypes = *r.TicketTypes
+		if item.TicketTypes == "" { // [] lacks the required entry for each seat
 			return Item{}, newError(MalformedRequest, wrongTicketTypes)
 		}
 	}
