@@ -41,8 +41,11 @@ func (c *cache) put(token string, content *verified) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	size := len(token) + entryBytes
-	if c.bytes += size; c.young == nil || c.bytes > generationBytes {
-		c.old, c.young, c.bytes = c.young, map[string]*verified{}, size
+	c.bytes += size
+	if c.young == nil || c.bytes > generationBytes {
+		c.old = c.young
+		c.young = map[string]*verified{}
+		c.bytes = size
 	}
 	c.young[strings.Clone(token)] = content // a substring would keep its whole HTTP header in memory
 }

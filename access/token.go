@@ -211,7 +211,8 @@ func (i *issuer) identity(content claims) (Identity, error) {
 		return Identity{}, refuse("The token's issuer is not allowed to issue tokens for the %s role.", identity.Role)
 	}
 	if i.name == AccountIssuer {
-		if identity.Account = content.text("account"); identity.Account == "" {
+		identity.Account = content.text("account")
+		if identity.Account == "" {
 			return Identity{}, refuse("The token's issuer is allowed to issue tokens only for accounts.")
 		}
 	}

@@ -186,7 +186,8 @@ func AppendOperationCities(dst []dems.City, command *dems.Command, code dems.Cod
 		return append(dst, home)
 	}
 
-	event, old, parameters := home, home, command.Op.Parameters()
+	parameters := command.Op.Parameters()
+	event, old := home, home
 	if parameters.Has(dems.ParamEventID) || parameters.Has(dems.ParamNewEventID) {
 		event = command.Event.ID.City
 	}

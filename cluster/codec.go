@@ -207,7 +207,8 @@ func List[T any](c *Codec, list *[]T, limit, size int, element func(*Codec, *T))
 	Integer(c, &count, limit)
 	if c.reading {
 		c.Check(count <= len(c.data)/size, "truncated")
-		if *list = nil; c.err == nil && count > 0 {
+		*list = nil
+		if c.err == nil && count > 0 {
 			*list = make([]T, count)
 		}
 	}

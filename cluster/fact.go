@@ -195,7 +195,9 @@ func factResultFields(c *Codec, f *Fact) {
 	var flags byte
 	if !c.reading {
 		written := f.Result
-		written.Sequence, written.Released, written.Order = 0, nil, nil
+		written.Sequence = 0
+		written.Released = nil
+		written.Order = nil
 		flags = omit(&written.Booking, command.Event, sameBooking) | omit(&written.Old, command.OldEvent, sameOld) |
 			omit(&written.Customer, command.Customer, sameCustomer)
 		rest = &written

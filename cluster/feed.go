@@ -208,8 +208,12 @@ func (f *Fact) Change() (dems.Change, bool) {
 		change.Position = result.Waits[0].Position
 	case len(result.Tickets) > 0:
 		ticket := &result.Tickets[0]
-		change.Event, change.Customer, change.CheckedIn = ticket.Event, ticket.Customer, ticket.CheckedIn
-		change.Again, change.FormerPlaces, change.TicketType = result.Again, result.FormerPlaces, ticket.TicketType
+		change.Event = ticket.Event
+		change.Customer = ticket.Customer
+		change.CheckedIn = ticket.CheckedIn
+		change.Again = result.Again
+		change.FormerPlaces = result.FormerPlaces
+		change.TicketType = ticket.TicketType
 		if len(result.Tickets) > 1 {
 			// The second ticket is the one that was replaced, or with which the seat was exchanged. The operation's
 			// OtherTicket says which JSON field of the change holds it.

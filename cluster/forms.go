@@ -68,7 +68,8 @@ func DecodeEntryInto(commands []dems.Command, data []byte) (Entry, error) {
 		return Entry{}, fmt.Errorf("entry: wrong checksum: %w", ErrMalformed)
 	}
 	c, entry := NewReader(body[1:]), Entry{Time: stamp, Salt: salt, Batch: Batch{Commands: commands[:0]}}
-	if entryFields(c, &entry); c.Finish() != nil {
+	entryFields(c, &entry)
+	if c.Finish() != nil {
 		return Entry{}, fmt.Errorf("entry: %w", c.Err())
 	}
 	isPlan := len(entry.Batch.Commands) == 1 && entry.Batch.Commands[0].Op == dems.PutPlan

@@ -30,7 +30,9 @@ func userFields(c *Codec, u *dems.UserID, likely string) {
 	if !c.reading {
 		c.data = append(c.data, u.City[0], u.City[1], u.City[2], byte(u.Role), rest[0], rest[1])
 	} else if b := c.next(6); b != nil {
-		u.City, u.Role, rest = dems.City(b), dems.Role(b[3]), [2]byte(b[4:])
+		u.City = dems.City(b)
+		u.Role = dems.Role(b[3])
+		rest = [2]byte(b[4:])
 	}
 
 	if rest == ownUserMark {

@@ -28,7 +28,8 @@ func AppendExecuted(dst []byte, results []dems.Result, entry Digest) []byte {
 // executed.
 func DecodeExecuted(data []byte) (results []dems.Result, entry Digest, err error) {
 	results, err = Decode(data, "results", func(c *Codec, results *[]dems.Result) {
-		if resultsFields(c, results); len(c.Data()) >= len(entry) {
+		resultsFields(c, results)
+		if len(c.Data()) >= len(entry) {
 			c.Fixed(entry[:])
 			c.Check(entry != Digest{}, "an empty digest")
 		}
@@ -142,7 +143,9 @@ func ResultFields(c *Codec, r *dems.Result) {
 
 	flaggedFields(c, r, flags)
 	if c.reading {
-		r.Replayed, r.New, r.Again = flags&hasReplayed != 0, flags&hasNew != 0, flags&hasAgain != 0
+		r.Replayed = flags&hasReplayed != 0
+		r.New = flags&hasNew != 0
+		r.Again = flags&hasAgain != 0
 		c.Check(flags == flagsOf(r), "an empty field or an empty list")
 	}
 }
