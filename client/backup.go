@@ -229,7 +229,8 @@ func (s *saving) take(endpoint string, answer *http.Response) *failure {
 		Code: dems.Unavailable, Err: fmt.Errorf("%s: %w", endpoint, err),
 		Detail: "The backup arrived damaged or incomplete, so nothing was saved. Check the cluster status, then try again.",
 	}}
-	if s.broken++; s.broken >= maxBroken || s.err != nil {
+	s.broken++
+	if s.broken >= maxBroken || s.err != nil {
 		failed.again = never
 	}
 	return failed
@@ -252,14 +253,17 @@ func (s *saving) rewind() error {
 
 // copy writes a backup into the file while it checks it.
 func (s *saving) copy(answer *http.Response) error {
-	if s.err = s.rewind(); s.err != nil {
+	s.err = s.rewind()
+	if s.err != nil {
 		return s.err
 	}
 	contents, err := backup.InspectAny(io.TeeReader(answer.Body, s))
 	if err != nil {
 		return err
 	}
-	if s.err = s.to.Flush(); s.err != nil {
+
+	s.err = s.to.Flush()
+	if s.err != nil {
 		return s.err
 	}
 	promised := cluster.BackupID{Index: headerNumber(answer.Header, "Dems-Sequence")}
@@ -280,7 +284,8 @@ func (s *saving) copy(answer *http.Response) error {
 // tried again.
 func (s *saving) Write(data []byte) (count int, err error) {
 	s.request.giveUpAt = time.Now().Add(s.client.config.Timeout)
-	if s.bytes += int64(len(data)); s.options.Progress != nil {
+	s.bytes += int64(len(data))
+	if s.options.Progress != nil {
 		s.options.Progress(s.bytes)
 	}
 	count, s.err = s.to.Write(data)

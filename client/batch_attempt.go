@@ -119,7 +119,9 @@ func (a *batchAttempt) exchange(ctx context.Context) *failure {
 		return &failure{err: &Error{Code: dems.Unauthenticated, Detail: "There is no token to send.", Err: err}}
 	}
 	question.Header.Set("Content-Type", linesType)
-	question.Body, question.GetBody, question.ContentLength = a.body, nil, -1
+	question.Body = a.body
+	question.GetBody = nil
+	question.ContentLength = -1
 
 	leave := time.AfterFunc(timeout, func() { a.window.update(func() { a.body.isLeaving = !a.body.isDuplex }) })
 	defer leave.Stop()
@@ -136,7 +138,11 @@ func (a *batchAttempt) exchange(ctx context.Context) *failure {
 		return a.client.judgeRefusal(a.endpoint, question, answer, problem)
 	}
 
-	a.window.update(func() { a.isBuffered, a.body.isDuplex, a.body.isLeaving = a.body.hasEnded, true, false })
+	a.window.update(func() {
+		a.isBuffered = a.body.hasEnded
+		a.body.isDuplex = true
+		a.body.isLeaving = false
+	})
 	return a.readAnswers(ctx, answer.Body)
 }
 
@@ -209,7 +215,9 @@ func (a *batchAttempt) take(line *answerLine) *failure {
 	answer.Line, answer.Key = asks.number, asks.key
 	a.answered++
 	if answer.Err != nil {
-		answer.Err.Key, answer.Err.Endpoint, answer.Err.Replayed = asks.key, a.endpoint, line.Replayed
+		answer.Err.Key = asks.key
+		answer.Err.Endpoint = a.endpoint
+		answer.Err.Replayed = line.Replayed
 		a.refused++
 	}
 

@@ -128,7 +128,9 @@ func (c *Client) ChangePages(ctx context.Context, query ChangesQuery) iter.Seq2[
 				wait.For(ctx, followPause-time.Since(asked))
 			}
 
-			f.query.After, f.query.Cluster, f.begun = new(page.Position), page.Cluster, true
+			f.query.After = new(page.Position)
+			f.query.Cluster = page.Cluster
+			f.begun = true
 			f.query.Bookmark = page.Bookmark
 			more := page.More || query.Follow
 			if !yield(page, nil) || !more {

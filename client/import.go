@@ -96,7 +96,10 @@ func (c *Client) Import(ctx context.Context, file *Spreadsheet, plan string) (*I
 func upload[T any](ctx context.Context, c *Client, r *request, file *Spreadsheet) (*T, error) {
 	var result *T
 
-	r.method, r.user, r.file, r.quiet = http.MethodPost, c.user, file.Content, importTime
+	r.method = http.MethodPost
+	r.user = c.user
+	r.file = file.Content
+	r.quiet = importTime
 	r.take = func(endpoint string, answer *http.Response) *failure {
 		result = new(T)
 		body, err := io.ReadAll(io.LimitReader(answer.Body, maxResponseBytes))

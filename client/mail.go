@@ -124,7 +124,9 @@ func (c *Client) queueMail(ctx context.Context, op string, event dems.EventKey, 
 		return nil, refusal(dems.InvalidIdempotencyKey)
 	}
 
-	r.method, r.path, r.user = http.MethodPost, path+r.path, c.user
+	r.method = http.MethodPost
+	r.path = path + r.path
+	r.user = c.user
 	logged := members(`,"eventType":"` + event.TypeString() + `","eventID":"` + event.ID.String() + `"`)
 	queued, err := record[QueuedMail](ctx, c, r, op, r.key, logged)
 	return queued, explainOlder(err, dems.UpgradeRequired)

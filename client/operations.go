@@ -123,7 +123,8 @@ func (c *Client) Do(ctx context.Context, command dems.Command) (*Result, error) 
 	command.Limit = cmp.Or(command.Limit, dems.DefaultPage)
 	r, id := requestOf(&command), cmp.Or(command.Key, NewKey())
 	if command.Op.Mutates() {
-		if r.key = id; !dems.ValidKey(id) {
+		r.key = id
+		if !dems.ValidKey(id) {
 			return nil, refusal(dems.InvalidIdempotencyKey)
 		}
 	}

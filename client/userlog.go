@@ -183,7 +183,9 @@ func (e *logEntry) end(reply *Reply, failed *Error) error {
 		return e.write()
 	}
 
-	r.Status, r.Sequence, r.Replayed = statusCompleted, reply.Sequence, reply.Replayed
+	r.Status = statusCompleted
+	r.Sequence = reply.Sequence
+	r.Replayed = reply.Replayed
 	if len(reply.Body) > maxLoggedBytes {
 		r.Response = fmt.Sprintf("%d bytes, too many for this log", len(reply.Body))
 	} else {

@@ -105,7 +105,8 @@ func (s *site) submit(w http.ResponseWriter, r *http.Request) {
 	defer v.mu.Unlock()
 
 	// A double click ends the first request. Its step goes on, or the cart would not know of its hold.
-	if v.problem = r.ParseForm(); v.problem == nil {
+	v.problem = r.ParseForm()
+	if v.problem == nil {
 		v.problem = s.advance(context.WithoutCancel(r.Context()), &v.cart, r.PostForm)
 	}
 	http.Redirect(w, r, "/", http.StatusSeeOther)
