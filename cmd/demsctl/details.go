@@ -251,14 +251,16 @@ func setDetail(d *dems.Details, detail *field.Field, text string) (err error) {
 		*value, err = parseCategories(text)
 	case *dems.PlanID:
 		var valid bool
-		if *value, valid = dems.ParsePlanID(text); !valid {
+		*value, valid = dems.ParsePlanID(text)
+		if !valid {
 			err = errors.New("specify a city, a colon and the name of a seating plan, such as TOR:main")
 		}
 	case *dems.PlaceList:
 		*value, err = parsePlaces(text)
 	case *dems.TicketTypes:
 		var valid bool
-		if *value, valid = sheet.ParseListedTypes(text); !valid {
+		*value, valid = sheet.ParseListedTypes(text)
+		if !valid {
 			err = errors.New("specify up to 16 different types of up to 32 characters each, such as Adult,Child, " +
 				"or a JSON list, such as [\"Child, under 12\"]")
 		}

@@ -173,7 +173,8 @@ func listUnsent(ctx context.Context, p *cli.Program, api *client.Client, event d
 					m.Kind, m.EventType, m.EventID, m.Since.Format(time.RFC3339), m.State, cmp.Or(m.Cause, "-"))
 			}
 		})
-		if after = found.Next; err != nil || after == "" {
+		after = found.Next
+		if err != nil || after == "" {
 			return err
 		}
 	}

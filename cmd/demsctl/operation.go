@@ -144,7 +144,9 @@ line.`
 	availability := command.RunE
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		filter, err := eventType.Filter(event)
-		wanted.Type, wanted.TypeName, wanted.ID = filter.Type, filter.TypeName, filter.ID
+		wanted.Type = filter.Type
+		wanted.TypeName = filter.TypeName
+		wanted.ID = filter.ID
 
 		switch {
 		case err != nil:

@@ -109,7 +109,8 @@ func replace(p *cli.Program, ctx context.Context, api *client.Client, id cluster
 		if node := nodeOf(view, id); node != nil {
 			now := describeNode(node) + describeFetching(view, node)
 			if now != last {
-				if last = now; p.Chatty {
+				last = now
+				if p.Chatty {
 					fmt.Fprintf(p.Stderr, "demsctl: %s is %s\n", id, cli.Printable(now))
 				}
 			}

@@ -94,10 +94,16 @@ func writeResult(p *cli.Program, page io.Writer, asked *dems.Command, result *cl
 // writeRemoval prints what removing an event does to its bookings, holds and waiting-list entries.
 func writeRemoval(page io.Writer, asked *dems.Command, result *client.Result) {
 	removed, archived := "Removed", "Archived"
-	be, hold, wait, goesOn := "", "hold released", "waiting-list entry removed", "continues"
+	be := ""
+	hold := "hold released"
+	wait := "waiting-list entry removed"
+	goesOn := "continues"
 	if asked.Op == dems.PreviewRemoval {
 		removed, archived = "Would remove", "Would archive"
-		be, hold, wait, goesOn = "would be ", "hold would be released", "waiting-list entry would be removed", "would continue"
+		be = "would be "
+		hold = "hold would be released"
+		wait = "waiting-list entry would be removed"
+		goesOn = "would continue"
 	}
 
 	if result.Archived == nil {

@@ -76,7 +76,9 @@ func printSchedulePage(p *cli.Program, command *cobra.Command, after string, lim
 	}
 
 	result := &client.Result{Reply: found.Reply}
-	result.Bookings, result.Holds, result.Waits = found.Bookings, found.Holds, found.Waits
+	result.Bookings = found.Bookings
+	result.Holds = found.Holds
+	result.Waits = found.Waits
 	newLabels(api).apply(command.Context(), p, new(dems.Command), &result.ResultBody)
 	return p.EmitText(found.Body, func(page io.Writer) {
 		if len(found.Bookings)+len(found.Holds)+len(found.Waits) == 0 {
@@ -180,7 +182,9 @@ func browseEvent(ctx context.Context, api *client.Client, key dems.EventKey) (*d
 		if at := slices.IndexFunc(page.Events, func(event dems.EventBody) bool { return event.Key() == key }); at >= 0 {
 			return &page.Events[at], nil
 		}
-		if browse.After = page.Next; browse.After == (dems.EventKey{}) {
+
+		browse.After = page.Next
+		if browse.After == (dems.EventKey{}) {
 			return nil, nil
 		}
 	}

@@ -179,7 +179,9 @@ func (s *shell) complete(begun string) (longer string, choice []string) {
 		if word[0] == ':' || !strings.HasPrefix(word, begun[start:]) { // cobra ends with a directive such as ":4"
 			continue
 		}
-		if choice = append(choice, word); len(choice) == 1 {
+
+		choice = append(choice, word)
+		if len(choice) == 1 {
 			common = word + " "
 		}
 		for !strings.HasPrefix(word+" ", common) {

@@ -150,7 +150,8 @@ func (f *healthFlags) report(
 func reachable(listen string) (string, error) {
 	host, port, err := net.SplitHostPort(listen)
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-		if host = "127.0.0.1"; ip != nil && ip.To4() == nil {
+		host = "127.0.0.1"
+		if ip != nil && ip.To4() == nil {
 			host = "::1"
 		}
 	}

@@ -56,7 +56,8 @@ func forJSON(attribute slog.Attr, taken []string) slog.Attr {
 		attribute.Key = key + strconv.Itoa(number)
 	}
 
-	if attribute.Value = attribute.Value.Resolve(); attribute.Value.Kind() != slog.KindAny {
+	attribute.Value = attribute.Value.Resolve()
+	if attribute.Value.Kind() != slog.KindAny {
 		return attribute
 	}
 	switch value := attribute.Value.Any().(type) {

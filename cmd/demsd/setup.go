@@ -208,7 +208,9 @@ func (f *setupFlags) checkHTTPS() error {
 
 	switch {
 	case trial.tlsCert == "":
-		trial.acme.Domain, trial.acme.Dir, trial.acme.acceptTerms = cmp.Or(f.domains, "any.test"), "any", true
+		trial.acme.Domain = cmp.Or(f.domains, "any.test")
+		trial.acme.Dir = "any"
+		trial.acme.acceptTerms = true
 	case f.AcceptsTerms || trial.acme.Email != "" || trial.acme.caFile != "":
 		return errors.New("--tls-cert cannot be combined with the flags that begin with --acme")
 	}

@@ -35,7 +35,8 @@ func printQuery(ctx context.Context, db *database.DB, query string, to io.Writer
 				return err
 			}
 
-			if rows++; rows%alignedRows == 0 {
+			rows++
+			if rows%alignedRows == 0 {
 				return table.Flush()
 			}
 			return nil

@@ -144,7 +144,9 @@ func (r *release) writePackage(folder string) error {
 func output(variables []string, program string, arguments ...string) (string, error) {
 	var printed bytes.Buffer
 	command := exec.Command(program, arguments...)
-	command.Env, command.Stdout, command.Stderr = append(os.Environ(), variables...), &printed, os.Stderr
+	command.Env = append(os.Environ(), variables...)
+	command.Stdout = &printed
+	command.Stderr = os.Stderr
 	if err := command.Run(); err != nil {
 		return "", fmt.Errorf("%s: %w\n%s", command, err, &printed)
 	}

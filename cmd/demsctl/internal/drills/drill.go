@@ -188,7 +188,9 @@ func runDrill(p *cli.Program, ctx context.Context, config drill.Config, more dri
 	if config.Token, err = userTokens(p, ctx); err != nil {
 		return notBegun(err)
 	}
-	config.Target, config.Endpoints, config.Timeout = cluster, p.Endpoints, p.Timeout
+	config.Target = cluster
+	config.Endpoints = p.Endpoints
+	config.Timeout = p.Timeout
 	config.RootCAs = p.Roots
 	if config.Keep == "" {
 		config.Keep = "dems-drill-" + time.Now().Format("20060102-150405")

@@ -118,7 +118,9 @@ func (f *changesFlags) read(command *cobra.Command) error {
 	}
 
 	filter, err := f.eventType.Filter(f.event)
-	f.query.Type, f.query.TypeName, f.query.ID = filter.Type, filter.TypeName, filter.ID
+	f.query.Type = filter.Type
+	f.query.TypeName = filter.TypeName
+	f.query.ID = filter.ID
 	return err
 }
 
@@ -181,7 +183,9 @@ func runChanges(p *cli.Program, ctx context.Context, f *changesFlags) (err error
 		}
 
 		begun = true
-		query.After, query.Cluster, query.Bookmark = &page.Position, page.Cluster, page.Bookmark
+		query.After = &page.Position
+		query.Cluster = page.Cluster
+		query.Bookmark = page.Bookmark
 		// The page's position is also past the changes that the filters excluded. Saving it means that trimming those
 		// from the history cannot cause history_gone on the next run.
 		return place.save(ctx, page.Cluster, page.Position, page.Bookmark)
@@ -221,7 +225,9 @@ func changesQuery(p *cli.Program,
 ) (query client.ChangesQuery, err error) {
 	query = f.query
 	if place != nil && place.position != nil {
-		query.After, query.Cluster, query.Bookmark = place.position, place.cluster, place.bookmark
+		query.After = place.position
+		query.Cluster = place.cluster
+		query.Bookmark = place.bookmark
 		if f.after != "" {
 			p.Note(fmt.Sprintf("resuming after %s, the position in the cursor file; --after is ignored.", query.After))
 		}

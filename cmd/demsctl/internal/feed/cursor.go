@@ -189,7 +189,9 @@ func (c *cursor) save(ctx context.Context, cluster string, position dems.Positio
 	if c.position == nil || *c.position != position {
 		c.parts = partsSent{}
 	}
-	c.cluster, c.position, c.bookmark = cluster, &position, bookmark
+	c.cluster = cluster
+	c.position = &position
+	c.bookmark = bookmark
 	return c.write(ctx)
 }
 

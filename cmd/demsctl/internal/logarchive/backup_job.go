@@ -137,7 +137,8 @@ func (j *backupJob) settle(count int) {
 
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.requests = j.requests[count:]; len(j.requests) == 0 {
+	j.requests = j.requests[count:]
+	if len(j.requests) == 0 {
 		_ = os.Remove(j.path(neededMark)) // at worst, the next process takes a needless backup
 	}
 }

@@ -253,7 +253,9 @@ func (r *Rotation) save(ctx context.Context) error {
 	if err := durable.Rename(temporary, path); err != nil {
 		return err
 	}
-	r.Path, r.View, r.Doubt = path, view, doubt
+	r.Path = path
+	r.View = view
+	r.Doubt = doubt
 	return nil
 }
 

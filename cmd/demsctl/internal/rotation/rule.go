@@ -18,7 +18,10 @@ import (
 const (
 	// The retention rule keeps the newest backups, and the last backup of each recent day and month. Only days and
 	// months that have a backup count, so neither a long pause nor a wrong clock empties the directory.
-	keptNewest, keptDays, keptMonths = 48, 30, 12
+	keptNewest = 48
+	keptDays   = 30
+	keptMonths = 12
+
 	// essentialDays is how many of the newest daily backups are the last to be deleted when the disk is full.
 	essentialDays = 8
 )

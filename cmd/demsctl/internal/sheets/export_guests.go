@@ -56,7 +56,8 @@ func readGuestList(ctx context.Context, api *client.Client, event dems.EventKey,
 			}
 			b := &bookings[indexes[key]]
 			b.types = append(b.types, ticket.Type)
-			if b.seats++; ticket.Place != "" {
+			b.seats++
+			if ticket.Place != "" {
 				b.places = append(b.places, ticket.Place)
 			}
 		}

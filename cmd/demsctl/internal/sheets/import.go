@@ -88,7 +88,9 @@ when uncompressed.`,
   demsctl --user TORM2345 import guests.csv --set event=seminar/TORM100519 --only Status=Paid`,
 	}
 
-	job, flags, repeated := new(importJob), command.Flags(), make(repeatedFlags)
+	job := new(importJob)
+	repeated := make(repeatedFlags)
+	flags := command.Flags()
 	flags.String(sheet.FlagType, "", "event `type` for rows that have none")
 	flags.String(sheet.FlagCapacity, "",
 		"capacity for all events; if the file has a capacity column, this flag applies only to new events whose capacity "+
@@ -275,7 +277,9 @@ func sourceName(path string) string {
 
 // prepare checks the file and compares it with the cluster. It changes nothing.
 func (j *importJob) prepare(ctx context.Context, options importer.Options) (err error) {
-	options.DryRun, options.KeepCauses, options.Today = j.dryRun, j.rejects != "", time.Now()
+	options.DryRun = j.dryRun
+	options.KeepCauses = j.rejects != ""
+	options.Today = time.Now()
 	if err := j.cluster.describe(ctx, &options.Options, j.dryRun); err != nil {
 		return err
 	}

@@ -55,7 +55,9 @@ and exits with status 2.`,
   demsctl --user TORM2345 plan put TOR:studio studio.xlsx --column 'Seats=count'`,
 	}
 
-	j, flags, repeated := &planJob{key: keyFlag(p, command)}, command.Flags(), make(repeatedFlags)
+	j := &planJob{key: keyFlag(p, command)}
+	repeated := make(repeatedFlags)
+	flags := command.Flags()
 	flags.StringVar(&j.name, "name", "", "display `name` of the hall")
 	commandline.KeepQuotes(flags.Lookup("name"))
 	flags.Var(repeated.add(sheet.FlagColumn), sheet.FlagColumn,

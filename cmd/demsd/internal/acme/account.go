@@ -62,7 +62,8 @@ func (m *Manager) loadAccount() error {
 
 // storeAccountKey writes former to file, or a new key if that is nil.
 func (m *Manager) storeAccountKey(file string, former *ecdsa.PrivateKey) (key *ecdsa.PrivateKey, err error) {
-	if key = former; key == nil {
+	key = former
+	if key == nil {
 		if key, err = newKey(); err != nil {
 			return nil, err
 		}

@@ -178,7 +178,9 @@ func (m *Manager) renew(ctx context.Context) error {
 	m.config.Logger.Info("got a certificate", "domain", m.config.Domains[0], "expires", next.Leaf.NotAfter)
 
 	now := time.Now()
-	m.unsaved, m.isForced, m.noOrderBefore = encoded, false, now.Add(lifetime(next.Leaf)/4)
+	m.unsaved = encoded
+	m.isForced = false
+	m.noOrderBefore = now.Add(lifetime(next.Leaf) / 4)
 	advised, hasAdvice := m.advice.due()
 	m.advice = advice{askAt: now.Add(firstAdviceAfter)}
 	if hasAdvice && advised.Before(now) {

@@ -167,7 +167,8 @@ func (c *conn) awaitLine() {
 }
 
 func (c *conn) readHeader() {
-	if _, c.failure = c.reader.Peek(1); c.failure != nil { // a TCP health check closes without sending anything
+	_, c.failure = c.reader.Peek(1)
+	if c.failure != nil { // a TCP health check closes without sending anything
 		return
 	}
 

@@ -161,7 +161,8 @@ func (h *Host) packKeysOfIssuers(issuers string, into *invitation) error {
 
 	for _, entry := range entries {
 		name, _ := entry["keys"].(string)
-		if name = input.Trim(name); name == "" {
+		name = input.Trim(name)
+		if name == "" {
 			continue
 		}
 		if !path.IsAbs(name) {

@@ -110,10 +110,12 @@ func (s *setup) wantedConfig() *config {
 	c := *s.found
 
 	if c.node == "" {
-		id, address, listen := firstNode, s.NodeListen, s.NodeListen
+		id := firstNode
+		address, listen := s.NodeListen, s.NodeListen
 		if former := s.record.Members[s.record.Node]; former != "" {
 			// A purge of the package has removed node.conf, but the node's ID and address are still recorded.
-			id, address, listen = s.record.Node, former, listenAddress(former)
+			id = s.record.Node
+			address, listen = former, listenAddress(former)
 		}
 		c.node = newFile("demsd node").With(s.nodeVariables(id, address, listen, s.dataFolder(s.found)))
 	}

@@ -134,7 +134,8 @@ func (q *Queue) next() (group []byte, lines int, isLast bool) {
 	}
 
 	for size := 0; lines < len(q.lines); lines++ {
-		if size += len(q.lines[lines]); lines > 0 && size > groupBytes {
+		size += len(q.lines[lines])
+		if lines > 0 && size > groupBytes {
 			break
 		}
 		q.waiting -= weight(q.lines[lines])

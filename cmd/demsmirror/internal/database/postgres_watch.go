@@ -54,7 +54,8 @@ func (s *postgresSession) watch() {
 		steps := s.steps.Load()
 		switch isWaiting := steps%2 == 1; {
 		case steps != previous:
-			previous, stalledLooks, unknownLooks = steps, 0, 0
+			previous = steps
+			stalledLooks, unknownLooks = 0, 0
 		case !isWaiting:
 			s.sendHeartbeat()
 		case stalledLooks == maxStalled || unknownLooks == maxUnknown:

@@ -22,9 +22,12 @@ func (t *Tx) UserQuery(query string, each func(cells []string) error) error {
 		stopped         error // of each
 	)
 	describe := func(types []*sql.ColumnType) {
-		columns, cells, values = types, make([]string, len(types)), make([]any, len(types))
+		columns = types
+		cells = make([]string, len(types))
+		values = make([]any, len(types))
 		for i, column := range columns {
-			names, targets = append(names, column.Name()), append(targets, &values[i])
+			names = append(names, column.Name())
+			targets = append(targets, &values[i])
 		}
 		stopped = each(names)
 	}

@@ -86,7 +86,9 @@ type exportLoader struct {
 }
 
 func (l *exportLoader) add(line client.ExportedLine) error {
-	key, customer, orderID := keyOfEvent(line.Event.Key), userText(line.Customer), text(line.OrderID)
+	key := keyOfEvent(line.Event.Key)
+	customer := userText(line.Customer)
+	orderID := text(line.OrderID)
 	switch {
 	case line.Kind == dems.ExportEvent:
 		e := newEvent(line.Event.Key)

@@ -146,7 +146,9 @@ func (m *Mirror) mergeExport(ctx context.Context, seen *syncState, before func(t
 				return err
 			}
 			state.moveTo(exported)
-			state.syncedAt, state.completeSince, state.verifiedAt = now, now, now
+			state.syncedAt = now
+			state.completeSince = now
+			state.verifiedAt = now
 
 			_, err := compare(tx)
 			return err

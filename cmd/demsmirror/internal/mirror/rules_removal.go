@@ -103,7 +103,8 @@ func (b *batch) releaseCarts(c *dems.Change) error {
 // finishRemoval ends the tickets of an archived event, and the orders that a removal has left without tickets. It works in
 // the database, because an archive lists neither, and can have a million of them.
 func finishRemoval(tx *database.Tx, c *dems.Change, event ref) error {
-	at, state, want := instantOf(c.Time), cancelled, int64(0)
+	at := instantOf(c.Time)
+	state, want := cancelled, int64(0)
 	if c.Archived != nil {
 		state, want = archived, int64(c.Archived.Tickets)
 	}
