@@ -125,7 +125,9 @@ func NewCore(config Config) (*Core, error) {
 
 // assemble creates the components and connects them to each other.
 func assemble(config Config) *Core {
-	group, counts, logger := work.NewGroup(), metrics.New(config.Metrics), config.Logger
+	group := work.NewGroup()
+	counts := metrics.New(config.Metrics)
+	logger := config.Logger
 	acknowledged := new(members.Acknowledged)
 
 	// The tracker and the judge need each other. The tracker calls lapsed if a convicted node agrees with the majority

@@ -69,7 +69,8 @@ func (x *exchange) loggedID() string { return forLog(x.id[0]) }
 
 // forLog prepares text from the client for logging. It truncates text, and hides it if it seems to contain a secret.
 func forLog(text string) string {
-	if text = text[:min(len(text), maxLoggedBytes)]; isSecret(text) {
+	text = text[:min(len(text), maxLoggedBytes)]
+	if isSecret(text) {
 		return hidden
 	}
 	return text

@@ -105,7 +105,8 @@ func (a *adviser) withBookedTypes(ctx context.Context, command *dems.Command, se
 		}
 	}
 	slices.Sort(types)
-	if types = slices.Compact(types); len(types) < 2 {
+	types = slices.Compact(types)
+	if len(types) < 2 {
 		return plain
 	}
 	return plain + " Choose from " + advice.Choices(types) + "."

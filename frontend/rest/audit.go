@@ -71,7 +71,8 @@ func (t *auditTrail) write() {
 	for {
 		t.mu.Lock()
 		lines := t.lines
-		if t.lines = nil; len(lines) == 0 {
+		t.lines = nil
+		if len(lines) == 0 {
 			close(t.written)
 			t.written = nil
 		}

@@ -53,7 +53,9 @@ func (b *batchRoute) serve(ctx context.Context, x *exchange) error {
 		Failures: x.route.failures,
 	})
 	x.isCounted = err == nil
-	x.sent, x.code, x.failure = outcome.Sent, outcome.Code, outcome.Failure
+	x.sent = outcome.Sent
+	x.code = outcome.Code
+	x.failure = outcome.Failure
 	return err
 }
 

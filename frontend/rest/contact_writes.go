@@ -241,7 +241,8 @@ func (c *contactRoutes) parseListed(ctx context.Context, by dems.UserID, body *c
 		}
 	}
 	if body.IfRevision != nil {
-		if write.IfRevision = *body.IfRevision; write.IfRevision == 0 {
+		write.IfRevision = *body.IfRevision
+		if write.IfRevision == 0 {
 			return dems.Command{}, api.Malformed("ifRevision must be a contact's revision. For a new contact, use ifAbsent.")
 		}
 	}

@@ -170,7 +170,9 @@ func (c *contactRoutes) search(ctx context.Context, x *exchange) error {
 }
 
 func (c *contactRoutes) parseSearch(ctx context.Context, body *contactSearchBody) (search cluster.ContactSearch, err error) {
-	hasText, hasIDs, hasPage := body.Text != nil, body.CustomerIDs != nil, body.Before != nil || body.After != ""
+	hasText := body.Text != nil
+	hasIDs := body.CustomerIDs != nil
+	hasPage := body.Before != nil || body.After != ""
 	switch {
 	case hasText && !hasIDs && !hasPage:
 		return parseTextSearch(*body.Text)

@@ -48,7 +48,9 @@ func (p *publicAccess) covers(x *exchange) bool {
 func (p *publicAccess) enter(x *exchange) error {
 	var mayBeProxy bool
 	x.anonymousFrom, mayBeProxy = p.networkOf(x.request)
-	ctx, name, address := x.request.Context(), x.anonymousFrom.String(), x.request.URL
+	ctx := x.request.Context()
+	name := x.anonymousFrom.String()
+	address := x.request.URL
 	err := p.gate.CountNew(ctx, admission.PublicRate, name, [2]string{address.Path, address.RawQuery})
 	if err == nil {
 		err = p.gate.Count(ctx, admission.PublicPolls, name)

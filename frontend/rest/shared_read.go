@@ -47,7 +47,9 @@ func (s *sharedRead[T]) fresh(ctx context.Context) (value T, err error) {
 	number := s.begun.Add(1)
 	value, err = s.read(ctx)
 	if err == nil {
-		s.number, s.last, s.ended = number, value, time.Now()
+		s.number = number
+		s.last = value
+		s.ended = time.Now()
 	}
 	return value, err
 }

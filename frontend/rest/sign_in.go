@@ -202,7 +202,8 @@ func (s *signInRoutes) prove(x *exchange, body *accountTokenBody) (signin.Visit,
 func (s *signInRoutes) parseChoice(ctx context.Context, body *accountTokenBody, visit signin.Visit) (choice signin.Choice, err error) {
 	if body.CustomerID != "" {
 		var isValid bool
-		if choice.Customer, isValid = dems.ParseUserID(body.CustomerID); !isValid {
+		choice.Customer, isValid = dems.ParseUserID(body.CustomerID)
+		if !isValid {
 			return choice, &dems.Error{Code: dems.InvalidUserID}
 		}
 	}

@@ -288,7 +288,9 @@ func (f *Follower) scan(ctx context.Context, history *knownHistory, s *scan) err
 
 		s.scanned += sealed[0].Records
 		if skipped != nil {
-			s.at, s.atTime, s.moved = skipped.last, skipped.lastTime, true
+			s.at = skipped.last
+			s.atTime = skipped.lastTime
+			s.moved = true
 		}
 	}
 
@@ -343,7 +345,9 @@ func (s *scan) consume(changes []dems.Change) {
 	}
 
 	if examined > 0 {
-		s.at, s.atTime, s.moved = changes[examined-1].ID, changes[examined-1].Time, true
+		s.at = changes[examined-1].ID
+		s.atTime = changes[examined-1].Time
+		s.moved = true
 	}
 }
 

@@ -176,7 +176,8 @@ func (f *Follower) storedRecords(
 	}
 
 	var pages []*cluster.CityLogPage
-	having, lacking, settled := 0, 0, false
+	var having, lacking int
+	settled := false
 	for _, got := range members.All(ctx, f.workers, view.Voters, ask) {
 		switch {
 		case len(got.Value.Records) > 0:

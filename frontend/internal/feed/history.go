@@ -25,7 +25,9 @@ type knownHistory struct {
 func (h *knownHistory) with(news *cluster.HistoryNews) *knownHistory {
 	next := new(*h)
 	if open := news.End(h.mark).Segment; open != h.mark.Segment { // the tail has been sealed or trimmed
-		next.mark, next.tail, next.changes = cluster.HistoryMark{Segment: open}, nil, nil
+		next.mark = cluster.HistoryMark{Segment: open}
+		next.tail = nil
+		next.changes = nil
 	}
 
 	next.origin, next.sealed = news.Origin, append(h.sealed, news.Sealed...)

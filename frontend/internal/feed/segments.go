@@ -199,7 +199,8 @@ func (c *segmentCache) mentionsOf(ctx context.Context, described *cluster.Segmen
 		size := entryBytes + bytesOf(known.terms)
 		// When the limit is reached, all mentions are dropped. Most of them belong to segments that are no longer
 		// requested.
-		if c.mentionBytes += size; c.mentionBytes > mentionsBytes {
+		c.mentionBytes += size
+		if c.mentionBytes > mentionsBytes {
 			c.mentions, c.mentionBytes = map[cluster.Digest]*mentions{}, size
 		}
 		c.mentions[described.Digest] = known

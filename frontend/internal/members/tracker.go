@@ -184,7 +184,9 @@ func (m *Tracker) Update(n *Node, status cluster.NodeStatus, err error) {
 		if peer.Answers && err != nil {
 			n.lostAt = time.Now()
 		}
-		if peer.Polled, peer.Answers = true, err == nil; err == nil {
+		peer.Polled = true
+		peer.Answers = err == nil
+		if err == nil {
 			peer.Status = status
 		}
 	})
@@ -226,7 +228,9 @@ func (m *Tracker) updateViewLocked() {
 	next.Voters = m.votersLocked(next)
 	peers := next.Peers()
 	leader, term := next.Configuration.Leader(peers, time.Now())
-	next.Leader, next.Term, next.Short = next.Find(leader), term, next.Configuration.Short(peers)
+	next.Leader = next.Find(leader)
+	next.Term = term
+	next.Short = next.Configuration.Short(peers)
 	m.noteLapsesLocked(next, peers)
 	m.logViewLocked(next)
 	m.progress.Observe(&next.Configuration, peers, time.Now())

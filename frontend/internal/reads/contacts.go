@@ -23,7 +23,8 @@ func (r *Reader) Contacts(ctx context.Context, search cluster.ContactSearch) (cl
 
 	// The nodes would reject an oversized search together with the other reads in its request.
 	trial := cluster.NewWriter(nil)
-	if cluster.ContactSearchFields(trial, &query.Contacts); trial.Err() != nil {
+	cluster.ContactSearchFields(trial, &query.Contacts)
+	if trial.Err() != nil {
 		return cluster.FoundContacts{}, members.Reply{}, dems.Errorf(dems.MalformedRequest, "The search for contacts is too large.")
 	}
 

@@ -167,7 +167,8 @@ func (r *rounds) abandon(poll *waitingPoll) {
 func (r *rounds) removeLocked(poll *waitingPoll) {
 	r.queue.Remove(poll.element)
 	poll.element = nil
-	if r.waiting[poll.who.Name]--; r.waiting[poll.who.Name] == 0 {
+	r.waiting[poll.who.Name]--
+	if r.waiting[poll.who.Name] == 0 {
 		delete(r.waiting, poll.who.Name)
 	}
 }

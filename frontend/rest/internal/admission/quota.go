@@ -149,7 +149,8 @@ func (q *quota) unregister(who Caller, s *share) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	if s.requests--; s.requests == 0 {
+	s.requests--
+	if s.requests == 0 {
 		delete(q.shares, who.Name)
 	}
 }
@@ -182,7 +183,9 @@ func (q *quota) countNew(name string, question [2]string, now time.Time) error {
 
 func (q *quota) countLocked(name string, now time.Time) error {
 	if now.Sub(q.second) >= time.Second {
-		q.second, q.sent, q.asked = now, map[string]int{}, map[uint64]bool{}
+		q.second = now
+		q.sent = map[string]int{}
+		q.asked = map[uint64]bool{}
 	}
 	switch sent := q.sent[name]; {
 	case sent == q.row.One:

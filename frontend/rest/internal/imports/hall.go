@@ -80,7 +80,10 @@ func describeHall(texts *sheet.Texts, options planfile.Options, lacksDrawings fu
 	}
 
 	preview := &HallPreview{FileReport: reportOn(texts.Sheets, notes, &reading.Problems), Trial: advice.Outcome()}
-	preview.Format, preview.Rows, preview.Tables, preview.Advice = texts.Format, len(texts.Rows), reading.Tables, advice.Flags
+	preview.Format = texts.Format
+	preview.Rows = len(texts.Rows)
+	preview.Tables = reading.Tables
+	preview.Advice = advice.Flags
 	if reading.Blocked() {
 		return preview, nil
 	}

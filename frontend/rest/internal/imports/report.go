@@ -209,7 +209,9 @@ func (r *recorder) summary(tally *importer.Tally) Summary {
 func describeFile(file *sheet.File, plan *importer.Plan) *Preview {
 	notes := slices.Concat(file.Notes, plan.Notes())
 	preview := &Preview{FileReport: reportOn(file.Sheets, notes, &plan.Problems), Summary: Summary{Counts: plan.Skipped()}}
-	preview.Format, preview.Rows, preview.Tables = file.Format, file.Rows, plan.Tables()
+	preview.Format = file.Format
+	preview.Rows = file.Rows
+	preview.Tables = plan.Tables()
 	preview.Over = plan.Over()
 	preview.Unfinished = plan.IsUnfinished()
 	return preview

@@ -174,8 +174,12 @@ func (j *job) prepare(ctx context.Context, options importer.Options) (err error)
 		return err
 	}
 
-	options.User, options.CityNamed, options.Today = j.session.user, sheet.CityFinder(options.Catalogue.Cities), config.Now()
-	options.MaxEvents, options.MaxEventsOfDay, options.MaxKeptBytes = maxEvents, maxEventsOfDay, maxKeptBytes
+	options.User = j.session.user
+	options.CityNamed = sheet.CityFinder(options.Catalogue.Cities)
+	options.Today = config.Now()
+	options.MaxEvents = maxEvents
+	options.MaxEventsOfDay = maxEventsOfDay
+	options.MaxKeptBytes = maxKeptBytes
 	if options.SendsMail, err = config.SendsMail(timely); err != nil {
 		return err
 	}

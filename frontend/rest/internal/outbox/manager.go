@@ -129,7 +129,11 @@ func (a *Audience) add(customers []dems.UserID, contacts []cluster.Contact) {
 	for _, customer := range customers {
 		if isReachable[customer] {
 			a.Recipients++
-		} else if a.Unreachable++; a.Unreachable <= dems.MaxPage {
+			continue
+		}
+
+		a.Unreachable++
+		if a.Unreachable <= dems.MaxPage {
 			a.UnreachableIDs = append(a.UnreachableIDs, customer)
 		}
 	}

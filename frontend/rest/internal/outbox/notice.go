@@ -101,10 +101,14 @@ func newsOf(c *dems.Change) (int, func(int) notice) {
 		if i < len(own) {
 			return own[i]
 		}
-		if i -= len(own); i < len(c.Affected) {
+
+		i -= len(own)
+		if i < len(c.Affected) {
 			return removalNotice(c, &c.Affected[i])
 		}
-		if i -= len(c.Affected); i < len(c.Holders) {
+
+		i -= len(c.Affected)
+		if i < len(c.Holders) {
 			n := newNotice(c.Holders[i], changed, part{event: c.Event, caption: c.Before.Caption()})
 			n.aspects = aspectsOf(c)
 			return n

@@ -92,7 +92,8 @@ func progressFields(c *cluster.Codec, p *progress) {
 	}
 	c.Uint(&p.instance)
 	c.Flag(&p.isFailing)
-	if cluster.Text(c, &p.refusal, maxCauseBytes); p.refusal != "" {
+	cluster.Text(c, &p.refusal, maxCauseBytes)
+	if p.refusal != "" {
 		c.Time(&p.refusedSince)
 	}
 }

@@ -91,14 +91,16 @@ func (s *sender) round(ctx context.Context) (time.Duration, error) {
 	}
 	s.outbox.observe(&t)
 
-	if s.isActive = s.owns(&t); s.isActive {
+	s.isActive = s.owns(&t)
+	if s.isActive {
 		s.standby = standby{hasSent: true}
 		return s.work(ctx, &t)
 	}
 
 	// An operator has stopped the mail, or another front end has taken over.
 	s.feedError = nil
-	if s.deliveries.cancel(); len(s.deliveries.finished) > 0 {
+	s.deliveries.cancel()
+	if len(s.deliveries.finished) > 0 {
 		return 0, s.save(ctx, &t, nil)
 	}
 	return s.standBy(ctx, &t)
@@ -173,7 +175,8 @@ func (s *sender) save(ctx context.Context, t *table, added []cluster.OutboxRecor
 
 // close records the last deliveries, and lets another front end take over without a delay.
 func (s *sender) close(ctx context.Context) {
-	if s.deliveries.cancel(); !s.isActive {
+	s.deliveries.cancel()
+	if !s.isActive {
 		return
 	}
 
