@@ -105,7 +105,8 @@ func (a *Audit) Add(line *dems.ExportLine) {
 		return
 	}
 
-	if lost.rows++; lost.rows == 1 {
+	lost.rows++
+	if lost.rows == 1 {
 		lost.first = guest{key, line.Customer}
 	}
 }

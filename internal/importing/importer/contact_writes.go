@@ -132,7 +132,8 @@ func (c *ContactCounts) done(isNew bool) {
 // sendContacts stores the contacts. It must precede the bookings, because a ticket is emailed only to a customer who
 // had an address when it was booked.
 func (p *Plan) sendContacts(ctx context.Context, sender Sender, tally *Tally) error {
-	if tally.Contacts = p.ContactCounts(); tally.Contacts == nil {
+	tally.Contacts = p.ContactCounts()
+	if tally.Contacts == nil {
 		return nil
 	}
 	tally.Contacts.Created, tally.Contacts.Updated = 0, 0

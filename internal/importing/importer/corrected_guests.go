@@ -182,7 +182,8 @@ type rowList struct {
 }
 
 func (l *rowList) add(place sheet.Place) {
-	if l.count++; l.count <= maxListedGuests {
+	l.count++
+	if l.count <= maxListedGuests {
 		l.first = append(l.first, place.String())
 	}
 }

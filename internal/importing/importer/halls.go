@@ -125,7 +125,9 @@ func (p *Plan) findHalls() (own Query, foreign []dems.EventKey) {
 			}
 		case present != nil:
 			if id := present.view().Details.Plan; id != "" {
-				p.halls.current[key], p.halls.layouts[id], own.Events[key] = id, nil, true
+				p.halls.current[key] = id
+				p.halls.layouts[id] = nil
+				own.Events[key] = true
 			}
 		}
 	}

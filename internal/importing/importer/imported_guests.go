@@ -150,7 +150,8 @@ func (p *Plan) betterPeople(advised []sheet.Flag, lacksEvent bool) (better []she
 		return nil, nil
 	}
 
-	if better = p.knownPeople; better == nil {
+	better = p.knownPeople
+	if better == nil {
 		better, err = people.Preferred()
 	}
 

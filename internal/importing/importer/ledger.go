@@ -206,7 +206,9 @@ func (p *Plan) enterEvent(step *Step) (dems.Code, dems.PlaceList) {
 	if feature.Has(p.options.Level, feature.StatedCapacity) {
 		s.follow(&next, command)
 	}
-	if next.capacity = cmp.Or(int(command.Capacity), next.capacity); next.capacity < s.taken {
+
+	next.capacity = cmp.Or(int(command.Capacity), next.capacity)
+	if next.capacity < s.taken {
 		return dems.CapacityBelowBooked, ""
 	}
 	if next.follows && (next.capacity == 0 || next.capacity > dems.MaxCapacity) {
@@ -244,7 +246,8 @@ func (l *ledger) expect(step *Step, items []dems.Item) {
 }
 
 func (l *ledger) give(g guest, seats int) {
-	if l.more[g] += seats; l.more[g] == 0 {
+	l.more[g] += seats
+	if l.more[g] == 0 {
 		delete(l.more, g)
 	}
 }
@@ -258,7 +261,9 @@ func (p *Plan) enterSeats(step *Step) *dems.Error {
 	var atFault dems.PlaceList
 	object := func(item dems.Item, code dems.Code, places dems.PlaceList) {
 		if code != dems.OK && (refusal == dems.OK || slices.Index(seatChecks, code) < slices.Index(seatChecks, refusal)) {
-			refusal, culprit, atFault = code, item, places
+			refusal = code
+			culprit = item
+			atFault = places
 		}
 	}
 
@@ -312,11 +317,13 @@ func (p *Plan) take(s *stock, g guest, item dems.Item, command *dems.Command, un
 		*undo = append(*undo, func() { s.taken, s.takenIn[category] = s.taken-seats, s.takenIn[category]-seats })
 	}
 
-	booked, held, holds := l.more[g], 0, l.holds[g]
+	booked := l.more[g]
 	for _, lot := range p.seatsOf(g) {
 		booked += int(lot.Count())
 	}
 
+	holds := l.holds[g]
+	held := 0
 	// isKept means that item only confirms seats that the guest holds, so most checks do not apply.
 	isKept := false
 	for i, hold := range holds {

@@ -30,7 +30,8 @@ func (s *stock) withLayout(
 		}
 
 		var lacking dems.PlaceList
-		if next.hall, lacking = s.moveInto(l); lacking != "" || s.hasCountedSeatsOf(l) {
+		next.hall, lacking = s.moveInto(l)
+		if lacking != "" || s.hasCountedSeatsOf(l) {
 			return next, dems.PlaceInUse, lacking
 		}
 	}
@@ -66,7 +67,8 @@ func (s *stock) countPlaces(next *stock, command *dems.Command, hasUshering bool
 	}
 
 	var fit bool
-	if next.rules.categories, fit = l.addCategories(next.rules.categories, replaced, hasUshering); !fit {
+	next.rules.categories, fit = l.addCategories(next.rules.categories, replaced, hasUshering)
+	if !fit {
 		return dems.UnknownCategory
 	}
 
@@ -158,7 +160,8 @@ func (s *stock) findPlaces(item dems.Item, hold *dems.Party, byManager, hasUsher
 	c := placing{hall: s.hall}
 	var own []seating.Place
 	if hold != nil {
-		if c.freed = s.layout.findAll(hold.Places); hold.Category == item.Category {
+		c.freed = s.layout.findAll(hold.Places)
+		if hold.Category == item.Category {
 			own = c.freed
 		}
 	}
@@ -167,7 +170,8 @@ func (s *stock) findPlaces(item dems.Item, hold *dems.Party, byManager, hasUsher
 	if item.Places != "" {
 		room += s.pick(&c, item, own, byManager)
 	} else if s.layout.has(item.Category) {
-		if c.taken = choose(s.hall.Chooser(hasUshering), item, own); c.taken == nil {
+		c.taken = choose(s.hall.Chooser(hasUshering), item, own)
+		if c.taken == nil {
 			c.code = dems.NotTogether
 		}
 	}

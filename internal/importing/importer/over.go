@@ -29,7 +29,8 @@ type examples struct {
 }
 
 func (e *examples) add(format string, arguments ...any) {
-	if e.count++; e.count == 1 {
+	e.count++
+	if e.count == 1 {
 		e.first = fmt.Sprintf(format, arguments...)
 	}
 }

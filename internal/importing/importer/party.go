@@ -91,10 +91,14 @@ func (p *Plan) join(row *sheet.Row) {
 
 	item := dems.Item{Event: command.Event, Seats: command.Count(), Category: command.Category, Apart: command.Apart}
 	if command.Places != "" { // they may be ranges, so partyStep counts them
-		item.Places, item.Seats, p.halls.hasPlaces = command.Places, command.Seats, true
+		item.Places = command.Places
+		item.Seats = command.Seats
+		p.halls.hasPlaces = true
 	}
 	if command.TicketTypes != "" { // they may stand for the number of seats, so partyStep counts them
-		item.TicketTypes, item.Seats, p.types.areAsked = command.TicketTypes, command.Seats, true
+		item.TicketTypes = command.TicketTypes
+		item.Seats = command.Seats
+		p.types.areAsked = true
 	}
 	if row.LacksOrder && isAnswer(row) && joined.has(item) { // a form may have been sent twice
 		p.note("%s has the same guest and ticket type as an earlier row, so its seats are added to that row's", row.Place)
@@ -251,7 +255,9 @@ func (p *Plan) partyStep(o *party) Step {
 	switch {
 	case step.Refusal != nil:
 	case o.orderID == "":
-		step.Command.Event, step.Command.Seats, step.Command.Category = items[0].Event, items[0].Seats, items[0].Category
+		step.Command.Event = items[0].Event
+		step.Command.Seats = items[0].Seats
+		step.Command.Category = items[0].Category
 		step.Command.Places = items[0].Places
 		p.compareBooking(&step)
 	default:
@@ -271,7 +277,9 @@ func (p *Plan) partyStep(o *party) Step {
 				checked = append(checked, item)
 			}
 		}
-		if step.Refusal = p.checkListed(checked...); step.Refusal == nil {
+
+		step.Refusal = p.checkListed(checked...)
+		if step.Refusal == nil {
 			step.Refusal = p.foresee(&step, nil, added)
 		}
 	}
@@ -340,10 +348,11 @@ func (p *Plan) compareOrder(o *party, step *Step, items []dems.Item) {
 }
 
 func (p *Plan) refuseChange(o *party, has dems.Item, items []dems.Item) *dems.Error {
-	code, verb, said := dems.AlreadyBooked, "has", "none"
+	code, verb := dems.AlreadyBooked, "has"
 	if o.isHeld {
 		code, verb = dems.AlreadyHeld, "holds"
 	}
+	said := "none"
 	if at := indexOfItem(items, has); at >= 0 {
 		said = cmp.Or(string(items[at].Places), fmt.Sprint(items[at].Seats)) + describeTypes(items[at].TicketTypes)
 	}
@@ -364,9 +373,14 @@ func (s *Step) Split() iter.Seq[Step] {
 
 		for _, part := range s.Parts {
 			row := *s
-			row.Place, row.Index, row.Parts = part.Place, part.Index, nil
-			row.Command.Event, row.Command.Seats, row.Command.Category = part.Event, part.Seats, part.Category
-			row.Command.Places, row.Command.TicketTypes = part.Places, part.TicketTypes
+			row.Place = part.Place
+			row.Index = part.Index
+			row.Parts = nil
+			row.Command.Event = part.Event
+			row.Command.Seats = part.Seats
+			row.Command.Category = part.Category
+			row.Command.Places = part.Places
+			row.Command.TicketTypes = part.TicketTypes
 			if !yield(row) {
 				return
 			}

@@ -125,7 +125,12 @@ func (p *Plan) KeepSteps() error {
 	}
 
 	p.kept = kept
-	p.booked, p.seats, p.parties, p.wishes = nil, nil, nil, nil // they only serve to make steps
+
+	// These only serve to make steps.
+	p.booked = nil
+	p.seats = nil
+	p.parties = nil
+	p.wishes = nil
 	p.imported = nil
 	return nil
 }
@@ -180,7 +185,8 @@ func (p *Plan) schedule(row *sheet.Row, turns *turns) bool {
 	}
 
 	party.turn = turns.reserve(party.turn, p.eventOf(row))
-	if party.scheduled++; party.scheduled < len(party.parts) {
+	party.scheduled++
+	if party.scheduled < len(party.parts) {
 		return true
 	}
 	return turns.fill(party.turn, p.partyStep(party))

@@ -119,7 +119,9 @@ func (b *builder) partAtJumps() {
 // and a change such as A12 to B1 in a row without a name.
 func (r *hallRow) breaks(sectionGoesByOne bool, lettersOfHall map[string]bool) []int {
 	labels := r.labels()
-	indexes, steps, hasSides := jumps(labels), stepsOf(labels), namesSides(labels)
+	indexes := jumps(labels)
+	steps := stepsOf(labels)
+	hasSides := namesSides(labels)
 
 	// In a row with an odd and an even side, such as 3,1,2,4, the numbers change direction, and steps of two are
 	// normal. 1,3,4,6 keeps its direction, so its steps of two are gaps.

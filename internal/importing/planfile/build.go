@@ -106,7 +106,9 @@ func (b *builder) build() error {
 		b.Problems.Headers = append(b.Problems.Headers, problem)
 		return nil
 	}
-	if b.writeRows(); b.Plan.Rows != nil && b.isDownNumeric {
+
+	b.writeRows()
+	if b.Plan.Rows != nil && b.isDownNumeric {
 		b.drawTable()
 	}
 	return b.texts.Proceed()

@@ -50,7 +50,14 @@ func (t *table) contradict(line *sheet.TextRow, index int, cause string) *sheet.
 // scopes are the parts of the hall whose places a number in a line may count. The constants below are its indexes.
 var scopes = [...]string{"the line", "its row", "its section", "its category", "the hall", "the table up to here"}
 
-const ofLine, ofRow, ofSection, ofCategory, ofHall, soFar = 0, 1, 2, 3, 4, 5
+const (
+	ofLine = iota
+	ofRow
+	ofSection
+	ofCategory
+	ofHall
+	soFar
+)
 
 // sizes has the places in each scope, for the lines that have any.
 type sizes map[*sheet.TextRow][len(scopes)]int
@@ -265,7 +272,8 @@ func (b *builder) mayAddPlaces(r *hallRow, size [len(scopes)]int, text string) b
 func (b *builder) checkTotals(sizes sizes) *sheet.Problem {
 	sum := 0
 	for _, line := range b.lines {
-		if sum += sizes[line][ofLine]; sizes[line][ofLine] > 0 {
+		sum += sizes[line][ofLine]
+		if sizes[line][ofLine] > 0 {
 			continue
 		}
 		if !b.isTotal(line) || len(b.lines) < b.end { // places were left out on purpose

@@ -37,7 +37,8 @@ func parseCoordinate(text string) (c coordinate, valid bool) {
 		return coordinate{number: float64(whole)}, true
 	}
 
-	switch text = otherMinus.ReplaceAllString(width.Fold.String(text), "-$1$2$3"); {
+	text = otherMinus.ReplaceAllString(width.Fold.String(text), "-$1$2$3")
+	switch {
 	case mayBeGrouped.MatchString(text):
 		c.isAmbiguous = true
 	case groupedByCommas.MatchString(text):
@@ -71,7 +72,8 @@ func (t *table) coordinateOf(text string) (float64, bool) {
 
 // pointIn reads the position of a line, given the column of its x.
 func (t *table) pointIn(line *sheet.TextRow, across int) (at point, valid bool) {
-	if at.X, valid = t.coordinateOf(line.Cell(across)); valid && t.isDownNumeric {
+	at.X, valid = t.coordinateOf(line.Cell(across))
+	if valid && t.isDownNumeric {
 		at.Y, valid = t.coordinateOf(line.Cell(t.down))
 	}
 	return at, valid

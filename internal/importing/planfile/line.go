@@ -46,7 +46,9 @@ func (t *table) readLine(line *sheet.TextRow) (e entry, problem *sheet.Problem) 
 	if problem := cmp.Or(t.checkPart(line, section, &e.section), t.checkPart(line, row, &e.rows[0]), t.readNumbers(line, &e)); problem != nil {
 		return e, problem
 	}
-	if e.labels, problem = t.readLabels(line, places); problem != nil {
+
+	e.labels, problem = t.readLabels(line, places)
+	if problem != nil {
 		return e, problem
 	}
 
@@ -177,7 +179,8 @@ func (t *table) readRows(line *sheet.TextRow, e *entry) *sheet.Problem {
 // may have been expanded before the error.
 func (t *table) labelsOf(list string) ([]string, error) {
 	labels, err := seating.Labels(seating.Line{Places: list})
-	if t.work += len(labels); err != nil && strings.ContainsAny(list, "-–") {
+	t.work += len(labels)
+	if err != nil && strings.ContainsAny(list, "-–") {
 		t.work += maxWork / maxBrokenRanges
 	}
 	return labels, err

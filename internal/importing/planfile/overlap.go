@@ -62,7 +62,8 @@ func findOverlap(rows []*hallRow) string {
 		return spot{}, false
 	}
 
-	all, covered, example := 0, 0, ""
+	var all, covered int
+	var example string
 	for _, r := range rows {
 		all += len(r.seats)
 		for i := range r.seats {
@@ -71,7 +72,11 @@ func findOverlap(rows []*hallRow) string {
 			if !covers {
 				square := squareOf(above.seat.position)
 				squares[square] = append(squares[square], above)
-			} else if covered++; covered == 1 {
+				continue
+			}
+
+			covered++
+			if covered == 1 {
 				example = fmt.Sprintf("%s/%s under %s/%s", other.row, other.seat.label, r, above.seat.label)
 			}
 		}

@@ -68,19 +68,22 @@ func isPretix(text []byte) bool {
 // decodePretix decodes the document. It counts zones, rows, seats and shapes as it goes, and stops as soon as there are
 // too many for a seating plan.
 func (r *Reading) decodePretix() (plan pretixPlan, err error) {
-	text, line, offset := r.texts.Document, 1, int64(0)
+	text := r.texts.Document
+	line, offset := 1, int64(0)
 	var zones, rows, seats, drawn int
 	var stop error
 	admit := func(count *int) error {
 		stop = r.texts.Proceed()
-		if *count++; *count > dems.MaxPlaces {
+		*count++
+		if *count > dems.MaxPlaces {
 			stop = errTooManyPlaces
 		}
 		return cmp.Or(stop, errors.ErrUnsupported) // ErrUnsupported selects the default decoding
 	}
 
 	admitDrawn := func() error {
-		if drawn++; drawn > dems.MaxPlaces {
+		drawn++
+		if drawn > dems.MaxPlaces {
 			stop = fmt.Errorf("the file has too many shapes, points or categories: a drawing has at most %d shapes", dems.MaxShapes)
 		}
 		return cmp.Or(stop, errors.ErrUnsupported)
@@ -316,7 +319,8 @@ const shownRenames = 3
 // noteRename notes that text was changed to name, if they differ. It returns name.
 func (c *converter) noteRename(of meaning, text, name string) string {
 	if name != text {
-		if c.renamed[of]++; c.renamed[of] <= shownRenames {
+		c.renamed[of]++
+		if c.renamed[of] <= shownRenames {
 			c.note("the %s %s is called %s", of.noun(), sheet.Excerpt(text), name)
 		}
 	}

@@ -155,7 +155,8 @@ func (c *converter) draw(categories []pretixCategory) {
 		c.checkLooks(area.Text.Text, area.Color, area.Border, area.Text.Color)
 	}
 
-	if c.admit(drawing); c.Plan.Drawing == nil {
+	c.admit(drawing)
+	if c.Plan.Drawing == nil {
 		return
 	}
 	if overlap := findOverlap(c.rows); overlap != "" {

@@ -11,7 +11,11 @@ import (
 // Review returns sentences by which people can check a hall without its drawing: the places of each section if there are
 // several, and the rows that look odd.
 func Review(layout *seating.Plan) (sentences []string) {
-	const mostSections, inASentence, mostRows = 400, 20, 10
+	const (
+		mostSections = 400
+		inASentence  = 20 // sections
+		mostRows     = 10
+	)
 
 	var names []string
 	lengths, places := make(map[string][]int), make(map[string]int)

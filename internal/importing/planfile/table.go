@@ -44,7 +44,8 @@ func (r *Reading) readTable() (err error) {
 
 	t.mayGuessCategory = len(t.columns[category]) == 0 || !t.looksMerged(t.columns[category][0], nil)
 	t.describe()
-	if t.ask(); len(r.Problems.Headers) > 0 {
+	t.ask()
+	if len(r.Problems.Headers) > 0 {
 		return r.texts.Proceed()
 	}
 

@@ -98,7 +98,8 @@ func (p *sheetParser) addMerged(corners string) error {
 	}
 
 	p.merged[left-1] = append(p.merged[left-1], span{top, bottom})
-	if p.ranges++; p.ranges > maxMergedRanges {
+	p.ranges++
+	if p.ranges > maxMergedRanges {
 		return beyond("the sheet has too many merged cells: the limit is %d", maxMergedRanges)
 	}
 	return nil
@@ -115,7 +116,10 @@ func (p *sheetParser) readRow(element xml.StartElement) error {
 	}
 
 	p.used.cells += number - p.number
-	p.number, p.cells, p.index, p.rowBytes = number, p.cells[:0], -1, 0
+	p.number = number
+	p.cells = p.cells[:0]
+	p.index = -1
+	p.rowBytes = 0
 	if err := p.checkLimits(); err != nil {
 		return err
 	}

@@ -28,7 +28,8 @@ func (f *File) findSeparator(sample []byte) byte {
 		return named[1][0]
 	}
 
-	best, most, widest := separators[0], 0, 0
+	best := separators[0]
+	var most, widest int
 	for _, separator := range []byte(separators) {
 		reader := &csvReader{source: bufio.NewReader(bytes.NewReader(sample)), separator: separator, limits: &fileLimits}
 		rows, _ := firstRows(reader) // the reader that follows reports errors

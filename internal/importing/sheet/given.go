@@ -17,7 +17,8 @@ type Values [columnCount]string
 func (v *Values) set(text string) error {
 	name, value, _ := strings.Cut(text, "=")
 	found, known := knownMeaning(name)
-	switch value = input.Trim(value); {
+	value = input.Trim(value)
+	switch {
 	case value == "":
 		return errors.New("use COLUMN=VALUE, such as date=2031-03-04")
 	case !known:

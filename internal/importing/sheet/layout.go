@@ -95,7 +95,9 @@ func newLayout(t *table, options *Options) *layout {
 	if l.bookings {
 		l.findContactColumns(options)
 	}
-	if l.personal = l.contacts.all(); !options.Contacts {
+
+	l.personal = l.contacts.all()
+	if !options.Contacts {
 		l.contacts = contactColumns{}
 	}
 	return l
@@ -146,11 +148,15 @@ func (t *table) heading(index int) string {
 
 // weighHeadings corrects the meaning of each heading in view of its column's values and of the other headings.
 func (l *layout) weighHeadings(options *Options) {
-	bookings, dated, titled := l.bookings, l.gives(colDate, colStartTime), l.gives(colTitle)
+	bookings := l.bookings
+	dated := l.gives(colDate, colStartTime)
+	titled := l.gives(colTitle)
 	fromSched := l.headed("eventkey") >= 0
 
 	for i := range l.meanings {
-		meaning, values, name := &l.meanings[i], &l.profiles[i], l.folded[i]
+		meaning := &l.meanings[i]
+		values := &l.profiles[i]
+		name := l.folded[i]
 		if bookings {
 			*meaning = l.inBookings(*meaning, name)
 		}

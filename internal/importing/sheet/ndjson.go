@@ -46,7 +46,9 @@ func (r *Reading) parseLine(text string, row *Row) *Problem {
 	problem := &Problem{Value: text, Cause: cause(err)}
 	_, known := r.catalogue.ParseType(request.EventType)
 	if dems.CodeOf(err) == dems.InvalidEventType && !known && typeName(request.EventType) != "" {
-		problem.Value, problem.Cause, problem.Fix = request.EventType, r.unknownType(), r.addTypesFlag()
+		problem.Value = request.EventType
+		problem.Cause = r.unknownType()
+		problem.Fix = r.addTypesFlag()
 	}
 	return problem
 }

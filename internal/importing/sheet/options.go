@@ -123,11 +123,13 @@ func (o *Options) Set(flag Flag) (err error) {
 		o.Choices = append(slices.Clip(o.Choices), choice)
 	case FlagEarliest:
 		hour, wrong := strconv.ParseUint(strings.TrimSuffix(flag.Value, ":00"), 10, 8)
-		if o.Earliest = new(time.Duration(hour) * time.Hour); wrong != nil || *o.Earliest > noon {
+		o.Earliest = new(time.Duration(hour) * time.Hour)
+		if wrong != nil || *o.Earliest > noon {
 			err = errors.New("use an hour from 0 to 12")
 		}
 	case FlagZones:
-		if o.Zones = strings.ToLower(flag.Value); o.Zones != keepZones && o.Zones != convertZones {
+		o.Zones = strings.ToLower(flag.Value)
+		if o.Zones != keepZones && o.Zones != convertZones {
 			err = errors.New("use keep or convert")
 		}
 	case FlagColumn:
@@ -172,7 +174,8 @@ func (o *Options) HeaderHints() Mappings {
 }
 
 func (o *Options) setYear(text string) error {
-	if o.Year, _ = strconv.Atoi(text); o.Year < 2000 || o.Year > 2099 {
+	o.Year, _ = strconv.Atoi(text)
+	if o.Year < 2000 || o.Year > 2099 {
 		return errors.New("use a year from 2000 to 2099")
 	}
 	return nil

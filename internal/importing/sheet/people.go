@@ -153,7 +153,8 @@ func (p *People) Matching(isKnown func(name string) bool) ([]Flag, error) {
 	matches := make([]int, 1<<len(p.columns)) // by columnSet
 	rows, tried := 0, len(matches)
 	err := p.eachGuest(func(row *rowParser) bool {
-		if rows++; rows > thoroughRows {
+		rows++
+		if rows > thoroughRows {
 			tried = min(tried, 1<<max(likelyColumns, len(p.Current)))
 		}
 		for set := range columnSet(tried) {

@@ -89,7 +89,8 @@ func (f *File) readPlans(source grid, first []line, width int) error {
 	byID, cells := make(map[string]*planLine), 0
 
 	err := eachRow(source, first, func(row line) error {
-		if cells += width; cells > min(f.limits.Cells, maxTextCells) {
+		cells += width
+		if cells > min(f.limits.Cells, maxTextCells) {
 			return Beyond("the plans have too many rows; split the file")
 		}
 		read, problem := readPlanRow(source, row, width)

@@ -374,7 +374,8 @@ func (p *rowParser) readOtherDetails() {
 		case *dems.TicketTypes:
 			*value = p.listedTypes(c)
 		case *bool:
-			if *value = p.switched(c); !*value {
+			*value = p.switched(c)
+			if !*value {
 				p.clear(row)
 			}
 		}

@@ -196,7 +196,9 @@ func (p *rowParser) start(id dems.EventID, dated, timed sourced, endClock when.C
 	if !timed.Clock.Valid() {
 		timed = dated
 	}
-	start.clock, start.clockColumn, start.inUTC = timed.Clock, timed.column, timed.Clock.Valid() && p.isUTC(timed)
+	start.clock = timed.Clock
+	start.clockColumn = timed.column
+	start.inUTC = timed.Clock.Valid() && p.isUTC(timed)
 	start.written = timed.Moment
 	return start
 }
@@ -221,7 +223,9 @@ func (p *rowParser) end(start point, sources ...sourced) (end point) {
 		case end.clock.Valid() && !atEdge && end.clock.Time%noon != source.Clock.Time%noon && end.inUTC == p.isUTC(source):
 			p.fail(source.column, "the column %s has a different end", p.name(end.clockColumn))
 		case !end.clock.Valid():
-			end.clock, end.clockColumn, end.written = source.Clock, source.column, source.Moment
+			end.clock = source.Clock
+			end.clockColumn = source.column
+			end.written = source.Moment
 			end.inUTC = p.isUTC(source) || start.inUTC && !source.HasOffset && source.column == start.clockColumn
 		}
 	}
@@ -247,7 +251,9 @@ func (p *rowParser) endDate(first dems.Date, source sourced) dems.Date {
 // reported, so that one mistyped date cannot silently decide. anyOrder means that the caller rejects both readings, so
 // the user need not choose one.
 func (p *rowParser) date(source sourced, anyOrder bool) dems.Date {
-	c, dates, given := source.column, &p.reading.dates, p.options.DateOrder
+	c := source.column
+	dates := &p.reading.dates
+	given := p.options.DateOrder
 
 	contradicts := given == "" && dates.order != "" && p.hinted[c] != "" && p.hinted[c] != dates.order
 	if contradicts && source.DependsOnOrder() {

@@ -34,7 +34,8 @@ func (p *rowParser) readParty() {
 
 	if text := p.text(colTicket); text != "" {
 		number, err := strconv.ParseUint(bareName(text), 10, 64)
-		if party.Ticket = number; err != nil || number == 0 {
+		party.Ticket = number
+		if err != nil || number == 0 {
 			p.fail(colTicket, "enter the ticket number")
 		}
 	}

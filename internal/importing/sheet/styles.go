@@ -35,7 +35,8 @@ func (s *styles) read(part *partReader, element xml.StartElement, limits *Limits
 	switch element.Name.Local {
 	case "numFmts":
 		return part.children(func(format xml.StartElement) error {
-			if s.defined++; s.defined > limits.Formats {
+			s.defined++
+			if s.defined > limits.Formats {
 				return beyond("the workbook has too many number formats: the limit is %d", limits.Formats)
 			}
 			return s.define(formatOf(format), cmp.Or(attribute(format, "formatCode16"), attribute(format, "formatCode")))
@@ -43,7 +44,8 @@ func (s *styles) read(part *partReader, element xml.StartElement, limits *Limits
 
 	case "cellXfs":
 		return part.children(func(style xml.StartElement) error {
-			if s.formats = append(s.formats, formatOf(style)); len(s.formats) >= limits.Elements {
+			s.formats = append(s.formats, formatOf(style))
+			if len(s.formats) >= limits.Elements {
 				return limits.tooManyElements(part.name)
 			}
 			return nil

@@ -51,7 +51,10 @@ func (r *TextRow) Cell(index int) string {
 // known headings, or else the first that is as wide as most.
 func OpenTexts(ctx context.Context, source io.Reader, sheet string, isHeading func(string) bool) (*Texts, error) {
 	limits := fileLimits
-	limits.Rows, limits.Cells, limits.TextBytes, limits.Columns = maxTextRows, maxTextCells, maxTextBytes, maxTextColumns
+	limits.Rows = maxTextRows
+	limits.Cells = maxTextCells
+	limits.TextBytes = maxTextBytes
+	limits.Columns = maxTextColumns
 	return textsOf((&File{limits: limits, isHeading: isHeading}).openSource(ctx, source, sheet))
 }
 

@@ -122,11 +122,17 @@ func NewWriter(target io.Writer, format Format, kind dems.ExportKind) (*Writer, 
 	w := &Writer{kind: kind, format: format, output: target, rowsPerSheet: excelize.TotalRows}
 	switch kind {
 	case dems.ExportBooking:
-		w.title, w.columns, w.widths = "Bookings", columnsFor(bookingColumns, bookingHeading), bookingWidths
+		w.title = "Bookings"
+		w.columns = columnsFor(bookingColumns, bookingHeading)
+		w.widths = bookingWidths
 	case dems.ExportPlan:
-		w.title, w.columns, w.widths = "Plans", planColumns, planWidths
+		w.title = "Plans"
+		w.columns = planColumns
+		w.widths = planWidths
 	default:
-		w.title, w.columns, w.widths = "Events", columnsFor(eventColumns, dems.Parameter.String), eventWidths
+		w.title = "Events"
+		w.columns = columnsFor(eventColumns, dems.Parameter.String)
+		w.widths = eventWidths
 	}
 
 	if format == NDJSON {
@@ -164,7 +170,8 @@ func commandFor(line *dems.ExportLine) *dems.Command {
 	if line.Kind == dems.ExportEvent {
 		command.Capacity, command.Patch = line.Event.Capacity, dems.NewPatch(line.Event.Body().Details)
 		hasSeats := command.Patch.Changes(dems.ParamPlan) || command.Patch.Changes(dems.ParamCategories)
-		if command.CapacityFollows = line.Event.CapacityFollows; command.CapacityFollows && hasSeats {
+		command.CapacityFollows = line.Event.CapacityFollows
+		if command.CapacityFollows && hasSeats {
 			command.Capacity = 0
 		}
 	}

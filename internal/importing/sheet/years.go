@@ -217,7 +217,9 @@ func (p *rowParser) windowYear(c column) (year int, fits bool) {
 
 		day := when.Midnight(date)
 		if distance := day.Sub(near).Abs(); !day.After(latest) && (!fits || distance < least) {
-			year, fits, least = candidate, true, distance
+			year = candidate
+			fits = true
+			least = distance
 		}
 	}
 	return year, fits
@@ -263,7 +265,8 @@ func (r *Reading) yearFlag() *Flag {
 		return count
 	}
 	best := slices.MaxFunc(years, func(a, b int) int { return fitting(a) - fitting(b) })
-	if r.dates.hasYearFlag = true; 2*fitting(best) < len(r.dates.yearless) {
+	r.dates.hasYearFlag = true
+	if 2*fitting(best) < len(r.dates.yearless) {
 		return nil
 	}
 

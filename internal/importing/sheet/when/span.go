@@ -158,7 +158,9 @@ func parseRange(text string, year int) (Span, error) {
 
 	failure := ErrDate
 	for _, at := range between.FindAllStringIndex(text, -1) {
-		left, middle, right := text[:at[0]], text[at[0]:at[1]], text[at[1]:]
+		left := text[:at[0]]
+		middle := text[at[0]:at[1]]
+		right := text[at[1]:]
 
 		span, err := parseEnds(left, right, year)
 		if err != nil {

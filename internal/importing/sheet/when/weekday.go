@@ -110,7 +110,10 @@ func onWeekdays(span Span, first, last Weekdays) (Span, error) {
 	if !span.Start.HasDate() || !span.End.HasDate() {
 		return Span{}, ErrDate
 	}
-	if span.Start, span.End = span.Start.On(first), span.End.On(last); !span.Start.HasDate() || !span.End.HasDate() {
+
+	span.Start = span.Start.On(first)
+	span.End = span.End.On(last)
+	if !span.Start.HasDate() || !span.End.HasDate() {
 		return Span{}, errOtherWeekdays
 	}
 	return span, nil
