@@ -41,7 +41,9 @@ func (l *Ledger) put(c *dems.Change) {
 	if c.Revision <= l.revisions[c.Event] {
 		l.objectf("%s gets revision %d after %d", c.Event, c.Revision, l.revisions[c.Event])
 	}
-	e.capacity, e.follows, l.revisions[c.Event] = c.Capacity, c.CapacityFollows, c.Revision
+	e.capacity = c.Capacity
+	e.follows = c.CapacityFollows
+	l.revisions[c.Event] = c.Revision
 
 	details := c.Patch.Apply(e.details)
 	if !c.Event.ID.IsOwn() {

@@ -22,7 +22,9 @@ func (l *Ledger) load(line *dems.ExportLine) {
 		l.labels[key.TypeString()] = line.Label
 	case dems.ExportEvent:
 		e := l.create(key)
-		e.capacity, e.follows, l.revisions[key] = line.Event.Capacity, line.Event.CapacityFollows, line.Event.Revision
+		e.capacity = line.Event.Capacity
+		e.follows = line.Event.CapacityFollows
+		l.revisions[key] = line.Event.Revision
 		l.describe(e, line.Event.Body().Details)
 	case dems.ExportBooking:
 		for i, t := range ticketsOf(line) {

@@ -100,7 +100,9 @@ func (e *event) broughtTypes(c *dems.Change, category string) (types map[string]
 // repeatedSeats returns the tickets that asked specifies exactly, by seat number and current ticket type. The value is
 // false if used or older tickets take up all requested seats of that type.
 func repeatedSeats(tickets []*ticket, asked dems.Item) map[*ticket]bool {
-	names, left, typeAt := slices.Collect(asked.TicketTypes.All()), make(map[string]int), make(map[string]string)
+	names := slices.Collect(asked.TicketTypes.All())
+	left := make(map[string]int)
+	typeAt := make(map[string]string)
 	for at, place := range slices.Collect(asked.Places.All()) {
 		typeAt[place] = names[at]
 		left[names[at]]++

@@ -106,7 +106,9 @@ func (s State) bookAlone(c *dems.Command) (State, dems.Result) {
 		if code := s.mayCancel(old, given, c.By); code != dems.OK {
 			return s, refused(code)
 		}
-		next, result.Outcome, result.Old = next.settle(old.key), dems.Swapped, old.key
+		next = next.settle(old.key)
+		result.Outcome = dems.Swapped
+		result.Old = old.key
 	}
 	if isHeld && e.mayHaveFreed(h.seats, wanted.kept) {
 		next = next.settle(e.key)

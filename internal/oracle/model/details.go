@@ -50,7 +50,9 @@ func patched(e *event, patch *dems.Patch) *dems.Details {
 		return e.details
 	}
 
-	d, given, set := valueOf(e.details), &patch.Details, patch.Set
+	d := valueOf(e.details)
+	given := &patch.Details
+	set := patch.Set
 	replace(&d.Title, given.Title, set.Has(dems.ParamTitle))
 	replace(&d.Venue, given.Venue, set.Has(dems.ParamVenue))
 	replace(&d.Description, given.Description, set.Has(dems.ParamDescription))

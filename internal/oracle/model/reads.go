@@ -26,7 +26,9 @@ func (s State) getBooking(c *dems.Command) (State, dems.Result) {
 func (s State) wallet(e *event, customer dems.UserID) (tickets []dems.Ticket) {
 	for _, t := range e.ticketsOf(customer) {
 		shown := t.brief()
-		shown.Event, shown.Category, shown.OrderID = e.key, t.category, t.order
+		shown.Event = e.key
+		shown.Category = t.category
+		shown.OrderID = t.order
 		shown.Split = s.isInSplitParty(e, t)
 		tickets = append(tickets, shown)
 	}

@@ -285,7 +285,9 @@ func (s State) admit(key dems.EventKey, removed *event, parties []party) (State,
 		if !s.hallOf(e).Keeps(removed.hall(), p.shown()) {
 			p.places = ""
 		}
-		if s = s.book(key, p); s.find(key).available(p.category) < 0 {
+
+		s = s.book(key, p)
+		if s.find(key).available(p.category) < 0 {
 			return s, dems.EventFull
 		}
 	}

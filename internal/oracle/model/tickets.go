@@ -53,13 +53,19 @@ func (t ticket) brief() dems.Ticket {
 // answer returns the result of an operation after which the ticket is t.
 func (t ticket) answer(key dems.EventKey, outcome dems.Outcome) dems.Result {
 	shown := t.brief()
-	shown.Event, shown.Customer, shown.Category, shown.OrderID, shown.By = key, t.customer, t.category, t.order, t.scanner
+	shown.Event = key
+	shown.Customer = t.customer
+	shown.Category = t.category
+	shown.OrderID = t.order
+	shown.By = t.scanner
 	return dems.Result{Outcome: outcome, Tickets: []dems.Ticket{shown}}
 }
 
 // unscanned returns the ticket without a check-in.
 func (t ticket) unscanned() ticket {
-	t.scanner, t.scanned, t.isOutside = dems.UserID{}, 0, false
+	t.scanner = dems.UserID{}
+	t.scanned = 0
+	t.isOutside = false
 	return t
 }
 

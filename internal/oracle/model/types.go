@@ -136,7 +136,14 @@ func (c claim) seatByType(e *event) {
 // the claim specifies a ticket: by seat number and ticket type, by seat number, by type, or not at all. Age breaks
 // ties. For example, if Adult, Child, Adult shrinks to one Child, the second ticket stays unless another one is used.
 func (c claim) leaving(all []ticket, of seat) (positions []int) {
-	const byBoth, byPlace, byType, displaced, notNamed, unused = 0, 1, 2, 3, 4, 5
+	const (
+		byBoth = iota
+		byPlace
+		byType
+		displaced
+		notNamed
+		unused
+	)
 
 	turns := map[int]int{} // the rank of each ticket, by index; the lowest ones stay
 	for at, t := range all {

@@ -152,7 +152,9 @@ func (h Hall) divided(category string, size int) []string {
 		if len(slices.Concat(runs...)) >= size && slices.Compare(flaws(runs, skips), least) < 0 {
 			best, least = runs, flaws(runs, skips)
 		}
-		if tried += len(runs); tried >= 128 {
+
+		tried += len(runs)
+		if tried >= 128 {
 			break
 		}
 	}
@@ -168,13 +170,17 @@ func (h Hall) gathered(first []Place, size int) (runs [][]Place, skips int) {
 			return rows < front || rows > back || sideways(gap[:1], first) > 64 || slices.Contains(slices.Concat(runs...), gap[0])
 		})
 		if len(open) == 0 {
-			front, back, skips = front-1, back+1, skips+1
+			front--
+			back++
+			skips++
 			continue
 		}
 
 		next := largestFirst(open, max(2, size-len(slices.Concat(runs...))))[0]
 		rows, _ := h.behind(next[0], first[0])
-		runs, front, back = append(runs, next), min(front, rows-1), max(back, rows+1)
+		runs = append(runs, next)
+		front = min(front, rows-1)
+		back = max(back, rows+1)
 	}
 	return runs, skips
 }
