@@ -33,7 +33,12 @@ func ParseName(text string) (string, error) {
 // disturbsLine reports whether r can change how the text around a name is displayed. Joiners and direction marks can't,
 // and Persian and Indic names need them.
 func disturbsLine(r rune) bool {
-	const lineSeparator, lastOverride, firstIsolate, lastIsolate = '\u2028', '\u202e', '\u2066', '\u2069'
+	const (
+		lineSeparator = '\u2028'
+		lastOverride  = '\u202e'
+		firstIsolate  = '\u2066'
+		lastIsolate   = '\u2069'
+	)
 	return unicode.IsControl(r) || r >= lineSeparator && r <= lastOverride || r >= firstIsolate && r <= lastIsolate
 }
 

@@ -69,7 +69,8 @@ func (u Usher) divide(z *zone, size int) []Place {
 	// The largest gaps make the fewest groups and leave the fewest alone, but they may be anywhere.
 	var ideal division
 	for g := range h.gapsBy(z, sizes{}, size-1) {
-		if ideal.add(p.runOf(z, g)); ideal.places >= size {
+		ideal.add(p.runOf(z, g))
+		if ideal.places >= size {
 			break
 		}
 	}

@@ -46,7 +46,9 @@ func (n *nearby) isNearer(other *nearby) bool {
 
 // begin centres v on run, and lists the gaps in its row.
 func (v *vicinity) begin(run []Place) {
-	v.row, v.extent, v.gaps = v.hall.plan.rowOf(run[0]), v.hall.plan.extentOf(run), v.gaps[:0]
+	v.row = v.hall.plan.rowOf(run[0])
+	v.extent = v.hall.plan.extentOf(run)
+	v.gaps = v.gaps[:0]
 	v.look(0)
 }
 

@@ -52,7 +52,8 @@ func (k *key) acceptsCode(id cluster.ID, address, typed string, now time.Time) b
 // normalizeCode undoes what happens to a code when it is typed or pasted.
 func normalizeCode(typed string) string {
 	return strings.Map(func(r rune) rune {
-		switch r = unicode.ToUpper(r); {
+		r = unicode.ToUpper(r)
+		switch {
 		case r == 'O':
 			return '0'
 		case r == 'I', r == 'L':

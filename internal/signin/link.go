@@ -49,7 +49,9 @@ func (k *key) open(id cluster.ID, link string, now time.Time) (visit Visit, isVa
 	if err != nil || len(fields) != 3 {
 		return Visit{}, false
 	}
-	made, event, address := fields[0], fields[1], fields[2]
+	made := fields[0]
+	event := fields[1]
+	address := fields[2]
 
 	seconds, err := strconv.ParseInt(made, 10, 64)
 	if age := now.Sub(time.Unix(seconds, 0)); err != nil || age < -clockSkew || age > proofLifetime {

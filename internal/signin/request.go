@@ -80,7 +80,9 @@ func (s *Service) render(visit Visit) *message.Message {
 	}
 
 	// The message goes to the canonical address, because that is the one which the code proves.
-	site, address, now := s.config.Mailer.Site(), visit.Address.Canonical, time.Now()
+	site := s.config.Mailer.Site()
+	address := visit.Address.Canonical
+	now := time.Now()
 	link := site.URL + "/#" + LinkPrefix + active.seal(id, visit, now)
 	return site.SignIn(message.Header{To: address, Date: now}, active.code(id, address, now), link)
 }

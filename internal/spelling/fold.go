@@ -140,7 +140,8 @@ func appendFoldedASCII(dst []byte, text string) (extended []byte, rest string) {
 // FoldedWords returns the folded words of a search text. It drops the dot of an initial, so "J. Smith" finds John Smith.
 func FoldedWords(text string) (words []string) {
 	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return folded(r) == " " }) {
-		if word = strings.TrimRight(string(AppendFolded(nil, word)), "."); word != "" {
+		word = strings.TrimRight(string(AppendFolded(nil, word)), ".")
+		if word != "" {
 			words = append(words, word)
 		}
 	}

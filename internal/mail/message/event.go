@@ -55,7 +55,8 @@ func (e Event) summary() string { return join(", ", e.title(), formatDay(e.first
 
 // when returns the event's days and times, as the clock at the venue shows them.
 func (e Event) when() string {
-	day, start, end := formatDay(e.firstDay(), dayLayout), e.StartTime.String(), e.EndTime.String()
+	day := formatDay(e.firstDay(), dayLayout)
+	start, end := e.StartTime.String(), e.EndTime.String()
 	if start == "" && !e.Key.ID.IsOwn() {
 		start = e.Key.ID.Slot.String()
 	}

@@ -91,7 +91,9 @@ func checkArguments(command *cobra.Command, given []string) error {
 		if strings.HasPrefix(name, "--") {
 			break
 		}
-		if most++; name == "EVENT" {
+
+		most++
+		if name == "EVENT" {
 			most++
 		}
 		if most > len(given) && name[0] != '[' && (name != "EVENT" || len(given) == 0) {

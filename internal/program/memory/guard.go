@@ -98,7 +98,8 @@ func (h *heapLimits) add(limit int64) (lift func()) {
 	return func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if h.active--; h.active == 0 {
+		h.active--
+		if h.active == 0 {
 			debug.SetMemoryLimit(h.original)
 		}
 	}

@@ -83,7 +83,8 @@ func (r *Range) Entries() iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		for c := cluster.NewReader(r.Encoded); len(c.Data()) > 0; {
 			var entry Entry
-			if entryFields(c, &entry); c.Err() != nil || !yield(entry) {
+			entryFields(c, &entry)
+			if c.Err() != nil || !yield(entry) {
 				return
 			}
 		}
