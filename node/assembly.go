@@ -76,8 +76,11 @@ func (n *Node) assemble() error {
 // openState loads the state from the data directory, and creates the components that apply the Raft log or store what
 // results from it. self is the adapter through which the repair.Manager calls the node.
 func (n *Node) openState(self repair.Node) (err error) {
-	config, marker, phase := n.config, &n.folder.Marker, n.phase
-	dir, node := config.DataDir, cluster.Incarnation{Node: marker.ID, Number: marker.Incarnation}
+	config := n.config
+	phase := n.phase
+	dir := config.DataDir
+	marker := &n.folder.Marker
+	node := cluster.Incarnation{Node: marker.ID, Number: marker.Incarnation}
 
 	n.clock = clock.New(clock.Config{Self: config.ID, Own: config.Now, Read: n.peers.TimeOf, Logger: config.Logger})
 	n.state = state.New(node, config.Cities, marker.Backup, phase, bugs.NewWatch(config.Logger))

@@ -226,7 +226,8 @@ func (w *writer) publish() { w.published.Store(&view{w.end, w.checkpoints, w.ope
 // hold keeps record in memory until the gap before it is closed. If the held records would exceed limit bytes, it drops
 // the earlier ones, which then have to be fetched from the peers too.
 func (l *log) hold(record fsm.Record, limit int) {
-	if l.heldBytes += len(record.Line); l.heldBytes > limit {
+	l.heldBytes += len(record.Line)
+	if l.heldBytes > limit {
 		l.held, l.heldBytes = nil, len(record.Line)
 	}
 	l.held = append(l.held, record)

@@ -245,7 +245,9 @@ func (l *Logs) startFetching(ctx context.Context, log *log, wanted *position) er
 	if err := writer.flush(); err != nil {
 		return err
 	}
-	log.writer, log.replay, log.restored = nil, nil, wanted
+	log.writer = nil
+	log.replay = nil
+	log.restored = wanted
 	log.publishGap(false, false)
 	l.config.Logger.Info("fetching missing city log records from the other nodes",
 		"city", log.city, "path", log.path, "from", writer.end.records)
@@ -256,7 +258,10 @@ func (l *Logs) startFetching(ctx context.Context, log *log, wanted *position) er
 // resume takes back the writer of a log whose repair has finished, and appends the records that were held meanwhile.
 func (l *Logs) resume(ctx context.Context, f fetched) error {
 	restored, held := f.log.restored, f.log.held
-	f.log.writer, f.log.restored, f.log.held, f.log.heldBytes = f.writer, nil, nil, 0
+	f.log.writer = f.writer
+	f.log.restored = nil
+	f.log.held = nil
+	f.log.heldBytes = 0
 	if f.err != nil {
 		return f.err
 	}

@@ -75,7 +75,8 @@ func (p *drainedPipeline) forward() {
 		case answer := <-p.AppendPipeline.Consumer():
 			p.observe(answer)
 
-			if waiting = append(waiting, answer); len(waiting) > maxUnconsumed {
+			waiting = append(waiting, answer)
+			if len(waiting) > maxUnconsumed {
 				_ = p.AppendPipeline.Close() // p.Close closes it again and returns the error
 				return
 			}

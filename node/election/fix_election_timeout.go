@@ -69,7 +69,9 @@ func (p *patience) adjust() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	running, before, write := p.raft.get(), p.timeout, p.watchdog.slowest()
+	running := p.raft.get()
+	before := p.timeout
+	write := p.watchdog.slowest()
 	timeout := max(p.config.HeartbeatTimeout, electionWrites*write, answerFactor*p.answer)
 	if running == nil || timeout == before {
 		return

@@ -36,7 +36,8 @@ type watchdog struct {
 // write calls do, which writes to the log, and records its duration, even if do ends the goroutine.
 func (w *watchdog) write(do func() error) error {
 	w.mu.Lock()
-	if w.writing++; w.writing == 1 {
+	w.writing++
+	if w.writing == 1 {
 		w.since = time.Now()
 	}
 	w.mu.Unlock()

@@ -105,7 +105,8 @@ func (m *Manager) replaceDeleted(
 		}
 
 		who := cluster.Incarnation{Node: member.ID, Number: member.Incarnation}
-		if since[who] = before[who]; since[who].IsZero() {
+		since[who] = before[who]
+		if since[who].IsZero() {
 			since[who] = time.Now()
 		}
 		if time.Since(since[who]) < deletionGrace {

@@ -121,7 +121,9 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 	if !marked { // this is the first start, and initialize will write node.json
 		marker = Marker{Format: markerFormat, ID: config.ID, Incarnation: 1, Cities: config.Cities.String()}
 		if restored != nil {
-			marker.Format, marker.Cities, marker.Backup = restored.Format, restored.Cities, restored.Backup
+			marker.Format = restored.Format
+			marker.Cities = restored.Cities
+			marker.Backup = restored.Backup
 			marker.Lacks = restored.Lacks
 		}
 	}
@@ -153,7 +155,9 @@ func openLocked(ctx context.Context, config Config) (*Folder, error) {
 	folder.Log = &Log{
 		bolt: bolt, path: path, dir: config.Dir, fail: config.Fail, observe: config.Observe, writing: config.Writing,
 	}
-	folder.Log.deletion, folder.Snapshots.deletion, folder.marking.deletion = folder.Deletion, folder.Deletion, folder.Deletion
+	folder.Log.deletion = folder.Deletion
+	folder.Snapshots.deletion = folder.Deletion
+	folder.marking.deletion = folder.Deletion
 	folder.Log.noteRaise(folder.Extent.raise)
 	folder.Log.marking, folder.Snapshots.marking = folder.marking, folder.marking
 	if err = folder.initialize(&config, marked, restored); err != nil {

@@ -49,9 +49,14 @@ func (p page) element(i int, isBranch bool) (e element, fits bool) {
 
 	var offset, keySize, valueSize uint64
 	if isBranch {
-		offset, keySize, e.child = field(0), field(1), binary.NativeEndian.Uint64(p[at+8:])
+		offset = field(0)
+		keySize = field(1)
+		e.child = binary.NativeEndian.Uint64(p[at+8:])
 	} else {
-		e.flags, offset, keySize, valueSize = field(0), field(1), field(2), field(3)
+		e.flags = field(0)
+		offset = field(1)
+		keySize = field(2)
+		valueSize = field(3)
 	}
 	if offset+keySize+valueSize > uint64(len(p)-at) {
 		return element{}, false

@@ -62,7 +62,9 @@ func (e snapshotError) Unwrap() error { return e.error }
 // examine makes reading begin with the newest snapshot in s.all. It finds out how far the log continues from there, and
 // which entries are lost.
 func (s *Stopped) examine(ctx context.Context) error {
-	s.base, s.loss, s.salvaged = election.SnapshotName{}, nil, nil
+	s.base = election.SnapshotName{}
+	s.loss = nil
+	s.salvaged = nil
 	if len(s.all) > 0 {
 		s.base = s.all[0]
 	}

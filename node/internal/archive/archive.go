@@ -72,7 +72,9 @@ type Archive struct {
 
 // Open opens the level-1 records, the sealed segments and the rendered city logs in config.Dir.
 func Open(config Config) (_ *Archive, err error) {
-	a, dir, peers := &Archive{config: config}, config.Dir, joinedPeers{config.Peers}
+	a := &Archive{config: config}
+	dir := config.Dir
+	peers := joinedPeers{config.Peers}
 	isReady := func() bool { return config.Phase.Ready.Load() && !a.awaitsDrop() }
 
 	var state cluster.History

@@ -96,7 +96,8 @@ func (w *Watch) Run(ctx context.Context) {
 		tick = idleTick
 		var hanging []string
 		for _, t := range w.all() {
-			switch w.check(t, passed); {
+			w.check(t, passed)
+			switch {
 			case t.hangs:
 				hanging = append(hanging, t.work.Name())
 			case t.stalledFor > 0:
@@ -118,7 +119,9 @@ func (w *Watch) all() []*Task {
 // logs the stacks of all goroutines and reports the hang.
 func (w *Watch) check(t *Task, passed time.Duration) {
 	if step := t.step.Load(); step == resting || step != t.seen {
-		t.seen, t.stalledFor, t.hangs = step, 0, false
+		t.seen = step
+		t.stalledFor = 0
+		t.hangs = false
 		return
 	}
 

@@ -89,7 +89,9 @@ func (c *Changer) KeepOffsets(ctx context.Context) {
 			continue
 		}
 
-		term, asked, due = member.Term(), names, time.Now().Add(offsetsRetry)
+		term = member.Term()
+		asked = names
+		due = time.Now().Add(offsetsRetry)
 		if c.renewOffsets(ctx) {
 			due = time.Now().Add(offsetsLifetime)
 		}

@@ -110,7 +110,9 @@ func (c *Clock) readAll(ctx context.Context, voters []cluster.NodeID, recent tim
 
 	if _, ok := c.estimate(readings, voters, len(voters)); ok {
 		c.mu.Lock()
-		c.readings, c.voters, c.lastRound = readings, voters, time.Now()
+		c.readings = readings
+		c.voters = voters
+		c.lastRound = time.Now()
 		c.mu.Unlock()
 	}
 }

@@ -200,7 +200,8 @@ func isFatal(ctx context.Context, err error) bool {
 
 // checkInvariants returns an *Obstacle if the state of r is broken in a way that raising capacities doesn't repair.
 func (a *archive) checkInvariants(ctx context.Context, r *archiveReplay) error {
-	if r.settle(); r.breach == nil {
+	r.settle()
+	if r.breach == nil {
 		return nil
 	}
 

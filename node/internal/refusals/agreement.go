@@ -300,7 +300,8 @@ func (a *Agreement) surveyIfDue(ctx context.Context, entry *raft.Log) error {
 	began := time.Now()
 	a.heard = nil
 	for timeout := firstAskTimeout; time.Since(began) < surveyTimeout; timeout = min(2*timeout, maxAskTimeout) {
-		if a.ask(ctx, timeout, a.hasHeardMajority); a.hasHeardMajority() {
+		a.ask(ctx, timeout, a.hasHeardMajority)
+		if a.hasHeardMajority() {
 			break
 		}
 		if !wait.For(ctx, timeout/10) {
@@ -347,7 +348,8 @@ func (a *Agreement) ask(ctx context.Context, timeout time.Duration, isEnough fun
 
 	for said := range a.testimonies(ctx) {
 		a.heard = slices.DeleteFunc(a.heard, func(old cluster.Testimony) bool { return old.Node.Node == said.Node.Node })
-		if a.heard = append(a.heard, said); isEnough() {
+		a.heard = append(a.heard, said)
+		if isEnough() {
 			return
 		}
 	}

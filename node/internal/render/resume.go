@@ -47,7 +47,9 @@ func (l *log) resume(newest uint64) error {
 		l.Stage = rendered.Following
 	}
 
-	l.size, l.buffer, l.buffered = found.size, nil, l.Next
+	l.size = found.size
+	l.buffer = nil
+	l.buffered = l.Next
 	return nil
 }
 

@@ -69,7 +69,9 @@ func (g *Guard) ask(ctx context.Context, current leadership) (c comparison) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 
-	self, own, voters := g.config.Self.Node, g.config.Committed.Lineage(), g.config.Node.Voters()
+	self := g.config.Self.Node
+	own := g.config.Committed.Lineage()
+	voters := g.config.Node.Voters()
 	answerOf := func(ctx context.Context, voter cluster.Incarnation) answer {
 		if voter.Node == self {
 			return answer{answered: true, committed: own}
