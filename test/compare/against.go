@@ -192,7 +192,9 @@ func (p *programs) farFigures(ctx context.Context, url string, f figures) error 
 		return err
 	}
 
-	f[farSingle], f[farPaced], f[farRate] = single.Latency.P50, paced.Latency.P50, full.Rate
+	f[farSingle] = single.Latency.P50
+	f[farPaced] = paced.Latency.P50
+	f[farRate] = full.Rate
 	return p.checkFar(single.Latency.P50)
 }
 

@@ -227,7 +227,9 @@ func measureArrivals(ctx context.Context, s settings, side arrivalSide, visitors
 		if err := e.group.inspect(f); err != nil {
 			return err
 		}
-		if e.wasKilled = f[processesKilled] > 0; e.wasKilled {
+
+		e.wasKilled = f[processesKilled] > 0
+		if e.wasKilled {
 			return nil // the costs of a dead process can't be read
 		}
 		return err

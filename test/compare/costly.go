@@ -53,7 +53,9 @@ func chooseCases(list string) (roles []costly.Role, err error) {
 		for _, c := range all {
 			full := role.Name + "/" + c.Name
 			known = append(known, full)
-			matched[full], matched[role.Name], matched[c.Name] = true, true, true
+			matched[full] = true
+			matched[role.Name] = true
+			matched[c.Name] = true
 			if slices.Contains(names, full) || slices.Contains(names, role.Name) || slices.Contains(names, c.Name) {
 				role.Cases = append(role.Cases, c)
 			}

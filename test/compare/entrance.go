@@ -51,7 +51,8 @@ type entrance struct {
 func (s *settings) setEntrances(list string) error {
 	s.entrances = nil
 	for kind := range strings.SplitSeq(list, ",") {
-		if kind = strings.TrimSpace(kind); !slices.Contains(entranceKinds, kind) {
+		kind = strings.TrimSpace(kind)
+		if !slices.Contains(entranceKinds, kind) {
 			return fmt.Errorf("%q is not one of %s", kind, strings.Join(entranceKinds, ", "))
 		}
 		s.entrances = append(s.entrances, kind)

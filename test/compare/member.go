@@ -44,7 +44,9 @@ func runMember(ctx context.Context, args []string, stdout io.Writer) error {
 		return err
 	}
 	config := embed.NewConfig() // fsync is on unless UnsafeNoFsync is set
-	config.Name, config.Dir, config.InitialCluster = name, dir, cluster
+	config.Name = name
+	config.Dir = dir
+	config.InitialCluster = cluster
 	clientURL, peerURL := url.URL{Scheme: "http", Host: client}, url.URL{Scheme: "http", Host: peer}
 	config.ListenClientUrls, config.AdvertiseClientUrls = []url.URL{clientURL}, []url.URL{clientURL}
 	config.ListenPeerUrls, config.AdvertisePeerUrls = []url.URL{peerURL}, []url.URL{{Scheme: "http", Host: advertised}}
@@ -161,7 +163,9 @@ func (c *cluster) leader(ctx context.Context, client *clientv3.Client) *member {
 		if err != nil || status.Leader == 0 || agreed != 0 && status.Leader != agreed {
 			return nil
 		}
-		if agreed = status.Leader; status.Header.MemberId == status.Leader {
+
+		agreed = status.Leader
+		if status.Header.MemberId == status.Leader {
 			leader = m
 		}
 	}

@@ -62,8 +62,10 @@ func sellHall(ctx context.Context, s settings, running service, choice hall.Choi
 func writePlaces(w io.Writer, s settings, turns []turn) error {
 	var besidePostgres, besideCounted []turn
 	for _, t := range turns {
-		picked, best, counted, peer := t[0], t[1], t[2], t[3]
-		besidePostgres, besideCounted = append(besidePostgres, turn{picked, peer}), append(besideCounted, turn{best, counted})
+		picked, peer := t[0], t[3]
+		besidePostgres = append(besidePostgres, turn{picked, peer})
+		best, counted := t[1], t[2]
+		besideCounted = append(besideCounted, turn{best, counted})
 	}
 	if err := writeOrders(w, s, besidePostgres); err != nil {
 		return err

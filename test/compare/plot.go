@@ -81,7 +81,9 @@ func drawCurves(points []point) ([]byte, error) {
 // newPanel plots one percentile of every system.
 func newPanel(title string, points []point, latency func(point) float64) (*plot.Plot, error) {
 	panel := plot.New()
-	panel.Title.Text, panel.X.Label.Text, panel.Y.Label.Text = title, "bookings a second", "milliseconds"
+	panel.Title.Text = title
+	panel.X.Label.Text = "bookings a second"
+	panel.Y.Label.Text = "milliseconds"
 	stylePanel(panel)
 
 	for i, curve := range bySystem(points) {
@@ -124,7 +126,8 @@ func stylePanel(panel *plot.Plot) {
 
 // scaleAxes gives every panel of the same points the same axes. Both end at round numbers.
 func scaleAxes(panel *plot.Plot, points []point) {
-	highestRate, fastest, slowest := 0.0, math.Inf(1), 0.0
+	highestRate := 0.0
+	fastest, slowest := math.Inf(1), 0.0
 	for _, p := range points {
 		highestRate = max(highestRate, p.rate)
 		fastest, slowest = min(fastest, p.p50, p.p99), max(slowest, p.p50, p.p99)
@@ -138,7 +141,9 @@ func scaleAxes(panel *plot.Plot, points []point) {
 		rate := float64(i) * step
 		rates = append(rates, plot.Tick{Value: rate, Label: grouped(rate)})
 	}
-	panel.X.Tick.Marker, panel.X.Min, panel.X.Max = rates, 0, rates[len(rates)-1].Value
+	panel.X.Tick.Marker = rates
+	panel.X.Min = 0
+	panel.X.Max = rates[len(rates)-1].Value
 
 	var latencies plot.ConstantTicks
 	for _, latency := range roundNumbers(fastest, slowest) {
@@ -174,7 +179,12 @@ func curveStyle(curve int) (draw.LineStyle, draw.GlyphStyle) {
 
 // drawLegend names the curves in rows below the panels, where it hides no point.
 func drawLegend(page draw.Canvas, points []point, style text.Style) {
-	const sample, gap, inRow, rowHeight = 24, 14, 3, 16
+	const (
+		sample    = 24
+		gap       = 14
+		inRow     = 3
+		rowHeight = 16
+	)
 	style.XAlign, style.YAlign = text.XLeft, text.YCenter
 
 	// A reader's fallback font may be wider.

@@ -184,7 +184,9 @@ func (p *programs) bench(ctx context.Context, url string, args ...string) (bench
 	result := report.benched
 	for _, kind := range report.Kinds {
 		if kind.Operation == "bookEvent" {
-			result.Operations, result.Rate, result.Latency = kind.Operations, kind.Rate, kind.Latency
+			result.Operations = kind.Operations
+			result.Rate = kind.Rate
+			result.Latency = kind.Latency
 		}
 	}
 	fmt.Fprintf(p.stderr, "  %.0f/s, p50 %.1f ms, p99 %.1f ms\n", result.Rate, result.Latency.P50, result.Latency.P99)

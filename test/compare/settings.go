@@ -202,7 +202,8 @@ func (s *settings) flags() *flag.FlagSet {
 
 func (s *settings) setOnly(list string) error {
 	for part := range strings.SplitSeq(list, ",") {
-		if part = strings.TrimSpace(part); !slices.Contains(parts, part) {
+		part = strings.TrimSpace(part)
+		if !slices.Contains(parts, part) {
 			return fmt.Errorf("%q is not one of %s", part, strings.Join(parts, ", "))
 		}
 		s.only = append(s.only, part)

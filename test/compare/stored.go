@@ -120,7 +120,9 @@ func (p *programs) snapshotFigures(ctx context.Context, dataDir, url string, std
 		return err
 	}
 
-	f[snapshotsRate], f[snapshotsP99], f[snapshotsP999] = got.Rate, got.Latency.P99, got.Latency.P999
+	f[snapshotsRate] = got.Rate
+	f[snapshotsP99] = got.Latency.P99
+	f[snapshotsP999] = got.Latency.P999
 	f[snapshotsPeak] = float64(node.peak) / mebibyte
 	f[snapshotsSeconds], f[snapshotsTaken] = got.Seconds, float64(snapshots)
 

@@ -80,7 +80,9 @@ func (c *conn) roundTrip(giveUpAt time.Time, silent func(*conn), requests ...req
 			c.giveUp(x)
 			return x.responses
 		}
-		if pause = probeAfter - c.silence(); pause <= 0 {
+
+		pause = probeAfter - c.silence()
+		if pause <= 0 {
 			pause = probeAfter
 			if silent != nil {
 				silent(c)

@@ -134,7 +134,8 @@ func (t *tab) prepare(ctx context.Context, opens time.Time) func() visit.Step {
 func (c *Crowd) buy(ctx context.Context, v *visitor, mapOpening func() visit.Step, report func(error)) {
 	t := v.tab
 	clicked := receive(ctx, v.click)
-	if v.err = t.play(ctx, mapOpening()); v.err != nil {
+	v.err = t.play(ctx, mapOpening())
+	if v.err != nil {
 		v.waited = time.Since(clicked)
 		return
 	}

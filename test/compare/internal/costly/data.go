@@ -26,10 +26,12 @@ const (
 )
 
 const (
-	manager, shop, fan = "TORM:costly", "TORS:costly", "TORC:fan"
-	galaPath           = "/v1/events/conference/TOR:gala"
-	stadium            = "TOR:stadium" // a plan, and its event
-	stadiumPath        = "/v1/events/conference/" + stadium
+	manager     = "TORM:costly"
+	shop        = "TORS:costly"
+	fan         = "TORC:fan"
+	galaPath    = "/v1/events/conference/TOR:gala"
+	stadium     = "TOR:stadium" // a plan, and its event
+	stadiumPath = "/v1/events/conference/" + stadium
 )
 
 // day returns the date of a day of the programme, which begins next year.

@@ -152,7 +152,9 @@ func (s *selling) book(ctx context.Context, conn *pgx.Conn, e *event, city strin
 		events: []string{e.name, e.name}, categories: categories, seats: []int32{seatsOfItem, seatsOfItem},
 	}
 	if s.picked {
-		o.events, o.categories, o.seats = o.events[:1], []string{hall.Category}, []int32{hall.Party}
+		o.events = o.events[:1]
+		o.categories = []string{hall.Category}
+		o.seats = []int32{hall.Party}
 		o.picks = hall.PicksOf(count)
 	}
 

@@ -39,7 +39,9 @@ func Open(ctx context.Context, address string) (peer.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	options.PoolSize, options.PoolTimeout, options.ReadTimeout = poolSize, time.Minute, 2*replicaTimeout
+	options.PoolSize = poolSize
+	options.PoolTimeout = time.Minute
+	options.ReadTimeout = 2 * replicaTimeout
 	same := *options
 
 	s := &store{orders: goredis.NewClient(options), reads: goredis.NewClient(&same)}

@@ -100,12 +100,17 @@ func seatsOf(told []order) (seats []seat) {
 // checkRules finds seats that should have been refused, and refusals without a cause. No seat becomes free during a
 // rush, so the cause of a refusal is still there at the end.
 func (f *findings) checkRules(told []order, promised []seat) {
-	ofCategory, ofCustomer, issued := map[string]int{}, map[string]int{}, map[int]bool{}
+	ofCategory := map[string]int{}
+	ofCustomer := map[string]int{}
+	issued := map[int]bool{}
 	for _, s := range promised {
-		if ofCategory[s.Category]++; ofCategory[s.Category] == capacities[s.Category]+1 {
+		ofCategory[s.Category]++
+		if ofCategory[s.Category] == capacities[s.Category]+1 {
 			f.add("%s is oversold", s.Category)
 		}
-		if ofCustomer[s.CustomerID]++; ofCustomer[s.CustomerID] == seatsPerCustomer+1 {
+
+		ofCustomer[s.CustomerID]++
+		if ofCustomer[s.CustomerID] == seatsPerCustomer+1 {
 			f.add("%s has more than %d seats", s.CustomerID, seatsPerCustomer)
 		}
 		if s.Ticket != 0 && issued[s.Ticket] {
