@@ -48,7 +48,9 @@ func (l *load) next() dems.Command {
 	l.operations++
 
 	if l.operations <= events {
-		command.Op, command.Event, command.Capacity = dems.AddEvent, eventOf(l.operations-1), customers
+		command.Op = dems.AddEvent
+		command.Event = eventOf(l.operations - 1)
+		command.Capacity = customers
 		command.By = dems.UserID{City: command.Event.ID.City, Role: dems.Manager, Number: 1}
 		return command
 	}
@@ -58,7 +60,9 @@ func (l *load) next() dems.Command {
 	command.Customer = command.By
 
 	if booked := &l.booked[number]; booked.Valid() {
-		command.Op, command.Event, *booked = dems.CancelEvent, *booked, dems.EventKey{}
+		command.Op = dems.CancelEvent
+		command.Event = *booked
+		*booked = dems.EventKey{}
 	} else {
 		*booked = eventOf(mathrand.IntN(events))
 		command.Op, command.Event = dems.BookEvent, *booked

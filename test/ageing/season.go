@@ -55,7 +55,8 @@ func (t *theatre) send(ctx context.Context, commands []dems.Command, want dems.C
 	for some := range slices.Chunk(commands, cluster.MaxBatchCommands) {
 		t.now = t.now.Add(4 * time.Hour)
 		for i := range some {
-			if some[i].Time = t.now; some[i].Op.Mutates() {
+			some[i].Time = t.now
+			if some[i].Op.Mutates() {
 				some[i].Key = rand.Text()
 			}
 		}

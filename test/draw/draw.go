@@ -104,7 +104,9 @@ func Command(t *rapid.T) dems.Command {
 			}
 		case dems.ParamAll:
 			if own(t) {
-				c.All, c.Code, c.Ticket = true, dems.TicketCode{}, 0
+				c.All = true
+				c.Code = dems.TicketCode{}
+				c.Ticket = 0
 			}
 		case dems.ParamOrderID:
 			c.OrderID = OrderID(t)
@@ -172,7 +174,9 @@ func Affected(t *rapid.T) dems.Affected {
 		affected.Cause = rapid.SampledFrom([]dems.Cause{dems.NoTarget, "event_full"}).Draw(t, "cause")
 	}
 	if rapid.Bool().Draw(t, "rebooked") {
-		affected.Outcome, affected.Event, affected.Cause = dems.Rebooked, Event(t), ""
+		affected.Outcome = dems.Rebooked
+		affected.Event = Event(t)
+		affected.Cause = ""
 		affected.FormerPlaces = maybePlaces(t, affected.Seats)
 	}
 	return affected

@@ -43,11 +43,16 @@ func Example(t testing.TB, op dems.Op) dems.Command {
 // No event meets its preconditions.
 func ExtendedRequest(op dems.Op) dems.Request {
 	r := ExampleRequest(op)
-	r.Title, r.Venue, r.Description = `Café "Zoë"; 東京`, "<Hall 1>", "One line,\nand another."
-	r.StartTime, r.EndTime, r.OfferSeconds = "09:00", "11:30", "300"
+	r.Title = `Café "Zoë"; 東京`
+	r.Venue = "<Hall 1>"
+	r.Description = "One line,\nand another."
+	r.StartTime, r.EndTime = "09:00", "11:30"
+	r.OfferSeconds = "300"
 	r.Opens, r.Closes = "2019-01-01T10:00:00Z", "2019-05-10T08:30:00.5Z"
 	r.IfMatch, r.IfNoneMatch = "7", "*"
-	r.Seats, r.Category, r.State = "2", "stalls", "held"
+	r.Seats = "2"
+	r.Category = "stalls"
+	r.State = "held"
 	r.Bookings, r.To = "rebook", "conference/TORA110519"
 	r.Version, r.OverLimit = "815", "true"
 	r.ScannedAt, r.CheckedIn = "2019-05-10T08:45:00.25Z", "2019-05-10T08:45:00.25Z"

@@ -42,7 +42,9 @@ func Party(t *rapid.T) dems.Party {
 		Seats: rapid.Uint32Range(1, dems.MaxSeats).Draw(t, "seats"), Category: Maybe(t, "category", Category),
 		OrderID: Maybe(t, "order", OrderID), Ticket: rapid.Uint64().Draw(t, "ticket"),
 	}
-	party.Places, party.Apart, party.Split = maybePlaces(t, party.Seats), own(t), own(t)
+	party.Places = maybePlaces(t, party.Seats)
+	party.Apart = own(t)
+	party.Split = own(t)
 	party.TicketTypes = maybeTypes(t, party.Seats)
 	return party
 }
@@ -61,7 +63,9 @@ func Ticket(t *rapid.T) dems.Ticket {
 		Category: Maybe(t, "category", Category), OrderID: Maybe(t, "order", OrderID),
 	}
 	if rapid.Bool().Draw(t, "checked in") {
-		ticket.Customer, ticket.CheckedIn, ticket.By = User(t, dems.Customer), Time(t), User(t, dems.Manager)
+		ticket.Customer = User(t, dems.Customer)
+		ticket.CheckedIn = Time(t)
+		ticket.By = User(t, dems.Manager)
 		ticket.Outside = rapid.Bool().Draw(t, "outside")
 	}
 	ticket.Place, ticket.TicketType = Maybe(t, "place", Place), TicketType(t)
@@ -74,7 +78,9 @@ func Items(t *rapid.T) (items []dems.Item) {
 		item := dems.Item{
 			Event: Event(t), Seats: rapid.Uint32Range(1, 25).Draw(t, "seats"), Category: Maybe(t, "category", Category),
 		}
-		item.Places, item.Apart, item.TicketTypes = maybePlaces(t, item.Seats), own(t), maybeTypes(t, item.Seats)
+		item.Places = maybePlaces(t, item.Seats)
+		item.Apart = own(t)
+		item.TicketTypes = maybeTypes(t, item.Seats)
 		if !slices.ContainsFunc(items, func(other dems.Item) bool { return other.Event == item.Event }) {
 			items = append(items, item)
 		}

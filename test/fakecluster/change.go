@@ -39,7 +39,9 @@ func (c *Cluster) Change(_ context.Context, change cluster.Change) (cluster.Chan
 		}
 	}
 
-	change.By, change.Time, change.Cluster = "fe1", c.nowLocked(), cluster.ID{0xc1}
+	change.By = "fe1"
+	change.Time = c.nowLocked()
+	change.Cluster = cluster.ID{0xc1}
 	for _, node := range c.machine.Registry().Nodes {
 		site := cluster.Site{Node: cluster.NodeID(node.ID), Phase: cluster.Joined, Address: node.Address}
 		change.Sites = append(change.Sites, site)
@@ -88,7 +90,9 @@ func (c *Cluster) showTopologyLocked(status *cluster.Status) {
 	for i := range status.Nodes {
 		node := &status.Nodes[i]
 		site := topology.Site(node.ID)
-		node.MaxLevel, node.Phase, node.Address = cluster.MaxLevel, site.Phase, site.Address
+		node.MaxLevel = cluster.MaxLevel
+		node.Phase = site.Phase
+		node.Address = site.Address
 		if problems := c.problems[node.ID]; problems != nil {
 			node.Problems = cluster.NewProblems(problems...)
 		}

@@ -26,7 +26,9 @@ func (c *Cluster) Changes(ctx context.Context, query frontend.ChangesQuery) (fro
 		if err != nil || page.Count > 0 || !time.Now().Before(deadline) || !wait.For(ctx, pollInterval) {
 			return page, err
 		}
-		query.Start, query.After, query.Continues = frontend.StartAfter, page.End, true
+		query.Start = frontend.StartAfter
+		query.After = page.End
+		query.Continues = true
 	}
 }
 
@@ -114,7 +116,9 @@ func fill(page *frontend.ChangePage, query *frontend.ChangesQuery, all []dems.Ch
 // Export implements frontend.Feed, after a raise.
 func (c *Cluster) Export(_ context.Context, city dems.City, begin func(frontend.Export) (io.Writer, error)) error {
 	c.mu.Lock()
-	picture, id, err := c.machine.Picture(), c.machine.Topology().Cluster, c.feedFailureLocked()
+	picture := c.machine.Picture()
+	id := c.machine.Topology().Cluster
+	err := c.feedFailureLocked()
 	c.mu.Unlock()
 	if err != nil {
 		return err

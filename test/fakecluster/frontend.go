@@ -113,9 +113,10 @@ func PipesTo(t testing.TB, frontEnds ...*FrontEnd) *http.Transport {
 type oneConnection struct{ conn net.Conn }
 
 func (l *oneConnection) Accept() (conn net.Conn, err error) {
-	if conn, l.conn = l.conn, nil; conn == nil {
+	if l.conn == nil {
 		return nil, net.ErrClosed
 	}
+	conn, l.conn = l.conn, nil
 	return conn, nil
 }
 

@@ -134,7 +134,9 @@ func (o *office) anyCommand(random *rand.Rand) dems.Command {
 // officeEvent returns an event of a type that the plain clients do not use. All are in one city and month.
 func officeEvent(number int) dems.EventKey {
 	event := testEvent(0)
-	event.Type, event.ID.Date.Month, event.ID.Date.Day = dems.EventTypes[2], 6, uint8(1+number)
+	event.Type = dems.EventTypes[2]
+	event.ID.Date.Month = 6
+	event.ID.Date.Day = uint8(1 + number)
 	return event
 }
 

@@ -80,7 +80,9 @@ func (s *simulation) issueCodes(ctx context.Context, event dems.EventKey) (map[u
 	var booked *dems.Order
 	for _, c := range []dems.Command{{Op: dems.AddEvent, Event: event, Capacity: dems.MaxSeats, Patch: patch}, order} {
 		s.probes++
-		c.By, c.Time, c.Key = managerOf(event), time.Now(), fmt.Sprint("probe-", s.probes)
+		c.By = managerOf(event)
+		c.Time = time.Now()
+		c.Key = fmt.Sprint("probe-", s.probes)
 		reply, err := s.frontEnds[0].Do(ctx, c)
 		if err != nil || reply.Result.Code != dems.OK {
 			return nil, fmt.Errorf("no tickets are issued: %v, %w", reply.Result.Code, err)

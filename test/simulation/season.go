@@ -77,7 +77,10 @@ func seasonCommand(random *rand.Rand) dems.Command {
 
 	switch choice := random.IntN(16); {
 	case choice < 4: // managers also sell what is over
-		command.Op, command.By, command.Event, command.OrderID = dems.PutOrder, managerOf(event), dems.EventKey{}, "subscription"
+		command.Op = dems.PutOrder
+		command.By = managerOf(event)
+		command.Event = dems.EventKey{}
+		command.OrderID = "subscription"
 		command.Items, command.Seconds = &[]dems.Item{{Event: event, Seats: 1}, {Event: next, Seats: 1}}, random.Uint32N(2)
 	case choice < 8:
 		command.Op = dems.BookEvent

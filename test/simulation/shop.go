@@ -42,7 +42,9 @@ type stall struct {
 // shopEvent returns an event that can replace those with lower numbers. The first two mostly have categories.
 func shopEvent(number int) dems.EventKey {
 	event := testEvent(1)
-	event.Type, event.ID.Date.Month, event.ID.Date.Day = dems.EventTypes[2], 9, uint8(1+number)
+	event.Type = dems.EventTypes[2]
+	event.ID.Date.Month = 9
+	event.ID.Date.Day = uint8(1 + number)
 	return event
 }
 
@@ -174,13 +176,17 @@ func (s *stall) commandOfLevel3(random *rand.Rand) dems.Command {
 	case choice < 46:
 		c.Op, c.Party = dems.JoinWaitlist, party
 	case choice < 49:
-		c.Op, c.Party, c.Seconds = dems.HoldSeat, party, 1+random.Uint32N(2)
+		c.Op = dems.HoldSeat
+		c.Party = party
+		c.Seconds = 1 + random.Uint32N(2)
 	case choice < 51:
 		c.Op, c.Party = dems.BookEvent, party
 	case choice < 57:
 		c.Op = dems.CancelEvent
 	case choice < 58:
-		c.Op, c.Category, c.OldEvent = dems.SwapEvent, party.Category, shopEvent(random.IntN(shopEvents))
+		c.Op = dems.SwapEvent
+		c.Category = party.Category
+		c.OldEvent = shopEvent(random.IntN(shopEvents))
 	case choice < 59:
 		c.Op = pick(random, []dems.Op{dems.ReleaseHold, dems.LeaveWaitlist})
 	case choice < 60:
@@ -244,7 +250,9 @@ func (s *stall) ticketCommand(random *rand.Rand) dems.Command {
 	case choice < 2:
 		return dems.Command{Op: dems.CancelTicket, By: agent(ticket.Customer, random), Party: dems.Party{Ticket: ticket.Number}}
 	case choice < 5:
-		c.Op, c.Code, c.Ticket = dems.UndoCheckIn, dems.TicketCode{}, ticket.Number
+		c.Op = dems.UndoCheckIn
+		c.Code = dems.TicketCode{}
+		c.Ticket = ticket.Number
 	case choice < 6:
 		c.Code[0]++
 	case choice < 7:

@@ -39,7 +39,8 @@ func (t *trace) Write(line []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	_, text, _ := bytes.Cut(line, []byte(" "))
-	if t.seen[string(text)]++; t.seen[string(text)] <= maxRepeats {
+	t.seen[string(text)]++
+	if t.seen[string(text)] <= maxRepeats {
 		t.text.Write(line)
 	}
 	return len(line), nil

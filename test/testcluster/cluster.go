@@ -205,7 +205,10 @@ func (c *Cluster) logger(name string) *slog.Logger {
 // NodeConfig returns the configuration of a node, without an endpoint.
 func (c *Cluster) NodeConfig(id cluster.NodeID) node.Config {
 	config := node.DefaultConfig()
-	config.ID, config.DataDir, config.Peers, config.Cities = id, c.Dir(id), c.flags[id], dems.DefaultCities()
+	config.ID = id
+	config.DataDir = c.Dir(id)
+	config.Peers = c.flags[id]
+	config.Cities = dems.DefaultCities()
 	config.Version, config.Logger = "test", c.logger(string(id))
 	// Short enough for tests of elections, long enough for the race detector on a busy machine.
 	config.HeartbeatTimeout, config.LeaderLease = 250*time.Millisecond, 250*time.Millisecond

@@ -103,7 +103,9 @@ func (p *Proxy) inspect(data []byte) (passed []byte, isLast bool) {
 	if len(p.awaited) == 0 || !bytes.Contains(data, []byte(p.awaited[0])) {
 		return data, false
 	}
-	if p.awaited = p.awaited[1:]; len(p.awaited) > 0 {
+
+	p.awaited = p.awaited[1:]
+	if len(p.awaited) > 0 {
 		return data, false
 	}
 	return data[:len(data)-p.withheld], true
