@@ -22,6 +22,9 @@
 // and the nodes' free space. The sampler (votes.go) provides a live view of the nodes' results. Two watches follow the
 // revocations (revocations.go), and detect that the cluster was rolled back (rollback.go).
 //
+// Package frontend/internal/outbox, which sends email to guests, is not a component. It uses a Core, and frontend/rest
+// runs it.
+//
 // # Goroutines
 //
 // Core.Run starts these goroutines, and waits for them before it returns: one that polls each node, one that forms and

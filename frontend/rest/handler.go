@@ -17,12 +17,12 @@ import (
 	"dems/access"
 	"dems/cluster"
 	"dems/frontend"
+	"dems/frontend/internal/outbox"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
 	"dems/frontend/rest/internal/batch"
 	"dems/frontend/rest/internal/failurecount"
 	"dems/frontend/rest/internal/imports"
-	"dems/frontend/rest/internal/outbox"
 )
 
 // Every request is checked in the same order, and the first error becomes the response: the route, the method, the

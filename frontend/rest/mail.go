@@ -6,9 +6,9 @@ import (
 
 	"dems"
 	"dems/cluster"
+	"dems/frontend/internal/outbox"
 	"dems/frontend/rest/internal/admission"
 	"dems/frontend/rest/internal/api"
-	"dems/frontend/rest/internal/outbox"
 	"dems/internal/contact"
 )
 

@@ -126,7 +126,7 @@ func withoutNewLevel(report string) string {
 func (p promises) brokenBy(offered promises) (report string) {
 	for _, promise := range slices.Sorted(maps.Keys(p)) {
 		_, isRequirement := requirementOf(promise)
-		isOffered := offered[promise] || offered[movedFields[promise]]
+		isOffered := offered[promise] || offered[movedFields[promise]] || offered[renamedOwners.Replace(promise)]
 		if !isOffered && !isRequirement && !offered.widens(promise) && !offered.raisesMaximum(promise) {
 			report += "\n- " + promise
 		}
@@ -152,6 +152,11 @@ var movedFields = map[string]string{
 	"JSON field level in cmd/demsctl/internal/sheets":     "JSON field level in cmd/internal/cli",
 	"JSON field level in cmd/demsctl":                     "JSON field level in cmd/internal/cli",
 }
+
+// renamedOwners rewrites the promise of a JSON field whose internal package or type has a new name.
+var renamedOwners = strings.NewReplacer(
+	" in frontend/rest/internal/outbox", " in frontend/internal/outbox",
+)
 
 // typeValue matches the promise that a field can be one of the three built-in event types.
 var typeValue = regexp.MustCompile(`^(.* properties (?:e|newE|oldE)ventType) enum \w+$`)

@@ -10,7 +10,7 @@ import (
 
 	"dems"
 	"dems/cluster"
-	"dems/frontend/rest/internal/outbox"
+	"dems/frontend/internal/outbox"
 	"dems/internal/mail"
 	"dems/internal/mail/message"
 	"dems/node"

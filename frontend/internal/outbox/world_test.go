@@ -15,7 +15,7 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/frontend"
-	"dems/frontend/rest/internal/outbox"
+	"dems/frontend/internal/outbox"
 	"dems/internal/contact"
 	"dems/internal/mail"
 	"dems/internal/mail/message"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dems"
-	"dems/frontend/rest/internal/outbox"
+	"dems/frontend/internal/outbox"
 	"dems/internal/contact"
 )
 
