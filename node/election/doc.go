@@ -81,8 +81,8 @@
 // # Goroutines
 //
 // Besides Raft's own, Start starts one goroutine each to relay messages, watch for new leaders, probe the leader, act
-// on suspicions, watch the disk, watch the state machine, make trial writes to a slow disk, schedule snapshots,
+// on suspicions, watch the disk, watch the state machine, make timing writes to a slow disk, schedule snapshots,
 // verify them, and transfer leadership. One more for each peer announces commits. Short-lived ones wait for each call
 // to Raft, read each discarded snapshot, forward the responses of each pipeline, and send probes. A transfer starts one
-// for its trial write and one for each of its messages. Stop waits for all of them.
+// for its timing write and one for each of its messages. Stop waits for all of them.
 package election

@@ -54,10 +54,10 @@ var (
 // handover carries out leadership transfers, one at a time.
 type handover struct {
 	member   *Member
-	log      raft.LogStore // for trial writes
+	log      raft.LogStore // for timing writes
 	requests chan handoverRequest
 	paused   atomic.Bool    // while it is true, the member rejects calls
-	pending  sync.WaitGroup // goroutines that make a trial write, or send a message until the transport is closed
+	pending  sync.WaitGroup // goroutines that make a timing write, or send a message until the transport is closed
 }
 
 type handoverRequest struct {
@@ -165,10 +165,10 @@ func (h *handover) handOver(successors []cluster.Incarnation) error {
 	return cluster.NewReplicaError(cluster.BadRequest, err)
 }
 
-// measureDisk makes a trial write if this node is a working leader, because the disks may have turned slow since the
+// measureDisk makes a timing write if this node is a working leader, because the disks may have turned slow since the
 // last write. A handover with the timeouts for fast disks would then give up on a successor that is only writing, and
 // the entries that follow would make that successor lose its election. If the disk already counts as slow,
-// Member.tryDisk measures it regularly, and another trial would only delay the clients' writes.
+// Member.tryDisk measures it regularly, and another write would only delay the clients' writes.
 func (h *handover) measureDisk() {
 	m := h.member
 	if m.MustLead() != nil || m.SlowDisk() > 0 {
@@ -179,7 +179,7 @@ func (h *handover) measureDisk() {
 	ctx, cancel := context.WithTimeout(context.Background(), longestWrite)
 	defer cancel()
 	h.attempt(ctx, func() bool {
-		m.writeTrial(h.log)
+		m.makeTimingWrite(h.log)
 		return true
 	})
 }

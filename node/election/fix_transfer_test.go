@@ -94,7 +94,7 @@ func TestTransferToSlowSuccessor(t *testing.T) {
 	}
 }
 
-// Before a transfer, the leader measures its disk with a trial write. Here, that write is the first to hang.
+// Before a transfer, the leader measures its disk with a timing write. Here, that write is the first to hang.
 func TestTransferDoesNotWaitForHangingDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBench(t, corrected)

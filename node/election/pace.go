@@ -17,10 +17,10 @@ const (
 	// delay, or a disk near the limit, from switching between fast and slow.
 	slowWrite = 100 * time.Millisecond
 	slowSpell = 3 * time.Second
-	// An idle disk with a slow recent write gets a trial write after trialRest times the duration of its last write,
-	// but no sooner than minTrialRest. Few real writes therefore have to wait for a trial.
-	trialRest    = 5
-	minTrialRest = 250 * time.Millisecond
+	// An idle disk with a slow recent write gets a timing write after timingRest times the duration of its last write,
+	// but no sooner than minTimingRest. Few real writes therefore have to wait for one.
+	timingRest    = 5
+	minTimingRest = 250 * time.Millisecond
 )
 
 // durations holds the durations of up to recentWrites writes, oldest first.
@@ -82,27 +82,27 @@ func (p *pace) add(now time.Time, took time.Duration) {
 	}
 }
 
-// rest returns how long the disk may be idle before it gets a trial write. isInDoubt is false if all recent writes
-// were fast, so that no trial is needed.
+// rest returns how long the disk may be idle before it gets a timing write. isInDoubt is false if all recent writes
+// were fast, so that none is needed.
 func (p *pace) rest() (rest time.Duration, isInDoubt bool) {
 	if p.recent.slowest() < slowWrite {
 		return 0, false
 	}
-	return max(trialRest*p.recent.last(), minTrialRest), true
+	return max(timingRest*p.recent.last(), minTimingRest), true
 }
 
-// tryDisk makes trial writes to an idle disk that was slow, until the node stops. Otherwise an idle cluster would
+// tryDisk makes timing writes to an idle disk that was slow, until the node stops. Otherwise an idle cluster would
 // never learn that the disk is fast again, and would keep its long timeouts.
 func (m *Member) tryDisk(log raft.LogStore) {
-	for wait.For(m.config.Work, m.watchdog.untilTrial()) {
-		if m.watchdog.untilTrial() <= 0 {
-			m.writeTrial(log)
+	for wait.For(m.config.Work, m.watchdog.untilTimingWrite()) {
+		if m.watchdog.untilTimingWrite() <= 0 {
+			m.makeTimingWrite(log)
 		}
 	}
 }
 
-// writeTrial has the watchdog measure a write to log that changes nothing.
-func (m *Member) writeTrial(log raft.LogStore) {
+// makeTimingWrite makes a timing write: it has the watchdog measure a write to log that changes nothing.
+func (m *Member) makeTimingWrite(log raft.LogStore) {
 	// No entry has index 0, so this deletes nothing, but the store syncs as for any write. The store reports a failure
 	// to the node itself.
 	_ = m.watchdog.write(func() error { return log.DeleteRange(0, 0) })

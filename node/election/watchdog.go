@@ -78,8 +78,8 @@ func (w *watchdog) slowDisk() time.Duration {
 	return w.pace.recent.median()
 }
 
-// untilTrial returns how long tryDisk should wait before it asks again. Zero or less means that a trial write is due.
-func (w *watchdog) untilTrial() time.Duration {
+// untilTimingWrite returns how long tryDisk should wait before it asks again. Zero or less means that a timing write is due.
+func (w *watchdog) untilTimingWrite() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	rest, isInDoubt := w.pace.rest()
