@@ -11,8 +11,8 @@ import (
 	"dems/internal/mail/message"
 )
 
-// trialTimeout is how long a trial waits for the mail server.
-const trialTimeout = 4 * time.Second
+// deliveryTestTimeout is how long a delivery test waits for the mail server.
+const deliveryTestTimeout = 4 * time.Second
 
 var errTooManyRequests = dems.Errorf(dems.RateLimited, "Too many sign-ins were requested from your network. Try again in a minute.")
 
@@ -21,15 +21,15 @@ type request struct {
 	Visit
 	network    netip.Prefix
 	hasAccount bool
-	result     chan mail.Result // set only for a trial
+	result     chan mail.Result // set only for a delivery test
 }
 
 // Request has a message with a code and a link sent for visit, unless a limit prevents that. network is the requester's.
 // The result doesn't depend on whether the address has an account. Request calls yield, unless it is nil, before it
 // waits for the mail server.
 //
-// It waits only after a failure that may concern either all messages or one address. The request is then a trial, and
-// fails if its own message does. So nobody can lock others out with an address that the server refuses.
+// It waits only after a failure that may concern either all messages or one address. The request is then a delivery test,
+// and fails if its own message does. So nobody can lock others out with an address that the server refuses.
 func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix, yield func()) error {
 	if !s.SendsMail() {
 		return ErrOff
@@ -38,9 +38,9 @@ func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix
 	health := s.config.Mailer.Health()
 	isOutage := !health.Since.IsZero()
 	isInDoubt := isOutage || s.config.Mailer.Refusals() != mail.Refusals{}
-	// A trial shows whether a message is sent, so that must not depend on the account.
-	isTrial := isInDoubt && s.limits.isImpartial(network)
-	mayBeOneAddress := isTrial && health.Cause.Stage == mail.StageRecipient
+	// A delivery test shows whether a message is sent, so that must not depend on the account.
+	isDeliveryTest := isInDoubt && s.limits.isImpartial(network)
+	mayBeOneAddress := isDeliveryTest && health.Cause.Stage == mail.StageRecipient
 	switch {
 	case s.config.Keys.current() == nil, health.Failing && !mayBeOneAddress:
 		return errPaused
@@ -56,7 +56,7 @@ func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix
 	if !s.limits.takeMessage(network, visit.Address.Canonical, r.hasAccount) {
 		return nil
 	}
-	if !isTrial {
+	if !isDeliveryTest {
 		s.sender.enqueue(r)
 		return nil
 	}
@@ -64,7 +64,7 @@ func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix
 	if yield != nil {
 		yield()
 	}
-	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
+	ctx, cancel := context.WithTimeout(ctx, deliveryTestTimeout)
 	defer cancel()
 	if !s.sender.try(ctx, r, isOutage) {
 		return errPaused

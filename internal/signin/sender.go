@@ -18,20 +18,22 @@ const (
 )
 
 // sender sends the messages in the background. Guests with an account have their own queue, so that a flood of other
-// addresses doesn't delay them. Trials bypass both queues, so that their duration doesn't reveal who has an account.
+// addresses doesn't delay them. Delivery tests bypass both queues, so that their duration doesn't reveal who has
+// an account.
 type sender struct {
 	config         Config
 	limits         *limits
 	render         func(Visit) *message.Message
 	known, unknown chan *request
-	trials         chan *request // unbuffered
+	deliveryTests  chan *request // unbuffered
 	losses         condition.Condition
 }
 
 func newSender(config Config, limits *limits, render func(Visit) *message.Message) *sender {
 	return &sender{
 		config: config, limits: limits, render: render,
-		known: make(chan *request, maxQueued), unknown: make(chan *request, maxQueued), trials: make(chan *request),
+		known: make(chan *request, maxQueued), unknown: make(chan *request, maxQueued),
+		deliveryTests: make(chan *request),
 	}
 }
 
@@ -52,7 +54,7 @@ func (s *sender) enqueue(r *request) {
 func (s *sender) try(ctx context.Context, r *request, isOutage bool) bool {
 	r.result = make(chan mail.Result, 1)
 	select {
-	case s.trials <- r:
+	case s.deliveryTests <- r:
 	case <-ctx.Done():
 		if isOutage {
 			s.lose(r, "the mail server is failing")
@@ -76,7 +78,7 @@ func (s *sender) run(ctx context.Context) {
 	for range sendersPerQueue {
 		senders.Go(func() { s.drain(ctx, s.known) })
 		senders.Go(func() { s.drain(ctx, s.unknown) })
-		senders.Go(func() { s.drain(ctx, s.trials) })
+		senders.Go(func() { s.drain(ctx, s.deliveryTests) })
 	}
 	senders.Wait()
 }
