@@ -156,6 +156,7 @@ var movedFields = map[string]string{
 // renamedOwners rewrites the promise of a JSON field whose internal package or type has a new name.
 var renamedOwners = strings.NewReplacer(
 	" in frontend/rest/internal/outbox", " in frontend/internal/outbox",
+	" in internal/importer.Trial", " in internal/importer.Forecast",
 )
 
 // typeValue matches the promise that a field can be one of the three built-in event types.

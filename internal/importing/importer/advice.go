@@ -14,9 +14,9 @@ type Advice struct {
 	Flags []sheet.Flag
 	// Left are the problems that remain with these flags.
 	Left *Problems
-	// Trial is the dry run with these flags. It is nil if there are no flags, if the header still has problems, or if
+	// Forecast is the dry run with these flags. It is nil if there are no flags, if the header still has problems, or if
 	// the file can be imported without the flags.
-	Trial *Trial
+	Forecast *Forecast
 	// OmitsContacts reports that, with these flags, the file has names or addresses that --contacts would store.
 	OmitsContacts bool
 }
@@ -93,16 +93,16 @@ func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) 
 	}
 
 	// Some bookings have not found their event, so start again with the flag that specifies it. This happens only once.
-	if event := plan.reading.EventFlag; advice.Trial.lacksEvent && event != nil && !slices.ContainsFunc(first, hasBlank) {
+	if event := plan.reading.EventFlag; advice.Forecast.lacksEvent && event != nil && !slices.ContainsFunc(first, hasBlank) {
 		return p.advise(ctx, cluster, []sheet.Flag{*event})
 	}
 	return advice, nil
 }
 
-// tryOut sets advice.Trial. If rows are rejected with unknown_category, it also tries the flag categories, which may be
+// tryOut sets advice.Forecast. If rows are rejected with unknown_category, it also tries the flag categories, which may be
 // nil. It adds that flag to advice if more rows would be imported with it, and the number of invalid rows is the same.
 func (p *Plan) tryOut(ctx context.Context, advice *Advice, categories *sheet.Flag, cluster Cluster) error {
-	try := func(flags []sheet.Flag) (*Trial, error) {
+	try := func(flags []sheet.Flag) (*Forecast, error) {
 		blank := slices.ContainsFunc(flags, hasBlank)
 		plan, err := p.with(ctx, flags, !blank, cluster)
 		if err != nil {
@@ -112,14 +112,14 @@ func (p *Plan) tryOut(ctx context.Context, advice *Advice, categories *sheet.Fla
 	}
 
 	var err error
-	if advice.Trial, err = try(advice.Flags); err != nil || !advice.Trial.lacksCategory || categories == nil {
+	if advice.Forecast, err = try(advice.Flags); err != nil || !advice.Forecast.lacksCategory || categories == nil {
 		return err
 	}
 
 	flags := append(advice.Flags, *categories)
-	trial, err := try(flags)
-	if err == nil && trial.Arriving > advice.Trial.Arriving && trial.Counts.Invalid == advice.Trial.Counts.Invalid {
-		advice.Flags, advice.Trial = flags, trial
+	forecast, err := try(flags)
+	if err == nil && forecast.Arriving > advice.Forecast.Arriving && forecast.Counts.Invalid == advice.Forecast.Counts.Invalid {
+		advice.Flags, advice.Forecast = flags, forecast
 	}
 	return err
 }

@@ -64,7 +64,7 @@ func (m *model) importGuests(list, flags string) string {
 	if plan.Blocked() {
 		m.t.Fatalf("got the problems %q", plan.Problems.Lines(nil))
 	}
-	m.must(plan.Send(context.Background(), m, "", plan.NewTally(new(Trial))))
+	m.must(plan.Send(context.Background(), m, "", plan.NewTally(new(Forecast))))
 
 	var guests []string
 	for _, customer := range m.guests[m.keys()[0]] {
@@ -242,7 +242,7 @@ func TestContactWrittenMeanwhileStopsTheBookings(t *testing.T) {
 	customer, _ := dems.ParseUserID("TORC:1")
 	m.contacts[customer] = dems.Contact{Name: "Bob", Revision: 1}
 
-	err := plan.Send(t.Context(), m, "", plan.NewTally(new(Trial)))
+	err := plan.Send(t.Context(), m, "", plan.NewTally(new(Forecast)))
 	if dems.CodeOf(err) != dems.PreconditionFailed || len(m.guests) > 0 || m.contacts[customer].Name != "Bob" {
 		t.Errorf("got %v, the guests %v and the contacts %v; want precondition_failed and no change", err, m.guests, m.contacts)
 	}
@@ -261,7 +261,7 @@ func TestAudienceOfAnImport(t *testing.T) {
 		"another venue":   {m.plan("event,venue\nseminar/TORE040331,West\n"), Audience{Recipients: 1, Unreachable: 1}},
 	} {
 		test.plan.options.SendsMail = true
-		tally := test.plan.NewTally(&Trial{plan: test.plan})
+		tally := test.plan.NewTally(&Forecast{plan: test.plan})
 		m.must(test.plan.Preview(tally))
 		if got, err := test.plan.Audience(t.Context(), m, tally); got == nil || *got != test.want {
 			t.Errorf("%s: got %+v and %v, want %+v", name, got, err, test.want)

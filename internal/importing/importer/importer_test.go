@@ -491,8 +491,8 @@ func TestKeysUnderForeignHeadingsTellDoublesApart(t *testing.T) {
 	advice, err := plan.Advise(t.Context(), m)
 	m.must(err)
 
-	if len(advice.Flags) != 1 || advice.Flags[0].Value != "Tunnus=eventID" || advice.Trial.Arriving != 2 {
-		t.Errorf("got %v and %+v", advice.Flags, advice.Trial)
+	if len(advice.Flags) != 1 || advice.Flags[0].Value != "Tunnus=eventID" || advice.Forecast.Arriving != 2 {
+		t.Errorf("got %v and %+v", advice.Flags, advice.Forecast)
 	}
 }
 

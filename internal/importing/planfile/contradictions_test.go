@@ -86,7 +86,7 @@ func TestContradictedHallIsRefusedWhateverTheAdvice(t *testing.T) {
 		{`{"places":5,"rows":[{"places":"1-9"}]}`, "its rows have 9"},
 	} {
 		expectWords(t, e[0], e[1])
-		if advice, err := advised(e[0]); err == nil && !advice.Trial.Blocked() {
+		if advice, err := advised(e[0]); err == nil && !advice.Forecast.Blocked() {
 			t.Errorf("%q goes in with %v", e[0], advice.Flags)
 		}
 	}
@@ -115,7 +115,7 @@ func TestReviewNamesSectionsAndOddRows(t *testing.T) {
 
 	want := []string{"Seats by section: Pit (105), Box (2).",
 		"Check these rows: Pit/B has only the seat 18; Pit/C has 88 seats, while others have 8; Pit/D has 4 beside 11; Box/ has no neighbours."}
-	if got := Review(advice.Trial.Layout); !slices.Equal(got, want) {
+	if got := Review(advice.Forecast.Layout); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

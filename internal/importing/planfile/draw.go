@@ -31,11 +31,11 @@ func counted(number int, noun string) string {
 
 // Outcome describes the seating plan that results from the advised flags. It is "" if there are no flags or no plan.
 func (a *Advice) Outcome() string {
-	if a.Trial.Blocked() || len(a.Flags) == 0 {
+	if a.Forecast.Blocked() || len(a.Flags) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("With these flags, the seating plan has %s. Its first seat is %s.",
-		Summary(a.Trial.Layout), a.Trial.Layout.Name(0))
+		Summary(a.Forecast.Layout), a.Forecast.Layout.Name(0))
 }
 
 // Draw returns a hall as text, a line for each row. The state is empty, or has a letter for each place. A place that is

@@ -196,7 +196,7 @@ func TestDrawingOfPretix(t *testing.T) {
 		},
 		Categories: map[string]dems.CategoryStyle{"front-b": {Label: "Front <b>", Color: "#ff0000"}},
 	}
-	if got := advice.Trial.Plan.Drawing; !reflect.DeepEqual(got, want) {
+	if got := advice.Forecast.Plan.Drawing; !reflect.DeepEqual(got, want) {
 		t.Errorf("the drawing is %+v", got)
 	}
 

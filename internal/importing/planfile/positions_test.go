@@ -20,7 +20,7 @@ func TestUnreadPositionsThatGiveAnotherHallAreAQuestion(t *testing.T) {
 	const sides = "\nA;1;2,5\nA;3;2\nA;5;1,5\nA;2;4,5\nA;4;5\nA;6;5,5"
 	for _, heading := range []string{"x", "X (m)", "x_coordinate", "Position", "col", "Abstand"} {
 		advice, err := advised("row;seat;" + heading + sides)
-		if err != nil || len(advice.Flags) != 1 || Draw(advice.Trial.Layout, "") != "  A  5 3 1 | 2 4 6\n" {
+		if err != nil || len(advice.Flags) != 1 || Draw(advice.Forecast.Layout, "") != "  A  5 3 1 | 2 4 6\n" {
 			t.Errorf("%s gives %+v, %v", heading, advice, err)
 		}
 	}
@@ -54,7 +54,7 @@ func TestUnreadPositionsThatGiveAnotherHallAreAQuestion(t *testing.T) {
 		{"row;seat;x;y\nA;1;5.000;400\nA;2;6.000;400", "this may be 5000 or 5"},
 	} {
 		expectWords(t, e[0], e[1])
-		if advice, err := advised(e[0]); err != nil || !advice.Trial.Blocked() {
+		if advice, err := advised(e[0]); err != nil || !advice.Forecast.Blocked() {
 			t.Errorf("%q gives %+v, %v", e[0], advice, err)
 		}
 	}
@@ -98,10 +98,10 @@ func TestPositionsAreReadHoweverTheyAreSaved(t *testing.T) {
 				}
 			}
 			advice, err := advised(file)
-			if err != nil || advice.Trial.Plan.Drawing == nil {
-				t.Fatalf("%s\ngives %+v, %v", file, advice.Trial, err)
+			if err != nil || advice.Forecast.Plan.Drawing == nil {
+				t.Fatalf("%s\ngives %+v, %v", file, advice.Forecast, err)
 			}
-			return advice.Trial.Plan
+			return advice.Forecast.Plan
 		}
 
 		want := read(grouped(-1, "", "."))

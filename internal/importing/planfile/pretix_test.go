@@ -140,7 +140,7 @@ func BenchmarkPretix(b *testing.B) {
 			file := pretixOf(`"A"`, circleOf(places)...)
 			b.ReportAllocs()
 			for b.Loop() {
-				if advice, err := advised(file); err != nil || advice.Trial.Layout.Len() != places {
+				if advice, err := advised(file); err != nil || advice.Forecast.Layout.Len() != places {
 					b.Fatal(err)
 				}
 			}

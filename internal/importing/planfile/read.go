@@ -88,8 +88,8 @@ func (r *Reading) warn(format string, arguments ...any) {
 type Advice struct {
 	// Flags are to be added to those of the first run. Without any, only a change of the file helps.
 	Flags []sheet.Flag
-	// Trial is the reading with them.
-	Trial *Reading
+	// Forecast is the result of reading the file with them.
+	Forecast *Reading
 }
 
 // Advise finds the flags that a blocked reading needs. One often uncovers the need for the next, so it reads the file
@@ -97,26 +97,26 @@ type Advice struct {
 func (r *Reading) Advise() (*Advice, error) {
 	const rounds = 10 // more than there are questions that depend on each other
 
-	advice := &Advice{Trial: r}
+	advice := &Advice{Forecast: r}
 	for range rounds {
-		flag := advice.Trial.nextFlag(advice.Flags)
+		flag := advice.Forecast.nextFlag(advice.Flags)
 		if flag == nil {
 			break
 		}
 
-		options := advice.Trial.options
+		options := advice.Forecast.options
 		if err := options.Set(*flag); err != nil {
 			return nil, err
 		}
-		trial, err := Read(r.texts, options)
+		forecast, err := Read(r.texts, options)
 		if err != nil {
 			return nil, fmt.Errorf("with %s, %w", flag, err)
 		}
-		if flag.Name == importer.FlagSkipInvalid && trial.Blocked() {
-			advice.Trial = trial // its problems say why skipping does not help
+		if flag.Name == importer.FlagSkipInvalid && forecast.Blocked() {
+			advice.Forecast = forecast // its problems say why skipping does not help
 			break
 		}
-		advice.Flags, advice.Trial = append(advice.Flags, *flag), trial
+		advice.Flags, advice.Forecast = append(advice.Flags, *flag), forecast
 	}
 	return advice, nil
 }

@@ -56,11 +56,11 @@ func expectHall(t *testing.T, file, want string, flags ...string) {
 	for _, flag := range advice.Flags {
 		got = append(got, flag.String())
 	}
-	for _, line := range advice.Trial.Plan.Rows {
+	for _, line := range advice.Forecast.Plan.Rows {
 		got = append(got, strings.TrimSpace(fmt.Sprintf("%s/%s/%s %s", line.Section, line.Row, line.Places, line.Category)))
 	}
 	if got := strings.Join(got, "; "); got != want {
-		t.Errorf("%.200q gives\n%s, want\n%s\n%s", file, got, want, advice.Trial.Problems.Lines(nil))
+		t.Errorf("%.200q gives\n%s, want\n%s\n%s", file, got, want, advice.Forecast.Problems.Lines(nil))
 	}
 }
 
@@ -70,7 +70,7 @@ func expectWords(t *testing.T, file, want string, flags ...string) {
 	advice, err := advised(file, flags...)
 	got := fmt.Sprint(err)
 	if err == nil {
-		got = fmt.Sprint(advice.Trial.Problems.Lines(nil), advice.Trial.Notes)
+		got = fmt.Sprint(advice.Forecast.Problems.Lines(nil), advice.Forecast.Notes)
 	}
 	if !strings.Contains(got, want) {
 		t.Errorf("%.200q gives\n%s, want\n%s", file, got, want)
@@ -210,12 +210,12 @@ func TestRandomHallsComeBackAsWritten(t *testing.T) {
 		}
 
 		advice, err := advised(file.String())
-		if err != nil || advice.Flags != nil || advice.Trial.Blocked() {
+		if err != nil || advice.Flags != nil || advice.Forecast.Blocked() {
 			t.Fatalf("%s: %v, %+v", &file, err, advice)
 		}
 		var got []string
-		for place := range seating.Place(advice.Trial.Layout.Len()) {
-			got = append(got, advice.Trial.Layout.Name(place)+" "+advice.Trial.Layout.CategoryOf(place))
+		for place := range seating.Place(advice.Forecast.Layout.Len()) {
+			got = append(got, advice.Forecast.Layout.Name(place)+" "+advice.Forecast.Layout.CategoryOf(place))
 		}
 		if !slices.Equal(got, want) {
 			t.Fatalf("%s gives %q", &file, got)
@@ -237,7 +237,7 @@ func FuzzRead(f *testing.F) {
 			return
 		}
 
-		if r := advice.Trial; r.Blocked() && len(r.Problems.Lines(nil)) == 0 {
+		if r := advice.Forecast; r.Blocked() && len(r.Problems.Lines(nil)) == 0 {
 			t.Fatal("there is neither a plan nor a problem")
 		} else if !r.Blocked() && strings.Count(Draw(r.Layout, ""), "\n") < len(r.Layout.Rows()) {
 			t.Fatal("the drawing lacks a row")

@@ -130,14 +130,14 @@ func TestHallArrivesExactlyOrIsRefused(t *testing.T) {
 			if err != nil {
 				t.Fatal(file, err)
 			}
-			if advice.Trial.Blocked() {
-				if got := fmt.Sprint(advice.Trial.Problems.Lines(nil)); s.cause == "" || !strings.Contains(got, s.cause) {
+			if advice.Forecast.Blocked() {
+				if got := fmt.Sprint(advice.Forecast.Problems.Lines(nil)); s.cause == "" || !strings.Contains(got, s.cause) {
 					t.Fatalf("%s\nis refused with %s", file, got)
 				}
 				return
 			}
 
-			want, got, layout := make(map[string]bool), make(map[string]bool), advice.Trial.Layout
+			want, got, layout := make(map[string]bool), make(map[string]bool), advice.Forecast.Layout
 			for _, b := range blocks {
 				for i, label := range b.labels {
 					if want[b.String()+"/"+label] = true; i > 0 {

@@ -19,34 +19,34 @@ func (b *builder) followLines() {
 		return
 	}
 
-	trial := b.measureBy(index)
-	if trial.Problems.Headers != nil {
-		b.Problems.Headers = append(b.Problems.Headers, trial.Problems.Headers...)
+	measured := b.measureBy(index)
+	if measured.Problems.Headers != nil {
+		b.Problems.Headers = append(b.Problems.Headers, measured.Problems.Headers...)
 		return
 	}
 
-	isWhole := trial.isWhole(b)
-	isConfirmed := isWhole && b.differenceTo(trial) == ""
+	isWhole := measured.isWhole(b)
+	isConfirmed := isWhole && b.differenceTo(measured) == ""
 	if !isConfirmed || !b.isMeasure(index) {
 		b.partAtJumps()
 	}
 
-	if short := trial.firstShort(b); short != nil && b.isMeasure(index) {
+	if short := measured.firstShort(b); short != nil && b.isMeasure(index) {
 		b.warn("not every seat in the row %s has its own %s, so that column shows no aisles there; check them",
 			short, sheet.Excerpt(b.texts.Headings[index]))
 	}
 
-	switch difference := b.differenceTo(trial); {
+	switch difference := b.differenceTo(measured); {
 	case difference != "" && !isConfirmed:
 		why := "takes the order of the seats and the aisles from that column; use ignore instead to keep those " +
 			"given by the lines"
 		b.refuse(index, b.flag(index, position, why), difference)
-	case isWhole && trial.isDownNumeric:
-		b.setAxes(index, trial.down)
+	case isWhole && measured.isDownNumeric:
+		b.setAxes(index, measured.down)
 		for _, r := range b.rows {
-			r.seats = trial.byName[r.rowName].seats
+			r.seats = measured.byName[r.rowName].seats
 		}
-	case trial.isDownNumeric:
+	case measured.isDownNumeric:
 		b.warn(noPointsWarning)
 	case !isWhole || !b.isMeasure(index):
 		b.noteShuffled()
@@ -131,10 +131,10 @@ func (b *builder) measureBy(index int) *builder {
 	t.setAxes(index, b.columnDown(index))
 	t.findThousands()
 
-	trial := newBuilder(&t)
+	measured := newBuilder(&t)
 	var whole []*hallRow
 	for _, r := range b.rows {
-		moved, seen := trial.rowNamed(r.rowName), make(map[point]bool)
+		moved, seen := measured.rowNamed(r.rowName), make(map[point]bool)
 		for _, s := range r.seats {
 			at, valid := t.pointIn(s.line, index)
 			if valid && !seen[at] {
@@ -155,11 +155,11 @@ func (b *builder) measureBy(index int) *builder {
 	}
 
 	measure(whole)
-	if needsFront := len(whole) > 1 || t.options.front != ""; needsFront && t.isDownNumeric && trial.isWhole(b) {
+	if needsFront := len(whole) > 1 || t.options.front != ""; needsFront && t.isDownNumeric && measured.isWhole(b) {
 		t.options.front = cmp.Or(t.options.front, "top") // lines list a hall from the front
-		trial.face(signs{})
+		measured.face(signs{})
 	}
-	return trial
+	return measured
 }
 
 // isWhole reports whether a result of measureBy has all places of the original.
@@ -175,11 +175,11 @@ func (b *builder) firstShort(original *builder) *hallRow {
 	return nil
 }
 
-// differenceTo says how trial, a result of measureBy, differs from b, as the end of a sentence about its column. It
+// differenceTo says how measured, a result of measureBy, differs from b, as the end of a sentence about its column. It
 // returns "" if they agree. A row with the same neighbours in reverse order differs, because it is mirrored.
-func (b *builder) differenceTo(trial *builder) string {
+func (b *builder) differenceTo(measured *builder) string {
 	for _, r := range b.rows {
-		moved := trial.byName[r.rowName]
+		moved := measured.byName[r.rowName]
 		isSame := isAsListed(moved.seats)
 		if len(moved.seats) == len(r.seats) {
 			for at := range r.seats {
@@ -192,7 +192,7 @@ func (b *builder) differenceTo(trial *builder) string {
 	}
 
 	for i, r := range b.rows {
-		if first := trial.rows[i]; first.rowName != r.rowName {
+		if first := measured.rows[i]; first.rowName != r.rowName {
 			return fmt.Sprintf("and its y put the row %s above %s, and the lines put it behind", first, r)
 		}
 	}

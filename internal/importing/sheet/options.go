@@ -67,7 +67,8 @@ type Flag struct {
 	Value string `json:"value,omitzero"` // "" for a switch
 	Why   string `json:"why,omitzero"`   // for a flag that is advised: what it does to this file
 
-	// StandIn replaces Value in a trial run, if Value has a placeholder that only the user can fill in.
+	// StandIn replaces Value in the dry run that tests the advice, if Value has a placeholder that only the user
+	// can fill in.
 	StandIn string `json:"-"`
 }
 

@@ -32,11 +32,11 @@ func (j *importJob) explain(ctx context.Context) error {
 		return errors.New(strings.Join(lines, "\n"))
 	}
 
-	trial := advice.Trial
-	if trial != nil {
+	forecast := advice.Forecast
+	if forecast != nil {
 		lines = append(lines, fmt.Sprintf("In a dry run with these flags, %d of %d rows would be imported: %s.",
-			trial.Arriving, j.file.Rows, describeCounts(trial.Counts)))
-		for _, example := range []string{trial.First, trial.Refusal} {
+			forecast.Arriving, j.file.Rows, describeCounts(forecast.Counts)))
+		for _, example := range []string{forecast.First, forecast.Refusal} {
 			if example != "" {
 				lines = append(lines, "  "+example)
 			}
@@ -45,16 +45,16 @@ func (j *importJob) explain(ctx context.Context) error {
 
 	outcome := "To import the file with these flags, run:"
 	switch {
-	case trial == nil || trial.Counts.Invalid > 0 && trial.Arriving == 0:
+	case forecast == nil || forecast.Counts.Invalid > 0 && forecast.Arriving == 0:
 		outcome = "Fix the file, and then run:"
 	case slices.ContainsFunc(advice.Flags, func(flag sheet.Flag) bool { return flag.StandIn != "" }):
 		outcome = "The dry run used a placeholder for the blank in --set, so it could not check seats. Fill in " +
 			"the blank, and run:"
-	case trial.Arriving == 0 && trial.Counts.Refused > 0:
+	case forecast.Arriving == 0 && forecast.Counts.Refused > 0:
 		return errors.New(strings.Join(append(lines, "These flags are not enough, so fix the problems above first."), "\n"))
-	case trial.Counts.Invalid+trial.Counts.Refused > 0:
+	case forecast.Counts.Invalid+forecast.Counts.Refused > 0:
 		outcome = fmt.Sprintf("To import all but %d of the rows "+
-			"with these flags, run:", trial.Counts.Invalid+trial.Counts.Refused)
+			"with these flags, run:", forecast.Counts.Invalid+forecast.Counts.Refused)
 	}
 	if advice.OmitsContacts { // it is only offered, because an email cannot be taken back
 		lines = append(lines, "", "Add --contacts to the command below to store the guests' names and addresses. Without it, new guests",

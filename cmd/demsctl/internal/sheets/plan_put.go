@@ -176,7 +176,7 @@ func (j *planJob) explain(reading *planfile.Reading) error {
 		return errors.Join(errors.New(strings.Join(lines, "\n")), err)
 	}
 
-	lines = append(lines, adviceLines(advice.Trial.Problems.Lines(&reading.Problems), advice.Flags)...)
+	lines = append(lines, adviceLines(advice.Forecast.Problems.Lines(&reading.Problems), advice.Flags)...)
 	if len(advice.Flags) > 0 {
 		outcome := cmp.Or(advice.Outcome(), "Fix the file first.")
 		lines = append(lines, outcome+" Run:", withFlags(j.commandLine, advice.Flags))

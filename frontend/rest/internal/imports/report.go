@@ -18,7 +18,7 @@ type Preview struct {
 	// with these options.
 	Plan string `json:"plan,omitzero"`
 	FileReport
-	Trial *importer.Trial `json:"trial,omitzero"` // the result of a dry run with the options in Advice
+	Trial *importer.Forecast `json:"trial,omitzero"` // the result of a dry run with the options in Advice
 
 	Summary
 	Changes   []Change  `json:"changes"`

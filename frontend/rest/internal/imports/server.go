@@ -197,7 +197,7 @@ func (j *job) preview(ctx context.Context) (*Preview, error) {
 	}
 
 	preview := describeFile(j.file, j.plan)
-	preview.Advice, preview.Trial = advice.Flags, advice.Trial
+	preview.Advice, preview.Trial = advice.Flags, advice.Forecast
 	if j.plan.Blocked() {
 		preview.Contacts = previewContacts(j.plan)
 		return preview, nil

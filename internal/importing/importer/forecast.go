@@ -10,8 +10,8 @@ import (
 	"dems/internal/importing/sheet/when"
 )
 
-// Trial is what a dry run with some advice has shown.
-type Trial struct {
+// Forecast is what a dry run with some advice has shown.
+type Forecast struct {
 	// Arriving is how many rows would be in the cluster afterwards. While the event is not known, it is how many can be
 	// read.
 	Arriving int    `json:"arriving"`
@@ -25,29 +25,29 @@ type Trial struct {
 
 	lacksCategory bool // a row is rejected with unknown_category
 	lacksEvent    bool // a row is rejected with event_not_found
-	hasBlank      bool // the trial uses a stand-in for the event or the date; see the function hasBlank
+	hasBlank      bool // the forecast uses a stand-in for the event or the date; see the function hasBlank
 }
 
 // try previews a plan.
-func (p *Plan) try(hasBlank bool) (*Trial, error) {
-	trial := &Trial{plan: p, hasBlank: hasBlank}
-	tally := p.NewTally(trial)
+func (p *Plan) try(hasBlank bool) (*Forecast, error) {
+	forecast := &Forecast{plan: p, hasBlank: hasBlank}
+	tally := p.NewTally(forecast)
 	err := p.Preview(tally)
-	trial.plan = nil
+	forecast.plan = nil
 
 	for _, group := range p.Problems.Groups { // only --skip-invalid causes these, so the first run has not named them
-		if first := group.Examples[0]; first.Kind == kindParty && trial.Refusal == "" {
-			trial.Refusal = fmt.Sprintf("%s: %s", first.Place, first.Cause)
+		if first := group.Examples[0]; first.Kind == kindParty && forecast.Refusal == "" {
+			forecast.Refusal = fmt.Sprintf("%s: %s", first.Place, first.Cause)
 		}
 	}
 
-	trial.Counts = tally.Counts
-	trial.Arriving = tally.Created + tally.Updated + tally.Booked + tally.Other + tally.Unchanged
-	return trial, err
+	forecast.Counts = tally.Counts
+	forecast.Arriving = tally.Created + tally.Updated + tally.Booked + tally.Other + tally.Unchanged
+	return forecast, err
 }
 
 // Refused implements Listener.
-func (t *Trial) Refused(row Step, code, detail string) error {
+func (t *Forecast) Refused(row Step, code, detail string) error {
 	if t.Refusal == "" {
 		t.Refusal = fmt.Sprintf("%s: %s: %s", row.Place, code, detail)
 	}
@@ -57,7 +57,7 @@ func (t *Trial) Refused(row Step, code, detail string) error {
 }
 
 // Planned implements Listener.
-func (t *Trial) Planned(row Step) error {
+func (t *Forecast) Planned(row Step) error {
 	if t.First != "" {
 		return nil
 	}

@@ -84,7 +84,7 @@ type randomTables struct {
 	isSeated bool
 }
 
-var trialEvents = []string{"TOR:a", "TOR:b", "TOR:c", "TOR:d", "MTL:e"}
+var randomEventIDs = []string{"TOR:a", "TOR:b", "TOR:c", "TOR:d", "MTL:e"}
 
 func (r randomTables) draw(values ...string) string { return values[r.random.IntN(len(values))] }
 
@@ -96,7 +96,7 @@ func (r randomTables) seated(values ...string) string {
 }
 
 func (r randomTables) anyEvent() string {
-	return fmt.Sprint("seminar/", r.draw(trialEvents...), r.round)
+	return fmt.Sprint("seminar/", r.draw(randomEventIDs...), r.round)
 }
 
 func (r randomTables) anyCustomer() string {
@@ -105,7 +105,7 @@ func (r randomTables) anyCustomer() string {
 
 func (r randomTables) events(city string) string {
 	table := "event,date,capacity,seatsPerCustomer,categories,plan,blocked,paid,opens,closes\n"
-	for _, id := range trialEvents {
+	for _, id := range randomEventIDs {
 		plan, capacity := r.seated("TOR:plain", "TOR:plain", "TOR:priced", "TOR:priced", "", "TOR:small"), r.draw("9", "4", "2")
 		if plan != "" {
 			capacity = r.draw("", capacity)
