@@ -200,21 +200,21 @@ func (f *setupFlags) parseVenue() (err error) {
 // checkHTTPS rejects the flags that the front end would reject, by running the front end's own check on a copy. The
 // copy counts as having accepted the ACME terms, because package host asks the operator about them later.
 func (f *setupFlags) checkHTTPS() error {
-	trial := f.frontEnd
-	trial.proxyProtocol = strings.Split(f.forwarded.Lookup("proxy-protocol").Value.String(), ",")
-	if _, _, err := net.SplitHostPort(trial.listen); err != nil {
-		return fmt.Errorf("--listen %q: use HOST:PORT, such as :443", trial.listen)
+	proposed := f.frontEnd
+	proposed.proxyProtocol = strings.Split(f.forwarded.Lookup("proxy-protocol").Value.String(), ",")
+	if _, _, err := net.SplitHostPort(proposed.listen); err != nil {
+		return fmt.Errorf("--listen %q: use HOST:PORT, such as :443", proposed.listen)
 	}
 
 	switch {
-	case trial.tlsCert == "":
-		trial.acme.Domain = cmp.Or(f.domains, "any.test")
-		trial.acme.Dir = "any"
-		trial.acme.acceptTerms = true
-	case f.AcceptsTerms || trial.acme.Email != "" || trial.acme.caFile != "":
+	case proposed.tlsCert == "":
+		proposed.acme.Domain = cmp.Or(f.domains, "any.test")
+		proposed.acme.Dir = "any"
+		proposed.acme.acceptTerms = true
+	case f.AcceptsTerms || proposed.acme.Email != "" || proposed.acme.caFile != "":
 		return errors.New("--tls-cert cannot be combined with the flags that begin with --acme")
 	}
-	return trial.checkHTTPS()
+	return proposed.checkHTTPS()
 }
 
 // confirm asks question on the terminal, and reports whether the answer is yes. It returns false if standard input is

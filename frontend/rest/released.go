@@ -35,7 +35,7 @@ func (c *consumer) checkReadable(page *frontend.ChangePage) error {
 
 // readableExport returns the writer for sending the export of city to the client of x. For an old client, the writer
 // adapts or checks each line. If the export could contain a line that this client can't parse, readableExport first
-// runs a trial export, and returns an error if it finds one.
+// makes a dry run of the export, and returns an error if it finds one.
 func (f *feeds) readableExport(ctx context.Context, x *exchange, city dems.City) (io.Writer, error) {
 	timely, cancel := context.WithTimeout(ctx, f.deadline)
 	defer cancel()
@@ -63,9 +63,9 @@ func (f *feeds) readableExport(ctx context.Context, x *exchange, city dems.City)
 		return lines, err
 	}
 
-	// The state may change after this trial, so the export itself is checked, too.
-	trial := checkedLines{to: io.Discard, check: lines.check}
-	return lines, f.feed.Export(ctx, city, func(frontend.Export) (io.Writer, error) { return trial, nil })
+	// The state may change after this dry run, so the export itself is checked, too.
+	dryRun := checkedLines{to: io.Discard, check: lines.check}
+	return lines, f.feed.Export(ctx, city, func(frontend.Export) (io.Writer, error) { return dryRun, nil })
 }
 
 // checkShortLines returns an error if a client before feature level 3 can't parse lines, which are part of an export.

@@ -22,9 +22,9 @@ func (r *Reader) Contacts(ctx context.Context, search cluster.ContactSearch) (cl
 	query := cluster.Query{Kind: cluster.ContactQuery, Contacts: &search, Brief: !search.Scans()}
 
 	// The nodes would reject an oversized search together with the other reads in its request.
-	trial := cluster.NewWriter(nil)
-	cluster.ContactSearchFields(trial, &query.Contacts)
-	if trial.Err() != nil {
+	encoded := cluster.NewWriter(nil)
+	cluster.ContactSearchFields(encoded, &query.Contacts)
+	if encoded.Err() != nil {
 		return cluster.FoundContacts{}, members.Reply{}, dems.Errorf(dems.MalformedRequest, "The search for contacts is too large.")
 	}
 

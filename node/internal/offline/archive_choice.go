@@ -202,11 +202,11 @@ func (a *archive) summarize(ctx context.Context, h *timeline.History) *candidate
 	c := &candidate{history: h}
 	c.from, c.until = h.Period()
 
-	trial := &archive{history: h, unusable: a.unusable}
-	r, err := trial.rebuild(ctx, trial.end())
+	scratch := &archive{history: h, unusable: a.unusable}
+	r, err := scratch.rebuild(ctx, scratch.end())
 	c.isComplete = err == nil
 	if obstacle, found := errors.AsType[*Obstacle](err); found {
-		r, err = trial.rebuild(ctx, obstacle.Before-1)
+		r, err = scratch.rebuild(ctx, obstacle.Before-1)
 	}
 	if err == nil {
 		c.hasState = true
