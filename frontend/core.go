@@ -134,7 +134,7 @@ func assemble(config Config) *Core {
 	// again before it is replaced. Counting one right result then clears that node's strikes. The tracker cannot call
 	// lapsed before Run, so strikes is set in time.
 	var strikes *judge.Judge
-	lapsed := func(id cluster.NodeID, incarnation uint64) { strikes.RightInTurn(id, incarnation) }
+	lapsed := func(id cluster.NodeID, incarnation uint64) { strikes.CountRight(id, incarnation) }
 	tracker := members.NewTracker(config.Nodes, config.Dial, lapsed, counts, logger)
 	strikes = judge.New(tracker, group, counts, logger)
 

@@ -35,9 +35,9 @@ type Config struct {
 
 // Mailer is shared by everything that sends email from one front end. It is safe for concurrent use.
 type Mailer struct {
-	config Config
-	turns  *turns
-	failed wait.Signal // wakes Run when the server begins to fail
+	config    Config
+	scheduler *scheduler
+	failed    wait.Signal // wakes Run when the server begins to fail
 
 	mu            sync.Mutex
 	health        Health
@@ -50,7 +50,7 @@ type Mailer struct {
 // New returns a Mailer. The caller must also call Run.
 func New(config Config) *Mailer {
 	config.Logger = cmp.Or(config.Logger, slog.Default())
-	return &Mailer{config: config, turns: newTurns(config.PerMinute), failed: wait.NewSignal()}
+	return &Mailer{config: config, scheduler: newScheduler(config.PerMinute), failed: wait.NewSignal()}
 }
 
 // Site returns the site for which messages are rendered.
@@ -64,11 +64,11 @@ func (m *Mailer) Send(ctx context.Context, priority Priority, msg *message.Messa
 // SendFunc is like Send, but calls render for the message only when its turn has come, so that the message is current.
 // If render returns nil, the outcome is NotSent, and the next message doesn't have to wait.
 func (m *Mailer) SendFunc(ctx context.Context, priority Priority, render func() *message.Message) Result {
-	turn := m.turns.await(ctx, priority)
+	turn := m.scheduler.await(ctx, priority)
 	if turn == nil {
 		return Result{}
 	}
-	defer m.turns.release(turn)
+	defer m.scheduler.release(turn)
 
 	msg := render()
 	if msg == nil {

@@ -48,7 +48,7 @@
 //   - repetitions.go: an idle leader sends fewer messages.
 //   - pace_followers.go: a slow follower gets larger requests, and a slow leader finds a faster successor.
 //   - compaction.go, compaction_sizes.go, compaction_retention.go: bound the log by bytes as well as entries.
-//   - turns.go: members take their snapshots at different times.
+//   - snapshot_schedule.go: members take their snapshots at different times.
 //
 // guard.go lets the node protect committed entries from peers whose disks were rolled back.
 //

@@ -32,7 +32,7 @@ type Judge struct {
 	logger   *slog.Logger
 	reporter *reporter
 	slots    chan struct{} // semaphore for compareLimit
-	turns    turns
+	queues   resultQueues
 	warnings condition.Set[cluster.Incarnation] // limits the log lines about each wrong node
 
 	hints        members.Queues[replica.Hint]
@@ -79,18 +79,19 @@ func New(tracker *members.Tracker, group *work.Group, counts *metrics.Set, logge
 // Report queues report for every node. It does not wait.
 func (j *Judge) Report(report cluster.Report) { j.reporter.add(report) }
 
-// WrongInTurn counts a wrong result of voter, as soon as the earlier results of that node have been counted; see turns.
-func (j *Judge) WrongInTurn(voter cluster.Incarnation, evidence quorum.Evidence) {
-	j.turns.take(voter.Node, func() { j.wrong(voter.Node, voter.Number, evidence) })
+// CountWrong counts a wrong result of voter, as soon as the earlier results of that node have been counted; see
+// resultQueues.
+func (j *Judge) CountWrong(voter cluster.Incarnation, evidence quorum.Evidence) {
+	j.queues.add(voter.Node, func() { j.wrong(voter.Node, voter.Number, evidence) })
 }
 
-// RightInTurn counts a right result of the node id, which clears its strikes, as soon as the earlier results of that
-// node have been counted; see turns.
-func (j *Judge) RightInTurn(id cluster.NodeID, incarnation uint64) {
+// CountRight counts a right result of the node id, which clears its strikes, as soon as the earlier results of that
+// node have been counted; see resultQueues.
+func (j *Judge) CountRight(id cluster.NodeID, incarnation uint64) {
 	// There is nothing to do unless the node has strikes, or may get one from a result that is still waiting. busy must
 	// be read first: a waiting result sets anyStrikes before busy is cleared, so the opposite order could miss both.
-	if j.turns.busy.Load() || j.anyStrikes.Load() {
-		j.turns.take(id, func() { j.right(id, incarnation) })
+	if j.queues.busy.Load() || j.anyStrikes.Load() {
+		j.queues.add(id, func() { j.right(id, incarnation) })
 	}
 }
 
@@ -150,11 +151,11 @@ func (j *Judge) Ballot(b Batch, ballot quorum.Ballot) {
 	switch b.Judge(ballot) {
 	case quorum.Right:
 		if !b.IsProbe() {
-			j.RightInTurn(ballot.Node, ballot.Incarnation)
+			j.CountRight(ballot.Node, ballot.Incarnation)
 		}
 	case quorum.Wrong:
 		vote := ballot
-		j.turns.take(vote.Node, func() { j.wrongState(b, &vote) })
+		j.queues.add(vote.Node, func() { j.wrongState(b, &vote) })
 	case quorum.Different:
 		j.different(b, view.Find(ballot.Node), ballot)
 	}
@@ -176,7 +177,7 @@ func (j *Judge) wrongState(b Batch, ballot *quorum.Ballot) {
 // as strikes, and a digest does not show which those are. So n is asked for its results, unless they came with the
 // vote.
 func (j *Judge) different(b Batch, n *members.Node, vote quorum.Ballot) {
-	fill := j.turns.reserve(vote.Node)
+	fill := j.queues.reserve(vote.Node)
 	if vote.Bytes != nil {
 		fill(func() { j.compare(b, &vote, vote.Bytes) })
 		return

@@ -24,7 +24,7 @@ func (j *Judge) WrongRead(voter cluster.Incarnation, read replica.Read, evidence
 	if !j.members.View().Incarnations.Counts(voter.Node, voter.Number) { // it has been replaced meanwhile
 		return
 	}
-	j.WrongInTurn(voter, evidence)
+	j.CountWrong(voter, evidence)
 	j.readProblems.count(voter, time.Now())
 	j.Hint(voter, read)
 }

@@ -65,7 +65,7 @@ type Reader struct {
 
 // Judge counts the strikes of the nodes. judge.Judge implements it, and documents the methods. None waits for a node.
 type Judge interface {
-	RightInTurn(id cluster.NodeID, incarnation uint64)
+	CountRight(id cluster.NodeID, incarnation uint64)
 	WrongAnswer(voter cluster.Incarnation, query *cluster.Query, expected, answered cluster.Answer)
 	Report(report cluster.Report)
 	Linger(read context.Context, n *members.Node) (request context.Context, cancel func())
@@ -261,7 +261,7 @@ func (r *Reader) compare(q *reading, got quorum.ReadAnswer) {
 			r.judge.WrongAnswer(voter, &q.query, *q.right, got.Answer)
 		}
 	case got.Version == q.right.Version:
-		r.judge.RightInTurn(voter.Node, voter.Number)
+		r.judge.CountRight(voter.Node, voter.Number)
 	default: // the node has answered for another moment, which proves nothing
 	}
 }

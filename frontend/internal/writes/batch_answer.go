@@ -127,7 +127,7 @@ func (r *batchRun) judgeAlteredBatch(v *members.View, index uint64) {
 	evidence := quorum.Evidence{Index: index, Expected: "the batch that it was given", Answered: "another batch"}
 	for _, voter := range v.Incarnations {
 		if r.attempt.target.Node.Is(voter.Node) {
-			r.proposer.judge.WrongInTurn(voter, evidence)
+			r.proposer.judge.CountWrong(voter, evidence)
 		}
 	}
 }

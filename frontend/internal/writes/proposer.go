@@ -49,7 +49,7 @@ type Proposer struct {
 // Judge counts the strikes of the nodes. Its methods never wait for a node.
 type Judge interface {
 	Ballot(b judge.Batch, ballot quorum.Ballot)
-	WrongInTurn(voter cluster.Incarnation, evidence quorum.Evidence)
+	CountWrong(voter cluster.Incarnation, evidence quorum.Evidence)
 	Report(report cluster.Report)
 }
 

@@ -26,7 +26,7 @@ type party struct {
 	orderID   string
 	parts     []Part
 	seconds   uint32 // that a held order has left
-	turn      *turn
+	reserved  *queuedStep
 	scheduled int // how many of parts Plan.schedule has seen
 
 	isExported bool // DEMS has written the rows, so their ticket types were valid once

@@ -144,7 +144,7 @@ func (p *Plan) stepsOfRows() iter.Seq2[Step, error] {
 			rounds = []dems.Op{dems.AddEvent, dems.BookEvent}
 		}
 
-		turns := newTurns(func(step Step, err error) bool {
+		sequence := newSequencer(func(step Step, err error) bool {
 			if err := cmp.Or(p.checkKept(), p.file.Proceed()); err != nil { // expanded ranges of places use memory
 				yield(Step{}, err)
 				return false
@@ -164,32 +164,32 @@ func (p *Plan) stepsOfRows() iter.Seq2[Step, error] {
 				if inTurn := op == 0 || op == row.Command.Op; !inTurn || p.early.moved[row.Index] {
 					continue
 				}
-				if !p.schedule(p.early.before[row.Index], turns) || !p.schedule(row, turns) {
+				if !p.schedule(p.early.before[row.Index], sequence) || !p.schedule(row, sequence) {
 					return
 				}
 			}
 		}
-		turns.finish()
+		sequence.finish()
 	}
 }
 
-// schedule gives a row its turn, unless it is nil or left out. It reports whether more steps are wanted.
-func (p *Plan) schedule(row *sheet.Row, turns *turns) bool {
+// schedule adds row to sequence, unless it is nil or left out. It reports whether more steps are wanted.
+func (p *Plan) schedule(row *sheet.Row, sequence *sequencer) bool {
 	if row == nil || row.Cancelled || p.invalid[row.Index] {
 		return true
 	}
 
 	party := p.partyOf(row)
 	if party == nil {
-		return turns.single(p.step(row))
+		return sequence.single(p.step(row))
 	}
 
-	party.turn = turns.reserve(party.turn, p.eventOf(row))
+	party.reserved = sequence.reserve(party.reserved, p.eventOf(row))
 	party.scheduled++
 	if party.scheduled < len(party.parts) {
 		return true
 	}
-	return turns.fill(party.turn, p.partyStep(party))
+	return sequence.fill(party.reserved, p.partyStep(party))
 }
 
 func (p *Plan) step(row *sheet.Row) Step {

@@ -145,12 +145,12 @@ func (c claim) leaving(all []ticket, of seat) (positions []int) {
 		unused
 	)
 
-	turns := map[int]int{} // the rank of each ticket, by index; the lowest ones stay
+	ranks := map[int]int{} // the rank of each ticket, by index; the lowest ones stay
 	for at, t := range all {
 		if t.seat == of {
-			positions, turns[at] = append(positions, at), notNamed
+			positions, ranks[at] = append(positions, at), notNamed
 			if slices.Contains(naive.Names(c.picked), t.place) {
-				turns[at] = byPlace
+				ranks[at] = byPlace
 			}
 		}
 	}
@@ -167,9 +167,9 @@ func (c claim) leaving(all []ticket, of seat) (positions []int) {
 	for round := range 3 {
 		for i, at := range positions {
 			t := all[at]
-			earlier := len(without(positions[:i], func(other int) bool { return turns[other] == notNamed }))
-			if turns[at] == notNamed && wanted[t.kind] > 0 && []bool{t.isCheckedIn(), typeAt(c.asked, earlier) == t.kind, true}[round] {
-				turns[at] = byType
+			earlier := len(without(positions[:i], func(other int) bool { return ranks[other] == notNamed }))
+			if ranks[at] == notNamed && wanted[t.kind] > 0 && []bool{t.isCheckedIn(), typeAt(c.asked, earlier) == t.kind, true}[round] {
+				ranks[at] = byType
 				wanted[t.kind]--
 			}
 		}
@@ -184,25 +184,25 @@ func (c claim) leaving(all []ticket, of seat) (positions []int) {
 	}
 	for _, at := range positions {
 		t := all[at]
-		if turns[at] != byPlace || c.asked == "" || c.typeAsked(t) != t.kind {
+		if ranks[at] != byPlace || c.asked == "" || c.typeAsked(t) != t.kind {
 			continue
 		}
 
-		turns[at] = byBoth
+		ranks[at] = byBoth
 		if !t.isCheckedIn() {
 			filled = append(filled, t.kind)
 			isOther := func(name string) bool { return name != t.kind }
 			if len(without(filled, isOther)) > len(without(slices.Collect(c.asked.All()), isOther)) {
-				turns[at] = displaced
+				ranks[at] = displaced
 			}
 		}
 	}
 
 	for _, at := range positions {
 		if !all[at].isCheckedIn() {
-			turns[at] += unused
+			ranks[at] += unused
 		}
 	}
-	slices.SortStableFunc(positions, func(a, b int) int { return turns[a] - turns[b] })
+	slices.SortStableFunc(positions, func(a, b int) int { return ranks[a] - ranks[b] })
 	return slices.Sorted(slices.Values(positions[min(c.seats, len(positions)):]))
 }

@@ -68,12 +68,12 @@ type Config struct {
 
 type listener struct {
 	net.Listener
-	config             Config
-	secure             *tls.Config
-	turns, urgentTurns *turns
-	warnings           *connlimit.Warnings
-	results            chan result
-	pending            atomic.Int64 // connections that have not finished their handshake
+	config                 Config
+	secure                 *tls.Config
+	limiter, urgentLimiter *limiter
+	warnings               *connlimit.Warnings
+	results                chan result
+	pending                atomic.Int64 // connections that have not finished their handshake
 
 	open    context.Context
 	close   context.CancelFunc
@@ -90,7 +90,7 @@ type result struct {
 type arrival struct {
 	conn   *tls.Conn
 	plain  *turnConn // the connection underneath TLS
-	finish func()    // from turns.admit, or nil
+	finish func()    // from limiter.admit, or nil
 }
 
 type arrivalKey struct{}
@@ -102,19 +102,19 @@ type healthCheckConn interface{ IsCheck() bool }
 // Listen returns a listener whose Accept returns a *tls.Conn after its handshake.
 func Listen(inner net.Listener, config Config) (_ net.Listener, err error) {
 	l := &listener{Listener: inner, config: config, secure: config.TLS.Clone(), results: make(chan result)}
-	if l.turns, err = newTurns(&l.config, config.Waiting); err != nil {
+	if l.limiter, err = newLimiter(&l.config, config.Waiting); err != nil {
 		return nil, err
 	}
-	l.running.Go(l.turns.recycle)
-	if l.urgentTurns, err = newTurns(&l.config, config.UrgentWaiting); err != nil {
-		l.turns.close()
+	l.running.Go(l.limiter.recycle)
+	if l.urgentLimiter, err = newLimiter(&l.config, config.UrgentWaiting); err != nil {
+		l.limiter.close()
 		return nil, err
 	}
 
 	l.warnings = &connlimit.Warnings{Logger: config.Logger}
 	l.secure.GetConfigForClient = l.awaitTurn
 	l.open, l.close = context.WithCancel(context.Background())
-	l.running.Go(l.urgentTurns.recycle)
+	l.running.Go(l.urgentLimiter.recycle)
 	l.running.Go(l.acceptAll)
 	return l, nil
 }
@@ -132,8 +132,8 @@ func (l *listener) Accept() (net.Conn, error) {
 func (l *listener) Close() error {
 	defer l.running.Wait()
 	l.close()
-	l.turns.close()
-	l.urgentTurns.close()
+	l.limiter.close()
+	l.urgentLimiter.close()
 	return l.Listener.Close()
 }
 
@@ -149,7 +149,7 @@ func (l *listener) acceptAll() {
 		a.conn = tls.Server(a.plain, l.secure)
 		l.config.Note(a.conn, http.StateNew)
 		// This saves reading the ClientHello. Behind a balancer, it isn't known yet whose connection this is.
-		if _, isRelayed := plain.(connlimit.Relayed); !isRelayed && l.queueOf(a).rejects() {
+		if _, isRelayed := plain.(connlimit.Relayed); !isRelayed && l.limiterOf(a).rejects() {
 			if plain.Close() == nil { // otherwise Note has closed and counted it
 				l.config.NoRoom()
 			}
@@ -237,16 +237,16 @@ func (l *listener) awaitTurn(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	return nil, nil
 }
 
-func (l *listener) queueOf(a *arrival) *turns {
+func (l *listener) limiterOf(a *arrival) *limiter {
 	if l.config.IsUrgent(a.conn) {
-		return l.urgentTurns
+		return l.urgentLimiter
 	}
-	return l.turns
+	return l.limiter
 }
 
 // queueUp returns when a has a turn.
 func (l *listener) queueUp(a *arrival) (err error) {
-	queue := l.queueOf(a)
+	queue := l.limiterOf(a)
 	if a.finish, err = queue.admit(); err != nil {
 		_ = a.plain.Close() // before TLS sends an alert, which a browser would show as a security problem
 		return err
@@ -254,7 +254,7 @@ func (l *listener) queueUp(a *arrival) (err error) {
 	if err := queue.await(l.open); err != nil {
 		return err
 	}
-	a.plain.turns = queue
+	a.plain.limiter = queue
 	time.AfterFunc(stalledAfter, a.finish)
 	return nil
 }

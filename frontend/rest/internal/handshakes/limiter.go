@@ -27,14 +27,14 @@ var (
 	errFull   = errors.New("no memory for the connection")
 )
 
-// turns limits the number of handshakes that the server computes concurrently. A turn is the permission to compute one.
+// limiter limits the number of handshakes that the server computes concurrently. A turn is the permission to compute one.
 //
 // A turn ends as soon as the server has computed its reply to the ClientHello. It never waits for the client, which may
 // be far away or stalled. But new customers must not be admitted faster than the server can serve the earlier ones. So
 // an ended turn isn't freed directly. Instead, end writes a byte to an OS pipe, and recycle frees the turn when it
 // reads that byte. Go handles pipes and sockets in the order in which they became ready, so this happens only after
 // everything that clients and nodes had already sent has been read.
-type turns struct {
+type limiter struct {
 	config     *Config
 	waiting    *atomic.Int64
 	unfinished atomic.Int64  // see admit
@@ -47,10 +47,10 @@ type turns struct {
 // newPipe is replaced in tests that run in virtual time.
 var newPipe = func() (io.ReadCloser, io.WriteCloser, error) { return os.Pipe() }
 
-func newTurns(config *Config, waiting *atomic.Int64) (t *turns, err error) {
-	t = &turns{config: config, waiting: waiting, taken: make(chan struct{}, config.Turns)}
-	t.returned, t.ended, err = newPipe()
-	return t, err
+func newLimiter(config *Config, waiting *atomic.Int64) (l *limiter, err error) {
+	l = &limiter{config: config, waiting: waiting, taken: make(chan struct{}, config.Turns)}
+	l.returned, l.ended, err = newPipe()
+	return l, err
 }
 
 // admit counts a handshake as unfinished until the first call of finish. It fails if the server is full, and has enough
@@ -59,71 +59,71 @@ func newTurns(config *Config, waiting *atomic.Int64) (t *turns, err error) {
 // On a full server, each handshake displaces a visitor who will come back, so a queue would never get shorter. Pages
 // would wait in silence, open second connections, and be displaced before they have ordered. A closed connection costs
 // little, and makes a page pause before it retries.
-func (t *turns) admit() (finish func(), err error) {
-	if t.rejects() {
+func (l *limiter) admit() (finish func(), err error) {
+	if l.rejects() {
 		return nil, errFull
 	}
-	t.unfinished.Add(1)
-	return sync.OnceFunc(func() { t.unfinished.Add(-1) }), nil
+	l.unfinished.Add(1)
+	return sync.OnceFunc(func() { l.unfinished.Add(-1) }), nil
 }
 
-func (t *turns) rejects() bool {
-	return t.unfinished.Load() >= int64(unfinishedPerTurn*t.config.Turns) && t.config.IsFull()
+func (l *limiter) rejects() bool {
+	return l.unfinished.Load() >= int64(unfinishedPerTurn*l.config.Turns) && l.config.IsFull()
 }
 
 // await waits for a turn. After a success, the caller has to call end.
-func (t *turns) await(ctx context.Context) error {
+func (l *limiter) await(ctx context.Context) error {
 	select {
-	case t.taken <- struct{}{}: // the usual case needs no timer
+	case l.taken <- struct{}{}: // the usual case needs no timer
 		return nil
 	default:
 	}
 
-	t.waiting.Add(1)
-	defer t.waiting.Add(-1)
+	l.waiting.Add(1)
+	defer l.waiting.Add(-1)
 	select {
-	case t.taken <- struct{}{}:
+	case l.taken <- struct{}{}:
 		return nil
-	case <-time.After(t.config.Patience):
+	case <-time.After(l.config.Patience):
 		return errNoTurn
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-func (t *turns) end() {
-	_, _ = t.ended.Write([]byte{0}) // it fails only after close
+func (l *limiter) end() {
+	_, _ = l.ended.Write([]byte{0}) // it fails only after close
 }
 
 // recycle frees the turns that have ended, until close is called.
-func (t *turns) recycle() {
-	defer t.returned.Close()
-	ended := make([]byte, cap(t.taken))
+func (l *limiter) recycle() {
+	defer l.returned.Close()
+	ended := make([]byte, cap(l.taken))
 	for {
-		count, err := t.returned.Read(ended)
+		count, err := l.returned.Read(ended)
 		if err != nil {
 			return
 		}
-		if t.config.IsBacklogged() {
-			time.AfterFunc(backlogPause, func() { t.free(count) })
+		if l.config.IsBacklogged() {
+			time.AfterFunc(backlogPause, func() { l.free(count) })
 		} else {
-			t.free(count)
+			l.free(count)
 		}
 	}
 }
 
-func (t *turns) free(count int) {
+func (l *limiter) free(count int) {
 	for range count {
-		<-t.taken
+		<-l.taken
 	}
 }
 
-func (t *turns) close() { _ = t.ended.Close() } // a second call fails, and does no harm
+func (l *limiter) close() { _ = l.ended.Close() } // a second call fails, and does no harm
 
 // turnConn is a connection that ends its turn at the server's first write, which is the reply to the ClientHello.
 type turnConn struct {
 	net.Conn
-	turns *turns // nil unless it has a turn; only the handshake sets it
+	limiter *limiter // nil unless it has a turn; only the handshake sets it
 }
 
 func (c *turnConn) Write(data []byte) (int, error) {
@@ -135,8 +135,8 @@ func (c *turnConn) Write(data []byte) (int, error) {
 func (c *turnConn) NetConn() net.Conn { return c.Conn }
 
 func (c *turnConn) endTurn() {
-	if c.turns != nil {
-		c.turns.end()
-		c.turns = nil
+	if c.limiter != nil {
+		c.limiter.end()
+		c.limiter = nil
 	}
 }
