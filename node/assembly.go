@@ -67,7 +67,7 @@ func (n *Node) assemble() error {
 
 	*self = managed{
 		Peer: n.calls, Witness: n.calls, backup: n.folder.Marker.Backup, state: n.state, phase: n.phase, raft: n.raft,
-		step: n.changer.Step, handOver: n.followers.HandOver, checkBackup: n.contact.CheckBackup,
+		step: n.changer.Step, handOver: n.followers.HandOver, checkBackup: n.monitor.CheckBackup,
 		beforeEmptying: n.guard.BeforeEmptying, Auditor: n.calls,
 	}
 	return nil
@@ -240,7 +240,7 @@ func (n *Node) assembleMembership(orderer *ordering.Orderer) {
 		Peers: n.peers, Endpoint: config.Endpoint, State: n.state, Manager: n.manager, Node: n.calls,
 		LeaderIndex: orderer.LeaderIndex, Record: n.record,
 	}
-	n.contact = &membership.Contact{
+	n.monitor = &membership.Monitor{
 		Flags: config.flags(), Dir: config.DataDir, Logger: config.Logger, Folder: n.folder,
 		Endpoint: config.Endpoint, Raft: n.raft, Peers: n.peers, State: n.state, Manager: n.manager,
 		HandOver: n.followers.HandOver, Fail: n.phase.Fail,

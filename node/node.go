@@ -61,7 +61,7 @@ type Node struct {
 	gate       *gate.Gate           // checks the calls of other servers
 	joiner     *membership.Joiner   // bootstraps or joins the cluster
 	founders   *membership.Founders // tracks whether all initial nodes of a new cluster have registered
-	contact    *membership.Contact  // looks for the cluster while the node has no leader
+	monitor    *membership.Monitor  // looks for the cluster while the node has no leader
 	split      *membership.Split    // detects a second cluster that sells the same seats
 	followers  *handover.Followers  // transfers leadership
 	changer    *changes.Changer     // carries out operators' changes to the cluster

@@ -198,8 +198,8 @@ func (n *Node) start(background *sync.WaitGroup) error {
 	background.Go(func() { n.former.Expire(n.phase.Work) })
 	// Keep looks for the cluster while there is no leader, and WatchCallers warns if the peers cannot reach this node.
 	// split looks for a second cluster that sells the same seats. Finish completes the bootstrapping of a new cluster.
-	background.Go(func() { n.contact.Keep(n.phase.Work) })
-	background.Go(func() { n.contact.WatchCallers(n.phase.Work) })
+	background.Go(func() { n.monitor.KeepInTouch(n.phase.Work) })
+	background.Go(func() { n.monitor.WatchCallers(n.phase.Work) })
 	background.Go(func() { n.split.Watch(n.phase.Work) })
 	background.Go(func() { n.founders.Finish(n.phase.Work, n.changer.Order) })
 	// Relieve may transfer leadership if this node's disk is much slower than another voter's.

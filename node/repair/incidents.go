@@ -121,7 +121,7 @@ func (m *Manager) recordIncidents(ctx context.Context) {
 func (m *Manager) watchHealth(ctx context.Context) {
 	missed := make(map[cluster.Incarnation]int) // the status requests in a row that each member has missed
 	lags := make(map[cluster.NodeID]lag)
-	log := newContactLog()
+	log := newReachabilityLog()
 	// reached is the index that this node had applied at the end of the previous round.
 	for reached := uint64(0); ; reached = m.config.Node.Applied() {
 		began := time.Now()

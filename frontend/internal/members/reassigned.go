@@ -40,8 +40,8 @@ func (m *Tracker) followReassignedAddressesLocked(next *View) {
 
 		site := cluster.Site{Node: n.answeredBy, Address: n.Address}
 		isMissing := next.mayBeMember(site.Node) && !next.reaches(site.Node)
-		if isMissing && len(next.Nodes) < maxContacts {
-			m.contactLocked(next, site).Identify(site.Node)
+		if isMissing && len(next.Nodes) < maxAddresses {
+			m.findOrAddLocked(next, site).Identify(site.Node)
 		}
 
 		// A joining node is not a member yet. If its Node were dropped, updateNodesLocked would add it again immediately.

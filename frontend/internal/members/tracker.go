@@ -272,7 +272,7 @@ func (m *Tracker) votersLocked(next *View) (voters []*Node) {
 	for _, member := range next.Configuration.Members {
 		n := next.Find(member.ID)
 		if n == nil {
-			n = m.contactLocked(next, cluster.Site{Node: member.ID, Address: member.Address})
+			n = m.findOrAddLocked(next, cluster.Site{Node: member.ID, Address: member.Address})
 			n.id.Store(&member.ID)
 		}
 		if member.Suffrage == cluster.Voter {

@@ -3,7 +3,7 @@
 //   - Joiner bootstraps ("founds") a new cluster or joins a running one, registers the node, and waits until it has
 //     caught up.
 //   - Founders delays the entries of front ends until all initial nodes ("founders") of a new cluster have registered.
-//   - Contact finds the cluster again if its nodes changed while this node was down. It stops a node that was removed,
+//   - Monitor finds the cluster again if its nodes changed while this node was down. It stops a node that was removed,
 //     or that has the data directory of another cluster.
 //   - Record keeps a list of the members outside the data directory, so that a node that has lost that directory does
 //     not bootstrap a second cluster.

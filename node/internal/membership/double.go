@@ -21,19 +21,19 @@ import (
 //   - The other nodes return, and dial it as a member of their cluster.
 //
 // If the node kept running, it would sell their seats again.
-func (c *Contact) checkDouble(ctx context.Context, known *cluster.Topology) error {
+func (m *Monitor) checkDouble(ctx context.Context, known *cluster.Topology) error {
 	// A cluster that was restored from a backup was created on purpose. Split covers that case.
-	if len(known.Sites) != 1 || c.Folder.Marker.Backup != (cluster.BackupID{}) {
+	if len(known.Sites) != 1 || m.Folder.Marker.Backup != (cluster.BackupID{}) {
 		return nil
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, directory.ContactTimeout)
 	defer cancel()
 
-	addresses := c.Endpoint.CallingNodes()
+	addresses := m.Endpoint.CallingNodes()
 	callers := slices.Sorted(maps.Keys(addresses))
 	topologyOf := func(ctx context.Context, id cluster.NodeID) cluster.Topology {
-		replica := c.Endpoint.Replica(addresses[id])
+		replica := m.Endpoint.Replica(addresses[id])
 		defer replica.Close()
 
 		// By default, a call carries the ID of this node's cluster, and a node of another cluster rejects it.
@@ -52,5 +52,5 @@ func (c *Contact) checkDouble(ctx context.Context, known *cluster.Topology) erro
 
 	return fmt.Errorf("data directory %s belongs to a new cluster of only this node, but the nodes %v treat it as a "+
 		"member of theirs: if it has lost its directory, move the new one aside, list all members in --peers, and %w",
-		c.Dir, callers, storage.ErrReplace)
+		m.Dir, callers, storage.ErrReplace)
 }

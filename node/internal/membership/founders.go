@@ -95,7 +95,7 @@ func (f *Founders) Finish(ctx context.Context, order func(context.Context, clust
 			return
 		}
 
-		attempt, cancel := context.WithTimeout(ctx, f.Raft.Member().Patience(contactInterval))
+		attempt, cancel := context.WithTimeout(ctx, f.Raft.Member().Patience(searchInterval))
 		if len(awaited) == 0 && f.Raft.Member().IsLeader() && f.Phase.Ready.Load() {
 			if err := order(attempt, cluster.Change{Kind: cluster.Raise, Level: level}); err != nil {
 				failure.Report(f.Logger, slog.LevelInfo, "the new cluster's feature level could not be set yet", "error", err)

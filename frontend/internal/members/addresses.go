@@ -10,9 +10,9 @@ import (
 	"dems/quorum"
 )
 
-// maxContacts is the size of View.Nodes at which the front end stops adding addresses that no majority has confirmed. A
+// maxAddresses is the size of View.Nodes at which the front end stops adding addresses that no majority has confirmed. A
 // wrong node could otherwise make the front end poll any number of addresses.
-const maxContacts = 4 * cluster.MaxNodes
+const maxAddresses = 4 * cluster.MaxNodes
 
 // NodesHint says what to do if a front end cannot confirm who the cluster's nodes are. Package frontend exports it,
 // so its wording is released and cannot change.
@@ -54,12 +54,12 @@ func (m *Tracker) updateNodesLocked(next, before *View) {
 
 	for _, site := range topology.Sites {
 		if site.Address != "" && !next.reaches(site.Node) {
-			m.contactLocked(next, site).Identify(site.Node)
+			m.findOrAddLocked(next, site).Identify(site.Node)
 		}
 	}
 	for _, site := range unconfirmed {
-		if !next.reaches(site.Node) && len(next.Nodes) < maxContacts {
-			m.contactLocked(next, site)
+		if !next.reaches(site.Node) && len(next.Nodes) < maxAddresses {
+			m.findOrAddLocked(next, site)
 		}
 	}
 
@@ -152,8 +152,8 @@ func (v *View) preferAnswering() {
 	}
 }
 
-// contactLocked returns the Node in next that matches site. If there is none, it adds one and starts to poll it.
-func (m *Tracker) contactLocked(next *View, site cluster.Site) *Node {
+// findOrAddLocked returns the Node in next that matches site. If there is none, it adds one and starts to poll it.
+func (m *Tracker) findOrAddLocked(next *View, site cluster.Site) *Node {
 	if at := slices.IndexFunc(next.Nodes, func(n *Node) bool { return n.mayBe(site) }); at >= 0 {
 		return next.Nodes[at]
 	}

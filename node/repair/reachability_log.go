@@ -10,30 +10,30 @@ import (
 )
 
 const (
-	// contactGrace is how long a peer may fail to respond before that is logged. It avoids warnings while the servers
+	// unreachableGrace is how long a peer may fail to respond before that is logged. It avoids warnings while the servers
 	// of a cluster start one after another.
-	contactGrace = 2 * time.Second
+	unreachableGrace = 2 * time.Second
 	// shortestPause is how long the process must have been frozen for that to be logged.
 	shortestPause = 5 * time.Second
 )
 
-// contactLog tracks which problems with reaching other nodes have been logged, so that the end of each can be logged
+// reachabilityLog tracks which problems with reaching other nodes have been logged, so that the end of each can be logged
 // too. Each condition.Condition logs one problem, without repeating it in every round. Only watchHealth uses a
-// contactLog.
-type contactLog struct {
+// reachabilityLog.
+type reachabilityLog struct {
 	peers    map[cluster.NodeID]*condition.Condition // a peer doesn't respond
 	majority condition.Condition                     // this node cannot reach a majority
 }
 
-func newContactLog() *contactLog {
-	return &contactLog{peers: map[cluster.NodeID]*condition.Condition{}, majority: condition.Condition{Grace: contactGrace}}
+func newReachabilityLog() *reachabilityLog {
+	return &reachabilityLog{peers: map[cluster.NodeID]*condition.Condition{}, majority: condition.Condition{Grace: unreachableGrace}}
 }
 
 // logPeers logs which peers do not respond, and why. Every peer that was asked is in statuses or in failures.
-func (m *Manager) logPeers(log *contactLog, statuses map[cluster.NodeID]cluster.NodeStatus, failures map[cluster.NodeID]error) {
+func (m *Manager) logPeers(log *reachabilityLog, statuses map[cluster.NodeID]cluster.NodeStatus, failures map[cluster.NodeID]error) {
 	for id, err := range failures {
 		if log.peers[id] == nil {
-			log.peers[id] = &condition.Condition{Grace: contactGrace}
+			log.peers[id] = &condition.Condition{Grace: unreachableGrace}
 		}
 		log.peers[id].Report(m.logger, slog.LevelWarn, "this node cannot reach another node", "peer", id, "error", err)
 	}
@@ -49,7 +49,7 @@ func (m *Manager) logPeers(log *contactLog, statuses map[cluster.NodeID]cluster.
 }
 
 // logMajority logs when this node can no longer reach a majority of the voters, and when it can again.
-func (m *Manager) logMajority(log *contactLog, statuses map[cluster.NodeID]cluster.NodeStatus) {
+func (m *Manager) logMajority(log *reachabilityLog, statuses map[cluster.NodeID]cluster.NodeStatus) {
 	// A leader steps down without a majority. So a leader proves that there is one, even if the peers are too distant
 	// or too busy to return their status in time.
 	if leader := m.config.Node.Leader(); leader != "" {
