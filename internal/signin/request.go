@@ -28,8 +28,8 @@ type request struct {
 // The result doesn't depend on whether the address has an account. Request calls yield, unless it is nil, before it
 // waits for the mail server.
 //
-// It waits only after a failure that may concern either all messages or one address. The request is then a delivery test,
-// and fails if its own message does. So nobody can lock others out with an address that the server refuses.
+// It waits only after a failure that may concern either all messages or one address. The request is then a delivery
+// test, and fails if its own message does. So nobody can lock others out with an address that the server refuses.
 func (s *Service) Request(ctx context.Context, visit Visit, network netip.Prefix, yield func()) error {
 	if !s.SendsMail() {
 		return ErrOff

@@ -128,8 +128,8 @@ func startTurnTakers(t *testing.T, size, up int, settings Settings, w *writers) 
 	}
 }
 
-// Members write their snapshots in turns, so that a majority stays fast; see snapshot_schedule.go. Waiting for a turn must not let
-// the log grow without bound.
+// Members write their snapshots in turns, so that a majority stays fast; see snapshot_schedule.go. Waiting for a turn
+// must not let the log grow without bound.
 func TestMembersTakeTurnsWithSnapshots(t *testing.T) {
 	byBytes, byEntries := DefaultSettings(), DefaultSettings()
 	byBytes.SnapshotBytes, byBytes.TrailingBytes = 10*entryBytes, 5*entryBytes

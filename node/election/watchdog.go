@@ -78,7 +78,8 @@ func (w *watchdog) slowDisk() time.Duration {
 	return w.pace.recent.median()
 }
 
-// untilTimingWrite returns how long tryDisk should wait before it asks again. Zero or less means that a timing write is due.
+// untilTimingWrite returns how long tryDisk should wait before it asks again. Zero or less means that a timing write is
+// due.
 func (w *watchdog) untilTimingWrite() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()

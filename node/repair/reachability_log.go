@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	// unreachableGrace is how long a peer may fail to respond before that is logged. It avoids warnings while the servers
-	// of a cluster start one after another.
+	// unreachableGrace is how long a peer may fail to respond before that is logged. It avoids warnings while the
+	// servers of a cluster start one after another.
 	unreachableGrace = 2 * time.Second
 	// shortestPause is how long the process must have been frozen for that to be logged.
 	shortestPause = 5 * time.Second
 )
 
-// reachabilityLog tracks which problems with reaching other nodes have been logged, so that the end of each can be logged
-// too. Each condition.Condition logs one problem, without repeating it in every round. Only watchHealth uses a
+// reachabilityLog tracks which problems with reaching other nodes have been logged, so that the end of each can be
+// logged too. Each condition.Condition logs one problem, without repeating it in every round. Only watchHealth uses a
 // reachabilityLog.
 type reachabilityLog struct {
 	peers    map[cluster.NodeID]*condition.Condition // a peer doesn't respond

@@ -37,8 +37,8 @@ func (q *resultQueues) add(id cluster.NodeID, count func()) {
 	q.reserve(id)(count)
 }
 
-// reserve appends a position to the queue of the node id. When the result is known, the caller must call fill exactly once,
-// with the function that counts it.
+// reserve appends a position to the queue of the node id. When the result is known, the caller must call fill exactly
+// once, with the function that counts it.
 func (q *resultQueues) reserve(id cluster.NodeID) (fill func(count func())) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

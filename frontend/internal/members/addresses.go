@@ -10,8 +10,8 @@ import (
 	"dems/quorum"
 )
 
-// maxAddresses is the size of View.Nodes at which the front end stops adding addresses that no majority has confirmed. A
-// wrong node could otherwise make the front end poll any number of addresses.
+// maxAddresses is the size of View.Nodes at which the front end stops adding addresses that no majority has confirmed.
+// A wrong node could otherwise make the front end poll any number of addresses.
 const maxAddresses = 4 * cluster.MaxNodes
 
 // NodesHint says what to do if a front end cannot confirm who the cluster's nodes are. Package frontend exports it,

@@ -14,8 +14,8 @@ type Advice struct {
 	Flags []sheet.Flag
 	// Left are the problems that remain with these flags.
 	Left *Problems
-	// Forecast is the dry run with these flags. It is nil if there are no flags, if the header still has problems, or if
-	// the file can be imported without the flags.
+	// Forecast is the dry run with these flags. It is nil if there are no flags, if the header still has problems, or
+	// if the file can be imported without the flags.
 	Forecast *Forecast
 	// OmitsContacts reports that, with these flags, the file has names or addresses that --contacts would store.
 	OmitsContacts bool
@@ -99,8 +99,9 @@ func (p *Plan) advise(ctx context.Context, cluster Cluster, first []sheet.Flag) 
 	return advice, nil
 }
 
-// tryOut sets advice.Forecast. If rows are rejected with unknown_category, it also tries the flag categories, which may be
-// nil. It adds that flag to advice if more rows would be imported with it, and the number of invalid rows is the same.
+// tryOut sets advice.Forecast. If rows are rejected with unknown_category, it also tries the flag categories, which may
+// be nil. It adds that flag to advice if more rows would be imported with it, and the number of invalid rows is the
+// same.
 func (p *Plan) tryOut(ctx context.Context, advice *Advice, categories *sheet.Flag, cluster Cluster) error {
 	try := func(flags []sheet.Flag) (*Forecast, error) {
 		blank := slices.ContainsFunc(flags, hasBlank)

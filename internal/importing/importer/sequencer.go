@@ -6,8 +6,8 @@ import (
 	"dems"
 )
 
-// sequencer passes on steps so that each event gets them in the order of its rows. The rows of an order may be far apart,
-// as an export lists them by event, so a step waits until those before it in all its events are passed on.
+// sequencer passes on steps so that each event gets them in the order of its rows. The rows of an order may be far
+// apart, as an export lists them by event, so a step waits until those before it in all its events are passed on.
 //
 // For example, if rows 1 and 3 are an order for the events A and B, and row 2 is a booking for A, that booking waits
 // until row 3 has completed the order.

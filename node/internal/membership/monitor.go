@@ -51,9 +51,9 @@ type Monitor struct {
 	Fail     func(reason error)                                 // stops the node permanently
 }
 
-// KeepInTouch keeps the node in touch with its cluster until ctx ends. While the node has no leader or is being removed,
-// it asks all nodes that it can find for their topology, because the members may have changed while this node was
-// down.
+// KeepInTouch keeps the node in touch with its cluster until ctx ends. While the node has no leader or is being
+// removed, it asks all nodes that it can find for their topology, because the members may have changed while this node
+// was down.
 //
 // It stops the node if it has been removed, since Raft does not notify a removed node. It also stops a node whose
 // data directory belongs to another cluster.

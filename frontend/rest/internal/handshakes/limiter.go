@@ -27,7 +27,8 @@ var (
 	errFull   = errors.New("no memory for the connection")
 )
 
-// limiter limits the number of handshakes that the server computes concurrently. A turn is the permission to compute one.
+// limiter limits the number of handshakes that the server computes concurrently. A turn is the permission to compute
+// one.
 //
 // A turn ends as soon as the server has computed its reply to the ClientHello. It never waits for the client, which may
 // be far away or stalled. But new customers must not be admitted faster than the server can serve the earlier ones. So
