@@ -14,7 +14,7 @@ type Ballot struct {
 	Results      cluster.Digest // of the encoded results
 	State        cluster.Digest // of the state after the entry; zero where the node no longer knows it
 	Bytes        []byte         // the encoded results; nil while only their digest is known
-	Contradicted bool           // the node said two different things about the entry
+	Contradicted bool           // the node has sent conflicting results or states for the entry
 }
 
 // NewBallot returns the ballot for vote. results is the encoded results that came with the vote, or nil.

@@ -11,20 +11,22 @@ import (
 	"dems/internal/feature"
 )
 
-// Sighting is what the leader finds at the address that a change names.
+// Sighting is the result of the leader's attempt to contact the address in a request to add or move a node.
 type Sighting struct {
 	Status   cluster.NodeStatus // without an ID if no node answers
-	Stranger string             // why a server at the address is none of this cluster, or ""
+	Stranger string             // why the server at the address does not belong to this cluster, or ""
 }
 
-// CheckChange decides whether the leader orders an operator's change. The answer has a code if not.
+// CheckChange decides whether the leader may propose change, an operator's request to change the cluster's feature
+// level, nodes, cities or settings, or to trim its history. If not, the result has an error code and an explanation.
+// found is used only for cluster.PutNode.
 func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Changed {
 	switch {
 	case change.Kind == cluster.Raise:
 		return v.checkRaise(cmp.Or(change.Level, cluster.MaxLevel))
-	case !v.Topology.HasID(): // at level 1, nothing else can change
+	case !v.Topology.HasID(): // a cluster at level 1 has no topology, and accepts only a raise
 		return UpgradeRequiredFor(change.Kind)
-	case isOfCatalogue(change.Kind) && !feature.Has(v.Topology.Level, feature.Catalogue):
+	case needsCatalogue(change.Kind) && !feature.Has(v.Topology.Level, feature.Catalogue):
 		return UpgradeRequiredFor(change.Kind)
 	case change.Kind == cluster.PutSettings && change.Needs() > v.Topology.Level:
 		return cluster.Refusef(dems.UpgradeRequired,
@@ -38,7 +40,9 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 		return v.checkRemoveNode(change.Node)
 	}
 
-	cities, _ := dems.ParseCities(v.Topology.Cities) // the state machine wrote them
+	// The remaining kinds, PutCity and PutZone, add or update a city. Parsing cannot fail, because the state machine
+	// has formatted the list.
+	cities, _ := dems.ParseCities(v.Topology.Cities)
 	isNew := !cities.Has(change.City.City)
 	if isNew && change.City.Name == "" {
 		return cluster.Refusef(dems.NotFound, "There is no city %s. To add it, specify its name.", change.City.City)
@@ -49,20 +53,21 @@ func CheckChange(v *View, change *cluster.Change, found *Sighting) cluster.Chang
 	return cluster.Changed{Created: isNew}
 }
 
-func isOfCatalogue(kind cluster.ChangeKind) bool {
+// needsCatalogue reports whether changes of kind need feature.Catalogue, which includes time zones and settings.
+func needsCatalogue(kind cluster.ChangeKind) bool {
 	return kind == cluster.PutZone || kind == cluster.PutSettings
 }
 
-// UpgradeRequired returns the answer to a change of nodes or cities at level 1.
+// UpgradeRequired returns the rejection of a change to the nodes or cities of a cluster at feature level 1.
 func UpgradeRequired() cluster.Changed {
 	return cluster.Refusef(dems.UpgradeRequired,
 		"Changing nodes or cities needs feature level 2, but the cluster is at level 1. Run demsctl cluster "+
 			"upgrade --yes.")
 }
 
-// UpgradeRequiredFor returns the answer to a kind of change that the cluster's level does not have.
+// UpgradeRequiredFor returns the rejection of a change whose kind needs a higher feature level than the cluster has.
 func UpgradeRequiredFor(kind cluster.ChangeKind) cluster.Changed {
-	if isOfCatalogue(kind) {
+	if needsCatalogue(kind) {
 		return cluster.Refusef(dems.UpgradeRequired,
 			"Changing time zones or settings needs feature level 3, but the cluster is at a lower level. Run demsctl "+
 				"cluster upgrade --yes.")
@@ -74,20 +79,21 @@ func UpgradeRequiredFor(kind cluster.ChangeKind) cluster.Changed {
 		"Trimming the history needs feature level 2, but the cluster is at level 1. Run demsctl cluster upgrade --yes.")
 }
 
-// UpgradeBlocked returns the answer to a raise to the highest level that some servers block, each with
-// its reason.
+// UpgradeBlocked is RaiseBlocked for cluster.MaxLevel.
 func UpgradeBlocked(reasons ...string) cluster.Changed {
 	return RaiseBlocked(cluster.MaxLevel, reasons...)
 }
 
-// RaiseBlocked is UpgradeBlocked for a raise to any level.
+// RaiseBlocked returns the rejection of a request to raise the cluster to the level to. Each of reasons describes a
+// server that prevents it.
 func RaiseBlocked(to cluster.Level, reasons ...string) cluster.Changed {
 	return cluster.Refusef(dems.UpgradeBlocked,
 		"The feature level cannot be raised to %d: %s. Every node and front end must run a version that supports it.",
 		to, strings.Join(reasons, "; "))
 }
 
-// LevelNeverFalls returns the answer to a raise to a lower level than the cluster has.
+// LevelNeverFalls returns the rejection of a request for the level to, which is lower than the cluster's level,
+// present.
 func LevelNeverFalls(present, to cluster.Level) cluster.Changed {
 	return cluster.Refusef(dems.UpgradeBlocked, "The cluster is at level %d and cannot be downgraded to level %d.",
 		present, to)
@@ -98,7 +104,8 @@ func unsafe(format string, arguments ...any) cluster.Changed {
 }
 
 // checkRaise requires every node, and every front end that is connected to one, to report now that it supports the
-// level to. The registry is no evidence, because a server may have been downgraded since it registered.
+// level to. The versions that servers have registered in the replicated state are not used, because a server may have
+// been downgraded since it registered.
 //
 // A raise can skip levels. To clients, it makes no difference whether the cluster went through the levels in between.
 func (v *View) checkRaise(to cluster.Level) cluster.Changed {
@@ -119,13 +126,14 @@ func (v *View) checkRaise(to cluster.Level) cluster.Changed {
 		switch {
 		case answers && status.MaxLevel < to:
 			reasons = append(reasons, fmt.Sprintf("node %s runs version %.64q", id, status.Version))
+		// A node that is out of the configuration, such as a quarantined one, does not have to respond.
 		case isMember && !answers:
 			reasons = append(reasons, fmt.Sprintf("node %s does not respond", id))
 		case isMember && status.Fresh:
 			reasons = append(reasons, fmt.Sprintf("node %s has an empty data directory", id))
 		}
 
-		frontEnds = append(frontEnds, status.Outdated...)
+		frontEnds = append(frontEnds, status.Outdated...) // these support only level 1
 		for _, frontEnd := range status.Older {
 			if frontEnd.Level < to {
 				frontEnds = append(frontEnds, frontEnd.Name)
@@ -143,12 +151,15 @@ func (v *View) checkRaise(to cluster.Level) cluster.Changed {
 	return cluster.Changed{}
 }
 
-// HasLevel reports whether a raise to a level would change nothing.
+// HasLevel reports whether raising the cluster to level would change nothing. A restored cluster can be at level but
+// lack a cluster ID. HasLevel is false then, because the raise assigns the ID.
 func (r *Roster) HasLevel(level cluster.Level) bool {
 	lacksID := feature.Has(level, feature.Topology) && !r.Topology.HasID()
 	return level <= max(r.Topology.Level, cluster.Level1) && !lacksID
 }
 
+// checkPutNode checks a request that the node id should have address. That adds the node if it is unknown. Otherwise it
+// moves the node, or cancels its removal.
 func (v *View) checkPutNode(id cluster.NodeID, address string, found *Sighting) cluster.Changed {
 	site := v.Topology.Site(id)
 	if site.Phase == cluster.Removed {
@@ -165,7 +176,8 @@ func (v *View) checkPutNode(id cluster.NodeID, address string, found *Sighting) 
 	}
 
 	if site.Phase != "" {
-		// A node that does not answer is lost to the cluster anyway, and a move may end that.
+		// The node exists, so this is a move. If it still responds, the new address must lead to a node of this
+		// cluster, or the move would disconnect a working node. If it doesn't respond, the move can do no harm.
 		_, answers := v.Statuses[id]
 		if (answers || id == v.Self) && found.Status.Topology.Cluster != v.Topology.Cluster {
 			return unsafe("The ID %s is taken by the node that is running at %s. To move that node, stop it and start "+
@@ -180,10 +192,11 @@ func (v *View) checkPutNode(id cluster.NodeID, address string, found *Sighting) 
 	if len(v.Topology.Nodes(cluster.Joined)) >= cluster.MaxNodes {
 		return unsafe("A cluster can have at most %d nodes.", cluster.MaxNodes)
 	}
-	return cluster.Changed{Created: true} // it votes only once that is safe
+	return cluster.Changed{Created: true} // planAddition checks the cluster's health before the node becomes a voter
 }
 
-// checkAddress returns why a node cannot have an address, or "". Nobody has to answer there yet.
+// checkAddress returns why the node id cannot have address, or "" if it can. The node does not have to be running there
+// yet.
 func (v *View) checkAddress(id cluster.NodeID, address string, found *Sighting) string {
 	status := &found.Status
 	isEmpty := status.Fresh && status.Incarnation == 1 && status.Backup == cluster.BackupID{}
@@ -198,6 +211,8 @@ func (v *View) checkAddress(id cluster.NodeID, address string, found *Sighting) 
 		return "the node there holds data of another cluster; start it with an empty data directory"
 	}
 
+	// Another node's address can be reused only if the node id already responds there. Otherwise that other node may
+	// just be down.
 	for _, site := range v.Topology.Sites {
 		if site.Address == address && status.ID == "" {
 			return fmt.Sprintf("it is the address of %s", site.Node)
@@ -206,12 +221,13 @@ func (v *View) checkAddress(id cluster.NodeID, address string, found *Sighting) 
 	return ""
 }
 
+// checkRemoveNode checks a request to remove the node id permanently.
 func (v *View) checkRemoveNode(id cluster.NodeID) cluster.Changed {
 	phase := v.Topology.Site(id).Phase
 	switch {
 	case phase == "":
 		return cluster.Refusef(dems.NotFound, "There is no node %s. GET /v1/cluster lists the nodes.", id)
-	case phase == cluster.Leaving || !VotersOf(v.Members).Has(id):
+	case phase == cluster.Leaving || !VotersOf(v.Members).Has(id): // a retry, or a node that no majority depends on
 		return cluster.Changed{}
 	case len(v.votersBesides(id)) == 0:
 		return unsafe("Node %s is the last node and cannot be removed. Add another node first.", id)
@@ -225,7 +241,8 @@ func (v *View) checkRemoveNode(id cluster.NodeID) cluster.Changed {
 	return cluster.Changed{}
 }
 
-// otherChangeUnderWay returns the change or replacement of another node that is under way, or "".
+// otherChangeUnderWay describes an unfinished addition, removal or replacement of a node other than besides. It returns
+// "" if there is none.
 func (v *View) otherChangeUnderWay(besides cluster.NodeID) string {
 	for _, id := range v.Changing() {
 		switch {
@@ -238,7 +255,8 @@ func (v *View) otherChangeUnderWay(besides cluster.NodeID) string {
 	}
 
 	for _, status := range v.inReplacementOrder(cluster.Convicted, cluster.Expelled, cluster.Rejoining) {
-		// A node that was only found wrong does not count: its replacement may have to wait for this very change.
+		// An automatic replacement that has not begun does not count. It may be waiting for more healthy voters, which
+		// the operator's change is meant to provide.
 		isUnderWay := status.Condition != cluster.Convicted || status.ByHand
 		if isUnderWay && status.Node != besides {
 			return fmt.Sprintf("%s is being replaced; wait until it is back, or remove it", status.Node)

@@ -13,7 +13,8 @@ import (
 // leaving, and n4 was removed. Each further argument, such as "n2 silent", changes one node; see applyDeviation. A
 // Sighting is what the leader finds at the address in a change.
 
-// wantRefusal checks that a change is refused with a code and a text or, without a text, accepted.
+// wantRefusal checks that got has code, and a message that contains text. If text is empty, it checks that the change
+// was accepted.
 func wantRefusal(t *testing.T, name string, got cluster.Changed, code dems.Code, text string) {
 	t.Helper()
 	if text == "" {
@@ -31,7 +32,7 @@ func levelOneView(deviations ...string) *View {
 	return v
 }
 
-// viewAt returns the view of a leader whose cluster has an ID and a level.
+// viewAt returns the leader's view of three nodes at the given feature level, with a cluster ID.
 func viewAt(level cluster.Level, deviations ...string) *View {
 	v := leaderView("1 2 3", deviations...)
 	v.Topology.Level = level
@@ -112,6 +113,8 @@ func TestChangesNeedLevel2(t *testing.T) {
 	}
 }
 
+// TestCheckPutNode adds the node n4, or moves an existing node to a new address. A case without a refusal must be
+// accepted.
 func TestCheckPutNode(t *testing.T) {
 	three, full := leaderView("1 2 3"), ""
 	for number := range cluster.MaxNodes {

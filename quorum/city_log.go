@@ -7,9 +7,12 @@ import (
 	"dems/cluster"
 )
 
-// ConfirmPage returns the longest run of whole records with which the pages of a majority begin,
-// and the highest total that a majority reaches. The page is settled if a majority has exactly
-// these records and the same total.
+// ConfirmPage combines the voters' responses to a request for a page of a city's log, which has one record per line.
+// first is the number of the first record requested. pages must have at least majority elements.
+//
+// A lagging node has fewer records than the others. So confirmed has the longest sequence of whole records that is a
+// prefix of a majority of pages, and the highest Total (the log's length) that a majority has reached. settled reports
+// whether a majority has sent exactly those records and equal totals, so that the caller need not wait for more nodes.
 func ConfirmPage(
 	pages []*cluster.CityLogPage, first uint64, majority int,
 ) (confirmed cluster.CityLogPage, settled bool) {
@@ -33,8 +36,9 @@ func ConfirmPage(
 	}
 	slices.Sort(totals)
 	confirmed.First = first
-	// A client that asks for a page from first has mostly read all records before it, even if a
-	// lagging node does not have them. But first can also lie beyond the end of every node's log.
+	// A lagging node can make the majority's total lower than first, although the client has usually read that many
+	// records already. So the total is at least the number of records up to the end of this page. A client can pass any
+	// value for first, though, so it counts only up to the length of the longest log.
 	seen := min(first, totals[len(totals)-1]) + uint64(bytes.Count(confirmed.Records, []byte{'\n'}))
 	confirmed.Total = max(totals[len(totals)-majority], seen)
 	return confirmed, settled

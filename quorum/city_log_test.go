@@ -32,8 +32,7 @@ func TestRecordsCountInTheTotal(t *testing.T) {
 	}
 }
 
-// A page is not settled on the low total of one node while other nodes may have more records. A
-// client that reads page after page would stop too early.
+// One node's low total must not override the majority's. A client that reads page after page would stop too early.
 func TestPageWaitsForTheTotal(t *testing.T) {
 	records := []byte("{}\n{}\n") // two records, although low claims a total of one
 	low, high := &cluster.CityLogPage{Total: 1, Records: records}, &cluster.CityLogPage{Total: 4000, Records: records}

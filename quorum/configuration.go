@@ -8,18 +8,21 @@ import (
 	"dems/cluster"
 )
 
-// leaderMemory is how long Leader avoids a node that failed to lead and that no majority names.
+// A front end has no Raft log, so it derives the members and the leader from the statuses that it polls from the nodes.
+// Any one of those may be outdated or wrong. "This server" in this file is the one that polls.
+
+// leaderMemory is how long Leader avoids a node after Peer.Failed, unless a majority reports it as the leader.
 const leaderMemory = 5 * time.Second
 
-// Peer is a node as a server that does not read the log sees it.
+// Peer is what this server knows about one node, from polling it and from sending it proposals.
 type Peer struct {
 	ID      cluster.NodeID     // "" while unknown
 	Status  cluster.NodeStatus // its last answer
 	Polled  bool               // it was asked at least once
 	Answers bool               // it answered the last time it was asked
-	Proven  bool               // its last proposal was applied by a majority
-	Failed  time.Time          // when it last failed to lead; zero if never
-	Hearsay bool               // only another node has named its address
+	Proven  bool               // a majority has applied the last proposal that was sent to it
+	Failed  time.Time          // when a request to it as the leader last failed; zero if never
+	Hearsay bool               // its address was learned from another node, and not configured
 }
 
 // Configuration is the members of the cluster, as a majority reports them.
@@ -29,7 +32,8 @@ type Configuration struct {
 	Topology cluster.Topology
 }
 
-// electorate returns the peers that count: the voters or, before any are known, the configured ones.
+// electorate returns the peers among which majorities are counted: the voters of c or, until those are known, the peers
+// whose addresses this server was configured with.
 func (c *Configuration) electorate(peers []Peer) []*Peer {
 	voters := VotersOf(c.Members)
 	var electorate []*Peer
@@ -45,7 +49,8 @@ func (c *Configuration) electorate(peers []Peer) []*Peer {
 	return electorate
 }
 
-// Current reports whether the last answer of a peer comes from the incarnation that is a voter.
+// Current reports whether p has responded to the last poll as a voter of c: from the same cluster, and with the
+// incarnation that c lists.
 func (c *Configuration) Current(p *Peer) bool {
 	if !p.Answers || !c.isOwn(p) {
 		return false
@@ -56,13 +61,13 @@ func (c *Configuration) Current(p *Peer) bool {
 	return len(voters) == 0 || voters.Counts(p.ID, p.Status.Incarnation)
 }
 
-// isOwn reports whether a peer belongs to the configuration's cluster, as far as that has an ID.
+// isOwn reports whether p belongs to the same cluster as c. If c has no cluster ID to compare, it reports true.
 func (c *Configuration) isOwn(p *Peer) bool {
 	return !c.Topology.HasID() || p.Status.Topology.Cluster == c.Topology.Cluster
 }
 
-// Newer returns a newer configuration that enough peers report. It never takes the word of one node
-// against others.
+// Newer returns a configuration that is newer than c, if enough of peers report the same one that it cannot be the
+// invention of a wrong minority.
 func (c *Configuration) Newer(peers []Peer) (Configuration, bool) {
 	for i := range peers {
 		status := &peers[i].Status
@@ -83,10 +88,11 @@ func (c *Configuration) isConfirmedByOldVoters(peers []Peer, next *Configuration
 	electorate := c.electorate(peers)
 	agreeing := 0
 	for _, p := range electorate {
-		// A removed voter stops, and cannot report its removal. Of two voters both are needed, so there its earlier
-		// word that it is leaving has to do.
-		agreesTacitly := len(electorate) == 2 && hasLeftAsAnnounced(p, next)
-		if agreesTacitly || c.reports(p, next) {
+		// A removed voter stops running, so it cannot report its own removal. With two voters, a majority needs both,
+		// and the removal could never be confirmed. So in that case, it is enough that the voter had reported that it
+		// was leaving.
+		isImplied := len(electorate) == 2 && hasLeftAsAnnounced(p, next)
+		if isImplied || c.reports(p, next) {
 			agreeing++
 		}
 	}
@@ -100,8 +106,8 @@ func hasLeftAsAnnounced(p *Peer, next *Configuration) bool {
 	return hasAnnounced && next.Topology.Site(p.ID).Phase == cluster.Removed
 }
 
-// isConfirmedByNewVoters reports whether a majority of next's own voters reports it, and more nodes than the electorate
-// could have wrong ones. This lets a server catch up after most of the voters that it knows have left.
+// isConfirmedByNewVoters reports whether enough of the voters of next report it (see witnessesNeeded), and next belongs
+// to this server's cluster. This lets a server catch up after most of the voters that it knows have left.
 func (c *Configuration) isConfirmedByNewVoters(peers []Peer, next *Configuration) bool {
 	voters := VotersOf(next.Members)
 	witnesses := 0
@@ -111,22 +117,25 @@ func (c *Configuration) isConfirmedByNewVoters(peers []Peer, next *Configuration
 		}
 	}
 
-	isOwn := c.MayBelongTo(peers, &next.Topology) || c.isVouchedFor(peers, next)
+	isOwn := c.MayBelongTo(peers, &next.Topology) || c.isReportedByKnownVoter(peers, next)
 	return witnesses >= witnessesNeeded(len(voters), len(c.electorate(peers))) && isOwn
 }
 
-// isVouchedFor reports whether a known voter reports a newer configuration that has no cluster ID. Without the ID,
-// only that shows that it is of this cluster. A server may have last seen the two voters of a replacement,
-// of which one has died since.
-func (c *Configuration) isVouchedFor(peers []Peer, next *Configuration) bool {
+// isReportedByKnownVoter reports whether next has no cluster ID, as at feature level 1, and a voter of c reports it. That report
+// is then the only evidence that next belongs to this cluster.
+//
+// For example, c has only n2 and n3, because n1 was being replaced. Then n1 returns, and n2 dies. n3 alone is not a
+// majority of c, so without this rule the server would never learn that n1 is back.
+func (c *Configuration) isReportedByKnownVoter(peers []Peer, next *Configuration) bool {
 	if len(c.Members) == 0 || next.Topology.HasID() {
 		return false
 	}
 	return slices.ContainsFunc(c.electorate(peers), func(p *Peer) bool { return c.reports(p, next) })
 }
 
-// MayBelongTo reports whether a topology may be that of this server's cluster. While the server has no
-// ID, none of the nodes that it knows may differ: one wrong address must not lead it to another cluster.
+// MayBelongTo reports whether t may be the topology of this server's cluster. If the server doesn't know its cluster's
+// ID yet, it must have polled the whole electorate, and none of those peers may report another cluster than t.
+// Otherwise a single mistyped address could attach the server to the wrong cluster.
 func (c *Configuration) MayBelongTo(peers []Peer, t *cluster.Topology) bool {
 	if c.Topology.HasID() {
 		return t.Cluster == c.Topology.Cluster
@@ -142,13 +151,13 @@ func (c *Configuration) MayBelongTo(peers []Peer, t *cluster.Topology) bool {
 	return t.HasID() && !slices.ContainsFunc(c.electorate(peers), mayObject)
 }
 
-// reports reports whether a peer reports a newer configuration.
+// reports reports whether the status of p has exactly the configuration next, and that is newer than c.
 func (c *Configuration) reports(p *Peer, next *Configuration) bool {
 	return c.isNewerBy(p) && p.Status.Configuration == next.Index && slices.Equal(p.Status.Members, next.Members) &&
 		p.Status.Topology.Equal(&next.Topology)
 }
 
-// isNewerBy reports whether a peer reports a newer configuration. Its incarnation does not matter:
+// isNewerBy reports whether the status of p has a newer configuration than c. The incarnation of p does not matter:
 // otherwise a server that missed the replacement of most voters would never learn of it.
 func (c *Configuration) isNewerBy(p *Peer) bool {
 	status := &p.Status
@@ -156,7 +165,8 @@ func (c *Configuration) isNewerBy(p *Peer) bool {
 		return false
 	}
 
-	// While a node replays its log, its members and its topology are of different times.
+	// While a node replays its log after a restart, it reports the newest topology that it has stored, which may not
+	// belong with the members that it reports.
 	hasTopology := status.Topology.Level != 0
 	isConsistent := status.Ready && status.Topology.Index == status.Configuration
 	if hasTopology && !isConsistent {
@@ -167,7 +177,8 @@ func (c *Configuration) isNewerBy(p *Peer) bool {
 	return isFirst || status.Configuration > c.Index
 }
 
-// Condition returns the condition of a node that a majority reports, or Correct if none does.
+// Condition returns the condition that a majority of the voters reports for the node id, or Correct if no majority
+// agrees.
 func (c *Configuration) Condition(peers []Peer, id cluster.NodeID) cluster.Condition {
 	electorate := c.electorate(peers)
 	saying := make(map[cluster.MemberStatus]int)
@@ -177,7 +188,7 @@ func (c *Configuration) Condition(peers []Peer, id cluster.NodeID) cluster.Condi
 		if !known || !c.Current(p) {
 			continue
 		}
-		status.Since = 0 // nodes agree on a condition even if they date it differently
+		status.Since = 0 // nodes agree on a condition even if they differ on the index at which it began
 		saying[status]++
 		if saying[status] >= Majority(len(electorate)) {
 			return status.Condition
@@ -186,8 +197,9 @@ func (c *Configuration) Condition(peers []Peer, id cluster.NodeID) cluster.Condi
 	return cluster.Correct
 }
 
-// Short returns what a majority of the voters has nearly used up, or "". It is cluster.LogDisk only
-// if a majority says that. It is "disk" also if the majority needs a voter that is about to stop for want of disk.
+// Short returns the resource that the cluster is running out of, or "". Front ends then block some commands. The values
+// are those of NodeStatus.Short: "memory", "disk", and cluster.LogDisk, which is more severe than "disk" and means that
+// the node is about to stop. A shortage on a minority is ignored as long as the other voters can form a majority.
 func (c *Configuration) Short(peers []Peer) string {
 	electorate := c.electorate(peers)
 	var answering, reporting, noLogs int
@@ -211,9 +223,10 @@ func (c *Configuration) Short(peers []Peer) string {
 	switch majority := Majority(len(electorate)); {
 	case noLogs >= majority:
 		return cluster.LogDisk
-	case reporting >= majority:
+	case reporting >= majority: // a majority is short of something, although not necessarily of the same resource
 		return short
 	case answering >= majority && answering-noLogs < majority:
+		// Only a minority is about to stop, but other voters are down, so the cluster would lose its majority.
 		return "disk"
 	}
 	return ""
@@ -222,16 +235,17 @@ func (c *Configuration) Short(peers []Peer) string {
 // claim is the evidence that a peer leads.
 type claim struct {
 	peer      *Peer
-	naming    int    // how many voters name it
-	term      uint64 // the median of the terms in which they do
-	isAvoided bool   // it failed recently, and no majority names it
+	naming    int    // how many voters report it as their leader
+	term      uint64 // the median of their terms, so that one wrong node cannot inflate it
+	isAvoided bool   // it failed within leaderMemory, and naming is less than a majority
 }
 
-// Leader returns the peer that most voters name as the leader, and its term, or "" if it is
-// unknown. A peer that no majority names may be wrong about itself, so it is avoided for a while
-// after it failed to lead. A single wrong node therefore cannot block a cluster in which another
-// node is slow or dead. Among equals, a peer with a proven proposal is preferred, then the higher
-// term.
+// Leader returns the peer that the most voters report as their leader, and its term. It returns "" if the leader is
+// unknown. Ties go to a peer that is Proven, and then to the higher term.
+//
+// A wrong node may falsely report itself as the leader. While another node is down, that claim can tie with the real
+// leader's, and could attract every proposal. So a peer without a majority is avoided for leaderMemory after it has
+// failed.
 func (c *Configuration) Leader(peers []Peer, now time.Time) (cluster.NodeID, uint64) {
 	electorate := c.electorate(peers)
 	terms := make(map[cluster.NodeID][]uint64)
@@ -259,18 +273,18 @@ func (c *Configuration) Leader(peers []Peer, now time.Time) (cluster.NodeID, uin
 	}
 
 	isAnyUnasked := slices.ContainsFunc(electorate, func(p *Peer) bool { return !p.Polled })
-	if isAnyUnasked && best.naming < Majority(len(electorate)) { // the others may know better
+	if isAnyUnasked && best.naming < Majority(len(electorate)) { // the rest may report another leader
 		return "", 0
 	}
 	return best.peer.ID, best.term
 }
 
-// better reports whether the claim is better than another.
+// better reports whether the peer of c should be tried as the leader before that of other.
 func (c *claim) better(other *claim) bool {
 	if c.isAvoided != other.isAvoided {
 		return other.isAvoided
 	}
-	if c.isAvoided { // all have failed: the one that failed first is tried next
+	if c.isAvoided { // both have failed: the one that failed first is tried next
 		return c.peer.Failed.Before(other.peer.Failed)
 	}
 	if c.naming != other.naming {

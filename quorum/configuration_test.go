@@ -82,6 +82,8 @@ func reporting(configurations ...Configuration) []Peer {
 	return peers
 }
 
+// TestNewerConfiguration checks that a configuration is adopted only if it is newer than the known one, and a majority
+// reports it identically.
 func TestNewerConfiguration(t *testing.T) {
 	first, old, current := threeVotersAt(1), threeVotersAt(4), threeVotersAt(5)
 	newer, invented := threeVotersAt(7), threeVotersAt(9)
@@ -178,7 +180,9 @@ func TestCondition(t *testing.T) {
 	want(cluster.Correct)
 }
 
-// TestVoterDiesJustAfterAReplacement has a server at level 1 that has missed the return of n1, and then n2 dies.
+// TestVoterDiesJustAfterAReplacement has a front end at feature level 1 that knows only the voters n2 and n3, because
+// it last polled while n1 was being replaced. Since then, n1 has returned and n2 has died. The front end must adopt the
+// new configuration if both n1 and n3 report it.
 func TestVoterDiesJustAfterAReplacement(t *testing.T) {
 	voter := func(id cluster.NodeID, incarnation uint64) cluster.Member {
 		return cluster.Member{ID: id, Incarnation: incarnation, Suffrage: cluster.Voter}

@@ -26,7 +26,7 @@ type Decision struct {
 	Whole   bool            // a majority has the same results for the whole batch
 	Results cluster.Digest  // Whole only
 	Bytes   []byte          // Whole only: the encoded results
-	Each    []CommandResult // else: one for each command
+	Each    []CommandResult // unless Whole: one for each command
 }
 
 // CommandResult is the result of one command that a majority agrees on.
@@ -35,7 +35,7 @@ type CommandResult struct {
 	Agreeing int // voters with this result; 0 where there is no majority; 1 if the whole batch has one
 }
 
-// Decide returns the decision of a vote that was won.
+// Decide returns the decision for count, a result of Count in which Won is set.
 func (t *Tally) Decide(voters Voters, count *Count) Decision {
 	var buffer [2 * maxBallots]*Ballot
 	valid := t.appendValid(buffer[:0], voters)
@@ -92,8 +92,8 @@ func (d *Decision) Decided() bool {
 	return d.Whole
 }
 
-// Judge compares a ballot with the decision. A node with another state, or one that contradicts
-// itself, is wrong about all requests of the batch.
+// Judge compares b with the decision. A node with another state, or one that contradicts itself, is wrong about all
+// requests of the batch.
 func (d *Decision) Judge(b *Ballot) Judgment {
 	switch {
 	case b.Index != d.Index || !d.Decided(): // only a majority on the same entry can prove a ballot right or wrong
@@ -106,7 +106,7 @@ func (d *Decision) Judge(b *Ballot) Judgment {
 	return Different
 }
 
-// Comparison is one command's result beside the majority's.
+// Comparison is the outcome of comparing a node's result for one command (Answered) with the majority's (Expected).
 type Comparison struct {
 	Judgment           Judgment // Unrelated where the command has no majority
 	Expected, Answered dems.Result
@@ -128,11 +128,13 @@ func (d *Decision) Commands() []CommandResult {
 	return each
 }
 
-// Compare compares a node's results of a batch with the decision, command by command. If the
+// Compare compares results, a node's encoded results for the batch, with the decision, command by command. If the
 // results cannot be read or do not fit the batch, all of them are wrong, and Answered is empty.
 func (d *Decision) Compare(results []byte) []Comparison {
 	each := d.Commands()
-	if d.Whole && len(each) == 0 { // the majority has executed nothing, so there is only the whole to compare
+	// The majority has executed no command, for example because the batch's session is unknown. There are no individual
+	// results then, so the bytes are compared as a whole.
+	if d.Whole && len(each) == 0 {
 		if bytes.Equal(results, d.Bytes) {
 			return []Comparison{{Judgment: Right}}
 		}

@@ -8,14 +8,18 @@ import (
 	"dems/cluster"
 )
 
-// The history only grows, so of any two correct nodes, one has a prefix of the other's history. Nodes need not be at
-// the same index to confirm it.
+// The history is the record of past changes, from which front ends serve the change feed. Each record in it is a fact.
+// It consists of sealed (finished) segments, followed by one open segment, whose bytes are the tail. Its origin says
+// where it begins, which changes when old segments are trimmed. A mark is a position in it.
+//
+// Apart from trimming, the history only grows, so of any two correct nodes, one has a prefix of the other's history.
+// Nodes need not be at the same index to confirm it.
 
 // HistoryReplies are the replies of different voters to one request, at least those of a majority.
 type HistoryReplies []*cluster.HistoryReply
 
-// Confirm returns the longest continuation of the history with which the replies of a majority begin. Its
-// tail may end within a fact. It reports false if no majority has the same origin.
+// Confirm returns the history after request.Known, as far as a majority of the replies agrees on it. Tails are compared
+// byte by byte, so the result may end in the middle of a fact. It reports false if no majority has the same origin.
 func (r HistoryReplies) Confirm(request cluster.HistoryRequest, majority int) (cluster.HistoryNews, bool) {
 	for _, candidate := range r {
 		same := slices.DeleteFunc(slices.Clone(r), func(other *cluster.HistoryReply) bool {
@@ -38,6 +42,7 @@ func (r HistoryReplies) confirmAfterOrigin(request cluster.HistoryRequest, major
 	}
 	news.Sealed = agreedPrefix(sealed, majority, isSameSegment)
 
+	// A tail continues the confirmed segments only if its node is writing the segment that directly follows them.
 	open := max(request.Known.Segment, news.Origin.Segment) + uint64(len(news.Sealed))
 	var tails [][]byte
 	for _, reply := range r {
@@ -53,13 +58,13 @@ func isSameSegment(a, b *cluster.Segment) bool {
 	return bytes.Equal(cluster.Append(nil, a, cluster.SegmentFields), cluster.Append(nil, b, cluster.SegmentFields))
 }
 
-// agreedPrefix returns the longest list with which a majority of the lists begins.
+// agreedPrefix returns the longest list that is a prefix of at least majority of lists.
 func agreedPrefix[T any](lists [][]T, majority int, equal func(a, b *T) bool) (longest []T) {
 	if len(lists) < majority {
 		return nil
 	}
 
-	shared := make([]int, len(lists))
+	shared := make([]int, len(lists)) // the length of each list's common prefix with the candidate
 	for _, candidate := range lists {
 		if len(candidate) <= len(longest) {
 			continue
@@ -101,27 +106,32 @@ func (r HistoryReplies) Contradict(reply *cluster.HistoryReply, majority int) bo
 	return false
 }
 
-// canPrecede reports whether a correct node could give the reply a, and then or later the reply b.
+// canPrecede reports whether a and b can both be correct, with b from the same log index as a or a later one.
 func canPrecede(a, b *cluster.HistoryReply) bool {
 	isSameOrigin := a.Origin.Equal(&b.Origin)
 	switch {
-	case a.Applied > b.Applied || a.End.Compare(b.End) > 0:
+	case a.Applied > b.Applied || a.End.Compare(b.End) > 0: // a is ahead of b
 		return false
-	case a.Applied == b.Applied && (a.End != b.End || !isSameOrigin):
+	case a.Applied == b.Applied && (a.End != b.End || !isSameOrigin): // the same entries must produce the same history
 		return false
 	case !isSameOrigin: // the history was trimmed in between, so the replies can begin at different segments
 		return true
 	case len(agreedPrefix([][]cluster.Segment{a.Sealed, b.Sealed}, 2, isSameSegment)) < len(a.Sealed):
+		// Sealed segments never change, so b must begin with all those of a.
 		return false
 	case a.End == b.End:
 		return len(a.Sealed) == len(b.Sealed) && bytes.Equal(a.Tail, b.Tail)
 	}
+	// b is longer. If it has sealed the segment that is open in a, it no longer includes those bytes for comparison.
 	return a.End.Segment < b.End.Segment || bytes.HasPrefix(b.Tail, a.Tail)
 }
 
-// Acknowledged returns a mark beyond which nothing lies that was acknowledged before the request. A
-// majority has applied every such write, so each majority has a node whose history reaches it. Further
-// replies can only lower the mark, which cancels out a reply that claims too much.
+// Acknowledged returns a mark at or after every write that was acknowledged to a client before the request. A reader
+// who has the history up to that mark has missed none of them.
+//
+// A majority has applied each such write, so any majority of the replies includes one that has it. Acknowledged takes
+// the majority with the shortest histories, and returns the end of the longest of those. So if a wrong node claims too
+// long a history, an additional reply corrects the mark.
 func (r HistoryReplies) Acknowledged(majority int) cluster.HistoryMark {
 	ends := make([]cluster.HistoryMark, len(r))
 	for i, reply := range r {
@@ -132,8 +142,9 @@ func (r HistoryReplies) Acknowledged(majority int) cluster.HistoryMark {
 	return ends[majority-1]
 }
 
-// Applied returns an index that a majority has applied, and one beyond which no majority had applied
-// anything before the request.
+// Applied returns bounds for the highest log index that a majority has applied. A majority has reached atLeast by now,
+// and no majority was beyond atMost before the request. The two can differ, for example while some voters have not
+// replied.
 func (r HistoryReplies) Applied(majority int) (atLeast, atMost uint64) {
 	sorted := slices.SortedFunc(slices.Values(r), func(a, b *cluster.HistoryReply) int {
 		return cmp.Compare(a.Applied, b.Applied)
@@ -141,7 +152,8 @@ func (r HistoryReplies) Applied(majority int) (atLeast, atMost uint64) {
 	return sorted[len(sorted)-majority].Applied, sorted[majority-1].Applied
 }
 
-// AgreeingExports returns how many of the voters' exports are the same as one of them.
+// AgreeingExports returns how many of exports, the voters' summaries of a data export, have the same position and parts
+// as one.
 func AgreeingExports(exports []*cluster.ExportSummary, one *cluster.ExportSummary) (agreeing int) {
 	for _, other := range exports {
 		if other.Position == one.Position && slices.Equal(other.Parts, one.Parts) {

@@ -13,7 +13,7 @@ import (
 // segmentLength is the number of bytes in each sealed segment of historyUpTo.
 const segmentLength = 5
 
-// historyUpTo returns a node's history after so many bytes. Each byte is its own offset.
+// historyUpTo returns a node's history when it has length bytes. Each byte is its own offset.
 func historyUpTo(length int) *cluster.History {
 	h := &cluster.History{Open: cluster.Segment{Number: 1}}
 	for offset := range length {

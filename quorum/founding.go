@@ -6,22 +6,28 @@ import (
 	"dems/cluster"
 )
 
-// Standing is what a peer's status means to a node without a log that wants to found a cluster.
+// To found a cluster is to bootstrap it, and the founders are its initial nodes. A node without a Raft log cannot tell
+// whether its cluster is new, or whether it has lost its data directory. In the second case, bootstrapping could lose
+// acknowledged writes. So it first asks the other founders for their status. Once the cluster runs, each server
+// registers: it records in the replicated state that it has taken part.
+
+// Standing classifies a peer's status for a node that wants to bootstrap. Only PeerEmpty and PeerFounded can count as
+// consent.
 type Standing uint8
 
 // The standings.
 const (
-	PeerUnready      Standing = iota // the peer has a past and cannot tell it yet
+	PeerUnready      Standing = iota // the peer has been in a cluster, but has not caught up enough to describe it
 	PeerEmpty                        // it is empty too, or freshly restored from the same backup
-	PeerFounded                      // it has founded this cluster; it consents unless it has registered the node
+	PeerFounded                      // it has bootstrapped this cluster; consent, unless the node has registered before
 	PeerRemovedNode                  // its cluster has removed the node's first incarnation
 	PeerOtherCluster                 // it belongs to a cluster of other nodes
 	PeerOtherBackup                  // it comes from another backup, or only one of the two does
-	PeerRunning                      // its cluster has an ID: a node gets in only if an operator adds it
+	PeerRunning                      // its cluster has an ID: a node can join only if an operator adds it
 )
 
-// StandingOf returns the standing of a peer towards a node that wants to found a cluster of some
-// nodes, itself included.
+// StandingOf classifies peer for the node id, which wants to bootstrap a cluster of founders, itself included. backup
+// identifies the backup that the node was restored from, and is zero if there is none.
 func StandingOf(
 	peer *cluster.NodeStatus, id cluster.NodeID, founders []cluster.NodeID, backup cluster.BackupID,
 ) Standing {
@@ -29,13 +35,15 @@ func StandingOf(
 		return PeerRunning
 	}
 	if backup == (cluster.BackupID{}) && !peer.Fresh && !peer.Ready {
-		return PeerUnready // it may be the survivor of a restored cluster
+		// The peer may be the last node with the data of a cluster that was once restored. Don't report that as a
+		// mismatch of backups.
+		return PeerUnready
 	}
 	if peer.Backup != backup {
 		return PeerOtherBackup
 	}
 
-	// A later incarnation without data comes from a cluster of which it knows nothing yet.
+	// A later incarnation without data is not new: an existing cluster has emptied it to replace it.
 	isEmpty := peer.Fresh && peer.Incarnation == 1
 	roster := Roster{Members: peer.Members, MemberStatuses: peer.MemberStatuses}
 	founders = slices.Sorted(slices.Values(founders))
@@ -43,7 +51,9 @@ func StandingOf(
 	case isEmpty && peer.Founders != nil && !slices.Equal(peer.Founders, founders):
 		return PeerOtherCluster
 	case isEmpty && peer.Configuration <= backup.Index+1:
-		return PeerEmpty // it has written no configuration; a restored log begins with another entry
+		// The peer has not written a Raft configuration, so it has no members to compare. In a restored log, the
+		// configuration follows another entry, which is at backup.Index+1.
+		return PeerEmpty
 	case isEmpty:
 		roster.MemberStatuses = nil // they describe the cluster that the backup comes from
 	case !peer.Ready:
@@ -61,17 +71,18 @@ func StandingOf(
 	return PeerFounded
 }
 
-// MayFound reports whether enough nodes consent to a new cluster: all of them. A majority is not
-// enough, because the silent node may hold the only copy of a cluster's data.
+// MayFound reports whether enough nodes consent to a new cluster: all of them. A majority is not enough, because a node
+// that has not responded may hold the only copy of a cluster's data.
 func MayFound(consenting, founders int) bool {
 	return consenting == founders
 }
 
-// AwaitedFounders returns the members that have to register before the first front end may. An
-// unregistered founder that loses its folder looks like a new node, so no acknowledged operation
-// may depend on it.
+// AwaitedFounders returns the members that have to register before the first front end may. If a founder lost its data
+// directory before it had registered, it would pass for a new node, and bootstrap again without the entries that it had
+// stored. So clients must not be served until then.
 //
-// A cluster with a front end awaits nobody. Version 0.1.0 served before all founders had come.
+// Once a front end has registered, the result is empty. Version 0.1.0 did not wait, so a cluster that it created may be
+// serving clients although a founder has never registered.
 func AwaitedFounders(members []cluster.Member, registry *cluster.Registry) []cluster.NodeID {
 	if len(registry.FrontEnds) > 0 {
 		return nil
@@ -89,8 +100,8 @@ func AwaitedFounders(members []cluster.Member, registry *cluster.Registry) []clu
 	return awaited
 }
 
-// Nodes returns the sorted IDs of the cluster's nodes: its members, and those that are being
-// replaced or kept out.
+// Nodes returns the sorted IDs of the cluster's nodes: its members, and those that are being replaced or are
+// quarantined.
 func (r *Roster) Nodes() []cluster.NodeID {
 	var ids []cluster.NodeID
 	for _, member := range r.Members {

@@ -73,7 +73,7 @@ func TestHealthOfAStalledNode(t *testing.T) {
 	c.advance(time.Second, 5, 5, 0)
 	c.want(t, "+ + -no_progress")
 
-	c.peers[1].Answers = false // what it has applied stays committed
+	c.peers[1].Answers = false // the last index of n2 still counts towards the majority's
 	c.advance(5 * time.Second)
 	c.want(t, "+ - -no_progress")
 

@@ -9,8 +9,9 @@ import (
 // Majority returns how many of the voters decide: more than half of all, not of those that answer.
 func Majority(voters int) int { return voters/2 + 1 }
 
-// Convicts reports whether verdicts convict one of the voters: more than half of the others, and at
-// least two. With two voters, nobody knows which one is right.
+// Convicts reports whether a node is convicted once verdicts other voters have declared it wrong, in a cluster with the
+// given number of voters. That takes more than half of the others, and at least two: if a cluster's only two voters
+// disagree, there is no way to tell which is right.
 func Convicts(verdicts, voters int) bool { return verdicts >= 2 && verdicts >= Majority(voters-1) }
 
 // Voters are the nodes whose ballots count. Without voters nothing is decided.
@@ -30,7 +31,7 @@ func VotersOf(members []cluster.Member) Voters {
 // Majority returns how many equal ballots decide.
 func (v Voters) Majority() int { return Majority(len(v)) }
 
-// IsMajority reports whether some nodes include a majority of the voters.
+// IsMajority reports whether nodes includes a majority of the voters.
 func (v Voters) IsMajority(nodes []cluster.NodeID) bool {
 	included := 0
 	for _, voter := range v {
@@ -41,12 +42,13 @@ func (v Voters) IsMajority(nodes []cluster.NodeID) bool {
 	return included >= v.Majority()
 }
 
-// Has reports whether a node is a voter, in any incarnation.
+// Has reports whether node is a voter, in any incarnation.
 func (v Voters) Has(node cluster.NodeID) bool {
 	return slices.ContainsFunc(v, func(voter cluster.Incarnation) bool { return voter.Node == node })
 }
 
-// Counts reports whether the ballots of an incarnation of a node count.
+// Counts reports whether node is a voter with the given incarnation, so that its ballots count. If the voter's
+// incarnation is not known (0), any matches.
 func (v Voters) Counts(node cluster.NodeID, incarnation uint64) bool {
 	for i := range v {
 		if v[i].Node == node {

@@ -13,14 +13,15 @@ func (r *Roster) Changing() []cluster.NodeID {
 	return r.Topology.Nodes(cluster.Joining, cluster.Leaving)
 }
 
-// Overtakes reports whether the topology or a node's condition has changed since a step was planned.
-// Planning waits for the nodes' statuses, and meanwhile an operator may have called the change off.
+// Overtakes reports whether the topology or a node's condition has changed since step was planned, in which case step
+// must not be carried out. Planning waits for the nodes' statuses, and meanwhile an operator may have cancelled the
+// change.
 func (r *Roster) Overtakes(step *Step) bool {
 	isLater := func(s cluster.MemberStatus) bool { return s.Since > step.Planned }
 	return r.Topology.Index > step.Planned || slices.ContainsFunc(r.MemberStatuses, isLater)
 }
 
-// member returns a node as a member, or the zero Member.
+// member returns the member with the given id, or the zero Member.
 func (r *Roster) member(id cluster.NodeID) cluster.Member {
 	for _, member := range r.Members {
 		if member.ID == id {
@@ -30,8 +31,9 @@ func (r *Roster) member(id cluster.NodeID) cluster.Member {
 	return cluster.Member{}
 }
 
-// Plan returns the leader's next step. A removal comes first, then replacements, then an addition.
-// A step that has to wait does not hold up the others, so a node that never comes blocks no healing.
+// Plan returns the leader's next step in changing the members. An operator's removal of a node comes first, then
+// replacements, then an addition. A step that has to wait does not hold up the others. Otherwise a node that was added
+// but never started could block the replacement of a wrong one. If all have to wait, the result has the first reason.
 func Plan(v *View) Step {
 	var waiting Step
 	for _, step := range []Step{v.planRemoval(), planReplacement(v), v.planAddition()} {
@@ -49,9 +51,12 @@ func Plan(v *View) Step {
 	return waiting
 }
 
-// isKnownToMajority reports whether a majority of the voters has applied the topology. Only then may
-// the voters change again. So every majority of former voters has a node that knows of a change,
-// and a front end that has missed two changes gets no majority (see Outdates).
+// isKnownToMajority reports whether a majority of the voters has applied the current topology. Only then may the voters
+// change again.
+//
+// This protects a front end that still counts votes among an old set of voters. After two changes, a majority of those
+// need not overlap with a current majority. With this rule, it includes a node that has applied the first change, and
+// whose vote shows the front end that it is out of date (see Outdates).
 func (v *View) isKnownToMajority() bool {
 	voters := VotersOf(v.Members)
 	knowing := 0
@@ -63,7 +68,8 @@ func (v *View) isKnownToMajority() bool {
 	return knowing >= voters.Majority()
 }
 
-// IsSpreading reports whether a voter answers that does not know the leader or its topology yet.
+// IsSpreading reports whether news of the last election or topology change has yet to reach some voter that responds.
+// That voter looks unhealthy for a moment, so the leader waits briefly before it checks an operator's change.
 func (v *View) IsSpreading() bool {
 	return slices.ContainsFunc(VotersOf(v.Members), func(voter cluster.Incarnation) bool {
 		status, answers := v.Statuses[voter.Node]
@@ -79,7 +85,7 @@ func (v *View) planRemoval() Step {
 		switch {
 		case step.Reason != "":
 			continue
-		case id == v.Self: // a healthy voter remains, so there is a successor
+		case id == v.Self: // whyCannotLeave has found another healthy voter, so there is a successor
 			step.Action = HandOver
 			step.To = v.Successor()
 		default:
@@ -110,7 +116,7 @@ func (v *View) planAddition() Step {
 		step.Action = AddNonvoter
 	case !v.isHealthy(id) || !v.isKnownToMajority():
 		step.Reason = fmt.Sprintf("%s has not caught up", id)
-	default: // another voter raises the majority, so the larger group has to be able to reach it
+	default: // an additional voter can increase the size of a majority, so enough must be healthy for that
 		step.Reason = v.whyCannotBeVoters(append(v.votersBesides(id), id))
 		if step.Reason == "" {
 			step.Action = Compare
@@ -119,7 +125,7 @@ func (v *View) planAddition() Step {
 	return step
 }
 
-// whyCannotLeave returns why a node cannot leave now, or "". A node without a vote always can.
+// whyCannotLeave returns why the node id cannot be removed permanently now, or "" if it can. A nonvoter always can.
 func (v *View) whyCannotLeave(id cluster.NodeID) string {
 	if !VotersOf(v.Members).Has(id) {
 		return ""
@@ -128,8 +134,9 @@ func (v *View) whyCannotLeave(id cluster.NodeID) string {
 		return fmt.Sprintf("%s is being replaced", begun[0].Node)
 	}
 
-	// The others read their segments once a node is leaving, so that it can still repair them. It may be silent for a
-	// moment only, so they are awaited whether or not it answers.
+	// When a node is leaving, the others verify their history files, so that they can still replace a damaged file with
+	// its copy. The removal waits for that even if the leaving node does not respond, because it may be back in a
+	// moment.
 	isRechecking := func(other cluster.NodeID) bool { return v.statusOf(other).Rechecking }
 	return v.whyCannotBeVoters(v.votersBesides(id), demand{"have verified their history", isRechecking})
 }
@@ -144,14 +151,14 @@ func (v *View) votersBesides(id cluster.NodeID) []cluster.NodeID {
 	return ids
 }
 
-// demand is something that a majority of the voters has to meet.
+// demand is a requirement that a majority of the voters has to meet.
 type demand struct {
-	met   string // what is said of those that do
+	met   string // describes the voters that meet it, for the message of whyCannotBeVoters
 	fails func(cluster.NodeID) bool
 }
 
-// whyCannotBeVoters returns why some nodes could not be the voters, or "". A majority of them has to be
-// healthy, have all history, and meet any further demands.
+// whyCannotBeVoters returns why it would be unsafe to make voters the cluster's voting members, or "" if it is safe. A
+// majority of them must each be healthy, have the complete history, and meet the demands in further.
 func (v *View) whyCannotBeVoters(voters []cluster.NodeID, further ...demand) string {
 	always := []demand{
 		{"would be healthy", func(id cluster.NodeID) bool { return !v.isHealthy(id) }},
@@ -169,8 +176,8 @@ func (v *View) whyCannotBeVoters(voters []cluster.NodeID, further ...demand) str
 	return ""
 }
 
-// isHealthy reports whether a node is a correct member with an intact Raft log, follows this leader and has applied
-// the topology.
+// isHealthy reports whether the node id is a correct member with an intact Raft log, follows this leader and has
+// applied the topology.
 func (v *View) isHealthy(id cluster.NodeID) bool {
 	member := v.member(id)
 	own, _ := v.Of(id)
@@ -186,21 +193,23 @@ func (v *View) isHealthy(id cluster.NodeID) bool {
 	return status.Leader == v.Self && status.Applied >= v.Topology.Index
 }
 
-// lacksHistory reports whether a node lacks history that another member has.
+// lacksHistory reports whether the node id lacks history that it could fetch from another member. History that no
+// member can supply is ignored, because waiting for it could block changes forever.
 func (v *View) lacksHistory(id cluster.NodeID) bool {
 	return slices.ContainsFunc(v.statusOf(id).Gaps, v.AnybodyHas)
 }
 
-// AnybodyHas reports whether a member that answers has some of the history that an entry of
-// NodeStatus.Gaps names.
+// AnybodyHas reports whether a ready member has at least part of gap, a range of history in the format of
+// NodeStatus.Gaps.
 func (v *View) AnybodyHas(gap string) bool {
 	return slices.ContainsFunc(v.Members, func(member cluster.Member) bool {
 		return v.isReady(&member) && !cluster.LacksAll(v.statusOf(member.ID).Gaps, gap)
 	})
 }
 
-// awaitsHistory returns why a voter is not emptied yet, or "". A replaced node votes before it has the
-// history, so replacing one node after another could empty the last copy.
+// awaitsHistory returns why the replacement of the node id has to wait for other voters to fetch the history, or "". A
+// replaced node becomes a voter again before it has fetched the history. So without this check, replacing one node
+// after another could delete the last copy.
 func (v *View) awaitsHistory(id cluster.NodeID) string {
 	voters := VotersOf(v.Members)
 	if !feature.Has(v.Topology.Level, feature.History) || !voters.Has(id) {

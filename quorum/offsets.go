@@ -6,18 +6,20 @@ import (
 	"dems/cluster"
 )
 
-// ConfirmOffsets returns the offsets of a time zone that the tz databases of the voters confirm. reported has those of
-// each voter that knows the zone. ok is false without a majority.
+// ConfirmOffsets combines the UTC offsets of one time zone, which each voter has looked up in its own tz database.
+// reported has the result of each voter that knows the zone, and voters is the number of all voters. ok is false if
+// fewer than a majority have reported, or if the result has too many periods to store.
 //
-// The offset at each moment is the highest that a majority has reached, as the time is in ConfirmTime. So a minority of
-// wrong databases never closes sales early, and delays it only while a right one is missing.
+// Sales close at an event's local time, which comes sooner with a higher offset. So for each moment, ConfirmOffsets
+// takes the highest offset that a majority reports or exceeds. A minority of wrong databases can then never close sales
+// early. It can close them late only if a correct voter is missing from reported.
 func ConfirmOffsets(reported []cluster.ZoneOffsets, voters int) (confirmed cluster.ZoneOffsets, ok bool) {
 	majority := Majority(voters)
 	if len(reported) < majority {
 		return cluster.ZoneOffsets{}, false
 	}
 
-	var moments []int64
+	var moments []int64 // when the offset changes in any of the databases
 	for _, zone := range reported {
 		for _, period := range zone.Periods {
 			moments = append(moments, period.From)

@@ -11,30 +11,31 @@ import (
 const (
 	// StallLimit is how long a node may take to apply what a majority has applied.
 	StallLimit = 10 * time.Second
-	// catchUpLimit replaces it for a node that has started, come back or stalled. It leaves time
-	// for two polls.
+	// catchUpLimit is the stricter limit that a node has to meet before it counts as keeping up, after it has started,
+	// become reachable again or stalled. It leaves time for two polls.
 	catchUpLimit = 3 * time.Second
-	// electionLimit is how long a node that had a leader may be without one.
+	// electionLimit is how long a node that had a leader may be without one before that is reported as a problem.
 	electionLimit = 2 * time.Second
 )
 
-// Progress follows whether the nodes keep up with the majority. It needs only their statuses, so it
-// works for nodes of every version. The zero Progress is ready to use.
+// Progress tracks whether the nodes keep up with the majority. It needs only their statuses, so it works for nodes of
+// every version. The zero Progress is ready to use.
 type Progress struct {
-	paces map[cluster.NodeID]*pace // of the nodes that answer
+	nodes map[cluster.NodeID]*nodeProgress // of the nodes that answer
 }
 
-// pace is the progress of one node since it began to answer.
+// nodeProgress is the progress of one node since it began to answer.
 //
-// Under load no two statuses have the same index, and in an idle cluster no index moves. So a node
-// is measured by the time that it takes to reach an index that a majority had: its goal.
-type pace struct {
+// Comparing applied indexes would not work, because under load the nodes are polled at different indexes. Nor would
+// watching for an index that stands still, because all do in an idle cluster. So the majority's index at one poll
+// becomes the node's goal, and the node is judged by how long it takes to reach that.
+type nodeProgress struct {
 	applied uint64
 	moved   time.Time // when applied last changed
 	goal    uint64
 	since   time.Time // when the goal was set
 	keepsUp bool
-	led     time.Time // when it last named a leader; zero if never
+	led     time.Time // when it last reported having a leader; zero if never
 }
 
 // Applied returns the highest index that a majority of the voters has reported as applied. No single
@@ -52,33 +53,35 @@ func (c *Configuration) Applied(peers []Peer) uint64 {
 	return indexes[len(indexes)-Majority(len(indexes))]
 }
 
-// Observe takes the last statuses of all nodes. Callers poll each node about once a second.
+// Observe updates the progress of each node from its latest status in peers. Callers poll each node about once a
+// second.
 func (p *Progress) Observe(c *Configuration, peers []Peer, now time.Time) {
 	if slices.ContainsFunc(peers, func(peer Peer) bool { return !peer.Polled }) {
-		return // the majority may be further than the first answers show
+		return // the nodes that have not been polled may be ahead, so the majority's index is unknown
 	}
-	if p.paces == nil {
-		p.paces = map[cluster.NodeID]*pace{}
+	if p.nodes == nil {
+		p.nodes = map[cluster.NodeID]*nodeProgress{}
 	}
 
 	majority := c.Applied(peers)
 	for i := range peers {
 		peer := &peers[i]
 		if !peer.Answers {
-			delete(p.paces, peer.ID)
+			delete(p.nodes, peer.ID)
 			continue
 		}
 
-		known := p.paces[peer.ID]
+		known := p.nodes[peer.ID]
 		if known == nil || peer.Status.Applied < known.applied { // an index falls only by a restart
-			known = &pace{goal: majority, since: now, moved: now}
-			p.paces[peer.ID] = known
+			known = &nodeProgress{goal: majority, since: now, moved: now}
+			p.nodes[peer.ID] = known
 		}
 		known.observe(&peer.Status, majority, now)
 	}
 }
 
-func (p *pace) observe(status *cluster.NodeStatus, majority uint64, now time.Time) {
+// observe updates p from the node's status. majority is the index that a majority has applied.
+func (p *nodeProgress) observe(status *cluster.NodeStatus, majority uint64, now time.Time) {
 	if status.Applied != p.applied {
 		p.applied = status.Applied
 		p.moved = now
@@ -106,17 +109,18 @@ func (p *pace) observe(status *cluster.NodeStatus, majority uint64, now time.Tim
 	}
 }
 
-// isStalled reports whether the node has stood still before its goal for StallLimit.
-func (p *pace) isStalled(now time.Time) bool {
+// isStalled reports whether the node has been short of its goal, and has applied nothing, for StallLimit.
+func (p *nodeProgress) isStalled(now time.Time) bool {
 	return !p.keepsUp && p.applied < p.goal && min(now.Sub(p.since), now.Sub(p.moved)) >= StallLimit
 }
 
-// Problems returns the problems that follow from the statuses for a node that answers.
+// Problems returns the health problems of the peer of, which must have responded, as far as the statuses in peers show
+// them.
 func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.Time) []cluster.Problem {
 	status := &of.Status
-	known := p.paces[of.ID]
+	known := p.nodes[of.ID]
 	if known == nil { // not observed yet
-		known = &pace{keepsUp: status.Applied >= c.Applied(peers)}
+		known = &nodeProgress{keepsUp: status.Applied >= c.Applied(peers)}
 	}
 
 	var problems []cluster.Problem
@@ -129,7 +133,8 @@ func (p *Progress) Problems(c *Configuration, peers []Peer, of *Peer, now time.T
 		return []cluster.Problem{quarantineProblem(of.ID)}
 	}
 
-	// Such a node never catches up or finds a leader, so no other problem may tell people to wait for that.
+	// A node that was started with a data directory from before its replacement will never catch up or find a leader.
+	// Report only that, because the other problems would suggest that waiting helps.
 	isLeaderless := !status.Fresh && status.Leader == "" && now.Sub(known.led) > electionLimit
 	if isLeaderless && c.isSuperseded(peers, of) {
 		add(cluster.NoVote, "Its data directory is from before a replacement, so its incarnation %d can never be a voting "+
@@ -179,8 +184,9 @@ func quarantineProblem(id cluster.NodeID) cluster.Problem {
 		"replacements. Check its hardware and its DEMS binary, then run demsctl cluster replace %s", id)
 }
 
-// isSuperseded reports whether a later incarnation of a node is a member. The configuration of such a node itself
-// ends before that, so the word of a majority counts, too.
+// isSuperseded reports whether the peer of has been replaced, so that a later incarnation of it is a member. If a node
+// is assessing itself, c comes from its own outdated log, and doesn't show the replacement. So it is also enough that a
+// majority of peers reports the later incarnation.
 func (c *Configuration) isSuperseded(peers []Peer, of *Peer) bool {
 	isLater := func(m cluster.Member) bool { return m.ID == of.ID && m.Incarnation > of.Status.Incarnation }
 

@@ -8,6 +8,13 @@ import (
 	"dems/cluster"
 )
 
+// Reads bypass the Raft log: a front end asks the voters directly, and they may be at different log indexes. So each
+// answer has a version, the index of the last entry that changed the data that was read. Correct nodes return the same
+// result for the same version.
+//
+// A BrowseQuery is a long read, such as a search. A node answers it from a picture (fsm.Picture), a read-only copy of
+// its state that may be a little older than its applied index. The version is then the picture's index.
+
 // ReadAnswer is a voter's answer to a read.
 type ReadAnswer struct {
 	cluster.Answer
@@ -19,7 +26,7 @@ type ReadAnswer struct {
 // ReadTally holds the answers to one read, at most one per voter.
 type ReadTally []ReadAnswer
 
-// Add adds an answer, which replaces the voter's earlier one.
+// Add adds answer, which replaces the voter's earlier one.
 func (t *ReadTally) Add(answer ReadAnswer) {
 	isEarlier := func(a ReadAnswer) bool { return a.Voter.Node == answer.Voter.Node }
 	if at := slices.IndexFunc(*t, isEarlier); at >= 0 {
@@ -29,10 +36,12 @@ func (t *ReadTally) Add(answer ReadAnswer) {
 	*t = append(*t, answer)
 }
 
-// Decide returns the answer that a majority gave for one version, how many voters gave it, and the
-// index at which it holds. That is the least index that any of them claims to have applied. At
-// least one of them is correct, so the answer holds there even if the others claim too much. If
-// they claim too little, it holds at its version. Without a majority, agreeing is 0.
+// Decide returns the answer on whose version and result a majority agrees, and how many voters gave it. Without a
+// majority, agreeing is 0.
+//
+// index is a log index at which the answer is known to be valid: the lowest that any of those voters claims to have
+// applied. At least one of them is correct, so a wrong one cannot make index too high. Nor can it make index too low,
+// because index is never less than the answer's version.
 func (t ReadTally) Decide(majority int) (right cluster.Answer, agreeing int, index uint64) {
 	for i := range t {
 		candidate := &t[i].Answer
@@ -61,6 +70,7 @@ func (t ReadTally) IsDisputed(kind cluster.QueryKind, majority int) bool {
 	versionsDiffer := slices.ContainsFunc(t, func(a ReadAnswer) bool { return a.Version != t[0].Version })
 	indexesDiffer := slices.ContainsFunc(t, func(a ReadAnswer) bool { return a.Applied != t[0].Applied })
 	isFromPicture := kind == cluster.BrowseQuery // nodes at the same index can show different pictures
+	// Different versions normally mean that a node is lagging. That is ruled out if all have applied the same index.
 	return !versionsDiffer || !indexesDiffer && !isFromPicture
 }
 
@@ -71,12 +81,12 @@ func (a *ReadAnswer) Contradicts(kind cluster.QueryKind, right *cluster.Answer, 
 	switch {
 	case a.Version == right.Version:
 		return !isSameResult
-	case len(a.Result) == 0: // the read has hit a bug on this node
+	case len(a.Result) == 0: // the read has hit a bug on this node, which counts only if it had the same data
 		return a.Applied >= right.Version
 	case kind == cluster.BrowseQuery:
 		// The node may show another picture. But a result contains the index of its picture, which is also its version.
 		return isSameResult
-	case a.Applied < right.Version: // it is lagging, but no data is newer than the state that holds it
+	case a.Applied < right.Version: // it is lagging, which is fine unless it claims a version that it has not applied
 		return a.Version > a.Applied
 	}
 	// The data has not changed from right.Version up to index, so another version can only come from a later entry.
@@ -89,14 +99,14 @@ type ReadRetry struct {
 	Version uint64
 }
 
-// Lagging returns the voters that have to be asked again for a majority to agree, and are not being
-// asked yet.
+// Lagging returns the voters to ask again because their answers are older than others, each with the version to wait
+// for. It records those retries in t, so that it returns each only once.
 //
-// A wrong node can claim any version. Of the voters, a minority may be wrong, and those that have
-// not answered are counted as wrong first. Lagging ignores as many of the highest versions as there
-// may be wrong nodes left. A correct node has the next one, or a higher one, and nodes below it are
-// asked for it. They may be gone since they answered, so the others are asked for the next version
-// that a node claims.
+// Asking everyone for the highest version would not work: a wrong node can claim one that doesn't exist, and the others
+// would wait forever. So Lagging sorts the versions, and takes the one at which the count reaches a majority. Voters
+// below that version are asked for it. They may have failed since they answered, so each of the other voters is also
+// asked, for the next higher version that was claimed. For example, with the versions 3, 5 and 9 from three voters, the
+// first is asked for 5, and the second for 9.
 func (t ReadTally) Lagging(majority int) (retries []ReadRetry) {
 	if len(t) < majority {
 		return nil
@@ -106,7 +116,7 @@ func (t ReadTally) Lagging(majority int) (retries []ReadRetry) {
 		versions[i] = t[i].Version
 	}
 	slices.Sort(versions)
-	claimed := versions[majority-1:] // the voters above the first and the silent ones are a minority
+	claimed := versions[majority-1:] // the versions that voters may be asked for
 	for i := range t {
 		a := &t[i]
 		higher := slices.IndexFunc(claimed, func(version uint64) bool { return version > a.Version })

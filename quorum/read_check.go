@@ -6,9 +6,10 @@ import (
 	"dems/cluster"
 )
 
-// Reads bypass the log, so the nodes see no votes on them. A front end that gets a wrong result therefore sends the nodes
-// a hint, which has the suspect and the read. A hint proves nothing. After several, each other voter checks the suspect:
-// it has all voters repeat the read at one log index, and compares the digests of their results.
+// Reads bypass the log, so the nodes see no votes on them. A front end that gets a wrong result therefore sends the
+// nodes a hint, which has the suspect and the read. A hint proves nothing. After several, each other voter checks the
+// suspect: it has all voters repeat the read at one log index, and compares the digests of their results. Each voter's
+// digest is a sample.
 
 // WrongReads is how many hints start a check, and how many wrong results the check must then find for a verdict.
 const WrongReads = 3
@@ -19,7 +20,7 @@ type CheckOutcome uint8
 // The outcomes.
 const (
 	CheckInconclusive CheckOutcome = iota // other samples may show more
-	CheckCleared                          // nothing can be held against the suspect
+	CheckCleared                          // the suspect's result is the same, or cannot be compared
 	CheckReproduced                       // the suspect's result is wrong
 )
 
@@ -27,10 +28,10 @@ const (
 // node, and includes those two.
 //
 // A correct voter never finds a correct suspect wrong, whatever the others claim: it requires a difference from its own
-// result, at the same index and with the same program.
+// result, at the same index and with the same build of DEMS (Sample.Program).
 func CheckRead(voters Voters, own, suspect cluster.Sample, all []cluster.Sample) CheckOutcome {
 	switch {
-	case !suspect.Program.Matches(own.Program): // its results may rightly differ, and replacing it would cure nothing
+	case !suspect.Program.Matches(own.Program): // another build may return other results, even after a replacement
 		return CheckCleared
 	case suspect.Index != own.Index:
 		return CheckInconclusive

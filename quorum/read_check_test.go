@@ -69,7 +69,8 @@ func TestRightVotesDoNotRefuteAWrongRead(t *testing.T) {
 	equal(t, 0, len(dueWhile(cluster.Correct)))
 }
 
-// The majority has returned "a" for version 5, at index 8.
+// The majority has returned "a" for version 5, at index 8: the data last changed at log index 5, and was still the same
+// at 8. A BrowseQuery is answered from a picture, a copy of the state whose age can differ between correct nodes.
 func TestWhichAnswersContradictTheMajority(t *testing.T) {
 	right := cluster.Answer{Version: 5, Result: []byte("a")}
 	for name, test := range map[string]struct {

@@ -32,7 +32,7 @@ func TestLaggingVersions(t *testing.T) {
 			for i, version := range test.versions {
 				tally.Add(ReadAnswer{Voter: cluster.Incarnation{Node: id(i + 1)}, Answer: cluster.Answer{Version: version}})
 			}
-			for _, want := range []map[int]uint64{test.late, nil} { // the second time, they are being asked
+			for _, want := range []map[int]uint64{test.late, nil} { // a second call must not repeat the retries
 				var got map[int]uint64
 				for _, asked := range tally.Lagging(Majority(test.voters)) {
 					if got == nil {
@@ -47,7 +47,8 @@ func TestLaggingVersions(t *testing.T) {
 	}
 }
 
-// The answer holds at the least index of those that agree, but not before its own version.
+// Decide needs a majority with the same version and result. The index that it returns is the lowest that those voters
+// have applied, but no lower than the version.
 func TestReadDecision(t *testing.T) {
 	answer := func(node cluster.NodeID, version uint64, result string, applied uint64) ReadAnswer {
 		return ReadAnswer{

@@ -15,7 +15,8 @@ const Window = 4096
 // maxVotes is how many nodes' votes are kept at one index: more than any cluster has members.
 const maxVotes = 64
 
-// WrongRun is how many wrong votes on batches in a row are enough without a front end's accusation.
+// WrongRun is the number of consecutive batches with wrong results after which a node gives a verdict on their sender,
+// even if no front end has accused it.
 const WrongRun = 3
 
 // Finding says that a node's vote or read at an index differs from the majority's.
@@ -23,7 +24,7 @@ type Finding struct {
 	Node        cluster.NodeID
 	Incarnation uint64
 	Index       uint64
-	WrongState  bool           // else the results were wrong
+	WrongState  bool           // the digests are of the state, and not of results
 	Expected    cluster.Digest // the majority's
 	Answered    cluster.Digest // the node's
 	Run         int            // wrong votes on batches in a row, this one included; 0 if WrongState
@@ -39,7 +40,7 @@ func (f *Finding) Who() cluster.Incarnation {
 // records are the votes of the members at the last Window indexes. They are not safe for concurrent
 // use.
 type records struct {
-	voters map[cluster.NodeID]uint64 // incarnations
+	voters map[cluster.NodeID]uint64 // the incarnation of each voter
 	slots  []slot                    // index % Window holds the votes at that index
 }
 
@@ -52,13 +53,14 @@ type slot struct {
 type recordedVote struct {
 	who            cluster.Incarnation
 	results, state cluster.Digest
-	batch          bool // it has results
+	batch          bool // the entry is a batch, so results is meaningful
 	judged         bool // its results have been compared with the majority's
 	wrongResults   bool
 	wrongState     bool
 }
 
-// update replaces what the node said before: it has looked again, and may be right by now.
+// update overwrites v with later, another vote of the same node at the same index. A node votes again after a restart
+// or a conviction, and may be right this time. Results or a state that later lacks are kept.
 func (v *recordedVote) update(later *recordedVote) {
 	if later.batch {
 		v.results = later.results
@@ -75,8 +77,8 @@ func newRecords() *records {
 	return &records{slots: make([]slot, Window)}
 }
 
-// SetVoters sets the voters to those of the newest applied configuration. It returns what the votes
-// that are already there show: a vote may arrive before the configuration that makes it count.
+// SetVoters takes the voters from members, the newest applied configuration. If they have changed, it judges the stored
+// votes again and returns the new findings, because a vote may arrive before the configuration that makes it count.
 func (r *records) SetVoters(members []cluster.Member) []Finding {
 	voters := make(map[cluster.NodeID]uint64, len(members))
 	for _, voter := range VotersOf(members) {
@@ -105,16 +107,16 @@ func (r *records) inOrder() []*slot {
 	return slots
 }
 
-// counts reports whether a vote is a voter's.
+// counts reports whether v comes from the current incarnation of a voter.
 func (r *records) counts(v *recordedVote) bool {
 	return r.voters[v.who.Node] == v.who.Number && v.who.Number != 0
 }
 
 func (r *records) majority() int { return Majority(len(r.voters)) }
 
-// Add adds v and returns what it shows about the voter and, if it completes a majority, about
-// earlier voters. A later vote of a node at the same index replaces its earlier one. Each finding
-// is returned once.
+// Add records v, and returns a finding if v differs from the majority. If v completes a majority, it returns findings
+// on the earlier votes that differ. A later vote of a node at the same index replaces its earlier one. Each finding is
+// returned once.
 func (r *records) Add(v *cluster.Vote) []Finding {
 	who := cluster.Incarnation{Node: v.Node, Number: v.Incarnation}
 	s := &r.slots[v.Index%Window]
@@ -141,7 +143,7 @@ func (r *records) Add(v *cluster.Vote) []Finding {
 	return r.judge(s)
 }
 
-// put stores vote as the only one of its node, and reports whether it has.
+// put stores vote as the only one of its node, and reports false if it has dropped vote instead.
 func (s *slot) put(vote *recordedVote) bool {
 	at := slices.IndexFunc(s.votes, func(other recordedVote) bool { return other.who.Node == vote.who.Node })
 	if at < 0 {
@@ -207,7 +209,7 @@ func (v *recordedVote) judgeResults(majority cluster.Digest) (isNewlyWrong bool)
 	return v.wrongResults && !wasWrong
 }
 
-// finding returns the finding that a vote's state is wrong.
+// finding returns the finding that v, a vote at index, has another state than the majority's, which is expected.
 func (v *recordedVote) finding(index uint64, expected cluster.Digest) Finding {
 	return Finding{
 		Node: v.who.Node, Incarnation: v.who.Number, Index: index,
@@ -215,7 +217,8 @@ func (v *recordedVote) finding(index uint64, expected cluster.Digest) Finding {
 	}
 }
 
-// agreed returns the digest, chosen by of, that a majority of the voters has.
+// agreed returns the digest that a majority of the voters has in s, if there is one. of is recordedState or
+// recordedResults.
 func (r *records) agreed(s *slot, of func(*recordedVote) (cluster.Digest, bool)) (cluster.Digest, bool) {
 	for i := range s.votes {
 		digest, hasDigest := of(&s.votes[i])
@@ -236,8 +239,10 @@ func (r *records) agreed(s *slot, of func(*recordedVote) (cluster.Digest, bool))
 	return cluster.Digest{}, false
 }
 
-// runUpTo returns how many of an incarnation's judged results in a row were wrong, up to an index. It
-// goes by the indexes, because a right vote gets its majority sooner than the wrong ones before it.
+// runUpTo returns for how many consecutive batches who had wrong results, counting backwards from the index last.
+//
+// A running counter would not work, because votes are not judged in log order. A right vote helps to form its own
+// majority, while an earlier wrong one has to wait for another node's vote.
 func (r *records) runUpTo(who cluster.Incarnation, last uint64) (run int) {
 	for index := last; index > 0 && last-index < Window; index-- {
 		s := &r.slots[index%Window]
@@ -253,7 +258,8 @@ func (r *records) runUpTo(who cluster.Incarnation, last uint64) (run int) {
 	return run
 }
 
-// wrongAt reports whether a node's vote at an index is known to differ from the majority's.
+// wrongAt returns the finding on the vote at index by the given incarnation of the node id, if that vote is known to
+// differ from the majority's.
 func (r *records) wrongAt(id cluster.NodeID, incarnation, index uint64) (Finding, bool) {
 	s := &r.slots[index%Window]
 	if s.index != index || r.voters[id] != incarnation {
@@ -276,8 +282,8 @@ func (r *records) wrongAt(id cluster.NodeID, incarnation, index uint64) (Finding
 func recordedState(v *recordedVote) (cluster.Digest, bool)   { return v.state, true }
 func recordedResults(v *recordedVote) (cluster.Digest, bool) { return v.results, v.batch }
 
-// newest returns the newest index at which an incarnation has voted and a majority agrees on the
-// state, with the vote and the majority's state. The vote is nil if there is none.
+// newest returns the newest index at which who has voted and a majority agrees on the state, with the vote and the
+// majority's state. The vote is nil if there is none.
 func (r *records) newest(who cluster.Incarnation) (index uint64, vote *recordedVote, state cluster.Digest) {
 	for i := range r.slots {
 		s := &r.slots[i]
@@ -295,8 +301,8 @@ func (r *records) newest(who cluster.Incarnation) (index uint64, vote *recordedV
 	return index, vote, state
 }
 
-// rightSince reports whether an incarnation is right again: its newest vote is at or after an index
-// and has the majority's state, and none of its last WrongRun results was wrong.
+// rightSince returns a finding in favour of who, which was convicted at the index since, if it is right again: its
+// newest vote is at since or later and has the majority's state, and none of its last WrongRun results was wrong.
 func (r *records) rightSince(who cluster.Incarnation, since uint64) (Finding, bool) {
 	index, vote, state := r.newest(who)
 	if vote == nil || index < since || vote.state != state {

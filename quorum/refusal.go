@@ -6,44 +6,56 @@ import (
 	"dems/cluster"
 )
 
-// Trial is one node's view of an entry in which a command may have to be refused.
+// A command that triggers a bug in the state machine would stop every node, and again after each restart. To keep the
+// cluster running, the nodes can agree to refuse the command, which means to skip it. A node first writes the refusal
+// to disk, and that record is called a note. The nodes tell each other about their failures and notes in a
+// cluster.Testimony. See docs/internals/decisions/bugs.md.
+
+// Trial holds what one node knows when it decides whether to execute a log entry in full, or to refuse one of its
+// commands.
 //
-// A client is answered when a majority has voted alike. So it is enough that no voter changes sides, except to follow a
-// majority. A voter that may have executed the entry never helps to refuse it, and one that has noted a refusal never
-// executes the command. Later voters are promoted only with the refusals of a majority (SharesRefusals).
+// A client gets the outcome that a majority has voted for, so there must never be a majority for each outcome.
+// Therefore a voter that may have executed the entry never helps to form a majority for refusing it, although it
+// follows one that exists. A voter that has a note never executes the command. And a node that joins later becomes a
+// voter only if it has the same notes as a majority (see SharesRefusals).
 //
-// Any testimony may be false. So a node refuses only what has failed on itself, or what a majority has noted.
+// A wrong peer may report anything. So a node refuses a command only if it has seen it fail itself, or if a majority
+// has a note of it.
 type Trial struct {
-	Entry   cluster.Refusal // Position counts only after a failure
+	Entry   cluster.Refusal // the entry and, if Failures > 0, the position of the command that failed
 	Self    cluster.Incarnation
-	Members []cluster.Member // at the entry
+	Members []cluster.Member // the Raft configuration as of the entry
 	Peers   int              // how many other nodes the cluster has now
 
-	WasLogged bool // the node may have executed the entry before its start
-	Failures  int  // how often the command at Position has failed
-	IsVoter   bool // the node is a voter now, even if it was none at the entry
+	WasLogged bool // the node may have executed the entry, and voted on it, before it restarted
+	Failures  int  // how often the command has failed on this node
+	IsVoter   bool // the node is a voter now, whether or not it is one in Members
 }
 
-// Ruling is what a node without a note does with an entry.
+// Ruling says what a node should do with an entry for which it has no note.
 type Ruling uint8
 
 // The rulings.
 const (
-	ExecuteEntry  Ruling = iota // after a failure, that is to try again
+	ExecuteEntry  Ruling = iota // execute all its commands, or retry them if one has failed
 	RefuseCommand               // note the refusal durably, and then apply the entry with it
 	AwaitPeers                  // a majority may have refused a command, so do not vote on an execution
 )
 
-// MayDecide reports whether the node may help to refuse a command. Only then does it tell its peers of a failure.
+// MayDecide reports whether a failure on this node counts towards a majority for refusing the command: the node was a
+// voter as of the entry, and cannot have voted on it yet. Only then does it tell its peers of a failure.
 func (t *Trial) MayDecide() bool { return !t.WasLogged && slices.Contains(VotersOf(t.Members), t.Self) }
 
-// Decide rules on the entry by what the peers in heard have said. With RefuseCommand it returns the refusal.
+// Decide returns what to do with the entry. heard has the reports of the peers that have responded. With RefuseCommand,
+// Decide also returns the refusal to write to disk.
 func (t *Trial) Decide(heard []cluster.Testimony) (Ruling, cluster.Refusal) {
 	if t.hasFailedOnMajority(heard) {
 		return RefuseCommand, t.Entry
 	}
 
-	// Notes are counted among the present nodes. The entry's voters may be gone, or be a minority by now.
+	// The others may have refused a command already, for example while this node was down. Their notes are counted
+	// among the cluster's current nodes (the witnesses), because the voters as of the entry may have left, or be a
+	// minority by now.
 	entryVoters := VotersOf(t.Members)
 	witnesses := max(t.Peers, 1)
 	withoutNote := 0
@@ -52,7 +64,7 @@ func (t *Trial) Decide(heard []cluster.Testimony) (Ruling, cluster.Refusal) {
 		withoutNote++
 	}
 
-	copies := map[cluster.Refusal]int{}
+	copies := map[cluster.Refusal]int{} // how many voters have each note
 	for i := range heard {
 		peer := &heard[i]
 		if !peer.IsVoter { // its refusals have not been compared with a majority's yet
@@ -73,8 +85,9 @@ func (t *Trial) Decide(heard []cluster.Testimony) (Ruling, cluster.Refusal) {
 		}
 	}
 
-	// Some peer has a note, but no majority has confirmed it. Voters that are silent, or were emptied, may have had the
-	// note as well. So the node may vote only when enough have denied it to rule out a majority.
+	// If some peer has a note, but no majority has confirmed it, the note may be false. But voters that are down, or
+	// have been replaced, may have had it as well. So the node may execute the entry only when enough are known to have
+	// no note that a majority is ruled out.
 	all := max(len(entryVoters), witnesses)
 	mayHaveNote := all - withoutNote
 	if len(copies) > 0 && mayHaveNote >= Majority(all) {
@@ -99,11 +112,13 @@ func (t *Trial) hasFailedOnMajority(heard []cluster.Testimony) bool {
 		}
 	}
 
-	isRepeated := failed > 1 || t.Failures > 1 // a sole voter has nobody who would get past a passing fault
+	// A single failure may be transient, and a refusal is permanent. With several voters, a majority means at least two
+	// failures. A sole voter is a majority by itself, so it has to see the command fail twice.
+	isRepeated := failed > 1 || t.Failures > 1
 	return isRepeated && failed >= voters.Majority()
 }
 
-// NoteIn returns the refusal that concerns the entry, of some in the order of the log.
+// NoteIn returns the refusal in notes that belongs to t.Entry, if there is one. notes must be in log order.
 func (t *Trial) NoteIn(notes []cluster.Refusal) (cluster.Refusal, bool) {
 	notes = refusalsUpTo(notes, t.Entry.Index)
 	if len(notes) == 0 {
@@ -115,11 +130,15 @@ func (t *Trial) NoteIn(notes []cluster.Refusal) (cluster.Refusal, bool) {
 	return cluster.Refusal{}, false
 }
 
-// comparedRefusals is how many refusals SharesRefusals compares. Nodes forget old ones at different times.
+// comparedRefusals is how many of the newest refusals SharesRefusals compares. It is less than a node keeps, because
+// nodes discard old ones at different times.
 const comparedRefusals = cluster.MaxRefusals / 2
 
-// SharesRefusals reports whether a majority of the voters has applied an index with the same refusals as a node that is
-// to be promoted. With a repaired program, that node executes what it has no note of, and could so change a majority.
+// SharesRefusals reports whether a majority of voters has applied the log up to index with the same refusals as
+// newcomer, a nonvoter that is about to become a voter. heard has the voters' reports.
+//
+// If the bug has been fixed in the meantime, a newcomer that lacks a note executes the command successfully. As a
+// voter, it could then help to form a majority for executing a command that clients were told was refused.
 func SharesRefusals(newcomer *cluster.Testimony, index uint64, voters Voters, heard []cluster.Testimony) bool {
 	newest := func(of *cluster.Testimony) []cluster.Refusal {
 		notes := refusalsUpTo(of.Notes, index)
@@ -137,6 +156,7 @@ func SharesRefusals(newcomer *cluster.Testimony, index uint64, voters Voters, he
 	return sharing >= voters.Majority()
 }
 
+// refusalsUpTo returns the prefix of notes, which are in log order, up to and including index.
 func refusalsUpTo(notes []cluster.Refusal, index uint64) []cluster.Refusal {
 	for len(notes) > 0 && notes[len(notes)-1].Index > index {
 		notes = notes[:len(notes)-1]

@@ -45,14 +45,15 @@ type modelState struct {
 	size              int
 	nodes             [5]modelNode
 	neverFails        bool // the command succeeds in every execution
-	failures          int  // of different voters, or of a sole one
+	failures          int  // on how many voters the command has failed; with a sole voter, how often
 	executed, refused bool // what a client may have been told
 }
 
-// omission leaves a condition out of the rule, by falsifying what the rule is told.
+// omission disables one safeguard of the protocol, so that a test can show that the safeguard is needed. The zero
+// omission disables none.
 type omission struct {
-	trial       func(*Trial, []cluster.Testimony) []cluster.Testimony // alters the input of Trial.Decide
-	losesNotes  bool                                                  // at a restart
+	input       func(*Trial, []cluster.Testimony) []cluster.Testimony // alters the input of Trial.Decide
+	losesNotes  bool                                                  // a node loses its notes at a restart
 	promotes    bool                                                  // a nonvoter becomes a voter without the check SharesRefusals
 	keepsRecord bool                                                  // a node keeps its record of a failure when it votes
 	votesLate   bool                                                  // a node votes on an execution that it has reported as a hang
@@ -81,7 +82,7 @@ func (m *modelState) testimony(i int) cluster.Testimony {
 	return said
 }
 
-func (m *modelState) trial(i int) Trial {
+func (m *modelState) input(i int) Trial {
 	n := m.nodes[i]
 	t := Trial{Entry: theCommand, Self: m.name(i), Peers: m.size - 1, WasLogged: n.is(wasLogged)}
 	t.IsVoter = !n.is(isNonvoter)
@@ -140,7 +141,7 @@ func (m modelState) steps(i int, without omission) (next []modelState, violation
 		next = append(next, m.with(i, isSuccessor|isNonvoter))
 	}
 
-	for _, heard := range m.hearings(i) {
+	for _, heard := range m.possibleReports(i) {
 		switch {
 		case n.is(hasApplied): // a nonvoter can now be promoted
 			if without.promotes || SharesRefusals(new(m.testimony(i)), theCommand.Index, m.voters(0), heard) {
@@ -156,9 +157,9 @@ func (m modelState) steps(i int, without omission) (next []modelState, violation
 	return next, violation
 }
 
-// hearings returns every set of testimonies that node i may get when it asks its peers. Any peer may be silent, and a
+// possibleReports returns every set of testimonies that node i may get when it asks its peers. Any peer may be silent, and a
 // liar may claim any of several states.
-func (m modelState) hearings(i int) [][]cluster.Testimony {
+func (m modelState) possibleReports(i int) [][]cluster.Testimony {
 	all := [][]cluster.Testimony{nil}
 	for k, peer := range m.nodes[:m.size] {
 		claims := []modelNode{peer}
@@ -177,20 +178,21 @@ func (m modelState) hearings(i int) [][]cluster.Testimony {
 	return all
 }
 
-// rule is steps for a node that is at the entry, and has no note.
+// rule returns the results of steps for a node i that has reached the entry without a note, and so calls Trial.Decide
+// with heard.
 func (m modelState) rule(i int, heard []cluster.Testimony, without omission) (next []modelState, violation string) {
-	n, trial, hearsAll := m.nodes[i], m.trial(i), len(heard) == m.size-1
-	if without.trial != nil {
-		heard = without.trial(&trial, heard)
+	n, input, hearsAll := m.nodes[i], m.input(i), len(heard) == m.size-1
+	if without.input != nil {
+		heard = without.input(&input, heard)
 	}
 
-	ruling, _ := trial.Decide(heard)
+	ruling, _ := input.Decide(heard)
 	liars := len(m.voters(isLiar))
 	switch {
 	case ruling == AwaitPeers && hearsAll && len(m.voters(isSuccessor)) == 0 && len(m.voters(0)) == m.size && !hearsNonvoter(heard):
 		return nil, "a node waits although all voters answer"
 	case ruling == RefuseCommand && m.failures+liars < max(2, Majority(m.size)):
-		return nil, "a passing fault or a lie is made permanent"
+		return nil, "a transient fault or a lie is made permanent"
 	case ruling == RefuseCommand:
 		return []modelState{m.with(i, n&^(failedOnce|failedTwice)|hasNote)}, ""
 	case ruling == ExecuteEntry && m.refused && hearsAll && liars == 0:
@@ -209,10 +211,10 @@ func (m modelState) rule(i int, heard []cluster.Testimony, without omission) (ne
 	}
 
 	// Or it fails. A refusal needs failures on a majority, and at least two, so counting further would only add states.
-	if m.size == 1 || trial.MayDecide() && !n.is(hasReported) {
+	if m.size == 1 || input.MayDecide() && !n.is(hasReported) {
 		m.failures = min(m.failures+1, max(2, Majority(m.size)))
 	}
-	if trial.MayDecide() {
+	if input.MayDecide() {
 		n |= hasReported | hasFailureRecord
 	}
 	if n.is(failedOnce) {
@@ -241,8 +243,9 @@ func withLiars(size int, neverFails bool) modelState {
 // in how many of them clients were told of a refusal.
 func explore(first modelState, without omission) (states, refusals int, violation string) {
 	queue, size := []modelState{first}, first.size
-	// Liars and a node on which the command fails can be a majority together, against which nothing is guaranteed.
-	isOutvoted := first.neverFails || len(first.voters(isLiar)) == 0
+	// Liars and a node on which the command fails can be a majority together, and then nothing is guaranteed. So
+	// conflicting outcomes are a violation only if there are no liars, or no failures.
+	mustAgree := first.neverFails || len(first.voters(isLiar)) == 0
 	seen := map[modelState]modelState{queue[0]: {}} // maps each state to the one before
 	history := func(m modelState) (steps string) {
 		for ; m.size > 0; m = seen[m] {
@@ -253,7 +256,7 @@ func explore(first modelState, without omission) (states, refusals int, violatio
 
 	for ; len(queue) > 0; queue = queue[1:] {
 		m := queue[0]
-		if m.executed && m.refused && isOutvoted {
+		if m.executed && m.refused && mustAgree {
 			return len(seen), refusals, "clients are told both outcomes" + history(m)
 		}
 		if m.refused {
@@ -304,7 +307,7 @@ func TestFalseTestimonyAgainstModel(t *testing.T) {
 		}
 		return heard
 	}
-	if _, _, violation := explore(withLiars(3, neverFails), omission{trial: believesOneNote}); violation == "" {
+	if _, _, violation := explore(withLiars(3, neverFails), omission{input: believesOneNote}); violation == "" {
 		t.Error("the model finds no violation if a node takes a note for its own failure")
 	}
 }
@@ -314,10 +317,10 @@ func TestFalseTestimonyAgainstModel(t *testing.T) {
 func TestFalseNoteOnAnEntryFromBeforeTheClusterGrew(t *testing.T) {
 	m := modelState{size: 3, nodes: [5]modelNode{wasLogged | hasApplied, wasLogged | hasApplied, hasNote}}
 	for i := range 2 {
-		trial := m.trial(i)
-		trial.Members = trial.Members[:1]
-		alone, _ := trial.Decide([]cluster.Testimony{m.testimony(2)})
-		contradicted, _ := trial.Decide([]cluster.Testimony{m.testimony(2), m.testimony(1 - i)})
+		input := m.input(i)
+		input.Members = input.Members[:1]
+		alone, _ := input.Decide([]cluster.Testimony{m.testimony(2)})
+		contradicted, _ := input.Decide([]cluster.Testimony{m.testimony(2), m.testimony(1 - i)})
 		if alone != AwaitPeers || contradicted != ExecuteEntry {
 			t.Errorf("node %d rules %d, and then %d", i, alone, contradicted)
 		}
@@ -326,14 +329,14 @@ func TestFalseNoteOnAnEntryFromBeforeTheClusterGrew(t *testing.T) {
 
 // Every condition of the rule is necessary: without it, the model finds a violation with one node or with three.
 func TestEachConditionOfRefusalsAgainstModel(t *testing.T) {
-	alterTrial := func(change func(*Trial)) omission {
-		return omission{trial: func(t *Trial, heard []cluster.Testimony) []cluster.Testimony {
+	alterInput := func(change func(*Trial)) omission {
+		return omission{input: func(t *Trial, heard []cluster.Testimony) []cluster.Testimony {
 			change(t)
 			return heard
 		}}
 	}
 	alterTestimony := func(change func(*cluster.Testimony)) omission {
-		return omission{trial: func(_ *Trial, heard []cluster.Testimony) []cluster.Testimony {
+		return omission{input: func(_ *Trial, heard []cluster.Testimony) []cluster.Testimony {
 			for i := range heard {
 				change(&heard[i])
 			}
@@ -350,14 +353,14 @@ func TestEachConditionOfRefusalsAgainstModel(t *testing.T) {
 	}
 
 	for condition, without := range map[string]omission{
-		"the entry was not in the log at the start": alterTrial(func(t *Trial) { t.WasLogged = false }),
-		"the node was a voter at the entry":         alterTrial(func(t *Trial) { t.Self.Number = 1 }),
-		"a sole voter fails twice":                  alterTrial(func(t *Trial) { t.Failures *= 2 }),
-		"the node has failed itself":                alterTrial(func(t *Trial) { t.Failures = max(t.Failures, 1) }),
+		"the entry was not in the log at the start": alterInput(func(t *Trial) { t.WasLogged = false }),
+		"the node was a voter at the entry":         alterInput(func(t *Trial) { t.Self.Number = 1 }),
+		"a sole voter fails twice":                  alterInput(func(t *Trial) { t.Failures *= 2 }),
+		"the node has failed itself":                alterInput(func(t *Trial) { t.Failures = max(t.Failures, 1) }),
 		"a majority has failed":                     alterTestimony(func(peer *cluster.Testimony) { peer.Failing = theCommand }),
 		"the notes of peers count":                  alterTestimony(func(peer *cluster.Testimony) { peer.Notes = nil }),
 		"a nonvoter does not count":                 alterTestimony(func(peer *cluster.Testimony) { peer.IsVoter = true }),
-		"only a majority's note is adopted":         {trial: countNotesTwice},
+		"only a majority's note is adopted":         {input: countNotesTwice},
 		"a note is durable":                         {losesNotes: true},
 		"a newcomer shares a majority's refusals":   {promotes: true},
 		"a vote ends the record of a failure":       {keepsRecord: true},
@@ -376,17 +379,17 @@ func TestRulingsOnFailedCommands(t *testing.T) {
 		nodes []modelNode // the first one decides; 0 is a node that has not reached the entry yet
 		want  Ruling
 	}{
-		"two of three fail":                   {[]modelNode{failedOnce, hasReported, dead}, RefuseCommand},
-		"two of five fail":                    {[]modelNode{failedOnce, hasReported, 0, 0, 0}, ExecuteEntry},
-		"a bad upgrade":                       {[]modelNode{wasLogged | failedOnce, wasLogged, hasReported}, ExecuteEntry},
-		"a passing fault beside a dead node":  {[]modelNode{failedOnce, hasApplied, dead}, ExecuteEntry},
-		"a repaired node catches up":          {[]modelNode{wasLogged, hasNote, hasNote}, RefuseCommand},
-		"one note may be false":               {[]modelNode{0, hasNote, dead}, AwaitPeers},
-		"one note is false":                   {[]modelNode{0, hasNote, hasApplied}, ExecuteEntry},
-		"its failure completes the majority":  {[]modelNode{failedOnce, hasNote, dead}, RefuseCommand},
-		"it may have executed the command":    {[]modelNode{wasLogged, hasNote, dead}, AwaitPeers},
-		"a note that never got a majority":    {[]modelNode{wasLogged, hasNote, wasLogged}, ExecuteEntry},
-		"a successor between two that differ": {[]modelNode{isSuccessor | isNonvoter, hasNote, hasApplied}, AwaitPeers},
+		"two of three fail":                    {[]modelNode{failedOnce, hasReported, dead}, RefuseCommand},
+		"two of five fail":                     {[]modelNode{failedOnce, hasReported, 0, 0, 0}, ExecuteEntry},
+		"a bad upgrade":                        {[]modelNode{wasLogged | failedOnce, wasLogged, hasReported}, ExecuteEntry},
+		"a transient fault beside a dead node": {[]modelNode{failedOnce, hasApplied, dead}, ExecuteEntry},
+		"a repaired node catches up":           {[]modelNode{wasLogged, hasNote, hasNote}, RefuseCommand},
+		"one note may be false":                {[]modelNode{0, hasNote, dead}, AwaitPeers},
+		"one note is false":                    {[]modelNode{0, hasNote, hasApplied}, ExecuteEntry},
+		"its failure completes the majority":   {[]modelNode{failedOnce, hasNote, dead}, RefuseCommand},
+		"it may have executed the command":     {[]modelNode{wasLogged, hasNote, dead}, AwaitPeers},
+		"a note that never got a majority":     {[]modelNode{wasLogged, hasNote, wasLogged}, ExecuteEntry},
+		"a successor between two that differ":  {[]modelNode{isSuccessor | isNonvoter, hasNote, hasApplied}, AwaitPeers},
 	} {
 		m := modelState{size: len(test.nodes)}
 		copy(m.nodes[:], test.nodes)
@@ -397,8 +400,8 @@ func TestRulingsOnFailedCommands(t *testing.T) {
 			}
 		}
 
-		trial := m.trial(0)
-		if got, _ := trial.Decide(heard); got != test.want {
+		input := m.input(0)
+		if got, _ := input.Decide(heard); got != test.want {
 			t.Errorf("%s: ruling %d, not %d", name, got, test.want)
 		}
 	}
@@ -406,9 +409,9 @@ func TestRulingsOnFailedCommands(t *testing.T) {
 	m := modelState{size: 3, nodes: [5]modelNode{failedOnce, hasReported}}
 	// Each of these differs from theCommand, which has failed on the peer, in one field.
 	for _, other := range []cluster.Refusal{{Index: 8, Term: 2, Position: 1}, {Index: 7, Term: 3, Position: 1}, {Index: 7, Term: 2}} {
-		trial := m.trial(0)
-		trial.Entry = other
-		if got, _ := trial.Decide([]cluster.Testimony{m.testimony(1)}); got != ExecuteEntry {
+		input := m.input(0)
+		input.Entry = other
+		if got, _ := input.Decide([]cluster.Testimony{m.testimony(1)}); got != ExecuteEntry {
 			t.Errorf("a failure at %+v is taken for the peer's", other)
 		}
 	}

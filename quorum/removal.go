@@ -12,24 +12,24 @@ import (
 	"dems/cluster"
 )
 
-// Removal is the proof that one incarnation of a node has left the cluster's configuration for
-// good, and that the next one may succeed it. Nothing of a node is ever deleted without it.
-// Only ProveRemoval makes one, and nobody changes it.
+// Removal is the proof that one incarnation of a node has left the cluster's configuration permanently, and that the
+// next one may succeed it. A node that is being replaced needs this proof before it empties its data directory, so that
+// one wrong peer cannot make it delete its data. Only ProveRemoval makes one, and nobody changes it.
 type Removal struct{ removal }
 
 // removal is unexported so that no other package can write a Removal as a literal.
 type removal struct {
 	ID          cluster.NodeID   `json:"id"`
 	Incarnation uint64           `json:"incarnation"` // the one that has left
-	Next        uint64           `json:"next"`
-	Cluster     []cluster.NodeID `json:"cluster"` // all configured nodes, in order
-	Peers       []cluster.NodeID `json:"peers"`   // that confirm it, in order: more than half, without the node
+	Next        uint64           `json:"next"`        // the incarnation that the node becomes
+	Cluster     []cluster.NodeID `json:"cluster"`     // all configured nodes, sorted
+	Peers       []cluster.NodeID `json:"peers"`       // the other nodes that confirm it, sorted; a majority of Cluster
 	Backup      cluster.BackupID `json:"backup,omitzero"`
 }
 
-// ProveRemoval looks for the proof that an incarnation of the node id has left. members lists all
-// configured nodes, id included, and statuses has their answers. A majority of the members
-// has to claim the same: that one later incarnation is to come, to a cluster from the same backup.
+// ProveRemoval looks for the proof that an incarnation of the node id has left. members lists all configured nodes, id
+// included, and statuses has their answers. A majority of members must report that the node is expelled. They must
+// agree on its next incarnation, and on the backup that the cluster was restored from, if any.
 //
 // The error says which nodes did not confirm the removal, and why.
 func ProveRemoval(
@@ -88,8 +88,8 @@ func BeingReplaced(
 	return false, len(statuses) >= needed
 }
 
-// removalClaim is a peer's claim, on which a majority has to agree: which incarnation is to come,
-// and to which cluster.
+// removalClaim is the part of a peer's status on which a majority has to agree: the removed node's next incarnation,
+// and the backup that the cluster was restored from.
 type removalClaim struct {
 	next   uint64
 	backup cluster.BackupID
@@ -122,7 +122,8 @@ func claimOf(
 		return removalClaim{}, objection
 	}
 
-	// The statuses and the configuration must agree. Any incarnation that is a member may have acknowledged entries.
+	// The peer's Raft configuration must not list the node either. As a member, in any incarnation, it may have
+	// acknowledged entries, which emptying it would lose.
 	for _, member := range status.Members {
 		if member.ID == id {
 			return removalClaim{}, fmt.Sprintf("has incarnation %d as a member (%s)", member.Incarnation, member.Suffrage)
@@ -132,7 +133,7 @@ func claimOf(
 }
 
 // nextIncarnation returns the incarnation of the node id that is to follow removed, according to one peer's statuses.
-// The objection is that of claimOf.
+// If they don't show the node as expelled, objection says why, as in claimOf.
 func nextIncarnation(id cluster.NodeID, removed uint64, statuses []cluster.MemberStatus) (next uint64, objection string) {
 	found := 0
 	for _, status := range statuses {

@@ -10,8 +10,8 @@ import (
 )
 
 // n1 empties its data directory only with proof that its incarnation was removed. removed.Nodes is n1, n2 and n3.
-// removed.Status and removed.Statuses return what the given peers report after that removal. Their number is the
-// incarnation of n1 that is to come next, and MemberStatuses[0] is about n1.
+// removed.Status and removed.Statuses return what the given peers report after that removal. Their numeric argument is
+// the incarnation of n1 that is to come next, and MemberStatuses[0] is about n1.
 
 // statusByNode has the peers' responses.
 type statusByNode = map[cluster.NodeID]cluster.NodeStatus

@@ -9,7 +9,7 @@ import (
 	"dems/cluster"
 )
 
-// Action is a step of the leader's replica manager.
+// Action is something that the leader does to replace, add or remove a node.
 type Action uint8
 
 // The actions, in the order of a replacement.
@@ -33,10 +33,11 @@ type Step struct {
 	Incarnation uint64
 	To          cluster.NodeID // HandOver only
 	Reason      string         // Wait only; "" if no replacement is due
-	Planned     uint64         // index of the roster that it follows from; the caller of Plan sets it
+	Planned     uint64         // the Roster.Index on which the step is based; the caller of Plan sets it
 }
 
-// View is the input of Plan.
+// View is what the leader knows about the cluster: its own roster, and what the other nodes have just reported. It is
+// the input of Plan and CheckChange.
 type View struct {
 	Roster
 	Self         cluster.NodeID                        // the leader
@@ -44,7 +45,7 @@ type View struct {
 	Statuses     map[cluster.NodeID]cluster.NodeStatus // of the members that answered, without the leader
 	Contradicted map[cluster.NodeID]bool               // voters with another state than the majority
 	Deleted      map[cluster.NodeID]bool               // nodes whose Raft log was deleted while they ran; may include Self
-	Unverified   map[cluster.NodeID]bool               // nodes that have sent a status, but have not said whether it was
+	Unverified   map[cluster.NodeID]bool               // nodes that have sent a status, but no report on their Raft log
 }
 
 // planReplacement returns the next step of a replacement.
@@ -86,8 +87,9 @@ func (v *View) whyRemovalWaits(convicted *cluster.MemberStatus) string {
 		return reason
 	}
 
-	// A sound node may hold the last copy of some history, so it stays until the others have fetched that. A wrong
-	// node does not: it could withhold the history, and so stay forever.
+	// A node that an operator wants replaced may hold the last copy of some history, so it stays until the others have
+	// fetched that. A wrong node is removed without waiting: it might never deliver the history, and would then stay
+	// forever.
 	if convicted.ByHand {
 		return v.awaitsHistory(convicted.Node)
 	}
@@ -172,9 +174,9 @@ func (v *View) continueReplacement(s *cluster.MemberStatus) Step {
 func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
 	voters := VotersOf(v.Members)
 
-	// The second node of a cluster has one peer, and the proof of its removal takes two. Its replacement would never end,
-	// so an operator's request is refused. An automatic one is not: the faulty node is then removed like any nonvoter,
-	// and stays expelled until an operator removes it permanently.
+	// A node that is joining a single server has one peer, but the proof of its removal needs two. Its replacement
+	// would never finish, so an operator's request is refused. An automatic one is not: the faulty node is then removed
+	// like any nonvoter, and stays expelled until an operator removes it permanently.
 	isJoiningSingleVoter := len(voters) == 1 && v.Topology.Site(id).Phase == cluster.Joining
 	if byHand && isJoiningSingleVoter {
 		return fmt.Sprintf("a replacement needs two other nodes to confirm it; run demsctl cluster remove %s --yes, "+
@@ -204,8 +206,8 @@ func (v *View) CannotSpare(id cluster.NodeID, byHand bool) string {
 	return ""
 }
 
-// countHealthyVotersBesides returns how many other voters can carry the cluster while the node id is replaced, and how
-// many of those are leaving.
+// countHealthyVotersBesides returns how many other voters can keep the cluster running while the node id is replaced,
+// and how many of those are leaving.
 func (v *View) countHealthyVotersBesides(id cluster.NodeID, byHand bool) (healthy, leaving int) {
 	for i := range v.Members {
 		member := &v.Members[i]
@@ -245,7 +247,8 @@ func (v *View) isReady(member *cluster.Member) bool {
 }
 
 // ConfirmsRemoval reports whether a majority of the other voters says that the node id is convicted or leaving. The
-// leader's own state may be wrong, and a node that is removed empties its data directory.
+// leader checks this before it removes the node, because its own state may be wrong, and a removal makes the node
+// delete its data.
 func (v *View) ConfirmsRemoval(id cluster.NodeID) bool {
 	others := v.votersBesides(id)
 	confirming := 0

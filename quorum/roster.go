@@ -6,16 +6,18 @@ import (
 	"dems/cluster"
 )
 
-// Roster is the part of an applied state that describes the nodes.
+// Roster is the part of a node's replicated state that describes the cluster's nodes. Members is the Raft
+// configuration. MemberStatuses has each node's condition, and also covers nodes that are out of the configuration
+// because they are being replaced or are quarantined.
 type Roster struct {
 	MemberStatuses []cluster.MemberStatus // in the order of the nodes' IDs
 	Members        []cluster.Member
-	Configuration  uint64 // index of the configuration that names the members
-	Index          uint64 // of the state
+	Configuration  uint64 // log index of the configuration that Members comes from
+	Index          uint64 // the last log index that the state has applied
 	Topology       cluster.Topology
 }
 
-// Of returns the status of a node, or false if it was never a member.
+// Of returns the status of the node id, or false if it was never a member.
 func (r *Roster) Of(id cluster.NodeID) (cluster.MemberStatus, bool) {
 	at := slices.IndexFunc(r.MemberStatuses, func(s cluster.MemberStatus) bool { return s.Node == id })
 	if at < 0 {
@@ -24,7 +26,7 @@ func (r *Roster) Of(id cluster.NodeID) (cluster.MemberStatus, bool) {
 	return r.MemberStatuses[at], true
 }
 
-// Has reports whether an incarnation of a node is a member.
+// Has reports whether who is in the Raft configuration, with exactly that incarnation.
 func (r *Roster) Has(who cluster.Incarnation) bool {
 	return slices.ContainsFunc(r.Members, func(m cluster.Member) bool {
 		return m.ID == who.Node && m.Incarnation == who.Number
@@ -38,7 +40,7 @@ func (r *Roster) Settled() bool {
 	})
 }
 
-// IsConvicted reports whether a node is convicted and has not left the configuration yet.
+// IsConvicted reports whether the node id is convicted and has not left the configuration yet.
 func (r *Roster) IsConvicted(id cluster.NodeID) bool {
 	status, _ := r.Of(id)
 	return status.Condition == cluster.Convicted

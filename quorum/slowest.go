@@ -2,13 +2,15 @@ package quorum
 
 import "time"
 
-// recentWindow, times 1 to 2, is how long an answer counts as recent.
+// recentWindow is the length of the periods into which Slowest groups response times. It remembers the current period
+// and the previous one.
 const recentWindow = 2500 * time.Millisecond
 
-// Slowest is the longest recent answer time of a leader. The zero value knows no answer.
+// Slowest tracks the leader's longest recent response time. Callers derive their timeouts from it, so that they don't
+// mistake a busy leader for a dead one. The zero Slowest is ready to use.
 type Slowest struct {
-	current, previous time.Duration // in the window that began then, and in the one before
-	began             time.Time
+	current, previous time.Duration // the maximum in the current window, and in the one before
+	began             time.Time     // the start of the current window
 }
 
 // advance begins a new window if the current one is over.

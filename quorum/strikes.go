@@ -18,15 +18,16 @@ const (
 // Evidence describes a wrong answer.
 type Evidence struct {
 	Index              uint64 // log entry on which the node voted wrongly; 0 if none
-	Expected, Answered string // for people
+	Expected, Answered string // the majority's result and the node's, as text for operators
 }
 
-// Strikes counts, for each node, how many client requests in a row it answered wrongly. A new
-// incarnation starts at zero. The zero Strikes is ready to use.
+// Strikes counts, for each node, how many client requests in a row it answered wrongly. A front end keeps this count,
+// and reports it to the nodes. An accusation is a report that asks them to convict the node. A new incarnation starts
+// at zero. The zero Strikes is ready to use.
 //
-// The nodes do not take a front end's word. They act on an accusation only if it lists log entries, and their own
-// records show a wrong vote on each (see Suspects). A wrong answer to a read has no entry. The nodes check
-// reads in another way; see CheckRead.
+// A front end may itself be mistaken, so the nodes act on an accusation only if it lists log entries, and their own
+// records show a wrong vote on each (see Suspects). A wrong answer to a read has no entry. The nodes check reads in
+// another way; see CheckRead.
 type Strikes struct {
 	streaks map[cluster.NodeID]*streak
 }
@@ -84,8 +85,9 @@ func (s *Strikes) Wrong(
 	return current.accuseIfDue(node, now)
 }
 
-// Prove adds index, a log entry on which node voted wrongly, to its current streak. It is no strike itself, because
-// no client has asked. It returns an accusation if one is due, for example because the last one named no entry.
+// Prove adds index, a log entry on which node voted wrongly, to its current streak. That adds evidence but no strike,
+// because strikes count only clients' requests. It returns an accusation if one is due, for example because the last
+// one named no entry.
 func (s *Strikes) Prove(node cluster.NodeID, incarnation, index uint64, now time.Time) (cluster.Report, bool) {
 	current := s.streaks[node]
 	if current == nil || current.incarnation != incarnation {

@@ -8,24 +8,26 @@ import (
 	"dems/cluster"
 )
 
-// Candidate is a node that cannot reach a leader either.
+// Candidate is a node that agrees that the leader does not respond, and so could succeed it. Opinion says how new its
+// log is.
 type Candidate struct {
 	Node    cluster.NodeID
 	Opinion cluster.Opinion
 }
 
 const (
-	// turnTimeout is how long the preferred candidate has to campaign. After it, the next one does.
-	// After passedTimeout, the preferred candidate has its turn again.
+	// turnTimeout is how long the other nodes wait for the preferred candidate to win an election. They then pass it
+	// over in favour of the next one, until passedTimeout after its turn began.
 	turnTimeout   = 250 * time.Millisecond
 	passedTimeout = 2 * time.Second
-	// campaignPause is the shortest time between two campaigns of a node on a suspicion.
+	// campaignPause is the shortest time between two campaigns that Succession starts on one node.
 	campaignPause = time.Second
 )
 
-// Succession is how far a node has come in replacing a leader that does not answer. Of the nodes
-// that agree on that, the preferred one campaigns. It may be unable to win: it may not know that
-// the others agree, or ask voters that still have a leader. So it can be passed over.
+// Succession decides when this node campaigns (starts a Raft election) after a majority has found that the leader does
+// not respond. If all campaigned at once, they would split the vote, so only the preferred candidate does. But that
+// node may not know that the others agree, or may be rejected by voters that still have a leader. So the others pass it
+// over if it has not won in time. The states below are implied by the times in deferred and campaigned.
 //
 //	state        event                                        next
 //	watching     another candidate is preferred               deferring
@@ -34,18 +36,19 @@ const (
 //	deferring    the leader answers, or another is suspected  watching; nobody is passed over
 //	campaigning  campaignPause is over                        watching
 //
-// The zero Succession watches.
+// The zero Succession is ready to use, in the state watching.
 type Succession struct {
 	of         cluster.Suspicion
-	deferred   map[cluster.NodeID]time.Time // since when this node has left the campaign to another one
+	deferred   map[cluster.NodeID]time.Time // for each other candidate, when this node began to wait for it
 	campaigned time.Time                    // when this node has campaigned last, for any leader
 }
 
-// Answered says that the leader answers.
+// Answered records that the leader has responded after all, so that the turns start afresh at the next suspicion.
 func (s *Succession) Answered() { s.deferred = nil }
 
-// Next takes the candidates of a majority that finds no leader, this node first. It reports whether
-// this node campaigns now.
+// Next reports whether this node should campaign now. of identifies the leader that does not respond. candidates is the
+// majority that agrees on that, with this node first. A convicted candidate is passed over, because it would have to
+// give up leadership again.
 func (s *Succession) Next(
 	of cluster.Suspicion, candidates []Candidate, isConvicted func(cluster.NodeID) bool, now time.Time,
 ) (campaign bool) {
@@ -72,8 +75,9 @@ func (s *Succession) Next(
 	return true
 }
 
-// preferredCandidate returns the candidate that should lead next: the one with the newest log, then
-// one that is not passed over, then the one with the lowest ID.
+// preferredCandidate returns the candidate that should lead next: the one with the newest log, then one that is not
+// passed over, then the one with the lowest ID. The log comes first because Raft's voters reject a candidate whose log
+// is older than theirs.
 func preferredCandidate(candidates []Candidate, passed func(cluster.NodeID) bool) cluster.NodeID {
 	late := func(c *Candidate) int {
 		if passed(c.Node) {
@@ -97,7 +101,9 @@ const (
 	campaignTimeout = time.Second
 )
 
-// StubbornLeader tracks a convicted node that still leads. The zero StubbornLeader is ready to use.
+// StubbornLeader tracks a convicted node that still leads. It should transfer leadership so that it can be replaced,
+// but a wrong node may fail to. The other voters then depose it with an election. The zero StubbornLeader is ready to
+// use.
 type StubbornLeader struct {
 	id    cluster.NodeID
 	term  uint64
@@ -105,7 +111,7 @@ type StubbornLeader struct {
 	tried bool // this node has campaigned in the term
 }
 
-// Due reports whether this node should campaign against the leader now. Voters that are not
+// Due reports whether the node self should now campaign against leader, which leads in term. Voters that are not
 // convicted take turns in the order of their IDs, once in each term of the leader.
 func (l *StubbornLeader) Due(r *Roster, leader, self cluster.NodeID, term uint64, now time.Time) bool {
 	if leader == self || !r.IsConvicted(leader) {

@@ -2,14 +2,16 @@ package quorum
 
 import "dems/cluster"
 
-// lostMajority returns the voters that answer with empty folders, if a node holds data and can find no
-// majority without them. Otherwise it returns nil. Waiting does not help such a survivor.
+// lostMajority detects a survivor: a node that still holds data, while so many other voters have lost theirs that no
+// leader can be elected until an operator acts. of is that node's status. If it is a survivor, lostMajority returns the
+// IDs of the voters that respond with empty data directories. Otherwise it returns nil.
 //
-// The voters are those that the node itself names, because no majority is left to confirm any. Nodes
-// that are being added are no voters, and restored ones are not empty.
+// The voters are taken from of.Members, because no majority is left to confirm a configuration. A peer that is being
+// added, or was just restored from a backup, has no Raft log either, but has lost nothing and is not counted.
 func lostMajority(peers []Peer, of *cluster.NodeStatus) (empty []string) {
-	// The first of the founders is ready at once, has applied nothing, and has seen no election. A
-	// survivor without a snapshot has applied nothing either, but its log keeps it from being ready.
+	// The first node to bootstrap a new cluster also has only empty peers, and must not be taken for a survivor. It
+	// starts in term 1, and is ready without having applied anything. A restarted survivor without a snapshot has
+	// applied nothing either, but it is not ready, because its log has entries that it has yet to apply.
 	hasSeenElection := of.Term > 1
 	hasEntries := !of.Ready || of.Applied > 0
 	holdsData := !of.Fresh && hasSeenElection && hasEntries

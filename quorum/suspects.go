@@ -10,29 +10,29 @@ import (
 )
 
 const (
-	// verdictPause is how long a node waits before it repeats a verdict that has changed nothing. It
-	// cannot tell for how long the first one counts: that goes by log time, which another node's clock
-	// may move ahead. The replicated state refuses the repetition while the first one counts.
+	// verdictPause is how long a node waits before it repeats a verdict that has had no effect yet. Verdicts expire, so
+	// they have to be repeated. The node cannot tell when, because expiry goes by the timestamps in the log, which come
+	// from other servers' clocks too. Repeating too early is harmless: the state machine rejects the duplicate.
 	verdictPause = 5 * time.Second
 	// accusationTimeout is how long an accusation waits for the votes that prove it.
 	accusationTimeout = 10 * time.Second
 	// maxAccusations is how many accusations can wait. A new one then replaces the oldest.
 	maxAccusations = 64
-	// lapseTimeout is the least time between a conviction and verdicts that end it. A node that can
-	// be replaced is removed sooner.
+	// lapseTimeout is how long after a conviction a node waits before it gives a verdict that the convicted node is
+	// right again. If a replacement is possible, the leader begins it within that time.
 	lapseTimeout = 2 * time.Second
 )
 
-// Suspects finds the nodes on which one replica manager gives a verdict, from its records of all
-// votes and from its checks of reads: nodes that are wrong, and convicted nodes that are right again.
-// It is not safe for concurrent use.
+// Suspects decides which verdicts one node's replica manager (package node/repair) should propose. A verdict is a log
+// entry that says that a node is wrong, or that a convicted node is right again. The evidence is the votes of all
+// nodes, and this node's checks of reads. Suspects is not safe for concurrent use.
 type Suspects struct {
 	records     *records
 	wrong       map[cluster.Incarnation]Finding // the suspects, each with the proof against it
 	wrongReads  map[cluster.Incarnation]Finding // the voters that have failed a check, and not passed one since
 	accusations []accusation
 	convictedAt map[cluster.Incarnation]time.Time // when this manager learned of the conviction
-	verdictAt   map[cluster.Incarnation]time.Time // when the leader last took or refused this manager's verdict
+	verdictAt   map[cluster.Incarnation]time.Time // when the leader last accepted or rejected this manager's verdict
 }
 
 // accusation is a front end's accusation that the records do not prove yet.
@@ -53,7 +53,8 @@ func NewSuspects() *Suspects {
 	}
 }
 
-// SetVoters sets the voters to those of the newest applied configuration.
+// SetVoters takes the voters from members, the newest applied configuration. It forgets the wrong reads of incarnations
+// that are no longer voters.
 func (s *Suspects) SetVoters(members []cluster.Member) {
 	s.suspectIfProven(s.records.SetVoters(members))
 	maps.DeleteFunc(s.wrongReads, func(who cluster.Incarnation, _ Finding) bool {
@@ -78,7 +79,7 @@ func (s *Suspects) Add(from cluster.NodeID, votes []cluster.Vote, last uint64) (
 
 // suspectIfProven makes suspects of the nodes whose findings are enough without an accusation. One wrong state is,
 // because later entries build on it. Only a restart or a snapshot may correct it, which dropSettledSuspects and
-// rightAgain allow for. Wrong results may be a passing fault, so it takes several in a row.
+// rightAgain allow for. Wrong results may come from a transient fault, so it takes several in a row.
 func (s *Suspects) suspectIfProven(findings []Finding) {
 	for _, finding := range findings {
 		if finding.WrongState || finding.Run >= WrongRun {
@@ -131,13 +132,12 @@ func (s *Suspects) proofOf(a accusation) (proof Finding, isProven bool) {
 	return proof, len(a.indexes) > 0
 }
 
-// Due returns the findings on which the manager of node self should give a verdict now, in the
-// order of the nodes' IDs: on correct nodes that are wrong, and on convicted ones that are right
-// again and could not be replaced.
+// Due returns the findings on which the manager of node self should give a verdict now, in the order of the nodes' IDs:
+// on nodes that are wrong but not convicted yet, and on convicted ones that are right again and could not be replaced.
 func (s *Suspects) Due(now time.Time, statuses []cluster.MemberStatus, self cluster.NodeID) []Finding {
 	s.checkAccusations(now)
 	for who, finding := range s.wrongReads {
-		if known, isSuspect := s.wrong[who]; !isSuspect || known.WrongRead {
+		if known, isSuspect := s.wrong[who]; !isSuspect || known.WrongRead { // don't overwrite evidence from votes
 			s.wrong[who] = finding
 		}
 	}
@@ -249,8 +249,8 @@ func (s *Suspects) hasRecentVerdict(who cluster.Incarnation, now time.Time) bool
 	return given && now.Sub(at) < verdictPause
 }
 
-// Given records that this manager's verdict was applied or refused. It is due again after a pause,
-// for as long as the finding stands.
+// Given records that this manager's verdict on finding was applied or rejected. It is due again after a pause, for as
+// long as the finding stands.
 func (s *Suspects) Given(finding *Finding, now time.Time) {
 	isExpired := func(_ cluster.Incarnation, at time.Time) bool { return now.Sub(at) >= verdictPause }
 	maps.DeleteFunc(s.verdictAt, isExpired) // keeps the map from growing with every replaced incarnation

@@ -16,8 +16,8 @@ const maxBallots = 8
 // indexes. The nodes execute it at the first, and repeat the stored results at the others. Ballots are compared only
 // with others at the same index, because the state differs from index to index.
 type Tally struct {
-	// Configuration is the index of the configuration that the voters are taken from. Ballots that
-	// outdate it do not count.
+	// Configuration is the index of the configuration that the voters are taken from. Ballots that were cast under a
+	// later one do not count (see Outdates).
 	Configuration uint64
 
 	ballots []Ballot
@@ -133,7 +133,7 @@ func (t *Tally) appendValid(dst validBallots, voters Voters) validBallots {
 		if !voters.Counts(b.Node, b.Incarnation) { // of a nonvoter, or of an incarnation that was replaced
 			continue
 		}
-		if Outdates(b.Topology, t.Configuration) { // the voters have changed, so their majority may be none any more
+		if Outdates(b.Topology, t.Configuration) { // the voters have changed, so a majority of the old ones proves nothing
 			continue
 		}
 		dst = append(dst, b)

@@ -7,11 +7,12 @@ import (
 	"dems/cluster"
 )
 
-// ConfirmTime returns the time that the clocks of the voters confirm. clocks has, for each voter that
-// could be read, the bounds of what its clock shows now. ok is false without a majority.
+// ConfirmTime returns an interval that contains the true time, even if a minority of the voters has wrong clocks.
+// clocks has a reading from each voter that responded. Each is an interval, because the response took time to arrive.
+// voters is the number of all voters, and ok is false if fewer than a majority were read.
 //
-// Every majority has a right clock if a majority is right. So the true time is not before the lower
-// bound that a majority has reached, and not after the upper bound that a majority has not passed.
+// Any majority includes at least one correct clock. So the true time is no earlier than the latest time that a majority
+// of the clocks has certainly reached, and no later than the earliest time that a majority has certainly not passed.
 func ConfirmTime(clocks []cluster.Time, voters int) (confirmed cluster.Time, ok bool) {
 	majority := Majority(voters)
 	if len(clocks) < majority {
@@ -27,7 +28,7 @@ func ConfirmTime(clocks []cluster.Time, voters int) (confirmed cluster.Time, ok 
 	slices.SortFunc(lower, time.Time.Compare)
 	slices.SortFunc(upper, time.Time.Compare)
 
-	// Entries have whole milliseconds.
+	// Log entries store whole milliseconds. Round outwards, so that the interval still contains the true time.
 	return cluster.Time{
 		AtLeast: lower[len(lower)-majority].UTC().Truncate(time.Millisecond),
 		AtMost:  upper[majority-1].UTC().Add(time.Millisecond - 1).Truncate(time.Millisecond),

@@ -35,7 +35,7 @@ func topologyAt(index uint64, sites string) cluster.Topology {
 	return topology
 }
 
-// statusUnder returns the status of a follower of n1 that has applied a topology.
+// statusUnder returns the status of node as a healthy follower of n1 that has applied topology.
 func statusUnder(node cluster.NodeID, topology cluster.Topology) cluster.NodeStatus {
 	status := cluster.NodeStatus{
 		ID: node, Incarnation: 1, Ready: true, Leader: "n1", MaxLevel: cluster.MaxLevel,
@@ -61,7 +61,7 @@ func (said topologyReports) statuses() map[cluster.NodeID]cluster.NodeStatus {
 	return statuses
 }
 
-// peers returns some nodes as a front end sees them. Those without a report do not answer.
+// peers returns the nodes in numbers, such as "1 2", as a front end sees them. Those without a report do not answer.
 func (said topologyReports) peers(numbers string) (peers []Peer) {
 	statuses := said.statuses()
 	for _, node := range nodeIDs(numbers) {
@@ -143,7 +143,7 @@ func TestLeads(t *testing.T) {
 	}
 }
 
-// n1 believes that it was removed permanently if a confirmed topology says so. The word of the only remaining node is
+// n1 believes that it was removed permanently if a confirmed topology says so. The report of the only remaining node is
 // enough only if n1 knew that it was leaving.
 func TestProveDeparture(t *testing.T) {
 	for name, test := range map[string]struct {

@@ -24,7 +24,7 @@ type Writes struct {
 
 // Polled records whether polls have found a majority and a leader.
 func (w *Writes) Polled(found bool) {
-	if !w.pollsFail {
+	if !w.pollsFail { // a success from before the polls began to fail must not outweigh them
 		w.succeeded = time.Time{}
 	}
 	w.pollsFail = !found
