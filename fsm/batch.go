@@ -230,7 +230,8 @@ func (m *Machine) replay(stored keyRecord, fingerprint uint64, result *dems.Resu
 		return
 	}
 	var err error
-	if *result, err = cluster.DecodeResult(stored.result); err != nil {
+	*result, err = cluster.DecodeResult(stored.result)
+	if err != nil {
 		m.fail("stored result of a key: %v", err)
 	}
 	result.Replayed = true

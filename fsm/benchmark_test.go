@@ -361,7 +361,9 @@ func BenchmarkMemory(b *testing.B) {
 			for b.Loop() {
 				before := liveHeap()
 				m, w := New(dems.DefaultCities()), newWorkload(kind.keys)
-				w.level2, w.level3, w.own = kind.level2, kind.level3, kind.own
+				w.level2 = kind.level2
+				w.level3 = kind.level3
+				w.own = kind.own
 				w.fill(b, m, millionBookings)
 				resident := residentBytes(b)
 				live := float64(liveHeap() - before)

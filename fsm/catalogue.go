@@ -322,6 +322,8 @@ func (m *Machine) operateAddType(command *dems.Command, result *dems.Result) dem
 	if !found {
 		result.Outcome = dems.Created
 	}
-	result.Type, result.TypeName, result.Label = id.kind, id.name, m.catalogue.types[at].label
+	result.Type = id.kind
+	result.TypeName = id.name
+	result.Label = m.catalogue.types[at].label
 	return dems.OK
 }

@@ -131,7 +131,9 @@ func (c *comparison) changeCatalogue() {
 		c.model.catalogue.limit = change.Settings.MonthlyLimit
 		c.model.step(c.model.state.WithSettings(&change.Settings))
 	case roll < 5 && !c.drawsLevel8: // at level 8, setRandomZone changes the zones, because the model needs them too
-		change.Kind, change.City.City, change.Zone = cluster.PutZone, c.city(), c.anyWord("UTC", "America/Vancouver")
+		change.Kind = cluster.PutZone
+		change.City.City = c.city()
+		change.Zone = c.anyWord("UTC", "America/Vancouver")
 		c.model.catalogue.zones[change.City.City.String()] = change.Zone
 	default:
 		return

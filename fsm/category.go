@@ -138,7 +138,9 @@ func (e *event) count(c category, booked, held int) {
 func (e *event) quotasFor(categories dems.Categories) (quotas []quota, ok bool) {
 	for name, seats := range categories.All() {
 		q := e.quota(e.categoryNamed(name))
-		q.name, q.tag, q.seats = name, xxh3.HashString(name), seats
+		q.name = name
+		q.tag = xxh3.HashString(name)
+		q.seats = seats
 		quotas = append(quotas, q)
 	}
 

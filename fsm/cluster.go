@@ -154,7 +154,8 @@ func (c *membership) held(by share) (held, oldest int) {
 		if shareOf(c.incidents[i].Kind) != by {
 			continue
 		}
-		if held++; oldest < 0 {
+		held++
+		if oldest < 0 {
 			oldest = i
 		}
 	}

@@ -55,7 +55,9 @@ func (m *clusterModel) voter(id cluster.NodeID, incarnation uint64) bool {
 // change sets a node's condition and drops the verdicts on it.
 func (m *clusterModel) change(id cluster.NodeID, condition string, incarnation uint64) {
 	n := m.nodes[id]
-	n.condition, n.incarnation, n.automatic = condition, incarnation, false
+	n.condition = condition
+	n.incarnation = incarnation
+	n.automatic = false
 	m.verdicts = slices.DeleteFunc(m.verdicts, func(v cluster.Verdict) bool { return v.Node == id })
 }
 
@@ -245,7 +247,8 @@ func (m *clusterModel) remember(i cluster.Incident) {
 		case "verdict":
 			share = "verdict"
 		}
-		if slots[share]--; slots[share] >= 0 {
+		slots[share]--
+		if slots[share] >= 0 {
 			kept = append(kept, old)
 		}
 	}

@@ -190,7 +190,9 @@ func (c *clusterComparison) startFromBackup() {
 	c.t.Helper()
 	applied := c.apply(&cluster.Entry{Kind: cluster.RestoreEntry, Backup: c.first.BackupID()})
 	old := c.model
-	c.model, c.members, c.newest = newClusterModel(), nil, map[cluster.NodeID]uint64{}
+	c.model = newClusterModel()
+	c.members = nil
+	c.newest = map[cluster.NodeID]uint64{}
 	c.model.now, c.model.incidents = old.now, old.incidents
 	c.compare(applied, true)
 	c.apply(&cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: cluster.Registration{ID: "fe1", Session: testSession}})
@@ -264,7 +266,8 @@ func (c *clusterComparison) compare(applied Applied, accepted bool) {
 	for _, incident := range applied.Incidents {
 		events = append(events, fmt.Sprintf("%s %s.%d", incident.Kind, incident.Node, incident.Incarnation))
 		c.incidents[incident.Kind.String()]++
-		if c.model.remember(incident); incident.Count > 1 {
+		c.model.remember(incident)
+		if incident.Count > 1 {
 			c.repeated++
 		}
 		if strings.Contains(incident.Detail, "no longer convicted") {

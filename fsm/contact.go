@@ -176,7 +176,8 @@ func (t *contactTable) accountsOf(address string) iter.Seq[*contact] {
 // countAccounts returns how many accounts have a canonical address, but stops counting at most.
 func (t *contactTable) countAccounts(address string, most int) (count int) {
 	for range t.accountsOf(address) {
-		if count++; count == most {
+		count++
+		if count == most {
 			break
 		}
 	}
@@ -192,7 +193,9 @@ func (t *contactTable) addToIndexes(c *contact, number uint32) {
 
 // reseed rebuilds the indexes with seed.
 func (t *contactTable) reseed(seed uint64, p *pace) {
-	t.byID, t.accounts, t.seed = packed.Index{}, packed.Index{}, seed
+	t.byID = packed.Index{}
+	t.accounts = packed.Index{}
+	t.seed = seed
 	for number, c := range t.All() {
 		t.addToIndexes(c, number)
 		p.count()

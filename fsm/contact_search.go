@@ -222,7 +222,8 @@ func (b *bestContacts) add(c rankedContact) {
 	if !b.wants(c) {
 		return
 	}
-	if b.list = append(b.list, c); len(b.list) > 2*b.limit {
+	b.list = append(b.list, c)
+	if len(b.list) > 2*b.limit {
 		slices.SortFunc(b.list, rankedContact.compare)
 		b.list = b.list[:b.limit+1]
 		b.isCutOff = true

@@ -205,7 +205,9 @@ func TestErasedNameIsNowhereInTheState(t *testing.T) {
 func TestNodesCheckContactsAgain(t *testing.T) {
 	s := maxLevelScenario(t)
 	account := contactCommand(dems.AddAccount, "ann", cluster.ContactChange{Email: "a@example.org", SignIn: true})
-	ofManager, garbled, anonymous := putName("ann", "Ann"), putName("ann", "Ann"), putName("ann", "Ann")
+	ofManager := putName("ann", "Ann")
+	garbled := putName("ann", "Ann")
+	anonymous := putName("ann", "Ann")
 	ofManager.Customer = user(testManager)
 	garbled.Payload = nil
 	anonymous.By = dems.UserID{}
@@ -257,7 +259,11 @@ func (m contactModel) apply(command dems.Command, change cluster.ContactChange, 
 			c.AddressIndex = revision
 		}
 		c.Undeliverable = false
-		c.Name, c.Email, c.Address, c.SignIn, c.UpdatedAt = change.Name, change.Email, address, signIn, command.Time
+		c.Name = change.Name
+		c.Email = change.Email
+		c.Address = address
+		c.SignIn = signIn
+		c.UpdatedAt = command.Time
 	}
 
 	if c.Email == "" && (c.Name == "" || c.SignIn) {
@@ -297,7 +303,9 @@ func TestContactsAgainstModel(t *testing.T) {
 	happened := map[string]int{}
 	for seed := range uint64(5) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			s, model, random := maxLevelScenario(t), contactModel{}, rand.New(rand.NewPCG(seed, 0))
+			s := maxLevelScenario(t)
+			model := contactModel{}
+			random := rand.New(rand.NewPCG(seed, 0))
 			for range 150 {
 				s.now = s.now.Add(time.Second)
 				var commands []dems.Command

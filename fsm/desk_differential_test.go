@@ -38,7 +38,10 @@ func TestDeskAgainstModel(t *testing.T) {
 	runComparisons(t, minSeeds(2), wanted, func(t *testing.T, seed uint64) *comparison {
 		c, searched := newComparison(t, seed), map[cluster.TicketSearch]version{}
 		c.leaveLevel1(cluster.Level7)
-		c.drawsOwn, c.drawsOrders, c.drawsPlaces, c.drawsLevel8 = true, true, true, true
+		c.drawsOwn = true
+		c.drawsOrders = true
+		c.drawsPlaces = true
+		c.drawsLevel8 = true
 		c.script = c.allPlans()
 		for range 15 {
 			c.step()

@@ -419,7 +419,8 @@ func (c *comparison) compareBookings() {
 			}
 			got.Seats = append(got.Seats, seat)
 		}
-		if query.After = results[0].Next; query.After == 0 {
+		query.After = results[0].Next
+		if query.After == 0 {
 			break
 		}
 	}
@@ -437,7 +438,9 @@ func (c *comparison) comparePages() {
 		browse.After, after = last, dems.EventView{Key: last}
 	}
 	if of := c.event(); c.random.IntN(2) == 0 {
-		browse.City, browse.Type, browse.TypeName = of.ID.City, of.Type, of.TypeName
+		browse.City = of.ID.City
+		browse.Type = of.Type
+		browse.TypeName = of.TypeName
 	}
 	if c.random.IntN(2) == 0 {
 		browse.From, browse.Until = c.event().ID.Date, c.event().ID.Date

@@ -22,7 +22,11 @@ func TestDoorAgainstModel(t *testing.T) {
 	runComparisons(t, minSeeds(2), wanted, func(t *testing.T, seed uint64) *comparison {
 		c, listed := newComparison(t, seed), map[dems.EventKey]version{}
 		c.leaveLevel1(cluster.Level8)
-		c.drawsOwn, c.drawsOrders, c.drawsPlaces, c.drawsTypes, c.drawsLateScans = true, true, true, true, true
+		c.drawsOwn = true
+		c.drawsOrders = true
+		c.drawsPlaces = true
+		c.drawsTypes = true
+		c.drawsLateScans = true
 		c.script = c.allPlans()
 		for range 15 {
 			c.step()

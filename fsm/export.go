@@ -44,7 +44,9 @@ func (s *state) exportEvent(e *event, yield func(dems.ExportLine) bool) bool {
 	}
 
 	put := func(of seat, line dems.ExportLine) bool {
-		line.Event.Key, line.Customer, line.Revision = e.key, s.userOf(of), s.revisionOf(s.orderOf(of))
+		line.Event.Key = e.key
+		line.Customer = s.userOf(of)
+		line.Revision = s.revisionOf(s.orderOf(of))
 		line.Split = line.Split && feature.Has(s.Level(), feature.SplitParties)
 		return yield(line)
 	}

@@ -45,7 +45,9 @@ func keyedBooking(customer, key string) dems.Command {
 
 func TestRefusedCommandStoresOnlyItsKey(t *testing.T) {
 	h := level5Harness(t)
-	first, failing, later := keyedBooking("TORC0101", "a"), keyedBooking("TORC0102", "b"), keyedBooking("TORC0103", "c")
+	first := keyedBooking("TORC0101", "a")
+	failing := keyedBooking("TORC0102", "b")
+	later := keyedBooking("TORC0103", "c")
 	// The command after the failed one isn't executed, so its client can retry it.
 	if got := h.failWithBugAt(1, first, failing, later); !slices.Equal(got, []dems.Code{dems.OK, dems.CommandFailed, dems.Unavailable}) {
 		t.Fatal(got)
@@ -132,7 +134,8 @@ func TestOnlyAWorseBreachFails(t *testing.T) {
 			m.closeEvent(state, e)
 		}
 
-		if m.checkOversold(); (m.failure != nil) != test.fails {
+		m.checkOversold()
+		if (m.failure != nil) != test.fails {
 			t.Errorf("%+v: %v", test, m.failure)
 		}
 	}

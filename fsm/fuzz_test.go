@@ -71,7 +71,10 @@ func FuzzApply(f *testing.F) {
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry, Registration: registration}))
 	verdict := cluster.Verdict{Node: "n3", Incarnation: 1, By: "n4", ByIncarnation: 1, Index: 9, Time: testTime}
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.VerdictEntry, Verdict: verdict}))
-	verdict.Node, verdict.By, verdict.Right = "n1", "n1", true // n3 has found n1 right already, so this makes a majority
+	// n3 has found n1 right already, so this makes a majority
+	verdict.Node = "n1"
+	verdict.By = "n1"
+	verdict.Right = true
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.VerdictEntry, Verdict: verdict}))
 	replacement := cluster.Replacement{Node: "n2", Incarnation: 4, By: "n1", Cause: "It does not come back.", Automatic: true, Time: testTime}
 	f.Add(cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.ReplacementEntry, Replacement: replacement}))

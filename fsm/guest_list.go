@@ -36,8 +36,12 @@ func (s *state) guests(e *event, from uint64) iter.Seq2[uint64, dems.Seat] {
 
 			guest := s.guest(e, booking)
 			ticket := e.ticketView(number)
-			guest.Number, guest.CheckedIn, guest.Outside = number, ticket.CheckedIn, ticket.Outside
-			guest.Place, guest.Split, guest.TicketType = e.placeName(number), isSplit, ticket.TicketType
+			guest.Number = number
+			guest.CheckedIn = ticket.CheckedIn
+			guest.Outside = ticket.Outside
+			guest.Place = e.placeName(number)
+			guest.Split = isSplit
+			guest.TicketType = ticket.TicketType
 			if !yield(number, guest) {
 				return
 			}

@@ -20,7 +20,9 @@ import (
 // change its lists.
 func (s *state) History() cluster.History {
 	h := s.history
-	h.Sealed, h.Tail, h.Open.Cities = slices.Clip(h.Sealed), slices.Clip(h.Tail), slices.Clone(h.Open.Cities)
+	h.Sealed = slices.Clip(h.Sealed)
+	h.Tail = slices.Clip(h.Tail)
+	h.Open.Cities = slices.Clone(h.Open.Cities)
 	return h
 }
 
@@ -152,7 +154,9 @@ func (m *Machine) seal() cluster.SealedSegment {
 	m.common.removeSum(tailSum(h.Tail, 0))
 	m.common.add(segmentHash(&sealed.Segment))
 
-	h.Version, h.Sealed, h.Tail = m.index, append(h.Sealed, sealed.Segment), nil
+	h.Version = m.index
+	h.Sealed = append(h.Sealed, sealed.Segment)
+	h.Tail = nil
 	h.Open = cluster.Segment{Number: sealed.Number + 1, LastChange: sealed.LastChange}
 	for _, records := range sealed.Cities {
 		next := cluster.CityRecords{City: records.City, First: records.First + records.Records}

@@ -44,7 +44,9 @@ func (a *archive) describe(data []byte) cluster.Segment {
 			s.LastChange = fact.ID
 		}
 
-		s.Last, s.Records, s.Latest = fact.ID, s.Records+1, later(s.Latest, fact.Command.Time)
+		s.Last = fact.ID
+		s.Records = s.Records + 1
+		s.Latest = later(s.Latest, fact.Command.Time)
 		for j := range s.Cities {
 			if fact.InCity(s.Cities[j].City) {
 				s.Cities[j].Records++

@@ -144,7 +144,10 @@ func (m *Machine) holdsUserBack(command *dems.Command) bool {
 		return false
 	}
 
-	user, ofUser, same, isRecent := userTag(command.By), 0, 0, false
+	user := userTag(command.By)
+	ofUser := 0
+	same := 0
+	isRecent := false
 	for _, f := range slices.Backward(m.failures) {
 		if !f.isNear(command, failureMemory) {
 			break

@@ -54,7 +54,9 @@ const (
 
 // setLimits gives m the same small limits as the model, so that the random commands reach them.
 func (c *comparison) setLimits(m *Machine) {
-	m.limits.keys, m.limits.waiting, m.limits.segmentBytes = comparedKeys, comparedWaiting, comparedSegment
+	m.limits.keys = comparedKeys
+	m.limits.waiting = comparedWaiting
+	m.limits.segmentBytes = comparedSegment
 }
 
 // checkLevel2Coverage fails if the random commands have missed an error, an operation or an effect of level 2. An effect is
@@ -290,7 +292,9 @@ func (c *comparison) compareWaitlist() {
 			c.t.Fatalf("a page of at most %d is %+v, %v", query.Limit, results, err)
 		}
 
-		got.Code, got.Event, got.Waits = results[0].Code, results[0].Event, append(got.Waits, results[0].Waits...)
+		got.Code = results[0].Code
+		got.Event = results[0].Event
+		got.Waits = append(got.Waits, results[0].Waits...)
 		query.After = results[0].Next
 		if query.After == 0 {
 			break

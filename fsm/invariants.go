@@ -121,7 +121,9 @@ func (t *keyTable) checkRanks(from, until int) error {
 
 func (m *Machine) checkKeyList(q *keyList) error {
 	var err error
-	count, size, last := 0, 0, q.since
+	count := 0
+	size := 0
+	last := q.since
 	q.each(func(record keyRecord) bool {
 		m.pace.count()
 		count++

@@ -143,7 +143,8 @@ func TestBriefQueriesAreDeclinedByTheirCost(t *testing.T) {
 			if got := s.machine.Query(&query).Declined; got != want {
 				t.Errorf("%s is declined with %d, want %d", command.Op, got, want)
 			}
-			if query.Brief = false; resultOf(t, s.machine.Query(&query)).Code != dems.OK {
+			query.Brief = false
+			if resultOf(t, s.machine.Query(&query)).Code != dems.OK {
 				t.Errorf("%s has no whole answer", command.Op)
 			}
 		}

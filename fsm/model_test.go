@@ -47,7 +47,11 @@ func newModel(maxKeys int) *modelMachine {
 
 func (m *modelMachine) has(f feature.Feature) bool { return feature.Has(m.state.Level(), f) }
 
-func (m *modelMachine) step(next model.State) { m.former, m.state, m.contents = m.state, next, nil }
+func (m *modelMachine) step(next model.State) {
+	m.former = m.state
+	m.state = next
+	m.contents = nil
+}
 
 func (m *modelMachine) all() *model.Contents {
 	if m.contents == nil {
@@ -328,7 +332,8 @@ func (m *modelMachine) changedOrders() (orders []dems.Order, lost []dems.Item) {
 			if at := indexOfItem(itemsOf(after), item.Event, item.Category); at >= 0 {
 				item.Seats -= min(item.Seats, after.Items[at].Seats)
 			}
-			if item.Places, item.TicketTypes = "", ""; item.Seats > 0 {
+			item.Places, item.TicketTypes = "", ""
+			if item.Seats > 0 {
 				lost = append(lost, item)
 			}
 		}
@@ -337,4 +342,8 @@ func (m *modelMachine) changedOrders() (orders []dems.Order, lost []dems.Item) {
 }
 
 // endStep forgets the consequences of the last command or timed change.
-func (m *modelMachine) endStep() { m.Effects, m.Orders, m.Regrouped = nil, nil, nil }
+func (m *modelMachine) endStep() {
+	m.Effects = nil
+	m.Orders = nil
+	m.Regrouped = nil
+}

@@ -20,7 +20,9 @@ func TestOneEndAgainstModel(t *testing.T) {
 	runComparisons(t, minSeeds(2), wanted, func(t *testing.T, seed uint64) *comparison {
 		c, searched := newComparison(t, seed), map[cluster.TicketSearch]version{}
 		c.leaveLevel1(cluster.Level8)
-		c.drawsOwn, c.drawsOrders, c.drawsLevel8 = true, true, true
+		c.drawsOwn = true
+		c.drawsOrders = true
+		c.drawsLevel8 = true
 		c.applyChange(cluster.Change{Kind: cluster.PutOffsets, Offsets: offsetsOf(t, testZones...)})
 		for _, city := range c.first.Cities() {
 			c.setRandomZone(city.City)

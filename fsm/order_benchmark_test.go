@@ -51,7 +51,10 @@ func BenchmarkOrder(b *testing.B) {
 					case "held":
 						order.Seconds = 600
 					case "booking":
-						order.Op, order.Event, order.Items, order.Party = dems.BookEvent, first, nil, dems.Party{Category: "box"}
+						order.Op = dems.BookEvent
+						order.Event = first
+						order.Items = nil
+						order.Party = dems.Party{Category: "box"}
 					}
 					return order
 				}

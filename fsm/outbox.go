@@ -146,7 +146,8 @@ func (m *Machine) deleteMail(r *cluster.OutboxRecord) {
 	}
 
 	shared := m.takeMail(m.outbox.find(cluster.OutboxKey{Lane: cluster.SharedLane, Number: r.Share}))
-	if shared.Users--; shared.Users > 0 {
+	shared.Users--
+	if shared.Users > 0 {
 		m.storeMail(shared)
 	}
 }

@@ -134,7 +134,8 @@ func (m *Machine) addMailForGuests(e *event, record cluster.OutboxRecord, shared
 			OutboxKey: cluster.OutboxKey{Lane: cluster.SharedLane}, Users: uint64(len(guests)), Added: record.Added,
 			Data: string(cluster.Append(nil, &share, cluster.OutboxShareFields)),
 		})
-		for _, record.Customer = range guests {
+		for _, guest := range guests {
+			record.Customer = guest
 			m.addMail(record)
 		}
 	})

@@ -56,7 +56,10 @@ func (m *Machine) audienceOf(key dems.EventKey) (audience cluster.Audience) {
 	for guest, c := range m.guestContacts(e) {
 		if c.isReachable() {
 			audience.Reachable++
-		} else if audience.Unreachable++; audience.Unreachable <= dems.MaxPage {
+			continue
+		}
+		audience.Unreachable++
+		if audience.Unreachable <= dems.MaxPage {
 			audience.UnreachableIDs = append(audience.UnreachableIDs, guest)
 		}
 	}

@@ -134,7 +134,9 @@ func (in *outlineReader) finish() cluster.Digest {
 	for _, e := range m.events.All() {
 		in.passed.add(e.hash())
 	}
-	m.events, m.orders, m.customers = eventTable{}, orderTable{}, customerTable{forgottenAt: m.customers.forgottenAt}
+	m.events = eventTable{}
+	m.orders = orderTable{}
+	m.customers = customerTable{forgottenAt: m.customers.forgottenAt}
 
 	m.resum()
 	m.common.addSum(in.passed)

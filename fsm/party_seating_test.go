@@ -18,7 +18,9 @@ func TestUsheringAgainstModel(t *testing.T) {
 	runComparisons(t, minSeeds(2), partySeatingSituations(), func(t *testing.T, seed uint64) *comparison {
 		c := newComparison(t, seed)
 		c.leaveLevel1(cluster.Level4)
-		c.drawsOwn, c.drawsOrders, c.drawsPlaces = true, true, true
+		c.drawsOwn = true
+		c.drawsOrders = true
+		c.drawsPlaces = true
 		c.script = c.allPlans()
 		c.steps(60)
 		c.applyRaise(cluster.Level5)
@@ -71,7 +73,8 @@ func (c *comparison) atLevel5(command dems.Command) dems.Command {
 		if plan := c.model.state.Hall(t.Event).Plan; plan != nil {
 			command.Place = anyOf(c, plan).Name
 		}
-		if command.Exchange = c.oneIn(2); command.Exchange {
+		command.Exchange = c.oneIn(2)
+		if command.Exchange {
 			command.By = c.managerOf(t.Event)
 		}
 

@@ -26,7 +26,9 @@ func TestPlacesAgainstModel(t *testing.T) {
 			c.compareExport()
 		}
 
-		c.drawsOwn, c.drawsOrders, c.drawsPlaces = true, true, true
+		c.drawsOwn = true
+		c.drawsOrders = true
+		c.drawsPlaces = true
 		c.script = c.allPlans()
 		c.steps(200)
 		c.restore()

@@ -130,11 +130,14 @@ func (m *Machine) readBooking(command *dems.Command, result *dems.Result) uint64
 	c := m.customer(command.Customer)
 	version := m.customerVersion(command.Customer, c)
 	e, code := m.findBooked(c, command.Event)
-	if result.Code = code; code != dems.OK {
+	result.Code = code
+	if code != dems.OK {
 		return version
 	}
 
-	result.Booking, result.Customer, result.Tickets = e.key, command.Customer, m.shownTickets(c, e)
+	result.Booking = e.key
+	result.Customer = command.Customer
+	result.Tickets = m.shownTickets(c, e)
 	if feature.Has(m.Level(), feature.SplitParties) {
 		version = max(version, e.scheduleVersion)
 	}

@@ -68,7 +68,9 @@ func TestSecondRaiseKeepsTheRest(t *testing.T) {
 	h.change(cityChange("CAL", "Calgary"))
 	h.change(cluster.Change{Kind: cluster.PutNode, Node: "n2", Address: "moved:1"})
 	h.want(dems.OK, add("TORM0001", "seminar", "TORM100519", 4)) // revision 2, which the raise must not reset
-	want, history, event := h.machine.Topology(), h.machine.History(), h.readBookedEvent()
+	want := h.machine.Topology()
+	history := h.machine.History()
+	event := h.readBookedEvent()
 
 	raise := raiseWithMembers(cluster.Level3, "n1")
 	raise.Cluster = cluster.ID{2}

@@ -131,10 +131,14 @@ func (c *comparison) operation() dems.Command {
 	command := dems.Command{By: by, Customer: customer, Event: c.event()}
 	switch roll := c.random.IntN(100); {
 	case roll < 18:
-		command.Op, command.Customer, command.Capacity = dems.AddEvent, dems.UserID{}, uint32(1+c.random.IntN(5))
+		command.Op = dems.AddEvent
+		command.Customer = dems.UserID{}
+		command.Capacity = uint32(1 + c.random.IntN(5))
 		command.By = c.managerOf(command.Event)
 	case roll < 24:
-		command.Op, command.Customer, command.Bookings = dems.RemoveEvent, dems.UserID{}, dems.BookingPolicy(c.random.IntN(3))
+		command.Op = dems.RemoveEvent
+		command.Customer = dems.UserID{}
+		command.Bookings = dems.BookingPolicy(c.random.IntN(3))
 		command.By = c.managerOf(command.Event)
 	case roll < 65:
 		command.Op = dems.BookEvent
@@ -151,9 +155,13 @@ func (c *comparison) operation() dems.Command {
 	case roll < 96:
 		command.Op, command.Event = dems.GetBookingSchedule, dems.EventKey{}
 	case roll < 98:
-		command.Op, command.Customer, command.By = dems.GetEvent, dems.UserID{}, c.manager()
+		command.Op = dems.GetEvent
+		command.Customer = dems.UserID{}
+		command.By = c.manager()
 	default:
-		command.Op, command.Customer, command.By = dems.ListEventAvailability, dems.UserID{}, c.manager()
+		command.Op = dems.ListEventAvailability
+		command.Customer = dems.UserID{}
+		command.By = c.manager()
 		command.Event.ID = dems.EventID{}
 	}
 	return command

@@ -311,7 +311,9 @@ func (m *Machine) chooseTargets(booked []seatGroup, moves []move, targets *targe
 func (s *state) affected(plan *removal) []dems.Affected {
 	affected := make([]dems.Affected, len(plan.booked))
 	for i := range plan.booked {
-		g, to, a := &plan.booked[i], &plan.moves[i], &affected[i]
+		g := &plan.booked[i]
+		to := &plan.moves[i]
+		a := &affected[i]
 		a.Customer = s.userOf(g.seat)
 		a.Outcome = dems.Cancelled
 		a.Party = s.partyOf(g)

@@ -124,7 +124,9 @@ func groupAdjacent(bookings []movedBooking, hasPartySeating bool) (all []adjacen
 
 // wasBeside reports whether two bookings have neighbouring places at the removed event.
 func (b movedBooking) wasBeside(other movedBooking) bool {
-	layout, these, those := b.event.plan().layout, b.places(), other.places()
+	layout := b.event.plan().layout
+	these := b.places()
+	those := other.places()
 
 	// A run is a stretch of adjacent places. Combining the two lists reduces the number of runs exactly when two runs touch.
 	return len(layout.Runs(slices.Concat(these, those))) < len(layout.Runs(these))+len(layout.Runs(those))

@@ -59,7 +59,9 @@ func matchDigests(computed, carried cluster.Digest) error {
 func (m *Machine) resum() {
 	sums, common := m.sums(nil)
 	for i := range m.states {
-		m.states[i].sum, m.states[i].head, m.states[i].changed = sums[i], m.states[i].headHash(), false
+		m.states[i].sum = sums[i]
+		m.states[i].head = m.states[i].headHash()
+		m.states[i].changed = false
 	}
 	m.common = common
 }

@@ -16,7 +16,9 @@ func (in *snapshotReader) takeEventOrBooking(c *cluster.Codec) error {
 		return in.takeBooking(c)
 	}
 
-	m, e, bookings := in.machine, &event{}, uint64(0)
+	m := in.machine
+	e := &event{}
+	var bookings uint64
 	eventFields(c, e, &bookings)
 	if !e.key.Valid() || !m.cities.Has(e.key.ID.City) {
 		return bad("an event with an invalid key")
@@ -28,7 +30,9 @@ func (in *snapshotReader) takeEventOrBooking(c *cluster.Codec) error {
 	}
 
 	e.number = m.events.Add(e)
-	in.event, in.bookings, in.number = e, bookings, 0
+	in.event = e
+	in.bookings = bookings
+	in.number = 0
 	return nil
 }
 
@@ -103,12 +107,16 @@ func (in *snapshotReader) takeRevision(c *cluster.Codec) error {
 		return bad("%s has its details twice", e.key)
 	}
 
-	e.revision, e.details, e.scheduleVersion = read.revision, read.details, read.scheduleVersion
+	e.revision = read.revision
+	e.details = read.details
+	e.scheduleVersion = read.scheduleVersion
 	return nil
 }
 
 func (in *snapshotReader) takeCustomer(c *cluster.Codec) error {
-	m, user, version := in.machine, dems.UserID{}, uint64(0)
+	m := in.machine
+	var user dems.UserID
+	var version uint64
 	customerFields(c, &user, &version)
 	if !m.isCustomer(user) || version == 0 {
 		return bad("an impossible customer")

@@ -13,7 +13,8 @@ import (
 func takeInto[T any](list *[]T, limit int, fields func(*cluster.Codec, *T)) func(*cluster.Codec) error {
 	return func(c *cluster.Codec) error {
 		var record T
-		if fields(c, &record); len(*list) == limit {
+		fields(c, &record)
+		if len(*list) == limit {
 			return bad("more than %d records of a kind", limit)
 		}
 		*list = append(*list, record)
@@ -51,7 +52,8 @@ func (in *snapshotReader) takeCity(c *cluster.Codec) error {
 func (in *snapshotReader) readBatch(c *cluster.Codec) (s *session, b batch, err error) {
 	var id uint64
 	batchFields(c, &id, &b)
-	if b.results = bytes.Clone(b.results); len(b.results) == 0 {
+	b.results = bytes.Clone(b.results)
+	if len(b.results) == 0 {
 		b.results = nil
 	} else {
 		b.digest = cluster.DigestOf(b.results)

@@ -28,7 +28,8 @@ func (m *Machine) operate(command *dems.Command, result *dems.Result) {
 		result.Code = m.operateInternal(command, result)
 		return
 	}
-	if result.Code = command.Permit(); result.Code != dems.OK {
+	result.Code = command.Permit()
+	if result.Code != dems.OK {
 		return
 	}
 	switch command.Op {

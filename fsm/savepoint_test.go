@@ -39,7 +39,9 @@ func (u *undoLog) before(t *testing.T, m *Machine, index uint64, data []byte) *M
 		})
 	}
 	if u.of != m || u.entries[len(u.entries)-1].index != m.Index() { // it is new, or has applied something else
-		u.of, u.saved, u.entries = m, m.Savepoint(), nil
+		u.of = m
+		u.saved = m.Savepoint()
+		u.entries = nil
 	}
 	if len(u.entries) < entriesPerSavepoint {
 		u.entries = append(u.entries, loggedEntry{index, data})

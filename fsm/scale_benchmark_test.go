@@ -164,7 +164,9 @@ func (p *programme) benchmarkBooking(b *testing.B) {
 
 // benchmarkPage reads the first page of random days. Each has 50 events, and about 150 more that continue.
 func (p *programme) benchmarkPage(b *testing.B) {
-	random, picture, days := rand.New(rand.NewPCG(1, 2)), p.machine.Picture(), p.events()/eventsOfADay
+	random := rand.New(rand.NewPCG(1, 2))
+	picture := p.machine.Picture()
+	days := p.events() / eventsOfADay
 	for b.Loop() {
 		day := dayAfter(days/2 + random.IntN(days/2))
 		picture.Browse(&dems.Browse{From: day, Until: day, Limit: dems.DefaultPage})

@@ -130,7 +130,9 @@ func (s *state) shownTickets(c *customer, events ...*event) (tickets []dems.Tick
 			booking, _ := e.bookings.Get(number)
 			party := s.party(e, booking, 1)
 			ticket := e.ticketView(number)
-			ticket.Event, ticket.Category, ticket.OrderID = e.key, party.Category, party.OrderID
+			ticket.Event = e.key
+			ticket.Category = party.Category
+			ticket.OrderID = party.OrderID
 			ticket.Place = e.placeName(number)
 			tickets = append(tickets, ticket)
 		}

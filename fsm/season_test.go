@@ -24,7 +24,9 @@ func TestSeasonsAgainstModel(t *testing.T) {
 	runComparisons(t, minSeeds(3), wanted, func(t *testing.T, seed uint64) *comparison {
 		c := newComparison(t, seed)
 		c.leaveLevel1(cluster.Level6)
-		c.drawsOwn, c.drawsOrders, c.drawsPlaces = true, true, true
+		c.drawsOwn = true
+		c.drawsOrders = true
+		c.drawsPlaces = true
 		c.script = c.allPlans()
 		c.steps(30)
 		c.compareQuery(c.archival(dems.PreviewRemoval))
@@ -96,7 +98,9 @@ func closeWhenOverChange(closes bool) cluster.Change {
 
 // mayPauseWaitlist reports whether the list of an event may stay unserved because the event is over, or has ended.
 func (c *comparison) mayPauseWaitlist(event dems.EventKey) bool {
-	id, details, rule := event.ID, c.model.event(event).Details, ending.RuleAt(c.model.state.Level())
+	id := event.ID
+	details := c.model.event(event).Details
+	rule := ending.RuleAt(c.model.state.Level())
 	mayHaveEnded := c.drawsLevel8 && rule.LocalEnd(id, details).Sub(c.model.AtLeast) <= 14*time.Hour // no zone is ahead of UTC+14
 	return mayHaveEnded || c.model.has(feature.Seasons) && rule.IsOver(id, details, c.model.AtLeast)
 }

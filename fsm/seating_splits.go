@@ -44,7 +44,12 @@ func (m *Machine) regroupedBy(e *event, next *eventSeating) (groups []seatGroup,
 func (s *state) ordersOf(groups []seatGroup) (orders []*order) {
 	var listed packed.Map[struct{}]
 	for i := range groups {
-		if o := s.orderOf(groups[i].seat); o != nil && !listed.Set(uint64(o.number), struct{}{}) {
+		o := s.orderOf(groups[i].seat)
+		if o == nil {
+			continue
+		}
+		wasListed := listed.Set(uint64(o.number), struct{}{})
+		if !wasListed {
 			orders = append(orders, o)
 		}
 	}

@@ -62,7 +62,9 @@ func (s *memoryTest) settled() int64 {
 	}
 	s.machine.trimHistory(workloadTime(0).AddDate(1, 0, 0))
 	s.machine.history.Tail = nil // it is empty
-	s.machine.buffers.commands, s.machine.buffers.results, s.machine.buffers.writer = nil, nil, cluster.Codec{}
+	s.machine.buffers.commands = nil
+	s.machine.buffers.results = nil
+	s.machine.buffers.writer = cluster.Codec{}
 
 	live := liveHeap()
 	runtime.KeepAlive(s)

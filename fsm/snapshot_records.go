@@ -82,7 +82,8 @@ func sessionFields(c *cluster.Codec, s *session) {
 // reader can compute it otherwise.
 func batchFields(c *cluster.Codec, session *uint64, b *batch) {
 	c.Uints(session, &b.number, &b.index)
-	if c.Bytes(&b.results, maxBlockBytes); len(b.results) == 0 {
+	c.Bytes(&b.results, maxBlockBytes)
+	if len(b.results) == 0 {
 		c.Fixed(b.digest[:])
 	}
 }
@@ -123,7 +124,8 @@ func memberFields(c *cluster.Codec, member *cluster.Member) {
 	votes := member.Suffrage == cluster.Voter
 	c.Node(&member.ID)
 	c.Uint(&member.Incarnation)
-	if c.Flag(&votes); c.Reading() {
+	c.Flag(&votes)
+	if c.Reading() {
 		member.Suffrage = cluster.Nonvoter
 		if votes {
 			member.Suffrage = cluster.Voter

@@ -67,7 +67,10 @@ func (h *harness) findRight(by, node cluster.NodeID) string {
 // refused.
 func (h *harness) verdict(v cluster.Verdict) string {
 	h.t.Helper()
-	v.Incarnation, v.ByIncarnation, v.Index, v.Time = 1, 1, h.index, h.now
+	v.Incarnation = 1
+	v.ByIncarnation = 1
+	v.Index = h.index
+	v.Time = h.now
 	for _, member := range h.machine.Members() {
 		if member.ID == v.Node {
 			v.Incarnation = member.Incarnation

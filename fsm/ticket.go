@@ -74,7 +74,9 @@ func (s *state) answerWith(result *dems.Result, g *seatGroup, scan *checkIn) {
 		OrderID: party.OrderID, Place: g.event.placeName(g.tickets[0]), TicketType: g.event.typeOfTicket(g.tickets[0]),
 	}
 	if scan != nil {
-		ticket.CheckedIn, ticket.By, ticket.Outside = instant(scan.time.Value()), scan.by, scan.outside
+		ticket.CheckedIn = instant(scan.time.Value())
+		ticket.By = scan.by
+		ticket.Outside = scan.outside
 	}
 	result.Tickets = []dems.Ticket{ticket}
 }

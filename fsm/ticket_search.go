@@ -168,12 +168,15 @@ func (f *ticketFinder) rankOf(booking seat, whole rank) rank {
 func (f *ticketFinder) add(e *event, t bookedSeat, r rank) {
 	guest, ticket := f.guest(e, t.seat), e.ticketView(t.number)
 	ticket.Event, ticket.Place = e.key, e.placeName(t.number)
-	ticket.Customer, ticket.Category, ticket.OrderID = guest.Customer, guest.Category, guest.OrderID
+	ticket.Customer = guest.Customer
+	ticket.Category = guest.Category
+	ticket.OrderID = guest.OrderID
 	f.found[r] = append(f.found[r], ticket)
 
 	count := 0
 	for r := range f.full {
-		if count += len(f.found[r]); count > dems.MaxFoundTickets {
+		count += len(f.found[r])
+		if count > dems.MaxFoundTickets {
 			f.full = r
 			return
 		}

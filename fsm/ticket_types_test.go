@@ -30,7 +30,9 @@ func TestTicketTypesAgainstModel(t *testing.T) {
 	runComparisons(t, minSeeds(2), wanted, func(t *testing.T, seed uint64) *comparison {
 		c := newComparison(t, seed)
 		c.leaveLevel1(cluster.Level6)
-		c.drawsOwn, c.drawsOrders, c.drawsPlaces = true, true, true
+		c.drawsOwn = true
+		c.drawsOrders = true
+		c.drawsPlaces = true
 		c.script = c.allPlans()
 		c.steps(10)
 		c.applyRaise(cluster.Level7)
@@ -155,7 +157,8 @@ func (c *comparison) typedOrder(event dems.EventKey) dems.Command {
 	for i, item := range items {
 		own := naive.Names(item.Places)
 		item.Seats = max(1, anyOf(c, []uint32{item.Seats, item.Seats, item.Seats - 1, item.Seats + 1, 3}))
-		if items[i] = c.oftenWithPlaces(item); int(item.Seats) <= len(own) && c.oneIn(3) {
+		items[i] = c.oftenWithPlaces(item)
+		if int(item.Seats) <= len(own) && c.oneIn(3) {
 			c.random.Shuffle(len(own), func(a, b int) { own[a], own[b] = own[b], own[a] })
 			items[i].Places = dems.NewPlaceList(own[:item.Seats]...)
 		}

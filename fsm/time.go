@@ -236,7 +236,9 @@ func (m *Machine) end(due timer, fact *cluster.Fact) bool {
 	}
 
 	groups := m.endingWith(e, h)
-	fact.Timed, fact.Command.Customer, fact.Command.Event = dems.ExpireHold, m.userOf(h.seat), groups[0].event.key
+	fact.Timed = dems.ExpireHold
+	fact.Command.Customer = m.userOf(h.seat)
+	fact.Command.Event = groups[0].event.key
 	for i := range groups {
 		m.pending.effects = append(m.pending.effects, m.release(&groups[i], dems.ReasonExpired))
 	}

@@ -71,7 +71,9 @@ func BenchmarkDue(b *testing.B) {
 					start := time.Now()
 					mustApply(b, m, w.index, cluster.AppendEntry(nil, &entry))
 					took := time.Since(start)
-					longest, all, entries = max(longest, took), all+took, entries+1
+					longest = max(longest, took)
+					all = all + took
+					entries = entries + 1
 				}
 			}
 			b.ReportMetric(longest.Seconds()*1000, "longest-ms")

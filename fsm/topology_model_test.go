@@ -94,7 +94,10 @@ func (m *topologyModel) raise(change cluster.Change) bool {
 		return false
 	}
 
-	m.raised, m.id, m.sites, m.firstCities = true, change.Cluster, sites, m.citiesText()
+	m.raised = true
+	m.id = change.Cluster
+	m.sites = sites
+	m.firstCities = m.citiesText()
 	m.level = max(m.level, change.Level)
 	return true
 }
@@ -176,5 +179,7 @@ func (m *topologyModel) startFromBackup() {
 	clear(m.members)
 	clear(m.nodes)
 	clear(m.sites)
-	m.verdicts, m.id, m.firstCities = nil, cluster.ID{}, ""
+	m.verdicts = nil
+	m.id = cluster.ID{}
+	m.firstCities = ""
 }

@@ -101,7 +101,9 @@ func itemJSON(item dems.Item, places string) string {
 
 // giveSeats sets the event and the seats of r. A new event gets the same defaults as in scenario.event.
 func (s *transcript) giveSeats(r *dems.Request, item dems.Item) {
-	r.EventType, r.EventID, r.Category = "seminar", item.Event.ID.String(), item.Category
+	r.EventType = "seminar"
+	r.EventID = item.Event.ID.String()
+	r.Category = item.Category
 	if item.Seats > 0 {
 		r.Seats = fmt.Sprint(item.Seats)
 	}

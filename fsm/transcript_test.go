@@ -250,7 +250,10 @@ func request(words []string) dems.Request {
 	case "listEventAvailability":
 		r.EventType = parameter(0)
 	case "swapEvent": // NEW for OLD
-		r.NewEventID, r.NewEventType, r.OldEventID, r.OldEventType = parameter(0), parameter(1), parameter(2), parameter(3)
+		r.NewEventID = parameter(0)
+		r.NewEventType = parameter(1)
+		r.OldEventID = parameter(2)
+		r.OldEventType = parameter(3)
 	default:
 		r.EventID, r.EventType = parameter(0), parameter(1)
 		// The third parameter is the capacity of an addEvent, or the policy of a removal.

@@ -118,7 +118,9 @@ func (s *stage) measure(step worstStep) (took, limit time.Duration) {
 	case step.change.Kind != 0:
 		entry, records = cluster.Entry{Kind: cluster.ChangeEntry, Change: step.change}, s.m.Records()
 	default:
-		entry, records, s.now = cluster.Entry{Kind: cluster.TimeEntry}, s.m.Records(), s.now.Add(time.Hour)
+		entry = cluster.Entry{Kind: cluster.TimeEntry}
+		records = s.m.Records()
+		s.now = s.now.Add(time.Hour)
 	}
 	s.m.TraceReach(func(more int) { records += more })
 	s.m.Picture() // a node takes pictures too, which makes the next write copy what it changes
@@ -153,7 +155,8 @@ func BenchmarkWorstCase(b *testing.B) {
 					for range b.N {
 						s := built
 						m, err := saved.Restore()
-						if s.b, s.m = b, m; err != nil {
+						s.b, s.m = b, m
+						if err != nil {
 							b.Fatal(err)
 						}
 

@@ -18,7 +18,8 @@ func TestTotalOfPagesBeyondTheEnd(t *testing.T) {
 	}
 	// A client that has read 4 records asks for the next page. A node that has only 1 must not lower the total.
 	lagging := &cluster.CityLogPage{First: 4, Total: 1}
-	if page, _ = ConfirmPage([]*cluster.CityLogPage{lagging, end}, lagging.First, Majority(3)); page.Total != 4 {
+	page, _ = ConfirmPage([]*cluster.CityLogPage{lagging, end}, lagging.First, Majority(3))
+	if page.Total != 4 {
 		t.Errorf("%+v: want the 4 that were there before a lagging node was asked", page)
 	}
 }

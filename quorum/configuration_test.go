@@ -12,7 +12,9 @@ import (
 // lead.
 func TestLeader(t *testing.T) {
 	now := time.Unix(1000, 0)
-	longAgo, lately, justNow := now.Add(-time.Minute), now.Add(-time.Second), now.Add(-time.Millisecond)
+	longAgo := now.Add(-time.Minute)
+	lately := now.Add(-time.Second)
+	justNow := now.Add(-time.Millisecond)
 	type report struct {
 		leader  cluster.NodeID // whom the node reports as the leader, and in which term
 		term    uint64
@@ -85,7 +87,9 @@ func reporting(configurations ...Configuration) []Peer {
 // TestNewerConfiguration checks that a configuration is adopted only if it is newer than the known one, and a majority
 // reports it identically.
 func TestNewerConfiguration(t *testing.T) {
-	first, old, current := threeVotersAt(1), threeVotersAt(4), threeVotersAt(5)
+	first := threeVotersAt(1)
+	old := threeVotersAt(4)
+	current := threeVotersAt(5)
 	newer, invented := threeVotersAt(7), threeVotersAt(9)
 	withN4 := Configuration{Index: newer.Index, Members: voters(4)}
 	var silent Configuration

@@ -111,7 +111,9 @@ func TestHealthAfterARestart(t *testing.T) {
 
 func TestHealthWithoutALeader(t *testing.T) {
 	c := newPolledCluster(3)
-	c.peers[0].Answers, c.peers[1].Status.Leader, c.peers[2].Status.Leader = false, "", ""
+	c.peers[0].Answers = false
+	c.peers[1].Status.Leader = ""
+	c.peers[2].Status.Leader = ""
 	c.advance(2 * time.Second) // electionLimit
 	c.want(t, "- + +")
 	c.advance(time.Second)

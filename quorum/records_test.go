@@ -32,9 +32,14 @@ func vote(text string) *cluster.Vote {
 	if _, err := fmt.Sscan(text, &node, &v.Index, &results, &state); err != nil {
 		panic(err)
 	}
-	v.Node, v.Incarnation, v.State = cluster.NodeID(node), 1, digest(state[0])
+	v.Node = cluster.NodeID(node)
+	v.Incarnation = 1
+	v.State = digest(state[0])
 	if results != "-" {
-		v.Session, v.Batch, v.Results = 7, v.Index, digest(results[0]) // any session but 0 marks a batch
+		// any session but 0 marks a batch
+		v.Session = 7
+		v.Batch = v.Index
+		v.Results = digest(results[0])
 	}
 	return &v
 }

@@ -170,7 +170,8 @@ func (m modelState) possibleReports(i int) [][]cluster.Testimony {
 		}
 
 		for _, heard := range all {
-			for _, m.nodes[k] = range claims { // m is a copy, so this only sets up the testimony
+			for _, claim := range claims {
+				m.nodes[k] = claim // m is a copy, so this only sets up the testimony
 				all = append(all, append(slices.Clone(heard), m.testimony(k)))
 			}
 		}
@@ -181,7 +182,9 @@ func (m modelState) possibleReports(i int) [][]cluster.Testimony {
 // rule returns the results of steps for a node i that has reached the entry without a note, and so calls Trial.Decide
 // with heard.
 func (m modelState) rule(i int, heard []cluster.Testimony, without omission) (next []modelState, violation string) {
-	n, input, hearsAll := m.nodes[i], m.input(i), len(heard) == m.size-1
+	n := m.nodes[i]
+	input := m.input(i)
+	hearsAll := len(heard) == m.size-1
 	if without.input != nil {
 		heard = without.input(&input, heard)
 	}

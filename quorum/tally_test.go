@@ -493,7 +493,8 @@ func BenchmarkTally(b *testing.B) {
 			for b.Loop() {
 				var tally Tally
 				for _, ballot := range ballots {
-					if tally.Add(ballot); tally.Count(voters).Won {
+					tally.Add(ballot)
+					if tally.Count(voters).Won {
 						break
 					}
 				}

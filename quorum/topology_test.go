@@ -106,7 +106,9 @@ func TestConfirmedTopology(t *testing.T) {
 // The empty node n4 accepts the topology that the leader n1 offers if a majority of its voters reports it. A sole voter
 // is believed unless a node of the same cluster objects, but never about the removal of n4.
 func TestMayEnter(t *testing.T) {
-	three, alone, removed := topologyAt(20, "1 2 3 4+"), topologyAt(20, "1 4+"), topologyAt(20, "1 4x")
+	three := topologyAt(20, "1 2 3 4+")
+	alone := topologyAt(20, "1 4+")
+	removed := topologyAt(20, "1 4x")
 	foreign := topologyAt(30, "2 3")
 	foreign.Cluster = cluster.ID{2}
 
@@ -224,7 +226,9 @@ func TestElectorate(t *testing.T) {
 // A front end adopts a topology that a majority of the known voters reports. A majority of the new voters will also do,
 // if they are more than could be wrong among the known ones.
 func TestNewerTopology(t *testing.T) {
-	grown, moved, alone := topologyAt(20, "1 2 3 4"), topologyAt(20, "1x 2x 3x 4 5 6"), topologyAt(20, "1 2x")
+	grown := topologyAt(20, "1 2 3 4")
+	moved := topologyAt(20, "1x 2x 3x 4 5 6")
+	alone := topologyAt(20, "1 2x")
 	foreign := grown
 	foreign.Cluster = cluster.ID{2}
 
