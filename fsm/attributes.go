@@ -38,6 +38,7 @@ func newDetails(d dems.Details) *details {
 
 	made := &details{Details: d, searched: searchedTextOf(&d)}
 
+	// brief shares the memory of Details if there is no long text, and stays nil if there is nothing else.
 	switch brief := shortening.Apply(d); brief {
 	case d:
 		made.brief = &made.Details

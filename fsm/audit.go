@@ -11,8 +11,8 @@ import (
 // with the records. If you add a check to it or to the invariants, increase auditRevision in node/internal/state.
 
 // SnapshotWithIndexes is like Snapshot, but the result also shares the indexes that m is using, so that its
-// CheckInvariants finds damage to them. That leaves only the heaps of the idempotency keys, for CheckKeyRanks.
-// Only one such snapshot of m may be checked at a time.
+// CheckInvariants finds damage to them. Only the heaps that rank the idempotency keys cannot be shared; CheckKeyRanks
+// checks those. Only one such snapshot of m may be checked at a time.
 func (m *Machine) SnapshotWithIndexes() *Snapshot {
 	s := m.Snapshot()
 	live := &Machine{state: s.state, limits: m.limits, timers: m.timers.copy(), tickets: m.tickets}
@@ -62,7 +62,8 @@ func (m *Machine) CheckKeyRanks(from int) (next int, err error) {
 	return next, nil
 }
 
-// audit checks the invariants, and what they can take for granted in a machine that Restore has just built.
+// audit runs CheckInvariants, and also checks the derived data that CheckInvariants trusts. That data is correct in a
+// machine that Restore has just built, but a bug or a memory fault can damage it in one that has been running.
 func (m *Machine) audit() error {
 	for _, check := range []func() error{
 		m.auditTables, m.auditEvents, m.auditCustomers, m.CheckInvariants,
@@ -156,8 +157,9 @@ func (m *Machine) auditCustomers() error {
 }
 
 // auditKeys decodes only the results that were stored since it last passed, because decoding them all would cause many
-// garbage collections. If an older one has changed, the digest shows it. A bad result must fail every audit: a node that
-// passed the next one would vouch that the other nodes' fault isn't shared.
+// garbage collections. If an older one has changed, the digest shows it. decodedUntil advances only on success, so that
+// a bad result fails every later audit too. Nodes compare their audits to tell one damaged node from a bug that they
+// all have. If this node passed its next audit, it would look healthy, and the others would look damaged.
 func (m *Machine) auditKeys() error {
 	results := &resultChecker{since: *m.keys.decodedUntil}
 	for _, q := range m.keys.queues.All() {

@@ -186,8 +186,9 @@ func (m *Machine) admit(command *dems.Command, size int) dems.Code {
 	return dems.OK
 }
 
-// executeOne executes one command, fills result in and adds it to results. Results are stored under
-// the command's key, rejections too, unless the syntax is wrong or the user is held back.
+// executeOne executes command, fills in result, and appends its encoding to results. If command has an idempotency key,
+// the result is stored under it, even if it is a rejection. The exceptions are a syntax error, and a command that is
+// held back after repeated bugs (see hold_back.go).
 func (m *Machine) executeOne(command *dems.Command, result *dems.Result, results *cluster.Codec, applied *Applied) {
 	result.Code = m.check(command)
 	switch {

@@ -58,8 +58,9 @@ func (s *state) bookingHash(e *event, number uint64, booking seat, c *customer) 
 	return s.withParty(seatHash(bookingSeed, e, number, c), e, booking, 1)
 }
 
-// book issues a new ticket of e for each of that many seats, to the owner of booking. The caller has checked the rules.
-// It returns the number of the first ticket; the others are numbered consecutively.
+// book issues new tickets of e to the owner of booking. seats is their number, and places is empty unless the seats are
+// numbered. The caller has checked the rules. It returns the number of the first ticket; the others are numbered
+// consecutively.
 func (m *Machine) book(e *event, booking seat, seats uint32, places []seating.Place) (first uint64) {
 	first = m.lastBooking + 1
 	m.buffers.issued = m.buffers.issued[:0]

@@ -37,7 +37,8 @@ type ticketChain struct {
 	first, last uint32
 }
 
-// chainTickets reads no customer, so pictures can use it.
+// chainTickets sorts the tickets of e into groups: those with the same owner and category. It does not use the
+// customers' lists of tickets, so it also works on a Picture, which must not read those.
 func (s *state) chainTickets(e *event) *ticketChains {
 	c := &ticketChains{event: e, numbers: make([]uint64, 0, e.booked()), next: make([]uint32, 0, e.booked())}
 	var byOwner packed.Index

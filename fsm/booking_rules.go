@@ -90,7 +90,8 @@ func (m *Machine) bookFor(command *dems.Command, c *customer, old []seatGroup, r
 	return dems.OK
 }
 
-// wantOf returns a want for that many seats of e, with the category and the places that command specifies.
+// wantOf returns a want (a part of a seatRequest) for the given number of seats of e, with the category and the places
+// that command specifies.
 func wantOf(command *dems.Command, e *event, seats uint32) want {
 	return want{
 		event: e, category: e.categoryNamed(command.Category), seats: seats, picked: command.Places, apart: command.Apart,

@@ -156,7 +156,7 @@ func (m *Machine) touchType(id typeID) {
 	}
 }
 
-// beginCatalogue prepares the state for level 3.
+// beginCatalogue prepares the state for level 3, which adds custom IDs and event types, time zones and settings.
 func (m *Machine) beginCatalogue() {
 	m.customers.forgottenAt = make([]uint64, forgottenGroups)
 	for _, named := range m.cities {
@@ -216,8 +216,9 @@ func (m *Machine) putZone(city dems.NamedCity, zone string) (done, refused strin
 
 // putSettings applies the settings that change specifies, and returns a sentence for each one that has changed.
 //
-// It neither cancels nor assigns any seat. A higher monthly limit serves nobody, because a customer whom the limit has
-// barred is no longer on the waiting list. Paused waiting lists resume only with the next confirmed time.
+// It neither cancels nor assigns any seat. Raising the monthly limit cannot unblock a waiting list, because a customer
+// whom the limit stops when their turn comes is removed from the list. Paused waiting lists resume only with the next
+// confirmed time.
 func (m *Machine) putSettings(change *cluster.Change) (done string) {
 	former := &m.catalogue
 	next := catalogue{settings: change.Settings}

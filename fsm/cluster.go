@@ -13,11 +13,11 @@ type membership struct {
 	time      uint64             // largest time of any accepted verdict, replacement or incident, Unix ms
 	members   []cluster.Member   // by ID, without addresses; shared with snapshots, so never changed in place
 	statuses  []status           // by node, former members included
-	verdicts  []verdict          // those that still count, by node, then by judge
+	verdicts  []verdict          // those that still count, sorted by node, then by the voter that gave it
 	incidents []cluster.Incident // in the order of precedes; shared with snapshots, so never changed in place
 }
 
-// status is a node's status with the removals that may quarantine it.
+// status is a node's condition, with the times of its recent automatic removals. Too many of those lead to quarantine.
 type status struct {
 	cluster.MemberStatus
 	removals removalTimes
@@ -27,7 +27,8 @@ type status struct {
 // Only such a conviction can lapse, and only such a conviction counts towards quarantine.
 func (s *status) isConvictedByCluster() bool { return s.Condition == cluster.Convicted && !s.ByHand }
 
-// verdict is a verdict that counts. Its evidence is in the incident.
+// verdict is one voter's statement about a node, which is kept until it expires or the node's status changes; see
+// verdict.go.
 type verdict struct {
 	node, by                   cluster.NodeID
 	incarnation, byIncarnation uint64

@@ -18,7 +18,9 @@ import (
 // valid if it decrypts to a number and that number's mark. So codes need not be stored, each identifies its ticket, and
 // a guess is right once in 2^64 times.
 //
-// The mark is the salt of the leader that issued the ticket, or codeMark if the ticket was issued below level 4.
+// The mark is a salt, a random number that the leader stamps on entries. If all nodes are rolled back and issue the
+// same ticket numbers again, the new salt gives them other codes, so old tickets don't become valid for new seats.
+// Tickets that were issued below level 4 have codeMark instead.
 const codeMark = "DEMScode"
 
 // codeKeys has the keys and salts of all ticket codes. It is empty below level 3. A restored cluster adds a new key for
@@ -73,7 +75,8 @@ func (m *Machine) beginTickets(raise *cluster.Change) {
 	m.useSalt(binary.BigEndian.Uint64(derived[:]))
 }
 
-// touchCodes gives a new version to every read that shows tickets or parties.
+// touchCodes gives a new version to every read that shows tickets or parties, because those include codes.version in
+// theirs. A raise calls it if the new level changes what such reads return.
 func (m *Machine) touchCodes() {
 	m.common.remove(m.codes.hash())
 	m.codes.version = m.index

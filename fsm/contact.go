@@ -10,6 +10,10 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
+// A contact is a customer's name and email address. An account is a contact with signIn set, whose owner can sign in by
+// email. The canonical address is the normalised form of the email address, which front ends compute, and by which
+// accounts are looked up.
+
 // contactTable has the names and addresses of customers. It is independent of customerTable, which forgets customers
 // without seats. The numbers of the contacts, and thus their order, are not part of the replicated state.
 type contactTable struct {
@@ -20,10 +24,10 @@ type contactTable struct {
 
 	byID     packed.Index
 	accounts packed.Index // the contacts with signIn, by canonical address
-	seed     uint64       // of the hashes in both; see secret
+	seed     uint64       // of the hashes in both; see lookupSeed
 }
 
-// contactVersions are log indexes, from which the versions of reads follow.
+// contactVersions are the log indexes that reads of contacts report as their versions; see findContacts.
 type contactVersions struct {
 	changed uint64 // of the last change to any contact
 	removed uint64 // of the last entry that erased a contact, or took an account away from an address
@@ -34,17 +38,17 @@ type contact struct {
 	// text joins the name in the customer's ID, the name, the email address, and the canonical address. The last is left
 	// out if it is just the email address in lowercase.
 	text                           string
-	idBytes, nameBytes, emailBytes uint8
+	idBytes, nameBytes, emailBytes uint8 // the lengths of the first three parts of text
 
 	city          dems.City
-	shortNumber   uint16
+	shortNumber   uint16 // of a short customer ID
 	signIn        bool
 	undeliverable bool
-	sincePlace    uint32
+	sincePlace    uint32 // with sinceIndex, cluster.Contact.AddressSince
 	sinceIndex    uint64
 	updated       uint64 // in Unix milliseconds
 	revision      uint64 // see contactRevision
-	addressIndex  uint64
+	addressIndex  uint64 // the revision at which the address or signIn last changed
 }
 
 func newContact(c *cluster.Contact) *contact {
@@ -111,7 +115,8 @@ func (c *contact) view() cluster.Contact {
 	}
 }
 
-// revisionsPerEntry is at least cluster.MaxStreamCommands.
+// revisionsPerEntry is how many contact revisions are reserved for each log entry. Each command of a batch needs its
+// own, so it must be at least cluster.MaxStreamCommands.
 const revisionsPerEntry = 2048
 
 // contactRevision returns a number that identifies the current command. The log index alone would not, because one batch
@@ -173,7 +178,7 @@ func (t *contactTable) accountsOf(address string) iter.Seq[*contact] {
 	}
 }
 
-// countAccounts returns how many accounts have a canonical address, but stops counting at most.
+// countAccounts returns how many accounts have the canonical address. It stops counting when the count equals most.
 func (t *contactTable) countAccounts(address string, most int) (count int) {
 	for range t.accountsOf(address) {
 		count++
@@ -229,6 +234,7 @@ func (m *Machine) setContact(customer dems.UserID, next *contact) {
 		if former.signIn {
 			t.accounts.Remove(t.hashOfAddress(former.address()), number)
 		}
+		// A lookup that used to find this contact no longer does, so it cannot take its new version from the contact.
 		if next == nil || former.signIn && next.addressIndex != former.addressIndex {
 			t.removed = m.index
 		}
@@ -236,7 +242,7 @@ func (m *Machine) setContact(customer dems.UserID, next *contact) {
 
 	if next != nil {
 		if t.Len() == 0 {
-			t.seed = secret(m.sessions.open)
+			t.seed = lookupSeed(m.sessions.open)
 		}
 		t.addToIndexes(next, t.Add(next))
 		m.common.add(next.hash())

@@ -46,6 +46,9 @@ func (m *Machine) operateOnContact(command *dems.Command, result *dems.Result) d
 	return code
 }
 
+// permitContactChange checks who may make change. Only front ends, whose own commands have no user, may add an account
+// or mark an address as undeliverable. Managers may store or erase any contact. Customers may only set their own name,
+// or erase their own contact.
 func permitContactChange(command *dems.Command, change *cluster.ContactChange) dems.Code {
 	isForFrontEnds := command.Op == dems.AddAccount || command.Op == dems.MarkUndeliverable
 	switch by := command.By; {
@@ -79,10 +82,13 @@ func (m *Machine) putContact(command *dems.Command, former *contact, change *clu
 		}
 	}
 
-	// Turning signIn off and on again must not revive the tokens from before.
+	// An account's token is valid only for the AddressIndex with which it was issued. A new one therefore signs the
+	// guest out, and the old tokens stay invalid even if signIn is turned off and on again.
 	if next.Address != before.Address || next.SignIn != before.SignIn {
 		next.AddressIndex = next.Revision
 	}
+	// Record where in the history the contact got an address, so that the outbox can tell which changes came before
+	// that.
 	if before.Address == "" && next.Address != "" {
 		next.AddressSince = m.history.LastChange()
 	}
@@ -100,7 +106,8 @@ func (m *Machine) putContact(command *dems.Command, former *contact, change *clu
 	return dems.Updated, dems.OK
 }
 
-// isPossibleContact makes the checks that need no Unicode tables. Front ends are stricter.
+// isPossibleContact reports whether c can be stored. Front ends validate names and addresses more strictly. The state
+// machine cannot, because that takes Unicode tables, which differ between Go versions and could make nodes disagree.
 func isPossibleContact(c *cluster.Contact) bool {
 	if !c.Customer.IsCustomer() || !isPlainLine(c.Name) || c.AddressIndex > c.Revision {
 		return false
@@ -121,12 +128,14 @@ func isPlainLine(text string) bool {
 	return true
 }
 
+// markUndeliverable records that mail to address has failed, unless c has been given another address in the meantime.
 func (m *Machine) markUndeliverable(c *contact, address string) (dems.Outcome, dems.Code) {
 	if address == "" || c.address() != address {
 		return dems.NoOutcome, dems.PreconditionFailed
 	}
 
-	// It keeps its time, because a failed message is no reason to keep a contact for longer.
+	// The field updated stays as it is. Pruning goes by that time, and a failed message is no reason to keep a contact
+	// for longer.
 	marked := *c
 	marked.undeliverable = true
 	marked.revision = m.contactRevision()
@@ -148,8 +157,11 @@ func (m *Machine) eraseContact(c *contact, before dems.Date) (dems.Outcome, dems
 	return dems.Erased, dems.OK
 }
 
-// isPrunable reports whether nothing has needed c since the day before began. Both the preview and the erasure use it, so
-// whatever it reads must also be in freezeContacts, and in the version that findContacts returns.
+// isPrunable reports whether c can be erased as unused. before is the cutoff date: c must have been updated earlier,
+// all of its customer's events must have ended earlier, and no mail may be pending.
+//
+// The preview of a pruning, which is a read, calls this too. So any data that it uses must also be copied by
+// freezeContacts, and be covered by the version that findContacts returns.
 func (m *Machine) isPrunable(c *contact, before dems.Date) bool {
 	midnight := time.Date(2000+int(before.Year), time.Month(before.Month), int(before.Day), 0, 0, 0, 0, time.UTC)
 	if c.updated >= milliseconds(midnight) || m.mayHaveUnsentMail(c) {

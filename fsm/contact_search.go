@@ -11,8 +11,9 @@ import (
 	"dems/internal/spelling"
 )
 
-// findContacts answers search, and returns the version of the answer. A lookup's version doesn't change when other
-// contacts are stored, so the nodes agree on it even while a crowd signs up.
+// findContacts answers search, and returns the version of the answer. A lookup by ID or address takes its version from
+// the contacts that it finds, and from the last removal. A read needs a majority with equal versions, which would be
+// rare if each sign-up of another guest changed the version.
 func (m *Machine) findContacts(search *cluster.ContactSearch) (found cluster.FoundContacts, version uint64) {
 	t := &m.contacts
 	switch {
@@ -44,6 +45,7 @@ func (m *Machine) findContacts(search *cluster.ContactSearch) (found cluster.Fou
 	return found, version
 }
 
+// stepsOfContacts estimates the cost of search; see steps.go.
 func (m *Machine) stepsOfContacts(search *cluster.ContactSearch) int {
 	if search.Scans() || search.Address != "" && m.contacts.countAccounts(search.Address, briefSteps) == briefSteps {
 		return searchSteps
@@ -51,13 +53,14 @@ func (m *Machine) stepsOfContacts(search *cluster.ContactSearch) int {
 	return 1 + len(search.Customers)
 }
 
-// freezeContacts gives frozen what q, a query for contacts or tickets, needs of the contacts and their customers.
+// freezeContacts copies into frozen, the read-only view that Freeze is building, what the query q needs of the contacts
+// and their customers.
 func (m *Machine) freezeContacts(frozen *Machine, q *cluster.Query) {
 	frozen.contacts = m.contacts.recordsAndIndexes()
 
-	readsSeats := q.Contacts != nil && q.Contacts.Before != dems.Date{}
+	readsSeats := q.Contacts != nil && q.Contacts.Before != dems.Date{} // it previews a pruning; see isPrunable
 	if readsSeats {
-		m.generation++
+		m.generation++ // from now on, m copies a customer before changing it
 		frozen.outbox = m.outbox.copy()
 		frozen.history.Open.LastChange = m.history.LastChange()
 		frozen.customers.forgottenAt = slices.Clone(m.customers.forgottenAt)
@@ -122,24 +125,26 @@ type contactMatch uint8
 const (
 	noWords contactMatch = iota
 	partsOfWords
-	wholeWords // listed first, or nobody could find Li among all the names that contain it
+	wholeWords // listed first; otherwise Alice and Oliver could crowd out a guest called Li
 )
 
 // contactQuery is a text to search names and addresses for.
 type contactQuery struct {
 	parts [][]byte // the folded words that decide whether a contact matches; see neededWords
-	// words has all of them, which decide how well it matches. Otherwise, William Williams would be just another Williams.
+	// words has every word of the text, to decide how well a contact matches. For "William Williams", parts has only
+	// "williams", which would rank that guest no higher than anyone else called Williams.
 	words  []wholeWord
 	buffer []byte
 }
 
 // wholeWord is a word of a search text.
 type wholeWord struct {
-	text  []byte // folded, after a space
-	times int    // 2 in Li Li
+	text  []byte // normalised by spelling.FoldedWords, with a leading space
+	times int    // how often the search text has it: 2 for "Li Li"
 }
 
-// isIn reports whether folded, which begins and ends with a space, has w often enough. An initial may have its dot.
+// isIn reports whether w occurs in folded as a whole word, at least w.times times. folded must begin and end with a
+// space. A dot may follow the word, so that "j" matches the initial in "j. smith".
 func (w wholeWord) isIn(folded []byte) bool {
 	for missing := w.times; missing > 0; {
 		_, rest, found := bytes.Cut(folded, w.text)

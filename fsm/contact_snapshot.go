@@ -8,6 +8,9 @@ import (
 	"dems/internal/feature"
 )
 
+// This file writes and reads the contacts in a snapshot. Restore calls the take methods, which store a record in the
+// machine. ReadOutline calls passContact, which only hashes it.
+
 func contactVersionsFields(c *cluster.Codec, v *contactVersions) { c.Uints(&v.changed, &v.removed) }
 
 // writeContacts writes the contacts in the order of their revisions, which are unique.
@@ -44,7 +47,9 @@ func (in *snapshotReader) takeContactVersions(c *cluster.Codec) error {
 		return bad("impossible versions of contacts at level %d", in.level)
 	}
 
-	t.seed = in.hasher.Sum64() // unpredictable for the users who chose the addresses
+	// Seed the indexes with the hash of the snapshot so far. Users cannot predict it, and so cannot choose addresses
+	// that collide.
+	t.seed = in.hasher.Sum64()
 	return nil
 }
 

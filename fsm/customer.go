@@ -24,13 +24,13 @@ type customerTable struct {
 	// Snapshots and pictures do not have the remaining fields.
 
 	byID packed.Index
-	seed uint64 // of the hashes in byID; see secret
+	seed uint64 // of the hashes in byID; see lookupSeed
 
 	counts seatCounts
 }
 
-// forgottenGroups is the length of forgottenAt. With many groups, the version of an empty schedule
-// rarely changes while the nodes are asked for it.
+// forgottenGroups is the length of forgottenAt. With few groups, other customers would keep changing the version of an
+// empty schedule, and the nodes would rarely report the same version for a read.
 const forgottenGroups = 4096
 
 // customer indexes the bookings, holds and waits of one customer. The events store them, too. When none is left, a
@@ -162,7 +162,7 @@ func (m *Machine) ensureCustomer(user dems.UserID, c *customer) uint32 {
 		return c.number
 	}
 	if m.customers.Len() == 0 {
-		m.customers.seed = secret(m.sessions.open)
+		m.customers.seed = lookupSeed(m.sessions.open)
 	}
 
 	c = m.customers.add(user, m.generation)

@@ -29,7 +29,7 @@ var derivedFields = strings.Fields(`
 	fsm.keyTable.count fsm.keyTable.bytes fsm.keyTable.byOwner fsm.keyTable.heaps fsm.keyTable.seed
 	fsm.keyQueue.tag fsm.keyQueue.number fsm.keyQueue.ranks
 	fsm.keyList.count fsm.keyList.bytes fsm.keyList.since fsm.keyList.index fsm.keyChunk.offset
-	packed.node.count packed.branch.bounds packed.Table.count packed.Table.free packed.book.present packed.book.full`)
+	packed.node.count packed.branch.bounds packed.Table.count packed.Table.free packed.chunk.present packed.chunk.full`)
 
 // uncheckedFields are neither stored nor derived. Each key is the reason why its fields need no check.
 var uncheckedFields = map[string]string{
@@ -40,7 +40,7 @@ var uncheckedFields = map[string]string{
 	"they only decide when memory is copied": `fsm.Machine.generation fsm.Machine.pictures fsm.cityState.generation
 		fsm.eventIndex.generation fsm.event.generation fsm.customer.generation fsm.eventSeating.ownsHall
 		fsm.keyTable.generation fsm.keyTable.audited fsm.keyQueue.generation fsm.keyChunk.dropped
-		packed.node.shared packed.Index.shared packed.part.shared packed.Table.shared packed.book.shared packed.book.sharedPages
+		packed.node.shared packed.Index.shared packed.part.shared packed.Table.shared packed.chunk.shared packed.chunk.sharedPages
 		packed.Sparse.generation packed.run.generation`,
 	"the state has no addresses of members, and nothing reads them": `cluster.Member.Address`,
 	"each audit resets them":                              `packed.Sparse.recent packed.Sparse.recentKey`,

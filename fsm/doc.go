@@ -17,11 +17,16 @@
 //
 // The comments use the terms of docs/internals/architecture.md, and these:
 //
+//   - A level is a feature level. The rules of every level stay in the code, because a cluster keeps its level until
+//     an operator raises it, and all its nodes must compute the same bytes, whichever version they run.
+//   - A fact is the history's record of one write, or of a change that time causes. See history.go.
+//   - "Own" in a name such as IsOwn means custom: a custom ID such as TOR:hamlet, or a custom event type.
 //   - A wait is a waiting-list entry, a place is a numbered seat, and a cart is a held order.
 //   - A group is a seatGroup. A party is the guests of one group or one wait.
 //   - An event is foreign to a customer if it is outside the customer's home city.
 //   - The version of a record is the index of the last entry that changed, or touched, it. See Machine.Query.
 //   - A tag is a number that represents a name in the digest, and a sum is a part of the digest. See digest.go.
+//   - A picture is a read-only copy of the events, from which long reads are answered. See Picture.
 //   - An event or a customer is open while it is being changed. See state.
 //   - Data that is "not part of the state" is local to a node. It is neither hashed nor stored in snapshots.
 package fsm

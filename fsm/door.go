@@ -79,8 +79,9 @@ func timeOfScan(command *dems.Command) uint64 {
 	return min(max(milliseconds(command.ScannedAt), earliest), received)
 }
 
-// isMeantBy reports whether command, a check-out or an undo, may change c. A scanner that sends one late specifies the
-// check-in that it knew, because another door may have undone that one and checked the ticket in again meanwhile.
+// isMeantBy reports whether command, a check-out or an undo, refers to the check-in c. A scanner that was offline sends
+// such a command late, and puts the time of the check-in that it means into ScannedAt. Meanwhile, another door may have
+// undone that check-in and admitted the guest again, and the late command must not change the new one.
 func (c checkIn) isMeantBy(command *dems.Command) bool {
 	return command.ScannedAt.IsZero() || milliseconds(command.ScannedAt) == c.time.Value()
 }

@@ -6,8 +6,9 @@ import (
 	"dems/internal/feature"
 )
 
-// doorList returns the valid tickets of the event with key. The hashes are computed on each call, so that a ticket needs
-// no memory for one.
+// doorList returns the valid tickets of the event with key, which a door scanner downloads so that it can work offline.
+// The list has hashes of the ticket codes, and not the codes themselves. They are computed on each call, to save
+// storing one for every ticket.
 func (s *state) doorList(key dems.EventKey, p *pace) cluster.DoorList {
 	e, code, version := s.findForDoorList(key)
 	list := cluster.DoorList{Code: code, Version: version}

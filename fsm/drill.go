@@ -7,8 +7,9 @@ import (
 	"dems/cluster"
 )
 
-// Resum makes Digest equal to Recompute after memory changed without a command, so that other nodes
-// notice the change. It reports whether the digest changed. No other method may run meanwhile.
+// Resum recomputes the stored digest from the records. The digest is normally updated only by commands, so it doesn't
+// reflect damage to memory. After Resum, this node's votes do, and the other nodes can notice the damage. It reports
+// whether the digest changed. No other method may run meanwhile.
 func (m *Machine) Resum() bool {
 	before := m.Digest()
 	for i := range m.sessions.open {
@@ -37,7 +38,7 @@ func (m *Machine) Corrupt(seed uint64) string {
 	}
 	e = m.openEvent(state, e)
 	e.capacity++
-	state.sum.add(e.hash())
+	state.sum.add(e.hash()) // instead of closeEvent, which would also change the event's version
 	return fmt.Sprintf("%s has a capacity of %d instead of %d", e.key, e.capacity, e.capacity-1)
 }
 

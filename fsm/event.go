@@ -12,7 +12,7 @@ import (
 // seed are not part of the state. They differ between nodes, so no result may depend on them.
 type eventTable struct {
 	packed.Table[event]
-	seed uint64 // of the hashes in event indexes; see secret
+	seed uint64 // of the hashes in event indexes; see lookupSeed
 }
 
 // at returns the event with number. An unknown number means that the state is corrupt, which the audit of the state
@@ -92,7 +92,7 @@ func (s *state) find(key dems.EventKey) (*cityState, *event) {
 // addEvent adds an event that does not exist. It returns the event open and without attributes.
 func (m *Machine) addEvent(state *cityState, key dems.EventKey) *event {
 	if m.events.Len() == 0 {
-		m.events.seed = secret(m.sessions.open)
+		m.events.seed = lookupSeed(m.sessions.open)
 	}
 
 	added := &event{position: position{key: key}, tag: eventTag(key), generation: m.pictures}

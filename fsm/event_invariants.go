@@ -61,7 +61,7 @@ func (m *Machine) checkEvent(number uint32, e *event) error {
 		if _, found := findSeat(&c.bookings, e.seatKey(c.id), packed.NewUint48(number)); !found {
 			return broken("booking %d of %s is not in the index of %s", number, e.key, c.id)
 		}
-		low, isIndexed := m.tickets.events.Get(number)
+		low, isIndexed := m.tickets.events.Get(number) // the index has only the low 16 bits of the event's number
 		if number == 0 || number > m.lastBooking || !isIndexed || low != uint16(e.number) {
 			return broken("booking %d of %s has an impossible number, or is not found by it", number, e.key)
 		}

@@ -15,8 +15,10 @@ type failure struct {
 	user        uint64 // see userTag; from level 6 on, buyerTag
 	op          uint64
 	fingerprint uint64
-	time        uint64   // of the command, because state.clock stands still after a front end's clock was ahead
-	events      []uint64 // see eventTags; none below level 6
+	// The time of the command itself. state.clock would not do: after a command from a front end whose clock was ahead,
+	// it stands still until the real time catches up.
+	time   uint64
+	events []uint64 // see eventTags; none below level 6
 }
 
 func (f *failure) hash() hash {

@@ -49,9 +49,10 @@ func (m *Machine) skipTicketNumbers(raise *cluster.Change) {
 	m.lastBooking += minSkippedNumbers + binary.BigEndian.Uint64(derived[:])%(maxSkippedNumbers-minSkippedNumbers+1)
 }
 
-// Ancestry has a fingerprint for each cluster through which the state has passed, oldest first. A restored cluster's
-// therefore begins with that of the backup's cluster. An earlier cluster is omitted if it had used no ticket number, or
-// was below level 3.
+// Ancestry returns a fingerprint for each cluster that has had this state, oldest first. Restoring a backup creates a
+// new cluster, whose ancestry is that of the backup plus its own fingerprint. The fingerprints are derived from the
+// keys of ticket codes, because each cluster adds its own key. An earlier cluster has no key, and is omitted, if it had
+// used no ticket number or was below level 3.
 func (m *Machine) Ancestry() (fingerprints []cluster.Digest) {
 	for _, key := range m.codes.keys {
 		fingerprints = append(fingerprints, cluster.DigestOf(append([]byte("ancestry"), key.secret[:]...)))

@@ -12,7 +12,10 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// From level 2 on, the state has the open segment of the history and a description of each sealed one.
+// The history records each write as a fact, from which the change feed and the city logs are derived. It exists from
+// level 2 on. Facts are appended to the open segment, whose bytes (the tail) are part of the state. When that segment
+// is full or old, it is sealed: the node writes it to a file, and the state keeps only a description.
+//
 // Snapshots can share the history's slices, because their existing elements never change: a slice is either appended to
 // or replaced. The exception is Open.Cities, which changes in place and must be copied.
 

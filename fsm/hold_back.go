@@ -17,7 +17,7 @@ const (
 	holdBack = time.Minute // for how long after the last failure
 
 	// A buyer (see buyerTag) is held back after buyerFailures failures within buyerMemory. Each additional failure
-	// doubles the time, because a hang may itself take longer than holdBack.
+	// doubles the time, because recovering from a command that hangs may itself take longer than holdBack.
 	buyerFailures = 3
 	buyerMemory   = time.Hour
 
@@ -103,8 +103,8 @@ func (m *Machine) holdsEventBack(command *dems.Command) bool {
 	var buffer [maxEventTags]uint64
 	events := m.eventTags(buffer[:0], command)
 	for _, event := range events {
-		met := m.firstFailuresAt(event, command)
-		if len(met) >= eventBuyers && met[len(met)-1].isNear(command, holdBack) && hasCommonEvents(events, met) {
+		failures := m.firstFailuresAt(event, command)
+		if len(failures) >= eventBuyers && failures[len(failures)-1].isNear(command, holdBack) && hasCommonEvents(events, failures) {
 			return true
 		}
 	}
@@ -113,17 +113,17 @@ func (m *Machine) holdsEventBack(command *dems.Command) bool {
 
 // firstFailuresAt returns the first recent failure of each buyer with the operation of command at event. Later ones do
 // not count, so one buyer can neither get everybody held back at an event nor prolong that.
-func (m *Machine) firstFailuresAt(event uint64, command *dems.Command) (met []*failure) {
+func (m *Machine) firstFailuresAt(event uint64, command *dems.Command) (failures []*failure) {
 	for i := range m.failures {
 		f := &m.failures[i]
 		if f.op != uint64(command.Op) || !slices.Contains(f.events, event) || !f.isNear(command, failureMemory) {
 			continue
 		}
-		if !slices.ContainsFunc(met, func(earlier *failure) bool { return earlier.user == f.user }) {
-			met = append(met, f)
+		if !slices.ContainsFunc(failures, func(earlier *failure) bool { return earlier.user == f.user }) {
+			failures = append(failures, f)
 		}
 	}
-	return met
+	return failures
 }
 
 // hasCommonEvents reports whether events includes every event that all failures have in common. For example, if every

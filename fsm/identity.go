@@ -31,9 +31,9 @@ func eventTag(key dems.EventKey) uint64 {
 	return xxh3.Hash(key.AppendText(buffer[:0])) | ownTag
 }
 
-// secret returns a seed for the hash tables in which names are looked up. It is the ID of an open session. Front ends
-// generate those at random and clients never learn them, so clients cannot choose names that collide.
-func secret(open []session) uint64 {
+// lookupSeed returns a secret seed for the hash tables in which names are looked up. It is the ID of an open session.
+// Front ends generate those at random and clients never learn them, so clients cannot choose names that collide.
+func lookupSeed(open []session) uint64 {
 	if len(open) == 0 {
 		return 0
 	}

@@ -2,7 +2,12 @@ package fsm
 
 import "dems"
 
-// checkInternal is check for an internal operation. The rule decodes and checks the payload.
+// An internal operation is a write to the contacts or the outbox. Only front ends can build one. Its parameters are
+// encoded in command.Payload, and may include personal data, so it is not recorded in the history. A command that a
+// front end sends on its own behalf has no user.
+
+// checkInternal checks the user and the idempotency key of an internal command, in place of Machine.check. The function
+// that executes the operation decodes and checks the payload.
 func (m *Machine) checkInternal(command *dems.Command) dems.Code {
 	hasUser := command.By != dems.UserID{}
 	switch {
@@ -14,8 +19,9 @@ func (m *Machine) checkInternal(command *dems.Command) dems.Code {
 	return dems.OK
 }
 
-// operateInternal is operate for an internal operation. Its rule must check who may use it, and must not add to the
-// pending fact, because the command leaves none. Sessions store the result, so that must contain no personal data.
+// operateInternal executes an internal command, in place of Machine.operate. Each function that it calls must check
+// permissions itself. It must not add to m.pending, which would end up in the next command's record in the history. And
+// it must put no personal data into result, because results are stored for retries, where they cannot be erased.
 func (m *Machine) operateInternal(command *dems.Command, result *dems.Result) dems.Code {
 	switch command.Op {
 	case dems.PutContact, dems.EraseContact, dems.AddAccount, dems.MarkUndeliverable:

@@ -9,7 +9,7 @@ import (
 // keyIndex finds the records of a keyList by their names. It is not part of the state: it is derived from the records,
 // and nothing depends on its order.
 type keyIndex struct {
-	seed    uint64 // see secret
+	seed    uint64 // see lookupSeed
 	offsets packed.Index
 }
 

@@ -39,11 +39,11 @@ func (q *keyQueue) bytes() int {
 }
 
 // since returns the time of the oldest record.
-func (q *keyQueue) since() uint64 { return q.losing(oldestKey).since }
+func (q *keyQueue) since() uint64 { return q.evictionList(oldestKey).since }
 
-// losing returns the list from which pop(by) removes a key. For oldestKey, that is the list with the oldest record. For
-// the other rankings, which make room in a full table, it is refused if that has any keys.
-func (q *keyQueue) losing(by ranking) *keyList {
+// evictionList returns the list from which pop(by) removes a key. For oldestKey, that is the list with the oldest
+// record. For the other rankings, which make room in a full table, it is refused if that has any keys.
+func (q *keyQueue) evictionList(by ranking) *keyList {
 	if q.refused == nil {
 		return &q.kept
 	}
@@ -90,9 +90,9 @@ func (q *keyQueue) push(record []byte, isRefusal bool) hash {
 	return keyHash(refusedKeySeed, q.tag, record)
 }
 
-// pop removes the oldest record of q.losing(by), and returns it with its hash.
+// pop removes the oldest record of q.evictionList(by), and returns it with its hash.
 func (q *keyQueue) pop(by ranking) (keyRecord, hash) {
-	list := q.losing(by)
+	list := q.evictionList(by)
 	record := list.pop()
 	if list == &q.kept {
 		return record, keyHash(keySeed, q.tag, record.whole)

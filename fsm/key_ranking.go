@@ -15,7 +15,7 @@ const (
 
 // precedes reports whether a has to lose a key before b.
 func (r ranking) precedes(a, b *keyQueue) bool {
-	// This compares measure/shares of the two queues without dividing.
+	// The queue that uses more per share comes first. Cross-multiplying avoids a division.
 	weightA, weightB := r.measure(a)*b.shares(), r.measure(b)*a.shares()
 
 	switch {

@@ -15,6 +15,9 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
+// A client can send an idempotency key with a write. The state stores the result under that key, so that a retry gets
+// the same result and is not executed again.
+
 // keyName identifies a user and a key. It is half of a SHA-256, because clients choose keys and
 // must not find one that collides with another user's.
 type keyName [16]byte
@@ -218,7 +221,7 @@ func (t *keyTable) recompute(p *pace) (total sum) {
 func (m *Machine) storeKey(user dems.UserID, name keyName, fingerprint uint64, result []byte, applied *Applied) {
 	var buffer [128]byte // most records fit
 	owner, record := m.keyOwner(user), appendKeyRecord(buffer[:0], name, fingerprint, m.clock, result)
-	m.keys.prepare(secret(m.sessions.open))
+	m.keys.prepare(lookupSeed(m.sessions.open))
 	isRefusal := dems.Code(result[0]) != dems.OK // a result begins with its code
 	m.common.add(m.keys.push(owner, record, isRefusal && feature.Has(m.Level(), feature.Tickets)))
 

@@ -147,9 +147,9 @@ func (l *Legacy) ApplyConfiguration(index uint64, members []cluster.Member) erro
 	return err
 }
 
-// Finish ends the conversion and returns the state at level 1. It has no sessions: their results have
-// another encoding, and a restored cluster begins without them. The results of idempotency keys need no
-// conversion, because only schedules have a flag that is encoded differently.
+// Finish ends the conversion and returns the state at level 1. It has no sessions: their results have another encoding,
+// and a restored cluster begins without them. The results that are stored under idempotency keys need no conversion.
+// The two encodings differ only for schedules, which are reads, and so are never stored under a key.
 func (l *Legacy) Finish() *Snapshot {
 	for len(l.machine.sessions.open) > 0 {
 		l.machine.forgetSession("")

@@ -27,7 +27,7 @@ type Machine struct {
 	traceWork  func(records int)   // see TraceReach; may be nil
 	pace       *pace               // of the check of a snapshot, or of Frozen.QueryPaced; else nil
 	halfway    func(*dems.Command) // see Sabotage; may be nil
-	isSalvaged bool                // it was read with a breach, so an oversold event is not the fault of an entry
+	isSalvaged bool                // Salvage found a broken invariant, so closeEvent tolerates an oversold event
 
 	planChanges uint64 // how often a plan, or which plan an event has, has changed; only pictures compare it
 

@@ -20,7 +20,7 @@ type orderTable struct {
 	// Snapshots and pictures do not have the remaining fields.
 
 	byID packed.Index
-	seed uint64 // of the hashes in byID; see secret
+	seed uint64 // of the hashes in byID; see lookupSeed
 }
 
 // order groups seats of one customer under an ID. They are either all booked or all held, and are stored in their
@@ -166,7 +166,7 @@ func (s *state) orderHash(o *order) hash {
 // setOrder stores next, which must have items, in place of former. former is nil for a new order.
 func (m *Machine) setOrder(former, next *order) {
 	if former == nil {
-		m.orders.add(next, secret(m.sessions.open))
+		m.orders.add(next, lookupSeed(m.sessions.open))
 	} else {
 		m.common.remove(m.orderHash(former))
 		next.number = former.number

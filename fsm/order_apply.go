@@ -134,7 +134,8 @@ func (m *Machine) nextOrder(r *seatRequest, former *order, c *customer) *order {
 	return next
 }
 
-// offeredUntil returns the end of the last offer that the held order of r has taken over, now or earlier, or 0.
+// offeredUntil returns the latest expiry among the waiting-list offers that the held order of r has taken over, in this
+// request or an earlier one. It returns 0 if there are none.
 func (s *state) offeredUntil(r *seatRequest, former *order) (end uint64) {
 	if !feature.Has(s.Level(), feature.Tickets) {
 		return 0

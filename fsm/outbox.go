@@ -11,8 +11,13 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// outboxTable has the unsent messages. Front ends decide what is in it; see docs/internals/decisions/outbox.md. Its
-// records are never changed in place, because snapshots share them.
+// outboxTable has a record for each unsent email. Each record is in one lane (a queue): urgent, waiting, refused by the
+// mail server, or undeliverable. A record replaces an earlier one with the same customer, topic and Share. The text of
+// a message to all guests of an event is stored once, in a shared record in cluster.SharedLane. Each guest's record has
+// that record's number in Share, and the shared record counts them in Users.
+//
+// Front ends decide what is in it; see docs/internals/decisions/outbox.md. Its records are never changed in place,
+// because snapshots share them.
 type outboxTable struct {
 	outboxSummary
 	byKey   btree.Map[string, *cluster.OutboxRecord] // see queueKey
@@ -20,6 +25,7 @@ type outboxTable struct {
 	counts  [cluster.OutboxLanes]int
 }
 
+// outboxSummary is the part of the outbox that is stored apart from its records.
 type outboxSummary struct {
 	head       cluster.OutboxHead
 	version    uint64 // the index of the last entry that changed the outbox
@@ -43,12 +49,15 @@ func outboxRecordHash(r *cluster.OutboxRecord) hash {
 	return hashFields(outboxRecordSeed, r, cluster.OutboxRecordFields)
 }
 
+// queueKey encodes key as a string that sorts by lane, then by due time, then by number.
 func queueKey(key cluster.OutboxKey) string {
 	return string(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64([]byte{byte(key.Lane)}, key.Due), key.Number))
 }
 
 func topicPrefix(customer dems.UserID) []byte { return append(customer.AppendText(nil), 0) }
 
+// topicKey returns a string that is equal for records that replace each other. It begins with the customer, so that
+// each customer's records are adjacent in byTopic.
 func topicKey(r *cluster.OutboxRecord) string {
 	return string(binary.AppendUvarint(binary.BigEndian.AppendUint64(topicPrefix(r.Customer), r.Topic), r.Share))
 }
@@ -58,7 +67,8 @@ func (t *outboxTable) find(key cluster.OutboxKey) *cluster.OutboxRecord {
 	return r
 }
 
-// after yields the records that follow key. No record has the number 0, so such a key is the beginning of its lane.
+// after yields the records that follow key. Numbers start at 1, so a key with only its Lane set starts at the beginning
+// of that lane.
 func (t *outboxTable) after(key cluster.OutboxKey) iter.Seq[*cluster.OutboxRecord] {
 	return func(yield func(*cluster.OutboxRecord) bool) {
 		t.byKey.Ascend(queueKey(key), func(_ string, r *cluster.OutboxRecord) bool { return r.OutboxKey == key || yield(r) })
@@ -138,7 +148,7 @@ func (m *Machine) takeMail(r *cluster.OutboxRecord) *cluster.OutboxRecord {
 	return new(*r)
 }
 
-// deleteMail removes r, and its shared record if no other needs that.
+// deleteMail removes r. If r was the last record to refer to a shared record, it removes that too.
 func (m *Machine) deleteMail(r *cluster.OutboxRecord) {
 	m.takeMail(r)
 	if r.Share == 0 {
@@ -155,7 +165,7 @@ func (m *Machine) deleteMail(r *cluster.OutboxRecord) {
 func (m *Machine) checkOutbox() error {
 	t := &m.outbox
 	var counts [cluster.OutboxLanes]int
-	var users btree.Map[uint64, uint64] // by the number of the shared record; those come last
+	var users btree.Map[uint64, uint64] // references to each shared record; SharedLane is scanned last
 	for key, r := range t.byKey.Scan {
 		m.pace.count()
 		isSound := key == queueKey(r.OutboxKey) && r.Number != 0 && r.Number <= t.lastNumber
@@ -174,7 +184,7 @@ func (m *Machine) checkOutbox() error {
 		counts[r.Lane]++
 	}
 
-	users.Delete(0)
+	users.Delete(0) // the count of the records that refer to no shared record
 	if users.Len() > 0 || counts != t.counts || t.byTopic.Len() != t.byKey.Len()-counts[cluster.SharedLane] || t.version > m.index {
 		return broken("the outbox of version %d is miscounted, or too new", t.version)
 	}

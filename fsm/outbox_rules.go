@@ -9,6 +9,9 @@ import (
 	"dems/fsm/internal/packed"
 )
 
+// writeOutbox applies a cluster.OutboxWrite, with which a front end queues messages and records its delivery attempts.
+// Unless it is forced, the write must have the current revision of the outbox's head. So if two front ends work on the
+// outbox at once, only one succeeds.
 func (m *Machine) writeOutbox(command *dems.Command, result *dems.Result) dems.Code {
 	write, err := cluster.Decode(*command.Payload, "outbox", cluster.OutboxWriteFields)
 	isWaiting := func(r cluster.OutboxRecord) bool { return r.Lane == cluster.WaitingLane }
@@ -46,11 +49,14 @@ func (m *Machine) writeOutbox(command *dems.Command, result *dems.Result) dems.C
 	return dems.OK
 }
 
-// isOutboxFull counts only the messages that wait for their first attempt, so refused ones never keep others out.
+// isOutboxFull reports whether the waiting lane has reached its limit. Messages that have already failed don't count,
+// or a backlog of them could block all new mail.
 func (m *Machine) isOutboxFull() bool {
 	return m.outbox.counts[cluster.WaitingLane] >= m.limits.waitingMail
 }
 
+// moveMail deletes the record move.From, or moves it to another lane or due time. It ignores a record that is gone, so
+// a move can be repeated.
 func (m *Machine) moveMail(move cluster.OutboxMove) {
 	switch r := m.outbox.find(move.From); {
 	case r == nil || r.Lane == cluster.SharedLane:
@@ -63,7 +69,8 @@ func (m *Machine) moveMail(move cluster.OutboxMove) {
 		moved.Topic = move.Topic
 		moved.Note = move.Note
 		if c, _ := m.contacts.find(r.Customer); move.Lane == cluster.UndeliverableLane && c.isReachable() {
-			// A manager has corrected the address since the attempt, so nothing else would bring the record back.
+			// A manager has corrected the address since the failed attempt. Only such a correction takes a record out
+			// of the undeliverable lane (see readdressMail), so it would be stuck there. Queue it again instead.
 			moved.OutboxKey = cluster.OutboxKey{Lane: cluster.WaitingLane, Number: r.Number}
 		}
 		m.storeMail(moved)
@@ -142,7 +149,8 @@ func (m *Machine) addMailForGuests(e *event, record cluster.OutboxRecord, shared
 	return reachable
 }
 
-// eventIfValid returns the event for a key that nothing has checked, or nil.
+// eventIfValid returns the event with key, or nil. Unlike find, it accepts a key that is malformed or has an unknown
+// city.
 func (s *state) eventIfValid(key dems.EventKey) *event {
 	if !key.Valid() || !s.cities.Has(key.ID.City) {
 		return nil
@@ -171,8 +179,9 @@ func (m *Machine) guestContacts(e *event) iter.Seq2[dems.UserID, *contact] {
 
 func (c *contact) isReachable() bool { return c != nil && c.email() != "" && !c.undeliverable }
 
-// readdressMail updates the records of customer, whose address was corrected, confirmed or erased. An address gets the
-// failed messages without delay, and an erased one leaves no records.
+// readdressMail updates the unsent messages of customer after a change to the contact. If address is empty, it was
+// erased, and the messages are deleted. Otherwise it was corrected or confirmed, and those that had failed return to
+// the waiting lane, to be sent without delay.
 func (m *Machine) readdressMail(customer dems.UserID, address string) {
 	for _, r := range m.outbox.recordsOf(customer) {
 		if address == "" || r.Lane > cluster.WaitingLane {
@@ -182,7 +191,8 @@ func (m *Machine) readdressMail(customer dems.UserID, address string) {
 	}
 }
 
-// mayHaveUnsentMail reports whether the outbox has a record for c, or has yet to read a change to the customer's seats.
+// mayHaveUnsentMail reports whether a message to c is queued, or may be about to be. A front end queues messages as it
+// reads the history, and may not have reached the last change to the customer's seats yet.
 func (m *Machine) mayHaveUnsentMail(c *contact) bool {
 	isUnread := m.OutboxNeeds(m.history.LastChange()) &&
 		m.customerVersion(c.id(), m.customer(c.id())) >= m.outbox.head.Position.Index
@@ -194,15 +204,17 @@ func (m *Machine) OutboxNeeds(position dems.Position) bool {
 	return m.outbox.head.Mode.Collects() && position.Compare(m.outbox.head.Position) > 0
 }
 
-// HandOverOutbox makes a cluster that is restored from this state continue to send mail. It changes the digest outside
-// the log, so it is only for a recovered state that replaces its cluster.
+// HandOverOutbox marks the outbox so that a cluster that is restored from this state continues to send mail, and is not
+// paused by restoreOutbox. It changes the state without a log entry, so it must not be called on a running node. It is
+// for a state that was recovered to replace a lost cluster.
 func (m *Machine) HandOverOutbox() {
 	if m.outbox.head.Mode == cluster.OutboxRunning {
 		m.changeOutbox(func(t *outboxTable) { t.head.Mode = cluster.OutboxHandedOver })
 	}
 }
 
-// restoreOutbox pauses the outbox of a restored cluster. That may be a rehearsal, and its records may be long outdated.
+// restoreOutbox pauses the outbox of a restored cluster, unless HandOverOutbox has marked it. The restore may be only a
+// test of the backup, and the queued messages may have been sent long ago, so guests must not get them automatically.
 func (m *Machine) restoreOutbox() {
 	if !m.outbox.head.Mode.Collects() {
 		return

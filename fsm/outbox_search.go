@@ -7,10 +7,12 @@ import (
 	"dems/cluster"
 )
 
-// outboxPageBytes is the size of their data after which a page, or a lane in it, gets no more records.
+// outboxPageBytes limits the result of outboxPage, which ends once the Data of its records adds up to this size.
 const outboxPageBytes = 128 << 10
 
-// viewOutbox answers search, and returns the version of the answer.
+// viewOutbox answers search, and returns the version of the answer (see Machine.Query). With GuestsOf, it reports who
+// can be reached among an event's guests. With Limit, it returns one page of records. Otherwise it returns the first
+// PerLane records of each lane (queue) of messages.
 func (m *Machine) viewOutbox(search *cluster.OutboxSearch) (view cluster.OutboxView, version uint64) {
 	if search.GuestsOf != (dems.EventKey{}) {
 		return cluster.OutboxView{Audience: m.audienceOf(search.GuestsOf)}, max(m.catalogue.lastTouched(), m.contacts.changed)
@@ -18,6 +20,8 @@ func (m *Machine) viewOutbox(search *cluster.OutboxSearch) (view cluster.OutboxV
 
 	view = cluster.OutboxView{Head: m.outbox.head, Counts: m.outbox.counts}
 	if search.Limit > 0 {
+		// UndeliverableLane is the last lane of messages. SharedLane, which follows, is listed only if the page starts
+		// there.
 		view.Records, view.More = m.outboxPage(search, max(search.After.Lane, cluster.UndeliverableLane))
 		return view, m.outbox.version
 	}
@@ -29,6 +33,8 @@ func (m *Machine) viewOutbox(search *cluster.OutboxSearch) (view cluster.OutboxV
 	return view, m.outbox.version
 }
 
+// outboxPage returns the records after search.After, up to the end of lastLane, whose Data contains search.Containing.
+// more reports whether the page was cut short.
 func (m *Machine) outboxPage(search *cluster.OutboxSearch, lastLane cluster.OutboxLane) (page []cluster.OutboxRecord, more bool) {
 	size := 0
 	for r := range m.outbox.after(search.After) {
@@ -47,6 +53,8 @@ func (m *Machine) outboxPage(search *cluster.OutboxSearch, lastLane cluster.Outb
 	return page, false
 }
 
+// audienceOf counts the guests of the event with key who can and cannot be reached by email, and lists the first of
+// those who cannot.
 func (m *Machine) audienceOf(key dems.EventKey) (audience cluster.Audience) {
 	e := m.eventIfValid(key)
 	if e == nil {
@@ -66,6 +74,7 @@ func (m *Machine) audienceOf(key dems.EventKey) (audience cluster.Audience) {
 	return audience
 }
 
+// stepsOfOutbox estimates the cost of search; see steps.go.
 func (m *Machine) stepsOfOutbox(search *cluster.OutboxSearch) int {
 	if e := m.eventIfValid(search.GuestsOf); e != nil {
 		return 1 + e.bookings.Len()

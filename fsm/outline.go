@@ -161,6 +161,7 @@ func (in *outlineReader) passRevision(c *cluster.Codec) error {
 	if err := in.takeRevision(c); err != nil {
 		return err
 	}
+	// nextEvent has advanced in.named past the event that the record belongs to.
 	in.passDetails(in.machine.events.at(in.named - 1))
 	return nil
 }
@@ -185,7 +186,7 @@ func (in *outlineReader) passBooking(c *cluster.Codec) error {
 	}
 
 	if len(in.holders) == 0 {
-		in.seed = in.hasher.Sum64() // unpredictable for the users who chose the names
+		in.seed = in.hasher.Sum64() // users cannot predict it, and so cannot choose IDs that collide
 	}
 	in.holders = append(in.holders, in.markOf(r.user))
 	e.bookings.Set(number, booking)

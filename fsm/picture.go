@@ -33,9 +33,10 @@ func (m *Machine) Picture() *Picture {
 // memory with the machine, as a Picture does.
 type Frozen struct{ machine *Machine }
 
-// Freeze returns a view that can answer queries while Apply continues. It is meant only for those that take more than
-// one step (see Steps). It takes some microseconds. After it, the first change of each event copies what it changes,
-// and so does that of each customer if a query reads customers. No other method may run meanwhile.
+// Freeze returns a view that can answer queries while Apply continues. It is meant only for queries whose cost grows
+// with the state, for which Steps returns more than 1. It takes some microseconds. After it, the first change of each
+// event copies what it changes, and so does that of each customer if a query reads customers. No other method may run
+// meanwhile.
 func (m *Machine) Freeze(queries []cluster.Query) Frozen {
 	frozen := &m.Picture().machine
 	frozen.limits, frozen.codes = m.limits, m.codes
@@ -50,7 +51,7 @@ func (m *Machine) Freeze(queries []cluster.Query) Frozen {
 		case q.Kind.ReadsOutbox():
 			frozen.outbox, frozen.contacts = m.outbox.copy(), m.contacts.recordsAndIndexes()
 		case q.Command.Op == dems.PreviewRemoval, q.Command.Op == dems.ListBookings: // both read the guests' bookings
-			m.generation++
+			m.generation++ // from now on, m copies a customer before changing it
 		case q.Command.Op == dems.GetBookingSchedule:
 			m.generation++
 

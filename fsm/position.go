@@ -14,8 +14,8 @@ type position struct {
 	start eventStart
 }
 
-// eventStart is when an event begins (a dems.Place), as one sortable number: a dayNumber (16 bits), a slot (2) and a
-// start time (11).
+// eventStart is when an event begins (a dems.Place, which here means its place in the calendar), as one sortable
+// number: a dayNumber (16 bits), a slot, which is morning, afternoon or evening (2), and a start time (11).
 type eventStart uint32
 
 // dayNumber is a year (7 bits), a month (4) and a day of it (5). Not every number is a date.

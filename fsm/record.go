@@ -16,8 +16,9 @@ func AppendRecord(dst []byte, command *dems.Command, result *dems.Result) []byte
 	return cluster.AppendOperationRecord(dst, command, result)
 }
 
-// hasLevel1Sentence reports whether a cluster at level 1 can reject the command with this code. The logs of
-// that level keep their released wording, and a record of a read does not know the level of its cluster.
+// hasLevel1Sentence reports whether code is a rejection that a cluster at feature level 1 can return for command. Level
+// 1 hashes the text of its logs, so their wording is frozen (see city_log_sentences.go). AppendRecord isn't told the
+// cluster's level, so it uses that wording for every rejection that could come from level 1.
 func hasLevel1Sentence(command *dems.Command, code dems.Code) bool {
 	return int(code) < len(level1Advice) && level1Advice[code] != "" && !feature.Has(command.Level(), feature.History)
 }

@@ -53,6 +53,8 @@ func (m *Machine) register(kind cluster.EntryKind, r *cluster.Registration) stri
 		if m.topology.HasID() && m.cluster.status(cluster.NodeID(r.ID)) == nil {
 			return fmt.Sprintf("%s is no node of the cluster", r.ID)
 		}
+		// A node that replays the log from the beginning starts with the cities that it registers here. With others
+		// than the cluster started with, it would compute a different state.
 		if ours := cmp.Or(m.topology.FirstCities, m.cities.String()); r.Cities != ours {
 			return fmt.Sprintf("the cities of %s are %q, those of the cluster %q", r.ID, r.Cities, ours)
 		}

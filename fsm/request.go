@@ -108,8 +108,8 @@ func (r *seatRequest) freedIn(e *event, c category) (seats uint32) {
 	return seats
 }
 
-// want adds seats that the customer wants. It counts only those that the customer has already. addWant counts the others
-// one want at a time, so a rejection names the first want that exceeds a limit.
+// want adds w to the request. In r.counts, it counts only the seats that w keeps. addWant counts the new ones later,
+// one want at a time, so that a rejection can point to the first want that exceeds a limit.
 func (r *seatRequest) want(w want) {
 	r.wanted = append(r.wanted, w)
 	count := r.countOf(w.event)

@@ -36,6 +36,8 @@ func (in *snapshotReader) takeCatalogue(c *cluster.Codec) error {
 	return nil
 }
 
+// takeEventIndex reads the record of one custom event type in one city, which has the log index at which such an event
+// was last added or removed.
 func (in *snapshotReader) takeEventIndex(c *cluster.Codec) error {
 	var read eventIndex
 	var city dems.City
@@ -51,6 +53,7 @@ func (in *snapshotReader) takeEventIndex(c *cluster.Codec) error {
 	return nil
 }
 
+// takeForgotten reads one element of customerTable.forgottenAt.
 func (in *snapshotReader) takeForgotten(c *cluster.Codec) error {
 	var r forgottenRecord
 	forgottenFields(c, &r)

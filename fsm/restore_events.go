@@ -11,6 +11,8 @@ import (
 // Events are read into a list, in the order of the snapshot. They are put in their event indexes at the end,
 // when they have their details.
 
+// takeEventOrBooking reads the next record of an event block. Each event says how many booking records follow it, and
+// in.bookings counts those down.
 func (in *snapshotReader) takeEventOrBooking(c *cluster.Codec) error {
 	if in.bookings > 0 {
 		return in.takeBooking(c)
@@ -138,7 +140,7 @@ func (in *snapshotReader) customer(user dems.UserID) *customer {
 	}
 
 	if m.customers.Len() == 0 {
-		m.customers.seed = in.hasher.Sum64() // unpredictable for the users who chose the names
+		m.customers.seed = in.hasher.Sum64() // users cannot predict it, and so cannot choose IDs that collide
 	}
 	return m.customers.add(user, m.generation)
 }

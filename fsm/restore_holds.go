@@ -21,7 +21,8 @@ func (in *snapshotReader) readHold(c *cluster.Codec, r *holdRecord) (*event, err
 	return e, nil
 }
 
-// holdOf returns the hold of r, given the seat that its user and its party stand for.
+// holdOf returns the hold that r describes. of has its owner and category, which the caller has resolved from r.user
+// and r.party.
 func (r *holdRecord) holdOf(of seat) hold {
 	h := r.hold
 	h.seat = of
@@ -67,7 +68,8 @@ func (in *snapshotReader) readWait(c *cluster.Codec, r *waitRecord) (*event, err
 	return e, nil
 }
 
-// waitFor returns the wait of r, given the seat that its user and its party stand for.
+// waitFor returns the waiting-list entry that r describes. wanted has its customer and category, which the caller has
+// resolved from r.user and r.party.
 func (r *waitRecord) waitFor(wanted seat) wait {
 	w := r.wait
 	w.customer = wanted.owner

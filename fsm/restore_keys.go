@@ -11,7 +11,7 @@ import (
 // readKey reads an idempotency key of the current kind of block into r.
 func (in *snapshotReader) readKey(c *cluster.Codec, r *storedKeyRecord) error {
 	storedKeyFields(c, r, in.kind)
-	if in.kind == keyBlock { // it has no owner to check
+	if in.kind == keyBlock { // these keys were stored at level 1, which did not record their owners
 		return c.Err()
 	}
 
@@ -40,7 +40,9 @@ func (in *snapshotReader) takeKey(c *cluster.Codec) error {
 		return bad("an idempotency key too many")
 	}
 	if m.keys.count == 0 {
-		m.keys.prepare(in.hasher.Sum64()) // the hash covers the session IDs, so clients cannot know it
+		// Seed the indexes with the hash of the snapshot so far. It covers the secret session IDs, so clients cannot
+		// choose keys that collide.
+		m.keys.prepare(in.hasher.Sum64())
 	}
 	m.keys.push(r.owner, r.whole, in.kind == refusedKeyBlock)
 	return nil

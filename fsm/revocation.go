@@ -9,7 +9,8 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// revocations are all revocations, in the order of their subjects.
+// revocations has the revocations of access tokens, sorted by subject. Each invalidates what was issued to its subject
+// before a certain time.
 type revocations struct {
 	newest uint64 // index of the newest one, which is never forgotten
 	held   btree.Map[string, *revocation]

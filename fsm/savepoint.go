@@ -7,8 +7,8 @@ import (
 	"dems/internal/seating"
 )
 
-// Savepoint is a state to which a node can return after a command has failed. It shares memory with its machine, as a
-// Snapshot does.
+// Savepoint is a state to which a node can return after a command has hit a bug, which may leave the machine half
+// changed. It shares memory with its machine, as a Snapshot does.
 type Savepoint struct {
 	machine Machine // which has no indexes
 }
@@ -40,7 +40,7 @@ func (p *Savepoint) Restore() (*Machine, error) {
 	// lists. Clipping them keeps m from overwriting that.
 	m.failures, m.cluster.incidents = slices.Clip(m.failures), slices.Clip(m.cluster.incidents)
 
-	m.keys = m.keys.indexed(secret(m.sessions.open))
+	m.keys = m.keys.indexed(lookupSeed(m.sessions.open))
 	m.indexRecords()
 	return m, nil
 }

@@ -41,9 +41,10 @@ func (s *state) isOffered(e *event) bool {
 	return e.onSale(s.now.atLeast) && !s.isOver(e) && !s.isClosedAtEnd(e)
 }
 
-// isWaitlistPaused reports whether the waiting list of e must not be served. The list is paused while a setting keeps the
-// sales of e closed. A change of the catalogue may have just reopened them, so the list of an event that may have ended
-// is also paused from such a change until the next confirmed time; see awaitsTime.
+// isWaitlistPaused reports whether the waiting list of e must not be served, because a setting has closed its sales.
+// After a change of the settings or time zones, which may have reopened them, the list stays paused until the next
+// entry with a time stamp (see awaitsTime). The previous settings are no longer known then, so that applies to every
+// event that they could have closed.
 func (s *state) isWaitlistPaused(e *event) bool {
 	return s.isClosedBySetting(e) || s.awaitsTime(s.now) && (s.isOver(e) || s.hasEndedSomewhere(e))
 }
@@ -87,9 +88,10 @@ func (m *Machine) IsOutdated(now cluster.Time) bool {
 	return isOtherDay || next.atLeast < m.now.atLeast || listsAwaitTime || m.anyClosesBetween(m.now, next)
 }
 
-// needsDay reports whether batches need a time stamp so that the state knows which events are over. If a setting closes
-// sales, all batches do. Otherwise they do only until there is a first event, and IsOutdated keeps the day up to date
-// from then on.
+// needsDay reports whether the leader must stamp batches with the time, so that the state knows which events are over.
+// If a setting closes sales, any command may depend on that. Otherwise, the occasional entries that IsOutdated asks for
+// are enough. But it asks for none while there are no events, so the batch that adds the first event has to bring the
+// time.
 func (m *Machine) needsDay() bool {
 	isFirst := m.events.Len() == 0 && feature.Has(m.Level(), feature.Seasons)
 	return isFirst || m.catalogue.closesBySetting()

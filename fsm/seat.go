@@ -40,8 +40,8 @@ func (s *state) customerOf(of seat) uint32 {
 
 func (s *state) userOf(of seat) dems.UserID { return s.customers.at(s.customerOf(of)).id }
 
-// party describes that many seats of e for a result, with the category and the order that of has. Below level 3,
-// results have no party, so it returns the zero value.
+// party returns the dems.Party that a result shows for the given number of seats of e. The parameter of supplies their
+// category and order. Below level 3, results have no party, so it returns the zero value.
 func (s *state) party(e *event, of seat, seats uint32) dems.Party {
 	if !feature.Has(s.Level(), feature.Orders) {
 		return dems.Party{}
@@ -92,7 +92,7 @@ func (g *seatGroup) isHeld() bool { return g.hold.seats > 0 }
 
 func (g *seatGroup) size() uint32 { return uint32(len(g.tickets)) + uint32(g.hold.seats) }
 
-// item returns an order item with the event and the category of g, and that many seats.
+// item returns an order item with the event and the category of g, and the given number of seats.
 func (g *seatGroup) item(seats uint32) dems.Item {
 	return dems.Item{Event: g.event.key, Seats: seats, Category: g.event.quota(g.category).name}
 }

@@ -49,7 +49,7 @@ func seatCountsOf(t *customerTable, p *pace) (counts seatCounts) {
 	return counts
 }
 
-// gained updates the counts after c has received that many seats of e.
+// gained updates the counts after c has received the given number of seats of e.
 func (s *seatCounts) gained(c *customer, e *event, seats int) {
 	if !e.key.IsForeign(c.id) {
 		return

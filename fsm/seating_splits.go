@@ -56,7 +56,8 @@ func (s *state) ordersOf(groups []seatGroup) (orders []*order) {
 	return orders
 }
 
-// regroup notes the groups of regroupedBy for the next fact, once e has its new plan. Their orders get new revisions.
+// regroup adds groups, the result of regroupedBy, to the change that the history will record. e must already have its
+// new plan. The groups' orders get new revisions, because an order shows whether its parties are split.
 func (m *Machine) regroup(e *event, groups []seatGroup) {
 	for _, g := range groups {
 		g.event = e

@@ -86,8 +86,9 @@ func (s *state) selectedByID(q *selection) (events []*event) {
 	return events
 }
 
-// seekLists returns an iterator for each list that may have selected events, positioned at the first of them. As a method
-// of state, it would expose the type that sortedSet hides.
+// seekLists returns an iterator for each list that may have selected events, positioned at the first of them. It is not
+// a method of state, because its result would then make btree's generic types reachable from Machine, which slows
+// builds; see sortedSet.
 func seekLists(s *state, q *selection) (iterators iteratorHeap) {
 	rank := 0
 	for city, index := range s.eventIndexes(q) {

@@ -11,7 +11,8 @@ import (
 // A site is a node's record in the topology. An operator's change sets its phase to Joining or Leaving. The leader then
 // changes Raft's configuration, and followSite advances the phase to Joined or Removed. cluster.Phase has the transitions.
 
-// putNode adds the node id, changes its address, or cancels its pending removal. Its results are as for raise.
+// putNode adds the node id, changes its address, or cancels its pending removal. done is a sentence for the list of
+// incidents, and refused says why the change was rejected. Both are "" if there was nothing to do.
 func (m *Machine) putNode(id cluster.NodeID, address string) (done, refused string) {
 	site := m.topology.Site(id)
 	switch {
@@ -44,6 +45,8 @@ func (m *Machine) putNode(id cluster.NodeID, address string) (done, refused stri
 	return fmt.Sprintf(done, address), ""
 }
 
+// removeNode begins the permanent removal of the node id, or completes it at once if the node is not in Raft's
+// configuration. Its results are as for putNode.
 func (m *Machine) removeNode(id cluster.NodeID) (done, refused string) {
 	site := m.topology.Site(id)
 	switch {

@@ -25,7 +25,7 @@ func (s *Snapshot) CheckInvariants(pause func()) error {
 
 // indexRecords builds the indexes of customers, orders, contacts, timers and tickets, which a snapshot lacks.
 func (m *Machine) indexRecords() {
-	seed := secret(m.sessions.open)
+	seed := lookupSeed(m.sessions.open)
 	m.customers.reseed(seed, m.pace)
 	m.orders.reseed(seed, m.pace)
 	m.contacts.reseed(seed, m.pace)
@@ -40,7 +40,7 @@ func (m *Machine) indexRecords() {
 
 // checkStoredKeys is checkKeys for a table without indexes. It indexes one list at a time, which saves memory.
 func (m *Machine) checkStoredKeys() error {
-	seed, results := secret(m.sessions.open), new(resultChecker)
+	seed, results := lookupSeed(m.sessions.open), new(resultChecker)
 	if m.keys.count > m.limits.keys {
 		return broken("%d idempotency keys", m.keys.count)
 	}

@@ -247,6 +247,7 @@ func forgottenFields(c *cluster.Codec, r *forgottenRecord) { c.Uints(&r.group, &
 
 func codeKeysFields(c *cluster.Codec, k *codeKeys) {
 	c.Uint(&k.version)
+	// A key takes at least 17 bytes, which lets the reader reject an impossible count.
 	cluster.List(c, &k.keys, 1<<31-1, 17, func(c *cluster.Codec, key *codeKey) {
 		c.Uint(&key.first)
 		c.Fixed(key.secret[:])
@@ -286,6 +287,7 @@ func orderFields(c *cluster.Codec, r *orderRecord, level cluster.Level) {
 	cluster.Text(c, &r.id, dems.MaxOwnNameBytes)
 	uint48Fields(c, &r.began)
 	uint48Fields(c, &r.expires)
+	// An item takes at least 9 bytes.
 	cluster.List(c, &r.namedItems, dems.MaxOrderItems, 9, func(c *cluster.Codec, i *dems.Item) {
 		c.Event(&i.Event)
 		cluster.Text(c, &i.Category, dems.MaxOwnNameBytes)

@@ -15,8 +15,9 @@ import (
 //
 // A removal can have a million bookings and many later events, so not every pair is tried. Events are looked at only
 // when the earlier ones do not suffice, and one that has no room for a seatsByCategory is not tried for it again,
-// unless a cart is released. Beyond that, a customer without holds and blocked places skips no more events and months
-// than it has seats.
+// unless a cart is released. Otherwise a target is skipped only because the customer already has seats there, or has
+// reached the monthly limit in its month. So the cost for one customer depends on that customer's seats, and not on the
+// number of events. The exception is a customer with holds or blocked places; see targets_reserved.go.
 type targets struct {
 	state    *state
 	removed  *event
@@ -42,7 +43,7 @@ type targets struct {
 // target is an event that can take bookings, with the room that the plan has left in it so far.
 type target struct {
 	event *event // as it is once the releasedHolds have ended; it may be a copy
-	turn  int    // its index in targets.found
+	index int    // its index in targets.found
 	left  uint32 // free seats
 	most  uint32 // the most seats that one customer may bring
 
@@ -120,7 +121,7 @@ func (t *targets) keepsTickets() bool { return feature.Has(t.state.Level(), feat
 // add adds e as a target. It must be later than all targets so far.
 func (t *targets) add(e *event) {
 	e = t.released.from(e)
-	added := &target{event: e, turn: len(t.found), most: e.seatsPerCustomer()}
+	added := &target{event: e, index: len(t.found), most: e.seatsPerCustomer()}
 	if t.keepsTickets() { // from level 4 on, nobody loses a booking to the target's seatsPerCustomer
 		added.most = dems.MaxSeats
 	}

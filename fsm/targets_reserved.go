@@ -32,7 +32,7 @@ func (t *targets) chooseWithReserved(
 	var endingCarts *target // the first target that takes c if its carts there end
 
 	for _, one := range t.reserved {
-		if usual != nil && one.turn > usual.turn {
+		if usual != nil && one.index > usual.index {
 			break // usual is earlier than the rest
 		}
 

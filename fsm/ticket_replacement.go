@@ -31,7 +31,7 @@ func (m *Machine) operateReplaceTicket(command *dems.Command, result *dems.Resul
 	switch {
 	case isTransfer && command.By.IsCustomer(): // customers act only for themselves
 		return dems.ForbiddenRole
-	case leavesOrder && g.event.forbidsSelfService(command.By): // a refund of its order would miss it
+	case leavesOrder && g.event.forbidsSelfService(command.By): // the shop's refund of the order would no longer cancel it
 		return dems.ForbiddenRole
 	case g.event.isCheckedIn(old.Number): // the new ticket would admit a second guest
 		return dems.AlreadyCheckedIn

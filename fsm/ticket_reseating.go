@@ -23,7 +23,7 @@ func (m *Machine) operateReseatTicket(command *dems.Command, result *dems.Result
 	r := m.newRequest(command, m.customers.at(m.customerOf(g.seat)))
 	r.free(g)
 	moved, former := g, g.places()
-	if other, found := g.partner(command); found {
+	if other, found := g.ticketToExchange(command); found {
 		r.freeOfOther(other)
 		moved.tickets = slices.Concat(g.tickets, other.tickets)
 	}
@@ -44,9 +44,10 @@ func (m *Machine) operateReseatTicket(command *dems.Command, result *dems.Result
 	return dems.OK
 }
 
-// partner returns the other ticket that has the wanted place, if command asks for an exchange. It searches all tickets
-// of the event. There is no index from places to tickets, because only this rare request by managers would use it.
-func (g *seatGroup) partner(command *dems.Command) (seatGroup, bool) {
+// ticketToExchange returns the other ticket that has the wanted place, if command asks for an exchange. It searches all
+// tickets of the event. There is no index from places to tickets, because only this rare request by managers would use
+// it.
+func (g *seatGroup) ticketToExchange(command *dems.Command) (seatGroup, bool) {
 	e := g.event
 	wanted, found := e.plan().find(command.Place, e.quota(g.category).name)
 	if !command.Exchange || !found {

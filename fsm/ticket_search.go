@@ -8,8 +8,8 @@ import (
 	"dems/internal/feature"
 )
 
-// A search for tickets has no index, so that a ticket needs no memory for one. It visits the tickets of a frozen state,
-// and reads only events, orders, contacts, and the IDs of customers.
+// A search for tickets uses no index, because that would cost memory for every ticket. It scans the tickets of a
+// read-only view (see Freeze), and reads only events, orders, contacts, and the IDs of customers.
 
 // rank says how well a ticket matches a search. Lower ones are listed first.
 type rank uint8
@@ -17,7 +17,7 @@ type rank uint8
 const (
 	byNumber rank = iota // or by its code
 	byOrder
-	byWholeName // precedes partial matches, or nobody could find Li among all the names that contain it
+	byWholeName // before partial matches, or Alice and Oliver could crowd out a guest called Li
 	byPartOfName
 	byWholeNameInPast
 	byPartOfNameInPast
@@ -125,7 +125,8 @@ func (f *ticketFinder) wantsNames(r rank) bool {
 	return (len(f.names.words) > 0 || f.byContact != nil) && r < f.full
 }
 
-// prefetchNames follows the pointers from f.tickets to their customers' names side by side; see prefetch.go.
+// prefetchNames loads the names of the customers of f.tickets into the processor's cache. Each loop follows one pointer
+// for all tickets, so that their cache misses overlap; see prefetch.go.
 func (f *ticketFinder) prefetchNames() {
 	var memory [comparedTogether]*customer
 	customers := memory[:len(f.tickets)]
@@ -165,6 +166,7 @@ func (f *ticketFinder) rankOf(booking seat, whole rank) rank {
 	return noMatch
 }
 
+// add records t as a match of rank r. Once the matches up to some rank fill the result, it lowers f.full to that rank.
 func (f *ticketFinder) add(e *event, t bookedSeat, r rank) {
 	guest, ticket := f.guest(e, t.seat), e.ticketView(t.number)
 	ticket.Event, ticket.Place = e.key, e.placeName(t.number)

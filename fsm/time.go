@@ -139,9 +139,10 @@ func (m *Machine) NeedsTime() bool {
 	return m.timers.lists > 0 || m.timers.ends.Len() > 0 || m.timers.edges.Len() > 0 || m.needsDay()
 }
 
-// NextDue returns the time from which a TimeEntry has something to do, if there is one: a hold or a
-// waiting list ends, or sales open or close, which the preview of a removal shows. It lies in the past
-// while one entry could not do all that is due.
+// NextDue returns the earliest time at which the leader should propose a TimeEntry, and false if there is none. That is
+// when a hold expires, a waiting list closes, or an event's sales open or close. The last matters even without a
+// waiting list, because the preview of a removal depends on which events are on sale. The result is in the past if more
+// was due than the last entry could handle.
 func (m *Machine) NextDue() (time.Time, bool) {
 	next, found := m.timers.ends.Min()
 	treeOf(m.timers.edges).Ascend(timer{time: m.now.atLeast + 1}, func(edge timer) bool {

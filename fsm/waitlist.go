@@ -168,7 +168,8 @@ func (m *Machine) updateWaitlist(e *event) {
 	m.serveWaitlist(e)
 }
 
-// awaitsOpening reports whether the list of an event is not served yet, or is paused. openSales serves it.
+// awaitsOpening reports whether the waiting list of e must not get seats now, because sales have not opened yet or the
+// list is paused. openSales serves the list when that ends.
 func (s *state) awaitsOpening(e *event) bool {
 	opens, _ := e.opens()
 	isEarly := s.now.atLeast < opens && feature.Has(s.Level(), feature.Tickets)

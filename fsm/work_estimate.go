@@ -2,12 +2,15 @@ package fsm
 
 import "dems"
 
+// A node treats a command that runs for too long as a hang. Some commands rightly take long on a large state, such as
+// the removal of a big event. So the machine announces such work in advance, and the node allows more time for it.
+
 // TraceReach makes Apply call long before any work that can visit many records, with an estimate of their number. That
 // can happen several times in one command. A command without such a call takes about the same time however large the
 // state is. No other method may run meanwhile.
 func (m *Machine) TraceReach(long func(records int)) { m.traceWork = long }
 
-// reportWork tells the function of TraceReach about work on roughly that many records.
+// reportWork passes records, an estimate of how many records are about to be visited, to the callback of TraceReach.
 func (m *Machine) reportWork(records int) {
 	if m.traceWork != nil {
 		m.traceWork(records)

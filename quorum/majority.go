@@ -6,7 +6,7 @@ import (
 	"dems/cluster"
 )
 
-// Majority returns how many of the voters decide: more than half of all, not of those that answer.
+// Majority returns the size of a majority. voters must be the number of all voters, and not only of those that respond.
 func Majority(voters int) int { return voters/2 + 1 }
 
 // Convicts reports whether a node is convicted once verdicts other voters have declared it wrong, in a cluster with the
@@ -28,7 +28,7 @@ func VotersOf(members []cluster.Member) Voters {
 	return voters
 }
 
-// Majority returns how many equal ballots decide.
+// Majority returns the size of a majority of v.
 func (v Voters) Majority() int { return Majority(len(v)) }
 
 // IsMajority reports whether nodes includes a majority of the voters.

@@ -26,7 +26,7 @@ var actionNames = [...]string{"wait", "hand over", "remove", "add nonvoter", "co
 // String returns the action's name.
 func (a Action) String() string { return dems.NameOf(actionNames[:], a) }
 
-// Step is the next step of a replacement.
+// Step is the next step in replacing, adding or removing Node.
 type Step struct {
 	Action      Action
 	Node        cluster.NodeID

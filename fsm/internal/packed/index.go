@@ -119,7 +119,7 @@ func (x *Index) open(s slot) *part {
 	return p
 }
 
-// arrange redistributes all entries over that many new parts.
+// arrange redistributes all entries over the given number of new parts.
 func (x *Index) arrange(parts int) {
 	former := x.parts
 	x.parts, x.shared = make([]part, parts), false

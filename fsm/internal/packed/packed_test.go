@@ -183,11 +183,11 @@ func TestTableAgainstModel(t *testing.T) {
 		rechecks = append(rechecks, func() { compareTable(t, &copied, then) })
 	}
 
-	growAndShrink(random, 2*bookWidth+100, table.Len, add, remove, checkpoint) // into the table's third book, or block of values
+	growAndShrink(random, 2*chunkWidth+100, table.Len, add, remove, checkpoint) // into the table's third chunk
 	for _, recheck := range rechecks {
 		recheck()
 	}
-	if table.books != nil {
+	if table.chunks != nil {
 		t.Error("an empty table keeps memory")
 	}
 }

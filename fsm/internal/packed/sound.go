@@ -59,8 +59,8 @@ func (x *Index) IsSound() bool {
 
 // IsSound reports whether the values are counted correctly, and the table knows where its free numbers are.
 func (t *Table[T]) IsSound() bool {
-	for at := range t.books {
-		if b := &t.books[at]; !b.isSound() || at < t.free && b.full != everyBit {
+	for at := range t.chunks {
+		if c := &t.chunks[at]; !c.isSound() || at < t.free && c.full != everyBit {
 			return false
 		}
 	}
@@ -69,13 +69,13 @@ func (t *Table[T]) IsSound() bool {
 	for range t.All() {
 		count++
 	}
-	return count == t.count && t.free >= 0 && t.free <= len(t.books)
+	return count == t.count && t.free >= 0 && t.free <= len(t.chunks)
 }
 
-func (b *book[T]) isSound() bool {
+func (c *chunk[T]) isSound() bool {
 	var present, full uint64
-	for i := 0; b.pages != nil && i < fanOut; i++ {
-		p := b.pages[i]
+	for i := 0; c.pages != nil && i < fanOut; i++ {
+		p := c.pages[i]
 		if p == nil {
 			continue
 		}
@@ -84,7 +84,7 @@ func (b *book[T]) isSound() bool {
 			full |= 1 << i
 		}
 	}
-	return present == b.present && full == b.full
+	return present == c.present && full == c.full
 }
 
 // IsSound reports whether each number has one value, and the entries are counted correctly.

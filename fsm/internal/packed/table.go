@@ -9,22 +9,22 @@ import (
 // Table gives values small numbers, from 0, and finds a value by its number without a search. It
 // uses the lowest free number, so the numbers stay dense and the pages at the end empty out.
 type Table[T any] struct {
-	books  []book[T] // the last one has a page
+	chunks []chunk[T] // the last one has a page
 	count  int
-	free   int  // the books before this one are full
-	shared bool // a copy has the same books
+	free   int  // the chunks before this one are full
+	shared bool // a copy has the same chunks
 }
 
-// A table is a tree of three levels: it has books, a book has fanOut pages, and a page has fanOut values. So a change
-// after Share copies only the list of books, one book and one page. With a fanOut of 64, a uint64 has one bit for each
-// page of a book.
+// A table is a tree of three levels: it has chunks, a chunk has fanOut pages, and a page has fanOut values. So a change
+// after Share copies only the list of chunks, one chunk and one page. With a fanOut of 64, a uint64 has one bit for
+// each page of a chunk.
 const (
-	fanOut    = 64
-	everyBit  = 1<<fanOut - 1
-	bookWidth = fanOut * fanOut
+	fanOut     = 64
+	everyBit   = 1<<fanOut - 1
+	chunkWidth = fanOut * fanOut
 )
 
-type book[T any] struct {
+type chunk[T any] struct {
 	pages       *[fanOut]*page[T] // nil if there is none
 	present     uint64            // a bit for each page that exists; no page is empty
 	full        uint64            // a bit for each page without a free number
@@ -42,16 +42,16 @@ func (t *Table[T]) Share() { t.shared = true }
 func (t *Table[T]) Len() int { return t.count }
 
 // End returns an upper bound: all numbers in use are below it.
-func (t *Table[T]) End() int { return len(t.books) * bookWidth }
+func (t *Table[T]) End() int { return len(t.chunks) * chunkWidth }
 
 // Get returns the value with a number, or nil.
 func (t *Table[T]) Get(number uint32) *T {
-	at := int(number / bookWidth)
-	if at >= len(t.books) || t.books[at].pages == nil {
+	at := int(number / chunkWidth)
+	if at >= len(t.chunks) || t.chunks[at].pages == nil {
 		return nil
 	}
 
-	p := t.books[at].pages[number/fanOut%fanOut]
+	p := t.chunks[at].pages[number/fanOut%fanOut]
 	if p == nil {
 		return nil
 	}
@@ -61,11 +61,11 @@ func (t *Table[T]) Get(number uint32) *T {
 // All returns the values in the order of their numbers.
 func (t *Table[T]) All() iter.Seq2[uint32, *T] {
 	return func(yield func(uint32, *T) bool) {
-		for at, b := range t.books {
-			for rest := b.present; rest != 0; rest &= rest - 1 {
+		for at, c := range t.chunks {
+			for rest := c.present; rest != 0; rest &= rest - 1 {
 				pageIndex := bits.TrailingZeros64(rest)
-				for i, value := range b.pages[pageIndex] {
-					if value != nil && !yield(uint32(at*bookWidth+pageIndex*fanOut+i), value) {
+				for i, value := range c.pages[pageIndex] {
+					if value != nil && !yield(uint32(at*chunkWidth+pageIndex*fanOut+i), value) {
 						return
 					}
 				}
@@ -76,20 +76,20 @@ func (t *Table[T]) All() iter.Seq2[uint32, *T] {
 
 // Add adds a value that is not nil, and returns its number.
 func (t *Table[T]) Add(value *T) uint32 {
-	for t.free < len(t.books) && t.books[t.free].full == everyBit {
+	for t.free < len(t.chunks) && t.chunks[t.free].full == everyBit {
 		t.free++
 	}
 
-	number := uint32(t.free * bookWidth)
-	if t.free < len(t.books) {
-		number += uint32(fanOut * bits.TrailingZeros64(^t.books[t.free].full))
+	number := uint32(t.free * chunkWidth)
+	if t.free < len(t.chunks) {
+		number += uint32(fanOut * bits.TrailingZeros64(^t.chunks[t.free].full))
 	}
 
-	b, p, bit := t.open(number)
+	c, p, bit := t.open(number)
 	at := slices.Index(p[:], nil)
 	p[at] = value
 	if !slices.Contains(p[at:], nil) {
-		b.full |= bit
+		c.full |= bit
 	}
 
 	t.count++
@@ -104,60 +104,60 @@ func (t *Table[T]) Replace(number uint32, value *T) {
 
 // Remove frees a number that is in use.
 func (t *Table[T]) Remove(number uint32) {
-	b, p, bit := t.open(number)
+	c, p, bit := t.open(number)
 	p[number%fanOut] = nil
-	b.full &^= bit
+	c.full &^= bit
 	t.count--
-	t.free = min(t.free, int(number/bookWidth))
+	t.free = min(t.free, int(number/chunkWidth))
 
 	if *p == (page[T]{}) {
-		b.pages[number/fanOut%fanOut] = nil
-		b.present &^= bit
+		c.pages[number/fanOut%fanOut] = nil
+		c.present &^= bit
 	}
-	if b.present == 0 {
-		*b = book[T]{}
+	if c.present == 0 {
+		*c = chunk[T]{}
 	}
 
-	for len(t.books) > 0 && t.books[len(t.books)-1].present == 0 {
-		t.books = t.books[:len(t.books)-1]
+	for len(t.chunks) > 0 && t.chunks[len(t.chunks)-1].present == 0 {
+		t.chunks = t.chunks[:len(t.chunks)-1]
 	}
-	if 4*len(t.books) < cap(t.books) {
-		t.books = append([]book[T](nil), t.books...)
+	if 4*len(t.chunks) < cap(t.chunks) {
+		t.chunks = append([]chunk[T](nil), t.chunks...)
 	}
 }
 
-// open returns the book and the page of number for writing, and the page's bit in the book's masks. It creates them if
-// they are missing, and copies them if they are shared. number may be at most one book beyond the last.
-func (t *Table[T]) open(number uint32) (*book[T], *page[T], uint64) {
+// open returns the chunk and the page of number for writing, and the page's bit in the chunk's masks. It creates them if
+// they are missing, and copies them if they are shared. number may be at most one chunk beyond the last.
+func (t *Table[T]) open(number uint32) (*chunk[T], *page[T], uint64) {
 	if t.shared {
-		t.books, t.shared = slices.Clone(t.books), false
-		for i := range t.books {
-			t.books[i].shared, t.books[i].sharedPages = true, t.books[i].present
+		t.chunks, t.shared = slices.Clone(t.chunks), false
+		for i := range t.chunks {
+			t.chunks[i].shared, t.chunks[i].sharedPages = true, t.chunks[i].present
 		}
 	}
-	if int(number/bookWidth) == len(t.books) {
-		t.books = append(t.books, book[T]{})
+	if int(number/chunkWidth) == len(t.chunks) {
+		t.chunks = append(t.chunks, chunk[T]{})
 	}
 
-	b := &t.books[number/bookWidth]
+	c := &t.chunks[number/chunkWidth]
 	switch {
-	case b.pages == nil:
-		b.pages = new([fanOut]*page[T])
-	case b.shared:
-		b.pages = new(*b.pages)
+	case c.pages == nil:
+		c.pages = new([fanOut]*page[T])
+	case c.shared:
+		c.pages = new(*c.pages)
 	}
 
 	pageIndex := number / fanOut % fanOut
 	bit := uint64(1) << pageIndex
 	switch {
-	case b.present&bit == 0:
-		b.pages[pageIndex] = new(page[T])
-	case b.sharedPages&bit != 0:
-		b.pages[pageIndex] = new(*b.pages[pageIndex])
+	case c.present&bit == 0:
+		c.pages[pageIndex] = new(page[T])
+	case c.sharedPages&bit != 0:
+		c.pages[pageIndex] = new(*c.pages[pageIndex])
 	}
 
-	b.shared = false
-	b.present |= bit
-	b.sharedPages &^= bit
-	return b, b.pages[pageIndex], bit
+	c.shared = false
+	c.present |= bit
+	c.sharedPages &^= bit
+	return c, c.pages[pageIndex], bit
 }
