@@ -16,8 +16,8 @@ import (
 	"dems/cluster"
 )
 
-// workload makes entries of bookings that all succeed: foreign and home bookings of every customer,
-// spread over events of many months.
+// workload generates log entries with bookings that all succeed. Customers book both in their home city and in others,
+// and the events are spread over many months, so that nobody reaches the monthly limit.
 type workload struct {
 	cities  dems.Cities
 	index   uint64
@@ -26,7 +26,7 @@ type workload struct {
 	keys    bool   // bookings have idempotency keys
 	level2  bool   // open raises the cluster to this level
 	level3  bool
-	own     bool // customers, events and types have own names; it needs level 3
+	own     bool // customers, events and types have custom names; it needs level 3
 }
 
 const workloadSession = 7
@@ -64,7 +64,7 @@ func (w *workload) command(i int) dems.Command {
 	return command
 }
 
-// ownKeyFor returns a key with an own type and an own ID that stands for a short key.
+// ownKeyFor converts key, which has a built-in type and a short ID, to a key with a custom type and a custom ID.
 func ownKeyFor(key dems.EventKey) dems.EventKey {
 	return dems.KeyOf("own"+key.TypeString(), dems.EventID{City: key.ID.City, Name: "show-" + strings.ToLower(key.ID.String())})
 }
@@ -86,7 +86,8 @@ const (
 	workloadVariants = 90   // events in a city and month: ten days of three slots of three types
 )
 
-// open opens the session and adds every event for a number of bookings.
+// open opens the session, raises m to the workload's level, and adds the events that the given number of bookings
+// needs.
 func (w *workload) open(b testing.TB, m *Machine, bookings int) {
 	w.index++
 	mustApply(b, m, w.index, cluster.AppendEntry(nil, &cluster.Entry{Kind: cluster.RegisterFrontEndEntry,
@@ -154,7 +155,7 @@ func mustApply(b testing.TB, m *Machine, index uint64, data []byte) Applied {
 	return applied
 }
 
-// fill books until there are so many bookings.
+// fill calls open, and then applies the given number of bookings.
 func (w *workload) fill(b testing.TB, m *Machine, bookings int) {
 	w.open(b, m, bookings)
 	for w.booking < bookings {

@@ -13,9 +13,9 @@ import (
 	"dems/test/race"
 )
 
-// TestCatalogueAgainstModel is TestLevel2AgainstModel with own users, events and types beside the short
-// ones. Dates, zones and the monthly limit change, and a client pages through events. Of four clusters, two
-// come from level 2 and one from level 1 with their bookings, and one begins at level 3.
+// TestCatalogueAgainstModel is TestLevel2AgainstModel with custom IDs for users and events, and custom event types.
+// Dates, zones and the monthly limit change, and a client pages through events. Each seed runs one cluster. Of every
+// four, two come from level 2 and one from level 1 with their bookings, and one begins at level 3.
 func TestCatalogueAgainstModel(t *testing.T) {
 	for seed := range max(1, *modelSeeds/race.Slowdown) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
@@ -143,7 +143,7 @@ func (c *comparison) changeCatalogue() {
 	if applied.Refused != "" {
 		c.t.Fatalf("at %d %+v is refused: %s", c.index, change, applied.Refused)
 	}
-	c.follower.setLimit(c.model.catalogue.limit)
+	c.feedConsumer.setLimit(c.model.catalogue.limit)
 	c.compareFacts(applied) // there are none, so no seat is taken away
 	if err := c.first.CheckInvariants(); err != nil {
 		c.t.Fatal(err)

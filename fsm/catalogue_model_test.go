@@ -9,6 +9,8 @@ import (
 	"dems"
 )
 
+// This file is the part of modelMachine (see model_test.go) that predicts the event types, time zones and settings.
+
 // firstTypes are those that every cluster has, in their order.
 var firstTypes = []string{"conference", "seminar", "tradeshow"}
 

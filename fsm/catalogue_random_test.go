@@ -11,7 +11,7 @@ import (
 // move among a few days near those of the events with short IDs. The odds are arbitrary; see random_test.go.
 
 var (
-	// ownNames are those of users. Two differ only in case, and one looks like a short ID.
+	// ownNames are the names in custom user IDs. Two differ only in case, and one looks like a short ID.
 	ownNames = []string{"alice", "Alice", "0001", "auth0|a:b.c_d-e"}
 	// visitors are customers who have at most one seat. The machine forgets them whenever they cancel it.
 	visitors = []dems.UserID{
@@ -33,7 +33,8 @@ var (
 
 func anyOf[T any](c *comparison, values []T) T { return values[c.random.IntN(len(values))] }
 
-// oftenOwn returns a user or, where own IDs are drawn, every second time an own one of its city and role.
+// oftenOwn returns user. If c.drawsOwn is set, it gives it a random custom ID half of the time, with the same city and
+// role.
 func (c *comparison) oftenOwn(user dems.UserID) dems.UserID {
 	if c.drawsOwn && c.random.IntN(2) == 0 {
 		user.Number, user.Name = 0, anyOf(c, ownNames)
@@ -50,7 +51,7 @@ func (c *comparison) anyType() string {
 	return c.anyWord("conference", "ballet", "plays", "play2")
 }
 
-// ownEvent returns an event that mostly has an own ID, and often an own type.
+// ownEvent returns an event that usually has a custom ID, and often a custom type.
 func (c *comparison) ownEvent() dems.EventKey {
 	id := dems.EventID{City: c.city(), Name: c.anyWord("a", "a-1", "m100519")} // the last resembles a short ID
 	if c.random.IntN(6) == 0 {
@@ -122,7 +123,8 @@ func (c *comparison) reschedule() dems.Command {
 	return command
 }
 
-// malformOwn damages an own name or the target of a command.
+// malformOwn is malform for commands of level 3 and above. It replaces a custom ID, a custom type or a removal's target
+// with one that is probably invalid.
 func (c *comparison) malformOwn(command *dems.Command) {
 	switch {
 	case command.To != dems.EventKey{}:

@@ -16,7 +16,7 @@ type clusterModel struct {
 	members  map[cluster.NodeID]cluster.Member
 	nodes    map[cluster.NodeID]*modelNode
 	verdicts []cluster.Verdict // accepted, with the log time as their time
-	events   []string          // what the last entry brought about
+	events   []string          // the incidents that the last entry caused, as in "removal n2.1"
 
 	incidents []cluster.Incident // that are remembered
 	slots     int                // how many incidents can be remembered

@@ -146,6 +146,7 @@ func checkExample(t *testing.T, h *harness, command dems.Command) bool {
 	}
 
 	losesTicket := command.Op == dems.CancelTicket && growth == -1 // described as Changes, because Removes needs a Lookup
+	// The state must grow exactly if the record did not exist before.
 	addsIfMissing := (growth > 0) != foundBefore && foundAfter
 	hasEffect := map[dems.Effect]bool{
 		dems.Reads:         growth == 0 && result.Outcome == dems.NoOutcome,
@@ -184,8 +185,8 @@ func isSyntax(code dems.Code) bool {
 	return code >= dems.MalformedRequest && code <= dems.InvalidIdempotencyKey
 }
 
-// answered notes an answer that is compared with the model's, and checks that the operation's
-// description lists it.
+// answered records that op has returned code in a test against the model. If that is a rejection, it checks that
+// op.Refusals lists it.
 func (c *comparison) answered(op dems.Op, code dems.Code) {
 	c.t.Helper()
 

@@ -25,8 +25,9 @@ var clockChanges = []dems.Date{
 	{Year: 19, Month: 10, Day: 5}, {Year: 19, Month: 10, Day: 26}, {Year: 19, Month: 11, Day: 2},
 }
 
-// TestDeskAgainstModel is TestSeasonsAgainstModel for clusters that are raised to level 8. Their time jumps between the
-// ends of their events, closeAtEnd goes on and off, cities change their zones, and managers exceed limits and search.
+// TestDeskAgainstModel is TestSeasonsAgainstModel for clusters that are raised to level 8. That level adds features for
+// the box-office desk. The test moves the time to around the ends of events, switches closeAtEnd on and off, and
+// changes the cities' time zones. Managers override the limit on seats per customer, and search for tickets.
 func TestDeskAgainstModel(t *testing.T) {
 	wanted := []string{
 		"an event has ended", "an event is about to end", "a waiting list pauses after the end", "a waiting list resumes after the end",
@@ -62,7 +63,7 @@ func TestDeskAgainstModel(t *testing.T) {
 				c.pauseWaitlistAfterEnd(round)
 			}
 		}
-		c.follower.compare(c.first.Picture())
+		c.feedConsumer.compare(c.first.Picture())
 		return c
 	})
 }

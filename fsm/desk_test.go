@@ -12,6 +12,9 @@ import (
 	"dems/cluster"
 )
 
+// These tests cover level 8, which adds features for the box-office desk: closing sales when an event ends, overriding
+// the limit on seats per customer, and searching despite differences in spelling.
+
 func loadZone(t testing.TB, name string) *time.Location {
 	zone, err := time.LoadLocation(name)
 	if err != nil {
@@ -163,7 +166,8 @@ func TestWhatKeepsSalesOpenAfterTheEnd(t *testing.T) {
 	s.setTimeZone("Asia/Tokyo")
 	s.wantCode(dems.SalesClosed, s.seats(dems.BookEvent, "bob", "gala"))
 
-	// A zone without offsets could be the last of all, UTC-12. There, 16:00 is 04:00 UTC of the next day.
+	// If a zone's offsets are unknown, sales stay open until the event has ended even in the westernmost zone, UTC-12.
+	// There, 16:00 is 04:00 UTC of the next day.
 	s.change(cluster.Change{Kind: cluster.PutOffsets})
 	s.advanceTo("2031-05-11 03:59")
 	s.ok(s.seats(dems.BookEvent, "bob", "gala"))

@@ -51,7 +51,7 @@ func (c *comparison) checkCoverage() {
 	for code := dems.OK; code <= dems.IdempotencyKeyReused; code++ {
 		switch code {
 		case dems.MalformedRequest, dems.Unauthenticated, dems.NotFound, dems.MethodNotAllowed, dems.PayloadTooLarge,
-			dems.UnsupportedMediaType: // not of the state machine, or not of what can be encoded
+			dems.UnsupportedMediaType: // only front ends return these, or the generated commands cannot cause them
 		default:
 			if c.codes[code] == 0 {
 				c.t.Errorf("%s never happened", code)
@@ -98,16 +98,16 @@ type comparison struct {
 
 	// Level 2.
 
-	confirmed time.Time      // of the voters' clocks
-	script    []dems.Command // the next batch, if it is not random
-	facts     []cluster.Fact // that the model expects of the entry
-	follower  *follower
-	archive   *archive
-	happened  map[string]int // how often each situation has occurred, to check the coverage
+	confirmed    time.Time      // of the voters' clocks
+	script       []dems.Command // the next batch, if it is not random
+	facts        []cluster.Fact // that the model expects of the entry
+	feedConsumer *feedConsumer
+	historyModel *historyModel
+	happened     map[string]int // how often each situation has occurred, to check the coverage
 
 	// Level 3.
 
-	drawsOwn  bool    // commands have own IDs and types, dates and targets
+	drawsOwn  bool    // random commands include custom IDs and types, dates, and targets for removals
 	catalogue version // the last answer
 	reader    reader
 
@@ -235,7 +235,7 @@ func (c *comparison) step() {
 		c.trim()
 	}
 	if c.model.has(feature.BoxOffice) && c.batch%16 == 0 {
-		c.follower.compare(c.first.Picture())
+		c.feedConsumer.compare(c.first.Picture())
 	}
 	if c.drawsOwn {
 		c.changeCatalogue()
@@ -252,7 +252,7 @@ func (c *comparison) step() {
 	}
 }
 
-// propose applies a batch, and compares all that it brings about.
+// propose applies commands as one batch, and checks its results, its history, the versions of reads and the city logs.
 func (c *comparison) propose(commands []dems.Command) Applied {
 	c.t.Helper()
 	c.batch++
@@ -331,8 +331,8 @@ func (c *comparison) compareLogs(records []Record) {
 	}
 }
 
-// compareQueries asks something and checks that equal versions mean equal answers, and that
-// versions never go back.
+// compareQueries sends three random reads, and checks that equal versions mean equal answers, and that versions never
+// go back.
 func (c *comparison) compareQueries() {
 	c.t.Helper()
 	for range 3 {
@@ -434,7 +434,7 @@ func (c *comparison) comparePages() {
 	c.t.Helper()
 	browse := dems.Browse{Limit: 1 + c.random.IntN(5), Available: c.random.IntN(2) == 0}
 	var after dems.EventView
-	if last := c.event(); c.random.IntN(2) == 0 && !last.ID.IsOwn() { // turnPage has the cursors of own IDs
+	if last := c.event(); c.random.IntN(2) == 0 && !last.ID.IsOwn() { // turnPage has the cursors of custom IDs
 		browse.After, after = last, dems.EventView{Key: last}
 	}
 	if of := c.event(); c.random.IntN(2) == 0 {

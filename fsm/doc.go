@@ -11,7 +11,7 @@
 // their files don't use the booking state.
 //
 // The package never reads a clock, draws a random number, does I/O of its own, uses a Go map, or starts a goroutine.
-// Time comes with the entries. It does not know Raft.
+// Time comes with the entries. It does not depend on Raft.
 //
 // # Terms
 //

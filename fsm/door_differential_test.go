@@ -43,7 +43,7 @@ func TestDoorAgainstModel(t *testing.T) {
 			c.scanLate()
 			c.compareDoorLists(listed)
 		}
-		c.follower.compare(c.first.Picture())
+		c.feedConsumer.compare(c.first.Picture())
 		return c
 	})
 }

@@ -9,6 +9,9 @@ import (
 	"dems/cluster"
 )
 
+// Failure drills call Machine.Corrupt to simulate a node whose state has gone wrong. Only the other nodes should be
+// able to notice that, by comparing digests.
+
 // TestCorruptionPassesOwnChecks damages a machine again and again. Its own checks never notice,
 // every digest is a new one, and a snapshot that was taken before does not change.
 func TestCorruptionPassesOwnChecks(t *testing.T) {

@@ -20,7 +20,8 @@ func (h *harness) flood(by string, count int) {
 	h.do(commands...)
 }
 
-// TestRetryAfterOtherPeoplesTraffic has a customer book and cancel. Its booking then arrives again.
+// TestRetryAfterOtherPeoplesTraffic has a customer book and cancel. Other users then overflow the table of idempotency
+// keys. A late retry of the booking must still find its key, or it would book the seat again.
 func TestRetryAfterOtherPeoplesTraffic(t *testing.T) {
 	h := level2Harness(t)
 	h.machine.limits.keys = 100
@@ -141,7 +142,8 @@ func TestKeysOfRefusalsGoFirst(t *testing.T) {
 	}
 }
 
-// TestRestoredRefusalIsTheOldestKey has a refusal that a snapshot lists after younger keys.
+// TestRestoredRefusalIsTheOldestKey checks that keys still expire oldest first after a restart. A snapshot lists the
+// keys of rejected requests last, even if they are older than the others.
 func TestRestoredRefusalIsTheOldestKey(t *testing.T) {
 	s := level4Scenario(t)
 	early := withKey(s.bookOrder("ann/a", "hamlet*1"), "early")

@@ -110,7 +110,7 @@ func FuzzApplyAtLevel2(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) { tryEntry(t, level2Machine(t), data) })
 }
 
-// FuzzApplyAtLevel3 is FuzzApply for a machine with own IDs, an own type and settings.
+// FuzzApplyAtLevel3 is FuzzApply for a machine with custom IDs, a custom type and settings.
 func FuzzApplyAtLevel3(f *testing.F) {
 	const play = "play/TOR:hamlet"
 	for _, command := range []dems.Command{

@@ -17,9 +17,9 @@ func trimOf(before time.Time) cluster.Change {
 	return cluster.Change{Kind: cluster.TrimHistory, Before: before, By: "alice", Time: testTime}
 }
 
-// archive is a model of the history. It collects the facts and segments that Apply returns, as a node does, and
+// historyModel is a model of the history. It collects the facts and segments that Apply returns, as a node does, and
 // compares them with Machine.History.
-type archive struct {
+type historyModel struct {
 	t       testing.TB
 	machine *Machine
 	sealed  []cluster.Segment
@@ -28,12 +28,12 @@ type archive struct {
 	floor   dems.Position   // the change feed is unavailable up to here
 }
 
-func newArchive(t testing.TB, m *Machine) *archive {
-	return &archive{t: t, machine: m, open: m.History().Open, floor: m.History().Floor}
+func newHistoryModel(t testing.TB, m *Machine) *historyModel {
+	return &historyModel{t: t, machine: m, open: m.History().Open, floor: m.History().Floor}
 }
 
-// describe returns the description of the open segment if it had some facts.
-func (a *archive) describe(data []byte) cluster.Segment {
+// describe returns the description that the open segment would have if data were its encoded facts.
+func (a *historyModel) describe(data []byte) cluster.Segment {
 	s := a.open
 	s.Cities, s.Bytes = slices.Clone(s.Cities), uint64(len(data))
 	for i, fact := range factsOf(a.t, data) {
@@ -56,8 +56,8 @@ func (a *archive) describe(data []byte) cluster.Segment {
 	return s
 }
 
-// seal seals the first bytes of the tail.
-func (a *archive) seal(size int) cluster.SealedSegment {
+// seal seals the first size bytes of the tail.
+func (a *historyModel) seal(size int) cluster.SealedSegment {
 	sealed := cluster.SealedSegment{Segment: a.describe(a.tail[:size]), Facts: a.tail[:size]}
 	sealed.Digest = cluster.DigestOf(sealed.Facts)
 	a.sealed, a.tail = append(a.sealed, sealed.Segment), a.tail[size:]
@@ -69,7 +69,7 @@ func (a *archive) seal(size int) cluster.SealedSegment {
 	return sealed
 }
 
-func (a *archive) add(applied Applied) {
+func (a *historyModel) add(applied Applied) {
 	a.t.Helper()
 	a.tail = append(a.tail, applied.Facts...)
 	for _, got := range applied.Sealed {
@@ -80,7 +80,7 @@ func (a *archive) add(applied Applied) {
 	a.compare()
 }
 
-func (a *archive) trim(before time.Time) {
+func (a *historyModel) trim(before time.Time) {
 	a.t.Helper()
 	for len(a.sealed) > 0 && a.sealed[0].Latest.Before(before) {
 		a.floor, a.sealed = a.sealed[0].LastChange, a.sealed[1:]
@@ -91,7 +91,7 @@ func (a *archive) trim(before time.Time) {
 	a.compare()
 }
 
-func (a *archive) compare() {
+func (a *historyModel) compare() {
 	a.t.Helper()
 	h := a.machine.History()
 	same := func(a, b cluster.Segment) bool { return a.Number == b.Number && a.Digest == b.Digest }

@@ -104,7 +104,10 @@ func (m *Machine) holdsEventBack(command *dems.Command) bool {
 	events := m.eventTags(buffer[:0], command)
 	for _, event := range events {
 		failures := m.firstFailuresAt(event, command)
-		if len(failures) >= eventBuyers && failures[len(failures)-1].isNear(command, holdBack) && hasCommonEvents(events, failures) {
+		if len(failures) < eventBuyers {
+			continue
+		}
+		if failures[len(failures)-1].isNear(command, holdBack) && hasCommonEvents(events, failures) {
 			return true
 		}
 	}

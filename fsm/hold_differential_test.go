@@ -16,9 +16,9 @@ import (
 	"dems/test/race"
 )
 
-// TestLevel2AgainstModel is TestAgainstModel for a cluster that is raised early. It also compares every
-// fact and the times that are due with the model, rebuilds the state from the facts, and trims the history. Of four
-// clusters, one stays at level 2, one skips it, and two go on to level 3 halfway.
+// TestLevel2AgainstModel is TestAgainstModel for a cluster that is raised early. It also compares every fact and the
+// times that are due with the model, rebuilds the state from the facts, and trims the history. Each seed runs one
+// cluster. Of every four, one stays at level 2, one skips it, and two go on to level 3 halfway.
 func TestLevel2AgainstModel(t *testing.T) {
 	for seed := range max(1, *modelSeeds/race.Slowdown) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
@@ -106,7 +106,7 @@ func (c *comparison) applyRaise(level cluster.Level) {
 func (c *comparison) leaveLevel1(level cluster.Level) {
 	c.applyRaise(level)
 	c.confirmed, c.happened = testTime, map[string]int{}
-	c.follower, c.archive = newFollower(c.t, c.first.Picture()), newArchive(c.t, c.first)
+	c.feedConsumer, c.historyModel = newFeedConsumer(c.t, c.first.Picture()), newHistoryModel(c.t, c.first)
 	c.compareExport()
 }
 
@@ -176,12 +176,12 @@ func (c *comparison) compareFacts(applied Applied) {
 		return
 	}
 
-	c.follower.setTime(c.model.AtLeast, c.model.catalogue.answer().Settings, c.model.state.Level())
+	c.feedConsumer.setTime(c.model.AtLeast, c.model.catalogue.answer().Settings, c.model.state.Level())
 	for i := range got {
 		c.noteSeasonCoverage(&got[i])
 		c.noteOverLimit(&got[i])
 		c.noteLateScan(&got[i])
-		c.follower.follow(&got[i])
+		c.feedConsumer.follow(&got[i])
 		c.noteCoverage(&got[i])
 		if c.drawsOrders {
 			c.noteOrderCoverage(&got[i])
@@ -196,7 +196,7 @@ func (c *comparison) compareFacts(applied Applied) {
 	}
 	c.happened["sealed"] += len(applied.Sealed)
 	c.compareExport()
-	c.archive.add(applied)
+	c.historyModel.add(applied)
 }
 
 // compareExport compares the export with the model's, and checks its seats and orders.
@@ -250,7 +250,8 @@ func (c *comparison) expectTimed(next model.State, timed dems.Timed, customer de
 	c.model.endStep()
 }
 
-// expectOpenings serves the lists that the time of an entry allows. They are those whose sales have just opened.
+// expectOpenings makes the model serve the waiting lists of the events whose sales have opened with the entry's time
+// stamp.
 func (c *comparison) expectOpenings() {
 	if !c.model.has(feature.Tickets) {
 		return
@@ -272,7 +273,7 @@ func (c *comparison) trim() {
 	before := c.now.Add(c.secondsBetween(-7200, 600)) // from two hours ago to ten minutes ahead
 	applied := c.apply(&cluster.Entry{Kind: cluster.ChangeEntry, Change: trimOf(before)})
 	c.happened["trimmed"] += len(applied.Incidents)
-	c.archive.trim(before)
+	c.historyModel.trim(before)
 }
 
 // compareWaitlist reads the waiting list of an event in pages.
@@ -305,8 +306,8 @@ func (c *comparison) compareWaitlist() {
 	}
 }
 
-// compareVersions asks again what was asked before about the popular events and some customers. An
-// answer that has changed must have a version from after the last look.
+// compareVersions repeats the reads in c.watched, after adding some if there are few. If an answer has changed since
+// the previous call, its version must be above the log index of that call.
 func (c *comparison) compareVersions() {
 	c.t.Helper()
 	if len(c.watched) < 24 { // each one is asked after every batch, so keep them few

@@ -82,7 +82,8 @@ func TestDamageAtLevel2IsFound(t *testing.T) {
 	}
 }
 
-// TestRestoreRefusesAnyChangedByteAtLevel2InBulk changes each byte and makes the checksums right again.
+// TestRestoreRefusesAnyChangedByteAtLevel2InBulk changes each byte and recomputes the checksums. Restore must still
+// reject the snapshot, by its digest or its invariants.
 func TestRestoreRefusesAnyChangedByteAtLevel2InBulk(t *testing.T) {
 	whole := snapshotBytes(t, level2Machine(t).Snapshot())
 	for at := range len(whole) - trailerChecksumBytes {

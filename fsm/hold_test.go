@@ -147,7 +147,7 @@ func TestHoldCountsFromTheLatestTimeAndEndsByTheEarliest(t *testing.T) {
 	}
 
 	ahead := commandBy(dems.BookEvent, "TORC0002", show)
-	ahead.Time = h.now.Add(5 * time.Minute) // the clock of a front end ends nothing
+	ahead.Time = h.now.Add(5 * time.Minute) // a command's own time, which a front end sets, doesn't expire holds
 	h.want(dems.EventFull, ahead)
 
 	h.wantEffects(h.tick(13*time.Second-time.Millisecond), "")
@@ -204,7 +204,8 @@ func TestOffersOutliveTheList(t *testing.T) {
 	h.want(dems.OK, commandBy(dems.BookEvent, "TORC0002", show))
 }
 
-// TestServingSeesTheStepBefore frees two seats at once for a customer who has room for one in the month.
+// TestServingSeesTheStepBefore frees seats at two events in one entry. MTLC0001 waits for both, but the monthly limit
+// allows only one more. The second waiting list must take into account the booking that the first has just made.
 func TestServingSeesTheStepBefore(t *testing.T) {
 	h := level2Harness(t)
 	events := []string{show, "seminar/TORA100519", "seminar/TORM110519", "seminar/TORM120519"}

@@ -164,14 +164,15 @@ func TestRestoreChecksInvariants(t *testing.T) {
 	}
 }
 
-// TestDigestShowsEveryDamage changes one fact at a time without a command.
+// TestDigestShowsEveryDamage changes one value at a time without a command, and expects the recomputed digest to
+// differ.
 func TestDigestShowsEveryDamage(t *testing.T) {
-	unseen := []string{ // not facts of the state, or the same facts in another order
+	unseen := []string{ // derived data and the order of records, which the digest doesn't cover
 		"results not counted", "keys not counted", "key sizes not counted", "key not indexed", "too many keys",
 		"sessions out of order", "event in the wrong place",
 		"members out of order", "statuses out of order", "verdicts out of order", "incidents out of order", "member with an address",
 		"too many incidents", "too many statuses", "event in no list", "customer not indexed",
-		"four foreign bookings in a month", // made by commands that keep the digest
+		"four foreign bookings in a month", // this one uses the machine's own methods, which update the digest
 	}
 	seen := map[string]func(*Machine){
 		"chain of a city":  func(m *Machine) { m.states[2].chain[15] ^= 1 },

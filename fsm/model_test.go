@@ -213,7 +213,8 @@ func clearParties(r *dems.Result) {
 	}
 }
 
-// stamp takes the time of an entry. Only one that is more than ten seconds behind takes the time back.
+// stamp applies the time stamp of an entry. The model's time goes back only if the stamp is more than ten seconds
+// behind it.
 func (m *modelMachine) stamp(atLeast, atMost time.Time) {
 	if m.AtLeast.Sub(atMost) > 10*time.Second {
 		m.AtLeast = atLeast
@@ -222,7 +223,7 @@ func (m *modelMachine) stamp(atLeast, atMost time.Time) {
 	m.AtMost = later(m.AtLeast, atMost)
 }
 
-// after returns when something ends that begins now.
+// after returns the expiry of a hold that begins now and lasts for seconds.
 func (m *modelMachine) after(seconds uint32) time.Time {
 	return m.AtMost.Add(time.Duration(seconds) * time.Second)
 }
@@ -260,7 +261,7 @@ func (m *modelMachine) nextDue() (time.Time, bool) {
 	return slices.MinFunc(times, time.Time.Compare), true
 }
 
-// complete gives a fact the consequences of the last step.
+// complete fills in the side effects that the history should record in fact for the model's last step.
 func (m *modelMachine) complete(fact *cluster.Fact) {
 	fact.Effects = m.Effects
 	if !m.has(feature.Orders) {
@@ -294,7 +295,8 @@ func (m *modelMachine) complete(fact *cluster.Fact) {
 			fact.FormerTickets += uint32(len(item.Tickets))
 		}
 	}
-	if from := fact.Command.FromOrder; from != nil && fact.Result.Code == dems.OK { // the effects have the cart's seats
+	// The seats of a cart that was taken over are reported in Effects, so they are removed from the end of Dropped.
+	if from := fact.Command.FromOrder; from != nil && fact.Result.Code == dems.OK {
 		cart := orderIn(m.former, from.Customer, from.ID)
 		fact.Dropped = append([]dems.Item(nil), fact.Dropped[:len(fact.Dropped)-len(cart.Items)]...)
 	}

@@ -8,8 +8,10 @@ import (
 	"dems/cluster"
 )
 
-// A check that walks over a customer's tickets makes many orders take quadratic time. Such a walk allocates nothing,
-// so decoys reveal it: entries that no command has made, and that put the customer beyond the limit if they are counted.
+// The monthly limit must be checked from the cached count in seatCounts. Scanning a customer's tickets for each order
+// would take quadratic time. To detect a scan without measuring time, the test inserts fake tickets (decoys) directly
+// into the customer's list. The cached count doesn't include them, but a scan would, and would then reject orders too
+// early.
 func TestMonthlyLimitDoesNotWalkOverTickets(t *testing.T) {
 	const limit, name = 8, "MTLC:ann"
 	s := level3Scenario(t)
@@ -28,7 +30,7 @@ func TestMonthlyLimitDoesNotWalkOverTickets(t *testing.T) {
 		}
 	}
 
-	// The harness would audit the state, and find the decoys.
+	// Apply the entry directly, because the harness would audit the state and fail on the decoys.
 	entry := cluster.Entry{Kind: cluster.BatchEntry, Time: s.stamp()}
 	entry.Batch = cluster.Batch{Session: testSession, Number: s.batch + 1}
 	for i := range limit {

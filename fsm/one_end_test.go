@@ -54,7 +54,7 @@ func TestOneEndAgainstModel(t *testing.T) {
 
 		c.restartSecond()
 		play(25)
-		c.follower.compare(c.first.Picture())
+		c.feedConsumer.compare(c.first.Picture())
 		return c
 	})
 }

@@ -90,7 +90,7 @@ func benchmarkCommands(b *testing.B, m *Machine, w *workload, command func(int) 
 }
 
 // BenchmarkRemoveTickets measures the entry that removes an event with 100,000 tickets. They are in orders
-// of customers with own IDs.
+// of customers with custom IDs.
 func BenchmarkRemoveTickets(b *testing.B) {
 	for _, seats := range []int{1, 4} {
 		for _, policy := range []dems.BookingPolicy{dems.Rebook, dems.CancelBookings} {

@@ -12,7 +12,7 @@ import (
 )
 
 // This file checks the guarantees for orders on the machine's own results and exports, so it also finds a bug that the
-// model shares. The ledgers in follower_test.go do the same for numbered seats.
+// model shares. The ledgers in feed_consumer_test.go do the same for numbered seats.
 
 // room is the free seats of an event under "", and those of each of its categories.
 type room map[string]int
@@ -52,7 +52,8 @@ func roomsOf(export []dems.ExportLine) map[dems.EventKey]room {
 	return rooms
 }
 
-// auditSeats checks that no capacity or category is exceeded, and that no request that waits fits.
+// auditSeats checks that no capacity or category is exceeded, and that no party is on a waiting list although there are
+// seats for it.
 func (c *comparison) auditSeats() {
 	c.t.Helper()
 	rooms := roomsOf(c.exported)
@@ -126,7 +127,7 @@ func (c *comparison) auditCommand() {
 	result := c.resultOf(cluster.Answer{Result: applied.Results})
 
 	facts := factsOf(c.t, applied.Facts)
-	if len(facts) > 0 && facts[0].Timed != "" { // sales have opened, so it was not alone
+	if len(facts) > 0 && facts[0].Timed != "" { // the entry's time has also opened sales, which changes the export too
 		return
 	}
 	if result.Code != dems.OK || result.Replayed {

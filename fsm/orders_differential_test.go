@@ -20,9 +20,9 @@ var modelSeeds = flag.Uint64("order-seeds", testscale.Of[uint64](1, 12),
 // seeds are exempt, because among hundreds, some miss a rare situation.
 const completeSeeds = 4
 
-// TestOrdersAgainstModel is TestCatalogueAgainstModel with parties, categories, orders, tickets, shops and doors.
-// Of four clusters, two come from level 2 with their holds and waits, one from level 1, and one begins at level 3.
-// Each is restored from a backup twice.
+// TestOrdersAgainstModel is TestCatalogueAgainstModel with parties, categories, orders, tickets, shops and doors. Each
+// seed runs one cluster. Of every four, two come from level 2 with their holds and waits, one from level 1, and one
+// begins at level 3. Each is restored from a backup twice.
 func TestOrdersAgainstModel(t *testing.T) {
 	runComparisons(t, minSeeds(1), orderSituations(), func(t *testing.T, seed uint64) *comparison {
 		c := newComparison(t, seed)
@@ -35,7 +35,7 @@ func TestOrdersAgainstModel(t *testing.T) {
 			c.steps(120)
 		}
 
-		c.follower.compare(c.first.Picture())
+		c.feedConsumer.compare(c.first.Picture())
 		return c
 	})
 }

@@ -105,7 +105,8 @@ func (c *comparison) ordersOperation() dems.Command {
 	return c.ticketOperation()
 }
 
-// seating returns an addEvent with the fields of orders. Some also put the event on sale again.
+// seating returns an addEvent that changes the seats per customer, and perhaps the categories or whether the event is
+// paid. Some clear the sales window, which puts the event on sale again.
 func (c *comparison) seating() dems.Command {
 	event := c.event()
 	command := dems.Command{Op: dems.AddEvent, By: c.managerOf(event), Event: event}
@@ -178,7 +179,7 @@ func (c *comparison) partyOperation() dems.Command {
 	return command
 }
 
-// withItem adds an item for an event, unless there is such a one.
+// withItem inserts a random item for event into items, unless they already have one with that event and category.
 func (c *comparison) withItem(items []dems.Item, event dems.EventKey) []dems.Item {
 	item := dems.Item{Event: event, Seats: c.seatCount(), Category: c.categoryOf(event)}
 	if indexOfItem(items, item.Event, item.Category) >= 0 {

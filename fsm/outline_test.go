@@ -107,7 +107,8 @@ func isRefusedByBoth(t *testing.T, m *Machine, data []byte, change string) bool 
 	return refusal != nil
 }
 
-// A node whose memory has changed writes right checksums over wrong records.
+// A node with damaged memory writes wrong records, but computes valid checksums for them. ReadOutline must reject such
+// a snapshot whenever Salvage does.
 func TestOutlineFindsWrongRecordsUnderRightChecksums(t *testing.T) {
 	for _, m := range machinesOfEachKind(t) {
 		whole, refused := snapshotBytes(t, m.Snapshot()), 0

@@ -45,7 +45,7 @@ func TestUsheringAgainstModel(t *testing.T) {
 			}
 		}
 
-		c.follower.compare(c.first.Picture())
+		c.feedConsumer.compare(c.first.Picture())
 		return c
 	})
 }
@@ -222,6 +222,8 @@ func (c *comparison) auditLimits(command *dems.Command, before, after halls) {
 		c.auditFollowing(&is, after)
 	}
 
+	// The old capacity must stay if it was below the number of seats on sale (sum). From level 6 on, a fixed capacity
+	// must also stay unless the event gets another plan.
 	isStated := c.first.Level() >= cluster.Level6 && was.Capacity > 0 && !was.CapacityFollows
 	isLimit := was.Capacity < sum || isStated && (is.Plan == was.Plan || is.Plan == "")
 	if isLimit && command.Capacity == 0 && !command.CapacityFollows {

@@ -35,7 +35,7 @@ func TestPlacesAgainstModel(t *testing.T) {
 		c.steps(200)
 		c.propose(c.removalToHeldTarget())
 
-		c.follower.compare(c.first.Picture())
+		c.feedConsumer.compare(c.first.Picture())
 		return c
 	})
 }
@@ -55,7 +55,8 @@ func (c *comparison) watchTickets() {
 	}
 }
 
-// pastAnswer is what a picture has to answer, however old it is.
+// pastAnswer is a read of a Picture, with the result that the model had when the picture was taken. Later entries must
+// not change it.
 type pastAnswer struct {
 	picture *Picture
 	browse  dems.Browse

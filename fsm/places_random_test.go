@@ -87,7 +87,8 @@ func (c *comparison) conditionOn(command dems.Command) dems.Precondition {
 	})
 }
 
-// oftenWithPlaces returns an item that often picks places, mostly among the free ones and those that it has.
+// oftenWithPlaces returns item, a third of the time with specific numbered seats. Most of those are free, or already
+// belong to item.
 func (c *comparison) oftenWithPlaces(item dems.Item) dems.Item {
 	own, hall := naive.Names(item.Places), c.model.state.Hall(item.Event)
 	item.Places, item.Apart = "", c.oneIn(4)
@@ -139,7 +140,8 @@ func (c *comparison) allPlans() (commands []dems.Command) {
 	return c.timed(commands)
 }
 
-// removalToHeldTarget returns commands that remove an event whose guest holds a seat of the target. That is seldom drawn.
+// removalToHeldTarget returns commands that remove an event whose guest holds a seat of the target. The random commands
+// seldom reach that case.
 func (c *comparison) removalToHeldTarget() []dems.Command {
 	const removed, target = "seminar/TORM030821", "seminar/TORA030821"
 	return c.timed([]dems.Command{

@@ -36,7 +36,7 @@ func (m *modelMachine) waitlist(event dems.EventKey) []dems.Wait {
 	return filter(m.all().Waits, func(w *dems.Wait) bool { return w.Event == event })
 }
 
-// orderIn returns an order. One that does not exist has only its name.
+// orderIn returns an order. If it does not exist, only Customer and ID are set.
 func orderIn(s model.State, customer dems.UserID, id string) dems.Order {
 	return *cmp.Or(readAsManager(s, orderQuery(customer, id)).Order, &dems.Order{Customer: customer, ID: id})
 }
@@ -86,7 +86,7 @@ func filter[T any](list []T, wanted func(*T) bool) (some []T) {
 	return some
 }
 
-// distinct returns what the elements of a list give, each value where it first appears.
+// distinct returns the results of value for the elements of list, in order and without duplicates.
 func distinct[T any, V comparable](list []T, value func(T) V) (values []V) {
 	for _, element := range list {
 		if v := value(element); !slices.Contains(values, v) {
@@ -135,7 +135,8 @@ func (m *modelMachine) lastsInto(e dems.EventView, day dems.Date) bool {
 	return lastDay(e) >= day.String()
 }
 
-// mentions reports whether the title or the venue has a query. It knows the words of the tests only.
+// mentions reports whether the title or the venue in d matches query. It handles only the accents and punctuation that
+// these tests use.
 func (m *modelMachine) mentions(d dems.Details, query string) bool {
 	has := func(text string) bool { return strings.Contains(strings.ToUpper(text), strings.ToUpper(query)) }
 	if query == "" || has(d.Title) || has(d.Venue) {
@@ -149,7 +150,7 @@ func (m *modelMachine) mentions(d dems.Details, query string) bool {
 	return m.has(feature.LooseSearch) && !slices.ContainsFunc(strings.Fields(plain(query)), isMissing)
 }
 
-// browse returns a page of events and the first one of the next page. After is the last event of the page before, as it
+// browse returns a page of events and the first one of the next page. after is the last event of the page before, as it
 // was then, or the zero view.
 func (m *modelMachine) browse(b dems.Browse, after dems.EventView) []dems.EventView {
 	ofType := dems.EventKey{Type: b.Type, TypeName: b.TypeName}.TypeString()

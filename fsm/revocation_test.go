@@ -39,9 +39,9 @@ func (h *harness) revoked() string {
 	return text
 }
 
-// TestRevocationsOutlastRevokedCredentials shows that a revocation is kept until nothing that it
-// declares void can be valid, and a day longer. That is 90 + 1 days for the tokens of users and operators, and 730 + 1
-// days for the certificates of servers.
+// TestRevocationsOutlastRevokedCredentials shows that a revocation is kept until all the credentials that it revokes
+// have expired, and a day longer. That is 90 + 1 days for the tokens of users and operators, and 730 + 1 days for the
+// certificates of servers.
 func TestRevocationsOutlastRevokedCredentials(t *testing.T) {
 	h := newHarness(t)
 	for _, step := range []struct {

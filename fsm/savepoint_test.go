@@ -80,7 +80,8 @@ func TestRestoredSavepointLeavesSnapshotsAlone(t *testing.T) {
 		written[later] = snapshotBytes(t, later)
 
 		var err error
-		if h.machine, err = saved.Restore(); err != nil {
+		h.machine, err = saved.Restore()
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -15,8 +15,8 @@ import (
 
 var scaleCustomers = flag.Int("customers", 200_000, "customers in the larger state of BenchmarkScale, as in 5000000")
 
-// programme is a state with own IDs: a customer for each booking, and an event for ten of them. Every day has
-// equally many events, so a larger programme covers more days.
+// programme is a large state with custom IDs. It has one booking for each customer, and one event for every ten
+// customers. Every day has equally many events, so a larger programme covers more days.
 type programme struct {
 	workload
 	machine   *Machine
@@ -36,10 +36,12 @@ func (p *programme) event(i int) dems.EventKey {
 	return dems.KeyOf(fmt.Sprint("type", i%programmeTypes), id)
 }
 
-// bookingOf returns a booking by a customer of an event, or of one next to it in the customer's city.
+// bookingOf returns a booking for the customer with that number. It is for an event in the customer's city whose number
+// is close to event, so the monthly limit never applies.
 func (p *programme) bookingOf(customer, event int) dems.Command {
 	city := customer % len(p.cities)
-	// Events take turns among the cities. Round down to the start of a full turn, and then pick the customer's city.
+	// Event i is in the city i % len(p.cities). So round down to a multiple of that length, and add the customer's
+	// city.
 	event = min(event, p.events()-len(p.cities))/len(p.cities)*len(p.cities) + city
 
 	by := dems.UserID{City: p.cities[city].City, Role: dems.Customer, Name: strconv.Itoa(10_000_000 + customer)}

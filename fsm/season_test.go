@@ -39,7 +39,7 @@ func TestSeasonsAgainstModel(t *testing.T) {
 				c.pauseAndResumeWaitlist(round / 8)
 			}
 		}
-		c.follower.compare(c.first.Picture())
+		c.feedConsumer.compare(c.first.Picture())
 		return c
 	})
 }

@@ -194,7 +194,8 @@ func TestStoredResultsAreBounded(t *testing.T) {
 	}
 }
 
-// TestResultsOfOneBatchAreBounded shows that what is refused for its size was not executed.
+// TestResultsOfOneBatchAreBounded fills a batch's results to their size limit. The next command must be rejected
+// without being executed, so that it can be retried.
 func TestResultsOfOneBatchAreBounded(t *testing.T) {
 	h := newHarness(t)
 	h.machine.limits.resultBytes = 30 // one result has 15

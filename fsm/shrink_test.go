@@ -20,7 +20,7 @@ type memoryTest struct {
 
 const memoryTestRecords = 20_000
 
-// each applies a command for each number below a count.
+// each applies command(i) for each i below count.
 func (s *memoryTest) each(count int, command func(int) dems.Command) {
 	var batch []dems.Command
 	for i := range count {

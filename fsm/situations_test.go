@@ -54,7 +54,7 @@ func runComparisons(t *testing.T, least minSeeds, wanted []string, play func(t *
 	}
 	_ = first.Wait()
 
-	for ; finished == seeds; seeds++ { // else one has failed, or -run has left some out
+	for ; finished == seeds; seeds++ { // stop if a seed has failed, or -run has skipped one
 		wanted = slices.DeleteFunc(wanted, func(what string) bool { return happened[what] > 0 })
 		if len(wanted) == 0 {
 			break

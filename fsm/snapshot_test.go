@@ -310,7 +310,7 @@ func TestReadAndWriteErrorsArePassedOn(t *testing.T) {
 	}
 }
 
-// limitedWriter takes so many bytes and then fails.
+// limitedWriter accepts left bytes, and then fails with err.
 type limitedWriter struct {
 	left int
 	err  error

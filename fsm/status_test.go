@@ -380,8 +380,8 @@ func TestReportsEraseNoConviction(t *testing.T) {
 	h.report(cluster.NoMajorityIncident) // which checks the invariants, too
 }
 
-// TestACommandFromTheFutureQuarantinesNobody has a front end whose clock is a month ahead. Later
-// removals count as being as far apart as they are.
+// TestACommandFromTheFutureQuarantinesNobody has a front end whose clock is a month ahead. If its command advanced the
+// log time, that time would then stand still, and later removals would all seem to be within one hour.
 func TestACommandFromTheFutureQuarantinesNobody(t *testing.T) {
 	h := newHarness(t)
 	h.configure("n1 n2 n3")

@@ -49,7 +49,7 @@ func TestTicketTypesAgainstModel(t *testing.T) {
 				c.happened["a type stays through a backup"]++
 			}
 		}
-		c.follower.compare(c.first.Picture())
+		c.feedConsumer.compare(c.first.Picture())
 		return c
 	})
 }

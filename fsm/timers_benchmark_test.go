@@ -17,7 +17,8 @@ func (w *workload) change(b testing.TB, m *Machine, change cluster.Change) {
 // crowd is how many customers hold a seat or wait in the benchmarks below.
 const crowd = 100_000
 
-// crowded returns a machine that has applied commands, and then a copy of each for every customer of the crowd.
+// crowded returns a machine that has applied commands, followed by crowd copies of the command each, every one from
+// another customer.
 func crowded(b *testing.B, each dems.Command, commands ...dems.Command) (*Machine, *workload) {
 	m, w := New(dems.DefaultCities()), newWorkload(withoutKeys)
 	w.level2 = true
@@ -48,7 +49,8 @@ func crowded(b *testing.B, each dems.Command, commands ...dems.Command) (*Machin
 	return m, w
 }
 
-// BenchmarkDue reports how long the entries take that end 100,000 holds at once, or a list of as many.
+// BenchmarkDue measures the entries that handle 100,000 holds that expire at the same moment, or close a waiting list
+// of that length.
 func BenchmarkDue(b *testing.B) {
 	// The first command is the one that the crowd sends, and the others prepare the event.
 	for name, commands := range map[string][]dems.Command{

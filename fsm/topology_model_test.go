@@ -9,8 +9,8 @@ import (
 	"dems/cluster"
 )
 
-// topologyModel implements the rules of level 2 a second time, on top of the model of statuses. It
-// shares no code with the machine.
+// topologyModel is a second implementation of the rules for raising the level and for changing nodes and cities, with
+// which TestTopologyAgainstModel compares the machine. It builds on clusterModel, and shares no code with the machine.
 type topologyModel struct {
 	*clusterModel
 	raised      bool
@@ -53,8 +53,8 @@ func (m *topologyModel) topology() cluster.Topology {
 	return t
 }
 
-// order applies a change and reports whether it is accepted.
-func (m *topologyModel) order(change cluster.Change) bool {
+// apply applies change, and reports whether it is accepted.
+func (m *topologyModel) apply(change cluster.Change) bool {
 	switch {
 	case change.Kind == cluster.Raise:
 		return m.raise(change)
@@ -63,7 +63,7 @@ func (m *topologyModel) order(change cluster.Change) bool {
 	case change.Kind == cluster.PutNode:
 		return m.put(change.Node, change.Address)
 	case change.Kind == cluster.RemoveNode:
-		return m.dismiss(change.Node)
+		return m.beginRemoval(change.Node)
 	}
 
 	// What remains is PutCity. These checks cover the invalid names that nextChange generates.
@@ -122,8 +122,8 @@ func (m *topologyModel) put(id cluster.NodeID, address string) bool {
 	return true
 }
 
-// dismiss starts to remove a node, and reports whether that is accepted. The last joined node can't be removed.
-func (m *topologyModel) dismiss(id cluster.NodeID) bool {
+// beginRemoval starts to remove a node, and reports whether that is accepted. The last joined node can't be removed.
+func (m *topologyModel) beginRemoval(id cluster.NodeID) bool {
 	othersJoined := false
 	for other, site := range m.sites {
 		othersJoined = othersJoined || other != id && site.Phase == "joined"

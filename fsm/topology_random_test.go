@@ -122,11 +122,11 @@ func (c *topologyComparison) nextChange() cluster.Change {
 	return change
 }
 
-// change orders a change, and reports whether it has an effect by the model.
+// change applies a random change, and reports whether it has altered the model's topology.
 func (c *topologyComparison) change() bool {
 	entry := &cluster.Entry{Kind: cluster.ChangeEntry, Change: c.nextChange()}
 	before := c.want.topology()
-	accepted := c.want.order(entry.Change)
+	accepted := c.want.apply(entry.Change)
 	after := c.want.topology()
 
 	changed := !before.Equal(&after)
@@ -188,7 +188,7 @@ func (c *topologyComparison) book(city string) {
 	}
 }
 
-// compare compares the machine with the model. Index is that of the last entry that changed the topology.
+// compare compares the machine with the model. index is that of the last entry that changed the topology.
 func (c *topologyComparison) compare(before *cluster.Topology, index uint64) {
 	got, want := c.first.Topology(), c.want.topology()
 	want.Index = index
@@ -223,7 +223,8 @@ func (c *topologyComparison) compare(before *cluster.Topology, index uint64) {
 	}
 }
 
-// restore restores the second machine as a node does that knows only the first cities.
+// restore replaces the second machine with one that is restored from a snapshot. It is configured with only the default
+// cities, so the added ones must come from the snapshot.
 func (c *topologyComparison) restore() {
 	written := snapshotBytes(c.t, c.first.Snapshot())
 	restored, err := Restore(bytes.NewReader(written), dems.DefaultCities())

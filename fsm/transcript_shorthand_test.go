@@ -19,9 +19,9 @@ import (
 //	wait 1m                                         lets time pass, so that holds can expire
 //	export
 //
-// The users are manager, shop, door, stranger (a manager of another city), and customers by name.
-// A new event has a date and allows ten seats a customer.
-// An outcome has the answer, and below it what the history notes. #7 is a ticket, and #7! one that is checked in.
+// The users are manager, shop, door, stranger (a manager of another city), and customers by name. A new event has a
+// date and allows ten seats a customer. Each step prints its result, and below that what it has added to the history.
+// #7 is a ticket, and #7! one that is checked in.
 func (s *transcript) shorthandStep(words []string) {
 	switch words[0] {
 	case "wait":

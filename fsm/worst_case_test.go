@@ -32,7 +32,8 @@ type scene struct {
 	steps []worstStep
 }
 
-// A worstStep is one entry: a command, a change, or else the time an hour later.
+// A worstStep is one entry to measure: a command, an operator's change or, if both are zero, a TimeEntry that advances
+// the time by an hour.
 type worstStep struct {
 	name      string
 	before    []dems.Command // these are not measured
@@ -72,7 +73,7 @@ func (s *stage) ok(commands ...dems.Command) {
 	}
 }
 
-// each is ok for the commands with the numbers below count.
+// each applies command(i) for each i below count. All must succeed.
 func (s *stage) each(count int, command func(i int) dems.Command) {
 	commands := make([]dems.Command, count)
 	for i := range commands {

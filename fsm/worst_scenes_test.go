@@ -138,7 +138,7 @@ func chequeredHall() scene {
 	}
 }
 
-// fullStadium has the largest plan, with a guest on each place who has come in.
+// fullStadium has the largest plan, with a checked-in guest on every seat.
 func fullStadium() scene {
 	const guests = dems.MaxPlaces
 	atDoor := func(op dems.Op, ticket int) dems.Command {
@@ -190,7 +190,8 @@ func largestEvent() scene {
 	}
 }
 
-// largestOrder has parties in halls that are one row of single chairs.
+// largestOrder measures orders with the most items and seats. Its plan is one row with an aisle after every seat, so
+// every party has to be split.
 func largestOrder() scene {
 	order := func(holdSeconds uint32, seats int) dems.Command {
 		var items string

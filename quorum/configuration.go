@@ -9,7 +9,8 @@ import (
 )
 
 // A front end has no Raft log, so it derives the members and the leader from the statuses that it polls from the nodes.
-// Any one of those may be outdated or wrong. "This server" in this file is the one that polls.
+// Any one of those may be outdated or wrong. "This server" in this file is the one that polls: a front end, or a node
+// that assesses the health of its cluster.
 
 // leaderMemory is how long Leader avoids a node after Peer.Failed, unless a majority reports it as the leader.
 const leaderMemory = 5 * time.Second

@@ -10,22 +10,22 @@ import (
 	"dems/internal/oracle/ledger"
 )
 
-// follower is a consumer of the change feed, not a Raft follower. It rebuilds the state in two ledgers: whole starts
-// with the export at the first raise, and recent with the export at the last comparison. A ledger also checks the
-// booking rules after every change.
-type follower struct {
+// feedConsumer checks that the change feed is complete. From the changes alone, it rebuilds the state in two ledgers:
+// whole starts with the export at the first raise, and recent with the export at the last comparison. A ledger also
+// checks the booking rules after every change.
+type feedConsumer struct {
 	t             testing.TB
 	whole, recent *ledger.Ledger
 	limit         *int // the monthly limit, or nil for none
 }
 
-func newFollower(t testing.TB, from *Picture) *follower {
-	f := &follower{t: t, limit: dems.DefaultSettings().MonthlyLimit}
+func newFeedConsumer(t testing.TB, from *Picture) *feedConsumer {
+	f := &feedConsumer{t: t, limit: dems.DefaultSettings().MonthlyLimit}
 	f.whole, f.recent = f.load(from), f.load(from)
 	return f
 }
 
-func (f *follower) load(from *Picture) *ledger.Ledger {
+func (f *feedConsumer) load(from *Picture) *ledger.Ledger {
 	f.t.Helper()
 	l, err := ledger.New(from.LastChange(), slices.Collect(from.Export(allCities)))
 	if err != nil {
@@ -36,13 +36,13 @@ func (f *follower) load(from *Picture) *ledger.Ledger {
 	return l
 }
 
-func (f *follower) setLimit(limit *int) {
+func (f *feedConsumer) setLimit(limit *int) {
 	f.limit = limit
 	f.whole.SetMonthlyLimit(limit)
 	f.recent.SetMonthlyLimit(limit)
 }
 
-func (f *follower) setTime(now time.Time, settings dems.Settings, level uint8) {
+func (f *feedConsumer) setTime(now time.Time, settings dems.Settings, level uint8) {
 	for _, l := range []*ledger.Ledger{f.whole, f.recent} {
 		l.SetTime(now, settings.ClosesWhenOver())
 		l.SetClosesAtEnd(settings.ClosesAtEnd())
@@ -50,7 +50,7 @@ func (f *follower) setTime(now time.Time, settings dems.Settings, level uint8) {
 	}
 }
 
-func (f *follower) follow(fact *cluster.Fact) {
+func (f *feedConsumer) follow(fact *cluster.Fact) {
 	f.t.Helper()
 	change, isChange := fact.Change()
 	if !isChange {
@@ -65,7 +65,7 @@ func (f *follower) follow(fact *cluster.Fact) {
 }
 
 // compare compares both ledgers with the export of a picture, and lets the recent one begin there.
-func (f *follower) compare(p *Picture) {
+func (f *feedConsumer) compare(p *Picture) {
 	f.t.Helper()
 	export := slices.Collect(p.Export(allCities))
 	for _, l := range []*ledger.Ledger{f.whole, f.recent} {
