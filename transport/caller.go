@@ -18,6 +18,8 @@ type caller struct {
 	issued time.Time     // when its certificate was issued
 	level  cluster.Level // the highest feature level that both ends support
 	called *Endpoint     // the local endpoint; set only in the context of a call
+
+	procedure string // the procedure that it has called; set only in the context of a call
 }
 
 // subject returns the name under which the server's certificates can be revoked, such as node/n1.

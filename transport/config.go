@@ -20,7 +20,7 @@ type Config struct {
 	// Other kinds of socket, such as those of a simulated network, may need two more methods. ResolveAddr(address
 	// string) (net.Addr, error) is required if their addresses are not UDP addresses. OpenPort() (net.PacketConn,
 	// error) opens a second socket on the same host, from which the endpoint dials a node that it cannot reach from the
-	// first.
+	// first, or injects a network fault.
 	PacketConn net.PacketConn
 	// Resolve returns the address of a node, as HOST:PORT. Peer and RaftLayer need it. The endpoint rejects Raft
 	// streams from nodes for which it returns false. Endpoint.SetCluster overrides it.

@@ -80,12 +80,13 @@ func (c *connection) dead() bool {
 // connector maintains one connection to one node. It dials on demand, when a caller needs a connection and none is
 // open. Concurrent callers wait for the same dial.
 type connector struct {
-	endpoint *Endpoint
-	node     cluster.NodeID // the node that must be at the other end; "" accepts any node
-	address  func() ([]string, error)
-	ctx      context.Context // cancelling it closes the connection
-	cancel   context.CancelFunc
-	isVisit  bool // accept revoked and outdated nodes, and dial only once; see Endpoint.Visit
+	endpoint  *Endpoint
+	node      cluster.NodeID // the node that must be at the other end; "" accepts any node
+	address   func() ([]string, error)
+	ctx       context.Context // cancelling it closes the connection
+	cancel    context.CancelFunc
+	isVisit   bool // accept revoked and outdated nodes, and dial only once; see Endpoint.Visit
+	isControl bool // dial a control connection, which has its own port; see impair.go
 
 	mu      sync.Mutex
 	current *connection
@@ -175,6 +176,8 @@ func (c *connector) dial(next *connection, hasFailed bool) {
 	switch {
 	case c.isVisit:
 		next.finish(c.attempt(c.ctx, c.endpoint.transport))
+	case c.isControl:
+		next.finish(c.dialFromNewPort(c.ctx))
 	case hasFailed:
 		next.finish(c.connectOrDetour())
 	default:

@@ -74,9 +74,21 @@ func (c *connector) connectOrDetour() (*quic.Conn, error) {
 	return dialled, err
 }
 
-// detour dials the node from a new port, waits for detourDelay, and returns the connection if it is still open. The
-// port is closed when the connection ends.
+// detour dials the node from a new port, waits for detourDelay, and returns the connection if it is still open.
 func (c *connector) detour(ctx context.Context) (*quic.Conn, error) {
+	dialled, err := c.dialFromNewPort(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !wait.For(ctx, detourDelay) || dialled.Context().Err() != nil {
+		closeConnection(dialled)
+		return nil, errClosed
+	}
+	return dialled, nil
+}
+
+// dialFromNewPort dials the node from a new port, which is closed when the connection ends.
+func (c *connector) dialFromNewPort(ctx context.Context) (*quic.Conn, error) {
 	e := c.endpoint
 	socket, err := openPort(e.config.PacketConn)
 	if err != nil {
@@ -104,11 +116,6 @@ func (c *connector) detour(ctx context.Context) (*quic.Conn, error) {
 	})
 	if !isHeld {
 		release()
-		return nil, errClosed
-	}
-
-	if !wait.For(ctx, detourDelay) || dialled.Context().Err() != nil {
-		closeConnection(dialled)
 		return nil, errClosed
 	}
 	return dialled, nil

@@ -166,7 +166,6 @@ func TestNoDetourEvadesAPartition(t *testing.T) {
 				if err := impaired.Impair(t.Context(), fault); err != nil {
 					t.Fatal(err)
 				}
-				waitForStart()
 				if reaches(t, replica, 19*time.Second) {
 					t.Error("n1 is reached during the partition")
 				}

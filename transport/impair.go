@@ -11,15 +11,73 @@ import (
 
 	"dems/cluster"
 	"dems/internal/peer/ask"
+	"dems/internal/peer/replica"
+	"dems/internal/wait"
+	"dems/transport/faulty"
 )
+
+// A network fault can cut a node off from the front end that injects it, and would then drop its own confirmation. So
+// the front end sends the request on a control connection, which it dials from a new port and uses for nothing else.
+// The node starts the fault before it responds, and exempts only that port. The fault has therefore begun when the
+// response arrives, and QUIC can retransmit the response if it is lost. The node waits for nothing from the caller.
+//
+// Versions before 0.12.0 have no control connections. If either end is that old, the request uses the ordinary
+// connection, and the node postpones the fault by faulty.StartDelay.
+
+// impairProcedure is the same call as InjectProcedure, but tells the node that it is made on a control connection.
+const impairProcedure = "impair"
+
+var impairRPC = command(impairProcedure, faultFields, replica.Server.Inject).withToken()
+
+// nameForGate returns the name that Gate.Admit receives for a call of procedure.
+func nameForGate(procedure string) string {
+	if procedure == impairProcedure {
+		return InjectProcedure
+	}
+	return procedure
+}
+
+// injectNetworkFault injects a partition or a latency, and returns once it has begun.
+func (r *Replica) injectNetworkFault(ctx context.Context, fault cluster.Fault) error {
+	err := r.injectOnControlConnection(ctx, fault)
+	lacksPorts := errors.Is(err, errors.ErrUnsupported) // a simulated socket may be unable to open another port
+	if !isUnknownProcedure(err) && !lacksPorts {
+		return err
+	}
+
+	if _, err := injectRPC.ask(ctx, r, fault); err != nil {
+		return err
+	}
+	wait.For(ctx, faulty.StartDelay) // the node has accepted the fault, even if ctx ends first
+	return nil
+}
+
+func (r *Replica) injectOnControlConnection(ctx context.Context, fault cluster.Fault) error {
+	// The address of r may resolve to several nodes, so dial the one that r is connected to.
+	ordinary, err := r.connector.get(ctx)
+	if err != nil {
+		return cluster.NewReplicaError(cluster.NotApplied, markRejection(err))
+	}
+	address := func() ([]string, error) { return []string{ordinary.quic.RemoteAddr().String()}, nil }
+
+	control := &Replica{endpoint: r.endpoint, connector: newConnector(r.connector.ctx, r.endpoint, ordinary.node, address)}
+	defer control.Close()
+	control.connector.isControl = true
+	control.Expect(r.clusterID())
+
+	_, err = impairRPC.ask(ctx, control, fault)
+	return err
+}
 
 // lookupTimeout bounds looking up the nodes' addresses.
 const lookupTimeout = time.Second
 
 // Impair drops or delays the datagrams between this server and its peers, as fault describes. It replaces any earlier
-// fault of the same kind. The fault takes effect after faulty.StartDelay, so that the caller's response usually gets
-// through. It lasts until fault.Lasts has passed, or until Heal or Close is called. The error's message is meant for
-// the operator.
+// fault of the same kind. The fault lasts until fault.Lasts has passed, or until Heal or Close is called. The error's
+// message is meant for the operator.
+//
+// The fault is in force when Impair returns. A handler of Inject must pass the context of its call, so that the
+// response gets through. If that call has no control connection, the fault begins after faulty.StartDelay instead.
 func (e *Endpoint) Impair(ctx context.Context, fault cluster.Fault) error {
 	if e.network == nil {
 		return errors.New("network faults cannot be injected into this server: it was not started for drills")
@@ -42,6 +100,10 @@ func (e *Endpoint) Impair(ctx context.Context, fault cluster.Fault) error {
 	}
 	nodes := maps.Collect(ask.All(ctx, e.nodes(), addressesOf))
 
+	injector, isRemote := ctx.Value(callerKey{}).(caller)
+	hasControl := injector.procedure == impairProcedure
+	var control faulty.Connection
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for connection, who := range e.connections {
@@ -50,8 +112,16 @@ func (e *Endpoint) Impair(ctx context.Context, fault cluster.Fault) error {
 		if id := cluster.NodeID(who.name); who.role == RoleNode {
 			nodes[id] = append(nodes[id], connection.RemoteAddr())
 		}
+		if hasControl && who.from == injector.from {
+			control = connection
+		}
 	}
-	e.network.Inject(fault, nodes)
+
+	if isRemote && !hasControl {
+		e.network.Inject(fault, nodes)
+	} else {
+		e.network.InjectNow(fault, nodes, control)
+	}
 	return nil
 }
 

@@ -9,19 +9,12 @@ import (
 	"time"
 
 	"dems/cluster"
-	"dems/transport/faulty"
 
 	"github.com/quic-go/quic-go"
 )
 
 // allNodes are the nodes of a lab.
 var allNodes = []cluster.NodeID{"n1", "n2", "n3"}
-
-// waitForStart waits until a fault that was injected has begun.
-func waitForStart() {
-	time.Sleep(faulty.StartDelay)
-	synctest.Wait()
-}
 
 func TestPartitionCutsOffNamedPeers(t *testing.T) {
 	inLab(t, func(t *testing.T, lab *lab) {
@@ -56,7 +49,6 @@ func TestPartitionCutsOffNamedPeers(t *testing.T) {
 			if err := n1.Impair(t.Context(), fault); err != nil {
 				t.Fatal(err)
 			}
-			waitForStart()
 			for name := range callers {
 				if err := try(name); (err != nil) != strings.Contains(test.cut, name) {
 					t.Errorf("%s cut off by %+v: %v", name, fault, err)
@@ -81,7 +73,6 @@ func TestConnectionOutlastsShortPartition(t *testing.T) {
 		if err := n1.Impair(t.Context(), cluster.Fault{Kind: cluster.Partition, Lasts: time.Second}); err != nil {
 			t.Fatal(err)
 		}
-		waitForStart()
 		begin := time.Now()
 		_, err := replica.Propose(t.Context(), []byte("y"))
 		if took := time.Since(begin); err != nil || took < time.Second || took > 1500*time.Millisecond {
@@ -111,7 +102,6 @@ func TestLatency(t *testing.T) {
 		if err := n1.Impair(t.Context(), cluster.Fault{Kind: cluster.Latency, Delay: delay, Peers: []string{cluster.FrontEnds}}); err != nil {
 			t.Fatal(err)
 		}
-		waitForStart()
 		if slow, quick := roundTrip(replica), roundTrip(peer); slow != 2*delay || quick != 0 {
 			t.Errorf("round trips of %v and %v, want %v and 0", slow, quick, 2*delay)
 		}
@@ -122,22 +112,133 @@ func TestLatency(t *testing.T) {
 	})
 }
 
-// TestInjectionIsAnsweredBeforeTheFaultBegins injects a fault that cuts the node off from the
-// caller.
-func TestInjectionIsAnsweredBeforeTheFaultBegins(t *testing.T) {
+// isolation cuts a node off from everybody, including the front end that injects it.
+var isolation = cluster.Fault{Kind: cluster.Partition, Lasts: time.Minute}
+
+// startImpairable starts n1, which calls beforeResponse between injecting a fault and confirming it.
+func (l *lab) startImpairable(beforeResponse func()) *Endpoint {
+	n1 := l.start("n1", Config{Faulty: true, Nodes: allNodes})
+	n1.Serve(&stub{propose: echo, inject: func(ctx context.Context, fault cluster.Fault) error {
+		defer beforeResponse()
+		return n1.Impair(ctx, fault)
+	}})
+	return n1
+}
+
+// responds reports whether a single call of replica succeeds within a second.
+func responds(t *testing.T, replica *Replica) bool {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	_, err := replica.Propose(ctx, []byte("x"))
+	return err == nil
+}
+
+func TestFaultIsConfirmedAndInForce(t *testing.T) {
+	for name, beforeResponse := range map[string]func(*lab){
+		"the node responds immediately": func(*lab) {},
+		"the node stalls":               func(*lab) { time.Sleep(5 * time.Second) },
+		"the response is lost": func(lab *lab) {
+			lab.network.Partition([]string{"n1"}, []string{"fe1", "fe1:1"})
+			time.AfterFunc(400*time.Millisecond, lab.network.Heal)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(t *testing.T, lab *lab) {
+				lab.startImpairable(func() { beforeResponse(lab) })
+				fe1, ports := lab.startOn("fe1", "fe1", Config{})
+				replica := fe1.Peer("n1")
+
+				if err := replica.Inject(t.Context(), isolation); err != nil {
+					t.Fatalf("the partition was not confirmed: %v", err)
+				}
+				if responds(t, replica) {
+					t.Error("n1 responds after it has confirmed the partition")
+				}
+				if open := ports.open.Load(); open != 0 {
+					t.Errorf("%d additional ports are still open", open)
+				}
+			})
+		})
+	}
+}
+
+func TestReusedControlPortIsCutOff(t *testing.T) {
+	inLab(t, func(t *testing.T, lab *lab) {
+		lab.startImpairable(func() {})
+		fe1, _ := lab.startOn("fe1", "fe1", Config{})
+		if err := fe1.Peer("n1").Inject(t.Context(), isolation); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+
+		successor, _ := lab.startOn("fe1:1", "fe1", Config{})
+		if responds(t, successor.Peer("n1")) {
+			t.Error("the port of the closed control connection bypasses the partition")
+		}
+	})
+}
+
+func TestHealBeforeTheConfirmation(t *testing.T) {
+	inLab(t, func(t *testing.T, lab *lab) {
+		n1 := lab.startImpairable(func() { time.Sleep(time.Second) })
+		fe1, _ := lab.startOn("fe1", "fe1", Config{})
+		replica := fe1.Peer("n1")
+		time.AfterFunc(time.Second/2, n1.Heal)
+
+		if err := replica.Inject(t.Context(), isolation); err != nil {
+			t.Fatal(err)
+		}
+		if !responds(t, replica) {
+			t.Error("n1 is cut off by a partition that was healed")
+		}
+	})
+}
+
+// In both cases, the node gets the request that a front end before version 0.12.0 sends.
+func TestInjectionWithoutAControlConnection(t *testing.T) {
+	for name, startFrontEnd := range map[string]func(*lab) *Endpoint{
+		"no port can be opened": func(lab *lab) *Endpoint { return lab.start("fe1", Config{}) },
+		"the node is older": func(lab *lab) *Endpoint {
+			serve := procedures[impairProcedure]
+			delete(procedures, impairProcedure)
+			lab.t.Cleanup(func() { procedures[impairProcedure] = serve })
+			fe1, _ := lab.startOn("fe1", "fe1", Config{})
+			return fe1
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(t *testing.T, lab *lab) {
+				replica := startFrontEnd(lab).Peer("n1")
+				lab.startImpairable(func() {})
+
+				if err := replica.Inject(t.Context(), isolation); err != nil {
+					t.Fatalf("the partition was not confirmed: %v", err)
+				}
+				if responds(t, replica) {
+					t.Error("n1 responds after it has confirmed the partition")
+				}
+			})
+		})
+	}
+}
+
+// injectOnly is a Gate that admits only Inject, like that of a mute node.
+type injectOnly struct{ *stub }
+
+func (injectOnly) Admit(_ context.Context, procedure string) error {
+	if procedure != InjectProcedure {
+		return badRequest("%s is not admitted", procedure)
+	}
+	return nil
+}
+
+func TestGateSeesANetworkFaultAsInject(t *testing.T) {
 	inLab(t, func(t *testing.T, lab *lab) {
 		n1 := lab.start("n1", Config{Faulty: true, Nodes: allNodes})
-		n1.Serve(&stub{inject: n1.Impair})
-		replica := lab.start("fe1", Config{}).Peer("n1")
-		fault := cluster.Fault{Kind: cluster.Partition, Lasts: time.Minute}
-		if err := replica.Inject(t.Context(), fault); err != nil {
+		n1.Serve(injectOnly{&stub{inject: n1.Impair}})
+		fe1, _ := lab.startOn("fe1", "fe1", Config{})
+		if err := fe1.Peer("n1").Inject(t.Context(), isolation); err != nil {
 			t.Error(err)
-		}
-		waitForStart()
-		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-		defer cancel()
-		if err := replica.Inject(ctx, fault); err == nil {
-			t.Error("the node is not cut off")
 		}
 	})
 }
@@ -178,7 +279,7 @@ func TestFaultySocketKeepsBatches(t *testing.T) {
 	if err := node.Impair(t.Context(), cluster.Fault{Kind: cluster.Latency, Delay: 5 * time.Millisecond, Jitter: 5 * time.Millisecond}); err != nil {
 		t.Fatal(err)
 	}
-	for range 20 { // some before the fault begins and some after; reordering must lose nothing
+	for range 20 { // reordering must lose nothing
 		if reply, err := replica.Propose(t.Context(), entry); err != nil || len(reply.Results) != len(entry) {
 			t.Fatal(err)
 		}
@@ -186,11 +287,8 @@ func TestFaultySocketKeepsBatches(t *testing.T) {
 	if err := node.Impair(t.Context(), cluster.Fault{Kind: cluster.Partition, Lasts: cluster.MaxFaultLasts}); err != nil {
 		t.Fatal(err)
 	}
-	err := error(nil)
-	for err == nil {
-		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-		_, err = replica.Propose(ctx, []byte("x"))
-		cancel()
-	}
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	_, err := replica.Propose(ctx, []byte("x"))
 	kind(t, err, cluster.UnknownOutcome)
 }

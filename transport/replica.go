@@ -157,8 +157,12 @@ func (r *Replica) Replace(ctx context.Context, id cluster.NodeID) error {
 
 var injectRPC = command(InjectProcedure, faultFields, replica.Server.Inject).withToken()
 
-// Inject implements cluster.Replica. The durations in fault are truncated to whole milliseconds.
+// Inject implements cluster.Replica. The durations in fault are truncated to whole milliseconds. When it
+// succeeds, the fault has begun.
 func (r *Replica) Inject(ctx context.Context, fault cluster.Fault) error {
+	if fault.Kind.OfNetwork() {
+		return r.injectNetworkFault(ctx, fault)
+	}
 	_, err := injectRPC.ask(ctx, r, fault)
 	return err
 }

@@ -232,6 +232,7 @@ func (e *Endpoint) answerCall(who caller, stream *quic.Stream, called call, requ
 	}
 	if err == nil {
 		who.called = e
+		who.procedure = called.procedure
 		ctx := context.WithValue(stream.Context(), callerKey{}, who)
 		err = e.perform(access.WithBearer(ctx, called.bearer), called, request, send)
 	}
@@ -276,7 +277,7 @@ func (e *Endpoint) perform(
 		defer cancel()
 	}
 	if handler.gate != nil {
-		if err := handler.gate.Admit(ctx, called.procedure); err != nil {
+		if err := handler.gate.Admit(ctx, nameForGate(called.procedure)); err != nil {
 			return err
 		}
 	}

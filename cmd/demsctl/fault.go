@@ -38,7 +38,7 @@ data that wrong-state has altered is repaired only by replacing the node. Five w
 problem in the cluster status for an hour, or until the node is replaced.
 
 A partition always requires --lasts, because "demsctl fault clear" cannot reach a node that is cut
-off from the front ends. Network faults take effect 50 ms after you inject them.`,
+off from the front ends. A fault has already begun when this command returns.`,
 		Example: `  demsctl fault n2 wrong-results --requests 3
   demsctl fault n2 slow --delay 200ms
   demsctl fault n2 partition --peers n1,n3 --direction incoming --lasts 5s

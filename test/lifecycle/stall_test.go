@@ -7,7 +7,6 @@ import (
 	"dems"
 	"dems/cluster"
 	"dems/test/internal/story"
-	"dems/transport/faulty"
 )
 
 // missOnePoll makes a node silent for a little longer than the 300 ms that the leader waits for its status.
@@ -17,7 +16,6 @@ func (s *scenario) missOnePoll(id cluster.NodeID) {
 	if err := s.Node(id).Inject(s.t.Context(), fault); err != nil {
 		s.t.Fatal(err)
 	}
-	time.Sleep(faulty.StartDelay)
 }
 
 func TestRaiseWaitsForAStalledNode(t *testing.T) {

@@ -16,7 +16,6 @@ import (
 	"dems/cluster"
 	"dems/test/internal/harness"
 	"dems/test/testscale"
-	"dems/transport/faulty"
 )
 
 // chaos injects failures that correct nodes suffer, one after the other, while clients write and
@@ -148,7 +147,7 @@ func (c *chaos) cutOff(victim string, fault map[string]any) {
 	duration := time.Duration(50+c.random.IntN(2000)) * time.Millisecond
 	fault["lastsMilliseconds"] = duration.Milliseconds()
 	c.Fault(victim, "partition", fault)
-	<-time.NewTimer(faulty.StartDelay + duration).C
+	<-time.NewTimer(duration).C
 }
 
 // stutter stops a node for short moments, again and again.

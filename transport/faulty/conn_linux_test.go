@@ -1,7 +1,6 @@
 package faulty
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -57,28 +56,9 @@ func onUDP(t *testing.T) (n1 udpConn, n2, frontEnd *net.UDPConn) {
 	return n1, n2, frontEnd
 }
 
-// begin injects a fault and waits until it is in force.
-func begin(t *testing.T, n1 udpConn, n2 net.PacketConn, fault cluster.Fault) {
-	t.Helper()
-	n1.faulty.network.Inject(fault, map[cluster.NodeID][]net.Addr{"n2": {addressOf(n2)}})
-	began := time.Now()
-	await(t, func() bool { return time.Since(began) > StartDelay })
-}
-
-// await waits until holds returns true.
-func await(t *testing.T, holds func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	ticker := time.NewTicker(time.Millisecond)
-	defer ticker.Stop()
-	for !holds() {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			t.Fatal("it does not hold after a minute")
-		}
-	}
+// begin injects a fault into n1.
+func begin(n1 udpConn, n2 net.PacketConn, fault cluster.Fault) {
+	n1.faulty.network.InjectNow(fault, map[cluster.NodeID][]net.Addr{"n2": {addressOf(n2)}}, nil)
 }
 
 // write sends a text as quic-go does.
@@ -145,7 +125,7 @@ func receive(t *testing.T, socket *net.UDPConn) (text string, control []byte) {
 // loopback keeps their order, so a datagram is lost if a later one has arrived without it.
 func TestBatchesWithoutLostDatagrams(t *testing.T) {
 	n1, n2, frontEnd := onUDP(t)
-	begin(t, n1, n2, cluster.Fault{Kind: cluster.Partition, Lasts: time.Minute, Peers: []string{"n2"}})
+	begin(n1, n2, cluster.Fault{Kind: cluster.Partition, Lasts: time.Minute, Peers: []string{"n2"}})
 	var want []string
 	for i := range 100 {
 		write(t, n2, n1, fmt.Sprint("lost ", i))
@@ -177,7 +157,7 @@ func TestBatchesWithoutLostDatagrams(t *testing.T) {
 func TestLateBatches(t *testing.T) {
 	const delay, count = 30 * time.Millisecond, 100
 	n1, n2, _ := onUDP(t)
-	begin(t, n1, n2, cluster.Fault{Kind: cluster.Latency, Delay: delay})
+	begin(n1, n2, cluster.Fault{Kind: cluster.Latency, Delay: delay})
 	var sent []string
 	sending := time.Now()
 	for i := range count {
@@ -236,7 +216,7 @@ func TestControlDataIsKept(t *testing.T) {
 			}
 		}
 		if delay > 0 {
-			begin(t, n1, n2, cluster.Fault{Kind: cluster.Latency, Delay: delay})
+			begin(n1, n2, cluster.Fault{Kind: cluster.Latency, Delay: delay})
 		}
 		mark := control(syscall.IPPROTO_IP, syscall.IP_TOS, []byte{marked})
 		divided := slices.Concat(control(solUDP, udpSegment, binary.NativeEndian.AppendUint16(nil, 1000)), mark)
@@ -261,7 +241,7 @@ func TestControlDataIsKept(t *testing.T) {
 
 func TestReadingBatchesEnds(t *testing.T) {
 	n1, n2, _ := onUDP(t)
-	begin(t, n1, n2, cluster.Fault{Kind: cluster.Latency, Delay: time.Second})
+	begin(n1, n2, cluster.Fault{Kind: cluster.Latency, Delay: time.Second})
 	write(t, n2, n1, "late")
 	_ = n1.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
 	if count, err := n1.ReadBatch(batch(4), 0); count > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {

@@ -7,6 +7,7 @@
 package faulty
 
 import (
+	"context"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -20,8 +21,8 @@ import (
 )
 
 const (
-	// StartDelay is how long after its injection a fault takes effect, so that the response to the request that
-	// injected it still gets through. A server that stalls for longer can lose that response.
+	// StartDelay is how long after Inject a fault takes effect, so that the response to the request that injected it
+	// still gets through. A server that stalls for longer can lose that response. InjectNow has no such risk.
 	StartDelay = 50 * time.Millisecond
 	// maxLateBytes is the maximum total size of the datagrams that are currently being delayed. Additional ones are
 	// dropped, as by a router whose queue is full.
@@ -43,6 +44,13 @@ type timedFault struct {
 	cluster.Fault
 	begin, end time.Time         // if end is zero, the fault lasts until Heal
 	names      map[string]string // maps the key of an address to the ID of the node there
+	exempt     Connection        // is not affected while it is open; may be nil
+}
+
+// Connection is a connection to a peer, such as a *quic.Conn.
+type Connection interface {
+	RemoteAddr() net.Addr
+	Context() context.Context // ends when the connection is closed
 }
 
 // New returns a Network without faults for socket.
@@ -54,7 +62,17 @@ func New(socket net.PacketConn) *Network {
 // StartDelay. nodes must list all nodes of the cluster, with every address that they may send from. A peer at any other
 // address is treated as a front end.
 func (n *Network) Inject(fault cluster.Fault, nodes map[cluster.NodeID][]net.Addr) {
-	timed := timedFault{Fault: fault, begin: time.Now().Add(StartDelay), names: make(map[string]string)}
+	n.add(fault, nodes, time.Now().Add(StartDelay), nil)
+}
+
+// InjectNow is like Inject, but fault is in force when it returns. If exempt is not nil, fault does not apply to its
+// remote address until it is closed. That connection can therefore still confirm the injection.
+func (n *Network) InjectNow(fault cluster.Fault, nodes map[cluster.NodeID][]net.Addr, exempt Connection) {
+	n.add(fault, nodes, time.Now(), exempt)
+}
+
+func (n *Network) add(fault cluster.Fault, nodes map[cluster.NodeID][]net.Addr, begin time.Time, exempt Connection) {
+	timed := timedFault{Fault: fault, begin: begin, names: make(map[string]string), exempt: exempt}
 	if fault.Lasts > 0 {
 		timed.end = timed.begin.Add(fault.Lasts)
 	}
@@ -106,6 +124,12 @@ func (n *Network) Evades(node cluster.NodeID, address net.Addr) bool {
 
 func (f *timedFault) hasEnded(now time.Time) bool { return !f.end.IsZero() && !now.Before(f.end) }
 
+// exempts reports whether addressKey belongs to the exempt connection. Once that is closed, its port may be reused for
+// ordinary traffic.
+func (f *timedFault) exempts(addressKey string) bool {
+	return f.exempt != nil && f.exempt.Context().Err() == nil && key(f.exempt.RemoteAddr()) == addressKey
+}
+
 // effectOn reports whether the faults drop a datagram, and otherwise how long they delay it. address is its sender if
 // direction is Incoming, and its destination otherwise.
 func (n *Network) effectOn(direction cluster.Direction, address net.Addr) (lost bool, delay time.Duration) {
@@ -123,7 +147,8 @@ func (n *Network) effectOn(direction cluster.Direction, address net.Addr) (lost 
 		switch {
 		case now.Before(fault.begin) || fault.hasEnded(now),
 			fault.Direction != cluster.BothWays && fault.Direction != direction,
-			len(fault.Peers) > 0 && !slices.Contains(fault.Peers, name):
+			len(fault.Peers) > 0 && !slices.Contains(fault.Peers, name),
+			fault.exempts(from):
 			// The fault is not in force, or does not apply to this direction or peer.
 		case fault.Kind == cluster.Partition:
 			return true, 0

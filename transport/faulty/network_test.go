@@ -52,13 +52,7 @@ func inLab(t *testing.T, test func(t *testing.T, l *lab)) {
 // nodes are those that a fault can name.
 var nodes = map[cluster.NodeID][]net.Addr{"n1": nil, "n2": {faultnet.Addr("n2")}, "n3": {faultnet.Addr("n3")}}
 
-// inject injects a fault and waits until it has begun.
-func (l *lab) inject(fault cluster.Fault) {
-	l.t.Helper()
-	l.network.Inject(fault, nodes)
-	time.Sleep(StartDelay)
-	synctest.Wait()
-}
+func (l *lab) inject(fault cluster.Fault) { l.network.InjectNow(fault, nodes, nil) }
 
 func (l *lab) send(from, to, text string) {
 	l.t.Helper()
