@@ -131,8 +131,6 @@ func TestBrokenInvariants(t *testing.T) {
 		{"a fault cannot be injected", "slow-network",
 			func(w *fakeCluster, _ *drill) { w.failures["latency"] = errors.New("no such fault") },
 			"latency at n3: no such fault", []invariant{notDone}},
-		{"no partition is confirmed", "partition", func(w *fakeCluster, _ *drill) { w.unconfirmed = maxCutAttempts },
-			"the response was lost", []invariant{notDone}},
 		{"a process cannot be killed", "leader-kill",
 			func(w *fakeCluster, _ *drill) { w.failures["kill"] = errors.New("not permitted") },
 			"leader-kill, round 1: not permitted", []invariant{notDone}},
@@ -214,24 +212,6 @@ func TestUnconfirmedTransferCountsOnceTheNodeLeads(t *testing.T) {
 	})
 
 	expectPassed(t, r, 1)
-}
-
-func TestUnconfirmedPartitionIsRepeated(t *testing.T) {
-	r, w := play(t, 3, Config{Scenario: "partition", Rounds: 1}, func(w *fakeCluster, _ *drill) { w.unconfirmed = 1 })
-
-	expectPassed(t, r, 1)
-	// The first partition has made n2 the leader.
-	want := []string{"partition n1 both frontends,n2,n3", "partition n2 both frontends,n1,n3"}
-	got := slices.DeleteFunc(w.scenarioActions(), func(what string) bool { return !strings.HasPrefix(what, "partition") })
-	if !slices.Equal(got, want) {
-		t.Errorf("the partitions are %q, want %q", got, want)
-	}
-	if round := r.Rounds[0]; round.Node != "n2" || round.RepairMS == 0 {
-		t.Errorf("the report has %+v, want the repair of n2", round)
-	}
-	if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "n1") {
-		t.Errorf("the notes are %q, want one about n1", r.Notes)
-	}
 }
 
 func TestDrillEndsAfterThreeFailedRounds(t *testing.T) {

@@ -72,8 +72,6 @@ type fakeCluster struct {
 	timers    []*time.Timer              // see after
 	settleErr error                      // result of Settle
 	servesErr error                      // result of Serves
-
-	unconfirmed int // how many more partitions take effect, but lose their response
 }
 
 func newFakeCluster(t *testing.T, nodes int) *fakeCluster {
@@ -275,10 +273,6 @@ func (w *fakeCluster) InjectFault(_ context.Context, id cluster.NodeID, fault cl
 			}
 		})
 		w.after(fault.Lasts, func() { a.cut = false })
-		if w.unconfirmed > 0 {
-			w.unconfirmed--
-			return nil, &client.Error{Code: dems.Indeterminate, Detail: "the response was lost"}
-		}
 	}
 	return &client.Injected{}, nil
 }

@@ -2,7 +2,6 @@ package drill
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -114,30 +113,9 @@ const (
 	longestCut  = time.Minute     // other partitions expire after this, in case the drill is killed
 	slowTime    = 2 * time.Second // the minimum length of a network delay
 	longestSlow = time.Minute
-
-	maxCutAttempts = 5 // per round
 )
 
-var errUnconfirmed = errors.New("the node did not confirm the partition")
-
-// partition runs a round of that scenario. On a busy node, the partition can begin before the node has confirmed it, and
-// then drops the confirmation. The drill cannot tell this from a request that never arrived, so it starts the round again.
 func partition(ctx context.Context, r *round) error {
-	for attempt := 1; ; attempt++ {
-		err := r.partitionOnce(ctx)
-		if !errors.Is(err, errUnconfirmed) || attempt == maxCutAttempts {
-			return err
-		}
-
-		r.note("Round %d of %s was repeated, because %s did not confirm the fault in time. The round's figures omit that "+
-			"attempt, which began at %.1f s.", r.Number, r.Scenario, r.Node, r.At)
-		if err := inOrder(ctx, pause(cutTime), r.endFaults, r.awaitWhole); err != nil {
-			return err
-		}
-	}
-}
-
-func (r *round) partitionOnce(ctx context.Context) error {
 	leader, others := r.leader(), []string{}
 	for _, id := range r.Target.Nodes() {
 		if id != leader {
@@ -165,13 +143,10 @@ func (r *round) cut(ctx context.Context, what string, direction cluster.Directio
 	r.breaks(leader, what)
 	fault := cluster.Fault{Kind: cluster.Partition, Lasts: cutTime, Direction: direction, Peers: peers}
 	err := inOrder(ctx, r.inject(fault, leader), pause(cutTime))
-	if dems.CodeOf(err) == dems.Indeterminate {
-		return fmt.Errorf("%w: %w", errUnconfirmed, err)
-	}
+	r.healed()
 	if err != nil {
 		return err
 	}
-	r.healed()
 	return inOrder(ctx, r.awaitAnswers, r.awaitRepaired)
 }
 

@@ -10,7 +10,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -136,13 +135,7 @@ func (c *Cluster) Fault(node, kind string, more ...map[string]any) time.Time {
 		maps.Copy(body, fields)
 	}
 	begin := time.Now()
-	err := c.trySend(http.MethodPost, "/v1/faults", body)
-	if err != nil && body["kind"] == "partition" && strings.Contains(err.Error(), `"code":"indeterminate"`) {
-		// A partition can drop its own confirmation. One that outlasts the request then shows the node as down.
-		c.WaitDown(node)
-	} else if err != nil {
-		c.T.Fatalf("inject %v: %v", body, err)
-	}
+	c.MustSend(http.MethodPost, "/v1/faults", body)
 	return begin
 }
 
