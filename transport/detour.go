@@ -53,7 +53,8 @@ func (c *connector) connectOrDetour() (*quic.Conn, error) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		if detour, _ = c.detour(ctx); detour != nil {
+		detour, _ = c.detour(ctx)
+		if detour != nil {
 			cancel()
 		}
 	}()

@@ -85,7 +85,9 @@ func (s *directSocket) ReadBatch(messages []ipv4.Message, flags int) (int, error
 
 	for i := range count {
 		m, header := &messages[i], &s.headers[i]
-		m.N, m.NN, m.Flags = int(header.size), int(header.Controllen), int(header.Flags)
+		m.N = int(header.size)
+		m.NN = int(header.Controllen)
+		m.Flags = int(header.Flags)
 		m.Addr = s.decode(&s.senders[i])
 	}
 	return int(count), nil

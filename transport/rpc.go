@@ -425,7 +425,8 @@ func readReply[A any](frame []byte, from cluster.NodeID, reply *A, fields func(*
 	message := cluster.NewReader(frame)
 	message.Sender = from
 	kind, failure := uint8(failureFrame), new(cluster.ReplicaError)
-	if cluster.Byte(message, &kind); kind == replyFrame {
+	cluster.Byte(message, &kind)
+	if kind == replyFrame {
 		fields(message, reply)
 	} else {
 		message.Check(kind == failureFrame, "a frame of an unknown kind")

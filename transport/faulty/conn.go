@@ -124,7 +124,8 @@ func (c *conn) ReadBatch(messages []ipv4.Message, flags int) (int, error) {
 			}
 			return 0, err
 		}
-		if count = c.applyIncomingFaults(messages[:count]); count > 0 {
+		count = c.applyIncomingFaults(messages[:count])
+		if count > 0 {
 			return count, nil
 		}
 	}
