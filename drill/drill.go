@@ -274,7 +274,8 @@ func (d *drill) recover(ctx context.Context, r *round, err error) error {
 		broken = late.of
 	}
 	d.found[broken].Break("%s, round %d: %v", r.Scenario, r.Number, err)
-	if d.failed++; d.failed == maxFailed {
+	d.failed++
+	if d.failed == maxFailed {
 		return fmt.Errorf("%d rounds in a row failed, the last one with: %w", maxFailed, err)
 	}
 	d.does("waiting until every node is healthy again")

@@ -95,7 +95,9 @@ func (r *round) breaks(id cluster.NodeID, what string) {
 	}
 	r.watch.read(func(o *observation) { r.since = max(o.last, o.applied()) })
 	r.at, r.led = r.recorder.Elapsed(), id == r.leader()
-	r.Node, r.What, r.At = string(id), what, r.at.Seconds()
+	r.Node = string(id)
+	r.What = what
+	r.At = r.at.Seconds()
 	r.does("%s", what)
 }
 
@@ -172,7 +174,8 @@ func (r *round) awaitIncident(ctx context.Context, limit time.Duration, broken i
 	}
 	err = r.watch.await(ctx, limit, broken, what, func(o *observation) string {
 		var happened bool
-		if found, happened = o.incident(kind, about, r.since); !happened {
+		found, happened = o.incident(kind, about, r.since)
+		if !happened {
 			return "no such incident was recorded"
 		}
 		return ""

@@ -22,7 +22,9 @@ func Read(r io.Reader) ([]Operation, error) {
 
 	var operations []Operation
 	var head legacyHead
-	decode, line, last := decodeOperation, 1, uint64(0)
+	decode := decodeOperation
+	line := 1
+	last := uint64(0)
 	for ; lines.Scan(); line++ {
 		if line == 1 && head.decode(lines.Bytes()) {
 			decode = decodeLegacyOperation

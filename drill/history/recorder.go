@@ -49,7 +49,10 @@ func (r *Recorder) begin(o Operation) *Pending {
 	r.counts.Tried++
 	now := time.Now()
 	call := now.Sub(r.began)
-	o.Number, o.Call, o.Return, o.Sent = r.counts.Tried, call, call, now.UTC()
+	o.Number = r.counts.Tried
+	o.Call = call
+	o.Return = call
+	o.Sent = now.UTC()
 	p := &Pending{recorder: r, Operation: o}
 	r.pending = append(r.pending, p)
 	return p
@@ -70,7 +73,10 @@ func (p *Pending) Settle(outcome Outcome, result dems.Result, err error) {
 			outcome = Unknown
 		}
 	}
-	p.Outcome, p.Return, p.Result, p.Error = outcome, r.Elapsed(), result, errorText(err)
+	p.Outcome = outcome
+	p.Return = r.Elapsed()
+	p.Result = result
+	p.Error = errorText(err)
 	*r.counts.of(&p.Operation)++
 }
 
@@ -100,7 +106,9 @@ func (r *Recorder) Operations() []Operation {
 	for i, p := range r.pending {
 		operations[i] = p.Operation
 		if o := &operations[i]; o.Outcome == "" {
-			o.Outcome, o.Return, o.Error = Unknown, now, "there was no answer yet"
+			o.Outcome = Unknown
+			o.Return = now
+			o.Error = "there was no answer yet"
 		}
 	}
 	return operations

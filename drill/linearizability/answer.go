@@ -83,7 +83,9 @@ func sameSeats(a, b *dems.Result) bool {
 	}
 
 	sameAffected := func(a, b dems.Affected) bool {
-		a.Tickets, a.Revision, a.Used = b.Tickets, b.Revision, b.Used
+		a.Tickets = b.Tickets
+		a.Revision = b.Revision
+		a.Used = b.Used
 		a.Party, b.Party = predicted(a.Party), predicted(b.Party)
 		return a == b
 	}
@@ -170,7 +172,9 @@ func sameView(a, b dems.EventView, withDescription bool) bool {
 
 	sameCategories := a.ByCategory == b.ByCategory ||
 		a.ByCategory != nil && b.ByCategory != nil && slices.Equal(*a.ByCategory, *b.ByCategory)
-	a.Revision, a.Details, a.ByCategory = b.Revision, b.Details, b.ByCategory
+	a.Revision = b.Revision
+	a.Details = b.Details
+	a.ByCategory = b.ByCategory
 	return a == b && first == second && sameCategories
 }
 

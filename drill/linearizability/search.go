@@ -91,7 +91,8 @@ func newSearch(ctx context.Context, operations []history.Operation, alongLog boo
 		if o.Outcome == history.Answered {
 			o.latest = o.Sent.Add(o.Return - o.Call).UnixMilli()
 			s.answered++
-			if o.ordered = o.Command.Op.Mutates() && o.Result.Sequence != 0; o.ordered {
+			o.ordered = o.Command.Op.Mutates() && o.Result.Sequence != 0
+			if o.ordered {
 				sequences = append(sequences, o.Result.Sequence)
 			}
 		}

@@ -61,7 +61,9 @@ func (s *stage) order(p *pair) dems.Command {
 	turn, available := p.first.turns.Add(1)-1, min(s.customers, dems.MaxCapacity/seatsOfItem)
 
 	command := s.command(dems.PutOrder, p.first, turn%available)
-	command.Event, command.OrderID, command.Items = dems.EventKey{}, p.orderID, &p.items
+	command.Event = dems.EventKey{}
+	command.OrderID = p.orderID
+	command.Items = &p.items
 	if turn/available%2 == 1 {
 		command.Op, command.Items = dems.CancelOrder, nil
 	}

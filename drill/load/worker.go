@@ -133,7 +133,9 @@ func (w *worker) do(ctx context.Context, c *dems.Command) dems.Code {
 // request returns an operation as it is sent. It fails if there is no token.
 func (w *worker) request(c *dems.Command) (*http.Request, error) {
 	front := strings.TrimRight(w.Endpoints[w.endpoint], "/")
-	method, to, body := http.MethodGet, front+"/v1/customers/"+c.Customer.String()+"/bookings", ""
+	method := http.MethodGet
+	to := front + "/v1/customers/" + c.Customer.String() + "/bookings"
+	body := ""
 	switch c.Op {
 	case dems.BookEvent:
 		method, body = http.MethodPost, fmt.Sprintf(`{"eventType":%q,"eventID":%q}`, c.Event.Type, c.Event.ID)
@@ -142,7 +144,9 @@ func (w *worker) request(c *dems.Command) (*http.Request, error) {
 	case dems.GetEvent:
 		to = front + "/v1/events/" + c.Event.String()
 	case dems.PutOrder:
-		method, to, body = http.MethodPut, front+c.Target(), orderBody(c)
+		method = http.MethodPut
+		to = front + c.Target()
+		body = orderBody(c)
 	case dems.CancelOrder:
 		method, to = http.MethodDelete, front+c.Target()
 	}

@@ -65,7 +65,9 @@ func (r *Report) measure(operations []history.Operation, writes bool,
 	})
 	slices.Sort(latencies)
 	s.Answered = uint64(len(latencies))
-	s.P50MS, s.P99MS, s.P999MS = percentile(latencies, 500), percentile(latencies, 990), percentile(latencies, 999)
+	s.P50MS = percentile(latencies, 500)
+	s.P99MS = percentile(latencies, 990)
+	s.P999MS = percentile(latencies, 999)
 	s.MaxMS = percentile(latencies, 1000)
 	return s
 }

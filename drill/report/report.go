@@ -86,7 +86,8 @@ const maxExamples = 5
 
 // Break notes that the invariant was broken, with an example for people.
 func (i *Invariant) Break(format string, arguments ...any) {
-	if i.Broken++; len(i.Examples) < maxExamples {
+	i.Broken++
+	if len(i.Examples) < maxExamples {
 		i.Examples = append(slices.Clip(i.Examples), fmt.Sprintf(format, arguments...))
 	}
 }
@@ -278,11 +279,14 @@ func (r *Report) summarize(scenario string) Summary {
 		if round.EndedAt == 0 {
 			s.Open++
 		}
-		elect, convict, repair = append(elect, round.ElectMS), append(convict, round.ConvictMS), append(repair,
-			round.RepairMS)
+		elect = append(elect, round.ElectMS)
+		convict = append(convict, round.ConvictMS)
+		repair = append(repair, round.RepairMS)
 		writePause, readPause = append(writePause, round.WritePauseMS), append(readPause, round.ReadPauseMS)
 	}
-	s.Elect, s.Convict, s.Repair = spread(applying(elect)), spread(applying(convict)), spread(applying(repair))
+	s.Elect = spread(applying(elect))
+	s.Convict = spread(applying(convict))
+	s.Repair = spread(applying(repair))
 	s.WritePause, s.ReadPause = spread(writePause), spread(readPause)
 	return s
 }

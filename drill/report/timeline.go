@@ -139,7 +139,9 @@ func (t *timeline) Throughput() plot {
 	}
 	columns := make([]strings.Builder, 3)
 	for _, s := range t.Slices {
-		x, width, top := t.X(s.From), t.X(s.To)-t.X(s.From), throughputBottom*1.0
+		x := t.X(s.From)
+		width := t.X(s.To) - t.X(s.From)
+		top := throughputBottom * 1.0
 		for part, count := range []uint64{s.Writes, s.Reads, s.Failed} {
 			if count > 0 {
 				height := s.rate(count) * scale

@@ -58,7 +58,9 @@ func countAllAsInside(body *dems.ResultBody) {
 // waiting-list entries and released seats.
 func sameBody(want, got dems.ResultBody) bool {
 	if len(want.Holds)+len(want.Waits)+len(want.Released)+len(got.Holds)+len(got.Waits)+len(got.Released) == 0 {
-		want.Holds, want.Waits, want.Released = got.Holds, got.Waits, got.Released
+		want.Holds = got.Holds
+		want.Waits = got.Waits
+		want.Released = got.Released
 	}
 	return reflect.DeepEqual(want, got)
 }

@@ -145,7 +145,9 @@ func fitsTicket(c *dems.Command, r *dems.Result) bool {
 // refusalOf returns a rejection by the rules, with the item, the ticket, the places or the event that it names.
 func refusalOf(c *dems.Command, failure *client.Error) attempt {
 	result := dems.Result{Code: failure.Code, Sequence: failure.Sequence, Item: failure.Item}
-	result.Party.Places, result.Party.TicketTypes, result.Booking = failure.Places, failure.TicketTypes, failure.Event
+	result.Party.Places = failure.Places
+	result.Party.TicketTypes = failure.TicketTypes
+	result.Booking = failure.Event
 	if failure.Ticket != 0 {
 		result.Tickets = []dems.Ticket{{Number: failure.Ticket, CheckedIn: failure.CheckedIn, By: failure.By}}
 	}

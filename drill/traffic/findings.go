@@ -166,7 +166,8 @@ func (t *Traffic) concludeUnique(g *group) {
 		case k.Outcome == history.Unknown || code == dems.AlreadyBooked: // inspect has reported the latter
 			unknown++
 		case k.Outcome == history.Answered && code == dems.OK:
-			if acknowledged++; !there {
+			acknowledged++
+			if !there {
 				t.found(lost, k, "at the end the schedule of %s has no such booking", k.Command.Customer)
 			}
 		case there:

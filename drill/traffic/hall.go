@@ -80,7 +80,9 @@ func (s *shop) varyInHallLocked(c *dems.Command, customer dems.UserID, random *r
 	case c.Op == dems.CancelTicket && choice < 3:
 		c.Op = dems.ReplaceTicket
 	case c.Op == dems.CancelTicket && choice < 6:
-		c.Op, c.Customer, c.OrderID = dems.ReplaceTicket, customer, fmt.Sprint(s.name, ":", random.IntN(2))
+		c.Op = dems.ReplaceTicket
+		c.Customer = customer
+		c.OrderID = fmt.Sprint(s.name, ":", random.IntN(2))
 
 	case c.Op == dems.GetBookingSchedule && choice < 2:
 		*c = putPlan(s.plans[random.IntN(len(s.plans))])

@@ -112,7 +112,8 @@ func (g *group) chooseContended(random *rand.Rand) dems.Command {
 	}
 	command.By = anyManager(event.ID.City, random)
 	if command.Op.ForCustomer() {
-		if command.Customer = customer; random.IntN(4) > 0 {
+		command.Customer = customer
+		if random.IntN(4) > 0 {
 			command.By = customer
 		}
 	}

@@ -109,7 +109,9 @@ func (o *office) vary(c *dems.Command, random *rand.Rand) {
 // aim turns c into a request by customer for event, if isWanted is true and customer is set.
 func aim(c *dems.Command, customer dems.UserID, event dems.EventKey, isWanted bool) {
 	if isWanted && customer != (dems.UserID{}) {
-		c.By, c.Customer, c.Event = customer, customer, event
+		c.By = customer
+		c.Customer = customer
+		c.Event = event
 	}
 }
 

@@ -49,7 +49,9 @@ func (s *shop) learn(k *task) {
 
 	remember := func(ticket dems.Ticket, event dems.EventKey) {
 		if code, isShown := k.codes[ticket.Number]; isShown {
-			ticket.Code, ticket.Event, ticket.Customer = code, event, cmp.Or(ticket.Customer, k.Command.Customer)
+			ticket.Code = code
+			ticket.Event = event
+			ticket.Customer = cmp.Or(ticket.Customer, k.Command.Customer)
 			s.tickets = appendRecent(s.tickets, ticket)
 		}
 	}

@@ -185,7 +185,8 @@ func (w *worker) finish(u until, g *group) bool {
 func (w *worker) clear(ctx context.Context, g *group) error {
 	// Settle unknown operations first. An addEvent that took effect after the cleanup would leave its event behind.
 	for _, k := range g.take() {
-		if w.ask(ctx, k); k.Outcome == history.Unknown {
+		w.ask(ctx, k)
+		if k.Outcome == history.Unknown {
 			g.leave(k)
 		}
 	}
