@@ -18,7 +18,8 @@ const (
 	deletionInterval = 2 * time.Second
 	// deletionGrace is how long the leader waits before it replaces a node with a deleted log. Enough other nodes must
 	// be intact for all of that time. A script that has deleted one node's files may be about to delete the others'
-	// too, and a file that was only moved may be moved back.
+	// too, and a file that was only moved may be moved back. A new leader starts the wait again, because as a follower
+	// it has not watched the other logs.
 	deletionGrace = 10 * time.Second
 )
 
@@ -49,7 +50,7 @@ func (m *Manager) watchDeletions(ctx context.Context) {
 		return
 	}
 
-	var replaceable map[cluster.Incarnation]time.Time // see replaceDeleted
+	var replaceable map[cluster.Incarnation]grace // see replaceDeleted
 	for own.Noticed().Wait(ctx, deletionInterval) {
 		isDeleted := own.Check()
 		isLeader := m.config.Node.IsLeader() && m.config.Node.IsReady()
@@ -57,7 +58,7 @@ func (m *Manager) watchDeletions(ctx context.Context) {
 		// A full view costs a status request to every peer. Normally no log is deleted, so the leader only asks for the
 		// peers' health, and a follower asks nothing.
 		view := &quorum.View{}
-		isAffected := isDeleted || isLeader && m.isAnyPeerDeleted(ctx)
+		isAffected := isDeleted || isLeader && (len(replaceable) > 0 || m.isAnyPeerDeleted(ctx))
 		if isAffected {
 			view = m.View(ctx)
 		}
@@ -91,25 +92,38 @@ func (m *Manager) handOverToIntact(ctx context.Context, view *quorum.View) {
 	m.logger.Info("transferred leadership, because this node's Raft log was deleted", "to", successor)
 }
 
-// replaceDeleted convicts each member whose log was deleted, once it has been replaceable for deletionGrace without
-// interruption. It returns, for each such member, the time since which it has been replaceable. before is the result of
-// the previous call.
+// grace is the leader's wait before it replaces one member; see deletionGrace.
+type grace struct {
+	began  time.Time
+	missed int // how many rounds in a row were inconclusive
+}
+
+// replaceDeleted convicts each member whose log was deleted, once it has been replaceable for deletionGrace. It returns
+// the waits that are in progress. before is the result of the previous call.
 func (m *Manager) replaceDeleted(
-	ctx context.Context, view *quorum.View, before map[cluster.Incarnation]time.Time,
-) map[cluster.Incarnation]time.Time {
-	since := make(map[cluster.Incarnation]time.Time)
+	ctx context.Context, view *quorum.View, before map[cluster.Incarnation]grace,
+) map[cluster.Incarnation]grace {
+	graces := make(map[cluster.Incarnation]grace)
 	for _, member := range view.Members {
+		who := cluster.Incarnation{Node: member.ID, Number: member.Incarnation}
+		waiting, hasBegun := before[who]
+
 		isCurrent := view.Statuses[member.ID].Incarnation == member.Incarnation
 		if !view.Deleted[member.ID] || !isCurrent || view.IsConvicted(member.ID) || !view.CanReplaceDeleted(member.ID) {
+			// A busy node misses a request now and then. If each miss restarted the wait, it might never end.
+			waiting.missed++
+			if hasBegun && waiting.missed < silentAfter && isInconclusive(view, member.ID) {
+				graces[who] = waiting
+			}
 			continue
 		}
 
-		who := cluster.Incarnation{Node: member.ID, Number: member.Incarnation}
-		since[who] = before[who]
-		if since[who].IsZero() {
-			since[who] = time.Now()
+		if !hasBegun {
+			waiting.began = time.Now()
 		}
-		if time.Since(since[who]) < deletionGrace {
+		waiting.missed = 0
+		graces[who] = waiting
+		if time.Since(waiting.began) < deletionGrace {
 			continue
 		}
 
@@ -123,7 +137,19 @@ func (m *Manager) replaceDeleted(
 			m.logger.Debug("a node with a deleted Raft log is not convicted yet", "of", member.ID, "error", err)
 		}
 	}
-	return since
+	return graces
+}
+
+// isInconclusive reports whether view lacks a member's response, and shows neither that the log of the node id is back,
+// nor that too many logs were deleted.
+func isInconclusive(view *quorum.View, id cluster.NodeID) bool {
+	isSilent := func(id cluster.NodeID) bool {
+		_, hasStatus := view.Statuses[id]
+		return id != view.Self && (!hasStatus || view.Unverified[id])
+	}
+	isAnySilent := slices.ContainsFunc(view.Members, func(member cluster.Member) bool { return isSilent(member.ID) })
+	isLogBack := !isSilent(id) && !view.Deleted[id]
+	return isAnySilent && !isLogBack && view.HasIntactMajority()
 }
 
 // isAnyPeerDeleted reports whether a peer says that its Raft log was deleted.

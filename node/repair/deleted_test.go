@@ -54,3 +54,72 @@ func TestPeerCountsAsIntactOnlyIfItSaysSo(t *testing.T) {
 		})
 	}
 }
+
+// scriptedPeer is a peer whose state in each round of watchDeletions is one letter of script: i for an intact log, d for
+// a deleted one, and s for silence. The last letter also applies to all later rounds.
+type scriptedPeer struct {
+	replica
+	began  time.Time
+	script string
+}
+
+func (p scriptedPeer) state() byte {
+	round := int(time.Since(p.began) / deletionInterval)
+	return p.script[min(round, len(p.script))-1]
+}
+
+func (p scriptedPeer) Status(ctx context.Context) (cluster.NodeStatus, error) {
+	if p.state() == 's' {
+		return cluster.NodeStatus{}, errSilent
+	}
+	return p.replica.Status(ctx)
+}
+
+func (p scriptedPeer) Health(context.Context) (cluster.Health, error) {
+	switch p.state() {
+	case 's':
+		return cluster.Health{}, errSilent
+	case 'd':
+		return cluster.Health{Problems: []cluster.Problem{cluster.Problemf(cluster.DataDeleted, "It is gone.")}}, nil
+	}
+	return cluster.Health{}, nil
+}
+
+func TestWaitForADeletedLogOutlastsMissedRequests(t *testing.T) {
+	const graceRounds = int(deletionGrace / deletionInterval)
+	for name, test := range map[string]struct {
+		n2, n3    string // see scriptedPeer
+		wantRound int    // in which n2 is convicted; the first round is 1
+	}{
+		"all respond":                   {n2: "d", n3: "i", wantRound: 1 + graceRounds},
+		"the node misses requests":      {n2: "dsdssd", n3: "i", wantRound: 1 + graceRounds},
+		"another node misses requests":  {n2: "d", n3: "isissi", wantRound: 1 + graceRounds},
+		"the last request is missed":    {n2: "d", n3: "iiiiisi", wantRound: 1 + graceRounds + 1},
+		"another node is down":          {n2: "d", n3: "isssi", wantRound: 5 + graceRounds},
+		"the log is back for a while":   {n2: "ddid", n3: "iisi", wantRound: 4 + graceRounds},
+		"another log is gone meanwhile": {n2: "d", n3: "iidi", wantRound: 4 + graceRounds},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(t *testing.T, f *fake) {
+				f.do(func() { f.leader = "n1" })
+				began := time.Now()
+				manager := New(Config{
+					ID: "n1", Incarnation: 1, Node: own{f.node("n1")}, Logger: slog.New(slog.DiscardHandler), Work: t.Context(),
+					Now: time.Now, OwnLog: intactLog{},
+					Peers: map[cluster.NodeID]Peer{
+						"n2": scriptedPeer{f.node("n2"), began, test.n2}, "n3": scriptedPeer{f.node("n3"), began, test.n3},
+					},
+				})
+				go manager.watchDeletions(t.Context())
+
+				for round := 1; round <= test.wantRound; round++ {
+					advanceTime(deletionInterval)
+					isConvicted := len(f.proposed(cluster.ReplacementEntry)) > 0
+					if isConvicted != (round == test.wantRound) {
+						t.Fatalf("convicted after round %d: %t, want the conviction in round %d", round, isConvicted, test.wantRound)
+					}
+				}
+			})
+		})
+	}
+}

@@ -154,8 +154,7 @@ func TestSalesContinueWhenOneOfThreeLogsIsDeleted(t *testing.T) {
 		node, before := step.node(), c.Sequence()
 		deleteWhileRunning(c, node, step.file)
 		traffic.WaitFor(20)
-		// The leader waits 10 seconds before it replaces the node, and every election restarts that wait.
-		c.WaitIncident("readdition", node, before, 4*harness.StepDeadline)
+		c.WaitIncident("readdition", node, before, harness.StepDeadline)
 		c.WaitHealthy(harness.ReadyDeadline)
 	}
 
