@@ -149,6 +149,34 @@ func (f *Faults) Spoil(commands int, b *votes.Ballot) {
 	b.Vote.Results = cluster.DigestOf(b.Results)
 }
 
+// SpoilBatch is like Spoil for the batch in the log entry encoded, but a fault with a limit skips a front end's probe.
+// A drill means the limit for clients' requests. A probe can come at any time, and would use it up without a strike.
+func (f *Faults) SpoilBatch(encoded []byte, commands int, b *votes.Ballot) {
+	if commands == 1 && f.hasWrongResultsLeft() && isProbe(encoded) {
+		return
+	}
+	f.Spoil(commands, b)
+}
+
+// hasWrongResultsLeft reports whether the fault WrongResults is active with a limit.
+func (f *Faults) hasWrongResultsLeft() bool {
+	if f == nil {
+		return false
+	}
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	fault := f.active[cluster.WrongResults]
+	return fault != nil && fault.left > 0
+}
+
+// isProbe reports whether the log entry encoded is a front end's test write, which is a batch with a single getBooking.
+// Clients' reads don't go through the log.
+func isProbe(encoded []byte) bool {
+	entry, err := cluster.DecodeEntry(encoded)
+	return err == nil && len(entry.Batch.Commands) == 1 && entry.Batch.Commands[0].Op == dems.GetBooking
+}
+
 // Halfway simulates a bug in the middle of command. While the fault cluster.Bug is active, an order with the ID
 // cluster.BugOrderID panics, and one with cluster.HangOrderID hangs until the fault is cleared.
 func (f *Faults) Halfway(command *dems.Command) {

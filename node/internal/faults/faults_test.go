@@ -196,6 +196,29 @@ func TestResultsThatCannotBeMadeWrong(t *testing.T) {
 	}
 }
 
+func TestProbeDoesNotUseUpAFault(t *testing.T) {
+	customer, _ := dems.ParseUserID("TORC0001")
+	event, _ := dems.ParseEventID("TORM100531")
+	spoils := func(f *Faults, op dems.Op) bool {
+		command := dems.Command{Op: op, By: customer, Customer: customer, Event: dems.EventKey{Type: dems.Seminar, ID: event}, Time: time.Now()}
+		entry := cluster.Entry{Kind: cluster.BatchEntry, Batch: cluster.Batch{Session: 7, Number: 3, Commands: []dems.Command{command}}}
+		b := ballotOf("n1", booked(1))
+		f.SpoilBatch(cluster.AppendEntry(nil, &entry), 1, &b)
+		return decode(t, b)[0].Code != dems.OK
+	}
+
+	limited := withFault(t, cluster.Fault{Kind: cluster.WrongResults, Requests: 1})
+	if spoils(limited, dems.GetBooking) {
+		t.Error("a fault with a limit has falsified a probe")
+	}
+	if !spoils(limited, dems.BookEvent) {
+		t.Error("the booking after a probe has the correct result")
+	}
+	if unlimited := withFault(t, cluster.Fault{Kind: cluster.WrongResults}); !spoils(unlimited, dems.GetBooking) {
+		t.Error("a fault without a limit has skipped a probe")
+	}
+}
+
 // The fault's four requests go to one command, two reads, and the first command of the next batch. Queries about the
 // cluster itself, and queries without a result, are neither falsified nor counted.
 func TestBatchesAndReadsShareTheNumberOfRequests(t *testing.T) {

@@ -281,7 +281,7 @@ func (a *Applier) ballot(entry *raft.Log, applied *fsm.Applied) votes.Ballot {
 
 	switch applied.Kind {
 	case cluster.BatchEntry:
-		a.Faults.Spoil(applied.Commands, &b) // does nothing unless a drill makes this node return wrong results
+		a.Faults.SpoilBatch(entry.Data, applied.Commands, &b) // does nothing unless a drill asks for wrong results
 	case cluster.RegisterFrontEndEntry:
 		// A registration counts as batch 0 of the session that it opens. A follower that relays the registration to the
 		// leader looks up its own ballot by these numbers. applied.Session is set only for batches, so the entry is
