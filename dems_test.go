@@ -18,8 +18,9 @@ func TestEveryFieldOfAChangeIsAMember(t *testing.T) {
 	for field, value := range reflect.ValueOf(&c).Elem().Fields() {
 		isHead := field.Name == "ID" || field.Name == "Command" || field.Name == "Timed"
 		isForEmail := field.Name == "RemovedDetails" || field.Name == "FormerTickets" // consumers of the feed don't get these
-		if !isHead && !isForEmail && !slices.Contains(held, value.Addr().Interface()) {
-			t.Errorf("Change.members lacks the field %s", field.Name)
+		isMember := slices.Contains(held, value.Addr().Interface())
+		if want := !isForEmail; !isHead && isMember != want {
+			t.Errorf("Change.members has the field %s: %t, want %t", field.Name, isMember, want)
 		}
 	}
 }
