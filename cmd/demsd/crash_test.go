@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -13,12 +15,31 @@ import (
 	"dems/internal/program/crash"
 )
 
+// panicVariable makes a child process panic when it receives SIGUSR2. A fatal signal such as SIGBUS would not always end
+// it with crash.Signal; see crash.BySignal.
+const panicVariable = "TEST_PANIC_ON_SIGUSR2"
+
+func init() {
+	if os.Getenv(panicVariable) == "" {
+		return
+	}
+	received := make(chan os.Signal, 1)
+	signal.Notify(received, syscall.SIGUSR2)
+	go func() {
+		<-received
+		panic("on purpose")
+	}()
+}
+
 func TestCrashIsNoUsageError(t *testing.T) {
+	t.Setenv(panicVariable, "1")
 	eachRole(t, func(t *testing.T, role string, s *lonelyServer) {
-		if err := s.Process.Signal(syscall.SIGBUS); err != nil {
+		if err := s.Process.Signal(syscall.SIGUSR2); err != nil {
 			t.Fatal(err)
 		}
-		if err := s.Wait(); !isCrash(err) || !strings.Contains(readText(s.log), "SIGBUS: bus error") {
+		err := s.Wait()
+		endedBy := s.ProcessState.Sys().(syscall.WaitStatus).Signal()
+		if endedBy != crash.Signal || !strings.Contains(readText(s.log), "panic: on purpose") {
 			t.Errorf("it ended with %v, want %v", err, crash.Signal)
 		}
 

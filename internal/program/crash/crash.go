@@ -14,6 +14,10 @@ const Signal = syscall.SIGABRT
 // has printed its stacks. By default Go exits with status 2, which here means wrong flags, so service
 // managers would not start the program again.
 //
+// After a fatal signal from another process, the process can end by SIGSEGV instead. Go prints the stacks without
+// waiting for all threads to stop, and faults if one of them starts the goroutine that is being printed. It survives
+// that fault during a panic, but not in a signal handler, where SIGSEGV is blocked.
+//
 // The memory holds customers' data and keys, so there is no core dump unless GOTRACEBACK=crash asks
 // for one.
 func BySignal() {
