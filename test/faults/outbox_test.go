@@ -55,7 +55,7 @@ func awaitMailStatus(c *harness.Cluster, part string) {
 // expect runs demsctl, whose output must contain want.
 func (s *mailSite) expect(status int, line, want string) {
 	s.T.Helper()
-	if got := s.Try(strings.Fields("--timeout 50s " + line)...); got.Status != status || !strings.Contains(got.Stdout+got.Stderr, want) {
+	if got := s.Try(strings.Fields(line)...); got.Status != status || !strings.Contains(got.Stdout+got.Stderr, want) {
 		s.T.Fatalf("demsctl %s: %v, want status %d and %q", line, got, status, want)
 	}
 }
@@ -89,7 +89,7 @@ func TestEverybodyIsToldDespiteCrashesAndAFailingMailServer(t *testing.T) {
 		}
 		return nil
 	})
-	s.expect(exitOK, byManager+"event remove seminar/TOR:gala --bookings cancel --yes", "gala-1999") // the last guest
+	s.expect(exitOK, byManager+"event remove seminar/TOR:gala --bookings cancel --yes --timeout 50s", "gala-1999") // the last guest
 	harness.Eventually(t, mailDeadline, "a stalled delivery", func() error {
 		if received.Load() <= acceptedBeforeStall {
 			return fmt.Errorf("%d messages", received.Load())
