@@ -235,6 +235,10 @@ func TestDamagedBackupIsNotSaved(t *testing.T) {
 		damaged[at] ^= 0x10
 		return damaged
 	}
+	stateAt := bytes.Index(right, []byte("DEMSSNAP"))
+	if stateAt < 0 {
+		t.Fatal("the backup has no state")
+	}
 	otherIndex, otherDigest := view.ID, view.ID
 	otherIndex.Index++
 	otherDigest.Digest[7]++
@@ -245,7 +249,7 @@ func TestDamagedBackupIsNotSaved(t *testing.T) {
 	}{
 		"as it is":                 {view.ID, right, ""},
 		"head flipped":             {view.ID, flipped(20), "damaged backup"},
-		"state flipped":            {view.ID, flipped(bytes.Index(right, []byte("DEMSSNAP")) + 50), "damaged backup"},
+		"state flipped":            {view.ID, flipped(stateAt + 50), "damaged backup"},
 		"record flipped":           {view.ID, flipped(bytes.Index(right, []byte("MTLC0001"))), "damaged backup"},
 		"checksum flipped":         {view.ID, flipped(len(right) - 1), "damaged backup"},
 		"cut":                      {view.ID, right[:len(right)/2], "truncated"},

@@ -123,8 +123,12 @@ func TestParametersInTheUserLog(t *testing.T) {
 			t.Fatalf("%d records", len(records))
 		}
 		sent, came := records[2*i], records[2*i+1]
-		if sent["id"] == "" || sent["id"] != came["id"] || sent["status"] != "sent" || came["status"] == "sent" {
-			t.Errorf("records %v and %v", sent, came)
+		if id, _ := sent["id"].(string); id == "" || came["id"] != id {
+			t.Errorf("records %v and %v, want the same ID in both", sent, came)
+		}
+		hasOutcome := came["status"] == "completed" || came["status"] == "failed"
+		if sent["status"] != "sent" || !hasOutcome {
+			t.Errorf("statuses %v and %v, want sent, and then completed or failed", sent["status"], came["status"])
 		}
 		for _, name := range []string{"id", "by", "status", "response"} {
 			delete(sent, name)

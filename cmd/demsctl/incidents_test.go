@@ -72,7 +72,7 @@ func checkColumns(t *testing.T, lines []string) {
 		t.Fatalf("%d lines:\n%s", len(lines), strings.Join(lines, "\n"))
 	}
 	for i, node := range []string{"n1", "n2", "n3"} {
-		if at := strings.Index(lines[2*i], "  "+node+"  incarnation"); at != strings.Index(lines[0], "  n1") {
+		if at := strings.Index(lines[2*i], "  "+node+"  incarnation"); at < 0 || at != strings.Index(lines[0], "  n1") {
 			t.Errorf("%s does not line up:\n%s", node, strings.Join(lines, "\n"))
 		}
 	}

@@ -276,11 +276,12 @@ func TestZones(t *testing.T) {
 	}
 
 	for _, zone := range []string{
-		`null`, `""`, `"Local"`, `"local"`, `"localtime"`, `"posix/UTC"`, `"America"`, `"Mars/Olympus"`, `"../UTC"`,
+		`""`, `"Local"`, `"local"`, `"localtime"`, `"posix/UTC"`, `"America"`, `"Mars/Olympus"`, `"../UTC"`,
 		`"+02:00"`, `"UTC\u0000"`,
 	} {
-		s.expect(400, "PUT /v1/cities/VAN", `{"name":"Gastown","zone":`+zone+`}`, "malformed_request", "zone")
+		s.expect(400, "PUT /v1/cities/VAN", `{"name":"Gastown","zone":`+zone+`}`, "malformed_request", "not a known time zone")
 	}
+	s.expect(400, "PUT /v1/cities/VAN", `{"name":"Gastown","zone":null}`, "malformed_request", `\"zone\" is null`)
 	s.expect(200, "PUT /v1/cities/VAN", `{"name":"Van"}`, `"name":"Van","zone":"America/Vancouver"`)
 	s.expect(200, "GET /v1/registry", "", `{"city":"VAN","name":"Van","zone":"America/Vancouver"}`)
 }

@@ -78,7 +78,7 @@ func TestLateScans(t *testing.T) {
 	at, inOtherZone := scanned.Format(time.RFC3339Nano), scanned.In(time.FixedZone("", 2*60*60)).Format(time.RFC3339Nano)
 	wrongTime, checkedIn := scanned.Add(time.Millisecond).Format(time.RFC3339Nano), `"checkedIn":"`+at+`"`
 
-	door.expect(400, in, code+`,"scannedAt":"19:02"}`, "scannedAt")
+	door.expect(400, in, code+`,"scannedAt":"19:02"}`, "scannedAt must be")
 	door.expect(201, in, code+`,"scannedAt":"`+inOtherZone+`"}`, checkedIn)
 	s.expect(200, "GET /v1/export", "", checkedIn)
 	door.expect(409, out, code+`,"checkedIn":"`+wrongTime+`"}`, "other_check_in", checkedIn, `"by":"TORD:gate"`)

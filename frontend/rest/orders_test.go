@@ -140,7 +140,7 @@ func TestBadItems(t *testing.T) {
 	}
 
 	s.expect(400, "PUT "+annOrder, "{}", "items must be a list")
-	s.expect(400, "PUT "+annOrder, `{"items":[`+showItem+`],"holdSeconds":0}`, "holdSeconds")
+	s.expect(400, "PUT "+annOrder, `{"items":[`+showItem+`],"holdSeconds":0}`, "holdSeconds must be")
 	s.expect(400, "PUT /v1/customers/TORC:ann/orders/...", `{"items":[`+showItem+`]}`, "orderID")
 }
 

@@ -140,10 +140,13 @@ func TestPlansBelowTheirLevel(t *testing.T) {
 func TestBadRows(t *testing.T) {
 	s := newSiteAtLevel(t, 4)
 	for rows, want := range map[string]string{
-		`null`: "null", `[]`: "rows must be a list", `{}`: "rows must be a list", `"1-3"`: "rows must be a list",
+		`null`:                           "is null, but it must be a JSON array",
+		`[]`:                             "rows must be a list",
+		`{}`:                             "rows must be a list",
+		`"1-3"`:                          "rows must be a list",
 		`[{"places":3}]`:                 "places must be a JSON string",
 		`[{"seats":"1-3"}]`:              `unknown field \"seats\"`,
-		`[{"places":"1-100001"}]`:        "100",  // the message quotes the limit of 100,000 seats
+		`[{"places":"1-100001"}]`:        "at most 100000 seats",
 		`[{"row":"A","places":"1-3,2"}]`: "/A/2", // the seat that occurs twice
 	} {
 		s.expect(400, "PUT "+mainPlan, `{"rows":`+rows+"}", want)

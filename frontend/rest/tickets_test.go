@@ -45,7 +45,7 @@ func TestReplacementsAndTransfers(t *testing.T) {
 
 	transfer := "POST " + next + "/replacements"
 	s.expect(400, transfer, `{"customerID":""}`, "invalid_user_id")
-	s.expect(400, transfer, `{"customerID":"TORC:bob","orderID":""}`, "orderID")
+	s.expect(400, transfer, `{"customerID":"TORC:bob","orderID":""}`, "orderID must be")
 	s.expectBatch("400", `{"op":"replaceTicket","ticket":3,"customerID":""}`)
 	ann.expect(403, transfer, `{"customerID":"TORC:bob"}`)
 	if control := s.expectHeader(201, transfer, `{"customerID":"TORC:bob"}`, "Cache-Control"); control != "no-store" {
@@ -134,7 +134,7 @@ func TestCartChangesItsOwner(t *testing.T) {
 		`{}`, `"cart"`, `[]`, `{"orderID":"cart"}`, `{"customerID":"TORM0001","orderID":"cart"}`,
 		`{"customerID":"TORC:ann","orderID":"A|1"}`, `{"customerID":"TORC:guest","orderID":"cart","all":true}`,
 	} {
-		s.expect(400, "PUT "+annOrder, "{"+itemsWithSeats("1")+`,"fromOrder":`+wrong+"}", "fromOrder")
+		s.expect(400, "PUT "+annOrder, "{"+itemsWithSeats("1")+`,"fromOrder":`+wrong+"}", "fromOrder must")
 	}
 
 	s.as("TORC:ann").expect(403, "PUT "+annOrder, "{"+fieldsWithCart, "forbidden_role")
