@@ -116,7 +116,8 @@ func (a *activeFault) take(wanted int) int {
 		return wanted
 	}
 	taken := min(wanted, a.left)
-	if a.left -= taken; a.left == 0 {
+	a.left -= taken
+	if a.left == 0 {
 		close(a.over)
 	}
 	return taken
