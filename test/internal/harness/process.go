@@ -215,13 +215,14 @@ func (c *ProcessCluster) Close() {
 
 // StartFrontEnd starts another front end of a cluster and returns the cluster as clients of that
 // front end see it. The front end ends with the test.
-func (c *Cluster) StartFrontEnd(name string) *Cluster {
+func (c *Cluster) StartFrontEnd(name string, flags ...string) *Cluster {
 	c.T.Helper()
 	c.Issue(transport.RoleFrontEnd, name)
 	folder := filepath.Join(c.DataDir, name)
 	other := &Cluster{T: c.T, DataDir: c.DataDir, Nodes: c.Nodes, URL: "http://" + testport.Address(c.T), Client: c.Client}
-	started := StartChild(c.T, folder, nil, Demsd(), "frontend", "--id", name, "--listen", strings.TrimPrefix(other.URL, "http://"),
-		"--nodes", strings.Join(c.NodeAddresses(), ","), "--pid-dir", folder, "--pki-dir", c.PKI(), "--enable-faults")
+	command := []string{Demsd(), "frontend", "--id", name, "--listen", strings.TrimPrefix(other.URL, "http://"),
+		"--nodes", strings.Join(c.NodeAddresses(), ","), "--pid-dir", folder, "--pki-dir", c.PKI(), "--enable-faults"}
+	started := StartChild(c.T, folder, nil, append(command, flags...)...)
 	c.T.Cleanup(func() {
 		if err := started.End(syscall.SIGTERM); err != nil {
 			c.T.Errorf("%s: %v", name, err)

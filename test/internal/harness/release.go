@@ -5,6 +5,7 @@ package harness
 import (
 	"bytes"
 	"encoding/json"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -19,6 +20,10 @@ import (
 // BuiltReleases are the releases whose binaries a test may build and run: the oldest and the newest. Building one takes
 // about a minute, so the others are only built with the tag oldreleases, which make test-old-releases sets.
 var BuiltReleases = []release.Release{release.All[0], release.All[len(release.All)-1]}
+
+// PreviousLevelRelease is the first release with the feature level before the highest. Tests may run its binaries, too,
+// to see how it treats a level that it doesn't know. The newest release can't show that until this version adds a level.
+var PreviousLevelRelease = release.Introducing(HighestLevel - 1)
 
 // EachBuiltRelease runs a test for each of the BuiltReleases, in parallel.
 func EachBuiltRelease(t *testing.T, test func(t *testing.T, r release.Release)) {
@@ -40,6 +45,9 @@ func EachRelease(t *testing.T, test func(t *testing.T, r release.Release)) {
 // EachOf is EachRelease for some releases.
 func EachOf(t *testing.T, releases []release.Release, test func(t *testing.T, r release.Release)) {
 	t.Parallel()
+	if len(releases) == 0 {
+		t.Fatal("no release is selected, so this test would prove nothing")
+	}
 	for _, r := range releases {
 		t.Run(r.Version, func(t *testing.T) {
 			t.Parallel()
@@ -53,34 +61,67 @@ func ReleasedFile(r release.Release, name string) string {
 	return filepath.Join("../frozen/testdata", r.Commit, name)
 }
 
-// ReleasedSource writes the source of a release to a new folder.
+// ReleasedSource writes the source of a release to a new directory, which the test may change.
 func ReleasedSource(t *testing.T, r release.Release) string {
+	t.Helper()
+	source := t.TempDir()
+	extractSource(t, r, source)
+	return source
+}
+
+func extractSource(t *testing.T, r release.Release, dir string) {
 	t.Helper()
 	if err := exec.Command("git", "cat-file", "-e", r.Commit+"^{commit}").Run(); err != nil {
 		t.Fatalf("this test needs the commit %s: use a git clone, and run git fetch --unshallow (%v)", r.Commit, err)
 	}
 
-	source, archive := t.TempDir(), filepath.Join(t.TempDir(), "source.tar")
+	archive := filepath.Join(t.TempDir(), "source.tar")
 	RunTool(t, "../..", "git", "archive", "--output", archive, r.Commit)
-	RunTool(t, source, "tar", "-xf", archive)
+	RunTool(t, dir, "tar", "-xf", archive)
+	MustSucceed(t, os.Remove(archive))
+}
+
+// releaseSteps has what is done only once for each release.
+var releaseSteps = make([]struct{ extract, build sync.Once }, len(release.All))
+
+// SharedSource returns a directory with the source of a release that all tests share. They must not change its files,
+// but may add packages under test.
+func SharedSource(t *testing.T, r release.Release) string {
+	t.Helper()
+	source := filepath.Join(Programs, "source-"+r.Commit)
+	releaseSteps[slices.Index(release.All, r)].extract.Do(func() {
+		MustSucceed(t, os.Mkdir(source, 0o755))
+		extractSource(t, r, source)
+	})
 	return source
 }
 
-var buildRelease = make([]sync.Once, len(release.All))
-
-// ReleasedPrograms returns the folder with demsd and demsctl of one of the BuiltReleases.
+// ReleasedPrograms returns the directory with the binaries of one of the BuiltReleases, or of PreviousLevelRelease.
 func ReleasedPrograms(t *testing.T, r release.Release) string {
 	t.Helper()
-	if !slices.Contains(BuiltReleases, r) {
+	if !slices.Contains(BuiltReleases, r) && r != PreviousLevelRelease {
 		t.Fatalf("this test needs the binaries of %s, so move it to a file with the build tag oldreleases", r.Version)
 	}
 
-	folder := filepath.Join(Programs, r.Commit)
-	buildRelease[slices.Index(release.All, r)].Do(func() {
-		RunTool(t, ReleasedSource(t, r), "go", "build", "-o", folder+"/",
-			"-ldflags", "-w -X main.version="+OldVersion, "./cmd/...")
+	dir := filepath.Join(Programs, r.Commit)
+	releaseSteps[slices.Index(release.All, r)].build.Do(func() {
+		MustSucceed(t, os.Mkdir(dir, 0o755))
+		names := []string{"demsd", "demsctl"}
+		if r.HasMirror() {
+			names = append(names, "demsmirror")
+		}
+		for _, name := range names {
+			BuildCached(t, SharedSource(t, r), filepath.Join(dir, name), "-ldflags", "-X main.version="+OldVersion, "./cmd/"+name)
+		}
 	})
-	return folder
+	return dir
+}
+
+// BuildCached builds one program in the directory source, and writes it to the file program. arguments are the build
+// flags and the package. It has go run copy the program, because go run caches what it links, and go build doesn't.
+func BuildCached(t *testing.T, source, program string, arguments ...string) {
+	t.Helper()
+	RunTool(t, source, "go", slices.Concat([]string{"run", "-trimpath", "-exec", "cp"}, arguments, []string{program})...)
 }
 
 // ObjectsOf decodes NDJSON.
