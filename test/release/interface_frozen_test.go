@@ -3,6 +3,7 @@
 package release
 
 import (
+	"archive/zip"
 	"bytes"
 	"compress/gzip"
 	"go/ast"
@@ -26,7 +27,7 @@ const promisesFile = "promises.txt.gz"
 
 // builtPromises builds a release, and asks its binaries for what they offer.
 func builtPromises(t *testing.T, r release.Release) promises {
-	return interfaceOf(t, harness.ReleasedSource(t, r), harness.ReleasedPrograms(t, r), r.Level)
+	return interfaceOf(t, harness.SharedSource(t, r), harness.ReleasedPrograms(t, r), r.Level)
 }
 
 // freezePromises writes the promisesFile of the release with that commit.
@@ -61,6 +62,38 @@ func frozenPromises(t *testing.T, r release.Release) promises {
 		frozen[strings.TrimSuffix(line, "\n")] = true
 	}
 	return frozen
+}
+
+// apidiffTool is not in go.mod, where it would raise the versions of libraries that ship.
+const apidiffTool = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"
+
+// releasedGoNames is goNamesOf for a release.
+func releasedGoNames(t *testing.T, apidiff string, r release.Release) string {
+	dir := cachedDir(t, r, []string{"interface_frozen_test.go"}, func(dir string) {
+		harness.RunTool(t, dir, "cp", goNamesOf(t, apidiff, declarationsOf(t, r)), "exported")
+	})
+	return filepath.Join(dir, "exported")
+}
+
+// goNamesOf returns a file in which apidiff describes the packages in the directory source. It is a zip archive with an
+// entry for each package. The internal ones are removed, because every comparison would decode them, only to ignore them.
+func goNamesOf(t *testing.T, apidiff, source string) string {
+	path := filepath.Join(t.TempDir(), "exported")
+	harness.RunTool(t, source, "env", "GOGC=300", apidiff, "-m", "-w", path, "dems")
+	all, err := zip.OpenReader(path)
+	harness.MustSucceed(t, err)
+	defer all.Close()
+
+	var public bytes.Buffer
+	writer := zip.NewWriter(&public)
+	for _, entry := range all.File {
+		if !strings.Contains(entry.Name, "/internal/") {
+			harness.MustSucceed(t, writer.Copy(entry))
+		}
+	}
+	harness.MustSucceed(t, writer.Close())
+	harness.MustSucceed(t, os.WriteFile(path, public.Bytes(), 0o644))
+	return path
 }
 
 // declarationsOf returns a directory with the source of a release, in which every function begins with a panic. apidiff

@@ -29,9 +29,6 @@ import (
 	"dems/test/testscale"
 )
 
-// apidiffTool is not in go.mod, where it would raise the versions of libraries that ship.
-const apidiffTool = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"
-
 var freeze = flag.String("freeze", "", "write the promises of the release with this `commit` into test/frozen/testdata")
 
 // offer is what a version offers to its users.
@@ -54,21 +51,16 @@ func TestReleasedInterface(t *testing.T) {
 
 	tools := t.TempDir()
 	apidiff := filepath.Join(tools, "apidiff")
-	harness.RunTool(t, tools, "env", "GOBIN="+tools, "go", "install", apidiffTool)
+	harness.BuildCached(t, tools, apidiff, apidiffTool)
 
-	goNamesOf := func(t *testing.T, source string) string {
-		exported := filepath.Join(t.TempDir(), "exported")
-		harness.RunTool(t, source, apidiff, "-m", "-w", exported, "dems")
-		return exported
-	}
 	offerOf := func(t *testing.T, source, programs string, level int) offer {
-		return offer{goNamesOf(t, source), interfaceOf(t, source, programs, level)}
+		return offer{goNamesOf(t, apidiff, source), interfaceOf(t, source, programs, level)}
 	}
 	releasedOffer := func(t *testing.T, r release.Release) offer {
-		return offer{goNamesOf(t, declarationsOf(t, r)), frozenPromises(t, r)}
+		return offer{releasedGoNames(t, apidiff, r), frozenPromises(t, r)}
 	}
 	broken := func(t *testing.T, promised, offered offer) string {
-		report := harness.RunTool(t, "", apidiff, "-m", "-incompatible", promised.exported, offered.exported)
+		report := harness.RunTool(t, "", "env", "GOGC=300", apidiff, "-m", "-incompatible", promised.exported, offered.exported)
 		return withoutNewLevel(report) + promised.lines.brokenBy(offered.lines)
 	}
 
@@ -123,20 +115,22 @@ func withoutNewLevel(report string) string {
 }
 
 // brokenBy returns a line for each promise that offered lacks, and for each request field that it newly requires.
-func (p promises) brokenBy(offered promises) (report string) {
-	for _, promise := range slices.Sorted(maps.Keys(p)) {
+func (p promises) brokenBy(offered promises) string {
+	var report []string
+	for promise := range p {
 		_, isRequirement := requirementOf(promise)
 		isOffered := offered[promise] || offered[movedFields[promise]] || offered[renamedOwners.Replace(promise)]
 		if !isOffered && !isRequirement && !offered.widens(promise) && !offered.raisesMaximum(promise) {
-			report += "\n- " + promise
+			report = append(report, "\n- "+promise)
 		}
 	}
-	for _, line := range slices.Sorted(maps.Keys(offered)) {
+	for line := range offered {
 		if object, isRequirement := requirementOf(line); isRequirement && p[object] && !p[line] {
-			report += "\n+ " + line
+			report = append(report, "\n+ "+line)
 		}
 	}
-	return report
+	slices.Sort(report)
+	return strings.Join(report, "")
 }
 
 // movedFields has the JSON fields whose structs have left a package, each with the promise that keeps it now.
@@ -194,8 +188,13 @@ func (p promises) widens(promise string) bool {
 	}
 	if match := typeValue.FindStringSubmatch(promise); match != nil {
 		member := match[1]
-		isListed := func(line string) bool { return strings.HasPrefix(line, member+" enum ") }
-		return p[member+" type string"] && !slices.ContainsFunc(slices.Collect(maps.Keys(p)), isListed)
+		listedValue := member + " enum "
+		for line := range p {
+			if strings.HasPrefix(line, listedValue) {
+				return false
+			}
+		}
+		return p[member+" type string"]
 	}
 
 	const exportLine = "route get /v1/export responses 200 content application/x-ndjson x-itemSchema"
@@ -299,11 +298,12 @@ func (p promises) addJSONFields(t *testing.T, source string) {
 			return err
 		}
 
-		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(source, name), nil, 0)
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(source, name), nil, parser.SkipObjectResolution)
 		if err != nil {
 			return err
 		}
 		name = packageGroup.ReplaceAllString(name, "internal/")
+		name = strings.Replace(name, "frontend/rest/internal/outbox/", "frontend/internal/outbox/", 1) // where 0.11.0 has it
 		for node := range ast.Preorder(file) {
 			if defined, ok := node.(*ast.TypeSpec); ok && defined.Name.IsExported() {
 				types[path.Dir(name)+"."+defined.Name.Name] = defined
@@ -400,6 +400,13 @@ func (p promises) addUserLog(t *testing.T, programs string, level int, c *harnes
 			"order put cart play/TOR:gala/pit=2 --customer TORC:ann",
 			"order show cart --customer TORC:ann",
 			"order cancel cart --customer TORC:ann")
+	}
+	if level >= 10 {
+		commands = append(commands,
+			"contact put TORC:ann --name Ann --email ann@example.org",
+			"contact show TORC:ann",
+			"contact find ann",
+			"contact erase TORC:ann")
 	}
 	for _, command := range commands {
 		harness.RunTool(t, "", "env", slices.Concat(demsctl, strings.Fields(command))...)
