@@ -9,15 +9,19 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/sync/errgroup"
+
 	"dems/test/internal/harness"
 	"dems/test/internal/release"
 )
 
 // buildAgainst compiles a program of testdata against the source of a release.
 func buildAgainst(t *testing.T, r release.Release, name string) string {
-	source, program := harness.ReleasedSource(t, r), filepath.Join(t.TempDir(), name)
-	harness.MustSucceed(t, os.CopyFS(filepath.Join(source, name), os.DirFS(filepath.Join("testdata", name))))
-	harness.RunTool(t, source, "go", "build", "-o", program, "./"+name)
+	source, program := harness.SharedSource(t, r), filepath.Join(t.TempDir(), name)
+	added := filepath.Join(source, "test", "added", name) // the same in every run, so that the build is cached
+	harness.MustSucceed(t, os.CopyFS(added, os.DirFS(filepath.Join("testdata", name))))
+	defer os.RemoveAll(added)
+	harness.BuildCached(t, added, program, ".")
 	return program
 }
 
@@ -31,15 +35,28 @@ func runReleasedClient(t *testing.T, r release.Release) {
 		consumer = buildAgainst(t, r, "consumer")
 	}
 
+	runAt := func(t *testing.T, level int) {
+		nodes := 1 // what a client sees of the other nodes doesn't depend on the level
+		if level == harness.HighestLevel {
+			nodes = 3
+		}
+		c := harness.StartDevOf(t, nodes, t.TempDir(), fmt.Sprint("DEMSD_LEVEL=", level))
+		expectReleasedShop(&c.Cluster, shop)
+		if consumer != "" {
+			expectReleasedConsumer(&c.Cluster, consumer, level, r.Level)
+		}
+	}
+
+	// The levels spend most of their time waiting, so several share this test's place among the parallel tests.
+	var levels errgroup.Group
+	levels.SetLimit(3)
 	for level := 2; level <= harness.HighestLevel; level++ {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			c := harness.StartDev(t, t.TempDir(), fmt.Sprint("DEMSD_LEVEL=", level))
-			expectReleasedShop(&c.Cluster, shop)
-			if consumer != "" {
-				expectReleasedConsumer(&c.Cluster, consumer, level, r.Level)
-			}
+		levels.Go(func() error {
+			t.Run(fmt.Sprint("level ", level), func(t *testing.T) { runAt(t, level) })
+			return nil
 		})
 	}
+	harness.MustSucceed(t, levels.Wait())
 }
 
 func expectReleasedShop(c *harness.Cluster, shop string) {
