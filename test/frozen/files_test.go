@@ -1,7 +1,6 @@
 package frozen
 
 import (
-	"bytes"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -11,9 +10,7 @@ import (
 	"time"
 
 	"dems/access"
-	"dems/backup"
 	"dems/cluster"
-	"dems/fsm"
 	"dems/test/internal/release"
 	"dems/transport"
 )
@@ -35,14 +32,7 @@ func readBackup(t *testing.T, r release.Release) {
 	}
 	check(t, json.Unmarshal(fixture(t, r, "backup.json"), &saved))
 
-	data := fixture(t, r, "cluster.backup")
-	head, _, err := backup.Verify(bytes.NewReader(data))
-	check(t, err)
-
-	reader, err := backup.NewReader(bytes.NewReader(data))
-	check(t, err)
-	machine, err := fsm.Restore(reader.State(), head.Cities)
-	check(t, err)
+	machine := machineOf(t, fixture(t, r, "cluster.backup"))
 	if machine.Index() != saved.Sequence || machine.Recompute() != saved.Digest {
 		t.Errorf("digest %s at index %d, want %+v", machine.Recompute(), machine.Index(), saved)
 	}

@@ -131,6 +131,8 @@ type recorder struct {
 
 	later laterLevel                               // nil in the story of level 1
 	parse func(dems.Request) (dems.Command, error) // nil below level 3, whose parser knows own types
+
+	afterRead func(read dems.Command, result []byte) // nil below level 10
 }
 
 // laterLevel does what the recorder cannot do with the code of level 1.
@@ -236,6 +238,9 @@ func (r *recorder) query(query cluster.Query) {
 
 	r.print("\nquery of kind %d\n  version %d", query.Kind, answer.Version)
 	r.printBytes("answer", answer.Result)
+	if query.Kind == cluster.OperationQuery && r.afterRead != nil {
+		r.afterRead(query.Command, answer.Result)
+	}
 
 	// From level 2 on, the lines of city logs are not state, and their wording may change.
 	if query.Kind == cluster.OperationQuery && r.later == nil {

@@ -312,6 +312,68 @@ level9_snapshots() {
 	scan_late 0
 }
 
+# Nobody gets mail about an event that is over, so these two are as late as possible.
+fair=conference/VAN:fair
+picnic=conference/VAN:picnic
+manager() { demsctl --user VANM:eve "$@"; }
+has_unsent() { get VANM:eve /v1/mail | jq -e ".waiting == $1"; }
+
+# sign_in prints the response with the token for an address. If the address has no account, it gets one for Zoë.
+sign_in() {
+	jq -n --arg email "$1" '{$email}' | curl -fsS --json @- "$DEMS_ENDPOINTS/v1/sign-ins" >/dev/null
+	await grep "^sign-in code for $1: " ready
+	jq -n --arg email "$1" --arg code "$(sed -n "s/^sign-in code for $1: //p" ready)" '{$email, $code, name: "Zoë Côté", city: "VAN"}' |
+		curl -fsS --json @- "$DEMS_ENDPOINTS/v1/account-tokens"
+}
+
+# level10_snapshots makes what the snapshots have of level 10: accounts, a changed and an erased contact, and unsent mail.
+level10_snapshots() {
+	manager event add $picnic --date 2099-12-02 --capacity 9 --title Picnic
+	manager book $picnic --customer VANC:pia # she has no address yet, so she gets no message
+	for guest in pia quin rex sam; do manager contact put VANC:$guest --name "${guest^} Côté" --email $guest@example.org --sign-in; done
+	for guest in zoe quin sam; do sign_in $guest@example.org >$guest.json; done
+	account=$(jq -er .customerID zoe.json)
+	manager contact put VANC:pia --name 'Pia Côté-Roy'
+	manager contact erase VANC:rex
+
+	rm -r data/mail
+	touch data/mail # with a file in place of the directory, every delivery fails
+	manager event add $fair --date 2099-12-01 --capacity 9 --title Foire
+	for guest in VANC:{pia,quin,rex,sam} "$account"; do manager book $fair --customer "$guest"; done
+	manager mail write $fair --text 'Bring a coat.' --yes
+	await has_unsent 8 # four bookings and four letters, because Rex gets nothing
+}
+
+# level10_tails makes what the tails of the logs have of level 10. It invalidates the tokens of Quin and Sam.
+level10_tails() {
+	manager contact put VANC:quin --email quin@example.net
+	manager contact erase VANC:sam
+	manager event remove $picnic --bookings cancel --yes
+	manager event add $fair --venue Annex
+	manager mail resend $fair --customer "$account"
+	await has_unsent 11 # Sam's two are gone; one removal, three changes and one copy are new
+}
+
+level10_pages() {
+	for guest in VANC:pia VANC:quin "$account"; do page VANM:eve "/v1/customers/$guest/contact"; done
+	page VANM:eve /v1/mail/unsent
+}
+
+save_account_tokens() {
+	jq -er .token zoe.json >data/pki/account.token
+	jq -er .token quin.json >data/pki/readdressed-account.token
+	jq -er .token sam.json >data/pki/erased-account.token
+}
+
+# save_mail has the release deliver its unsent mail, for comparison. The data directories must have been saved before.
+save_mail() {
+	rm data/mail
+	start
+	await has_unsent 0
+	stop
+	pack "$out/mail.tar.gz" -C data/mail .
+}
+
 # start_log_archive starts the continuous backup, and takes the full backup that it continues.
 start_log_archive() {
 	demsctl snapshot follow log &
@@ -392,6 +454,7 @@ fi
 
 # What the snapshots have. The log before them is dropped. n3 is in its second incarnation.
 export DEMSD_ENABLE_FAULTS=true
+((level < 10)) || export DEMSD_MAIL=true
 export DEMSD_SNAPSHOT_INTERVAL=200ms DEMSD_SNAPSHOT_THRESHOLD=1 DEMSD_TRAILING_LOGS=1
 DEMSD_LEVEL=1 start
 demsctl --user TORM0001 event add seminar/TORM100530 --capacity 20
@@ -407,6 +470,7 @@ demsctl cluster replace n3
 ((level < 7)) || level7_snapshots
 ((level < 8)) || level8_snapshots
 ((level < 9)) || level9_snapshots
+((level < 10)) || level10_snapshots
 for node in "${nodes[@]}"; do await has_snapshot "$node"; done
 stop
 unset DEMSD_SNAPSHOT_INTERVAL DEMSD_SNAPSHOT_THRESHOLD DEMSD_TRAILING_LOGS
@@ -427,6 +491,7 @@ demsctl --user MTLC0002 schedule
 ((level < 7)) || level7_tails
 ((level < 8)) || level8_tails
 ((level < 9)) || scan_late 1
+((level < 10)) || level10_tails
 ((level < 2)) || level2_tails
 ((level < 3)) || level3_pages >>"$out/pages.ndjson"
 ((level < 4)) || level4_pages >>"$out/pages.ndjson"
@@ -434,6 +499,7 @@ demsctl --user MTLC0002 schedule
 ((level < 6)) || level6_pages >>"$out/pages.ndjson"
 ((level < 7)) || level7_pages >>"$out/pages.ndjson"
 ((level < 8)) || level8_pages >>"$out/pages.ndjson"
+((level < 10)) || level10_pages >>"$out/pages.ndjson"
 demsctl -o json snapshot save cluster.backup >"$out/backup.json"
 install -m 644 cluster.backup "$out"
 ((level < 9)) || save_log_archive
@@ -444,9 +510,11 @@ demsd pki token --dir data/pki --user TORM0001 >data/pki/manager.token
 demsd pki token --dir data/pki --user MTLC0005 >data/pki/customer.token
 demsd pki token --dir data/pki --operator Alice >data/pki/operator.token
 demsd pki token --dir data/pki --auditor backup >data/pki/auditor.token
+((level < 10)) || save_account_tokens
 date -u +%FT%TZ >"$out/written"
 
 pack "$out/pki.tar.gz" -C data/pki .
 pack "$out/folders.tar.gz" -C data --exclude=log dev.json "${nodes[@]}"
+((level < 10)) || save_mail
 
 go -C "$here/../.." test -count=1 -tags oldreleases -run '^TestReleasedInterface$' ./test/release -args -freeze "$commit"

@@ -54,7 +54,29 @@ func TestReleasedCopies(t *testing.T) {
 				t.Errorf("the copy has the counts %s, want 15 3, and the ended tickets\n%s\nwant\n%s", got, after, before)
 			}
 		}
+		if r.HasContacts() {
+			expectGuestsWithoutContacts(t, sqlite, postgres)
+		}
 	})
+}
+
+// expectGuestsWithoutContacts checks that the copies have the tickets of the fair's five guests, of whom one has an
+// account and two were erased. A copy can't forget a person, so it must have no name or address.
+func expectGuestsWithoutContacts(t *testing.T, sqlite, postgres *mirror) {
+	const guests = "select count(*) from tickets t join events e on e.id = event_ref where event_id = 'VAN:fair' and t.ended_at is null"
+	for _, m := range []*mirror{sqlite, postgres} {
+		if got := m.query(guests); got != "5" {
+			t.Errorf("the fair has %s tickets, want 5", got)
+		}
+	}
+
+	stored, err := os.ReadFile(sqlite.target)
+	harness.MustSucceed(t, err)
+	for text, want := range map[string]bool{"VANC:account-": true, "Côté": false, "@example.": false} {
+		if got := bytes.Contains(stored, []byte(text)); got != want {
+			t.Errorf("the SQLite file contains %q: %t, want %t", text, got, want)
+		}
+	}
 }
 
 func unzipped(t *testing.T, r release.Release, name string) []byte {

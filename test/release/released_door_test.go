@@ -4,6 +4,7 @@ package release
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,7 +19,7 @@ import (
 // against a restored cluster that has done everything of level 9, and has contacts.
 func TestReleasedDemsctlBesideOfflineDoors(t *testing.T) {
 	const lowestLevel = 8 // that of 0.9.0
-	harness.EachOf(t, harness.BuiltReleasesAt(lowestLevel, harness.HighestLevel), func(t *testing.T, r release.Release) {
+	harness.EachOf(t, releasesFrom(lowestLevel), func(t *testing.T, r release.Release) {
 		old, directory := filepath.Join(harness.ReleasedPrograms(t, r), "demsctl"), t.TempDir()
 		saved := harness.StartDevOf(t, 1, t.TempDir()).SaveBackup(filepath.Join(t.TempDir(), "backup"))
 		saved.Restore(t, "--data-dir", filepath.Join(directory, "n1"))
@@ -31,7 +32,8 @@ func TestReleasedDemsctlBesideOfflineDoors(t *testing.T) {
 		}
 
 		scannedSecond := scannedAt[:len(time.DateTime)] // without the milliseconds
-		// The order "late" is that of useLevel9. Ann Côté can be found by her name, but no output may show it.
+		// The order "late" is that of useLevel9. Ann Côté can be found by her name, but only a demsctl that knows
+		// contacts may show it, and only in a search.
 		for _, step := range []struct{ line, want string }{
 			{"settings --monthly-limit 7", "7"}, // must leave offlineDoors alone
 			{"cluster status", "n1"},
@@ -43,7 +45,9 @@ func TestReleasedDemsctlBesideOfflineDoors(t *testing.T) {
 			{"--user TORM0001 export bookings --format ndjson", `"seats":3`},
 			{"-o json changes", scannedSecond},
 		} {
-			if got := run(step.line); got.Status != 0 || strings.Contains(got.Stdout, "Côté") || !strings.Contains(got.Stdout, step.want) {
+			got := run(step.line)
+			mayShowName := r.HasContacts() && strings.Contains(step.line, "ticket find")
+			if got.Status != 0 || strings.Contains(got.Stdout, "Côté") && !mayShowName || !strings.Contains(got.Stdout, step.want) {
 				t.Errorf("%s: %v\nwant %s", step.line, got, step.want)
 			}
 		}
@@ -53,6 +57,16 @@ func TestReleasedDemsctlBesideOfflineDoors(t *testing.T) {
 		}
 		expectAllRelayed(&c.Cluster, old)
 	})
+}
+
+// releasesFrom returns the releases with at least level whose binaries are available, including one that doesn't know the
+// highest level.
+func releasesFrom(level int) []release.Release {
+	releases := harness.BuiltReleasesAt(level, harness.HighestLevel)
+	if !slices.Contains(releases, harness.PreviousLevelRelease) {
+		releases = append(releases, harness.PreviousLevelRelease)
+	}
+	return releases
 }
 
 // useLevel9 turns offline doors on, and sends what a scanner has done while it was offline. It returns the time of the one

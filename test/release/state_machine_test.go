@@ -20,7 +20,8 @@ import (
 
 // recordedTests selects the tests of the release's fsm whose log entries are replayed: the seeded tests against the
 // models, the transcripts, and some tests of what those never do, such as hitting a bug or revoking a token.
-const recordedTests = "AgainstModel|Transcripts|RefusedCommand|Bug|Buyer|HeldBack|Revocation|Registry|Trim|Archived"
+const recordedTests = "AgainstModel|Transcripts|RefusedCommand|Bug|Buyer|HeldBack|Revocation|Registry|Trim|Archived|" +
+	"Outbox|Mail|TextForGuests|Pruning|AddressSince|NodesCheckContacts"
 
 // TestSameStateMachine applies the same log entries to the state machine of the newest release and to the current one,
 // once starting from each feature level. The results of writes and reads, digests, history, incidents, exports and
@@ -29,17 +30,21 @@ const recordedTests = "AgainstModel|Transcripts|RefusedCommand|Bug|Buyer|HeldBac
 // The entries come from the release's own tests, so a change to the current tests cannot weaken the comparison. The
 // test fails if the entries for a level lack any kind of entry, incident or operation that the level has.
 func TestSameStateMachine(t *testing.T) {
+	t.Parallel()
 	newest := release.All[len(release.All)-1]
-	logs := recordLogs(t, newest)
+	inputs := []string{"state_machine_test.go", "testdata/recorder/recorder.go", "testdata/replayer/main.go"}
+	dir := cachedDir(t, newest, inputs, func(dir string) {
+		recordLogs(t, newest, dir)
+		output := replayLogs(t, buildAgainst(t, newest, "replayer"), newest.Level, dir)
+		harness.MustSucceed(t, os.WriteFile(filepath.Join(dir, "output"), []byte(output), 0o644))
+	})
+	released, err := os.ReadFile(filepath.Join(dir, "output"))
+	harness.MustSucceed(t, err)
+	want := strings.Split(string(released), "\n")
 
-	const replayer = "test/release/testdata/replayer"
-	source := harness.ReleasedSource(t, newest)
-	harness.MustSucceed(t, os.RemoveAll(filepath.Join(source, replayer)))
-	harness.MustSucceed(t, os.CopyFS(filepath.Join(source, replayer), os.DirFS("testdata/replayer")))
-
-	arguments := append([]string{"run", "./" + replayer, fmt.Sprint(newest.Level)}, logs...)
-	want := strings.Split(harness.RunTool(t, source, "go", arguments...), "\n")
-	got := strings.Split(harness.RunTool(t, "../..", "go", arguments...), "\n")
+	current := filepath.Join(t.TempDir(), "replayer")
+	harness.BuildCached(t, "testdata/replayer", current, ".")
+	got := strings.Split(replayLogs(t, current, newest.Level, dir), "\n")
 
 	for i := range min(len(got), len(want)) {
 		if got[i] != want[i] {
@@ -50,12 +55,20 @@ func TestSameStateMachine(t *testing.T) {
 		t.Fatalf("this code prints %d lines, and %s prints %d", len(got), newest.Version, len(want))
 	}
 
-	t.Logf("%d lines of %d logs are equal", len(want), len(logs))
+	t.Logf("%d lines are equal", len(want))
 	expectEverythingReplayed(t, want, cluster.Level(newest.Level))
 }
 
-// recordLogs runs the recordedTests of a release, and returns the files with the entries that they have applied.
-func recordLogs(t *testing.T, r release.Release) []string {
+// replayLogs runs replayer on the logs in dir, starting from each level up to highest, and returns its output.
+func replayLogs(t *testing.T, replayer string, highest int, dir string) string {
+	logs, err := filepath.Glob(filepath.Join(dir, "log-*"))
+	harness.MustSucceed(t, err)
+	// The states are small, so by default the garbage collector would run all the time.
+	return harness.RunTool(t, "", "env", append([]string{"GOGC=800", replayer, fmt.Sprint(highest)}, logs...)...)
+}
+
+// recordLogs runs the recordedTests of a release, and writes the entries that they have applied to files in dir.
+func recordLogs(t *testing.T, r release.Release, dir string) {
 	source, recorded := harness.ReleasedSource(t, r), t.TempDir()
 	fsm := filepath.Join(source, "fsm")
 	harness.MustSucceed(t, os.CopyFS(fsm, os.DirFS("testdata/recorder")))
@@ -66,9 +79,9 @@ func recordLogs(t *testing.T, r release.Release) []string {
 		"func (m *Machine) ApplyConfiguration(index uint64, appended time.Time, members []cluster.Member) (Applied, error) {",
 		"m.record(recordedEntry{Index: index, Appended: appended, Members: members})")
 
-	harness.RunTool(t, fsm, "env", "RECORDED_LOGS="+recorded, "DEMS_RELIABILITY=",
+	harness.RunTool(t, fsm, "env", "RECORDED_LOGS="+recorded, "DEMS_RELIABILITY=", "GOGC=400",
 		"go", "test", "-vet=off", "-count=1", "-run", recordedTests, "-skip", "InBulk")
-	return distinctLogs(t, recorded)
+	copyDistinctLogs(t, recorded, dir)
 }
 
 // insertAfter inserts a statement after the one line of the package in dir that equals line.
@@ -86,9 +99,9 @@ func insertAfter(t *testing.T, dir, line, statement string) {
 	t.Fatalf("the release has no line %q", line)
 }
 
-// distinctLogs returns copies of the logs in dir, with the same names in every run. It omits a log that is the beginning
+// copyDistinctLogs copies the logs in dir to target, with the same names in every run. It omits a log that is the beginning
 // of another one: most tests apply each entry to two machines.
-func distinctLogs(t *testing.T, dir string) (paths []string) {
+func copyDistinctLogs(t *testing.T, dir, target string) {
 	files, err := os.ReadDir(dir)
 	harness.MustSucceed(t, err)
 	var logs [][]byte
@@ -99,16 +112,13 @@ func distinctLogs(t *testing.T, dir string) (paths []string) {
 	}
 	slices.SortFunc(logs, bytes.Compare)
 
-	copies := t.TempDir()
 	for i, log := range logs {
 		if i+1 < len(logs) && bytes.HasPrefix(logs[i+1], log) {
 			continue
 		}
-		path := filepath.Join(copies, fmt.Sprint("log-", len(paths)))
+		path := filepath.Join(target, fmt.Sprint("log-", i))
 		harness.MustSucceed(t, os.WriteFile(path, log, 0o644))
-		paths = append(paths, path)
 	}
-	return paths
 }
 
 // expectEverythingReplayed checks that the replayer's lines show, at each level up to highest, every kind of entry, every
@@ -150,7 +160,15 @@ func situationsOf(level cluster.Level) []string {
 	for kind := cluster.AccusationIncident; kind <= lastIncident; kind++ {
 		situations = append(situations, "incident "+kind.String())
 	}
-	for _, op := range dems.Ops() {
+	if feature.Has(level, feature.Contacts) {
+		situations = append(situations, "contact", "account", "unsent mail")
+	}
+
+	ops := slices.Clone(dems.Ops())
+	for op := dems.PutContact; op.IsInternal(); op++ {
+		ops = append(ops, op)
+	}
+	for _, op := range ops {
 		if cluster.Level(op.Describe().Level) <= level {
 			situations = append(situations, "operation "+op.String())
 		}

@@ -40,6 +40,10 @@ func openReleasedData(t *testing.T, r release.Release) {
 		if r.Level >= 3 {
 			expectReleasedTickets(&c.Cluster, r)
 		}
+		if r.HasContacts() {
+			expectReleasedErasures(&c.Cluster)
+			expectReleasedMail(&c.Cluster, r, "paused")
+		}
 	}
 
 	t.Run("backup", func(t *testing.T) {
@@ -92,6 +96,10 @@ func openFrozenFolders(t *testing.T, r release.Release) {
 	expectCursorResumes(&c.Cluster, r)
 	if r.Level >= 3 {
 		expectReleasedTicketsMove(&c.Cluster, r)
+	}
+	if r.HasContacts() {
+		expectReleasedErasures(&c.Cluster)
+		expectReleasedMail(&c.Cluster, r, "on")
 	}
 }
 

@@ -22,6 +22,7 @@ var All = []Release{
 	{Version: "0.8.0", Commit: "4d3531e7", Level: 7},
 	{Version: "0.9.0", Commit: "d863fd66", Level: 8},
 	{Version: "0.10.0", Commit: "18cdddf8", Level: 9},
+	{Version: "0.11.0", Commit: "a4e83483", Level: 10},
 }
 
 // HasMirror reports whether the release includes demsmirror, which came with level 8.
@@ -29,6 +30,9 @@ func (r Release) HasMirror() bool { return r.Level >= 8 }
 
 // HasLogArchive reports whether the release includes demsctl snapshot follow, which came with level 9.
 func (r Release) HasLogArchive() bool { return r.Level >= 9 }
+
+// HasContacts reports whether the release has contacts, guests' accounts and email, which came with level 10.
+func (r Release) HasContacts() bool { return r.Level >= 10 }
 
 // Introducing returns the first release that knows a level. It panics if there is none.
 func Introducing(level int) Release {

@@ -166,8 +166,15 @@ func (r *replay) printOperations(commands []dems.Command, encoded []byte) {
 			r.print("operation %s: %s", commands[i].Op, result.Outcome)
 			last = i
 		}
+		if result.Code == dems.MalformedRequest && commands[i].Op.Valid() && !commands[i].Op.Mutates() {
+			r.read(commands[i]) // from level 10 on, a batch rejects all reads
+		}
 	}
-	if last >= 0 {
+	switch {
+	case last < 0:
+	case commands[last].Op.IsInternal():
+		r.readGuests(commands[last].Customer)
+	default:
 		r.readAbout(&commands[last])
 	}
 }
@@ -189,15 +196,48 @@ func (r *replay) readAbout(command *dems.Command) {
 		{Op: dems.GetBookingSchedule, By: customer, Customer: customer},
 		{Op: dems.GetTicket, By: command.By, Party: dems.Party{Ticket: command.Ticket}},
 	} {
-		answer := r.machine.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: read})
-		results, err := cluster.DecodeResults(answer.Result)
-		must(err)
-		if results[0].Code == dems.OK {
-			r.printAnswer(fmt.Sprint("operation ", read.Op), answer)
-		} else {
-			r.printAnswer(fmt.Sprint("rejected ", read.Op), answer)
-		}
+		r.read(read)
 	}
+}
+
+func (r *replay) read(read dems.Command) {
+	answer := r.machine.Query(&cluster.Query{Kind: cluster.OperationQuery, Command: read})
+	results, err := cluster.DecodeResults(answer.Result)
+	must(err)
+	if results[0].Code == dems.OK {
+		r.printAnswer(fmt.Sprint("operation ", read.Op), answer)
+	} else {
+		r.printAnswer(fmt.Sprint("rejected ", read.Op), answer)
+	}
+}
+
+// readGuests reads the outbox, and looks for the contact of customer in every way.
+func (r *replay) readGuests(customer dems.UserID) {
+	find := func(what string, search cluster.ContactSearch) []cluster.Contact {
+		answer := r.machine.Query(&cluster.Query{Kind: cluster.ContactQuery, Contacts: &search})
+		found, err := cluster.DecodeFoundContacts(answer.Result)
+		must(err)
+		r.printFound(what, len(found.Contacts), answer)
+		return found.Contacts
+	}
+	for _, contact := range find("contact", cluster.ContactSearch{Customers: []dems.UserID{customer}}) {
+		find("account", cluster.ContactSearch{Address: contact.Address})
+		find("contact by name", cluster.ContactSearch{Text: contact.Name})
+	}
+	find("prunable contact", cluster.ContactSearch{Before: dems.Date{Year: 99, Month: 1, Day: 1}})
+
+	answer := r.machine.Query(&cluster.Query{Kind: cluster.OutboxQuery, Outbox: &cluster.OutboxSearch{Limit: dems.MaxPage}})
+	outbox, err := cluster.DecodeOutboxView(answer.Result)
+	must(err)
+	r.printFound("unsent mail", len(outbox.Records), answer)
+}
+
+// printFound prints an answer with count elements. It marks an empty one, which doesn't show that the logs cover what.
+func (r *replay) printFound(what string, count int, answer cluster.Answer) {
+	if count == 0 {
+		what = "no " + what
+	}
+	r.printAnswer(what, answer)
 }
 
 func (r *replay) printAnswer(what string, answer cluster.Answer) {
