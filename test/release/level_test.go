@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -21,7 +20,15 @@ import (
 // expectRaiseBlocked checks that raising the feature level fails with reason, and that the cluster stays at level.
 func expectRaiseBlocked(c *harness.Cluster, level int, reason string) {
 	c.T.Helper()
-	harness.ExpectRefusal(c.T, c.Try("cluster", "upgrade", "--yes"), exitFailed, "upgrade_blocked", reason)
+	var got harness.Outcome
+	harness.Eventually(c.T, harness.ReadyDeadline, "a raise that is blocked by "+reason, func() error {
+		got = c.Try("cluster", "upgrade", "--yes")
+		if got.Status != exitOK && !strings.Contains(got.Stderr, reason) { // an election or a stalled node came first
+			return errors.New(got.String())
+		}
+		return nil
+	})
+	harness.ExpectRefusal(c.T, got, exitFailed, "upgrade_blocked", reason)
 	c.ExpectLevel(level)
 }
 
@@ -29,9 +36,8 @@ func expectRaiseBlocked(c *harness.Cluster, level int, reason string) {
 func expectOldServersRefused(c *harness.ProcessCluster, old string) {
 	t := c.T
 	c.Programs["fe3"] = old
-	c.Environment = append(slices.Clone(c.Environment), "DEMSD_DEADLINE=1s") // so that the read fails quickly
-	refused := c.AddFrontEnd("fe3")
-	c.WaitForLog("fe3", refused.URL) // it is listening
+	refused := c.AddFrontEnd("fe3", "--deadline", "1s") // so that the read fails quickly
+	c.WaitForLog("fe3", refused.URL)                    // it is listening
 	response, err := refused.REST().Do(t.Context(), "TORC0001", harness.ScheduleOf("TORC0001"))
 	if err != nil || response.Status != http.StatusServiceUnavailable {
 		t.Errorf("a read through an old front end: %+v, %v", response, err)
@@ -89,6 +95,37 @@ func expectDataReportedAsNewer(c *harness.ProcessCluster, old string, knownLevel
 
 var mentionsDamage = regexp.MustCompile(`(?i)damage|corrupt`)
 
+// TestRaiseFromPreviousLevel upgrades a cluster of PreviousLevelRelease, and raises it by one level. TestRollingUpgrade
+// has no level to raise after the newest release until this version adds one.
+func TestRaiseFromPreviousLevel(t *testing.T) {
+	t.Parallel()
+	r := harness.PreviousLevelRelease
+	old := filepath.Join(harness.ReleasedPrograms(t, r), "demsd")
+	c := &harness.ProcessCluster{
+		Cluster: harness.NewCluster(t, t.TempDir(), 3), Programs: map[string]string{"n1": old, "n2": old, "n3": old, "fe1": old},
+	}
+	c.StartAll()
+	expectSameSeatsIn := c.SellSeats()
+
+	for _, name := range []string{"fe1", "n1", "n2"} {
+		switchTo(c, harness.Demsd(), name)
+	}
+	for _, leader := range []string{"n3", "n1"} { // an old leader, then a new one
+		c.Lead(leader)
+		expectRaiseBlocked(&c.Cluster, r.Level, "node n3 runs version")
+	}
+	switchTo(c, harness.Demsd(), "n3")
+	c.Demsctl("cluster", "upgrade", "--yes")
+	c.ExpectLevel(harness.HighestLevel)
+	c.WaitEqual(harness.ReadyDeadline) // every data directory now has the new level
+	useContacts(&c.Cluster)
+
+	expectOldServersRefused(c, old)
+	expectDataReportedAsNewer(c, harness.ReleasedPrograms(t, r), r.Level)
+	expectSameSeatsIn(&c.Cluster)
+	c.ExpectNoAccusations()
+}
+
 // TestMixedFounding founds a cluster with one node of version 0.1.0. It stays at level 1 until an
 // operator raises it. All processes are killed in the middle of that.
 func TestMixedFounding(t *testing.T) {
@@ -109,15 +146,19 @@ func TestMixedFounding(t *testing.T) {
 	unmarked, err := os.ReadFile(marker)
 	harness.MustSucceed(t, err)
 
-	var raising sync.WaitGroup
-	var raiseStatus int
-	raising.Go(func() { raiseStatus, _, _ = c.Send(http.MethodPost, "/v1/cluster/upgrade", nil) })
-
 	// The leader rewrites node.json just before it stores the raise, so that is the moment to crash.
 	isMarked := func() bool {
 		now, err := os.ReadFile(marker)
 		return err == nil && string(now) != string(unmarked)
 	}
+	var raising sync.WaitGroup
+	var raiseStatus int
+	raising.Go(func() {
+		harness.PollUntil(harness.ReadyDeadline, func() bool { // an election can interrupt a raise
+			raiseStatus, _, _ = c.Send(http.MethodPost, "/v1/cluster/upgrade", nil)
+			return raiseStatus == http.StatusOK || isMarked()
+		})
+	})
 	if !harness.PollUntil(harness.ReadyDeadline, isMarked) {
 		t.Fatal("the leader has not marked its folder")
 	}

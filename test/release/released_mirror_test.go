@@ -15,7 +15,7 @@ import (
 // have added. It takes turns with the current one on the same file, as after an upgrade and a downgrade.
 func TestReleasedMirrorAtTheHighestLevel(t *testing.T) {
 	const lowestLevel = 8 // that of 0.9.0, the first release with demsmirror
-	harness.EachOf(t, harness.BuiltReleasesAt(lowestLevel, harness.HighestLevel), func(t *testing.T, r release.Release) {
+	harness.EachOf(t, releasesFrom(lowestLevel), func(t *testing.T, r release.Release) {
 		old, current := filepath.Join(harness.ReleasedPrograms(t, r), "demsmirror"), harness.Demsmirror(t)
 		c := harness.StartDev(t, t.TempDir())
 		c.ExpectLevel(harness.HighestLevel)
