@@ -4,6 +4,7 @@ package release
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"dems/test/conformance"
@@ -13,7 +14,7 @@ import (
 
 // TestReleaseRestoresNewBackup runs the current version on data directories that a release wrote, books one of their
 // events, and saves a backup. The cluster has kept its feature level, so the release must be able to restore that
-// backup.
+// backup, and to find its contacts and unsent mail there.
 func TestReleaseRestoresNewBackup(t *testing.T) {
 	harness.EachBuiltRelease(t, func(t *testing.T, r release.Release) {
 		dataDir := t.TempDir()
@@ -26,6 +27,18 @@ func TestReleaseRestoresNewBackup(t *testing.T) {
 		saved := c.SaveBackup(filepath.Join(t.TempDir(), "backup"))
 
 		old := filepath.Join(harness.ReleasedPrograms(t, r), "demsd")
-		harness.RunTool(t, "", old, "restore", "--from", saved.File, "--data-dir", t.TempDir())
+		restoredDir := t.TempDir()
+		harness.RunTool(t, "", old, "restore", "--from", saved.File, "--data-dir", filepath.Join(restoredDir, "n1"))
+		if !r.HasContacts() {
+			return
+		}
+
+		restored := harness.StartDevWith(t, old, 1, restoredDir)
+		for _, line := range []string{"contact find example", "mail untold conference/VAN:fair"} {
+			arguments := strings.Fields("--user VANM:eve " + line)
+			if got, want := restored.Demsctl(arguments...), c.Demsctl(arguments...); got != want || !strings.Contains(got, "VANC:quin") {
+				t.Errorf("%s: the release has\n%s\nwant, with VANC:quin,\n%s", line, got, want)
+			}
+		}
 	})
 }

@@ -12,9 +12,8 @@ import (
 	"dems/test/internal/harness"
 )
 
-// expectMixedBoxOffice lets an offer from a waiting list expire, whichever version leads. Then the old demsctl reads
-// the changes from the new front end, and the new demsctl from the old one.
-func (c *rollingUpgrade) expectMixedBoxOffice() {
+// offerSeat makes an offer from a waiting list, which expires after a second, and returns its event.
+func (c *rollingUpgrade) offerSeat() string {
 	c.rounds++
 	event := fmt.Sprintf("seminar/VANM%02d0131", c.rounds)              // a new day in January 2031 for each round
 	c.Demsctl("city", "add", "VAN", fmt.Sprint("Vancouver ", c.rounds)) // later rounds rename the city
@@ -22,6 +21,20 @@ func (c *rollingUpgrade) expectMixedBoxOffice() {
 	c.newer.Demsctl("--user", "VANC0001", "book", event)
 	c.Demsctl("--user", "VANC0002", "waitlist", "join", event)
 	c.newer.Demsctl("--user", "VANC0001", "cancel", event) // VANC0002 is offered the seat for one second
+	return event
+}
+
+// expectOfferExpires waits until the offer for event has expired, whichever version leads. Then the old demsctl reads
+// the changes from the new front end, and the new demsctl from the old one.
+func (c *rollingUpgrade) expectOfferExpires(event string) {
+	harness.Eventually(c.T, harness.ReadyDeadline, "the offer expires", func() error {
+		var page json.RawMessage
+		c.DecodeAs("VANM0001", "/v1/events/"+event, &page)
+		if !strings.Contains(string(page), `"held":0`) {
+			return fmt.Errorf("the event is %s", page)
+		}
+		return nil
+	})
 
 	want := []string{"addEvent", "bookEvent", "joinWaitlist", "cancelEvent", "expireHold"}
 	oldDemsctl := filepath.Join(harness.ReleasedPrograms(c.T, c.from), "demsctl")
@@ -31,7 +44,7 @@ func (c *rollingUpgrade) expectMixedBoxOffice() {
 		// The readers swap their cursor files in each round, so each resumes from one that the other version wrote.
 		cursor := filepath.Join(c.DataDir, fmt.Sprint("cursor", (c.rounds+i)%2))
 		var got []string
-		harness.Eventually(c.T, harness.ReadyDeadline, "the offer expires", func() error {
+		harness.Eventually(c.T, harness.ReadyDeadline, "the expiry is in the change feed", func() error {
 			lines := harness.RunTool(c.T, "", "env", "DEMS_KEY="+c.TokenKey(), reader.program, "--endpoint", reader.url,
 				"--timeout", "1m", "-o", "json", "changes", "--city", "VAN", "--cursor", cursor)
 			for _, change := range c.ObjectsOf([]byte(lines)) {

@@ -66,11 +66,12 @@ var unsentFields = map[int][]string{
 type rollingUpgrade struct {
 	*harness.ProcessCluster
 	from        release.Release
-	rounds      int                // how often expectMixedBoxOffice has run
+	rounds      int                // how often offerSeat has run
 	old         string             // the demsd of the release
 	newer       *harness.Cluster   // the same cluster, through the second front end
 	steady      []*harness.Traffic // through each front end; none of their requests may fail
 	duringCrash *harness.Traffic   // runs while everything is killed
+	guests      *guests            // nil if the release has no contacts
 }
 
 // step does something under load. Then it kills all processes with requests in flight, and checks
@@ -81,14 +82,11 @@ func (c *rollingUpgrade) step(do func()) {
 		tr.Start()
 	}
 	do()
-	if c.from.Level >= 2 {
-		c.expectMixedBoxOffice()
-	}
-	if c.from.Level >= 3 {
-		c.expectMixedSale()
+	c.expectMixedClients()
+	for _, tr := range c.steady {
+		tr.WaitFor(150) // both run during both waits
 	}
 	for _, tr := range c.steady {
-		tr.WaitFor(300)
 		tr.Finish()
 	}
 
@@ -107,6 +105,23 @@ func (c *rollingUpgrade) step(do func()) {
 	if c.T.Failed() {
 		c.T.FailNow()
 	}
+}
+
+// expectMixedClients uses the features of the release through both front ends.
+func (c *rollingUpgrade) expectMixedClients() {
+	if c.from.Level < 2 {
+		return
+	}
+
+	event := c.offerSeat()
+	if c.from.Level >= 3 {
+		c.expectMixedSale()
+	}
+	if c.guests != nil {
+		c.guests.expectKnown(&c.Cluster)
+		c.guests.expectKnown(c.newer)
+	}
+	c.expectOfferExpires(event)
 }
 
 // downgrade returns the nodes to the release, one by one. On the way, an old node is replaced and gets its state from
@@ -187,7 +202,8 @@ func (c *rollingUpgrade) expectNoAlarm() (stop func()) {
 
 // TestRollingUpgrade runs a cluster of each release, replaces its nodes by this version one after the
 // other, goes back, upgrades again and raises the level if that is due, under load through a front end
-// of either version. The data folders stay. No request fails, and no alarm is raised.
+// of either version. The data folders stay. No request fails, and no alarm is raised. Mail that the release
+// could not send at the start is delivered at the end.
 func TestRollingUpgrade(t *testing.T) { harness.EachBuiltRelease(t, upgradeFrom) }
 
 func upgradeFrom(t *testing.T, r release.Release) {
@@ -196,6 +212,10 @@ func upgradeFrom(t *testing.T, r release.Release) {
 		Cluster: harness.NewCluster(t, t.TempDir(), 3), Environment: harness.ShortLogs,
 		Programs: map[string]string{"n1": old, "n2": old, "n3": old, "fe1": old},
 	}}
+	oldDemsctl := filepath.Join(harness.ReleasedPrograms(t, r), "demsctl")
+	if r.HasContacts() {
+		c.guests = newGuests(c.ProcessCluster)
+	}
 	c.StartAll()
 	expectSeatsAndKeysIn := c.SellSeats()
 
@@ -205,6 +225,9 @@ func upgradeFrom(t *testing.T, r release.Release) {
 	viaOld := newOlderTraffic(t, r, firstViaOld, steadyWriters, c.REST())
 	viaOld.Start()
 	viaOld.WaitFor(2000)
+	if c.guests != nil {
+		c.guests.store(&c.Cluster, oldDemsctl)
+	}
 
 	c.newer = c.AddFrontEnd("fe2")
 	c.newer.WaitHealthy(harness.ReadyDeadline)
@@ -213,6 +236,9 @@ func upgradeFrom(t *testing.T, r release.Release) {
 	viaNew := harness.NewTrafficFrom(t, firstViaNew, steadyWriters, c.newer.REST())
 	viaOld.Finish()
 	c.expectMonitorGetsNoBackup()
+	if c.guests != nil { // the new front end accepts a code of the old one, and the old one accepts the resulting token
+		c.guests.expectToken(&c.Cluster, c.guests.signIn(&c.Cluster, c.newer, "late@example.org"), http.StatusOK)
+	}
 	c.steady = []*harness.Traffic{viaOld, viaNew}
 	c.duringCrash = newOlderTraffic(t, r, firstDuringCrash, crashWriters, c.REST(), c.newer.REST())
 	versions, err := versions(&c.Cluster)
@@ -239,8 +265,12 @@ func upgradeFrom(t *testing.T, r release.Release) {
 		c.upgrade()
 	}
 
+	if c.guests != nil {
+		c.guests.expectKnown(&c.Cluster)
+		c.guests.expectDelivered(&c.Cluster, oldDemsctl)
+	}
 	expectSeatsAndKeysIn(&c.Cluster)
-	harness.RunTool(t, "", "env", "DEMS_KEY="+c.TokenKey(), filepath.Join(harness.ReleasedPrograms(t, r), "demsctl"),
+	harness.RunTool(t, "", "env", "DEMS_KEY="+c.TokenKey(), oldDemsctl,
 		"--endpoint", c.URL, "--log-dir", c.DataDir, "--user", "OTWC0777", "book", "TORM100519", "seminar")
 	if seats := c.SoldSeats(); !strings.Contains(seats, "OTWC0777") {
 		t.Errorf("the booking of the old demsctl is missing: %s", seats)
