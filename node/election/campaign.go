@@ -157,7 +157,7 @@ func (e *election) agree(ctx context.Context, s cluster.Suspicion, own cluster.O
 			others = append(others, voter.Node)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, agreementTimeout)
+	ctx, cancel := context.WithTimeout(ctx, e.config.tolerant(agreementTimeout))
 	defer cancel()
 	agreeing := []quorum.Candidate{{Node: e.config.Node.Node, Opinion: own}}
 	for id, opinion := range e.ask(ctx, s, others) {

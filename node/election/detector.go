@@ -98,14 +98,16 @@ func (d *failureDetector) join(target cluster.Suspicion) *probe {
 func (d *failureDetector) begin(target cluster.Suspicion) (*probe, time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.current, d.next = d.next, nil; d.current == nil {
+	d.current = d.next
+	d.next = nil
+	if d.current == nil {
 		d.current = &probe{decided: make(chan struct{})}
 	}
 	d.current.of = target
-	return d.current, timeoutAfter(d.slowest.Recent(time.Now()))
+	return d.current, d.config.tolerant(timeoutAfter(d.slowest.Recent(time.Now())))
 }
 
-// timeout returns the timeout that a probe would have now.
+// timeout returns the timeout that a probe would have now, without Settings.PauseTolerance.
 func (d *failureDetector) timeout() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -171,7 +173,7 @@ func (d *failureDetector) probe() {
 		p.decide(false)
 		return
 	}
-	ctx, cancel := context.WithTimeout(d.config.Work, maxProbe)
+	ctx, cancel := context.WithTimeout(d.config.Work, d.config.tolerant(maxProbe))
 	defer cancel()
 	type answer struct{ leads, came bool }
 	answers := make(chan answer, 1)

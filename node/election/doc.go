@@ -50,7 +50,8 @@
 //   - compaction.go, compaction_sizes.go, compaction_retention.go: bound the log by bytes as well as entries.
 //   - snapshot_schedule.go: members take their snapshots at different times.
 //
-// guard.go lets the node protect committed entries from peers whose disks were rolled back.
+// guard.go lets the node protect committed entries from peers whose disks were rolled back. tolerance.go lengthens the
+// timeouts for machines that pause.
 //
 // # Plumbing
 //
@@ -83,6 +84,7 @@
 // Besides Raft's own, Start starts one goroutine each to relay messages, watch for new leaders, probe the leader, act
 // on suspicions, watch the disk, watch the state machine, make timing writes to a slow disk, schedule snapshots,
 // verify them, and transfer leadership. One more for each peer announces commits. Short-lived ones wait for each call
-// to Raft, read each discarded snapshot, forward the responses of each pipeline, and send probes. A transfer starts one
-// for its timing write and one for each of its messages. Stop waits for all of them.
+// to Raft, read each discarded snapshot, forward the responses of each pipeline, and send probes. One starts the first
+// election. A transfer starts one for its timing write and one for each of its messages.
+// Stop waits for all of them.
 package election

@@ -21,7 +21,7 @@ import (
 // The heartbeat timeout stays the same, so a dead leader is noticed just as quickly. The long elections have two side
 // effects, which awaitsOther and fix_vote_retries.go deal with.
 //
-// Removal: remove fix_vote_retries.go too. Keep Member.Patience and commitWrites, which extend other timeouts.
+// Removal: keep Member.Patience and commitWrites, which extend other timeouts.
 // campaign.go needs patience.electionTimeout, and patience.entering, which observedVotes sets.
 //
 // Library: Raft.runCandidate; it relies on Raft.ReloadConfig.
@@ -72,7 +72,7 @@ func (p *patience) adjust() {
 	running := p.raft.get()
 	before := p.timeout
 	write := p.watchdog.slowest()
-	timeout := max(p.config.HeartbeatTimeout, electionWrites*write, answerFactor*p.answer)
+	timeout := max(p.config.tolerant(p.config.HeartbeatTimeout), electionWrites*write, answerFactor*p.answer)
 	if running == nil || timeout == before {
 		return
 	}
@@ -87,11 +87,8 @@ func (p *patience) adjust() {
 	p.config.Logger.Warn("the election timeout was raised, because disks are slow", "timeout", timeout,
 		"ownWrite", write, "slowestVote", p.answer)
 
-	// The running campaign needs the new timeout too. Raft restarts a candidate's timer only when the heartbeat
-	// timeout falls, so that is raised by a nanosecond and lowered again. If small changes also restarted the
-	// timer, it might never fire.
-	_ = p.raft.reload(func(s *raft.ReloadableConfig) { s.HeartbeatTimeout++ })
-	_ = p.raft.reload(func(s *raft.ReloadableConfig) { s.HeartbeatTimeout-- })
+	// The running campaign needs the new timeout too. If small changes also restarted its timer, it might never fire.
+	p.raft.recheckTimers()
 }
 
 // electionTimeout returns the shortest time that a candidate waits for votes. Raft waits up to twice as long.

@@ -108,7 +108,7 @@ func (e *election) watchExecutor() {
 			index, since = present, time.Now()
 		}
 
-		standsStill := index != 0 && time.Since(since) >= e.config.StallTimeout
+		standsStill := index != 0 && time.Since(since) >= e.config.tolerant(e.config.StallTimeout)
 		e.watchdog.outrun(standsStill && e.raft.State() == raft.Leader && executor.IsOutrun(ctx, index))
 	}
 }

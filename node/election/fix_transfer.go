@@ -190,7 +190,7 @@ func (h *handover) leadsIn(term uint64) bool { return h.member.IsLeader() && h.m
 // awaitSuccessor returns whichever of voters is the first to have the whole log.
 func (h *handover) awaitSuccessor(voters []cluster.Incarnation, term uint64) (cluster.Incarnation, error) {
 	limit := h.member.Patience(h.member.config.HeartbeatTimeout / 2)
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := context.WithTimeout(context.Background(), limit+h.member.config.transferTolerance())
 	defer cancel()
 
 	catchesUp := func(ctx context.Context, voter cluster.Incarnation) bool {
@@ -248,7 +248,7 @@ func (h *handover) depose(successor cluster.Incarnation, term uint64) error {
 
 	// The successor writes its term, and perhaps its vote, before it asks for votes. Its disk may be slower than ours.
 	writing := commitWrites * max(m.watchdog.slowest(), m.transport.followers.least(ServerID(successor)))
-	if !awaitCondition(m.config.HeartbeatTimeout+writing, isDeposed) {
+	if !awaitCondition(m.config.HeartbeatTimeout+m.config.transferTolerance()+writing, isDeposed) {
 		return errNotElected
 	}
 	return nil

@@ -18,16 +18,16 @@ import (
 //  3. Raft asks each voter only once per campaign. The voter is ready a moment later, but the candidate waits for the
 //     whole election timeout.
 //
-// Removal: fix_election_timeout.go needs RequestVote to call patience.answered. If that correction is removed, this
-// one is unnecessary too. Its test would still show the fault, because the test sets a long election timeout itself.
+// Removal: fix_election_timeout.go needs RequestVote to call patience.answered. Settings.PauseTolerance also
+// lengthens the election timeout, so this correction is needed even without that one.
 //
 // Library: Raft.preElectSelf, Raft.electSelf, Raft.runCandidate.
 // Test: TestCandidateAsksAgainWithinALongTimeout.
 
 // insist calls ask, which sends a request to one voter, until ask reports a final response, the election timeout is
 // near, or this node is no longer a candidate in term. It pauses for one to two heartbeat timeouts, which is how
-// often Raft would ask on fast disks. On such disks the first pause already reaches the election timeout, so ask is
-// called only once.
+// often Raft would ask on fast disks. On such disks, and without Settings.PauseTolerance, the first pause already
+// reaches the election timeout, so ask is called only once.
 func (p *patience) insist(term uint64, ask func() (isFinal bool)) {
 	usual, began := p.config.HeartbeatTimeout, time.Now()
 	isCandidate := func() bool {

@@ -12,7 +12,7 @@ import (
 type raftHandle struct {
 	running atomic.Pointer[raft.Raft]
 
-	mu sync.Mutex // serializes reload
+	mu sync.Mutex // serializes changes of the settings
 }
 
 // set is called once, when raft.NewRaft has returned.
@@ -30,4 +30,21 @@ func (h *raftHandle) reload(change func(*raft.ReloadableConfig)) error {
 	settings := h.get().ReloadableConfig()
 	change(&settings)
 	return h.get().ReloadConfig(settings)
+}
+
+// recheckTimers makes a follower check now whether its heartbeat timeout has expired, and makes a candidate restart its
+// timer if the election timeout has changed. Raft, which must be running, does so only when its heartbeat timeout
+// falls. So that timeout is raised by a nanosecond, and lowered again.
+func (h *raftHandle) recheckTimers() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	settings := h.get().ReloadableConfig()
+	raised := settings
+	raised.HeartbeatTimeout++
+	raised.ElectionTimeout = max(raised.ElectionTimeout, raised.HeartbeatTimeout)
+
+	// Neither call fails, because the election timeout is never below the heartbeat timeout.
+	_ = h.get().ReloadConfig(raised)
+	_ = h.get().ReloadConfig(settings)
 }

@@ -43,6 +43,10 @@ type Settings struct {
 	// write if that is more. Default 1 s. Danger: if a working disk ever pauses for longer, its leader is
 	// replaced without need.
 	StallTimeout time.Duration
+	// PauseTolerance is added to every timeout after which a leader is replaced: HeartbeatTimeout, LeaderLease,
+	// StallTimeout, and the timeouts of the followers' probes. A pause of this length then causes no election.
+	// Default 0. Danger: writes wait at least that much longer when a leader really fails.
+	PauseTolerance time.Duration
 
 	// SnapshotInterval is how often the node checks whether enough entries make a snapshot due. The
 	// node then waits for its turn. Default 30 s.
@@ -83,6 +87,8 @@ func (s *Settings) Validate() error {
 		return errors.New("the leader's lease is at least 5 ms and at most the heartbeat timeout")
 	case min(s.CommitTimeout, s.StallTimeout, s.SnapshotInterval) <= 0:
 		return errors.New("every timeout and interval must be positive")
+	case s.PauseTolerance < 0:
+		return errors.New("the pause tolerance must not be negative")
 	case s.SnapshotInterval < 5*time.Millisecond:
 		return errors.New("the snapshot interval is at least 5 ms")
 	case s.SnapshotThreshold == 0:
@@ -95,9 +101,9 @@ func (s *Settings) Validate() error {
 func (c *Config) raftConfig() *raft.Config {
 	config := raft.DefaultConfig()
 	config.LocalID = ServerID(c.Node)
-	config.HeartbeatTimeout = c.HeartbeatTimeout
-	config.ElectionTimeout = c.HeartbeatTimeout
-	config.LeaderLeaseTimeout = c.LeaderLease
+	config.HeartbeatTimeout = c.tolerant(c.HeartbeatTimeout)
+	config.ElectionTimeout = config.HeartbeatTimeout
+	config.LeaderLeaseTimeout = c.tolerant(c.LeaderLease)
 	config.CommitTimeout = c.CommitTimeout
 	config.MaxAppendEntries = maxAppendEntries
 	config.SnapshotThreshold = math.MaxUint64 // compaction takes every snapshot, in this node's turn

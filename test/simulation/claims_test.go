@@ -33,12 +33,20 @@ type slowest struct{ write, read time.Duration }
 
 // measure starts a cluster with the production timeouts, and calls fail while one client writes and another reads. It
 // returns how long the slowest requests took. No request may fail.
-func measure(t *testing.T, fail func(*timed)) (took slowest) {
-	c := &timed{Cluster: testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
-		standard := node.DefaultConfig()
-		config.HeartbeatTimeout, config.LeaderLease = standard.HeartbeatTimeout, standard.LeaderLease
+func measure(t *testing.T, fail func(*timed)) slowest { return measureWithTolerance(t, 0, fail) }
+
+// productionTimeouts gives a node the default timeouts, lengthened by tolerance.
+func productionTimeouts(tolerance time.Duration) func(*node.Config) {
+	return func(config *node.Config) {
+		config.Settings = node.DefaultConfig().Settings
+		config.PauseTolerance = tolerance
 		config.EnableFaults = true
-	}})}
+	}
+}
+
+// measureWithTolerance is like measure, for nodes whose election timeout exceeds the default by tolerance.
+func measureWithTolerance(t *testing.T, tolerance time.Duration, fail func(*timed)) (took slowest) {
+	c := &timed{Cluster: testcluster.Start(t, testcluster.Config{Change: productionTimeouts(tolerance)})}
 	c.Network.SetAll(faultnet.Link{Delay: 500 * time.Microsecond})
 	c.core, c.leader = c.Core("fe1"), c.WaitLeader()
 	c.follower = c.IDs()[(slices.Index(c.IDs(), c.leader)+1)%len(c.IDs())]
