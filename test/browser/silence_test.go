@@ -72,7 +72,7 @@ type site struct {
 func startSite(t *testing.T) *site {
 	names := pebble.StartNames(t, "127.0.0.1:53")
 	authority := pebble.Start(t, pebble.Config{HTTP: "127.0.0.1:80", HTTPS: "127.0.0.1:443", Lifetime: 2000 * time.Hour, Names: names})
-	s := &site{ProcessCluster: harness.StartProcesses(t, len(siteAddresses))}
+	s := &site{ProcessCluster: harness.StartProcesses(t, len(siteAddresses), harness.DefaultElectionTimeout)}
 
 	names.Set(siteDomain, siteAddresses[0]) // the others get their certificates before they are in DNS
 	for i, address := range siteAddresses {

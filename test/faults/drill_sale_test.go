@@ -48,7 +48,7 @@ func runSaleDrill(c *harness.DevCluster, customers, seats int, more ...string) *
 // TestDrillOnSale sells orders on a cluster that demands tokens, and scans the tickets at two front ends.
 func TestDrillOnSale(t *testing.T) {
 	t.Parallel()
-	c := harness.StartDev(t, t.TempDir(), "DEMSD_AUTH=true")
+	c := harness.StartDev(t, t.TempDir(), "DEMSD_AUTH=true", harness.DefaultElectionTimeout)
 	const customers, seats = 600, 200
 	r := runSaleDrill(c, customers, seats, "--endpoint", c.StartFrontEnd("fe2").URL)
 
@@ -71,7 +71,7 @@ func TestDrillOnSale(t *testing.T) {
 // the waiting list and get offers. Only a sale of orders reports Events.
 func TestDrillOnSaleAtLevel2(t *testing.T) {
 	t.Parallel()
-	c := harness.StartDev(t, t.TempDir(), "DEMSD_LEVEL=2")
+	c := harness.StartDev(t, t.TempDir(), "DEMSD_LEVEL=2", harness.DefaultElectionTimeout)
 
 	const customers, seats = 600, 30
 	sale := runSaleDrill(c, customers, seats).Sale

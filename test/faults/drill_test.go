@@ -32,7 +32,7 @@ func drill(c *harness.DevCluster, scenario string, more ...string) (harness.Outc
 // their reports.
 func TestDrill(t *testing.T) {
 	t.Parallel()
-	c := harness.StartDev(t, t.TempDir(), "DEMSD_AUTH=true")
+	c := harness.StartDev(t, t.TempDir(), "DEMSD_AUTH=true", harness.DefaultElectionTimeout)
 	for _, test := range []struct {
 		scenario                           string
 		rounds                             int
@@ -102,7 +102,7 @@ func TestDrill(t *testing.T) {
 
 func TestDrillOfAHang(t *testing.T) {
 	t.Parallel()
-	c := harness.StartDev(t, t.TempDir())
+	c := harness.StartDev(t, t.TempDir(), harness.DefaultElectionTimeout)
 	if got, r := c.DrillWithin(bugDeadline, "shared-bug", "--hang", "--rounds", "1"); got.Status != 0 || r == nil || !r.Passed {
 		t.Fatal(got)
 	}
@@ -122,7 +122,7 @@ func oneIfMeasured(milliseconds float64) int {
 // and prints its report.
 func TestDrillIsInterrupted(t *testing.T) {
 	t.Parallel()
-	c := harness.StartDev(t, t.TempDir())
+	c := harness.StartDev(t, t.TempDir(), harness.DefaultElectionTimeout)
 	ctx, cancel := context.WithTimeout(t.Context(), harness.ProgramDeadline)
 	defer cancel()
 	var stdout bytes.Buffer

@@ -39,7 +39,7 @@ func TestReplacementIsInterrupted(t *testing.T) {
 	const perCluster = 6 // two convictions for each of three nodes, which avoids a quarantine
 	for chunk := range slices.Chunk(interruptions(), perCluster) {
 		points := harness.Failpoints{Dir: t.TempDir()}
-		c := harness.StartProcesses(t, 3, "DEMSD_FAILPOINTS="+points.Dir)
+		c := harness.StartProcesses(t, 3, "DEMSD_FAILPOINTS="+points.Dir, harness.DefaultElectionTimeout)
 		tr := harness.NewTraffic(t, 4, c.REST())
 		tr.Every = max(harness.Pace, 5*time.Millisecond)
 		tr.Start()

@@ -16,7 +16,7 @@ import (
 // fail.
 func TestStreamSurvivesKills(t *testing.T) {
 	harness.AloneIfMeasured(t)
-	c := harness.StartProcesses(t, 3)
+	c := harness.StartProcesses(t, 3, harness.DefaultElectionTimeout)
 	second := c.AddFrontEnd("fe2")
 	second.WaitHealthy(harness.ReadyDeadline)
 	leader, lines := c.Leader(), testscale.Of(40_000, 1_000_000)

@@ -32,7 +32,7 @@ type contest struct {
 func TestOneRivalWinsWhileTheLeaderDies(t *testing.T) {
 	t.Parallel()
 	const rounds = 5
-	c := harness.StartProcesses(t, 3)
+	c := harness.StartProcesses(t, 3, harness.DefaultElectionTimeout)
 	second := c.AddFrontEnd("fe2")
 	second.WaitHealthy(harness.ReadyDeadline)
 

@@ -54,7 +54,7 @@ func newComposeCluster(t *testing.T) *composeCluster {
 	c := &composeCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3), project: fmt.Sprint("dems-", strings.ToLower(t.Name()), "-", os.Getpid())}
 	c.image = c.project
 	c.environment = append(os.Environ(), "COMPOSE_PROJECT_NAME="+c.project, "DEMS_IMAGE="+c.image, "DEMS_PORT=0", "DEMS_PORT_2=0",
-		"DEMSD_ENABLE_FAULTS=false")
+		"DEMSD_ENABLE_FAULTS=false", harness.DefaultElectionTimeout)
 	if got, err := c.try("docker", "info"); err != nil || got.Status != 0 {
 		t.Skipf("no container engine answers `docker info`: %v %v", err, got)
 	}

@@ -19,7 +19,7 @@ func TestDiskHangs(t *testing.T) {
 	if !harness.CanMount() {
 		t.Skip("a disk that hangs takes a file system that can be frozen, and this machine lets the test mount none")
 	}
-	c := harness.StartOnDisks(t, 3)
+	c := harness.StartOnDisks(t, 3, harness.DefaultElectionTimeout)
 	outages := c.Outages()
 	outages.MeasureLeaderFailures(testscale.Of(1, 5), func(leader string) {
 		begin := time.Now()
@@ -45,7 +45,7 @@ func TestCommandsBesideHangingDisk(t *testing.T) {
 	if !harness.CanMount() {
 		t.Skip("a disk that hangs takes a file system that can be frozen, and this machine lets the test mount none")
 	}
-	c := harness.StartOnDisks(t, 3)
+	c := harness.StartOnDisks(t, 3, harness.DefaultElectionTimeout)
 	outages := c.Outages()
 	leader := c.WaitForStableLeader()
 	followers := slices.DeleteFunc(slices.Clone(c.Nodes), func(name string) bool { return name == leader })

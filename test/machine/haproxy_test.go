@@ -110,7 +110,7 @@ type balancedCluster struct {
 }
 
 func startBalanced(t *testing.T) *balancedCluster {
-	c := &balancedCluster{ProcessCluster: harness.StartProcesses(t, 3)}
+	c := &balancedCluster{ProcessCluster: harness.StartProcesses(t, 3, harness.DefaultElectionTimeout)}
 	certificate := filepath.Join(c.PKI(), "fe1")
 	var plain []string
 	for i := range 3 {

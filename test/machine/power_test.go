@@ -127,6 +127,7 @@ func newPowerCluster(t *testing.T, environment ...string) *powerCluster {
 		t.Skip("dropping unsynced writes takes a file system for each node, and this machine lets the test mount none")
 	}
 
+	environment = append([]string{harness.DefaultElectionTimeout}, environment...)
 	processes := &harness.ProcessCluster{
 		Cluster: harness.NewCluster(t, t.TempDir(), 3), Environment: environment, Disks: true, Programs: map[string]string{},
 	}

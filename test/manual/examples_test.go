@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"dems/test/internal/harness"
 )
 
 // hiddenStep matches a command in an HTML comment, which the test runs but readers don't see.
@@ -72,9 +74,15 @@ func missingLine(output string, shown []string) string {
 	return ""
 }
 
+// failoverPages show what happens when a leader fails, so their nodes keep the default election timeout.
+var failoverPages = []string{"README.md", "docs/tour.md", "docs/operating/drills.md", readmeAndTour}
+
 // runExamples runs a page and compares the output that it shows.
 func runExamples(t *testing.T, p page) error {
 	s := newShell(t)
+	if slices.Contains(failoverPages, p.path) {
+		s.electionTimeout = harness.DefaultElectionTimeout
+	}
 	err := s.run(p.script())
 	if err != nil {
 		return fmt.Errorf("%s: %w", p.path, err)

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"dems/test/internal/harness"
 	"dems/test/testport"
 )
 
@@ -61,11 +62,13 @@ type shell struct {
 	t       *testing.T
 	scratch string            // $SCRATCH: a folder for the test's own files
 	ports   map[string]string // from the ports of the manual to free ones
+
+	electionTimeout string // an environment variable for the nodes
 }
 
 func newShell(t *testing.T) *shell {
 	needPrograms(t)
-	return &shell{t: t, scratch: t.TempDir(), ports: map[string]string{}}
+	return &shell{t: t, scratch: t.TempDir(), ports: map[string]string{}, electionTimeout: harness.LongElectionTimeout}
 }
 
 // run returns when the script and its servers have ended.
@@ -81,7 +84,7 @@ func (s *shell) run(script string) error {
 	bash := exec.CommandContext(ctx, "bash", "-c", `source "$0"; source "$1"`, helpers, s.write("page.sh", script))
 	bash.Dir = s.t.TempDir()
 	bash.Env = append(cleanEnvironment(), "SCRATCH="+s.scratch, "CHECKOUT="+checkout,
-		"PATH="+programs+":"+os.Getenv("PATH"))
+		"PATH="+programs+":"+os.Getenv("PATH"), s.electionTimeout)
 	bash.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 	bash.Cancel = func() error { return syscall.Kill(-bash.Process.Pid, syscall.SIGKILL) } // the whole process group
 

@@ -7,6 +7,9 @@ import (
 	"testing"
 )
 
+// readmeAndTour is the name of the page that TestTourAfterReadme assembles.
+const readmeAndTour = "README.md and docs/tour.md"
+
 // TestTourAfterReadme runs the examples of the README and then those of the tour, as a newcomer would. The README's
 // cluster must still have its port and its booking afterwards.
 //
@@ -17,7 +20,7 @@ func TestTourAfterReadme(t *testing.T) {
 	const readmeClusterRuns = `prints TORM100501 demsctl --endpoint http://127.0.0.1:8080 --user MTLC0001 schedule`
 
 	readme := strings.ReplaceAll(read(t, "README.md"), "TORM100549", "TORM100501") // from 10 May 2049 to 10 May 2001
-	p, err := parsePage("README.md and docs/tour.md", readme+read(t, "docs/tour.md")+"\n<!-- test: "+readmeClusterRuns+" -->\n")
+	p, err := parsePage(readmeAndTour, readme+read(t, "docs/tour.md")+"\n<!-- test: "+readmeClusterRuns+" -->\n")
 	if err != nil {
 		t.Fatal(err)
 	}

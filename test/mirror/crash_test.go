@@ -56,7 +56,7 @@ func (s *sale) buy(ctx context.Context, api *client.Client, event dems.EventKey,
 // they also compete to write each page of the change feed.
 func TestKillsDuringASale(t *testing.T) {
 	eachDatabase(t, func(t *testing.T, m *mirror) {
-		c := harness.StartProcesses(t, 3)
+		c := harness.StartProcesses(t, 3, harness.DefaultElectionTimeout)
 		m.use(&c.Cluster)
 		sell(&c.Cluster, customerRange{first: 1, last: 0}) // nobody: this only adds the event
 

@@ -8,4 +8,4 @@ import (
 	"dems/test/internal/harness"
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) { harness.MainWith(m, harness.DefaultElectionTimeout) }

@@ -15,7 +15,7 @@ import (
 // restarts the node each time.
 func TestLeaderKilled(t *testing.T) {
 	harness.AloneIfMeasured(t)
-	c := harness.StartDev(t, t.TempDir())
+	c := harness.StartDev(t, t.TempDir(), harness.DefaultElectionTimeout)
 	stopHealthChecks := c.ExpectNoAlarm() // /healthz/all must succeed throughout
 	defer stopHealthChecks()
 	outages := c.Outages() // starts the load

@@ -23,9 +23,12 @@ import (
 var Programs string
 
 // Main builds the programs, runs the tests and exits. Every package that uses the harness calls it
-// from TestMain.
-func Main(m *testing.M) {
-	status, err := buildAndRun(m)
+// from TestMain. Servers inherit LongElectionTimeout, except at full scale, which measures the defaults.
+func Main(m *testing.M) { MainWith(m, testscale.Of(LongElectionTimeout, DefaultElectionTimeout)) }
+
+// MainWith is like Main, but servers inherit electionTimeout at either scale.
+func MainWith(m *testing.M, electionTimeout string) {
+	status, err := buildAndRun(m, electionTimeout)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		status = 1
@@ -33,7 +36,7 @@ func Main(m *testing.M) {
 	os.Exit(status)
 }
 
-func buildAndRun(m *testing.M) (status int, err error) {
+func buildAndRun(m *testing.M, electionTimeout string) (status int, err error) {
 	if Programs, err = os.MkdirTemp("", "dems-programs-"); err != nil {
 		return 1, err
 	}
@@ -42,6 +45,10 @@ func buildAndRun(m *testing.M) (status int, err error) {
 		return 1, err
 	}
 	if err := goBuild("-o", Programs, "dems/cmd/demsd", "dems/cmd/demsctl"); err != nil {
+		return 1, err
+	}
+	name, value, _ := strings.Cut(electionTimeout, "=")
+	if err := os.Setenv(name, value); err != nil {
 		return 1, err
 	}
 	return m.Run(), nil
