@@ -44,6 +44,7 @@ x-node-environment: &node-environment
   DEMSD_PEERS: n1=n1:7000,n2=n2:7000,n3=n3:7000
   DEMSD_IDLE_WHEN_REMOVED: "true" # if a removed node exited, Docker would keep restarting it
   DEMSD_DATA_DIR: /data
+  DEMSD_ELECTION_TIMEOUT: "${DEMSD_ELECTION_TIMEOUT:-}"
   DEMSD_PKI_DIR: /pki
   DEMSD_ENABLE_FAULTS: "${DEMSD_ENABLE_FAULTS:-false}"
   GOMEMLIMIT: 900MiB # collect garbage more often near mem_limit, at which the process is killed

@@ -47,6 +47,7 @@ type dev struct {
 	level, format           string // --log-level and --log-format
 	initialLevel            int
 	cityLogs                cityLogFlags
+	electionTimeout         electionTimeoutFlag
 	admission               frontEndFlags // only the fields of addAdmissionFlags are used
 	stdout, stderr          io.Writer
 
@@ -128,6 +129,7 @@ that you have removed.`,
 	d.admission.addAdmissionFlags(command)
 	addLevelFlag(command, &d.initialLevel)
 	d.cityLogs.add(command)
+	d.electionTimeout.add(command)
 	return command
 }
 
@@ -359,7 +361,9 @@ func (d *dev) checkMarker() error {
 	if err := d.decidePending(marked); err != nil {
 		return err
 	}
-	have.City, have.Zone, have.IsPending = d.city, d.zone, d.isPending
+	have.City = d.city
+	have.Zone = d.zone
+	have.IsPending = d.isPending
 
 	if have != d.marker() {
 		return d.mismatch(have)
@@ -530,6 +534,7 @@ func (d *dev) nodeProcess(id cluster.NodeID, l *layout) process {
 			"--city-log-max-size", strconv.FormatInt(int64(d.cityLogs.maxSize), 10),
 			"--no-city-logs=" + strconv.FormatBool(d.cityLogs.off),
 			"--level", strconv.Itoa(d.initialLevel), "--log-level", d.level, "--log-format", d.format, "--enable-faults",
+			"--election-timeout", d.electionTimeout.String(),
 			"--literal-cities", // checkMarker has already checked the cities for missing commas
 		}
 	}

@@ -41,6 +41,7 @@ type nodeFlags struct {
 	literalCities, idleWhenRemoved               bool
 	level                                        int
 	cityLogs                                     cityLogFlags
+	electionTimeout                              electionTimeoutFlag
 }
 
 func newNodeCommand() *cobra.Command {
@@ -89,6 +90,7 @@ These exit statuses have a special meaning:
 	commandline.Accumulate(set, "cities")
 	addLevelFlag(command, &flags.level)
 	flags.cityLogs.add(command)
+	flags.electionTimeout.add(command)
 	set.BoolVar(&flags.idleWhenRemoved, "idle-when-removed", false,
 		"if the node is removed from the cluster, release its port and data directory but do not exit; use this in a "+
 			"container that is restarted whenever it exits")
@@ -169,6 +171,7 @@ func (f *nodeFlags) parse() (err error) {
 		return err
 	}
 	f.CityLogBytes, f.NoCityLogs = int64(f.cityLogs.maxSize), f.cityLogs.off
+	f.PauseTolerance = f.electionTimeout.tolerance
 	if f.Peers, err = parsePeers(f.peers); err != nil {
 		return err
 	}
@@ -217,7 +220,9 @@ func runNode(ctx context.Context, flags nodeFlags) (err error) {
 	}
 	tuneCollector(nodePercent)
 	registry := newRegistry()
-	flags.Version, flags.Logger, flags.Metrics = programVersion(), slog.With("node", flags.ID), registry
+	flags.Version = programVersion()
+	flags.Logger = slog.With("node", flags.ID)
+	flags.Metrics = registry
 	credentials, err := transport.LoadCredentials(flags.pkiDir, transport.RoleNode, string(flags.ID))
 	if err != nil {
 		return err

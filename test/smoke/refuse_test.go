@@ -32,6 +32,9 @@ func TestWrongUsage(t *testing.T) {
 		{[]string{"dev", "--listen", "0.0.0.0:0", "--data-dir", t.TempDir()}, "can be reached from other machines"},
 		{[]string{"dev", "--level", "99"}, "levels 1 to 10"},
 		{append(node, "--level", "0"), "--level 0"},
+		{[]string{"dev", "--election-timeout", "1000"}, "--election-timeout"}, // it needs a unit
+		{append(node, "--election-timeout", "499ms"), "500ms to 1m"},
+		{append(node, "--election-timeout", "500m"), "500ms to 1m"},
 		{[]string{"node"}, "required"},
 		{append(node, "--id", "N1"), "--id"}, // IDs are lowercase
 		{[]string{"frontend", "--id", "FE1", "--nodes", "127.0.0.1:1"}, "--id"},
