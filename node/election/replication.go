@@ -19,6 +19,10 @@ type replication struct {
 	patience      *patience
 	commitTimeout time.Duration
 	failures      atomic.Uint64 // counts the failed calls of AppendEntries, such as heartbeats, for repetitionFilter
+
+	// keepsRepetitions turns repetitionFilter off. With Settings.PauseTolerance, Raft sends heartbeats less often, and the
+	// repetitions fill the gaps. Otherwise a follower that doesn't have the setting yet would keep losing an idle leader.
+	keepsRepetitions bool
 }
 
 func (r *replication) AppendEntries(id raft.ServerID, target raft.ServerAddress, request *raft.AppendEntriesRequest,
@@ -90,7 +94,7 @@ func (p *replicationPipeline) AppendEntries(
 	}
 
 	p.of.restoring.noteEntries(p.to, request)
-	if p.repetitions.drops(request, p.of.failures.Load(), p.of.commitTimeout) {
+	if !p.of.keepsRepetitions && p.repetitions.drops(request, p.of.failures.Load(), p.of.commitTimeout) {
 		return nil, nil
 	}
 	return p.AppendPipeline.AppendEntries(request, response)

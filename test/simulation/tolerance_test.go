@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dems/cluster"
+	"dems/node"
 	"dems/test/testcluster"
 )
 
@@ -102,6 +103,25 @@ func TestRestartedFollowerDoesNotDeposeASilentLeader(t *testing.T) {
 
 		if after := c.Status(follower); after.Leader != leader || after.Term != before {
 			t.Errorf("%s leads in term %d, want %s in term %d", after.Leader, after.Term, leader, before)
+		}
+	})
+}
+
+// An operator changes the setting on one node at a time.
+func TestIdleLeaderWithToleranceKeepsFollowersWithout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tolerances := map[cluster.NodeID]time.Duration{"n1": 20 * time.Second}
+		c := testcluster.Start(t, testcluster.Config{Change: func(config *node.Config) {
+			productionTimeouts(tolerances[config.ID])(config)
+		}})
+		if err := c.Core("fe1").Transfer(t.Context(), "n1"); err != nil {
+			t.Fatal(err)
+		}
+
+		time.Sleep(20 * time.Second)
+
+		if leader := c.WaitLeader(); leader != "n1" {
+			t.Errorf("%s leads, want n1", leader)
 		}
 	})
 }
