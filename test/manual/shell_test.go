@@ -39,16 +39,13 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-var buildPrograms = sync.OnceValues(func() ([]byte, error) {
-	return exec.Command("go", "build", "-o", programs, "dems/cmd/demsd", "dems/cmd/demsctl", "dems/cmd/demsmirror").CombinedOutput()
+var buildPrograms = sync.OnceValue(func() error {
+	return harness.Build(programs, "dems/cmd/demsd", "dems/cmd/demsctl", "dems/cmd/demsmirror")
 })
 
 func needPrograms(t *testing.T) {
 	t.Helper()
-	output, err := buildPrograms()
-	if err != nil {
-		t.Fatalf("go build: %v\n%s", err, output)
-	}
+	harness.MustSucceed(t, buildPrograms())
 }
 
 // cleanEnvironment returns the environment without the developer's own settings for DEMS, which

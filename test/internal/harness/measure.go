@@ -56,7 +56,9 @@ func (tr *Traffic) Between(from, to time.Time) Figures {
 		f.Pause = max(f.Pause, at.Sub(acknowledged[i]))
 	}
 	f.answers, f.max = len(took), quantile(took, 1)
-	f.p50, f.p90, f.p99 = quantile(took, 0.5), quantile(took, 0.9), quantile(took, 0.99)
+	f.p50 = quantile(took, 0.5)
+	f.p90 = quantile(took, 0.9)
+	f.p99 = quantile(took, 0.99)
 	return f
 }
 

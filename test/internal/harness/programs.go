@@ -44,7 +44,7 @@ func buildAndRun(m *testing.M, electionTimeout string) (status int, err error) {
 	if err := os.Chmod(Programs, 0o755); err != nil { // one test runs demsd as another user
 		return 1, err
 	}
-	if err := goBuild("-o", Programs, "dems/cmd/demsd", "dems/cmd/demsctl"); err != nil {
+	if err := Build(Programs, "dems/cmd/demsd", "dems/cmd/demsctl"); err != nil {
 		return 1, err
 	}
 	name, value, _ := strings.Cut(electionTimeout, "=")
@@ -65,7 +65,7 @@ func Demsmirror(t testing.TB) string {
 	return filepath.Join(Programs, "demsmirror")
 }
 
-var buildDemsmirror = sync.OnceValue(func() error { return goBuild("-o", Programs, "dems/cmd/demsmirror") })
+var buildDemsmirror = sync.OnceValue(func() error { return Build(Programs, "dems/cmd/demsmirror") })
 
 // editedBuilds has, for each list of edits, a function that builds its demsd once.
 var editedBuilds sync.Map
@@ -89,14 +89,8 @@ func buildEdited(edits []planted.Edit) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return filepath.Join(folder, "demsd"), goBuild("-overlay", overlay, "-o", folder, "dems/cmd/demsd")
-}
-
-func goBuild(arguments ...string) error {
-	if output, err := exec.Command("go", append([]string{"build"}, arguments...)...).CombinedOutput(); err != nil {
-		return fmt.Errorf("go build: %w\n%s", err, output)
-	}
-	return nil
+	program := filepath.Join(folder, "demsd")
+	return program, build(".", program, "-overlay", overlay, "dems/cmd/demsd")
 }
 
 // Outcome is the result of a program that has ended.
@@ -189,7 +183,8 @@ func RunTool(t *testing.T, folder, name string, arguments ...string) string {
 	t.Helper()
 	var stdout, stderr strings.Builder
 	command := exec.Command(name, arguments...)
-	command.Dir, command.Stdout, command.Stderr = folder, &stdout, &stderr
+	command.Dir = folder
+	command.Stdout, command.Stderr = &stdout, &stderr
 	command.WaitDelay = time.Second
 	timer := time.AfterFunc(BuildDeadline, func() { _ = command.Process.Kill() })
 	defer timer.Stop()

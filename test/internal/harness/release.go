@@ -117,13 +117,6 @@ func ReleasedPrograms(t *testing.T, r release.Release) string {
 	return dir
 }
 
-// BuildCached builds one program in the directory source, and writes it to the file program. arguments are the build
-// flags and the package. It has go run copy the program, because go run caches what it links, and go build doesn't.
-func BuildCached(t *testing.T, source, program string, arguments ...string) {
-	t.Helper()
-	RunTool(t, source, "go", slices.Concat([]string{"run", "-trimpath", "-exec", "cp"}, arguments, []string{program})...)
-}
-
 // ObjectsOf decodes NDJSON.
 func (c *Cluster) ObjectsOf(text []byte) (objects []map[string]any) {
 	c.T.Helper()

@@ -75,7 +75,8 @@ type problems struct {
 func (p *problems) add(format string, arguments ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.count++; len(p.first) < maxProblems {
+	p.count++
+	if len(p.first) < maxProblems {
 		p.first = append(p.first, time.Now().Format("15:04:05.000 ")+fmt.Sprintf(format, arguments...))
 	}
 }
@@ -334,7 +335,9 @@ func (w *writer) ask(as string, operation conformance.Operation) {
 
 // settle sends the open request, and reports whether it is answered.
 func (w *writer) settle() bool {
-	as, operation, expected := w.open.as, w.open.operation, w.open.answer
+	as := w.open.as
+	operation := w.open.operation
+	expected := w.open.answer
 	_, write := operation["key"]
 	begin := time.Now()
 	answer, err := w.answer(as, operation)
