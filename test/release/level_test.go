@@ -103,6 +103,7 @@ func TestRaiseFromPreviousLevel(t *testing.T) {
 	old := filepath.Join(harness.ReleasedPrograms(t, r), "demsd")
 	c := &harness.ProcessCluster{
 		Cluster: harness.NewCluster(t, t.TempDir(), 3), Programs: map[string]string{"n1": old, "n2": old, "n3": old, "fe1": old},
+		Environment: []string{harness.DefaultElectionTimeout}, // the release has no other
 	}
 	c.StartAll()
 	expectSameSeatsIn := c.SellSeats()
@@ -131,6 +132,7 @@ func TestRaiseFromPreviousLevel(t *testing.T) {
 func TestMixedFounding(t *testing.T) {
 	t.Parallel()
 	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3)}
+	c.Environment = []string{harness.DefaultElectionTimeout} // the release has no other
 	c.Programs = map[string]string{"n2": filepath.Join(harness.ReleasedPrograms(t, release.Introducing(1)), "demsd")}
 	c.StartAll()
 	expectSameSeatsIn := c.SellSeats()

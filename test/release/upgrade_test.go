@@ -209,7 +209,7 @@ func TestRollingUpgrade(t *testing.T) { harness.EachBuiltRelease(t, upgradeFrom)
 func upgradeFrom(t *testing.T, r release.Release) {
 	old := filepath.Join(harness.ReleasedPrograms(t, r), "demsd")
 	c := &rollingUpgrade{from: r, old: old, ProcessCluster: &harness.ProcessCluster{
-		Cluster: harness.NewCluster(t, t.TempDir(), 3), Environment: harness.ShortLogs,
+		Cluster: harness.NewCluster(t, t.TempDir(), 3), Environment: append([]string{harness.DefaultElectionTimeout}, harness.ShortLogs...),
 		Programs: map[string]string{"n1": old, "n2": old, "n3": old, "fe1": old},
 	}}
 	oldDemsctl := filepath.Join(harness.ReleasedPrograms(t, r), "demsctl")
