@@ -141,7 +141,11 @@ func (o *Operator) EndFaults(ctx context.Context) error {
 // inject sends fault to nodes. The zero fault clears all faults. It succeeds if at least one node accepts it, and no
 // outcome is unknown.
 func (o *Operator) inject(ctx context.Context, nodes []*members.Node, fault cluster.Fault) error {
-	ctx, cancel := context.WithTimeout(ctx, members.NodeTimeout)
+	timeout := members.NodeTimeout
+	if fault.Kind.OfNetwork() {
+		timeout *= 2 // it needs a connection of its own, whose handshake an earlier latency fault delays too
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	taken := false
 	var refused, unknown error
