@@ -17,9 +17,9 @@ const (
 	// deletionInterval is how often the leader, and a node whose Raft log was deleted, ask which logs are intact.
 	deletionInterval = 2 * time.Second
 	// deletionGrace is how long the leader waits before it replaces a node with a deleted log. Enough other nodes must
-	// be intact for all of that time. A script that has deleted one node's files may be about to delete the others'
-	// too, and a file that was only moved may be moved back. A new leader starts the wait again, because as a follower
-	// it has not watched the other logs.
+	// stay intact meanwhile, though they may briefly fail to respond. A script that has deleted one node's files may be about
+	// to delete the others' too, and a file that was only moved may be moved back. A new leader starts the wait again,
+	// because as a follower it has not watched the other logs.
 	deletionGrace = 10 * time.Second
 )
 
