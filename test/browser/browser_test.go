@@ -55,12 +55,24 @@ const focused = `(() => {
 const unusedFeatures = "Translate,BlinkGenPropertyTrees,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup," +
 	"PreloadTopChromeWebUI,InitialWebUI,SpareRendererForSitePerProcess"
 
-// startBrowser starts a browser without a window. It ends with the test.
+// startBrowser starts Chromium's headless shell, or the whole browser if the shell isn't installed. The shell has the same
+// engine, but needs less processor time to open a window. It ends with the test.
 //
 // It must not run beside the tests with containers: Chromium aborts requests when a network interface comes or goes.
 func startBrowser(t *testing.T, more ...chromedp.ExecAllocatorOption) context.Context {
 	t.Helper()
-	program, err := exec.LookPath("chromium")
+	// The command on PATH is a script that doesn't pass signals on, so the browser would outlive a killed test.
+	const shell = "/usr/lib/chromium/chromium-headless-shell"
+	if _, err := exec.LookPath(shell); err != nil {
+		return startChromium(t, "chromium", more...)
+	}
+	return startChromium(t, shell, more...)
+}
+
+// startChromium is like startBrowser, but runs the program with the given name.
+func startChromium(t *testing.T, name string, more ...chromedp.ExecAllocatorOption) context.Context {
+	t.Helper()
+	program, err := exec.LookPath(name)
 	if err != nil {
 		t.Skip("there is no browser; install Debian's package chromium")
 	}
@@ -114,13 +126,32 @@ func blankWindow(t *testing.T, browser context.Context, hosts []string) *window 
 	return w
 }
 
-// quickPolls is a script that makes the console poll faster, unless a test sets window.keepsPace. It recognises a
-// poll's timer by its fractional delay, which comes from random jitter. A delay of more than 5 s becomes 500 ms, and
-// any other is limited to 800 ms.
-const quickPolls = `{
-  const start = setTimeout;
-  setTimeout = (task, time = 0) => start(task, window.keepsPace || Number.isInteger(time) ? time : Math.min(time, time > 5000 ? 500 : 800));
-}`
+// quickPolls is a script that makes the console poll faster, unless a test sets window.keepsPace. It defines pollNow.
+//
+//go:embed testdata/polls.js
+var quickPolls string
+
+// pollPatience is how long a condition may stay false before the page is made to poll. A page usually shows the effect
+// of a click sooner, and then needs no poll.
+const pollPatience = 150 * time.Millisecond
+
+// eventually calls condition until it returns nil. Meanwhile it makes the page poll, so that the test doesn't have to wait
+// for the page's timers.
+func (w *window) eventually(what string, condition func(context.Context) error) {
+	w.t.Helper()
+	polled := time.Now()
+	harness.Eventually(w.t, windowDeadline, what, func() error {
+		ctx, cancel := context.WithTimeout(w.page, windowDeadline)
+		defer cancel()
+
+		err := condition(ctx)
+		if err != nil && time.Since(polled) >= pollPatience {
+			_, _ = chromedp.Run(ctx, chromedp.Evaluate[bool](`pollNow(), true`)) // fails while a page is loading
+			polled = time.Now()
+		}
+		return err
+	})
+}
 
 // addScript runs a script before each page that the window loads from now on.
 func (w *window) addScript(source string) {
@@ -217,9 +248,7 @@ func (w *window) retryScript(expression string) {
 // waitUntil waits until a JavaScript expression is true. The page may still be loading.
 func (w *window) waitUntil(expression string) {
 	w.t.Helper()
-	harness.Eventually(w.t, windowDeadline, expression, func() error {
-		ctx, cancel := context.WithTimeout(w.page, windowDeadline)
-		defer cancel()
+	w.eventually(expression, func(ctx context.Context) error {
 		holds, err := chromedp.Run(ctx, chromedp.Evaluate[bool](expression))
 		if err == nil && !holds {
 			err = errors.New("it is false")
@@ -268,9 +297,7 @@ const aimAtElement = `((element) => {
 // clickAt clicks the element that an expression returns. It aims again if the page has moved under the pointer.
 func (w *window) clickAt(element string) {
 	w.t.Helper()
-	harness.Eventually(w.t, windowDeadline, "a click at "+element, func() error {
-		ctx, cancel := context.WithTimeout(w.page, windowDeadline)
-		defer cancel()
+	w.eventually("a click at "+element, func(ctx context.Context) error {
 		at, err := chromedp.Run(ctx, chromedp.Evaluate[struct{ X, Y float64 }](aimAtElement+"("+element+")"))
 		if err != nil {
 			return err

@@ -29,6 +29,7 @@ const consoleAssets = "../../frontend/internal/assets"
 // TestBundleIsReproducible bundles the sources again. It compares uncompressed content, because another version of Go
 // may compress differently.
 func TestBundleIsReproducible(t *testing.T) {
+	t.Parallel()
 	output := t.TempDir()
 	harness.RunTool(t, consoleSources, "go", "run", "./internal/bundler", ".", output)
 
@@ -106,6 +107,7 @@ func isFile(r *http.Request) bool { return !strings.HasPrefix(r.URL.Path, "/v1/"
 // TestPageIsLight keeps the number and size of the files that a visitor downloads within a budget, both for the console
 // and for the <dems-hall> element.
 func TestPageIsLight(t *testing.T) {
+	t.Parallel()
 	browser := startBrowser(t)
 	t.Run("programme", func(t *testing.T) { testProgrammeIsLight(t, startConsoleProxy(t, browser, rest.Config{})) })
 	t.Run("element", func(t *testing.T) { testElementIsLight(t, startConsoleProxy(t, browser, rest.Config{})) })
@@ -160,6 +162,7 @@ func testElementIsLight(t *testing.T, p *consoleProxy) {
 
 // TestPageDuringUpgrade serves the page and its files from versions with different bundles, to a customer who holds seats.
 func TestPageDuringUpgrade(t *testing.T) {
+	t.Parallel()
 	browser := startBrowser(t)
 	t.Run("page of another bundle", func(t *testing.T) { testPageOfAnotherBundle(t, startHoldingCustomer(t, browser)) })
 	t.Run("open page", func(t *testing.T) {

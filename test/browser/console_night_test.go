@@ -39,12 +39,14 @@ type night struct {
 // TestNight plays a theatre's whole workflow: a manager uploads a seating plan and a programme, two guests book, their
 // show is moved, and a door's camera checks a printed ticket in, out and in again.
 func TestNight(t *testing.T) {
+	t.Parallel()
 	for name, width := range map[string]int64{"phone": phoneWidth, "desk": desktopWidth} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := &night{t: t, width: width, video: filepath.Join(t.TempDir(), "camera.y4m")}
 			n.film(image.White)
-			n.browser = startBrowser(t, chromedp.Flag("use-file-for-fake-video-capture", n.video))
+			// This story also covers the whole browser, which is what people use.
+			n.browser = startChromium(t, "chromium", chromedp.Flag("use-file-for-fake-video-capture", n.video))
 			n.cluster = harness.StartDevOf(t, 1, t.TempDir(), "DEMSD_AUTH=true", "DEMSD_LOG_LEVEL=debug")
 
 			manager := n.signIn("TORM:maria")

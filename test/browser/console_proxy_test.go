@@ -271,6 +271,7 @@ func (w *window) advanceClock(d time.Duration) {
 // TestConsoleBehindProxy runs the tests of the console that need no real cluster. Each gets a fake one, behind a proxy
 // that can delay, lose or replace responses. In their names, "doubt" means that the outcome of a request is unknown.
 func TestConsoleBehindProxy(t *testing.T) {
+	t.Parallel()
 	browser := startBrowser(t)
 	for _, test := range []struct {
 		name string
@@ -434,9 +435,12 @@ func TestConsoleBehindProxy(t *testing.T) {
 		{"replacements", testPageExplainsReplacements},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			t.Parallel() // a page mostly waits for its next poll
+			t.Parallel()
 			test.run(t, startConsoleProxy(t, browser, rest.Config{EnableFaults: true}))
 		})
 	}
-	t.Run("token refresh", func(t *testing.T) { testPageRefresh(t, browser) })
+	t.Run("token refresh", func(t *testing.T) {
+		t.Parallel()
+		testPageRefresh(t, browser)
+	})
 }

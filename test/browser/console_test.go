@@ -16,6 +16,7 @@ import (
 
 // TestConsole uses the console of a development cluster as customers, a manager and an operator do.
 func TestConsole(t *testing.T) {
+	t.Parallel()
 	browser := startBrowser(t)
 	c := harness.StartDev(t, t.TempDir(), harness.DefaultElectionTimeout)
 	for event, capacity := range map[string]int{"TORM100133": 2, "TORA110133": 5, "MTLM120133": 9, "MTLA120133": 9, "MTLE120133": 9, "OTWE130133": 9} {

@@ -43,6 +43,7 @@ const (
 // TestDoorCamera tests the door's own QR decoder in Chromium. That is a Go program, which is committed as WebAssembly
 // and runs in a web worker. TestOtherEngines runs it in Firefox and WebKit.
 func TestDoorCamera(t *testing.T) {
+	t.Parallel()
 	browser := startBrowser(t)
 	for name, test := range map[string]func(*testing.T, *consoleProxy){
 		"pictures":          testDecoderReadsPictures,
@@ -277,6 +278,7 @@ func testDoorWithForbiddenDecoder(_ *testing.T, v *venue) {
 
 // TestCameraAfterOfflineReload uses Chromium's fake camera for the first time after a reload without a network.
 func TestCameraAfterOfflineReload(t *testing.T) {
+	t.Parallel()
 	camera := &night{t: t, video: filepath.Join(t.TempDir(), "camera.y4m")}
 	camera.film(image.White)
 	browser := startBrowser(t, chromedp.Flag("use-file-for-fake-video-capture", camera.video))

@@ -89,7 +89,7 @@ func (g *gate) serve(w http.ResponseWriter, r *http.Request, frontEnd http.Handl
 // startBrowser opens the door's address in a browser that keeps its data in the door's profile.
 func (g *gate) startBrowser(fragment string) {
 	g.t.Helper()
-	g.browser = startBrowser(g.t, chromedp.UserDataDir(g.profile))
+	g.browser = startChromium(g.t, "chromium", chromedp.UserDataDir(g.profile)) // the whole browser, to test what it saves
 	w := &window{t: g.t, hosts: []string{g.url}}
 	w.page, _ = chromedp.NewContext(g.browser) // unlike blankWindow, it uses the profile
 	harness.MustSucceed(g.t, chromedp.Listen(w.page, w.watch))
@@ -221,6 +221,7 @@ func (e *evening) present(guests []*guest, lenient bool) (titles []string) {
 
 // TestEveningWithoutNetwork has three doors admit guests while their networks fail in different ways.
 func TestEveningWithoutNetwork(t *testing.T) {
+	harness.AloneIfMeasured(t)
 	const doors = 3
 	const strict = false // the opposite of lenient; see present
 

@@ -166,6 +166,7 @@ func (v *venue) titleOfServer(method, path, code string) string {
 // TestOfflineDecisionTime measures from the scan until its result is stored and in the page, on a processor that is
 // slowed down four times.
 func TestOfflineDecisionTime(t *testing.T) {
+	harness.AloneIfMeasured(t)
 	const perOrder = 100 // tickets
 	const limit = 100    // milliseconds, for the 95th percentile
 	tickets, scans := testscale.Of(500, 20_000), testscale.Of(5, 100)

@@ -78,6 +78,7 @@ func (e engine) typeKeys(keys ...string) {
 // TestOtherEngines runs the main paths in Firefox and WebKit: recovering from an upgrade, selling at the counter,
 // scanning at the door, and selecting seats in a shop's <dems-hall> element.
 func TestOtherEngines(t *testing.T) {
+	t.Parallel()
 	for name, start := range map[string]func(*testing.T) webDriver{"Firefox": startFirefox, "WebKit": startWebKit} {
 		t.Run(name, func(t *testing.T) {
 			p := startConsoleProxy(t, t.Context(), rest.Config{})

@@ -14,6 +14,7 @@ import (
 // recovery.js fetches index.html again when a script is missing, as happens during an upgrade. It must do that only for
 // the console's own scripts.
 func TestPageWithForeignFiles(t *testing.T) {
+	t.Parallel()
 	browser := startBrowser(t)
 
 	t.Run("no recovery", func(t *testing.T) {

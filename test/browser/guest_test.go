@@ -72,6 +72,7 @@ const (
 
 // TestGuestsSignInByEmail follows several guests who begin as strangers, which means without an account.
 func TestGuestsSignInByEmail(t *testing.T) {
+	t.Parallel()
 	server := testmail.Start(t, testmail.Config{})
 	c := harness.StartForGuests(t, 1, server, "--site-name", "Harbour Seminars")
 	s := guestSite{t: t, browser: startBrowser(t), url: c.URL, delivered: server.Messages}

@@ -58,6 +58,7 @@ func guestFile(guests []person) string {
 
 // TestManagerKnowsGuests follows the guests of a seminar from their import to an erasure, on real processes.
 func TestManagerKnowsGuests(t *testing.T) {
+	t.Parallel()
 	browser := startBrowser(t)
 	c := harness.StartDev(t, t.TempDir())
 	c.Must(clerk, seminar("TORE100199", conformance.Operation{"op": "addEvent", "capacity": 400, "title": "Tax for beginners"}))

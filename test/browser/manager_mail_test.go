@@ -18,6 +18,7 @@ import (
 // TestManagerEmailsGuests has one guest whom email reaches, one with a mistyped address, one with a full mailbox, and
 // one without an address.
 func TestManagerEmailsGuests(t *testing.T) {
+	t.Parallel()
 	server := testmail.Start(t, testmail.Config{})
 	server.SetRule(func(stage mail.Stage, to string) error {
 		if stage != mail.StageRecipient {

@@ -5,7 +5,6 @@ package browser
 import (
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"dems/test/internal/harness"
+	"dems/test/testport"
 )
 
 const hallOfShop = `document.querySelector('dems-hall')`
@@ -24,7 +24,7 @@ const hallOfShop = `document.querySelector('dems-hall')`
 func startShop(t *testing.T, address string, environment []string, arguments ...string) {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "checkout")
-	harness.RunTool(t, ".", "go", "build", "-o", program, "dems/examples/checkout")
+	harness.MustSucceed(t, harness.Build(filepath.Dir(program), "dems/examples/checkout"))
 	startProgram(t, t.TempDir(), environment, append([]string{program, "-listen", address}, arguments...)...)
 	harness.Eventually(t, harness.ReadyDeadline, "the shop", func() error {
 		_, err := http.Head("http://" + address)
@@ -35,15 +35,14 @@ func startShop(t *testing.T, address string, environment []string, arguments ...
 // TestExampleShop buys numbered seats in examples/checkout, from a cluster that requires tokens. A rival takes one of
 // the selected seats. Without -event, the shop adds its own play, TOR:tempest.
 func TestExampleShop(t *testing.T) {
+	t.Parallel()
 	const hall = hallOfShop
 	browser := startBrowser(t)
-	reserved, err := net.Listen("tcp", "127.0.0.1:0") // the cluster must know the shop's origin before the shop starts
-	harness.MustSucceed(t, err)
-	origin := "http://" + reserved.Addr().String()
+	address := testport.Address(t) // the cluster must know the shop's origin before the shop starts
+	origin := "http://" + address
 	c := harness.StartDevOf(t, 1, t.TempDir(), "DEMSD_AUTH=true", "DEMSD_PUBLIC_EVENTS=true", "DEMSD_CORS_ORIGINS="+origin,
 		"DEMSD_CITY=TOR=Toronto", "DEMSD_ZONE=America/Toronto")
-	reserved.Close()
-	startShop(t, reserved.Addr().String(), []string{"DEMS_KEY=" + c.TokenKey()}, "-endpoint", c.URL)
+	startShop(t, address, []string{"DEMS_KEY=" + c.TokenKey()}, "-endpoint", c.URL)
 
 	buyer, rival := openWindow(t, browser, origin, desktopWidth, c.URL), openWindow(t, browser, origin, desktopWidth, c.URL)
 	buyer.clickAt(seatIn(hall, "Stalls, row C, seat 7"))
@@ -75,20 +74,19 @@ func TestExampleShop(t *testing.T) {
 
 // TestFamilyOnPhone buys places for two adults and a child with fingers alone, and shows the child's ticket at the door.
 func TestFamilyOnPhone(t *testing.T) {
+	t.Parallel()
 	const hall, play = hallOfShop, "seminar/TOR:peter-pan"
 	browser := startBrowser(t)
-	reserved, err := net.Listen("tcp", "127.0.0.1:0")
-	harness.MustSucceed(t, err)
-	origin := "http://" + reserved.Addr().String()
+	address := testport.Address(t)
+	origin := "http://" + address
 	c := harness.StartDevOf(t, 1, t.TempDir(), "DEMSD_PUBLIC_EVENTS=true", "DEMSD_CORS_ORIGINS="+origin,
 		"DEMSD_CITY=TOR=Toronto", "DEMSD_ZONE=America/Toronto")
-	reserved.Close()
 
 	putAsManager(t, c.URL+"/v1/plans/TOR:theatre", theatre())
 	putAsManager(t, c.URL+"/v1/events/"+play, fmt.Sprintf(`{"title":"Peter Pan","date":%q,"endDate":%q,"plan":"TOR:theatre",
 		"seatsPerCustomer":6,"paid":true,"ticketTypes":["Adult","Child"]}`,
 		time.Now().Format(time.DateOnly), time.Now().AddDate(0, 0, 1).Format(time.DateOnly)))
-	startShop(t, reserved.Addr().String(), nil, "-endpoint", c.URL, "-event", play)
+	startShop(t, address, nil, "-endpoint", c.URL, "-event", play)
 
 	w := blankWindow(t, browser, []string{origin, c.URL})
 	w.emulateTouchPhone()

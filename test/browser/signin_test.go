@@ -140,6 +140,7 @@ func (p *identityProvider) token(w http.ResponseWriter, r *http.Request) {
 
 // TestConsoleSignIn signs in to the console through an identity provider, and with pasted tokens.
 func TestConsoleSignIn(t *testing.T) {
+	t.Parallel()
 	browser := startBrowser(t)
 	provider := startIdentityProvider(t)
 	folder := t.TempDir()

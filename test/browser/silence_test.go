@@ -50,6 +50,8 @@ func hasOwnNetwork(t *testing.T) bool {
 		t.Skip("it needs root, and Debian's packages iproute2 and nftables")
 	}
 
+	harness.AloneIfMeasured(t) // only here, because the second process runs nothing else, and sets environment variables
+
 	resolver := filepath.Join(t.TempDir(), "resolv.conf")
 	harness.MustSucceed(t, os.WriteFile(resolver, []byte("nameserver 127.0.0.1\n"), 0o644))
 	again := exec.CommandContext(t.Context(), "unshare", "--net", "--mount", "sh", "-ec", ownNetwork, resolver,

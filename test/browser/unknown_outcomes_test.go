@@ -42,6 +42,7 @@ var (
 // TestUnknownOutcomes plays random clicks, edits, dismissals and reloads in the forms that write, while the network
 // loses and delays requests and responses. It uses only what a user can see, so it works with any version of the console.
 func TestUnknownOutcomes(t *testing.T) {
+	t.Parallel()
 	browser := startBrowser(t)
 	for _, form := range writingForms() {
 		if !form.isShort && !testscale.Full {

@@ -29,6 +29,7 @@ var update = flag.Bool("update", false, "write test/internal/visit/recording.jso
 // TestVisitIsRecorded records the console's requests while a customer waits for a sale and books a seat. They must
 // match the recording in test/internal/visit, which the benchmark in test/compare replays.
 func TestVisitIsRecorded(t *testing.T) {
+	t.Parallel()
 	got := recordVisit(startConsoleProxy(t, startBrowser(t), rest.Config{}))
 	if *update {
 		text, err := json.Marshal(got, jsontext.WithIndent("  "))
