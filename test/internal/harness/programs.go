@@ -153,8 +153,7 @@ func runCommandWithin(t *testing.T, deadline time.Duration, make func(context.Co
 // Eventually calls a condition until it returns nil, and fails the test if that takes too long.
 func Eventually(t *testing.T, within time.Duration, what string, condition func() error) {
 	t.Helper()
-	ticker := time.NewTicker(testscale.Of(25*time.Millisecond, 10*time.Millisecond))
-	defer ticker.Stop()
+	began := time.Now()
 	deadline := time.NewTimer(within)
 	defer deadline.Stop()
 	for {
@@ -163,11 +162,20 @@ func Eventually(t *testing.T, within time.Duration, what string, condition func(
 			return
 		}
 		select {
-		case <-ticker.C:
+		case <-time.After(pauseAfter(time.Since(began))):
 		case <-deadline.C:
 			t.Fatalf("%s: not within %v: %v", what, within, err)
 		}
 	}
+}
+
+// pauseAfter returns the pause before Eventually checks again, when it has already waited for so long. At the short scale
+// the pause grows, because many conditions start a process or ask every node. At full scale, waits are measured.
+func pauseAfter(waited time.Duration) time.Duration {
+	if testscale.Full {
+		return 10 * time.Millisecond
+	}
+	return min(25*time.Millisecond+waited/10, 200*time.Millisecond)
 }
 
 // MustSucceed ends the test on an error.
