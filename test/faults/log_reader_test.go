@@ -45,6 +45,7 @@ func loggingTo(t *testing.T, path string) string {
 // TestReaderOfTheLogStallsAndLeaves shows that the servers keep working when their output blocks, and when it is
 // closed.
 func TestReaderOfTheLogStallsAndLeaves(t *testing.T) {
+	t.Parallel()
 	pipe, closeReader := stalledPipe(t)
 	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3), Programs: map[string]string{}}
 	for _, name := range c.Processes() {
@@ -75,6 +76,7 @@ func TestReaderOfTheLogStallsAndLeaves(t *testing.T) {
 }
 
 func TestDevWithAStalledReader(t *testing.T) {
+	t.Parallel()
 	pipe, _ := stalledPipe(t)
 	c, address := harness.NewCluster(t, t.TempDir(), 1), testport.Address(t)
 	c.URL = "http://" + address

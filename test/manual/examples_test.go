@@ -107,6 +107,7 @@ func runExamples(t *testing.T, p page) error {
 }
 
 func TestExamples(t *testing.T) {
+	t.Parallel()
 	for _, name := range pagePaths(t) {
 		t.Run(strings.TrimPrefix(name, "docs/"), func(t *testing.T) {
 			t.Parallel()

@@ -18,7 +18,7 @@ func TestRaiseBesideOlderServers(t *testing.T) {
 	old := filepath.Join(harness.ReleasedPrograms(t, release.Introducing(2)), "demsd")
 	c := &harness.ProcessCluster{
 		Cluster: harness.NewCluster(t, t.TempDir(), 3), NodeFlags: []string{"--level", "1"},
-		Programs: map[string]string{"n2": old, "fe2": old},
+		Programs: map[string]string{"n2": old, "fe2": old}, Environment: []string{harness.DefaultElectionTimeout},
 	}
 	c.StartAll()
 	older := c.AddFrontEnd("fe2")

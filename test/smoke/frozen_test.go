@@ -15,6 +15,7 @@ import (
 	"dems/test/conformance"
 	"dems/test/internal/harness"
 	"dems/test/internal/release"
+	"dems/test/testscale"
 )
 
 // These tests open the "frozen" data that each release has written, which is in test/frozen/testdata. The customers, events
@@ -24,7 +25,17 @@ import (
 type incarnations map[string]uint64
 
 // TestReleasedData restores clusters from the backup, one data folder and the log archive that each release wrote.
-func TestReleasedData(t *testing.T) { harness.EachRelease(t, openReleasedData) }
+// The short scale takes only the oldest release and those with a log archive. TestOtherFrozenFolders opens the others'
+// data directories, and test/frozen and test/mirror restore their backups.
+func TestReleasedData(t *testing.T) {
+	var releases []release.Release
+	for i, r := range release.All {
+		if testscale.Full || i == 0 || r.HasLogArchive() {
+			releases = append(releases, r)
+		}
+	}
+	harness.EachOf(t, releases, openReleasedData)
+}
 
 func openReleasedData(t *testing.T, r release.Release) {
 	restore := func(t *testing.T, backup string) {

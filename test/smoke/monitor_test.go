@@ -20,6 +20,7 @@ import (
 // TestMonitor runs demsctl cluster status --check with a monitor's token while nodes are killed, and then revokes the
 // token. Finally, it checks that every log line is JSON, and that none contains the token.
 func TestMonitor(t *testing.T) {
+	t.Parallel()
 	c := harness.StartProcesses(t, 3, "DEMSD_LOG_FORMAT=json", "DEMSD_ACCESS_LOG=true")
 	token := strings.TrimSpace(c.Demsctl("token", "--monitor", "uptime"))
 	check := func() harness.Outcome {

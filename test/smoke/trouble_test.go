@@ -20,6 +20,7 @@ import (
 // TestTroubleOfAnotherServer gives fe2 problems that only it can see. fe1 must report them to an operator, an uptime
 // service and a manager.
 func TestTroubleOfAnotherServer(t *testing.T) {
+	t.Parallel()
 	c := harness.StartProcesses(t, 2) // two nodes are a problem too (two_servers), because neither may fail
 	c.AddFrontEnd("fe2")
 	c.Kill("fe2")
