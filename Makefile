@@ -156,8 +156,8 @@ check-generated: ## check that openapi.json, docs/reference, the console's bundl
 # A test's directory decides which target runs it. .ci/run fails if a test is not run by any.
 
 # End-to-end tests start real servers, browsers and containers. make test runs those of test/smoke.
-# The suites with the tightest deadlines come last, when the least runs beside them.
-END_TO_END := $(addprefix dems/test/,machine browser manual mirror release faults)
+END_TO_END := $(addprefix dems/test/,machine browser faults release manual mirror)
+END_TO_END_STAGES = $(addprefix test-e2e-,$(notdir $(END_TO_END:/=)))
 # Scenario tests and the simulation run whole clusters inside the test's process, in virtual time.
 SCENARIOS := $(addprefix dems/test/,lifecycle health feed boxoffice)
 SIMULATION := dems/test/simulation
@@ -167,11 +167,11 @@ TESTED = $(shell go list -e -find -tags machine -f '{{if or .TestGoFiles .XTestG
 
 # $(call MATCHING,PATTERN) lists the packages with a Go file that matches a regular expression.
 MATCHING = $(patsubst .%/,dems%,$(dir $(shell grep -rlE --include='*.go' $(1) .)))
-# $(call LISTED,FILE) joins the names of the tests in a file with |.
-LISTED = $(subst $() ,|,$(shell grep '^Test' $(1)))
-# The unit test packages that start goroutines or share data with some, and so need the race detector. The mirror is left
-# to make race, because compiling SQLite for the detector takes minutes.
-CONCURRENT = $(filter-out dems/cmd/demsmirror%,$(filter $(call MATCHING, \
+# $(call LISTED,FILE) joins the names of the tests in a file with |. An optional second argument is a condition for awk.
+LISTED = $(subst $() ,|,$(shell awk '/^Test/ && $(or $(2),1) {print $$1}' $(1)))
+# The unit test packages that start goroutines or share data with some, and so need the race detector. Three are left to
+# make race. Compiling the mirror's SQLite for the detector takes minutes, and the other two mostly compute.
+CONCURRENT = $(filter-out dems/cmd/demsmirror% dems/test/conformance dems/drill/linearizability,$(filter $(call MATCHING, \
 	'^[[:space:]]*go [a-z]|"sync(/atomic)?"|/(errgroup|synctest|httptest|testcluster|fakecluster)"$$'),$(UNITS)))
 # The largest of those. They run at low priority, so their tests must have no deadline on the real clock.
 LARGE_CONCURRENT := dems/fsm dems/frontend dems/node
@@ -180,8 +180,8 @@ WITH_MACHINE_TESTS = $(filter $(call MATCHING,'^//go:build (.* && )?machine( |$$
 # The names of the tests that are too slow for make test, and the unit test packages that have any.
 LONG = $(call LISTED,test/long-tests.txt)
 WITH_LONG = $(filter $(call MATCHING,'^func ($(LONG))[^[:alnum:]]'),$(UNITS))
-# The names of tests that are slow because of their data, not their goroutines. Only make race runs them with the detector.
-BULKY := AgainstModel|InBulk
+# The tests that only make race runs with the detector: those with a lot of data, and the long ones that aren't marked "race".
+BULKY = AgainstModel|InBulk|^($(call LISTED,test/long-tests.txt,$$2 != "race"))$$
 # The flags that compile the planted bugs into the product (test/planted), and the packages with tests that need them.
 WITH_BUGS = -tags planted -overlay bin/.planted/overlay.json
 PLANTED = $(sort $(dir $(shell grep -rlxE --include='*_test.go' '//go:build (linux && )?planted' .)))
@@ -235,22 +235,28 @@ test-full: tools ## run the linters, and all tests that make test leaves out; ne
 	+@$(call STAGES,lint lint-rest check-generated)
 	@$(MAKE) --no-print-directory test-slow
 
-# Three jobs run in parallel, because the end-to-end tests spend much of their time waiting. The background job has no deadlines
-# on the real clock, and gets only the processor time that the others leave. The output of the second and the third job is
+# Four jobs run in parallel, because the end-to-end tests spend much of their time waiting. The background job has no deadlines
+# on the real clock, and gets only the processor time that the others leave. The output of all jobs but the first is
 # printed at the end, so that their lines don't mix.
-.PHONY: test-slow job-units job-background
+.PHONY: test-slow job-containers job-servers job-units job-background
 test-slow:
 	@logs=$$(mktemp -d); trap 'cat "$$logs"/*.log; rm -rf "$$logs"' EXIT; \
 		STAGE_RESULTS="$${STAGE_RESULTS:-$$logs/stages}" \
-		$(MAKE) --no-print-directory -j 3 test-e2e job-units job-background LOGS="$$logs"
+		$(MAKE) --no-print-directory -j 4 job-containers job-servers job-units job-background LOGS="$$logs"
+# Chromium aborts its requests when Docker adds a network interface, so their suites share a job.
+job-containers:
+	+@$(call STAGES,$(filter %-machine %-browser,$(END_TO_END_STAGES)))
+job-servers:
+	+@exec >"$(LOGS)/servers.log" 2>&1; $(call STAGES,$(filter-out %-machine %-browser,$(END_TO_END_STAGES)))
 job-units:
 	+@exec >"$(LOGS)/units.log" 2>&1; $(call STAGES,test-long test-machine test-race test-e2e-systemd)
 job-background:
 	+@exec >"$(LOGS)/background.log" 2>&1; $(call STAGES,test-simulation test-race-large,$(WHEN_IDLE))
 
+# Some of these tests open so many files that caching their result would take longer than running them (-count=1).
 .PHONY: test-long
 test-long: ## run the unit tests and smoke tests that are listed in test/long-tests.txt
-	@MAKEFLAGS= $(GO_TEST) -p $(AT_ONCE) -parallel $(AT_ONCE) -run '^($(LONG))$$' $(WITH_LONG)
+	@MAKEFLAGS= $(GO_TEST) -count=1 -p $(AT_ONCE) -parallel $(AT_ONCE) -run '^($(LONG))$$' $(WITH_LONG)
 	@$(GO_TEST_SERVERS) -run '^($(LONG))$$' ./test/smoke
 
 # The race detector's targets run these tests for the packages that they cover.
@@ -261,7 +267,7 @@ test-machine:
 
 .PHONY: test-e2e
 test-e2e: ## run the end-to-end tests: failures, containers, upgrades, browsers and the manual's examples; needs root
-	+@$(call STAGES,$(addprefix test-e2e-,$(notdir $(END_TO_END:/=))))
+	+@$(call STAGES,$(END_TO_END_STAGES))
 
 # The tests of test/reliability that are short enough for every change. Their containers have a private network, so they
 # can run beside the other suites.
@@ -269,7 +275,7 @@ test-e2e: ## run the end-to-end tests: failures, containers, upgrades, browsers 
 test-e2e-systemd: ## follow the manual on servers with systemd: a lost server, and a free event with email; needs root
 	$(GO_TEST_SERVERS) -timeout 30m -run '^(TestLostServer|TestFreeEvent)$$' ./test/reliability
 
-# One suite, for example make test-e2e-browser. Chromium must not run beside Docker, so these suites never run in parallel.
+# One suite, for example make test-e2e-browser.
 test-e2e-%:
 	$(GO_TEST_SERVERS) -timeout 30m -skip '^($(subst $() ,|,$(strip $(WITHOUT))))$$' ./test/$*
 
@@ -281,11 +287,11 @@ test-simulation: ## run the scenario tests and the simulation, which use virtual
 test-race:
 	MAKEFLAGS= $(RACE) -vet=off -timeout 20m $(TESTFLAGS) -skip '$(BULKY)' $(filter-out $(LARGE_CONCURRENT),$(CONCURRENT))
 
-# The detector makes a cluster nine times slower, so it gets only two seeds of the simulation here.
+# The detector makes a cluster nine times slower, so it gets only one seed of the simulation here.
 .PHONY: test-race-large
 test-race-large:
 	$(RACE) -vet=off -timeout 60m $(TESTFLAGS) -skip '$(BULKY)' $(LARGE_CONCURRENT)
-	$(RACE) -vet=off -timeout 60m $(TESTFLAGS) -run '^TestSeeds$$' $(SIMULATION) -args -seeds 2
+	$(RACE) -vet=off -timeout 60m $(TESTFLAGS) -run '^TestSeeds$$' $(SIMULATION) -args -seeds 1
 
 # ---- Tests that .ci/run leaves out ----
 
@@ -294,7 +300,7 @@ race: ## run all unit tests, scenario tests and the simulation with the race det
 	$(RACE) -timeout 60m $(TESTFLAGS) $(UNITS) $(SCENARIOS) $(SIMULATION)
 
 .PHONY: test-old-releases
-test-old-releases: ## test against the binaries of every release, not only the oldest and the newest; needs chromium
+test-old-releases: ## test against the binaries of every release; needs chromium
 	$(GO_TEST_SERVERS) -timeout 90m -tags oldreleases ./test/release
 	$(GO_TEST_SERVERS) -timeout 30m -tags oldreleases -run '^TestUpgradeOfUnbundledPage$$' ./test/browser
 

@@ -44,7 +44,7 @@ func listedTests(t *testing.T, file string) map[string]bool {
 	listed := map[string]bool{}
 	for line := range strings.Lines(string(list)) {
 		if name := strings.TrimSpace(line); name != "" && !strings.HasPrefix(name, "#") {
-			listed[name] = false
+			listed[strings.TrimSuffix(name, " race")] = false
 		}
 	}
 	return listed
