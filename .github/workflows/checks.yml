@@ -1,4 +1,4 @@
-# The checks that need neither root nor a container engine. .ci/run runs the complete set of tests.
+# The stages of .ci/run, as separate jobs. docs/internals/testing.md describes them.
 name: Checks
 
 on:
@@ -34,3 +34,70 @@ jobs:
       - uses: actions/checkout@v5
       - run: apt-get update && apt-get install --yes --no-install-recommends eslint node-typescript
       - run: make lint
+
+  # These stages need only Go and git.
+  go:
+    name: ${{ matrix.stage }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [check-generated, lint-rest, test-long, test-simulation, test-e2e-release]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the releases are built from their commits
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: make ${{ matrix.stage }}
+
+  # These stages need root, and Debian's browsers and databases.
+  debian:
+    name: ${{ matrix.stage }}
+    runs-on: ubuntu-latest
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init --tmpfs /dev/shm:exec,size=8g # for mounts, network namespaces and systemd
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        stage:
+          - test-machine
+          - test-race
+          - test-race-large
+          - test-e2e-browser
+          - test-e2e-faults
+          - test-e2e-manual
+          - test-e2e-mirror
+          - test-e2e-systemd
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - run: git config --system --add safe.directory "$PWD" # the checkout belongs to another user
+      - run: |
+          export PATH=$PATH:/opt/usr/bin:/opt/usr/sbin
+          .ci/install /opt
+          make ${{ matrix.stage }}
+
+  # This stage includes the Compose cluster and its drills, so it runs beside the runner's Docker engine.
+  compose:
+    name: test-e2e-machine
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: sudo apt-get update && sudo apt-get install --yes haproxy nginx-light prometheus tzdata
+      - run: docker info && docker compose version # without them, the tests would be skipped
+      - run: sudo git config --system --add safe.directory "$PWD"
+      - run: sudo env "PATH=$PATH" make test-e2e-machine
