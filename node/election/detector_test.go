@@ -98,7 +98,7 @@ func TestAsksLeader(t *testing.T) {
 // TestProbesAreShared shows that callers wait for the probe that is running, or for the next one.
 func TestProbesAreShared(t *testing.T) {
 	t.Parallel()
-	detector := newFailureDetector(nil, nil)
+	detector := newFailureDetector(&Config{}, nil)
 	s := cluster.Suspicion{Leader: "n1", Term: 5}
 	next := detector.join(s)
 	if detector.join(s) != next || len(detector.wanted) != 1 {
