@@ -23,7 +23,7 @@ type electionTimeoutFlag struct {
 
 func (f *electionTimeoutFlag) add(command *cobra.Command) {
 	command.Flags().Var(f, "election-timeout",
-		"how long to wait for a silent leader, from 500ms to 1m; on machines that stall, add the longest stall to the "+
+		"Raft's election timeout, from 500ms to 1m; on machines that stall, add the longest stall to the "+
 			"default, on every node; sales then pause that much longer when a leader fails")
 }
 
