@@ -172,6 +172,7 @@ func fillAndEnlarge(c *harness.ProcessCluster, seats int, resource string, enlar
 }
 
 func TestSmallDisksFill(t *testing.T) {
+	harness.AloneIfMeasured(t)
 	if !harness.CanMount() {
 		t.Skip("a small disk needs the right to mount")
 	}
@@ -181,6 +182,9 @@ func TestSmallDisksFill(t *testing.T) {
 		"one node":     {nodes: 1, seats: smallOrder},
 		"large orders": {nodes: 1, seats: largeOrder},
 	} {
+		if test.seats == largeOrder && !testscale.Full {
+			continue // it takes longer than the other two together
+		}
 		t.Run(name, func(t *testing.T) {
 			c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), test.nodes)}
 			c.NodeFlags = []string{"--snapshot-interval", "1s"}
@@ -209,13 +213,13 @@ exec docker run --rm --name %[2]s-%[3]s --network host --memory 192m --memory-sw
 `
 
 func TestSmallContainersFill(t *testing.T) {
+	harness.AloneIfMeasured(t)
 	engine := newComposeCluster(t)
 	engine.createEmptyImage()
 
 	for _, nodes := range testscale.Of([]int{1}, []int{1, 3}) {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
-			t.Setenv("TMPDIR", "/var/tmp") // files in /dev/shm would count as the containers' memory
-			c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), nodes), Programs: map[string]string{}}
+			c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, tempDirOnDisk(t), nodes), Programs: map[string]string{}}
 			for _, name := range c.Nodes {
 				c.Programs[name] = filepath.Join(c.DataDir, "run-"+name)
 				script := fmt.Appendf(nil, inContainer, harness.Demsd(), engine.image, name, c.DataDir)

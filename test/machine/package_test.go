@@ -154,6 +154,7 @@ func TestDebianPackage(t *testing.T) {
 // TestPackagedPagesHaveTheirLinks follows the links and pictures of all pages in the package. test/manual checks
 // their anchors.
 func TestPackagedPagesHaveTheirLinks(t *testing.T) {
+	t.Parallel()
 	root := t.TempDir()
 	harness.RunTool(t, "", "dpkg-deb", "--extract", makePackage(t), root)
 	files, link := os.DirFS(root), regexp.MustCompile(`\]\(([^)\s#:]+)[)#]`)
@@ -180,6 +181,7 @@ func TestPackagedPagesHaveTheirLinks(t *testing.T) {
 
 // TestPackageHasTheHelp looks for a command and a flag in each manual page, and loads the completions.
 func TestPackageHasTheHelp(t *testing.T) {
+	t.Parallel()
 	root := t.TempDir()
 	harness.RunTool(t, "", "dpkg-deb", "--extract", makePackage(t), root)
 	share := filepath.Join(root, "usr/share")
@@ -291,6 +293,7 @@ func TestAlertRules(t *testing.T) {
 
 // TestRelayIsAdvisedAShopsToken matters because an auditor's token can fetch the secret of all ticket codes.
 func TestRelayIsAdvisedAShopsToken(t *testing.T) {
+	t.Parallel()
 	root := t.TempDir()
 	harness.RunTool(t, "", "dpkg-deb", "--extract", makePackage(t), root)
 	settings, err := os.ReadFile(filepath.Join(root, "etc/dems/relay.conf"))

@@ -21,12 +21,12 @@ import (
 // busy front end, it fills all memory but $SPARE_MIB. That is too little for a second copy of the state, at either test
 // scale.
 func TestRestoreInOneGigabyte(t *testing.T) {
-	t.Setenv("TMPDIR", "/var/tmp") // files in /dev/shm would count as the container's memory
+	harness.AloneIfMeasured(t)
 	engine := newComposeCluster(t)
 	engine.createEmptyImage()
 
 	tickets := testscale.Of(300_000, 1_000_000)
-	scratch, year := t.TempDir(), season.New(tickets)
+	scratch, year := tempDirOnDisk(t), season.New(tickets)
 	file, err := os.Create(filepath.Join(scratch, "tonight.backup"))
 	harness.MustSucceed(t, err)
 	buffer := bufio.NewWriter(file)

@@ -44,8 +44,8 @@ type smallServer struct {
 	inside func(command ...string) []string
 }
 
-func newSmallServer(t *testing.T, tickets int) *smallServer {
-	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, t.TempDir(), 1), Programs: map[string]string{}}
+func newSmallServer(t *testing.T, dataDir string, tickets int) *smallServer {
+	c := &harness.ProcessCluster{Cluster: harness.NewCluster(t, dataDir, 1), Programs: map[string]string{}}
 	s := &smallServer{ProcessCluster: c, year: season.New(tickets), backups: filepath.Join(c.DataDir, "n1", "backups")}
 	s.inside = func(command ...string) []string { return command }
 	c.Programs["fe1"] = harness.DemsdWith(t, calendarClock)
@@ -136,11 +136,12 @@ func (s *smallServer) expectNoShortage() {
 }
 
 func TestBackupsOfAYearOnASmallDisk(t *testing.T) {
+	harness.AloneIfMeasured(t)
 	if !harness.CanMount() {
 		t.Skip("a small disk needs the right to mount")
 	}
 
-	s := newSmallServer(t, 30_000)
+	s := newSmallServer(t, t.TempDir(), 30_000)
 	disk := s.file("n1")
 	harness.MustSucceed(t, os.Mkdir(disk, 0o700))
 	harness.MustSucceed(t, syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=240m"))
@@ -178,11 +179,11 @@ func TestBackupsOfAYearOnASmallDisk(t *testing.T) {
 
 // TestAYearInOneGigabyte has node, front end and backup in one container.
 func TestAYearInOneGigabyte(t *testing.T) {
-	t.Setenv("TMPDIR", "/var/tmp") // files in /dev/shm would count as the container's memory
+	harness.AloneIfMeasured(t)
 	engine := newComposeCluster(t)
 	engine.createEmptyImage()
 
-	s := newSmallServer(t, testscale.Of(10_000, 1_000_000))
+	s := newSmallServer(t, tempDirOnDisk(t), testscale.Of(10_000, 1_000_000))
 	var variables []string
 	for _, variable := range s.Environment {
 		variables = append(variables, "--env", variable)
