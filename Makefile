@@ -169,9 +169,9 @@ TESTED = $(shell go list -e -find -tags machine -f '{{if or .TestGoFiles .XTestG
 MATCHING = $(patsubst .%/,dems%,$(dir $(shell grep -rlE --include='*.go' $(1) .)))
 # $(call LISTED,FILE) joins the names of the tests in a file with |. An optional second argument is a condition for awk.
 LISTED = $(subst $() ,|,$(shell awk '/^Test/ && $(or $(2),1) {print $$1}' $(1)))
-# The unit test packages that start goroutines or share data with some, and so need the race detector. Three are left to
-# make race. Compiling the mirror's SQLite for the detector takes minutes, and the other two mostly compute.
-CONCURRENT = $(filter-out dems/cmd/demsmirror% dems/test/conformance dems/drill/linearizability,$(filter $(call MATCHING, \
+# The unit test packages that start goroutines or share data with some, and so need the race detector. Some are left to
+# make race. Compiling the mirror's SQLite for the detector takes minutes, and the others' tests mostly compute.
+CONCURRENT = $(filter-out dems/cmd/demsmirror% dems/cmd/demsctl dems/test/conformance dems/drill/linearizability,$(filter $(call MATCHING, \
 	'^[[:space:]]*go [a-z]|"sync(/atomic)?"|/(errgroup|synctest|httptest|testcluster|fakecluster)"$$'),$(UNITS)))
 # The largest of those. They run at low priority, so their tests must have no deadline on the real clock.
 LARGE_CONCURRENT := dems/fsm dems/frontend dems/node
@@ -279,9 +279,10 @@ test-e2e-systemd: ## follow the manual on servers with systemd: a lost server, a
 test-e2e-%:
 	$(GO_TEST_SERVERS) -timeout 30m -skip '^($(subst $() ,|,$(strip $(WITHOUT))))$$' ./test/$*
 
+# In virtual time, goroutines mostly hand work to each other, which costs less on one thread.
 .PHONY: test-simulation
 test-simulation: ## run the scenario tests and the simulation, which use virtual time
-	$(GO_TEST) -timeout 60m $(SIMULATION) $(SCENARIOS)
+	$(GO_TEST) -exec 'env GOMAXPROCS=1' -timeout 60m $(SIMULATION) $(SCENARIOS)
 
 .PHONY: test-race
 test-race:

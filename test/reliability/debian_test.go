@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -59,6 +60,9 @@ func repeatInPrivateNetwork(t *testing.T, variable string) {
 	harness.MustSucceed(t, child.Run())
 }
 
+// packageOnce lets the tests share one package.
+var packageOnce sync.Once
+
 // packageInPrivateNetwork returns the path of the current package if this process has a private network. Otherwise, it
 // builds the package and runs the test again in such a process, and the caller must return.
 func packageInPrivateNetwork(t *testing.T) (file string, isPrivate bool) {
@@ -69,7 +73,7 @@ func packageInPrivateNetwork(t *testing.T) (file string, isPrivate bool) {
 
 	debianRoot(t)         // these steps may need the network
 	harness.Demsmirror(t) // builds it, so that make can skip its build (-o build)
-	harness.RunTool(t, "../..", "make", "-o", "build", "deb", "PROGRAMS="+harness.Programs)
+	packageOnce.Do(func() { harness.RunTool(t, "../..", "make", "-o", "build", "deb", "PROGRAMS="+harness.Programs) })
 	repeatInPrivateNetwork(t, variable+"="+packageIn(t, harness.Programs))
 	return "", false
 }

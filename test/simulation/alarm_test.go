@@ -14,6 +14,7 @@ import (
 
 	"dems/cluster"
 	"dems/test/faultnet"
+	"dems/test/testscale"
 )
 
 // lastingTime is how long a fault lasts, so that the alarm is due.
@@ -119,7 +120,7 @@ var lastingFaults = map[string]lastingFault{
 	"a wrong node is replaced": {want: noAlarm, begin: func(r *alarmRun) {
 		r.inject(r.t.Context(), r.WaitLeader(), cluster.Fault{Kind: cluster.WrongState})
 	}},
-	"a rush": {want: noAlarm, length: 4 * time.Minute, repeat: (*alarmRun).rush},
+	"a rush": {want: noAlarm, length: testscale.Of(lastingTime, 4*time.Minute), repeat: (*alarmRun).rush},
 }
 
 func (r *alarmRun) cutBetweenNodes() {
