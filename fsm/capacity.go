@@ -8,6 +8,7 @@ import (
 // resolveCapacity calculates next.capacity from the seating plan p and the categories, if the capacity is automatic.
 // former is the event before command, and next has its attributes afterwards. p may be nil.
 func (s *state) resolveCapacity(command *dems.Command, former *event, p *plan, next *attributes) {
+	// A capacity in the command is a fixed one, so there is nothing to calculate.
 	if command.Capacity != 0 {
 		return
 	}

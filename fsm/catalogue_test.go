@@ -233,7 +233,7 @@ func TestMonthlyLimitIsASetting(t *testing.T) {
 	h.want(dems.OK, commandBy(dems.CancelEvent, "MTLC:2", event(5)))
 	h.wantEffects(h.effects(), "TORC:1 left monthly_limit")
 	if schedule := h.scheduleOf("TORC:1"); len(schedule.Bookings) != 6 { // events 0 to 4, and the one at home
-		t.Errorf("%v", schedule.Bookings)
+		t.Errorf("got the bookings %v, want 6 of them", schedule.Bookings)
 	}
 }
 

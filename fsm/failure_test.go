@@ -53,7 +53,7 @@ func TestRefusedCommandStoresOnlyItsKey(t *testing.T) {
 		t.Fatal(got)
 	}
 	if got := h.last.Incidents; len(got) != 1 || got[0].Index != h.index || got[0].Detail != "bookEvent of TORC0102 has met a bug, and was refused." {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want one incident at the last index, about the bug in bookEvent of TORC0102", got)
 	}
 
 	var stored bytes.Buffer

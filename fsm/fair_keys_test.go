@@ -119,7 +119,7 @@ func TestOnlySyntaxIsNotStored(t *testing.T) {
 	h.want(dems.InvalidCapacity, titled) // because the event does not exist
 	h.want(dems.OK, putEvent(show, 1, dems.Details{}))
 	if result := h.want(dems.InvalidCapacity, titled); !result.Replayed {
-		t.Errorf("%+v", result)
+		t.Errorf("got %+v, want a replayed result", result)
 	}
 
 	h.want(dems.IdempotencyKeyReused, withKey(putEvent(show, omitCapacity, dems.Details{Title: "Rock"}), "k"))

@@ -232,7 +232,7 @@ func TestAddedCityHasRecords(t *testing.T) {
 	// CAL has the event and the booking of raisedHarness, and this booking.
 	open := h.machine.History().Open
 	if open.City(user("AAAC0001").City).Records != 1 || open.City(user("CALC0001").City).Records != 3 {
-		t.Errorf("%+v", open.Cities)
+		t.Errorf("got %+v, want 1 record for AAA and 3 for CAL", open.Cities)
 	}
 	if earlier.Recompute() != earlier.Digest() || len(earlier.History().Open.Cities) != 4 { // CAL, MTL, OTW and TOR
 		t.Error("an earlier snapshot has changed")
@@ -247,7 +247,7 @@ func TestFactsOfOneEntryAreBounded(t *testing.T) {
 
 	results := h.do(long, book("TORC0002", "seminar", "TORM100519"))
 	if results[1].Code != dems.Unavailable || len(factsOf(t, h.last.Facts)) != 1 {
-		t.Errorf("%+v", results)
+		t.Errorf("got %+v, want the second result to be Unavailable, and only one fact", results)
 	}
 }
 

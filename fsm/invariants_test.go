@@ -129,7 +129,7 @@ func TestCheckInvariantsFindsEveryDamage(t *testing.T) {
 			m := smallMachine(t)
 			damage(m)
 			if err := m.CheckInvariants(); !errors.Is(err, errInvariant) {
-				t.Errorf("%v", err)
+				t.Errorf("CheckInvariants = %v, want errInvariant", err)
 			}
 		})
 	}
@@ -158,7 +158,7 @@ func TestRestoreChecksInvariants(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, err := Restore(&out, m.Cities()); !errors.Is(err, ErrSnapshot) {
-				t.Errorf("%v", err)
+				t.Errorf("Restore returned %v, want ErrSnapshot", err)
 			}
 		})
 	}
@@ -233,7 +233,7 @@ func TestRestoreRefusesAnotherOrder(t *testing.T) {
 		t.Fatal("no snapshot any more")
 	}
 	if _, err := Restore(bytes.NewReader(data), h.machine.Cities()); !errors.Is(err, ErrSnapshot) {
-		t.Errorf("%v", err)
+		t.Errorf("Restore returned %v, want ErrSnapshot", err)
 	}
 }
 
@@ -253,7 +253,7 @@ func TestOversoldCapacityIsSalvaged(t *testing.T) {
 	}
 	changes := salvaged.RaiseOversold()
 	if _, err := salvaged.Snapshot().WriteTo(&out); err != nil || len(changes) != 1 {
-		t.Fatalf("%q, %v", changes, err)
+		t.Fatalf("got %q and %v, want one change and no error", changes, err)
 	}
 
 	restored, err := Restore(&out, m.Cities())

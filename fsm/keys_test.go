@@ -41,12 +41,12 @@ func TestKeyBelongsToOneRequest(t *testing.T) {
 		other := swap
 		change(&other)
 		if result := h.want(dems.IdempotencyKeyReused, other); result.Replayed || result.Sequence != h.index {
-			t.Errorf("%s: %+v", name, result)
+			t.Errorf("%s: got %+v, want a new result at the last index, not a replay", name, result)
 		}
 	}
 	swap.Time = h.now.Add(time.Hour) // the time is not part of the request
 	if result := h.want(dems.NotBooked, swap); !result.Replayed || result.Sequence != first.Sequence {
-		t.Errorf("%+v", result)
+		t.Errorf("got %+v, want a replay with the sequence of the first result", result)
 	}
 	capacity := withKey(add("TORM0001", "seminar", "TORM110519", 5), "k2")
 	h.want(dems.OK, capacity)
@@ -64,7 +64,7 @@ func TestKeyTwiceInOneBatch(t *testing.T) {
 	command := withKey(book("TORC0001", "seminar", "TORM100519"), "k")
 	results := h.do(command, command)
 	if results[0].Replayed || !results[1].Replayed || results[1].Code != dems.OK {
-		t.Errorf("%+v", results)
+		t.Errorf("got %+v, want a new result and then its successful replay", results)
 	}
 	if len(h.last.Records) != 1 {
 		t.Errorf("%d records of one effect", len(h.last.Records))
@@ -93,7 +93,7 @@ func TestReadsHaveNoKeys(t *testing.T) {
 	h.want(dems.OK, schedule)
 	h.want(dems.OK, book("TORC0001", "seminar", "TORM100519"))
 	if result := h.want(dems.OK, schedule); len(result.Bookings) != 1 || result.Replayed {
-		t.Errorf("%+v", result)
+		t.Errorf("got %+v, want one booking and no replay", result)
 	}
 }
 

@@ -202,7 +202,7 @@ func TestApplyRefusesMalformedEntry(t *testing.T) {
 		"damaged": damaged, "too large": make([]byte, cluster.MaxEntryBytes+1),
 	} {
 		if _, err := h.machine.Apply(h.index+1, data); !errors.Is(err, cluster.ErrMalformed) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want ErrMalformed", name, err)
 		}
 	}
 	if h.machine.Digest() != before {

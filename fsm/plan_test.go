@@ -112,7 +112,7 @@ func TestDamageAtLevel4IsFound(t *testing.T) {
 		damage(s.machine, e)
 
 		if err := s.machine.CheckInvariants(); !errors.Is(err, errInvariant) || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v", want, err)
+			t.Errorf("want errInvariant with %q, got %v", want, err)
 		}
 	}
 }

@@ -47,7 +47,7 @@ func (r *releasedHolds) from(e *event) *event {
 
 // from is like releasedHolds.from. It ignores the groups of events other than e.
 func (groups endedHolds) from(e *event) *event {
-	if len(groups) == 0 && e.seating == nil { // planning takes places in the hall, so that always needs a copy
+	if len(groups) == 0 && e.seating == nil { // an event with a hall is always copied: the caller may change the hall
 		return e
 	}
 

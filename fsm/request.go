@@ -38,7 +38,8 @@ type want struct {
 
 	// kept is how many of seats the request frees itself. They need no free capacity and no open sales window.
 	kept uint32
-	// received is how many of kept come from another customer's cart. They count against this customer's limits.
+	// received is how many of kept come from another customer, in a cart or as a transferred ticket. They are new to
+	// this customer, so they are checked against this customer's limits.
 	received uint32
 
 	picked dems.PlaceList // the places that the command names; "" lets DEMS choose
@@ -182,7 +183,7 @@ func (s *state) addWant(r *seatRequest, w *want) dems.Code {
 	count.after += added + int(w.received)
 	count.more += added
 
-	// Managers may sell outside the sales window. Seats from a cart are held already, so they are not a new sale.
+	// Managers may sell outside the sales window. Received seats are held or booked already, so they are not a new sale.
 	isBoundByWindow := !r.command.By.IsManager() && added > 0
 	switch {
 	case isBoundByWindow && !s.isOnSale(e):
@@ -211,7 +212,7 @@ func (r *seatRequest) mostSeatsOf(e *event) int {
 
 // findRoom checks that the event and the category have room for w, and finds its places. count includes w.
 func (r *seatRequest) findRoom(w *want, count *eventCount) dems.Code {
-	if w.seats == w.kept { // all come from the customer or a cart, so the event has counted them already
+	if w.seats == w.kept { // all are the customer's own or received, so the event has counted them already
 		return r.findPlaces(w)
 	}
 

@@ -204,7 +204,7 @@ func TestResultsOfOneBatchAreBounded(t *testing.T) {
 		withKey(add("TORM0001", "seminar", "TORE100519", 5), "k"),
 	)
 	if results[1].Code != dems.OK || results[2].Code != dems.Unavailable || results[2].Sequence != h.index {
-		t.Errorf("%+v", results)
+		t.Errorf("got %+v, want the second result OK, and the third Unavailable at the last index", results)
 	}
 	if len(h.last.Records) != 2 {
 		t.Errorf("%d records", len(h.last.Records))

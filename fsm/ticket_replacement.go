@@ -23,7 +23,8 @@ func (m *Machine) operateReplaceTicket(command *dems.Command, result *dems.Resul
 	orderID := cmp.Or(command.OrderID, old.OrderID)
 	isTransfer := receiver != old.Customer
 	if isTransfer && command.OrderID == "" {
-		// The receiver may have other seats of the event, which only an order allows. It is named after the new ticket.
+		// The receiver might already have seats of the event, and additional seats must be in an order. So joinOrder
+		// creates an order for the receiver below, with an ID made from the new ticket's number.
 		orderID = "ticket-" + strconv.FormatUint(m.lastBooking+1, 10)
 	}
 	leavesOrder := isTransfer || orderID != old.OrderID

@@ -5,10 +5,12 @@ import "dems"
 // A node treats a command that runs for too long as a hang. Some commands rightly take long on a large state, such as
 // the removal of a big event. So the machine announces such work in advance, and the node allows more time for it.
 
-// TraceReach makes Apply call long before any work that can visit many records, with an estimate of their number. That
-// can happen several times in one command. A command without such a call takes about the same time however large the
-// state is. No other method may run meanwhile.
-func (m *Machine) TraceReach(long func(records int)) { m.traceWork = long }
+// TraceReach sets the callback announce. Before any work that can visit many records, Apply calls it with an estimate
+// of their number. That can happen several times in one command. A command without such a call takes about the same
+// time however large the state is.
+//
+// TraceReach stores the callback without locking, so it must not be called concurrently with any other method of m.
+func (m *Machine) TraceReach(announce func(records int)) { m.traceWork = announce }
 
 // reportWork passes records, an estimate of how many records are about to be visited, to the callback of TraceReach.
 func (m *Machine) reportWork(records int) {
@@ -17,7 +19,7 @@ func (m *Machine) reportWork(records int) {
 	}
 }
 
-// reportWorkOf reports the records that command itself can visit. Its syntax has been checked.
+// reportWorkOf reports the records that command itself can visit. The caller has checked the command's syntax.
 func (m *Machine) reportWorkOf(command *dems.Command) {
 	switch command.Op {
 	case dems.AddEvent:
@@ -69,6 +71,8 @@ func (e *event) workOfSeating(seats uint32) int {
 // be nil.
 func (t *targets) workOfMove(g *seatGroup, chosen *target) int {
 	records := len(t.found)/targetsPerRecord + len(t.reserved)/reservedTargetsPerRecord
+	// Only a seating plan adds a search for places. Without one, the move just visits the tickets of g, which
+	// reportWorkOf has already counted.
 	if chosen != nil && chosen.event.seating != nil {
 		records += chosen.event.workOfSeating(g.size())
 	}

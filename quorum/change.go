@@ -129,6 +129,8 @@ func (v *View) checkRaise(to cluster.Level) cluster.Changed {
 		// A node that is out of the configuration, such as a quarantined one, does not have to respond.
 		case isMember && !answers:
 			reasons = append(reasons, fmt.Sprintf("node %s does not respond", id))
+		// This may be an initial node that has yet to bootstrap. Once a raise has given the cluster its ID, that node
+		// could no longer do so (see PeerRunning), and would have to be replaced as if it had lost its data.
 		case isMember && status.Fresh:
 			reasons = append(reasons, fmt.Sprintf("node %s has an empty data directory", id))
 		}
@@ -207,6 +209,8 @@ func (v *View) checkAddress(id cluster.NodeID, address string, found *Sighting) 
 		return found.Stranger
 	case status.ID != "" && status.ID != id:
 		return fmt.Sprintf("node %s is running there", status.ID)
+	// A node with another cluster ID was rejected above as a stranger, so this one has no ID. A member is exempt: its
+	// data only looks foreign if it has yet to apply the raise that assigned the ID.
 	case hasForeignData && !isMember:
 		return "the node there holds data of another cluster; start it with an empty data directory"
 	}

@@ -134,7 +134,7 @@ func TestShortOfResource(t *testing.T) {
 	peers[0].Answers = false
 	peers[1].Status.Incarnation = 2 // not the incarnation that is a voter, so only n3 counts
 	if got := c.Short(peers); got != "" {
-		t.Errorf("one voter says so: %q", got)
+		t.Errorf("Short = %q, want no shortage when only one voter reports it", got)
 	}
 }
 
@@ -145,7 +145,7 @@ func TestShortOfDiskOneAfterAnother(t *testing.T) {
 	peers := reporting(c, c, c)
 	peers[0].Status.Short = cluster.LogDisk
 	if got := c.Short(peers); got != "" {
-		t.Errorf("while two have room: %q", got)
+		t.Errorf("Short = %q, want no shortage while two voters have room", got)
 	}
 
 	peers[0].Answers = false

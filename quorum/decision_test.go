@@ -79,7 +79,7 @@ func TestUnknownStatesConvictNobody(t *testing.T) {
 	d := decide(t, tallyOf(ballot(1, right, withResults, "s"), ballot(2, right, digestOnly, "")), votersOf(3))
 	other := ballot(3, right, withResults, "x")
 	if got := d.Judge(&other); got != Right {
-		t.Errorf("got %v", got)
+		t.Errorf("Judge = %v, want Right", got)
 	}
 }
 
@@ -212,7 +212,7 @@ func TestJudgeEach(t *testing.T) {
 	).DecideEach(votersOf(3), cluster.Digest{}, commands)
 	first := ballot(1, encode(9, 2, 5), withResults, "s")
 	if got := d.Judge(&first); got != Different {
-		t.Errorf("got %v", got)
+		t.Errorf("Judge = %v, want Different", got)
 	}
 	var findings []Judgment
 	for _, c := range d.Compare(first.Bytes) {
@@ -221,6 +221,6 @@ func TestJudgeEach(t *testing.T) {
 	equal(t, []Judgment{Wrong, Right, Unrelated}, findings)
 	undecided := tallyOf(first).DecideEach(votersOf(3), cluster.Digest{}, commands)
 	if got := undecided.Judge(&first); got != Unrelated {
-		t.Errorf("judged without a decision: %v", got)
+		t.Errorf("Judge = %v without a decision, want Unrelated", got)
 	}
 }

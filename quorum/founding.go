@@ -93,6 +93,7 @@ func AwaitedFounders(members []cluster.Member, registry *cluster.Registry) []clu
 		isRegistered := slices.ContainsFunc(registry.Nodes, func(r cluster.Registration) bool {
 			return r.ID == string(member.ID)
 		})
+		// A later incarnation comes from a replacement and never bootstraps, so there is no need to wait for it.
 		if member.Incarnation == 1 && !isRegistered {
 			awaited = append(awaited, member.ID)
 		}

@@ -63,7 +63,8 @@ func (c *Configuration) Ready(peers []Peer) (ready int) {
 	return ready
 }
 
-// cutOff returns the problem CutOff if the peer of is a follower that could not reach a majority if the leader failed.
+// cutOff returns the problem CutOff for a follower that could not reach a majority if the leader failed. The
+// parameter of is the node to check.
 //
 // A link counts as broken only if both nodes report each other as silent, and both follow a leader. Otherwise one dead,
 // isolated or wrong node could make the others look unhealthy.

@@ -212,6 +212,7 @@ func (v *View) AnybodyHas(gap string) bool {
 // after another could delete the last copy.
 func (v *View) awaitsHistory(id cluster.NodeID) string {
 	voters := VotersOf(v.Members)
+	// Below feature.History there is no history to lose, and replacing a nonvoter leaves all the voters' copies intact.
 	if !feature.Has(v.Topology.Level, feature.History) || !voters.Has(id) {
 		return ""
 	}

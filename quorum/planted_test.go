@@ -18,7 +18,7 @@ func TestPlantedDoubleVote(t *testing.T) {
 	tally.Add(cast{node: 1, results: "right", form: withResults, state: "s", index: 1}.ballot())
 	count := tally.Count(votersOf(3))
 	if !count.Won || string(count.Winner.Bytes) != "wrong" || count.Agreeing != 2 {
-		t.Errorf("%+v", count)
+		t.Errorf("got %+v, want the wrong result to win with 2 votes", count)
 	}
 	decision := tally.Decide(votersOf(3), &count)
 	equal(t, cluster.DigestOf([]byte("wrong")), decision.Results)

@@ -160,10 +160,10 @@ func TestRecordsForgetOldIncarnation(t *testing.T) {
 	records.Add(vote("n1 3 c C"))
 	records.Add(vote("n2 3 c C"))
 	if findings := records.Add(old); len(findings) != 0 {
-		t.Errorf("a vote of the old incarnation: %s", describeFindings(findings))
+		t.Errorf("a vote of the old incarnation: got %s, want no findings", describeFindings(findings))
 	}
 	if findings := records.Add(replaced); len(findings) != 1 || findings[0].Run != 1 || findings[0].Incarnation != 2 {
-		t.Errorf("a vote of the new incarnation: %+v", findings)
+		t.Errorf("a vote of the new incarnation: got %+v, want one finding with Run 1 and Incarnation 2", findings)
 	}
 }
 
@@ -174,7 +174,7 @@ func TestVotesBeforeVoters(t *testing.T) {
 		"n3 2 x B", "n1 1 a A", "n2 1 a A", "n3 1 x A", "n1 2 b B", "n2 2 b B", "n1 3 c C", "n2 3 c C", "n3 3 x C", "n9 3 y Y",
 	} {
 		if findings := records.Add(vote(text)); len(findings) > 0 {
-			t.Errorf("%s shows %s", text, describeFindings(findings))
+			t.Errorf("vote %s: got %s, want no findings", text, describeFindings(findings))
 		}
 	}
 	want := "n3 at 1: results x not a, 1 in a row; n3 at 2: results x not b, 2 in a row; n3 at 3: results x not c, 3 in a row"
@@ -182,7 +182,7 @@ func TestVotesBeforeVoters(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 	if got := describeFindings(records.SetVoters(voters(3))); got != "" {
-		t.Errorf("again: %s", got)
+		t.Errorf("setting the voters again: got %s, want no findings", got)
 	}
 }
 

@@ -25,7 +25,7 @@ func TestRemovalIsProvenByAMajority(t *testing.T) {
 		t.Fatal(err)
 	}
 	if removal.ID != "n1" || removal.Incarnation != 1 || removal.Next != 2 || !slices.Equal(removal.Peers, []cluster.NodeID{"n2", "n3"}) {
-		t.Errorf("%+v", removal)
+		t.Errorf("got %+v, want n1's incarnation 1 removed and 2 next, according to n2 and n3", removal)
 	}
 	// A later incarnation exists already, and may have acknowledged entries. A second, empty copy would lose them.
 	rejoining := removed.Statuses(4, "n2", "n3")
@@ -35,14 +35,14 @@ func TestRemovalIsProvenByAMajority(t *testing.T) {
 		rejoining[id] = status
 	}
 	if removal, err := ProveRemoval("n1", firstIncarnation, removed.Nodes(), rejoining); err == nil {
-		t.Errorf("the next incarnation is rejoining, and another folder would replace it: %+v", removal)
+		t.Errorf("got the proof %+v, want an error because incarnation 4 of n1 is already rejoining", removal)
 	}
 	// Three of five agree on the next incarnation, which is enough.
 	five := append(removed.Nodes(), "n5", "n4")
 	mixed := removed.Statuses(2, "n2", "n3", "n5")
 	mixed["n4"] = removed.Status("n4", 3) // ahead of the others, or wrong
 	if removal, err := ProveRemoval("n1", firstIncarnation, five, mixed); err != nil || removal.Next != 2 || len(removal.Peers) != 3 {
-		t.Errorf("%+v %v", removal, err)
+		t.Errorf("got %+v and %v, want a proof from 3 peers that incarnation 2 is next", removal, err)
 	}
 }
 
@@ -57,7 +57,7 @@ func TestRemovalHasTheBackupOfItsPeers(t *testing.T) {
 
 	restore("n2")
 	if removal, err := ProveRemoval("n1", firstIncarnation, removed.Nodes(), statuses); err == nil {
-		t.Errorf("peers from different backups prove %+v", removal)
+		t.Errorf("got the proof %+v, want an error because the peers come from different backups", removal)
 	}
 	restore("n3")
 	if removal, err := ProveRemoval("n1", firstIncarnation, removed.Nodes(), statuses); err != nil || removal.Backup != backup {

@@ -167,14 +167,14 @@ const byOperator, automatically = true, false
 func TestCannotSpare(t *testing.T) {
 	v := healthyView(3)
 	if reason := v.CannotSpare("n3", automatically); reason != "" {
-		t.Errorf("n3 of three healthy ones: %s", reason)
+		t.Errorf("three healthy nodes: CannotSpare(n3) = %q, want no objection", reason)
 	}
 	if reason := v.CannotSpare("n9", automatically); reason != "" {
-		t.Errorf("a node that is no member: %s", reason)
+		t.Errorf("n9 is not a member: CannotSpare(n9) = %q, want no objection", reason)
 	}
 	v.Statuses["n2"] = cluster.NodeStatus{ID: "n2", Incarnation: 2, Ready: true}
 	if reason := v.CannotSpare("n3", automatically); !strings.Contains(reason, "1 of the other 2") {
-		t.Errorf("n2 answers as another incarnation: %q", reason)
+		t.Errorf("n2 answers as another incarnation: CannotSpare(n3) = %q, want it to count 1 of the other 2", reason)
 	}
 	if reason := healthyView(1).CannotSpare("n1", automatically); reason == "" {
 		t.Error("the only node can be spared")
@@ -187,14 +187,14 @@ func TestCannotSpareByHand(t *testing.T) {
 	v := healthyView(3)
 	setStatus(v, cluster.MemberStatus{Node: "n2", Condition: cluster.Convicted, Incarnation: 1, Since: 9})
 	if reason := v.CannotSpare("n3", byOperator); reason != "" {
-		t.Errorf("n2 was convicted and is right: %s", reason)
+		t.Errorf("n2 is convicted but right: CannotSpare(n3) = %q, want no objection", reason)
 	}
 	v.Contradicted = map[cluster.NodeID]bool{"n2": true} // its state differs from the majority's
 	if reason := v.CannotSpare("n3", byOperator); !strings.Contains(reason, "1 of the other 2") {
-		t.Errorf("n2 is wrong: %q", reason)
+		t.Errorf("n2 is wrong: CannotSpare(n3) = %q, want it to count 1 of the other 2", reason)
 	}
 	if reason := v.CannotSpare("n2", byOperator); reason != "" {
-		t.Errorf("the wrong one: %s", reason)
+		t.Errorf("n2 is wrong: CannotSpare(n2) = %q, want no objection", reason)
 	}
 }
 
@@ -202,13 +202,13 @@ func TestCannotSpareByHand(t *testing.T) {
 // too.
 func TestLeavingNodeCarriesNoReplacementByHand(t *testing.T) {
 	if reason := leaderView("1 2 3 4 5", "n2 silent").CannotSpare("n3", byOperator); reason != "" {
-		t.Errorf("beside a silent node: %s", reason)
+		t.Errorf("n2 is silent: CannotSpare(n3) = %q, want no objection", reason)
 	}
 	if reason := leaderView("1 2 3 4 5-").CannotSpare("n3", byOperator); reason != "" {
-		t.Errorf("beside a leaving node: %s", reason)
+		t.Errorf("n5 is leaving: CannotSpare(n3) = %q, want no objection", reason)
 	}
 	if reason := leaderView("1 2 3 4 5-", "n2 silent").CannotSpare("n3", byOperator); !strings.Contains(reason, "2 of the other 4") {
-		t.Errorf("beside both: %q", reason)
+		t.Errorf("n2 is silent and n5 is leaving: CannotSpare(n3) = %q, want it to count 2 of the other 4", reason)
 	}
 }
 

@@ -108,7 +108,7 @@ func TestEvidenceComesLater(t *testing.T) {
 	}
 	report, due := s.Prove("n1", firstIncarnation, provingIndex, start.Add(time.Millisecond))
 	if !due || report.Kind != cluster.AccusationReport {
-		t.Errorf("got %v %+v", due, report)
+		t.Errorf("got due %v and %+v, want an accusation that is due", due, report)
 	}
 	equal(t, []uint64{provingIndex}, report.Indexes)
 	if report, due := s.Prove("n1", firstIncarnation, provingIndex+1, start.Add(2*time.Millisecond)); due {
@@ -117,7 +117,7 @@ func TestEvidenceComesLater(t *testing.T) {
 	var early Strikes
 	early.Wrong("n1", firstIncarnation, Evidence{}, start)
 	if report, due := early.Prove("n1", firstIncarnation, provingIndex, start); due {
-		t.Errorf("one wrong answer is no accusation: %+v", report)
+		t.Errorf("got %+v, want no report after only one wrong answer", report)
 	}
 	if report, _ := early.Wrong("n1", firstIncarnation, Evidence{}, start); len(report.Indexes) != 1 {
 		t.Errorf("the evidence is lost: %+v", report)
@@ -129,7 +129,7 @@ func TestTextsAreCut(t *testing.T) {
 	var s Strikes
 	report, _ := s.Wrong("n1", firstIncarnation, Evidence{Expected: strings.Repeat("é", 200), Answered: strings.Repeat("a", 300)}, start)
 	if len(report.Expected) != cluster.MaxEvidenceBytes || len(report.Answered) != cluster.MaxEvidenceBytes {
-		t.Errorf("%d and %d bytes", len(report.Expected), len(report.Answered))
+		t.Errorf("got %d and %d bytes of evidence, want MaxEvidenceBytes of each", len(report.Expected), len(report.Answered))
 	}
 	report, _ = s.Wrong("n1", firstIncarnation, Evidence{Expected: "x" + strings.Repeat("é", 200)}, start)
 	if len(report.Expected) != cluster.MaxEvidenceBytes-1 {

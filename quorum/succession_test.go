@@ -30,22 +30,22 @@ func TestStubbornLeader(t *testing.T) {
 			return l.Due(&r, leader, test.self, term, start.Add(after))
 		}
 		if campaignsAt(0, "n2", 5) || campaignsAt(test.due-time.Millisecond, "n2", 5) {
-			t.Errorf("%s: too early", test.self)
+			t.Errorf("%s campaigns before its turn, want it to wait", test.self)
 		}
 		if !campaignsAt(test.due, "n2", 5) {
-			t.Errorf("%s: not when it is due", test.self)
+			t.Errorf("%s waits when its turn has come, want it to campaign", test.self)
 		}
 		if campaignsAt(2*test.due, "n2", 5) {
-			t.Errorf("%s: twice in a term", test.self)
+			t.Errorf("%s campaigns twice in a term, want once", test.self)
 		}
 		if campaignsAt(2*test.due, "n2", 6) || !campaignsAt(3*test.due, "n2", 6) {
-			t.Errorf("%s: the next term", test.self)
+			t.Errorf("%s: in the next term, want it to wait for its turn again and then campaign", test.self)
 		}
 		if campaignsAt(3*test.due, "n1", 7) || campaignsAt(9*test.due, "n1", 7) || campaignsAt(10*test.due, "", 7) {
-			t.Errorf("%s: a leader that is right", test.self)
+			t.Errorf("%s campaigns, want no campaign without a convicted leader", test.self)
 		}
 		if campaignsAt(10*test.due, "n2", 8) || !campaignsAt(11*test.due, "n2", 8) {
-			t.Errorf("%s: it leads again", test.self)
+			t.Errorf("%s: when n2 leads again, want a new wait and then a campaign", test.self)
 		}
 	}
 	r.Members = append(r.Members, cluster.Member{ID: "n4", Incarnation: 2, Suffrage: cluster.Nonvoter})
