@@ -30,7 +30,8 @@ func (f *failure) hash() hash {
 }
 
 // ApplyRefusing is Apply for a batch in which a command has failed on a majority of the voters. That command gets the
-// result CommandFailed. The later ones are not executed, and get Unavailable.
+// result CommandFailed. The later ones are not executed, and get Unavailable, because another failure among them would
+// make every node rebuild its state again.
 func (m *Machine) ApplyRefusing(refusal cluster.Refusal, data []byte) (Applied, error) {
 	if !feature.Has(m.Level(), feature.FailedCommands) {
 		return Applied{}, fmt.Errorf("index %d: no command is refused at level %d", refusal.Index, m.Level())
@@ -85,7 +86,7 @@ func (m *Machine) refuse(command *dems.Command, result *dems.Result, results *cl
 	name := nameOfKey(command.By, command.Key)
 	_, result.Replayed = m.keys.find(m.keyOwner(command.By), name)
 	// CommandFailed says that the request had no effect, which could contradict the stored result of an earlier
-	// attempt. So a retry gets Internal, as a read does.
+	// attempt. So a retry gets Internal. A read gets Internal too, because the API has CommandFailed only for writes.
 	if result.Replayed || !command.Op.Mutates() {
 		result.Code = dems.Internal
 		cluster.ResultFields(results, result)

@@ -140,7 +140,8 @@ func (l *Legacy) reword(records []Record, logs []CityLog) {
 	}
 }
 
-// ApplyConfiguration applies a configuration. Its incidents get the log time of 0efb4f2.
+// ApplyConfiguration applies a configuration. Its incidents get the time that 0efb4f2 gave them: the later of the time
+// of commands (m.clock) and Machine.logTime. That version did not use the time at which the leader appended the entry.
 func (l *Legacy) ApplyConfiguration(index uint64, members []cluster.Member) error {
 	m := l.machine
 	_, err := m.ApplyConfiguration(index, time.UnixMilli(int64(max(m.clock, m.cluster.time))), members)

@@ -56,6 +56,9 @@ func (t *Trial) Decide(heard []cluster.Testimony) (Ruling, cluster.Refusal) {
 	// The others may have refused a command already, for example while this node was down. Their notes are counted
 	// among the cluster's current nodes (the witnesses), because the voters as of the entry may have left, or be a
 	// minority by now.
+	//
+	// At least one peer is counted, because heard can include nodes that t.Peers does not. Otherwise a voter that knows
+	// of no peers would be the only witness, and would take a single note from such a node for a majority.
 	entryVoters := VotersOf(t.Members)
 	witnesses := max(t.Peers, 1)
 	withoutNote := 0
