@@ -81,7 +81,8 @@ func (a attributes) with(command *dems.Command) attributes {
 }
 
 // check returns the reason why the event with id cannot have these attributes, or OK. The details must have a date if
-// id is a custom ID, and must have none if it is a short ID.
+// id is a custom ID. They must have none if it is a short ID, which contains the date; the event must not end before
+// that date.
 func (a *attributes) check(id dems.EventID) dems.Code {
 	isDated := a.details != nil && a.details.Date != dems.Date{}
 
@@ -157,6 +158,7 @@ func (a *attributes) seatsPerCustomer() uint32 {
 	if a.details == nil {
 		return 1
 	}
+	// 0 means that the limit is not set, and the default is one seat.
 	return max(a.details.SeatsPerCustomer, 1)
 }
 

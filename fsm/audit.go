@@ -31,6 +31,7 @@ func (m *Machine) SnapshotWithIndexes() *Snapshot {
 	live.keys.byOwner = m.keys.byOwner
 	live.keys.seed = m.keys.seed
 	m.keys.byOwner.Share()
+	// The indexes of the key queues normally change in place. This marks them as shared, too.
 	m.keys.audited = m.keys.generation
 	m.keys.decodedUntil = cmp.Or(m.keys.decodedUntil, new(uint64))
 	live.keys.decodedUntil = m.keys.decodedUntil
@@ -156,10 +157,12 @@ func (m *Machine) auditCustomers() error {
 	return nil
 }
 
-// auditKeys decodes only the results that were stored since it last passed, because decoding them all would cause many
-// garbage collections. If an older one has changed, the digest shows it. decodedUntil advances only on success, so that
-// a bad result fails every later audit too. Nodes compare their audits to tell one damaged node from a bug that they
-// all have. If this node passed its next audit, it would look healthy, and the others would look damaged.
+// auditKeys checks the idempotency keys. It decodes only the results that were stored since its last successful run,
+// because decoding them all would cause many garbage collections. If an older one has changed, the digest shows it.
+//
+// decodedUntil advances only on success, so that a bad result fails every later audit too. Nodes compare their audits
+// to tell one damaged node from a bug that they all have. If this node passed its next audit, it would look healthy,
+// and the others would look damaged.
 func (m *Machine) auditKeys() error {
 	results := &resultChecker{since: *m.keys.decodedUntil}
 	for _, q := range m.keys.queues.All() {

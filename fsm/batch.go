@@ -186,9 +186,9 @@ func (m *Machine) admit(command *dems.Command, size int) dems.Code {
 	return dems.OK
 }
 
-// executeOne executes command, fills in result, and appends its encoding to results. If command has an idempotency key,
-// the result is stored under it, even if it is a rejection. The exceptions are a syntax error, and a command that is
-// held back after repeated bugs (see hold_back.go).
+// executeOne executes command, fills in result, and appends its encoding to results. If command is a mutation with an
+// idempotency key, the result is stored under that key, even if it is a rejection. The exceptions are a command that
+// fails check, and one that is held back after repeated bugs (see hold_back.go).
 func (m *Machine) executeOne(command *dems.Command, result *dems.Result, results *cluster.Codec, applied *Applied) {
 	result.Code = m.check(command)
 	switch {

@@ -58,9 +58,8 @@ func (s *state) bookingHash(e *event, number uint64, booking seat, c *customer) 
 	return s.withParty(seatHash(bookingSeed, e, number, c), e, booking, 1)
 }
 
-// book issues new tickets of e to the owner of booking. seats is their number, and places is empty unless the seats are
-// numbered. The caller has checked the rules. It returns the number of the first ticket; the others are numbered
-// consecutively.
+// book issues new tickets of e to the owner of booking. seats is how many, and places is empty unless the seats are
+// numbered. The caller has checked the rules. first is the number of the first ticket; the others follow consecutively.
 func (m *Machine) book(e *event, booking seat, seats uint32, places []seating.Place) (first uint64) {
 	first = m.lastBooking + 1
 	m.buffers.issued = m.buffers.issued[:0]
@@ -76,6 +75,7 @@ func (m *Machine) book(e *event, booking seat, seats uint32, places []seating.Pl
 func (m *Machine) bookParty(e *event, booking seat, seats uint32, places []seating.Place) dems.Party {
 	first := m.book(e, booking, seats, places)
 	party := m.party(e, booking, seats)
+	// Below level 3, results have no party, so it has to stay zero.
 	if party.Seats > 0 {
 		party.Ticket = first
 		party.Places, party.Split = m.shownPlaces(e, places)

@@ -27,6 +27,7 @@ func (s *state) resolveCapacity(command *dems.Command, former *event, p *plan, n
 		next.follows = true
 	}
 	if next.follows && (p != nil || next.categories() != "") {
+		// The capacity must cover the seats that are already taken, and 0 is not a valid one (see attributes.check).
 		next.capacity = max(onSale, former.booked()+former.held(), 1)
 	}
 }

@@ -91,7 +91,8 @@ func (m *Machine) advanceLogTime(t time.Time) {
 	m.cluster.time = max(m.cluster.time, uint64(max(0, t.UnixMilli())))
 }
 
-// within reports whether now is at most period after then. Both are in Unix milliseconds.
+// within reports whether now is at most period after then. Both are in Unix milliseconds. It reports false if now is
+// before then, because the difference wraps around.
 func within(period time.Duration, then, now uint64) bool {
 	return now-then <= uint64(period/time.Millisecond)
 }
@@ -234,8 +235,8 @@ func (c *membership) searchStatus(id cluster.NodeID) (int, bool) {
 	return search(c.statuses, id, func(s status) cluster.NodeID { return s.Node })
 }
 
-// putStatus replaces a node's status and forgets the verdicts on the node. If there are too many,
-// it first forgets the node that left first.
+// putStatus adds or replaces a node's status, and forgets the verdicts on the node. If the list of statuses has no room
+// for a new one, it first calls forgetStatus.
 func (m *Machine) putStatus(s status) {
 	c := &m.cluster
 	s.Since = m.index

@@ -55,6 +55,7 @@ func (m *Machine) checkStatus(s *status) error {
 	}
 	last := uint64(0)
 	for _, removed := range s.removals {
+		// A removal at log time 0 is stored as 1, because 0 marks an unused slot. For m.clock, see checkVerdicts.
 		if removed < last || removed > max(1, m.clock, m.logTime()) {
 			return broken("%s was removed at %d, after %d and before %d", s.Node, removed, last, m.logTime())
 		}
@@ -64,6 +65,7 @@ func (m *Machine) checkStatus(s *status) error {
 }
 
 func (m *Machine) checkVerdicts() error {
+	// m.clock counts because a state from an early build may have verdicts and removals with the time of commands.
 	c, now := &m.cluster, max(m.clock, m.logTime())
 	for i := range c.verdicts {
 		v := &c.verdicts[i]

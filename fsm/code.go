@@ -134,6 +134,8 @@ func (k *codeKeys) ticketOf(code dems.TicketCode) uint64 {
 
 		key.block.Decrypt(plain[:], code[:])
 		number := binary.BigEndian.Uint64(plain[:])
+		// A key is valid only for its own range of numbers. After a restore, the old key would otherwise accept codes
+		// that the previous cluster issued after the backup.
 		if binary.BigEndian.Uint64(plain[8:]) == k.markOf(number) && k.keyOf(number) == key {
 			return number
 		}

@@ -241,6 +241,7 @@ func (m *Machine) setContact(customer dems.UserID, next *contact) {
 	}
 
 	if next != nil {
+		// The indexes are empty, so their seed can change without a rebuild.
 		if t.Len() == 0 {
 			t.seed = lookupSeed(m.sessions.open)
 		}

@@ -211,8 +211,8 @@ func (a rankedContact) compare(b rankedContact) int {
 	return a.contact.id().Compare(b.contact.id())
 }
 
-// bestContacts collects the first limit contacts, and one more to show that there are more. The result doesn't depend on
-// the order in which they are added.
+// bestContacts collects the contacts that sort first by rankedContact.compare: limit of them, and one extra to show
+// that there are more. The result doesn't depend on the order in which they are added.
 type bestContacts struct {
 	limit    int
 	list     []rankedContact
@@ -228,6 +228,7 @@ func (b *bestContacts) add(c rankedContact) {
 		return
 	}
 	b.list = append(b.list, c)
+	// Letting the list grow to twice the limit spreads the cost of a sort over many additions.
 	if len(b.list) > 2*b.limit {
 		slices.SortFunc(b.list, rankedContact.compare)
 		b.list = b.list[:b.limit+1]

@@ -161,6 +161,7 @@ func (m *Machine) ensureCustomer(user dems.UserID, c *customer) uint32 {
 	if c != nil {
 		return c.number
 	}
+	// byID is empty, so its seed can change without a rebuild.
 	if m.customers.Len() == 0 {
 		m.customers.seed = lookupSeed(m.sessions.open)
 	}

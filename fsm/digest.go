@@ -101,7 +101,7 @@ const (
 // the record's bytes then depends on number, too. The highest byte of number is lost.
 func seedFor(kind, number uint64) uint64 { return number<<8 | kind }
 
-// hashOf hashes at most ten numbers without allocating.
+// hashOf hashes numbers with seed. It allocates only if there are more than ten.
 func hashOf(seed uint64, numbers ...uint64) hash {
 	var buffer [80]byte
 	record := buffer[:0]

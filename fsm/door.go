@@ -69,7 +69,8 @@ func (m *Machine) scannedTicket(command *dems.Command, result *dems.Result) (sea
 }
 
 // timeOfScan returns the time at which the guest of command, a check-in, was admitted. A scanner that was offline says
-// when that was. Its clock may be wrong, so the time is clamped: rejecting it would leave a used ticket valid.
+// when that was. Its clock may be wrong, so the time is clamped to the dems.MaxScanAge before command.Time. Rejecting
+// the check-in instead would leave a used ticket valid.
 func timeOfScan(command *dems.Command) uint64 {
 	received := milliseconds(command.Time)
 	if command.ScannedAt.IsZero() {

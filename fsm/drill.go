@@ -30,6 +30,7 @@ func (m *Machine) Resum() bool {
 // The digest matches the changed records and no invariant is broken, so only other nodes can notice. No call undoes
 // another, and two nodes with different seeds hardly ever agree. No other method may run meanwhile.
 func (m *Machine) Corrupt(seed uint64) string {
+	// The 1 makes every seed change the state, even if no capacity can be raised.
 	m.lastBooking += 1 + seed%(1<<18)
 	state, e := m.chooseEvent(seed)
 	// A capacity above the maximum would break an invariant, and so could a free seat while somebody is waiting.

@@ -157,6 +157,7 @@ func (v *View) checkRaise(to cluster.Level) cluster.Changed {
 // lack a cluster ID. HasLevel is false then, because the raise assigns the ID.
 func (r *Roster) HasLevel(level cluster.Level) bool {
 	lacksID := feature.Has(level, feature.Topology) && !r.Topology.HasID()
+	// A cluster at level 1 has no topology, so its Topology.Level is 0.
 	return level <= max(r.Topology.Level, cluster.Level1) && !lacksID
 }
 

@@ -10,9 +10,13 @@ import (
 // ConfirmPage combines the voters' responses to a request for a page of a city's log, which has one record per line.
 // first is the number of the first record requested. pages must have at least majority elements.
 //
-// A lagging node has fewer records than the others. So confirmed has the longest sequence of whole records that is a
-// prefix of a majority of pages, and the highest Total (the log's length) that a majority has reached. settled reports
-// whether a majority has sent exactly those records and equal totals, so that the caller need not wait for more nodes.
+// A lagging node has fewer records than the others. So confirmed has the longest of pages, without an incomplete last
+// line, that is a prefix of a majority of pages. Only entire pages are tried: if all begin alike but each then differs
+// from the others, no record is confirmed. confirmed.Total, the log's length, is at least the highest that a majority
+// has reached.
+//
+// settled means that a majority has sent exactly those records and equal totals, so the caller need not wait for more
+// nodes.
 func ConfirmPage(
 	pages []*cluster.CityLogPage, first uint64, majority int,
 ) (confirmed cluster.CityLogPage, settled bool) {

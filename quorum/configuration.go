@@ -26,7 +26,8 @@ type Peer struct {
 	Hearsay bool               // its address was learned from another node, and not configured
 }
 
-// Configuration is the members of the cluster, as a majority reports them.
+// Configuration is the members of the cluster, as enough nodes report them (see Newer). Its Index is that of the last
+// change to either the Raft configuration or the topology.
 type Configuration struct {
 	Index    uint64 // of its log entry
 	Members  []cluster.Member
@@ -136,7 +137,8 @@ func (c *Configuration) isReportedByKnownVoter(peers []Peer, next *Configuration
 
 // MayBelongTo reports whether t may be the topology of this server's cluster. If the server doesn't know its cluster's
 // ID yet, it must have polled the whole electorate, and none of those peers may report another cluster than t.
-// Otherwise a single mistyped address could attach the server to the wrong cluster.
+// Otherwise a single mistyped address could attach the server to the wrong cluster. The result is always false if t has
+// no cluster ID; see isReportedByKnownVoter for that case.
 func (c *Configuration) MayBelongTo(peers []Peer, t *cluster.Topology) bool {
 	if c.Topology.HasID() {
 		return t.Cluster == c.Topology.Cluster

@@ -47,7 +47,8 @@ func (t *Tally) Decide(voters Voters, count *Count) Decision {
 
 // DecideEach decides a split vote command by command: nodes that were wrong about different commands
 // still leave a majority for every command. entry is the digest of the entry that was proposed, and commands is
-// the number of its commands. Without a majority for the state nothing is decided.
+// the number of its commands. Nothing is decided unless the voters with the most common state, together with those that
+// no longer know theirs, are a majority.
 func (t *Tally) DecideEach(voters Voters, entry cluster.Digest, commands int) Decision {
 	valid := t.appendValid(nil, voters)
 	index := valid.mostVotedIndex()

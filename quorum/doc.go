@@ -10,6 +10,7 @@
 // learns about the cluster by polling the nodes for their status. Both are servers. Unlike Raft, DEMS assumes that a
 // minority of the nodes may be wrong: because of a bug or bad hardware, they may compute or report anything.
 //   - A voter is a voting member of the Raft configuration. A majority is more than half of all voters.
+//   - A node is fresh while it has no Raft log, and ready once it has caught up after starting.
 //   - A batch is a log entry with clients' commands. A vote is a node's digests of its results and its state after an
 //     entry, and has nothing to do with Raft's elections. Front ends count votes in a [Tally].
 //   - A strike is a wrong result that a front end has noticed. After several, it accuses the node ([Strikes]).

@@ -48,6 +48,7 @@ func StandingOf(
 	roster := Roster{Members: peer.Members, MemberStatuses: peer.MemberStatuses}
 	founders = slices.Sorted(slices.Values(founders))
 	switch {
+	// Founders is nil if the peer runs an older version, which does not send it.
 	case isEmpty && peer.Founders != nil && !slices.Equal(peer.Founders, founders):
 		return PeerOtherCluster
 	case isEmpty && peer.Configuration <= backup.Index+1:

@@ -9,9 +9,9 @@ import (
 // Majority returns the size of a majority. voters must be the number of all voters, and not only of those that respond.
 func Majority(voters int) int { return voters/2 + 1 }
 
-// Convicts reports whether a node is convicted once verdicts other voters have declared it wrong, in a cluster with the
-// given number of voters. That takes more than half of the others, and at least two: if a cluster's only two voters
-// disagree, there is no way to tell which is right.
+// Convicts reports whether there are enough verdicts to convict a node. verdicts is how many other voters have declared
+// it wrong, and voters is the number of all voters, the node included. It takes more than half of the others, and at
+// least two: if a cluster's only two voters disagree, there is no way to tell which is right.
 func Convicts(verdicts, voters int) bool { return verdicts >= 2 && verdicts >= Majority(voters-1) }
 
 // Voters are the nodes whose ballots count. Without voters nothing is decided.

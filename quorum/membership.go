@@ -105,6 +105,7 @@ func (v *View) planAddition() Step {
 
 	id := joining[0]
 	member := v.member(id)
+	// member is zero until the node is in the Raft configuration, which it enters as incarnation 1.
 	step := Step{Node: id, Incarnation: max(member.Incarnation, 1)}
 	status, answers := v.Statuses[id]
 	isExpectedNode := answers && status.Topology.Cluster == v.Topology.Cluster && status.Incarnation == step.Incarnation

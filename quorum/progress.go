@@ -103,6 +103,8 @@ func (p *nodeProgress) observe(status *cluster.NodeStatus, majority uint64, now 
 	default: // between the two limits the last judgment stays, so that it does not flap
 	}
 
+	// The majority's index can fall below the goal, for example when voters restart. Reaching that index is then
+	// enough.
 	if p.applied >= min(p.goal, majority) {
 		p.goal = majority
 		p.since = now

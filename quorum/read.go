@@ -60,8 +60,8 @@ func (t ReadTally) Decide(majority int) (right cluster.Answer, agreeing int, ind
 	return cluster.Answer{}, 0, 0
 }
 
-// IsDisputed reports whether a majority has answered for the same data, but no majority agrees. Asking those voters
-// again would not help. kind is that of the query.
+// IsDisputed reports whether at least a majority has answered and all answers are for the same data, but no majority
+// agrees. Asking those voters again would not help. kind is that of the query.
 func (t ReadTally) IsDisputed(kind cluster.QueryKind, majority int) bool {
 	if _, agreeing, _ := t.Decide(majority); agreeing > 0 || len(t) < majority {
 		return false

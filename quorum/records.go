@@ -109,6 +109,7 @@ func (r *records) inOrder() []*slot {
 
 // counts reports whether v comes from the current incarnation of a voter.
 func (r *records) counts(v *recordedVote) bool {
+	// The map yields 0 for a node that is not a voter, so a vote that claims incarnation 0 must not match.
 	return r.voters[v.who.Node] == v.who.Number && v.who.Number != 0
 }
 

@@ -14,7 +14,8 @@ import (
 
 // Removal is the proof that one incarnation of a node has left the cluster's configuration permanently, and that the
 // next one may succeed it. A node that is being replaced needs this proof before it empties its data directory, so that
-// one wrong peer cannot make it delete its data. Only ProveRemoval makes one, and nobody changes it.
+// one wrong peer cannot make it delete its data. It comes from ProveRemoval, or from the file in which the node has
+// stored it (see Check), and must not be changed.
 type Removal struct{ removal }
 
 // removal is unexported so that no other package can write a Removal as a literal.

@@ -17,7 +17,7 @@ type Roster struct {
 	Topology       cluster.Topology
 }
 
-// Of returns the status of the node id, or false if it was never a member.
+// Of returns the status of the node id, or false if it was never a member or its status has been forgotten.
 func (r *Roster) Of(id cluster.NodeID) (cluster.MemberStatus, bool) {
 	at := slices.IndexFunc(r.MemberStatuses, func(s cluster.MemberStatus) bool { return s.Node == id })
 	if at < 0 {

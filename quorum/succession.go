@@ -48,7 +48,7 @@ func (s *Succession) Answered() { s.deferred = nil }
 
 // Next reports whether this node should campaign now. of identifies the leader that does not respond. candidates is the
 // majority that agrees on that, with this node first. A convicted candidate is passed over, because it would have to
-// give up leadership again.
+// give up leadership again. Passing over only breaks ties between equally new logs; see preferredCandidate.
 func (s *Succession) Next(
 	of cluster.Suspicion, candidates []Candidate, isConvicted func(cluster.NodeID) bool, now time.Time,
 ) (campaign bool) {

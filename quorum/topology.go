@@ -10,8 +10,9 @@ import (
 // nodes, some of which may be wrong. A witness of a topology is a node that reports it, and that the topology itself
 // lists as joined or leaving.
 
-// leastWitnesses is the minimum number of witnesses before a server accepts a topology. A majority of the topology's
-// nodes is not enough, because one wrong node could report a topology in which it is the only node.
+// leastWitnesses is the minimum number of witnesses before a server accepts a topology on their reports alone. A
+// majority of the topology's nodes is not enough, because one wrong node could report a topology in which it is the
+// only node. MayEnter and ProveDeparture have exceptions for a cluster of one node.
 const leastWitnesses = 2
 
 // Outdates reports whether a node's response shows that the caller's list of voters is out of date. topology is the log
@@ -103,13 +104,15 @@ func ProveDeparture(
 	return proof, proof.Site(id).Phase == cluster.Removed
 }
 
-// lastNode returns the only node that remains after the node leaving has left, and false if there is no such single
-// node.
+// lastNode returns the only node that stays in the cluster, and false if there is no such single node. leaving is the
+// node that wants proof of its removal.
 func lastNode(
 	leaving cluster.NodeID, known *cluster.Topology, statuses map[cluster.NodeID]cluster.NodeStatus,
 ) (cluster.NodeID, bool) {
 	remaining := known.Nodes(cluster.Joined)
 	if len(remaining) == 1 {
+		// This is never another node while known lists leaving as joined, so no single peer can declare it removed
+		// then.
 		return remaining[0], true
 	}
 
