@@ -62,7 +62,7 @@ const (
 	allKind   = 1
 	spanKind  = 3 // of one day; those of 2, 4 and more days follow
 
-	spanSizes = 16
+	spanSizes = 16 // a dayNumber has 16 bits, so no span is longer than 2^15 days
 	listKinds = spanKind + 2*spanSizes
 	kindShift = 56
 )

@@ -91,6 +91,7 @@ func (m *Machine) checkEventIndexes(listings int) error {
 	events := m.events.Len()
 	for i := range m.states {
 		for _, index := range m.states[i].eventIndexes {
+			// A custom type gets its index with its first event in the city, which sets membership.
 			isUnused := index.eventType.isOwn() && index.membership == 0
 			if isUnused || index.membership > m.index || m.catalogue.find(index.eventType) == nil {
 				return broken("%s has version %d of the type %s", m.states[i].city, index.membership, index.eventType.key())
@@ -98,6 +99,7 @@ func (m *Machine) checkEventIndexes(listings int) error {
 
 			var counts [listKinds]uint32
 			treeOf(index.listings).Scan(func(l listing) bool {
+				// min keeps a corrupt kind from causing a panic.
 				counts[min(l.list.kind(), listKinds-1)]++
 				return true
 			})
@@ -124,7 +126,7 @@ func (m *Machine) checkCustomers() (bookings int, err error) {
 			return 0, broken("%s is not found, or has another number or tag", c.id)
 		case c.version == 0 || c.version > m.index:
 			return 0, broken("%s has version %d", c.id, c.version)
-		case c.id.IsOwn() && (!hasCatalogue || c.isIdle()):
+		case c.id.IsOwn() && (!hasCatalogue || c.isIdle()): // forgetIdle removes idle ones after each entry
 			return 0, broken("%s is kept with nothing, or at level %d", c.id, m.Level())
 		}
 

@@ -134,6 +134,7 @@ type oversoldEvent struct {
 	before []quota // its quotas before the command; nil if none was oversold then
 }
 
+// excess returns by how many seats q is oversold, or 0.
 func (q quota) excess() uint32 { return max(q.taken(), q.seats) - q.seats }
 
 // noteOversold remembers e for checkOversold if one of its categories is oversold. Only the first such call in a

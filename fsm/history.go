@@ -132,7 +132,7 @@ func (m *Machine) countInOpenSegment(f *cluster.Fact) {
 		open.LastChange = f.ID
 	}
 
-	var buffer [3]dems.City
+	var buffer [3]dems.City // only a fact about orders can have more cities
 	for _, city := range f.AppendCities(buffer[:0]) {
 		open.Cities[m.cities.Index(city)].Records++
 	}
@@ -145,6 +145,7 @@ func (m *Machine) sealIfFull(applied *Applied) {
 	}
 
 	applied.Sealed = append(applied.Sealed, m.seal())
+	// The extra quarter is room for the entry that crosses the limit.
 	m.history.Tail = make([]byte, 0, m.limits.segmentBytes+m.limits.segmentBytes/4) // the next will fill up, too
 }
 
@@ -189,7 +190,7 @@ func (m *Machine) trimHistory(before time.Time) (done string) {
 	}
 	m.dropSegments(h.FirstKept() + uint64(count))
 
-	if h.Version != m.index {
+	if h.Version != m.index { // nothing was dropped
 		return ""
 	}
 	return fmt.Sprintf("The history before %s is trimmed.", before.UTC().Format(time.RFC3339))
@@ -202,7 +203,7 @@ func (m *Machine) dropSegments(keepFrom uint64) {
 		return
 	}
 
-	count := min(keepFrom, h.Open.Number) - h.FirstKept()
+	count := min(keepFrom, h.Open.Number) - h.FirstKept() // the open segment stays
 	m.common.removeSum(sumOf(h.Sealed[:count], segmentHash))
 	h.Version, h.Floor = m.index, h.Sealed[count-1].LastChange
 	h.Sealed = append([]cluster.Segment(nil), h.Sealed[count:]...)

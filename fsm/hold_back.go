@@ -30,7 +30,7 @@ const (
 	sameFailures = 3
 	userFailures = 5
 
-	maxEventTags = dems.MaxOrderItems
+	maxEventTags = dems.MaxOrderItems // an order has at most one event per item
 )
 
 // isNear reports whether f happened within period before or after command. The command can seem to be the earlier one,
@@ -78,6 +78,7 @@ func (m *Machine) eventTags(tags []uint64, command *dems.Command) []uint64 {
 			tags = append(tags, m.events.at(held.event).tag)
 		}
 	}
+	// A snapshot has room for only maxEventTags per failure.
 	return tags[:min(len(tags), maxEventTags)]
 }
 

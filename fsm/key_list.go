@@ -31,7 +31,7 @@ func appendKeyRecord(dst []byte, name keyName, fingerprint, time uint64, result 
 // parseKeyRecord decodes the record at the beginning of data, which must be well-formed.
 func parseKeyRecord(data []byte) keyRecord {
 	record := keyRecord{name: keyName(data), fingerprint: binary.LittleEndian.Uint64(data[16:])}
-	at := 24
+	at := 24 // after the name and the fingerprint
 	var size int
 	record.time, size = binary.Uvarint(data[at:])
 	at += size

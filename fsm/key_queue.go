@@ -13,7 +13,7 @@ import (
 // separate list, which a full table forgets first. Executing a rejected request again does no harm, but
 // executing a successful one again may.
 type keyQueue struct {
-	generation uint64
+	generation uint64 // see keyTable.generation
 	owner      dems.UserID
 	tag        uint64   // of the owner
 	number     uint32   // in the table

@@ -58,7 +58,8 @@ type keyTable struct {
 	generation uint64 // number of copies made; a queue with a lower one is shared with a copy
 	audited    uint64 // generation at the last SnapshotWithIndexes; a queue with a lower one also shares its indexes
 
-	// decodedUntil is the clock of the last state that has passed auditKeys. Only audits use it, and it is nil before the first.
+	// decodedUntil is state.clock as of the last successful auditKeys. The next audit does not decode older results
+	// again. It is a pointer because audits run on a copy of the table, and is nil before the first.
 	decodedUntil *uint64
 
 	// The remaining fields are derived from the queues. The result of copy does not have them.

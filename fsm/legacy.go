@@ -16,14 +16,14 @@ import (
 // Incidents are merged and limited as at level 1.
 type Legacy struct {
 	machine  *Machine
-	restored cluster.BackupID // of the snapshot, with the digest of 0efb4f2
+	restored cluster.BackupID // of the snapshot, with the prototype's digest
 }
 
 // NewLegacy returns the state before the first entry.
 func NewLegacy(cities dems.Cities) *Legacy { return &Legacy{machine: New(cities)} }
 
-// Restore reads a snapshot of 0efb4f2 with all checks of the function Restore. It returns the index and
-// the verified digest that 0efb4f2 gave the state.
+// Restore reads a snapshot of the prototype with all checks of the function Restore. It returns the index and the
+// verified digest that the prototype gave the state.
 func (l *Legacy) Restore(r io.Reader) (cluster.BackupID, error) {
 	in := newSnapshotReader(r, l.machine.cities)
 	m := in.machine
@@ -54,7 +54,7 @@ func (l *Legacy) Restore(r io.Reader) (cluster.BackupID, error) {
 	return l.restored, nil
 }
 
-// legacyDigest returns the digest of 0efb4f2, which hashed incidents without a count.
+// legacyDigest returns the digest of the prototype, which hashed incidents without a count.
 func legacyDigest(s state) cluster.Digest {
 	for i := range s.cluster.incidents {
 		incident := &s.cluster.incidents[i]
@@ -64,7 +64,8 @@ func legacyDigest(s state) cluster.Digest {
 	return s.Digest()
 }
 
-// boundIncidents forgets the oldest incidents of each share that has too many. 0efb4f2 had no shares.
+// boundIncidents forgets the oldest incidents of each share (a part of the list of incidents with its own limit) that
+// has too many. The prototype had no shares.
 func (l *Legacy) boundIncidents() {
 	m := l.machine
 	for by, fraction := range shareDivisors {
@@ -79,7 +80,7 @@ func (l *Legacy) boundIncidents() {
 // Logs returns the lengths and chain digests of the city logs.
 func (l *Legacy) Logs() []CityLog { return l.machine.Logs() }
 
-// Apply applies an entry of 0efb4f2, and returns the records that 0efb4f2 wrote for it.
+// Apply applies an entry of the prototype, and returns the records that the prototype wrote for it.
 func (l *Legacy) Apply(index uint64, data []byte) ([]Record, error) {
 	m := l.machine
 	entry, err := legacy.DecodeEntry(data)
@@ -108,7 +109,7 @@ func (l *Legacy) Apply(index uint64, data []byte) ([]Record, error) {
 }
 
 // openSession opens the session of r in advance, so that Machine.openSession does not apply its limit per front end.
-// 0efb4f2 had no such limit, so it executed batches of sessions that level 1 would forget.
+// The prototype had no such limit, so it executed batches of sessions that level 1 would forget.
 func (l *Legacy) openSession(r *cluster.Registration) {
 	m, t := l.machine, &l.machine.sessions
 	if t.find(r.Session) != nil {
@@ -123,8 +124,8 @@ func (l *Legacy) openSession(r *cluster.Registration) {
 	m.common.add(t.open[at].hash())
 }
 
-// reword rewrites records, which one entry has produced, in the wording of 0efb4f2, and recomputes the chain digests.
-// logs describes the city logs before that entry.
+// reword rewrites records, which one entry has produced, in the wording of the prototype, and recomputes the chain
+// digests. logs describes the city logs before that entry.
 func (l *Legacy) reword(records []Record, logs []CityLog) {
 	m := l.machine
 	for i := range records {
@@ -140,8 +141,9 @@ func (l *Legacy) reword(records []Record, logs []CityLog) {
 	}
 }
 
-// ApplyConfiguration applies a configuration. Its incidents get the time that 0efb4f2 gave them: the later of the time
-// of commands (m.clock) and Machine.logTime. That version did not use the time at which the leader appended the entry.
+// ApplyConfiguration applies a configuration. Its incidents get the time that the prototype gave them: the later of the
+// time of commands (m.clock) and Machine.logTime. That version did not use the time at which the leader appended the
+// entry.
 func (l *Legacy) ApplyConfiguration(index uint64, members []cluster.Member) error {
 	m := l.machine
 	_, err := m.ApplyConfiguration(index, time.UnixMilli(int64(max(m.clock, m.cluster.time))), members)

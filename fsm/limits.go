@@ -24,8 +24,8 @@ type limits struct {
 	// keyBytes is the size of all idempotency keys with their results. A million bookings take a
 	// tenth of it; a removed event with very many bookings has a large result.
 	keyBytes int
-	// expiredKeys is how many old keys one batch forgets: more than it can add, and few enough to
-	// take less than a millisecond.
+	// expiredKeys is how many old keys one batch forgets: more than it can add, and few enough to take less than a
+	// millisecond. expireKeys doubles it from level 2 on, where batches can be larger.
 	expiredKeys int
 	// timedWork is how many holds and waits may expire in one entry. The waits that get the freed seats count, too.
 	// That much work takes a few milliseconds.

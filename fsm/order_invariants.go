@@ -59,6 +59,7 @@ func (m *Machine) checkCodeKeys() error {
 			isInOrder = keys[i-1].first < key.first
 		}
 
+		// Only the last key may still wait for its secret; see codeKey.
 		isLeftPending := key.block == nil && i < len(keys)-1
 		if !isInOrder || key.first > m.lastBooking+1 || isLeftPending {
 			return broken("key %d of codes is impossible", i)
@@ -113,7 +114,7 @@ func (m *Machine) checkSeat(e *event, of seat, held bool) (*customer, error) {
 		}
 	}
 
-	most := 1
+	most := 1 // below level 3, a customer has at most one seat of an event
 	if feature.Has(m.Level(), feature.Orders) {
 		most = dems.MaxSeats
 	}

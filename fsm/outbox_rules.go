@@ -16,7 +16,7 @@ func (m *Machine) writeOutbox(command *dems.Command, result *dems.Result) dems.C
 	write, err := cluster.Decode(*command.Payload, "outbox", cluster.OutboxWriteFields)
 	isWaiting := func(r cluster.OutboxRecord) bool { return r.Lane == cluster.WaitingLane }
 	switch {
-	case command.By != dems.UserID{}:
+	case command.By != dems.UserID{}: // only a front end may send it, on its own behalf
 		return dems.ForbiddenRole
 	case err != nil:
 		return dems.MalformedRequest
@@ -119,7 +119,7 @@ func (m *Machine) queueMail(command *dems.Command, result *dems.Result) dems.Cod
 }
 
 // addMailForGuests adds a copy of record for each guest of e who has an address. That includes undeliverable addresses,
-// which a manager may correct.
+// which a manager may correct. reachable does not count those.
 func (m *Machine) addMailForGuests(e *event, record cluster.OutboxRecord, shared string) (reachable uint32) {
 	m.reportWork(e.bookings.Len())
 	var guests []dems.UserID
@@ -184,7 +184,7 @@ func (c *contact) isReachable() bool { return c != nil && c.email() != "" && !c.
 // the waiting lane, to be sent without delay.
 func (m *Machine) readdressMail(customer dems.UserID, address string) {
 	for _, r := range m.outbox.recordsOf(customer) {
-		if address == "" || r.Lane > cluster.WaitingLane {
+		if address == "" || r.Lane > cluster.WaitingLane { // the later lanes are refused and undeliverable
 			move := cluster.OutboxMove{From: r.OutboxKey, Deletes: address == "", Lane: cluster.WaitingLane, Topic: r.Topic}
 			m.changeOutbox(func(*outboxTable) { m.moveMail(move) })
 		}

@@ -118,7 +118,7 @@ func (p *Picture) BrowseBriefly(b *dems.Browse) cluster.Answer {
 func (p *Picture) browse(b *dems.Browse, budget int) cluster.Answer {
 	result, fill := dems.Result{Sequence: p.Index()}, p.machine.browseEvents
 	if b.Subject != dems.BrowseEvents {
-		fill, budget = p.machine.browseSeating, budget/skippedPerStep
+		fill, budget = p.machine.browseSeating, budget/skippedPerStep // browseSeating counts in steps
 	}
 
 	if !fill(b, budget, &result) {

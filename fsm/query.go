@@ -15,7 +15,7 @@ const usualAnswerBytes = 64
 //   - a schedule, a booking, an order: the last entry that touched a ticket, a hold, a wait or an order of the
 //     customer; for a schedule also the caption
 //     of one of their events, or an event that it waits for; 0 if none did. For a custom ID with none
-//     of these, the last entry that forgot a customer of its group
+//     of these, the last entry that forgot a customer of its group in customerTable.forgottenAt
 //   - an order or a schedule that shows a party with places: at least its splitVersion
 //   - a ticket: as for its customer; if it is not found, the last entry that touched any event
 //   - one event: the last entry that touched it; if it does not exist, the last one that added or
@@ -28,7 +28,7 @@ const usualAnswerBytes = 64
 //   - the registry, the catalogue: its last change
 //   - the incidents, the revocations: the last one
 //   - a rejection that does not depend on the state (syntax, role, another customer): 0
-//   - a read of level 2: at least the raise
+//   - a read of level 2: at least the raise to level 2
 //   - a read of level 3: at least the last change of the catalogue, which begins with the raise
 //   - a read that shows tickets or parties: at least the last change of the keys of ticket codes, which begin with
 //     the raise to level 3 and are touched by those to levels 4 to 7

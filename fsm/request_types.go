@@ -15,6 +15,7 @@ type typedSeat struct {
 	name  string
 }
 
+// noPlace is in no plan, because places are numbered from 0.
 const noPlace = seating.Place(dems.MaxPlaces)
 
 // typedSeats pairs the ticket type names[i] with places[i]. places is empty for unnumbered seats.

@@ -105,7 +105,7 @@ func (in *snapshotReader) takeRevision(c *cluster.Codec) error {
 		return err
 	}
 
-	if e.key.ID.IsOwn() {
+	if e.key.ID.IsOwn() { // its details came with the event; see eventFields
 		return bad("%s has its details twice", e.key)
 	}
 

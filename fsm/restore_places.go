@@ -18,7 +18,7 @@ func (in *snapshotReader) takePlan(c *cluster.Codec) error {
 		return bad("plan %q is impossible", read.ID)
 	case !p.fits() || putting.Level() > uint8(in.level):
 		return bad("the drawing of plan %s is impossible", read.ID)
-	case at < len(m.plans) || at == dems.MaxPlans:
+	case at < len(m.plans) || at == dems.MaxPlans: // plans are sorted by ID, so each belongs at the end
 		return bad("plan %s is out of order, or one too many", read.ID)
 	}
 

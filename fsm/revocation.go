@@ -62,7 +62,7 @@ func (m *Machine) applyRevocation(r cluster.Revocation) string {
 	switch {
 	case known:
 		m.common.remove(old.hash())
-		if r.Before.Before(old.Before) {
+		if r.Before.Before(old.Before) { // a second revocation never makes a revoked token valid again
 			r.Before = old.Before
 		}
 	case held.Len() >= m.limits.revocations:

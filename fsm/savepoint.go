@@ -86,7 +86,7 @@ func (t *keyTable) indexed(seed uint64) keyTable {
 		q.generation, q.kept.index = made.generation, &keyIndex{seed: seed}
 		for _, list := range q.lists() {
 			last := &list.chunks[len(list.chunks)-1]
-			last.records = slices.Clip(last.records)
+			last.records = slices.Clip(last.records) // later snapshots may read what was appended; see Savepoint.Restore
 			list.reindex(seed, nil)
 		}
 		made.add(q)

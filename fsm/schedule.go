@@ -96,6 +96,7 @@ func (m *Machine) showSchedule(c *customer, events []*event, result *dems.Result
 	result.Bookings = make([]dems.EventKey, 0, len(events))
 	for _, e := range events {
 		version = max(version, e.scheduleVersion)
+		// Without holds and waits, each of events is booked, which saves the lookup.
 		if c.holdsAndWaits == nil || c.hasBooked(e) {
 			result.Bookings = append(result.Bookings, e.key)
 		}

@@ -153,7 +153,7 @@ func (q *nameQuery) lower(name string) []byte {
 
 // fold normalizes text, so that texts are equal if they differ only in letter case or in how accents are composed.
 func fold(text string) string {
-	if utf8.RuneCountInString(text) == len(text) {
+	if utf8.RuneCountInString(text) == len(text) { // ASCII needs no normalization
 		return strings.ToLower(text)
 	}
 

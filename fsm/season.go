@@ -33,7 +33,7 @@ func (c *catalogue) closesBySetting() bool {
 	return c.settings.ClosesWhenOver() || c.settings.ClosesAtEnd()
 }
 
-// isOnSale reports whether e is inside its sales window.
+// isOnSale reports whether e is inside its sales window, and no setting has closed its sales.
 func (s *state) isOnSale(e *event) bool { return !s.isClosedBySetting(e) && e.onSale(s.now.atLeast) }
 
 // isOffered reports whether e is listed as on sale. One that is over never is, whatever the settings say.

@@ -129,6 +129,7 @@ func (s *state) splitVersion(e *event, seats uint32, places dems.PlaceList) uint
 	if seats < 2 || places == "" || !s.hasPartySeating() {
 		return 0
 	}
+	// Only from level 6 on does setSeating record a new plan in scheduleVersion.
 	if feature.Has(s.Level(), feature.SplitParties) {
 		return e.scheduleVersion
 	}

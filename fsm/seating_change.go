@@ -32,15 +32,15 @@ func (s *state) planFor(command *dems.Command, former *event, next *attributes) 
 	if !fit {
 		return nil, dems.UnknownCategory
 	}
-	if p == nil && !patch.Changes(dems.ParamBlocked) {
+	if p == nil && !patch.Changes(dems.ParamBlocked) { // removing the plan removes its blocked places
 		values.Blocked = ""
 	}
 	next.details = newDetails(values)
 	return p, dems.OK
 }
 
-// withCategoriesOf returns categories with those of the plan p added, and those of the plan replaced removed. Either
-// plan may be nil. It reports false if there are too many categories.
+// withCategoriesOf returns categories without those of the previous plan, replaced, and with those of the new plan, p.
+// Either plan may be nil. It reports false if there are too many categories.
 //
 // A category of p gets as many seats as it has places. From level 5 on, a lower limit in categories is kept.
 func (s *state) withCategoriesOf(p, replaced *plan, categories dems.Categories) (dems.Categories, bool) {
@@ -52,7 +52,7 @@ func (s *state) withCategoriesOf(p, replaced *plan, categories dems.Categories) 
 			add(name, int(seats))
 		}
 	}
-	if p != nil && !p.has("") {
+	if p != nil && !p.has("") { // a plan without categories has one named "", which is not listed
 		for _, c := range p.layout.Categories() {
 			if s.hasPartySeating() {
 				c.Places = c.Limited(categories.All(), replaced.layoutOrNil())

@@ -21,7 +21,8 @@ import (
 //   - A read method decodes one record, and makes the checks that ReadOutline shares with Restore. It exists for the
 //     records that ReadOutline does not keep.
 //
-// A malformed record reads as zeros, which may fail a check. So takeBlock looks at the codec's error before theirs.
+// A malformed record reads as zeros, which may fail a check with a misleading error. So takeBlock reports the codec's
+// error in preference to that of the take method.
 type snapshotReader struct {
 	from    io.Reader
 	hasher  *xxh3.Hasher // of everything read
@@ -207,6 +208,7 @@ func (in *snapshotReader) takeBlock(kind blockKind) error {
 	if kind > eventBlock && in.bookings != 0 {
 		return bad("%s lacks %d bookings", in.event.key, in.bookings)
 	}
+	// The machine is at level 1 until the topology block has been read, so that block is exempt.
 	if kind > topologyBlock && !feature.Has(in.machine.Level(), feature.BoxOffice) {
 		return bad("a block of kind %d at level 1", kind)
 	}

@@ -19,7 +19,7 @@ import (
 
 func headFields(c *cluster.Codec, m *state, cities *string) {
 	cluster.Text(c, cities, dems.MaxCitiesBytes)
-	types := m.catalogue.types
+	types := m.catalogue.types // the first three are the built-in types
 	c.Uints(&m.index, &m.clock, &m.lastBooking, &types[0].version, &types[1].version, &types[2].version,
 		&m.registry.version, &m.cluster.time)
 }

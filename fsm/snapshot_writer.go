@@ -40,7 +40,7 @@ func (o *snapshotWriter) record(kind blockKind, put func(*cluster.Codec)) {
 		o.closeBlock()
 	}
 	if len(o.block.Data()) == 0 {
-		o.block.Fixed([]byte{byte(kind), 0, 0, 0, 0})
+		o.block.Fixed([]byte{byte(kind), 0, 0, 0, 0}) // closeBlock fills in the length
 	}
 	put(&o.block)
 }
@@ -103,6 +103,7 @@ func (o *snapshotWriter) writeSessions(m *state) {
 	putAll(o, sessionBlock, m.sessions.open, sessionFields)
 	for i := range m.sessions.open {
 		s := &m.sessions.open[i]
+		// number wraps around to 0 if s.highest is the largest uint64.
 		for number := s.oldest(); number <= s.highest && number != 0; number++ {
 			if b := s.batch(number); b != nil {
 				o.record(batchBlock, func(c *cluster.Codec) { batchFields(c, &s.id, b) })

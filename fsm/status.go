@@ -26,7 +26,7 @@ import (
 //
 // The texts of incidents are replicated state, and must not be reworded.
 
-// removalPeriod is the log time within which automatic removals count towards quarantine.
+// removalPeriod is the log time (see Machine.logTime) within which automatic removals count towards quarantine.
 const removalPeriod = time.Hour
 
 // removalTimes are the log times of a node's last automatic removals, oldest first. Unused slots are 0, and come first.

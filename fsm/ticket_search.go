@@ -62,7 +62,7 @@ func (m *Machine) searchTickets(search *cluster.TicketSearch, p *pace) dems.Resu
 
 	f := &ticketFinder{state: &m.state, search: search, pace: p, ofCode: m.codes.ticketOf(search.Code), full: noMatch}
 	var searched selection
-	if search.By.IsManager() {
+	if search.By.IsManager() { // a shop searches all cities, but not by name or contact
 		searched.city = search.By.City
 		f.names = nameQueryOf(search)
 		f.byContact = m.matchCustomers(search.Text)

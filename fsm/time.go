@@ -133,8 +133,8 @@ func (t *timers) removeList(e *event) {
 	}
 }
 
-// NeedsTime reports whether some event has a sales window, a hold or a waiting list, or whether sales end
-// with their events. Then any command may depend on the time, so the leader stamps every batch.
+// NeedsTime reports whether some event has a sales window, a hold or a waiting list, or whether the state must learn
+// which events are over (see needsDay). Then any command may depend on the time, so the leader stamps every batch.
 func (m *Machine) NeedsTime() bool {
 	return m.timers.lists > 0 || m.timers.ends.Len() > 0 || m.timers.edges.Len() > 0 || m.needsDay()
 }
@@ -192,6 +192,7 @@ func (m *Machine) timedFact(e *event) cluster.Fact {
 // openSales serves the waiting lists of the events whose sales have opened or reopened after since. It runs before the
 // commands of the entry that brings the new time, so none of them overtakes those who wait.
 func (m *Machine) openSales(since confirmedTime, applied *Applied) {
+	// Below level 4, lists are served even before sales open (see awaitsOpening), so none waits for this.
 	if m.timers.lists == 0 || !feature.Has(m.Level(), feature.Tickets) {
 		return
 	}

@@ -21,6 +21,7 @@ func (s *state) Topology() cluster.Topology { return s.topology }
 // registered. That is the lowest level that any of them asks for, but at least the state's own. It returns 0 if the
 // cluster has started already, or stays at level 1.
 func (s *state) FoundingLevel() cluster.Level {
+	// A cluster at level 1 has no ID, so only a registered front end shows that it has started.
 	if s.topology.HasID() || len(s.registry.frontEnds) > 0 || len(s.registry.nodes) == 0 {
 		return 0
 	}
@@ -95,7 +96,7 @@ func (m *Machine) applyChange(change *cluster.Change, applied *Applied) string {
 		m.changeCatalogue(func(c *catalogue) { c.offsets = change.Offsets })
 	}
 
-	if done != "" && change.By != "" {
+	if done != "" && change.By != "" { // the raise that bootstraps a cluster has no By, and is no incident
 		m.noteChange(applied, change.Time, change.Node, change.By, done)
 	}
 	return refused
@@ -132,7 +133,7 @@ func (m *Machine) raise(change *cluster.Change) (done, refused string) {
 		m.skipTicketNumbers(change)
 	}
 
-	next.Level = max(change.Level, m.Level())
+	next.Level = max(change.Level, m.Level()) // a restored cluster keeps at least the level of its backup
 	m.beginFeatures(m.Level(), next.Level, change)
 	if needsID {
 		m.dropLacking(change)
@@ -169,7 +170,7 @@ func (m *Machine) beginFeatures(from, to cluster.Level, raise *cluster.Change) {
 		m.beginCatalogue()
 	}
 	if feature.Begins(from, to, feature.Orders) {
-		m.awaitCodeKey(1)
+		m.awaitCodeKey(1) // from ticket number 1, so existing tickets get codes, too
 	}
 	if feature.Begins(from, to, feature.Tickets) {
 		m.beginTickets(raise)

@@ -96,7 +96,7 @@ func (m *Machine) joinable(e *event, wanted wantedSeats, user dems.UserID, c *cu
 		return dems.SalesClosed
 	case uint32(wanted.seats) > e.seatsPerCustomer():
 		return dems.TooManySeats
-	case feature.Has(m.Level(), feature.Tickets) && !e.couldFit(wanted):
+	case feature.Has(m.Level(), feature.Tickets) && !e.couldFit(wanted): // it would not fit even the empty event
 		return dems.TooManySeats
 	case e.fits(wanted):
 		return dems.SeatsAvailable

@@ -6,8 +6,8 @@ import "dems"
 // the removal of a big event. So the machine announces such work in advance, and the node allows more time for it.
 
 // TraceReach sets the callback announce. Before any work that can visit many records, Apply calls it with an estimate
-// of their number. That can happen several times in one command. A command without such a call takes about the same
-// time however large the state is.
+// of their number. That can happen several times in one command. Not every scan is announced: ticketToExchange, for
+// example, visits the tickets of one event without a call.
 //
 // TraceReach stores the callback without locking, so it must not be called concurrently with any other method of m.
 func (m *Machine) TraceReach(announce func(records int)) { m.traceWork = announce }

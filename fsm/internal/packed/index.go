@@ -10,7 +10,7 @@ import (
 // Hash returns the hash of a number and a name. The seed must be secret, or users could choose names
 // that collide.
 func Hash(seed, number uint64, name string) uint64 {
-	const odd = 0x9e3779b97f4a7c15
+	const odd = 0x9e3779b97f4a7c15 // multiplying by an odd factor keeps different numbers different
 	return xxh3.HashStringSeed(name, seed+number*odd)
 }
 
@@ -138,7 +138,7 @@ func (p *part) home(s slot) int { return int(s>>32/manyParts) & (len(p.slots) - 
 func (p *part) next(at int) int { return (at + 1) & (len(p.slots) - 1) }
 
 func (p *part) add(s slot) {
-	if 4*int(p.count+1) > 3*len(p.slots) {
+	if 4*int(p.count+1) > 3*len(p.slots) { // it would be over 75 % full; searches need free slots to stop at
 		p.resize(max(2, 2*len(p.slots)))
 	}
 

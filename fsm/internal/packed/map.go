@@ -200,6 +200,7 @@ func (n *node[V]) open() {
 
 // withRoom copies the entries of a leaf to an array with room for a few more.
 func withRoom[V any](entries []entry[V]) []entry[V] {
+	// The room ends at maxWidth, but is at least 1, because a full leaf takes one more entry before it is split.
 	room := min(len(entries)/4+1, max(1, maxWidth-len(entries)))
 	return append(slices.Grow([]entry[V](nil), len(entries)+room), entries...)
 }
@@ -286,7 +287,7 @@ func (n *node[V]) delete(key uint64) (value V, found bool) {
 		at := b.search(key)
 		value, found = b.children[at].delete(key)
 		if b.children[at].width() < minWidth {
-			b.join(max(0, at-1))
+			b.join(max(0, at-1)) // with its left neighbour; the first child has only a right one
 		}
 	} else {
 		value, found = n.deleteEntry(key)
