@@ -39,8 +39,8 @@ type verdict struct {
 // have no addresses.
 func (m *Machine) Members() []cluster.Member { return slices.Clone(m.cluster.members) }
 
-// MemberStatuses returns the status of every node that was ever a member, in the order of their
-// IDs. Of more than MaxRegistrations nodes, those that left first are forgotten.
+// MemberStatuses returns the status of every current or former member, in the order of their IDs. Permanently removed
+// nodes have none. Of more than MaxRegistrations nodes, those that left first are forgotten.
 func (m *Machine) MemberStatuses() []cluster.MemberStatus {
 	plain := make([]cluster.MemberStatus, len(m.cluster.statuses))
 	for i := range m.cluster.statuses {

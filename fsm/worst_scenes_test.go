@@ -121,7 +121,9 @@ func chequeredHall() scene {
 	const rows, width = 100, 200
 	var lines []dems.PlanRow
 	for row := range rows {
-		for place := range width - row%2 { // no chair is right behind another
+		// Rows are centred, so one seat fewer shifts every other row by half a seat. No seat is then directly behind
+		// another, and Usher.divide in package seating finds no ideal split that would end its search early.
+		for place := range width - row%2 {
 			lines = append(lines, dems.PlanRow{Row: strconv.Itoa(row), Places: fmt.Sprint(place, " |"), Rank: uint32(1 + place%2)})
 		}
 	}
@@ -359,7 +361,9 @@ func evening(day int, capacity uint32, d dems.Details) dems.Command {
 	return eventForParties(fmt.Sprint("day", day), capacity, d)
 }
 
-// longSeries has guests with a cart, and many later evenings in a stadium that have room for one of them.
+// longSeries rebooks guests to many later evenings in a stadium, each with room for two of them. Every guest has a hold
+// elsewhere, and every evening has blocked places. That forces the slow path, targets.chooseWithReserved, which visits
+// even the full evenings again for each guest.
 func longSeries() scene {
 	const guests = 10_000
 	return scene{
@@ -377,7 +381,8 @@ func longSeries() scene {
 	}
 }
 
-// manyShapes has guests with different mixes of categories and a cart, and many later evenings without room for them.
+// manyShapes has guests with different mixes of categories and a hold, and many later evenings without room for them.
+// As in longSeries, the holds and the blocked places force the slow path.
 func manyShapes() scene {
 	const guests, others = 10_000, dems.MaxCategories - 1
 	return scene{
