@@ -17,7 +17,7 @@ import (
 // unavailable or indeterminate and never with a result. The service recovers when the nodes resume.
 func TestMajorityGone(t *testing.T) {
 	t.Parallel()
-	c := harness.StartDev(t, t.TempDir(), "DEMSD_DEADLINE=2s", harness.DefaultElectionTimeout) // after which the front end gives up on a request
+	c := harness.StartDev(t, t.TempDir(), "DEMSD_DEADLINE=2s", harness.DefaultElectionTimeout) // the front end gives up on a request after 2 s
 	c.Must("TORM0001", conformance.Operation{"op": "addEvent", "eventID": "TORM100519", "eventType": "seminar", "capacity": 5})
 	leader := c.Leader()
 	var resume []func()
