@@ -128,7 +128,7 @@ func TestDrillIsInterrupted(t *testing.T) {
 	var stdout bytes.Buffer
 	command := exec.CommandContext(ctx, harness.Demsctl(), "drill", "pause", "--rounds", "1000", "--data-dir", c.DataDir, "--endpoint", c.URL,
 		"--keep", filepath.Join(t.TempDir(), "kept"), "-o", "json")
-	command.Stdout, command.WaitDelay = &stdout, time.Second
+	command.Stdout, command.WaitDelay = &stdout, harness.OutputDeadline
 	stderr, err := command.StderrPipe()
 	if err != nil {
 		t.Fatal(err)

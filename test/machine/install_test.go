@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"dems/test/internal/harness"
 )
@@ -46,7 +45,7 @@ func TestInstall(t *testing.T) {
 		var stderr strings.Builder
 		command := exec.CommandContext(ctx, "bash", "-eux", "-c", script)
 		command.Dir, command.Env = folder, append(os.Environ(), environment...)
-		command.Stderr, command.WaitDelay = &stderr, time.Second
+		command.Stderr, command.WaitDelay = &stderr, harness.OutputDeadline
 		output, err := command.Output()
 		if err != nil {
 			t.Fatalf("%v\n%s", err, stderr.String())

@@ -32,7 +32,7 @@ func (s *terminal) try(script string) (string, error) {
 	defer cancel()
 	shell := exec.CommandContext(ctx, s.shell[0], s.shell[1:]...)
 	shell.Args = append(shell.Args, "-e", "-o", "pipefail", "-c", s.prelude+script)
-	shell.Env, shell.WaitDelay = s.environment, time.Second
+	shell.Env, shell.WaitDelay = s.environment, harness.OutputDeadline
 
 	output, err := shell.CombinedOutput()
 	if err != nil {

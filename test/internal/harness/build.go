@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 )
 
 // Build builds the main packages with the given import paths into dir.
@@ -38,7 +37,7 @@ func build(source, program string, arguments ...string) error {
 
 	command := exec.CommandContext(ctx, "go", slices.Concat([]string{"run", "-exec", "cp"}, arguments, []string{program})...)
 	command.Dir = source
-	command.WaitDelay = time.Second
+	command.WaitDelay = OutputDeadline
 	if output, err := command.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", command, err, output)
 	}

@@ -106,6 +106,10 @@ func (o Outcome) String() string {
 // ProgramDeadline bounds a program that is expected to end by itself.
 const ProgramDeadline = time.Minute
 
+// OutputDeadline bounds reading the rest of the output after a program has exited, in case a child still has the pipe open.
+// On a busy machine, the test itself can take more than a second to get to it.
+const OutputDeadline = 30 * time.Second
+
 // RunProgram runs a program to its end.
 func RunProgram(t *testing.T, path string, args ...string) Outcome {
 	t.Helper()
@@ -139,7 +143,7 @@ func runCommandWithin(t *testing.T, deadline time.Duration, make func(context.Co
 	var stdout, stderr bytes.Buffer
 	command := make(ctx)
 	command.Stdout, command.Stderr = &stdout, &stderr
-	command.WaitDelay = time.Second
+	command.WaitDelay = OutputDeadline
 	err := command.Run()
 	if ctx.Err() != nil {
 		t.Fatalf("%s did not end by itself\n%s%s", strings.Join(command.Args, " "), stdout.String(), stderr.String())
@@ -193,7 +197,7 @@ func RunTool(t *testing.T, folder, name string, arguments ...string) string {
 	command := exec.Command(name, arguments...)
 	command.Dir = folder
 	command.Stdout, command.Stderr = &stdout, &stderr
-	command.WaitDelay = time.Second
+	command.WaitDelay = OutputDeadline
 	timer := time.AfterFunc(BuildDeadline, func() { _ = command.Process.Kill() })
 	defer timer.Stop()
 	if err := command.Run(); err != nil {
