@@ -20,8 +20,8 @@ func (s *Settings) transferTolerance() time.Duration {
 	return min(s.PauseTolerance, maxTransferTolerance)
 }
 
-// startFirstElection makes a node that has heard from no leader since its start campaign as soon as it would without
-// PauseTolerance. Otherwise every start of a cluster, or of a single server, would wait for a leader that doesn't exist.
+// startFirstElection starts an election after the default timeout, if this node hasn't heard from any leader yet.
+// Otherwise a cluster or a single server would spend its PauseTolerance at every start, waiting for a leader that doesn't exist.
 //
 // This can't depose a leader that has only paused. A campaign begins with a pre-vote, which the other nodes reject for
 // as long as they tolerate that leader's silence.
