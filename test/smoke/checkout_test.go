@@ -3,7 +3,6 @@
 package smoke
 
 import (
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -17,10 +16,9 @@ import (
 func TestCheckoutExample(t *testing.T) {
 	t.Parallel()
 
-	checkout := filepath.Join(t.TempDir(), "checkout")
-	if output, err := exec.Command("go", "build", "-o", checkout, "../../examples/checkout").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, output)
-	}
+	programs := t.TempDir()
+	harness.MustSucceed(t, harness.Build(programs, "dems/examples/checkout"))
+	checkout := filepath.Join(programs, "checkout")
 	c := harness.StartDev(t, t.TempDir())
 
 	const event = "seminar/TORE040331" // it has two seats
