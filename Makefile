@@ -253,10 +253,9 @@ job-units:
 job-background:
 	+@exec >"$(LOGS)/background.log" 2>&1; $(call STAGES,test-simulation test-race-large,$(WHEN_IDLE))
 
-# Some of these tests open so many files that caching their result would take longer than running them (-count=1).
 .PHONY: test-long
 test-long: ## run the unit tests and smoke tests that are listed in test/long-tests.txt
-	@MAKEFLAGS= $(GO_TEST) -count=1 -p $(AT_ONCE) -parallel $(AT_ONCE) -run '^($(LONG))$$' $(WITH_LONG)
+	@MAKEFLAGS= $(GO_TEST) -p $(AT_ONCE) -parallel $(AT_ONCE) -run '^($(LONG))$$' $(WITH_LONG)
 	@$(GO_TEST_SERVERS) -run '^($(LONG))$$' ./test/smoke
 
 # The race detector's targets run these tests for the packages that they cover.
