@@ -216,7 +216,7 @@ export class Scans {
     const isRetry = Boolean(scan.isSent);
     scan.isSent = true;
     const stored = this.#store(scan, sendAfter);
-    setTimeout(() => this.#giveUpWaiting(scan), serverFirst - waited);
+    setTimeout(() => this.#giveUpWaiting(scan), Math.round(serverFirst - waited));
     if (!progress.isAsking) {
       progress.isAsking = true;
       changed();

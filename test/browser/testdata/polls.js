@@ -1,5 +1,6 @@
 // Makes the console poll sooner, unless a test sets window.keepsPace. A poll's timer is recognised by its fractional
 // delay, which comes from random jitter. A delay of more than 5 s becomes 500 ms, and any other is limited to 800 ms.
+// Pauses before a retry have jitter too, and count as polls. A deadline must have a whole number of milliseconds.
 // pollNow() runs the waiting polls immediately.
 {
   const [start, clear] = [setTimeout, clearTimeout];
