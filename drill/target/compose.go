@@ -18,6 +18,8 @@ const (
 	// commandTimeout bounds one command of the container engine. A restart waits 20 s for the node
 	// to end before it kills it: as long as docker-compose.yml gives nodes to hand leadership over.
 	commandTimeout = 50 * time.Second
+	// outputTimeout bounds reading a command's output after it has exited, which can take seconds on a busy machine.
+	outputTimeout = 15 * time.Second
 	// shown is the output format for docker ps. A container is a node if its command contains the word "node", and the
 	// name of its service is then the node's ID.
 	shown = `{{.ID}}|{{.Label "com.docker.compose.service"}}|{{.Command}}|{{.Ports}}`
@@ -114,7 +116,7 @@ func docker(ctx context.Context, arguments ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	command := exec.CommandContext(ctx, "docker", arguments...)
-	command.WaitDelay = time.Second
+	command.WaitDelay = outputTimeout
 	output, err := command.Output()
 	if err == nil {
 		return string(output), nil
