@@ -30,7 +30,7 @@ func BuildCached(t *testing.T, source, program string, arguments ...string) {
 }
 
 // build has go run copy the program, because go run caches what it links, and go build doesn't. Otherwise every suite
-// would link the same binaries again.
+// would link the same binaries again. Unlike go build, go run doesn't record the commit in the binary.
 func build(source, program string, arguments ...string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), BuildDeadline)
 	defer cancel()

@@ -158,18 +158,16 @@ func runCommandWithin(t *testing.T, deadline time.Duration, make func(context.Co
 func Eventually(t *testing.T, within time.Duration, what string, condition func() error) {
 	t.Helper()
 	began := time.Now()
-	deadline := time.NewTimer(within)
-	defer deadline.Stop()
 	for {
+		waited := time.Since(began) // measured first, so that a stall during the check can't fail the test
 		err := condition()
 		if err == nil {
 			return
 		}
-		select {
-		case <-time.After(pauseAfter(time.Since(began))):
-		case <-deadline.C:
+		if waited >= within {
 			t.Fatalf("%s: not within %v: %v", what, within, err)
 		}
+		time.Sleep(min(pauseAfter(waited), within-time.Since(began)))
 	}
 }
 
