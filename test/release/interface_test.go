@@ -149,7 +149,6 @@ var movedFields = map[string]string{
 
 // renamedOwners rewrites the promise of a JSON field whose internal package or type has a new name.
 var renamedOwners = strings.NewReplacer(
-	" in frontend/rest/internal/outbox", " in frontend/internal/outbox",
 	" in internal/importer.Trial", " in internal/importer.Forecast",
 )
 

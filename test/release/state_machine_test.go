@@ -32,7 +32,12 @@ const recordedTests = "AgainstModel|Transcripts|RefusedCommand|Bug|Buyer|HeldBac
 func TestSameStateMachine(t *testing.T) {
 	t.Parallel()
 	newest := release.All[len(release.All)-1]
-	inputs := []string{"state_machine_test.go", "testdata/recorder/recorder.go", "testdata/replayer/main.go"}
+	inputs := []string{"state_machine_test.go"}
+	for _, pattern := range []string{"testdata/recorder/*", "testdata/replayer/*"} {
+		files, err := filepath.Glob(pattern)
+		harness.MustSucceed(t, err)
+		inputs = append(inputs, files...)
+	}
 	dir := cachedDir(t, newest, inputs, func(dir string) {
 		recordLogs(t, newest, dir)
 		output := replayLogs(t, buildAgainst(t, newest, "replayer"), newest.Level, dir)
