@@ -26,7 +26,7 @@ const doorIsReady = "This door also works without a network."
 
 // TestOfflineDoor tests doors that have downloaded their event's ticket list, behind a network that fails.
 func TestOfflineDoor(t *testing.T) {
-	t.Parallel()
+	harness.AloneIfMeasured(t)
 	browser := startBrowser(t)
 	for name, test := range map[string]func(*testing.T, *venue){
 		"outage":                  testDoorInOutage,
