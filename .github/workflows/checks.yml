@@ -11,6 +11,10 @@ on:
 permissions:
   contents: read
 
+defaults:
+  run:
+    shell: bash # this also sets pipefail
+
 jobs:
   test:
     runs-on: ubuntu-latest
@@ -82,7 +86,9 @@ jobs:
       - run: |
           export PATH=$PATH:/opt/usr/bin:/opt/usr/sbin
           .ci/install /opt
-          make ${{ matrix.stage }}
+          make TESTFLAGS=-v ${{ matrix.stage }} | tee /tmp/log
+      - name: No test was skipped
+        run: "! grep --text -e '--- SKIP' /tmp/log"
 
   # This stage includes the Compose cluster and its drills, so it runs beside the runner's Docker engine.
   compose:
@@ -98,6 +104,7 @@ jobs:
           go-version: "1.26"
           check-latest: true
       - run: sudo apt-get update && sudo apt-get install --yes haproxy nginx-light prometheus tzdata
-      - run: docker info && docker compose version # without them, the tests would be skipped
       - run: sudo git config --system --add safe.directory "$PWD"
-      - run: sudo env "PATH=$PATH" make test-e2e-machine
+      - run: sudo env "PATH=$PATH" make TESTFLAGS=-v test-e2e-machine | tee /tmp/log
+      - name: No test was skipped
+        run: "! grep --text -e '--- SKIP' /tmp/log"
