@@ -45,7 +45,7 @@ func (a *historyModel) describe(data []byte) cluster.Segment {
 		}
 
 		s.Last = fact.ID
-		s.Records = s.Records + 1
+		s.Records++
 		s.Latest = later(s.Latest, fact.Command.Time)
 		for j := range s.Cities {
 			if fact.InCity(s.Cities[j].City) {

@@ -74,8 +74,8 @@ func BenchmarkDue(b *testing.B) {
 					mustApply(b, m, w.index, cluster.AppendEntry(nil, &entry))
 					took := time.Since(start)
 					longest = max(longest, took)
-					all = all + took
-					entries = entries + 1
+					all += took
+					entries++
 				}
 			}
 			b.ReportMetric(longest.Seconds()*1000, "longest-ms")

@@ -74,7 +74,10 @@ func (c *composeCluster) try(command ...string) (harness.Outcome, error) {
 	defer cancel()
 	var stdout, stderr strings.Builder
 	run := exec.CommandContext(ctx, command[0], command[1:]...)
-	run.Dir, run.Env, run.Stdout, run.Stderr, run.WaitDelay = cmp.Or(c.dir, "../.."), c.environment, &stdout, &stderr, harness.OutputDeadline
+	run.Dir = cmp.Or(c.dir, "../..")
+	run.Env = c.environment
+	run.Stdout, run.Stderr = &stdout, &stderr
+	run.WaitDelay = harness.OutputDeadline
 	err := run.Run()
 	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {
 		return harness.Outcome{}, err
