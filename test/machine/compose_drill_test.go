@@ -20,6 +20,7 @@ import (
 func TestComposeDrill(t *testing.T) {
 	t.Parallel()
 	c := newComposeCluster(t)
+	c.skipSyncs()
 	at := slices.Index(c.environment, "DEMSD_ENABLE_FAULTS=false")
 	c.environment[at] = "DEMSD_ENABLE_FAULTS=true"
 	t.Cleanup(c.remove)

@@ -55,6 +55,7 @@ func checkBackups(t *testing.T, c *composeCluster) {
 	checkout := t.TempDir()
 	c.run("sh", "-ec", `cp -R docker-compose.yml packaging "$1"; ln -s "$PWD/bin" "$1"`, "sh", checkout)
 	c.dir = checkout
+	c.command = c.plainCommand // the recipe chooses the Compose files
 	defer c.try(slices.Concat(c.command, []string{"rm", "--stop", "--force", "backup", "backup-log"})...)
 
 	began := time.Now()

@@ -25,6 +25,7 @@ import (
 	"dems/test/conformance"
 	"dems/test/internal/harness"
 	"dems/test/testport"
+	"dems/test/testscale"
 )
 
 const (
@@ -40,11 +41,12 @@ const (
 // the test does not touch a cluster that runs on this machine.
 type composeCluster struct {
 	harness.Cluster
-	dir         string   // where commands run; "" for the root of the source tree
-	command     []string // docker compose, or docker-compose
-	project     string
-	image       string
-	environment []string
+	dir          string   // where commands run; "" for the root of the source tree
+	plainCommand []string // docker compose, or docker-compose
+	command      []string // plainCommand with the test's flags
+	project      string
+	image        string
+	environment  []string
 }
 
 // newComposeCluster skips the test where no container engine answers. .ci/run checks for one first
@@ -60,12 +62,25 @@ func newComposeCluster(t *testing.T) *composeCluster {
 	}
 	for _, command := range [][]string{{"docker", "compose"}, {"docker-compose"}} {
 		if got, err := c.try(append(command, "version")...); err == nil && got.Status == 0 {
+			c.plainCommand = command
 			c.command = command
 			return c
 		}
 	}
 	t.Skip("there is a container engine, but neither docker compose nor docker-compose")
 	return nil
+}
+
+// skipSyncs makes the nodes independent of the disk's speed, except at full scale, which measures the defaults. On a
+// shared disk, a sync can take longer than an election. Other tests keep their data in memory, but a Docker volume in
+// memory is emptied when its container stops. Only a power loss would reveal the missing syncs.
+func (c *composeCluster) skipSyncs() {
+	if testscale.Full {
+		return
+	}
+	c.command = slices.Concat(c.plainCommand,
+		[]string{"--file", "docker-compose.yml", "--file", "test/machine/testdata/compose.nosync.yml"})
+	c.environment = append(c.environment, "MAKEFLAGS=COMPOSE="+strings.Join(c.command, `\ `)) // for make up and make drill
 }
 
 // try runs a command in c.dir. An error means that the command could not run.
@@ -217,6 +232,7 @@ func (c *composeCluster) followMakeUp() {
 func TestCompose(t *testing.T) {
 	t.Parallel()
 	c := newComposeCluster(t)
+	c.skipSyncs()
 	t.Cleanup(c.remove)
 	c.followMakeUp()
 	c.connect()

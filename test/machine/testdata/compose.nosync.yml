@@ -1,0 +1,10 @@
+# Makes the nodes' syncs succeed immediately, without waiting for the disk. See skipSyncs in ../compose_test.go.
+
+x-node: &node
+  security_opt: ["seccomp=test/machine/testdata/nosync.json"]
+
+services:
+  n1: *node
+  n2: *node
+  n3: *node
+  n4: *node
