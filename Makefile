@@ -247,9 +247,9 @@ test-slow:
 job-containers:
 	+@$(call STAGES,$(filter %-machine %-browser,$(END_TO_END_STAGES)))
 job-servers:
-	+@exec >"$(LOGS)/servers.log" 2>&1; $(call STAGES,$(filter-out %-machine %-browser,$(END_TO_END_STAGES)))
+	+@exec >"$(LOGS)/servers.log" 2>&1; $(call STAGES,$(filter-out %-machine %-browser,$(END_TO_END_STAGES)) test-e2e-systemd)
 job-units:
-	+@exec >"$(LOGS)/units.log" 2>&1; $(call STAGES,test-long test-machine test-race test-e2e-systemd)
+	+@exec >"$(LOGS)/units.log" 2>&1; $(call STAGES,test-long test-machine test-race)
 job-background:
 	+@exec >"$(LOGS)/background.log" 2>&1; $(call STAGES,test-simulation test-race-large,$(WHEN_IDLE))
 
