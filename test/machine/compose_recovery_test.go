@@ -21,7 +21,11 @@ func (c *composeCluster) followManual(page, part string) {
 	text, err := os.ReadFile("../../docs/operating/" + page)
 	harness.MustSucceed(c.T, err)
 
-	forThisCluster := strings.NewReplacer("docker compose", strings.Join(c.command, " "), "dems_", c.project+"_")
+	forThisCluster := strings.NewReplacer(
+		"docker compose", strings.Join(c.command, " "),
+		"dems_", c.project+"_",
+		"COMPOSE_FILE=docker-compose.yml", "COMPOSE_FILE="+strings.Join(c.files, ":"),
+	)
 	for _, block := range regexp.MustCompile("(?s)```sh[^\n]*\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
 		if strings.Contains(block[1], part) {
 			c.run("sh", "-ec", forThisCluster.Replace(block[1]))
@@ -53,7 +57,7 @@ func checkLostAuthority(t *testing.T, c *composeCluster) {
 func checkBackups(t *testing.T, c *composeCluster) {
 	// The recipe writes files into the checkout, so it gets a copy.
 	checkout := t.TempDir()
-	c.run("sh", "-ec", `cp -R docker-compose.yml packaging "$1"; ln -s "$PWD/bin" "$1"`, "sh", checkout)
+	c.run("sh", "-ec", `cp -R --parents docker-compose.yml packaging test/machine/testdata "$1"; ln -s "$PWD/bin" "$1"`, "sh", checkout)
 	c.dir = checkout
 	c.command = c.plainCommand // the recipe chooses the Compose files
 	defer c.try(slices.Concat(c.command, []string{"rm", "--stop", "--force", "backup", "backup-log"})...)

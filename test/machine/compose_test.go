@@ -44,6 +44,7 @@ type composeCluster struct {
 	dir          string   // where commands run; "" for the root of the source tree
 	plainCommand []string // docker compose, or docker-compose
 	command      []string // plainCommand with the test's flags
+	files        []string // the Compose files
 	project      string
 	image        string
 	environment  []string
@@ -55,6 +56,7 @@ func newComposeCluster(t *testing.T) *composeCluster {
 	t.Helper()
 	c := &composeCluster{Cluster: harness.NewCluster(t, t.TempDir(), 3), project: fmt.Sprint("dems-", strings.ToLower(t.Name()), "-", os.Getpid())}
 	c.image = c.project
+	c.files = []string{"docker-compose.yml"}
 	c.environment = append(os.Environ(), "COMPOSE_PROJECT_NAME="+c.project, "DEMS_IMAGE="+c.image, "DEMS_PORT=0", "DEMS_PORT_2=0",
 		"DEMSD_ENABLE_FAULTS=false", harness.DefaultElectionTimeout)
 	if got, err := c.try("docker", "info"); err != nil || got.Status != 0 {
@@ -78,8 +80,10 @@ func (c *composeCluster) skipSyncs() {
 	if testscale.Full {
 		return
 	}
-	c.command = slices.Concat(c.plainCommand,
-		[]string{"--file", "docker-compose.yml", "--file", "test/machine/testdata/compose.nosync.yml"})
+	c.files = append(c.files, "test/machine/testdata/compose.nosync.yml")
+	for _, file := range c.files {
+		c.command = append(c.command, "--file", file)
+	}
 	c.environment = append(c.environment, "MAKEFLAGS=COMPOSE="+strings.Join(c.command, `\ `)) // for make up and make drill
 }
 
