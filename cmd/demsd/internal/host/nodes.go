@@ -20,9 +20,12 @@ import (
 	"dems/transport"
 )
 
-// silenceTimeout is how long a node may fail to respond before it counts as absent. It is longer than a restart or an
-// election takes.
+// silenceTimeout is how long a node may fail to respond before it counts as absent. It is longer than a restart takes.
 const silenceTimeout = 6 * time.Second
+
+// leaderTimeout is how long to wait for a leader while a majority responds, and so can elect one. It allows for several
+// rounds of an election, even with an --election-timeout of a few seconds.
+const leaderTimeout = 30 * time.Second
 
 // nodes is a client for the nodes of one cluster. It calls their UDP ports directly, so it needs no front end, DNS
 // record or HTTPS certificate.
@@ -126,36 +129,52 @@ func (n *nodes) statuses(ctx context.Context) iter.Seq2[cluster.NodeID, answer] 
 
 // leader finds the leader, and returns its status. It updates n.addresses from the newest topology that it sees, so an
 // invitation still works after the members have changed.
-func (n *nodes) leader(ctx context.Context) (leader cluster.NodeStatus, err error) {
-	err = retry(ctx, silenceTimeout, func() error {
-		var failures error
-		asked := n.addresses
+func (n *nodes) leader(ctx context.Context) (cluster.NodeStatus, error) {
+	began := time.Now()
+	for {
+		leader, responses, err := n.askForLeader(ctx)
 
-		// Ask each node only once per round. Retrying a dead leader would use up silenceTimeout before the other nodes
-		// could report its successor.
-		askOnce := func(ctx context.Context, id cluster.NodeID) answer { return n.statusWithin(ctx, 0, id, asked[id]) }
-		for id, got := range ask.All(ctx, n.ids(), askOnce) {
-			if got.err != nil {
-				failures = errors.Join(failures, explainSilence(id, asked[id], got.err))
-				continue
-			}
-
-			// Ignore a node whose topology lacks a known member. Its server was rolled back to before that member
-			// joined, and it may now lead a separate cluster with the same cluster ID.
-			if slices.ContainsFunc(n.ids(), func(id cluster.NodeID) bool { return got.Topology.Site(id).Phase == "" }) {
-				continue
-			}
-			if got.Topology.Index > n.index {
-				n.index, n.addresses = got.Topology.Index, memberfile.Of("", &got.Topology).Members
-			}
-			if got.Leader == id && got.Ready && got.Topology.Index == n.index {
-				leader = got.NodeStatus
-				return nil
-			}
+		timeout := silenceTimeout
+		if responses > len(n.addresses)/2 {
+			timeout = leaderTimeout
 		}
-		return cmp.Or(failures, errors.New("the cluster has no leader: see demsctl cluster status on a member"))
-	})
-	return leader, err
+		if err == nil || time.Since(began) > timeout {
+			return leader, err
+		}
+		if !wait.For(ctx, askInterval) {
+			return leader, errInterrupted
+		}
+	}
+}
+
+// askForLeader asks each member once. Retrying a dead leader would use up the time before the other nodes could report
+// its successor. responses is the number of members that have responded.
+func (n *nodes) askForLeader(ctx context.Context) (leader cluster.NodeStatus, responses int, err error) {
+	var failures error
+	asked := n.addresses
+
+	askOnce := func(ctx context.Context, id cluster.NodeID) answer { return n.statusWithin(ctx, 0, id, asked[id]) }
+	for id, got := range ask.All(ctx, n.ids(), askOnce) {
+		if got.err != nil {
+			failures = errors.Join(failures, explainSilence(id, asked[id], got.err))
+			continue
+		}
+
+		// Ignore a node whose topology lacks a known member. Its server was rolled back to before that member
+		// joined, and it may now lead a separate cluster with the same cluster ID.
+		if slices.ContainsFunc(n.ids(), func(id cluster.NodeID) bool { return got.Topology.Site(id).Phase == "" }) {
+			continue
+		}
+		responses++
+
+		if got.Topology.Index > n.index {
+			n.index, n.addresses = got.Topology.Index, memberfile.Of("", &got.Topology).Members
+		}
+		if got.Leader == id && got.Ready && got.Topology.Index == n.index {
+			return got.NodeStatus, responses, nil
+		}
+	}
+	return leader, responses, cmp.Or(failures, errors.New("the cluster has no leader: see demsctl cluster status on a member"))
 }
 
 // explainSilence adds the likely causes and remedies to err, the error of a call to the member id at address.

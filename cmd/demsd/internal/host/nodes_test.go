@@ -1,0 +1,80 @@
+package host
+
+import (
+	"context"
+	"net"
+	"testing"
+	"time"
+
+	"dems/cluster"
+	"dems/transport"
+)
+
+// voter is a fake node that reports n1 as the leader from the time elected, and no leader before that.
+type voter struct {
+	cluster.Replica
+	id       cluster.NodeID
+	topology cluster.Topology
+	elected  time.Time
+}
+
+func (v voter) Status(context.Context) (cluster.NodeStatus, error) {
+	status := cluster.NodeStatus{ID: v.id, Ready: true, Topology: v.topology}
+	if time.Now().After(v.elected) {
+		status.Leader = "n1"
+	}
+	return status, nil
+}
+
+// The election takes twice as long as a silent member is tolerated. It is only worth waiting for if a majority responds.
+func TestJoinWaitsForASlowElection(t *testing.T) {
+	for name, test := range map[string]struct {
+		running    int
+		wantLeader cluster.NodeID
+	}{
+		"majority": {running: 2, wantLeader: "n1"},
+		"minority": {running: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			client := startElection(t, test.running, time.Now().Add(2*silenceTimeout))
+
+			leader, err := client.leader(t.Context())
+			if leader.ID != test.wantLeader || (err != nil) != (test.wantLeader == "") {
+				t.Errorf("the leader is %q, want %q: %v", leader.ID, test.wantLeader, err)
+			}
+		})
+	}
+}
+
+// startElection returns a client for three members. The first running of them are voters, and the others never respond.
+func startElection(t *testing.T, running int, elected time.Time) *nodes {
+	dir := t.TempDir()
+	if err := transport.CreateAuthority(dir); err != nil {
+		t.Fatal(err)
+	}
+	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { silent.Close() })
+
+	client, _ := startNode(t, dir, "n4")
+	client.addresses = map[cluster.NodeID]string{}
+	topology := cluster.Topology{Level: cluster.Level2, Cluster: cluster.ID{1}}
+	servers := map[cluster.NodeID]*transport.Endpoint{}
+	for i, id := range []cluster.NodeID{"n1", "n2", "n3"} {
+		address := silent.LocalAddr().String()
+		if i < running {
+			_, servers[id] = startNode(t, dir, id)
+			address = servers[id].Addr().String()
+		}
+		client.addresses[id] = address
+		topology.Sites = append(topology.Sites, cluster.Site{Node: id, Phase: cluster.Joined, Address: address, First: address})
+	}
+
+	for id, server := range servers {
+		server.Serve(voter{id: id, topology: topology, elected: elected})
+	}
+	return client
+}
