@@ -208,11 +208,15 @@ $(CI_TARGETS) race: export RAPID_SEED ?= 1
 AT_ONCE = $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2))))
 # make lint runs go vet, so the tests don't.
 GO_TEST = $(GO) test -vet=off $(TESTFLAGS)
+# Several compilers and linkers run at a time, and each needs less processor time with one thread.
+ONE_THREAD_TOOLS := -toolexec 'env GOMAXPROCS=1'
+# To cache a result, Go examines every path that the test has opened. The slow tests open millions, so that takes minutes.
+SLOW_TEST_FLAGS := -count=1 $(ONE_THREAD_TOOLS)
 # Go's cache of test results knows nothing about the servers that a test starts (-count=1). Some of these tests call make,
 # which must not inherit the options of this one.
 GO_TEST_SERVERS = MAKEFLAGS= go test -vet=off -count=1 -parallel $(AT_ONCE) $(TESTFLAGS)
 # The race detector needs cgo. By default it sleeps for a second when a program exits, and a larger heap slows it down.
-RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -race -tags machine -exec 'env CGO_ENABLED=0 GOGC=100'
+RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -race $(SLOW_TEST_FLAGS) -tags machine -exec 'env CGO_ENABLED=0 GOGC=100'
 # Runs a command only on processor time that nothing else wants.
 WHEN_IDLE = nice -n 19 $(shell chrt --idle 0 true 2>/dev/null && echo chrt --idle 0)
 # $(call STAGES,TARGETS) makes the targets one after the other, prints the time of each, and stops at the first that fails.
@@ -221,9 +225,8 @@ STAGES = for target in $(1); do .ci/stage $(2) $(MAKE) --no-print-directory $$ta
 
 # ---- Tests ----
 
-# Several compilers and linkers run at a time, and each needs less processor time with one thread.
 .PHONY: test
-test: QUICK = -vet=off -toolexec 'env GOMAXPROCS=1' -p $(AT_ONCE) -parallel $(AT_ONCE) -skip '^($(LONG))$$' $(TESTFLAGS)
+test: QUICK = -vet=off $(ONE_THREAD_TOOLS) -p $(AT_ONCE) -parallel $(AT_ONCE) -skip '^($(LONG))$$' $(TESTFLAGS)
 test: ## run the unit tests and the smoke tests; needs only Go, make and a shell
 	@echo 'Running the unit tests, and then the tests of real processes. The first run also compiles everything.'
 	@go run ./test/internal/progress GOGC=300 $(QUICK) $(UNITS) then $(QUICK) -count=1 ./test/smoke
@@ -255,7 +258,7 @@ job-background:
 
 .PHONY: test-long
 test-long: ## run the unit tests and smoke tests that are listed in test/long-tests.txt
-	@MAKEFLAGS= $(GO_TEST) -p $(AT_ONCE) -parallel $(AT_ONCE) -run '^($(LONG))$$' $(WITH_LONG)
+	@MAKEFLAGS= $(GO_TEST) $(SLOW_TEST_FLAGS) -p $(AT_ONCE) -parallel $(AT_ONCE) -run '^($(LONG))$$' $(WITH_LONG)
 	@$(GO_TEST_SERVERS) -run '^($(LONG))$$' ./test/smoke
 
 # The race detector's targets run these tests for the packages that they cover.
@@ -281,7 +284,7 @@ test-e2e-%:
 # In virtual time, goroutines mostly hand work to each other, which costs less on one thread.
 .PHONY: test-simulation
 test-simulation: ## run the scenario tests and the simulation, which use virtual time
-	$(GO_TEST) -exec 'env GOMAXPROCS=1' -timeout 60m $(SIMULATION) $(SCENARIOS)
+	$(GO_TEST) $(SLOW_TEST_FLAGS) -exec 'env GOMAXPROCS=1' -timeout 60m $(SIMULATION) $(SCENARIOS)
 
 .PHONY: test-race
 test-race:
