@@ -2,6 +2,7 @@
 
 x-node: &node
   security_opt: ["seccomp=test/machine/testdata/nosync.json"]
+  healthcheck: {interval: 20s} # each check starts a process, which costs more than an idle node does
 
 services:
   n1: *node
