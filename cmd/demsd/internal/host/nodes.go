@@ -23,8 +23,8 @@ import (
 // silenceTimeout is how long a node may fail to respond before it counts as absent. It is longer than a restart takes.
 const silenceTimeout = 6 * time.Second
 
-// leaderTimeout is how long to wait for a leader while a majority responds, and so can elect one. It allows for several
-// rounds of an election, even with an --election-timeout of a few seconds.
+// leaderTimeout is how long to wait for a leader once a majority, which can elect one, has responded. It allows for
+// several rounds of an election, even with an --election-timeout of a few seconds.
 const leaderTimeout = 30 * time.Second
 
 // nodes is a client for the nodes of one cluster. It calls their UDP ports directly, so it needs no front end, DNS
@@ -131,12 +131,11 @@ func (n *nodes) statuses(ctx context.Context) iter.Seq2[cluster.NodeID, answer] 
 // invitation still works after the members have changed.
 func (n *nodes) leader(ctx context.Context) (cluster.NodeStatus, error) {
 	began := time.Now()
+	timeout := silenceTimeout
 	for {
 		leader, responses, err := n.askForLeader(ctx)
-
-		timeout := silenceTimeout
 		if responses > len(n.addresses)/2 {
-			timeout = leaderTimeout
+			timeout = leaderTimeout // it stays, because a stalled member may miss a later round
 		}
 		if err == nil || time.Since(began) > timeout {
 			return leader, err
@@ -148,7 +147,7 @@ func (n *nodes) leader(ctx context.Context) (cluster.NodeStatus, error) {
 }
 
 // askForLeader asks each member once. Retrying a dead leader would use up the time before the other nodes could report
-// its successor. responses is the number of members that have responded.
+// its successor. If it finds no leader, responses is the number of members that could take part in an election.
 func (n *nodes) askForLeader(ctx context.Context) (leader cluster.NodeStatus, responses int, err error) {
 	var failures error
 	asked := n.addresses

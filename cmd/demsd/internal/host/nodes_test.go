@@ -10,17 +10,22 @@ import (
 	"dems/transport"
 )
 
-// voter is a fake node that reports n1 as the leader from the time elected, and no leader before that.
-type voter struct {
+// electingNode is a fake node that reports n1 as the leader from the time elected, and no leader before that. n2 fails to
+// respond for the last five seconds of the election.
+type electingNode struct {
 	cluster.Replica
 	id       cluster.NodeID
 	topology cluster.Topology
 	elected  time.Time
 }
 
-func (v voter) Status(context.Context) (cluster.NodeStatus, error) {
-	status := cluster.NodeStatus{ID: v.id, Ready: true, Topology: v.topology}
-	if time.Now().After(v.elected) {
+func (e electingNode) Status(context.Context) (cluster.NodeStatus, error) {
+	if left := time.Until(e.elected); e.id == "n2" && 0 < left && left < 5*time.Second {
+		return cluster.NodeStatus{}, context.DeadlineExceeded
+	}
+
+	status := cluster.NodeStatus{ID: e.id, Ready: true, Topology: e.topology}
+	if time.Now().After(e.elected) {
 		status.Leader = "n1"
 	}
 	return status, nil
@@ -47,7 +52,7 @@ func TestJoinWaitsForASlowElection(t *testing.T) {
 	}
 }
 
-// startElection returns a client for three members. The first running of them are voters, and the others never respond.
+// startElection returns a client for three members. running is the number of members that respond.
 func startElection(t *testing.T, running int, elected time.Time) *nodes {
 	dir := t.TempDir()
 	if err := transport.CreateAuthority(dir); err != nil {
@@ -74,7 +79,7 @@ func startElection(t *testing.T, running int, elected time.Time) *nodes {
 	}
 
 	for id, server := range servers {
-		server.Serve(voter{id: id, topology: topology, elected: elected})
+		server.Serve(electingNode{id: id, topology: topology, elected: elected})
 	}
 	return client
 }
