@@ -51,7 +51,7 @@ func TestOfflineDoor(t *testing.T) {
 		"forbidden decoder":       testDoorWithForbiddenDecoder,
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+			harness.AloneIfMeasured(t)
 			test(t, startVenue(t, startConsoleProxy(t, browser, rest.Config{})))
 		})
 	}

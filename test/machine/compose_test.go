@@ -65,7 +65,7 @@ func newComposeCluster(t *testing.T) *composeCluster {
 	for _, command := range [][]string{{"docker", "compose"}, {"docker-compose"}} {
 		if got, err := c.try(append(command, "version")...); err == nil && got.Status == 0 {
 			c.plainCommand = command
-			c.command = command
+			c.command = slices.Clone(command)
 			return c
 		}
 	}

@@ -1,4 +1,5 @@
-# Makes the nodes' syncs succeed immediately, without waiting for the disk. See skipSyncs in ../compose_test.go.
+# Adapts the nodes to a busy machine. The seccomp profile makes their syncs succeed immediately.
+# See skipSyncs in ../compose_test.go.
 
 x-node: &node
   security_opt: ["seccomp=test/machine/testdata/nosync.json"]
