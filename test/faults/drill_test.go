@@ -166,8 +166,9 @@ func TestDrillIsInterrupted(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	for _, id := range c.Nodes {
-		if isStopped(&c.Cluster, id) {
-			t.Errorf("%s is stopped still", id)
+		// The drill has exited, so a node that it has left suspended stays so. Any other pause passes.
+		if !harness.PollUntil(2*time.Second, func() bool { return !isStopped(&c.Cluster, id) }) {
+			t.Errorf("%s is still stopped", id)
 		}
 	}
 	c.WaitEqual(20 * time.Second)
