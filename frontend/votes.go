@@ -41,7 +41,7 @@ type sampler struct {
 }
 
 // run implements Cluster.Votes. It shows the newest batch once per samplePeriod, and each batch on which a node was
-// wrong. A batch keeps only the majority's results, so votesOn fetches each node's results again.
+// wrong.
 func (s *sampler) run(ctx context.Context, show func(Votes) error) error {
 	ctx, cancel := s.workers.Bind(ctx)
 	defer cancel()
@@ -82,8 +82,6 @@ func (s *sampler) votesOn(ctx context.Context, b *writes.Batch) []Votes {
 		return nil
 	}
 	decision, _ := b.Decided()
-	ctx, cancel := context.WithTimeout(ctx, samplePeriod)
-	defer cancel()
 	votes := make([]Votes, len(asked))
 	for i, expected := range decision.Commands() {
 		nodes := map[cluster.NodeID]NodeVote{}
@@ -93,17 +91,18 @@ func (s *sampler) votesOn(ctx context.Context, b *writes.Batch) []Votes {
 		}
 	}
 	wrong := make([]bool, len(asked))
-	for n, got := range members.All(ctx, s.workers, s.members.View().Voters, b.AskResults) {
-		if got.Err != nil {
-			continue
-		}
-		vote := NodeVote{Results: cluster.DigestOf(got.Value.Results), State: got.Value.Vote.State}
-		for i, compared := range decision.Compare(got.Value.Results) {
-			vote.Answer = votes[i].Answer
-			if compared.Judgment == quorum.Wrong {
+	for node, ballot := range s.ballotsOn(ctx, b) {
+		vote := NodeVote{Results: ballot.Results, State: ballot.State}
+		for i, compared := range decision.Compare(ballot.Bytes) {
+			switch {
+			case compared.Judgment != quorum.Wrong:
+				vote.Answer = votes[i].Answer
+			case ballot.Bytes == nil: // only the digest is known
+				wrong[i], vote.Answer = true, "Unknown result"
+			default:
 				wrong[i], vote.Answer = true, inWords(asked[i].Op, &compared.Answered)
 			}
-			votes[i].Nodes[n.Name()] = vote
+			votes[i].Nodes[node] = vote
 		}
 	}
 	var different []Votes
@@ -116,6 +115,29 @@ func (s *sampler) votesOn(ctx context.Context, b *writes.Batch) []Votes {
 		return votes[:1]
 	}
 	return different
+}
+
+// ballotsOn returns each node's ballot on b. A batch keeps only the wrong ones, so the nodes are asked again.
+func (s *sampler) ballotsOn(ctx context.Context, b *writes.Batch) map[cluster.NodeID]quorum.Ballot {
+	ctx, cancel := context.WithTimeout(ctx, samplePeriod)
+	defer cancel()
+
+	ballots := map[cluster.NodeID]quorum.Ballot{}
+	for n, got := range members.All(ctx, s.workers, s.members.View().Voters, b.AskResults) {
+		if got.Err == nil {
+			reply := got.Value
+			ballots[n.Name()] = quorum.Ballot{Results: cluster.DigestOf(reply.Results), State: reply.Vote.State, Bytes: reply.Results}
+		}
+	}
+
+	// A wrong node may be gone by now, or may have been replaced by a correct one with the same ID.
+	for _, kept := range b.Dissent() {
+		if fetched := ballots[kept.Node]; fetched.Results == kept.Results {
+			kept.Bytes = fetched.Bytes // they may have been too long to keep
+		}
+		ballots[kept.Node] = kept
+	}
+	return ballots
 }
 
 // inWords returns a short description of result, which belongs to a command with the operation op.

@@ -91,3 +91,34 @@ func TestVotesOfDifferentStates(t *testing.T) {
 		}
 	})
 }
+
+// A watcher gets a wrong result, even if the node no longer returns it when the sample is taken.
+func TestVotesOutlastTheWrongNode(t *testing.T) {
+	for want, alterReply := range map[string]func(*cluster.BatchReply){
+		"Event full":     nil,
+		"Unknown result": func(reply *cluster.BatchReply) { reply.Results = nil }, // only the vote arrives
+	} {
+		withReadyFrontEnd(t, 3, func(h *harness) {
+			h.mustSucceed(addEvent(0, 1), immediately)
+			shown := make(chan Votes, 1)
+			go func() {
+				_ = h.core.Votes(context.Background(), func(votes Votes) error {
+					shown <- votes
+					return errors.New("one is enough")
+				})
+			}()
+			synctest.Wait()
+
+			full := func(_ int, result *dems.Result) { *result = dems.Result{Code: dems.EventFull} }
+			h.fake.setLies(h.node(3), lies{results: full, bytes: alterReply})
+			h.mustSucceed(book(0, 0), immediately)
+			time.Sleep(writes.VoteTimeout / 2)
+			h.fake.setLies(h.node(3), lies{bytes: func(reply *cluster.BatchReply) { *reply = cluster.BatchReply{} }})
+
+			nodes := (<-shown).Nodes
+			if nodes["n1"].Answer != "Booked" || nodes["n3"].Answer != want || nodes["n3"].State == (cluster.Digest{}) {
+				t.Errorf("got %+v, want %q from n3", nodes, want)
+			}
+		})
+	}
+}

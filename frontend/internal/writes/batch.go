@@ -24,9 +24,10 @@ type Batch struct {
 	watch           *Watch                   // nil unless somebody was watching when the batch began
 	decision        atomic.Pointer[decision] // nil while there is none; set once, with mu held
 
-	mu     sync.Mutex
-	votes  quorum.Tally
-	judged []cluster.Incarnation // the voters whose ballots have been compared with the decision
+	mu      sync.Mutex
+	votes   quorum.Tally
+	judged  []cluster.Incarnation // the voters whose ballots have been compared with the decision
+	dissent []quorum.Ballot       // the ballots that differ from the decision; nil unless watch is set
 }
 
 // decision is the outcome of the vote on a batch. It never changes.
@@ -122,6 +123,7 @@ func (b *Batch) setDecisionLocked(made quorum.Decision, requests []*request) []q
 func (b *Batch) Judge(ballot quorum.Ballot) quorum.Judgment {
 	judgment := b.judgeOnce(&ballot)
 	if b.watch != nil && (judgment == quorum.Wrong || judgment == quorum.Different) {
+		b.keepDissent(ballot)
 		b.watch.differs(b)
 	}
 	return judgment
@@ -173,7 +175,11 @@ func (b *Batch) Number() uint64 { return b.number }
 func (b *Batch) AskResults(ctx context.Context, n *members.Node) (cluster.BatchReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	return n.Replica.Results(ctx, b.session, b.number)
+	reply, err := n.Replica.Results(ctx, b.session, b.number)
+	if err == nil && b.watch != nil {
+		b.completeDissent(reply.Results)
+	}
+	return reply, err
 }
 
 // resultBytes returns the size of the results that a finished batch keeps.
