@@ -3,13 +3,17 @@
 package browser
 
 import (
+	"context"
 	"fmt"
+	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"dems/internal/wait"
 	"dems/test/conformance"
 	"dems/test/internal/harness"
 )
@@ -107,6 +111,13 @@ func testOperator(t *testing.T, c *harness.DevCluster, w *window) {
 	w.shows("All 3 nodes agree.")
 	w.auditLayouts("cluster", "body", allWidths...)
 	w.runScript(`window.stays = true`) // a reload would clear this
+
+	// The page lists only the results of writes. Wrong reads can get the node convicted in half a second, which on a busy
+	// machine is before the page's first sample booking. So bookings are already under way.
+	stopBooking := keepBooking(t, c)
+	defer stopBooking()
+	w.waitUntil(`document.querySelector('.tape [role=row]') !== null`)
+
 	buttonLabel := evaluate[string](w, `document.querySelector('[data-do=lie]').innerText`)
 	w.press(buttonLabel)
 	var node string
@@ -114,6 +125,8 @@ func testOperator(t *testing.T, c *harness.DevCluster, w *window) {
 		t.Fatal(err)
 	}
 	w.waitUntil(`document.querySelector('.tape .odd') !== null`) // a result that differs from the other nodes'
+	stopBooking()
+
 	w.resize(1280, "light")
 	w.waitUntil(`[...document.querySelectorAll('.story button')].some((step) => step.innerText === 'Convicted' && !step.disabled)`)
 	w.click("Convicted") // the page keeps showing this step
@@ -123,9 +136,32 @@ func testOperator(t *testing.T, c *harness.DevCluster, w *window) {
 	w.auditLayouts("a conviction", "body", allWidths...)
 	w.click("Resume")
 	w.shows(node + " is back, as incarnation 2.")
+	w.waitUntil(`document.querySelector('.tape .by[title*=C90]') !== null`) // the button has also started the sample customers
 
 	leader := c.Leader()
 	c.Signal(leader, syscall.SIGKILL)
 	w.waitUntil(fmt.Sprintf(`[...document.querySelectorAll('.node')].some((node) => node.dataset.key !== %q && node.querySelector('.lead'))`, leader))
 	w.waitUntil(`window.stays`)
+}
+
+// keepBooking books and cancels a seat in the background, until stop is called.
+func keepBooking(t *testing.T, c *harness.DevCluster) (stop func()) {
+	const customer = "MTLC0042"
+	ctx, cancel := context.WithCancel(t.Context())
+
+	var booking sync.WaitGroup
+	booking.Go(func() {
+		for turn := 0; wait.For(ctx, 25*time.Millisecond); turn++ {
+			op := []string{"bookEvent", "cancelEvent"}[turn%2]
+			operation := seminar("MTLM120133", conformance.Operation{"op": op, "customerID": customer})
+			if answer, err := c.REST().Do(t.Context(), customer, operation); err != nil || answer.Status >= 300 {
+				t.Errorf("%s: %+v, %v", op, answer, err)
+				return
+			}
+		}
+	})
+	return func() {
+		cancel()
+		booking.Wait()
+	}
 }
