@@ -23,7 +23,7 @@ type Votes struct {
 	Op       dems.Op                     `json:"op"`
 	By       dems.UserID                 `json:"by"`
 	Answer   string                      `json:"answer"` // the majority's result in words; "" if there is none
-	Nodes    map[cluster.NodeID]NodeVote `json:"nodes"`  // omits nodes that do not respond
+	Nodes    map[cluster.NodeID]NodeVote `json:"nodes"`  // omits nodes that do not respond, unless they were wrong
 }
 
 // NodeVote is one node's result for a command.
@@ -49,6 +49,7 @@ func (s *sampler) run(ctx context.Context, show func(Votes) error) error {
 	defer leave()
 	ticker := time.NewTicker(samplePeriod)
 	defer ticker.Stop()
+	shownDissent := 0 // the number of wrong ballots that last had when it was shown
 	for last := (*writes.Batch)(nil); ; {
 		next := last
 		select {
@@ -58,11 +59,12 @@ func (s *sampler) run(ctx context.Context, show func(Votes) error) error {
 		case <-ctx.Done():
 			return nil
 		}
-		if next == nil || next == last {
+		if next == nil || next == last && len(next.Dissent()) == shownDissent {
 			continue
 		}
 		last = next
 		wait.For(ctx, writes.VoteTimeout) // gives the slowest node time to apply the batch
+		shownDissent = len(next.Dissent())
 		for _, votes := range s.votesOn(ctx, next) {
 			if votes.By == (dems.UserID{}) { // the front end has acted for itself, and the view shows requests of users
 				continue

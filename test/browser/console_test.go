@@ -154,7 +154,10 @@ func keepBooking(t *testing.T, c *harness.DevCluster) (stop func()) {
 		for turn := 0; wait.For(ctx, 25*time.Millisecond); turn++ {
 			op := []string{"bookEvent", "cancelEvent"}[turn%2]
 			operation := seminar("MTLM120133", conformance.Operation{"op": op, "customerID": customer})
-			if answer, err := c.REST().Do(t.Context(), customer, operation); err != nil || answer.Status >= 300 {
+			request, release := context.WithTimeout(t.Context(), harness.StopDeadline)
+			answer, err := c.REST().Do(request, customer, operation)
+			release()
+			if err != nil || answer.Status >= 300 {
 				t.Errorf("%s: %+v, %v", op, answer, err)
 				return
 			}

@@ -21,7 +21,15 @@ func (b *Batch) Dissent() []quorum.Ballot {
 
 // keepDissent keeps ballot, unless an earlier one of the same node is kept.
 func (b *Batch) keepDissent(ballot quorum.Ballot) {
+	d := b.decision.Load()
+	if !d.Whole {
+		return // after a split vote, even the ballots of correct nodes count as different
+	}
+
 	results := ballot.Bytes
+	if ballot.Results == d.Results { // only its state is wrong
+		results = d.Bytes
+	}
 	ballot.Bytes = nil
 
 	b.mu.Lock()
