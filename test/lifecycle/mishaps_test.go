@@ -205,9 +205,17 @@ func TestRemovalUnderWayIsNotCalledOff(t *testing.T) {
 // n1 wins an election at a new address that the cluster hasn't recorded yet. It must warn only if no follower can dial
 // it.
 func TestLeaderAtAnUnknownAddress(t *testing.T) {
-	for name, isKnownToOne := range map[string]bool{"nobody finds it": false, "one follower finds it": true} {
+	for name, test := range map[string]struct {
+		isKnownToOne bool
+		tolerance    time.Duration
+	}{
+		"nobody finds it":       {},
+		"one follower finds it": {isKnownToOne: true},
+		"long election timeout": {tolerance: 2 * time.Second},
+	} {
 		othersTimeout := 250 * time.Millisecond // the default of testcluster
 		configure := func(config *node.Config) {
+			config.PauseTolerance = test.tolerance
 			if config.ID != "n1" {
 				config.HeartbeatTimeout = othersTimeout
 			}
@@ -221,7 +229,7 @@ func TestLeaderAtAnUnknownAddress(t *testing.T) {
 
 				othersTimeout = 2 * time.Second // so n1 is the first to start an election
 				s.Place("n1", "new:7000")
-				if isKnownToOne {
+				if test.isKnownToOne {
 					s.Reconfigure("n3")
 				}
 				for _, id := range s.IDs() {
@@ -233,12 +241,41 @@ func TestLeaderAtAnUnknownAddress(t *testing.T) {
 
 				s.change(putNode("n1", "new:7000"))
 				s.book(s.core)
-				if warned := strings.Contains(s.logged(), "they cannot reach it"); warned == isKnownToOne {
+				if warned := strings.Contains(s.logged(), "they cannot reach it"); warned == test.isKnownToOne {
 					s.t.Errorf("warned: %t", warned)
 				}
 			})
 		})
 	}
+}
+
+// With a long election timeout, a leader stays in office while it is cut off. Nobody dials it then, but its address is
+// not the cause.
+func TestCutOffLeaderDoesNotBlameItsAddress(t *testing.T) {
+	configure := func(config *node.Config) { config.PauseTolerance = time.Minute }
+	runWithNodes(t, 3, configure, func(s *scenario) {
+		leader := s.WaitLeader()
+		before := s.Status(leader).Term
+		var followers []string
+		for _, id := range s.IDs() {
+			if id != leader {
+				followers = append(followers, s.Address(id))
+			}
+		}
+
+		s.Network.Partition([]string{s.Address(leader)}, followers)
+		time.Sleep(45 * time.Second)
+		s.Network.Heal()
+		s.book(s.core)
+		s.WaitEqual()
+
+		if strings.Contains(s.logged(), "they cannot reach it") {
+			s.t.Error("the leader has warned about its address")
+		}
+		if after := s.Status(leader).Term; after != before {
+			s.t.Errorf("the term went from %d to %d", before, after)
+		}
+	})
 }
 
 // Two nodes of a restored cluster lose their data. They now agree that they come from no backup, unlike n1. n1 must

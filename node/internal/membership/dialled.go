@@ -73,11 +73,11 @@ func (m *Monitor) isDialled() bool {
 	return m.State.Voters().IsMajority(append(callers, m.Flags.Self))
 }
 
-// reachesMajority reports whether this node is the leader, or forms a majority of voters with the peers that respond
-// now. Peers that are empty, or that consider this node removed, do not count: they are not expected to dial it.
+// reachesMajority reports whether this node forms a majority of voters with the peers that respond now. Peers that are
+// empty, or that consider this node removed, do not count: they are not expected to dial it.
 func (m *Monitor) reachesMajority(ctx context.Context, voters quorum.Voters) bool {
-	if m.Raft.Member().IsLeader() {
-		return true
+	if m.Raft.Member().IsLeader() && !m.ToleratesPauses {
+		return true // without a majority, it would have stepped down since the last check
 	}
 
 	reached := []cluster.NodeID{m.Flags.Self}

@@ -36,6 +36,9 @@ type Monitor struct {
 	Flags  directory.Flags
 	Dir    string
 	Logger *slog.Logger
+	// ToleratesPauses is set if the election timeout is longer than the default. The node may then remain the leader long
+	// after it has lost contact with its peers.
+	ToleratesPauses bool
 
 	Folder   *storage.Folder
 	Endpoint *transport.Endpoint
