@@ -13,6 +13,9 @@ const excerptLines = 15
 // speaker matches the lines with which go test -v says whose output follows.
 var speaker = regexp.MustCompile(`^=== \w+ +(\S*)`)
 
+// message matches the beginning of what a test has logged or reported as an error.
+var message = regexp.MustCompile(`^ +\w+\.go:\d+: .{0,250}`)
+
 // firstFailure returns excerpts of what the first failed test and its first failed subtest have printed. They are
 // repeated at the end of a run, because a CI service may keep only the end of the log.
 func firstFailure(output string) string {
@@ -41,7 +44,21 @@ func firstFailure(output string) string {
 
 func excerpt(lines []string) string {
 	if len(lines) > 2*excerptLines {
-		lines = slices.Concat(lines[:excerptLines], []string{"    [...]\n"}, lines[len(lines)-excerptLines:])
+		lines = slices.Concat(lines[:excerptLines], []string{"    [...]\n"}, lines[len(lines)-excerptLines:], lastMessages(lines))
 	}
 	return strings.Join(lines, "")
+}
+
+// lastMessages returns the beginnings of a test's last messages, which show where it has failed. A dump of server logs
+// would otherwise hide them.
+func lastMessages(lines []string) []string {
+	const count = 4
+
+	var messages []string
+	for _, line := range lines {
+		if beginning := message.FindString(line); beginning != "" {
+			messages = append(messages, beginning+"\n")
+		}
+	}
+	return messages[max(0, len(messages)-count):]
 }

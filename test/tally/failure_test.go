@@ -36,3 +36,14 @@ func TestLongFailureKeepsBothEnds(t *testing.T) {
 		t.Errorf("want only the first and the last lines, got\n%s", got)
 	}
 }
+
+func TestLogsDoNotHideWhereATestFailed(t *testing.T) {
+	const cause = "    a_test.go:7: no leader\n"
+	logs := strings.Repeat("        a server's line\n", 100)
+
+	got := firstFailure("=== RUN   TestA\n" + logs + cause + logs + "--- FAIL: TestA (1s)\n")
+
+	if !strings.HasSuffix(got, cause) {
+		t.Errorf("want %q at the end, got\n%s", cause, got)
+	}
+}
