@@ -158,6 +158,9 @@ check-generated: ## check that openapi.json, docs/reference, the console's bundl
 # End-to-end tests start real servers, browsers and containers. make test runs those of test/smoke.
 END_TO_END := $(addprefix dems/test/,machine browser faults release manual mirror)
 END_TO_END_STAGES = $(addprefix test-e2e-,$(notdir $(END_TO_END:/=)))
+# The tests of test/machine that use Docker.
+COMPOSE_TESTS := TestCompose TestComposeBuildsOnce TestComposeDrill
+MEMORY_LIMIT_TESTS := TestAYearInOneGigabyte TestRestoreInOneGigabyte TestSmallContainersFill
 # Scenario tests and the simulation run whole clusters inside the test's process, in virtual time.
 SCENARIOS := $(addprefix dems/test/,lifecycle health feed boxoffice)
 SIMULATION := dems/test/simulation
@@ -167,6 +170,8 @@ TESTED = $(shell go list -e -find -tags machine -f '{{if or .TestGoFiles .XTestG
 
 # $(call MATCHING,PATTERN) lists the packages with a Go file that matches a regular expression.
 MATCHING = $(patsubst .%/,dems%,$(dir $(shell grep -rlE --include='*.go' $(1) .)))
+# $(call EXACTLY,NAMES) is a quoted pattern that matches the tests with those names.
+EXACTLY = '^($(subst $() ,|,$(strip $(1))))$$'
 # $(call LISTED,FILE) joins the names of the tests in a file with |. An optional second argument is a condition for awk.
 LISTED = $(subst $() ,|,$(shell awk '/^Test/ && $(or $(2),1) {print $$1}' $(1)))
 # The unit test packages that start goroutines or share data with some, and so need the race detector. Some are left to
@@ -238,19 +243,27 @@ test-full: tools ## run the linters, and all tests that make test leaves out; ne
 	+@$(call STAGES,lint lint-rest check-generated)
 	@$(MAKE) --no-print-directory test-slow
 
-# Four jobs run in parallel, because the end-to-end tests spend much of their time waiting. The background job has no deadlines
-# on the real clock, and gets only the processor time that the others leave. The output of all jobs but the first is
-# printed at the end, so that their lines don't mix.
-.PHONY: test-slow job-containers job-servers job-units job-background
+# Jobs run in parallel, because the end-to-end tests spend much of their time waiting. The background job has no deadlines
+# on the real clock, and gets only the processor time that the others leave. A job with a log file has its output printed
+# at the end, so that the jobs' lines don't mix.
+JOBS := job-docker job-systemd job-browser job-servers job-units job-background
+.PHONY: test-slow $(JOBS)
 test-slow:
 	@logs=$$(mktemp -d); trap 'cat "$$logs"/*.log; rm -rf "$$logs"' EXIT; \
 		STAGE_RESULTS="$${STAGE_RESULTS:-$$logs/stages}" \
-		$(MAKE) --no-print-directory -j 4 job-containers job-servers job-units job-background LOGS="$$logs"
-# Chromium aborts its requests when Docker adds a network interface, so their suites share a job.
-job-containers:
-	+@$(call STAGES,$(filter %-machine %-browser,$(END_TO_END_STAGES)))
+		$(MAKE) --no-print-directory -j $(words $(JOBS)) $(JOBS) LOGS="$$logs"
+# The tests in containers finish before the busy jobs start. Linux may give all containers together no more processor time
+# than one thread outside them, so their servers would stall for seconds. Chromium also aborts its requests when Docker
+# adds a network interface.
+job-browser job-servers job-units: job-docker job-systemd
+job-docker:
+	+@$(call STAGES,$(if $(filter %-machine,$(END_TO_END_STAGES)),test-e2e-docker))
+job-systemd:
+	+@exec >"$(LOGS)/systemd.log" 2>&1; $(call STAGES,test-e2e-systemd)
+job-browser:
+	+@export ALREADY_RUN='$(COMPOSE_TESTS) $(MEMORY_LIMIT_TESTS)'; $(call STAGES,$(filter %-machine %-browser,$(END_TO_END_STAGES)))
 job-servers:
-	+@exec >"$(LOGS)/servers.log" 2>&1; $(call STAGES,$(filter-out %-machine %-browser,$(END_TO_END_STAGES)) test-e2e-systemd)
+	+@exec >"$(LOGS)/servers.log" 2>&1; $(call STAGES,$(filter-out %-machine %-browser,$(END_TO_END_STAGES)))
 job-units:
 	+@exec >"$(LOGS)/units.log" 2>&1; $(call STAGES,test-long test-machine test-race)
 job-background:
@@ -272,14 +285,20 @@ test-e2e: ## run the end-to-end tests: failures, containers, upgrades, browsers 
 	+@$(call STAGES,$(END_TO_END_STAGES))
 
 # The tests of test/reliability that are short enough for every change. Their containers have a private network, so they
-# can run beside the other suites.
+# can run beside other tests.
 .PHONY: test-e2e-systemd
 test-e2e-systemd: ## follow the manual on servers with systemd: a lost server, and a free event with email; needs root
 	$(GO_TEST_SERVERS) -timeout 30m -run '^(TestLostServer|TestFreeEvent)$$' ./test/reliability
 
-# One suite, for example make test-e2e-browser.
+# The part of test-e2e-machine that uses Docker. Compose goes first, because the other tests keep the disk busy.
+.PHONY: test-e2e-docker
+test-e2e-docker:
+	$(GO_TEST_SERVERS) -timeout 30m -run $(call EXACTLY,$(COMPOSE_TESTS)) -skip $(call EXACTLY,$(WITHOUT)) ./test/machine
+	$(GO_TEST_SERVERS) -timeout 30m -run $(call EXACTLY,$(MEMORY_LIMIT_TESTS)) -skip $(call EXACTLY,$(WITHOUT)) ./test/machine
+
+# One suite, for example make test-e2e-browser. job-browser sets ALREADY_RUN to the tests that an earlier stage has run.
 test-e2e-%:
-	$(GO_TEST_SERVERS) -timeout 30m -skip '^($(subst $() ,|,$(strip $(WITHOUT))))$$' ./test/$*
+	$(GO_TEST_SERVERS) -timeout 30m -skip $(call EXACTLY,$(WITHOUT) $(ALREADY_RUN)) ./test/$*
 
 # In virtual time, goroutines mostly hand work to each other, which costs less on one thread.
 .PHONY: test-simulation
