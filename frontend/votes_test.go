@@ -3,6 +3,7 @@ package frontend
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -121,4 +122,33 @@ func TestVotesOutlastTheWrongNode(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A wrong vote that arrives after its batch has been sampled makes the batch appear again.
+func TestLateWrongVoteIsShown(t *testing.T) {
+	withReadyFrontEnd(t, 3, func(h *harness) {
+		h.mustSucceed(addEvent(0, 1), immediately)
+		var shown []string // the results of n3
+		ctx, stop := context.WithCancel(h.t.Context())
+		var watching sync.WaitGroup
+		watching.Go(func() {
+			_ = h.core.Votes(ctx, func(votes Votes) error {
+				shown = append(shown, votes.Nodes["n3"].Answer)
+				return nil
+			})
+		})
+		synctest.Wait()
+
+		full := func(_ int, result *dems.Result) { *result = dems.Result{Code: dems.EventFull} }
+		h.fake.setLies(h.node(3), lies{results: full})
+		h.fake.setLagging(h.node(3), true)
+		h.mustSucceed(book(0, 0), immediately)
+		time.Sleep(4 * samplePeriod)
+		h.fake.setLagging(h.node(3), false)
+		time.Sleep(4 * samplePeriod)
+		stop()
+		watching.Wait()
+
+		equal(t, []string{"", dems.EventFull.Title()}, shown)
+	})
 }
