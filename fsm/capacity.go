@@ -40,7 +40,7 @@ func (e *event) seatsOnSale() uint32 { return e.plan().layoutOrNil().SeatsWithin
 //
 // If patch does not set the plan, the capacity is automatic if it equals seatsOnSale. If patch sets the plan, the
 // capacity is always recalculated, except at level 5: there, a capacity below the event's previous number of seats
-// counts as a deliberate limit, and stays.
+// counts as a deliberate limit, and stays. Unlike seatsOnSale, that number ignores the quotas of numbered categories.
 func (s *state) seemsToFollow(former *event, patch *dems.Patch) bool {
 	if !patch.Changes(dems.ParamPlan) {
 		return former.capacity == former.seatsOnSale()

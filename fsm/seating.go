@@ -123,7 +123,7 @@ func (s *state) shownPlaces(e *event, places []seating.Place) (names dems.PlaceL
 }
 
 // splitVersion returns the minimum version of a read that shows a party at e with these seats and places. A new seating
-// plan can split or join the party without touching its customer, by adding or removing an aisle. The result is at
+// plan can split or join the party without touching its customer, by adding or removing an aisle. The version is at
 // least the index of the last such change, or 0 if the party cannot be shown as split.
 func (s *state) splitVersion(e *event, seats uint32, places dems.PlaceList) uint64 {
 	if seats < 2 || places == "" || !s.hasPartySeating() {

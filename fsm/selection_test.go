@@ -81,8 +81,8 @@ func randomBrowse(random *rand.Rand, views []dems.EventView) dems.Browse {
 	return b
 }
 
-// TestBrowseAgainstFilter compares pages with a sorted list of all views. Each picture is browsed after later
-// changes.
+// TestBrowseAgainstFilter compares pages with a sorted list of all views. The pictures are browsed only at the end,
+// to show that later changes don't affect them.
 func TestBrowseAgainstFilter(t *testing.T) {
 	random, types := rand.New(rand.NewPCG(1, 2)), []string{"conference", "tradeshow", "opera", "play"}
 	h := level3Harness(t)
@@ -134,8 +134,8 @@ func TestEventOfTheWholeCenturyTouchesEveryDay(t *testing.T) {
 	h := level3Harness(t)
 	h.want(dems.OK, putEvent("seminar/TOR:all", 1, during("2000-01-01", "2099-12-31")))
 
-	// These are the first and last days that a date can have, and those around year 64, where the year needs another
-	// bit.
+	// These are the first and last days that a date can have, and those around 2064. Years are stored from 2000, so
+	// that one needs another bit.
 	for _, text := range []string{"2000-01-01", "2000-01-02", "2063-12-31", "2064-01-01", "2099-12-31"} {
 		b := dems.Browse{From: dateOf(text), Until: dateOf(text), Limit: 1}
 		h.wantText(browsed(t, h.machine.Picture(), b), "[seminar/TOR:all]")

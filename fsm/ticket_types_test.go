@@ -59,8 +59,7 @@ func typesOf(text string) dems.TicketTypes {
 	return types
 }
 
-// withTypes returns a command that often has ticket types. "=1+1" is a valid name that looks like a spreadsheet
-// formula.
+// withTypes returns a command that often has ticket types. "=1+1" stands for the valid names that aren't plain words.
 func (c *comparison) withTypes(command dems.Command) dems.Command {
 	if command.Op == dems.AddEvent && command.Patch != nil && c.oneIn(2) {
 		details, named := command.Patch.Details, []dems.Parameter{dems.ParamTicketTypes}
@@ -265,7 +264,8 @@ func (s scenario) wantTypes(result dems.Result, want string) {
 }
 
 // An order with tickets 1 to 3 is reduced to two seats. It keeps a ticket that is checked in, then those with the
-// requested types, then the oldest. The remaining tickets get the requested types in order.
+// requested types, then the oldest. The remaining tickets get the requested types in order. So of two tickets with one
+// type, it prefers the one whose position lets it keep that type.
 func TestAnItemShrinksByItsTypes(t *testing.T) {
 	for _, c := range []struct {
 		had, put string // the types before and in the update; an empty name is a seat without a type

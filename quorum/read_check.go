@@ -11,7 +11,8 @@ import (
 // suspect: it has all voters repeat the read at one log index, and compares the digests of their results. Each voter's
 // digest is a sample.
 
-// WrongReads is how many hints start a check, and how many wrong results the check must then find for a verdict.
+// WrongReads is how many hints start a check, and how many wrong results the check must then find for a verdict. The same
+// number of right results in a row clears the suspect.
 const WrongReads = 3
 
 // CheckOutcome is what the samples of a read show about a suspect.
