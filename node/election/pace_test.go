@@ -66,6 +66,27 @@ func TestStallLimitFollowsDisk(t *testing.T) {
 	})
 }
 
+func TestToleranceDelaysTheStallButNotTimingWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &watchdog{limit: time.Second, tolerance: time.Minute}
+		if pause := w.untilTimingWrite(); pause != w.limit {
+			t.Errorf("an idle disk is looked at again after %v, want %v", pause, w.limit)
+		}
+
+		_ = w.write(func() error {
+			time.Sleep(w.tolerance)
+			if w.stalled() {
+				t.Error("a write counts as hanging after the tolerance alone")
+			}
+			time.Sleep(w.limit)
+			if !w.stalled() {
+				t.Error("a write doesn't count as hanging after the tolerance and the limit")
+			}
+			return nil
+		})
+	})
+}
+
 func TestFollowerPaces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var paces followerPaces

@@ -22,8 +22,9 @@ const (
 // hangs, if it has rejected every call for a while, or if its state machine is stuck at an entry that a majority
 // has applied. fix_stalled_leader.go acts on that. A watchdog is safe for concurrent use.
 type watchdog struct {
-	limit   time.Duration // for a write on a fast disk
-	written func()        // is called after each write; may be nil
+	limit     time.Duration // for a write on a fast disk; also the longest time between two looks at the disk
+	tolerance time.Duration // is added to limit for a write; see Settings.PauseTolerance
+	written   func()        // is called after each write; may be nil
 
 	mu       sync.Mutex
 	writing  int       // how many writes are waiting or running; the store does one at a time
@@ -58,7 +59,7 @@ func (w *watchdog) write(do func() error) error {
 
 // limitLocked returns how long a write may take before it counts as hanging.
 func (w *watchdog) limitLocked() time.Duration {
-	return max(w.limit, stallFactor*w.pace.recent.slowest())
+	return max(w.limit+w.tolerance, stallFactor*w.pace.recent.slowest())
 }
 
 // slowest returns how long the slowest recent write took.
