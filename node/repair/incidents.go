@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"time"
 
 	"dems/cluster"
@@ -138,7 +140,7 @@ func (m *Manager) watchHealth(ctx context.Context) {
 
 		members := m.config.Node.Roster().Members
 		m.config.Clock.Compare(statuses, quorum.VotersOf(members))
-		if !m.config.Node.IsLeader() || !m.config.Node.IsReady() {
+		if !m.config.Node.IsLeader() || !m.config.Node.IsReady() || m.mayBeCutOff(statuses) {
 			clear(missed)
 			clear(lags)
 			continue
@@ -157,6 +159,13 @@ func (m *Manager) watchHealth(ctx context.Context) {
 			m.noteHealth(who, missed[who])
 		}
 	}
+}
+
+// mayBeCutOff reports whether this leader may have lost its own connection, so that the silence of its peers says
+// nothing about them. With the default election timeout, such a leader steps down before it can suspect anyone.
+func (m *Manager) mayBeCutOff(statuses map[cluster.NodeID]cluster.NodeStatus) bool {
+	reached := append(slices.Collect(maps.Keys(statuses)), m.config.ID)
+	return m.config.ToleratesPauses && !quorum.VotersOf(m.config.Node.Roster().Members).IsMajority(reached)
 }
 
 // noteHealth notes an incident if a member has stopped responding (a suspicion) or responds again (a recovery). who

@@ -61,6 +61,9 @@ type Config struct {
 	Clock       *clock.Clock      // the manager corrects it with the peers' times; if nil, New creates one
 	Failpoint   func(step string) // is called at each of Steps; may be nil
 	OwnLog      OwnLog            // if nil, the manager doesn't check for deleted Raft logs
+
+	// ToleratesPauses is set if the election timeout is longer than the default.
+	ToleratesPauses bool
 }
 
 // Manager is a node's replica manager, the component that deals with faulty nodes. Detecting, convicting and replacing

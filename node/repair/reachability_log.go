@@ -50,8 +50,8 @@ func (m *Manager) logPeers(log *reachabilityLog, statuses map[cluster.NodeID]clu
 
 // logMajority logs when this node can no longer reach a majority of the voters, and when it can again.
 func (m *Manager) logMajority(log *reachabilityLog, statuses map[cluster.NodeID]cluster.NodeStatus) {
-	// A leader steps down without a majority. So a leader proves that there is one, even if the peers are too distant
-	// or too busy to return their status in time.
+	// A leader without a majority steps down within the election timeout. So a leader counts as proof of one, even if
+	// the peers are too distant or too busy to return their status in time.
 	if leader := m.config.Node.Leader(); leader != "" {
 		log.majority.Clear(m.logger, "this node has regained the majority, and the cluster has a leader; sales can resume",
 			"topic", "majority", "leader", leader)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -249,9 +250,9 @@ func TestLeaderAtAnUnknownAddress(t *testing.T) {
 	}
 }
 
-// With a long election timeout, a leader stays in office while it is cut off. Nobody dials it then, but its address is
-// not the cause.
-func TestCutOffLeaderDoesNotBlameItsAddress(t *testing.T) {
+// With a long election timeout, a leader stays in office while it is cut off. Nobody dials it then, and nobody responds
+// to it, but neither its address nor its peers are the cause.
+func TestCutOffLeaderBlamesNeitherItsAddressNorItsPeers(t *testing.T) {
 	configure := func(config *node.Config) { config.PauseTolerance = time.Minute }
 	runWithNodes(t, 3, configure, func(s *scenario) {
 		leader := s.WaitLeader()
@@ -271,6 +272,11 @@ func TestCutOffLeaderDoesNotBlameItsAddress(t *testing.T) {
 
 		if strings.Contains(s.logged(), "they cannot reach it") {
 			s.t.Error("the leader has warned about its address")
+		}
+		incidents, err := s.core.Incidents(s.t.Context(), 0)
+		isSuspicion := func(i cluster.Incident) bool { return i.Kind == cluster.SuspicionIncident }
+		if err != nil || slices.ContainsFunc(incidents, isSuspicion) {
+			s.t.Errorf("the incidents are %+v (%v), want no suspicion", incidents, err)
 		}
 		if after := s.Status(leader).Term; after != before {
 			s.t.Errorf("the term went from %d to %d", before, after)
