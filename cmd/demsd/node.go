@@ -227,7 +227,7 @@ func runNode(ctx context.Context, flags nodeFlags) (err error) {
 	if err != nil {
 		return err
 	}
-	flags.Logger.Info("the node is starting", "version", flags.Version)
+	flags.Logger.Info("the node is starting", "version", flags.Version, "electionTimeout", flags.electionTimeout.String())
 	defer context.AfterFunc(ctx, func() { flags.Logger.Info("the node was asked to stop") })()
 	certificates := newCertificates(flags.Logger, registry)
 	certificates.add("servers", credentials)

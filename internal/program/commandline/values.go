@@ -141,7 +141,7 @@ var (
 	}
 
 	errDuration = errors.New("use a number followed by one of the units ms, s, m (minutes), h, d or w, such as " +
-		"90s or 30d")
+		"2s or 30d")
 )
 
 // parseDuration is time.ParseDuration with days, weeks, spaces, capitals and units in words.
