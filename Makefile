@@ -175,7 +175,8 @@ EXACTLY = '^($(subst $() ,|,$(strip $(1))))$$'
 # $(call LISTED,FILE) joins the names of the tests in a file with |. An optional second argument is a condition for awk.
 LISTED = $(subst $() ,|,$(shell awk '/^Test/ && $(or $(2),1) {print $$1}' $(1)))
 # The unit test packages that start goroutines or share data with some, and so need the race detector. Some are left to
-# make race. Compiling the mirror's SQLite for the detector takes minutes, and the others' tests mostly compute.
+# make race. Compiling the mirror's SQLite for the detector takes minutes. The others are slow with it, and the
+# tests of the packages that they call cover the concurrent code.
 CONCURRENT = $(filter-out dems/cmd/demsmirror% dems/cmd/demsctl dems/test/conformance dems/drill/linearizability,$(filter $(call MATCHING, \
 	'^[[:space:]]*go [a-z]|"sync(/atomic)?"|/(errgroup|synctest|httptest|testcluster|fakecluster)"$$'),$(UNITS)))
 # The largest of those. They run at low priority, so their tests must have no deadline on the real clock.
@@ -261,7 +262,7 @@ job-docker:
 job-systemd:
 	+@exec >"$(LOGS)/systemd.log" 2>&1; $(call STAGES,test-e2e-systemd)
 job-browser:
-	+@export ALREADY_RUN='$(COMPOSE_TESTS) $(MEMORY_LIMIT_TESTS)'; $(call STAGES,$(filter %-machine %-browser,$(END_TO_END_STAGES)))
+	+@export DOCKER_STAGE=; $(call STAGES,$(filter %-machine %-browser,$(END_TO_END_STAGES)))
 job-servers:
 	+@exec >"$(LOGS)/servers.log" 2>&1; $(call STAGES,$(filter-out %-machine %-browser,$(END_TO_END_STAGES)))
 job-units:
@@ -296,9 +297,15 @@ test-e2e-docker:
 	$(GO_TEST_SERVERS) -timeout 30m -run $(call EXACTLY,$(COMPOSE_TESTS)) -skip $(call EXACTLY,$(WITHOUT)) ./test/machine
 	$(GO_TEST_SERVERS) -timeout 30m -run $(call EXACTLY,$(MEMORY_LIMIT_TESTS)) -skip $(call EXACTLY,$(WITHOUT)) ./test/machine
 
-# One suite, for example make test-e2e-browser. job-browser sets ALREADY_RUN to the tests that an earlier stage has run.
+# job-browser clears DOCKER_STAGE, because job-docker has already run it.
+DOCKER_STAGE ?= test-e2e-docker
+.PHONY: test-e2e-machine
+test-e2e-machine: $(DOCKER_STAGE)
+	$(GO_TEST_SERVERS) -timeout 30m -skip $(call EXACTLY,$(WITHOUT) $(COMPOSE_TESTS) $(MEMORY_LIMIT_TESTS)) ./test/machine
+
+# One suite, for example make test-e2e-browser.
 test-e2e-%:
-	$(GO_TEST_SERVERS) -timeout 30m -skip $(call EXACTLY,$(WITHOUT) $(ALREADY_RUN)) ./test/$*
+	$(GO_TEST_SERVERS) -timeout 30m -skip $(call EXACTLY,$(WITHOUT)) ./test/$*
 
 # In virtual time, goroutines mostly hand work to each other, which costs less on one thread.
 .PHONY: test-simulation
